@@ -23,7 +23,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export GORACE  := atexit_sleep_ms=50 $(GORACE)
 
 .DEFAULT_GOAL := help
-.PHONY: help check build release release-test run check-foreground check-background test test-race test-outside test-models test-packaging test-long golden fuzz bench bench-baseline bench-calls bench-fleet bench-sites test-memory test-faults test-kubernetes test-deployments compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
+.PHONY: help check build release release-test run check-foreground check-background test test-race test-outside test-models test-memory-limits test-packaging test-long golden fuzz bench bench-baseline bench-calls bench-fleet bench-sites test-memory test-faults test-kubernetes test-deployments compat compat-config examples lint-python generate console-libraries console-check console-demo screenshots vuln tidy fmt vet lint arch api-check generate-check tidy-check
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -39,7 +39,7 @@ bin/gotest: $(wildcard test/gotest/*.go)
 	$(GO) build -o $@ ./test/gotest
 
 # $(call packages,A B) lists all packages but the trees A and B. Those in SLOW come first.
-packages = $(SLOW) $$($(GO) list ./... | grep -vE $(foreach tree,$(1),-e '/$(tree)(/|$$)'))
+packages = $(filter-out $(addprefix ./,$(addsuffix %,$(1))),$(SLOW)) $$($(GO) list ./... | grep -vE $(foreach tree,$(1),-e '/$(tree)(/|$$)'))
 
 # Recorded conversations last as long as they did; the others wait for disks and timers.
 SLOW := ./server ./internal/cli ./test/sdk ./test/golden/... ./internal/storage/consensus
@@ -50,11 +50,23 @@ OUTSIDE := deploy examples internal/frontend/console internal/tools/bench test/c
 # Tests also wait, so more packages run than there are processors.
 JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 
-# Compiling is most of the time of the tests, so all checks share two builds: with and without the race detector. Linters
-# use the latter too, and so do tests that build the program. It has the tags of a release, and cheap password hashes.
-# Compiling takes a quarter less without the tables of debuggers and with one thread for each package.
-CHECKS := test check test-race test-outside test-models test-packaging test-long golden arch lint api-check
-$(CHECKS): export GOFLAGS := $(GOFLAGS) -tags=cheaphash,grpcnotrace '-gcflags=all=-dwarf=false -c=1'
+# Compiling is most of the time of the tests, so all checks share three builds: the quick one, the optimized one, and
+# the optimized one with the race detector. Each takes a quarter less without the tables of debuggers and with one
+# thread for each package.
+LEAN := -dwarf=false -c=1
+
+# The optimized build has the tags of a release.
+OPTIMIZED := $(GOFLAGS) -tags=grpcnotrace '-gcflags=all=$(LEAN)'
+
+# The quick build has cheap password hashes, and overwrites the memory of ended requests. Without optimization and
+# inlining, this module compiles in 30 % less time. Linters use it too, and so do tests that build the program.
+QUICK := $(OPTIMIZED) -tags=cheaphash,grpcnotrace,poison '-gcflags=github.com/rollcall-registry/rollcall/...=$(LEAN) -N -l'
+
+# These arguments of go test take precedence over QUICK.
+RACE := -race '-gcflags=all=$(LEAN)'
+
+test check test-race test-outside test-packaging test-long golden arch lint api-check: export GOFLAGS := $(QUICK)
+test-models test-memory-limits: export GOFLAGS := $(OPTIMIZED)
 
 # A larger heap spares the compiler and the linters a sixth of their time.
 test test-race test-outside test-models test-packaging lint api-check: export GOGC := 400
@@ -74,7 +86,7 @@ check: bin/gotest ## run the race detector, the simulations, the linters, a brow
 	$(GOTEST) summary && exit $$status
 
 check-foreground:
-	@status=0; for target in test-race test-outside; do $(MAKE) --no-print-directory $$target || status=1; done; exit $$status
+	@status=0; for target in test-race test-outside test-memory-limits; do $(MAKE) --no-print-directory $$target || status=1; done; exit $$status
 
 # What does not depend on real time gets the processors while the other tests wait.
 check-background:
@@ -99,44 +111,52 @@ release-test: ## build a release for this machine, install and start it (as root
 run: ## run a server in this folder (ARGS="--listen 127.0.0.1:0")
 	$(GO) run ./cmd/rollcall serve $(ARGS)
 
-# These packages compute with one goroutine or in virtual time, so the race detector would only cost time.
-RACELESS := api/opsv1 cmd/rollcall internal/cli/settings internal/configs/catalog internal/configs/sqldump internal/configs/syntax \
-  internal/frontend/httpapi/javajson internal/frontend/httpapi/values internal/naming/registry internal/problem/judge test/years
+# `make check` spends the race detector on concurrent code, and `make test-long` on everything. These packages compute with
+# one goroutine, or make one call after another to a server.
+RACELESS := api/opsv1 cmd/rollcall internal/cli internal/configs/catalog internal/configs/sqldump internal/configs/syntax \
+  $(addprefix internal/frontend/httpapi/,account configops javajson legacy ops v2 v3 values) internal/frontend/manual \
+  internal/naming/registry internal/problem/judge test/golden test/years
 
 # These tests move much data or let hours pass, which takes minutes with the race detector. Shorter tests run the same
-# goroutines. `make test` runs them without the detector, and `make test-long` with it.
+# goroutines.
 LONG_TESTS := Scenarios NoRouteTellsOfForbiddenConfigurations ReturningMemberDoesNotRenewLeases ClusterFollowsMostClocks \
+  StepOfOneClockIsIgnored FollowerRestoredFromAnotherSite RefusedPublishNamesItsCause Access \
   LiveClientOutlastsItsMember ClusterTimeFollowsMostMachines FullStoreKeepsWorking BurstsOfLargeCommands \
-  WrongSecretIsNoLostQuorum WipedFoundersAwaitStoppedSurvivors MembersThatAreWipedInTurnStartAnew ImportFromNacos ExamplesParse \
+  WrongSecretIsNoLostQuorum WipedFoundersAwaitStoppedSurvivors MembersThatAreWipedInTurnStartAnew \
   UnusedRevisionsAreRemoved RevisionsAgeOnlyWhileInstancesAreWatched ChatsGetDigestsWithinTheirRate
 
 test-race: bin/gotest
-	@$(GOTEST) run -race -vet=off -timeout 30m -p 3 -parallel 8 -skip '^Test($(shell echo $(LONG_TESTS) | tr ' ' '|'))$$' \
+	@$(GOTEST) run $(RACE) -vet=off -timeout 30m -p 3 -parallel 8 -skip '^Test($(shell echo $(LONG_TESTS) | tr ' ' '|'))$$' \
 	  $(call packages,$(OUTSIDE) $(RACELESS) internal/arch)
 
-# test/cluster runs alone, because starved servers miss their timeouts.
+# The commands and the recordings have tests that `make test` skips. test/cluster runs alone, because starved servers miss
+# their timeouts.
 test-outside: bin/gotest
-	@$(GOTEST) run -vet=off -timeout 30m -p 2 -parallel 8 $(patsubst %,./%/...,$(filter-out test/cluster,$(OUTSIDE))); status=$$?; \
+	@$(GOTEST) run -vet=off -timeout 30m -p 2 -parallel 8 ./internal/cli ./test/golden/... \
+	  $(patsubst %,./%/...,$(filter-out test/cluster test/memory,$(OUTSIDE))); status=$$?; \
 	$(GOTEST) run -vet=off -timeout 30m -parallel 4 ./test/cluster || status=1; \
 	cd bench && $(GOTEST) run -vet=off ./... && exit $$status
 
 # These tests count allocations, need real password hashes, or have more seeds and steps than `make test` runs.
 test-models: bin/gotest
-	@$(GOTEST) run -vet=off -timeout 30m -run '^Test(Allocations|Simulation|SiteSimulation|ScenariosOnCluster)$$' \
-	  ./server ./internal/frontend/grpcapi ./internal/frontend/httpapi/v1 ./internal/problem/detect; status=$$?; \
-	$(GOTEST) run -vet=off -tags=grpcnotrace -run '^TestHashCost$$' ./internal/auth || status=1; \
+	@$(GOTEST) run -vet=off -timeout 30m -run 'Allocat|^Test(HashCost|MetadataWithJSONInside|Simulation|SiteSimulation|ScenariosOnCluster)$$' \
+	  ./server $(addprefix ./internal/,auth frontend/grpcapi frontend/httpapi/v1 naming/registry problem/detect); status=$$?; \
 	$(GOTEST) run -vet=off -timeout 30m ./test/years && exit $$status
+
+test-memory-limits: bin/gotest
+	@$(GOTEST) run -vet=off ./test/memory
 
 test-packaging: bin/gotest
 	@cd release && $(GOTEST) run -vet=off -count=1 -timeout 30m -short ./...
 
 test-long: bin/gotest ## run all tests with the race detector, real processes and the browser too, and more seeds of the simulations
 	@rm -f $(RECORD)
-	@$(GOTEST) run -race -vet=off -timeout 60m -p 2 -parallel 4 $(call packages,test/cluster test/memory internal/arch); status=$$?; \
-	$(GOTEST) run -race -vet=off -timeout 60m -parallel 4 ./test/cluster || status=1; \
-	(cd bench && $(GOTEST) run -race -vet=off ./...) || status=1; \
-	$(GOTEST) run -vet=off -timeout 60m ./internal/problem/detect -run 'ScenariosOnCluster|RandomScenarios' -every 1 -random 300 || status=1; \
-	$(GOTEST) run -vet=off -timeout 60m ./server -run Simulation -sim.runs 100 -sim.sites 3 || status=1; \
+	@$(GOTEST) run $(RACE) -vet=off -timeout 60m -p 2 -parallel 4 $(call packages,test/cluster test/memory internal/arch); status=$$?; \
+	$(GOTEST) run $(RACE) -vet=off -timeout 60m -parallel 4 ./test/cluster || status=1; \
+	ROLLCALL_SLOW_TESTS=1 $(GOTEST) run -vet=off -timeout 60m ./test/sdk || status=1; \
+	(cd bench && $(GOTEST) run $(RACE) -vet=off ./...) || status=1; \
+	GOFLAGS="$(OPTIMIZED)" $(GOTEST) run -vet=off -timeout 60m ./internal/problem/detect -run 'ScenariosOnCluster|RandomScenarios' -every 1 -random 300 || status=1; \
+	GOFLAGS="$(OPTIMIZED)" $(GOTEST) run -vet=off -timeout 60m ./server -run Simulation -sim.runs 100 -sim.sites 3 || status=1; \
 	$(GOTEST) summary && exit $$status
 
 golden: ## replay the recordings of real servers

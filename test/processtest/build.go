@@ -39,8 +39,7 @@ func BuildReleased(t testing.TB) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Without optimization, the old packages compile in 30 % less time.
-	return build(t, source, "-gcflags=github.com/rollcall-registry/rollcall/...=-N -l -dwarf=false -c=1")
+	return build(t, source)
 }
 
 func moduleRoot(t testing.TB) string {
@@ -52,12 +51,11 @@ func moduleRoot(t testing.TB) string {
 	return filepath.Dir(string(bytes.TrimSpace(path)))
 }
 
-func build(t testing.TB, source string, flags ...string) string {
+func build(t testing.TB, source string) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "rollcall")
 	// With -trimpath, the build cache does not depend on the temporary folder.
-	args := append([]string{"build", "-trimpath", "-buildvcs=false", "-o", binary}, flags...)
-	cmd := exec.CommandContext(t.Context(), "go", append(args, "./cmd/rollcall")...)
+	cmd := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-buildvcs=false", "-o", binary, "./cmd/rollcall")
 	cmd.Dir = source
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("build rollcall: %v\n%s", err, out)

@@ -89,9 +89,7 @@ func TestSeveralClients(t *testing.T) {
 // A program can use this SDK and that of Nacos. This is not obvious, since Go programs panic if two
 // packages register messages of the same proto file.
 func TestBesideNacosSDK(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make check runs it: it builds a program")
-	}
+	slow(t)
 	t.Parallel() // other tests run while it compiles
 	root, err := filepath.Abs("../..")
 	if err != nil {

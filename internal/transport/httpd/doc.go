@@ -6,8 +6,8 @@
 // A handler is a func(*Exchange). An Exchange is one request and its answer. The
 // Exchange and all strings that it returns are valid until the handler returns; then
 // their memory is reused for the next request. Copy what must live longer
-// (strings.Clone, Params.Copy). Under the race detector the memory is overwritten after
-// each request, so that tests find strings that were kept by mistake.
+// (strings.Clone, Params.Copy). With the race detector or the build tag poison, the memory is
+// overwritten after each request, so that tests find strings that were kept by mistake.
 //
 // The package has its own connection loop and header parser instead of those of
 // net/http; docs/decisions/0002-http-stack.md has the reasons and measurements. An idle
