@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
@@ -21,12 +22,16 @@ func TestChangeFollowsThoseAtOtherMembers(t *testing.T) {
 		persistent = `,"instance":{"ip":"10.0.0.1","port":80,"ephemeral":false}`
 	)
 	http := func(method, path string) func(int) { return func(i int) { m.call(i, method, path) } }
-	var grpcDeregistrations []func()
-	for i := range m.members {
-		client := m.connectGRPC(i)
-		grpcDeregistrations = append(grpcDeregistrations, func() {
-			m.callGRPC(client, "PersistentInstanceRequest", `,"type":"deregisterInstance"`+persistent)
-		})
+	// The clients connect just before the change. They answer no probes, so a server would evict them after a long silence.
+	clients := make([]*grpctest.Client, len(m.members))
+	connectAndRegister := func(i int) {
+		for member := range clients {
+			clients[member] = m.connectGRPC(member)
+		}
+		m.call(i, "POST", v1)
+	}
+	deregisterOverGRPC := func(i int) {
+		m.callGRPC(clients[i], "PersistentInstanceRequest", `,"type":"deregisterInstance"`+persistent)
 	}
 	for _, tt := range []struct {
 		name     string
@@ -36,7 +41,7 @@ func TestChangeFollowsThoseAtOtherMembers(t *testing.T) {
 		{"deregistration with v1", http("POST", v1), http("DELETE", v1), "[]"},
 		{"deregistration with v2", http("POST", v2), http("DELETE", v2), "[]"},
 		{"deregistration with 0.9", http("POST", v1), http("GET", "/nacos/v1/ns/api/deRegService?serviceName=orders&ip=10.0.0.1&port=80"), "[]"},
-		{"deregistration with gRPC", http("POST", v1), func(i int) { grpcDeregistrations[i]() }, "[]"},
+		{"deregistration with gRPC", connectAndRegister, deregisterOverGRPC, "[]"},
 		{"a new instance", http("POST", v1), http("PATCH", v1+"&weight=1"), "[1]"},
 		{"weight", http("PUT", v1+"&weight=5"), http("PUT", v1+"&weight=1"), "[1]"},
 		{"address", http("POST", "/rollcall/v1/address/drain?address=10.0.0.1&confirm=true"), http("POST", "/rollcall/v1/address/undrain?address=10.0.0.1"), "[1]"},
