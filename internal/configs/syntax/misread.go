@@ -221,7 +221,7 @@ func misreadNothing(n, key *yaml.Node) (reason phrase.Phrase) {
 	switch {
 	case n.Anchor != "":
 		return phrase.New("yaml-meant-ampersand", "& begins an anchor, so the value is empty; if it is a part of the value, put the value in quotes")
-	case colour.MatchString(comment), word.MatchString(comment) && namesSecret(key):
+	case colour.MatchString(comment), word.MatchString(comment) && secretKey.MatchString(key.Value):
 		return phrase.New("yaml-meant-hash", "# begins a comment, so the value is empty; if it is a part of the value, put the value in quotes")
 	}
 	return reason

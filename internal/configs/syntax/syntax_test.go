@@ -39,6 +39,7 @@ var cases = []struct {
 	{"yaml", "a:\n  - secret\n    - b", "warning 2:5 the next line"},
 	{"yaml", "password: #secret", "warning 1:10 # begins a comment"},
 	{"yaml", "db:\r\n  password: abc #secret\r\n", "warning 2:13 # after a space begins a comment"},
+	{"yaml", "cache-password: #abc", "warning 1:16 # begins a comment"},
 	{"yaml", "db.password: yes", "warning 1:14 Spring reads this as a boolean"},
 	{"yaml", "enabled: yes\nuseToken: on\nport: 80 #http\npassword: a # b\ntoken: a  #b\npwd: ${P} #b\nsalt: a #密码", ""},
 	{"yaml", "a:\n  - x - x\n  - y - z\n  - 10\u00a0km\nb: \u3000\u3000正文\nratio: 0.50\nmode: 0644\npassword: # none\nssl: off", ""},
