@@ -89,7 +89,7 @@ func (s *Scheduler) accept(ctx context.Context, others []start.Backup, cause com
 	for id, number := range numbers {
 		next.Replaces[id] = max(number, l.lastNumbers[id])
 	}
-	if err := s.replaceLine(ctx, p, next, cause, "the present data is confirmed, and its backups go on as the cluster "+next.ID); err != nil {
+	if err := s.leaveLine(ctx, p, next, cause, "the present data is confirmed, and its backups go on as the cluster "+next.ID); err != nil {
 		return "", err
 	}
 	s.log.Warn("the present data is confirmed, and its backups go on under a new ID", "id", next.ID, "before", next.previous())

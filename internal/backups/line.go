@@ -83,6 +83,19 @@ func (s *Scheduler) replaceLine(ctx context.Context, p *place, next Line, cause 
 	return s.deps.Ledger.ReplaceLine(ctx, p.Line.Revision, data, cause, note)
 }
 
+// leaveLine is like replaceLine, but requires only that the ID is still that of p. The leader may store or
+// release a hold of that line at the same time, and a new line ends the hold either way.
+func (s *Scheduler) leaveLine(ctx context.Context, p *place, next Line, cause command.Cause, note string) error {
+	for {
+		err := s.replaceLine(ctx, p, next, cause, note)
+		current := s.currentPlace()
+		if err == nil || current.Line.ID != p.Line.ID || current.Line.Revision == p.Line.Revision {
+			return err
+		}
+		p = current
+	}
+}
+
 // ownCause is the cause of the changes that no operator has asked for.
 func ownCause() command.Cause { return command.Cause{Kind: command.CauseStart, Op: "backups"} }
 

@@ -23,6 +23,8 @@ type notes struct {
 	line Line
 	// hasOldMember makes the log refuse lines.
 	hasOldMember bool
+	// ahead is another change of the line. The log applies it just before the next proposal.
+	ahead *Line
 }
 
 func (m *member) currentSettings() Settings {
@@ -52,6 +54,10 @@ func (m *member) ReplaceLine(_ context.Context, revision uint64, data []byte, _ 
 	defer m.scheduler.SettingsChanged()
 	m.log.mu.Lock()
 	defer m.log.mu.Unlock()
+	if m.log.ahead != nil {
+		m.log.line = *m.log.ahead
+		m.log.ahead = nil
+	}
 	if m.log.hasOldMember || revision != m.log.line.Revision {
 		return errors.New("refused")
 	}
@@ -91,8 +97,9 @@ func standalone(t *testing.T, dir, dataDir, data string) *member {
 	return m
 }
 
-// onOldCopy returns a server with the data of Monday. Its location has a backup of Friday.
-func onOldCopy(t *testing.T) (m *member, dir string) {
+// startingOnOldCopy returns a server with the data of Monday, which has checked its location and is not started yet.
+// The location has a backup of Friday.
+func startingOnOldCopy(t *testing.T) (m *member, dir string) {
 	dir, disk, oldCopy := t.TempDir(), t.TempDir(), t.TempDir()
 	standalone(t, dir, disk, "monday").start(t).stop()
 	must(t, os.CopyFS(oldCopy, os.DirFS(disk)))
@@ -102,6 +109,12 @@ func onOldCopy(t *testing.T) (m *member, dir string) {
 	m.scheduler.Loaded()
 	must(t, m.scheduler.CheckData(t.Context()))
 	m.expectHold(t, true)
+	return m, dir
+}
+
+// onOldCopy is like startingOnOldCopy, but the server runs, and its log has stored the hold.
+func onOldCopy(t *testing.T) (m *member, dir string) {
+	m, dir = startingOnOldCopy(t)
 	m.start(t)
 	pass(interval)
 	m.expect(t, opsv1.BackupsFailing, opsv1.KindServerHolding)
@@ -123,6 +136,32 @@ func TestConfirmationKeepsTheLaterBackups(t *testing.T) {
 			t.Errorf("without data, a server would do %+v", step)
 		}
 	})
+}
+
+func TestRestoreMeetsAnotherChangeOfTheLine(t *testing.T) {
+	friday := &start.Backup{Line: "a", Number: 2}
+	for name, test := range map[string]struct {
+		ahead       Line
+		wantRefusal bool
+	}{
+		"the leader stores the hold": {ahead: Line{Revision: 1, Later: friday}},
+		"the leader finds a clone":   {ahead: Line{Revision: 1, ID: "b", Earlier: []string{"a"}, Foreign: friday}, wantRefusal: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m, _ := startingOnOldCopy(t)
+				m.log.ahead = &test.ahead
+				err := m.scheduler.Restored(t.Context())
+				if refused := err != nil; refused != test.wantRefusal {
+					t.Errorf("Restored = %v, want a refusal: %v", err, test.wantRefusal)
+				}
+				m.expectHold(t, false)
+				if got := m.currentSettings().Line.Foreign; got != test.ahead.Foreign {
+					t.Errorf("the clone is %v, want %v", got, test.ahead.Foreign)
+				}
+			})
+		})
+	}
 }
 
 func TestReleasedWaysEndAHold(t *testing.T) {
