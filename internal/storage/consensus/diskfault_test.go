@@ -1,12 +1,15 @@
 package consensus
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // maxDelay is how long a broken disk of one member may delay changes on the others.
@@ -118,5 +121,66 @@ func TestFullDiskOfMember(t *testing.T) {
 				c.agree(fmt.Sprint(n, i, large), 2)
 			}
 		}
+	})
+}
+
+// TestLeaderWithFullDiskIsNotElectedAgain fills the disk of the leader. The term still fits on that disk, and the
+// leader has all entries, so the others would vote for it.
+func TestLeaderWithFullDiskIsNotElectedAgain(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		c.formEqual("a", "b", "c")
+		large := strings.Repeat("x", 20_000) // a few fill the journal
+		for round := range 8 {
+			full := c.leader()
+			elected := make(chan raft.Observation, 1)
+			observer := raft.NewObserver(elected, false, func(o *raft.Observation) bool { return o.Data == raft.Leader })
+			full.node.raft.RegisterObserver(observer)
+			full.node.logs.file.FailMoves(syscall.ENOSPC)
+			other := c.members["a"]
+			if other == full {
+				other = c.members["b"]
+			}
+			last := ""
+			for i := 0; full.Health() == nil; i++ {
+				last = fmt.Sprint(round, i, large)
+				other.propose(t, last)
+			}
+			if len(elected) > 0 {
+				t.Errorf("round %d: the member with the full disk was elected again", round)
+			}
+			full.node.raft.DeregisterObserver(observer)
+			full.node.logs.file.FailMoves(nil)
+			c.agree(last, 1)
+		}
+	})
+}
+
+// TestAllDisksFull checks that the members elect a leader when there is space again, although the last write of each has failed.
+func TestAllDisksFull(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		c.formEqual("a", "b", "c")
+		for _, m := range c.members {
+			m.node.logs.file.FailMoves(syscall.ENOSPC)
+		}
+		large := strings.Repeat("x", 20_000)
+		for _, m := range c.members {
+			for i := 0; m.Health() == nil; i++ {
+				if i == 100 {
+					t.Fatalf("the disk of %s is not full", m.cfg.ID)
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), maxDelay)
+				_, _ = m.Propose(ctx, fmt.Append(nil, i, large)) // fails once the disks are full
+				cancel()
+			}
+		}
+		for _, m := range c.members {
+			m.node.logs.file.FailMoves(nil)
+		}
+		begun := time.Now()
+		c.members["a"].propose(t, "space again")
+		if took := time.Since(begun); took > maxDelay {
+			t.Errorf("a change took %v, want at most %v", took, maxDelay)
+		}
+		c.agree("space again", 1)
 	})
 }

@@ -16,13 +16,18 @@ const hungAfter = 5 * time.Second
 // current ones. It also lets retries wait, and ends their waits at shutdown. It is safe
 // for concurrent use.
 type diskHealth struct {
-	err     atomic.Pointer[error]
+	failure atomic.Pointer[failedWrite]  // nil if the last write has succeeded
 	since   [2]atomic.Pointer[time.Time] // start of the current write of each kind; nil if there is none
 	writes  atomic.Int64                 // completed writes of entries
 	spent   atomic.Int64                 // their duration in nanoseconds
 	damage  damage
 	stopped chan struct{}
 	once    sync.Once
+}
+
+type failedWrite struct {
+	err error
+	at  time.Time
 }
 
 // writeKind is a kind of write to the log. There is at most one of each at a time, but
@@ -55,17 +60,25 @@ func (d *diskHealth) set(kind writeKind, err error) {
 	d.end(kind)
 	switch {
 	case err != nil:
-		d.err.Store(&err)
-	case d.err.Load() != nil:
-		d.err.Store(nil)
+		d.failure.Store(&failedWrite{err, time.Now()})
+	case d.failure.Load() != nil:
+		d.failure.Store(nil)
 	}
+}
+
+// failedWithin returns the error of the last write if that was less than age ago, and otherwise nil.
+func (d *diskHealth) failedWithin(age time.Duration) error {
+	if failure := d.failure.Load(); failure != nil && time.Since(failure.at) < age {
+		return failure.err
+	}
+	return nil
 }
 
 // get returns the error of the last write, an error if the current write hangs, or
 // nil.
 func (d *diskHealth) get() error {
-	if err := d.err.Load(); err != nil {
-		return *err
+	if failure := d.failure.Load(); failure != nil {
+		return failure.err
 	}
 	return d.hung()
 }

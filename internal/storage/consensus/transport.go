@@ -160,7 +160,13 @@ func withVerifiedCommit(m *raft.AppendEntriesRequest) *raft.AppendEntriesRequest
 // RequestPreVote implements [raft.WithPreVote]. A member that still knows the lost leader
 // refuses. The library would wait for another election timeout then; this asks again until the
 // member has noticed the loss, too, or the election is over.
+//
+// After a failed write, this member asks nobody for standAside. A term still fits on a full disk, so it would
+// be elected and fail again, many times in a row.
 func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if err := t.disk.failedWithin(standAside); err != nil {
+		return err
+	}
 	for end := time.Now().Add(heartbeat); ; time.Sleep(retryPreVote) {
 		*resp = raft.RequestPreVoteResponse{}
 		err := t.NetworkTransport.RequestPreVote(id, target, args, resp)
@@ -200,6 +206,9 @@ const (
 	// that has noticed the loss of the leader later has won its election. If this one asked
 	// during that, both would vote for themselves.
 	retryPreVote = 500 * time.Millisecond
+	// standAside lets the other members elect one of themselves. It must end, because the disks of all members may
+	// have been full, and only a leader's entries show that there is space again.
+	standAside = 5 * heartbeat
 )
 
 // pause waits before the next attempt to send a message to a member. It returns false if
