@@ -82,15 +82,16 @@ test: bin/gotest ## run the quick tests, which need only Go
 # `lint` includes go vet and checks the format, and the tests compare the generated files.
 check: bin/gotest ## run the race detector, the simulations, the linters, a browser and real processes
 	@rm -f $(RECORD)
-	@$(MAKE) --no-print-directory -j 2 -k check-foreground check-background; status=$$?; \
+	@$(MAKE) --no-print-directory -j 4 -k check-foreground check-background; status=$$?; \
 	$(GOTEST) summary && exit $$status
 
 check-foreground:
 	@status=0; for target in test-race test-outside test-memory-limits; do $(MAKE) --no-print-directory $$target || status=1; done; exit $$status
 
-# What does not depend on real time gets the processors while the other tests wait.
+# What does not depend on real time gets the processors while the other tests wait. Three of these run at once, because
+# one alone leaves a processor idle.
 check-background:
-	@nice -n 19 $(MAKE) --no-print-directory -k test-models lint test-packaging lint-python console-check arch tidy-check
+	@nice -n 19 $(MAKE) --no-print-directory -k lint test-models test-packaging lint-python console-check arch tidy-check
 
 # Without the tables of debuggers, nearly a third of the file. Stack traces and profiles
 # keep their names. `make build LDFLAGS=` keeps the tables, for delve and perf.
