@@ -3,8 +3,10 @@
 GO      ?= go
 TOOL    := $(GO) tool -modfile=tools/go.mod
 BIN     := bin/rollcall
-# Compiling the linters takes minutes, so a packaged golangci-lint can be named instead.
-LINT    ?= $(GO) tool -modfile=$(CURDIR)/tools/go.mod golangci-lint
+# Compiling the linters takes minutes, so a packaged golangci-lint can be named instead. Make has its own default for LINT.
+ifneq ($(filter default undefined,$(origin LINT)),)
+LINT := $$($(TOOL) -n golangci-lint)
+endif
 # Time that each fuzz target runs in `make fuzz`.
 FUZZTIME ?= 10s
 # What `make bench` runs, how long and how often, and what it compares with.
@@ -50,23 +52,17 @@ OUTSIDE := deploy examples internal/frontend/console internal/tools/bench test/c
 # Tests also wait, so more packages run than there are processors.
 JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 
-# Compiling is most of the time of the tests, so all checks share three builds: the quick one, the optimized one, and
-# the optimized one with the race detector. Each takes a quarter less without the tables of debuggers and with one
-# thread for each package.
-LEAN := -dwarf=false -c=1
+# Compiling is half of the time of the tests, so all checks share one build, with and without the race detector. It has cheap
+# password hashes, and overwrites the memory of ended requests. It takes a quarter less without the tables of debuggers and with
+# one thread for each package. Linters use it too, and so do tests that build the program.
+test check test-race test-outside test-models test-memory-limits test-packaging test-long golden arch lint api-check: \
+  export GOFLAGS := $(GOFLAGS) -tags=cheaphash,grpcnotrace,poison '-gcflags=all=-dwarf=false -c=1'
 
-# The optimized build has the tags of a release.
-OPTIMIZED := $(GOFLAGS) -tags=grpcnotrace '-gcflags=all=$(LEAN)'
+# Outside a workspace, the modules bench and release would compile and lint this module again.
+WORKSPACE := GOWORK=$(CURDIR)/bin/go.work
 
-# The quick build has cheap password hashes, and overwrites the memory of ended requests. Without optimization and
-# inlining, this module compiles in 30 % less time. Linters use it too, and so do tests that build the program.
-QUICK := $(OPTIMIZED) -tags=cheaphash,grpcnotrace,poison '-gcflags=github.com/rollcall-registry/rollcall/...=$(LEAN) -N -l'
-
-# These arguments of go test take precedence over QUICK.
-RACE := -race '-gcflags=all=$(LEAN)'
-
-test check test-race test-outside test-packaging test-long golden arch lint api-check: export GOFLAGS := $(QUICK)
-test-models test-memory-limits: export GOFLAGS := $(OPTIMIZED)
+bin/go.work: go.mod bench/go.mod release/go.mod
+	@mkdir -p bin && rm -f $@ && $(WORKSPACE) $(GO) work init . bench release
 
 # A larger heap spares the compiler and the linters a sixth of their time.
 test test-race test-outside test-models test-packaging lint api-check: export GOGC := 400
@@ -127,37 +123,37 @@ LONG_TESTS := Scenarios NoRouteTellsOfForbiddenConfigurations ReturningMemberDoe
   UnusedRevisionsAreRemoved RevisionsAgeOnlyWhileInstancesAreWatched ChatsGetDigestsWithinTheirRate
 
 test-race: bin/gotest
-	@$(GOTEST) run $(RACE) -vet=off -timeout 30m -p 3 -parallel 8 -skip '^Test($(shell echo $(LONG_TESTS) | tr ' ' '|'))$$' \
+	@$(GOTEST) run -race -vet=off -timeout 30m -p 3 -parallel 8 -skip '^Test($(shell echo $(LONG_TESTS) | tr ' ' '|'))$$' \
 	  $(call packages,$(OUTSIDE) $(RACELESS) internal/arch)
 
 # The commands and the recordings have tests that `make test` skips. test/cluster runs alone, because starved servers miss
 # their timeouts.
-test-outside: bin/gotest
+test-outside: bin/gotest bin/go.work
 	@$(GOTEST) run -vet=off -timeout 30m -p 2 -parallel 8 ./internal/cli ./test/golden/... \
 	  $(patsubst %,./%/...,$(filter-out test/cluster test/memory,$(OUTSIDE))); status=$$?; \
 	$(GOTEST) run -vet=off -timeout 30m -parallel 4 ./test/cluster || status=1; \
-	cd bench && $(GOTEST) run -vet=off ./... && exit $$status
+	$(WORKSPACE) $(GOTEST) run -vet=off ./bench/... && exit $$status
 
-# These tests count allocations, need real password hashes, or have more seeds and steps than `make test` runs.
+# These tests have more seeds and steps than `make test` runs, or need real password hashes.
 test-models: bin/gotest
-	@$(GOTEST) run -vet=off -timeout 30m -run 'Allocat|^Test(HashCost|MetadataWithJSONInside|Simulation|SiteSimulation|ScenariosOnCluster)$$' \
-	  ./server $(addprefix ./internal/,auth frontend/grpcapi frontend/httpapi/v1 naming/registry problem/detect); status=$$?; \
+	@$(GOTEST) run -vet=off -timeout 30m -run '^Test(Simulation|SiteSimulation|ScenariosOnCluster)$$' ./server ./internal/problem/detect; status=$$?; \
+	$(GOTEST) run -vet=off -tags=grpcnotrace -run '^TestHashCost$$' ./internal/auth || status=1; \
 	$(GOTEST) run -vet=off -timeout 30m ./test/years && exit $$status
 
 test-memory-limits: bin/gotest
 	@$(GOTEST) run -vet=off ./test/memory
 
-test-packaging: bin/gotest
-	@cd release && $(GOTEST) run -vet=off -count=1 -timeout 30m -short ./...
+test-packaging: bin/gotest bin/go.work
+	@$(WORKSPACE) $(GOTEST) run -vet=off -count=1 -timeout 30m -short ./release/...
 
-test-long: bin/gotest ## run all tests with the race detector, real processes and the browser too, and more seeds of the simulations
+test-long: bin/gotest bin/go.work ## run all tests with the race detector, real processes and the browser too, and more seeds of the simulations
 	@rm -f $(RECORD)
-	@$(GOTEST) run $(RACE) -vet=off -timeout 60m -p 2 -parallel 4 $(call packages,test/cluster test/memory internal/arch); status=$$?; \
-	$(GOTEST) run $(RACE) -vet=off -timeout 60m -parallel 4 ./test/cluster || status=1; \
+	@$(GOTEST) run -race -vet=off -timeout 60m -p 2 -parallel 4 $(call packages,test/cluster test/memory internal/arch); status=$$?; \
+	$(GOTEST) run -race -vet=off -timeout 60m -parallel 4 ./test/cluster || status=1; \
 	ROLLCALL_SLOW_TESTS=1 $(GOTEST) run -vet=off -timeout 60m ./test/sdk || status=1; \
-	(cd bench && $(GOTEST) run $(RACE) -vet=off ./...) || status=1; \
-	GOFLAGS="$(OPTIMIZED)" $(GOTEST) run -vet=off -timeout 60m ./internal/problem/detect -run 'ScenariosOnCluster|RandomScenarios' -every 1 -random 300 || status=1; \
-	GOFLAGS="$(OPTIMIZED)" $(GOTEST) run -vet=off -timeout 60m ./server -run Simulation -sim.runs 100 -sim.sites 3 || status=1; \
+	$(WORKSPACE) $(GOTEST) run -race -vet=off ./bench/... || status=1; \
+	$(GOTEST) run -vet=off -timeout 60m ./internal/problem/detect -run 'ScenariosOnCluster|RandomScenarios' -every 1 -random 300 || status=1; \
+	$(GOTEST) run -vet=off -timeout 60m ./server -run Simulation -sim.runs 100 -sim.sites 3 || status=1; \
 	$(GOTEST) summary && exit $$status
 
 golden: ## replay the recordings of real servers
@@ -279,10 +275,8 @@ vet: ## run go vet
 	cd bench && $(GO) vet ./...
 	cd release && $(GO) vet ./...
 
-lint: ## run the linters of .golangci.yml, which check the format, too
-	$(LINT) run
-	cd bench && $(LINT) run
-	cd release && $(LINT) run
+lint: bin/go.work ## run the linters of .golangci.yml, which check the format, too
+	$(WORKSPACE) $(LINT) run ./... ./bench/... ./release/...
 
 lint-python: bin/gotest ## run ruff and mypy on the Python example and the test of the chart
 	@if python3 -c 'import ensurepip' 2>/dev/null; then \

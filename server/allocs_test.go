@@ -47,9 +47,6 @@ func (a allocated) exceeds(b allocated) bool {
 // machine. That time stands still while a socket is open, so a call must not wait for a timer.
 // The race detector would make pools drop entries at random.
 func TestAllocations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make check runs it: allocations are counted in optimized code")
-	}
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" || testing.CoverMode() != "" {
 		t.Skip("the budgets are for linux/amd64, without coverage")
 	}

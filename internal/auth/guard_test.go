@@ -450,9 +450,6 @@ func TestRefusalsAreShort(t *testing.T) {
 
 // Checking a cached session token or a machine token does not allocate.
 func TestChecksDoNotAllocate(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make check runs it: allocations are counted in optimized code")
-	}
 	r := newRig(t)
 	machine := MachinePrefix + NewSecret()
 	apply(t, r.dir, &AddToken{MachineToken{Name: "ci", Hash: HashToken(machine), Grants: []Grant{{"dev:*:*", "r"}}}})

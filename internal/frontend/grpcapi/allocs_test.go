@@ -17,9 +17,6 @@ const (
 // Frequent operations do not allocate more than their limit. The test is not built with the
 // race detector, which makes pools drop entries at random.
 func TestAllocations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make check runs it: allocations are counted in optimized code")
-	}
 	for _, p := range hotPaths() {
 		t.Run(p.name, func(t *testing.T) {
 			got := allocations(t, p)

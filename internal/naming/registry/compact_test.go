@@ -83,9 +83,6 @@ func replicatedRegister() *Register {
 // TestReplicatedAllocations limits what the most frequent command of a cluster allocates:
 // its encoding on one member; the command and its texts on each.
 func TestReplicatedAllocations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make check runs it: allocations are counted in optimized code")
-	}
 	c := replicatedRegister()
 	data, err := EncodeReplicated(c)
 	if err != nil {

@@ -37,9 +37,6 @@ func TestMetadataWithJSONInside(t *testing.T) {
 	if got, _ := m.Get("dubbo.endpoints"); got != `[{"port":20880,"protocol":"dubbo"}]` {
 		t.Errorf("got the endpoints %q", got)
 	}
-	if testing.Short() {
-		t.Skip("make check runs it: allocations are counted in optimized code")
-	}
 	if allocations > 1 {
 		t.Errorf("got %v allocations, want 1", allocations)
 	}

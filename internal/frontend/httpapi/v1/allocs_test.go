@@ -13,9 +13,6 @@ import (
 // TestAllocations limits the allocations of the most frequent requests. It does not run
 // under the race detector, which makes sync.Pool drop items at random.
 func TestAllocations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make check runs it: allocations are counted in optimized code")
-	}
 	for _, tt := range []struct {
 		name, method, target string
 		most                 float64
