@@ -65,8 +65,8 @@ func (c *configConn) publish(content string) {
 	}
 }
 
+// The test is not parallel: beside simulations, its members would be starved and send their listeners away.
 func TestConfigsOverGRPCInCluster(t *testing.T) {
-	t.Parallel()
 	const limit = 1 << 20
 	m := newTeam(t, 3, func(c *Config) { c.GRPCConn.MaxMessageBytes, c.Configs.MaxContent = 4<<10, limit })
 	conns := []*configConn{m.configConn(0), m.configConn(1), m.configConn(2)}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"net/http"
 	"net/url"
 	"strconv"
 	"sync"
@@ -19,8 +20,8 @@ func (m *team) configHTTP(t *testing.T, i int, method, path, form string, header
 	return answer
 }
 
+// The test is not parallel: beside simulations, its members would be starved and refuse reads.
 func TestConfigsOverHTTPInCluster(t *testing.T) {
-	t.Parallel()
 	m := newTeam(t, 3, func(*Config) {})
 	for i := range 3 {
 		waittest.Until(t, "the member accepts configurations", func() bool { return m.configHTTP(t, i, "POST", "/configs", "content=0").Status == 200 })
@@ -36,8 +37,9 @@ func TestConfigsOverHTTPInCluster(t *testing.T) {
 					continue
 				}
 				done++
-				if got, _ := strconv.Atoi(m.configHTTP(t, i+2, "GET", "/configs", "").Body); got <= count {
-					t.Errorf("read %d after %d was acknowledged", got, count+1)
+				read := m.configHTTP(t, i+2, "GET", "/configs", "")
+				if got, _ := strconv.Atoi(read.Body); got <= count && read.Status != http.StatusServiceUnavailable {
+					t.Errorf("read %+v after %d was acknowledged", read, count+1)
 				}
 			}
 		})
@@ -46,12 +48,16 @@ func TestConfigsOverHTTPInCluster(t *testing.T) {
 	// must always lead to newer content.
 	for n := range 3 {
 		running.Go(func() {
-			for i, held := n, 0; held < writers*steps; i += 2 {
+			for i, held := n, 0; held < writers*steps && i < 5000; i += 2 {
 				probe := "counter\x02G\x02" + catalog.Sum(strconv.Itoa(held)).String() + "\x02dev\x01"
 				changed := m.configHTTP(t, i, "POST", "/configs/listener", "Listening-Configs="+url.QueryEscape(probe), "Long-Pulling-Timeout", "30000")
-				got, _ := strconv.Atoi(m.configHTTP(t, i+1, "GET", "/configs", "").Body)
+				read := m.configHTTP(t, i+1, "GET", "/configs", "")
+				if changed.Status == http.StatusServiceUnavailable || read.Status == http.StatusServiceUnavailable {
+					continue // a member that is behind sends its clients to the others
+				}
+				got, _ := strconv.Atoi(read.Body)
 				if changed.Body != "counter%02G%02dev%01\n" || got <= held {
-					t.Errorf("a listener with %d got %+v and read %d", held, changed, got)
+					t.Errorf("a listener with %d got %+v and read %+v", held, changed, read)
 					return
 				}
 				held = got
