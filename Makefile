@@ -120,7 +120,7 @@ LONG_TESTS := Scenarios NoRouteTellsOfForbiddenConfigurations ReturningMemberDoe
   StepOfOneClockIsIgnored FollowerRestoredFromAnotherSite RefusedPublishNamesItsCause Access \
   LiveClientOutlastsItsMember ClusterTimeFollowsMostMachines FullStoreKeepsWorking BurstsOfLargeCommands \
   WrongSecretIsNoLostQuorum WipedFoundersAwaitStoppedSurvivors MembersThatAreWipedInTurnStartAnew \
-  UnusedRevisionsAreRemoved RevisionsAgeOnlyWhileInstancesAreWatched ChatsGetDigestsWithinTheirRate
+  UnusedRevisionsAreRemoved RevisionsAgeOnlyWhileInstancesAreWatched ChatsGetDigestsWithinTheirRate ClockIsSetBack ListIsLimited
 
 test-race: bin/gotest
 	@$(GOTEST) run -race -vet=off -timeout 30m -p 3 -parallel 8 -skip '^Test($(shell echo $(LONG_TESTS) | tr ' ' '|'))$$' \
