@@ -339,3 +339,46 @@ func TestStateOfRelease4(t *testing.T) {
 		t.Fatalf("got %+v, want a critical incident", r)
 	}
 }
+
+// loadStopOfRelease4 returns a world with what v0.4.0 saves some time after a stop, and some time after the last demand.
+func loadStopOfRelease4(t *testing.T, sinceStop, sinceDemand int64) *world {
+	w := newWorld()
+	last := fmt.Sprintf(`{"how":"deregistered","at":%d}`, w.time-sinceStop)
+	state := fmt.Sprintf(`{"now":%[1]d,
+		"apps":[{"key":{"namespace":"public","group":"g","name":"orders"},"provides":[{"service":"orders"}],
+			"incident":{"app":{},"since":1,"bad":%[2]d,"failures":1,"state":2,"last":%[3]s,
+				"entries":[{"service":"orders","state":2,"last":%[3]s,"lastBad":%[1]d}]}}],
+		"services":[{"key":{"ns":"public","group":"g","service":"orders"},"clusters":[{"name":"c","app":"orders","last":%[3]s}],
+			"demands":[{"at":%[4]d,"caller":{"connection":7,"since":1}}]}]}`,
+		w.time, sinceStop, last, w.time-sinceDemand)
+	var err error
+	if w.Judge, err = Load([]byte(state)); err != nil {
+		t.Fatal(err)
+	}
+	w.sync()
+	return w
+}
+
+// v0.4.0 counts neither the time without an instance nor that of the callers. An upgrade must not restart them.
+func TestOutageOfRelease4KeepsItsTime(t *testing.T) {
+	w := loadStopOfRelease4(t, 4*minute, 30*second)
+	caller := Caller{Connection: 8, Since: w.time} // it has moved to another member
+	for down := 4*minute + second; down < 6*minute; down += second {
+		w.RecordDemand(&Demand{Service: serviceNamed("orders"), At: w.time, Caller: caller})
+		in := w.pass(second).Incidents[0]
+		if in.DownTime != down {
+			t.Fatalf("the time without an instance is %d ms, want %d", in.DownTime, down)
+		}
+		isCritical := in.Severity == problem.Critical
+		if isCritical && down < criticalTime || !isCritical && down > criticalTime+5*second {
+			t.Fatalf("the severity after %d ms is %s", down, in.Severity)
+		}
+	}
+}
+
+func TestOutageOfRelease4WithoutCallersStaysAWarning(t *testing.T) {
+	w := loadStopOfRelease4(t, 7*minute, 4*minute)
+	if r := w.pass(second); len(r.Incidents) != 1 || r.Incidents[0].Severity != problem.Warning {
+		t.Fatalf("got %+v, want a warning", r)
+	}
+}

@@ -10,8 +10,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-
-	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
 // savedState is what a judge saves. It leaves out the registrations, which [Judge.Sync] reads again.
@@ -133,7 +131,6 @@ func (j *Judge) loadApp(a *app) bool {
 	}
 	j.apps[a.Key] = a
 	a.needsRound = true
-	a.Incident.addSeverities()
 	for _, p := range a.Provides {
 		p.app = a
 		p.service = j.services[a.serviceKey(p.Service)]
@@ -158,6 +155,9 @@ func (j *Judge) loadApp(a *app) bool {
 			j.departed++
 		}
 	}
+	if a.Incident != nil && a.Incident.Severity == "" {
+		j.completeRelease4(a)
+	}
 	return true
 }
 
@@ -168,21 +168,4 @@ func (in *Incident) isWhole() bool {
 	}
 	isBroken := func(e *Entry) bool { return e == nil || e.Last == nil }
 	return in.Last != nil && len(in.Entries) > 0 && !slices.ContainsFunc(in.Entries, isBroken) && !slices.Contains(in.Suspects, nil)
-}
-
-// addSeverities completes an incident that v0.4.0 has saved, whose severities follow from the states. It may be nil.
-func (in *Incident) addSeverities() {
-	if in == nil || in.Severity != "" {
-		return
-	}
-	severityOf := func(s State) problem.Severity {
-		if s >= Gone {
-			return problem.Critical
-		}
-		return problem.Warning
-	}
-	in.Severity = severityOf(in.State)
-	for _, e := range in.Entries {
-		e.Severity = severityOf(e.State)
-	}
 }
