@@ -237,6 +237,8 @@ func (c *cluster) meet(ctx context.Context) (founders []meeting, cluster string,
 		m, err := c.meetOne(limited, address)
 		cancel()
 		switch {
+		case errors.Is(err, peer.ErrTooOld):
+			faults = err // it names the member, and ends the start
 		case err != nil:
 			c.noteRefusal(err)
 			faults = errors.Join(faults, fmt.Errorf("%s: %w", address, err))

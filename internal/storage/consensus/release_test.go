@@ -77,7 +77,12 @@ func requiring(cfg Config) Config {
 func TestNewServerDoesNotJoinATooOldCluster(t *testing.T) {
 	bubble(t, func(t *testing.T, c *trio) {
 		c.startReleased(t, "old", v030)
-		wantError(t, "start", c.start(c.config("a", at("old"))).endedSoon(t), "upgrade all members to v0.4.0 first")
+		c.startReleased(t, "other", v030)
+		err := c.start(c.config("a", at("old"), at("other"))).endedSoon(t)
+		wantError(t, "start", err, "upgrade all members to v0.4.0 first")
+		if strings.Count(err.Error(), "upgrade all members") > 1 {
+			t.Errorf("the error repeats its advice: %v", err)
+		}
 	})
 }
 
