@@ -102,8 +102,7 @@ func (l *Log) results(proposed []consensus.Proposed) []command.Result {
 		if result, ok := p.Result.(command.Result); ok && p.Err == nil {
 			results[i] = result
 		} else if unknown, ok := errors.AsType[*consensus.UnknownCommandError](p.Err); ok {
-			l.logger.Warn("a change was not proposed", "err", unknown)
-			results[i].Err = command.Refuse(command.Unavailable, "", "", "%v", unknown)
+			results[i].Err = l.Unavailable(unknown)
 		} else {
 			results[i].Pending = true
 		}
@@ -124,7 +123,8 @@ func (l *Log) Unavailable(err error) error {
 		refusal.Uncertain = true
 		return refusal
 	case errors.As(err, &unknown):
-		why = phrase.Of(unknown)
+		l.logger.Warn("a change was not proposed", "err", unknown)
+		return command.Refuse(command.Unavailable, "", "", "%v", unknown)
 	case ownFault(err) != "":
 		why = phrase.Plain(ownFault(err))
 	case errors.Is(err, consensus.ErrNoLeader) && l.IsClustered():

@@ -65,6 +65,15 @@ func TestFaultsOfTheLogAreRefusals(t *testing.T) {
 	}
 }
 
+// During an upgrade, only the new commands are refused.
+func TestUnknownCommandIsNoFaultOfTheStorage(t *testing.T) {
+	l := &Log{logger: slog.New(slog.DiscardHandler)}
+	got := l.Unavailable(&consensus.UnknownCommandError{Command: "new"}).Error()
+	if strings.Contains(got, "cannot be changed") || !strings.Contains(got, "upgrade or remove that member") {
+		t.Errorf("got %q, want only the advice about the member", got)
+	}
+}
+
 func TestMemberNamesTheCommandsOfAllDomains(t *testing.T) {
 	peertest.InVirtualTime(t, func(t *testing.T) {
 		table := newTable("", "", "")
