@@ -65,7 +65,7 @@ func (c *configConn) publish(content string) {
 	}
 }
 
-// The test is not parallel: beside simulations, its members would be starved and send their listeners away.
+// The test is not parallel: beside other tests, its members may be starved and send their listeners away.
 func TestConfigsOverGRPCInCluster(t *testing.T) {
 	const limit = 1 << 20
 	m := newTeam(t, 3, func(c *Config) { c.GRPCConn.MaxMessageBytes, c.Configs.MaxContent = 4<<10, limit })

@@ -20,7 +20,7 @@ func (m *team) configHTTP(t *testing.T, i int, method, path, form string, header
 	return answer
 }
 
-// The test is not parallel: beside simulations, its members would be starved and refuse reads.
+// The test is not parallel: beside other tests, its members may be starved and refuse reads.
 func TestConfigsOverHTTPInCluster(t *testing.T) {
 	m := newTeam(t, 3, func(*Config) {})
 	for i := range 3 {
