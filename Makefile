@@ -112,7 +112,9 @@ run: ## run a server in this folder (ARGS="--listen 127.0.0.1:0")
 # one goroutine, or make one call after another to a server.
 RACELESS := api/opsv1 cmd/rollcall internal/cli internal/configs/catalog internal/configs/sqldump internal/configs/syntax \
   $(addprefix internal/frontend/httpapi/,account configops javajson legacy ops v2 v3 values) internal/frontend/manual \
-  internal/naming/registry internal/problem/judge test/golden test/years
+  $(addprefix client/internal/,outcome version wire) $(addprefix internal/configs/,archive folder initial) \
+  $(addprefix internal/,application backoff cmdline command paging phrase start textfile textvalue wildcard) \
+  internal/naming/registry internal/problem/judge test/golden test/gotest test/years
 
 # These tests move much data or let hours pass, which takes minutes with the race detector. Shorter tests run the same
 # goroutines.
