@@ -21,8 +21,8 @@ import (
 // fail, no durable change may be lost, and a session of the old version must last. Configurations
 // can be published all the time.
 func TestRollingUpgrade(t *testing.T) {
-	t.Parallel()
 	released := processtest.BuildReleased(t)
+	t.Parallel()
 	members := prepareMembers(t, 3)
 	for _, m := range members {
 		m.Binary = released
@@ -67,8 +67,8 @@ func TestRollingUpgrade(t *testing.T) {
 // TestGoBack follows the steps of the manual for a cluster that returns to the released version,
 // first during an upgrade and then after it.
 func TestGoBack(t *testing.T) {
-	t.Parallel()
 	released := processtest.BuildReleased(t)
+	t.Parallel()
 	members := prepareMembers(t, 3)
 	for _, m := range members {
 		m.Binary = released

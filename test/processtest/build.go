@@ -17,6 +17,8 @@ func Build(t testing.TB) string {
 
 // BuildReleased builds the latest release from the history of the repository and returns the path
 // of the binary. It skips the test if that commit is missing, as in a shallow clone.
+//
+// Call it before t.Parallel. Builds that run at the same time each compile the whole release.
 func BuildReleased(t testing.TB) string {
 	t.Helper()
 	root := moduleRoot(t)
