@@ -63,16 +63,13 @@ func (r skewedRig) wantUndo(what string, since time.Time, want string) {
 }
 
 func TestVersionAfterOneInTheFutureHasTheTrueTime(t *testing.T) {
-	for oldMember, ahead := range map[bool]time.Duration{false: 0, true: 8*time.Hour - time.Minute} {
-		withClock(t, func(r skewedRig) {
-			r.log.OldMember.Store(oldMember) // it would apply the write differently
-			r.publishAt(8*time.Hour, "a", "1")
-			r.publishAt(0, "a", "2")
-			if got := time.Until(time.UnixMilli(r.Peek(key("a")).Current.At)); got != ahead {
-				r.t.Errorf("with an old member: %v: the version is dated %v ahead, want %v", oldMember, got, ahead)
-			}
-		})
-	}
+	withClock(t, func(r skewedRig) {
+		r.publishAt(8*time.Hour, "a", "1")
+		r.publishAt(0, "a", "2")
+		if got := time.Until(time.UnixMilli(r.Peek(key("a")).Current.At)); got != 0 {
+			r.t.Errorf("the version is dated %v ahead", got)
+		}
+	})
 }
 
 func TestRollbackAfterTheClockWasAhead(t *testing.T) {

@@ -44,12 +44,6 @@ func (s *Store) RemoveUnusedRevisions(ctx context.Context, inUse func() (revisio
 			return
 		case <-ticker.C:
 		}
-		// Members of v0.4.0 do not know the command; remove that check in v0.6.0.
-		if s.log.CheckCommand(catalog.AgeRevisionsName) != nil {
-			watched = 0
-			clear(named)
-			continue
-		}
 		revisions, known := inUse()
 		if !known {
 			continue

@@ -78,7 +78,7 @@ func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error)
 	w := &catalog.Write{
 		At: s.opts.Now().UnixMilli(), Author: r.Author, Message: r.Message, Changes: r.Changes, Adopt: r.Adopt,
 	}
-	w.SetBack = s.followsFutureVersion(w) && s.log.CheckCommand(catalog.SetBackWrite) == nil
+	w.SetBack = s.followsFutureVersion(w)
 	if err := s.setLimits(w, size); err != nil {
 		return nil, err
 	}

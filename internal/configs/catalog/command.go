@@ -17,7 +17,6 @@ const CommandPrefix = "config/"
 // RevisedWrite is the name of a [Write] in the log.
 const RevisedWrite = "config/write-2"
 
-// The names of the commands that members of v0.4.0 do not know. Remove the checks for them in v0.6.0.
 const (
 	// SetBackWrite is the name of a [Write] that has SetBack set.
 	SetBackWrite = "config/write-3"

@@ -19,8 +19,6 @@ type Log struct {
 	Clustered, Cut atomic.Bool
 	// SyncFails makes only sync fail.
 	SyncFails atomic.Bool
-	// OldMember makes the log report a member of v0.4.0. Remove in v0.6.0.
-	OldMember atomic.Bool
 
 	mu    sync.Mutex
 	state *configs.State
@@ -67,12 +65,7 @@ func (l *Log) IsLeader() bool { return !l.Cut.Load() }
 func (l *Log) IsClustered() bool { return l.Clustered.Load() }
 
 // CheckCommand implements [configs.Log].
-func (l *Log) CheckCommand(name string) error {
-	if l.OldMember.Load() && (name == catalog.SetBackWrite || name == catalog.AgeRevisionsName) {
-		return errors.New("a member is old")
-	}
-	return nil
-}
+func (l *Log) CheckCommand(string) error { return nil }
 
 // Publish stores a content and returns its version.
 func Publish(t testing.TB, store *configs.Store, key catalog.Key, content string) *catalog.Version {
