@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -69,12 +68,10 @@ func (c ClusterConfig) security() (*peer.Security, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cluster-secret-file: %w", err)
 		}
-		// The bytes of the file stay the secret if only the encoding makes it long enough. Members before v0.4.0
-		// always use them, and the fallback lets this one recognize them; remove the fallback in v0.6.0.
+		// The bytes of the file stay the secret if only the encoding makes it long enough.
 		s.Secret = raw
-		if len(key) >= peer.MinSecret && !bytes.Equal(key, raw) {
+		if len(key) >= peer.MinSecret {
 			s.Secret = key
-			s.Fallback = raw
 		}
 	}
 	if c.Cert != "" {

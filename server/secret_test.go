@@ -7,8 +7,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/textfile/textfiletest"
 )
 
-// All forms of a secret file give the same secret. Members of earlier versions use the bytes of
-// the file, so these stay valid.
+// All forms of a secret file give the same secret. The bytes of the file are the secret if only
+// their encoding makes them long enough.
 func TestFormsOfClusterSecret(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{strings.Repeat("s", 64) + "\nsecond-line", strings.Repeat("s", 30)} {
@@ -22,8 +22,8 @@ func TestFormsOfClusterSecret(t *testing.T) {
 				}
 			case err != nil:
 				t.Errorf("%s: %v", name, err)
-			case len(text) >= 32 && string(s.Secret) != text, string(s.Secret) != raw && string(s.Fallback) != raw:
-				t.Errorf("%s: the secrets of %q are %q and %q", name, content, s.Secret, s.Fallback)
+			case len(text) >= 32 && string(s.Secret) != text, len(text) < 32 && string(s.Secret) != raw:
+				t.Errorf("%s: the secret of %q is %q", name, content, s.Secret)
 			}
 		}
 	}

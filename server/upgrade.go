@@ -8,9 +8,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
 
-// requiredCommand is a command of the log that came with the previous release, v0.4.0. Later releases announce
-// versions of the protocol of their own. Remove in v0.6.0.
-const requiredCommand = "settings/record"
+// requiredCommand is a command of the log that came with [consensus.PreviousRelease]. The record of a stopped member
+// has no protocol version, so its commands tell whether the member is too old.
+const requiredCommand = "change-instances"
 
 // checkSkippedRelease returns an error if this member skips a release while others still run the old one. It
 // runs before the data directory is migrated, so that the old release can start again.

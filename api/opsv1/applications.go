@@ -233,7 +233,7 @@ type AddressChange struct {
 	// the action has ended. A dry run lacks the mark that it would add.
 	Maintenance []Maintenance `json:"maintenance,omitempty"`
 	Ended       []Maintenance `json:"ended,omitempty"`
-	// AsWeight is true if the drain has only set the weight to 0, because a member of v0.4.0 is in the cluster.
+	// AsWeight is true if the drain has only set the weight to 0, which v0.5.0 does during an upgrade from v0.4.0.
 	// Dubbo ignores that weight.
 	AsWeight bool `json:"asWeight,omitempty"`
 	// OtherPorts are available ports of the same application and machine that may belong to the process. The server

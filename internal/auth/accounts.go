@@ -17,9 +17,6 @@ type Log interface {
 	// Propose returns Value and Err of the [command.Result] when the command is stored and
 	// applied, or why it cannot be stored. If ctx ends first, the command may still take effect.
 	Propose(ctx context.Context, data []byte) (any, error)
-	// CheckCommand returns nil if all members of the cluster can apply commands of a name. It must not
-	// block.
-	CheckCommand(name string) error
 	// SyncOthers waits until the other members that answer have applied all commands.
 	SyncOthers(ctx context.Context)
 }
@@ -55,9 +52,6 @@ func (a *Accounts) propose(ctx context.Context, cause command.Cause, c Command) 
 	a.log.SyncOthers(ctx)
 	return nil
 }
-
-// allKnow reports whether all members can apply c.
-func (a *Accounts) allKnow(c Command) bool { return a.log.CheckCommand(logCommands.NameOf(c)) == nil }
 
 // commit makes a change on this member; the others follow.
 func (a *Accounts) commit(ctx context.Context, cause command.Cause, c Command) error {
@@ -219,7 +213,7 @@ func (a *Accounts) DropRole(ctx context.Context, cause command.Cause, role, user
 
 // AddPermission adds a permission to a role.
 func (a *Accounts) AddPermission(ctx context.Context, cause command.Cause, p Permission) error {
-	if err := a.checkResource(p.Resource); err != nil {
+	if err := checkText("resource", p.Resource, maxPattern); err != nil {
 		return err
 	}
 	if slices.Contains(a.mapped, p.Role) {
@@ -262,7 +256,7 @@ func (a *Accounts) CreateToken(ctx context.Context, cause command.Cause, name st
 		return "", MachineToken{}, &Error{Reason: Invalid, Field: "grants", Text: "a token needs at least one permission, such as r on public:*:*"}
 	}
 	for _, g := range grants {
-		if err := a.checkResource(g.Resource); err != nil {
+		if err := checkText("resource", g.Resource, maxPattern); err != nil {
 			return "", MachineToken{}, err
 		}
 	}

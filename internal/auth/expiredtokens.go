@@ -51,8 +51,8 @@ func (a *Accounts) RemoveExpiredTokens(ctx context.Context, isLeader func() bool
 		case <-ticker.C:
 		}
 		c := &DropExpiredTokens{Before: clock.Now().Add(-expiredTokenLife).UnixMilli()}
-		// Members of v0.4.0 do not know the command; remove that check in v0.6.0. A follower loses the tokens with its next copy.
-		if !isLeader() || !a.allKnow(c) || a.isReadOnly(c) || !slices.ContainsFunc(a.MachineTokens(), c.concerns) {
+		// A follower loses the tokens with its next copy.
+		if !isLeader() || a.isReadOnly(c) || !slices.ContainsFunc(a.MachineTokens(), c.concerns) {
 			continue
 		}
 		// The log reports its failures, and the next round tries again.

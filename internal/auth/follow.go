@@ -37,18 +37,6 @@ func (d *Directory) Shared() *Shared {
 	return s
 }
 
-// drainCommand came with [KindDrain]. Members of v0.4.0 know neither. Remove in v0.6.0.
-const drainCommand = "change-instances"
-
-// checkResource returns an error if a text cannot be the resource of a new permission.
-func (a *Accounts) checkResource(resource string) error {
-	p, err := parsePattern(resource)
-	if err == nil && p.kinds == 1<<KindDrain && a.log.CheckCommand(drainCommand) != nil {
-		return refuse(Invalid, "the permission to drain needs all members of the cluster to be upgraded; `rollcall members` shows their versions")
-	}
-	return checkText("resource", resource, maxPattern)
-}
-
 // Following says which accounts are read-only because they come from another site.
 type Following struct {
 	// Primary describes the site at which accounts can be changed. If it is empty, all are writable.

@@ -412,7 +412,6 @@ func (l directLog) Propose(_ context.Context, data []byte) (any, error) {
 	return nil, StateMachine{l.dir, func(Change) {}}.Apply(data, 0, 0).Err
 }
 
-func (directLog) CheckCommand(string) error  { return nil }
 func (directLog) SyncOthers(context.Context) {}
 
 // Concurrent failed logins are limited like consecutive ones.

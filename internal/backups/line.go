@@ -99,8 +99,7 @@ func (s *Scheduler) leaveLine(ctx context.Context, p *place, next Line, cause co
 // ownCause is the cause of the changes that no operator has asked for.
 func ownCause() command.Cause { return command.Cause{Kind: command.CauseStart, Op: "backups"} }
 
-// suspicion makes one member hold until the leader has decided, and while members of v0.4.0 keep the log
-// from storing that decision. Remove the second case in v0.6.0.
+// suspicion makes one member hold until the leader has decided.
 type suspicion struct {
 	line  string // the [Line.ID] that it concerns
 	later start.Backup

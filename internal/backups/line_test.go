@@ -21,8 +21,8 @@ type notes struct {
 	mu   sync.Mutex
 	last lastNumber
 	line Line
-	// hasOldMember makes the log refuse lines.
-	hasOldMember bool
+	// refusesLines makes the log refuse lines.
+	refusesLines bool
 	// ahead is another change of the line. The log applies it just before the next proposal.
 	ahead *Line
 }
@@ -58,7 +58,7 @@ func (m *member) ReplaceLine(_ context.Context, revision uint64, data []byte, _ 
 		m.log.line = *m.log.ahead
 		m.log.ahead = nil
 	}
-	if m.log.hasOldMember || revision != m.log.line.Revision {
+	if m.log.refusesLines || revision != m.log.line.Revision {
 		return errors.New("refused")
 	}
 	m.log.line = DecodeLine(revision+1, data)
@@ -200,12 +200,12 @@ func TestHoldOutlastsTheLocation(t *testing.T) {
 }
 
 func TestLeaderDecidesAboutAHold(t *testing.T) {
-	for name, hasOldMember := range map[string]bool{"upgraded": false, "beside v0.4.0": true} {
+	for name, refusesLines := range map[string]bool{"stored": false, "refused by the log": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				dir := t.TempDir()
 				m := newMember(t, dir, "a").start(t)
-				oldCopy := &notes{last: m.scheduler.readLastNumber(), hasOldMember: hasOldMember}
+				oldCopy := &notes{last: m.scheduler.readLastNumber(), refusesLines: refusesLines}
 				set(m, &m.data, "friday")
 				pass(2 * interval)
 				m.stop()

@@ -80,7 +80,7 @@ func (s *Scheduler) answerPrediction(context.Context, []byte) ([]byte, error) {
 }
 
 // collectPredictions returns the predictions of all members. complete is false if one is missing, as that of
-// a member that is down or runs v0.4.0. The last result then stays.
+// a member that is down. The last result then stays.
 func (s *Scheduler) collectPredictions(ctx context.Context, line string) (all []start.Prediction, complete bool) {
 	all = []start.Prediction{s.ownPrediction().Prediction}
 	if s.deps.Others == nil {

@@ -23,7 +23,7 @@ import (
 func FuzzHeard(f *testing.F) {
 	lease := registry.Lease{Service: ordersKey(), Instance: registry.InstanceKey{IP: "10.0.0.7", Port: 80, Cluster: "DEFAULT"}}
 	for _, libraries := range []bool{false, true} {
-		body, err := json.Marshal(question{Leases: []askedLease{{Lease: lease, Overdue: 500}, {}}, Details: true, Libraries: libraries})
+		body, err := json.Marshal(question{Leases: []askedLease{{Lease: lease, Overdue: 500}, {}}, Libraries: libraries})
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -55,7 +55,7 @@ func FuzzHeard(f *testing.F) {
 func FuzzCalls(f *testing.F) {
 	lease := registry.Lease{Service: ordersKey(), Instance: registry.InstanceKey{IP: "10.0.0.7", Port: 80, Cluster: "DEFAULT"}}
 	for _, message := range []any{
-		question{Leases: []askedLease{{Lease: lease, Overdue: 500}}, Details: true, Libraries: true},
+		question{Leases: []askedLease{{Lease: lease, Overdue: 500}}, Libraries: true},
 		question{To: "a", Leases: []askedLease{{Lease: lease}}},
 		[]string{"client", "b:8848"},
 		[]udpSubscriber{{Service: ordersKey(), Address: netip.MustParseAddrPort("10.0.0.8:5000"), Agent: "Nacos-Java-Client:v1.4.1"}},

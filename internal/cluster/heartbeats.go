@@ -21,8 +21,6 @@ type question struct {
 	// receiver then forwards the question, once.
 	To     string       `json:"to,omitempty"`
 	Leases []askedLease `json:"leases"`
-	// Details is always true, because members of v0.4.0 answer in an older form without it. Remove in v0.6.0.
-	Details bool `json:"details,omitempty"`
 	// Libraries asks for [heartbeats].FailFast.
 	Libraries bool `json:"libraries,omitempty"`
 }

@@ -95,7 +95,7 @@ func (t *LeaderTasks) expireLeases(ctx context.Context, members []Member, leases
 // leases for which one of them reports [failsFast], and returns the members that answered.
 func (t *LeaderTasks) collect(ctx context.Context, members, ask []Member, leases []registry.Lease, failFast []bool) (answered []Member) {
 	before := t.clock.Now().Lease
-	q := question{Leases: make([]askedLease, len(leases)), Details: true, Libraries: before < t.gaps.hungUntil}
+	q := question{Leases: make([]askedLease, len(leases)), Libraries: before < t.gaps.hungUntil}
 	for i, l := range leases {
 		q.Leases[i] = askedLease{Lease: l, Overdue: t.overdue.get(l).Milliseconds()}
 	}

@@ -19,13 +19,13 @@ import (
 
 // The paths of the calls about time. Their times are milliseconds since the Unix epoch.
 const (
-	// callTime asks a member for the revision time of the cluster. With the body withAhead, a space and
-	// [command.Instant].Ahead follow. Members of v0.4.0 neither send that body nor read it; remove their form in v0.6.0.
+	// callTime asks a member for the revision time of the cluster, followed by a space and [command.Instant].Ahead.
 	callTime = "time"
 	// callSyncClock makes a member adopt the leader's time, and returns the clock of its machine.
 	callSyncClock = "sync"
 )
 
+// withAhead is the body without which members of v0.5.0 leave Ahead out of their answer. Remove in v0.7.0.
 const withAhead = "ahead"
 
 const (
@@ -312,14 +312,11 @@ func (s *TimeSync) ask(ctx context.Context, id, path string, timeout time.Durati
 }
 
 // answerClusterTime handles [callTime].
-func (s *TimeSync) answerClusterTime(_ context.Context, body []byte) ([]byte, error) {
+func (s *TimeSync) answerClusterTime(context.Context, []byte) ([]byte, error) {
 	if !s.started.Load() || !s.synced.Load() {
 		return nil, errors.New("this member has not set its clock yet")
 	}
 	now := s.Clock.Now()
-	if string(body) != withAhead {
-		return strconv.AppendInt(nil, now.RevisionTime(), 10), nil
-	}
 	return fmt.Appendf(nil, "%d %d", now.RevisionTime(), now.Ahead), nil
 }
 

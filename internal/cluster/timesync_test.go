@@ -89,16 +89,6 @@ func TestRevisionsRiseWhileTheWallTimeGoesBack(t *testing.T) {
 	})
 }
 
-// Members of v0.4.0 ask without a body, and take their revisions from the answer.
-func TestOldMembersGetTheRevisionTime(t *testing.T) {
-	s := &TimeSync{Clock: &stoppedClock{wall: 1000, ahead: 500}}
-	s.started.Store(true)
-	s.synced.Store(true)
-	if answer, err := s.answerClusterTime(t.Context(), nil); string(answer) != "1500" || err != nil {
-		t.Errorf("the answer is %q, %v, want 1500", answer, err)
-	}
-}
-
 func TestNewLeaderPassesTheLatestRevision(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *testCluster) {
 		// The change stands for one of an earlier leader whose time was ahead.

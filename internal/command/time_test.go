@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Members of v0.4.0 take revisions from the member "Wall", and ignore "Ahead".
+// The logs of all releases have the revision time in the member "Wall".
 func TestStoredInstant(t *testing.T) {
 	for want, instant := range map[string]Instant{
 		`{"Wall":1000,"Lease":7}`:             {Wall: 1000, Lease: 7},

@@ -52,9 +52,6 @@ func (s *State) replaceLine(c *replacement) error {
 
 // ReplaceLine stores data, which is JSON, as the line that follows the one with a revision. The history gets note.
 func (k *Keeper) ReplaceLine(ctx context.Context, revision uint64, data []byte, cause command.Cause, note string) error {
-	if err := k.deps.Log.CheckCommand(commandLine); err != nil { // for members of v0.4.0; remove in v0.6.0
-		return command.Refuse(command.Unavailable, "", "", "upgrade all members first: %v", err)
-	}
 	c := replacement{Name: commandLine, Line: storedLine{Revision: revision + 1, Data: data}, At: k.deps.Now(), Cause: cause, Note: note}
 	encoded, err := json.Marshal(c)
 	if err != nil {

@@ -92,8 +92,6 @@ type Plan struct {
 	// Mark is the mark that is added, or nil. Ends are the marks that end.
 	Mark *registry.Mark
 	Ends []*registry.Mark
-	// AsWeight is true if a drain only sets the weight to 0, because a member of v0.4.0 is in the cluster. Remove in v0.6.0.
-	AsWeight bool
 	// OtherPorts may belong to the process that is taken out of traffic, but the plan leaves them alone.
 	OtherPorts []int32
 
@@ -219,12 +217,8 @@ func (c *Core) newPlan(ctx context.Context, order Order) (*Plan, error) {
 	if err := c.syncBefore(ctx, comparing); err != nil {
 		return nil, err
 	}
-	isOld := c.hasOldMember()
-	if isOld && (order.Action == Maintain || order.For != 0) {
-		return nil, needsUpgrade()
-	}
 	now, err := c.wallTime(ctx)
-	return &Plan{order: order, at: now, AsWeight: isOld && order.Action == Drain}, err
+	return &Plan{order: order, at: now}, err
 }
 
 // addTargets adds the changes of instances to a plan.
@@ -263,10 +257,8 @@ func (c *Core) ifListed(key registry.ServiceKey, change registry.OverrideChange)
 // or nil if it is gone.
 func (p *Plan) changeOf(t Target, registered *registry.Instance) *Change {
 	switch action := p.order.Action; {
-	case action == Drain && !p.AsWeight:
+	case action == Drain:
 		return &Change{Drain: &registry.Drain{Since: p.at, Until: limitAfter(p.at, p.order.For)}}
-	case action == Drain && t.Instance.Weight > 0:
-		return &Change{Weight: new(0.0)}
 	case action == Undrain:
 		return &Change{Undrain: true}
 	case action == Disable && t.Instance.Enabled:

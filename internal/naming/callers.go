@@ -122,7 +122,7 @@ func (c *Core) CountUndrained(ctx context.Context, plan *Plan) (count int, err e
 	}
 	for _, t := range plan.Targets() {
 		now := c.instance(t.Service, t.Instance.Key())
-		if now != nil && !now.Drained && (now.Weight > 0 || !plan.AsWeight) {
+		if now != nil && !now.Drained {
 			count++
 		}
 	}

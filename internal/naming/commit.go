@@ -5,7 +5,6 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // ifRegistered returns a change that the log applies only while its instance is registered. A change that overlaps
@@ -25,9 +24,6 @@ func (c *Core) ifRegistered(key registry.ServiceKey, change registry.OverrideCha
 func (c *Core) commit(ctx context.Context, cmd *registry.ChangeInstances) error {
 	if len(cmd.Changes) == 0 && cmd.SetMark == nil && len(cmd.EndMarks) == 0 {
 		return nil
-	}
-	if c.hasOldMember() {
-		return c.commitForOldMembers(ctx, cmd)
 	}
 	var unjudged []registry.InstanceChange
 	for _, e := range cmd.Changes {
@@ -50,30 +46,6 @@ func (c *Core) undoForDeparted(ctx context.Context, cause command.Cause, changes
 			continue
 		}
 		if _, err := c.endOverride(ctx, cause, e.Service, e.Target); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// commitForOldMembers (remove in v0.6.0) sends the changes in the form that v0.4.0 knows: one entry for each service, without
-// requirements. The changes must be ordered by service, and must have no drain.
-func (c *Core) commitForOldMembers(ctx context.Context, cmd *registry.ChangeInstances) error {
-	var commands []*registry.ChangeOverride
-	for i, e := range cmd.Changes {
-		if i == 0 || e.Service != cmd.Changes[i-1].Service {
-			commands = append(commands, &registry.ChangeOverride{Meta: cmd.Meta, Service: e.Service})
-		}
-		last := commands[len(commands)-1]
-		last.Entries = append(last.Entries, e.OverrideChange)
-	}
-	for done, one := range commands {
-		err := c.propose(ctx, one)
-		if err != nil && done > 0 {
-			return command.Refusal(command.Unavailable, "", "",
-				phrase.New("address-incomplete", "some instances may not have been changed, so repeat the action: %{cause}v", err))
-		}
-		if err != nil {
 			return err
 		}
 	}

@@ -36,26 +36,17 @@ func (c *Core) deregisterPersistent(ctx context.Context, cmd *registry.Deregiste
 	if !c.store.HasOwner(cmd.Service, cmd.Instance, registry.OwnerDurable) {
 		return registry.Result{Unknown: true}, nil // nothing to record in the durable log
 	}
-	if !c.hasOldMember() {
-		return c.proposeForResult(ctx, cmd)
-	}
-	cmd.EndsOverride = false // v0.4.0 needs a second entry for that; remove in v0.6.0
-	result, err := c.proposeForResult(ctx, cmd)
-	if err == nil {
-		_, err = c.endOverride(ctx, cmd.Cause, cmd.Service, cmd.Instance)
-	}
-	return result, err
+	return c.proposeForResult(ctx, cmd)
 }
 
 // deregisterEphemeral applies deregistrations of ephemeral instances, and returns the result of the last one.
 //
 // In a cluster, a deregistration and the end of its override are one entry of the log. They are two steps on a
-// standalone server, whose log has no ephemeral instances, and beside members of v0.4.0. Remove the second case in v0.6.0.
+// standalone server, whose log has no ephemeral instances.
 func (c *Core) deregisterEphemeral(ctx context.Context, commands ...*registry.Deregister) (last registry.Result, err error) {
 	var overrides []*registry.Deregister
-	isOneStep := c.replica != nil && !c.hasOldMember()
 	for _, cmd := range commands {
-		if cmd.EndsOverride && !isOneStep {
+		if cmd.EndsOverride && c.replica == nil {
 			cmd.EndsOverride = false
 			overrides = append(overrides, cmd)
 		}

@@ -4,9 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // Marks returns the marks of maintenance, sorted by address.
@@ -15,17 +13,6 @@ func (c *Core) Marks() []*registry.Mark { return c.store.Marks() }
 // MarkOf returns the mark that covers an instance, or nil; see [registry.Store.MarkOf].
 func (c *Core) MarkOf(key registry.ServiceKey, i *registry.Instance) *registry.Mark {
 	return c.store.MarkOf(key, i)
-}
-
-// hasOldMember reports whether a member of v0.4.0 is in the cluster; remove it in v0.6.0. Such a member knows
-// neither drains nor marks.
-func (c *Core) hasOldMember() bool {
-	return c.checkCommand != nil && c.checkCommand(registry.ChangeInstancesName) != nil
-}
-
-func needsUpgrade() error {
-	return command.Refusal(command.InvalidArgument, "", "", phrase.New("drain-needs-upgrade",
-		"maintenance and time limits need all members of the cluster to be upgraded; `rollcall members` shows their versions"))
 }
 
 // limitAfter returns the time limit of a drain or mark that lasts for d; 0 if d is 0.

@@ -296,28 +296,6 @@ func TestActionsAreOneEntryAndChangeOnlyTheirField(t *testing.T) {
 	}
 }
 
-func TestDrainBesideAnOldMember(t *testing.T) {
-	r := newRig(t)
-	r.register(registration(web))
-	log := &interferingLog{Log: r.durable}
-	r.durable = log
-	r.checkCommand = func(string) error { return errors.New("unknown") }
-	if plan := r.order(Order{Action: Drain}, machine); !plan.AsWeight {
-		t.Error("the plan does not say that it only sets the weight")
-	}
-	r.shows("drained", web, 0, true, "{}")
-	r.serves("drained", "10.0.0.1:80")
-	r.order(Order{Action: Undrain}, machine)
-	r.overridden("undrained", web, false)
-	if got := strings.Join(log.names, " "); got != "change-override change-override" {
-		t.Errorf("entries: %s", got)
-	}
-	for _, o := range []Order{{Action: Maintain}, {Action: Drain, For: time.Minute}} {
-		_, err := r.PlanAddress(t.Context(), o, machine, anyService)
-		r.refused(string(o.Action), err, command.InvalidArgument)
-	}
-}
-
 func TestAwaitCallers(t *testing.T) {
 	const spring, dubbo = `{"preserved.register.source":"SPRING_CLOUD"}`, `{"dubbo.metadata.storage-type":"local"}`
 	const java, golang, never = "Nacos-Java-Client:v2.5.1", "Nacos-Go-Client:v2.3.0", time.Hour

@@ -26,10 +26,9 @@ func (c *Core) overrideChange(key registry.ServiceKey, target registry.InstanceK
 	if change.Drain != nil && (earlier.Drain == nil || *earlier.Drain.Extend(change.Drain) != *earlier.Drain) {
 		e.Set.Drain = change.Drain
 	}
-	if earlier.Drain != nil && (change.Undrain || change.Weight != nil && *change.Weight > 0) {
+	raisesWeight := change.Weight != nil && *change.Weight > 0
+	if earlier.Drain != nil && (change.Undrain || raisesWeight) || change.Undrain && earlier.HasZeroWeight() {
 		e.End = append(e.End, registry.FieldDrain)
-	} else if change.Undrain && earlier.HasZeroWeight() { // in the form that members of v0.4.0 know; remove in v0.6.0
-		e.End = append(e.End, registry.FieldWeight)
 	}
 	if on := change.Enabled; on != nil {
 		setField(&e, registry.FieldEnabled, &e.Set.Enabled, on, earlier.Enabled, there && *on == base.Enabled && (*on || !base.IsCopy()))

@@ -15,7 +15,6 @@ import (
 // orphanDeregistrations returns the commands that deregister the orphans of instances, apart from those of the
 // connection that asks. It may ask other members whether their connections have a client.
 func (c *Core) orphanDeregistrations(ctx context.Context, cause command.Cause, service registry.ServiceKey, asking registry.ClientID, instances []registry.InstanceKey) (commands []*registry.Deregister) {
-	cause.Kind = command.CauseDisconnect // members of v0.4.0 keep a registration with a client only for this cause; remove in v0.6.0
 	cause.Detail = "its client deregistered it with a new connection"
 	isUsed := map[registry.ClientID]bool{asking: true}
 	for _, instance := range instances {

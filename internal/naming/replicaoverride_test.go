@@ -110,23 +110,6 @@ func TestDeregistrationIsOneEntry(t *testing.T) {
 	}
 }
 
-func TestDeregistrationBesideAnOldMemberUsesItsCommands(t *testing.T) {
-	withTwoMembers(t, func(t *testing.T, m, _ *testMember, k registry.InstanceKey) {
-		m.checkCommand = func(string) error { return command.Refuse(command.Unavailable, "", "", "unknown command") }
-		m.durable = clusterLog{m}
-		m.registerHTTP(registration(k, generation(1)))
-		m.disable(k)
-		m.deregisterHTTP(k)
-		for _, e := range m.cluster.log {
-			if registry.CommandName(e.command) == registry.FinalDeregisterName {
-				t.Errorf("the log has %s", e.command)
-			}
-		}
-		m.registerHTTP(registration(k, generation(2)))
-		m.cluster.expectEnabled(k, true)
-	})
-}
-
 // A shutdown hook may send a DELETE for an instance of a gRPC client, after it has drained that instance.
 func TestIgnoredDeregistrationKeepsTheOverride(t *testing.T) {
 	withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {

@@ -112,7 +112,7 @@ type ClientFilter struct {
 	Namespace, Group, Service string
 	// Search is a part of the address or the application, in lower case.
 	Search string `json:",omitempty"`
-	// User matches the gRPC clients of a user. Members of v0.4.0 ignore it.
+	// User matches the gRPC clients of a user.
 	User string `json:",omitempty"`
 	// Visible, if set, must also accept the service, or the whole namespace of an idle client.
 	Visible func(registry.ServiceKey) bool `json:"-"`

@@ -40,7 +40,7 @@ type change struct {
 	Parts  int            `json:"parts,omitempty"`
 	// KeepOwn keeps the configurations that are no copies at this site; see [catalog.Config.Own].
 	KeepOwn bool `json:"keepOwn,omitempty"`
-	// SetBack is [catalog.Copy.SetBack]. It is false while a member runs v0.4.0, which would ignore it; remove that check in v0.6.0.
+	// SetBack is [catalog.Copy.SetBack]. It is false in entries of earlier releases.
 	SetBack bool `json:"setBack,omitempty"`
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
-	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/members"
 )
 
@@ -120,7 +119,7 @@ func (s *Site) commit(ctx context.Context, before *record, next record, data *bu
 		}
 	}
 	c.At = s.deps.Now().UnixMilli()
-	c.SetBack = s.deps.Log.CheckCommand(catalog.SetBackWrite) == nil
+	c.SetBack = true
 	c.KeepOwn = data != nil && data.keepOwn
 	return s.propose(ctx, c, payload)
 }

@@ -9,8 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
-// ChangeInstancesName is the name of [ChangeInstances] in the log. Members that know it also know drains
-// and marks; those of v0.4.0 do not.
+// ChangeInstancesName is the name of [ChangeInstances] in the log.
 const ChangeInstancesName = "change-instances"
 
 // FinalDeregisterName is the name in the log of a [Deregister] that ends the override.

@@ -6,8 +6,7 @@ import (
 	"slices"
 )
 
-// logEntry has the counters of a [Committed]. It is a part of the first line of a snapshot, because members of
-// v0.4.0 ignore unknown fields but refuse unknown lines.
+// logEntry has the counters of a [Committed]. It is a part of the first line of a snapshot.
 type logEntry struct {
 	Time  int64 `json:"time"`
 	Floor int64 `json:"floor"`

@@ -42,7 +42,7 @@ type ClusterConfig struct {
 	// Commands are the commands that this member knows.
 	Commands Commands
 	// RequiredCommand is a command that came with [peer.PreviousRelease], so members without it are too old. It may
-	// be empty. Remove in v0.6.0.
+	// be empty.
 	RequiredCommand string
 	// Network makes the connections; nil means TCP.
 	Network peer.Network

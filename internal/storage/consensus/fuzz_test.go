@@ -178,7 +178,7 @@ func FuzzReportAnswer(f *testing.F) {
 		bubble(t, func(t *testing.T, c *trio) {
 			c.logger = slog.New(slog.DiscardHandler)
 			c.form()
-			c.startAnswering(t, "x", v040, message)
+			c.startAnswering(t, "x", previousVersion, message)
 			member := c.members["b"]
 			_, err := member.cluster.reportTo(t.Context(), at("x"), report{})
 			var sent reportAnswer
@@ -203,7 +203,7 @@ func FuzzMeeting(f *testing.F) {
 	f.Fuzz(func(t *testing.T, message []byte) {
 		bubble(t, func(t *testing.T, c *trio) {
 			c.logger = slog.New(slog.DiscardHandler)
-			c.startAnswering(t, "x", v040, message)
+			c.startAnswering(t, "x", previousVersion, message)
 			cfg := c.config("a", at("a"), at("x"))
 			cfg.Cluster.Expect = 2
 			founder := c.start(cfg)
@@ -223,7 +223,7 @@ func FuzzStanding(f *testing.F) {
 			c.logger = slog.New(slog.DiscardHandler)
 			c.form()
 			_ = c.members["c"].stop()
-			c.startAnswering(t, "c", v040, message)
+			c.startAnswering(t, "c", previousVersion, message)
 			time.Sleep(time.Second) // idle connections to the voter end
 			election := firstElection{cluster: c.members["a"].cluster}
 			servers, _ := election.cluster.configuration()

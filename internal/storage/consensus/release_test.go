@@ -17,25 +17,25 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
-// The answers of earlier releases to a call that came with v0.4.0.
+// The newest protocol versions of earlier releases.
 const (
-	v030 = http.StatusNotFound
-	v040 = http.StatusOK
+	tooOldVersion   = 1
+	previousVersion = 2
 )
 
-// releasedHello returns the hello of all releases up to v0.4.0.
-func releasedHello(id string) []byte {
-	text := fmt.Sprintf(`{"id":%q,"epoch":9,"run":"old","address":%q,"oldest":1,"newest":1,"stream":"call"}`, id, at(id))
+// releasedHello returns the hello of an earlier release.
+func releasedHello(id string, version int) []byte {
+	text := fmt.Sprintf(`{"id":%q,"epoch":9,"run":"old","address":%q,"oldest":1,"newest":%d,"stream":"call"}`, id, at(id), version)
 	return append(binary.BigEndian.AppendUint16(nil, uint16(len(text))), text...)
 }
 
-// startReleased starts a server that greets like an earlier release, and answers calls with a status.
-func (c *trio) startReleased(t *testing.T, id string, status int) {
-	c.startAnswering(t, id, status, nil)
+// startReleased starts a server that greets like an earlier release.
+func (c *trio) startReleased(t *testing.T, id string, version int) {
+	c.startAnswering(t, id, version, nil)
 }
 
 // startAnswering is like [trio.startReleased], and gives each answer a body.
-func (c *trio) startAnswering(t *testing.T, id string, status int, body []byte) {
+func (c *trio) startAnswering(t *testing.T, id string, version int, body []byte) {
 	listener, err := c.net.Host(at(id)).Listen(t.Context(), at(id))
 	if err != nil {
 		t.Fatal(err)
@@ -46,9 +46,9 @@ func (c *trio) startAnswering(t *testing.T, id string, status int, body []byte) 
 		var size uint16
 		_ = binary.Read(conn, binary.BigEndian, &size) // after an error, no request follows
 		_, _ = io.CopyN(io.Discard, conn, int64(size))
-		_, _ = conn.Write(releasedHello(id))
+		_, _ = conn.Write(releasedHello(id, version))
 		if _, err := http.ReadRequest(bufio.NewReader(conn)); err == nil {
-			fmt.Fprintf(conn, "HTTP/1.1 %d X\r\nContent-Length: %d\r\n\r\n%s", status, len(body), body)
+			fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
 		}
 	}
 	var running sync.WaitGroup
@@ -76,10 +76,10 @@ func requiring(cfg Config) Config {
 
 func TestNewServerDoesNotJoinATooOldCluster(t *testing.T) {
 	bubble(t, func(t *testing.T, c *trio) {
-		c.startReleased(t, "old", v030)
-		c.startReleased(t, "other", v030)
+		c.startReleased(t, "old", tooOldVersion)
+		c.startReleased(t, "other", tooOldVersion)
 		err := c.start(c.config("a", at("old"), at("other"))).endedSoon(t)
-		wantError(t, "start", err, "upgrade all members to v0.4.0 first")
+		wantError(t, "start", err, "upgrade all members to v0.5.0 first")
 		if strings.Count(err.Error(), "upgrade all members") > 1 {
 			t.Errorf("the error repeats its advice: %v", err)
 		}
@@ -91,8 +91,8 @@ func TestMemberDoesNotStartBesideTooOldOnes(t *testing.T) {
 		c.formEqual("a", "b", "c")
 		cfg := c.members["a"].cfg
 		c.halt(c.members["a"], c.members["b"], c.members["c"])
-		c.startReleased(t, "b", v030)
-		wantError(t, "start", c.start(cfg).endedSoon(t), "upgrade all members to v0.4.0 first")
+		c.startReleased(t, "b", tooOldVersion)
+		wantError(t, "start", c.start(cfg).endedSoon(t), "upgrade all members to v0.5.0 first")
 	})
 }
 
@@ -110,7 +110,7 @@ func TestMemberThatStaysTooOld(t *testing.T) {
 		until(t, "the upgraded members are ready", func() bool { return a.isReady() && b.isReady() })
 		until(t, "the stopped member holds back no command", func() bool { return a.CheckCommand("required") == nil })
 
-		wantError(t, "start of the old member", c.start(old.cfg).endedSoon(t), "v0.4.0 or later")
+		wantError(t, "start of the old member", c.start(old.cfg).endedSoon(t), "v0.5.0 or later")
 		delete(c.members, "c")
 		a.propose(t, "required")
 		until(t, "its directory joins with this version", c.start(requiring(old.cfg)).isReady)
@@ -121,17 +121,17 @@ func TestMemberThatStaysTooOld(t *testing.T) {
 func TestCheckReleases(t *testing.T) {
 	for _, tt := range []struct {
 		name           string
-		status         int
+		version        int
 		listed, visits bool
 		want           error
 	}{
-		{"an old member in the join list", v030, true, false, peer.ErrTooOld},
-		{"an old member that connects", v030, false, true, peer.ErrTooOld},
-		{"a member of the previous release", v040, true, true, nil},
-		{"a server of another cluster", v030, false, false, nil},
+		{"an old member in the join list", tooOldVersion, true, false, peer.ErrTooOld},
+		{"an old member that connects", tooOldVersion, false, true, peer.ErrTooOld},
+		{"a member of the previous release", previousVersion, true, true, nil},
+		{"a server of another cluster", tooOldVersion, false, false, nil},
 	} {
 		bubble(t, func(t *testing.T, c *trio) {
-			c.startReleased(t, "old", tt.status)
+			c.startReleased(t, "old", tt.version)
 			cfg := c.config("a", at("stopped"))
 			if tt.listed {
 				cfg.Cluster.Join = append(cfg.Cluster.Join, at("old"))
@@ -144,7 +144,7 @@ func TestCheckReleases(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				_, _ = conn.Write(releasedHello("old"))
+				_, _ = conn.Write(releasedHello("old", tt.version))
 				if answer, _ := io.ReadAll(conn); len(answer) > 0 {
 					t.Errorf("%s: the server has answered %q before its start", tt.name, answer)
 				}

@@ -81,7 +81,7 @@ func TestCheckOfAMemberThatSkipsARelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer dir.Close()
-	for name, content := range map[string]string{"format.json": `{"format":2,"id":"a"}`, "raft.member": "{}"} {
+	for name, content := range map[string]string{"format.json": `{"format":3,"id":"a"}`, "raft.member": "{}"} {
 		if err := os.WriteFile(filepath.Join(path, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}

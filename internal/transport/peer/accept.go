@@ -86,7 +86,7 @@ func (n *Node) FailedHandshakes() (refused, interrupted uint64) {
 func (n *Node) acceptor(raw net.Conn) (conn net.Conn, other *hello, err error) {
 	conn = raw
 	if n.guard != nil {
-		if conn, err = n.guard.secure(raw, false, n.guard.secrets); err != nil {
+		if conn, err = n.guard.secure(raw, false); err != nil {
 			return nil, &hello{}, err
 		}
 	}

@@ -26,7 +26,7 @@ const (
 	idleCallTime = time.Minute
 	// timeoutHeader tells the handler how long the caller waits, in milliseconds.
 	timeoutHeader = "Call-Timeout"
-	// memberHeader has the ID of the member that the caller wants. Members of v0.4.0 ignore it.
+	// memberHeader has the ID of the member that the caller wants.
 	memberHeader = "Call-Member"
 )
 

@@ -36,38 +36,12 @@ func (n *Node) DialMember(ctx context.Context, address, member, stream string) (
 	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
 	defer cancel()
 	defer context.AfterFunc(n.ctx, cancel)()
-	conn, other, err := n.connect(ctx, address, member, stream)
-	if err != nil {
-		return nil, err
-	}
-	if err := n.checkRelease(ctx, address, other); err != nil {
-		_ = conn.Close()
-		return nil, err
-	}
-	return conn, nil
-}
-
-// connect opens a connection with any of the secrets, and returns the hello of the other server.
-func (n *Node) connect(ctx context.Context, address, member, stream string) (*Conn, *hello, error) {
-	var secrets [][]byte
-	if n.guard != nil {
-		secrets = n.guard.secrets
-	}
-	conn, other, err := n.dialWith(ctx, address, member, stream, secrets)
-	if errors.Is(err, ErrSecret) && len(secrets) > 1 {
-		return n.dialWith(ctx, address, member, stream, secrets[1:])
-	}
-	return conn, other, err
-}
-
-// dialWith opens a connection with the first of the secrets.
-func (n *Node) dialWith(ctx context.Context, address, member, stream string, secrets [][]byte) (*Conn, *hello, error) {
 	raw, err := n.cfg.Network.Dial(ctx, address)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	conn, other, err := n.dialer(raw, address, member, stream, secrets)
+	conn, other, err := n.dialer(raw, address, member, stream)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	} else if err != nil && !isInterruption(err) {
@@ -75,15 +49,15 @@ func (n *Node) dialWith(ctx context.Context, address, member, stream string, sec
 	}
 	if err != nil {
 		_ = raw.Close()
-		return nil, nil, fmt.Errorf("connect to the member at %s: %w", address, err)
+		return nil, fmt.Errorf("connect to the member at %s: %w", address, err)
 	}
-	return &Conn{Conn: conn, Peer: other.Identity}, other, nil
+	return &Conn{Conn: conn, Peer: other.Identity}, nil
 }
 
-func (n *Node) dialer(raw net.Conn, address, member, stream string, secrets [][]byte) (conn net.Conn, other *hello, err error) {
+func (n *Node) dialer(raw net.Conn, address, member, stream string) (conn net.Conn, other *hello, err error) {
 	conn = raw
 	if n.guard != nil {
-		if conn, err = n.guard.secure(raw, true, secrets); err != nil {
+		if conn, err = n.guard.secure(raw, true); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -107,15 +107,15 @@ func readHello(r io.Reader) (*hello, error) {
 
 // compatible returns an error if two members cannot communicate.
 func compatible(self, other *hello) error {
+	if self.Cluster != "" && other.Cluster != "" && self.Cluster != other.Cluster {
+		return fmt.Errorf("%w: %s and %s", ErrOtherCluster, self.Cluster, other.Cluster)
+	}
 	if other.Newest < self.Oldest {
 		return ErrTooOld
 	}
 	if other.Oldest > self.Newest {
 		return fmt.Errorf("no common protocol version: one member speaks %d to %d, the other %d to %d; upgrade one release at a time",
 			self.Oldest, self.Newest, other.Oldest, other.Newest)
-	}
-	if self.Cluster != "" && other.Cluster != "" && self.Cluster != other.Cluster {
-		return fmt.Errorf("%w: %s and %s", ErrOtherCluster, self.Cluster, other.Cluster)
 	}
 	return nil
 }
@@ -155,7 +155,10 @@ func (n *Node) welcome(conn net.Conn) (*hello, error) {
 	}
 	own := n.hello()
 	refusal := n.check(own, other)
-	if n.searching {
+	if n.onVisit != nil {
+		if !errors.Is(refusal, ErrOtherCluster) {
+			n.onVisit(other.Address)
+		}
 		return other, errSearching // without an answer, the server seems stopped
 	}
 	if refusal == nil && n.streams[other.Stream] == nil {

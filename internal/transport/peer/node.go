@@ -48,8 +48,8 @@ type Node struct {
 	listener net.Listener
 	streams  map[string]*stream
 	calls    *calls
-	// searching is set for the node of [FindTooOld], before Start.
-	searching bool
+	// onVisit gets the address of each member that connects. Only [FindTooOld] sets it, before Start.
+	onVisit func(address string)
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -57,8 +57,6 @@ type Node struct {
 	slots   chan struct{} // holds one token for each handshake in progress
 
 	refused, interrupted atomic.Uint64 // see FailedHandshakes
-	// checked holds the run of each member that has passed [Node.checkRelease], by ID.
-	checked sync.Map
 
 	mu     sync.Mutex
 	conns  map[net.Conn]struct{} // open accepted connections

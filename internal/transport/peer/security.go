@@ -13,7 +13,6 @@ import (
 	"io"
 	"math/big"
 	"net"
-	"slices"
 	"time"
 )
 
@@ -27,9 +26,6 @@ const MinSecret = 32
 type Security struct {
 	// Secret is shared by all members of the cluster and must be known to nobody else.
 	Secret []byte
-	// Fallback, if set, is a second secret. It is accepted like Secret, and tried when a member
-	// refuses Secret.
-	Fallback []byte
 	// Certificate is the certificate of this member. If nil, the member creates one
 	// for encryption only, and the secret authenticates it.
 	Certificate *tls.Certificate
@@ -56,8 +52,8 @@ func (s *Security) Validate() error {
 
 // guard encrypts and authenticates connections according to a [Security].
 type guard struct {
-	secrets [][]byte // Secret and Fallback, as far as they are set
-	config  *tls.Config
+	secret []byte // empty if only certificates are checked
+	config *tls.Config
 }
 
 func newGuard(s *Security) (*guard, error) {
@@ -85,8 +81,7 @@ func newGuard(s *Security) (*guard, error) {
 		config.ClientAuth = tls.RequireAnyClientCert
 		config.VerifyConnection = func(state tls.ConnectionState) error { return verify(state, s.Roots) }
 	}
-	secrets := slices.DeleteFunc([][]byte{s.Secret, s.Fallback}, func(secret []byte) bool { return len(secret) < MinSecret })
-	return &guard{secrets: secrets, config: config}, nil
+	return &guard{secret: s.Secret, config: config}, nil
 }
 
 // verify checks that the other side's certificate was signed by one of the roots.
@@ -127,9 +122,8 @@ var ErrNotMemberPort = errors.New("this is not a port for members: join takes th
 	"(usually port 7848), not the addresses for clients (8848) that the cluster.conf of Nacos lists, and not Nacos servers")
 
 // secure encrypts a connection and authenticates both sides. It reads no other data
-// from the other side. The caller sets a deadline. A dialer uses the first of the
-// secrets; an acceptor takes any of them.
-func (g *guard) secure(raw net.Conn, dialed bool, secrets [][]byte) (net.Conn, error) {
+// from the other side. The caller sets a deadline.
+func (g *guard) secure(raw net.Conn, dialed bool) (net.Conn, error) {
 	conn := tls.Server(raw, g.config)
 	if dialed {
 		conn = tls.Client(raw, g.config)
@@ -143,10 +137,10 @@ func (g *guard) secure(raw net.Conn, dialed bool, secrets [][]byte) (net.Conn, e
 		}
 		return nil, fmt.Errorf("TLS handshake: %w", err)
 	}
-	if len(secrets) == 0 {
+	if len(g.secret) == 0 {
 		return conn, nil
 	}
-	if err := prove(conn, dialed, secrets); err != nil {
+	if err := prove(conn, dialed, g.secret); err != nil {
 		return nil, err
 	}
 	return conn, nil
@@ -162,15 +156,11 @@ const (
 // prove exchanges proofs of the secret. Each is an HMAC of key material that TLS
 // derives from the session (RFC 9266), so it is valid only for this session. The
 // dialer sends its proof first; the acceptor answers only if that is correct.
-func prove(conn *tls.Conn, dialed bool, secrets [][]byte) error {
+func prove(conn *tls.Conn, dialed bool, secret []byte) error {
 	state := conn.ConnectionState()
 	session, err := state.ExportKeyingMaterial("EXPORTER-rollcall-member", nil, sha256.Size)
 	if err != nil {
 		return fmt.Errorf("derive key material from the TLS session: %w", err)
-	}
-	secret := secrets[0]
-	if dialed {
-		secrets = secrets[:1]
 	}
 	send := func(role string) error {
 		_, err := conn.Write(proof(secret, session, role))
@@ -184,12 +174,10 @@ func prove(conn *tls.Conn, dialed bool, secrets [][]byte) error {
 			}
 			return err
 		}
-		for _, secret = range secrets {
-			if hmac.Equal(got[:], proof(secret, session, role)) {
-				return nil
-			}
+		if !hmac.Equal(got[:], proof(secret, session, role)) {
+			return ErrSecret
 		}
-		return ErrSecret
+		return nil
 	}
 	if dialed {
 		if err := send(roleDialer); err != nil {

@@ -5,43 +5,13 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"crypto/tls"
-	"errors"
 	"io"
 	"net"
 	"sync"
 	"testing"
 )
 
-// Members connect, in both directions, if they have any secret in common.
-func TestFallbackSecret(t *testing.T) {
-	marked := append([]byte("\ufeff"), secret...)
-	wide := bytes.Repeat([]byte("s\x00"), MinSecret)
-	for name, tt := range map[string]struct {
-		other Security
-		want  error
-	}{
-		"the same secret":    {Security{Secret: secret}, nil},
-		"only the fallback":  {Security{Secret: marked}, nil},
-		"another fallback":   {Security{Secret: secret, Fallback: wide}, nil},
-		"nothing in common":  {Security{Secret: wide}, ErrSecret},
-		"two that are wrong": {Security{Secret: wide, Fallback: wide[1:]}, ErrSecret},
-	} {
-		a, b := member(t, Identity{ID: "a"}, &Security{Secret: secret, Fallback: marked}), member(t, Identity{ID: "b"}, &tt.other)
-		for _, pair := range [][2]*Node{{a, b}, {b, a}} {
-			if _, err := pair[0].Call(t.Context(), pair[1].Addr().String(), "echo", nil); !errors.Is(err, tt.want) {
-				t.Errorf("%s: got %v, want %v", name, err, tt.want)
-			}
-		}
-	}
-}
-
-// A member that has two secrets must not accept one that is empty or short.
-func TestShortFallbackIsNoSecret(t *testing.T) {
-	a := member(t, Identity{ID: "a"}, &Security{Secret: secret, Fallback: secret[:MinSecret-1]})
-	b := member(t, Identity{ID: "b"}, &Security{Secret: bytes.Repeat([]byte("o"), MinSecret), Fallback: secret[:MinSecret-1]})
-	if _, err := b.Call(t.Context(), a.Addr().String(), "echo", nil); !errors.Is(err, ErrSecret) {
-		t.Errorf("Call = %v, want ErrSecret", err)
-	}
+func TestShortSecretIsRefused(t *testing.T) {
 	if err := (&Security{Secret: secret[:MinSecret-1]}).Validate(); err == nil {
 		t.Error("a secret below the minimum length is accepted")
 	}
@@ -76,7 +46,7 @@ func proofOfNewSession(t *testing.T, g *guard) (sent [32]byte, session tls.Conne
 	var dialing sync.WaitGroup
 	defer dialing.Wait()
 	defer far.Close()
-	dialing.Go(func() { _, _ = g.secure(near, true, g.secrets) }) // fails without an answer
+	dialing.Go(func() { _, _ = g.secure(near, true) }) // fails without an answer
 	conn := tls.Server(far, g.config)
 	if _, err := io.ReadFull(conn, sent[:]); err != nil {
 		t.Fatal(err)

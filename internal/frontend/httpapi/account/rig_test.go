@@ -24,7 +24,6 @@ import (
 // soleLog is the log of a standalone server.
 type soleLog struct{ commandtest.Log }
 
-func (soleLog) CheckCommand(string) error  { return nil }
 func (soleLog) SyncOthers(context.Context) {}
 
 // rig is an API with accounts in memory.

@@ -268,7 +268,7 @@ func (a *API) checkHeld(x *httpd.Exchange, plan *naming.Plan) error {
 }
 
 func wirePlan(plan *naming.Plan) opsv1.AddressChange {
-	out := opsv1.AddressChange{Instances: []opsv1.AddressInstance{}, Unchanged: len(plan.Unchanged), Forbidden: plan.Forbidden, AsWeight: plan.AsWeight, OtherPorts: plan.OtherPorts}
+	out := opsv1.AddressChange{Instances: []opsv1.AddressInstance{}, Unchanged: len(plan.Unchanged), Forbidden: plan.Forbidden, OtherPorts: plan.OtherPorts}
 	for _, step := range plan.Steps {
 		service := opsv1.Service{Namespace: step.Service.Namespace, Group: step.Service.Group, Service: step.Service.Name}
 		i := step.Instance
