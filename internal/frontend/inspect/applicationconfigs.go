@@ -90,8 +90,8 @@ func (in *Inspector) configsOf(ctx context.Context, s *survey, a *surveyedApp) (
 // byListener groups listens by their listener. It leaves out those of Rollcall's own commands.
 func byListener(all []configs.ListenStatus) (groups [][]*configs.ListenStatus) {
 	type listener struct {
-		member, address, app, client string
-		id                           uint64 // 0 at a member of v0.4.0; remove that case in v0.6.0
+		member string
+		id     uint64
 	}
 	index := map[listener]int{}
 	for i := range all {
@@ -99,7 +99,7 @@ func byListener(all []configs.ListenStatus) (groups [][]*configs.ListenStatus) {
 		if l.App == problem.ToolApp {
 			continue
 		}
-		key := listener{l.Member, l.Address, l.App, l.ClientID, l.Listener}
+		key := listener{l.Member, l.Listener}
 		if _, ok := index[key]; !ok {
 			index[key] = len(groups)
 			groups = append(groups, nil)

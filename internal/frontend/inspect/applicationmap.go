@@ -16,7 +16,7 @@ import (
 type callGraph struct {
 	Apps  []application.Key `json:"apps"`
 	Calls [][2]int          `json:"calls"`
-	// Hidden has the calls of services that the user may not read. Members of v0.4.0 do not send it.
+	// Hidden has the calls of services that the user may not read.
 	Hidden [][2]int `json:"hidden,omitempty"`
 }
 

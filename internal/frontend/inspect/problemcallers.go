@@ -52,9 +52,7 @@ func (in *Inspector) callersOfIncidents(ctx context.Context, incidents map[regis
 		return nil // ctx has ended
 	}
 	own := in.ownSubscribers(s, services)
-	q := &question{SubscribersOf: services}
-	q.ApplicationCalls = true // members of v0.4.0 answer only this part; remove in v0.6.0
-	answers, _ := askOthers[subscribedCalls](ctx, in, q)
+	answers, _ := askOthers[subscribedCalls](ctx, in, &question{SubscribersOf: services})
 	seen := map[[2]*surveyedApp]bool{}
 	direct := map[string][]*surveyedApp{}
 	for _, member := range append(answers, memberAnswer[subscribedCalls]{answer: own}) {

@@ -40,7 +40,7 @@ type question struct {
 type report struct {
 	// Run is new at each start of the member.
 	Run string `json:"run"`
-	// Problems are those that the member's components report, with their beginnings. v0.4.0 leaves out most beginnings.
+	// Problems are those that the member's components report, with their beginnings.
 	Problems []problem.Problem `json:"problems,omitempty"`
 	// Facts are consecutive, and Next is the number of the fact after the last one.
 	Facts      []fact          `json:"facts,omitempty"`
@@ -49,7 +49,7 @@ type report struct {
 	JudgeState json.RawMessage `json:"memory,omitempty"`
 	// Restored is when the member started from a backup, or 0.
 	Restored int64 `json:"restored,omitempty"`
-	// Incidents has the [fingerprints] of its incidents. It is nil while the member has no leader, and for v0.4.0 (remove in v0.6.0).
+	// Incidents has the [fingerprints] of its incidents. It is nil while the member has no leader.
 	Incidents []uint32 `json:"incidents"`
 	// Since has the [List.beginnings] of its problems.
 	Since map[uint32]int64 `json:"since,omitempty"`

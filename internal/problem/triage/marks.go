@@ -98,8 +98,7 @@ func (m *Marks) Apply(data []byte, _ uint64, _ int64) command.Result {
 	return command.Result{}
 }
 
-// Snapshot returns a function that writes the marks as they are now. It returns nil until there has been a mark,
-// because members of v0.4.0 cannot read the section. Remove that case in v0.6.0, here and in [Marks.AdaptBackup].
+// Snapshot returns a function that writes the marks as they are now. It returns nil until there has been a mark.
 func (m *Marks) Snapshot() func(io.Writer) error {
 	set := m.current.Load()
 	if set == nil {
@@ -113,10 +112,7 @@ func (m *Marks) Backup() func(io.Writer) error { return m.Snapshot() }
 
 // AdaptBackup returns the section that a restore installs. A backup without one had no marks.
 func (m *Marks) AdaptBackup(section io.Reader) func(io.Writer) error {
-	switch {
-	case section == nil && m.current.Load() == nil:
-		return nil
-	case section == nil:
+	if section == nil {
 		section = strings.NewReader("[]\n")
 	}
 	return func(w io.Writer) error {

@@ -25,7 +25,7 @@ func restoreMarks(t *testing.T, m *Marks, write func(io.Writer) error) {
 func TestBackupsHaveTheMarks(t *testing.T) {
 	decisions := 0
 	m := NewMarks(func(Decision) { decisions++ })
-	if m.Backup() != nil || m.AdaptBackup(nil) != nil {
+	if m.Backup() != nil {
 		t.Error("there is a section before the first mark")
 	}
 	m.Apply([]byte(markGateway), 0, 0)
