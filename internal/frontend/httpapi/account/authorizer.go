@@ -124,7 +124,7 @@ func credentials(x *httpd.Exchange, need auth.Access) auth.Credentials {
 	if c.Signature != nil {
 		return c
 	}
-	if user, password, ok := basicAuth(x); ok {
+	if user, password, ok := headerLogin(x); ok {
 		c.User = user
 		c.Password = password
 		return c
@@ -151,8 +151,14 @@ func credentials(x *httpd.Exchange, need auth.Access) auth.Credentials {
 	return c
 }
 
-// basicAuth reads the user and password of HTTP basic authentication, if the route accepts it.
-func basicAuth(x *httpd.Exchange) (user, password string, ok bool) {
+// headerLogin reads the headers username and password, which the Nacos module of nginx sends, or
+// HTTP basic authentication if the route accepts it. The header username alone is no login,
+// because proxies may add it.
+func headerLogin(x *httpd.Exchange) (user, password string, ok bool) {
+	user, password = x.Header("username"), x.Header("password")
+	if user != "" && password != "" {
+		return user, password, true
+	}
 	if !x.Route().BasicAuth {
 		return "", "", false
 	}

@@ -72,6 +72,10 @@ func TestCredentials(t *testing.T) {
 		{"a token and a signature", "/v2/who?accessToken=" + r.admin, naming, "nacos"},
 		{"a password", "/v2/who?username=alice&password=" + authtest.Password, nil, "alice"},
 		{"a wrong password", "/v2/who?username=alice&password=wrong", nil, ""},
+		{"a password in headers", "/v1/ns/who", []string{"username", "alice", "Password", authtest.Password}, "alice"},
+		{"a wrong password in headers", "/v1/ns/who", []string{"username", "alice", "password", "wrong"}, ""},
+		{"headers, and parameters of another account", "/v2/secret?username=bob&password=new", []string{"username", "nacos", "password", authtest.Password}, "nacos"},
+		{"a cookie and a name from a proxy", "/rollcall/v1/who", append([]string{"username", "nacos"}, cookie...), "alice"},
 		{"basic authentication", "/basic", basic, "alice"},
 		{"basic authentication for a proxy", "/v2/who", basic, ""},
 		{"a signature of naming in the query", "/v2/who" + namingQuery, nil, "alice"},
@@ -196,4 +200,15 @@ func TestCertificatesAndCookiesOfAPort(t *testing.T) {
 			t.Errorf("%s with %s %.20s: got %s, want %s", tt.target, tt.header, tt.value, body, tt.want)
 		}
 	}
+}
+
+func TestPasswordsInHeadersAreThrottled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		for n := range 10 {
+			r.ask("", "GET /v1/ns/who", "username", "nacos", "password", "wrong"+strings.Repeat("x", n)).want(403)
+		}
+		r.ask("", "GET /v1/ns/who", "username", "nacos", "password", "another").want(429)
+		r.ask("", "POST /v1/auth/login?username=nacos&password=a third").want(429)
+	})
 }
