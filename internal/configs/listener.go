@@ -274,8 +274,17 @@ func (l *Listener) Unconfirmed() (keys []catalog.Key) {
 	return keys
 }
 
-// Fetched records that the client's listener has read v, which is nil for "not found". Over gRPC,
-// that is a query with notify=true; other queries do not reach the SDK's listeners.
+// WasTold reports whether the client was told of a change of the key, and has not confirmed it.
+func (l *Listener) WasTold(key catalog.Key) bool {
+	t := &l.store.table
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e := l.entries[t.topic(key)]
+	return e != nil && e.flags&told != 0
+}
+
+// Fetched records that the client's listener has read v, which is nil for "not found". Queries of
+// the application do not count, because their answers do not reach the SDK's listeners.
 func (l *Listener) Fetched(key catalog.Key, v *catalog.Version) {
 	s := l.store
 	t := &l.store.table

@@ -96,7 +96,7 @@ func (x *call) configQuery() error {
 	if l == nil {
 		x.client.configs.noteRead(key)
 	} else if !reader.TagRequired {
-		if x.byListener(key) {
+		if x.byListener(l, key) {
 			l.Fetched(key, found.Version)
 		}
 		x.client.recoverListen(l, key, found.Version)

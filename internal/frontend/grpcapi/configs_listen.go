@@ -160,14 +160,24 @@ func cloneKey(k catalog.Key) catalog.Key {
 // byListener reports whether a query comes from the SDK's listener, and not from the application.
 // The Go SDK does not always say so, and does not confirm added keys with another listen. The
 // Python SDK never says so, and after a change may not listen again for five minutes.
-func (x *call) byListener(key catalog.Key) bool {
+// For clients whose habits are unknown, such as nginx, the query that follows a notice counts.
+func (x *call) byListener(l *configs.Listener, key catalog.Key) bool {
 	c := x.client
 	c.mu.Lock()
 	_, expected := c.configs.expected[key]
 	delete(c.configs.expected, key)
 	c.mu.Unlock()
 	notify, _ := x.Header("notify")
-	return expected || strings.EqualFold(notify, "true")
+	if expected || strings.EqualFold(notify, "true") {
+		return true
+	}
+	return !x.who.listensAfterNotice() && l.WasTold(key)
+}
+
+// listensAfterNotice reports whether the client is an SDK that answers a notice with a listen. An
+// unmarked query before that listen comes from its application.
+func (who *identity) listensAfterNotice() bool {
+	return who.isSDK("Java") || who.isSDK("Go") || who.isSDK("Python") || strings.HasPrefix(who.version, "Rollcall-Go-Client:")
 }
 
 // wireKey returns a key for a message of the server. The empty namespace is left out.

@@ -279,6 +279,24 @@ func TestConfigPythonListenerIsCurrentAfterItsQuery(t *testing.T) {
 	})
 }
 
+// The module of nginx answers a notice with a query without headers, and never listens again.
+func TestConfigUnknownClientIsCurrentAfterItsQuery(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c := r.configClient("Unknown", "10.1.1.1", "")
+		c.listen("n/g/d")
+		current := func() string { return fmt.Sprint(r.configs.ListenStatuses(configs.ListenQuery{})[0].Current) }
+		for _, content := range []string{"new", "newer"} {
+			r.set("n/g/d", content)
+			expect(t, "notice", c.noticed(), "n/g/d")
+			c.get("n/g/other")
+			expect(t, "after a query for another key", current(), "false")
+			c.get("n/g/d")
+			expect(t, "after its query", current(), "true")
+		}
+		expect(t, "seconds of the repeats", fmt.Sprint(c.noticedWithin(time.Minute)), "[]")
+	})
+}
+
 // A listener that does not read has one notice for each key, delays nobody, and is evicted in the
 // end.
 func TestConfigListenerThatDoesNotRead(t *testing.T) {
