@@ -1,6 +1,8 @@
+//go:build integration
+
 package deploy_test
 
-//go:generate go test -run ^TestGeneratedFiles$ . -update
+//go:generate go test -tags integration -run ^TestGeneratedFiles$ . -update
 
 import (
 	"flag"
@@ -11,6 +13,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated files")
@@ -20,9 +24,7 @@ const chart = "helm/rollcall"
 // helm runs Helm, or skips the test if it is missing.
 func helm(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	if _, err := exec.LookPath("helm"); err != nil {
-		t.Skip("no helm: install it to test the chart and to generate the manifests")
-	}
+	tooltest.Path(t, "helm")
 	cmd := exec.CommandContext(t.Context(), "helm", args...)
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+t.TempDir()+"/none")
 	out, err := cmd.CombinedOutput()

@@ -1,3 +1,5 @@
+//go:build integration
+
 package deploy_test
 
 import (
@@ -11,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 // alert finds the parts of an alert that the tests need.
@@ -145,10 +148,7 @@ func hasSeries(lines []string, name, matchers string) bool {
 // scrape configuration.
 func TestPromtool(t *testing.T) {
 	t.Parallel()
-	promtool, err := exec.LookPath("promtool")
-	if err != nil {
-		t.Skip("SKIPPED: promtool is not installed; Debian has it in the package prometheus")
-	}
+	promtool := tooltest.Path(t, "promtool")
 	for _, args := range [][]string{
 		{"check", "rules", "alerts.yaml"},
 		{"test", "rules", "alerts_test.yaml"},

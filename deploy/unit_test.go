@@ -1,3 +1,5 @@
+//go:build integration
+
 package deploy_test
 
 import (
@@ -6,15 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 // TestUnit has systemd check the unit file, where systemd is installed.
 func TestUnit(t *testing.T) {
 	t.Parallel()
-	analyze, err := exec.LookPath("systemd-analyze")
-	if err != nil {
-		t.Skip("systemd-analyze is not installed")
-	}
+	analyze := tooltest.Path(t, "systemd-analyze")
 	unit, err := os.ReadFile(filepath.Join("package", "rollcall.service"))
 	if err != nil {
 		t.Fatal(err)

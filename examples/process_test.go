@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package examples
 
@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/test/processtest"
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
@@ -31,9 +32,7 @@ func need(t *testing.T, programs ...string) {
 		t.Skip("make examples runs this test")
 	}
 	for _, name := range programs {
-		if _, err := exec.LookPath(name); err != nil {
-			t.Skipf("%s is not installed", name)
-		}
+		tooltest.Path(t, name)
 	}
 }
 

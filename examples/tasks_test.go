@@ -1,4 +1,4 @@
-//go:build unix
+//go:build integration && unix
 
 package examples
 
@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 // task says what a page of the manual expects its reader to have, and to do between its commands.
@@ -214,8 +215,8 @@ func commandsOfPage(page string) (commands []string) {
 }
 
 func (task task) follow(t *testing.T, binary string, commands []string) {
-	if task.needs != "" && !installed(task.needs) {
-		t.Skipf("%s is not installed", task.needs)
+	if task.needs != "" {
+		tooltest.Path(t, task.needs)
 	}
 	term := newTerminal(t, binary)
 	hosts := strings.NewReplacer("127.0.0.2", servertest.OwnHost(), "127.0.0.3", servertest.OwnHost())
@@ -231,8 +232,12 @@ func (task task) follow(t *testing.T, binary string, commands []string) {
 		command = strings.NewReplacer(task.replace...).Replace(command)
 		program := optional.FindStringSubmatch(command)
 		skipped := slices.ContainsFunc(task.skip, func(part string) bool { return strings.Contains(command, part) })
-		if skipped || foreign.MatchString(command) || program != nil && !installed(program[1]) {
+		if skipped || foreign.MatchString(command) {
 			t.Logf("skipped: %s", command)
+			continue
+		}
+		if program != nil && !installed(program[1]) {
+			t.Run(program[1], func(t *testing.T) { tooltest.Missing(t, program[1]) })
 			continue
 		}
 		for part, script := range task.before {

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 var debian = flag.String("debian", "", "a folder that debootstrap made, with systemd-sysv and dbus; without it the test calls debootstrap")
@@ -114,9 +116,7 @@ func need(t *testing.T, programs ...string) {
 		t.Skip("SKIPPED: installing packages needs root")
 	}
 	for _, program := range programs {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("SKIPPED: %s is not installed", program)
-		}
+		tooltest.Path(t, program)
 	}
 }
 

@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/rollcall-registry/rollcall/internal/cli"
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 func TestManifests(t *testing.T) {
@@ -33,13 +33,14 @@ func TestManifests(t *testing.T) {
 
 // TestChart packs the chart, and checks what Helm makes of it with unusual values.
 func TestChart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it needs helm")
+	}
 	r := &release{version: "v1.2.3-rc.1", source: "..", out: t.TempDir(), time: time.Unix(0, 0)}
 	if err := r.writeChart(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := exec.LookPath("helm"); err != nil {
-		t.Skip("no helm: install it to test the chart")
-	}
+	tooltest.Path(t, "helm")
 	render := func(name string, args ...string) string {
 		t.Helper()
 		args = append([]string{"template", name, filepath.Join(r.out, "rollcall-1.2.3-rc.1.tgz"), "--namespace", "shop"}, args...)

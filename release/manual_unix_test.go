@@ -22,6 +22,9 @@ var (
 // TestInstallationPage packs the release that docs/install.md builds, with a script in place of the
 // program. The files, the image's tag and the paths in the archive must be those that the manual names.
 func TestInstallationPage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it packs a release")
+	}
 	read := func(path string) string {
 		t.Helper()
 		text, err := os.ReadFile(path)

@@ -11,6 +11,9 @@ import (
 // TestSourceFitsEverySystem checks the types of the program and its tests for the other systems of a
 // release. That takes seconds, whereas compiling takes minutes for each system.
 func TestSourceFitsEverySystem(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it reads all source twice")
+	}
 	for _, platform := range allPlatforms {
 		system, arch, _ := strings.Cut(platform, "/")
 		// The linters read the source for Linux, and only Linux has files for single processors.
@@ -20,10 +23,11 @@ func TestSourceFitsEverySystem(t *testing.T) {
 		t.Run(platform, func(t *testing.T) {
 			loaded, err := packages.Load(&packages.Config{
 				// NeedDeps makes the library read the source of dependencies instead of compiling them.
-				Mode:  packages.NeedName | packages.NeedImports | packages.NeedDeps | packages.NeedTypes | packages.NeedSyntax,
-				Dir:   "..",
-				Env:   append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0"),
-				Tests: true,
+				Mode:       packages.NeedName | packages.NeedImports | packages.NeedDeps | packages.NeedTypes | packages.NeedSyntax,
+				Dir:        "..",
+				Env:        append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0"),
+				Tests:      true,
+				BuildFlags: []string{"-tags=integration"},
 			}, "./...")
 			if err != nil || len(loaded) == 0 {
 				t.Fatalf("loaded %d packages: %v", len(loaded), err)

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -22,10 +23,12 @@ import (
 
 const version = "v0.2.0-test.1"
 
+var install = flag.Bool("install", false, "compile, install and start a release")
+
 // TestRelease builds a release for this machine, installs what it made and starts it.
 func TestRelease(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: it compiles, installs and starts a release; `make release-test` does")
+	if !*install {
+		t.Skip("make release-test runs this test")
 	}
 	platform := "linux/" + runtime.GOARCH
 	build := func() string {

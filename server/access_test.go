@@ -65,6 +65,9 @@ func newVisitors(t *testing.T, s *servertest.Server) []visitor {
 // TestAccess makes every HTTP and gRPC request as every visitor, and compares the results
 // with the reviewed list.
 func TestAccess(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it calls every route many times")
+	}
 	t.Parallel()
 	s := servertest.New(t, withAuth)
 	visitors := newVisitors(t, s)

@@ -53,6 +53,9 @@ func (w *world) registerSilent(at *simMachine) {
 
 // TestStepOfOneClockIsIgnored steps the clock of each machine in turn, including the leader's.
 func TestStepOfOneClockIsIgnored(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	peertest.InVirtualTime(t, func(t *testing.T) {
 		w := newWorld(t.Context(), t, 0, 0, 0)
 		for _, s := range w.machines {
@@ -78,6 +81,9 @@ func TestNewClusterStartsWithMedianClock(t *testing.T) {
 }
 
 func TestClusterFollowsMostClocks(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	peertest.InVirtualTime(t, func(t *testing.T) {
 		w := newWorld(t.Context(), t, -3*time.Hour, -2*time.Hour, -time.Hour)
 		w.skewAll(2 * time.Second)

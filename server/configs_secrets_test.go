@@ -177,6 +177,9 @@ func TestContentsAreInNoLogMetricOrHistory(t *testing.T) {
 // TestNoRouteTellsOfForbiddenConfigurations reads every route with parameters that come close to a
 // configuration but do not name it.
 func TestNoRouteTellsOfForbiddenConfigurations(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it calls every route many times")
+	}
 	t.Parallel()
 	s := newSecretSite(t)
 	tokens := map[string]string{"services": s.user("services", "*:*:naming/*"), "neighbour": s.user("neighbour", "dev:G:config/other*")}

@@ -13,6 +13,9 @@ import (
 
 // TestRefusedPublishNamesItsCause checks a publish, and the read and the dry run that may precede it.
 func TestRefusedPublishNamesItsCause(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	for _, tt := range []struct {
 		name  string
 		begin func(*world, *simMachine, *rand.Rand) func()

@@ -12,6 +12,9 @@ import (
 // TestReturningMemberDoesNotRenewLeases lets an HTTP client die while a member is away. When that
 // member returns, it must neither delay the expiry nor undo it.
 func TestReturningMemberDoesNotRenewLeases(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	for _, tt := range []struct {
 		name  string
 		fault fault

@@ -47,6 +47,9 @@ func (c *centre) wantNoCopy(dataID string) {
 }
 
 func TestFollowerRestoredFromAnotherSite(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	const early, late, ofFollower = "primary before its first follower", "primary", "another follower"
 	for _, source := range []string{early, late, ofFollower} {
 		for _, target := range []string{"running server", "empty server", "empty cluster"} {

@@ -10,6 +10,9 @@ import (
 
 // A small fleet starts and is redeployed, and every process ends with exactly the right lists.
 func TestSmallFleet(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it puts a server under load")
+	}
 	t.Parallel()
 	for name, gzip := range map[string]bool{"gzip": true, "plain": false} {
 		t.Run(name, func(t *testing.T) {

@@ -187,6 +187,9 @@ func TestRows(t *testing.T) {
 		}
 		for _, path := range p.Imports {
 			inner := strings.TrimPrefix(strings.TrimPrefix(path, module), "/")
+			if inner == "test/tooltest" && strings.HasSuffix(p.name(), "test") {
+				continue // helpers of tests start outside programs
+			}
 			if inTree(path, module) && !r.allows(inner) {
 				t.Errorf("%s imports %s: %s", p.name(), inner, r.why)
 			}

@@ -8,6 +8,7 @@ import (
 	"go/parser"
 	"go/token"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -78,6 +79,12 @@ var listOnce = sync.OnceValues(func() (map[string]*listedPackage, error) {
 			return nil, err
 		}
 		packages[p.ImportPath] = &p
+		if p.ours() {
+			// The test cache does not see what go list reads. It does see this, and so notices new and changed files.
+			if _, err := os.ReadDir(p.Dir); err != nil {
+				return nil, err
+			}
+		}
 	}
 })
 

@@ -11,6 +11,8 @@ import (
 	"unicode/utf16"
 
 	"filippo.io/age"
+
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 func expectRestored(t *testing.T, s Source, want string) {
@@ -118,9 +120,10 @@ func TestEncryption(t *testing.T) {
 
 	identityFile := writeFile(t, filepath.Join(keys, "key"), first.String())
 	t.Run("the age program", func(t *testing.T) {
-		if _, err := exec.LookPath("age"); err != nil {
-			t.Skip("age is not installed")
+		if testing.Short() {
+			t.Skip("make check runs it: it needs age")
 		}
+		tooltest.Path(t, "age")
 		if plain, err := exec.Command("age", "--decrypt", "--identity", identityFile, file).Output(); err != nil || string(plain) != "first" {
 			t.Errorf("age decrypted %q, %v", plain, err)
 		}

@@ -256,6 +256,9 @@ func TestExpiryWithFaultyMember(t *testing.T) {
 // TestLiveClientOutlastsItsMember lets a client use one member until that fails, and another one
 // after a pause.
 func TestLiveClientOutlastsItsMember(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	for _, tt := range []struct {
 		name  string
 		state condition

@@ -104,6 +104,9 @@ func (r *revisionRig) reload(write func(io.Writer) error) {
 }
 
 func TestUnusedRevisionsAreRemoved(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	withRevisions(t, func(r *revisionRig) {
 		r.provide(1, 2, 3, 4)
 		r.name(1)
@@ -134,6 +137,9 @@ func TestAgeOfRevisionsSurvivesRestartsButNoRestore(t *testing.T) {
 }
 
 func TestRevisionsAgeOnlyWhileInstancesAreWatched(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	withRevisions(t, func(r *revisionRig) {
 		r.provide(1, 2)
 		r.name(1)

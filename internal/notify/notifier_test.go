@@ -240,6 +240,9 @@ func TestPrunedVersionsAreCounted(t *testing.T) {
 }
 
 func TestChatsGetDigestsWithinTheirRate(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	for format, perMinute := range map[string]int{"dingtalk": 20, "wecom": 20, "feishu": 100, "slack": 60} {
 		simulate(t, func(r *rig) {
 			r.start(target(format))

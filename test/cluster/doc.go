@@ -6,5 +6,5 @@
 // hour; faults last a minute then, which is longer than all timeouts for lost members and silent
 // clients:
 //
-//	ROLLCALL_SLOW_TESTS=1 go test -count=1 -v -timeout 60m ./test/cluster
+//	ROLLCALL_SLOW_TESTS=1 go test -tags integration -count=1 -v -timeout 60m ./test/cluster
 package cluster

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/test/processtest"
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 var (
@@ -29,7 +30,7 @@ func TestSDKs(t *testing.T) {
 		for _, d := range all {
 			t.Run(d.name, func(t *testing.T) {
 				if tool := d.missing(); tool != "" {
-					t.Skipf("%s needs %s, which is not installed", d.name, tool)
+					tooltest.Missing(t, tool)
 				}
 				b := &bench{driver: d, command: d.prepare(t, folder(t, dir, d.name)), bin: bin}
 				benches = append(benches, b)

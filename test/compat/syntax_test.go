@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 // sample is a content of a type.
@@ -123,9 +124,7 @@ func readWithJava(t *testing.T, all []sample) []javaVerdict {
 		t.Skip("runs with -sdk all, or with a Java SDK")
 	}
 	for _, tool := range []string{"java", "mvn"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("needs %s, which is not installed", tool)
-		}
+		tooltest.Path(t, tool)
 	}
 	src := filepath.Join(source(t, "java"), "syntax")
 	paths := filepath.Join(t.TempDir(), "classpath")

@@ -1,3 +1,5 @@
+//go:build integration && !race
+
 package memory
 
 import (
@@ -41,9 +43,6 @@ const (
 
 // TestHeapBudgets limits what a server keeps, with all of its components.
 func TestHeapBudgets(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make check runs it: it needs a real binary")
-	}
 	program := *binary
 	if program == "" {
 		program = processtest.Build(t)

@@ -1,3 +1,5 @@
+//go:build integration && !race
+
 package memory
 
 import (
@@ -36,9 +38,6 @@ type crowd struct {
 // TestStalledClients lets many clients stop reading or sending. The server must stay below its memory
 // limit, and must go on serving other clients of the same address.
 func TestStalledClients(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make check runs it: it needs a real binary")
-	}
 	sc := chooseScale()
 	size := 300
 	if !*full {

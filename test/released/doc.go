@@ -7,7 +7,7 @@
 // To remove something after its deprecation, or something that never worked, delete its line and
 // give the reason in the commit.
 //
-//	go test ./test/released -update
+//	go test -tags integration ./test/released -update
 //
 // updates the file. This is a step of each release.
 //

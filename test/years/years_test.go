@@ -21,6 +21,9 @@ const (
 )
 
 func TestTenYears(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates ten years")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		l := newLife(t)
 		byYear := map[int]sizes{2: newSizes(), 10: newSizes()}
@@ -38,10 +41,7 @@ func TestTenYears(t *testing.T) {
 
 // schedule returns the times at which the steps begin.
 func schedule() (begins []time.Duration) {
-	pause := 60 * day
-	if testing.Short() {
-		pause = 120 * day
-	}
+	const pause = 60 * day
 	for begin := day; begin < 10*year; begin += pause {
 		begins = append(begins, begin)
 	}

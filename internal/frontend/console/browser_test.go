@@ -1,3 +1,5 @@
+//go:build integration
+
 package console_test
 
 import (
@@ -13,6 +15,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
+
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 // patience is the longest time that a test waits for the page.
@@ -22,9 +26,6 @@ const patience = 3 * time.Minute
 // the program if it is not on the PATH. Without Chromium the test is skipped.
 func browser(t testing.TB) context.Context {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("make check runs it: it needs a browser")
-	}
 	path := os.Getenv("CHROMIUM")
 	// The headless shell has the same engine, and takes less processor time.
 	for _, name := range []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"} {
@@ -33,7 +34,7 @@ func browser(t testing.TB) context.Context {
 		}
 	}
 	if path == "" {
-		t.Skip("no browser: install chromium, or set CHROMIUM to its path, to test the console")
+		tooltest.Missing(t, "chromium, on the PATH or named by CHROMIUM")
 	}
 	options := []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()), chromedp.NoFirstRun, chromedp.NoDefaultBrowserCheck,

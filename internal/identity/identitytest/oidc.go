@@ -15,6 +15,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/identity/oidc"
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 //go:embed provider.mjs
@@ -38,7 +39,7 @@ func StartOIDC(t testing.TB, publicURL string) *OIDC {
 	modules := os.Getenv("OIDC_PROVIDER")
 	dir := t.TempDir()
 	if modules == "" {
-		t.Skip("no OpenID provider: run `npm install --prefix DIR oidc-provider` and set OIDC_PROVIDER to DIR, to test OpenID Connect")
+		tooltest.Missing(t, "the npm package oidc-provider, in the folder OIDC_PROVIDER")
 	}
 	cfg := oidc.DefaultConfig()
 	cfg.ClientID = "rollcall"

@@ -1,5 +1,5 @@
 // Package identitytest starts real identity providers on loopback for tests: OpenLDAP and the npm
-// package oidc-provider. A test is skipped if its provider is not installed; .ci/run installs both.
+// package oidc-provider. A test is skipped if its provider is not installed; `make tools` installs both.
 //
 // Both have the users alice (group developers), root (admins), carol (sales), dave (no group) and
 // nacos (admins), all with [Password].
@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/identity/ldap"
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 // Password is the password of all users.
@@ -97,7 +98,7 @@ func StartLDAP(t testing.TB) *LDAP {
 	dir := t.TempDir()
 	program := filepath.Join(root, "usr/sbin/slapd")
 	if _, err := os.Stat(program); err != nil {
-		t.Skip("no slapd: install Debian's package, or set SLAPD_ROOT, to test LDAP")
+		tooltest.Missing(t, "slapd, installed or unpacked in the folder SLAPD_ROOT")
 	}
 	libraries, _ := filepath.Glob(filepath.Join(root, "usr/lib/*-linux-gnu*")) // the pattern is valid
 	config := write(t, dir, "slapd.conf", strings.NewReplacer("ROOT", root, "DIR", dir).Replace(slapdConfig))

@@ -42,6 +42,9 @@ func TestProblemsOfOtherMembers(t *testing.T) {
 // The list has room for 5,000 services. An outage in another namespace, whose caller uses another member, must
 // still get a place.
 func TestListIsLimited(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it moves much data")
+	}
 	simulate(t, 2, func(r *rig) {
 		tester := r.start(1, "tester", nil)[0]
 		caller := r.start(1, "caller", map[string]string{"as": plainClient})[0]

@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/test/seedtest"
 )
 
 // TestScenarios runs the files in testdata, each on as few servers as it needs. testdata/README.md describes the steps.
@@ -42,7 +43,12 @@ func eachScenario(t *testing.T, test func(t *testing.T, file, text string)) {
 	if err != nil || len(files) == 0 {
 		t.Fatal("there are no scenarios", err)
 	}
-	for _, file := range files {
+	stride := 1
+	if testing.Short() {
+		stride = len(files) / seedtest.Count(len(files)) // with the race detector, all scenarios take minutes
+	}
+	for group := range slices.Chunk(files, stride) {
+		file := group[0]
 		t.Run(filepath.Base(filepath.Dir(file))+"/"+strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			t.Parallel()
 			text, err := os.ReadFile(file)

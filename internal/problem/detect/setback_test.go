@@ -10,6 +10,9 @@ import (
 // The servers start with clocks that are 8 hours ahead. After the correction, an open outage stays open, a new one
 // is reported, and both end when the applications are back.
 func TestClockIsSetBack(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	for name, whileDown := range map[string]bool{"while the servers run": false, "while they are down": true} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 3, func(r *rig) {

@@ -68,6 +68,9 @@ func (c *trio) wantNoSeeder(when string) {
 }
 
 func TestMembersThatAreWipedInTurnStartAnew(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	for _, order := range [][]string{{"a", "b", "c"}, {"b", "c", "a"}, {"c", "a", "b"}} { // one leaves the leader to the last
 		bubble(t, func(t *testing.T, c *trio) {
 			c.formEqual("a", "b", "c")
@@ -89,6 +92,9 @@ func TestMembersThatAreWipedInTurnStartAnew(t *testing.T) {
 // A cluster has grown from three to five members, and the first three lose their data. The other two must be
 // stopped for the recovery.
 func TestWipedFoundersAwaitStoppedSurvivors(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	bubble(t, func(t *testing.T, c *trio) {
 		join := []string{at("a"), at("b"), at("c"), at("d"), at("e")}
 		for _, id := range []string{"a", "b", "c", "d", "e"} {

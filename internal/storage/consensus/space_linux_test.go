@@ -11,6 +11,9 @@ import (
 // TestFullStoreKeepsWorking grows a state for as long as CheckRoom allows, and then goes on with
 // commands that add nothing. Together they are several times as large as the disk.
 func TestFullStoreKeepsWorking(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it moves much data")
+	}
 	t.Parallel()
 	const size = 256 << 10
 	mount := mountTmpfs(t, "48m", 0)

@@ -227,6 +227,9 @@ func TestFullDiskIsRetriedWithPauses(t *testing.T) {
 }
 
 func TestWrongSecretIsNoLostQuorum(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	bubble(t, func(t *testing.T, c *trio) {
 		c.formWith(func(cfg *Config) { cfg.Cluster.Security = &peer.Security{Secret: testSecret} })
 		m := c.members["c"]
@@ -261,6 +264,9 @@ func TestJoinAtPortForClients(t *testing.T) {
 // TestBurstsOfLargeCommands sends 10 MiB through each member, with the journal and the connections
 // of real servers. Time is virtual, so a busy machine causes no election.
 func TestBurstsOfLargeCommands(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it moves much data")
+	}
 	bubble(t, func(t *testing.T, c *trio) {
 		c.logger = slog.New(slog.DiscardHandler)
 		c.formWith(func(cfg *Config) { cfg.Simulated = false })

@@ -83,6 +83,9 @@ func targetOf(t *testing.T, s *servertest.Server) *target.Target {
 
 // Every workload succeeds on a real server and has measurements.
 func TestWorkloads(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it puts a server under load")
+	}
 	t.Parallel()
 	for _, c := range tiny() {
 		t.Run(fmt.Sprintf("%s of %d via %s", c.Workload, c.Instances, c.Protocol), func(t *testing.T) {
@@ -118,6 +121,9 @@ func TestWorkloads(t *testing.T) {
 // A run that is stopped has the results that were verified until then, and reports which are
 // missing.
 func TestStopped(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it puts a server under load")
+	}
 	t.Parallel()
 	server := targetOf(t, servertest.New(t))
 	work := []workload.Config{
@@ -155,6 +161,9 @@ func TestStopped(t *testing.T) {
 // If the generator cannot reach the configured rate, the result is marked as behind and not
 // as an error of the server.
 func TestUnreachableRate(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it puts a server under load")
+	}
 	t.Parallel()
 	c := workload.Config{Workload: "query", Protocol: target.HTTP, Services: 1, Instances: 1, Connections: 1, Rate: 1_000_000, Duration: 100 * time.Millisecond}
 	g := newGathered(&target.Target{Name: "ours"}, &c)
@@ -170,6 +179,9 @@ func TestUnreachableRate(t *testing.T) {
 // After a restart with its data, the server still has all instances. The command of the
 // workload stops the server and starts another one with the same ports and data.
 func TestRestart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it puts a server under load")
+	}
 	t.Parallel()
 	for _, p := range []target.Protocol{target.HTTP, target.GRPC} {
 		t.Run(string(p), func(t *testing.T) {

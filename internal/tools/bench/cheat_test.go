@@ -26,6 +26,9 @@ import (
 // A server that reports success for every request and does nothing fails the verification of
 // each workload.
 func TestServerThatDoesNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it puts a server under load")
+	}
 	t.Parallel()
 	server := idleServer(t)
 	for _, c := range tiny() {
@@ -44,6 +47,9 @@ func TestServerThatDoesNothing(t *testing.T) {
 // The workload mixed detects a server that always returns the first version of a list, since it
 // also changes the services that it queries.
 func TestServerWithOutdatedLists(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it puts a server under load")
+	}
 	t.Parallel()
 	honest := servertest.New(t)
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: honest.Addr()})

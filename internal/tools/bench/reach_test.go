@@ -38,6 +38,9 @@ func silentServer(t *testing.T) string {
 // If a server answers over no protocol, the run ends at once with an error. If it answers over
 // one, only the workloads of the other protocol fail.
 func TestSilentServers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it waits for timeouts")
+	}
 	t.Parallel()
 	query := func(p target.Protocol) workload.Config {
 		c := workload.Config{Workload: "query", Protocol: p, Services: 2, Instances: 2, Connections: 2, Count: 20, Duration: 10 * time.Second}

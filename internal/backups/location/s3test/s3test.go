@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 // The credentials that the server accepts, and its bucket.
@@ -34,10 +36,7 @@ func Start(t testing.TB) *Server {
 	if testing.Short() {
 		t.Skip("make check runs it: it needs rclone")
 	}
-	program, err := exec.LookPath("rclone")
-	if err != nil {
-		t.Skip("rclone is not installed, so there is no S3 server")
-	}
+	program := tooltest.Path(t, "rclone")
 	root := t.TempDir()
 	s := &Server{Dir: filepath.Join(root, Bucket)}
 	if err := os.Mkdir(s.Dir, 0o700); err != nil {
