@@ -1,0 +1,100 @@
+#!/usr/bin/env bash
+# Runs the stages of `make check`, which sets the flags of the compiler. A failed stage does not stop the others.
+#
+#   lint         the linters
+#   race         the short tests of every package, with the race detector
+#   full         the short and the long tests, with all their seeds
+#   integration  the packages that have tests with the build tag "integration"
+#   long         what `make test-long` adds; not run by default
+#
+# `make check STAGES="race full"` chooses stages. The results of the tests stay in bin/results.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+
+tags=${TEST_TAGS:?run this script with make check},integration
+results=bin/results
+workspace=$PWD/bin/go.work
+tools=$PWD/bin/_tools
+failed=
+
+# By default, each process with the race detector sleeps for a second before it ends.
+export GORACE="atexit_sleep_ms=50 ${GORACE:-}"
+[ ! -d "$tools/slapd" ] || export SLAPD_ROOT=${SLAPD_ROOT:-$tools/slapd}
+[ ! -d "$tools/oidc" ] || export OIDC_PROVIDER=${OIDC_PROVIDER:-$tools/oidc}
+
+# run NAME ARGUMENT... runs go test. With -short, skipped tests are only counted, because the stage full runs them.
+run() {
+  local name=$1 hidden=none
+  shift
+  [[ " $* " != *" -short "* ]] || hidden=skipped
+  echo "== $name: go test $*"
+  bin/gotestsum --format-hide-empty-pkg --hide-summary $hidden --jsonfile "$results/$name.json" -- \
+    -count=1 -vet=off -timeout 40m "$@" || failed+=" $name"
+}
+
+# Tests of whole servers take longest, so they start first.
+everything=(-p 3 -parallel 8 ./server ./test/... ./...)
+
+# Integration tests run one package at a time, because starved servers miss their timeouts.
+integration=(-tags "$tags" -p 1 -parallel 4)
+while read -r folder; do
+  integration+=("$folder")
+done < <(grep -rl --include '*_test.go' --exclude-dir bin '^//go:build.*integration' . | sed 's|/[^/]*$||' | sort -u)
+
+stage_race() {
+  run race -race -short "${everything[@]}"
+  GOWORK=$workspace run race-modules -race -short ./bench/... ./release/...
+}
+
+stage_full() {
+  run full "${everything[@]}"
+  GOWORK=$workspace run full-modules -p 1 ./bench/... ./release/...
+  run full-hashes -tags grpcnotrace -run '^TestHashCost$' ./internal/auth
+}
+
+stage_integration() {
+  GOGC='' run integration "${integration[@]}" # the memory budgets assume the server's own setting
+}
+
+stage_long() {
+  run long-race -race -timeout 60m -p 2 -parallel 4 ./...
+  run long-integration -race -timeout 60m "${integration[@]}"
+  GOWORK=$workspace run long-modules -race ./bench/...
+  ROLLCALL_SLOW_TESTS=1 run long-sdk ./test/sdk
+  run long-scenarios -timeout 60m ./internal/problem/detect -run 'ScenariosOnCluster|RandomScenarios' -every 1 -random 300
+  run long-simulation -timeout 60m ./server -run Simulation -sim.runs 100 -sim.sites 3
+}
+
+# The linters use the processors while tests wait.
+linter=
+stage_lint() {
+  echo "== lint: in the background, into $results/lint.log"
+  nice -n 19 scripts/lint.sh >"$results/lint.log" 2>&1 &
+  linter=$!
+}
+
+[ $# -gt 0 ] || set -- lint race full integration
+for stage; do
+  if ! declare -F "stage_$stage" >/dev/null; then
+    echo "there is no stage $stage: choose lint, race, full, integration or long" >&2
+    exit 2
+  fi
+done
+
+rm -rf "$results"
+mkdir -p "$results"
+trap 'exit 130' INT
+for stage; do
+  "stage_$stage"
+done
+if [ -n "$linter" ]; then
+  wait "$linter" || failed+=" lint"
+  cat "$results/lint.log"
+fi
+
+echo "== summary after $SECONDS seconds; failed stages:${failed:- none}"
+grep -oh 'missing tool: [^\\]*' "$results"/* | sort -u
+if compgen -G "$results/*.json" >/dev/null; then
+  bin/gotestsum --format none --hide-summary skipped --raw-command -- cat "$results"/*.json
+fi
+[ -z "$failed" ]

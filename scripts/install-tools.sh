@@ -1,0 +1,116 @@
+#!/usr/bin/env bash
+# Installs the programs that `make check` needs besides Go, and fails if it cannot. Arguments choose among the
+# functions install_NAME.
+#
+# Common programs come from apt, with sudo. All others go into bin/_tools, where the Makefile finds them: from conda-forge
+# if micromamba is installed, and otherwise from their Go modules, which takes minutes.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+tools=$PWD/bin/_tools
+mkdir -p "$tools/bin"
+PATH=$tools/bin:$PATH
+
+has() { command -v "$1" >/dev/null; }
+
+apt_get() {
+  local command=(env DEBIAN_FRONTEND=noninteractive apt-get -qq -o Acquire::Retries=3 -o DPkg::Lock::Timeout=300)
+  [ "$(id -u)" = 0 ] || command=(sudo "${command[@]}")
+  "${command[@]}" "$@"
+}
+
+updated=
+update_apt() {
+  [ -z "$updated" ] || return 0
+  updated=yes
+  # One unreachable source fails the update, although the other sources may have all packages.
+  apt_get update || echo "apt-get update failed; continuing with the known packages" >&2
+}
+
+from_apt() {
+  update_apt
+  apt_get install -y --no-install-recommends "$@"
+}
+
+# unpack FOLDER PACKAGE... extracts Debian packages whose installation would start a service.
+unpack() {
+  local folder=$tools/$1
+  shift
+  update_apt
+  rm -rf "$folder.new"
+  mkdir "$folder.new"
+  (cd "$folder.new" && apt-get -qq -o Acquire::Retries=3 download "$@")
+  for package in "$folder.new"/*.deb; do
+    dpkg --extract "$package" "$folder.new"
+    rm "$package"
+  done
+  rm -rf "$folder"
+  mv "$folder.new" "$folder"
+}
+
+# pinned PROGRAM VERSION CONDA_PACKAGE GO_PACKAGE installs one version of a program that is written in Go.
+pinned() {
+  local program=$1 version=$2 folder=$tools/$1-$2
+  if [ ! -x "$folder/bin/$program" ]; then
+    echo "installing $program $version"
+    if ! { has micromamba && micromamba create --yes --quiet --prefix "$folder" --channel conda-forge "$3=$version"; }; then
+      GOBIN=$folder/bin GOFLAGS=-trimpath CGO_ENABLED=0 go install "$4@v$version"
+    fi
+  fi
+  ln -sf "../$program-$version/bin/$program" "$tools/bin/$program"
+}
+
+install_system() {
+  for program in make git curl jq openssl age npm shellcheck; do
+    has $program || from_apt $program
+  done
+  has "${CC:-cc}" || from_apt gcc libc6-dev # for the race detector
+  has dig || from_apt bind9-dnsutils
+  has systemd-analyze || from_apt systemd
+}
+
+install_browser() {
+  has chromium-headless-shell || has chromium || has google-chrome || from_apt chromium-headless-shell || from_apt chromium
+}
+
+install_promtool() {
+  has promtool && return
+  update_apt
+  local package=prometheus
+  if apt-cache show promtool 2>/dev/null | grep '^Package:' >/dev/null; then
+    package=promtool # newer distributions have split the package
+  fi
+  unpack prometheus $package
+  ln -sf ../prometheus/usr/bin/promtool "$tools/bin/promtool"
+}
+
+install_slapd() {
+  [ ! -d "$tools/slapd" ] || return 0
+  update_apt
+  mapfile -t libraries < <(LC_ALL=C apt-cache depends slapd | awk '$1 == "Depends:" && $2 ~ /^lib(ldap|ltdl|sasl|wrap)/ {print $2}')
+  unpack slapd slapd "${libraries[@]}"
+}
+
+install_oidc() {
+  npm install --loglevel error --no-audit --no-fund --ignore-scripts --prefix "$tools/oidc" oidc-provider@9.16.1
+}
+
+install_python() {
+  python3 -c 'import ensurepip' 2>/dev/null || from_apt python3-venv
+  [ -x "$tools/venv/bin/pip" ] || python3 -m venv "$tools/venv"
+  "$tools/venv/bin/pip" install --quiet --no-compile --disable-pip-version-check -r examples/python/requirements-lint.txt
+}
+
+# Without a package, scripts/lint.sh compiles the version in tools/go.mod.
+install_golangci() {
+  has micromamba || return 0
+  pinned golangci-lint 2.12.2 golangci-lint github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+}
+
+install_helm() { pinned helm 4.2.0 kubernetes-helm helm.sh/helm/v4/cmd/helm; }
+install_rclone() { pinned rclone 1.73.3 rclone github.com/rclone/rclone; }
+
+[ $# -gt 0 ] || set -- system browser promtool slapd oidc python golangci helm rclone
+for name; do
+  "install_$name"
+done

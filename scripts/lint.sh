@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# Runs the linters, for `make lint`. Arguments choose among the functions lint_NAME. A failure does not stop the others.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+
+failed=
+
+# installed PROGRAM reports a missing program, which is a failure only in CI.
+installed() {
+  command -v "$1" >/dev/null && return
+  echo "missing tool: $1"
+  [ "${CI:-}" != true ] || failed+=" $1"
+  return 1
+}
+
+# golangci prints the path of the Go linter. Compiling it takes minutes, so a packaged one is preferred.
+golangci() {
+  command -v "${LINT:-bin/_tools/bin/golangci-lint}" || go tool -modfile=tools/go.mod -n golangci-lint
+}
+
+lint_go() {
+  local linter
+  linter=$(golangci) && GOWORK=$PWD/bin/go.work "$linter" run ./... ./bench/... ./release/...
+}
+
+lint_format() {
+  "$(golangci)" fmt
+}
+
+lint_modules() {
+  for module in . bench release; do
+    go -C $module mod tidy -diff || return
+  done
+}
+
+lint_javascript() {
+  installed npm || return 0
+  internal/frontend/console/_tools/check.sh
+}
+
+lint_python() {
+  local venv=$PWD/bin/_tools/venv/bin
+  installed bin/_tools/venv/bin/mypy || return 0
+  for folder in examples/python test/kubernetes; do
+    (cd $folder && "$venv/ruff" check && "$venv/ruff" format --check && "$venv/mypy" .) || return
+  done
+}
+
+lint_shell() {
+  installed shellcheck || return 0
+  shellcheck --severity warning .ci/run scripts/*.sh
+}
+
+[ $# -gt 0 ] || set -- modules javascript python shell go
+for name; do
+  echo "== lint: $name"
+  "lint_$name" || failed+=" $name"
+done
+if [ -n "$failed" ]; then
+  echo "failed linters:$failed"
+  exit 1
+fi
