@@ -167,3 +167,10 @@ func (b durableData) Export(w io.Writer) error {
 func wireBackup(i consensus.BackupInfo) opsv1.BackupInfo {
 	return opsv1.BackupInfo{Index: i.Index, ID: i.ID, Time: i.Time.UnixMilli()}
 }
+
+// configLog implements configs.Log. Reads of configurations need not wait for this member's own commands, of which
+// there are always some while clients register. The log compares each write with the current version.
+type configLog struct{ *state.Log }
+
+// Sync implements configs.Log.
+func (l configLog) Sync(ctx context.Context) error { return l.SyncRead(ctx) }

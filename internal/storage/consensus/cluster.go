@@ -67,6 +67,8 @@ type cluster struct {
 	address string
 	started time.Time
 	own     *proposer
+	rounds  *rounds
+	reads   readHints
 	raft    atomic.Pointer[raft.Raft] // nil until the library has started
 	info    atomic.Pointer[json.RawMessage]
 	changed chan struct{} // receives a value when info has changed; capacity 1
@@ -172,11 +174,13 @@ func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth
 		return nil, errors.Join(err, c.peers.Close())
 	}
 	c.own = newProposer(cfg.ID, self.Epoch, c.usableLeadership, c.send)
+	c.rounds = newRounds(c.confirm)
 	fsm.used.known = cfg.Cluster.Commands
 	c.digests.captured = make(chan capturedState, 1)
 	fsm.own = c.own
 	fsm.fatal = c.stopFor
 	fsm.digest = c.captureDigest
+	c.peers.HandleQuestions(c.handleQuestion)
 	c.peers.Handle(callReport, c.handleReport)
 	c.peers.Handle(callPropose, c.handlePropose)
 	c.peers.Handle(callMeet, c.handleMeet)
@@ -295,20 +299,27 @@ func readParcel(body []byte) (hops byte, age time.Duration, data []byte, err err
 
 var errNotLeader = errors.New("this member is not the leader")
 
+// wayTo returns the address for messages to another member that leads: its own, or that of a relay.
+func (c *cluster) wayTo(leader leadership) (address string, isRelay bool, err error) {
+	if via := c.relay.Load(); via != nil && via.leadership == leader {
+		return via.address, true, nil
+	}
+	address, err = c.locate(leader.id)
+	return address, false, err
+}
+
 // send sends a batch to the leader, which appends it to the log.
 func (c *cluster) send(ctx context.Context, to leadership, b *openBatch) error {
 	if to.id == c.cfg.ID {
 		return c.accept(b.data, time.Since(b.made))
 	}
-	address, err := c.locate(to.id)
-	hops := final
-	if via := c.relay.Load(); via != nil && via.leadership == to {
-		address = via.address
-		hops = passOn
-		err = nil
-	}
+	address, isRelay, err := c.wayTo(to)
 	if err != nil {
 		return err
+	}
+	hops := final
+	if isRelay {
+		hops = passOn
 	}
 	if to != c.sentTo {
 		// A leader that was down lacks that time on its logClock, so it would date the batch before

@@ -88,7 +88,7 @@ func TestSyncSeesAcknowledgedChanges(t *testing.T) {
 			c.net.HealAll()
 			readers.Wait()
 			early.Wait()
-			if entries := leader.Stats().Last - before; entries > 2*maxOpenBatches {
+			if entries := leader.Stats().Last - before; entries > 0 {
 				t.Errorf("2,000 callers took %d entries", entries)
 			}
 		}

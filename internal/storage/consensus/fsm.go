@@ -39,8 +39,9 @@ type raftFSM struct {
 	loadSize  atomic.Int64 // bytes of the snapshot that Restore reads; 0 if it does not run
 	loaded    atomic.Int64 // bytes that it has read
 
-	moving sync.Mutex // held while applied and term change; never while fsm is called
-	term   uint64     // of the entry at applied
+	moving   sync.Mutex    // held while applied, term and advanced change; never while fsm is called
+	term     uint64        // of the entry at applied
+	advanced chan struct{} // see nextAdvance; nil if nobody has asked for it
 
 	mu         sync.Mutex // guards the fields below and serializes calls of fsm
 	fsm        FSM
@@ -118,6 +119,20 @@ func (m *raftFSM) advance(index, term uint64) {
 	defer m.moving.Unlock()
 	m.term = term
 	m.applied.Store(index)
+	if m.advanced != nil {
+		close(m.advanced)
+		m.advanced = nil
+	}
+}
+
+// nextAdvance returns a channel that is closed when the FSM has applied another entry or a snapshot.
+func (m *raftFSM) nextAdvance() <-chan struct{} {
+	m.moving.Lock()
+	defer m.moving.Unlock()
+	if m.advanced == nil {
+		m.advanced = make(chan struct{})
+	}
+	return m.advanced
 }
 
 // position returns what advance has recorded. It does not wait for the FSM.

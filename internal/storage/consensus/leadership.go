@@ -22,7 +22,7 @@ func (l *Log) IsLeader() bool {
 	return c != nil && c.leads() && c.stalled() == nil
 }
 
-// watchLeader logs each new leader, reports to it at once, and notifies the proposer.
+// watchLeader logs each new leader, reports to it at once, and notifies the proposer and the readers.
 func (c *cluster) watchLeader(ctx context.Context) {
 	changes := make(chan raft.Observation, 16) // further changes are dropped; the proposer also checks periodically
 	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
@@ -51,6 +51,7 @@ func (c *cluster) watchLeader(ctx context.Context) {
 				note(leader.LeaderID)
 			}
 			c.own.leaderChanged()
+			c.rounds.leaderChanged()
 		}
 	}
 }

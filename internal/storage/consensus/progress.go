@@ -103,7 +103,7 @@ type copyPosition struct {
 }
 
 // IsLate reports whether this member may lack committed changes, because it has no contact with a
-// leader or takes more than about a second to apply them. [Log.Sync] gives certainty.
+// leader or takes more than about a second to apply them. [Log.SyncRead] gives certainty.
 func (l *Log) IsLate() bool {
 	c := l.runningCluster()
 	return c != nil && (l.Leader() == "" || c.symptoms.late.Load())

@@ -156,21 +156,3 @@ func (l *Log) proposeEach(commands [][]byte, propose func(*cluster, [][]byte) []
 
 // failAll returns n outcomes with the same error.
 func failAll(n int, err error) []Proposed { return slices.Repeat([]Proposed{{Err: err}}, n) }
-
-// Sync blocks until this member has applied every change that was acknowledged, by any member,
-// before the call. It commits a batch, which may be empty. Concurrent callers share the next batch,
-// never one that is under way. On a standalone server it returns at once.
-//
-// It returns [ErrNoLeader] after 3 s without a leader, [ErrClosed], or the error of ctx.
-func (l *Log) Sync(ctx context.Context) error {
-	if l.cfg.Cluster == nil {
-		return nil
-	}
-	_, leave, err := l.enter()
-	if err != nil {
-		return err
-	}
-	defer leave()
-	c := l.runningCluster()
-	return c.explainNoLeader(c.own.sync(ctx))
-}

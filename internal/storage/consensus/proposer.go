@@ -66,6 +66,7 @@ type proposer struct {
 	synced  chan struct{} // closed when that batch is applied; nil if syncs is 0
 	open    []*openBatch  // without a result, in order
 	seq     uint64        // number of the last batch
+	number  uint64        // of the last proposal
 	since   time.Time     // when the first open batch was sent, or its predecessor got its result
 	sending sending       // the message that is under way
 	peak    int           // the most commands that were pending at once since the last batch was made
@@ -80,6 +81,7 @@ type sending struct {
 
 // proposal is one command that waits for its result.
 type proposal struct {
+	number  uint64 // counts the proposals of a member of a cluster from 1
 	command []byte
 	done    chan proposed // capacity 1
 	// abandoned is set when the caller has given up with an uncertain result.
@@ -97,6 +99,7 @@ type openBatch struct {
 	seq       uint64
 	sent      leadership // the leader that it was sent to; zero if it must be sent
 	proposals []*proposal
+	first     uint64        // number of its first proposal, even after dropObsolete; 0 if it has never had one
 	syncs     int           // callers of sync that wait for this batch
 	synced    chan struct{} // closed when it is applied; nil if syncs is 0
 	data      []byte
@@ -143,6 +146,10 @@ func (p *proposer) enqueue(commands ...[]byte) []*proposal {
 		list[i] = &proposal{command: command, done: make(chan proposed, 1)}
 	}
 	p.mu.Lock()
+	for _, w := range list {
+		p.number++
+		w.number = p.number
+	}
 	p.waiting = append(p.waiting, list...)
 	p.added(len(list))
 	p.mu.Unlock()
@@ -160,7 +167,27 @@ func (p *proposer) added(n int) {
 // queued returns the number of commands and syncs that wait for a batch. The caller holds mu.
 func (p *proposer) queued() int { return len(p.waiting) + p.syncs }
 
-// sync blocks until this member has applied a batch that is made after the call.
+// lastNumber returns the number of the last proposal; 0 if there was none.
+func (p *proposer) lastNumber() uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.number
+}
+
+// hasPendingUpTo reports whether a proposal with that number or a lower one may still take effect.
+func (p *proposer) hasPendingUpTo(number uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, b := range p.open {
+		if b.first != 0 {
+			return b.first <= number
+		}
+	}
+	return len(p.waiting) > 0 && p.waiting[0].number <= number
+}
+
+// sync blocks until this member has applied a batch that is made after the call, and may be empty. It replaces
+// the read index beside members of v0.5.0. Remove in v0.7.0, with the fields syncs and synced.
 func (p *proposer) sync(ctx context.Context) error {
 	p.mu.Lock()
 	p.syncs++
@@ -371,6 +398,9 @@ func (p *proposer) fill() *openBatch {
 	n := batchLength(len(p.waiting), func(i int) int { return len(p.waiting[i].command) })
 	p.seq++
 	b := &openBatch{seq: p.seq, proposals: slices.Clone(p.waiting[:n]), syncs: p.syncs, synced: p.synced, made: time.Now()}
+	if n > 0 {
+		b.first = p.waiting[0].number
+	}
 	p.syncs = 0
 	p.synced = nil
 	p.waiting = slices.Delete(p.waiting, 0, n)

@@ -85,6 +85,7 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	var background sync.WaitGroup
 	defer background.Wait()
 	defer stop()
+	defer c.rounds.close()
 	c.raft.Store(n.raft)
 	n.logs.contradicted = c.stopContradicted
 	election := &firstElection{cluster: c, node: n}

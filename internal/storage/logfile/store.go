@@ -17,7 +17,7 @@ import (
 const Name = "log.db"
 
 // EntryOverhead is about what an entry takes in the log file besides its data, in bytes. It makes
-// the empty batches of a sync count towards the next snapshot.
+// small and empty batches count towards the next snapshot.
 const EntryOverhead = 128
 
 // Options are the settings of a [Store].

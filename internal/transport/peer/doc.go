@@ -9,5 +9,5 @@
 // reason.
 //
 // The package does not interpret the messages that follow. Raft messages use streams
-// of their own, all others are HTTP requests, see [Node.Call].
+// of their own, and so do the short questions of [Node.Ask]. All others are HTTP requests, see [Node.Call].
 package peer

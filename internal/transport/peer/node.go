@@ -57,16 +57,19 @@ type Node struct {
 	slots   chan struct{} // holds one token for each handshake in progress
 
 	refused, interrupted atomic.Uint64 // see FailedHandshakes
+	// withoutQuestions holds the addresses of members of v0.5.0. Remove in v0.7.0.
+	withoutQuestions sync.Map
 
 	mu     sync.Mutex
 	conns  map[net.Conn]struct{} // open accepted connections
-	warned map[string]time.Time  // when each message was last logged
+	askers map[route]*asker
+	warned map[string]time.Time // when each message was last logged
 }
 
 // Open listens on address. Connections are accepted after [Node.Start].
 func Open(ctx context.Context, address string, cfg Config, logger *slog.Logger) (*Node, error) {
 	n := &Node{
-		cfg: cfg, log: logger, streams: map[string]*stream{},
+		cfg: cfg, log: logger, streams: map[string]*stream{}, askers: map[route]*asker{},
 		slots: make(chan struct{}, maxHandshakes), conns: map[net.Conn]struct{}{}, warned: map[string]time.Time{},
 	}
 	if cfg.Security != nil {
