@@ -116,6 +116,7 @@ func forEachRelease(t *testing.T, folder string, test func(*testing.T, release))
 		{archive(t, "released-1-accounts.zip", folder), 1},
 		{archive(t, "released-2-accounts.zip", folder), 2},
 		recorded(t, 3, strings.Replace(folder, "standalone", "primary", 1)),
+		recorded(t, 4, strings.Replace(folder, "standalone", "primary", 1)),
 	} {
 		t.Run("format "+strconv.Itoa(files.format), func(t *testing.T) {
 			t.Parallel()
@@ -257,6 +258,12 @@ func checkDurable(t *testing.T, base string, files release) {
 		checkAnswers(t, base, []answer{
 			{"an instance of a drained host", instance + "127.13.9.21", []string{`"weight":0.0`}},
 			{"an instance with an operator's weight", instance + "127.13.9.22", []string{`"weight":3.0`}},
+		})
+	}
+	if files.format >= 4 {
+		checkAnswers(t, base, []answer{
+			{"a machine in maintenance", "/rollcall/v1/maintenance", []string{`127.13.9.23`, `new disk`}},
+			{"an application that must run", "/rollcall/v1/must-run", []string{`"ledger"`}},
 		})
 	}
 	const (

@@ -25,4 +25,7 @@
 // testdata/released-3.zip has the same from v0.4.0, which wrote format 3, and also silences, settings in
 // force, ephemeral instances, overrides, a drained host, and the directory that wrote the scheduled
 // backups. Its primary site is the standalone server of the tests with accounts.
+//
+// testdata/released-4.zip has the same from v0.5.0, which wrote format 4, and also a machine in maintenance
+// and an application that must run.
 package upgrade

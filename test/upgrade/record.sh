@@ -67,6 +67,9 @@ operate() {
   for host in 21 22; do at "$1" register --persistent ledger "127.13.9.$host:5432"; done
   at "$1" drain --wait 0s 127.13.9.21
   at "$1" weight ledger 127.13.9.22:5432 3
+  at "$1" register --persistent ledger 127.13.9.23:5432
+  at "$1" drain --keep --yes --wait 0s -m 'new disk' 127.13.9.23
+  at "$1" must-run ledger
   ROLLCALL_SERVER=127.13.1.$1:8848 "$binary" register --beat --via grpc mail 127.13.9.13:7001 > /dev/null 2>&1 &
   pids[client]=$!
   eventually at "$1" weight mail 127.13.9.13:7001 7
@@ -76,7 +79,7 @@ operate() {
   at "$1" label carts 127.13.9.12:9000 canary=yes
 }
 
-mkdir -p out/{primary,follower,cluster,scheduled}
+mkdir -p out/{primary,follower,cluster,scheduled/backups}
 west=(--site west --follow http://127.13.1.1:8848 --site-token-file out/follower/token --follow-except own.yaml)
 
 serve 1 out/primary/killed --site east --config notify.yaml --restore backup

@@ -26,14 +26,14 @@ const configPath = "/nacos/v1/cs/configs?group=DEFAULT_GROUP&dataId="
 // recorded returns a folder of the archive that record.sh has written for a format.
 func recorded(t *testing.T, format int, folder string) release {
 	t.Helper()
-	names := map[int]string{2: "released-2-sites.zip", 3: "released-3.zip"}
+	names := map[int]string{2: "released-2-sites.zip", 3: "released-3.zip", 4: "released-4.zip"}
 	return release{archive(t, names[format], folder), format}
 }
 
 // forEachRecording runs a test for each format that record.sh has recorded, in parallel.
 func forEachRecording(t *testing.T, test func(t *testing.T, format int)) {
 	t.Parallel()
-	for _, format := range []int{2, 3} {
+	for _, format := range []int{2, 3, 4} {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
 			t.Parallel()
 			test(t, format)
@@ -125,7 +125,14 @@ func startFromBackups(t *testing.T, format int) {
 // follow them, and they must stay.
 func TestReleasedBackupsContinue(t *testing.T) {
 	t.Parallel()
-	dir := extract(t, recorded(t, 3, "scheduled"), ".")
+	for _, format := range []int{3, 4} {
+		t.Run(fmt.Sprint("format ", format), func(t *testing.T) { continueBackups(t, format) })
+	}
+}
+
+func continueBackups(t *testing.T, format int) {
+	t.Parallel()
+	dir := extract(t, recorded(t, format, "scheduled"), ".")
 	folder := filepath.Join(dir, "backups")
 	s := servertest.New(t, servertest.WithDataDir(filepath.Join(dir, "stopped")), withLogin, func(c *server.Config) {
 		c.Backups.To = folder
