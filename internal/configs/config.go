@@ -13,7 +13,7 @@ type Config struct {
 	MaxCount   int   `config:"configs.max-count" scope:"cluster" help:"Maximum number of configurations. Namespaces that have less than 5 % of it may still grow until the total is 10 % higher."`
 
 	HistoryVersions int           `config:"configs.history-versions" scope:"cluster" help:"Number of old versions that each configuration keeps."`
-	HistoryAge      time.Duration `config:"configs.history-age" scope:"cluster" help:"Age after which a configuration keeps only its newest 10 old versions, and a deleted one none. A Dubbo revision is deleted when no instance has named it for this time."`
+	HistoryAge      time.Duration `config:"configs.history-age" scope:"cluster" help:"Age after which a configuration keeps only its newest 10 old versions, and a deleted one none. Unused Dubbo revisions are kept for this time too, but for at least 30 days."`
 	HistorySize     int64         `config:"configs.history-size" scope:"cluster" unit:"bytes" help:"Maximum size of all old versions together. Beyond it, the configurations with the largest history lose their oldest versions."`
 
 	MaxClientListens int `config:"configs.max-client-listens" scope:"member" help:"Maximum number of configurations that one connection or long poll listens to."`

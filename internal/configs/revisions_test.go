@@ -8,13 +8,15 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
 )
 
-const revisionAge = 10 * time.Hour
+const revisionAge = 30 * 24 * time.Hour
 
 // revisionRig has a store that removes unused revisions. These are numbered.
 type revisionRig struct {
@@ -26,8 +28,11 @@ type revisionRig struct {
 }
 
 func withRevisions(t *testing.T, test func(r *revisionRig)) {
-	bubble(t, func(c *configs.Config) { c.HistoryAge = revisionAge }, func(base rig) {
-		r := &revisionRig{rig: base, stop: func() {}}
+	synctest.Test(t, func(t *testing.T) {
+		cfg := configs.DefaultConfig()
+		cfg.HistoryAge = time.Minute // it must not shorten the life of revisions
+		store, log := configstest.New(configs.Unlimited{}, cfg, configs.Options{})
+		r := &revisionRig{rig: rig{store, t, log}, stop: func() {}}
 		r.restart()
 		test(r)
 		r.stop()
@@ -104,9 +109,6 @@ func (r *revisionRig) reload(write func(io.Writer) error) {
 }
 
 func TestUnusedRevisionsAreRemoved(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make check runs it: it simulates a long time")
-	}
 	withRevisions(t, func(r *revisionRig) {
 		r.provide(1, 2, 3, 4)
 		r.name(1)
@@ -117,10 +119,10 @@ func TestUnusedRevisionsAreRemoved(t *testing.T) {
 		r.after(revisionAge/2, 1, 2, 3, 4)
 		r.provide(3) // a provider starts, and has not registered yet
 		r.after(2*time.Hour, 1, 2, 3)
-		r.after(10*revisionAge, 1)
+		r.after(revisionAge+2*time.Hour, 1)
 		r.name()
 		r.after(revisionAge, 1)
-		r.after(2 * time.Hour)
+		r.after(3 * time.Hour)
 	})
 }
 
@@ -137,32 +139,19 @@ func TestAgeOfRevisionsSurvivesRestartsButNoRestore(t *testing.T) {
 }
 
 func TestRevisionsAgeOnlyWhileInstancesAreWatched(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make check runs it: it simulates a long time")
-	}
 	withRevisions(t, func(r *revisionRig) {
 		r.provide(1, 2)
 		r.name(1)
-		for _, obstacle := range []func(bool){r.log.Cut.Store, func(is bool) {
+		for _, obstacle := range []func(bool){r.log.Cut.Store, r.log.OldMember.Store, func(is bool) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.unknown = is
 		}} {
 			obstacle(true)
-			r.after(2*revisionAge, 1, 2)
+			r.after(24*time.Hour, 1, 2)
 			obstacle(false)
 		}
 		r.after(revisionAge, 1, 2)
-		r.after(2*time.Hour, 1)
-	})
-}
-
-func TestApplicationOfAnotherRegistryKeepsItsNewestRevisions(t *testing.T) {
-	withRevisions(t, func(r *revisionRig) {
-		r.publish(revisionKey(0), "a team's settings in a group that looks like a revision")
-		r.provide(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12)
-		time.Sleep(2 * time.Hour)
-		r.provide(1)
-		r.after(3*revisionAge, 0, 1, 4, 5, 6, 7, 8, 9, 10, 11, 12)
+		r.after(3*time.Hour, 1)
 	})
 }

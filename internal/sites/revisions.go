@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -29,7 +30,7 @@ func (s *Site) RevisionsInUse() (revisions []string, known bool) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	known = time.Since(s.revisions.at) < s.deps.Configs.Config().RevisionPause()+revisionDelay
+	known = time.Since(s.revisions.at) < configs.RevisionPause+revisionDelay
 	return append(revisions, s.revisions.list...), known
 }
 
@@ -50,7 +51,7 @@ func (s *Site) ownRevisions() []string {
 func (s *Site) wantsRevisions() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return time.Since(s.revisions.at) >= s.deps.Configs.Config().RevisionPause()
+	return time.Since(s.revisions.at) >= configs.RevisionPause
 }
 
 // noteRevisions keeps the revisions of an answer, if it has any.

@@ -27,7 +27,7 @@ import (
 
 const (
 	reconnectTime = 45 * time.Second
-	// historyAge is short because Dubbo's revisions become older only while the leader works.
+	// historyAge is short, so that each step removes old versions.
 	historyAge = 5 * time.Minute
 )
 

@@ -24,6 +24,7 @@ func (l *life) work() {
 	l.partition()
 	l.restartMember()
 	l.renewVeterans()
+	l.ageRevisions()
 	revision := l.deployDubbo()
 	l.changeConfigs()
 	l.changeUsers()
@@ -87,11 +88,20 @@ func (l *life) renewVeterans() {
 	l.expectListed()
 }
 
+// ageRevisions stands for the leader's hourly rounds since the last step.
+func (l *life) ageRevisions() {
+	m := l.members[leader]
+	named, _ := m.revisionsInUse()
+	for range 2 {
+		l.must(m.configs.AgeRevisions(l.t.Context(), named, 30*day))
+	}
+}
+
 // deployDubbo replaces a provider by one with a new revision, and returns the key of that revision.
 func (l *life) deployDubbo() catalog.Key {
 	key := configNamed("billing")
 	key.Group = fmt.Sprintf("%032x", l.next())
-	l.write(catalog.Change{Key: key, Content: `{"app":"billing","revision":"` + key.Group + `"}`})
+	l.write(catalog.Change{Key: key, Content: `{"app":"billing","revision":"` + key.Group + `","services":{}}`})
 	former := l.provider
 	l.provider = l.start(&process{service: serviceNamed("billing"), place: leader, connection: l.connect(leader), revision: key.Group})
 	if former != nil {

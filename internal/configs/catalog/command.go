@@ -17,17 +17,22 @@ const CommandPrefix = "config/"
 // RevisedWrite is the name of a [Write] in the log.
 const RevisedWrite = "config/write-2"
 
+// SetBackWrite is the name of a [Write] that has SetBack set.
+const SetBackWrite = "config/write-3"
+
+// The names of the commands that members of v0.5.0 do not know. Remove the checks for them in v0.7.0.
 const (
-	// SetBackWrite is the name of a [Write] that has SetBack set.
-	SetBackWrite = "config/write-3"
 	// AgeRevisionsName is the name of [AgeRevisions].
-	AgeRevisionsName = "config/age-revisions"
+	AgeRevisionsName = "config/age-revisions-2"
+	// StrictPrune is the name of a [Prune] that has Strict set.
+	StrictPrune = "config/prune-3"
 )
 
 // The names of the commands that have Legacy set.
 const (
-	legacyWrite = "config/write"
-	legacyPrune = "config/prune"
+	legacyWrite        = "config/write"
+	legacyPrune        = "config/prune"
+	legacyAgeRevisions = "config/age-revisions"
 )
 
 // Command is a [*Write], [*Part], [*Commit], [*Discard], [*Prune] or [*AgeRevisions].
@@ -50,7 +55,9 @@ func logCommands() command.Table[Command] {
 		{Name: "config/discard", Type: (*Discard)(nil)},
 		{Name: "config/prune-2", Type: (*Prune)(nil)},
 		{Name: legacyPrune, Type: (*Prune)(nil)},
+		{Name: StrictPrune, Type: (*Prune)(nil)},
 		{Name: AgeRevisionsName, Type: (*AgeRevisions)(nil)},
+		{Name: legacyAgeRevisions, Type: (*AgeRevisions)(nil)},
 	}
 }
 
@@ -106,6 +113,12 @@ func Encode(c Command) ([]byte, error) {
 	case *Prune:
 		if c.Legacy {
 			h.Name = legacyPrune
+		} else if c.Strict {
+			h.Name = StrictPrune
+		}
+	case *AgeRevisions:
+		if c.Legacy {
+			h.Name = legacyAgeRevisions
 		}
 	case *Part:
 		contents = []*string{new(string(c.Data))}
@@ -161,6 +174,9 @@ func decode(pieces ...[]byte) (Command, error) {
 		contents = contentsOf(nil, c.Changes)
 	case *Prune:
 		c.Legacy = name == legacyPrune
+		c.Strict = name == StrictPrune
+	case *AgeRevisions:
+		c.Legacy = name == legacyAgeRevisions
 	case *Part:
 		c.Data = slices.Concat(r...)
 		return c, nil

@@ -25,6 +25,9 @@ type Prune struct {
 	// Legacy selects the rules of the command "config/prune", which old logs contain.
 	// Under them, the largest history goes first, and [Version.At] decides the age.
 	Legacy bool `json:"-"`
+	// Strict keeps a team's configuration from being taken for Dubbo's because of its group. It is false in
+	// the logs of v0.5.0 and earlier.
+	Strict bool `json:"-"`
 }
 
 // LostRollbacks describes the keys that have lost the version which a rollback would have restored,
@@ -116,7 +119,7 @@ func (c *Catalog) prune(p *Prune) {
 	var total int64
 	for _, config := range configs {
 		if config.oldCount() > 0 {
-			h := newHistory(config, p.expired(config))
+			h := p.historyOf(config)
 			all.list = append(all.list, h)
 			total += h.bytes
 		}
@@ -156,14 +159,25 @@ type history struct {
 	byFramework bool
 }
 
-// newHistory returns the old versions of c, without the oldest ones that have expired.
-func newHistory(c *Config, expired int) *history {
+// historyOf returns the old versions of c, without the oldest ones that have expired.
+func (p *Prune) historyOf(c *Config) *history {
 	old := slices.DeleteFunc(slices.Clone(c.Versions), func(v *Version) bool { return !c.isOld(v) })
-	h := &history{config: c, old: old[expired:], previous: c.previous(), byFramework: c.Key.inFrameworkGroup()}
+	h := &history{config: c, old: old[p.expired(c):], previous: c.previous(), byFramework: p.isFrameworkData(c)}
 	for _, v := range h.old {
 		h.bytes += v.oldSize()
 	}
 	return h
+}
+
+// isFrameworkData reports whether the old versions of c go before those of other keys.
+func (p *Prune) isFrameworkData(c *Config) bool {
+	switch {
+	case p.Strict && c.Key.IsRevision(): // Dubbo does not change a revision, so only its expiry makes an old version
+		return c.Newest().Author().API == expiryAPI
+	case p.Strict && c.Key.Group == "mapping":
+		return isJavaName(c.Key.DataID)
+	}
+	return c.Key.inFrameworkGroup()
 }
 
 // dropOldest removes a version from h, and returns its size.

@@ -1,9 +1,8 @@
 package catalog
 
 import (
-	"cmp"
+	"encoding/json"
 	"slices"
-	"strings"
 )
 
 // With metadata-type=remote, a provider of Dubbo 3 publishes the description of its services under the data
@@ -14,13 +13,15 @@ import (
 // RevisionMetadata is the key under which the metadata of an instance names its revision.
 const RevisionMetadata = "dubbo.metadata.revision"
 
-// keptUnobserved is the number of revisions that an application keeps if no instance has ever named one of
-// them. Its instances may be in another registry.
-const keptUnobserved = 10
+// expiryAPI is the [Author.API] of the deletion of an unused revision.
+const expiryAPI = "expiry"
 
 // AgeRevisions is the command that says which Dubbo revisions were in use during a period, and deletes those
 // that have been unused for too long. Only such periods count, so neither a wrong clock nor a time in which
 // no leader watched the instances makes a revision older.
+//
+// The revisions of an application begin to age when an instance first names one of them. Until then, the
+// instances of the application may be in another registry.
 type AgeRevisions struct {
 	// At is the wall clock of the leader. Period and MaxUnused are durations. All are in milliseconds.
 	At        int64 `json:"at"`
@@ -28,6 +29,11 @@ type AgeRevisions struct {
 	MaxUnused int64 `json:"maxUnused"`
 	// InUse has the groups of the revisions that instances have named, in any namespace. It is sorted.
 	InUse []string `json:"inUse,omitempty"`
+	// Delete has the sorted IDs of the current versions that the leader wants to delete. A revision stays if it
+	// has been published since the leader chose it.
+	Delete []int64 `json:"delete,omitempty"`
+	// Legacy selects the rules of the command "config/age-revisions", which old logs contain.
+	Legacy bool `json:"-"`
 }
 
 // Revisions returns the configurations that have the key of a Dubbo revision and a normal version, in key
@@ -36,59 +42,83 @@ func (c *Catalog) Revisions() []*Config {
 	return slices.DeleteFunc(c.List("", ""), func(config *Config) bool { return config.Current == nil || !config.Key.IsRevision() })
 }
 
+// ExpiredRevisions returns the revisions that have been unused for maxUnused milliseconds, and whose content
+// proves that Dubbo wrote them.
+func (c *Catalog) ExpiredRevisions(maxUnused int64) []*Config {
+	revisions := c.Revisions()
+	observed := observedApplications(revisions)
+	return slices.DeleteFunc(revisions, func(config *Config) bool {
+		return !observed[config.application()] || !c.hasExpired(config, maxUnused) || !config.hasDubboContent()
+	})
+}
+
+func (c *Catalog) hasExpired(revision *Config, maxUnused int64) bool {
+	return revision.unused >= maxUnused && len(revision.Gray) == 0 && c.checkWritable(revision) == nil
+}
+
+// hasDubboContent reports whether the content is Dubbo's description of this application and revision. The
+// key alone proves nothing: the ID of a tenant or a device can have the form of a revision.
+func (c *Config) hasDubboContent() bool {
+	var fields map[string]json.RawMessage // a struct would ignore the case of the names
+	if json.Unmarshal([]byte(c.Current.Content), &fields) != nil {
+		return false
+	}
+	var app, revision string
+	var services map[string]struct{}
+	return json.Unmarshal(fields["app"], &app) == nil && app == c.Key.DataID &&
+		json.Unmarshal(fields["revision"], &revision) == nil && revision == c.Key.Group &&
+		json.Unmarshal(fields["services"], &services) == nil && services != nil
+}
+
+// application returns a key that all revisions of an application share.
+func (c *Config) application() Key { return Key{Namespace: c.Key.Namespace, DataID: c.Key.DataID} }
+
+// observedApplications returns the applications that have a revision which an instance has named.
+func observedApplications(revisions []*Config) map[Key]bool {
+	observed := map[Key]bool{}
+	for _, c := range revisions {
+		if c.wasNamed {
+			observed[c.application()] = true
+		}
+	}
+	return observed
+}
+
+// ageRevisions applies the command. The result has an outcome for each deletion.
 func (c *Catalog) ageRevisions(a *AgeRevisions) Applied {
 	c.mu.RLock()
 	p := &plan{lastID: c.lastID}
 	c.mu.RUnlock()
-	p.write = &Write{At: a.At, Author: Author{API: "expiry"}, Message: "no instance names this Dubbo revision", SetBack: true}
+	p.write = &Write{At: a.At, Author: Author{API: expiryAPI}, Message: "no instance names this Dubbo revision", SetBack: true}
 
 	revisions := c.Revisions()
-	needed := a.needed(revisions)
+	observed := observedApplications(revisions)
+	if a.Legacy {
+		a.Delete = a.legacyDeletable(revisions)
+	}
 	for _, config := range revisions {
 		next := config.clone()
+		_, isChosen := slices.BinarySearch(a.Delete, config.Current.ID)
 		switch {
 		case a.names(config):
 			next.unused = 0
 			next.wasNamed = true
+		case !observed[config.application()] && !a.Legacy:
+			next.unused = 0
 		// The period is added afterwards, because the revision may have been published at its very end.
-		case config.unused >= a.MaxUnused && !needed[config] && c.checkWritable(config) == nil:
+		case isChosen && c.hasExpired(config, a.MaxUnused):
 			p.end(next, &Change{}, next.Current)
+			p.outcomes = append(p.outcomes, Outcome{Key: config.Key, Op: Deleted, Version: next.Newest(), Before: config.Current})
 		default:
 			next.unused += a.Period
 		}
 		p.changed = append(p.changed, next)
 	}
 	c.store(p)
-	return Applied{Events: p.events}
+	return Applied{Outcomes: p.outcomes, Events: p.events}
 }
 
 func (a *AgeRevisions) names(c *Config) bool {
 	_, found := slices.BinarySearch(a.InUse, c.Key.Group)
 	return found
-}
-
-// needed returns the revisions that stay whatever their age, because the instances here prove nothing about
-// them. These are the newest of an application that was never seen here, and the keys that people have written.
-func (a *AgeRevisions) needed(revisions []*Config) map[*Config]bool {
-	byApplication := map[Key][]*Config{}
-	needed := map[*Config]bool{}
-	for _, c := range revisions {
-		app := Key{Namespace: c.Key.Namespace, DataID: c.Key.DataID}
-		byApplication[app] = append(byApplication[app], c)
-		needed[c] = len(c.Gray) > 0
-	}
-	for _, list := range byApplication {
-		if slices.ContainsFunc(list, func(c *Config) bool { return c.wasNamed || a.names(c) }) {
-			continue
-		}
-		slices.SortFunc(list, func(x, y *Config) int {
-			return cmp.Or(cmp.Compare(x.unused, y.unused), cmp.Compare(y.Current.ID, x.Current.ID))
-		})
-		for i, c := range list {
-			// Dubbo's description has the revision. A team's own group may look like one by chance.
-			isDubbo := strings.Contains(c.Current.Content, `"`+c.Key.Group+`"`)
-			needed[c] = needed[c] || i < keptUnobserved || !isDubbo
-		}
-	}
-	return needed
 }

@@ -19,9 +19,17 @@ type Log struct {
 	Clustered, Cut atomic.Bool
 	// SyncFails makes only sync fail.
 	SyncFails atomic.Bool
+	// OldMember makes the log report a member of v0.5.0. Remove in v0.7.0.
+	OldMember atomic.Bool
 
 	mu    sync.Mutex
 	state *configs.State
+}
+
+// New returns a store that does not run, and its log. It has no timers, so simulated months pass quickly.
+func New(room configs.Room, cfg configs.Config, opts configs.Options) (*configs.Store, *Log) {
+	log := &Log{state: configs.NewState(cfg)}
+	return configs.New(log.state, log, room, opts), log
 }
 
 // Start returns a store that runs until the test ends, and its log.
@@ -31,8 +39,7 @@ func Start(t testing.TB, cfg configs.Config, opts configs.Options) (*configs.Sto
 
 // StartIn is [Start] for a server that may be full.
 func StartIn(t testing.TB, room configs.Room, cfg configs.Config, opts configs.Options) (*configs.Store, *Log) {
-	log := &Log{state: configs.NewState(cfg)}
-	store := configs.New(log.state, log, room, opts)
+	store, log := New(room, cfg, opts)
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = store.Run(t.Context()) })
 	t.Cleanup(wg.Wait)
@@ -65,7 +72,12 @@ func (l *Log) IsLeader() bool { return !l.Cut.Load() }
 func (l *Log) IsClustered() bool { return l.Clustered.Load() }
 
 // CheckCommand implements [configs.Log].
-func (l *Log) CheckCommand(string) error { return nil }
+func (l *Log) CheckCommand(name string) error {
+	if l.OldMember.Load() && (name == catalog.StrictPrune || name == catalog.AgeRevisionsName) {
+		return errors.New("a member is old")
+	}
+	return nil
+}
 
 // Publish stores a content and returns its version.
 func Publish(t testing.TB, store *configs.Store, key catalog.Key, content string) *catalog.Version {
