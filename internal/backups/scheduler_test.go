@@ -395,7 +395,7 @@ func TestRetentionRemovesOnlyOwnBackups(t *testing.T) {
 		other.stop()
 		foreign := []string{
 			"notes.txt", "rollcall-manual.backup", "rollcall-19990101T000000.000Z-b-7.backup", "rollcall-19990101T000000.000Z-a-1.backup.bak",
-			"rollcall-19990101T000000.000Z-b-7.backup.tmp-1", stored(t, dir)[0].File,
+			"rollcall-19990101T000000.000Z-b-7.backup.tmp-1", "rollcall-19990101T000000.000Z-a-1.backup.tmp-copy", stored(t, dir)[0].File,
 		}
 		for _, name := range foreign[:len(foreign)-1] {
 			writeFile(t, filepath.Join(dir, name), "foreign")

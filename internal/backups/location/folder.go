@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
@@ -97,15 +98,17 @@ func (f folder) Remove(_ context.Context, name string) error {
 	return nil
 }
 
+// temporaryName matches the names of [datadir.TempPattern], also in their form before v0.6.0.
+var temporaryName = regexp.MustCompile(`^(.+)\.tmp-(?:rollcall-)?\d+$`)
+
 func (f folder) RemoveUnfinished(ctx context.Context, match func(name string) bool) error {
 	files, err := f.List(ctx, "")
 	if err != nil {
 		return err
 	}
-	tempMark := strings.TrimSuffix(datadir.TempPattern(""), "*")
 	for _, file := range files {
-		name, _, isTemporary := strings.Cut(file.Name, tempMark)
-		if !isTemporary || !match(name) {
+		parts := temporaryName.FindStringSubmatch(file.Name)
+		if parts == nil || !match(parts[1]) {
 			continue
 		}
 		if err := f.Remove(ctx, file.Name); err != nil {

@@ -113,7 +113,7 @@ func TestRemoveUnfinished(t *testing.T) {
 	isOwn := func(name string) bool { return name == "own" }
 	t.Run("folder", func(t *testing.T) {
 		dir := t.TempDir()
-		for _, name := range []string{"own", "own.tmp-1", "foreign.tmp-1"} {
+		for _, name := range []string{"own", "own.tmp-1", "own.tmp-rollcall-1", "foreign.tmp-1"} {
 			if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"sync/atomic"
 	"time"
 
@@ -74,6 +74,9 @@ func openSnapshots(dir string, logger hclog.Logger) (*snapshotStore, error) {
 	return s, nil
 }
 
+// unfinishedName matches the directory of a snapshot that the Raft library is writing: TERM-INDEX-TIME.tmp.
+var unfinishedName = regexp.MustCompile(`^\d+-\d+-\d+\.tmp$`)
+
 // sweep removes unfinished snapshots.
 func (s *snapshotStore) sweep() error {
 	entries, err := os.ReadDir(s.dir)
@@ -81,7 +84,7 @@ func (s *snapshotStore) sweep() error {
 		return datadir.Explain("read", s.dir, err)
 	}
 	for _, entry := range entries {
-		if !strings.HasSuffix(entry.Name(), unfinished) {
+		if !unfinishedName.MatchString(entry.Name()) {
 			continue
 		}
 		if err := os.RemoveAll(filepath.Join(s.dir, entry.Name())); err != nil {

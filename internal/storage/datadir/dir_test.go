@@ -131,12 +131,12 @@ func TestOpenRemovesLeftOverTemporaryFiles(t *testing.T) {
 	mustOpen(t, path, nil).Close()
 	left := filepath.Join(path, "raft", "restore"+tempMark+"123")
 	put(t, left, "half")
-	put(t, filepath.Join(path, "raft", "kept.tmp"), "whole")
+	put(t, filepath.Join(path, "raft", "notes.tmp-20260102"), "whole")
 	mustOpen(t, path, nil)
 	if _, err := os.Stat(left); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the left-over file is still there: %v", err)
 	}
-	if got := content(t, filepath.Join(path, "raft", "kept.tmp")); got != "whole" {
+	if got := content(t, filepath.Join(path, "raft", "notes.tmp-20260102")); got != "whole" {
 		t.Errorf("a file of another name holds %q, want it unchanged", got)
 	}
 }

@@ -18,8 +18,8 @@ const (
 )
 
 // tempMark is part of the names of temporary files. [Open] removes those that a crashed
-// server has left.
-const tempMark = ".tmp-"
+// server has left, so no file of another program may have it.
+const tempMark = ".tmp-rollcall-"
 
 // TempPattern returns the [os.CreateTemp] pattern for a temporary file that may later be
 // renamed to name. The next [Open] removes remaining files with such names.

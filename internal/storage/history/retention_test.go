@@ -128,6 +128,10 @@ func TestAge(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		cfg := quick(dir)
+		similar := segmentPath(dir, 1) + ".bak"
+		if err := os.WriteFile(similar, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
 		h := newTestLog(t, cfg, 0).run(t)
 		const day = 24 * time.Hour
 		for range 14 {
@@ -137,6 +141,9 @@ func TestAge(t *testing.T) {
 		}
 		if err := h.stop(); err != nil {
 			t.Fatal(err)
+		}
+		if err := os.Remove(similar); err != nil {
+			t.Errorf("the file of an operator is gone: %v", err)
 		}
 		// About one segment per day, for MaxAge.
 		if n := h.Stats().Segments; n < 7 || n > 9 {

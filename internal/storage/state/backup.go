@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
@@ -18,6 +19,7 @@ import (
 // named before-restore-TIME. The newest keptReplaced files are kept.
 const (
 	replacedPrefix = "before-restore-"
+	replacedTime   = "20060102T150405.000Z"
 	keptReplaced   = 3
 )
 
@@ -78,7 +80,7 @@ func (l *Log) saveReplaced() error {
 	if !l.keepReplaced {
 		return nil
 	}
-	path := l.cfg.Dir.Path(replacedPrefix + time.Now().UTC().Format("20060102T150405.000Z"))
+	path := l.cfg.Dir.Path(replacedPrefix + time.Now().UTC().Format(replacedTime))
 	err := datadir.WriteFile(path, func(w io.Writer) error {
 		_, err := l.Backup(w)
 		return err
@@ -91,6 +93,10 @@ func (l *Log) saveReplaced() error {
 
 func (l *Log) removeOldReplaced() {
 	files, _ := filepath.Glob(l.cfg.Dir.Path(replacedPrefix + "*")) // sorted by name, and thus by time
+	files = slices.DeleteFunc(files, func(path string) bool {
+		_, err := time.Parse(replacedTime, strings.TrimPrefix(filepath.Base(path), replacedPrefix))
+		return err != nil // an operator has made or renamed the file
+	})
 	for _, path := range files[:max(len(files)-keptReplaced, 0)] {
 		if err := os.Remove(path); err != nil {
 			l.logger.Warn("a backup from before an earlier restore cannot be removed", "err", err)

@@ -112,6 +112,22 @@ func TestRestoreCanBeUndone(t *testing.T) {
 	})
 }
 
+func TestRestoreKeepsTheFilesOfOperators(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := runServer(t, newTable("1\n", "2\n", "3\n"))
+		similar := []string{"1.backup", "19990101T000000.000Z.keep", "friday", "manual", "test"}
+		for _, name := range similar {
+			if err := os.WriteFile(s.cfg.Dir.Path(replacedPrefix+name), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, err := s.Restore(bytes.NewReader(backupOf(t, newTable("", "4\n", "5\n"))))
+		if files := s.replacedFiles(); err != nil || len(files) != len(similar)+1 {
+			t.Errorf("Restore = %v, and has left %q", err, files)
+		}
+	})
+}
+
 func TestRefusedChangesLeaveTheState(t *testing.T) {
 	peertest.InVirtualTime(t, func(t *testing.T) {
 		backup := backupOf(t, newTable("4\n", "5\n", "6\n"))
