@@ -128,7 +128,10 @@ func (s *Store) CheckChange(c *catalog.Change) error {
 			return err
 		}
 	}
-	return s.checkValues(c)
+	if err := s.checkValues(c); err != nil {
+		return err
+	}
+	return s.checkDataKey(c)
 }
 
 func (s *Store) checkValues(c *catalog.Change) error {

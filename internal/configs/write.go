@@ -153,7 +153,7 @@ func (s *Store) prepare(ctx context.Context, r *Request) error {
 			warning := phrase.Of(cause)
 			c.Warning = warning.Text
 			c.WarningCode = warning.Code
-			if refuse && !errors.Is(cause, ErrUnchecked) && !errors.Is(cause, ErrDoubtful) {
+			if refuse && !errors.Is(cause, ErrUnchecked) && !errors.Is(cause, ErrDoubtful) && !errors.Is(cause, errClearText) {
 				err = command.Refusal(command.InvalidSyntax, "content", c.Warning, warning)
 			}
 		}
@@ -190,9 +190,12 @@ func correctTypes(c *catalog.Change) {
 }
 
 // checkSyntax returns what is wrong with the content of a publish, or nil. Encrypted content is
-// not checked. Neither is content that is stored already, so one forced version does not block
+// not parsed. Neither is content that is stored already, so one forced version does not block
 // later applies of its folder. err is set if the check could not run.
 func (s *Store) checkSyntax(ctx context.Context, c *catalog.Change) (mistake, err error) {
+	if c.DataKey != "" && formOf(c.Content) == settingsForm {
+		return errClearText, nil
+	}
 	if s.opts.CheckSyntax == nil || c.Action != catalog.Publish || c.DataKey != "" || c.Key.IsCipher() {
 		return nil, nil
 	}
@@ -283,6 +286,7 @@ func (s *Store) maintain(ctx context.Context) {
 		}
 		prune := &catalog.Prune{
 			At: now.UnixMilli(), Before: now.Add(-s.cfg.HistoryAge).UnixMilli(), Versions: s.cfg.HistoryVersions, Bytes: s.historyLimit(),
+			Strict: s.log.CheckCommand(catalog.StrictPrune) == nil,
 		}
 		if s.catalog.NeedsPruning(prune) {
 			due = append(due, prune)

@@ -190,6 +190,29 @@ func TestWriteKeepsWork(t *testing.T) {
 	}
 }
 
+func TestDataKeyBelongsToTheExportedContent(t *testing.T) {
+	dir := t.TempDir()
+	exportAndRead := func(f File) error {
+		t.Helper()
+		if _, err := Write(t.Context(), dir, []File{f}, true, quiet); err != nil {
+			t.Fatal(err)
+		}
+		_, err := Read(t.Context(), dir, "", quiet)
+		return err
+	}
+	encrypted := File{Name: Name{"g", "cipher-aes-db"}, Content: "9f8a", Attributes: Attributes{DataKey: "S0VZ"}}
+	if err := errors.Join(exportAndRead(encrypted), os.WriteFile(filepath.Join(dir, "g/cipher-aes-db"), []byte("1234"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	other := File{Name: Name{"g", "other"}, Content: "x", Attributes: Attributes{App: new("shop")}}
+	if err := exportAndRead(other); err == nil || !strings.Contains(err.Error(), "data key no longer fits") {
+		t.Errorf("after an edit: %v", err)
+	}
+	if err := exportAndRead(encrypted); err != nil {
+		t.Errorf("after a new export: %v", err)
+	}
+}
+
 func TestSource(t *testing.T) {
 	for _, origin := range []string{"git@git.example:shop/config.git", "https://ci:secret@git.example:8443/shop/config/", "ssh://git@git.example:22/shop/config.git"} {
 		dir := build(t, map[string]string{

@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/textfile"
 )
 
@@ -31,9 +32,10 @@ type Attributes struct {
 }
 
 type metadataEntry struct {
-	Group      string `yaml:"group"`
-	DataID     string `yaml:"dataId"`
-	Attributes `yaml:",inline"`
+	Group        string `yaml:"group"`
+	DataID       string `yaml:"dataId"`
+	Attributes   `yaml:",inline"`
+	EncryptedMD5 string `yaml:"encryptedContentMd5,omitempty"`
 }
 
 type metadata struct {
@@ -71,21 +73,37 @@ func (r *reader) addMetadata() {
 	if err != nil {
 		r.refuse(MetadataFile, "%v", err)
 	}
-	byName := make(map[Name]Attributes, len(entries))
+	byName := make(map[Name]metadataEntry, len(entries))
 	for _, e := range entries {
 		name := Name{e.Group, e.DataID}
 		if _, twice := byName[name]; twice {
 			r.refuse(MetadataFile, "it has two entries for %q", name)
 		}
-		byName[name] = e.Attributes
+		byName[name] = e
 		if r.paths[name] == "" {
 			entry := fmt.Sprintf("the entry for %q in %s", name, r.shown(MetadataFile))
 			r.LeftOut = append(r.LeftOut, opsv1.LeftOut{Name: entry, Reason: "it has no file, so you can remove it"})
 		}
 	}
 	for i := range r.Files {
-		r.Files[i].Attributes = byName[r.Files[i].Name]
+		f := &r.Files[i]
+		f.Attributes = byName[f.Name].Attributes
+		f.encryptedMD5 = byName[f.Name].EncryptedMD5
 	}
+}
+
+// checkDataKeys returns an error for the encrypted files that were edited after their export.
+func checkDataKeys(files []File) error {
+	var errs []error
+	for i := range files {
+		f := &files[i]
+		if f.DataKey != "" && f.encryptedMD5 != "" && f.encryptedMD5 != catalog.Sum(f.Content).String() {
+			errs = append(errs, fmt.Errorf("%s: the file was exported as cipher text and has changed since, so its data key no longer fits. "+
+				"Publish the change with an SDK that has the encryption plugin, and run `rollcall config export --overwrite`. "+
+				"To store clear text instead, remove the file's encryptedDataKey from %s", f.Path, MetadataFile))
+		}
+	}
+	return JoinErrors(errs)
 }
 
 // encodeMetadata returns the content of [MetadataFile], or "" if no file has attributes.
@@ -93,7 +111,7 @@ func encodeMetadata(files []File) (string, error) {
 	var m metadata
 	for i := range files {
 		if f := &files[i]; f.Attributes != (Attributes{}) {
-			m.Entries = append(m.Entries, metadataEntry{f.Group, f.DataID, f.Attributes})
+			m.Entries = append(m.Entries, metadataEntry{f.Group, f.DataID, f.Attributes, f.encryptedMD5})
 		}
 	}
 	if len(m.Entries) == 0 {

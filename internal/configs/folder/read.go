@@ -28,6 +28,8 @@ type File struct {
 	Content string
 	// Attributes come from [MetadataFile].
 	Attributes
+	// encryptedMD5 identifies the content to which DataKey belongs. It is empty if [MetadataFile] does not say.
+	encryptedMD5 string
 }
 
 // Folder is the result of [Read].
@@ -74,6 +76,9 @@ func Read(ctx context.Context, dir, group string, progress func(files int)) (*Fo
 	}
 	r, err := scan(ctx, root, group, progress)
 	if err != nil {
+		return nil, err
+	}
+	if err := checkDataKeys(r.Files); err != nil {
 		return nil, err
 	}
 	return &r.Folder, nil

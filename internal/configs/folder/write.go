@@ -12,6 +12,8 @@ import (
 	"path"
 	"reflect"
 	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
 // ErrDiffers is wrapped by the errors of [Write] for files that it may not replace.
@@ -76,10 +78,12 @@ func merge(old, files []File) (all map[Name]File, changed map[Name]bool, conflic
 	for i := range old {
 		all[old[i].Name] = old[i]
 	}
-	for i := range files {
-		f := &files[i]
+	for _, f := range files {
+		if f.DataKey != "" {
+			f.encryptedMD5 = catalog.Sum(f.Content).String()
+		}
 		was, exists := all[f.Name]
-		all[f.Name] = *f
+		all[f.Name] = f
 		changed[f.Name] = !exists || was.Content != f.Content
 		if exists && (was.Content != f.Content || was.Attributes != Attributes{} && !reflect.DeepEqual(was.Attributes, f.Attributes)) {
 			conflicts = append(conflicts, fmt.Errorf("%s: %w", was.Path, ErrDiffers))

@@ -230,6 +230,8 @@ const zh = {
   'spring-value-boolean': 'Spring 会把该值读成 false，请加上引号',
   'still-available': '{ip} 的端口 {port} 在 {service} 中仍然可用，因为它同时被注册或修改；请重试。',
   'syntax-error': '{format} 第 {line} 行第 {column} 列有语法错误：{cause}',
+  'data-key-clear-text': '内容带有 encryptedDataKey，但看起来是明文；客户端会尝试解密它',
+  'data-key-outdated': '内容看起来没有加密，却带有版本 {version} 的 encryptedDataKey；请用装有加密插件的 SDK 发布，或去掉 encryptedDataKey 以存储明文',
   'syntax-unchecked': '内容的行数或值太多，没有检查语法',
   'syntax-warning': '{format} 第 {line} 行第 {column} 列可能有误：{cause}',
   'text-after-end': '文档结束后还有多余的内容',
