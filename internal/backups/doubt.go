@@ -32,10 +32,10 @@ func (s *Scheduler) doubts(ctx context.Context, p *place) (sentences []string, o
 		sentences = append(sentences, words.Summary.EN, words.Cause.EN)
 		others = append(others, step.Backups...)
 	}
-	for _, twin := range []*start.Backup{p.Line.Foreign, leader.Twin} {
-		if twin != nil {
-			sentences = append(sentences, conflictSummary().EN, twin.Describe().EN)
-			others = append(others, *twin)
+	for _, clone := range []*start.Backup{p.Line.Clone, leader.Clone} {
+		if clone != nil {
+			sentences = append(sentences, conflictSummary().EN, clone.Describe().EN)
+			others = append(others, *clone)
 		}
 	}
 	if leader.FolderLost {
@@ -106,7 +106,7 @@ func (s *Scheduler) Restored(ctx context.Context) error {
 	return err
 }
 
-// doubtProblems returns the problems of a server that holds, or that has a twin.
+// doubtProblems returns the problems of a server that holds, or that has a clone.
 func (s *Scheduler) doubtProblems(p *place, state progress) (list []problem.Problem) {
 	if step, holds := s.Holding(); holds {
 		words := step.Words()
@@ -115,14 +115,14 @@ func (s *Scheduler) doubtProblems(p *place, state progress) (list []problem.Prob
 			Summary: words.Summary, Cause: words.Cause, Advice: words.Advice, Command: start.ConfirmCommand,
 		})
 	}
-	twin := p.Line.Foreign
-	if twin == nil {
-		twin = state.Twin
+	clone := p.Line.Clone
+	if clone == nil {
+		clone = state.Clone
 	}
-	if twin != nil {
+	if clone != nil {
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindBackupConflict, Subject: "backups", Severity: problem.Critical, Summary: conflictSummary(),
-			Cause: problem.Join(twin.Describe(), problem.Textf("This server is %s.", "本服务端是 %s。", s.deps.Host())),
+			Cause: problem.Join(clone.Describe(), problem.Textf("This server is %s.", "本服务端是 %s。", s.deps.Host())),
 			Advice: problem.Textf("The backups of the two are kept apart, but a restore cannot tell which is the original. "+
 				"Stop the copy, or give it another backup-to. Then run `%s --yes` at the original.",
 				"两者的备份已分开保存，但恢复时无法判断哪个是原件。请停止副本，或为它指定其他 backup-to。然后在原服务端上运行 `%s --yes`。", start.ConfirmCommand),

@@ -31,8 +31,8 @@ type Line struct {
 	Replaces map[string]int64 `json:"replaces,omitempty"`
 	// Later is the backup because of which the cluster holds, or nil.
 	Later *start.Backup `json:"later,omitempty"`
-	// Foreign is the backup because of which the cluster has parted from the previous line, or nil.
-	Foreign *start.Backup `json:"foreign,omitempty"`
+	// Clone is the backup of a clone that made this cluster leave its previous line, or nil.
+	Clone *start.Backup `json:"foreign,omitempty"`
 }
 
 // DecodeLine reads what [Ledger.ReplaceLine] has stored.
@@ -44,7 +44,7 @@ func DecodeLine(revision uint64, data []byte) Line {
 
 // partedFrom returns the line that another copy of the data still uses, or "".
 func (l Line) partedFrom() string {
-	if l.Foreign == nil {
+	if l.Clone == nil {
 		return ""
 	}
 	return l.previous()
@@ -99,19 +99,19 @@ func (s *Scheduler) leaveLine(ctx context.Context, p *place, next Line, cause co
 // ownCause is the cause of the changes that no operator has asked for.
 func ownCause() command.Cause { return command.Cause{Kind: command.CauseStart, Op: "backups"} }
 
-// suspicion makes one member hold until the leader has decided.
-type suspicion struct {
+// localHold makes one member hold until the leader has decided.
+type localHold struct {
 	line  string // the [Line.ID] that it concerns
 	later start.Backup
 }
 
-// suspect replaces the suspicion of this member. later may be nil.
-func (s *Scheduler) suspect(p *place, later *start.Backup) {
+// holdLocally starts the local hold of this member, or ends it if later is nil.
+func (s *Scheduler) holdLocally(p *place, later *start.Backup) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.suspicion = nil
+	s.localHold = nil
 	if later != nil {
-		s.suspicion = &suspicion{line: p.Line.ID, later: *later}
+		s.localHold = &localHold{line: p.Line.ID, later: *later}
 	}
 	s.announceHold()
 }
@@ -147,8 +147,8 @@ func (s *Scheduler) Holding() (step start.Step, ok bool) {
 // laterLocked returns the backup because of which this server holds, or nil.
 func (s *Scheduler) laterLocked() *start.Backup {
 	line := s.deps.Settings().Line
-	if line.Later == nil && s.suspicion != nil && s.suspicion.line == line.ID {
-		return &s.suspicion.later
+	if line.Later == nil && s.localHold != nil && s.localHold.line == line.ID {
+		return &s.localHold.later
 	}
 	return line.Later
 }
@@ -180,7 +180,7 @@ func (s *Scheduler) CheckData(ctx context.Context) error {
 	}
 	later, err := s.findLater(ctx, p, l, peers, true)
 	if later != nil {
-		s.suspect(p, later)
+		s.holdLocally(p, later)
 	}
 	return err
 }
@@ -249,7 +249,7 @@ func (s *Scheduler) checkLine(ctx context.Context, p *place, l listing) error {
 	}
 	switch {
 	case later == nil:
-		s.suspect(p, nil)
+		s.holdLocally(p, nil)
 		s.isCurrent = true
 		return nil
 	case s.isCurrent:
@@ -260,7 +260,7 @@ func (s *Scheduler) checkLine(ctx context.Context, p *place, l listing) error {
 
 // hold makes all members hold.
 func (s *Scheduler) hold(ctx context.Context, p *place, later *start.Backup) error {
-	s.suspect(p, later)
+	s.holdLocally(p, later)
 	next := p.Line
 	next.Later = later
 	if err := s.replaceLine(ctx, p, next, ownCause(), "the server holds, because its data is older than its backups"); err != nil {
@@ -272,21 +272,21 @@ func (s *Scheduler) hold(ctx context.Context, p *place, later *start.Backup) err
 // release ends a hold without a new line. v0.4.0 has taught operators to remove the later backups or the
 // noted number, and a recovery of members forgets that number.
 func (s *Scheduler) release(ctx context.Context, p *place, why string) error {
-	s.suspect(p, nil)
+	s.holdLocally(p, nil)
 	next := p.Line
 	next.Later = nil
 	return cmp.Or(s.replaceLine(ctx, p, next, ownCause(), "the server no longer holds, because "+why), errNewLine)
 }
 
-// part leaves the line to the copy that has written foreign. Neither line supersedes the other, so no
+// part leaves the line to the clone that has written a backup into it. Neither line supersedes the other, so no
 // restore chooses between them by itself.
-func (s *Scheduler) part(ctx context.Context, p *place, foreign *start.Backup) error {
+func (s *Scheduler) part(ctx context.Context, p *place, clone *start.Backup) error {
 	next := s.nextLine(p)
-	next.Foreign = foreign
+	next.Clone = clone
 	note := fmt.Sprintf("backups go on as the cluster %s, because another server writes those of %s", next.ID, next.previous())
 	if err := s.replaceLine(ctx, p, next, ownCause(), note); err != nil {
-		return fmt.Errorf("another server (%s) writes backups as this one, and a new line of backups cannot begin: %w", foreign.Host, err)
+		return fmt.Errorf("another server (%s) writes backups as this one, and a new line of backups cannot begin: %w", clone.Host, err)
 	}
-	s.log.Error("another server writes backups as this one, so this server goes on under a new ID", "host", foreign.Host, "id", next.ID)
+	s.log.Error("another server writes backups as this one, so this server goes on under a new ID", "host", clone.Host, "id", next.ID)
 	return errNewLine
 }

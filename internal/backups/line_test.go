@@ -145,7 +145,7 @@ func TestRestoreMeetsAnotherChangeOfTheLine(t *testing.T) {
 		wantRefusal bool
 	}{
 		"the leader stores the hold": {ahead: Line{Revision: 1, Later: friday}},
-		"the leader finds a clone":   {ahead: Line{Revision: 1, ID: "b", Earlier: []string{"a"}, Foreign: friday}, wantRefusal: true},
+		"the leader finds a clone":   {ahead: Line{Revision: 1, ID: "b", Earlier: []string{"a"}, Clone: friday}, wantRefusal: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -156,8 +156,8 @@ func TestRestoreMeetsAnotherChangeOfTheLine(t *testing.T) {
 					t.Errorf("Restored = %v, want a refusal: %v", err, test.wantRefusal)
 				}
 				m.expectHold(t, false)
-				if got := m.currentSettings().Line.Foreign; got != test.ahead.Foreign {
-					t.Errorf("the clone is %v, want %v", got, test.ahead.Foreign)
+				if got := m.currentSettings().Line.Clone; got != test.ahead.Clone {
+					t.Errorf("the clone is %v, want %v", got, test.ahead.Clone)
 				}
 			})
 		})

@@ -135,8 +135,8 @@ func label(text string) string {
 	return string(printable[:min(len(printable), maxLabel)])
 }
 
-// twinOf returns the newest backup of a line that has parted from the given one, or nil.
-func (lines lineage) twinOf(l listing, line string) *start.Backup {
+// cloneOf returns the newest backup of a line that has parted from the given one, or nil.
+func (lines lineage) cloneOf(l listing, line string) *start.Backup {
 	for _, other := range l.clustersByAge() {
 		if lines.manifests[other].PartedFrom == line && other != line && !lines.isSuperseded(other) {
 			return new(lines.describe(l, other))

@@ -35,8 +35,8 @@ type progress struct {
 	Line string `json:"line,omitempty"`
 	// FolderLost is set if Failure says that the folder is gone or no longer mounted.
 	FolderLost bool `json:"folderLost,omitempty"`
-	// Twin is the newest backup of a copy of this cluster that has parted from its line, or nil.
-	Twin *start.Backup `json:"twin,omitempty"`
+	// Clone is the newest backup of a clone that has left the line of this cluster, or nil.
+	Clone *start.Backup `json:"twin,omitempty"`
 	// Obstacle is the result of the last rehearsal.
 	Obstacle *start.Obstacle `json:"obstacle,omitempty"`
 	// LeaderUnable is set if the leader has no location.
@@ -128,7 +128,7 @@ func (s *Scheduler) follow(ctx context.Context, at *place) {
 		return // one of the two has not applied the latest line yet
 	}
 	if leader.Later != nil || leader.vouches() {
-		s.suspect(at, leader.Later)
+		s.holdLocally(at, leader.Later)
 		s.isCurrent = leader.vouches()
 	}
 	s.update(func(p *progress) {

@@ -127,7 +127,7 @@ type Scheduler struct {
 	place      *place     // see [Scheduler.currentPlace]
 	progress   progress
 	failures   uint64
-	suspicion  *suspicion // nil if there is none
+	localHold  *localHold // nil if there is none
 	isLoaded   bool       // the log has been replayed
 	holds      bool       // as last announced
 	prediction prediction
@@ -346,7 +346,7 @@ func (s *Scheduler) findLast(ctx context.Context, p *place, l listing, digest st
 	if err != nil { // the files of other clusters must not stop the backups of this one
 		s.log.Debug("a manifest cannot be read", "err", err)
 	} else {
-		s.update(func(state *progress) { state.Twin = lines.twinOf(l, cluster) })
+		s.update(func(state *progress) { state.Clone = lines.cloneOf(l, cluster) })
 	}
 	// A copy of this cluster looks like its successor until this cluster makes another backup.
 	outdated := lines.isSuperseded(cluster)
