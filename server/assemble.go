@@ -112,7 +112,6 @@ func (s *Server) newHost() (h host, err error) {
 func (s *Server) addCores(below *base) (_ *cores, err error) {
 	c := &cores{base: below}
 	c.members = cluster.NewMembership(c.log, c.clock)
-	c.keeper = s.newKeeper(below, c.others())
 	c.namingHooks = &namingHooks{budget: c.budget, sites: c.siteState}
 	if c.log.IsClustered() {
 		c.link = cluster.NewLink(c.dir.ID(), c.log, c.store, c.clock, s.cfg.Cluster.Expect, s.logger)
@@ -122,6 +121,7 @@ func (s *Server) addCores(below *base) (_ *cores, err error) {
 	} else {
 		c.core = naming.New(s.cfg.Limits, c.store, c.log, c.clock, c.namingHooks, s.logger)
 	}
+	c.keeper = s.newKeeper(c)
 	c.pusher = push.New(s.cfg.Push, c.store, c.clock, c.observer, s.logger)
 	c.configs = s.newConfigs(c.domains, c.log, c.members, c.host)
 	c.users, err = s.newAccounts(c.domains, c.log, c.members, c.clock)

@@ -48,6 +48,9 @@ type Config struct {
 	// WorkMemory may be 0 for the default.
 	WorkMemory int64 `config:"limits.work-memory" scope:"member" unit:"bytes" help:"Maximum memory for decoding, checking, comparing and encoding large requests, all together. Further requests wait for up to 20 s, and then get status 503. A request that needs more runs alone."`
 
+	// NacosGeneration is 1 or 2, or 0 to keep the generation that the data has.
+	NacosGeneration int `config:"nacos-generation" scope:"leader" value:"1|2" unset:"as in the data: 2 for new data, 1 for data from before v0.6.0" help:"Version of Nacos that your scripts were written for. With 2, the v1 API changes and lists instances as Nacos 2.x does, and the values that operators have set outlast a restart of the instance. With 1, it follows Nacos 1.x, and a deregistration ends those values."`
+
 	RestoreOptions RestoreConfig
 	// StartEmpty is not in RestoreConfig, which must stay comparable.
 	StartEmpty []string `config:"start-empty" scope:"member" value:"id" help:"ID of a cluster whose backups in backup-to do not keep this server from starting without data. The log of a server that waits names it."`
@@ -162,7 +165,7 @@ func (c Config) Validate() error {
 	if c.DataDir == "" {
 		errs = append(errs, errors.New("data-dir: no directory is given"))
 	}
-	errs = append(errs, c.validateRestore(), c.validateBackups())
+	errs = append(errs, c.validateGeneration(), c.validateRestore(), c.validateBackups())
 	if c.CacheBytes < 0 {
 		errs = append(errs, fmt.Errorf("cache: %d is negative", c.CacheBytes))
 	}

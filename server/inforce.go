@@ -6,7 +6,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/inforce"
-	"github.com/rollcall-registry/rollcall/internal/members"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
@@ -59,10 +58,10 @@ func (s *settingsInForce) namedSite() string {
 }
 
 // newKeeper returns the keeper of the settings in force.
-func (s *Server) newKeeper(c *base, others members.Cluster) *inforce.Keeper {
+func (s *Server) newKeeper(c *cores) *inforce.Keeper {
 	return inforce.NewKeeper(inforce.Deps{
-		State: c.inForce.State, Log: c.log, Leadership: c.log, ID: c.dir.ID(), Others: others, Expected: s.cfg.Cluster.Expect,
-		Now: func() int64 { return c.clock.Now().Wall }, Logger: s.logger,
+		State: c.inForce.State, Log: c.log, Leadership: c.log, ID: c.dir.ID(), Others: c.others(), Expected: s.cfg.Cluster.Expect,
+		Generation: s.generationSetting(c), Now: func() int64 { return c.clock.Now().Wall }, Logger: s.logger,
 	})
 }
 

@@ -31,6 +31,10 @@ func TestLeaderValuesSurviveTheLog(t *testing.T) {
 		case *time.Duration:
 			*target += time.Second
 		case *[]NotifyTarget:
+		case *int:
+			if target != &cfg.NacosGeneration {
+				t.Errorf("%s is a number", field.Tag.Get("config"))
+			}
 		default:
 			t.Errorf("%s has the type %s", field.Tag.Get("config"), field.Type)
 		}

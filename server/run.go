@@ -78,6 +78,9 @@ func (s *Server) start(ctx context.Context, group *taskGroup, c *components, fir
 	}
 
 	// 3. The log loads the durable state. All later tasks may write to it until they have stopped.
+	if err := markNewData(c.dir, first.isNew); err != nil {
+		return err
+	}
 	group.start(task{"durable log", c.log.Run})
 	if ready, err := group.await(ctx, c.log.Ready()); !ready {
 		return err
@@ -98,15 +101,22 @@ func (s *Server) start(ctx context.Context, group *taskGroup, c *components, fir
 		s.noteRestore(c)
 	}
 
-	// 6. The ephemeral instances complete the state. A member keeps them in the log, so it first needs the
-	// time of the cluster, and the task that proposes their changes.
+	// 6. The generation and the ephemeral instances complete the state. A member keeps both in the log, so it first
+	// needs the time of the cluster, and the task that proposes their changes.
 	restoreEphemeral := func() error { return saved.Restore(ctx) }
-	if c.node == nil {
-		err = restoreEphemeral()
-	} else {
+	if c.node != nil {
 		c.link.Time.Start(ctx)
 		group.start(task{"cluster time", c.link.Time.Run})
 		group.start(task{"provisional changes", func(ctx context.Context) error { return c.replica.Run(ctx, c.grpc.Probe) }})
+	}
+	if err := s.decideGeneration(ctx, c); err != nil && ctx.Err() == nil {
+		return err
+	}
+	switch {
+	case ctx.Err() != nil:
+	case c.node == nil:
+		err = restoreEphemeral()
+	default:
 		err = c.node.Open(ctx, restoreEphemeral)
 	}
 	stopWatch()

@@ -105,6 +105,7 @@ func (c Config) leaderValues() inforce.Values {
 		}
 		values[field.Tag.Get("config")] = slices.DeleteFunc(texts, func(text string) bool { return text == "" })
 	}
+	delete(values, inforce.NacosGeneration) // the data has it, and not the record
 	return values
 }
 

@@ -23,7 +23,7 @@ func (s *Server) addSiteLinks(below *alerting) (*siteLinks, error) {
 	c := &siteLinks{alerting: below}
 	deps := sites.Deps{
 		State: c.siteState, Log: c.taskLog(), Configs: c.configs, Client: client, Members: c.others(),
-		Verdicts: c.problems.KnownVerdicts, Now: c.clusterTime, Logger: s.logger,
+		InheritGeneration: c.core.InheritGeneration, Verdicts: c.problems.KnownVerdicts, Now: c.clusterTime, Logger: s.logger,
 	}
 	c.siteSource = fallback.NewSource(c.inForce.siteName, c.core)
 	if len(s.cfg.Sites.Fallback) > 0 {

@@ -55,6 +55,7 @@ type Deps struct {
 	State      *State
 	Log        Log
 	Leadership Leadership
+	Generation Generation
 	// ID identifies this member.
 	ID string
 	// Others is nil on a standalone server.
@@ -97,6 +98,8 @@ type findings struct {
 // offer has the own values of a member. It is the answer to [callSettings].
 type offer struct {
 	Values Values `json:"values"`
+	// Generation is [Generation.Own].
+	Generation int `json:"generation,omitempty"`
 	// Serving is true if the member could do the tasks of a leader now.
 	Serving bool `json:"serving,omitempty"`
 
@@ -113,7 +116,7 @@ func NewKeeper(deps Deps) *Keeper {
 }
 
 func (k *Keeper) ownOffer() offer {
-	return offer{Values: k.deps.State.local.Own, Serving: k.running.Load(), id: k.deps.ID}
+	return offer{Values: k.deps.State.local.Own, Generation: k.deps.Generation.Own, Serving: k.running.Load(), id: k.deps.ID}
 }
 
 // MayLead reports whether this server does the tasks of the leader. The leader of a new cluster waits
@@ -159,7 +162,7 @@ func (k *Keeper) runAsFollower(term context.Context) {
 
 // noteRound keeps the findings of a round, and since when this member differs from the record.
 func (k *Keeper) noteRound(found findings) {
-	differs := len(k.deps.State.Differences()) > 0
+	differs := len(k.differences()) > 0
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if found.endsEncryption && !k.found.endsEncryption {
@@ -183,6 +186,9 @@ func (k *Keeper) lead(ctx context.Context, elected time.Time) findings {
 	r := k.deps.State.record.Load()
 	offers := k.collectOffers(ctx)
 	voters, complete := k.votersAmong(offers)
+	if complete {
+		k.setAgreedGeneration(ctx, voters)
+	}
 	changes := k.dueChanges(r, offers, voters, complete, elected)
 	if len(changes) > 0 {
 		cause := command.Cause{Kind: command.CauseStart, Op: "settings"}

@@ -50,7 +50,11 @@ func (k *Keeper) Differences() (list []opsv1.Setting, lasted time.Duration) {
 	if !k.differsSince.IsZero() {
 		lasted = time.Since(k.differsSince)
 	}
-	return k.deps.State.Differences(), lasted
+	return k.differences(), lasted
+}
+
+func (k *Keeper) differences() []opsv1.Setting {
+	return append(k.deps.State.Differences(), k.generationChanges(k.deps.Generation.Own)...)
 }
 
 // List returns all settings, with the values in force and those of this member.
@@ -61,6 +65,10 @@ func (k *Keeper) List() opsv1.Settings {
 	for _, name := range slices.Sorted(maps.Keys(s.local.Own)) {
 		list.Settings = append(list.Settings, s.compared(name, inForce[name], s.local.Own[name]))
 	}
+	if g := k.deps.Generation; g.InForce != nil {
+		list.Settings = append(list.Settings, k.comparedGeneration(g.Own))
+		slices.SortFunc(list.Settings, func(a, b opsv1.Setting) int { return strings.Compare(a.Name, b.Name) })
+	}
 	return list
 }
 
@@ -68,7 +76,7 @@ func (k *Keeper) List() opsv1.Settings {
 // empty. It returns what has changed.
 //
 // Without confirmed, it refuses to end backups, their encryption or a target, and to change the links
-// between sites. With confirmed, it also accepts backups or notifications that have ended earlier, and
+// between sites or the generation. With confirmed, it also accepts backups or notifications that have ended earlier, and
 // ends the [Doubts]. A confirmation that ends a doubt never ends the encryption too, because old data may
 // have old settings.
 func (k *Keeper) Apply(ctx context.Context, id string, confirmed bool, cause command.Cause) (opsv1.Settings, error) {
@@ -78,10 +86,11 @@ func (k *Keeper) Apply(ctx context.Context, id string, confirmed bool, cause com
 			phrase.New("no-leader", "this member has no contact with a leader; try again or ask another member"))
 	}
 	before := k.deps.State.record.Load()
-	values, err := k.valuesOfVoter(ctx, id)
+	voter, err := k.offerOfVoter(ctx, id)
 	if err != nil {
 		return applied, err
 	}
+	values := voter.Values
 	doubt, accept := k.doubts.Doubt(ctx)
 	applied.Doubt = doubt
 	if doubt != "" && len(values[Recipients]) == 0 {
@@ -90,6 +99,7 @@ func (k *Keeper) Apply(ctx context.Context, id string, confirmed bool, cause com
 	}
 	next := before.with(values)
 	applied.Settings = append(applied.Settings, k.deps.State.changes(before, next)...)
+	applied.Settings = append(applied.Settings, k.generationChanges(voter.Generation)...)
 	isRisky := func(d opsv1.Setting) bool { return needsConfirmation(d.Name, before.Values, values) }
 	switch {
 	case confirmed:
@@ -99,6 +109,9 @@ func (k *Keeper) Apply(ctx context.Context, id string, confirmed bool, cause com
 		return applied, unconfirmed(applied.Settings, doubt)
 	case len(applied.Settings) == 0 && len(before.Ended) > 0 && doubt == "":
 		return applied, fmt.Errorf("%w: %s is no longer set", ErrUnconfirmed, strings.Join(slices.Sorted(maps.Keys(before.Ended)), " and "))
+	}
+	if err := k.setGeneration(ctx, cause, voter.Generation); err != nil {
+		return applied, err
 	}
 	err = k.propose(ctx, next, cause)
 	if errors.Is(err, errConflict) {
@@ -135,16 +148,16 @@ func unconfirmed(changes []opsv1.Setting, doubt string) error {
 	return fmt.Errorf("%w: %s", ErrUnconfirmed, strings.Join(parts, "; "))
 }
 
-// valuesOfVoter returns the own values of a voter. It refuses other members, because the voters could
+// offerOfVoter returns the own values of a voter. It refuses other members, because the voters could
 // agree on different values and would replace theirs in the next round.
-func (k *Keeper) valuesOfVoter(ctx context.Context, id string) (Values, error) {
+func (k *Keeper) offerOfVoter(ctx context.Context, id string) (offer, error) {
 	if id == "" {
 		id = k.deps.ID
 	}
 	voters, _ := k.votersAmong(k.collectOffers(ctx))
 	i := slices.IndexFunc(voters, func(o offer) bool { return o.id == id })
 	if i < 0 {
-		return nil, command.Refuse(command.InvalidArgument, "member", id, "member %.64q is not a voter that answers; `rollcall members` lists them", id)
+		return offer{}, command.Refuse(command.InvalidArgument, "member", id, "member %.64q is not a voter that answers; `rollcall members` lists them", id)
 	}
-	return voters[i].Values, nil
+	return voters[i], nil
 }

@@ -45,7 +45,8 @@ func (c *Core) undoForDeparted(ctx context.Context, cause command.Cause, changes
 		if c.isListed(e.Service, e.Target) {
 			continue
 		}
-		if _, err := c.endOverride(ctx, cause, e.Service, e.Target); err != nil {
+		drop := &registry.DropOverride{Meta: c.meta(cause), Service: e.Service, Target: e.Target, KeepsValues: c.keepsValues(e.Service, e.Target)}
+		if _, err := c.endOverride(ctx, drop); err != nil {
 			return err
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// Deregister removes an instance that was registered over HTTP or is persistent. It also
-// ends its override. It does nothing when there is no such instance.
+// Deregister removes an instance that was registered over HTTP or is persistent. For its override
+// see [Core.keepsValues]. It does nothing when there is no such instance.
 func (c *Core) Deregister(ctx context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey, ephemeral bool) error {
 	_, err := c.deregister(ctx, cause, key, instance, ownerKind(ephemeral))
 	return err
@@ -19,6 +19,7 @@ func (c *Core) Deregister(ctx context.Context, cause command.Cause, key registry
 // there was none.
 func (c *Core) deregister(ctx context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey, kind registry.OwnerKind) (removed bool, err error) {
 	cmd := &registry.Deregister{Meta: c.meta(cause), Service: key, Owner: registry.Owner{Kind: kind}, Instance: instance, EndsOverride: true}
+	cmd.KeepsValues = c.keepsValues(key, instance)
 	var result registry.Result
 	if kind == registry.OwnerDurable {
 		result, err = c.deregisterPersistent(ctx, cmd)
@@ -56,7 +57,7 @@ func (c *Core) deregisterEphemeral(ctx context.Context, commands ...*registry.De
 		return last, err
 	}
 	for _, cmd := range overrides {
-		if _, err := c.endOverride(ctx, cmd.Cause, cmd.Service, cmd.Instance); err != nil {
+		if _, err := c.endOverride(ctx, cmd.DropOverride()); err != nil {
 			return last, err
 		}
 	}
@@ -97,6 +98,16 @@ func (c *Core) DeregisterAddress(ctx context.Context, cause command.Cause, key r
 		}
 	}
 	return nil
+}
+
+// DeregisterInAnyCluster is [Core.DeregisterAddress] for clients with heartbeats. It needs no leader for an ephemeral
+// instance that this member lacks: it deregisters the named one, so that a late heartbeat does not bring it back.
+func (c *Core) DeregisterInAnyCluster(ctx context.Context, cause command.Cause, key registry.ServiceKey, named registry.InstanceKey, ephemeral bool) error {
+	isBeating := func(i *registry.Instance) bool { return c.store.HasOwner(key, i.Key(), registry.OwnerHTTP) }
+	if ephemeral && !slices.ContainsFunc(c.store.InstancesAt(key, named.IP, named.Port), isBeating) {
+		return c.Deregister(ctx, cause, key, c.Locate(key, named), ephemeral)
+	}
+	return c.DeregisterAddress(ctx, cause, key, named.IP, named.Port, ephemeral)
 }
 
 // ownerKind returns the owner of the registrations that do not belong to a connection.

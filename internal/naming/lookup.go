@@ -61,11 +61,10 @@ func (c *Core) Find(key registry.ServiceKey, instance registry.InstanceKey) (*re
 // address has one instance in a service, so that the instance is found even if the call
 // names another cluster.
 func (c *Core) Locate(key registry.ServiceKey, instance registry.InstanceKey) registry.InstanceKey {
-	view := c.store.View(key)
-	if view == nil || view.Find(instance) != nil {
+	if c.isListed(key, instance) {
 		return instance
 	}
-	if at := view.At(instance.IP, instance.Port); len(at) > 0 {
+	if at := c.store.InstancesAt(key, instance.IP, instance.Port); len(at) > 0 {
 		return at[0].Key()
 	}
 	return instance

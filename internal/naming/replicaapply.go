@@ -112,7 +112,7 @@ func (r *ReplicaState) followRegister(c *registry.Register, at int64) {
 
 func (r *ReplicaState) followDeregister(c *registry.Deregister, result registry.Result, at int64) {
 	key := c.RegistrationKey()
-	endsOverride := c.EndsOverride && !r.committed.HasOverride(key.Ref())
+	endsOverride := c.EndsOverride && !result.Ignored
 	c.EndsOverride = false
 	switch p := r.provisional.find(key); {
 	case key.Kind == registry.OwnerHTTP && !result.Outdated && c.Age < registry.TombstoneTTL.Milliseconds():

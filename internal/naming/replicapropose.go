@@ -175,7 +175,7 @@ func (r *Replica) commandFor(p *provisionalChange, commitLatency time.Duration, 
 		return nil
 	case p.wanted == nil:
 		owner := registry.Owner{Kind: key.Kind, Client: key.Client}
-		return &registry.Deregister{Meta: p.meta, Service: key.Service, Instance: key.Instance, Owner: owner, Age: age, EndsOverride: p.endsOverride}
+		return &registry.Deregister{Meta: p.meta, Service: key.Service, Instance: key.Instance, Owner: owner, Age: age, EndsOverride: p.endsOverride, KeepsValues: p.keepsValues}
 	case isOrphan && p.supersededBy == deregisteredLater: // the connection was detached after that request
 		r.deregisterOrphan(key, conn.confirmedAt)
 		return nil

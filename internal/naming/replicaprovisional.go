@@ -18,6 +18,7 @@ type provisionalChange struct {
 	kind         registry.Kind
 	takeHealth   bool
 	endsOverride bool
+	keepsValues  bool
 	// kept is true if no client has requested wanted; see [ReplicaState.keepLiveRegistrations].
 	kept bool
 	// mayBeInLog is true if the log has the registration, or a proposal of it has left this member.
@@ -122,6 +123,7 @@ func (r *ReplicaState) list(c registrationChange, p *provisionalChange) error {
 		result, _ := r.store.Apply(&local) // never fails
 		p.meta = c.Meta
 		p.endsOverride = c.EndsOverride && !result.Ignored
+		p.keepsValues = c.KeepsValues
 	}
 	return nil
 }
@@ -149,7 +151,7 @@ func (r *ReplicaState) withdraw(key registry.RegistrationKey, m registry.Meta, k
 func (r *ReplicaState) discard(p *provisionalChange) {
 	r.provisional.remove(p)
 	if p.endsOverride {
-		r.enqueue(&registry.DropOverride{Meta: p.meta, Service: p.key.Service, Target: p.key.Instance})
+		r.enqueue(&registry.DropOverride{Meta: p.meta, Service: p.key.Service, Target: p.key.Instance, KeepsValues: p.keepsValues})
 	}
 }
 

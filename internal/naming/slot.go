@@ -98,7 +98,7 @@ func (c *Core) admitBatch(s *Slot) error {
 	return c.admitInstances(added)
 }
 
-// Leave deregisters all instances of a connection in a service and ends their overrides. named
+// Leave deregisters all instances of a connection in a service; for their overrides see [Core.keepsValues]. named
 // are instances that the client may have registered with a former connection.
 func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.ServiceKey, client registry.ClientID, named ...registry.InstanceKey) error {
 	if err := c.noteRequest(client); err != nil {
@@ -118,6 +118,7 @@ func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.Serv
 	for _, instance := range instances {
 		cmd := &registry.Deregister{Meta: c.meta(cause), Service: key, Owner: registry.Owner{Kind: registry.OwnerConnection, Client: client}, Instance: instance}
 		cmd.EndsOverride = c.endsOverride(cmd, orphans[instance])
+		cmd.KeepsValues = c.keepsValues(key, instance)
 		commands = append(commands, cmd)
 	}
 	_, err := c.deregisterEphemeral(ctx, commands...)

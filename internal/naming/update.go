@@ -68,6 +68,10 @@ func (c *Core) Replace(ctx context.Context, cause command.Cause, r Replacement) 
 	if err := c.syncBefore(ctx, comparing); err != nil {
 		return err
 	}
+	resumed, err := c.resumeAbsent(ctx, cause, r.Service, i.Key(), &r.Change)
+	if err != nil || resumed && r.Strict {
+		return err
+	}
 	view := c.store.View(r.Service)
 	if r.Strict {
 		if err := replaceable(view, &r); err != nil {
@@ -77,11 +81,32 @@ func (c *Core) Replace(ctx context.Context, cause command.Cause, r Replacement) 
 	if view == nil || !c.present(&r) {
 		return c.register(ctx, cause, r.Registration)
 	}
-	err := c.change(ctx, cause, r.Service, r.Change, refuseMissing, i.Key())
+	err = c.change(ctx, cause, r.Service, r.Change, refuseMissing, i.Key())
 	if command.HasCode(err, command.InstanceNotFound) && !r.Strict { // it was deregistered meanwhile
 		return c.register(ctx, cause, r.Registration)
 	}
 	return err
+}
+
+// resumeAbsent applies an "online" to the remembered override of an absent instance, which would otherwise keep the
+// next process out of traffic. It reports whether it has changed the override.
+func (c *Core) resumeAbsent(ctx context.Context, cause command.Cause, key registry.ServiceKey, target registry.InstanceKey, change *Change) (bool, error) {
+	remembered, ok := c.store.Override(key, target)
+	if !ok || c.isListed(key, target) {
+		return false, nil
+	}
+	e := registry.OverrideChange{Target: target}
+	if change.Enabled != nil && *change.Enabled && remembered.Enabled != nil && !*remembered.Enabled {
+		e.End = append(e.End, registry.FieldEnabled)
+	}
+	if change.Weight != nil && *change.Weight > 0 && (remembered.HasZeroWeight() || remembered.Drain != nil) {
+		e.End = append(e.End, registry.FieldDrain)
+	}
+	if e.IsZero() {
+		return false, nil
+	}
+	changes := []registry.InstanceChange{{Service: key, OverrideChange: e}}
+	return true, c.commit(ctx, &registry.ChangeInstances{Meta: c.meta(cause), Changes: changes})
 }
 
 // present reports whether the instance exists and has an owner of the requested kind.
@@ -181,15 +206,16 @@ func (c *Core) EndOverride(ctx context.Context, cause command.Cause, key registr
 	if err := c.syncBefore(ctx, comparing); err != nil {
 		return false, err
 	}
-	return c.endOverride(ctx, cause, key, instance)
+	return c.endOverride(ctx, &registry.DropOverride{Meta: c.meta(cause), Service: key, Target: instance})
 }
 
-// endOverride ends the override that this member knows. Without an override it needs no leader.
-func (c *Core) endOverride(ctx context.Context, cause command.Cause, key registry.ServiceKey, instance registry.InstanceKey) (ended bool, err error) {
-	if _, ok := c.store.Override(key, instance); !ok {
+// endOverride proposes drop if it changes the override that this member knows. Otherwise it needs no leader.
+func (c *Core) endOverride(ctx context.Context, drop *registry.DropOverride) (ended bool, err error) {
+	have, ok := c.store.Override(drop.Service, drop.Target)
+	if _, changes := drop.Remainder(have); !ok || !changes {
 		return false, nil
 	}
-	return true, c.propose(ctx, &registry.DropOverride{Meta: c.meta(cause), Service: key, Target: instance})
+	return true, c.propose(ctx, drop)
 }
 
 // ifMissing says what becomes of a change whose instance is not registered when the log applies it.

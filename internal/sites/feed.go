@@ -45,6 +45,8 @@ type head struct {
 	Sums bool `json:"sums,omitempty"`
 	// Revisions has the groups of all Dubbo revisions. It is nil unless the request asks for them.
 	Revisions []string `json:"revisions,omitzero"`
+	// Generation is the nacos-generation of the primary. Releases before v0.6.0 send none, and have generation 1.
+	Generation registry.Generation `json:"generation,omitempty"`
 	extras
 }
 
@@ -194,6 +196,7 @@ func (s *Site) Changes(req *Request) (*Answer, error) {
 		return &Answer{head: head{Site: s.Name(), Role: opsv1.SiteFollower, Follows: r.Primary}}, nil
 	}
 	a := &Answer{head: head{Site: s.Name(), Role: opsv1.SitePrimary, Position: Position{Epoch: r.Epoch}}}
+	a.head.Generation = s.deps.State.domains.Registry.Generation()
 	if req.Mode != Probe && (req.Position.Epoch == "" || req.Position.Epoch == r.Epoch) {
 		s.capture(a, req)
 	}

@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // refetchPause follows a copy that was read but not stored, because the next one may be as large.
@@ -112,6 +114,11 @@ func (p *puller) pull(ctx context.Context, r *record) error {
 		return err
 	}
 	defer answer.body.Close()
+	if inherit := s.deps.InheritGeneration; inherit != nil {
+		if err := inherit(ctx, cmp.Or(answer.Generation, registry.Generation1)); err != nil {
+			return err
+		}
+	}
 	s.noteRevisions(&answer.head)
 	answered := s.deps.Now()
 	s.setLink(func(l *link) { l.Site, l.URL, l.Contact = answer.Site, answer.url, answered })

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/members"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // Log is the replicated log. Only Propose and Sync may block; they return when ctx ends.
@@ -41,6 +42,8 @@ type Deps struct {
 	Fallback func() []opsv1.FallbackSite
 	// Verdicts returns the verdicts on the versions that have lost clients. It does no I/O, and may be nil.
 	Verdicts func() []opsv1.VersionVerdict
+	// InheritGeneration gets the generation of the primary before a copy is stored. It may be nil.
+	InheritGeneration func(context.Context, registry.Generation) error
 	// Now returns the time of the cluster.
 	Now    func() time.Time
 	Logger *slog.Logger

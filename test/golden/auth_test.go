@@ -21,9 +21,9 @@ func withAdmin(password string) servertest.Option {
 
 func TestV1Auth(t *testing.T) {
 	t.Parallel()
-	url := servertest.New(t, withAdmin("nacos")).URL()
+	url := servertest.New(t, withAdmin("nacos"), servertest.WithNacosGeneration(1)).URL()
 	token := login(t, url, "nacos", "nacos")
-	Replay(t, url, os.DirFS("testdata/v1-1.4.8-auth"), Options{Except: exceptions(t), Prepare: func(c *Case) {
+	Replay(t, url, os.DirFS("testdata/v1-1.4.8-auth"), Options{Added: FieldsOf2x(), Except: exceptions(t), Prepare: func(c *Case) {
 		for i := range c.Steps {
 			s := &c.Steps[i]
 			if slices.Contains(s.Headers, param{"idk", "idv"}) {

@@ -35,6 +35,8 @@ type Case struct {
 
 // Step is a request with its recorded answer.
 type Step struct {
+	added []string // see [Options.Added]
+
 	Method    string   `json:"method"`
 	Path      string   `json:"path"` // sent unchanged; may contain a query
 	Query     params   `json:"query"`

@@ -35,6 +35,7 @@ func (s *Step) differences(got Answer) []string {
 		out = append(out, fmt.Sprintf("content type %q, want %q", got.Type, want.Type))
 	}
 	c := comparison{
+		added:     setOf(s.added),
 		volatile:  setOf(s.Volatile),
 		unordered: setOf(append([]string{"hosts"}, s.Unordered...)),
 		keysOnly:  slices.Contains(s.Volatile, volatileAll),
@@ -84,6 +85,7 @@ func (s *Step) plain(key string, v any) any {
 
 // comparison compares two JSON values and collects the differences.
 type comparison struct {
+	added     map[string]bool
 	volatile  map[string]bool
 	unordered map[string]bool
 	keysOnly  bool
@@ -134,7 +136,9 @@ func (c *comparison) compareObjects(where string, want, got map[string]any) {
 	}
 	for _, k := range slices.Sorted(maps.Keys(got)) {
 		if _, ok := want[k]; !ok {
-			c.differ(where, "extra key %q", k)
+			if !c.added[k] {
+				c.differ(where, "extra key %q", k)
+			}
 			continue
 		}
 		c.compare(where+"."+k, k, want[k], got[k])

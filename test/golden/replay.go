@@ -33,6 +33,16 @@ type Options struct {
 	Only func(*Case) bool
 	// Prepare changes a case before it is replayed; may be nil.
 	Prepare func(*Case)
+	// Added lists keys that an answer may have although its recording lacks them.
+	Added []string
+}
+
+// FieldsOf2x returns the keys that Nacos 2.x has added to answers of v1, for [Options.Added].
+func FieldsOf2x() []string {
+	return []string{
+		"groupName", "allIPs", "valid", "reachProtectionThreshold", "checksum", "lastRefTime", "lightBeatEnabled", "contextType",
+		"instanceHeartBeatInterval", "instanceHeartBeatTimeOut", "ipDeleteTimeout", "instanceIdGenerator",
+	}
 }
 
 // Replay replays all cases below root against the server at baseURL, such as
@@ -57,6 +67,9 @@ func Replay(t *testing.T, baseURL string, root fs.FS, opts Options) {
 	for _, c := range cases {
 		if opts.Only != nil && !opts.Only(&c) {
 			continue
+		}
+		for i := range c.Steps {
+			c.Steps[i].added = opts.Added
 		}
 		if opts.Prepare != nil {
 			opts.Prepare(&c)

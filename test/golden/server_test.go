@@ -21,13 +21,13 @@ func exceptions(t *testing.T) map[string]string {
 
 func TestV1(t *testing.T) {
 	t.Parallel()
-	Replay(t, servertest.New(t).URL(), os.DirFS("testdata/v1-1.4.8"), Options{Except: exceptions(t), SkipSlow: testing.Short()})
+	Replay(t, servertest.New(t, servertest.WithNacosGeneration(1)).URL(), os.DirFS("testdata/v1-1.4.8"), Options{Added: FieldsOf2x(), Except: exceptions(t), SkipSlow: testing.Short()})
 }
 
 // TestV1Serial has a server of its own, because its cases change switches.
 func TestV1Serial(t *testing.T) {
 	t.Parallel()
-	Replay(t, servertest.New(t).URL(), os.DirFS("testdata/v1-1.4.8-serial"), Options{Except: exceptions(t), Serial: true, SkipSlow: testing.Short()})
+	Replay(t, servertest.New(t, servertest.WithNacosGeneration(1)).URL(), os.DirFS("testdata/v1-1.4.8-serial"), Options{Added: FieldsOf2x(), Except: exceptions(t), Serial: true, SkipSlow: testing.Short()})
 }
 
 func TestLegacy(t *testing.T) {

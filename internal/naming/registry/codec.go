@@ -38,6 +38,7 @@ var logCommands = command.Table[Command]{
 	{"update-namespace", &UpdateNamespace{}},
 	{"delete-namespace", &DeleteNamespace{}},
 	{"set-switch", &SetSwitch{}},
+	{SetGenerationName, &SetGeneration{}},
 	// Only the log of a cluster has the rest, which concern ephemeral instances.
 	{"set-health", &SetHealth{}},
 	{"lapse", &ExpireLease{}},
@@ -57,7 +58,7 @@ func CommandName(data []byte) string {
 		return "register"
 	case len(data) > 0 && data[0] == compactDeregister:
 		return "deregister"
-	case len(data) > 0 && data[0] == compactFinalDeregister:
+	case len(data) > 0 && (data[0] == compactFinalDeregister || data[0] == compactKeepingDeregister):
 		return FinalDeregisterName
 	}
 	rest, ok := bytes.CutPrefix(data, []byte(beforeName))

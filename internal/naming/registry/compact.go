@@ -20,6 +20,8 @@ const (
 	compactDeregister byte = 2
 	// compactFinalDeregister is a deregistration that ends the override.
 	compactFinalDeregister byte = 3
+	// compactKeepingDeregister is a final deregistration with [Deregister.KeepsValues].
+	compactKeepingDeregister byte = 4
 )
 
 // EncodeReplicated encodes a command for the log of a cluster: in binary for ephemeral
@@ -96,7 +98,10 @@ func (w *compactWriter) register(c *Register) {
 
 func (w *compactWriter) deregister(c *Deregister) {
 	first := compactDeregister
-	if c.EndsOverride {
+	switch {
+	case c.EndsOverride && c.KeepsValues:
+		first = compactKeepingDeregister
+	case c.EndsOverride:
 		first = compactFinalDeregister
 	}
 	w.head(first, &c.Meta, c.Service, &c.Owner, c.Instance)
@@ -140,7 +145,7 @@ var errCompact = errors.New("decode command: it is cut off or damaged")
 // decodeCompact reads what [EncodeReplicated] wrote in binary form. ok is false for other
 // commands.
 func decodeCompact(data []byte) (c Command, ok bool, err error) {
-	if len(data) < 2 || data[0] < compactRegister || data[0] > compactFinalDeregister {
+	if len(data) < 2 || data[0] < compactRegister || data[0] > compactKeepingDeregister {
 		return nil, false, nil
 	}
 	// All texts of the command share one copy, because the command may be kept.
@@ -149,7 +154,7 @@ func decodeCompact(data []byte) (c Command, ok bool, err error) {
 	if data[0] == compactRegister {
 		c = r.register(kind)
 	} else {
-		c = r.deregister(kind, data[0] == compactFinalDeregister)
+		c = r.deregister(kind, data[0])
 	}
 	if r.failed || r.at != len(data) || !kind.ephemeral() || kind > OwnerDurable {
 		return nil, true, errCompact
@@ -269,8 +274,8 @@ func (r *compactReader) metadata() Metadata {
 	return m
 }
 
-func (r *compactReader) deregister(kind OwnerKind, endsOverride bool) *Deregister {
-	c := &Deregister{EndsOverride: endsOverride}
+func (r *compactReader) deregister(kind OwnerKind, first byte) *Deregister {
+	c := &Deregister{EndsOverride: first != compactDeregister, KeepsValues: first == compactKeepingDeregister}
 	c.Meta, c.Service, c.Owner, c.Instance = r.head(kind)
 	c.Age = r.number()
 	return c

@@ -22,6 +22,8 @@ type Deregister struct {
 	// EndsOverride also ends the override of the instance, unless the result is Ignored. Overrides are durable, so
 	// only a command of the log may set it. The log has such a command under another name, which v0.4.0 does not know.
 	EndsOverride bool `json:"-"`
+	// KeepsValues limits EndsOverride as in [DropOverride].
+	KeepsValues bool `json:"keepsValues,omitempty"`
 }
 
 // NewRevision returns a command of a cluster that changes no instance, but lets all members push the list of the
@@ -32,7 +34,7 @@ func NewRevision(ref InstanceRef, m Meta) Command {
 
 // DropOverride returns the command that ends the override of the instance.
 func (c *Deregister) DropOverride() *DropOverride {
-	return &DropOverride{Meta: c.Meta, Service: c.Service, Target: c.Instance}
+	return &DropOverride{Meta: c.Meta, Service: c.Service, Target: c.Instance, KeepsValues: c.KeepsValues}
 }
 
 func (c *Deregister) apply(s *Store) (Result, error) {
@@ -58,7 +60,7 @@ func (c *Deregister) apply(s *Store) (Result, error) {
 		s.emitAbsent(sh, InstanceRenewed, svc.key, c.Instance.clone(), c.Meta)
 	}
 	if c.EndsOverride {
-		s.dropOverride(sh, c.Service, c.Instance.identity(), c.Meta)
+		c.DropOverride().applyLocked(s, sh)
 	}
 	return Result{Unknown: h == nil}, nil
 }

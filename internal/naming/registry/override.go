@@ -8,8 +8,8 @@ import (
 
 // Override holds the fields of an instance that an operator has set. They replace
 // what its client registers, also when the client registers again. Nil fields are
-// the client's. An override ends with an explicit deregistration, or when its
-// instance has been gone for [Config.OverrideMemory].
+// the client's. An override ends when its instance has been gone for [Config.OverrideMemory].
+// With [Generation1] it also ends with a deregistration.
 type Override struct {
 	Weight  *float64 `json:"weight,omitempty"`
 	Enabled *bool    `json:"enabled,omitempty"`
@@ -137,14 +137,42 @@ type DropOverride struct {
 	// Age is the time since the request in milliseconds, if a member of a cluster has had to delay it. An override that
 	// has changed since stays.
 	Age int64 `json:"age,omitempty"`
+	// KeepsValues ends only what belongs to the process that has deregistered: its drain, and enabled=true. A next
+	// process that registers as disabled therefore starts disabled. The other values belong to the address.
+	KeepsValues bool `json:"keepsValues,omitempty"`
 }
 
 func (c *DropOverride) apply(s *Store) (Result, error) {
 	sh := s.shard(c.Service)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	s.dropOverride(sh, c.Service, c.Target.identity(), c.Meta)
+	c.applyLocked(s, sh)
 	return Result{}, nil
+}
+
+func (c *DropOverride) applyLocked(s *Store, sh *shard) {
+	target := c.Target.identity()
+	have := sh.overlay(c.Service, target)
+	if have == nil {
+		return
+	}
+	if rest, changed := c.Remainder(have.Override); changed {
+		s.replaceOverride(sh, c.Service, target, rest, c.Meta)
+	}
+}
+
+// Remainder returns what the command leaves of an override, and whether that is a change.
+func (c *DropOverride) Remainder(o Override) (rest Override, changed bool) {
+	if !c.KeepsValues {
+		return Override{}, true
+	}
+	changed = o.Drain != nil
+	o.Drain = nil
+	if o.Enabled != nil && *o.Enabled {
+		o.Enabled = nil
+		changed = true
+	}
+	return o, changed
 }
 
 func (s *Store) dropOverride(sh *shard, key ServiceKey, target InstanceKey, m Meta) {

@@ -47,6 +47,7 @@ func (s *Store) Reconcile(snap *Snapshot, m Meta) {
 		store: s, meta: m, persistent: map[InstanceRef]bool{}, durable: map[ServiceKey]bool{}, shown: map[ServiceKey]bool{},
 		overrides: map[ServiceKey]map[InstanceKey]bool{}, names: map[string]Namespace{},
 	}
+	s.generation.Store(snap.generation())
 	s.setMarks(snap.marks(), m)
 	for i := range snap.entries {
 		r.entry(&snap.entries[i])

@@ -18,6 +18,8 @@ type entry struct {
 	Override  *overrideEntry `json:"override,omitempty"`
 	Mark      *Mark          `json:"mark,omitempty"`
 	Unhealthy *healthEntry   `json:"unhealthy,omitempty"`
+	// Generation is missing in data of releases before v0.6.0.
+	Generation *StoredGeneration `json:"generation,omitempty"`
 	// Shown is the visible state of a service in a cluster. Ephemeral instances may have
 	// created the service, its clusters and its kind.
 	Shown *shownEntry `json:"shown,omitempty"`
@@ -120,9 +122,12 @@ func (s *Store) captureDurable(blank bool) func(io.Writer) error {
 	}
 }
 
-// headEntries returns the first lines of a snapshot: the switches, the namespaces and the marks.
+// headEntries returns the first lines of a snapshot: the switches, the generation, the namespaces and the marks.
 func (s *Store) headEntries() []entry {
 	head := []entry{{Switches: s.currentDurableSwitches()}}
+	if g := s.generation.Load(); g != nil {
+		head = append(head, entry{Generation: g})
+	}
 	for _, n := range s.Namespaces() {
 		head = append(head, entry{Namespace: &n})
 	}

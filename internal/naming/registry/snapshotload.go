@@ -42,7 +42,9 @@ func (e *entry) check() error {
 		return errors.New("a service or cluster without its settings")
 	case e.Instance != nil && e.Instance.Instance == nil:
 		return errors.New("an owner without its instance")
-	case e.Switches != nil, e.Namespace != nil, e.Service != nil, e.Instance != nil, e.Override != nil, e.Mark != nil, e.Unhealthy != nil, e.Shown != nil, e.Detached != nil, e.Left != nil:
+	case e.Generation != nil && !e.Generation.Value.IsValid():
+		return fmt.Errorf("the unknown Nacos generation %d", e.Generation.Value)
+	case e.Switches != nil, e.Generation != nil, e.Namespace != nil, e.Service != nil, e.Instance != nil, e.Override != nil, e.Mark != nil, e.Unhealthy != nil, e.Shown != nil, e.Detached != nil, e.Left != nil:
 		return nil
 	}
 	return errors.New("an entry of no known kind; it is from a newer version")
@@ -51,11 +53,12 @@ func (e *entry) check() error {
 // Install replaces the durable state by the snapshot's. Ephemeral instances stay.
 func (s *Store) Install(snap *Snapshot, m Meta) {
 	s.forgetDurable(m)
+	s.generation.Store(snap.generation())
 	s.setMarks(snap.marks(), m)
 	s.Merge(snap, m)
 }
 
-// Merge adds the content of a snapshot, except its marks. HTTP owners get a new lease, and health is as it
+// Merge adds the content of a snapshot, except its marks and generation. HTTP owners get a new lease, and health is as it
 // was. Instances of a connection are added only if the connection is open.
 func (s *Store) Merge(snap *Snapshot, m Meta) {
 	for i := range snap.entries {

@@ -68,7 +68,8 @@ type Store struct {
 
 	names      directory
 	namespaces namespaces
-	marks      atomic.Pointer[markSet] // nil while there are none
+	marks      atomic.Pointer[markSet]          // nil while there are none
+	generation atomic.Pointer[StoredGeneration] // nil if the data names none
 	switches   atomic.Pointer[Switches]
 	// switching is held while a switch is set. It guards durableSwitches, which lacks the switches that
 	// were set for this server only.

@@ -23,7 +23,7 @@ func (a *API) RemoveMetadata(x *httpd.Exchange) { a.batch(x, naming.RestoreMetad
 // instances of the service, and answers with those that exist. The parameter
 // consistencyType has no effect (live 2.5.1).
 func (a *API) batch(x *httpd.Exchange, op naming.MetadataOp) {
-	match, err := listedInstances(x.Params())
+	match, err := ListedInstances(x.Params())
 	if err != nil {
 		a.Fail(x, err)
 		return
@@ -57,9 +57,9 @@ func updatedName(i *registry.Instance) string {
 	return i.IP + ":" + strconv.Itoa(int(i.Port)) + ":unknown:" + i.Cluster + ":" + kind
 }
 
-// listedInstances returns a function that selects the instances in the parameter
+// ListedInstances returns a function that selects the instances in the parameter
 // instances, whatever their kind. Without the parameter it selects all.
-func listedInstances(p *httpd.Params) (func(*registry.Instance) bool, error) {
+func ListedInstances(p *httpd.Params) (func(*registry.Instance) bool, error) {
 	text, _ := p.Get("instances")
 	if text == "" {
 		return everyInstance, nil

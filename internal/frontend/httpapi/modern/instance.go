@@ -104,16 +104,21 @@ func (a *API) update(x *httpd.Exchange, r naming.Registration, err error) {
 		err = a.Core.Overlay(x.Context(), a.Cause(x, "update"), r, SentFields(x, &r.Instance))
 	}
 	if command.HasCode(err, command.ServiceNotFound) {
-		err = &Fault{Status: 400, Code: InstanceError, Data: "service not found, namespace: " +
-			r.Service.Namespace + ", service: " + JavaService(r.Service, r.Instance.Ephemeral)}
+		err = NoServiceForUpdate(&r)
 	}
 	a.Done(x, err)
 }
 
-// Find returns an instance and its service, or the error with which 2.x and later say
+// NoServiceForUpdate returns the refusal of an update whose service does not exist.
+func NoServiceForUpdate(r *naming.Registration) error {
+	text := "service not found, namespace: " + r.Service.Namespace + ", service: " + JavaService(r.Service, r.Instance.Ephemeral)
+	return &Fault{Status: 400, Code: InstanceError, Data: text}
+}
+
+// FindInstance returns an instance and its service, or the error with which 2.x and later say
 // that it does not exist.
-func (a *API) Find(key registry.ServiceKey, instance registry.InstanceKey) (*registry.View, *registry.Instance, error) {
-	view := a.Core.Service(key)
+func FindInstance(core *naming.Core, key registry.ServiceKey, instance registry.InstanceKey) (*registry.View, *registry.Instance, error) {
+	view := core.Service(key)
 	if view == nil || len(view.Instances) == 0 {
 		return nil, nil, &Fault{
 			Status: 404, Code: ResourceNotFound,
@@ -128,7 +133,7 @@ func (a *API) Find(key registry.ServiceKey, instance registry.InstanceKey) (*reg
 
 // Patch changes single fields of an existing instance.
 func (a *API) Patch(x *httpd.Exchange, key registry.ServiceKey, instance registry.InstanceKey, change naming.Change) error {
-	if _, _, err := a.Find(key, instance); err != nil {
+	if _, _, err := FindInstance(a.Core, key, instance); err != nil {
 		return err
 	}
 	return a.Core.Patch(x.Context(), a.Cause(x, "patch"), naming.Patch{Service: key, Instance: instance, Change: change})

@@ -122,18 +122,13 @@ func UsedClusters(view *registry.View) []UsedCluster {
 // ServiceDetails has the settings and clusters of a service. C is the type of a cluster, which
 // differs between 2.x and 3.x.
 type ServiceDetails[C any] struct {
-	Name      string            `json:"serviceName"`
-	Group     string            `json:"groupName"`
-	Clusters  map[string]C      `json:"clusterMap"`
-	Metadata  registry.Metadata `json:"metadata"`
-	Threshold javajson.Float    `json:"protectThreshold"`
-	Selector  selectorJSON      `json:"selector"`
-	Ephemeral bool              `json:"ephemeral"`
-}
-
-type selectorJSON struct {
-	values.ShownSelector
-	Context string `json:"contextType"`
+	Name      string               `json:"serviceName"`
+	Group     string               `json:"groupName"`
+	Clusters  map[string]C         `json:"clusterMap"`
+	Metadata  registry.Metadata    `json:"metadata"`
+	Threshold javajson.Float       `json:"protectThreshold"`
+	Selector  values.ShownSelector `json:"selector"`
+	Ephemeral bool                 `json:"ephemeral"`
 }
 
 // DescribeService returns the details of a service. cluster converts a cluster that has instances.
@@ -141,10 +136,7 @@ func DescribeService[C any](view *registry.View, cluster func(*registry.Cluster)
 	details := ServiceDetails[C]{
 		Name: view.Key.Name, Group: view.Key.Group, Clusters: map[string]C{}, Metadata: view.Info.Metadata,
 		Threshold: javajson.Float(view.Info.ProtectThreshold), Ephemeral: Ephemeral(view),
-		Selector: selectorJSON{values.ShownSelector{Type: registry.SelectorNone}, "NONE"},
-	}
-	if s := view.Info.Selector; s.Type == registry.SelectorLabel {
-		details.Selector = selectorJSON{values.ShowSelector(s), "CMDB"}
+		Selector: values.ShowSelector(view.Info.Selector),
 	}
 	for _, c := range UsedClusters(view) {
 		details.Clusters[c.Name] = cluster(c.Cluster)

@@ -13,7 +13,7 @@ import (
 // clusters, healthyOnly and api (v1, v2, v3 or grpc) of the look-up to explain; ip,
 // port and cluster to ask about one instance; limit, the number of candidates.
 func (a *API) explain(x *httpd.Exchange) (any, error) {
-	q, err := readQuestion(x.Params())
+	q, err := readQuestion(x.Params(), a.cfg.Naming.Generation())
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
 		return nil, err
@@ -22,13 +22,14 @@ func (a *API) explain(x *httpd.Exchange) (any, error) {
 	return out, opswire.During("read the history", err)
 }
 
-func readQuestion(p *httpd.Params) (q inspect.Question, err error) {
+func readQuestion(p *httpd.Params, generation registry.Generation) (q inspect.Question, err error) {
 	if q.Service, err = requiredService(p); err != nil {
 		return q, err
 	}
 	q.Query.Clusters = list(p, "clusters")
 	switch api := p.Optional("api", "v1"); api {
 	case "v1":
+		q.Query.Policy = generation.Policy()
 	case "v2", "v3", "grpc":
 		q.Query.Policy = registry.PolicyV2
 	default:

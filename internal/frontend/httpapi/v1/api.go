@@ -75,6 +75,9 @@ type HostLoad struct{ CPU, Average, Memory float64 }
 // API serves the 1.x calls. Create it with [New].
 type API struct {
 	configCount values.ConfigCount
+	generation  func() registry.Generation
+	// older answers below /v1/ns/api, where generation 1 always applies.
+	older *API
 
 	core    *naming.Core
 	encoder *naming.Encoder
@@ -91,21 +94,22 @@ type API struct {
 
 // New returns an API over p.
 func New(p Deps) *API {
-	return &API{
-		core: p.Core, configCount: p.ConfigCount, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, load: p.Load,
+	a := &API{
+		generation: p.Core.Generation,
+		core:       p.Core, configCount: p.ConfigCount, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, load: p.Load,
 		members: p.Members, clients: p.Connections, ready: p.Ready, levels: p.Levels, log: p.Log.With("component", "http-v1"),
 	}
+	a.older = new(*a)
+	a.older.generation = func() registry.Generation { return registry.Generation1 }
+	return a
 }
 
 // Routes returns the routes of the API, without the context path. Routes that touch
 // services use [ServiceTarget] unless they have a Target of their own.
 func (a *API) Routes() []httpd.Route {
-	var routes []httpd.Route
 	// 1.4.8 also serves the instance calls below /v1/ns/api (recorded:
 	// legacy-twins).
-	for _, base := range []string{"/v1/ns/instance", "/v1/ns/api"} {
-		routes = append(routes, a.instanceRoutes(base)...)
-	}
+	routes := append(a.instanceRoutes("/v1/ns/instance"), a.older.instanceRoutes("/v1/ns/api")...)
 	return httpd.WithTarget(ServiceTarget, slices.Concat(routes,
 		a.serviceRoutes(), a.catalogRoutes(), a.clusterRoutes(), a.healthRoutes(), a.operatorRoutes(),
 		a.peerRoutes(), a.consoleRoutes(), a.coreRoutes())...)
@@ -120,12 +124,12 @@ func (a *API) instanceRoutes(base string) []httpd.Route {
 	}
 	return []httpd.Route{
 		httpd.Unconditional(write("POST", "", a.register)),
-		write("DELETE", "", a.deregister),
-		write("PUT", "", a.replace),
-		write("PATCH", "", a.patch),
+		write("DELETE", "", a.byGeneration(a.deregister, a.deregisterAddress)),
+		write("PUT", "", a.byGeneration(a.replace, a.overlay)),
+		write("PATCH", "", a.byGeneration(a.patch, a.overlayFields)),
 		httpd.Unconditional(write("PUT", "/beat", a.beat)),
 		write("PUT", "/metadata/batch", a.mergeMetadata),
-		write("DELETE", "/metadata/batch", a.removeMetadata),
+		write("DELETE", "/metadata/batch", a.byGeneration(a.removeMetadata, a.restoreMetadata)),
 		read("", a.instance),
 		read("/list", a.list),
 		lists.OneService.Mark(withTarget(statusesTarget, read("/statuses", a.instanceStatuses))),

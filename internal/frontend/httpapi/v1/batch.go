@@ -1,9 +1,11 @@
 package v1
 
 import (
+	"errors"
 	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -18,24 +20,27 @@ func (a *API) mergeMetadata(x *httpd.Exchange) { a.batch(x, naming.MergeMetadata
 func (a *API) removeMetadata(x *httpd.Exchange) { a.batch(x, naming.RemoveMetadata) }
 
 // batch changes the metadata of the selected instances and answers with those
-// instances. As in 1.4.8, a service that does not exist and an unreadable list of
-// instances select nothing.
+// instances. A service that does not exist selects nothing.
 func (a *API) batch(x *httpd.Exchange, op naming.MetadataOp) {
 	p := x.Params()
 	key, err := serviceKey(p)
 	if err != nil {
-		a.fail(x, err)
+		a.failInstance(x, err)
 		return
 	}
-	match := batchMatch(p)
+	match, err := a.batchMatch(p)
+	if err != nil {
+		a.failInstance(x, err)
+		return
+	}
 	metadata, err := requiredMetadata(p)
 	if err != nil {
-		a.fail(x, err)
+		a.failInstance(x, err)
 		return
 	}
 	touched, err := a.core.UpdateMetadata(x.Context(), cause(x, "update metadata"), key, op, metadata, match)
 	if err != nil && !command.HasCode(err, command.ServiceNotFound) {
-		a.fail(x, err)
+		a.failInstance(x, err)
 		return
 	}
 	b := append(x.Scratch[:0], `{"updated":[`...)
@@ -77,10 +82,22 @@ func appendUpdated(b []byte, i *registry.Instance) []byte {
 	return endString(b, start)
 }
 
-// batchMatch returns a function that selects the instances of a batch: all instances of
+// batchMatch returns a function that selects the instances of a batch.
+func (a *API) batchMatch(p *httpd.Params) (func(*registry.Instance) bool, error) {
+	if !a.isModern() {
+		return matchKindOrListed(p), nil
+	}
+	match, err := modern.ListedInstances(p)
+	if unreadable, ok := errors.AsType[*modern.DecodeError](err); ok {
+		err = unreadable.Cause
+	}
+	return match, err
+}
+
+// matchKindOrListed selects as 1.4.8 does: all instances of
 // the kind in consistencyType, or without that parameter the ones in the parameter
 // instances.
-func batchMatch(p *httpd.Params) func(*registry.Instance) bool {
+func matchKindOrListed(p *httpd.Params) func(*registry.Instance) bool {
 	switch p.Optional("consistencyType", "") {
 	case "":
 		return matchListed(p.Optional("instances", ""))

@@ -33,7 +33,7 @@ func (a *API) beat(x *httpd.Exchange) {
 	}
 	key, instance, err := beatTarget(p, &body, light)
 	if err != nil {
-		a.fail(x, err)
+		a.failInstance(x, err)
 		return
 	}
 	var full func() (naming.Registration, error)
@@ -41,16 +41,20 @@ func (a *API) beat(x *httpd.Exchange) {
 		full = func() (naming.Registration, error) {
 			r, err := body.Registration(key, instance)
 			r.Agent = x.UserAgent()
-			return r, err
+			return a.withRules(r), err
 		}
 	}
-	answer, err := a.core.Beat(x.Context(), cause(x, "beat"), key, instance, full)
+	located := instance
+	if a.isModern() {
+		located = a.core.Locate(key, instance)
+	}
+	answer, err := a.core.Beat(x.Context(), cause(x, "beat"), key, located, full)
 	if err != nil {
-		a.fail(x, err)
+		a.failInstance(x, err)
 		return
 	}
 	if answer.Unnamed {
-		a.core.Introduce(key, instance, x.UserAgent())
+		a.core.Introduce(key, located, x.UserAgent())
 	}
 	x.Scratch = appendBeatAnswer(x.Scratch[:0], answer)
 	x.JSON(200, x.Scratch)
@@ -82,10 +86,12 @@ func appendBeatAnswer(b []byte, answer naming.BeatAnswer) []byte {
 	b = append(b, `{"clientBeatInterval":`...)
 	b = strconv.AppendInt(b, answer.Interval.Milliseconds(), 10)
 	b = append(b, `,"code":`...)
-	if !answer.Known {
-		return append(b, resourceNotFound+"}"...)
+	if answer.Known {
+		b = append(b, beatTaken...)
+	} else {
+		b = append(b, resourceNotFound...)
 	}
-	b = append(b, beatTaken+`,"lightBeatEnabled":`...)
+	b = append(b, `,"lightBeatEnabled":`...)
 	b = strconv.AppendBool(b, answer.Light)
 	return append(b, '}')
 }

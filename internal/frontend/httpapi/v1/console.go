@@ -25,7 +25,7 @@ func (a *API) serverState(x *httpd.Exchange) {
 	if len(a.members.Members()) > 1 {
 		mode = "cluster"
 	}
-	b := append(x.Scratch[:0], `{"version":"`+Version+`","standalone_mode":`...)
+	b := append(x.Scratch[:0], `{"version":"`+a.version()+`","standalone_mode":`...)
 	b = registry.AppendJSONString(b, mode)
 	x.Scratch = append(b, `,"function_mode":null}`...)
 	x.JSON(200, x.Scratch)

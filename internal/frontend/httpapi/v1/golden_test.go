@@ -16,7 +16,7 @@ const recordings = "../../../../test/golden/testdata"
 // TestRecordings replays the recordings of Nacos 1.4.8.
 func TestRecordings(t *testing.T) {
 	golden.Replay(t, newTestServer(t).url, recorded(t, "v1-1.4.8"), golden.Options{
-		Except: exceptions(t), SkipSlow: true,
+		Except: exceptions(t), Added: golden.FieldsOf2x(), SkipSlow: true,
 	})
 }
 
@@ -27,7 +27,7 @@ func TestSerialRecordings(t *testing.T) {
 	for name, file := range all {
 		t.Run(strings.TrimSuffix(name, ".json"), func(t *testing.T) {
 			golden.Replay(t, newTestServer(t).url, fstest.MapFS{name: file}, golden.Options{
-				Except: exceptions(t), SkipSlow: true,
+				Except: exceptions(t), Added: golden.FieldsOf2x(), SkipSlow: true,
 			})
 		})
 	}

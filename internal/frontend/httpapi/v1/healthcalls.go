@@ -26,20 +26,20 @@ func (a *API) setHealth(x *httpd.Exchange) {
 	p := x.Params()
 	key, instance, err := target(p)
 	if err != nil {
-		a.fail(x, err)
+		a.failInstance(x, err)
 		return
 	}
 	flag := p.Optional("healthy", p.Optional("valid", ""))
 	if flag == "" {
-		a.fail(x, &httpd.ParamError{Name: "healthy"})
+		a.failInstance(x, &httpd.ParamError{Name: "healthy"})
 		return
 	}
 	instance.Cluster = p.Optional("clusterName", registry.DefaultCluster)
-	if err := a.core.SetHealth(x.Context(), cause(x, "set health"), key, instance, httpd.LenientBool(flag)); err != nil {
-		a.fail(x, err)
-		return
+	set := a.core.SetHealth
+	if a.isModern() {
+		set = a.core.SetPersistentHealth
 	}
-	x.OK()
+	a.done(x, set(x.Context(), cause(x, "set health"), key, instance, httpd.LenientBool(flag)))
 }
 
 // hello answers GET /health/server, which old clients and tools use as a health check.

@@ -14,6 +14,8 @@ import (
 // form is the part of a look-up that determines its hosts. Requests with the same form
 // share the encoded hosts of a view.
 type form struct {
+	// modern applies the rules of generation 2: the protect threshold of 2.x, names with their group, and each cluster once.
+	modern bool
 	// grouped adds the group to hosts[].serviceName, see [httpd.Agent.GroupedNames].
 	grouped     bool
 	healthyOnly bool
@@ -32,6 +34,10 @@ const maxRepeats = 2
 // optional spaces. An empty text means all clusters. Unknown clusters are ignored, and
 // a cluster that is named twice is listed twice.
 func (f *form) inClusters(view *registry.View, text string) {
+	repeats := maxRepeats
+	if f.modern {
+		repeats = 1
+	}
 	named := false
 	for name := range strings.SplitSeq(text, ",") {
 		name = strings.Trim(name, blanks)
@@ -39,7 +45,7 @@ func (f *form) inClusters(view *registry.View, text string) {
 			continue
 		}
 		named = true
-		if c := view.Cluster(name); c != nil && count(f.clusters, c.Name) < maxRepeats {
+		if c := view.Cluster(name); c != nil && count(f.clusters, c.Name) < repeats {
 			f.clusters = append(f.clusters, c.Name)
 		}
 	}
@@ -72,6 +78,10 @@ func (f *form) key() string {
 
 func (f *form) kind() string {
 	switch {
+	case f.modern && f.healthyOnly:
+		return "v1 list modern healthy"
+	case f.modern:
+		return "v1 list modern"
 	case f.grouped && f.healthyOnly:
 		return "v1 list grouped healthy"
 	case f.grouped:
@@ -85,7 +95,8 @@ func (f *form) kind() string {
 
 // encodedHosts is the part of an answer that is cached for a view and a form.
 type encodedHosts struct {
-	checksum []byte // 32 hexadecimal digits
+	checksum  []byte // 32 hexadecimal digits
+	protected bool   // the protect threshold is reached
 	// array is a JSON array. It is nil if no instance matches even before filtering by
 	// health; 1.x answers that case in another form.
 	array []byte
@@ -97,29 +108,36 @@ func (a *API) hostsOf(view *registry.View, f form) encodedHosts {
 	b := a.encoder.Encode(view, f.key(), func(b []byte) []byte { return f.encode(b, view) })
 	h := encodedHosts{checksum: b[:checksumLen]}
 	if len(b) > checksumLen {
-		h.array = b[checksumLen:]
+		h.protected = b[checksumLen] == 1
+		h.array = b[checksumLen+1:]
 	}
 	return h
 }
 
-// encode appends the checksum, then the hosts unless there are no candidates.
+// encode appends the checksum. If there are candidates, it adds a byte for [encodedHosts.protected] and the hosts.
 func (f *form) encode(b []byte, view *registry.View) []byte {
 	if f.nowhere {
 		return appendChecksum(b, view)
 	}
-	sel := registry.Select(view, registry.Query{
-		Clusters: f.clusters, HealthyOnly: f.healthyOnly, Policy: registry.PolicyV1,
-	})
+	q := registry.Query{Clusters: f.clusters, HealthyOnly: f.healthyOnly, Policy: registry.PolicyV1}
+	if f.modern {
+		q.Policy = registry.PolicyV2
+	}
+	sel := registry.Select(view, q)
 	if sel.Candidates == 0 {
 		return appendChecksum(b, view)
 	}
 	service := plainName(view.Key)
-	if f.grouped {
+	if f.grouped || f.modern {
 		service = view.Grouped
 	}
-	b = slices.Grow(b, checksumLen+2+hostsLen(sel.Instances, service, view.Grouped))
+	b = slices.Grow(b, checksumLen+3+hostsLen(sel.Instances, service, view.Grouped))
 	b = appendChecksum(b, view)
-	b = append(b, '[')
+	var protected byte
+	if sel.Protected {
+		protected = 1
+	}
+	b = append(b, protected, '[')
 	for n, i := range sel.Instances {
 		if n > 0 {
 			b = append(b, ',')
@@ -131,7 +149,7 @@ func (f *form) encode(b []byte, view *registry.View) []byte {
 
 // hostsLen estimates the length of the encoded instances.
 func hostsLen(list []*registry.Instance, service, grouped string) int {
-	const fixed = 230 // names of the fields, flags, numbers
+	const fixed = 350 // names of the fields, flags, numbers
 	n := len(list) * (fixed + len(service) + len(grouped))
 	for _, i := range list {
 		n += 2*len(i.IP) + 2*len(i.Cluster) + len(i.Metadata)
@@ -166,6 +184,7 @@ func appendHost(b []byte, i *registry.Instance, healthy bool, service, grouped s
 	b = registry.AppendJSONString(b, service)
 	b = append(b, `,"ephemeral":`...)
 	b = strconv.AppendBool(b, i.Ephemeral)
+	b = appendBeatTimes(b, i)
 	return append(b, '}')
 }
 

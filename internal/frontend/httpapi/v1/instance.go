@@ -15,13 +15,9 @@ func (a *API) register(x *httpd.Exchange) {
 	r, err := a.registration(x.Params())
 	r.Agent = x.UserAgent()
 	if err == nil {
-		err = a.core.Register(x.Context(), cause(x, "register"), r)
+		err = a.core.Register(x.Context(), cause(x, "register"), a.withRules(r))
 	}
-	if err != nil {
-		a.fail(x, err)
-		return
-	}
-	x.OK()
+	a.done(x, err)
 }
 
 // deregister answers DELETE /instance. It succeeds if the instance does not exist.
@@ -37,11 +33,7 @@ func (a *API) deregister(x *httpd.Exchange) {
 	if err == nil {
 		err = a.core.Deregister(x.Context(), cause(x, "deregister"), key, instance, a.ephemeral(p))
 	}
-	if err != nil {
-		a.fail(x, err)
-		return
-	}
-	x.OK()
+	a.done(x, err)
 }
 
 // replace answers PUT /instance. For Java clients of 1.0 and later the instance must
@@ -58,11 +50,7 @@ func (a *API) replace(x *httpd.Exchange) {
 			AnyKind:      p.Optional("ephemeral", "") == "",
 		})
 	}
-	if err != nil {
-		a.fail(x, err)
-		return
-	}
-	x.OK()
+	a.done(x, err)
 }
 
 // patch answers PATCH /instance. It changes the fields that the request contains; a
@@ -112,8 +100,11 @@ func (a *API) patchOf(p *httpd.Params) (naming.Patch, error) {
 		return naming.Patch{}, err
 	}
 	instance.Cluster = cluster(p)
-	if !a.isListed(key, instance) {
-		return naming.Patch{}, naming.NoInstanceToPatch(instance)
+	if _, _, err := a.find(key, instance); err != nil {
+		if !a.isModern() {
+			err = naming.NoInstanceToPatch(instance)
+		}
+		return naming.Patch{}, err
 	}
 	var i registry.Instance
 	if i.Weight, err = weight(p); err != nil {
@@ -142,11 +133,15 @@ func (a *API) instance(x *httpd.Exchange) {
 	p := x.Params()
 	key, id, err := target(p)
 	if err != nil {
-		a.fail(x, err)
+		a.failInstance(x, err)
 		return
 	}
 	id.Cluster = p.Optional("clusterName", registry.DefaultCluster) // "cluster" is no alias here (recorded: detail-cluster)
-	view, i, err := a.core.Find(key, id)
+	view, i, err := a.find(key, id)
+	if err != nil && a.isModern() {
+		a.failInstance(x, err)
+		return
+	}
 	if err != nil {
 		a.failGet(x, err)
 		return
@@ -177,12 +172,15 @@ func (a *API) instance(x *httpd.Exchange) {
 func (a *API) instanceStatuses(x *httpd.Exchange) {
 	key, err := statusesKey(x.Params())
 	if err != nil {
-		a.fail(x, err)
+		a.failInstance(x, err)
 		return
 	}
 	view := a.core.Service(key)
+	if view == nil && a.isModern() {
+		view = &registry.View{}
+	}
 	if view == nil {
-		a.fail(x, command.Refuse(command.ServiceNotFound, "key", key.Name, "service: %s not found.", key.Grouped()))
+		a.failInstance(x, command.Refuse(command.ServiceNotFound, "key", key.Name, "service: %s not found.", key.Grouped()))
 		return
 	}
 	b := append(x.Scratch[:0], `{"ips":[`...)

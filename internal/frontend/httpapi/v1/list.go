@@ -20,21 +20,21 @@ func lookupOf(p *httpd.Params) (values.Lookup, error) {
 func (a *API) list(x *httpd.Exchange) {
 	q, err := lookupOf(x.Params())
 	if err != nil {
-		a.fail(x, err)
+		a.failInstance(x, err)
 		return
 	}
 	cacheMillis, err := a.cacheMillis(x, &q)
 	if err != nil {
-		a.fail(x, err)
+		a.failInstance(x, err)
 		return
 	}
 	view, err := a.core.ViewFor(q.Key, q.Clusters)
 	if err != nil {
-		a.fail(x, err)
+		a.failInstance(x, err)
 		return
 	}
 	if view == nil {
-		x.Scratch = appendMissing(x.Scratch[:0], q.Key, q.Clusters, cacheMillis)
+		x.Scratch = a.appendMissing(x.Scratch[:0], q.Key, q.Clusters, cacheMillis)
 		x.JSON(200, x.Scratch)
 		return
 	}
@@ -42,14 +42,14 @@ func (a *API) list(x *httpd.Exchange) {
 }
 
 func (a *API) answer(x *httpd.Exchange, view *registry.View, q *values.Lookup, cacheMillis int64) {
-	f := form{grouped: x.Agent().GroupedNames(), healthyOnly: q.HealthyOnly}
+	f := form{modern: a.isModern(), grouped: x.Agent().GroupedNames(), healthyOnly: q.HealthyOnly}
 	f.inClusters(view, q.Clusters)
 	l := listing{
 		view: view, hosts: a.hostsOf(view, f), grouped: f.grouped,
 		cacheMillis: cacheMillis, clusters: q.Clusters, env: q.Env,
 	}
 	switch {
-	case q.IsCheck && l.hosts.array != nil: // recorded: list-ischeck
+	case q.IsCheck && !f.modern && l.hosts.array != nil: // recorded: list-ischeck
 		x.JSON(200, []byte("{}"))
 	case l.hosts.array != nil: // the hosts are shared by all answers with the same form
 		x.Scratch = append(x.Scratch[:0], beforeHosts...)

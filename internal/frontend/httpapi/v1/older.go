@@ -6,10 +6,10 @@ import "github.com/rollcall-registry/rollcall/internal/transport/httpd"
 // the paths of 0.9.
 
 // List answers a look-up. The service may be in the parameter dom.
-func (a *API) List(x *httpd.Exchange) { a.list(x) }
+func (a *API) List(x *httpd.Exchange) { a.older.list(x) }
 
 // Beat answers a heartbeat. The service may be in the parameter dom.
-func (a *API) Beat(x *httpd.Exchange) { a.beat(x) }
+func (a *API) Beat(x *httpd.Exchange) { a.older.beat(x) }
 
 // Hello answers the health check of old clients.
 func (a *API) Hello(x *httpd.Exchange) { a.hello(x) }

@@ -43,8 +43,8 @@ func (l *listing) appendAfterHosts(b []byte) []byte {
 
 // size estimates the length of the encoded listing.
 func (l *listing) size() int {
-	const fixed = 200
-	return fixed + len(l.hosts.array) + 2*len(l.view.Grouped) + len(l.clusters) + len(l.env) + len(l.view.Info.Metadata)
+	const fixed = 300
+	return fixed + len(l.hosts.array) + 3*len(l.view.Grouped) + len(l.clusters) + len(l.env) + len(l.view.Info.Metadata)
 }
 
 func (l *listing) appendSettings(b []byte) []byte {
@@ -65,17 +65,29 @@ func (l *listing) appendSettings(b []byte) []byte {
 	b = append(b, `","useSpecifiedURL":false,"clusters":`...)
 	b = registry.AppendJSONString(b, l.clusters)
 	b = append(b, `,"env":`...)
-	return registry.AppendJSONString(b, l.env)
+	b = registry.AppendJSONString(b, l.env)
+	return appendModernFields(b, l.view.Key, l.hosts.protected)
+}
+
+// appendModernFields appends the members of a listing that came with Nacos 2.x.
+func appendModernFields(b []byte, key registry.ServiceKey, protected bool) []byte {
+	b = append(b, `,"groupName":`...)
+	b = registry.AppendJSONString(b, key.Group)
+	b = append(b, `,"allIPs":false,"valid":true,"reachProtectionThreshold":`...)
+	return strconv.AppendBool(b, protected)
 }
 
 // appendMissing appends the answer for a service that does not exist.
-func appendMissing(b []byte, key registry.ServiceKey, clusters string, cacheMillis int64) []byte {
+func (a *API) appendMissing(b []byte, key registry.ServiceKey, clusters string, cacheMillis int64) []byte {
 	b = append(b, `{"name":`...)
 	b = appendGrouped(b, key)
 	b = append(b, `,"clusters":`...)
 	b = registry.AppendJSONString(b, clusters)
 	b = append(b, `,"cacheMillis":`...)
 	b = strconv.AppendInt(b, cacheMillis, 10)
+	b = append(b, `,"checksum":"","lastRefTime":`...)
+	b = strconv.AppendInt(b, a.core.AbsentRevision(), 10)
+	b = appendModernFields(b, key, false)
 	return append(b, `,"hosts":[]}`...)
 }
 
@@ -87,11 +99,11 @@ func (a *API) Payload(view *registry.View, key registry.ServiceKey, sub *registr
 	cacheMillis := a.core.Switches().DefaultPushCacheMillis
 	switch {
 	case view == nil:
-		return appendMissing(nil, key, sub.Clusters, cacheMillis)
+		return a.appendMissing(nil, key, sub.Clusters, cacheMillis)
 	case view.Info.Disabled:
 		return appendDisabled(nil, view, cacheMillis)
 	}
-	f := form{grouped: httpd.ParseAgent(sub.Agent, "").GroupedNames()}
+	f := form{modern: a.isModern(), grouped: httpd.ParseAgent(sub.Agent, "").GroupedNames()}
 	f.inClusters(view, sub.Clusters)
 	l := listing{
 		view: view, hosts: a.hostsOf(view, f), grouped: f.grouped,

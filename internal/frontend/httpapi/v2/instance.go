@@ -31,7 +31,7 @@ func (a *API) instance(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	view, i, err := a.Find(key, id)
+	view, i, err := modern.FindInstance(a.Core, key, id)
 	if err != nil {
 		a.Fail(x, err)
 		return

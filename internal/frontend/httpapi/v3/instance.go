@@ -60,7 +60,7 @@ func (a *API) instance(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	view, i, err := a.Find(r.Service, r.Instance.Key())
+	view, i, err := modern.FindInstance(a.Core, r.Service, r.Instance.Key())
 	if err != nil {
 		a.Fail(x, err)
 		return

@@ -58,17 +58,18 @@ func unescape(text string) string {
 	return text
 }
 
-// ShownSelector is a selector as answers show it. Only one with labels has more than its type.
+// ShownSelector is a selector as answers show it. Only one with labels has an expression.
 type ShownSelector struct {
 	Type       string   `json:"type"`
 	Expression *string  `json:"expression,omitempty"`
 	Labels     []string `json:"labels,omitzero"`
+	Context    string   `json:"contextType"`
 }
 
 // ShowSelector returns a selector as answers show it.
 func ShowSelector(s registry.Selector) ShownSelector {
 	if s.Type != registry.SelectorLabel {
-		return ShownSelector{Type: s.Type}
+		return ShownSelector{Type: registry.SelectorNone, Context: "NONE"}
 	}
-	return ShownSelector{Type: s.Type, Expression: &s.Expression, Labels: javajson.Array(s.Labels)}
+	return ShownSelector{Type: s.Type, Expression: &s.Expression, Labels: javajson.Array(s.Labels), Context: "CMDB"}
 }

@@ -1,0 +1,105 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/inforce"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+)
+
+// newDataFile marks a new data directory until its data has a generation. Data of an earlier release names none
+// either, so a first start that was interrupted would otherwise count as an upgrade.
+const newDataFile = "new-data"
+
+// generationRetry is the pause after a new member has failed to store the generation, as during an election.
+const generationRetry = 200 * time.Millisecond
+
+func (c Config) validateGeneration() error {
+	if c.NacosGeneration != 0 && !registry.Generation(c.NacosGeneration).IsValid() {
+		return fmt.Errorf("nacos-generation: %d is neither 1 nor 2; choose 2 if you come from Nacos 2.x or 3.x", c.NacosGeneration)
+	}
+	return nil
+}
+
+// generationSetting connects the keeper of the settings to the generation in the data.
+func (s *Server) generationSetting(c *cores) inforce.Generation {
+	core := c.core
+	return inforce.Generation{
+		Own:     s.cfg.NacosGeneration,
+		InForce: func() int { return int(core.Generation()) },
+		Set: func(ctx context.Context, cause command.Cause, value int) error {
+			return core.SetGeneration(ctx, cause, registry.Generation(value))
+		},
+	}
+}
+
+// markNewData writes [newDataFile] into a new directory. Call it before the log is created.
+func markNewData(dir *datadir.Dir, isNew bool) error {
+	if !isNew {
+		return nil
+	}
+	return datadir.WriteFile(dir.Path(newDataFile), func(io.Writer) error { return nil })
+}
+
+// decideGeneration gives the data its generation at the first start of a server, and at its first start as a member.
+// It runs after a restore, and before other servers can join. Later changes are the task of [inforce.Keeper].
+func (s *Server) decideGeneration(ctx context.Context, c *components) error {
+	_, err := os.Stat(c.dir.Path(newDataFile))
+	isNew := !errors.Is(err, os.ErrNotExist)
+	becomesMember := c.log.IsClustered() && !c.log.IsOpen()
+	if !isNew && !becomesMember {
+		return nil
+	}
+	for {
+		err = s.storeFirstGeneration(ctx, c, isNew)
+		if !c.log.IsClustered() || !command.HasCode(err, command.Unavailable) {
+			break
+		}
+		if !sleep.For(ctx, generationRetry) {
+			return ctx.Err()
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("store nacos-generation: %w", err)
+	}
+	return os.RemoveAll(c.dir.Path(newDataFile))
+}
+
+// storeFirstGeneration is one attempt of [Server.decideGeneration]. All founders of a cluster may call it at once.
+func (s *Server) storeFirstGeneration(ctx context.Context, c *components, isNew bool) error {
+	if err := c.core.Sync(ctx); err != nil {
+		return err
+	}
+	hasOldMember := c.log.CheckCommand(registry.SetGenerationName) != nil // members of v0.5.0; remove in v0.7.0
+	if c.inForce.IsRecorded() || hasOldMember {
+		return nil // the data has been in use, so one new member does not decide
+	}
+	cause := command.Cause{Kind: command.CauseStart, Op: "settings"}
+	isRestored := !c.log.FirstRestore().Time.IsZero()
+	given := registry.Generation(s.cfg.NacosGeneration)
+	stored, isStored := c.store.StoredGeneration()
+	switch {
+	case isRestored && given != 0 && given != stored.Value:
+		s.logger.Warn("nacos-generation replaces the value of the backup", "value", given, "before", stored.Value)
+	case isRestored:
+		s.logger.Info("nacos-generation is that of the backup", "value", stored.Value)
+	}
+	switch {
+	case given != 0:
+		return c.core.SetGeneration(ctx, cause, given)
+	case isStored:
+		return nil
+	case isNew && !isRestored:
+		return c.core.SuggestGeneration(ctx, cause, registry.StoredGeneration{Value: registry.Generation2, Tentative: len(s.cfg.Sites.Follow) > 0})
+	default: // servers that join must not take this data for new
+		return c.core.SuggestGeneration(ctx, cause, stored)
+	}
+}
