@@ -21,6 +21,7 @@ import (
 
 // task says what a page of the manual expects its reader to have, and to do between its commands.
 type task struct {
+	until   string            // a heading from which another test follows the page
 	next    string            // a page that continues the example
 	setup   string            // commands that run first
 	before  map[string]string // commands that run before the first command that contains the key
@@ -68,8 +69,9 @@ func tasks(webhook string) map[string]task {
 			skip:    []string{"completion zsh"},
 		},
 		"cluster.md": {
+			until:   "## In production", // testProduction
 			next:    "upgrade.md",
-			replace: []string{"96e56c67", secondMember, "./rollcall-new serve", "rollcall serve --data-dir m1 --cluster-listen 127.0.0.1:7848"},
+			replace: []string{"96e56c67", secondMember, "./rollcall-new serve", "rollcall serve"},
 			before: map[string]string{
 				"rollcall login":   "until rollcall ready; do sleep 0.2; done",
 				"rollcall members": threeMembers,
@@ -168,8 +170,12 @@ func testTasks(t *testing.T, binary string) {
 	}
 	for _, path := range paths {
 		name := filepath.Base(path)
-		commands := commandsOfPage(readPages(t, name))
 		task, ok := known[name]
+		page := readPages(t, name)
+		if task.until != "" {
+			page, _, _ = strings.Cut(page, task.until)
+		}
+		commands := commandsOfPage(page)
 		switch {
 		case ok:
 			if task.next != "" {
