@@ -248,7 +248,7 @@ func (s *Server) newConfigs(d domains, log *state.Log, members *cluster.Membersh
 		opts.Members = members
 		opts.Cluster = members
 	}
-	return configs.New(d.configState, log, room{h.budget, log}, opts)
+	return configs.New(d.configState, configLog{log}, room{h.budget, log}, opts)
 }
 
 func (s *Server) newNode(c *grpcFrontend, probes *cluster.ProbeAssignment, checker *health.Checker) *cluster.Node {
