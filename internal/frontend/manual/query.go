@@ -15,28 +15,42 @@ type query struct {
 	phrase string // the whole query
 }
 
-// term is a text that covers the parts from first to last.
+// term is a text, with its synonyms, that covers the parts from first to last.
 type term struct {
-	text        string
+	texts       []string
 	first, last int
+}
+
+// count returns how often the term occurs in a folded text.
+func (t term) count(folded string) int {
+	n := 0
+	for _, text := range t.texts {
+		n += strings.Count(folded, text)
+	}
+	return n
 }
 
 func parseQuery(text string) query {
 	text = fold(strings.ToValidUTF8(text, " "))
 	q := query{phrase: strings.Join(strings.Fields(text), " ")}
+	text, groups := cutSynonyms(text)
+	for _, group := range groups {
+		q.terms = append(q.terms, term{group, q.parts, q.parts})
+		q.parts++
+	}
 	words := splitWords(withoutQuestion(text))
-	if len(words) == 0 {
+	if len(words) == 0 && len(groups) == 0 {
 		words = splitWords(text)
 	}
 	for _, word := range words {
 		characters := []rune(word)
 		if !isHan(characters[0]) || len(characters) == 1 {
-			q.terms = append(q.terms, term{word, q.parts, q.parts})
+			q.terms = append(q.terms, term{[]string{word}, q.parts, q.parts})
 			q.parts++
 			continue
 		}
 		for i := range len(characters) - 1 {
-			q.terms = append(q.terms, term{string(characters[i : i+2]), q.parts + i, q.parts + i + 1})
+			q.terms = append(q.terms, term{[]string{string(characters[i : i+2])}, q.parts + i, q.parts + i + 1})
 		}
 		q.parts += len(characters)
 	}

@@ -97,11 +97,11 @@ func pointsOf(p *page, s *section, q query) (points []int, missing int) {
 	missing = q.parts
 	uncovered := 0 // the first part after those that are covered
 	for i, t := range q.terms {
-		points[i] = min(strings.Count(s.folded, t.text), 4)
-		if strings.Contains(heading, t.text) {
+		points[i] = min(t.count(s.folded), 4)
+		if t.count(heading) > 0 {
 			points[i] += 12
 		}
-		if strings.Contains(title, t.text) {
+		if t.count(title) > 0 {
 			points[i] += 5
 		}
 		if points[i] > 0 {
@@ -165,9 +165,11 @@ func excerpt(s *section, q query, weights []float64) []piece {
 	if best < 0 {
 		highest := 0.0
 		for i, t := range q.terms {
-			at := strings.Index(s.folded, t.text)
-			if at >= 0 && weights[i] > highest {
-				best, highest = at, weights[i]
+			for _, text := range t.texts {
+				at := strings.Index(s.folded, text)
+				if at >= 0 && weights[i] > highest {
+					best, highest = at, weights[i]
+				}
 			}
 		}
 	}
@@ -194,10 +196,14 @@ func excerpt(s *section, q query, weights []float64) []piece {
 // marks reports for each byte of a text whether it belongs to the whole query or to one of its terms.
 func marks(folded string, q query) []bool {
 	marked := make([]bool, len(folded))
-	for _, t := range slices.Concat(q.terms, []term{{text: q.phrase}}) {
+	texts := []string{q.phrase}
+	for _, t := range q.terms {
+		texts = append(texts, t.texts...)
+	}
+	for _, text := range texts {
 		for at := range folded {
-			if strings.HasPrefix(folded[at:], t.text) {
-				for i := range len(t.text) {
+			if strings.HasPrefix(folded[at:], text) {
+				for i := range len(text) {
 					marked[at+i] = true
 				}
 			}

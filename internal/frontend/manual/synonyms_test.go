@@ -1,0 +1,35 @@
+package manual
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall"
+	"github.com/rollcall-registry/rollcall/docs"
+)
+
+func TestSearchKnowsTheWordsOfOperators(t *testing.T) {
+	b, err := readBook(docs.Pages(), rollcall.Appendix())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		query, language string
+		pages           []string // one of them must come first
+	}{
+		{"roll back config", "en", []string{"changing-configurations.md", "config-commands.md"}},
+		{"How do I revert a config?", "en", []string{"changing-configurations.md", "config-commands.md"}},
+		{"offline", "en", []string{"deploy.md", "traffic.md"}},
+		{"graceful shutdown", "en", []string{"deploy.md"}},
+		{"实例下线", chinese, []string{"zh-CN/deploy.md", "zh-CN/traffic.md"}},
+		{"如何优雅停机", chinese, []string{"zh-CN/deploy.md"}},
+		{"下线 Nacos", chinese, []string{"zh-CN/moving.md"}},
+	} {
+		results, partial := b.search(tt.query, tt.language)
+		if len(results) == 0 || partial {
+			t.Errorf("%s finds no section with all its words", tt.query)
+		} else if first := results[0]; !slices.Contains(tt.pages, first.Path) {
+			t.Errorf("%s leads with %s#%s, want one of %v", tt.query, first.Path, first.Anchor, tt.pages)
+		}
+	}
+}
