@@ -78,6 +78,10 @@ func (w *workplace) startWebApp(ip string, onBroken func()) {
 			answer.WriteHeader(http.StatusInternalServerError)
 		}
 	})
+	routes.HandleFunc("/code/{code}", func(answer http.ResponseWriter, r *http.Request) {
+		answer.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(answer, `{"code":%q}`, r.PathValue("code"))
+	})
 	routes.HandleFunc("/wrapped", func(answer http.ResponseWriter, _ *http.Request) {
 		answer.Header().Set("Content-Type", "application/json")
 		if isBroken[0].Load() {
@@ -128,6 +132,8 @@ func TestRolloutReadsAnswers(t *testing.T) {
 	w.pipe("a: 2", rollout+" --check-text hello"+checks, exitUsage, "after the --check-url")
 	w.pipe("a: 2", rollout+checks+" --check-text bye", exitFailed, "nothing was published", `lacks "bye"`)
 	w.pipe("a: 2", rollout+" --hold 0s"+checks+" --check-text hello", exitOK, "promoted")
+	w.pipe("a: 3", rollout+" --hold 0s --check-url http://{ip}:{port}/code/500", exitFailed, "nothing was published", `error code "500"`)
+	w.pipe("a: 3", rollout+" --hold 0s --check-url http://{ip}:{port}/code/A01", exitOK, `the code "A01" before the change`, "promoted")
 	w.pipe("a: broken", rollout+" --hold 1h"+checks, exitFailed, `the code in the answer is "500" instead of "200"`, "  orders  ", "taken back")
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 )
 
@@ -34,8 +35,8 @@ func (c *checkTexts) Set(text string) error {
 
 // checkBody returns an error if the body of an answer with a status of 2xx shows a failure.
 //
-// Many frameworks send errors with the status 200, and put the real one into the member "code". So without texts, a URL
-// that has answered with the code 0 or 200 must go on doing so.
+// Many frameworks send errors with the status 200, and put the real one into the member "code". So without texts, a code
+// from 400 to 599 fails, and a URL that has answered with the code 0 or 200 must go on doing so.
 func (t *checkTarget) checkBody(body []byte) error {
 	for _, text := range t.texts {
 		if !bytes.Contains(body, []byte(text)) {
@@ -52,6 +53,15 @@ func (t *checkTarget) checkBody(body []byte) error {
 		t.goodCode = code
 	case code != "" && t.goodCode != "":
 		return fmt.Errorf("the code in the answer is %.20q instead of %q", code, t.goodCode)
+	case isErrorStatus(code):
+		return fmt.Errorf("the answer has the error code %.20q; if that is no error, name a text of a good answer with --check-text", code)
+	default:
+		t.unclearCode = code
 	}
 	return nil
+}
+
+func isErrorStatus(code string) bool {
+	status, err := strconv.Atoi(code)
+	return err == nil && status >= 400 && status <= 599
 }

@@ -54,16 +54,17 @@ type checks struct {
 
 // checkTarget is one URL of one client.
 type checkTarget struct {
-	template  string
-	url       string
-	texts     []string // that the answer must have
-	goodCode  string   // see [checkTarget.checkBody]
-	listener  opsv1.ConfigListener
-	service   *opsv1.Service // of the instance; nil if there is none
-	counts    bool
-	wasBroken bool  // it failed before the first step
-	failures  int   // in a row
-	err       error // of the last request
+	template    string
+	url         string
+	texts       []string // that the answer must have
+	goodCode    string   // see [checkTarget.checkBody]
+	unclearCode string   // a code that may mean success or failure
+	listener    opsv1.ConfigListener
+	service     *opsv1.Service // of the instance; nil if there is none
+	counts      bool
+	wasBroken   bool  // it failed before the first step
+	failures    int   // in a row
+	err         error // of the last request
 }
 
 func (s *session) newChecks(f *stepFlags, commandTimeout time.Duration) (*checks, error) {
@@ -133,7 +134,7 @@ func (c *checks) prepare(ctx context.Context, rollouts []*rollout) error {
 	return nil
 }
 
-// checkTemplate returns an error if no URL of a template counts, and warns if only some do.
+// checkTemplate returns an error if no URL of a template counts, and warns if only some do or an answer is unclear.
 func (c *checks) checkTemplate(template string, targets []*checkTarget) error {
 	targets = slices.DeleteFunc(targets, func(t *checkTarget) bool { return t.template != template })
 	bad := slices.DeleteFunc(slices.Clone(targets), func(t *checkTarget) bool { return t.counts })
@@ -144,6 +145,10 @@ func (c *checks) checkTemplate(template string, targets []*checkTarget) error {
 		return fmt.Errorf("fails before the change: %s: %w", bad[0].url, bad[0].err)
 	case len(bad) > 0:
 		c.note("warning: %d of %s fail before the change, and count only once they pass; for example %s: %v", len(bad), count(len(targets), "URL"), bad[0].url, bad[0].err)
+	}
+	if i := slices.IndexFunc(targets, func(t *checkTarget) bool { return t.unclearCode != "" }); i >= 0 {
+		c.note("warning: %s answers with the code %.20q before the change. That may be an error, but the check accepts it. "+
+			"Name a text of a good answer with --check-text", targets[i].url, targets[i].unclearCode)
 	}
 	return nil
 }

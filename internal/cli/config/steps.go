@@ -261,7 +261,7 @@ func (st *stepper) stop(ctx context.Context, reason string) error {
 	if !st.options.keep {
 		restored, err = st.abort(ctx, reason)
 	}
-	st.say("%s at %d%%; clients and instances are linked only by the address", st.paint(red, "stopped"), st.percent)
+	st.say("%s at %d%%", st.paint(red, "stopped"), st.percent)
 	failures := slices.Clone(st.checks.failures)
 	for _, r := range st.rollouts {
 		failures = append(failures, r.result.Failures...)
