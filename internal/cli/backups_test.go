@@ -115,7 +115,7 @@ func TestDoctorReportsFailingBackups(t *testing.T) {
 	w := newWorkplace(t, servertest.WithDataDir(data), func(c *server.Config) { c.Backups.To = file })
 	waittest.Until(t, "doctor reports the failure", func() bool {
 		got := run(t, Process{Environ: w.environ}, "doctor", "--grpc", "off")
-		return got.code == exitFailed && strings.Contains(got.stdout, "new ones fail")
+		return got.code == exitFailed && strings.Contains(got.stdout, "action   backups: Backups to ")
 	})
 }
 

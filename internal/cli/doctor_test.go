@@ -121,8 +121,8 @@ func TestDoctorOfMember(t *testing.T) {
 func TestDoctorReportsMembers(t *testing.T) {
 	t.Parallel()
 	for state, want := range map[string]string{
-		"up":   "ok       members: all 3 are up\n",
-		"down": "action   members: member c at 127.0.0.3:7848 is down\n",
+		"up":   "ok       members: all 3 are up;",
+		"down": "action   members: 2 of 3 are up;",
 	} {
 		member := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			_ = json.NewEncoder(w).Encode(opsv1.Members{Leader: "a", Members: []opsv1.Member{
@@ -132,6 +132,29 @@ func TestDoctorReportsMembers(t *testing.T) {
 		t.Cleanup(member.Close)
 		if out := run(t, Process{}, "doctor", "--server", member.URL, "--grpc", "off").stdout; !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
+		}
+	}
+}
+
+// Each problem is printed once, in the server's words, and replaces the "ok" of its check.
+func TestDoctorPrintsTheProblemsOfTheServer(t *testing.T) {
+	t.Parallel()
+	for kind, check := range map[string]string{
+		opsv1.KindServiceDown: "problems", opsv1.KindDiskSpace: "disk", opsv1.KindLogin: "logins",
+		opsv1.KindConfigLimit: "configurations", opsv1.KindBackupOld: "backups", opsv1.KindCertificate: "certificate",
+		"member-down": "members", "member-clock": "clock", "member-auth": "authentication", "of-a-later-version": "problems",
+	} {
+		for result, silence := range map[string]*opsv1.ProblemSilence{"action   ": nil, "note     ": {}} {
+			p := opsv1.Problem{Kind: kind, Severity: "warning", Silence: silence, ProblemTexts: opsv1.ProblemTexts{Summary: "The summary."}}
+			fake := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				_ = json.NewEncoder(w).Encode(opsv1.Problems{Incidents: []opsv1.Incident{{Problem: p}}, TotalIncidents: 1})
+			}))
+			t.Cleanup(fake.Close)
+			out := run(t, Process{}, "doctor", "--server", fake.URL, "--grpc", "off").stdout
+			want := result + check + ": " + p.Summary
+			if !strings.Contains(out, want) || strings.Count(out, p.Summary) != 1 || strings.Contains(out, "ok       "+check) {
+				t.Errorf("%s: want only %q for its check in\n%s", kind, want, out)
+			}
 		}
 	}
 }

@@ -53,34 +53,14 @@ func TestProblemsOfMembersAreNamed(t *testing.T) {
 	t.Parallel()
 	url, _ := troubledMember(t)
 	for command, want := range map[string][]string{
-		"members": {"degraded", "v2", "17", "member a at a:1: it is full\n  Make room.", "member c at c:1: it is open", "no further failure"},
-		"doctor --grpc off": {
-			"is not ready: this member cannot write", "action   members: member a at a:1: it is full\n         Make room.",
-			"action   authentication: clients have to log in here, but not at member c",
-			"action   clock: the time of the cluster differs from the clock of member b", "no further failure",
-		},
+		"members":           {"degraded", "v2", "17", "member a at a:1: it is full\n  Make room.", "member c at c:1: it is open", "no further failure"},
+		"doctor --grpc off": {"is not ready: this member cannot write", "no further failure", "unknown  disk"},
 	} {
 		got := run(t, Process{}, append(strings.Fields(command), "--server", url)...)
 		for _, text := range want {
 			if !strings.Contains(got.stdout+got.stderr, text) {
 				t.Errorf("%s: no %q in\n%s%s", command, text, got.stdout, got.stderr)
 			}
-		}
-	}
-}
-
-func TestDoctorReportsWarnings(t *testing.T) {
-	t.Parallel()
-	server := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(map[string]any{"warnings": []opsv1.Warning{
-			{Kind: opsv1.WarnDisk, Text: "3 MiB are free"}, {Kind: opsv1.WarnLogin, Text: "a client is refused"},
-		}})
-	}))
-	t.Cleanup(server.Close)
-	out := run(t, Process{}, "doctor", "--server", server.URL, "--grpc", "off").stdout
-	for _, want := range []string{"action   disk: 3 MiB are free", "action   logins: a client is refused"} {
-		if !strings.Contains(out, want) {
-			t.Errorf("no %q in\n%s", want, out)
 		}
 	}
 }

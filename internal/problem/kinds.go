@@ -1,6 +1,7 @@
 package problem
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -66,7 +67,7 @@ var kinds = []Kind{
 	{Name: opsv1.KindStorageFull, Severities: onlyWarning, Alert: anyProblem},
 	{Name: opsv1.KindMemoryFull, Severities: onlyCritical, Alert: anyProblem},
 	{Name: opsv1.KindOverloaded, Severities: onlyWarning, Alert: anyProblem},
-	{Name: opsv1.KindCertificate, Severities: usuallyWarning, Warning: opsv1.WarnCertificate},
+	{Name: opsv1.KindCertificate, Severities: usuallyWarning, Check: "certificate", Warning: opsv1.WarnCertificate},
 	{Name: opsv1.KindLogin, Severities: onlyWarning, Alert: anyProblem, Check: "logins", Warning: opsv1.WarnLogin},
 	{Name: opsv1.KindNotifyFailing, Severities: []Severity{Warning, Note}, Alert: "RollcallNotificationsFail"},
 	{Name: opsv1.KindTargetMissing, Severities: onlyCritical, Alert: anyProblem},
@@ -90,12 +91,12 @@ var kinds = []Kind{
 
 	{Name: member + opsv1.ProblemDown, Severities: onlyCritical, InRestarts: true, State: Text{"is down", "已宕机"}},
 	{Name: member + opsv1.ProblemNoLeader, Severities: onlyCritical, InRestarts: true, State: Text{"has no contact with a leader", "与 Leader 失去联系"}},
-	{Name: member + opsv1.ProblemAuth, Severities: onlyCritical, State: Text{"requires no login", "未开启鉴权"}},
+	{Name: member + opsv1.ProblemAuth, Severities: onlyCritical, Check: "authentication", State: Text{"requires no login", "未开启鉴权"}},
 	{Name: member + opsv1.ProblemUnreachable, Severities: onlyWarning, InRestarts: true, State: Text{"cannot be called", "无法被其他节点访问"}},
 	{Name: member + opsv1.ProblemDistant, Severities: onlyWarning, InRestarts: true, State: Text{"answers slowly", "响应缓慢"}},
 	{Name: member + opsv1.ProblemLag, Severities: onlyWarning, InRestarts: true, State: Text{"lags behind the log", "的日志落后"}},
 	{Name: member + opsv1.ProblemVersion, Severities: onlyWarning, State: Text{"runs another version", "的版本与其他节点不同"}},
-	{Name: member + opsv1.ProblemClock, Severities: onlyWarning, State: Text{"has a wrong clock", "的时钟不准"}},
+	{Name: member + opsv1.ProblemClock, Severities: onlyWarning, Check: "clock", State: Text{"has a wrong clock", "的时钟不准"}},
 	{Name: member + opsv1.ProblemOverload, Severities: onlyWarning, InRestarts: true, State: Text{"is short of processor time", "的 CPU 不足"}},
 	{Name: member + opsv1.ProblemBehind, Severities: onlyWarning, InRestarts: true, State: Text{"cannot confirm that its data is current", "无法确认其数据是否最新"}},
 	{Name: member + opsv1.ProblemDamage, Severities: onlyWarning, State: Text{"has found a damaged file", "发现了损坏的文件"}},
@@ -135,7 +136,7 @@ func KindOf(name string) Kind {
 		kind.Severities = onlyCritical
 		kind.State = logState
 	}
-	kind.Check = "members"
+	kind.Check = cmp.Or(kind.Check, "members")
 	kind.Warning = opsv1.WarnMember
 	return kind
 }

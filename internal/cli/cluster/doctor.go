@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
@@ -30,27 +29,6 @@ const (
 	grpcOffset  = 1000                 // what SDKs add to the port of HTTP
 )
 
-// finding is what one check of the doctor found.
-type finding struct {
-	Check string `json:"check"`
-	// Result is "ok", "action" if something should be done, "note" if that may be intended, or "unknown".
-	Result string `json:"result"`
-	Text   string `json:"text"`
-	Advice string `json:"advice,omitempty"`
-}
-
-func fine(format string, args ...any) finding {
-	return finding{Result: "ok", Text: fmt.Sprintf(format, args...)}
-}
-
-func unknown(format string, args ...any) finding {
-	return finding{Result: "unknown", Text: fmt.Sprintf(format, args...)}
-}
-
-func action(advice, format string, args ...any) finding {
-	return finding{Result: "action", Text: fmt.Sprintf(format, args...), Advice: advice}
-}
-
 // doctor examines one server.
 type doctor struct {
 	*remote.Client
@@ -61,8 +39,7 @@ type doctor struct {
 	resp     *http.Response                 // the answer of the health check
 	offset   time.Duration                  // of the server's clock
 	serves   bool                           // it answers requests
-	members  func() (opsv1.Members, error)  // asks once
-	overview func() (opsv1.Overview, error) // asks once
+	problems func() (opsv1.Problems, error) // asks once
 	guarded  bool                           // clients have to log in
 }
 
@@ -94,49 +71,28 @@ needs action.`,
 		if err := c.Show(findings, func(w io.Writer) { printFindings(w, findings) }); err != nil {
 			return err
 		}
-		for _, f := range findings {
-			if f.Result == "action" {
-				return program.ErrReported
-			}
-		}
-		return nil
+		return exitError(findings)
 	})
-}
-
-func printFindings(w io.Writer, findings []finding) {
-	for _, f := range findings {
-		fmt.Fprintf(w, "%-8s %s: %s\n", f.Result, f.Check, f.Text)
-		if f.Advice != "" {
-			fmt.Fprintf(w, "         %s\n", f.Advice)
-		}
-	}
 }
 
 // examine runs the checks. If the server does not answer or is starting, it checks only its files.
 func (d *doctor) examine(ctx context.Context) []finding {
-	d.members = sync.OnceValues(func() (all opsv1.Members, err error) {
-		err = d.Get(ctx, "/members", nil, &all)
-		return all, err
-	})
-	d.overview = sync.OnceValues(func() (overview opsv1.Overview, err error) {
-		err = d.Get(ctx, "/overview", nil, &overview)
-		return overview, err
-	})
+	d.problems = sync.OnceValues(func() (opsv1.Problems, error) { return d.askProblems(ctx) })
 	checks := []struct {
 		name string
-		run  func(context.Context) []finding
+		run  probe
 	}{
 		{"server", one(d.checkServer)},
-		{"problems", d.checkProblems},
+		{generalCheck, one(d.checkProblems)},
 		{"authentication", one(d.checkAuthentication)},
 		{"password", one(d.checkPassword)},
 		{"signing key", one(d.checkSigningKey)},
 		{"tokens", one(d.checkTokens)},
-		{"logins", d.checkLogins},
+		{"logins", fixed()},
 		{"company login", d.checkProviders},
-		{"members", d.checkMembers},
-		{"disk", one(d.checkDisk)},
-		{"configurations", d.checkConfigs},
+		{"members", d.needsProblems(d.checkMembers)},
+		{"disk", d.needsProblems(fixed(fine("the disk is writable and has free space")))},
+		{"configurations", d.needsProblems(d.checkConfigs)},
 		{"backups", d.checkBackups},
 		{"certificate", one(d.checkCertificate)},
 		{"gRPC port", one(d.checkGRPC)},
@@ -149,7 +105,7 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		if !d.serves && check.name != "server" && check.name != "data directory" {
 			continue
 		}
-		for _, f := range check.run(ctx) {
+		for _, f := range d.withProblems(check.name, check.run(ctx)) {
 			f.Check = cmp.Or(f.Check, check.name)
 			if f.Result != "" {
 				findings = append(findings, f)
@@ -157,11 +113,6 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		}
 	}
 	return findings
-}
-
-// one adapts a check that has one finding.
-func one(check func(context.Context) finding) func(context.Context) []finding {
-	return func(ctx context.Context) []finding { return []finding{check(ctx)} }
 }
 
 func (d *doctor) checkServer(ctx context.Context) finding {
@@ -207,12 +158,9 @@ func (d *doctor) checkServer(ctx context.Context) finding {
 
 func (d *doctor) checkClock(context.Context) finding {
 	if offset := d.offset.Abs(); offset > clockOffset {
-		return action("Set both clocks by NTP.", "the server's differs from this machine's by %s; signed requests and sessions fail", offset.Round(time.Second))
+		return action("Set both clocks by NTP.", "the clocks of the server and this machine differ by %s; signed requests and sessions fail", offset.Round(time.Second))
 	}
-	if names := d.membersWith(opsv1.ProblemClock); names != "" {
-		return action("Set the clocks of all members by NTP.", "the time of the cluster differs from the clock of %s", names)
-	}
-	return fine("the server's and this machine's agree")
+	return fine("the clocks of the server and this machine agree")
 }
 
 // checkDataDir looks for files that other users of the machine may read: they hold keys.

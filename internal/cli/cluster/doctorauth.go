@@ -23,9 +23,6 @@ func (d *doctor) checkAuthentication(ctx context.Context) finding {
 	_, err := anybody.Read(ctx, http.MethodGet, remote.OperatorAPI+"/overview", nil)
 	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
 		d.guarded = true
-		if names := d.membersWith(opsv1.ProblemAuth); names != "" {
-			return action("Start all members with --auth=on.", "clients have to log in here, but not at %s", names)
-		}
 		return fine("clients have to log in")
 	}
 	if err != nil {

@@ -3,22 +3,17 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 )
 
 // checkBackups reports the age of the last good backup, and backups that are missing or unencrypted.
 func (d *doctor) checkBackups(ctx context.Context) []finding {
 	var status opsv1.BackupStatus
 	err := d.Get(ctx, "/backups/status", url.Values{"compare": {"true"}}, &status)
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-		return nil // an older server
-	}
 	if err != nil {
 		return []finding{unknown("%v", err)}
 	}
@@ -39,11 +34,9 @@ func backupFindings(s *opsv1.BackupStatus) []finding {
 	var found finding
 	switch {
 	case s.State == opsv1.BackupsOff:
-		found = finding{Result: "note", Text: "none are scheduled", Advice: "Start every server with --backup-to FOLDER or --backup-to s3://BUCKET/PREFIX."}
-	case s.State == opsv1.BackupsFailing:
-		found = action(cmp.Or(s.Advice, advice), "%s, and new ones fail: %s", last, s.Error)
-	case s.State == opsv1.BackupsOld:
-		found = action(advice, "%s, and changes have waited for %v to be written to %s", last, seconds(s.WaitingMillis), s.Location)
+		found = note("Start every server with --backup-to FOLDER or --backup-to s3://BUCKET/PREFIX.", "none are scheduled")
+	case s.State == opsv1.BackupsFailing, s.State == opsv1.BackupsOld:
+		found = summary(action(cmp.Or(s.Advice, advice), "%s, and no new one is written: %s", last, cmp.Or(s.Error, "the next backup is overdue")))
 	case s.State != opsv1.BackupsOK && s.Error != "":
 		found = action(advice, "the last backup cannot be confirmed: %s", s.Error)
 	case s.State != opsv1.BackupsOK:

@@ -2,12 +2,10 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 )
 
 const (
@@ -20,28 +18,18 @@ const (
 	maxNamed = 5
 )
 
-// checkConfigs reports the limits for configurations, lost rollbacks, secrets in the clear, looping
-// clients and refused reads.
+// checkConfigs reports lost rollbacks, unencrypted secrets and refused reads. It also names the clients of the
+// problem config-loop.
 func (d *doctor) checkConfigs(ctx context.Context) []finding {
 	var health opsv1.ConfigHealth
 	err := d.Get(ctx, "/configs/health", nil, &health)
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-		return nil // an older server
-	} else if err != nil {
+	if err != nil {
 		return []finding{unknown("%v", err)}
 	}
 	return configFindings(&health, time.Now().Add(d.offset))
 }
 
 func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
-	nearLimit := func(setting string, used, limit int64) {
-		if limit > 0 && 100*used/limit >= 80 {
-			found = append(found, action("Delete configurations, or raise the setting on all members.", "%d%% of %s is used", 100*used/limit, setting))
-		}
-	}
-	nearLimit("configs.max-total", h.Bytes, h.MaxBytes)
-	nearLimit("configs.max-count", int64(h.Configs), int64(h.MaxConfigs))
-
 	if lost := h.LostRollbacks; lost != nil && now.Sub(time.UnixMilli(lost.Time)) < recentLoss {
 		found = append(found, action("Raise configs.history-size on all members. A backup may still have the versions.",
 			"configs.history-size is too small: %s can no longer be rolled back (configurations that have lost their previous version: %d)", lost.Last, lost.Count))
@@ -59,8 +47,7 @@ func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
 		if i == maxNamed-1 && h.LoopingTotal > maxNamed {
 			more = fmt.Sprintf("; so do %d more", h.LoopingTotal-maxNamed)
 		}
-		found = append(found, action("Check that the client reads UTF-8, that its reads succeed, and that no proxy changes the content.",
-			"the client %q of the application %q fetches %s again and again%s", l.Address, l.App, l.ConfigKey, more))
+		found = append(found, note("", "the client %q of the application %q fetches %s again and again%s", l.Address, l.App, l.ConfigKey, more))
 	}
 	for _, r := range h.Refused[:min(len(h.Refused), maxNamed)] {
 		if now.Sub(time.UnixMilli(r.Time)) < recentRefusal {

@@ -23,10 +23,9 @@ func TestConfigFindings(t *testing.T) {
 		},
 		{opsv1.ConfigHealth{Unencrypted: []opsv1.ConfigKey{key}, UnencryptedTotal: 1}, "action: dev/G/a has no data key, so it is probably stored in the clear"},
 		{opsv1.ConfigHealth{Configs: 7, Bytes: 79, MaxBytes: 100, MaxConfigs: 10, Refused: []opsv1.RefusedRead{{Time: 1}}}, "ok: 7 use 79% of configs.max-total"},
-		{opsv1.ConfigHealth{Configs: 8, MaxBytes: 100, MaxConfigs: 10}, "action: 80% of configs.max-count is used"},
 		{
 			opsv1.ConfigHealth{Looping: []opsv1.ConfigListener{{ConfigKey: key, Address: "10.0.0.1", App: "\x1b[2J"}}},
-			`action: the client "10.0.0.1" of the application "\x1b[2J" fetches dev/G/a again and again`,
+			`note: the client "10.0.0.1" of the application "\x1b[2J" fetches dev/G/a again and again`,
 		},
 		{
 			opsv1.ConfigHealth{Refused: []opsv1.RefusedRead{{ConfigKey: key, User: "shop", Address: "10.0.0.1", Time: 1e9, Count: 3}}},

@@ -20,7 +20,7 @@ func (d *doctor) checkCertificate(context.Context) finding {
 	}
 	end := d.resp.TLS.PeerCertificates[0].NotAfter
 	if time.Until(end) < expiresSoon {
-		return action("Renew it; the server reads the new files by itself.", "it ends on %s", end.Format(time.DateOnly))
+		return summary(action("Renew the certificate. The server reads the new files by itself.", "it expires on %s", end.Format(time.DateOnly)))
 	}
 	return fine("it is good until %s", end.Format(time.DateOnly))
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -153,64 +152,4 @@ func describeProblemCount(list *opsv1.Problems) string {
 		text += ", as far as the members that answer know"
 	}
 	return text
-}
-
-// checkProblems reports the open problems, and the notes about the server, that no other check reports.
-func (d *doctor) checkProblems(ctx context.Context) []finding {
-	list, err := readProblems(ctx, d.Client)
-	switch {
-	case err != nil:
-		return []finding{unknown("%v", err)}
-	case list == nil:
-		return []finding{unknown("this server is too old to notice services that are down")}
-	}
-	findings := d.problemFindings(list)
-	for _, note := range list.NoteIncidents {
-		kind := problem.KindOf(note.Kind)
-		if !kind.InNamespace && kind.Check == "" {
-			findings = append(findings, findingOf(&note.Problem, d.ShownNames()))
-		}
-	}
-	return findings
-}
-
-func (d *doctor) problemFindings(list *opsv1.Problems) (findings []finding) {
-	problems := slices.DeleteFunc(slices.Clone(list.Incidents), func(p opsv1.Incident) bool { return problem.KindOf(p.Kind).Check != "" })
-	more := max(len(problems)-maxShownProblems, 0) + list.TotalIncidents - len(list.Incidents)
-	if list.Shared != "" {
-		findings = append(findings, action("", "%s", table.Printable(list.Shared)))
-	}
-	for _, p := range problems[:min(len(problems), maxShownProblems)] {
-		findings = append(findings, findingOf(&p.Problem, d.ShownNames()))
-	}
-	switch {
-	case more > 0:
-		rest := action("`rollcall problems` lists them.", "%d more are open", more)
-		if more <= list.Silenced { // silenced ones come last
-			rest.Result = "note"
-		}
-		return append(findings, rest)
-	case len(findings) > 0:
-		return findings
-	case len(list.Unanswered) > 0:
-		return []finding{unknown("none is known, but %s did not answer", list.Unanswered[0].Server)}
-	}
-	return []finding{fine("no service is down, and no version harms its clients")}
-}
-
-// findingOf returns the doctor's finding about a problem. A note or a silenced problem needs no action.
-func findingOf(p *opsv1.Problem, names table.Names) finding {
-	since := time.UnixMilli(p.Since).UTC().Format(time.RFC3339)
-	text := names.In(strings.TrimSpace(p.Summary+" "+p.Cause)) + " Since " + since + "."
-	if p.Recovering {
-		text += " It is recovering."
-	}
-	if p.Silence != nil {
-		return finding{Result: "note", Text: table.Printable(text + " " + table.DescribeSilence(p.Silence))}
-	}
-	found := action(table.Printable(strings.TrimSpace(p.Advice+" "+p.Command)), "%s", table.Printable(text))
-	if p.Severity == string(problem.Note) {
-		found.Result = "note"
-	}
-	return found
 }
