@@ -104,7 +104,7 @@ func summaryOfDropped(in *judge.Incident) problem.Text {
 		}
 	}
 	dropped := problem.Enumerate([]string{slices.Min(names)}, len(names))
-	return problem.Textf("%s no longer provides %s, but callers still ask for that.", "%s 不再提供 %s，但仍有调用方在请求。", asApplication(in.App), dropped)
+	return problem.Textf("%s no longer provides %s.", "%s 不再提供 %s。", asApplication(in.App), dropped)
 }
 
 // summaryOfApplication says what is wrong with an application. It is empty if the application runs, and only the
@@ -132,7 +132,7 @@ func summaryOf(subject problem.Text, e *judge.Entry, lost, size int) problem.Tex
 	case e.State == judge.Gone:
 		return problem.Textf("%s is down: all %d processes are lost.", "%s 不可用：全部 %d 个进程都已丢失。", subject, lost)
 	case e.State == judge.Dropped:
-		return problem.Textf("%s is no longer provided, but still has callers.", "%s 已不再被提供，但仍有调用方。", subject)
+		return problem.Textf("%s is no longer provided.", "%s 已不再被提供。", subject)
 	case e.State == judge.Elsewhere:
 		return problem.Textf("%s is down here%s, and is served by the site %s.", "%s %s在本站点不可用，目前由站点 %s 提供。", subject, where, e.Site)
 	case e.IsMarked:
@@ -152,8 +152,8 @@ func (m *Monitor) causeOf(app application.Key, e *judge.Entry) problem.Text {
 	var cause problem.Text
 	switch {
 	case e.State == judge.Dropped:
-		return problem.Textf("The application %s has gone on without it. Dubbo consumers subscribe even if they never call.",
-			"应用 %s 之后的进程没有再注册它。Dubbo 消费者即使从不调用也会订阅。", app.Name)
+		return problem.Textf("The newer processes of %s do not register the interface, but consumers have subscribed to it. Dubbo consumers subscribe even if they never call.",
+			"应用 %s 的新进程没有注册该接口，但有消费者订阅过它。Dubbo 消费者即使从不调用也会订阅。", app.Name)
 	case d.How == judge.Absent:
 		return problem.Textf("No process of it is registered and available.", "它没有任何已注册且可用的进程。")
 	case d.How == judge.Restored:
@@ -241,7 +241,7 @@ func (m *Monitor) pendingNote(note *judge.Note, e *judge.Entry) problem.Problem 
 	p.Cause = problem.Textf("This becomes a warning if no new process comes for a minute.", "如果一分钟内没有新进程加入，将升级为警告。")
 	if e.State != judge.Degraded {
 		p.Cause = problem.Join(m.causeOf(note.App, e),
-			problem.Textf("This becomes a warning after a minute, and critical after 5.", "持续一分钟将升级为警告，5 分钟后升级为严重。"))
+			problem.Textf("This note becomes a warning after a minute.", "持续一分钟将升级为警告。"))
 	}
 	return p
 }

@@ -256,8 +256,6 @@ func (t *trial) endOf(e *Entry, ending *problem.End) *problem.End {
 	switch {
 	case e.IsMarked && !t.isMarked(a) && !isServed:
 		return &problem.End{Reason: problem.Resolved}
-	case e.State == Dropped && !isServed:
-		return &problem.End{Reason: problem.Forgotten} // its callers have gone
 	case !e.isOfList() && ending != nil && !t.short.isHalf():
 		return ending
 	case t.Now-e.LastBad < a.recoveryTime():

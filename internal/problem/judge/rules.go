@@ -94,14 +94,13 @@ func (t *trial) judgeService(p *provision) (worst Entry, ok bool) {
 		}
 		e := Entry{Service: p.Service, Clusters: d.Clusters, IsPartial: p.service.list("").served, Site: l.site, Last: l.last, HasCallers: d.hasCallers(t.Now)}
 		e.HasProcess = t.app.up > 0
-		switch {
-		case !t.hasDropped(p, l.last):
-			t.judgeList(&e, d, l.last.IsLoss())
-		case e.HasCallers, t.openEntry(&e) != nil && t.Now-d.At <= demandWindow:
-			t.judgeList(&e, d, false) // a deployment has dropped it, however the old processes have ended
-			if e.State == Halted {
-				e.State = Dropped
-			}
+		isDropped := t.hasDropped(p, l.last)
+		t.judgeList(&e, d, l.last.IsLoss() && !isDropped)
+		if isDropped && e.State == Halted {
+			e.State = Dropped
+		}
+		if isDropped && e.Severity == problem.Critical {
+			e.Severity = problem.Warning // Dubbo consumers subscribe even if they never call
 		}
 		// Among equal states, the list of all clusters wins: its name is empty and sorts first.
 		isWorse := cmp.Or(compareEntries(e, worst), cmp.Compare(worst.Clusters, e.Clusters)) > 0
