@@ -27,7 +27,7 @@ const (
 	ByName         Basis = "name"
 	// ByDataID means that it listens to a configuration that is named after an application at its address.
 	ByDataID Basis = "data ID"
-	// ByAddress means only that no other application runs at its address. That is too weak to blame a version.
+	// ByAddress means only that no other application runs at its address.
 	ByAddress Basis = "address"
 )
 

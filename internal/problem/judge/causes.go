@@ -189,7 +189,7 @@ func (j *Judge) suspectsOf(a *app, fetched []*Suspect) []*Suspect {
 	for i := range a.Configs {
 		u := &a.Configs[i]
 		version, hasChanged := j.changeBetween(u.Config, u.lastGoodRead(a), math.MaxInt64)
-		if hasChanged && !u.isWeak() && !includes(suspects, version.Publication) && a.failsAtStart(version.Published) {
+		if hasChanged && !includes(suspects, version.Publication) && a.failsAtStart(version.Published) {
 			suspects = append(suspects, &Suspect{Version: version, App: a.Key.Name})
 		}
 	}

@@ -64,7 +64,7 @@ func (j *Judge) Census() []Remembered {
 			r.Configs = make(map[catalog.Key]bool, len(a.Configs))
 		}
 		for _, u := range a.Configs {
-			r.Configs[u.Config] = u.isWeak()
+			r.Configs[u.Config] = u.isByAddress()
 		}
 		list = append(list, r)
 	}

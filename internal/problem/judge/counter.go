@@ -154,8 +154,8 @@ func (n *counter) countFetcher(l *Listen, s *lookalikes) {
 	case departed != nil && departed.Left.How == Stopped: // an operator's stop is no failure
 	case departed != nil:
 		a := departed.app
-		isWeak := basis == application.ByAddress || name != a.Key.Name || n.isHostLost(departed, l.Key)
-		hasOutlived := basis == application.ByAddress && gone == 0 && n.Now-departed.Left.At > noticeTime
+		hasOutlived := basis == application.ByAddress && gone == 0
+		isWeak := hasOutlived || name != a.Key.Name || n.isHostLost(departed, l.Key)
 		g.fail(Failure{
 			IP: l.IP, App: l.App, Fetched: l.Since, At: departed.Left.At, Departure: departed.Left, Service: a.serviceKey(a.mainService()),
 			app: a, isWeak: isWeak, hasOutlived: hasOutlived,

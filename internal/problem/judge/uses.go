@@ -21,23 +21,23 @@ type Use struct {
 	App    application.Key `json:"app"`
 	Config catalog.Key     `json:"config"`
 	At     int64           `json:"at"`
-	// WeakAt is the IP address of the listener, if nothing else links it to the application.
-	WeakAt string `json:"weakAt,omitempty"`
+	// LinkedAt is the IP address of the listener, if nothing else links it to the application.
+	LinkedAt string `json:"weakAt,omitempty"`
 	// HasEnded is true if that link has turned out to be wrong.
 	HasEnded bool `json:"ended,omitempty"`
 }
 
 type use struct {
-	Config catalog.Key `json:"config"`
-	At     int64       `json:"at"`
-	WeakAt string      `json:"weakAt,omitempty"`
+	Config   catalog.Key `json:"config"`
+	At       int64       `json:"at"`
+	LinkedAt string      `json:"weakAt,omitempty"`
 	// Overtaken is when a version was published between the read of a starting process and its registration, which
 	// was at OvertakenStart.
 	Overtaken      int64 `json:"overtaken,omitempty"`
 	OvertakenStart int64 `json:"overtakenStart,omitempty"`
 }
 
-func (u *use) isWeak() bool { return u.WeakAt != "" }
+func (u *use) isByAddress() bool { return u.LinkedAt != "" }
 
 // lastGoodRead returns when the last process that ran well had read the configuration.
 func (u *use) lastGoodRead(a *app) int64 {
@@ -77,9 +77,9 @@ type Listener struct {
 	otherDataIDs []string
 }
 
-// appOf returns the application with instances that a listener belongs to, or nil, and whether the link is weak.
+// appOf returns the application with instances that a listener belongs to, or nil, and whether only the address links them.
 // The IP address of the listener is canonical.
-func (j *Judge) appOf(l *Listener) (a *app, isWeak bool) {
+func (j *Judge) appOf(l *Listener) (a *app, isByAddress bool) {
 	if len(l.Keys) == 0 {
 		return nil, false
 	}
@@ -101,14 +101,14 @@ func (j *Judge) appOf(l *Listener) (a *app, isWeak bool) {
 	return a, basis == application.ByAddress
 }
 
-// UsesOf returns what a listener shows at a time: the uses of its application, and the weak ones that it disproves.
+// UsesOf returns what a listener shows at a time: the uses of its application, and the links by address that it disproves.
 func (j *Judge) UsesOf(l Listener, at int64) (uses []Use) {
 	l.IP = registry.CanonicalIP(l.IP)
-	a, isWeak := j.appOf(&l)
+	a, isByAddress := j.appOf(&l)
 	if a != nil {
 		u := Use{App: a.Key, At: at}
-		if isWeak {
-			u.WeakAt = l.IP
+		if isByAddress {
+			u.LinkedAt = l.IP
 		}
 		for _, key := range l.Keys {
 			u.Config = key
@@ -125,8 +125,8 @@ func (j *Judge) UsesOf(l Listener, at int64) (uses []Use) {
 			continue
 		}
 		for _, u := range inst.app.Configs {
-			if u.WeakAt == l.IP && slices.Contains(l.Keys, u.Config) {
-				uses = append(uses, Use{App: inst.app.Key, Config: u.Config, WeakAt: l.IP, HasEnded: true})
+			if u.LinkedAt == l.IP && slices.Contains(l.Keys, u.Config) {
+				uses = append(uses, Use{App: inst.app.Key, Config: u.Config, LinkedAt: l.IP, HasEnded: true})
 			}
 		}
 	}
@@ -142,15 +142,15 @@ func (j *Judge) RecordUse(next Use) bool {
 	}
 	switch u := a.useOf(next.Config); {
 	case next.HasEnded:
-		a.Configs = slices.DeleteFunc(a.Configs, func(u use) bool { return u.Config == next.Config && u.isWeak() })
+		a.Configs = slices.DeleteFunc(a.Configs, func(u use) bool { return u.Config == next.Config && u.isByAddress() })
 		return u != nil
 	case u == nil && len(a.Configs) < maxUses:
-		a.Configs = append(a.Configs, use{Config: next.Config, At: next.At, WeakAt: next.WeakAt})
-	case u == nil, next.WeakAt != "" && !u.isWeak():
+		a.Configs = append(a.Configs, use{Config: next.Config, At: next.At, LinkedAt: next.LinkedAt})
+	case u == nil, next.LinkedAt != "" && !u.isByAddress():
 		return false
-	case next.At-u.At >= useRenewal, next.WeakAt == "" && u.isWeak():
+	case next.At-u.At >= useRenewal, next.LinkedAt == "" && u.isByAddress():
 		u.At = next.At
-		u.WeakAt = next.WeakAt
+		u.LinkedAt = next.LinkedAt
 	default:
 		return false
 	}
@@ -182,9 +182,9 @@ type Attempt struct {
 // registering. It reports whether that is so.
 func (j *Judge) RecordAttempt(at Attempt) bool {
 	at.IP = registry.CanonicalIP(at.IP)
-	a, isWeak := j.appOf(&at.Listener)
+	a, isByAddress := j.appOf(&at.Listener)
 	hasRegistered := func(inst *instance) bool { return inst.app == a && (inst.Left == nil || inst.Left.At > at.Since) }
-	if a == nil || isWeak || at.Left-at.Since > blameWindow || slices.ContainsFunc(j.hosts.at(at.IP), hasRegistered) {
+	if a == nil || isByAddress || at.Left-at.Since > blameWindow || slices.ContainsFunc(j.hosts.at(at.IP), hasRegistered) {
 		return false
 	}
 	a.FailedStart = max(a.FailedStart, at.Since)
