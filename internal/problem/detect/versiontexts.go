@@ -58,7 +58,7 @@ func (m *Monitor) alarmProblem(alarm *judge.Alarm) problem.Problem {
 	p.Bad = time.Duration(alarm.LastBad-alarm.Since) * time.Millisecond
 	p.Recovering = alarm.Recovering
 	p.Hosts = addressesOf(&alarm.Suspect)
-	p.Cause = problem.Join(p.Cause, problem.Textf("No instance was lost with them, so they may have been stopped on purpose.", "没有实例随之消失，它们也可能是被有意停止的。"))
+	p.Cause = problem.Join(p.Cause, problem.Textf("Rollcall cannot link these clients to instances, so it cannot tell a crash from a planned stop.", "Rollcall 无法把这些客户端关联到实例，因此无法区分崩溃和计划内的停止。"))
 	return p
 }
 

@@ -39,15 +39,9 @@ type Alarm struct {
 	Recovering bool  `json:"recovering,omitempty"`
 }
 
-// evidence has the versions that running instances of an application have fetched before they left.
-type evidence struct {
-	strong []*Suspect
-	weak   []Version
-}
-
-// judgeVersions counts the clients of recent versions and updates the alarms. It returns the evidence for each application.
-func (j *Judge) judgeVersions() map[*app]evidence {
-	found := map[*app]evidence{}
+// judgeVersions counts the clients of recent versions and updates the alarms. It returns the suspects of each application.
+func (j *Judge) judgeVersions() map[*app][]*Suspect {
+	found := map[*app][]*Suspect{}
 	for _, alarm := range j.alarms {
 		alarm.Recovering = true
 	}
@@ -83,37 +77,28 @@ func (j *Judge) updateSuspicion(t *Tally) {
 	}
 }
 
-// blame adds the version of t to the evidence of each application that has lost an instance with a
-// client of g. If no client had an instance, it raises or renews an alarm.
-func (j *Judge) blame(t *Tally, g *Group, found map[*app]evidence) {
+// blame makes the version of t a suspect of each application that has failed with it and has no process that runs well.
+// If no client of g belongs to an application with instances, it raises or renews an alarm.
+func (j *Judge) blame(t *Tally, g *Group, found map[*app][]*Suspect) {
 	suspect := suspectOf(t, g)
-	certain := 0
-	var apps []*app
-	for _, f := range g.Failures {
-		if !f.isWeak {
-			certain++
-		}
-		if f.app != nil && !f.hasOutlived && !slices.Contains(apps, f.app) {
-			apps = append(apps, f.app)
-		}
-	}
 	if !slices.ContainsFunc(g.Failures, func(f Failure) bool { return f.app != nil }) {
 		j.raiseAlarm(t, g, suspect)
 	}
-	for _, a := range apps {
-		runsWell := a.runsWell(j.Now, youngTime)
+	strong := slices.DeleteFunc(slices.Clone(g.Failures), func(f Failure) bool { return f.isWeak })
+	if 2*len(strong) < g.Fetched {
+		return
+	}
+	for _, f := range strong {
+		if f.app == nil || includes(found[f.app], t.Version.Publication) {
+			continue
+		}
+		runsWell := f.app.runsWell(j.Now, youngTime)
 		if t.Version.Gray != "" {
 			runsWell = g.running > 0 // the other processes have another version
 		}
-		e := found[a]
-		isOwn := slices.ContainsFunc(g.Failures, func(f Failure) bool { return f.app == a && !f.isWeak })
-		switch {
-		case !isOwn || 2*certain < g.Fetched || runsWell:
-			e.weak = append(e.weak, t.Version)
-		case !includes(e.strong, t.Version.Publication):
-			e.strong = append(e.strong, suspect)
+		if !runsWell {
+			found[f.app] = append(found[f.app], suspect)
 		}
-		found[a] = e
 	}
 }
 
@@ -196,20 +181,18 @@ func (j *Judge) suspectsOf(a *app, fetched []*Suspect) []*Suspect {
 	return suspects
 }
 
-// nameCauses gives the incident of an application its suspects, and the versions that have changed before it. weak has
-// some of the latter.
-func (j *Judge) nameCauses(a *app, suspects []*Suspect, weak []Version) {
+// nameCauses gives the incident of an application its suspects, and the versions that have changed before it.
+func (j *Judge) nameCauses(a *app, suspects []*Suspect) {
 	in := a.Incident
-	in.Changed = slices.Clone(weak)
+	in.Changed = nil
 	for i := range a.Configs {
 		u := &a.Configs[i]
-		if version, hasChanged := j.changeBetween(u.Config, u.lastGoodRead(a), in.Last.At); hasChanged {
+		version, hasChanged := j.changeBetween(u.Config, u.lastGoodRead(a), in.Last.At)
+		if hasChanged && !includes(suspects, version.Publication) {
 			in.Changed = append(in.Changed, version)
 		}
 	}
-	in.Changed = slices.DeleteFunc(in.Changed, func(v Version) bool { return includes(suspects, v.Publication) })
 	slices.SortStableFunc(in.Changed, compareVersions)
-	in.Changed = slices.CompactFunc(in.Changed, func(a, b Version) bool { return a.Publication == b.Publication })
 	in.Changed = in.Changed[:min(len(in.Changed), maxChanged)]
 	// Versions that running clients have failed with come first.
 	slices.SortFunc(suspects, func(a, b *Suspect) int {

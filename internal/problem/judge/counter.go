@@ -24,8 +24,6 @@ type counter struct {
 	window  int64 // how long after its fetch the departure of a client counts
 	groups  map[string]*Group
 	claimed map[*instance]bool // the departures that are matched; each explains only one client
-	// unassigned has the addresses with running clients that may belong to several applications.
-	unassigned map[string]bool
 }
 
 // count returns the tally of a live version of c.
@@ -35,7 +33,7 @@ type counter struct {
 // joins at another member, that is the same client; otherwise Missing becomes 1, and Failed stays 2.
 func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 	t := &Tally{Version: j.describe(c, v)}
-	n := counter{Judge: j, tally: t, window: blameWindow, groups: map[string]*Group{}, claimed: map[*instance]bool{}, unassigned: map[string]bool{}}
+	n := counter{Judge: j, tally: t, window: blameWindow, groups: map[string]*Group{}, claimed: map[*instance]bool{}}
 	if v.Gray != nil && v.Gray.Percent > 0 {
 		n.window = rolloutBlameWindow
 	}
@@ -132,8 +130,7 @@ func wasThere(inst *instance, l *Listen) bool {
 // countFetcher counts a client that changed to the content while it ran. It has failed if an instance
 // has left with it, or if it has stopped listening and not come back.
 func (n *counter) countFetcher(l *Listen, s *lookalikes) {
-	c := n.client(l)
-	name, basis := application.OfClient(c)
+	name, basis := application.OfClient(n.client(l))
 	gone := n.goneAt(l)
 	// A client that goes on listening may deregister and register again, as some versions of Spring do.
 	living := slices.IndexFunc(n.hosts.at(l.IP), func(inst *instance) bool {
@@ -142,12 +139,9 @@ func (n *counter) countFetcher(l *Listen, s *lookalikes) {
 	lives := living >= 0
 	var departed *instance
 	if gone != 0 || !lives {
-		departed = n.matchDeparture(l, s, c.AtAddress, name)
+		departed = n.claim(l, name)
 	}
 	g := n.group(name)
-	if departed != nil && name == "" {
-		g = n.group(departed.app.Key.Name)
-	}
 	g.Fetched++
 
 	switch {
@@ -155,41 +149,18 @@ func (n *counter) countFetcher(l *Listen, s *lookalikes) {
 	case departed != nil:
 		a := departed.app
 		hasOutlived := basis == application.ByAddress && gone == 0
-		isWeak := hasOutlived || name != a.Key.Name || n.isHostLost(departed, l.Key)
 		g.fail(Failure{
 			IP: l.IP, App: l.App, Fetched: l.Since, At: departed.Left.At, Departure: departed.Left, Service: a.serviceKey(a.mainService()),
-			app: a, isWeak: isWeak, hasOutlived: hasOutlived,
+			app: a, isWeak: hasOutlived || n.isHostLost(departed, l.Key),
 		})
 	case gone == 0:
 		g.running++
-		n.unassigned[l.IP] = n.unassigned[l.IP] || name == ""
 		if lives {
 			n.hosts.at(l.IP)[living].noteFetch(l, n.tally.Version.Published)
 		}
 	default:
 		n.countGone(l, s, g, lives)
 	}
-}
-
-// matchDeparture returns the instance that has left together with a listener, or nil. atAddress has the
-// applications at its address, and name is its own or empty.
-func (n *counter) matchDeparture(l *Listen, s *lookalikes, atAddress []string, name string) *instance {
-	switch {
-	case slices.Contains(atAddress, name):
-		return n.claim(l, n.hosts.at(l.IP), name)
-	case len(atAddress) > 0:
-		return n.claim(l, n.hosts.at(l.IP), "")
-	case len(s.fetchers) > 1 || name != "":
-		// Clients behind a proxy do not have the addresses of their instances.
-		return n.claim(l, n.lastDeparted, name)
-	case l.Left != 0:
-		// A host may have several addresses. With neither a name nor an address, the times must be close.
-		isApart := func(inst *instance) bool {
-			return inst.Left == nil || max(inst.Left.At-l.Left, l.Left-inst.Left.At) > 2*second
-		}
-		return n.claim(l, slices.DeleteFunc(slices.Clone(n.lastDeparted), isApart), "")
-	}
-	return nil
 }
 
 // countGone counts a client that has stopped listening, although no instance has left with it.
@@ -205,7 +176,7 @@ func (n *counter) countGone(l *Listen, s *lookalikes, g *Group, hasInstance bool
 	case hasInstance && n.Now-gone > noticeTime && (hasLeft || !n.Unsettled):
 		// Its instance runs, or it would have timed out by now. Timeouts wait while a member is lost.
 	case hasLeft:
-		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: gone})
+		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: gone, app: n.appNamed(l.Key.Namespace, l.App)})
 	case n.Now-gone > silentAfter:
 		g.Missing++
 	}
@@ -227,24 +198,19 @@ func (n *counter) successor(l *Listen, s *lookalikes) *Listen {
 	return next
 }
 
-// claim returns the earliest of the instances that has left together with a listener, and marks it as
-// matched; or nil. name is the application of the listener, or empty. An instance with the same name
-// and address always matches. Any other must have left at about the same time.
-func (n *counter) claim(l *Listen, instances []*instance, name string) *instance {
-	var first *instance
-	for _, inst := range instances {
+// claim returns the instance of the listener's application that has left its address first after the fetch, and marks
+// the instance as matched. It returns nil if there is none.
+func (n *counter) claim(l *Listen, name string) (first *instance) {
+	for _, inst := range n.hosts.at(l.IP) {
 		d := inst.Left
-		isOtherApp := name != "" && inst.app.Key.Name != name
-		if d == nil || d.Unconfirmed || n.claimed[inst] || !wasThere(inst, l) || isOtherApp {
+		if d == nil || d.Unconfirmed || n.claimed[inst] || !wasThere(inst, l) || inst.app.Key.Name != name {
 			continue
 		}
 		window := n.window
 		if d.How == TimedOut {
 			window += noticeTime
 		}
-		matchesByName := name != "" && inst.IP == l.IP
-		matchesByTime := coincide(l, d) && (inst.IP == l.IP || inst.app.Key.Namespace == l.Key.Namespace)
-		if (matchesByName || matchesByTime) && d.At-l.Since <= window && (first == nil || d.At < first.Left.At) {
+		if d.At-l.Since <= window && (first == nil || d.At < first.Left.At) {
 			first = inst
 		}
 	}
@@ -252,21 +218,6 @@ func (n *counter) claim(l *Listen, instances []*instance, name string) *instance
 		n.claimed[first] = true
 	}
 	return first
-}
-
-// coincide reports whether a listener and an instance ended as those of one process do. An orderly stop
-// deregisters some seconds before it disconnects, and a timeout is noticed later.
-func coincide(l *Listen, d *Departure) bool {
-	switch after := d.At - l.Left; {
-	case !l.hasLeft():
-		return false
-	case d.How == TimedOut:
-		return after > -noticeTime && after < noticeTime
-	case d.How == Disconnected:
-		return after > -2*second && after < 2*second
-	default:
-		return after > -noticeTime && after < 2*second
-	}
 }
 
 func (n *counter) countNewcomer(l *Listen) {
@@ -300,9 +251,9 @@ func (n *counter) conclude(isResolved bool) {
 		}
 		slices.SortStableFunc(g.Failures, func(a, b Failure) int { return cmp.Compare(a.At, b.At) })
 		last := g.Failures[len(g.Failures)-1]
-		started := n.addUnassigned(g, last.app)
+		hasStartedWell := last.app != nil && t.Version.Gray == "" && last.app.LastGoodStart > t.Version.Published
 		haveSurvived := g.Fetched > g.Failed+g.Missing && n.Now-last.At >= surviveTime
-		isCleared := g.proven > 0 || started || haveSurvived || isResolved
+		isCleared := g.proven > 0 || hasStartedWell || haveSurvived || isResolved
 		g.Failing = 2*g.Failed >= g.Fetched && !isCleared
 		t.Groups = append(t.Groups, g)
 	}
@@ -315,22 +266,6 @@ func (n *counter) conclude(isResolved bool) {
 		}
 		return cmp.Or(cmp.Compare(b.Failed, a.Failed), strings.Compare(a.Name, b.Name))
 	})
-}
-
-// addUnassigned adds the running instances of a to the fetchers of g, if their listeners have no known
-// application. That happens when applications share a host. It reports whether an instance has started
-// well with the content. a may be nil.
-func (n *counter) addUnassigned(g *Group, a *app) (hasStartedWell bool) {
-	if a == nil {
-		return false
-	}
-	published := n.tally.Version.Published
-	for _, inst := range a.Instances {
-		if inst.Up && inst.Started <= published && n.unassigned[inst.IP] {
-			g.Fetched++
-		}
-	}
-	return n.tally.Version.Gray == "" && a.LastGoodStart > published
 }
 
 // mainService returns the service that stands for the application: the one with its name, or else the first.

@@ -66,7 +66,6 @@ func (j *Judge) sweep() {
 	maps.DeleteFunc(j.answeredAt, func(_ string, at int64) bool { return j.Now-at > day })
 	maps.DeleteFunc(j.suspectedAt, func(_ Publication, at int64) bool { return j.Now-at > suspicionRetention })
 	j.ends = slices.DeleteFunc(j.ends, func(end End) bool { return j.Now-end.At > endRetention })
-	j.lastDeparted = slices.DeleteFunc(j.lastDeparted, func(inst *instance) bool { return inst.Left == nil || j.Now-inst.Left.At > recentTime })
 	j.sweepWatches()
 }
 

@@ -169,7 +169,6 @@ func (j *Judge) depart(inst *instance, d *Departure) {
 	inst.Up = false
 	inst.Spare = false
 	inst.Left = d
-	j.lastDeparted = append(j.lastDeparted[max(len(j.lastDeparted)+1-maxAtHost, 0):], inst)
 	if a.up == 0 {
 		a.Last = d
 	}

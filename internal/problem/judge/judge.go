@@ -36,12 +36,11 @@ type Judge struct {
 	restoredAt int64
 
 	// Indexes of the instances.
-	hosts        hosts
-	clients      map[uint64]*instance // by [registry.ClientID.Hash]
-	relays       map[uint64]bool      // the clients that register for others
-	lastDeparted []*instance          // oldest first
-	departed     int                  // the number of known instances that are not up
-	unpaired     map[*app]*unpaired
+	hosts    hosts
+	clients  map[uint64]*instance // by [registry.ClientID.Hash]
+	relays   map[uint64]bool      // the clients that register for others
+	departed int                  // the number of known instances that are not up
+	unpaired map[*app]*unpaired
 	// isLoaded is true from [Load] until [Judge.Sync] has found out which instances are still registered.
 	isLoaded bool
 
@@ -140,12 +139,12 @@ func (j *Judge) Round(m Moment) Result {
 		if !a.needsRound {
 			continue
 		}
-		suspects := j.suspectsOf(a, evidence[a].strong)
+		suspects := j.suspectsOf(a, evidence[a])
 		t := trial{Judge: j, app: a, short: j.shortage(a), open: a.Incident.byService(), hasSuspect: len(suspects) > 0, isHeld: held[a.Key]}
 		note := t.run(elapsed)
 		switch {
 		case a.Incident != nil:
-			j.nameCauses(a, suspects, evidence[a].weak)
+			j.nameCauses(a, suspects)
 			r.Incidents = append(r.Incidents, a.Incident)
 		case len(note.Entries) > 0:
 			r.Notes = append(r.Notes, note)

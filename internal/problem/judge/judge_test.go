@@ -137,7 +137,7 @@ func (w *world) checkEmpty(t *testing.T) {
 	for _, b := range &w.hosts.buckets {
 		atHosts += len(b)
 	}
-	sizes := []int{len(w.apps), len(w.services), atHosts, len(w.clients), len(w.relays), len(w.lastDeparted), w.departed, len(w.ends)}
+	sizes := []int{len(w.apps), len(w.services), atHosts, len(w.clients), len(w.relays), w.departed, len(w.ends)}
 	if slices.Max(sizes) != 0 {
 		t.Errorf("the judge remembers %v", sizes)
 	}
@@ -241,7 +241,6 @@ func TestLoadTestLeavesNothingBehind(t *testing.T) {
 	}
 	w.pass(second)
 	w.pass(2 * sweepEvery)
-	w.lastDeparted = nil // it has a fixed size
 	w.checkEmpty(t)
 }
 

@@ -87,8 +87,6 @@ type Failure struct {
 	Service   registry.ServiceKey `json:"service,omitzero"`
 
 	app *app
-	// isWeak is true if only the address or the time links the client to app, or if its whole host was lost.
+	// isWeak is true if the whole host was lost, or if only the address links the client to app and it still listens.
 	isWeak bool
-	// hasOutlived is true if only the address links them, and the client still listens long after the departure.
-	hasOutlived bool
 }

@@ -88,17 +88,25 @@ func (j *Judge) appOf(l *Listener) (a *app, isByAddress bool) {
 	for _, key := range l.Keys {
 		dataIDs = append(dataIDs, key.DataID)
 	}
-	name, basis := application.OfClient(j.clientAt(l.IP, l.App, dataIDs, isRegistered))
+	// A listener ends some seconds after its instance. Meanwhile it must not pass to a neighbor.
+	isThere := func(inst *instance) bool {
+		return isRegistered(inst) || inst.Left != nil && j.Now-inst.Left.At <= noticeTime
+	}
+	name, basis := application.OfClient(j.clientAt(l.IP, l.App, dataIDs, isThere))
 	for _, inst := range j.hosts.at(l.IP) {
 		if inst.app.Key.Name == name && (a == nil || inst.app.Key.Namespace == namespace) {
 			a = inst.app
 		}
 	}
 	if a == nil && basis == application.ByName {
-		// A listener behind a proxy does not have the address of its instance.
-		a = j.apps[application.Key{Namespace: namespace, Group: registry.DefaultGroup, Name: name}]
+		a = j.appNamed(namespace, name)
 	}
 	return a, basis == application.ByAddress
+}
+
+// appNamed returns the application that a listener names, or nil. Behind a proxy, nothing else links the two.
+func (j *Judge) appNamed(namespace, name string) *app {
+	return j.apps[application.Key{Namespace: namespace, Group: registry.DefaultGroup, Name: name}]
 }
 
 // UsesOf returns what a listener shows at a time: the uses of its application, and the links by address that it disproves.
@@ -119,13 +127,8 @@ func (j *Judge) UsesOf(l Listener, at int64) (uses []Use) {
 		return uses
 	}
 	for _, inst := range j.hosts.at(l.IP) {
-		// A process deregisters some seconds before its listener ends.
-		mayBeStopping := a == nil && inst.registrations == 0 && inst.Left != nil && at-inst.Left.At <= noticeTime
-		if inst.app == a || mayBeStopping {
-			continue
-		}
 		for _, u := range inst.app.Configs {
-			if u.LinkedAt == l.IP && slices.Contains(l.Keys, u.Config) {
+			if inst.app != a && u.LinkedAt == l.IP && slices.Contains(l.Keys, u.Config) {
 				uses = append(uses, Use{App: inst.app.Key, Config: u.Config, LinkedAt: l.IP, HasEnded: true})
 			}
 		}
