@@ -111,8 +111,6 @@ type Problem struct {
 const (
 	// SendAfter is how long a state must have been bad before anybody is notified.
 	SendAfter = 10 * time.Second
-	// LongestRecovery is the longest time for which an application must be well before its problem ends.
-	LongestRecovery = 10 * time.Minute
 	// MaxHosts limits [Problem.Hosts].
 	MaxHosts = 32
 )

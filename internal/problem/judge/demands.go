@@ -18,6 +18,8 @@ const (
 	registerTime = 5 * second
 	// restoreTime is how long after a restore a subscriber shows that its service had instances before.
 	restoreTime = 10 * minute
+	// sumTime is the longest pause between two outages whose times are summed.
+	sumTime = 10 * minute
 	// renewTime is how often the demand for an empty list is renewed when no rule needs it to the second.
 	renewTime = 20 * second
 )
@@ -45,7 +47,7 @@ type demand struct {
 	At       int64  `json:"at"`
 	Caller   Caller `json:"caller,omitzero"`
 	// Waited is the time for which the list has been empty while it had callers, up to WaitedAt. It begins anew when
-	// the callers have gone, or the list has been served for relapseTime.
+	// the callers have gone, or the list has been served for sumTime.
 	Waited   int64 `json:"waited,omitempty"`
 	WaitedAt int64 `json:"waitedAt,omitempty"`
 }
@@ -84,7 +86,7 @@ func (d *demand) advance(next *Demand, last *Departure) {
 		d.Waited = 0
 	}
 	if last != nil && next.At >= last.At {
-		if last.At-d.WaitedAt > relapseTime {
+		if last.At-d.WaitedAt > sumTime {
 			d.Waited = 0
 		}
 		d.Waited += max(next.At-max(d.At, last.At, arrived), 0)

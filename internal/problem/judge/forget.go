@@ -102,7 +102,7 @@ func (j *Judge) staysVacant(inst *instance, isCrowded bool) bool {
 }
 
 // isDeserted reports whether the incident of an application has concerned nobody for as long as the application
-// had run, but for at least relapseTime and at most a day.
+// had run, but for at least sumTime and at most a day.
 func (j *Judge) isDeserted(a *app) bool {
 	in := a.Incident
 	isUnhealthy := func(inst *instance) bool { return inst.Vacant && inst.registrations > 0 && inst.Left.IsLoss() }
@@ -121,7 +121,7 @@ func (j *Judge) isDeserted(a *app) bool {
 			}
 		}
 	}
-	return j.Now-concerned >= min(max(in.Ran, relapseTime), day)
+	return j.Now-concerned >= min(max(in.Ran, sumTime), day)
 }
 
 // forgetIncident ends a deserted incident. The lists stay empty, so a later caller opens a new one.

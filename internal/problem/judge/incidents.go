@@ -2,7 +2,6 @@ package judge
 
 import (
 	"slices"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -12,9 +11,6 @@ import (
 const (
 	// recoverTime is how long a service must be well before its problem ends.
 	recoverTime = 2 * minute
-	// relapseTime is how soon after a recovery a new incident is a relapse. A relapse ends only after
-	// that long without a bad round.
-	relapseTime = int64(problem.LongestRecovery / time.Millisecond)
 	// endRetention is how long the reason of an end is kept.
 	endRetention = hour
 	// maxEnds limits the ends that are kept.
@@ -22,7 +18,7 @@ const (
 )
 
 // Incident is the one problem of an application. It lasts from the first bad state until all services
-// have been well for [app.recoveryTime].
+// have been well for recoverTime.
 type Incident struct {
 	App   application.Key `json:"app"`
 	Since int64           `json:"since"`
@@ -174,7 +170,7 @@ func (t *trial) beginningOf(e *Entry) int64 {
 // untoldWait returns how long the callers of an entry have waited. It leaves out the time of a problem that has ended,
 // which counts only for the severity.
 func (t *trial) untoldWait(e *Entry) int64 {
-	if e.Last.At-t.app.RecoveredAt < relapseTime {
+	if e.Last.At-t.app.RecoveredAt < sumTime {
 		return min(e.waited, t.Now-e.Last.At)
 	}
 	return e.waited
@@ -234,15 +230,6 @@ func (in *Incident) isSendable() bool {
 	return in != nil && in.BadTime >= problem.SendAfter.Milliseconds()
 }
 
-// recoveryTime returns how long the services of the open incident must be well before it ends. Without the longer
-// time, an application that crashes every few minutes would send two messages for each crash.
-func (a *app) recoveryTime() int64 {
-	if a.RecoveredAt != 0 && a.Incident.Since-a.RecoveredAt < relapseTime {
-		return relapseTime
-	}
-	return recoverTime
-}
-
 // endOf returns why an entry ends now, or nil if it goes on.
 func (t *trial) endOf(e *Entry, ending *problem.End) *problem.End {
 	if !e.Recovering {
@@ -258,7 +245,7 @@ func (t *trial) endOf(e *Entry, ending *problem.End) *problem.End {
 		return &problem.End{Reason: problem.Resolved}
 	case !e.isOfList() && ending != nil && !t.short.isHalf():
 		return ending
-	case t.Now-e.LastBad < a.recoveryTime():
+	case t.Now-e.LastBad < recoverTime:
 		return nil
 	case t.short.isHalf() && a.Incident.Recovering:
 		return nil // new instances come, but half are still missing

@@ -13,8 +13,8 @@ import (
 )
 
 // recoveryGrace is how long after its end a silence still covers a problem that is recovering. It exceeds
-// the time after which such a problem ends.
-const recoveryGrace = problem.LongestRecovery + time.Minute
+// the time after which such a problem ends. Released log entries expire silences by it, so it must not change.
+const recoveryGrace = 11 * time.Minute
 
 // silence is immutable once it is stored.
 type silence struct {

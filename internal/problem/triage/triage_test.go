@@ -140,9 +140,9 @@ func TestSilenceEnds(t *testing.T) {
 	if r.isQuiet(p) || !r.isQuiet(recovering) || len(r.Silences(admin()).Silences) != 0 {
 		t.Error("after its time, a silence must cover only a problem that has recovered within it")
 	}
-	r.now = r.now.Add(problem.LongestRecovery)
+	r.now = r.now.Add(2 * time.Minute)
 	if !r.isQuiet(recovering) {
-		t.Error("a problem that needs the longest time to recover is sent, although it is over")
+		t.Error("a problem that is about to end is sent, although it is over")
 	}
 	s := r.silence(admin(), Request{SilenceScope: scope{Namespace: "prod"}, For: time.Hour})
 	if err := r.EndSilence(t.Context(), admin(), s.ID); err != nil || r.isQuiet(p) {
