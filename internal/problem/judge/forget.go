@@ -9,6 +9,8 @@ import (
 )
 
 const (
+	// forgetTime is how long a problem stays without a caller or a new loss.
+	forgetTime = hour
 	// recentTime is how long an instance that has left stays known.
 	recentTime = 15 * minute
 	// stopVacancyTime is how long a stopped instance waits for its replacement.
@@ -101,8 +103,7 @@ func (j *Judge) staysVacant(inst *instance, isCrowded bool) bool {
 	return age <= replaceTime || inst.registrations > 0 || inst.app.Incident != nil
 }
 
-// isDeserted reports whether the incident of an application has concerned nobody for as long as the application
-// had run, but for at least sumTime and at most a day.
+// isDeserted reports whether the incident of an application has concerned nobody for forgetTime.
 func (j *Judge) isDeserted(a *app) bool {
 	in := a.Incident
 	isUnhealthy := func(inst *instance) bool { return inst.Vacant && inst.registrations > 0 && inst.Left.IsLoss() }
@@ -121,7 +122,7 @@ func (j *Judge) isDeserted(a *app) bool {
 			}
 		}
 	}
-	return j.Now-concerned >= min(max(in.Ran, sumTime), day)
+	return j.Now-concerned >= forgetTime
 }
 
 // forgetIncident ends a deserted incident. The lists stay empty, so a later caller opens a new one.

@@ -38,8 +38,6 @@ type Incident struct {
 	Lost int `json:"lost,omitempty"`
 	Size int `json:"size,omitempty"`
 	Up   int `json:"-"`
-	// Ran is how long the application had run when it last turned bad.
-	Ran int64 `json:"stayed,omitempty"`
 	// Hosts has the sorted IP addresses of the first instances that have left. Cluster is empty unless all of
 	// the instances had the same.
 	Hosts   []string `json:"hosts,omitempty"`
@@ -191,7 +189,6 @@ func (t *trial) noteBad(worst Entry, elapsed int64) {
 	}
 	if in.Recovering && worst.State.IsDown() || in.Failures == 0 {
 		in.Failures++
-		in.Ran = a.LongestUptime
 	}
 	in.BadTime += max(min(elapsed, t.Now-worst.Last.At), 1)
 	if !worst.Last.IsLoss() || worst.Severity == problem.Warning && worst.State != Elsewhere {

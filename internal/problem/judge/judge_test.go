@@ -186,7 +186,7 @@ func TestRandomChanges(t *testing.T) {
 	}
 }
 
-func TestOutageIsForgottenADayAfterItsLastCaller(t *testing.T) {
+func TestOutageIsForgottenAnHourAfterItsLastCaller(t *testing.T) {
 	w := newWorld()
 	id := w.start("orders", "1")
 	w.pass(30 * day)
@@ -195,12 +195,12 @@ func TestOutageIsForgottenADayAfterItsLastCaller(t *testing.T) {
 	w.pass(second)
 	for range 48 {
 		w.RecordDemand(&Demand{Service: serviceNamed("orders"), At: w.time})
-		w.pass(hour)
+		w.pass(30 * minute)
 	}
-	if r := w.pass(22 * hour); len(r.Incidents) != 1 || len(r.Ends) != 0 {
+	if r := w.pass(29 * minute); len(r.Incidents) != 1 || len(r.Ends) != 0 {
 		t.Fatalf("got %+v, want the outage", r)
 	}
-	if r := w.pass(hour); len(r.Incidents) != 0 || len(r.Ends) != 1 || r.Ends[0].Reason != problem.Forgotten {
+	if r := w.pass(minute); len(r.Incidents) != 0 || len(r.Ends) != 1 || r.Ends[0].Reason != problem.Forgotten {
 		t.Fatalf("got %+v, want the outage to be forgotten", r)
 	}
 }
