@@ -18,6 +18,8 @@ const (
 	registerTime = 5 * second
 	// restoreTime is how long after a restore a subscriber shows that its service had instances before.
 	restoreTime = 10 * minute
+	// lookupTime is how long a look-up counts as a caller.
+	lookupTime = 2 * minute
 	// sumTime is the longest pause between two outages whose times are summed.
 	sumTime = 10 * minute
 	// renewTime is how often the demand for an empty list is renewed when no rule needs it to the second.
@@ -55,19 +57,18 @@ type demand struct {
 // hasCallers reports whether the list counts as having a caller at a time.
 func (d *demand) hasCallers(at int64) bool {
 	if d.Caller.Since == 0 {
-		return at-d.At <= demandWindow
+		return at-d.At <= lookupTime
 	}
 	return at-d.At <= waitTime
 }
 
-// waited returns how long the callers of the list have waited by now, after last has emptied it. The first minute after
-// a look-up counts at once, and the rest with the next look-up. So a single look-up is never critical.
+// waited returns how long the callers of the list have waited by now, after last has emptied it.
 func (d *demand) waited(now int64, last *Departure) int64 {
 	switch {
 	case d.At < last.At:
 		return 0
 	case d.Caller.Since == 0:
-		return d.Waited + min(now-d.At, waitTime)
+		return d.Waited + min(now-d.At, lookupTime)
 	}
 	return d.Waited
 }
@@ -75,13 +76,11 @@ func (d *demand) waited(now int64, last *Departure) int64 {
 // advance records a later demand. last is the departure that has emptied the list, or nil if it is served.
 func (d *demand) advance(next *Demand, last *Departure) {
 	arrived := cmp.Or(next.Caller.Since, next.At)
-	cameInVain := last != nil && d.Caller.Since >= last.At
-	lookedUpInVain := last != nil && d.Caller.Since == 0 && d.At >= last.At
 	switch {
-	case cameInVain && arrived-d.At <= demandWindow:
-		arrived = d.At // a caller that cannot start without the service subscribes only during its attempts
-	case next.Caller.Since == 0 && (lookedUpInVain || d.hasCallers(arrived)):
-		arrived = max(d.At, next.At-demandWindow) // it has probably been calling between its look-ups
+	case last != nil && cmp.Or(d.Caller.Since, d.At) >= last.At:
+		arrived = d.At // both callers have found the list empty, as one does that polls or fails to start
+	case d.Caller.Since == 0 && d.hasCallers(arrived):
+		arrived = d.At
 	case !d.hasCallers(arrived):
 		d.Waited = 0
 	}

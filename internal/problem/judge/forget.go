@@ -136,7 +136,7 @@ func (j *Judge) forgetIncident(a *app) {
 
 // sweepLists forgets the old demands and clusters of a service without a problem.
 func (j *Judge) sweepLists(svc *service) {
-	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.Now-d.At > recentTime })
+	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.Now-d.At > sumTime })
 	svc.Clusters = slices.DeleteFunc(svc.Clusters, func(cl *cluster) bool {
 		return !cl.hasRegistrations() && cl.Last != nil && j.Now-cl.Last.At > emptyRetention
 	})

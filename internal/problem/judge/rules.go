@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// demandWindow is how long a look-up counts as a caller, and how long before a loss a caller makes a list needed.
+	// demandWindow is how long before a loss a caller makes a list needed.
 	demandWindow = 5 * minute
 	// waitTime is how long a restart or a deployment may take before it is a warning.
 	waitTime = minute
