@@ -79,7 +79,7 @@ type Problem struct {
 	// AppSummary says what is wrong with the application, for views that group the entries of an
 	// incident. It names no service but a dropped one.
 	AppSummary Text `json:"appSummary,omitzero"`
-	// Bad is the sum of the times in which the state was bad. The problem is sent when that reaches
+	// Bad is the time from the first to the last moment at which the state was bad. The problem is sent when that reaches
 	// [SendAfter]. If it is zero, the time since the problem has opened counts.
 	Bad time.Duration `json:"bad,omitempty"`
 	// Recovering is true while the application is well, but not yet for long enough to end the problem.

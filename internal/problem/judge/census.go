@@ -28,9 +28,9 @@ type Remembered struct {
 	MustRun  bool
 }
 
-// isMissing reports whether an instance is lost, no longer registered and not replaced.
-func (i *instance) isMissing() bool {
-	return i.isUnreplaced() && i.registrations == 0 && i.Left.IsLoss()
+// removedProcesses returns the missing processes that are no longer registered.
+func (j *Judge) removedProcesses(a *app) [][]*instance {
+	return slices.DeleteFunc(j.missingProcesses(a), func(process []*instance) bool { return slices.ContainsFunc(process, isRegistered) })
 }
 
 // Census returns all applications, in no order.
@@ -44,16 +44,12 @@ func (j *Judge) Census() []Remembered {
 				r.Emptied = append(r.Emptied, p.Service)
 			}
 		}
-		var missing []*instance
 		for _, inst := range a.Instances {
-			if inst.isMissing() {
-				missing = append(missing, inst)
-			}
 			if inst.registrations == 0 {
 				r.Hosts = append(r.Hosts, inst.IP)
 			}
 		}
-		for _, process := range j.processes(missing) {
+		for _, process := range j.removedProcesses(a) {
 			losses := make([]Departure, len(process))
 			for i, inst := range process {
 				losses[i] = *inst.Left
@@ -76,18 +72,12 @@ func (j *Judge) Applications() []application.Key {
 	return slices.AppendSeq(make([]application.Key, 0, len(j.apps)), maps.Keys(j.apps))
 }
 
-// MissingByService counts the missing instances of each service that has any.
+// MissingByService counts the missing instances of each service that has any. A process has one in each of its services.
 func (j *Judge) MissingByService() map[registry.ServiceKey]int {
 	counts := map[registry.ServiceKey]int{}
 	for _, a := range j.apps {
-		if !a.needsRound {
-			continue
-		}
-		for _, inst := range a.Instances {
-			if !inst.isMissing() {
-				continue
-			}
-			for _, name := range a.servicesSince(inst.Left) {
+		for _, process := range j.removedProcesses(a) {
+			for _, name := range a.servicesSince(process[0].Left) {
 				counts[a.serviceKey(name)]++
 			}
 		}

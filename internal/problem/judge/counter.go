@@ -124,7 +124,7 @@ func (n *counter) client(l *Listen) application.Client {
 // wasThere reports whether an instance can be the process of a listener. A drained one may still run.
 func wasThere(inst *instance, l *Listen) bool {
 	d := inst.Left
-	return d == nil || d.At >= l.Since-clockSlack || d.How == Stopped && d.At >= l.Since-stopVacancyTime
+	return d == nil || d.At >= l.Since-clockSlack || d.How == Stopped && d.At >= l.Since-recentTime
 }
 
 // countFetcher counts a client that changed to the content while it ran. It has failed if an instance

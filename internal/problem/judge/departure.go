@@ -52,8 +52,8 @@ type Departure struct {
 	Removed bool `json:"removed,omitempty"`
 	// RemovedAt is when such an instance was removed later, or 0.
 	RemovedAt int64 `json:"removedAt,omitempty"`
-	// ReplacedBySpare marks a loss that a spare has replaced in advance; see [instance.isUnreplaced].
-	ReplacedBySpare bool `json:"preceded,omitempty"`
+	// Preceded is set only in the saved states of v0.4.0 and v0.5.0; see [app.convertVacancies].
+	Preceded bool `json:"preceded,omitempty"`
 	// Unconfirmed marks a departure while the cluster was unsettled: the instance may still run.
 	Unconfirmed bool `json:"doubtful,omitempty"`
 }

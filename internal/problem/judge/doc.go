@@ -12,12 +12,10 @@
 //   - An instance is one run of an application at an address and port. It may have a registration in several
 //     services. A process with two ports has two; [application.Group] joins them for counting (processes.go).
 //   - A departure is the moment at which an instance stops being available. It is a loss or a stop (departure.go).
-//   - A departure leaves a vacancy, which the next new instance fills. A new instance that finds no
-//     vacancy is a spare, and may replace an instance that leaves later (replacement.go).
 //   - An instance is young during its first minute.
 //   - A list is what a caller gets: the instances of some clusters of a service (services.go). A demand records
 //     that callers ask for a list, and how long they have waited (demands.go).
-//   - A shortage counts the lost processes of an application that are not replaced (shortage.go).
+//   - A shortage compares an application that has lost instances with its usual size (shortage.go).
 //   - An incident is the one open problem of an application, with an entry for each service
 //     (incidents.go).
 //   - A use records that an application listens to a configuration (uses.go).
@@ -32,9 +30,9 @@
 // An application has run with four instances for an hour, and has a caller. [Judge.Round] applies the
 // rules once a second:
 //
-//	time   event                            up  vacancies  result
-//	0:00   a fifth instance starts          5   0          it is a spare
-//	0:05   an old instance deregisters      4   0          the spare has replaced it
+//	time   event                            up  missing    result
+//	0:00   a fifth instance starts          5   0          a deployment begins
+//	0:05   an old instance deregisters      4   0          a stop is no loss
 //	5:00   two instances time out           2   2          a shortage: 2 of 4 are lost
 //	6:00   no new instance has come         2   2          an incident opens as Degraded
 //	7:00   the other two time out           0   4          Down: the caller's list is empty

@@ -13,8 +13,6 @@ const (
 	forgetTime = hour
 	// recentTime is how long an instance that has left stays known.
 	recentTime = 15 * minute
-	// stopVacancyTime is how long a stopped instance waits for its replacement.
-	stopVacancyTime = 10 * minute
 	// emptyRetention is how long an empty service without a problem stays known. It outlasts weekends and holidays.
 	emptyRetention = 7 * day
 	// unknownRetention is how long a service without instances is noted after its last subscriber.
@@ -28,8 +26,8 @@ const (
 	// Further applications and services are not followed.
 	maxApps     = 200_000
 	maxServices = 200_000
-	// With more than manyDeparted instances that have left, only the vacancies of losses are kept. With
-	// more than maxDeparted, further departures leave no vacancy.
+	// With more than manyDeparted instances that have left, only the missing ones are kept. With
+	// more than maxDeparted, further losses do not count.
 	manyDeparted = 50_000
 	maxDeparted  = 200_000
 	// Above manyEmpty services without instances, those without a problem are forgotten. A load test can
@@ -40,7 +38,6 @@ const (
 // sweep records the uptimes of instances, and forgets what no rule needs any longer.
 func (j *Judge) sweep() {
 	j.sweptAt = j.Now
-	j.unpaired = map[*app]*unpaired{}
 	isCrowded := j.departed > manyDeparted
 	for _, a := range j.apps {
 		j.sweepInstances(a, isCrowded)
@@ -75,14 +72,10 @@ func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 	a.Instances = slices.DeleteFunc(a.Instances, func(inst *instance) bool {
 		if inst.Up {
 			a.noteUptime(inst, j.Now)
-			inst.Spare = inst.Spare && j.Now-inst.Started <= replaceTime
 			return false
 		}
-		if inst.Vacant && !j.staysVacant(inst, isCrowded) {
-			inst.Vacant = false
-		}
 		isRecent := inst.Left != nil && j.Now-inst.Left.At <= recentTime && !isCrowded
-		if inst.isUnreplaced() || inst.registrations > 0 || isRecent {
+		if inst.Missing || inst.registrations > 0 || isRecent {
 			return false
 		}
 		j.unindex(inst)
@@ -94,20 +87,10 @@ func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 	}
 }
 
-// staysVacant reports whether the vacancy of an instance still lasts.
-func (j *Judge) staysVacant(inst *instance, isCrowded bool) bool {
-	age := j.Now - inst.Left.At
-	if !inst.Left.IsLoss() {
-		return age <= stopVacancyTime && !isCrowded
-	}
-	return age <= replaceTime || inst.registrations > 0 || inst.app.Incident != nil
-}
-
 // isDeserted reports whether the incident of an application has concerned nobody for forgetTime.
 func (j *Judge) isDeserted(a *app) bool {
 	in := a.Incident
-	isUnhealthy := func(inst *instance) bool { return inst.Vacant && inst.registrations > 0 && inst.Left.IsLoss() }
-	if in.Recovering || j.isMarked(a) || slices.ContainsFunc(a.Instances, isUnhealthy) {
+	if in.Recovering || j.isMarked(a) || a.hasUnhealthy() {
 		return false
 	}
 	concerned := in.Last.At

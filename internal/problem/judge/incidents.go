@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
@@ -22,7 +23,8 @@ const (
 type Incident struct {
 	App   application.Key `json:"app"`
 	Since int64           `json:"since"`
-	// BadTime is the total time in which a service was bad, and DownTime the time without an instance.
+	// BadTime is the time from the first to the last bad round, LastBad. DownTime is the total time without an instance.
+	LastBad  int64 `json:"lastBad,omitempty"`
 	BadTime  int64 `json:"bad"`
 	DownTime int64 `json:"down,omitempty"`
 	// Failures counts how often the state has turned bad.
@@ -145,7 +147,7 @@ func (t *trial) updateIncident(found []Entry, elapsed int64) {
 		t.noteBad(slices.MaxFunc(found, compareEntries), elapsed)
 	}
 	in.Recovering = len(found) == 0
-	in.Up = t.short.up
+	in.Up = t.size.up
 	ending := in.Ending
 	in.Ending = nil
 	t.endEntries(a, func(e *Entry) *problem.End { return t.endOf(e, ending) })
@@ -158,7 +160,7 @@ func (t *trial) updateIncident(found []Entry, elapsed int64) {
 func (t *trial) beginningOf(e *Entry) int64 {
 	switch {
 	case e.State == Degraded || e.State == Gone:
-		return t.short.first.At
+		return t.size.first.At
 	case e.Last.IsLoss() || e.State == Dropped:
 		return e.Last.At
 	}
@@ -190,21 +192,20 @@ func (t *trial) noteBad(worst Entry, elapsed int64) {
 	if in.Recovering && worst.State.IsDown() || in.Failures == 0 {
 		in.Failures++
 	}
-	in.BadTime += max(min(elapsed, t.Now-worst.Last.At), 1)
+	in.BadTime += max(t.Now-cmp.Or(in.LastBad, max(t.Now-elapsed, worst.Last.At)), 1)
+	in.LastBad = t.Now
 	if !worst.Last.IsLoss() || worst.Severity == problem.Warning && worst.State != Elsewhere {
 		in.BadTime = max(in.BadTime, waitTime) // these states begin only after waitTime
 	}
 	in.State = worst.State
 	in.Severity = worst.Severity
 	in.Last = worst.Last
-	in.Lost = t.short.lost
-	in.Size = t.short.size
+	in.Lost = t.size.lost
+	in.Size = t.size.lost + t.size.up
 	in.Cluster = worst.Last.Cluster
 	for _, inst := range a.Instances {
-		if worst.State.IsDown() {
-			inst.FailedStarts = 0 // a loop of all instances is an outage that repeats, not a shortage
-		}
-		if !inst.isUnreplaced() || !inst.Left.IsLoss() && worst.Last.IsLoss() {
+		isStoppedToo := !worst.Last.IsLoss() && inst.Left != nil && worst.Last.At-inst.Left.At <= waitTime
+		if !inst.Missing && !isStoppedToo {
 			continue
 		}
 		in.addHost(inst.IP)
@@ -240,11 +241,11 @@ func (t *trial) endOf(e *Entry, ending *problem.End) *problem.End {
 	switch {
 	case e.IsMarked && !t.isMarked(a) && !isServed:
 		return &problem.End{Reason: problem.Resolved}
-	case !e.isOfList() && ending != nil && !t.short.isHalf():
+	case !e.isOfList() && ending != nil && !t.size.isHalf():
 		return ending
 	case t.Now-e.LastBad < recoverTime:
 		return nil
-	case t.short.isHalf() && a.Incident.Recovering:
+	case t.size.isHalf() && a.Incident.Recovering:
 		return nil // new instances come, but half are still missing
 	case !isServed:
 		return &problem.End{Reason: problem.Forgotten} // it came back and was then stopped, or nobody needs it
@@ -312,11 +313,8 @@ func (j *Judge) resolve(r *problem.Resolution) {
 // acceptSize forgets the losses up to a time, so that the size of that time becomes the usual one.
 func (a *app) acceptSize(at int64) {
 	for _, inst := range a.Instances {
-		if inst.Vacant && inst.Left.At <= at {
-			inst.Vacant = false
-		}
-		if inst.Up && inst.Started <= at {
-			inst.FailedStarts = 0
+		if inst.Missing && inst.Left.At <= at {
+			inst.Missing = false
 		}
 	}
 }

@@ -7,21 +7,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-const (
-	// youngTime is the uptime up to which an instance is young. After that, it has started well.
-	youngTime = minute
-	// replaceTime is how long an instance stays a spare, and how long a loss without an incident stays
-	// a vacancy.
-	replaceTime = hour
-	// crashLoopStarts is the number of failed starts in a row that make a crash loop.
-	crashLoopStarts = 2
-)
+// youngTime is the uptime up to which an instance is young. After that, it has started well.
+const youngTime = minute
 
 // app is what is known about an application. There may be many, so the order of the fields leaves no padding.
 type app struct {
 	Key      application.Key `json:"key"`
 	Provides []*provision    `json:"provides"`
-	// Instances has the registered instances, the vacant ones, and those that have left lately.
+	// Instances has the registered instances, the missing ones, and those that have left lately.
 	Instances byAddress `json:"instances,omitempty"`
 	Configs   []use     `json:"configs,omitempty"`
 
@@ -30,8 +23,6 @@ type app struct {
 	// LastGoodStart is the latest start of an instance that has outlived its youth, or else the first
 	// start.
 	LastGoodStart int64 `json:"wellStarted"`
-	// GrewAt is when an instance last arrived that is not part of a crash loop.
-	GrewAt int64 `json:"grew,omitempty"`
 	// FailedStart is when a client of the application last started that ended before its process registered.
 	FailedStart int64 `json:"failedStart,omitempty"`
 	// Last is the departure that has left it without a process, or nil.
@@ -42,19 +33,14 @@ type app struct {
 	Mark *demand `json:"mark,omitempty"`
 	// DubboPorts has the ports at which Dubbo has registered lately.
 	DubboPorts []int32 `json:"dubboPorts,omitempty"`
-	// FirstLoss is the time of the oldest loss that has left a vacancy, or 0.
-	FirstLoss int64 `json:"firstLoss,omitempty"`
 	// RecoveredAt is when it last recovered from an incident that was sent.
-	RecoveredAt int64 `json:"recoveredAt,omitempty"`
-	// ShortSince is when half of the instances were lost; 0 if they are not now.
-	ShortSince int64     `json:"shortSince,omitempty"`
-	Incident   *Incident `json:"incident,omitempty"`
+	RecoveredAt int64     `json:"recoveredAt,omitempty"`
+	Shortage    *shortage `json:"shortage,omitempty"`
+	Incident    *Incident `json:"incident,omitempty"`
 
 	// needsRound is true if a round must look at the application.
 	needsRound bool
 	up         int32 // the number of available instances
-	// filledAt is the IP address of the vacancy that was filled last.
-	filledAt string
 }
 
 // instance is one run of an application at an address. It is available while any of its registrations is.
@@ -67,12 +53,8 @@ type instance struct {
 	Left *Departure `json:"left,omitempty"`
 	Port int32      `json:"port"`
 	Up   bool       `json:"up,omitempty"`
-	// Vacant is true if it has left and no other instance has replaced it.
-	Vacant bool `json:"vacant,omitempty"`
-	// Spare is true if it has replaced no other instance yet.
-	Spare bool `json:"spare,omitempty"`
-	// FailedStarts counts its predecessors in a row that were lost while young, up to crashLoopStarts.
-	FailedStarts uint8 `json:"tries,omitempty"`
+	// Missing is true if it is lost and counts for the shortage of its application.
+	Missing bool `json:"vacant,omitempty"`
 
 	app                      *app
 	registrations, available int32
@@ -97,29 +79,6 @@ func (i *instance) ranAt(at int64) bool {
 	return d == nil || d.At >= at || !d.IsLoss() && (i.registrations > 0 || d.RemovedAt >= at)
 }
 
-// isUnreplaced reports whether an instance has left and nothing has taken its place.
-//
-// A spare may have been added for the load, and not as a replacement. A deployment replaces every
-// instance that it ends. So once a loss leaves a vacancy, the losses from waitTime before it on are no
-// deployment either, and count as unreplaced in spite of their spares.
-func (i *instance) isUnreplaced() bool {
-	if i.Vacant {
-		return true
-	}
-	firstLoss := i.app.FirstLoss
-	return i.Left != nil && i.Left.ReplacedBySpare && firstLoss != 0 && i.Left.At >= firstLoss-waitTime
-}
-
-// wasLostYoung reports whether the instance failed soon after its start.
-func (i *instance) wasLostYoung() bool {
-	return i.Left != nil && i.Left.IsLoss() && !i.Left.Unconfirmed && i.uptime(0) < youngTime
-}
-
-// isLooping reports whether the instance is young and continues a crash loop, so that it does not count as new.
-func (i *instance) isLooping(now int64) bool {
-	return i.FailedStarts >= crashLoopStarts && i.uptime(now) < youngTime
-}
-
 // instanceAt returns the instance of an application that is registered at an address. It adds one if there is none.
 func (j *Judge) instanceAt(a *app, at address) *instance {
 	if inst := a.Instances.find(at); inst != nil && (inst.registrations > 0 || j.isLoaded) {
@@ -132,7 +91,7 @@ func (j *Judge) instanceAt(a *app, at address) *instance {
 	return inst
 }
 
-// arrive records that an instance has become available. It fills a vacancy, or else is spare.
+// arrive records that an instance has become available.
 func (j *Judge) arrive(inst *instance, at int64) {
 	a := inst.app
 	j.revision++
@@ -140,25 +99,16 @@ func (j *Judge) arrive(inst *instance, at int64) {
 	a.up++
 	a.Last = nil
 	a.AcceptedAt = 0
-	var failedStarts uint8
-	before := j.pairArrival(inst)
-	if before != nil && before.wasLostYoung() {
-		failedStarts = min(before.FailedStarts+1, crashLoopStarts)
-	}
+	a.noteArrival(inst, at)
 	// An instance that was only disabled, or was looking for a member, has not been restarted.
 	if inst.Left == nil || inst.Left.IsLoss() && !inst.Left.Unconfirmed {
 		inst.Started = at
 	}
 	inst.Up = true
 	inst.Left = nil
-	inst.FailedStarts = failedStarts
-	if failedStarts < crashLoopStarts {
-		a.GrewAt = at
-	}
 }
 
-// depart records that an instance is no longer available. It leaves a vacancy, unless its replacement has
-// come first.
+// depart records that an instance is no longer available.
 func (j *Judge) depart(inst *instance, d *Departure) {
 	a := inst.app
 	j.revision++
@@ -167,24 +117,21 @@ func (j *Judge) depart(inst *instance, d *Departure) {
 	a.up--
 	a.needsRound = true
 	inst.Up = false
-	inst.Spare = false
 	inst.Left = d
 	if a.up == 0 {
 		a.Last = d
 	}
-	j.pairDeparture(inst)
+	if d.IsLoss() && j.departed <= maxDeparted {
+		a.noteLoss(inst)
+	}
 }
 
 // writeOff records that somebody has removed an instance that was not available, so nobody expects it back.
 func (a *app) writeOff(inst *instance, by string) {
-	if !inst.isUnreplaced() || !inst.Left.IsLoss() {
-		return
-	}
-	inst.Vacant = false
-	inst.Left.ReplacedBySpare = false
-	if a.Incident != nil {
+	if inst.Missing && a.Incident != nil {
 		a.Incident.Ending = &problem.End{Reason: problem.Resolved, By: by}
 	}
+	inst.Missing = false
 }
 
 // noteUptime records the uptime of an instance that is up.

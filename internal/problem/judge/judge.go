@@ -40,7 +40,6 @@ type Judge struct {
 	clients  map[uint64]*instance // by [registry.ClientID.Hash]
 	relays   map[uint64]bool      // the clients that register for others
 	departed int                  // the number of known instances that are not up
-	unpaired map[*app]*unpaired
 	// isLoaded is true from [Load] until [Judge.Sync] has found out which instances are still registered.
 	isLoaded bool
 
@@ -67,7 +66,6 @@ func New() *Judge {
 		hosts:       hosts{seed: maphash.MakeSeed()},
 		clients:     map[uint64]*instance{},
 		relays:      map[uint64]bool{},
-		unpaired:    map[*app]*unpaired{},
 		watches:     map[catalog.Key]*watch{},
 		answeredAt:  map[string]int64{},
 		suspectedAt: map[Publication]int64{},
@@ -140,7 +138,7 @@ func (j *Judge) Round(m Moment) Result {
 			continue
 		}
 		suspects := j.suspectsOf(a, evidence[a])
-		t := trial{Judge: j, app: a, short: j.shortage(a), open: a.Incident.byService(), hasSuspect: len(suspects) > 0, isHeld: held[a.Key]}
+		t := trial{Judge: j, app: a, size: j.updateShortage(a), open: a.Incident.byService(), hasSuspect: len(suspects) > 0, isHeld: held[a.Key]}
 		note := t.run(elapsed)
 		switch {
 		case a.Incident != nil:
@@ -161,7 +159,7 @@ func (j *Judge) Round(m Moment) Result {
 // run updates the incident of the application, and returns what is not due yet.
 func (t *trial) run(elapsed int64) Note {
 	a := t.app
-	note := Note{App: a.Key, Lost: t.short.lost, Size: t.short.size}
+	note := Note{App: a.Key, Lost: t.size.lost, Size: t.size.lost + t.size.up}
 	var due []Entry
 	for _, e := range t.findEntries() {
 		if e.Severity == problem.Note {
@@ -173,7 +171,7 @@ func (t *trial) run(elapsed int64) Note {
 	}
 	t.updateIncident(due, elapsed)
 	hasEmptyCluster := slices.ContainsFunc(a.Provides, func(p *provision) bool { return p.service.hasEmptyCluster() })
-	a.needsRound = a.Incident != nil || hasEmptyCluster || t.short.lost > 0 || slices.ContainsFunc(a.Instances, isVacant)
+	a.needsRound = a.Incident != nil || hasEmptyCluster || a.Shortage != nil
 	return note
 }
 

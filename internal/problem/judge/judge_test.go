@@ -114,7 +114,7 @@ func (w *world) checkCounts(t *testing.T) {
 			if i > 0 && a.Instances[i-1].address().compare(inst.address()) > 0 || !slices.Contains(w.hosts.at(inst.IP), inst) {
 				t.Fatalf("%s has not indexed the instance %+v", a.Key, inst)
 			}
-			if inst.Up != (inst.available > 0) || inst.Up && inst.Vacant {
+			if inst.Up != (inst.available > 0) || inst.Up && inst.Missing {
 				t.Fatalf("%s has the instance %+v", a.Key, inst)
 			}
 			if inst.Up {

@@ -141,7 +141,7 @@ func (j *Judge) loadApp(a *app) bool {
 	}
 	slices.SortStableFunc(a.Instances, func(a, b *instance) int { return a.address().compare(b.address()) })
 	for _, inst := range a.Instances {
-		if inst.Vacant && inst.Left == nil || inst.Up && inst.Left != nil {
+		if inst.Missing && inst.Left == nil || inst.Up && inst.Left != nil {
 			return false
 		}
 		inst.app = a
@@ -154,6 +154,9 @@ func (j *Judge) loadApp(a *app) bool {
 		} else {
 			j.departed++
 		}
+	}
+	if a.Shortage == nil {
+		a.convertVacancies()
 	}
 	if a.Incident != nil && a.Incident.Severity == "" {
 		j.completeRelease4(a)

@@ -2,6 +2,21 @@ package judge
 
 import "github.com/rollcall-registry/rollcall/internal/problem"
 
+// convertVacancies derives the shortage from a state of v0.4.0 or v0.5.0. These releases also mark stopped instances as
+// missing, and do not mark the lost ones that a newer instance has preceded.
+func (a *app) convertVacancies() {
+	for _, inst := range a.Instances {
+		d := inst.Left
+		isLost := d != nil && d.IsLoss() && (inst.Missing || d.Preceded && a.Incident != nil && d.At >= a.Incident.Since)
+		inst.Missing = false
+		if isLost {
+			d.Preceded = false
+			a.noteLoss(inst)
+			a.Shortage.Usual = int(a.up) + a.Shortage.Lost
+		}
+	}
+}
+
 // renewalInRelease4 is the longest time after which v0.4.0 renews the demand of a caller that is still there.
 const renewalInRelease4 = minute + 15*second
 

@@ -16,7 +16,7 @@ func (j *Judge) FollowClock(now int64) {
 	}
 	departures := map[*Departure]bool{}
 	for _, a := range j.apps {
-		move(&a.LastGoodStart, &a.GrewAt, &a.FailedStart, &a.FirstLoss, &a.RecoveredAt, &a.ShortSince)
+		move(&a.LastGoodStart, &a.FailedStart, &a.RecoveredAt)
 		if a.Mark != nil {
 			move(&a.Mark.At, &a.Mark.WaitedAt)
 		}

@@ -49,8 +49,8 @@ func compareEntries(a, b Entry) int {
 // trial has what the rules need to judge one application in one round.
 type trial struct {
 	*Judge
-	app   *app
-	short shortage
+	app  *app
+	size size
 	// open has the entries of the incident so far, by service.
 	open map[string]*Entry
 	// hasSuspect is true if there is strong evidence against a version.
@@ -187,21 +187,18 @@ func (t *trial) judgeMark() (found []Entry) {
 // judgeSize returns the entries of an application that has lost half of its processes. If the brake holds one of its
 // services, they do not wait. Otherwise the end of the warning about the brake would look like a recovery.
 func (t *trial) judgeSize() (found []Entry) {
-	a, s := t.app, &t.short
+	a, s := t.app, &t.size
 	if !s.isHalf() {
-		a.ShortSince = 0
 		return nil
 	}
-	a.ShortSince = cmp.Or(a.ShortSince, s.last.At)
 	isContinued := a.Incident != nil && (a.up == 0 || a.Incident.State == Degraded && !a.Incident.Recovering)
-	isDue := isContinued || t.isHeld || t.Now-max(a.ShortSince, a.GrewAt) >= waitTime
+	isNew := func(inst *instance) bool { return inst.Up && inst.uptime(t.Now) < youngTime }
+	isDue := isContinued || t.isHeld || t.Now-a.Shortage.HalfSince >= waitTime && !slices.ContainsFunc(a.Instances, isNew)
 	e := Entry{State: Degraded, Severity: problem.Warning, Last: cmp.Or(a.Last, s.last)}
 	switch {
 	case a.up == 0 && e.Last.IsLoss() && a.LongestUptime >= establishedTime:
 		e.State = Gone
 		e.Severity = problem.Critical
-	case a.up > 0 && s.lost == s.size:
-		return nil // all processes are in a loop, and run at this moment
 	case !isDue:
 		e.Severity = problem.Note
 	case a.up == 0:

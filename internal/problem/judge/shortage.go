@@ -1,70 +1,124 @@
 package judge
 
-// shortage counts the processes of an application that are lost and not replaced.
+import (
+	"cmp"
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/problem"
+)
+
+// usualTime is how long before the first loss the usual size is taken. The extra processes of a deployment come later.
+const usualTime = 2 * minute
+
+// shortage follows an application from a first loss until it is whole again. It counts instances.
 type shortage struct {
-	// lost counts the lost processes, and the young ones that continue a crash loop.
-	lost int
-	// size counts the processes that are up or lost, and up the available ones.
-	size, up int
+	// Since is the time of the first loss, and ChangedAt that of the last loss or start.
+	Since     int64 `json:"since"`
+	ChangedAt int64 `json:"changed"`
+	// Usual is the size before the first loss, or 0. Lost counts the losses, less the new instances.
+	Usual int `json:"usual,omitempty"`
+	Lost  int `json:"lost,omitempty"`
+	// IsHalf is true while half of the processes are missing. HalfSince is when that began.
+	IsHalf    bool  `json:"half,omitempty"`
+	HalfSince int64 `json:"halfSince,omitempty"`
+}
+
+func (a *app) noteLoss(inst *instance) {
+	inst.Missing = true
+	a.Shortage = cmp.Or(a.Shortage, &shortage{Since: inst.Left.At})
+	a.Shortage.ChangedAt = inst.Left.At
+	a.Shortage.Lost++
+}
+
+// noteArrival lets a new instance make up for a loss, unless it only returns to the address at which it was stopped.
+func (a *app) noteArrival(inst *instance, at int64) {
+	if a.Shortage == nil {
+		return
+	}
+	a.Shortage.ChangedAt = at
+	former := inst
+	if upTo := a.Instances.upTo(inst.address()); inst.Left == nil {
+		former = cmp.Or(upTo[:len(upTo)-1].find(inst.address()), inst)
+	}
+	former.Missing = false
+	if former.Left == nil || former.Left.IsLoss() {
+		a.Shortage.Lost = max(a.Shortage.Lost-1, 0)
+	}
+}
+
+// missingProcesses returns the newest lost processes, as many as the application lacks of its usual size. The other
+// lost processes are no longer missing.
+func (j *Judge) missingProcesses(a *app) (missing [][]*instance) {
+	s := a.Shortage
+	if s == nil {
+		return nil
+	}
+	if before := s.Since - min(usualTime, a.LongestUptime/2); s.Usual == 0 {
+		s.Usual = len(a.Instances.where(func(inst *instance) bool { return inst.Started <= before && inst.Started+inst.uptime(j.Now) >= before }))
+	}
+	// The losses of one failure are some seconds apart, and all count if none of the processes is left.
+	if a.up > 0 && s.Usual > 0 && j.Now-s.ChangedAt >= problem.SendAfter.Milliseconds() {
+		s.Lost = min(s.Lost, max(s.Usual-int(a.up), 0))
+	}
+	lost := j.processes(a.Instances.where(func(inst *instance) bool { return inst.Missing }))
+	slices.SortStableFunc(lost, func(a, b []*instance) int { return cmp.Compare(b[0].Left.At, a[0].Left.At) })
+	count := 0
+	for _, process := range lost {
+		if count < s.Lost {
+			missing = append(missing, process)
+			count += len(process)
+			continue
+		}
+		for _, inst := range process {
+			inst.Missing = false
+		}
+	}
+	s.Lost = min(s.Lost, count)
+	return missing
+}
+
+// size counts the available and the missing processes of an application.
+type size struct {
+	up, lost int
 	// first and last are the oldest and the newest loss.
 	first, last *Departure
 }
 
-// isHalf reports whether at least two processes, and at least half of all, are lost.
-func (s *shortage) isHalf() bool { return s.lost >= 2 && 2*s.lost >= s.size && s.last != nil }
+// isHalf reports whether at least two processes, and at least half of all, are missing.
+func (s *size) isHalf() bool { return s.lost >= 2 && s.lost >= s.up }
 
-// shortage returns the shortage of an application. It is zero if there is neither a loss nor an incident.
-func (j *Judge) shortage(a *app) (s shortage) {
-	a.FirstLoss = j.firstLoss(a)
-	var counted []*instance
-	for _, inst := range a.Instances {
-		d := inst.Left
-		isLoss := j.isCountedLoss(a, d)
-		if isLoss && (s.last == nil || d.At > s.last.At) {
-			s.last = d
-		}
-		isMissed := isLoss && inst.isUnreplaced()
-		if isMissed && (s.first == nil || d.At < s.first.At) {
-			s.first = d
-		}
-		if isMissed || inst.Up {
-			counted = append(counted, inst)
+// updateShortage returns the size of an application, and ends a shortage that is over.
+func (j *Judge) updateShortage(a *app) (n size) {
+	s := a.Shortage
+	if s != nil || a.Incident != nil {
+		n.up = len(j.processes(a.Instances.where(func(inst *instance) bool { return inst.Up })))
+	}
+	if s == nil {
+		return n
+	}
+	isLoop := false
+	for _, process := range j.missingProcesses(a) {
+		if inst := process[0]; a.Incident != nil || !j.mayReconnect(inst.Left) {
+			n.lost++
+			n.first = inst.Left
+			n.last = cmp.Or(n.last, inst.Left)
+			isLoop = isLoop || s.HalfSince != 0 && inst.Started >= s.HalfSince
 		}
 	}
-	if s.last == nil && a.Incident == nil {
-		return shortage{}
+	// Replacements that are lost again have not interrupted the shortage.
+	if n.isHalf() && !s.IsHalf && !isLoop {
+		s.HalfSince = n.last.At
 	}
-	if s.first == nil {
-		s.first = s.last
+	s.IsHalf = n.isHalf()
+	isWhole := s.Lost == 0 && j.Now-s.ChangedAt > usualTime
+	isProblem := s.IsHalf || a.up == 0 && a.Incident != nil || a.hasUnhealthy()
+	if isWhole || j.Now-s.Since > forgetTime && !isProblem {
+		a.acceptSize(j.Now)
+		a.Shortage = nil
 	}
-	for _, process := range j.processes(counted) {
-		isUp, isWell := false, false
-		for _, inst := range process {
-			isUp = isUp || inst.Up
-			isWell = isWell || inst.Up && !inst.isLooping(j.Now)
-		}
-		s.size++
-		if isUp {
-			s.up++
-		}
-		if !isWell {
-			s.lost++
-		}
-	}
-	return s
+	return n
 }
 
-// isCountedLoss reports whether a departure, which may be nil, counts for the shortage of an application.
-func (j *Judge) isCountedLoss(a *app, d *Departure) bool {
-	return d != nil && d.IsLoss() && (a.Incident != nil || !j.mayReconnect(d))
-}
-
-// firstLoss returns the time of the oldest loss that has left a vacancy, or 0.
-func (j *Judge) firstLoss(a *app) (first int64) {
-	for _, inst := range a.Instances {
-		if inst.Vacant && j.isCountedLoss(a, inst.Left) && (first == 0 || inst.Left.At < first) {
-			first = inst.Left.At
-		}
-	}
-	return first
+func (a *app) hasUnhealthy() bool {
+	return slices.ContainsFunc(a.Instances, func(inst *instance) bool { return inst.Missing && isRegistered(inst) })
 }

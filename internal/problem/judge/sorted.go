@@ -43,16 +43,9 @@ func (s byAddress) find(at address) *instance {
 	return s[len(s)-1]
 }
 
-// vacantUpTo returns the last vacant instance with the IP address of at and up to its port, or nil. It gives up after
-// maxAtHost instances.
-func (s byAddress) vacantUpTo(at address) *instance {
-	s = s.upTo(at).atHost(at.ip)
-	for _, inst := range slices.Backward(s[max(len(s)-maxAtHost, 0):]) {
-		if inst.Vacant {
-			return inst
-		}
-	}
-	return nil
+// where returns the instances that match.
+func (s byAddress) where(matches func(*instance) bool) byAddress {
+	return slices.DeleteFunc(slices.Clone(s), func(inst *instance) bool { return !matches(inst) })
 }
 
 // add adds an instance. A full slice grows by a quarter instead of doubling.
