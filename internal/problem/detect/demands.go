@@ -84,7 +84,7 @@ func (c *callers) readSubscribers(service registry.ServiceKey, subscribers []*re
 	c.best = c.best[:0]
 	for _, sub := range subscribers {
 		d := judge.Demand{Service: service, Clusters: sub.Clusters, At: c.now.Wall, Caller: judge.Caller{Since: sub.Since.Wall}}
-		if d.Caller.Since > c.now.Wall+maxStepBack { // the clock was set back
+		if d.Caller.Since > c.now.Wall+judge.MaxStepBack { // the clock was set back
 			d.Caller.Since = c.now.Wall - (c.now.Lease - sub.Since.Lease).Milliseconds()
 		}
 		if sub.Client == "" {
@@ -107,7 +107,7 @@ func callerOf(sub *registry.Subscriber, since int64) judge.Caller {
 }
 
 func (c *callers) addLookup(clusters string, at int64, connection uint64) {
-	if at > c.now.Wall+maxStepBack {
+	if at > c.now.Wall+judge.MaxStepBack {
 		return // it is from before the clock was set back
 	}
 	d := judge.Demand{Service: c.service, Clusters: clusters, At: at, Caller: judge.Caller{Connection: connection}}

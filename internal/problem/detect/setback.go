@@ -4,21 +4,19 @@ import (
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/problem/judge"
 )
 
 // The rules measure durations on the wall clock. If that is set back by hours, everything that has happened
 // meanwhile lies in the future, and no outage would be reported until the clock is there again. So the
-// judge and the monitor move their times back with the clock.
-
-// maxStepBack is the largest step back that the rules simply wait out.
-const maxStepBack = 5 * second
+// judge and the monitor start anew, and keep the open problems.
 
 // noteTime corrects the state if the clock was set back since the last call.
 func (m *Monitor) noteTime(now int64) {
 	m.judge.FollowClock(now)
 	before := m.lastNow
 	m.lastNow = now
-	if before-now <= maxStepBack {
+	if before-now <= judge.MaxStepBack {
 		return
 	}
 	for _, t := range []*int64{&m.startedAt, &m.restoredAt, &m.hadLeaderAt, &m.copyAt, &m.coverage.Origin, &m.coverage.Started, &m.coverage.Since} {
@@ -36,7 +34,7 @@ func (m *Monitor) noteTime(now int64) {
 
 // pastResolutions leaves out the resolutions from a clock that was ahead. They would end later outages.
 func pastResolutions(all []problem.Resolution, now int64) []problem.Resolution {
-	isFuture := func(r problem.Resolution) bool { return r.Time > now+maxStepBack }
+	isFuture := func(r problem.Resolution) bool { return r.Time > now+judge.MaxStepBack }
 	if !slices.ContainsFunc(all, isFuture) {
 		return all
 	}

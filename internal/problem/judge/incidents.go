@@ -128,8 +128,10 @@ func (t *trial) updateIncident(found []Entry, elapsed int64) {
 		t.revision++
 	}
 	in := a.Incident
+	in.Since = min(in.Since, t.Now) // the clock may have been set back
 	for _, e := range in.Entries {
 		e.Recovering = true
+		e.LastBad = min(e.LastBad, t.Now)
 	}
 	for _, next := range found {
 		next.LastBad = t.Now

@@ -1,0 +1,44 @@
+package judge
+
+// MaxStepBack is the largest step back of the clock that the rules simply wait out.
+const MaxStepBack = 5 * second
+
+// FollowClock starts anew if the clock was set back. Open problems stay, and the instances and empty lists count as if
+// the judge had just read them. Call it before events with the new time.
+func (j *Judge) FollowClock(now int64) {
+	if j.Now-now <= MaxStepBack {
+		return
+	}
+	redate := func(d *Departure) {
+		if d != nil {
+			d.At = min(d.At, now)
+		}
+	}
+	for _, a := range j.apps {
+		a.LastGoodStart = min(a.LastGoodStart, now)
+		a.FailedStart = 0
+		a.Mark = nil
+		redate(a.Last)
+		for _, inst := range a.Instances {
+			inst.Started = min(inst.Started, now)
+			redate(inst.Left)
+		}
+		if s := a.Shortage; s != nil {
+			a.Shortage = &shortage{Since: now, ChangedAt: now, Usual: s.Usual, Lost: s.Lost}
+		}
+	}
+	for _, svc := range j.services {
+		for _, cl := range svc.Clusters {
+			redate(cl.Last)
+		}
+		for i := range svc.Demands {
+			svc.Demands[i].At = min(svc.Demands[i].At, now)
+		}
+	}
+	j.Now = now
+	j.restoredAt = 0
+	j.listens = 0
+	clear(j.watches)
+	clear(j.unknown)
+	clear(j.answeredAt)
+}
