@@ -171,9 +171,8 @@ func (j *Judge) suspectsOf(a *app, fetched []*Suspect) []*Suspect {
 	if len(a.Configs) == 0 || a.runsWell(j.Now, youngTime) {
 		return suspects
 	}
-	for i := range a.Configs {
-		u := &a.Configs[i]
-		version, hasChanged := j.changeBetween(u.Config, u.lastGoodRead(a), math.MaxInt64)
+	for _, u := range a.Configs {
+		version, hasChanged := j.changeBetween(u.Config, a.LastGoodStart, math.MaxInt64)
 		if hasChanged && !includes(suspects, version.Publication) && a.failsAtStart(version.Published) {
 			suspects = append(suspects, &Suspect{Version: version, App: a.Key.Name})
 		}
@@ -185,9 +184,8 @@ func (j *Judge) suspectsOf(a *app, fetched []*Suspect) []*Suspect {
 func (j *Judge) nameCauses(a *app, suspects []*Suspect) {
 	in := a.Incident
 	in.Changed = nil
-	for i := range a.Configs {
-		u := &a.Configs[i]
-		version, hasChanged := j.changeBetween(u.Config, u.lastGoodRead(a), in.Last.At)
+	for _, u := range a.Configs {
+		version, hasChanged := j.changeBetween(u.Config, a.LastGoodStart, in.Last.At)
 		if hasChanged && !includes(suspects, version.Publication) {
 			in.Changed = append(in.Changed, version)
 		}

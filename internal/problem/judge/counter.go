@@ -156,7 +156,7 @@ func (n *counter) countFetcher(l *Listen, s *lookalikes) {
 	case gone == 0:
 		g.running++
 		if lives {
-			n.hosts.at(l.IP)[living].noteFetch(l, n.tally.Version.Published)
+			n.hosts.at(l.IP)[living].noteFetch(n.tally.Version.Published)
 		}
 	default:
 		n.countGone(l, s, g, lives)

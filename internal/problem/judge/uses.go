@@ -31,30 +31,20 @@ type use struct {
 	Config   catalog.Key `json:"config"`
 	At       int64       `json:"at"`
 	LinkedAt string      `json:"weakAt,omitempty"`
-	// Overtaken is when a version was published between the read of a starting process and its registration, which
-	// was at OvertakenStart.
-	Overtaken      int64 `json:"overtaken,omitempty"`
-	OvertakenStart int64 `json:"overtakenStart,omitempty"`
 }
 
 func (u *use) isByAddress() bool { return u.LinkedAt != "" }
 
-// lastGoodRead returns when the last process that ran well had read the configuration.
-func (u *use) lastGoodRead(a *app) int64 {
-	if u.Overtaken != 0 && u.OvertakenStart >= a.LastGoodStart {
-		return min(u.Overtaken-1, a.LastGoodStart)
+// noteFetch records that the listener of an instance has changed to a version. The process was therefore started before
+// the publication, even if it registered later.
+func (i *instance) noteFetch(published int64) {
+	if i.Started < published || i.Started-published > youngTime {
+		return
 	}
-	return a.LastGoodStart
-}
-
-// noteFetch records that the listener of an instance has changed to a version. If the instance was registered after the
-// publication, it has nevertheless started with the version before.
-func (i *instance) noteFetch(l *Listen, published int64) {
-	u := i.app.useOf(l.Key)
-	if u != nil && i.Started >= published && i.Started-l.Since <= blameWindow {
-		u.Overtaken = published
-		u.OvertakenStart = max(u.OvertakenStart, i.Started)
+	if i.app.LastGoodStart == i.Started {
+		i.app.LastGoodStart = published - 1
 	}
+	i.Started = published - 1
 }
 
 // useOf returns the use of a configuration, or nil.
