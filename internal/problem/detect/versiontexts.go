@@ -49,15 +49,14 @@ func countFailures(s *judge.Suspect) problem.Text {
 		s.Failed, s.Fetched, s.Version.Number, nameOf(&s.Version))
 }
 
-func (m *Monitor) alarmProblem(alarm *judge.Alarm) problem.Problem {
-	p := m.suspectProblem(&alarm.Suspect)
+func (m *Monitor) alarmProblem(alarm *judge.Suspect) problem.Problem {
+	p := m.suspectProblem(alarm)
 	p.Severity = problem.Warning
 	p.Application = alarm.App
 	p.Incident = p.Config.Namespace + "/" + p.Config.Group + "/" + p.Config.DataID + "/" + strconv.FormatInt(alarm.Version.Origin, 10)
-	p.Since = time.UnixMilli(alarm.Since)
-	p.Bad = time.Duration(alarm.LastBad-alarm.Since) * time.Millisecond
-	p.Recovering = alarm.Recovering
-	p.Hosts = addressesOf(&alarm.Suspect)
+	p.Since = time.UnixMilli(alarm.Failures[0].At)
+	p.Bad = problem.SendAfter // the judge has already waited
+	p.Hosts = addressesOf(alarm)
 	p.Cause = problem.Join(p.Cause, problem.Textf("Rollcall cannot link these clients to instances, so it cannot tell a crash from a planned stop.", "Rollcall 无法把这些客户端关联到实例，因此无法区分崩溃和计划内的停止。"))
 	return p
 }

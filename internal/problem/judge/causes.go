@@ -2,6 +2,7 @@ package judge
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 
@@ -9,12 +10,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-const (
-	// alarmTime is how long listeners without instances must be gone before that is a warning.
-	alarmTime = 30 * second
-	// maxChanged limits the changed configurations that an incident names.
-	maxChanged = 3
-)
+// maxChanged limits the changed configurations that an incident names.
+const maxChanged = 3
 
 // Suspect is a version that half of the clients of an application have failed with.
 type Suspect struct {
@@ -31,20 +28,10 @@ func suspectOf(t *Tally, g *Group) *Suspect {
 	return &Suspect{Version: t.Version, App: g.Name, Count: g.Count, Failures: g.Failures[:min(len(g.Failures), MaxFailures)]}
 }
 
-// Alarm is the warning about a version whose listeners have gone, if they had no instances.
-type Alarm struct {
-	Suspect
-	Since      int64 `json:"since"`
-	LastBad    int64 `json:"lastBad"`
-	Recovering bool  `json:"recovering,omitempty"`
-}
-
 // judgeVersions counts the clients of recent versions and updates the alarms. It returns the suspects of each application.
 func (j *Judge) judgeVersions() map[*app][]*Suspect {
 	found := map[*app][]*Suspect{}
-	for _, alarm := range j.alarms {
-		alarm.Recovering = true
-	}
+	alarms := map[Publication]*Suspect{}
 	for key, w := range j.watches {
 		if !w.hasFetchers && !j.Unsettled {
 			continue // clients may also have fetched at a member that is lost
@@ -54,15 +41,14 @@ func (j *Judge) judgeVersions() map[*app][]*Suspect {
 				if g.Failing {
 					j.blame(t, g, found)
 				}
+				if alarms[t.Version.Publication] == nil && j.isAlarming(t, g) {
+					alarms[t.Version.Publication] = suspectOf(t, g)
+				}
 			}
 		}
 	}
-	for publication, alarm := range j.alarms {
-		if end := j.endOfAlarm(alarm); end != nil {
-			j.addEnd(End{End: *end, Version: &alarm.Version})
-			delete(j.alarms, publication)
-		}
-	}
+	j.endFormerSuspects(slices.Collect(maps.Values(j.alarms)), slices.Collect(maps.Values(alarms)), problem.Recovered)
+	j.alarms = alarms
 	return found
 }
 
@@ -78,12 +64,7 @@ func (j *Judge) updateSuspicion(t *Tally) {
 }
 
 // blame makes the version of t a suspect of each application that has failed with it and has no process that runs well.
-// If no client of g belongs to an application with instances, it raises or renews an alarm.
 func (j *Judge) blame(t *Tally, g *Group, found map[*app][]*Suspect) {
-	suspect := suspectOf(t, g)
-	if !slices.ContainsFunc(g.Failures, func(f Failure) bool { return f.app != nil }) {
-		j.raiseAlarm(t, g, suspect)
-	}
 	strong := slices.DeleteFunc(slices.Clone(g.Failures), func(f Failure) bool { return f.isWeak })
 	if 2*len(strong) < g.Fetched {
 		return
@@ -97,7 +78,7 @@ func (j *Judge) blame(t *Tally, g *Group, found map[*app][]*Suspect) {
 			runsWell = g.running > 0 // the other processes have another version
 		}
 		if !runsWell {
-			found[f.app] = append(found[f.app], suspect)
+			found[f.app] = append(found[f.app], suspectOf(t, g))
 		}
 	}
 }
@@ -120,48 +101,14 @@ func (j *Judge) isHostLost(inst *instance, key catalog.Key) (isLost bool) {
 	return isLost && inst.Left.IsLoss()
 }
 
-// raiseAlarm raises or renews the alarm about a version whose failed clients had no instances.
-func (j *Judge) raiseAlarm(t *Tally, g *Group, suspect *Suspect) {
-	since := g.Failures[0].At
-	alarm := j.alarms[t.Version.Publication]
-	switch {
-	case alarm == nil:
-		if !j.isAlarmDue(g) {
-			return
-		}
-	case !alarm.Recovering:
-		return // another group has renewed it in this round
-	default:
-		since = alarm.Since
-		if alarm.Version.Number != t.Version.Number {
-			j.addEnd(End{End: problem.End{Reason: problem.Replaced}, Version: &alarm.Version})
-		}
+// isAlarming reports whether a group of clients without instances has failed with a version, and has stayed away. While
+// the cluster is unsettled, the clients may yet return.
+func (j *Judge) isAlarming(t *Tally, g *Group) bool {
+	if !g.Failing || g.Failed < 2 || slices.ContainsFunc(g.Failures, func(f Failure) bool { return f.app != nil }) {
+		return false
 	}
-	j.alarms[t.Version.Publication] = &Alarm{Suspect: *suspect, Since: since, LastBad: j.Now}
-}
-
-// isAlarmDue reports whether a failing group justifies a new alarm. It waits for alarmTime, because
-// instances of the clients may yet time out. While the cluster is unsettled, the clients may yet return.
-func (j *Judge) isAlarmDue(g *Group) bool {
-	isDeployment := g.young > 0 && g.shortLived == 0
-	return g.Failed >= 2 && j.Now-g.Failures[1].At > alarmTime && !isDeployment && !j.Unsettled
-}
-
-// endOfAlarm returns why an alarm ends now, or nil if it goes on.
-func (j *Judge) endOfAlarm(alarm *Alarm) *problem.End {
-	if !alarm.Recovering {
-		return nil
-	}
-	if end := j.endOfVersion(alarm.Version.Publication); end != nil {
-		return end
-	}
-	switch {
-	case !j.Config(alarm.Version.Key).IsRecent(alarm.LastBad + silentAfter):
-		return &problem.End{Reason: problem.Forgotten}
-	case j.Now-alarm.LastBad >= recoverTime:
-		return &problem.End{Reason: problem.Recovered}
-	}
-	return nil
+	isDue := j.Now-g.Failures[1].At >= waitTime && g.young == 0 && !j.Unsettled
+	return isDue || j.alarms[t.Version.Publication] != nil
 }
 
 // suspectsOf returns the versions with strong evidence against them. fetched has those that running instances of the
@@ -199,7 +146,7 @@ func (j *Judge) nameCauses(a *app, suspects []*Suspect) {
 	for _, s := range suspects {
 		j.RecordSuspicion(s.Version.Publication, j.Now)
 	}
-	j.endFormerSuspects(in, suspects)
+	j.endFormerSuspects(in.Suspects, suspects, problem.Replaced)
 	in.Suspects = suspects
 }
 
@@ -220,15 +167,15 @@ func (j *Judge) lastingSuspects(a *app) (lasting []*Suspect) {
 	return lasting
 }
 
-// endFormerSuspects records an end for each suspect of an incident that is not among the new suspects.
-func (j *Judge) endFormerSuspects(in *Incident, suspects []*Suspect) {
-	for _, old := range in.Suspects {
+// endFormerSuspects records an end for each former suspect that is no longer one. cleared is the reason for a version
+// that clients still get.
+func (j *Judge) endFormerSuspects(former, suspects []*Suspect, cleared problem.EndReason) {
+	for _, old := range former {
 		isSame := func(s *Suspect) bool {
 			return s.Version.Publication == old.Version.Publication && s.Version.Number == old.Version.Number
 		}
 		if !slices.ContainsFunc(suspects, isSame) {
-			end := cmp.Or(j.endOfVersion(old.Version.Publication), &problem.End{Reason: problem.Replaced})
-			j.addEnd(End{End: *end, Version: &old.Version})
+			j.addEnd(End{End: j.endOfVersion(&old.Version, cleared), Version: &old.Version})
 		}
 	}
 }
@@ -276,10 +223,7 @@ func (j *Judge) Tallies(key catalog.Key) (found []Tally) {
 	selects := func(other catalog.Key) bool {
 		return other == key || key.DataID == "" && (key.Namespace == "" || key.Namespace == other.Namespace)
 	}
-	suspects := map[Publication]*Suspect{}
-	for publication, alarm := range j.alarms {
-		suspects[publication] = &alarm.Suspect
-	}
+	suspects := maps.Clone(j.alarms)
 	for _, a := range j.apps {
 		if a.Incident.isSendable() {
 			for _, s := range a.Incident.Suspects {

@@ -229,9 +229,6 @@ func (n *counter) countNewcomer(l *Listen) {
 		g.proven++
 	case gone == 0:
 		g.young++
-	case l.hasLeft() && uptime >= second:
-		// A starting client of 1.x adds its keys one by one, and each new list of keys is a new listener.
-		g.shortLived++
 	}
 }
 

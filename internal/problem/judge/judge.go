@@ -49,7 +49,7 @@ type Judge struct {
 	// suspectedAt says when each publication was last suspected. Advice never names these as the
 	// version to go back to.
 	suspectedAt map[Publication]int64
-	alarms      map[Publication]*Alarm
+	alarms      map[Publication]*Suspect
 
 	ends []End // oldest first
 
@@ -69,7 +69,7 @@ func New() *Judge {
 		watches:     map[catalog.Key]*watch{},
 		answeredAt:  map[string]int64{},
 		suspectedAt: map[Publication]int64{},
-		alarms:      map[Publication]*Alarm{},
+		alarms:      map[Publication]*Suspect{},
 	}
 }
 
@@ -95,7 +95,8 @@ type Moment struct {
 type Result struct {
 	// Incidents has the most severe first, and then the oldest first.
 	Incidents []*Incident
-	Alarms    []*Alarm
+	// Alarms has the versions whose listeners without instances have gone.
+	Alarms []*Suspect
 	// Notes has the states that become a problem if they last.
 	Notes []Note
 	// Unknown has services with subscribers that have had no instance.

@@ -20,7 +20,7 @@ type savedState struct {
 	Services   []*service       `json:"services,omitempty"`
 	Listens    []*Listen        `json:"listens,omitempty"`
 	Heard      map[string]int64 `json:"heard,omitempty"`
-	Alarms     []*Alarm         `json:"alarms,omitempty"`
+	Alarms     []*Suspect       `json:"alarms,omitempty"`
 	Suspicions []Suspicion      `json:"discredited,omitempty"`
 	Ends       []End            `json:"ends,omitempty"`
 }

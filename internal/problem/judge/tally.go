@@ -71,9 +71,8 @@ type Group struct {
 
 	running int // the clients that fetched the content and still listen
 	// Counts of the clients that started with the content:
-	young      int // they run, and are still young
-	proven     int // they have outlived their youth
-	shortLived int // they left while young
+	young  int // they run, and are still young
+	proven int // they have outlived their youth
 }
 
 // Failure is a client that left after it had fetched a content.

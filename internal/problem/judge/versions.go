@@ -90,16 +90,19 @@ func (m *Moment) live(publication Publication) (*catalog.Config, *catalog.Versio
 	return c, nil
 }
 
-// endOfVersion returns why a publication can no longer be blamed, or nil.
-func (m *Moment) endOfVersion(publication Publication) *problem.End {
-	c, v := m.live(publication)
-	if v == nil {
-		return &problem.End{Reason: problem.Replaced}
+// endOfVersion returns why a version is no longer suspected.
+func (m *Moment) endOfVersion(old *Version, cleared problem.EndReason) problem.End {
+	c, v := m.live(old.Publication)
+	if v == nil || v.Number != old.Number {
+		return problem.End{Reason: problem.Replaced}
 	}
 	if r := m.resolution(c, v); r != nil {
-		return &problem.End{Reason: problem.Resolved, By: r.By}
+		return problem.End{Reason: problem.Resolved, By: r.By}
 	}
-	return nil
+	if cleared == problem.Recovered && !c.IsRecent(m.Now) {
+		return problem.End{Reason: problem.Forgotten} // its listeners are no longer followed
+	}
+	return problem.End{Reason: cleared}
 }
 
 // resolution returns the last resolution of the publication that v belongs to, or nil.
