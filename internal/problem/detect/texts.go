@@ -85,7 +85,7 @@ func (m *Monitor) appendIncident(list []problem.Problem, in *judge.Incident, ent
 		p.Summary = summaryOf(asService(name), e, in.Lost, in.Size)
 		p.AppSummary = summaryOfApplication(in.App, e, in.Lost, in.Size)
 		p.Cause = problem.Join(m.causeOf(in.App, e), describeRepeats(in))
-		if e.State == judge.Dropped {
+		if e.State == judge.InterfaceDropped {
 			p.AppSummary = summaryOfDropped(in)
 		}
 		p.Advice = adviceOf(e)
@@ -99,7 +99,7 @@ func (m *Monitor) appendIncident(list []problem.Problem, in *judge.Incident, ent
 func summaryOfDropped(in *judge.Incident) problem.Text {
 	var names []string
 	for _, e := range in.Entries {
-		if e.State == judge.Dropped {
+		if e.State == judge.InterfaceDropped {
 			names = append(names, e.Service)
 		}
 	}
@@ -127,19 +127,19 @@ func summaryOf(subject problem.Text, e *judge.Entry, lost, size int) problem.Tex
 		return problem.Textf("%s has lost %d of %d processes.", "%[1]s 的 %[3]d 个进程减少了 %[2]d 个。", subject, lost, size)
 	case e.State == judge.Degraded:
 		return problem.Textf("%s is degraded: %d of %d processes have failed.", "%[1]s 部分不可用：%[3]d 个进程中有 %[2]d 个故障。", subject, lost, size)
-	case e.State == judge.Gone && !e.Last.IsLoss():
+	case e.State == judge.AllLost && !e.Last.IsLoss():
 		return problem.Textf("%s is down: %d processes are lost, and the others are stopped.", "%s 不可用：%d 个进程已丢失，其余已停止。", subject, lost)
-	case e.State == judge.Gone:
+	case e.State == judge.AllLost:
 		return problem.Textf("%s is down: all %d processes are lost.", "%s 不可用：全部 %d 个进程都已丢失。", subject, lost)
-	case e.State == judge.Dropped:
+	case e.State == judge.InterfaceDropped:
 		return problem.Textf("%s is no longer provided.", "%s 已不再被提供。", subject)
-	case e.State == judge.Elsewhere:
+	case e.State == judge.ServedElsewhere:
 		return problem.Textf("%s is down here%s, and is served by the site %s.", "%s %s在本站点不可用，目前由站点 %s 提供。", subject, where, e.Site)
 	case e.IsMarked:
 		return problem.Textf("%s is down: it must run, and has no available process.", "%s 不可用：它被标记为必须运行，但没有可用进程。", subject)
 	case !e.HasCallers:
 		return problem.Textf("%s is down%s: it has no available instance, and its callers have gone too.", "%s %s不可用：没有可用实例，其调用方也已离开。", subject, where)
-	case e.State == judge.Halted:
+	case e.State == judge.EmptyAfterStop:
 		return problem.Textf("%s is down%s: it has no available instance, but still has callers.", "%s %s不可用：没有可用实例，但仍有调用方。", subject, where)
 	case e.IsPartial:
 		return problem.Textf("%s is down%s: callers that ask for it get no instance.", "%s %s不可用：指定该集群的调用方获取不到任何实例。", subject, where)
@@ -151,7 +151,7 @@ func (m *Monitor) causeOf(app application.Key, e *judge.Entry) problem.Text {
 	d := e.Last
 	var cause problem.Text
 	switch {
-	case e.State == judge.Dropped:
+	case e.State == judge.InterfaceDropped:
 		return problem.Textf("The newer processes of %s do not register the interface, but consumers have subscribed to it. Dubbo consumers subscribe even if they never call.",
 			"应用 %s 的新进程没有注册该接口，但有消费者订阅过它。Dubbo 消费者即使从不调用也会订阅。", app.Name)
 	case d.How == judge.Absent:
@@ -199,7 +199,7 @@ func adviceOf(e *judge.Entry) problem.Text {
 	case e.State == judge.Degraded:
 		return problem.Textf("Check their logs, machines and network, and whether the other processes can take the load. If the smaller size is intended, resolve the problem.",
 			"请检查它们的日志、机器和网络，并确认其余进程能否承受负载。如果缩容是有意的，请将该问题标记为符合预期。")
-	case e.State == judge.Dropped:
+	case e.State == judge.InterfaceDropped:
 		return problem.Textf("Deploy a version that provides it. If the subscribers no longer call it, resolve the problem.",
 			"请部署提供该接口的版本。如果订阅者已不再调用它，请将该问题标记为符合预期。")
 	case !d.Removed && (d.How == judge.Stopped || d.How == judge.Deregistered):
@@ -235,7 +235,7 @@ func (m *Monitor) pendingNote(note *judge.Note, e *judge.Entry) problem.Problem 
 	p.Incident = note.App.String()
 	p.Since = time.UnixMilli(note.Since)
 	p.Summary = summaryOf(asService(name), e, note.Lost, note.Size)
-	if e.State != judge.Dropped {
+	if e.State != judge.InterfaceDropped {
 		p.AppSummary = summaryOfApplication(note.App, e, note.Lost, note.Size)
 	}
 	p.Cause = problem.Textf("This becomes a warning if no new process comes for a minute.", "如果一分钟内没有新进程加入，将升级为警告。")

@@ -9,9 +9,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
-// lookalikes has the listeners with one IP address and name. The server cannot tell them apart, so a new one
+// sameClient has the listeners with one IP address and name. The server cannot tell them apart, so a new one
 // may be an old one with a new connection.
-type lookalikes struct {
+type sameClient struct {
 	fetchers  []*Listen // changed to the content while they ran
 	newcomers []*Listen // started with the content, or came from another member
 	stranded  []*Listen // were last seen with other content, at a member that is lost
@@ -39,7 +39,7 @@ func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 	}
 	began := t.Version.Published - clockSlack
 	listens := j.listensSince(w, began)
-	var s lookalikes
+	var s sameClient
 	for i, l := range listens {
 		switch {
 		case l.MD5 == v.MD5 && l.Since >= began && l.Changed:
@@ -56,15 +56,15 @@ func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 			}
 		}
 		if i+1 == len(listens) || listens[i+1].IP != l.IP || listens[i+1].App != l.App {
-			n.countLookalikes(&s)
-			s = lookalikes{fetchers: s.fetchers[:0], newcomers: s.newcomers[:0], stranded: s.stranded[:0]}
+			n.countSameClient(&s)
+			s = sameClient{fetchers: s.fetchers[:0], newcomers: s.newcomers[:0], stranded: s.stranded[:0]}
 		}
 	}
 	n.conclude(j.resolution(c, v) != nil)
 	return t
 }
 
-// listensSince returns the listens that had not gone before a time. Lookalikes are next to
+// listensSince returns the listens that had not gone before a time. Those of one [sameClient] are next to
 // each other.
 func (j *Judge) listensSince(w *watch, since int64) (listens []*Listen) {
 	for _, l := range w.listens {
@@ -91,7 +91,7 @@ func (n *counter) group(name string) *Group {
 	return g
 }
 
-func (n *counter) countLookalikes(s *lookalikes) {
+func (n *counter) countSameClient(s *sameClient) {
 	// A lost member has probably delivered the content, unless its client has come to another one for it.
 	for _, l := range s.stranded[min(len(s.fetchers), len(s.stranded)):] {
 		assumed := *l
@@ -129,7 +129,7 @@ func wasThere(inst *instance, l *Listen) bool {
 
 // countFetcher counts a client that changed to the content while it ran. It has failed if an instance
 // has left with it, or if it has stopped listening and not come back.
-func (n *counter) countFetcher(l *Listen, s *lookalikes) {
+func (n *counter) countFetcher(l *Listen, s *sameClient) {
 	name, basis := application.OfClient(n.client(l))
 	gone := n.goneAt(l)
 	// A client that goes on listening may deregister and register again, as some versions of Spring do.
@@ -164,7 +164,7 @@ func (n *counter) countFetcher(l *Listen, s *lookalikes) {
 }
 
 // countGone counts a client that has stopped listening, although no instance has left with it.
-func (n *counter) countGone(l *Listen, s *lookalikes, g *Group, hasInstance bool) {
+func (n *counter) countGone(l *Listen, s *sameClient, g *Group, hasInstance bool) {
 	last := l
 	for next := n.successor(last, s); next != nil; next = n.successor(last, s) {
 		last = next
@@ -184,7 +184,7 @@ func (n *counter) countGone(l *Listen, s *lookalikes, g *Group, hasInstance bool
 
 // successor removes and returns the newcomer that is the same client as a listener that has gone. It
 // returns nil if there is none.
-func (n *counter) successor(l *Listen, s *lookalikes) *Listen {
+func (n *counter) successor(l *Listen, s *sameClient) *Listen {
 	gone := n.goneAt(l)
 	i := slices.IndexFunc(s.newcomers, func(next *Listen) bool {
 		wasSentAway := !l.hasLeft()
@@ -267,7 +267,7 @@ func (n *counter) conclude(isResolved bool) {
 
 // mainService returns the service that stands for the application: the one with its name, or else the first.
 func (a *app) mainService() string {
-	if len(a.Provides) == 0 || slices.ContainsFunc(a.Provides, func(p *provision) bool { return p.Service == a.Key.Name }) {
+	if len(a.Provides) == 0 || slices.ContainsFunc(a.Provides, func(p *providedService) bool { return p.Service == a.Key.Name }) {
 		return a.Key.Name
 	}
 	return a.Provides[0].Service

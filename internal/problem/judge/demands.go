@@ -118,9 +118,9 @@ func (j *Judge) IsOwn(d *Demand) bool {
 func (j *Judge) isOwn(svc *service, c Caller, at int64) bool {
 	if c.Connection != 0 {
 		inst := j.clients[c.Connection]
-		return inst != nil && inst.app.provisionOf(svc) != nil
+		return inst != nil && inst.app.provided(svc) != nil
 	}
-	return slices.ContainsFunc(j.hosts.at(c.IP), func(inst *instance) bool { return inst.ranAt(at) && inst.app.provisionOf(svc) != nil })
+	return slices.ContainsFunc(j.hosts.at(c.IP), func(inst *instance) bool { return inst.ranAt(at) && inst.app.provided(svc) != nil })
 }
 
 // dropOwnDemands forgets the callers that have turned out to be providers. They subscribe first.

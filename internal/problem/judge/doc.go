@@ -35,7 +35,7 @@
 //	0:05   an old instance deregisters      4   0          a stop is no loss
 //	5:00   two instances time out           2   2          a shortage: 2 of 4 are lost
 //	6:00   no new instance has come         2   2          an incident opens as Degraded
-//	7:00   the other two time out           0   4          Down: the caller's list is empty
+//	7:00   the other two time out           0   4          EmptyAfterLoss: the caller's list is empty
 //	8:00   four new instances start         4   0          the incident is recovering
 //	10:00  they have stayed                 4   0          the incident ends
 package judge

@@ -42,7 +42,7 @@ func (j *Judge) sweep() {
 	for _, a := range j.apps {
 		j.sweepInstances(a, isCrowded)
 		j.sweepUses(a)
-		isRemembered := func(p *provision) bool { return j.Now-p.Departed <= emptyRetention }
+		isRemembered := func(p *providedService) bool { return j.Now-p.Departed <= emptyRetention }
 		if len(a.Instances) == 0 && a.Incident == nil && !j.isMarked(a) && !slices.ContainsFunc(a.Provides, isRemembered) {
 			j.forgetApp(a) // others may provide its services now
 		}
@@ -52,7 +52,7 @@ func (j *Judge) sweep() {
 		if !svc.hasRegistrations() {
 			empty = append(empty, svc)
 		}
-		if !slices.ContainsFunc(svc.providers, func(p *provision) bool { return p.app.Incident != nil }) {
+		if !slices.ContainsFunc(svc.providers, func(p *providedService) bool { return p.app.Incident != nil }) {
 			j.sweepLists(svc)
 		}
 	}
@@ -131,7 +131,7 @@ func (j *Judge) isAbandoned(svc *service, isCrowded bool) bool {
 	if isCrowded {
 		retention = sweepEvery
 	}
-	return !slices.ContainsFunc(svc.providers, func(p *provision) bool { return p.app.Incident != nil || j.Now-p.Departed <= retention })
+	return !slices.ContainsFunc(svc.providers, func(p *providedService) bool { return p.app.Incident != nil || j.Now-p.Departed <= retention })
 }
 
 // forgetService forgets a service without registrations, and the applications that have no other.
@@ -145,7 +145,7 @@ func (j *Judge) forgetService(svc *service, end problem.End) {
 			}
 			return nil
 		})
-		a.Provides = slices.DeleteFunc(a.Provides, func(other *provision) bool { return other == p })
+		a.Provides = slices.DeleteFunc(a.Provides, func(other *providedService) bool { return other == p })
 		if len(a.Provides) == 0 && !j.isMarked(a) {
 			j.forgetApp(a)
 		}
@@ -154,7 +154,7 @@ func (j *Judge) forgetService(svc *service, end problem.End) {
 
 func (j *Judge) forgetApp(a *app) {
 	for _, p := range a.Provides {
-		p.service.providers = slices.DeleteFunc(p.service.providers, func(other *provision) bool { return other == p })
+		p.service.providers = slices.DeleteFunc(p.service.providers, func(other *providedService) bool { return other == p })
 	}
 	for _, inst := range a.Instances {
 		j.unindex(inst)

@@ -63,7 +63,7 @@ type Entry struct {
 	// Clusters names the empty list. IsPartial is true if other clusters have available instances.
 	Clusters  string `json:"clusters,omitempty"`
 	IsPartial bool   `json:"partial,omitempty"`
-	// Site serves the list, if the state is [Elsewhere].
+	// Site serves the list, if the state is [ServedElsewhere].
 	Site string     `json:"site,omitempty"`
 	Last *Departure `json:"last"`
 	// HasCallers is true if the list still has callers. IsMarked is true if the mark "must run" stands in for them.
@@ -79,7 +79,7 @@ type Entry struct {
 }
 
 // isOfList reports whether the entry is about a list, and not about the whole application.
-func (e *Entry) isOfList() bool { return e.State != Degraded && e.State != Gone && !e.IsMarked }
+func (e *Entry) isOfList() bool { return e.State != Degraded && e.State != AllLost && !e.IsMarked }
 
 // End says why an entry, a suspect or an alarm has ended.
 type End struct {
@@ -118,92 +118,92 @@ func (in *Incident) byService() map[string]*Entry {
 }
 
 // updateIncident opens, continues or ends the incident. found has the services that are bad now.
-func (t *trial) updateIncident(found []Entry, elapsed int64) {
-	a := t.app
+func (ev *evaluation) updateIncident(found []Entry, elapsed int64) {
+	a := ev.app
 	if a.Incident == nil && len(found) == 0 {
 		return
 	}
 	if a.Incident == nil {
-		a.Incident = &Incident{App: a.Key, Since: t.beginningOf(&found[0]), Recovering: true}
-		t.revision++
+		a.Incident = &Incident{App: a.Key, Since: ev.beginningOf(&found[0]), Recovering: true}
+		ev.revision++
 	}
 	in := a.Incident
-	in.Since = min(in.Since, t.Now) // the clock may have been set back
+	in.Since = min(in.Since, ev.Now) // the clock may have been set back
 	for _, e := range in.Entries {
 		e.Recovering = true
-		e.LastBad = min(e.LastBad, t.Now)
+		e.LastBad = min(e.LastBad, ev.Now)
 	}
 	for _, next := range found {
-		next.LastBad = t.Now
-		e := t.open[next.Service]
+		next.LastBad = ev.Now
+		e := ev.open[next.Service]
 		if e == nil {
 			in.Entries = append(in.Entries, &next)
 			continue
 		}
 		if e.State.IsDown() != next.State.IsDown() {
-			t.endEntry(a, e, problem.End{Reason: problem.Replaced})
+			ev.endEntry(a, e, problem.End{Reason: problem.Replaced})
 		}
 		*e = next
 	}
 	if len(found) > 0 {
-		t.noteBad(slices.MaxFunc(found, compareEntries), elapsed)
+		ev.noteBad(slices.MaxFunc(found, compareEntries), elapsed)
 	}
 	in.Recovering = len(found) == 0
-	in.Up = t.size.up
+	in.Up = ev.size.up
 	ending := in.Ending
 	in.Ending = nil
-	t.endEntries(a, func(e *Entry) *problem.End { return t.endOf(e, ending) })
-	if a.Incident != nil && t.isDeserted(a) {
-		t.forgetIncident(a)
+	ev.endEntries(a, func(e *Entry) *problem.End { return ev.endOf(e, ending) })
+	if a.Incident != nil && ev.isDeserted(a) {
+		ev.forgetIncident(a)
 	}
 }
 
 // beginningOf returns when the state of an entry began.
-func (t *trial) beginningOf(e *Entry) int64 {
+func (ev *evaluation) beginningOf(e *Entry) int64 {
 	switch {
-	case e.State == Degraded || e.State == Gone:
-		return t.size.first.At
-	case e.Last.IsLoss() || e.State == Dropped:
+	case e.State == Degraded || e.State == AllLost:
+		return ev.size.first.At
+	case e.Last.IsLoss() || e.State == InterfaceDropped:
 		return e.Last.At
 	}
-	return t.Now - t.untoldWait(e)
+	return ev.Now - ev.untoldWait(e)
 }
 
 // untoldWait returns how long the callers of an entry have waited. It leaves out the time of a problem that has ended,
 // which counts only for the severity.
-func (t *trial) untoldWait(e *Entry) int64 {
-	if e.Last.At-t.app.RecoveredAt < sumTime {
-		return min(e.waited, t.Now-e.Last.At)
+func (ev *evaluation) untoldWait(e *Entry) int64 {
+	if e.Last.At-ev.app.RecoveredAt < sumTime {
+		return min(e.waited, ev.Now-e.Last.At)
 	}
 	return e.waited
 }
 
 // noteBad records a round in which services are bad.
-func (t *trial) noteBad(worst Entry, elapsed int64) {
-	a := t.app
+func (ev *evaluation) noteBad(worst Entry, elapsed int64) {
+	a := ev.app
 	in := a.Incident
 	switch wasDown := !in.Recovering && in.State.IsDown(); {
 	case !worst.State.IsDown():
 	case wasDown:
 		in.DownTime += elapsed
 	case worst.Last.IsLoss():
-		in.DownTime += t.Now - worst.Last.At
+		in.DownTime += ev.Now - worst.Last.At
 	default:
-		in.DownTime = max(in.DownTime, t.untoldWait(&worst))
+		in.DownTime = max(in.DownTime, ev.untoldWait(&worst))
 	}
 	if in.Recovering && worst.State.IsDown() || in.Failures == 0 {
 		in.Failures++
 	}
-	in.BadTime += max(t.Now-cmp.Or(in.LastBad, max(t.Now-elapsed, worst.Last.At)), 1)
-	in.LastBad = t.Now
-	if !worst.Last.IsLoss() || worst.Severity == problem.Warning && worst.State != Elsewhere {
+	in.BadTime += max(ev.Now-cmp.Or(in.LastBad, max(ev.Now-elapsed, worst.Last.At)), 1)
+	in.LastBad = ev.Now
+	if !worst.Last.IsLoss() || worst.Severity == problem.Warning && worst.State != ServedElsewhere {
 		in.BadTime = max(in.BadTime, waitTime) // these states begin only after waitTime
 	}
 	in.State = worst.State
 	in.Severity = worst.Severity
 	in.Last = worst.Last
-	in.Lost = t.size.lost
-	in.Size = t.size.lost + t.size.up
+	in.Lost = ev.size.lost
+	in.Size = ev.size.lost + ev.size.up
 	in.Cluster = worst.Last.Cluster
 	for _, inst := range a.Instances {
 		isStoppedToo := !worst.Last.IsLoss() && inst.Left != nil && worst.Last.At-inst.Left.At <= waitTime
@@ -231,23 +231,23 @@ func (in *Incident) isSendable() bool {
 }
 
 // endOf returns why an entry ends now, or nil if it goes on.
-func (t *trial) endOf(e *Entry, ending *problem.End) *problem.End {
+func (ev *evaluation) endOf(e *Entry, ending *problem.End) *problem.End {
 	if !e.Recovering {
 		return nil
 	}
-	a := t.app
+	a := ev.app
 	isServed := a.up > 0
-	if svc := t.services[a.serviceKey(e.Service)]; svc != nil && e.isOfList() {
+	if svc := ev.services[a.serviceKey(e.Service)]; svc != nil && e.isOfList() {
 		isServed = svc.list(e.Clusters).served
 	}
 	switch {
-	case e.IsMarked && !t.isMarked(a) && !isServed:
+	case e.IsMarked && !ev.isMarked(a) && !isServed:
 		return &problem.End{Reason: problem.Resolved}
-	case !e.isOfList() && ending != nil && !t.size.isHalf():
+	case !e.isOfList() && ending != nil && !ev.size.isHalf():
 		return ending
-	case t.Now-e.LastBad < recoverTime:
+	case ev.Now-e.LastBad < recoverTime:
 		return nil
-	case t.size.isHalf() && a.Incident.Recovering:
+	case ev.size.isHalf() && a.Incident.Recovering:
 		return nil // new instances come, but half are still missing
 	case !isServed:
 		return &problem.End{Reason: problem.Forgotten} // it came back and was then stopped, or nobody needs it

@@ -12,8 +12,8 @@ const youngTime = minute
 
 // app is what is known about an application. There may be many, so the order of the fields leaves no padding.
 type app struct {
-	Key      application.Key `json:"key"`
-	Provides []*provision    `json:"provides"`
+	Key      application.Key    `json:"key"`
+	Provides []*providedService `json:"provides"`
 	// Instances has the registered instances, the missing ones, and those that have left lately.
 	Instances byAddress `json:"instances,omitempty"`
 	Configs   []use     `json:"configs,omitempty"`

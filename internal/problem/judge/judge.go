@@ -139,8 +139,8 @@ func (j *Judge) Round(m Moment) Result {
 			continue
 		}
 		suspects := j.suspectsOf(a, evidence[a])
-		t := trial{Judge: j, app: a, size: j.updateShortage(a), open: a.Incident.byService(), hasSuspect: len(suspects) > 0, isHeld: held[a.Key]}
-		note := t.run(elapsed)
+		ev := evaluation{Judge: j, app: a, size: j.updateShortage(a), open: a.Incident.byService(), hasSuspect: len(suspects) > 0, isHeld: held[a.Key]}
+		note := ev.run(elapsed)
 		switch {
 		case a.Incident != nil:
 			j.nameCauses(a, suspects)
@@ -158,20 +158,20 @@ func (j *Judge) Round(m Moment) Result {
 }
 
 // run updates the incident of the application, and returns what is not due yet.
-func (t *trial) run(elapsed int64) Note {
-	a := t.app
-	note := Note{App: a.Key, Lost: t.size.lost, Size: t.size.lost + t.size.up}
+func (ev *evaluation) run(elapsed int64) Note {
+	a := ev.app
+	note := Note{App: a.Key, Lost: ev.size.lost, Size: ev.size.lost + ev.size.up}
 	var due []Entry
-	for _, e := range t.findEntries() {
+	for _, e := range ev.findEntries() {
 		if e.Severity == problem.Note {
 			note.Entries = append(note.Entries, e)
-			note.Since = t.beginningOf(&e)
+			note.Since = ev.beginningOf(&e)
 		} else {
 			due = append(due, e)
 		}
 	}
-	t.updateIncident(due, elapsed)
-	hasEmptyCluster := slices.ContainsFunc(a.Provides, func(p *provision) bool { return p.service.hasEmptyCluster() })
+	ev.updateIncident(due, elapsed)
+	hasEmptyCluster := slices.ContainsFunc(a.Provides, func(p *providedService) bool { return p.service.hasEmptyCluster() })
 	a.needsRound = a.Incident != nil || hasEmptyCluster || a.Shortage != nil
 	return note
 }

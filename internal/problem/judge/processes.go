@@ -47,7 +47,7 @@ func (j *Judge) processes(instances []*instance) (processes [][]*instance) {
 }
 
 // noteDubbo records that Dubbo has registered a service at a port. One flag for each instance would take more memory.
-func (p *provision) noteDubbo(port int32) {
+func (p *providedService) noteDubbo(port int32) {
 	p.IsDubbo = true
 	if ports := p.app.DubboPorts; !slices.Contains(ports, port) {
 		p.app.DubboPorts = append(ports[max(len(ports)+1-maxDubboPorts, 0):], port)
@@ -56,28 +56,28 @@ func (p *provision) noteDubbo(port int32) {
 
 // providerOf returns the link between a service and the application of a registration, or nil if there are too many
 // applications. old is the instance that has the registration so far, or nil.
-func (j *Judge) providerOf(part *application.Part, svc *service, old *instance, at int64) *provision {
+func (j *Judge) providerOf(part *application.Part, svc *service, old *instance, at int64) *providedService {
 	if part.App.Name != svc.Key.Name {
-		return j.provision(part.App, svc, at)
+		return j.provide(part.App, svc, at)
 	}
 	if old != nil {
-		if p := old.app.provisionOf(svc); p.IsAdopted {
+		if p := old.app.provided(svc); p.IsAdopted {
 			return p
 		}
 	}
 	for _, other := range j.hosts.at(part.IP) {
 		if j.overrules(other, part, svc.Key.Name) {
-			p := j.provision(other.app.Key, svc, at)
+			p := j.provide(other.app.Key, svc, at)
 			p.IsAdopted = true
 			return p
 		}
 	}
-	return j.provision(part.App, svc, at)
+	return j.provide(part.App, svc, at)
 }
 
 // isNamed reports whether instances name the application in their metadata. Otherwise it has only the service of its name.
 func (a *app) isNamed() bool {
-	return slices.ContainsFunc(a.Provides, func(p *provision) bool { return p.Service != a.Key.Name })
+	return slices.ContainsFunc(a.Provides, func(p *providedService) bool { return p.Service != a.Key.Name })
 }
 
 // overrules reports whether a registration in a service takes the application of another instance of its client.

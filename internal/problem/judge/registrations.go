@@ -127,7 +127,7 @@ func (j *Judge) addAvailable(r registration, inst *instance, at int64) {
 
 // removeAvailable counts a registration of an instance that is no longer available.
 func (j *Judge) removeAvailable(r registration, inst *instance, d Departure) {
-	inst.app.provisionOf(r.service).Departed = d.At
+	inst.app.provided(r.service).Departed = d.At
 	if len(r.cluster.available) == 0 {
 		r.cluster.markEmpty(inst.app, &d)
 	}

@@ -35,7 +35,7 @@ func (j *Judge) completeRelease4(a *app) {
 			in.DownTime = max(in.DownTime, down)
 		}
 		svc := j.services[a.serviceKey(e.Service)]
-		if svc == nil || e.State != Halted {
+		if svc == nil || e.State != EmptyAfterStop {
 			continue
 		}
 		for i := range svc.Demands {
@@ -49,7 +49,7 @@ func (j *Judge) completeRelease4(a *app) {
 }
 
 func severityInRelease4(s State) problem.Severity {
-	if s >= Gone {
+	if s >= AllLost {
 		return problem.Critical
 	}
 	return problem.Warning

@@ -24,18 +24,18 @@ type State int
 
 // The states.
 const (
-	// Dropped is like Halted, for a Dubbo interface that its application has gone on without.
-	Dropped State = -1
+	// InterfaceDropped is like EmptyAfterStop, for a Dubbo interface that its application has gone on without.
+	InterfaceDropped State = -1
 	// Degraded means that half of the processes of the application are lost, and no new ones come.
 	Degraded State = iota
-	// Halted means that a needed list is empty after stops.
-	Halted
-	// Elsewhere means that a needed list is empty, and another site serves it.
-	Elsewhere
-	// Gone means that all processes of an application without callers are lost.
-	Gone
-	// Down means that a needed list is empty after a loss.
-	Down
+	// EmptyAfterStop means that a needed list is empty after stops.
+	EmptyAfterStop
+	// ServedElsewhere means that a needed list is empty, and another site serves it.
+	ServedElsewhere
+	// AllLost means that all processes of an application without callers are lost.
+	AllLost
+	// EmptyAfterLoss means that a needed list is empty after a loss.
+	EmptyAfterLoss
 )
 
 // IsDown reports whether the state is one without an available instance.
@@ -46,8 +46,8 @@ func compareEntries(a, b Entry) int {
 	return cmp.Or(cmp.Compare(b.Severity.Rank(), a.Severity.Rank()), cmp.Compare(a.State, b.State))
 }
 
-// trial has what the rules need to judge one application in one round.
-type trial struct {
+// evaluation has what the rules need to judge one application in one round.
+type evaluation struct {
 	*Judge
 	app  *app
 	size size
@@ -60,17 +60,17 @@ type trial struct {
 }
 
 // findEntries returns the services that are bad now. An entry is a note if its time has not come yet.
-func (t *trial) findEntries() []Entry {
+func (ev *evaluation) findEntries() []Entry {
 	var found []Entry
-	for _, p := range t.app.Provides {
-		if e, ok := t.judgeService(p); ok {
+	for _, p := range ev.app.Provides {
+		if e, ok := ev.judgeService(p); ok {
 			found = append(found, e)
 		}
 	}
-	ofMark := t.judgeMark()
+	ofMark := ev.judgeMark()
 	found = worse(found, ofMark)
-	ofSize := t.judgeSize()
-	if slices.ContainsFunc(found, func(e Entry) bool { return e.State == Elsewhere }) {
+	ofSize := ev.judgeSize()
+	if slices.ContainsFunc(found, func(e Entry) bool { return e.State == ServedElsewhere }) {
 		return found
 	}
 	return worse(found, ofSize)
@@ -85,19 +85,19 @@ func worse(a, b []Entry) []Entry {
 }
 
 // judgeService returns the worst entry among the empty lists of a service whose last provider was the application.
-func (t *trial) judgeService(p *provision) (worst Entry, ok bool) {
+func (ev *evaluation) judgeService(p *providedService) (worst Entry, ok bool) {
 	for i := range p.service.Demands {
 		d := &p.service.Demands[i]
 		l := p.service.list(d.Clusters)
-		if l.last == nil || l.app != t.app.Key.Name {
+		if l.last == nil || l.app != ev.app.Key.Name {
 			continue
 		}
-		e := Entry{Service: p.Service, Clusters: d.Clusters, IsPartial: p.service.list("").served, Site: l.site, Last: l.last, HasCallers: d.hasCallers(t.Now)}
-		e.HasProcess = t.app.up > 0
-		isDropped := t.hasDropped(p, l.last)
-		t.judgeList(&e, d, l.last.IsLoss() && !isDropped)
-		if isDropped && e.State == Halted {
-			e.State = Dropped
+		e := Entry{Service: p.Service, Clusters: d.Clusters, IsPartial: p.service.list("").served, Site: l.site, Last: l.last, HasCallers: d.hasCallers(ev.Now)}
+		e.HasProcess = ev.app.up > 0
+		isDropped := ev.hasDropped(p, l.last)
+		ev.judgeList(&e, d, l.last.IsLoss() && !isDropped)
+		if isDropped && e.State == EmptyAfterStop {
+			e.State = InterfaceDropped
 		}
 		if isDropped && e.Severity == problem.Critical {
 			e.Severity = problem.Warning // Dubbo consumers subscribe even if they never call
@@ -113,38 +113,38 @@ func (t *trial) judgeService(p *provision) (worst Entry, ok bool) {
 }
 
 // judgeList applies the rules for an empty list to e. It leaves the state 0 if the list is not needed.
-func (t *trial) judgeList(e *Entry, d *demand, isLoss bool) {
-	before := t.openEntry(e)
-	wasHalted := before != nil && !before.Recovering && before.IsMarked == e.IsMarked
+func (ev *evaluation) judgeList(e *Entry, d *demand, isLoss bool) {
+	before := ev.openEntry(e)
+	wasEmpty := before != nil && !before.Recovering && before.IsMarked == e.IsMarked
 	hasAsked := d.At >= e.Last.At && e.HasCallers
-	e.waited = d.waited(t.Now, e.Last)
+	e.waited = d.waited(ev.Now, e.Last)
 	switch {
-	case before == nil && t.mayReconnect(e.Last):
+	case before == nil && ev.mayReconnect(e.Last):
 		return
 	case isLoss && (before != nil || d.At >= e.Last.At-demandWindow):
-		e.State = Down
+		e.State = EmptyAfterLoss
 		e.Severity = problem.Critical
-	case isLoss, !hasAsked && !wasHalted:
+	case isLoss, !hasAsked && !wasEmpty:
 		return
-	case e.waited >= criticalTime, e.waited >= waitTime && t.hasSuspect, before != nil && before.Severity == problem.Critical:
-		e.State = Halted
+	case e.waited >= criticalTime, e.waited >= waitTime && ev.hasSuspect, before != nil && before.Severity == problem.Critical:
+		e.State = EmptyAfterStop
 		e.Severity = problem.Critical
 	case e.waited >= waitTime, before != nil:
-		e.State = Halted
+		e.State = EmptyAfterStop
 		e.Severity = problem.Warning
 	default:
-		e.State = Halted
+		e.State = EmptyAfterStop
 		e.Severity = problem.Note
 	}
 	if e.Site != "" && e.Severity != problem.Note {
-		e.State = Elsewhere
+		e.State = ServedElsewhere
 		e.Severity = problem.Warning
 	}
 }
 
 // openEntry returns the entry that the incident has for the empty list of e, or nil.
-func (t *trial) openEntry(e *Entry) *Entry {
-	before := t.open[e.Service]
+func (ev *evaluation) openEntry(e *Entry) *Entry {
+	before := ev.open[e.Service]
 	if before == nil || before.Clusters != e.Clusters || before.State == Degraded {
 		return nil
 	}
@@ -152,31 +152,31 @@ func (t *trial) openEntry(e *Entry) *Entry {
 }
 
 // hasDropped reports whether the application has gone on without a service of Dubbo, which last has emptied.
-func (t *trial) hasDropped(p *provision, last *Departure) bool {
-	a := t.app
+func (ev *evaluation) hasDropped(p *providedService, last *Departure) bool {
+	a := ev.app
 	hasGoneOn := a.up > 0 || a.Last != nil && a.Last.At-last.At > waitTime
 	return p.IsDubbo && hasGoneOn && !p.service.hasRegistrations()
 }
 
 // judgeMark returns the entries of an application that must run and has no process. The mark is like a caller that
 // never leaves.
-func (t *trial) judgeMark() (found []Entry) {
-	a := t.app
-	markedAt, isMarked := t.MustRun[a.Key]
+func (ev *evaluation) judgeMark() (found []Entry) {
+	a := ev.app
+	markedAt, isMarked := ev.MustRun[a.Key]
 	if !isMarked || a.up > 0 || a.AcceptedAt >= markedAt {
 		return nil
 	}
 	if a.Last == nil {
-		a.Last = &Departure{How: Absent, At: t.Now}
+		a.Last = &Departure{How: Absent, At: ev.Now}
 	}
 	a.Mark = cmp.Or(a.Mark, &demand{})
-	a.Mark.advance(&Demand{At: t.Now, Caller: Caller{Since: max(markedAt, 1)}}, a.Last)
+	a.Mark.advance(&Demand{At: ev.Now, Caller: Caller{Since: max(markedAt, 1)}}, a.Last)
 	for _, name := range a.servicesSince(a.Last) {
 		e := Entry{Service: name, Last: a.Last, IsMarked: true, HasCallers: true}
-		if svc := t.services[a.serviceKey(name)]; svc != nil {
+		if svc := ev.services[a.serviceKey(name)]; svc != nil {
 			e.Site = svc.list("").site
 		}
-		t.judgeList(&e, a.Mark, a.Last.IsLoss())
+		ev.judgeList(&e, a.Mark, a.Last.IsLoss())
 		if e.State != 0 {
 			found = append(found, e)
 		}
@@ -186,23 +186,23 @@ func (t *trial) judgeMark() (found []Entry) {
 
 // judgeSize returns the entries of an application that has lost half of its processes. If the brake holds one of its
 // services, they do not wait. Otherwise the end of the warning about the brake would look like a recovery.
-func (t *trial) judgeSize() (found []Entry) {
-	a, s := t.app, &t.size
+func (ev *evaluation) judgeSize() (found []Entry) {
+	a, s := ev.app, &ev.size
 	if !s.isHalf() {
 		return nil
 	}
 	isContinued := a.Incident != nil && (a.up == 0 || a.Incident.State == Degraded && !a.Incident.Recovering)
-	isNew := func(inst *instance) bool { return inst.Up && inst.uptime(t.Now) < youngTime }
-	isDue := isContinued || t.isHeld || t.Now-a.Shortage.HalfSince >= waitTime && !slices.ContainsFunc(a.Instances, isNew)
+	isNew := func(inst *instance) bool { return inst.Up && inst.uptime(ev.Now) < youngTime }
+	isDue := isContinued || ev.isHeld || ev.Now-a.Shortage.HalfSince >= waitTime && !slices.ContainsFunc(a.Instances, isNew)
 	e := Entry{State: Degraded, Severity: problem.Warning, Last: cmp.Or(a.Last, s.last)}
 	switch {
 	case a.up == 0 && e.Last.IsLoss() && a.LongestUptime >= establishedTime:
-		e.State = Gone
+		e.State = AllLost
 		e.Severity = problem.Critical
 	case !isDue:
 		e.Severity = problem.Note
 	case a.up == 0:
-		e.State = Gone
+		e.State = AllLost
 	}
 	for _, name := range a.servicesSince(s.first) {
 		e.Service = name

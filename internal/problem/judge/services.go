@@ -18,7 +18,7 @@ type service struct {
 	// Demands has one entry for each list: each choice of clusters that callers have made.
 	Demands []demand `json:"demands,omitempty"`
 
-	providers    []*provision
+	providers    []*providedService
 	registeredAt int64 // when it last got a registration
 }
 
@@ -159,7 +159,7 @@ func (j *Judge) RecordOutage(key registry.ServiceKey, clusterName string, last *
 	if cl == nil {
 		return
 	}
-	if p := j.provision(application.Key(key), svc, last.At); p != nil {
+	if p := j.provide(application.Key(key), svc, last.At); p != nil {
 		p.Departed = last.At
 		cl.markEmpty(p.app, last)
 	}

@@ -6,8 +6,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/application"
 )
 
-// provision links an application to a service that it provides or has provided.
-type provision struct {
+// providedService links an application to a service that it provides or has provided.
+type providedService struct {
 	Service string `json:"service"`
 	// Departed is when a registration of the application has last left the service.
 	Departed int64 `json:"departed,omitempty"`
@@ -21,9 +21,9 @@ type provision struct {
 	service *service
 }
 
-// provision returns the link of an application to a service, and creates the link and the application
+// provide returns the link of an application to a service, and creates the link and the application
 // if necessary. It returns nil if there are too many applications.
-func (j *Judge) provision(key application.Key, svc *service, at int64) *provision {
+func (j *Judge) provide(key application.Key, svc *service, at int64) *providedService {
 	a := j.apps[key]
 	if a == nil {
 		if len(j.apps) >= maxApps {
@@ -35,17 +35,17 @@ func (j *Judge) provision(key application.Key, svc *service, at int64) *provisio
 		}
 		j.apps[a.Key] = a
 	}
-	if p := a.provisionOf(svc); p != nil {
+	if p := a.provided(svc); p != nil {
 		return p
 	}
-	p := &provision{Service: svc.Key.Name, app: a, service: svc}
+	p := &providedService{Service: svc.Key.Name, app: a, service: svc}
 	a.Provides = append(a.Provides, p)
 	svc.providers = append(svc.providers, p)
 	return p
 }
 
-// provisionOf returns the link to a service, or nil.
-func (a *app) provisionOf(svc *service) *provision {
+// provided returns the link to a service, or nil.
+func (a *app) provided(svc *service) *providedService {
 	shorter := a.Provides
 	if len(svc.providers) < len(shorter) {
 		shorter = svc.providers
