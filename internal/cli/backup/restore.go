@@ -121,7 +121,7 @@ func printRestored(w io.Writer, answer *opsv1.Restored) {
 		if section == "configs" {
 			section = "configurations"
 		}
-		fmt.Fprintf(w, "the backup is from a server that had no %s, so the present ones have stayed\n", table.Printable(section))
+		fmt.Fprintf(w, "the backup is from a server that had no %s, so the current ones were kept\n", table.Printable(section))
 	}
 	for _, note := range answer.Notes {
 		fmt.Fprintln(w, table.Printable(note))
@@ -163,6 +163,9 @@ func openBackup(ctx context.Context, c *remote.Client, source backups.Source) (b
 // every server has.
 func checkEmpty(ctx context.Context, c *remote.Client) error {
 	body, err := c.Do(ctx, http.MethodGet, remote.OperatorAPI+"/export", nil)
+	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Status == http.StatusServiceUnavailable {
+		return fmt.Errorf("a restore needs --yes, because the server may have data: %w", err)
+	}
 	if err != nil {
 		return err
 	}

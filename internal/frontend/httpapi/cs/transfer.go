@@ -58,7 +58,7 @@ func (c call) exported() ([]*catalog.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.sync(); err != nil { // an export is a backup, and must not be stale
+	if err := cmp.Or(c.sync(), c.Store.CheckHold()); err != nil { // an export is a backup, and must not be stale
 		return nil, err
 	} else if len(ids) > 0 {
 		return c.byIDs(auth.Read, ids)

@@ -87,6 +87,11 @@ func (a *API) sendState(x *httpd.Exchange, action, contentType string, write fun
 // export answers GET /rollcall/v1/export with the durable state, one JSON object a line.
 // If it fails after it has begun, the connection is closed before the end of the body.
 func (a *API) export(x *httpd.Exchange) (any, error) {
+	if a.cfg.Configs != nil {
+		if err := a.cfg.Configs.CheckHold(); err != nil {
+			return nil, err
+		}
+	}
 	return nil, a.sendState(x, "export", "application/x-ndjson", a.cfg.Durable.Export)
 }
 
