@@ -69,8 +69,8 @@ func downProblem(m *consensus.MemberStatus, err error) opsv1.MemberProblem {
 		"仅当它永远不会恢复时，才运行 `rollcall members remove ID`；如果多数投票节点已丢失，则运行 `rollcall members recover`。")
 	what := problem.Textf("it does not answer", "该节点没有响应。")
 	advice := problem.Join(problem.Textf("Check its process, its machine and the network to %s.", "请检查其进程、机器，以及到 %s 的网络。", m.Address), forGood)
-	start := problem.Join(problem.Textf("Start it with its data directory. If it stops again, its log has the reason.",
-		"请用原数据目录启动该节点。如果它再次退出，原因见其日志。"), forGood)
+	start := problem.Join(problem.Textf("Start it with its data directory, or with an empty one if its disk was reverted to a snapshot. If it stops again, its log has the reason.",
+		"请用原数据目录启动该节点；如果它的磁盘被回滚到了快照，则使用空目录。如果它再次退出，原因见其日志。"), forGood)
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		what = problem.Textf("nothing listens at %s", "%s 上没有进程在监听。", m.Address)

@@ -144,8 +144,8 @@ func (m *members) admits(id string, epoch uint64, run string) error {
 	case known.Removed:
 		return fmt.Errorf("%w: member %s was removed from the cluster; to add the server again, start it with an empty data directory", peer.ErrBanned, id)
 	case epoch < known.Epoch, epoch == known.Epoch && run != known.Run:
-		return fmt.Errorf("%w: member %s started with an old or copied data directory (it counts %d starts, the cluster %d); start it with an empty one",
-			peer.ErrBanned, id, epoch, known.Epoch)
+		return fmt.Errorf("%w: member %s started with an old or copied data directory, such as a reverted snapshot; "+
+			"move that directory away and start it with an empty one, and it copies the data from the cluster", peer.ErrBanned, id)
 	}
 	return nil
 }
