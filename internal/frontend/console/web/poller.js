@@ -2,9 +2,10 @@
 
 import { Figures } from './age.js'
 
-// A job is followed by a rest that is so many times as long. So it usually costs 1 % of a core.
-const usualRest = 100
-const longestRest = 60e3 // ms; a member that does not answer makes jobs slow, and must not freeze the page
+// After a job, the poller rests for a multiple of the job's duration, to spare a server with a large registry.
+const usualRest = 20
+// This limit is well below the age at which age.js warns, so that a rest never causes the warning.
+const longestRest = 8e3 // ms
 const urgentRest = 8
 const errorRest = 1e3 // ms
 
