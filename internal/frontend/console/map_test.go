@@ -37,11 +37,11 @@ func placesOnMap(p *tab, namespace, box string) string {
 	p.see("h1", "Clients")
 	p.open("#/map?namespace=" + namespace)
 	p.until(`document.querySelector(%q)`, box)
-	return evaluate[string](p, `[...document.querySelectorAll('.box')].map((e) => e.querySelector('.name').textContent + e.querySelector('g').getAttribute('transform')).join()`)
+	return evaluate[string](p, `[...document.querySelectorAll('svg .box')].map((e) => e.querySelector('.name').textContent + e.querySelector('g').getAttribute('transform')).join()`)
 }
 
 // noLineBehindBoxes is true if no line of a map runs through a box.
-const noLineBehindBoxes = `[...document.querySelectorAll('.map g > path')].every((path) => {
+const noLineBehindBoxes = `[...document.querySelectorAll('.map:not(.neighbours) g > path')].every((path) => {
 	const boxes = [...document.querySelectorAll('.box rect')].map((e) => e.getBoundingClientRect())
 	return Array.from({ length: 200 }, (_, i) => path.getPointAtLength(path.getTotalLength() * i / 200).matrixTransform(path.getScreenCTM()))
 		.every(({ x, y }) => !boxes.some((b) => x > b.left + 2 && x < b.right - 2 && y > b.top + 2 && y < b.bottom - 2))
@@ -59,7 +59,8 @@ func testDenseMap(t *testing.T, chromium context.Context) {
 	clients[20].Close()
 	p.see("#impact", "3 applications are affected directly, and 41 indirectly")
 	p.until(`[...document.querySelectorAll('.box.affected .name')].map((e) => e.textContent).join() === 'app-11,app-16,app-19'`)
-	p.until(`document.querySelectorAll('.map g > path').length === 3`)
+	p.see(".neighbours:has(+ .map) .chosen", "app-20") // the outage comes before the grid
+	p.until(`document.querySelectorAll('.map:not(.neighbours) g > path').length === 3`)
 	p.until("%s", noLineBehindBoxes)
 	if after := placesOnMap(p, "public", ".box.bad"); after != before {
 		t.Errorf("the outage has moved boxes:\n%s\n%s", before, after)

@@ -12,7 +12,7 @@ import { link } from '../route.js'
 import { fault, mark, name, place, search } from '../ui.js'
 import { welcome } from '../welcome.js'
 import { appHealth, appLink, appSize, idOf, mapLink, stateOf } from './common.js'
-import { neighbours } from './neighbours.js'
+import { neighbours, worstOutage } from './neighbours.js'
 import { mapLegend, outages, Picture } from './picture.js'
 
 const limit = 500 // applications
@@ -98,7 +98,8 @@ export default function map(to, update) {
       const incidents = (problems.answer?.incidents ?? []).filter((p) => chosen && isOf(p, chosen))
       const isTable = query.view === 'table'
       /** @param {AppMap} shown */
-      const drawing = (shown) => chosen ? neighbours(shown, chosen, (a) => a === chosen ? appLink(a) : select(a)) : picture.render(shown, select)
+      const drawing = (shown) => chosen ? neighbours(shown, chosen, (a) => a === chosen ? appLink(a) : select(a))
+        : html`${picture.isGrid ? worstOutage(shown, select) : nothing}${picture.render(shown, select)}`
       return html`<h1 tabindex="-1">${t('calls')}</h1>${mapTabs(isTable ? 'table' : 'picture', query)}
         ${fault(reader.error)}
         ${m?.total === 0 ? welcome() : nothing}

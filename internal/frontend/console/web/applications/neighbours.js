@@ -61,3 +61,14 @@ export function neighbours(m, chosen, linkOf) {
     <div id="callees"><h3>${calleeTitle(chosen, chosen.hiddenCallees)}</h3>
       ${side(callees, calleeNote(chosen, chosen.hiddenCallees))}</div></div>`
 }
+
+/**
+ * Draws the failed application with the most callers, if there is one.
+ * @param {AppMap} m
+ * @param {(a: App) => string} linkOf
+ */
+export function worstOutage(m, linkOf) {
+  const [worst, ...others] = m.applications.filter((a) => a.down).sort((a, b) => b.callers - a.callers)
+  // The indirect callers are counted for all failed applications together.
+  return worst ? neighbours({ ...m, affected: others.length ? 0 : m.affected }, worst, linkOf) : nothing
+}

@@ -60,6 +60,11 @@ export class Picture {
     this.#update = update
   }
 
+  /** Whether the map is drawn as a grid, in which an outage is hard to find. */
+  get isGrid() {
+    return !!this.#shown && !this.#shown.layout.bends
+  }
+
   /** @param {AppMap} map */
   #accept(map) {
     this.#wanted = map

@@ -3,7 +3,7 @@ import { namespaceName } from '../about.js'
 import { get } from '../api.js'
 import { changeList } from '../applications/changes.js'
 import { appLines, mapLink } from '../applications/common.js'
-import { neighbours } from '../applications/neighbours.js'
+import { worstOutage } from '../applications/neighbours.js'
 import { outages, Picture } from '../applications/picture.js'
 import { TimelineCard } from '../applications/timeline.js'
 import { chart } from '../chart.js'
@@ -18,7 +18,7 @@ import { welcome } from '../welcome.js'
 
 const few = 6 // entries of a short list
 const notable = ['registered', 'removed', 'unhealthy', 'healthy', 'override-set', 'override-dropped', 'expiry-held', 'switch-set', 'config-changed']
-const pause = 10e3 // between updates of a quiet registry
+const pause = 8e3 // between updates of a quiet registry
 const mostBoxes = 60 // a larger map would push the rest of the page out of sight
 const everywhere = { namespace: '*' }
 
@@ -64,20 +64,13 @@ function content({ totals: o, applications, map, latest, configs }, problems, pi
     ${map.total ? html`<section class="card map-card brief"><div class="head"><h2>${t('map')}</h2>
         <p>${map.applications.some((a) => a.down) ? outages(map, (a) => mapLink(a)) : troubled.length && !problems?.total ? nothing : reassurance(o, problems)}</p>
         <a class="push" href=${all('map')}>${t('map.show')}</a></div>
-      ${map.total > mostBoxes ? worstOutage(map) : picture.render(map, (a) => mapLink(a))}</section>` : nothing}
+      ${map.total > mostBoxes ? worstOutage(map, (a) => mapLink(a)) : picture.render(map, (a) => mapLink(a))}</section>` : nothing}
     ${troubled.length ? html`<section><h2>${t('overview.troubled')}</h2><ul class="card lines">${appLines(troubled)}
       ${troubled.length === few ? html`<li><a href=${all('applications', { problems: true })}>${t('applications.more')}</a></li>` : nothing}</ul></section>` : nothing}
     <div class="columns">${timeline.render()}<section><h2>${t('overview.latest')}</h2>${changeList(latest, true)}</section></div>
     ${noteList(problems)}${silences.render()}
     ${o.minutes.length ? html`<div class="charts">${changes(recent(o.minutes))}${pushes(recent(o.minutes))}</div>` : nothing}
     ${sdks(o.clients)}`
-}
-
-// worstOutage draws the failed application with the most callers, if there is one.
-function worstOutage(map) {
-  const [worst, ...others] = map.applications.filter((a) => a.down).sort((a, b) => b.callers - a.callers)
-  // The indirect callers are counted for all failed applications together.
-  return worst ? neighbours({ ...map, affected: others.length ? 0 : map.affected }, worst, (a) => mapLink(a)) : nothing
 }
 
 function tiles(o, { total, namespaces, processes: size }, configs) {
