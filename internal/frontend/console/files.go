@@ -73,7 +73,8 @@ func readFiles() (files map[string]file, version string, err error) {
 // loadedLater reports whether a script is no module that the first page needs.
 func loadedLater(name string) bool {
 	folder := path.Dir(name)
-	return name == "theme.js" || name == "configs/editor.js" || folder == "uplot" || folder == "codemirror" || folder == "dagre"
+	return name == "theme.js" || name == "configs/editor.js" || name == "configs/masks.js" ||
+		folder == "uplot" || folder == "codemirror" || folder == "dagre"
 }
 
 // renderPage returns the page with links to the files. It lists all modules, so that the browser

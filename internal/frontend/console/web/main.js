@@ -5,6 +5,7 @@ import { html, nothing, render } from './lit/lit-html.js'
 import { chooseNamespace, namespace, namespaceName, watchAbout } from './about.js'
 import { forgetFigures, oldFigures } from './age.js'
 import { onForbidden, wasUnavailable } from './api.js'
+import { concealSecrets } from './configs/reveal.js'
 import { finderShortcut } from './finder.js'
 import { banners, problemCount, tools } from './frame.js'
 import { lasting, t } from './i18n.js'
@@ -117,6 +118,7 @@ function navigate(event) {
   shown = name
   forgetUnanswered()
   forgetFigures()
+  concealSecrets(update)
   returnTo = returned && positions.get(location.href) || 0
   const creates = to.page === 'config' && to.parts.length < 3
   page = allowed(section, namespace) && (!creates || may('w', 'config')) ? pages[to.page](to, update) : forbidden(to)

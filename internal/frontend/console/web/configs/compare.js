@@ -37,12 +37,17 @@ async function readAll(filter) {
 /** @param {Pair} pair */
 const same = ({ from, to }) => from?.md5 === to?.md5
 
-/** @param {Pair} pair */
+/**
+ * Shows what a copy would do to the target: red lines go, and green lines come.
+ * @param {Pair} pair
+ */
 async function look({ key, from, to }) {
-  const [before, after] = await Promise.all([from, to].map(async (c) => c
+  const [before, after] = await Promise.all([to, from].map(async (c) => c
     ? { label: `${namespaceName(c.namespace)} · ${versionLabel(c)}`, content: (await get('config', ofConfig(c))).content }
     : { label: t('none') }))
-  askAboutDifference({ title: plain(key.dataId), type: key.type, before, after })
+  before.label = `${t('compare.to')}: ${before.label}`
+  after.label = `${t('compare.from')}: ${after.label}`
+  askAboutDifference({ title: plain(key.dataId), place: from && t('compare.colours'), type: key.type, before, after })
 }
 
 /**

@@ -16,6 +16,7 @@ import { askAboutDifference } from './difference.js'
 import { keepDraft } from './drafts.js'
 import { Edit } from './edit.js'
 import { publish } from './publish.js'
+import { isRevealed, revealButton } from './reveal.js'
 
 /**
  * @param {Shown} shown
@@ -46,6 +47,10 @@ export default function content(shown, query, update) {
   /** @param {FieldEvent} event */
   const set = (event) => edit.set(event.target.name, event.target.value)
   const discard = () => ask({ title: t('edit.discard.title'), place: `${plain(edit.key.dataId)} · ${placeOf(edit.key)}`, action: t('edit.discard'), danger: true, run: () => edit.reset() })
+  const editor = () => {
+    edit.editor?.setRevealed(isRevealed)
+    return edit.host
+  }
   return {
     changed: () => edit.follow(shown.version),
     stop() {
@@ -67,11 +72,12 @@ export default function content(shown, query, update) {
             ${versionChoice(shown)}
             ${edit.dirty ? mark('warn', t('edit.dirty')) : html`<small>${edit.latest ? versionLabel(edit.latest) : nothing}</small>`}
             <span class="push"></span>
+            ${revealButton()}
             <button class="quiet" title=${t('editor.Find')} aria-label=${t('editor.Find')} @click=${() => edit.editor?.search()}>${icon('search')}</button>
             ${edit.dirty ? html`<button @click=${discard}>${t('edit.discard')}</button>` : nothing}
             ${shown.writable ? html`<button class="primary" ?disabled=${!ready()} @click=${save}>${t('publish.review')}</button>` : html`<span class="badge">${t('edit.readonly')}</span>`}
           </div>
-          ${edit.host}
+          ${editor()}
           <p class="status" role="status">${edit.problem
             ? html`<button class="link fault" @click=${() => edit.editor?.goTo(edit.problem?.line ?? 1)}>${edit.problem.message}</button>`
             : edit.latest ? html`${bytes(edit.latest.size)} · MD5 ${edit.latest.md5}` : nothing}</p>

@@ -3,14 +3,15 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { t } from '../i18n.js'
 import { ask, fault } from '../ui.js'
+import { isRevealed, revealButton } from './reveal.js'
 
 /** @typedef {{ label: string, content?: string }} Side */
 
 export class Difference {
   #host = Object.assign(document.createElement('div'), { className: 'code' })
-  /** @type {string[]} */
+  /** @type {[before?: string, after?: string, isRevealed?: boolean]} */
   #shown = []
-  /** @type {{ equal: boolean, destroy: () => void } | undefined} */
+  /** @type {{ equal: boolean, hasSecrets: boolean, destroy: () => void } | undefined} */
   #view
   /** @type {unknown} */
   #error
@@ -23,15 +24,16 @@ export class Difference {
    */
   render(before, after, type, draw) {
     const [a, b] = [before.content ?? '', after.content ?? '']
-    if (a !== this.#shown[0] || b !== this.#shown[1]) {
-      const shown = this.#shown = [a, b]
+    if (a !== this.#shown[0] || b !== this.#shown[1] || isRevealed !== this.#shown[2]) {
+      this.#shown = [a, b, isRevealed]
+      const shown = this.#shown
       import('./editor.js').then(({ showDifference }) => {
         if (shown !== this.#shown) return
         this.#view?.destroy()
-        this.#view = showDifference(this.#host, a, b, type ?? '')
+        this.#view = showDifference(this.#host, a, b, type ?? '', isRevealed)
       }).catch((error) => { this.#error = error }).then(draw)
     }
-    return html`<div class="difference"><div class="sides"><span>${before.label}</span><span>${after.label}</span></div>
+    return html`<div class="difference"><div class="sides"><span>${before.label}</span><span>${after.label}${this.#view?.hasSecrets ? revealButton(draw) : nothing}</span></div>
       ${this.#view?.equal ? html`<p class="muted">${t(a === b ? 'difference.none' : 'difference.invisible')}</p>` : nothing}${fault(this.#error)}${this.#host}</div>`
   }
 

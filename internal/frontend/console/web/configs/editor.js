@@ -5,6 +5,7 @@
 
 import * as cm from '../codemirror/codemirror.js'
 import { t } from '../i18n.js'
+import { deselectSecrets, differenceMasks, editorMasks, editorSecrets } from './masks.js'
 
 const bom = '\ufeff'
 const largestHighlighted = 2 << 20 // characters
@@ -39,6 +40,7 @@ const theme = cm.EditorView.theme({
   '&.cm-merge-b .cm-changedLine': { background: tint('ok', 12) },
   '&.cm-merge-a .cm-changedText, &.cm-merge-b .cm-deletedChunk .cm-deletedText': { background: tint('bad', 26) },
   '&.cm-merge-b .cm-changedText': { background: tint('ok', 28) },
+  '.cm-mask': { padding: '0 3px', borderRadius: '4px', background: tint('muted', 16), color: 'var(--text)' },
   '.cm-collapsedLines:before, .cm-collapsedLines:after': { content: 'none' },
   '.cm-collapsedLines': { background: 'var(--soft)', color: 'var(--muted)' },
 })
@@ -77,6 +79,8 @@ export class Editor {
   #view
   #options
   #language = new cm.Compartment()
+  #masks = new cm.Compartment()
+  #isRevealed = false
   #type = ''
   #original = ''
   #start = cm.Text.empty
@@ -104,7 +108,9 @@ export class Editor {
         basics(t('content')), this.#language.of(highlighting(this.#type, text.length)), cm.EditorState.readOnly.of(readOnly),
         cm.history(), cm.drawSelection(), cm.bracketMatching(), cm.highlightActiveLine(), cm.highlightActiveLineGutter(),
         cm.search({ top: true }), cm.highlightSelectionMatches(), cm.lintGutter(),
+        editorSecrets, this.#masks.of(this.#isRevealed ? [] : editorMasks),
         cm.keymap.of([
+          { key: 'Mod-f', run: () => { this.search(); return true } },
           { key: 'Mod-s', run: () => { onSave(); return true } }, { key: 'Tab', run: cm.indentMore, shift: cm.indentLess },
           ...cm.defaultKeymap, ...cm.searchKeymap, ...cm.historyKeymap,
         ]),
@@ -149,6 +155,13 @@ export class Editor {
     this.#view.dispatch({ effects: this.#language.reconfigure(highlighting(type, this.#view.state.doc.length)) })
   }
 
+  /** @param {boolean} isRevealed */
+  setRevealed(isRevealed) {
+    if (isRevealed === this.#isRevealed) return
+    this.#isRevealed = isRevealed
+    this.#view.dispatch({ effects: this.#masks.reconfigure(isRevealed ? [] : editorMasks) })
+  }
+
   /**
    * Marks a syntax error, or removes the mark.
    * @param {{ line?: number, message: string }} [problem]
@@ -172,6 +185,7 @@ export class Editor {
   }
 
   search() {
+    if (!this.#isRevealed) deselectSecrets(this.#view)
     cm.openSearchPanel(this.#view)
   }
 
@@ -186,18 +200,23 @@ export class Editor {
  * @param {string} before
  * @param {string} after
  * @param {string} type
- * @returns {{ equal: boolean, destroy: () => void }} equal is set if at most line ends or the BOM differ
+ * @param {boolean} isRevealed
+ * @returns {{ equal: boolean, hasSecrets: boolean, destroy: () => void }} equal is set if at most line ends or the BOM differ
  */
-export function showDifference(host, before, after, type) {
+export function showDifference(host, before, after, type, isRevealed) {
   const root = host.shadowRoot ?? host.attachShadow({ mode: 'open' })
   const [a, b] = [before, after].map((text) => cm.Text.of(withoutBOM(text).split(/\r\n?|\n/)))
   const equal = a.eq(b)
   const extensions = [basics(t('difference')), highlighting(type, Math.max(a.length, b.length)), cm.EditorState.readOnly.of(true), cm.EditorView.lineWrapping]
   const options = { diffConfig, collapseUnchanged: equal ? undefined : { margin: 5, minSize: 6 } }
-  const view = matchMedia('(max-width: 800px)').matches || equal
-    ? new cm.EditorView({ parent: root, root, doc: b, extensions: [extensions, cm.unifiedMergeView({ ...options, original: a, mergeControls: false })] })
-    : new cm.MergeView({ ...options, parent: root, root, a: { doc: a, extensions }, b: { doc: b, extensions } })
-  return { equal, destroy: () => view.destroy() }
+  const masks = differenceMasks(a, b, diffConfig)
+  const [masksA, masksB] = masks && !isRevealed ? masks : [[], []]
+  // The unified view draws deleted lines without decorations, so it would show their secrets.
+  const isUnified = equal || !masks && matchMedia('(max-width: 800px)').matches
+  const view = isUnified
+    ? new cm.EditorView({ parent: root, root, doc: b, extensions: [extensions, masksB, cm.unifiedMergeView({ ...options, original: a, mergeControls: false })] })
+    : new cm.MergeView({ ...options, parent: root, root, a: { doc: a, extensions: [extensions, masksA] }, b: { doc: b, extensions: [extensions, masksB] } })
+  return { equal, hasSecrets: !!masks, destroy: () => view.destroy() }
 }
 
 /**

@@ -15,6 +15,8 @@ import { fault, name, plain, say, search } from '../ui.js'
 import { sorter } from '../widgets.js'
 import { authorOf, configLink, idOf, types } from './common.js'
 import { exportNamespace, exportSelection } from './export.js'
+import { Hits } from './hits.js'
+import { revealButton } from './reveal.js'
 import { copy, importArchive, remove } from './transfer.js'
 
 const most = 10_000 // configurations in one answer
@@ -44,6 +46,7 @@ export default function configs(to, update) {
     return { items: answer.configs, total: answer.total }
   }
   const rows = new Rows('configs', read, idOf, update)
+  const hits = new Hits(update)
   const problems = new ProblemReader({ namespace, kind: 'harmful-version', limit: '3' }, () => update())
   /** @param {Query} changes */
   const set = (changes) => {
@@ -79,6 +82,7 @@ export default function configs(to, update) {
     ${check('contents')}
     ${input('group', t('group'))}
     ${expanded ? nothing : html`<button type="button" class="quiet" @click=${() => { expanded = true; update() }}>${t('filters.more')}</button>`}
+    ${query.contents ? revealButton() : nothing}
     <output>${rows.total === undefined ? '' : t('configs.count', { n: rows.total })}</output>
     ${expanded ? html`<div class="filters">${input('app', t('app'))}${input('tag', t('tags'))}
       <select name="type" aria-label=${t('type')} @change=${(/** @type {FieldEvent} */ event) => set({ type: event.target.value })}>
@@ -106,7 +110,7 @@ export default function configs(to, update) {
       ${header('name', 'Data ID', 'main')}<th class="place wide">${t('group')}</th><th class="type wider">${t('type')}</th><th class="version">${t('version')}</th>${header('changed', t('changed'), 'author wide')}</tr></thead>
       ${rows.body((/** @type {Config} */ c, /** @type {number} */ n) => html`<tr aria-rowindex=${n + 2}>
         <td class="pick"><input type="checkbox" aria-label=${t('pick', { what: plain(c.dataId) })} .checked=${picked.has(idOf(c))}
-          @change=${(/** @type {FieldEvent} */ event) => pick([c], event.target.checked)}></td>${cells(c)}</tr>`)}</table>`
+          @change=${(/** @type {FieldEvent} */ event) => pick([c], event.target.checked)}></td>${cells(c, hits)}</tr>`)}</table>`
   }
 
   const empty = () => Object.values(filterOf(query)).some(Boolean) ? html`<p class="empty">${t('configs.none')}</p>`
@@ -136,10 +140,13 @@ export default function configs(to, update) {
   }
 }
 
-/** @param {Config} c */
-function cells(c) {
+/**
+ * @param {Config} c
+ * @param {Hits} hits
+ */
+function cells(c, hits) {
   const [match] = c.matches ?? []
-  const note = match ? html`<small class="data">${match.line}: ${name(match.text.trim())}</small>` : c.description ? html`<small class="wide">${name(c.description)}</small>` : undefined
+  const note = match ? html`<small class="data">${match.line}: ${name(hits.excerpt(c, match))}</small>` : c.description ? html`<small class="wide">${name(c.description)}</small>` : undefined
   const query = c.change === 'deleted' ? { tab: 'versions' } : { line: match && String(match.line), gray: match?.gray ?? c.gray?.name }
   return html`<td class="main"><a class="title" href=${configLink(c, query)} title=${plain(c.dataId)}>${name(c.dataId)}</a>${match || c.dataId.length < 50 ? note : nothing}<span class="narrow"><small>${namespace === '*' ? html`${name(namespaceName(c.namespace))} / ` : nothing}${name(c.group)}</small></span></td>
     <td class="wide" title="${plain(c.group)} · ${namespaceName(c.namespace)}">${name(c.group)}${namespace === '*' ? html`<small>${name(namespaceName(c.namespace))}</small>` : nothing}</td>

@@ -1,22 +1,19 @@
 // Changes of many configurations at once: copy, import and delete.
 
-/** @import { Config, ConfigKey, Failure, FieldEvent, Outcome, Outcomes } from '../types.js' */
+/** @import { Config, ConfigKey, Failure, FieldEvent, Outcomes } from '../types.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { namespace as chosen } from '../about.js'
 import { get, upload } from '../api.js'
-import { serverText } from '../errors.js'
 import { t } from '../i18n.js'
 import { may } from '../rights.js'
-import { ask, fault, name, plain, say } from '../ui.js'
+import { ask, fault, plain, say } from '../ui.js'
 import { namespaceOptions, textOf } from '../widgets.js'
 import { idOf, keyList, messageField, ofConfig, placeOf } from './common.js'
+import { Preview } from './preview.js'
 
-const mostShown = 200 // outcomes in a preview, and lines of each difference
 const mostRenamed = 10 // copies that have a field for their data ID
 const typingPause = 250 // ms after the last key until the preview is made
 const parallel = 4 // requests for contents
-/** @type {Record<string, string>} */
-const tones = { updated: 'warn', created: 'ok', skipped: '', unchanged: '' }
 
 /** @param {string} id */
 const writable = (id) => may('w', 'config', id)
@@ -25,29 +22,7 @@ const writable = (id) => may('w', 'config', id)
 const apply = (body) => upload('POST', 'configs/apply', {}, JSON.stringify(body))
 
 /** @param {Outcomes} answer */
-const counts = (answer) => Object.entries(answer.counts).map(([change, n]) => t(`preview.${change}`, { n })).join(' · ')
-
-/** @param {Outcomes} answer */
 const report = (answer) => Object.entries(answer.counts).map(([change, n]) => t(`done.${change}`, { n })).join(' ')
-
-/** @param {Outcome} o */
-function outcome(o) {
-  const title = html`<span class="badge ${tones[o.change]}">${t(`change.${o.change}`)}</span> ${name(o.dataId)} <small>${name(o.group)}</small> ${o.warning ? html`<small class="fault">${serverText(o.warning, o.warningCode)}</small>` : nothing}`
-  if (!o.diff) return html`<li>${title}</li>`
-  const lines = o.diff.split('\n', mostShown + 3).slice(2)
-  /** @type {Record<string, string>} */
-  const classes = { '+': 'added', '-': 'removed' }
-  return html`<li><details><summary>${title}</summary><pre class="patch">${lines.slice(0, mostShown).map((line) => html`<span class=${classes[line[0]] ?? ''}>${line.length > 500 ? `${line.slice(0, 500)}…` : line}</span>`)}${lines.length > mostShown ? '…' : ''}</pre></details></li>`
-}
-
-/** @param {Outcomes} answer */
-function preview(answer) {
-  const order = Object.keys(tones)
-  const list = answer.outcomes.toSorted((a, b) => order.indexOf(a.change) - order.indexOf(b.change))
-  return html`<section class="preview"><p><strong>${t('preview')}</strong> <span class="muted">${counts(answer) || t('import.nothing')}</span></p>
-    <ul>${list.slice(0, mostShown).map(outcome)}${list.length > mostShown ? html`<li>${t('and.more', { n: list.length - mostShown })}</li>` : nothing}
-      ${answer.leftOut?.slice(0, mostShown).map((entry) => html`<li><span class="badge bad">${t('import.left')}</span> ${name(entry.name)} <small>${plain(serverText(entry.reason, entry.reasonCode))}</small></li>`)}</ul></section>`
-}
 
 /**
  * Shows a dialog that previews a change whenever its fields change.
@@ -65,6 +40,8 @@ function preview(answer) {
 function askWithPreview({ title, place, action, hint, target, policy, fields, change, done }) {
   /** @type {Outcomes | undefined} */
   let previewed
+  /** @type {Preview | undefined} */
+  let preview
   /** @type {Failure | undefined} */
   let error
   let invalid = false // whether a content has had a syntax error
@@ -83,6 +60,8 @@ function askWithPreview({ title, place, action, hint, target, policy, fields, ch
     if (mine !== asked) return
     if (result.status === 'fulfilled') previewed = result.value
     else error = result.reason
+    preview?.stop()
+    preview = previewed && new Preview(previewed, redraw)
     invalid ||= !!error?.config?.syntax
     busy = false
     redraw()
@@ -102,12 +81,17 @@ function askWithPreview({ title, place, action, hint, target, policy, fields, ch
   }
   const previewOrReason = () => {
     if (busy) return html`<p class="muted">${t('preview')}…</p>`
-    if (previewed) return preview(previewed)
+    if (preview) return preview.render()
     return error || !hint ? fault(error) : html`<p class="muted">${hint}</p>`
   }
   ask({
     title, place, action,
-    closed: () => clearTimeout(timer),
+    wide: true,
+    closed() {
+      asked++
+      clearTimeout(timer)
+      preview?.stop()
+    },
     ready: () => !!previewed?.outcomes.length,
     /** @param {() => void} draw */
     body(draw) {

@@ -1,0 +1,125 @@
+//go:build integration
+
+package console_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/rollcall-registry/rollcall/servertest"
+)
+
+const mask = "••••••"
+
+// testFindSecrets runs the cases of testdata/secrets.txt. Empty lines separate them, and «» enclose what must be masked.
+func testFindSecrets(t *testing.T, chromium context.Context) {
+	cases, err := os.ReadFile("testdata/secrets.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newTab(t, chromium, servertest.New(t).URL())
+	secret := regexp.MustCompile(`«.*?»`)
+	for marked := range strings.SplitSeq(string(cases), "\n\n") {
+		text := strings.NewReplacer("«", "", "»", "").Replace(marked)
+		got := evaluate[string](p, fmt.Sprintf(`(async () => %s.maskedPart(%q, { from: 0, to: Infinity }))()`, module("configs/secrets.js"), text))
+		if want := secret.ReplaceAllString(marked, mask); got != want {
+			t.Errorf("got\n%s\nwant\n%s", got, want)
+		}
+	}
+}
+
+// seeMasked waits for a mask below a selector, and checks that no part of the page contains "hush".
+func (p *tab) seeMasked(selector string) {
+	p.t.Helper()
+	p.seeCode(selector, mask)
+	markup := evaluate[string](p, `document.body.innerHTML + [...document.querySelectorAll('.code')].map((e) => e.shadowRoot?.innerHTML)`)
+	if found := regexp.MustCompile(`.{0,80}hush.{0,20}`).FindString(markup); found != "" {
+		p.t.Errorf("%s shows a secret: %s", selector, found)
+	}
+}
+
+// testMasks takes a configuration through every view of a content. The changed secret is far below its key, so
+// that neither a patch nor the excerpt of a search contains the key.
+func testMasks(t *testing.T, chromium context.Context) {
+	old := "\ufeffpassword: hush\r\npool: 1\r\nprivate-key: |\r\n" + strings.Repeat("  hush\r\n", 5) + "  hush-old\r\n"
+	current := strings.Replace(old, "hush-old", "hush-needle", 1)
+	s := servertest.New(t)
+	post(t, s, "POST", "/rollcall/v1/namespaces", "id=prod")
+	put(t, s, "db.yaml", old, "namespace=prod")
+	put(t, s, "db.yaml", current)
+	p := newTab(t, chromium, s.URL()+"/#/config/public/DEFAULT_GROUP/db.yaml")
+	p.seeMasked(".editor")
+
+	p.edit("pool: 1", "pool: 2")
+	p.review()
+	p.seeMasked("dialog")
+	p.confirm("Publish")
+	current = strings.Replace(current, "pool: 1", "pool: 2", 1)
+	expectContent(t, s, "dataId=db.yaml", current)
+
+	p.click(".tabs a", "Versions")
+	p.seeMasked(".versions")
+	p.click("main button", "Show secrets")
+	p.seeCode(".versions", "password: hush")
+	p.click(".tabs a", "Content")
+	p.seeCode(".editor", "password: hush")
+
+	p.open("#/configs?namespace=public&contents=true&search=needle")
+	p.see("#configs .data", "9: "+mask)
+	p.click("main button", "Show secrets")
+	p.see("#configs .data", "9: hush-needle")
+
+	p.open("#/compare?from=public&to=prod")
+	p.size(600, 900, "light")
+	p.click("#compare button", "Difference")
+	p.seeMasked("dialog")
+	const green = `[...document.querySelector('dialog .code').shadowRoot.querySelectorAll('.cm-merge-b .cm-changedLine')].map((e) => e.textContent).join()`
+	const arriving = "pool: 2,  " + mask + " changed"
+	p.until(`%s === %q`, green, arriving)
+	p.confirm("Close")
+
+	p.click("#compare tbody input", "")
+	p.click("main button:enabled", "Copy to prod")
+	p.seeMasked("dialog details[open]")
+	p.until(`%s === %q`, green, arriving)
+	p.confirm("Copy")
+	expectContent(t, s, "namespace=prod&dataId=db.yaml", current)
+}
+
+// testPatches checks that a preview rebuilds random contents from the server's patches.
+func testPatches(t *testing.T, chromium context.Context) {
+	const seed = 1
+	random := rand.New(rand.NewPCG(seed, 0))
+	odd := []string{"", "\n", "-- a\r\n", "@@ -1 +1 @@\n", "\\ b\nc\n", "d"}
+	content := func() string {
+		var text strings.Builder
+		for n := range 40 {
+			if n == 39 || random.IntN(15) == 0 {
+				text.WriteString(odd[random.IntN(len(odd))])
+			} else {
+				fmt.Fprintln(&text, n)
+			}
+		}
+		return text.String()
+	}
+	s := servertest.New(t)
+	p := newTab(t, chromium, s.URL())
+	p.do(chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`(async () => { Object.assign(window, %s, %s) })()`,
+		module("configs/preview.js"), module("api.js")), chromedp.EvalAwaitPromise))
+	before := ""
+	for range 40 {
+		after := content()
+		call := fmt.Sprintf(`upload('PUT', 'config', { dataId: 'a.txt', diff: true }, %q).then((o) => patched(%q, o.diff ?? ''))`, after, before)
+		if got := evaluate[string](p, call); got != after {
+			t.Fatalf("seed %d: %q became %q, want %q", seed, before, got, after)
+		}
+		before = after
+	}
+}

@@ -1,0 +1,104 @@
+// The preview of a copy or an import: what would happen to each configuration, with its difference.
+
+/** @import { Outcome, Outcomes } from '../types.js' */
+import { html, nothing } from '../lit/lit-html.js'
+import { namespaceName } from '../about.js'
+import { get } from '../api.js'
+import { serverText } from '../errors.js'
+import { t } from '../i18n.js'
+import { fault, name, plain } from '../ui.js'
+import { ofConfig, typeByEnding } from './common.js'
+import { Difference } from './difference.js'
+
+const mostShown = 200 // outcomes
+const mostUnfolded = 3 // overwrites whose differences are open at first
+/** @type {Record<string, string>} */
+const tones = { updated: 'warn', created: 'ok', skipped: '', unchanged: '' }
+
+/** @typedef {{ difference: Difference, before?: string, after?: string, error?: unknown }} Unfolded */
+
+export class Preview {
+  /** @type {Map<Outcome, Unfolded>} */
+  #unfolded = new Map()
+  #answer
+  #draw
+
+  /**
+   * @param {Outcomes} answer of a dry run with differences
+   * @param {() => void} draw
+   */
+  constructor(answer, draw) {
+    this.#answer = answer
+    this.#draw = draw
+    for (const outcome of answer.outcomes.filter((o) => o.change === 'updated' && o.diff).slice(0, mostUnfolded)) this.#unfold(outcome)
+  }
+
+  render() {
+    const { outcomes, counts, leftOut } = this.#answer
+    const order = Object.keys(tones)
+    const list = outcomes.toSorted((a, b) => order.indexOf(a.change) - order.indexOf(b.change))
+    const summary = Object.entries(counts).map(([change, n]) => t(`preview.${change}`, { n })).join(' · ')
+    return html`<section class="preview"><p><strong>${t('preview')}</strong> <span class="muted">${summary || t('import.nothing')}</span></p>
+      <ul>${list.slice(0, mostShown).map((o) => this.#entry(o))}${list.length > mostShown ? html`<li>${t('and.more', { n: list.length - mostShown })}</li>` : nothing}
+        ${leftOut?.slice(0, mostShown).map((entry) => html`<li><span class="badge bad">${t('import.left')}</span> ${name(entry.name)} <small>${plain(serverText(entry.reason, entry.reasonCode))}</small></li>`)}</ul></section>`
+  }
+
+  stop() {
+    for (const { difference } of this.#unfolded.values()) difference.stop()
+    this.#unfolded.clear()
+  }
+
+  /** @param {Outcome} o */
+  #entry(o) {
+    const title = html`<span class="badge ${tones[o.change]}">${t(`change.${o.change}`)}</span> ${name(o.dataId)} <small>${name(o.group)}</small> ${o.warning ? html`<small class="fault">${serverText(o.warning, o.warningCode)}</small>` : nothing}`
+    if (!o.diff) return html`<li>${title}</li>`
+    const { difference, before, after, error } = this.#unfolded.get(o) ?? {}
+    const current = { label: o.change === 'created' ? t('none') : `${namespaceName(o.namespace)} · v${o.before}`, content: before }
+    const planned = { label: t('preview.after'), content: after }
+    return html`<li><details ?open=${!!difference} @toggle=${() => this.#unfold(o)}><summary>${title}</summary>
+      ${after === undefined ? fault(error) : difference?.render(current, planned, typeByEnding(o.dataId), this.#draw)}</details></li>`
+  }
+
+  /**
+   * Reads both contents of an outcome. The server's patch alone cannot be masked, because it may lack the key of a secret.
+   * @param {Outcome} o
+   */
+  async #unfold(o) {
+    if (this.#unfolded.has(o)) return
+    /** @type {Unfolded} */
+    const entry = { difference: new Difference() }
+    this.#unfolded.set(o, entry)
+    try {
+      const { content = '' } = o.change === 'created' ? {} : await get('config', { ...ofConfig(o), version: o.before })
+      entry.before = content
+      entry.after = patched(content, o.diff ?? '')
+    } catch (error) {
+      entry.error = error
+    }
+    if (this.#unfolded.has(o)) this.#draw()
+  }
+}
+
+/**
+ * Applies a unified diff to the text that it was made from.
+ * @param {string} text
+ * @param {string} diff
+ */
+export function patched(text, diff) {
+  const lines = text.split(/(?<=\n)/)
+  const patch = diff.split(/(?<=\n)/).slice(2)
+  let result = ''
+  let used = 0 // lines of the text
+  for (const [n, line] of patch.entries()) {
+    const hunk = /^@@ -(\d+)(,0)?/.exec(line)
+    if (hunk) {
+      const start = Number(hunk[1]) - (hunk[2] ? 0 : 1)
+      result += lines.slice(used, start).join('')
+      used = start
+    }
+    const lacksLineEnd = patch[n + 1]?.startsWith('\\')
+    if (' +'.includes(line[0])) result += line.slice(1, lacksLineEnd ? -1 : undefined)
+    if (' -'.includes(line[0])) used++
+  }
+  return result + lines.slice(used).join('')
+}
