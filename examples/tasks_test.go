@@ -57,9 +57,9 @@ func tasks(webhook string) map[string]task {
 				"rollcall doctor", "{ rollcall doctor || true; }", // it objects to backups on the disk of the data
 			},
 			before: map[string]string{
-				"rollcall backups":         "until rollcall backups | grep encrypted; do sleep 0.2; done",
-				`backup.key)"   --restore`: "kill $server; wait $server; server=; mv rollcall-data lost\n", // the restore
-				"--to 1h":                  prod + "sleep 1; then=$(date -u +%FT%TZ)\necho 'pool: 2' | rollcall config publish -n prod orders.yaml",
+				"rollcall backups":        "until rollcall backups | grep encrypted; do sleep 0.2; done",
+				"rollcall.yaml --restore": "kill $server; wait $server; server=; mv rollcall-data lost\n", // the restore
+				"--to 1h":                 prod + "sleep 1; then=$(date -u +%FT%TZ)\necho 'pool: 2' | rollcall config publish -n prod orders.yaml",
 			},
 		},
 		"changing-configurations.md": {next: "config-commands.md"},

@@ -74,10 +74,10 @@ func table() []row {
 			{backups: unreadable, settings: automatic, says: "--backup-to off"},
 			{backups: unreadable, settings: Settings{StartEmpty: []string{"a"}}, says: "/b does not exist"},
 		}},
-		{"is empty", "another founder of its cluster waits, and none loads a backup", Wait, OtherMember, []facts{
+		{"is empty", "another member of its new cluster waits, and no member loads a backup", Wait, OtherMember, []facts{
 			{peers: Peers{Objection: "it has found backups"}, settings: member, says: "it has found backups"},
 		}},
-		{"is empty", "no backup counts, and there is none for `--restore-if-empty`", Found, "", []facts{
+		{"is empty", "there are no backups, or all are ignored", Found, "", []facts{
 			{settings: automatic},
 			{backups: having(untouched), settings: plain},
 			{backups: having(a), settings: Settings{Site: "east", RestoreIfEmpty: true, StartEmpty: []string{"a"}}},
@@ -85,7 +85,7 @@ func table() []row {
 			{backups: having(west), settings: Settings{Site: "east", Follows: true}},
 			{backups: having(west), settings: Settings{Site: "east", Follows: true, RestoreIfEmpty: true}},
 		}},
-		{"is empty", "the backups name another `--site`, or none for `--restore-if-empty`", Wait, OtherSite, []facts{
+		{"is empty", "the backups name another `--site`, or name no site while `--restore-if-empty` is set", Wait, OtherSite, []facts{
 			{backups: having(west), settings: plain, says: "its own --backup-to"},
 			{backups: having(west), settings: automatic},
 			{backups: having(Backup{Line: "a"}), settings: automatic},
