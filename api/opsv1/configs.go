@@ -137,9 +137,10 @@ type Configs struct {
 	Total   int      `json:"total"` // on all pages
 	// Next is set if another page follows in the order by name. Send it as after.
 	Next string `json:"next,omitempty"`
-	// Stale is set if the member has no contact with a leader, so that recent changes may be
-	// missing.
+	// Stale is set if recent changes may be missing.
 	Stale bool `json:"stale,omitempty"`
+	// StaleReason says why the list is stale.
+	StaleReason string `json:"staleReason,omitempty"`
 }
 
 // ConfigVersions is the answer of GET /rollcall/v1/config/versions.

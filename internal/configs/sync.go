@@ -161,10 +161,13 @@ func (s *Store) errBehind() error {
 }
 
 // ErrOutdated returns the error for a request that needs all configurations, while the member is
-// behind or holds. It has the code Unavailable.
+// behind, holds, or awaits a copy of its primary site. It has the code Unavailable.
 func (s *Store) ErrOutdated() error {
 	if err := s.CheckHold(); err != nil {
 		return err
+	}
+	if s.AwaitsCopy() && !s.IsBehind() {
+		return errNoCopy()
 	}
 	return s.refuseBehind("its configurations may be outdated")
 }

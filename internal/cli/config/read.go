@@ -42,7 +42,7 @@ func (s *session) list(ctx context.Context, f filter) ([]opsv1.Config, error) {
 		case err != nil:
 			return nil, err
 		case page.Stale && f.current:
-			return nil, fmt.Errorf("%s is behind, so its configurations may be outdated; try again, or ask another member", s.Server())
+			return nil, fmt.Errorf("%s: %s", s.Server(), cmp.Or(page.StaleReason, "its configurations may be outdated; `rollcall status` says why"))
 		case page.Stale && len(all) == 0:
 			s.note("note: %s may lack recent changes; `rollcall status` says why", s.Server())
 		}

@@ -60,6 +60,9 @@ func (a *API) list(x *httpd.Exchange) (any, error) {
 
 	listed, size, cost := cutPage(rest, limit, content, text)
 	answer := opsv1.Configs{Configs: []opsv1.Config{}, Total: len(found.Configs), Stale: found.Stale}
+	if found.Stale {
+		answer.StaleReason = a.store.ErrOutdated().Error()
+	}
 	if len(listed) < len(rest) && order == "name" {
 		answer.Next = listed[len(listed)-1].Key.String()
 	}
