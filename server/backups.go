@@ -53,7 +53,8 @@ func (s *Server) newBackups(c *cores) (*backups.Scheduler, error) {
 	scheduler := backups.NewScheduler(backups.Deps{
 		Data: backupData{c.log, c.domains}, Log: c.taskLog(), Ledger: c.keeper,
 		Settings: c.inForce.ofBackups, Others: c.others(), Starter: s.starter(), Hold: c.configState.Hold, Host: s.hostName,
-		IsPromoted: c.siteState.IsPromoted, DataDir: c.dir.Path("."), Getenv: s.getenv, Logger: s.logger,
+		DescribeEndOfHold: c.configs.DescribeEndOfHold,
+		IsPromoted:        c.siteState.IsPromoted, DataDir: c.dir.Path("."), Getenv: s.getenv, Logger: s.logger,
 	})
 	c.keeper.ConfirmAlso(scheduler)
 	return scheduler, nil
@@ -108,7 +109,7 @@ func (s *Server) checkData(ctx context.Context, scheduler *backups.Scheduler) {
 // stopVisitor ends a look at the location of backups.
 func (s *Server) stopVisitor(visitor *backups.Visitor) {
 	if !visitor.Stop(firstAnswerTime) {
-		s.logger.Warn("going on without waiting for the location of backups")
+		s.logger.Warn("the backup location does not answer; continuing without it")
 	}
 }
 

@@ -220,10 +220,10 @@ func (s *Server) stop(group *taskGroup, c *components) error {
 // awaitFirstData blocks a standalone server without data for as long as it has to wait. A member waits within
 // its log. The backups are watched until stop is called.
 func (s *Server) awaitFirstData(ctx context.Context, group *taskGroup, c *components, first *firstRestore) (stop func()) {
+	group.start(task{"notification of the start", func(ctx context.Context) error { return s.announceStart(ctx, c, first) }})
 	if first.empty == nil {
 		return func() {}
 	}
-	group.start(task{"notification of a wait", func(ctx context.Context) error { return s.announceWaiting(ctx, c) }})
 	stop = first.empty.watch(ctx)
 	if c.node == nil {
 		first.empty.awaitAlone(ctx, c)

@@ -58,7 +58,7 @@ var rows = []row{
 	{"internal/storage/audit", []string{"internal/naming/registry", "internal/problem/triage", "internal/command", "internal/auth", "internal/configs", "internal/storage/history"}, "it describes the events of domains, so that the history need not know them"},
 	{"internal/storage/state", []string{"internal/command", "internal/storage/consensus", "internal/storage/datadir"}, "it routes commands to domains without knowing them"},
 	{"internal/inforce", []string{"internal/command", "internal/members", "internal/problem", "api"}, "it keeps values without knowing the components that use them"},
-	{"internal/start", []string{"internal/problem"}, "it decides from facts that others collect"},
+	{"internal/start", []string{"internal/cmdline", "internal/problem"}, "it decides from facts that others collect"},
 	{"internal/backups", []string{"internal/start", "internal/command", "internal/problem", "internal/textfile", "api"}, "it stores backups without knowing their format"},
 	{"internal/backups/location", []string{"internal/storage/datadir"}, "it stores files without knowing their content"},
 	{"internal/storage/datadir", nil, "it reads and writes files without knowing their content"},

@@ -29,12 +29,12 @@ func (s *Scheduler) doubts(ctx context.Context, p *place) (sentences []string, o
 	}
 	if step, holds := s.Holding(); holds {
 		words := step.Words()
-		sentences = append(sentences, words.Summary.EN, words.Cause.EN)
+		sentences = append(sentences, words.Summary.EN, words.Cause.EN, step.Backups[0].RestoreAdvice(step.Clustered).EN)
 		others = append(others, step.Backups...)
 	}
 	for _, clone := range []*start.Backup{p.Line.Clone, leader.Clone} {
 		if clone != nil {
-			sentences = append(sentences, conflictSummary().EN, clone.Describe().EN)
+			sentences = append(sentences, conflictSummary().EN, clone.Describe().EN, s.conflictAdvice(clone).EN)
 			others = append(others, *clone)
 		}
 	}
@@ -66,10 +66,14 @@ func (s *Scheduler) Doubt(ctx context.Context) (description string, accept func(
 		lines = append(lines, b.Line)
 	}
 	slices.Sort(lines)
-	effect := fmt.Sprintf("A confirmation keeps the data of this server, and writes its backups under a new ID. "+
-		"The backups of %s stay, but are then restored only with --restore-cluster.", strings.Join(slices.Compact(lines), " and "))
+	sentences = append(sentences, own+").", fmt.Sprintf("A confirmation keeps the data of this server, and writes its backups under a new ID. "+
+		"The backups of %s are kept, but a restore then uses them only if you name that ID.", strings.Join(slices.Compact(lines), " and ")))
+	if _, holds := s.Holding(); holds {
+		sentences = append(sentences, "A confirmation also sends this server's configurations to running applications, including those that connect later:")
+		sentences = append(sentences, s.deps.DescribeEndOfHold(ctx)...)
+	}
 	accept = func(ctx context.Context, cause command.Cause) (string, error) { return s.accept(ctx, others, cause) }
-	return strings.Join(append(sentences, own+").", effect), "\n"), accept
+	return strings.Join(sentences, "\n"), accept
 }
 
 // accept begins a line that replaces the present one and those of others. It works while the location is down.
@@ -89,10 +93,10 @@ func (s *Scheduler) accept(ctx context.Context, others []start.Backup, cause com
 	for id, number := range numbers {
 		next.Replaces[id] = max(number, l.lastNumbers[id])
 	}
-	if err := s.leaveLine(ctx, p, next, cause, "the present data is confirmed, and its backups go on as the cluster "+next.ID); err != nil {
+	if err := s.leaveLine(ctx, p, next, cause, "the current data is confirmed; its backups now use the cluster ID "+next.ID); err != nil {
 		return "", err
 	}
-	s.log.Warn("the present data is confirmed, and its backups go on under a new ID", "id", next.ID, "before", next.previous())
+	s.log.Warn("the current data is confirmed; its backups now use a new cluster ID", "id", next.ID, "before", next.previous())
 	return next.ID, nil
 }
 
@@ -106,13 +110,32 @@ func (s *Scheduler) Restored(ctx context.Context) error {
 	return err
 }
 
+// The subjects of the problems about a hold and a clone.
+const (
+	holdSubject     = "data"
+	conflictSubject = "backups"
+)
+
+// EndedByRestore returns the problems whose advice is a restore into empty directories. The restored server
+// cannot know whether they were open.
+func EndedByRestore(summary problem.Text, now time.Time) []*problem.Problem {
+	return []*problem.Problem{
+		{Kind: opsv1.KindServerHolding, Subject: holdSubject, Severity: problem.Critical, Since: now, Summary: summary},
+		{Kind: opsv1.KindBackupConflict, Subject: conflictSubject, Severity: problem.Critical, Since: now, Summary: summary},
+	}
+}
+
 // doubtProblems returns the problems of a server that holds, or that has a clone.
 func (s *Scheduler) doubtProblems(p *place, state progress) (list []problem.Problem) {
 	if step, holds := s.Holding(); holds {
 		words := step.Words()
+		first := start.ConfirmCommand // no single command restores a cluster, and this one prints the steps
+		if !step.Clustered && p.Enabled() {
+			first = step.Backups[0].RestoreCommand(p.To)
+		}
 		list = append(list, problem.Problem{
-			Kind: opsv1.KindServerHolding, Subject: "data", Severity: problem.Critical,
-			Summary: words.Summary, Cause: words.Cause, Advice: words.Advice, Command: start.ConfirmCommand,
+			Kind: opsv1.KindServerHolding, Subject: holdSubject, Severity: problem.Critical,
+			Summary: words.Summary, Cause: words.Cause, Advice: words.Advice, Command: first,
 		})
 	}
 	clone := p.Line.Clone
@@ -121,11 +144,9 @@ func (s *Scheduler) doubtProblems(p *place, state progress) (list []problem.Prob
 	}
 	if clone != nil {
 		list = append(list, problem.Problem{
-			Kind: opsv1.KindBackupConflict, Subject: "backups", Severity: problem.Critical, Summary: conflictSummary(),
-			Cause: problem.Join(clone.Describe(), problem.Textf("This server is %s.", "本服务端是 %s。", s.deps.Host())),
-			Advice: problem.Textf("The backups of the two are kept apart, but a restore cannot tell which is the original. "+
-				"Stop the copy, or give it another backup-to. Then run `%s --yes` at the original.",
-				"两者的备份已分开保存，但恢复时无法判断哪个是原件。请停止副本，或为它指定其他 backup-to。然后在原服务端上运行 `%s --yes`。", start.ConfirmCommand),
+			Kind: opsv1.KindBackupConflict, Subject: conflictSubject, Severity: problem.Critical, Summary: conflictSummary(),
+			Cause:   problem.Join(clone.Describe(), problem.Textf("This server is %s.", "本服务端是 %s。", s.deps.Host())),
+			Advice:  s.conflictAdvice(clone),
 			Command: start.ConfirmCommand,
 		})
 	}
@@ -133,5 +154,21 @@ func (s *Scheduler) doubtProblems(p *place, state progress) (list []problem.Prob
 }
 
 func conflictSummary() problem.Text {
-	return problem.Textf("Another server, such as a clone, has written backups as this one.", "另一个服务端（例如克隆机）以本服务端的身份写入了备份。")
+	return problem.Textf("Another copy of this server has written backups: either this machine was reverted to a snapshot, or it has a clone.",
+		"本服务端的另一个副本写入过备份：本机被回滚到了快照，或者存在克隆机。")
+}
+
+// conflictAdvice names both causes. A snapshot that includes the memory resumes without a start, so the server
+// cannot tell its own lost backups from those of a clone.
+func (s *Scheduler) conflictAdvice(other *start.Backup) problem.Text {
+	clustered := s.deps.Others != nil
+	advice := problem.Join(
+		problem.Textf("If a snapshot was reverted, applications are getting old configurations.", "如果回滚了快照，应用正在获取旧的配置。"),
+		other.RestoreAdvice(clustered))
+	if !clustered {
+		advice = problem.Join(advice, problem.Textf("Then run `%s --yes`.", "然后运行 `%s --yes`。", start.ConfirmCommand))
+	}
+	return problem.Join(advice, problem.Textf(
+		"If there is a clone, do not restore. Stop the clone, or restart it with --backup-to off --notify-off, and run `%s --yes` at the original.",
+		"如果存在克隆机，请不要恢复：停止克隆机，或用 --backup-to off --notify-off 重启它，再在原服务端上运行 `%s --yes`。", start.ConfirmCommand))
 }

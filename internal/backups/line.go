@@ -124,8 +124,7 @@ func (s *Scheduler) announceHold() {
 	later := s.laterLocked()
 	switch {
 	case later != nil && !s.holds:
-		step := start.Step{Action: start.Hold, Backups: []start.Backup{*later}}
-		s.log.Error("this server holds", "why", step.Words().String())
+		s.log.Error("this server holds", "why", s.holdStep(later).Words().String())
 	case later == nil && s.holds:
 		s.log.Info("this server no longer holds")
 	}
@@ -141,7 +140,11 @@ func (s *Scheduler) Holding() (step start.Step, ok bool) {
 	if later == nil {
 		return step, false
 	}
-	return start.Step{Action: start.Hold, Backups: []start.Backup{*later}}, true
+	return s.holdStep(later), true
+}
+
+func (s *Scheduler) holdStep(later *start.Backup) start.Step {
+	return start.Step{Action: start.Hold, Backups: []start.Backup{*later}, Clustered: s.deps.Others != nil}
 }
 
 // laterLocked returns the backup because of which this server holds, or nil.
@@ -283,10 +286,10 @@ func (s *Scheduler) release(ctx context.Context, p *place, why string) error {
 func (s *Scheduler) part(ctx context.Context, p *place, clone *start.Backup) error {
 	next := s.nextLine(p)
 	next.Clone = clone
-	note := fmt.Sprintf("backups go on as the cluster %s, because another server writes those of %s", next.ID, next.previous())
+	note := fmt.Sprintf("backups now use the cluster ID %s, because another server has written backups with the ID %s", next.ID, next.previous())
 	if err := s.replaceLine(ctx, p, next, ownCause(), note); err != nil {
-		return fmt.Errorf("another server (%s) writes backups as this one, and a new line of backups cannot begin: %w", clone.Host, err)
+		return fmt.Errorf("another server (%s) has written backups with this server's cluster ID, and a new ID cannot be stored: %w", clone.Host, err)
 	}
-	s.log.Error("another server writes backups as this one, so this server goes on under a new ID", "host", clone.Host, "id", next.ID)
+	s.log.Error("a backup with this server's cluster ID was written by a clone, or before a snapshot was reverted; new backups get a new ID; see `rollcall problems`", "host", clone.Host, "id", next.ID)
 	return errNewLine
 }

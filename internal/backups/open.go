@@ -61,7 +61,7 @@ func (b *Backup) Close() error {
 	return err
 }
 
-var errChoiceOfFile = errors.New("a time or a cluster chooses among the backups of a folder or bucket, but this is one file")
+var errChoiceOfFile = errors.New("this is one file; a time or a cluster ID can only select a backup from a folder or bucket")
 
 // Open finds a backup and opens it.
 func Open(ctx context.Context, s Source) (*Backup, error) {
@@ -200,7 +200,7 @@ func pathIn(store location.Reader, name string) string {
 	return strings.TrimSuffix(store.String(), "/") + "/" + name
 }
 
-var errChecksum = fmt.Errorf("the file %w: its SHA-256 is not that of the bytes that were written", errDamaged)
+var errChecksum = fmt.Errorf("the file %w: its SHA-256 checksum does not match", errDamaged)
 
 // verifier reads a stored file, and returns an error at its end if it differs from the manifest.
 type verifier struct {

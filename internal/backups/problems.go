@@ -25,9 +25,9 @@ func (s *Scheduler) Problems() []problem.Problem {
 	if p.Failure != "" {
 		problems = append(problems, problem.Problem{
 			Kind: opsv1.KindBackupFailing, Subject: where, Severity: problem.Warning,
-			Summary: problem.Textf("Backups to %s fail.", "到 %s 的备份失败。", where),
+			Summary: problem.Textf("Backups to %s are failing.", "到 %s 的备份失败。", where),
 			Cause:   problem.Untranslated(p.Failure), CauseCode: p.FailureCode,
-			Advice: problem.Textf("Check the location, its free space and the credentials. The leader tries again by itself.", "请检查备份位置、其剩余空间和凭据。Leader 会自动重试。"),
+			Advice: problem.Textf("Check the location, its free space and the credentials. The leader retries automatically.", "请检查备份位置、其剩余空间和凭据。Leader 会自动重试。"),
 		})
 	}
 	if at.isOld(p) {
@@ -38,7 +38,7 @@ func (s *Scheduler) Problems() []problem.Problem {
 			Kind: opsv1.KindBackupRetention, Subject: where, Severity: problem.Note,
 			Summary: problem.Textf("Old backups in %s cannot be removed.", "无法删除 %s 中的旧备份。", where),
 			Cause:   problem.Untranslated(p.RemovalFailure), CauseCode: p.RemovalFailureCode,
-			Advice: problem.Textf("Allow the server to delete them, or let the store expire them.", "请允许服务端删除它们，或由存储自动使其过期。"),
+			Advice: problem.Textf("Allow the server to delete files there, or give the bucket a lifecycle rule.", "请允许服务端删除它们，或由存储自动使其过期。"),
 		})
 	}
 	return problems
@@ -58,7 +58,7 @@ func oldBackupProblem(where string, p progress, encrypted bool) problem.Problem 
 	return problem.Problem{
 		Kind: opsv1.KindBackupOld, Subject: where, Severity: problem.Critical, Cause: cause,
 		Summary: problem.Textf("Changes have waited for a backup to %s for more than two intervals.", "变更等待备份到 %s 已超过两个备份间隔。", where),
-		Advice:  problem.Textf("They would be lost with the cluster. Make a backup by hand, and check whether the location is down or slow.", "如果集群丢失，这些变更也会丢失。请手动备份，并检查备份位置是否不可用或过慢。"),
+		Advice:  problem.Textf("If all disks fail, these changes are lost. Make a backup by hand, and check whether the location is down or slow.", "如果集群丢失，这些变更也会丢失。请手动备份，并检查备份位置是否不可用或过慢。"),
 		Command: byHand,
 	}
 }

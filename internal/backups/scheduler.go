@@ -88,6 +88,8 @@ type Deps struct {
 	Starter Starter
 	// Hold is told whether the server holds, at least after each change. It must not block.
 	Hold func(holds bool)
+	// DescribeEndOfHold returns sentences about the listeners that would get other contents. It may block until ctx ends.
+	DescribeEndOfHold func(ctx context.Context) []string
 	// IsPromoted reports whether an operator has made this site a primary. It must not block.
 	IsPromoted func() bool
 	// Host names this server for operators.
@@ -172,7 +174,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	visitor := StartVisitor(ctx, s.run)
 	<-ctx.Done()
 	if !visitor.Stop(stopTimeout) {
-		s.log.Warn("stopping without waiting for the location of backups")
+		s.log.Warn("the backup location does not answer; stopping without it")
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func newMember(t *testing.T, dir, cluster string, recipients ...string) *member 
 	m.dataDir = t.TempDir()
 	m.settings = Settings{Config: Config{To: dir, Interval: interval, Recipients: recipients}, Site: "main"}
 	s := NewScheduler(Deps{
-		Data: m, Log: m, Ledger: m, Host: func() string { return m.host }, Hold: m.holds.Store, IsPromoted: m.promoted.Load,
+		Data: m, Log: m, Ledger: m, Host: func() string { return m.host }, Hold: m.holds.Store, DescribeEndOfHold: func(context.Context) []string { return nil }, IsPromoted: m.promoted.Load,
 		Settings: m.currentSettings, Others: peers{member: m}, DataDir: m.dataDir,
 		Logger: slog.New(slog.DiscardHandler),
 	})

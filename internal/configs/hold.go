@@ -1,6 +1,12 @@
 package configs
 
 import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
@@ -45,5 +51,66 @@ func (s *State) errAwaited() error {
 
 func errHolding(consequence string) error {
 	return command.Refusal(command.Unavailable, "", "",
-		phrase.New("server-holds", "the server holds, because its data is older than its backups, so %s; see `rollcall settings apply`", consequence))
+		phrase.New("server-holds", "the server holds, because its data is older than its backups, so %s; `rollcall settings apply` shows how to restore the newer data", consequence))
+}
+
+// maxEffects limits the configurations that [Store.DescribeEndOfHold] names.
+const maxEffects = 100
+
+// listenerEffect is what the end of a hold does to the listeners of a configuration.
+type listenerEffect struct {
+	key catalog.Key
+	// version is the one that the listeners get, or 0 if they are told that there is none.
+	version int64
+}
+
+// compare puts deletions first.
+func (e listenerEffect) compare(other listenerEffect) int {
+	return cmp.Or(cmp.Compare(min(e.version, 1), min(other.version, 1)), e.key.Compare(other.key), cmp.Compare(e.version, other.version))
+}
+
+func (e listenerEffect) describe(clients int) string {
+	who := fmt.Sprintf("%d clients", clients)
+	if clients == 1 {
+		who = "1 client"
+	}
+	if e.version == 0 {
+		return fmt.Sprintf("%s is deleted for %s.", e.key, who)
+	}
+	return fmt.Sprintf("%s goes back to version %d for %s.", e.key, e.version, who)
+}
+
+// DescribeEndOfHold returns sentences that say what the listeners at all members would get if the hold ended
+// now, with the present data.
+func (s *Store) DescribeEndOfHold(ctx context.Context) (sentences []string) {
+	report := s.Report(ctx, ListenQuery{})
+	clients := map[listenerEffect]int{}
+	unlisted := report.Total - report.Current
+	for _, l := range report.ListenStatuses {
+		if l.Current {
+			continue
+		}
+		unlisted--
+		if !l.Refused {
+			clients[listenerEffect{l.Key, l.Wanted}]++
+		}
+	}
+	effects := slices.SortedFunc(maps.Keys(clients), listenerEffect.compare)
+	for i, e := range effects {
+		if i < maxEffects {
+			sentences = append(sentences, e.describe(clients[e]))
+		} else {
+			unlisted += clients[e]
+		}
+	}
+	if unlisted > 0 {
+		sentences = append(sentences, fmt.Sprintf("Further listeners are affected, but not listed: %d.", unlisted))
+	}
+	for _, member := range report.Missing {
+		sentences = append(sentences, fmt.Sprintf("The listeners at the member %s are unknown: %v.", member.Server, member.Err))
+	}
+	if len(sentences) == 0 {
+		return []string{fmt.Sprintf("No connected listener has other content than this server (listeners: %d).", report.Total)}
+	}
+	return sentences
 }

@@ -143,7 +143,7 @@ func unconfirmed(changes []opsv1.Setting, doubt string) error {
 		parts = append(parts, fmt.Sprintf("%s would be %s instead of %s", d.Name, d.Own, d.InForce))
 	}
 	if doubt != "" {
-		parts = append(parts, "it also ends this doubt: "+strings.TrimSuffix(strings.ReplaceAll(doubt, "\n", " "), "."))
+		parts = append(parts, "the data needs a decision too: "+strings.TrimSuffix(strings.ReplaceAll(doubt, "\n", " "), "."))
 	}
 	return fmt.Errorf("%w: %s", ErrUnconfirmed, strings.Join(parts, "; "))
 }

@@ -53,7 +53,7 @@ func (k *Keeper) Problems() (list []problem.Problem) {
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindSettingsEnded, Subject: name, Severity: problem.Warning, Summary: summary, Command: confirmCommand,
 			Cause:  problem.Textf("%s was %s, and is no longer set.", "%s 原为 %s，现已不再设置。", name, k.deps.State.local.Show(name, r.Ended[name])),
-			Advice: problem.Textf("Set it again, or confirm that this is intended.", "请重新设置它，或确认这是有意的。"),
+			Advice: problem.Textf("If this is intended, as on a clone, confirm it. Otherwise restart the server with that setting.", "如果这是有意的（例如在克隆机上），请确认；否则请带上该参数重启服务端。"),
 		})
 	}
 	return list

@@ -17,33 +17,57 @@ const (
 	announceAfter = 5 * time.Second
 	// endAttempts limits the attempts to deliver the end of an announced problem.
 	endAttempts = 5
+	// typeRestored is the type of the event with [Start.Restored]. Only chats get it.
+	typeRestored = "restored"
 )
 
 // Announce tells this server's own targets of a problem that keeps it from starting. It needs neither the log
 // nor a leader, and stores nothing. current returns the problem or nil, and must not block. Each summary is
-// sent once. When started is closed, Announce sends the end and returns; it also returns when ctx ends.
-func (n *Notifier) Announce(ctx context.Context, current func() *problem.Problem, started <-chan struct{}) {
+// sent once, and delivered is then called, concurrently for several targets. Announce returns when started is
+// closed or ctx ends.
+func (n *Notifier) Announce(ctx context.Context, current func() *problem.Problem, delivered func(*problem.Problem), started <-chan struct{}) {
+	n.eachWorker(func(w *worker) { w.announce(ctx, current, delivered, started) })
+}
+
+// Start describes a start that ends problems of which the log knows nothing.
+type Start struct {
+	// Announced is the problem that this process or an earlier one has announced, or nil.
+	Announced *problem.Problem
+	// Possible has the problems that may have been sent from a data directory that is gone.
+	Possible []*problem.Problem
+	// Restored says which backup this server has loaded. It is empty if there is none.
+	Restored problem.Text
+}
+
+// AnnounceStart sends the ends of problems to this server's own targets. A webhook gets each end, because a
+// pager closes an incident by its ID. A chat gets at most one message.
+func (n *Notifier) AnnounceStart(ctx context.Context, start Start) {
+	n.eachWorker(func(w *worker) {
+		for _, e := range w.startEvents(start) {
+			w.sendWithRetries(ctx, e)
+		}
+	})
+}
+
+// eachWorker calls f for all targets at once, and waits.
+func (n *Notifier) eachWorker(f func(*worker)) {
 	var workers sync.WaitGroup
 	for _, w := range n.workers {
-		workers.Go(func() { w.announce(ctx, current, started) })
+		workers.Go(func() { f(w) })
 	}
 	workers.Wait()
 }
 
 func announcePauses() backoff.Policy { return backoff.Policy{First: 2 * time.Second, Max: time.Minute} }
 
-func (w *worker) announce(ctx context.Context, current func() *problem.Problem, started <-chan struct{}) {
+func (w *worker) announce(ctx context.Context, current func() *problem.Problem, delivered func(*problem.Problem), started <-chan struct{}) {
 	told := map[problem.Text]bool{}
-	var last *problem.Problem // the last one that was delivered
 	var retry time.Duration
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-started:
-			if last != nil {
-				w.announceEnd(ctx, last)
-			}
 			return
 		case <-time.After(max(announceCheck, retry)):
 		}
@@ -56,19 +80,39 @@ func (w *worker) announce(ctx context.Context, current func() *problem.Problem, 
 			continue
 		}
 		told[p.Summary] = true
-		last = p
+		delivered(p)
 		retry = 0
 	}
 }
 
-func (w *worker) announceEnd(ctx context.Context, p *problem.Problem) {
-	r := recordOf(p)
-	r.Sent = true
-	r.End.Reason = problem.Recovered
-	r.Ended = time.Now().UnixMilli()
+func (w *worker) startEvents(start Start) (events []event) {
+	c := w.composer()
+	now := time.Now()
+	hasRestored := start.Restored.EN != ""
+	ended := []*problem.Problem{start.Announced}
+	if hasRestored || !w.format.isChat() {
+		ended = append(ended, start.Possible...)
+	}
+	for _, p := range ended {
+		if p == nil || !w.target.wantsProblem(p) {
+			continue
+		}
+		if hasRestored && w.format.isChat() {
+			return []event{{Type: typeRestored, Timestamp: now, Data: eventData{Kind: p.Kind, Summary: c.language.of(start.Restored), Link: c.link(nil, nil, "")}}}
+		}
+		r := recordOf(p)
+		r.Sent = true
+		r.End.Reason = problem.Recovered
+		r.Ended = now.UnixMilli()
+		events = append(events, c.ended(p.ID(), r))
+	}
+	return events
+}
+
+func (w *worker) sendWithRetries(ctx context.Context, e event) {
 	var pause time.Duration
 	for range endAttempts {
-		if !sleep.For(ctx, pause) || w.sendAlone(ctx, w.composer().ended(p.ID(), r)) {
+		if !sleep.For(ctx, pause) || w.sendAlone(ctx, e) {
 			return
 		}
 		pause = announcePauses().Next(pause)

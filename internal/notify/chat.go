@@ -154,6 +154,7 @@ func headline(topics []topic, l language) string {
 	add(string(problem.Recovered), "%d problem ended", "%d problems ended", "%d 个问题已恢复")
 	add(typeEnded, "%d problem closed without a recovery", "%d problems closed without a recovery", "%d 个问题已关闭（并非恢复）")
 	add(typeChanged, "%d configuration change", "%d configuration changes", "%d 项配置变更")
+	add(typeRestored, "%d backup restored", "%d backups restored", "已恢复 %d 份备份")
 	add(typeTest, "%d test message", "%d test messages", "%d 条测试消息")
 	return strings.Join(parts, l.format(", ", "，"))
 }

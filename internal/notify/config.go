@@ -15,6 +15,7 @@ const maxTargets = 32
 type Config struct {
 	Targets    []Target `config:"notify.targets" scope:"leader" value:"target" help:"Webhooks and chats that are told of problems, their ends, and changes of configurations. Only the settings file can name them. Give all members of a cluster the same targets."`
 	ConsoleURL string   `config:"notify.console-url" scope:"member" value:"URL" help:"Address of the web console for the links in messages, such as https://rollcall.example.com." unset:"the advertised address of the member that sends"`
+	Off        bool     `config:"notify.off" scope:"member" bare:"true" help:"Ignore notify.targets, so that a clone or a restore drill sends nothing to the chats of production."`
 }
 
 // Target is one receiver of notifications.
@@ -64,7 +65,7 @@ func (c Config) Validate() error {
 // CheckFiles reports the files of targets that cannot be read or have no usable content.
 func (c Config) CheckFiles() error {
 	var errs []error
-	for i, t := range c.Targets {
+	for i, t := range c.named() {
 		if _, err := t.credentials(); err != nil {
 			errs = append(errs, fmt.Errorf("notify.targets: target %d: %w", i+1, err))
 		}
@@ -72,8 +73,11 @@ func (c Config) CheckFiles() error {
 	return errors.Join(errs...)
 }
 
-// named returns the targets, each with a name.
+// named returns the targets that are in use, each with a name.
 func (c Config) named() []Target {
+	if c.Off {
+		return nil
+	}
 	targets := slices.Clone(c.Targets)
 	count := map[string]int{}
 	for i := range targets {

@@ -47,6 +47,8 @@ type Step struct {
 	Detail string `json:"detail,omitempty"`
 	// Ambiguous is true if a restore from the location has to name a line.
 	Ambiguous bool `json:"ambiguous,omitempty"`
+	// Clustered is true if a member of a cluster holds.
+	Clustered bool `json:"clustered,omitempty"`
 }
 
 // Decide returns what a starting server does.
@@ -68,7 +70,7 @@ func withData(disk Disk, backups Survey, peers Peers, settings Settings) Step {
 	later := laterBackups(disk, backups)
 	switch {
 	case len(later) > 0 && !peers.Running:
-		return Step{Action: Hold, Backups: []Backup{newest(later)}}
+		return Step{Action: Hold, Backups: []Backup{newest(later)}, Clustered: settings.Clustered}
 	case settings.Clustered:
 		return Step{Action: Join}
 	}

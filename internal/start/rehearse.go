@@ -79,8 +79,8 @@ func (m Prediction) obstacle(line, site string) *Obstacle {
 	switch {
 	case step.Reason == SeveralLines, step.Action == Restore:
 		obstacle.Rivals = filter(step.Backups, func(b Backup) bool { return !isOwn(b) && !b.isOfOtherSite(Settings{Site: site}) })
-		obstacle.Advice = problem.Textf("Stop the other server if it still runs, or give it another backup-to. Then set its backups aside with `%s --yes`.",
-			"如果另一个服务端仍在运行，请停止它或为它指定其他 backup-to。然后用 `%s --yes` 搁置它的备份。", ConfirmCommand)
+		obstacle.Advice = problem.Textf("Stop the other server if it still runs, or give it another backup-to. Then run `%s --yes` here, so that restores ignore its backups.",
+			"如果另一个服务端仍在运行，请停止它或为它指定其他 backup-to。然后在本服务端运行 `%s --yes`，之后的恢复会忽略它的备份。", ConfirmCommand)
 	case step.Reason == WrongKey:
 		obstacle.Advice = words.Advice
 	default:

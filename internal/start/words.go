@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/cmdline"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
@@ -48,18 +49,35 @@ func (s Step) Words() Words {
 }
 
 func (s Step) holdAdvice() problem.Text {
-	var commandKey, serverKey string
-	if s.needsKey() {
-		commandKey = " --identity KEYFILE"
-		serverKey = " --restore-identity KEYFILE"
-	}
 	return problem.Join(
-		problem.Textf("Configurations are read-only, listeners are not notified, and no backups are written. "+
-			"To go on with this data, as when a clone has written that backup, run `%s --yes`; without --yes it shows both sides.",
-			"配置为只读，不通知监听者，也不写入备份。如需继续使用当前数据（例如该备份由克隆机写入），请运行 `%s --yes`；不加 --yes 时它只显示双方的情况。", ConfirmCommand),
-		problem.Textf("To get the newer data, run `rollcall restore --yes LOCATION%s`, or start all members of a cluster with empty directories and `--restore LOCATION%s`. "+
-			"LOCATION is the value of --backup-to.",
-			"如需较新的数据，请运行 `rollcall restore --yes LOCATION%s`；集群则用空目录和 `--restore LOCATION%s` 启动所有节点。LOCATION 是 --backup-to 的值。", commandKey, serverKey))
+		problem.Textf("Configurations are read-only, listeners are not notified, and no backups are written.", "配置为只读，不通知监听者，也不写入备份。"),
+		s.Backups[0].RestoreAdvice(s.Clustered),
+		problem.Textf("If a clone wrote that backup, or you want the older data, run `%s` instead. It shows which configurations running applications would lose.",
+			"如果该备份由克隆机写入，或者你需要较旧的数据，请改为运行 `%s`，它会显示运行中的应用将失去哪些配置。", ConfirmCommand))
+}
+
+// RestoreCommand returns the command that loads the backup from a location into a running standalone server.
+func (b Backup) RestoreCommand(location string) string {
+	flags := []string{"--yes", "--cluster", b.Line}
+	if b.Encrypted {
+		flags = append(flags, "--identity", "KEYFILE")
+	}
+	return cmdline.Format("restore", flags, location)
+}
+
+// RestoreAdvice says how a running server or cluster gets the data of the backup.
+func (b Backup) RestoreAdvice(clustered bool) problem.Text {
+	flags := "--restore LOCATION --restore-cluster " + b.Line
+	names := problem.Textf("LOCATION is the value of --backup-to.", "LOCATION 是 --backup-to 的值。")
+	if b.Encrypted {
+		flags += " --restore-identity KEYFILE"
+		names = problem.Textf("LOCATION is the value of --backup-to, and KEYFILE has the private key.", "LOCATION 是 --backup-to 的值，KEYFILE 是私钥文件。")
+	}
+	if clustered {
+		return problem.Join(problem.Textf("To restore the newer data, stop all members, move their data directories away, and start them with their usual settings and `%s`.",
+			"要恢复较新的数据，请停止所有节点，移走它们的数据目录，再用平时的参数加上 `%s` 启动。", flags), names)
+	}
+	return problem.Join(problem.Textf("To restore the newer data, run `%s`.", "要恢复较新的数据，请运行 `%s`。", b.RestoreCommand("LOCATION")), names)
 }
 
 // needsKey reports whether a backup of the step is encrypted.
@@ -70,7 +88,7 @@ func (s Step) needsKey() bool {
 func (s Step) joinWords() Words {
 	words := Words{Summary: problem.Textf("The server joins its cluster, and takes the data from it.", "服务端将加入集群，并从集群获取数据。"), Cause: s.cause()}
 	if len(s.Backups) > 0 {
-		words.Advice = problem.Textf("It never restores by itself. If all members have lost their disks, start all with the same --join, --bootstrap-expect, and --restore or --restore-if-empty.",
+		words.Advice = problem.Textf("A joining server never restores a backup. If all members have lost their disks, start them with the same --join and --bootstrap-expect, and add --restore or --restore-if-empty.",
 			"它不会自行恢复。如果所有节点都丢失了磁盘，请用相同的 --join、--bootstrap-expect 以及 --restore 或 --restore-if-empty 启动所有节点。")
 	}
 	return words
@@ -141,17 +159,17 @@ func (s Step) waitAdvice() problem.Text {
 	if s.needsKey() {
 		choice += " --restore-identity KEYFILE"
 	}
-	restore := problem.Textf("To restore, start it with --restore LOCATION%s, where LOCATION is the value of --backup-to.",
+	restore := problem.Textf("To restore the data, restart the server with --restore LOCATION%s, where LOCATION is the value of --backup-to.",
 		"如需恢复，请用 --restore LOCATION%s 启动，其中 LOCATION 是 --backup-to 的值。", choice)
-	begin := problem.Textf("To begin without that data, start it with --start-empty %s.", "如需放弃这些数据，请用 --start-empty %s 启动。", strings.Join(ids, ","))
+	begin := problem.Textf("To start without that data, use --start-empty %s; running applications then lose their configurations.", "如需放弃这些数据，请用 --start-empty %s 启动；运行中的应用会因此失去配置。", strings.Join(ids, ","))
 	switch s.Reason {
 	case Unreadable:
-		return problem.Textf("Mount the share, create the folder, or mend the bucket's address and credentials; the server tries again by itself. "+
-			"To begin without data and backups, start it with --backup-to off.",
-			"请挂载共享、创建目录，或修正存储桶的地址和凭据；服务端会自动重试。如需在没有数据和备份的情况下开始，请用 --backup-to off 启动。")
+		return problem.Textf("Mount the share, create the folder, or correct the bucket's address and credentials. The server retries automatically. "+
+			"To start without data and backups, use --backup-to off; running applications then lose their configurations.",
+			"请挂载共享、创建目录，或修正存储桶的地址和凭据；服务端会自动重试。如需在没有数据和备份的情况下开始，请用 --backup-to off 启动；运行中的应用会因此失去配置。")
 	case OtherMember:
-		return problem.Textf("Give all members the same backup-to, site and restore settings, and follow the advice of that member.",
-			"请为所有节点配置相同的 backup-to、site 和恢复参数，并按该节点的建议处理。")
+		return problem.Textf("Give all members the same backup-to, site and restore settings, and follow the advice in that member's log.",
+			"请为所有节点配置相同的 backup-to、site 和恢复参数，并按该节点日志中的建议处理。")
 	case OtherSite:
 		return problem.Join(problem.Textf("A new site needs --follow or its own --backup-to. If the backups are those of this site, check --site.",
 			"新站点需要 --follow 或自己的 --backup-to。如果备份属于本站点，请检查 --site。"), restore, begin)
@@ -161,7 +179,7 @@ func (s Step) waitAdvice() problem.Text {
 		return problem.Join(problem.Textf("`rollcall backups LOCATION` lists the earlier backups; choose one with --restore-time.",
 			"`rollcall backups LOCATION` 会列出更早的备份；请用 --restore-time 选择一份。"), restore, begin)
 	case WrongKey:
-		return problem.Textf("Give --restore-identity the file with the private key of a backup-recipient. The server reads that file again by itself.",
+		return problem.Textf("Put the private key of a backup-recipient into the file that --restore-identity names. The server rereads that file automatically.",
 			"请让 --restore-identity 指向含有某个 backup-recipient 私钥的文件。服务端会自动重新读取该文件。")
 	case BackupsExist, SeveralLines:
 	}

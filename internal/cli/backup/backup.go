@@ -36,7 +36,7 @@ Keep the file secret: it has the signing keys, the secrets of access keys and th
 hashes of passwords. Whoever reads it can act as an administrator. --recipient
 encrypts it. For backups that happen by themselves, start the server with --backup-to.`,
 		Example: `  rollcall backup registry.backup
-  rollcall backup --recipient "$(age-keygen -y backup.key)" registry.backup.age`,
+  rollcall backup --recipient age1... registry.backup.age`,
 		Args: program.NonEmptyArgs(0, 1),
 	}
 	keys := cmd.Flags().StringSlice("recipient", nil, "Encrypt the backup for this public `key` of age. It may be repeated.")

@@ -30,7 +30,7 @@ asked member was started. A new value comes into force when all voters have it.`
 	}
 	apply := &cobra.Command{
 		Use:   "apply [ID]",
-		Short: "Put the settings of one member into force, or confirm the present data",
+		Short: "Put the settings of one member into force, or confirm the current data",
 		Long: `Put the settings of one member into force without waiting for the others, for example
 while a voter is down. The beginning of its ID is enough. Without an ID, the command takes
 the settings of the server that is asked.
@@ -39,13 +39,15 @@ A forgotten flag looks like a change, so --yes is required to end backups, to re
 recipient or a target, and to change a setting of sites. It also confirms backups without
 encryption, and that backups or notifications have ended.
 
-The command also shows a doubt about the data: a server that holds, a clone that writes
-backups, a folder that is no longer mounted, or backups that block restore-if-empty. --yes
-keeps the present data, and writes its backups under a new ID. No backup is removed.`,
-		Example: "  rollcall settings apply --yes",
+The command also explains conflicts between the data and its backups: newer backups, a
+clone that writes backups, a folder that is no longer mounted, or backups that block
+restore-if-empty. Read that preview first: it names the configurations that running
+applications would lose. --yes keeps this server's data, and writes its backups under a
+new ID. No backup is removed.`,
+		Example: "  rollcall settings apply\n  rollcall settings apply --yes",
 		Args:    program.Args(0, 1),
 	}
-	yes := apply.Flags().Bool("yes", false, "Confirm changes that end a protection, and data that is in doubt.")
+	yes := apply.Flags().Bool("yes", false, "Confirm risky changes of settings, and keep this server's data if it conflicts with the backups.")
 	remote.Command(p, apply, func(ctx context.Context, c *remote.Client, args []string) error {
 		return applySettings(ctx, c, args, *yes)
 	})
@@ -97,9 +99,9 @@ func applySettings(ctx context.Context, c *remote.Client, args []string, confirm
 		}
 		switch {
 		case changed.BackupID != "":
-			fmt.Fprintln(w, table.Printable("confirmed the present data; its backups go on as the cluster "+changed.BackupID))
+			fmt.Fprintln(w, table.Printable("confirmed the current data; its backups now use the cluster ID "+changed.BackupID))
 		case changed.Doubt != "":
-			fmt.Fprintln(w, "to confirm the present data, run the command again with --yes")
+			fmt.Fprintln(w, "to keep this server's data, run the command again with --yes")
 		case len(changed.Settings) > 0:
 		case confirmed:
 			fmt.Fprintln(w, "confirmed the settings in force; no value has changed")
