@@ -115,10 +115,8 @@ vuln: ## look for known vulnerabilities (needs the internet)
 bench: ## run the benchmarks, and compare with the baseline (BENCH, BENCHTIME, COUNT, BASELINE; UPDATE=1 replaces it)
 	@scripts/bench.sh
 
-ROUNDS ?= 9
-bench-calls: build bin/rollcall-$(RELEASED) ## compare single calls with the last release (LOGIN=1, RNACOS, ROUNDS, ARGS; Linux)
-	cd bench && go run ./calls -server $(abspath $(BIN)) -beside release=$(abspath bin/rollcall-$(RELEASED)) -rounds $(ROUNDS) \
-	  $(if $(LOGIN),-login) $(if $(RNACOS),-rnacos $(abspath $(RNACOS))) $(ARGS)
+bench-calls: build bin/rollcall-$(RELEASED) ## compare single calls with the last release (MEMBERS, LOGIN=1, RNACOS, ROUNDS, SCENARIO, ARGS; Linux)
+	RELEASE=bin/rollcall-$(RELEASED) bench/calls/run.sh $(or $(MEMBERS),1) $(BIN) $(if $(ROUNDS),--rounds $(ROUNDS)) $(ARGS)
 
 bench-fleet: build ## load the program with a fleet of Dubbo and Spring applications (SCALE, MEMBERS)
 	bench/fleet/run.sh $(or $(MEMBERS),1) $(BIN) -scale $(or $(SCALE),0.2) | tee bin/bench-fleet.txt
@@ -129,9 +127,11 @@ bench-sites: ## measure two sites with a slow link, and the cost of followers
 ## Releases
 
 release: ## write all files of a release to dist/ (VERSION=v1.2.3, PLATFORMS=linux/amd64)
-	go -C release run . -version "$(VERSION)" -out ../dist $(if $(PLATFORMS),-platforms $(PLATFORMS))
+	scripts/install-tools.sh goreleaser
+	scripts/release.sh dist
 
 release-test: ## build a release for this machine, install it and start it (as root: also in a clean Debian)
+	scripts/install-tools.sh goreleaser
 	cd release && $(TRIAL) . -install
 
 bin/gotestsum: tools/go.mod

@@ -23,6 +23,9 @@ func (r *release) writeChart() error {
 		if path == "rollcall/Chart.yaml" {
 			content = chartVersions.ReplaceAllLiteral(content, []byte("version: "+r.number()+"\nappVersion: "+r.version))
 		}
+		if path == "rollcall/values.yaml" && r.imageRepository != "" {
+			content = bytes.Replace(content, []byte("registry.example.com/rollcall"), []byte(r.imageRepository), 1)
+		}
 		files = append(files, file{path, content, 0o644})
 		return err
 	})

@@ -23,5 +23,5 @@ License: Apache-2.0
 	// A pre-release has ~ in a Debian version, so that it sorts before the release.
 	changelog := fmt.Appendf(nil, "rollcall (%s-1) stable; urgency=medium\n\n  * Release %s. changelog.gz lists the changes.\n\n -- %s  %s\n",
 		strings.Replace(r.number(), "-", "~", 1), r.version, maintainer, r.time.UTC().Format(time.RFC1123Z))
-	return []file{{"debian/copyright", copyright, 0o644}, {"debian/changelog", changelog, 0o644}}
+	return []file{{"debian/copyright", copyright, 0o644}, {"debian/changelog.Debian.gz", changelog, 0o644}}
 }

@@ -25,7 +25,7 @@ func TestManualIsComplete(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"README.md", "docs/README.md", "docs/settings.md", "docs/zh-CN/README.md", "docs/protocol/operator.md", "deploy/prometheus/alerts.yaml"} {
-		if !slices.Contains(names, name) || installedAs(name, "deb") == "" || installedAs(name, "rpm") == "" {
+		if !slices.Contains(names, name) || packagedAs(name) == "" {
 			t.Errorf("%s is missing from the archives or the packages", name)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -34,19 +35,27 @@ type dockerImage struct {
 }
 
 // writeImage makes one archive with the images of all Linux platforms, in the OCI layout.
-func (r *release) writeImage(programs map[string]string, common []file) error {
+// It finds the programs in the folder of GoReleaser, and writes the archive there.
+func (r *release) writeImage() error {
+	dist := filepath.Join(r.work, "dist")
+	common, err := readFolder(filepath.Join(r.work, "archive"))
+	if err != nil {
+		return err
+	}
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
 	var forDocker []dockerImage
-	for _, platform := range allPlatforms {
-		program, wanted := programs[platform]
-		if !wanted || !strings.HasPrefix(platform, "linux/") {
-			continue
-		}
-		image, err := r.image(platform, program, common)
+	for _, arch := range []string{"amd64", "arm64"} {
+		programs, err := filepath.Glob(filepath.Join(dist, "linux-"+arch+"_*", "rollcall"))
 		if err != nil {
 			return err
 		}
-		_, arch, _ := strings.Cut(platform, "/")
+		if len(programs) == 0 {
+			continue
+		}
+		image, err := r.image(arch, programs[0], common)
+		if err != nil {
+			return err
+		}
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{
 			Add: image, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: arch}},
 		})
@@ -58,7 +67,7 @@ func (r *release) writeImage(programs map[string]string, common []file) error {
 		forDocker = append(forDocker, entry)
 	}
 	if len(forDocker) == 0 {
-		return nil
+		return fmt.Errorf("%s has no program for Linux", dist)
 	}
 	folder := layout.Path(filepath.Join(r.work, "image"))
 	if _, err := layout.Write(string(folder), empty.Index); err != nil {
@@ -87,12 +96,12 @@ func (r *release) writeImage(programs map[string]string, common []file) error {
 	if err := tarred(&packed, files, r.time); err != nil {
 		return err
 	}
-	return r.write("rollcall_"+r.number()+"_image.tar", packed.Bytes())
+	return os.WriteFile(filepath.Join(dist, "rollcall_"+r.number()+"_image.tar"), packed.Bytes(), 0o644)
 }
 
 // image has the program, the licences, certificate authorities and an empty folder for the
 // data; no shell and no system around them.
-func (r *release) image(platform, program string, common []file) (v1.Image, error) {
+func (r *release) image(arch, program string, common []file) (v1.Image, error) {
 	content, err := os.ReadFile(program)
 	if err != nil {
 		return nil, err
@@ -112,9 +121,15 @@ func (r *release) image(platform, program string, common []file) (v1.Image, erro
 	}
 	config = config.DeepCopy()
 	config.OS = "linux"
-	_, config.Architecture, _ = strings.Cut(platform, "/")
+	config.Architecture = arch
 	config.Created = v1.Time{Time: r.time}
-	config.Config = v1.Config{
+	config.Config = imageConfig(r.version)
+	return mutate.ConfigFile(image, config)
+}
+
+// imageConfig returns how a container of the image runs. The Dockerfile has the same settings.
+func imageConfig(version string) v1.Config {
+	return v1.Config{
 		User:         "65532:65532",
 		Env:          imageEnv(),
 		Entrypoint:   []string{"/usr/bin/rollcall"},
@@ -125,11 +140,10 @@ func (r *release) image(platform, program string, common []file) (v1.Image, erro
 		StopSignal:   "SIGTERM",
 		Labels: map[string]string{
 			"org.opencontainers.image.title":    "Rollcall",
-			"org.opencontainers.image.version":  r.version,
+			"org.opencontainers.image.version":  version,
 			"org.opencontainers.image.licenses": "Apache-2.0",
 		},
 	}
-	return mutate.ConfigFile(image, config)
 }
 
 // imageEnv returns the variables that the image sets. They beat a settings file.

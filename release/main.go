@@ -1,59 +1,44 @@
-// Release builds everything that a release of Rollcall consists of, and nothing else:
+// Release writes the parts of a release that GoReleaser does not build. scripts/release.sh runs its two steps:
 //
-//	go run . -version v0.2.0 -out ../dist
+//	prepare  writes the manual, man pages, completions and licences for GoReleaser to pack, and the SBOM, the chart and the notes
+//	image    writes the container image from the programs that GoReleaser has built
 //
-// The same commit gives the same bytes: files have the time of the commit, names are sorted, and
-// nothing depends on the machine. [Tools] of other makers pack them; none runs outside this process
-// but go and git.
+// GoReleaser needs a Docker daemon for an image with a volume and a user. The SBOM comes from the same scan of the libraries as
+// the licences. Unlike the output of syft and helm, all files have the same bytes in each build.
 package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 func main() {
-	version := flag.String("version", "", "the version to release, such as v0.2.0")
-	out := flag.String("out", "../dist", "the folder to write to; files of an earlier release in it are deleted")
-	source := flag.String("source", "..", "the repository")
-	platforms := flag.String("platforms", strings.Join(allPlatforms, ","), "what to build for")
+	var r release
+	flag.StringVar(&r.version, "version", "", "the version to release, such as v1.2.3")
+	flag.TextVar(&r.time, "time", time.Time{}, "the time of all files, in RFC 3339")
+	flag.StringVar(&r.imageRepository, "image-repository", "", "the default of image.repository in the chart")
+	flag.StringVar(&r.work, "work", "", "the folder that is shared with GoReleaser")
+	platforms := flag.String("platforms", "", "the platforms, such as linux/amd64,darwin/arm64")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer stop()
-	err := run(ctx, *version, *source, *out, strings.Split(*platforms, ","))
+	r.source = "."
+	r.out = filepath.Join(r.work, "out")
+
+	var err error
+	switch step := flag.Arg(0); step {
+	case "prepare":
+		err = r.prepare(context.Background(), strings.Split(*platforms, ","))
+	case "image":
+		err = r.writeImage()
+	default:
+		err = fmt.Errorf("step %q is neither prepare nor image; `make release` runs both", step)
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)
 		os.Exit(1)
 	}
-}
-
-func run(ctx context.Context, version, source, out string, platforms []string) error {
-	r, err := newRelease(ctx, version, source)
-	if err != nil {
-		return err
-	}
-	work, err := os.MkdirTemp("", "rollcall-release-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(work)
-	// Built beside the old files, so that a failure leaves those as they were.
-	r.work, r.out = work, filepath.Clean(out)+".new"
-	if err := errors.Join(os.RemoveAll(r.out), os.MkdirAll(r.out, 0o755)); err != nil {
-		return err
-	}
-	defer os.RemoveAll(r.out)
-	if err := r.build(ctx, platforms); err != nil {
-		return err
-	}
-	if err := os.RemoveAll(out); err != nil {
-		return err
-	}
-	return os.Rename(r.out, out)
 }

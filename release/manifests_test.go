@@ -36,7 +36,7 @@ func TestChart(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make check runs it: it needs helm")
 	}
-	r := &release{version: "v1.2.3-rc.1", source: "..", out: t.TempDir(), time: time.Unix(0, 0)}
+	r := &release{version: "v1.2.3-rc.1", source: "..", out: t.TempDir(), time: time.Unix(0, 0), imageRepository: "example.org/shop/rollcall"}
 	if err := r.writeChart(); err != nil {
 		t.Fatal(err)
 	}
@@ -53,8 +53,8 @@ func TestChart(t *testing.T) {
 	checkManifests(t, render("1.x", "--values", "deploy/testdata/unusual.yaml"), 5)
 	single := render(strings.Repeat("n", 53), "--set", "replicas=1")
 	checkManifests(t, single, 1)
-	if !strings.Contains(single, "/rollcall:v1.2.3-rc.1") {
-		t.Error("the image does not have the version of the release")
+	if !strings.Contains(single, "example.org/shop/rollcall:v1.2.3-rc.1") {
+		t.Error("the image does not have the repository and the version of the release")
 	}
 }
 

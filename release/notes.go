@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -40,21 +38,4 @@ func changesOf(changelog, version string) (string, error) {
 		}
 	}
 	return "", fmt.Errorf("CHANGELOG.md says nothing about %s: add a section, or lines under Unreleased", version)
-}
-
-// writeChecksums lists all other files, for `sha256sum --check SHA256SUMS`.
-func (r *release) writeChecksums() error {
-	entries, err := os.ReadDir(r.out) // sorted by name
-	if err != nil {
-		return err
-	}
-	var sums bytes.Buffer
-	for _, e := range entries {
-		content, err := os.ReadFile(filepath.Join(r.out, e.Name()))
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(&sums, "%x  %s\n", sha256.Sum256(content), e.Name())
-	}
-	return r.write("SHA256SUMS", sums.Bytes())
 }

@@ -19,7 +19,8 @@ func TestChangesOf(t *testing.T) {
 
 func TestVersions(t *testing.T) {
 	for _, version := range []string{"", "0.2.0", "v0.2", "v0.2.0+linux", "latest"} {
-		if _, err := newRelease(t.Context(), version, ".."); err == nil || !strings.Contains(err.Error(), `"`+version+`"`) {
+		r := &release{version: version}
+		if err := r.prepare(t.Context(), nil); err == nil || !strings.Contains(err.Error(), `"`+version+`"`) {
 			t.Errorf("%q: got %v, want an error that names it", version, err)
 		}
 	}

@@ -19,6 +19,8 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
+
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 const version = "v0.2.0-test.1"
@@ -30,14 +32,7 @@ func TestRelease(t *testing.T) {
 	if !*install {
 		t.Skip("make release-test runs this test")
 	}
-	platform := "linux/" + runtime.GOARCH
-	build := func() string {
-		out := filepath.Join(t.TempDir(), "dist")
-		if err := run(t.Context(), version, "..", out, []string{platform}); err != nil {
-			t.Fatal(err)
-		}
-		return out
-	}
+	build := func() string { return buildRelease(t, "VERSION="+version, "PLATFORMS=linux/"+runtime.GOARCH) }
 	dist := build()
 	t.Run("the same commit gives the same bytes", func(t *testing.T) { compareFolders(t, dist, build()) })
 	t.Run("checksums", func(t *testing.T) { verifyChecksums(t, dist) })
@@ -59,6 +54,15 @@ func TestRelease(t *testing.T) {
 	t.Run("image", func(t *testing.T) { tryImage(t, one(t, dist, "*_image.tar")) })
 	t.Run("deb", func(t *testing.T) { tryDeb(t, one(t, dist, "*.deb")) })
 	t.Run("rpm", func(t *testing.T) { tryRPM(t, one(t, dist, "*.rpm")) })
+}
+
+// buildRelease runs the script of `make release` with further environment variables, and returns the folder of the files.
+func buildRelease(t *testing.T, env ...string) string {
+	t.Helper()
+	tooltest.Path(t, "../bin/_tools/bin/goreleaser")
+	dist := filepath.Join(t.TempDir(), "dist")
+	shell(t, `exec env "$@"`, append(env, "../scripts/release.sh", dist)...)
+	return dist
 }
 
 // one returns the only file that matches a pattern.

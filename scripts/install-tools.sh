@@ -109,8 +109,10 @@ install_golangci() {
 
 install_helm() { pinned helm 4.2.0 kubernetes-helm helm.sh/helm/v4/cmd/helm; }
 install_rclone() { pinned rclone 1.73.3 rclone github.com/rclone/rclone; }
+install_goreleaser() { pinned goreleaser 2.11.2 goreleaser github.com/goreleaser/goreleaser/v2; }
+install_actionlint() { pinned actionlint 1.7.12 actionlint github.com/rhysd/actionlint/cmd/actionlint; }
 
-[ $# -gt 0 ] || set -- system browser promtool slapd oidc python golangci helm rclone
+[ $# -gt 0 ] || set -- system browser promtool slapd oidc python golangci helm rclone goreleaser actionlint
 for name; do
   "install_$name"
 done
