@@ -51,7 +51,12 @@ lint_shell() {
   shellcheck --severity warning .ci/run scripts/*.sh
 }
 
-[ $# -gt 0 ] || set -- modules javascript python shell go
+lint_workflows() {
+  installed actionlint || return 0
+  actionlint
+}
+
+[ $# -gt 0 ] || set -- modules javascript python shell workflows go
 for name; do
   echo "== lint: $name"
   "lint_$name" || failed+=" $name"
