@@ -2,7 +2,9 @@
 name: rollcall
 
 x-member: &member
-  image: ${IMAGE:-rollcall:v0.4.0-amd64}
+  build:
+    context: ../..
+    args: [GOPROXY, GO_IMAGE]
   restart: unless-stopped
   stop_grace_period: 30s
   secrets: [cluster-secret]
