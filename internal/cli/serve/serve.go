@@ -218,15 +218,18 @@ func (s *serve) check(ctx context.Context, loaded *settings.Loaded[serveSettings
 		return err
 	}
 	out := s.process.Stdout
-	if _, err := fmt.Fprintf(out, "the settings are valid; %s\nat a start: %s\n\n", found, table.Printable(decision)); err != nil {
-		return err
-	}
-	return (&table.Layout{}).Print(out, func(w io.Writer) {
+	err = (&table.Layout{}).Print(out, func(w io.Writer) {
 		table.Row(w, "SETTING", "VALUE", "FROM")
 		for _, e := range s.schema.Effective(loaded) {
 			table.Row(w, e.Key, cmp.Or(e.Value, s.derived(e.Key), "-"), cmp.Or(e.Origin, "default"))
 		}
 	})
+	if err != nil {
+		return err
+	}
+	// The verdict comes last, because the table is longer than a screen.
+	_, err = fmt.Fprintf(out, "\nat a start: %s\nthe settings are valid; %s\n", table.Printable(decision), found)
+	return err
 }
 
 // derived returns the value of a setting that follows from others unless it is set; ""
