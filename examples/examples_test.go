@@ -28,6 +28,7 @@ func TestExamples(t *testing.T) {
 		{"go", testGo},
 		{"git", testGit},
 		{"compose", testCompose},
+		{"production", testProduction},
 		{"sites", testSites},
 		{"drill of sites", testSitesDrill},
 		{"manual", testManual},
