@@ -5,6 +5,7 @@ package console_test
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"image"
 	"image/color"
 	"image/png"
@@ -12,13 +13,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 
 	"filippo.io/age"
 	"github.com/chromedp/chromedp"
 
-	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/processtest"
 )
 
 // TestScreenshots writes pictures of a fleet to the folder ROLLCALL_SCREENSHOTS; `make screenshots`
@@ -47,11 +49,8 @@ func TestScreenshots(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		members := servertest.NewCluster(t, 3, func(c *server.Config) {
-			c.Backups.To = share
-			c.Backups.Recipients = []string{key.Recipient().String()}
-		})
-		c := camera{newTab(t, chromium, members[0].URL()+"/#/members", "status of 503"), folder}
+		members := startClusterOfGuide(t, "--backup-to", share, "--backup-recipient", key.Recipient().String())
+		c := camera{newTab(t, chromium, "http://"+members[0].Await()+"/#/members", "status of 503"), folder}
 		c.size(1280, 384, "light")
 		c.see(".cluster", "3/3")
 		c.saveBoth("cluster", "3/3")
@@ -60,11 +59,30 @@ func TestScreenshots(t *testing.T) {
 		c.see("section.backups", "The last good backup was made")
 		c.saveBoth("backups", share)
 
-		members[2].Stop(t)
+		members[1].Stop(syscall.SIGTERM)
 		c.size(1280, 552, "light")
 		c.see(".cluster", "2/3")
 		c.saveBoth("upgrade", "2/3")
 	})
+}
+
+// startClusterOfGuide starts three members at the addresses of docs/cluster.md. They are real processes, because only
+// the program knows its version.
+func startClusterOfGuide(t *testing.T, flags ...string) (members []*processtest.Process) {
+	binary := processtest.Build(t)
+	secret := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secret, []byte(rand.Text()+rand.Text()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, host := range []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"} {
+		member := processtest.New(t, "--listen", host+":8848", "--cluster-listen", host+":7848", "--data-dir", t.TempDir(),
+			"--cluster-secret-file", secret, "--join", "127.0.0.1:7848,127.0.0.2:7848,127.0.0.3:7848", "--bootstrap-expect", "3")
+		member.Binary = binary
+		member.Flags = append(member.Flags, flags...)
+		member.Start()
+		members = append(members, member)
+	}
+	return members
 }
 
 // camera is a tab that saves pictures in a folder.
