@@ -7,6 +7,7 @@ x-member: &member
     args: [GOPROXY, GO_IMAGE]
   restart: unless-stopped
   stop_grace_period: 30s
+  healthcheck: {test: [CMD, rollcall, ready], interval: 10s}
   secrets: [cluster-secret]
   environment:
     ROLLCALL_ADMIN_PASSWORD: ${ADMIN_PASSWORD:?create .env as README.md says}
@@ -14,6 +15,7 @@ x-member: &member
     ROLLCALL_CLUSTER_LISTEN: ":7848"
     ROLLCALL_JOIN: member1:7848,member2:7848,member3:7848
     ROLLCALL_BOOTSTRAP_EXPECT: "3"
+    XDG_CONFIG_HOME: /tmp # where `rollcall login` keeps its session in the container
 
 # SDKs use the HTTP port plus 1000 for gRPC, so the published ports keep that distance.
 services:
