@@ -34,6 +34,9 @@ func TestCorrectionNeedsAMajority(t *testing.T) {
 }
 
 func TestClusterTimeFollowsMostMachines(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
 	withCluster(t, func(t *testing.T, c *testCluster) {
 		wantAhead := func(when string, want, wantRevisions time.Duration) {
 			t.Helper()

@@ -4,7 +4,7 @@
 // export. These directories are never edited. A change that can no longer read one of them needs a
 // new format with a migration, and a directory for it:
 //
-//	go test ./test/upgrade -update
+//	go test -tags integration ./test/upgrade -update
 //
 // creates the directory of the current format.
 //
