@@ -17,6 +17,7 @@ import (
 // An operator may have set values that override those of the program. Drain then overrides
 // them as well. A Nacos server would keep that override for the next program that
 // registers the same address, so Drain restores the operator's values after the instance is gone.
+// On Rollcall the next program gets the weight and tags of operators, and nothing of the drain.
 func (r *Registration) Drain(ctx context.Context, wait time.Duration) error {
 	restore := func() {}
 	if err := r.Update(ctx, takeOut); err == nil {

@@ -33,6 +33,9 @@ type Self struct {
 	// KeepsCopies is true if the instances of a gRPC connection with [MirrorLabel] stay for a while
 	// after the connection has closed. Older servers remove them at once.
 	KeepsCopies bool `json:"keepsCopies"`
+	// NacosGeneration is the value of the setting nacos-generation that is in force. Older servers send none, and
+	// behave like generation 1.
+	NacosGeneration int `json:"nacosGeneration,omitempty"`
 }
 
 // MirrorLabel is the label of the gRPC connections of `rollcall mirror`.

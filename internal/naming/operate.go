@@ -10,19 +10,27 @@ import (
 // ChangeInstances changes several instances of a service, and returns their keys. If one of them does not exist or
 // cannot be changed in this way, it changes none. An instance without a cluster is the one in the default
 // cluster, or else in the only cluster that has its address.
+//
+// An absent instance counts as existing while its override is remembered, so a change may come during its restart.
 func (c *Core) ChangeInstances(ctx context.Context, cause command.Cause, key registry.ServiceKey, change Change, instances []registry.InstanceKey) ([]registry.InstanceKey, error) {
 	if err := c.syncBefore(ctx, comparing); err != nil {
 		return nil, err
 	}
-	targets, err := c.findTargets(key, instances)
-	if err != nil {
-		return nil, err
+	keys := make([]registry.InstanceKey, len(instances))
+	missing := refuseMissing
+	for n, named := range instances {
+		keys[n] = c.WithCluster(key, named)
+		_, isRemembered := c.store.Override(key, keys[n])
+		switch listed := c.instance(key, keys[n]); {
+		case listed != nil:
+			keys[n] = listed.Key()
+		case isRemembered:
+			missing = keepForMissing
+		default:
+			return nil, registry.InstanceMissing(key, keys[n])
+		}
 	}
-	keys := make([]registry.InstanceKey, len(targets))
-	for n, t := range targets {
-		keys[n] = t.Instance.Key()
-	}
-	return keys, c.change(ctx, cause, key, change, refuseMissing, keys...)
+	return keys, c.change(ctx, cause, key, change, missing, keys...)
 }
 
 // findTargets returns instances of a service, or an error if one does not exist.
@@ -44,10 +52,26 @@ func (c *Core) WithCluster(key registry.ServiceKey, instance registry.InstanceKe
 		return instance
 	}
 	instance.Cluster = registry.DefaultCluster
-	if at := c.store.InstancesAt(key, instance.IP, instance.Port); len(at) == 1 {
-		instance.Cluster = at[0].Cluster
+	if clusters := c.clustersAt(key, instance.Identity()); len(clusters) == 1 {
+		instance.Cluster = clusters[0]
 	}
 	return instance
+}
+
+// clustersAt returns the clusters that have an instance at an address, or else those that remember its override.
+func (c *Core) clustersAt(key registry.ServiceKey, address registry.InstanceKey) (clusters []string) {
+	for _, i := range c.store.InstancesAt(key, address.IP, address.Port) {
+		clusters = append(clusters, i.Cluster)
+	}
+	if len(clusters) > 0 {
+		return clusters
+	}
+	c.store.EachOverride(func(service registry.ServiceKey, target registry.InstanceKey, _ *registry.Override) {
+		if service == key && target.IP == address.IP && target.Port == address.Port {
+			clusters = append(clusters, target.Cluster)
+		}
+	})
+	return clusters
 }
 
 // Remove deregisters an instance, whoever registered it. removed is false if a

@@ -64,6 +64,9 @@ func TestWhichChangesCatchUp(t *testing.T) {
 			isEphemeral := c.instance(orders, k) != nil // a missing ephemeral instance needs no leader: its deregistration is passed on
 			return c.Deregister(ctx, testCause, orders, k, isEphemeral)
 		},
+		"DeregisterInAnyCluster": func(c *Core, k registry.InstanceKey) error {
+			return c.DeregisterInAnyCluster(ctx, testCause, orders, k, c.instance(orders, k) != nil)
+		},
 		"DeregisterAddress": func(c *Core, k registry.InstanceKey) error {
 			return c.DeregisterAddress(ctx, testCause, orders, k.IP, k.Port, true)
 		},
@@ -77,11 +80,11 @@ func TestWhichChangesCatchUp(t *testing.T) {
 		"Register", "Beat", "Publish", "Leave", "PublishCopies", "Subscribe", "Unsubscribe",
 		// These propose or refuse, but never conclude that there is nothing to store.
 		"CreateService", "UpdateService", "DeleteService", "SetCluster", "SetHealth", "SetSwitch", "DeregisterAnyKind",
-		"CreateNamespace", "ImportNamespace", "UpdateNamespace",
+		"CreateNamespace", "ImportNamespace", "UpdateNamespace", "SetGeneration", "SuggestGeneration",
 		// The plan has caught up.
 		"Carry", "AwaitCallers",
 		// No request asks for a change.
-		"Expire", "DropAbandonedCopies", "Subscribers",
+		"Expire", "InheritGeneration", "DropAbandonedCopies", "Subscribers",
 		// The rules themselves.
 		"Attempt", "Sync", "ServiceToRegisterIn",
 	}

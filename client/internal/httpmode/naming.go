@@ -73,7 +73,14 @@ func (t *Transport) DeregisterPersistent(ctx context.Context, s wire.Service, i 
 	return err
 }
 
-// OverrideInstance changes an instance as an operator does in the console.
+// statePath reports the version of a server. Rollcall adds generationHeader to the answer.
+const (
+	statePath        = "/v1/console/server/state"
+	generationHeader = "X-Rollcall-Generation"
+)
+
+// OverrideInstance changes an instance as an operator does in the console. Rollcall keeps what an update
+// does not send, so it gets only Enabled, and the weight and tags of operators stay.
 func (t *Transport) OverrideInstance(ctx context.Context, s wire.Service, i wire.Instance) error {
 	d, err := t.anyDialect(ctx)
 	if err != nil {
@@ -82,7 +89,12 @@ func (t *Transport) OverrideInstance(ctx context.Context, s wire.Service, i wire
 	if _, old := d.(legacy); old {
 		return nil // such servers have no operator overrides
 	}
-	_, err = t.caller.do(ctx, v1{}.override(s, &i))
+	update := v1{}.override(s, &i)
+	if state, err := t.caller.do(ctx, &request{method: http.MethodGet, path: statePath}); err == nil && state.header.Get(generationHeader) != "" {
+		update.query.Del("weight")
+		update.query.Del("metadata")
+	}
+	_, err = t.caller.do(ctx, update)
 	if kind := wire.KindOf(err); err != nil && (kind == wire.Unsupported || kind == wire.NotFound) { // Nacos 3.x
 		var a answer
 		if a, err = t.caller.do(ctx, v3{}.override(s, &i)); err == nil {
@@ -96,21 +108,23 @@ func (t *Transport) OverrideInstance(ctx context.Context, s wire.Service, i wire
 }
 
 // RestoreOverride implements wire.Operator. Nacos 2.x and 3.x keep overrides of instances that
-// are gone. Nacos 1.x and Rollcall do not, and an override would register the instance there.
+// are gone. Nacos 1.x does not, and an override would register the instance there. Rollcall has
+// nothing to restore, because a value that equals the registered one is no override.
 func (t *Transport) RestoreOverride(ctx context.Context, s wire.Service, i wire.Instance) error {
-	const state = "/v1/console/server/state"
-	a, err := t.caller.do(ctx, &request{method: http.MethodGet, path: state})
+	a, err := t.caller.do(ctx, &request{method: http.MethodGet, path: statePath})
 	switch kind := wire.KindOf(err); {
 	case err != nil && (kind == wire.Unsupported || kind == wire.NotFound): // Nacos 3.x
 		return t.OverrideInstance(ctx, s, i)
 	case err != nil:
 		return err
+	case a.header.Get(generationHeader) != "":
+		return nil
 	}
 	var server struct {
 		Version string `json:"version"`
 	}
 	if err := json.Unmarshal(a.body, &server); err != nil {
-		return fmt.Errorf("read %s: %w", state, err)
+		return fmt.Errorf("read %s: %w", statePath, err)
 	}
 	if !strings.HasPrefix(server.Version, "2.") && !strings.HasPrefix(server.Version, "3.") {
 		return nil

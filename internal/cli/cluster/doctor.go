@@ -91,6 +91,7 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		{"logins", fixed()},
 		{"company login", d.checkProviders},
 		{"members", d.needsProblems(d.checkMembers)},
+		{"nacos-generation", one(d.checkGeneration)},
 		{"disk", d.needsProblems(fixed(fine("the disk is writable and has free space")))},
 		{"configurations", d.needsProblems(d.checkConfigs)},
 		{"backups", d.checkBackups},

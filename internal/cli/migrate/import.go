@@ -139,6 +139,7 @@ func runImport(ctx context.Context, c *remote.Client, f *importFlags) error {
 	if err := c.Show(summarize(report), func(w io.Writer) { f.print(w, &report) }); err != nil {
 		return err
 	}
+	warnOfGeneration(ctx, source, c)
 	notes := report.Notes
 	if !f.verify {
 		notes = slices.Concat(notes, report.Unknown)

@@ -175,6 +175,7 @@ func (f *mirrorFlags) serviceSides(ctx context.Context, servers *registries, nam
 			return mirror.Support{HidesCopies: self.HidesCopies, KeepsCopies: self.KeepsCopies}, err
 		}}
 	}
+	warnOfGeneration(ctx, servers.clients[0], servers.clients[1])
 	return sides, cfg, nil
 }
 

@@ -16,13 +16,21 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 )
 
+// overrideLifetime ends the help of the commands that set an override.
+const overrideLifetime = `
+
+The change outlasts a restart of the instance. It ends when the instance has been absent for
+60 s (expiry.override-memory). With nacos-generation 1 it also ends when the instance
+deregisters; "rollcall status" shows the generation.`
+
 // EnableCommand returns `rollcall enable`.
 func EnableCommand(p *program.Process) *cobra.Command {
 	return changeCommand(p, &cobra.Command{
 		Use:   "enable SERVICE IP:PORT",
 		Short: "Let look-ups return a disabled instance again",
 		Long: `Let look-ups return an instance again that "rollcall disable" or its client has disabled.
-This does not end a drain; see "rollcall undrain".`,
+This does not end a drain; see "rollcall undrain". A process that registers as disabled is
+disabled again after it has deregistered.`,
 		Example: `  rollcall enable orders 10.0.0.7:8080`,
 		Args:    program.Args(2, 2),
 	}, "enabled", func([]string) (string, error) { return "true", nil })
@@ -34,7 +42,7 @@ func DisableCommand(p *program.Process) *cobra.Command {
 		Use:   "disable SERVICE IP:PORT",
 		Short: "Leave an instance out of look-ups",
 		Long: `Leave an instance out of look-ups, whatever its client registers. It stays registered.
-"rollcall enable" or "rollcall reset" undoes this.`,
+"rollcall enable" or "rollcall reset" undoes this. For a longer repair, use "rollcall drain --keep".` + overrideLifetime,
 		Example: `  rollcall disable orders 10.0.0.7:8080`,
 		Args:    program.Args(2, 2),
 	}, "enabled", func([]string) (string, error) { return "false", nil })
@@ -46,7 +54,7 @@ func LabelCommand(p *program.Process) *cobra.Command {
 		Use:   "label SERVICE IP:PORT KEY=VALUE|KEY-...",
 		Short: "Change the metadata of an instance",
 		Long: `Set entries of the metadata of an instance, or remove them with a hyphen after the
-key. The other entries stay those of its client. "rollcall reset" undoes this.`,
+key. The other entries stay those of its client. "rollcall reset" undoes this.` + overrideLifetime,
 		Example: `  rollcall label orders 10.0.0.7:8080 zone=a canary-`,
 		Args:    program.Args(3, 1000),
 	}, "metadata", readLabels)
@@ -119,7 +127,11 @@ func changeCommand(p *program.Process, cmd *cobra.Command, field string, value f
 // changeInstance changes one field of an instance, and prints the result.
 func changeInstance(ctx context.Context, c *remote.Client, r *registration, field, value string) error {
 	before := r.state
-	if err := patchInstance(ctx, c, r, field, value); err != nil {
+	err := patchInstance(ctx, c, r, field, value)
+	if errors.Is(err, errGone) {
+		return printAbsent(c, "changed", r)
+	}
+	if err != nil {
 		return withNamesakes(ctx, c, r.service, err)
 	}
 	after := r.state
@@ -156,3 +168,9 @@ func patchInstance(ctx context.Context, c *remote.Client, r *registration, field
 }
 
 var errGone = errors.New("the instance was changed and is gone now")
+
+// printAbsent prints the result of a change whose instance is not registered now.
+func printAbsent(c *remote.Client, action string, r *registration) error {
+	fmt.Fprintln(c.Notes, "it is not registered now; the change applies if it returns within expiry.override-memory, by default 60 s")
+	return printDone(c, action, r)
+}

@@ -144,7 +144,7 @@ func register(ctx context.Context, c *remote.Client, r *registration, keep bool)
 		return err
 	}
 	if replaced != "" {
-		fmt.Fprintf(c.Notes, "warning: Nacos 2.x and 3.x keep one persistent instance for an address in a service; this one replaces that in cluster %s\n", table.Printable(replaced))
+		fmt.Fprintf(c.Notes, "warning: Nacos 2.x and 3.x, and Rollcall with nacos-generation 2, keep one persistent instance for an address in a service; this one replaces that in cluster %s\n", table.Printable(replaced))
 	}
 	c.NoteNamespace(ctx)
 	if err := printDone(c, "registered", r); err != nil || c.JSON {
@@ -163,7 +163,11 @@ func register(ctx context.Context, c *remote.Client, r *registration, keep bool)
 // replacedCluster returns the cluster whose persistent instance a server loses if r is
 // registered, or "".
 func replacedCluster(ctx context.Context, c *remote.Client, r *registration) string {
-	if !r.persistent || !remote.NotRollcall(c.Get(ctx, "/self", nil, new(opsv1.Self))) {
+	if !r.persistent {
+		return ""
+	}
+	var self opsv1.Self
+	if err := c.Get(ctx, "/self", nil, &self); !remote.NotRollcall(err) && self.NacosGeneration != 2 {
 		return ""
 	}
 	listed, _ := r.lookUpAddress(ctx, c) // the registration reports errors

@@ -6,6 +6,7 @@ import { get, ofService, send } from './api.js'
 import { metadataWords, ofInstances } from './commands.js'
 import { t } from './i18n.js'
 import { drainedMessage } from './instance.js'
+import { lifetime } from './lifetime.js'
 import { remaining } from './remaining.js'
 import { mayChange } from './rights.js'
 import { ask, endpoint, plain, say } from './ui.js'
@@ -98,7 +99,7 @@ export function weigh(s, instances) {
   ask({
     title: t('weight.title', { what: about(instances) }),
     action: t('weight.set'),
-    body: (draw) => html`<p>${t('weight.why')}</p>${list(instances)}
+    body: (draw) => html`<p>${t('weight.why')}</p>${lifetime()}${list(instances)}
       <label>${t('weight')}<input name="weight" type="number" min="0" max="10000" step="any" required value=${common} @input=${(event) => { zero = event.target.valueAsNumber === 0 }}></label>${zero ? left(draw) : ''}`,
     command: (form) => ofInstances('weight', s, instances, {}, [String(form.get('weight') ?? common)]),
     async run(form) {
@@ -119,7 +120,7 @@ export function enable(s, instances, enabled) {
     title: t(`${verb}.title`, { what: about(instances) }),
     action: t(verb),
     danger: !enabled,
-    body: (draw) => html`<p>${t(`${verb}.why`, { n: instances.length })}</p>${list(instances)}${enabled ? '' : left(draw)}`,
+    body: (draw) => html`<p>${t(`${verb}.why`, { n: instances.length })}</p>${enabled ? '' : lifetime(true)}${list(instances)}${enabled ? '' : left(draw)}`,
     command: () => ofInstances(verb, s, instances),
     run: () => change(s, instances, { enabled }, (i) => ({ enabled: i.enabled }), t(`${verb}.done`, { what: about(instances) })),
   })
@@ -170,7 +171,7 @@ export function label(s, instances) {
   ask({
     title: t('metadata.title', { what: about(instances) }),
     action: t('metadata.set'),
-    body: () => html`<p>${t(single ? 'metadata.why' : 'metadata.why.many')}</p>${single ? '' : list(instances)}
+    body: () => html`<p>${t(single ? 'metadata.why' : 'metadata.why.many')}</p>${lifetime()}${single ? '' : list(instances)}
       <label>${t('metadata')}<textarea name="metadata" rows="8" spellcheck="false" .defaultValue=${text}></textarea></label>`,
     command(form) {
       try {

@@ -14,7 +14,7 @@ func (s *testServer) beat(t testing.TB, params, body string) answer {
 
 const (
 	beatOK      = `{"clientBeatInterval":5000,"code":10200,"lightBeatEnabled":true}`
-	beatUnknown = `{"clientBeatInterval":5000,"code":20404}`
+	beatUnknown = `{"clientBeatInterval":5000,"code":20404,"lightBeatEnabled":true}`
 )
 
 func TestFullBeatRegistersWhatItDescribes(t *testing.T) {

@@ -21,6 +21,7 @@ func (a *API) consoleRoutes() []httpd.Route {
 // serverState answers GET /console/server/state. The function mode null means that the
 // server offers all functions; consoles require that.
 func (a *API) serverState(x *httpd.Exchange) {
+	a.markState(x)
 	mode := "standalone"
 	if len(a.members.Members()) > 1 {
 		mode = "cluster"

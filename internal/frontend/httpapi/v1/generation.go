@@ -2,6 +2,7 @@ package v1
 
 import (
 	"errors"
+	"strconv"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
@@ -33,6 +34,11 @@ func (a *API) version() string {
 		return "2.5.1"
 	}
 	return Version
+}
+
+// markState lets the Go SDK tell the state of this server from that of Nacos, whose updates reset what they do not send.
+func (a *API) markState(x *httpd.Exchange) {
+	x.SetHeader("X-Rollcall-Generation", strconv.Itoa(int(a.generation())))
 }
 
 // withRules returns r with the rules of the generation in force.

@@ -16,6 +16,8 @@ import (
 type form struct {
 	// modern applies the rules of generation 2: the protect threshold of 2.x, names with their group, and each cluster once.
 	modern bool
+	// packet leaves out the fields of 2.x, because some clients read UDP packets into a small buffer.
+	packet bool
 	// grouped adds the group to hosts[].serviceName, see [httpd.Agent.GroupedNames].
 	grouped     bool
 	healthyOnly bool
@@ -78,6 +80,12 @@ func (f *form) key() string {
 
 func (f *form) kind() string {
 	switch {
+	case f.packet && f.modern:
+		return "v1 packet modern"
+	case f.packet && f.grouped:
+		return "v1 packet grouped"
+	case f.packet:
+		return "v1 packet"
 	case f.modern && f.healthyOnly:
 		return "v1 list modern healthy"
 	case f.modern:
@@ -142,7 +150,7 @@ func (f *form) encode(b []byte, view *registry.View) []byte {
 		if n > 0 {
 			b = append(b, ',')
 		}
-		b = appendHost(b, i, sel.Healthy(i), service, view.Grouped)
+		b = f.appendHost(b, i, sel.Healthy(i), service, view.Grouped)
 	}
 	return append(b, ']')
 }
@@ -159,7 +167,7 @@ func hostsLen(list []*registry.Instance, service, grouped string) int {
 
 // appendHost appends one instance, with healthy as its health. The fields are in the
 // order of 1.4.8, on which some simple clients rely.
-func appendHost(b []byte, i *registry.Instance, healthy bool, service, grouped string) []byte {
+func (f *form) appendHost(b []byte, i *registry.Instance, healthy bool, service, grouped string) []byte {
 	b = append(b, `{"ip":`...)
 	b = registry.AppendJSONString(b, i.IP)
 	b = append(b, `,"port":`...)
@@ -184,7 +192,9 @@ func appendHost(b []byte, i *registry.Instance, healthy bool, service, grouped s
 	b = registry.AppendJSONString(b, service)
 	b = append(b, `,"ephemeral":`...)
 	b = strconv.AppendBool(b, i.Ephemeral)
-	b = appendBeatTimes(b, i)
+	if !f.packet {
+		b = appendBeatTimes(b, i)
+	}
 	return append(b, '}')
 }
 

@@ -12,6 +12,7 @@ type listing struct {
 	view        *registry.View
 	hosts       encodedHosts
 	grouped     bool // whether dom includes the group
+	packet      bool // see [form]
 	cacheMillis int64
 	clusters    string // as in the request: clients use it as a cache key
 	env         string
@@ -66,6 +67,9 @@ func (l *listing) appendSettings(b []byte) []byte {
 	b = registry.AppendJSONString(b, l.clusters)
 	b = append(b, `,"env":`...)
 	b = registry.AppendJSONString(b, l.env)
+	if l.packet {
+		return b
+	}
 	return appendModernFields(b, l.view.Key, l.hosts.protected)
 }
 
@@ -77,18 +81,24 @@ func appendModernFields(b []byte, key registry.ServiceKey, protected bool) []byt
 	return strconv.AppendBool(b, protected)
 }
 
-// appendMissing appends the answer for a service that does not exist.
-func (a *API) appendMissing(b []byte, key registry.ServiceKey, clusters string, cacheMillis int64) []byte {
+// beginMissing appends the listing of a service that does not exist, without its closing brace.
+func beginMissing(b []byte, key registry.ServiceKey, clusters string, cacheMillis int64) []byte {
 	b = append(b, `{"name":`...)
 	b = appendGrouped(b, key)
 	b = append(b, `,"clusters":`...)
 	b = registry.AppendJSONString(b, clusters)
 	b = append(b, `,"cacheMillis":`...)
 	b = strconv.AppendInt(b, cacheMillis, 10)
+	return append(b, `,"hosts":[]`...)
+}
+
+// appendMissing appends the answer for a service that does not exist.
+func (a *API) appendMissing(b []byte, key registry.ServiceKey, clusters string, cacheMillis int64) []byte {
+	b = beginMissing(b, key, clusters, cacheMillis)
 	b = append(b, `,"checksum":"","lastRefTime":`...)
 	b = strconv.AppendInt(b, a.core.AbsentRevision(), 10)
 	b = appendModernFields(b, key, false)
-	return append(b, `,"hosts":[]}`...)
+	return append(b, '}')
 }
 
 // Payload returns the content of a UDP packet that tells a subscriber about a service:
@@ -99,14 +109,14 @@ func (a *API) Payload(view *registry.View, key registry.ServiceKey, sub *registr
 	cacheMillis := a.core.Switches().DefaultPushCacheMillis
 	switch {
 	case view == nil:
-		return a.appendMissing(nil, key, sub.Clusters, cacheMillis)
+		return append(beginMissing(nil, key, sub.Clusters, cacheMillis), '}')
 	case view.Info.Disabled:
 		return appendDisabled(nil, view, cacheMillis)
 	}
-	f := form{modern: a.isModern(), grouped: httpd.ParseAgent(sub.Agent, "").GroupedNames()}
+	f := form{packet: true, modern: a.isModern(), grouped: httpd.ParseAgent(sub.Agent, "").GroupedNames()}
 	f.inClusters(view, sub.Clusters)
 	l := listing{
-		view: view, hosts: a.hostsOf(view, f), grouped: f.grouped,
+		view: view, hosts: a.hostsOf(view, f), grouped: f.grouped, packet: true,
 		cacheMillis: cacheMillis, clusters: sub.Clusters,
 	}
 	return l.append(make([]byte, 0, l.size()))

@@ -8,6 +8,7 @@ import { send } from '../api.js'
 import { rollcall } from '../commands.js'
 import { t } from '../i18n.js'
 import { aboutMark, drainedMessage, maintained } from '../instance.js'
+import { lifetime } from '../lifetime.js'
 import { may } from '../rights.js'
 import { ask, endpoint, fault, mark, name, place, plain, say } from '../ui.js'
 
@@ -83,6 +84,7 @@ export function changeAddress({ ip = '', port, action = 'drain', done }) {
         <div class="segments" role="group" aria-label=${t('actions')}>${actions.map((a) => segment(t(a), a === action, () => { action = a }))}</div>
         ${action === 'drain' ? lifetime() : nothing}
         <p class="muted">${t(isMaintenance() ? 'address.maintain' : `address.${action}`)}</p>
+        ${action === 'disable' ? lifetime(true) : nothing}
         <div class="plan" aria-live="polite">${fault(error)}${plan ? planList(plan) : nothing}</div>
         ${emptied() ? html`<label class="check banner bad"><input type="checkbox" name="confirm" .checked=${isConfirmed}
           @input=${(/** @type {FieldEvent} */ event) => { isConfirmed = event.target.checked }}>${t('address.last', { n: emptied() })}</label>` : nothing}`

@@ -89,7 +89,7 @@ export default {
   "address.machine": "Machine {address}",
   "address.drain": "The instances are left out of all look-ups, in all namespaces, until they deregister. Their weights are kept.",
   "address.undrain": "The drains at this address end, and so does its maintenance. Weights are as before.",
-  "address.disable": "Clients no longer get the instances, in all namespaces, also after a new registration.",
+  "address.disable": "Clients no longer get the instances, in all namespaces.",
   "address.enable": "Clients get the instances again that an operator has disabled.",
   "address.nothing": "Nothing would change.",
   "address.last": "I know that {n} {n:service|services} will have no available instance.",

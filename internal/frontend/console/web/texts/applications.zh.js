@@ -89,7 +89,7 @@ export default {
   "address.machine": "机器 {address}",
   "address.drain": "这些实例在注销之前不会出现在任何查询中（所有命名空间），权重保持不变。",
   "address.undrain": "结束此地址上的摘流及其维护，权重恢复如前。",
-  "address.disable": "客户端不再获取这些实例（所有命名空间），重新注册后仍保持下线。",
+  "address.disable": "客户端不再获取这些实例（所有命名空间）。",
   "address.enable": "客户端将重新获取被运维人员下线的实例。",
   "address.nothing": "没有需要修改的实例。",
   "address.last": "我已知晓：{n} 个服务将没有可用实例。",
