@@ -54,11 +54,14 @@ type Order struct {
 	For time.Duration
 	// Reason is stored with the mark of Maintain.
 	Reason string
+	// Restart makes Drain the drain of a restart, and limits Undrain to that drain; see [registry.Drain].
+	Restart bool
 }
 
-// DrainLimit returns the time limit of a drain. It is 0 for a drain without one, and for the other actions.
+// DrainLimit returns the time limit of a drain. It is 0 for a drain without one, for the drain of a restart, which
+// needs the permission to end it, and for the other actions.
 func (o *Order) DrainLimit() time.Duration {
-	if o.Action != Drain {
+	if o.Action != Drain || o.Restart {
 		return 0
 	}
 	return o.For
@@ -73,6 +76,8 @@ func (o *Order) check() error {
 		why = phrase.New("limit-short", "for: %{value}v is below 1s", o.For)
 	case o.Reason != "" && o.Action != Maintain:
 		why = phrase.New("reason-unused", "reason: only maintenance has a reason")
+	case o.Restart && o.Action != Drain && o.Action != Undrain:
+		why = phrase.Plain("restart: only drain and undrain have this parameter")
 	case utf8.RuneCountInString(o.Reason) > maxReason || !utf8.ValidString(o.Reason):
 		why = phrase.New("reason-invalid", "reason: write at most %{limit}d characters in UTF-8", maxReason)
 	default:
@@ -94,9 +99,13 @@ type Plan struct {
 	Ends []*registry.Mark
 	// OtherPorts may belong to the process that is taken out of traffic, but the plan leaves them alone.
 	OtherPorts []int32
+	// Elsewhere are the available instances at the address that stay in traffic, because they are in other namespaces.
+	// The user may not be allowed to read them.
+	Elsewhere []Target
 
 	order   Order
-	at      int64 // the time of the command
+	restart string // see [registry.Drain]
+	at      int64  // the time of the command
 	command registry.ChangeInstances
 }
 
@@ -105,6 +114,8 @@ type Step struct {
 	Target
 	// IsLast is true if the plan leaves the service without an available instance.
 	IsLast bool
+	// LastOf is set if the service keeps an available instance, but none in this subset.
+	LastOf Subset
 }
 
 // IsEmpty reports whether the plan has found nothing that the user may change.
@@ -121,15 +132,12 @@ func (p *Plan) Targets() []Target {
 	return targets
 }
 
-// EmptiedServices counts the services that the plan leaves without an available instance.
-func (p *Plan) EmptiedServices() int {
-	emptied := map[registry.ServiceKey]bool{}
+// services returns the services in which instances change.
+func (p *Plan) services() (keys []registry.ServiceKey) {
 	for _, step := range p.Steps {
-		if step.IsLast {
-			emptied[step.Service] = true
-		}
+		keys = append(keys, step.Service)
 	}
-	return len(emptied)
+	return slices.Compact(keys)
 }
 
 // Permit reports whether a user may change the instances of a service. An empty field of the key stands for all
@@ -157,9 +165,20 @@ func (c *Core) PlanAddress(ctx context.Context, order Order, a Address, mayChang
 		return nil, err
 	}
 	plan.command.SkipMissing = true
+	if order.Restart {
+		plan.restart = a.markKey().Address()
+	}
+	if order.Restart && order.Action == Undrain {
+		c.addEndOfRestart(plan, a, mayChange)
+		return plan, nil
+	}
 	machine := c.ownershipsAround(a.IP)
 	targets := instancesAt(machine, a)
 	if order.Action.TakesOut() {
+		if err := checkOneProcess(machine, a, mayChange); err != nil {
+			return nil, err
+		}
+		plan.Elsewhere = availableElsewhere(machine, a)
 		plan.OtherPorts = unpairedPorts(machine, a, targets, mayChange)
 	}
 	if order.Action == Maintain {
@@ -217,16 +236,15 @@ func (c *Core) newPlan(ctx context.Context, order Order) (*Plan, error) {
 	if err := c.syncBefore(ctx, comparing); err != nil {
 		return nil, err
 	}
+	if order.Restart && c.hasOldMember() {
+		return nil, restartNeedsUpgrade()
+	}
 	now, err := c.wallTime(ctx)
 	return &Plan{order: order, at: now}, err
 }
 
 // addTargets adds the changes of instances to a plan.
 func (c *Core) addTargets(plan *Plan, targets []Target) error {
-	selected := map[targetID]bool{}
-	for _, t := range targets {
-		selected[targetID{t.Service, t.Instance.Key()}] = true
-	}
 	for _, t := range targets {
 		change, err := c.overrideChange(t.Service, t.Instance.Key(), plan.changeOf(t, c.store.Registered(t.Service, t.Instance.Key())))
 		if err != nil {
@@ -239,8 +257,10 @@ func (c *Core) addTargets(plan *Plan, targets []Target) error {
 			plan.Unchanged = append(plan.Unchanged, t)
 			continue
 		}
-		isLast := plan.order.Action.TakesOut() && t.Instance.IsAvailable() && !c.isServedBesides(t.Service, selected)
-		plan.Steps = append(plan.Steps, Step{Target: t, IsLast: isLast})
+		plan.Steps = append(plan.Steps, Step{Target: t})
+	}
+	if plan.order.Action.TakesOut() {
+		c.markLastInstances(plan)
 	}
 	return nil
 }
@@ -258,7 +278,7 @@ func (c *Core) ifListed(key registry.ServiceKey, change registry.OverrideChange)
 func (p *Plan) changeOf(t Target, registered *registry.Instance) *Change {
 	switch action := p.order.Action; {
 	case action == Drain:
-		return &Change{Drain: &registry.Drain{Since: p.at, Until: limitAfter(p.at, p.order.For)}}
+		return &Change{Drain: &registry.Drain{Since: p.at, Until: limitAfter(p.at, p.order.For), Restart: p.restart}}
 	case action == Undrain:
 		return &Change{Undrain: true}
 	case action == Disable && t.Instance.Enabled:
@@ -275,29 +295,12 @@ func (p *Plan) marksChange(t Target) bool {
 	return p.Mark != nil && !t.Instance.Drained || slices.ContainsFunc(p.Ends, func(m *registry.Mark) bool { return m.Covers(t.Service, t.Instance) })
 }
 
-// isServedBesides reports whether a service has an available instance that is not selected.
-func (c *Core) isServedBesides(key registry.ServiceKey, selected map[targetID]bool) bool {
-	view := c.store.View(key)
-	return view != nil && slices.ContainsFunc(view.Instances, func(i *registry.Instance) bool { return i.IsAvailable() && !selected[targetID{key, i.Key()}] })
-}
-
-// LastInstancesError refuses a plan that leaves services without an available instance, and is not confirmed.
-type LastInstancesError struct{ Services int }
-
-// Error returns the text for users.
-func (e *LastInstancesError) Error() string { return e.Phrase().Text }
-
-// Phrase returns the text with its code.
-func (e *LastInstancesError) Phrase() phrase.Phrase {
-	return phrase.New("last-instances", "nothing was changed, because this takes the last available instance from services (%{count}d); confirm that this is intended", e.Services)
-}
-
 // Carry carries out a plan, as one entry of the log. Unless confirmed is true, it refuses with a
 // [*LastInstancesError] if the plan empties a service.
 func (c *Core) Carry(ctx context.Context, cause command.Cause, plan *Plan, confirmed bool) error {
-	emptied := plan.EmptiedServices()
-	if emptied > 0 && !confirmed {
-		return &LastInstancesError{Services: emptied}
+	var guarded []registry.ServiceKey
+	if !confirmed {
+		guarded = plan.services()
 	}
 	cmd := plan.command
 	cmd.Meta = c.meta(cause)
@@ -309,7 +312,7 @@ func (c *Core) Carry(ctx context.Context, cause command.Cause, plan *Plan, confi
 	for _, m := range plan.Ends {
 		cmd.EndMarks = append(cmd.EndMarks, m.MarkKey)
 	}
-	if err := c.commit(ctx, &cmd); err != nil {
+	if err := c.commit(ctx, &cmd, guarded...); err != nil {
 		return err
 	}
 	return c.checkTakenOut(plan)

@@ -2,11 +2,14 @@ package naming
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // Address selects a machine or a process.
@@ -16,6 +19,8 @@ type Address struct {
 	Port int32
 	// Namespace is empty for all namespaces.
 	Namespace string
+	// SpansNamespaces is true if the user has stated that the port is one process in all namespaces.
+	SpansNamespaces bool
 }
 
 func (a Address) markKey() registry.MarkKey {
@@ -61,6 +66,42 @@ func instancesAt(machine []registry.Ownership, a Address) []Target {
 	}
 	slices.SortFunc(targets, Target.compare)
 	return targets
+}
+
+// checkOneProcess refuses IP:PORT without a namespace if it is registered in several, unless one connection has
+// registered it in all of them. Environments that share a server often have the same private addresses.
+func checkOneProcess(machine []registry.Ownership, a Address, mayChange Permit) error {
+	if a.Port == 0 || a.Namespace != "" || a.SpansNamespaces {
+		return nil
+	}
+	ip := registry.CanonicalIP(a.IP)
+	namespaces := map[string]bool{}
+	ofConnection := map[registry.ClientID][]string{}
+	mostOfOneClient := 1
+	for _, o := range machine {
+		isThere := o.Instance.Port == a.Port && registry.CanonicalIP(o.Instance.IP) == ip
+		if !isThere || !application.Provides(o.Service, o.Instance) || !mayChange(o.Service) {
+			continue
+		}
+		namespaces[o.Service.Namespace] = true
+		if id := o.Owner.Client; id != "" && !o.Instance.IsCopy() && !slices.Contains(ofConnection[id], o.Service.Namespace) {
+			ofConnection[id] = append(ofConnection[id], o.Service.Namespace)
+			mostOfOneClient = max(mostOfOneClient, len(ofConnection[id]))
+		}
+	}
+	if len(namespaces) <= mostOfOneClient {
+		return nil
+	}
+	return command.Refusal(command.InvalidArgument, "", "", phrase.New("address-ambiguous",
+		"nothing was changed, because %{address}s is registered in several namespaces (%{namespaces}.500s), which may be different processes; name one namespace, or * for all",
+		a.markKey().Address(), strings.Join(slices.Sorted(maps.Keys(namespaces)), ", ")))
+}
+
+// availableElsewhere returns the available instances that only the namespace of an address leaves out.
+func availableElsewhere(machine []registry.Ownership, a Address) []Target {
+	return slices.DeleteFunc(instancesAt(machine, Address{IP: a.IP, Port: a.Port}), func(t Target) bool {
+		return a.includes(t.Service.Namespace) || !t.Instance.IsAvailable()
+	})
 }
 
 // unpairedPorts returns the available ports that may be the other side of a process that has only Dubbo instances, or
@@ -137,10 +178,10 @@ func (c *Core) MarksAt(a Address) []*registry.Mark {
 	})
 }
 
-// marksOf returns the marks that were made for this very address. A mark of a machine does not end with one of its
+// marksOf returns the marks that were made for this very address and namespace. A mark of a machine does not end with one of its
 // processes, nor the other way round, because each has a reason of its own.
 func (c *Core) marksOf(a Address) []*registry.Mark {
-	return slices.DeleteFunc(c.MarksAt(a), func(m *registry.Mark) bool { return (m.Port == 0) != (a.Port == 0) || !a.includes(m.Namespace) })
+	return slices.DeleteFunc(c.MarksAt(a), func(m *registry.Mark) bool { return (m.Port == 0) != (a.Port == 0) || m.Namespace != a.Namespace })
 }
 
 // CountAvailableSiblings counts the other instances of the process of an instance that are available.

@@ -26,7 +26,17 @@ func planText(p *Plan) string {
 	for _, step := range p.Steps {
 		fmt.Fprintf(&text, "%s/%s:%d%s ", step.Service.Namespace, step.Service.Name, step.Instance.Port, map[bool]string{true: "!"}[step.IsLast])
 	}
-	return fmt.Sprintf("%semptied %d unchanged %d forbidden %d", &text, p.EmptiedServices(), len(p.Unchanged), p.Forbidden)
+	return fmt.Sprintf("%semptied %d unchanged %d forbidden %d", &text, countEmptied(p), len(p.Unchanged), p.Forbidden)
+}
+
+func countEmptied(p *Plan) int {
+	emptied := map[registry.ServiceKey]bool{}
+	for _, step := range p.Steps {
+		if step.IsLast {
+			emptied[step.Service] = true
+		}
+	}
+	return len(emptied)
 }
 
 func anyService(registry.ServiceKey) bool { return true }
@@ -81,7 +91,7 @@ func TestChangeAddressAndUndoIt(t *testing.T) {
 	}{{Drain, 0, true}, {Disable, 0, false}, {Undrain, 3, false}, {Enable, 3, true}} {
 		plan, err := r.PlanAddress(t.Context(), Order{Action: step.action}, Address{IP: k.IP}, anyService)
 		r.must(err)
-		isRisky := plan.EmptiedServices() > 0
+		isRisky := countEmptied(plan) > 0
 		if isRisky {
 			err := r.Carry(t.Context(), testCause, plan, false)
 			if _, ok := errors.AsType[*LastInstancesError](err); !ok {

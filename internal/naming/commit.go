@@ -20,8 +20,9 @@ func (c *Core) ifRegistered(key registry.ServiceKey, change registry.OverrideCha
 	return e
 }
 
-// commit sends an operator's action through the log as one entry.
-func (c *Core) commit(ctx context.Context, cmd *registry.ChangeInstances) error {
+// commit sends an operator's action through the log as one entry. It returns a [*LastInstancesError] if the action
+// would take the last available instance from one of the guarded services.
+func (c *Core) commit(ctx context.Context, cmd *registry.ChangeInstances, guarded ...registry.ServiceKey) error {
 	if len(cmd.Changes) == 0 && cmd.SetMark == nil && len(cmd.EndMarks) == 0 {
 		return nil
 	}
@@ -31,7 +32,7 @@ func (c *Core) commit(ctx context.Context, cmd *registry.ChangeInstances) error 
 			unjudged = append(unjudged, e)
 		}
 	}
-	if err := c.propose(ctx, cmd); err != nil {
+	if err := c.proposeGuarded(ctx, cmd, guarded); err != nil {
 		return err
 	}
 	return c.undoForDeparted(ctx, cmd.Cause, unjudged)

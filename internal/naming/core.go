@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -73,6 +74,9 @@ type Core struct {
 
 	checkCommand func(name string) error
 
+	// takingOut makes the check for the last instance and the commit one step on a standalone server.
+	takingOut sync.Mutex
+
 	lookups *recentLookups
 	drains  registry.DrainTimer // used only by Expire
 	warned  atomic.Int64        // lease-clock time of the last log line about refused subscriptions; 0: none
@@ -95,6 +99,7 @@ func NewClustered(cfg Config, store *registry.Store, durable Log, clock Clock, h
 	c.checkCommand = member.CheckCommand
 	c.others.Handle(callSubscribers, c.answerSubscribers)
 	c.others.Handle(callAcknowledgements, c.answerAcknowledgements)
+	c.others.Handle(callHeartbeats, c.answerHeartbeats)
 	return c
 }
 

@@ -12,7 +12,7 @@ import (
 func FuzzQuestions(f *testing.F) {
 	orders := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
 	memberstest.Seed(f, SubscriberQuery{Service: orders}, SubscriberQuery{Similar: true}, []drainedService{{Key: orders, Revision: 1, IsDubbo: true}, {}},
-		[]remoteSubscriber{{}}, Callers{Subscribers: -1, Pending: 1})
+		[]remoteSubscriber{{}}, Callers{Subscribers: -1, Pending: 1}, heartbeatQuestion{Leases: []registry.Lease{{Service: orders}}, Within: -1})
 	f.Fuzz(func(t *testing.T, message []byte) {
 		var all memberstest.Cluster
 		core := subscriberCore(all.Add("a", "a:8848"))
@@ -20,6 +20,8 @@ func FuzzQuestions(f *testing.F) {
 		other := all.Add("b", "b:8848")
 		other.Tell(t, callSubscribers, message)
 		other.Tell(t, callAcknowledgements, message)
+		other.Tell(t, callHeartbeats, message)
+		core.recentHeartbeats(t.Context(), heartbeatQuestion{Leases: []registry.Lease{{Service: orders}}})
 		if list := core.Subscribers(t.Context(), SubscriberQuery{Service: orders}, true); len(list) == 0 {
 			t.Error("the member has lost its own subscriber")
 		}

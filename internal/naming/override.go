@@ -20,7 +20,9 @@ func (c *Core) overrideChange(key registry.ServiceKey, target registry.InstanceK
 	}
 	earlier, _ := c.store.Override(key, target)
 	e := registry.OverrideChange{Target: target}
-	if w := change.Weight; w != nil {
+	// A drained instance shows the weight 0, and tools write back what they have read.
+	isDrained := earlier.Drain != nil || there && c.store.MarkOf(key, base) != nil
+	if w := change.Weight; w != nil && (*w > 0 || !isDrained) {
 		setField(&e, registry.FieldWeight, &e.Set.Weight, w, earlier.Weight, there && *w == base.Weight && (*w > 0 || !base.IsCopy()))
 	}
 	if change.Drain != nil && (earlier.Drain == nil || *earlier.Drain.Extend(change.Drain) != *earlier.Drain) {

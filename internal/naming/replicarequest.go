@@ -97,8 +97,9 @@ func (r *Replica) registerOne(ctx context.Context, c *registry.Register) error {
 	return err
 }
 
-// publish applies a [registry.Publish]. It returns the instances that it deregistered.
-func (r *Replica) publish(ctx context.Context, c *registry.Publish) (released []*registry.Instance, err error) {
+// publish applies a [registry.Publish]. It returns the instances that it deregistered. If endsDrains is true,
+// their drains end too, except those of copies.
+func (r *Replica) publish(ctx context.Context, c *registry.Publish, endsDrains bool) (released []*registry.Instance, err error) {
 	if err := r.noteRequest(c.Client); err != nil {
 		return nil, err
 	}
@@ -118,6 +119,8 @@ func (r *Replica) publish(ctx context.Context, c *registry.Publish) (released []
 		cmd := &registry.Deregister{Meta: c.Meta, Service: c.Service, Owner: owner, Instance: i}
 		if have, ok := r.store.Registration(cmd.RegistrationKey()); ok {
 			released = append(released, &have.Instance)
+			cmd.EndsOverride = endsDrains && !have.Instance.IsCopy()
+			cmd.KeepsValues = cmd.EndsOverride
 		}
 		changes = append(changes, cmd)
 	}

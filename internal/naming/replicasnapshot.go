@@ -20,7 +20,12 @@ func (r *ReplicaState) Snapshot() func(io.Writer) error {
 func (r *ReplicaState) Backup() func(io.Writer) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.committed.Durable()
+	return r.committed.Backup()
+}
+
+// AdaptBackup is [registry.Store.AdaptBackup].
+func (r *ReplicaState) AdaptBackup(section io.Reader) func(io.Writer) error {
+	return r.store.AdaptBackup(section)
 }
 
 // Comparable returns a function that writes what must be the same on all members.

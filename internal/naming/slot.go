@@ -19,6 +19,9 @@ type Slot struct {
 // the connection leaves the service. All of them are ephemeral. Weights out of range are
 // corrected. The caller checks names and timeouts, for which the calls have different
 // rules. Publish returns the instances that the connection no longer registers.
+//
+// The drains of those instances end, because the Java SDK deregisters from a batch by sending a smaller one. The drain
+// of a copy stays: the mirror that withdraws it is not the process.
 func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (released []*registry.Instance, err error) {
 	for n := range s.Instances {
 		if err := c.checkSlot(&s.Instances[n]); err != nil {
@@ -35,11 +38,9 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 		Meta: c.meta(cause), Service: s.Service, Client: s.Client, Instances: s.Instances, Kind: registry.KindEphemeral,
 	}
 	if c.replica != nil {
-		released, err = c.replica.publish(ctx, cmd)
+		released, err = c.replica.publish(ctx, cmd, !c.hasOldMember())
 	} else {
-		var res registry.Result
-		res, err = c.store.Apply(cmd)
-		released = res.Released
+		released, err = c.publishStandalone(ctx, cmd)
 	}
 	if err != nil || len(released) == 0 {
 		return released, err
@@ -50,6 +51,17 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 	}
 	_, err = c.deregisterEphemeral(ctx, c.orphanDeregistrations(ctx, cause, s.Service, s.Client, keys)...)
 	return released, err
+}
+
+// publishStandalone is the counterpart of [Replica.publish] on a standalone server.
+func (c *Core) publishStandalone(ctx context.Context, cmd *registry.Publish) (released []*registry.Instance, err error) {
+	result, err := c.store.Apply(cmd)
+	for _, i := range result.Released {
+		if err == nil && !i.IsCopy() {
+			_, err = c.endOverride(ctx, &registry.DropOverride{Meta: cmd.Meta, Service: cmd.Service, Target: i.Key(), KeepsValues: true})
+		}
+	}
+	return result.Released, err
 }
 
 func (c *Core) checkSlot(i *registry.Instance) error {

@@ -33,8 +33,13 @@ func (m *StateMachine) Apply(data []byte, _ uint64, _ int64) command.Result {
 // Snapshot returns a function that writes the durable state as it is now.
 func (m *StateMachine) Snapshot() func(io.Writer) error { return m.store.Durable() }
 
-// Backup is Snapshot, because the log of a standalone server has only durable changes.
-func (m *StateMachine) Backup() func(io.Writer) error { return m.Snapshot() }
+// Backup is [registry.Store.Backup].
+func (m *StateMachine) Backup() func(io.Writer) error { return m.store.Backup() }
+
+// AdaptBackup is [registry.Store.AdaptBackup].
+func (m *StateMachine) AdaptBackup(section io.Reader) func(io.Writer) error {
+	return m.store.AdaptBackup(section)
+}
 
 // Comparable is like Backup, without revisions and health, which change without an operator.
 func (m *StateMachine) Comparable() func(io.Writer) error { return m.store.Comparable() }

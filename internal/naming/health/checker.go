@@ -56,15 +56,16 @@ type Checker struct {
 	// Prober makes the probes. Simulations replace it before Run.
 	Prober Prober
 
-	cfg      Config
-	source   Source
-	report   Reporter
-	assigned Assignment
-	log      *slog.Logger
-	random   func() float64 // at least 0, below 1
-	changes  *changes
-	reassign chan struct{} // signals that the assignment has changed; capacity 1
-	timings  *timings
+	cfg       Config
+	source    Source
+	report    Reporter
+	assigned  Assignment
+	log       *slog.Logger
+	random    func() float64 // at least 0, below 1
+	changes   *changes
+	reassign  chan struct{} // signals that the assignment has changed; capacity 1
+	timings   *timings
+	requested chan struct{} // holds a token for each running call of ProbeNow; further calls wait
 
 	targets, inFlight, flips, denied, late, lag atomic.Int64
 	tcp, http, mySQL                            atomic.Int64 // probes
@@ -78,11 +79,12 @@ func NewChecker(cfg Config, source Source, report Reporter, assigned Assignment,
 		Prober: probe.New(probe.Config{
 			Timeout: cfg.ProbeTimeout, AnswerTimeout: cfg.AnswerTimeout, Allow: cfg.ProbeAllow, Deny: cfg.ProbeDeny,
 		}),
-		log:      logger.With("component", "probes"),
-		random:   rand.Float64,
-		changes:  newChanges(),
-		reassign: make(chan struct{}, 1),
-		timings:  newTimings(),
+		log:       logger.With("component", "probes"),
+		random:    rand.Float64,
+		changes:   newChanges(),
+		reassign:  make(chan struct{}, 1),
+		timings:   newTimings(),
+		requested: make(chan struct{}, maxRequestedProbes),
 	}
 }
 
@@ -135,6 +137,26 @@ func (c *Checker) Run(ctx context.Context) error {
 		case <-launch.C:
 		}
 	}
+}
+
+// maxRequestedProbes limits the probes of [Checker.ProbeNow] that run at the same time.
+const maxRequestedProbes = 16
+
+// ProbeNow probes a persistent instance once, also if it is assigned to another member. It does not change the
+// instance's health. isProbed is false if the settings allow no probe of the instance.
+func (c *Checker) ProbeNow(ctx context.Context, key registry.ServiceKey, i *registry.Instance) (isUp, isProbed bool) {
+	t := target{key: i.Key().Identity(), cluster: c.probedCluster(c.source.View(key), i)}
+	if t.cluster == nil || !c.source.Switches().HealthCheckEnabled {
+		return false, false
+	}
+	select {
+	case c.requested <- struct{}{}:
+		defer func() { <-c.requested }()
+	case <-ctx.Done():
+		return false, true
+	}
+	outcome := c.Prober.Probe(ctx, t.probeTarget()).Outcome
+	return outcome == probe.Up, outcome != probe.Denied
 }
 
 // RT returns the response times of a cluster's probes.

@@ -92,17 +92,14 @@ func (p *scheduler) candidates(key registry.ServiceKey) []candidate {
 	var view *registry.View // built only for services with persistent instances
 	for _, s := range p.source.InstanceStatuses(key, command.Instant{}) {
 		healthy, durable := durableHealth(s.Owners)
-		if !durable || s.Instance.Marked {
+		if !durable {
 			continue
 		}
 		if view == nil {
 			view = p.source.View(key)
-			if view == nil || unprobed(view.Info) {
-				return nil
-			}
 		}
-		cluster := view.Cluster(s.Instance.Cluster)
-		if cluster == nil || p.checks(cluster.Checker.Type) == nil { // NONE
+		cluster := p.probedCluster(view, s.Instance)
+		if cluster == nil {
 			continue
 		}
 		id := s.Instance.Key()
@@ -113,6 +110,19 @@ func (p *scheduler) candidates(key registry.ServiceKey) []candidate {
 		found = append(found, candidate{key: id, cluster: cluster, healthy: healthy})
 	}
 	return found
+}
+
+// probedCluster returns the cluster that has the probe settings of a persistent instance, or nil if the instance is
+// not probed. view may be nil.
+func (c *Checker) probedCluster(view *registry.View, i *registry.Instance) *registry.Cluster {
+	if view == nil || i.Marked || unprobed(view.Info) {
+		return nil
+	}
+	cluster := view.Cluster(i.Cluster)
+	if cluster == nil || c.checks(cluster.Checker.Type) == nil { // NONE
+		return nil
+	}
+	return cluster
 }
 
 // durableHealth returns the health of the persistent registration. found is false if there

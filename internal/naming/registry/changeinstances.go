@@ -45,6 +45,11 @@ func (e *InstanceChange) isMissing(s *Store) bool {
 }
 
 func (c *ChangeInstances) apply(s *Store) (Result, error) {
+	return c.applyWithLimit(s, func(*Mark) bool { return true }) // entries of v0.5.0 have one limit for all namespaces
+}
+
+// applyWithLimit applies the command. sharesLimit selects the marks that count towards [MaxMarks] with SetMark.
+func (c *ChangeInstances) applyWithLimit(s *Store, sharesLimit func(*Mark) bool) (Result, error) {
 	var changes []*InstanceChange
 	for i := range c.Changes {
 		e := &c.Changes[i]
@@ -56,10 +61,16 @@ func (c *ChangeInstances) apply(s *Store) (Result, error) {
 		}
 	}
 	marks := s.Marks()
+	counted := 0
 	if c.SetMark != nil {
 		marks = s.withMark(*c.SetMark)
+		for _, m := range marks {
+			if sharesLimit(m) {
+				counted++
+			}
+		}
 	}
-	if len(marks) > MaxMarks {
+	if counted > MaxMarks {
 		return Result{}, command.Refusal(command.LimitExceeded, "", "",
 			phrase.New("too-many-marks", "%{limit}d addresses are in maintenance, which is the limit; end some with `rollcall undrain`", MaxMarks))
 	}

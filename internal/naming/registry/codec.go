@@ -27,6 +27,7 @@ var logCommands = command.Table[Command]{
 	{"change-override", &ChangeOverride{}},
 	{"drop-override", &DropOverride{}},
 	{ChangeInstancesName, &ChangeInstances{}},
+	{TakeOutName, &TakeOut{}},
 	{"end-drains", &EndDrains{}},
 	{"create-service", &CreateService{}},
 	{"update-service", &UpdateService{}},

@@ -59,7 +59,11 @@ func (c *Committed) Apply(cmd Command, at int64) (Result, error) {
 			return Result{Outdated: true}, nil
 		}
 	case *ChangeInstances:
-		return c.changeInstances(cmd)
+		return c.changeInstances(cmd, cmd)
+	case *TakeOut:
+		result, err := c.changeInstances(cmd, &cmd.ChangeInstances)
+		cmd.Guarded = nil
+		return result, err
 	}
 	return c.store.Apply(cmd)
 }
@@ -121,9 +125,9 @@ func (c *Committed) expire(cmd *ExpireLease) (Result, error) {
 	return c.store.Apply(cmd)
 }
 
-// changeInstances applies cmd, and leaves in it the changes whose requirements were met.
-func (c *Committed) changeInstances(cmd *ChangeInstances) (Result, error) {
-	result, err := c.store.Apply(cmd)
+// changeInstances applies whole, which is or contains cmd. It leaves in cmd the changes whose requirements were met.
+func (c *Committed) changeInstances(whole Command, cmd *ChangeInstances) (Result, error) {
+	result, err := c.store.Apply(whole)
 	if err != nil {
 		return result, err
 	}
@@ -195,8 +199,8 @@ func (c *Committed) HasOverride(ref InstanceRef) bool {
 	return c.store.shard(ref.Service).overlay(ref.Service, ref.Instance) != nil
 }
 
-// Durable is like [Store.Durable].
-func (c *Committed) Durable() func(io.Writer) error { return c.store.Durable() }
+// Backup is like [Store.Backup].
+func (c *Committed) Backup() func(io.Writer) error { return c.store.Backup() }
 
 // Comparable is like [Store.Comparable].
 func (c *Committed) Comparable() func(io.Writer) error { return c.store.Comparable() }

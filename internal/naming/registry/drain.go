@@ -11,19 +11,26 @@ type Drain struct {
 	Since int64 `json:"since"`
 	// Until is the time limit; 0 for none.
 	Until int64 `json:"until,omitempty"`
+	// Author is as in [Origin]; empty if it is unknown.
+	Author string `json:"author,omitempty"`
+	// Restart is the address of the restart that holds the drain and will end it; empty for other drains.
+	Restart string `json:"restart,omitempty"`
 }
 
 // Extend returns the drain that results when next is added to d, which may be nil. The later limit applies, so that
-// the short drain of a shutdown hook does not end that of an operator.
+// the short drain of a shutdown hook does not end that of an operator. The drain of a restart yields to any other,
+// so that a restart ends only a drain that nobody else has asked for.
 func (d *Drain) Extend(next *Drain) *Drain {
-	switch {
-	case d == nil:
+	if d == nil {
 		return next
-	case d.Until == 0 || next.Until == 0:
-		return &Drain{Since: d.Since}
-	default:
-		return &Drain{Since: d.Since, Until: max(d.Until, next.Until)}
 	}
+	lastsLonger := d.Until != 0 && (next.Until == 0 || next.Until > d.Until)
+	if d.Restart == "" && (next.Restart != "" || !lastsLonger) {
+		return d
+	}
+	extended := *next
+	extended.Since = d.Since
+	return &extended
 }
 
 // EndDrains is a durable command: it ends the drains and marks that have one of some time limits. A drain

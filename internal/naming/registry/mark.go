@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// MaxMarks limits the marks of a store.
+// MaxMarks limits the marks of each namespace, and those that cover all namespaces.
 const MaxMarks = 1000
 
 // MarkKey identifies a [Mark].

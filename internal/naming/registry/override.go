@@ -23,6 +23,10 @@ type Override struct {
 	Hidden []string `json:"hidden,omitempty"`
 	// Drain leaves the instance out of look-ups. Weight is kept for the time after it.
 	Drain *Drain `json:"drain,omitempty"`
+	// DisabledBy is the origin of Enabled if that is false, and ZeroedBy that of Weight if that is 0. They are nil
+	// if the origin is unknown.
+	DisabledBy *Origin `json:"disabledBy,omitempty"`
+	ZeroedBy   *Origin `json:"zeroedBy,omitempty"`
 }
 
 // IsZero reports whether nothing is overridden.

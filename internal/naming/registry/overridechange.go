@@ -1,6 +1,9 @@
 package registry
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // OverrideField names a field of an [Override].
 type OverrideField string
@@ -13,6 +16,8 @@ const (
 	FieldMetadata OverrideField = "metadata"
 	// FieldDrain also stands for an operator's weight of 0, because v0.4.0 stored a drain in that form.
 	FieldDrain OverrideField = "drain"
+	// FieldRestartDrain stands for the drain only if a restart holds it; see [Drain].
+	FieldRestartDrain OverrideField = "restart-drain"
 )
 
 // ChangeOverride is a durable command: it changes the overrides of instances field
@@ -82,6 +87,10 @@ func (o *Override) change(c *OverrideChange) {
 			o.Metadata = nil
 			o.Extra = nil
 			o.Hidden = nil
+		case FieldRestartDrain:
+			if o.Drain != nil && o.Drain.Restart != "" {
+				o.Drain = nil
+			}
 		case FieldDrain:
 			o.Drain = nil
 			if o.HasZeroWeight() {
@@ -101,7 +110,20 @@ func (o *Override) change(c *OverrideChange) {
 	if c.Set.App != nil {
 		o.App = c.Set.App
 	}
+	o.changeOrigins(c)
 	o.changeMetadata(c)
+}
+
+// changeOrigins keeps the first origin of a state for as long as that state lasts.
+func (o *Override) changeOrigins(c *OverrideChange) {
+	o.DisabledBy = cmp.Or(o.DisabledBy, c.Set.DisabledBy)
+	if !o.disables() {
+		o.DisabledBy = nil
+	}
+	o.ZeroedBy = cmp.Or(o.ZeroedBy, c.Set.ZeroedBy)
+	if !o.HasZeroWeight() {
+		o.ZeroedBy = nil
+	}
 }
 
 func (o *Override) changeMetadata(c *OverrideChange) {

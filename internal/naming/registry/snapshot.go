@@ -83,14 +83,16 @@ type overrideEntry struct {
 //
 // The health of persistent instances is included although probes decide it, and not the
 // log.
-func (s *Store) Durable() func(io.Writer) error { return s.captureDurable(false) }
+func (s *Store) Durable() func(io.Writer) error { return s.captureDurable(s.overrideEntries(), false) }
 
-// Comparable is like [Store.Durable], but all revisions are 0 and all instances unhealthy. Members
+// Comparable is like [Store.Backup], but all revisions are 0 and all instances unhealthy. Members
 // that agree may differ in these values: the first release changed revisions when it loaded a snapshot,
 // and a standalone server that becomes a member knows more about health than its log.
-func (s *Store) Comparable() func(io.Writer) error { return s.captureDurable(true) }
+func (s *Store) Comparable() func(io.Writer) error {
+	return s.captureDurable(s.backupOverrides(), true)
+}
 
-func (s *Store) captureDurable(blank bool) func(io.Writer) error {
+func (s *Store) captureDurable(overrides []entry, blank bool) func(io.Writer) error {
 	var services []entry
 	registered := s.newRegistrations(s.counts.persistent.Load())
 	s.eachService(func(svc *service) {
@@ -104,7 +106,6 @@ func (s *Store) captureDurable(blank bool) func(io.Writer) error {
 			services = append(services, entry{Service: svc.entry()})
 		}
 	})
-	overrides := s.overrideEntries()
 	head := s.headEntries()
 	return func(w io.Writer) error {
 		sortEntries(services)

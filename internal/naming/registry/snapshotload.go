@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"time"
 )
 
 // Snapshot is the content of a snapshot; see [Store.Install] and [Store.Merge].
@@ -61,10 +62,14 @@ func (s *Store) Install(snap *Snapshot, m Meta) {
 // Merge adds the content of a snapshot, except its marks and generation. HTTP owners get a new lease, and health is as it
 // was. Instances of a connection are added only if the connection is open.
 func (s *Store) Merge(snap *Snapshot, m Meta) {
+	s.mergedAt.Store(int64(m.At.Lease))
 	for i := range snap.entries {
 		s.load(&snap.entries[i], m)
 	}
 }
+
+// MergedAt returns the time of the last [Store.Merge] on the lease clock. A lease that began then is no sign of a client.
+func (s *Store) MergedAt() time.Duration { return time.Duration(s.mergedAt.Load()) }
 
 // Append adds the entries of another part of the same snapshot.
 func (snap *Snapshot) Append(part *Snapshot) {

@@ -61,6 +61,8 @@ const shardCount = 64
 
 // Store is the state of the registry. Create it with [NewStore].
 type Store struct {
+	mergedAt atomic.Int64 // see [Store.MergedAt]
+
 	cfg    Config
 	sink   Sink
 	seed   maphash.Seed
@@ -178,6 +180,7 @@ type Result struct {
 	// is an HTTP client and the instance has another one: the request then leaves the override alone, too.
 	Unknown, Ignored bool
 	// Outdated is true if [Committed] has a later change of the same registration or override, and keeps it.
+	// It is also true if the guard of a [TakeOut] no longer holds.
 	Outdated bool
 }
 
@@ -386,6 +389,8 @@ func (in *interner) intern(s string) string {
 // counts are totals that the store updates with each change.
 type counts struct {
 	services, ephemeral, persistent, healthy, subscribers, overridden atomic.Int64
+
+	outOfTraffic trafficCounts
 }
 
 // Counts are totals over the store.
@@ -414,6 +419,9 @@ func (s *Store) count(i *Instance, n int64) {
 	}
 	if i.Healthy {
 		s.counts.healthy.Add(n)
+	}
+	if state, isOut := i.trafficState(); isOut {
+		s.counts.outOfTraffic[state].Add(n)
 	}
 }
 

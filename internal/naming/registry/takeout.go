@@ -1,0 +1,77 @@
+package registry
+
+import "slices"
+
+// TakeOutName is the name of [TakeOut] in the log.
+const TakeOutName = "take-out"
+
+// TakeOut is a durable command: a [ChangeInstances] that takes instances out of traffic. Its changes may name their
+// authors, and [MaxMarks] applies to each namespace.
+type TakeOut struct {
+	ChangeInstances
+	// Guarded lists the services that must not lose their last available instance. If one would, the command changes
+	// nothing, and its result is Outdated. Only a cluster may set it: the log of a standalone server has neither
+	// ephemeral instances nor health, so a replay could have another result.
+	Guarded []ServiceKey `json:"guarded,omitempty"`
+}
+
+func (c *TakeOut) apply(s *Store) (Result, error) {
+	if len(s.Emptied(&c.ChangeInstances, c.Guarded)) > 0 {
+		return Result{Outdated: true}, nil
+	}
+	return c.applyWithLimit(s, func(m *Mark) bool { return m.Namespace == c.SetMark.Namespace })
+}
+
+// TakesOut reports whether the override keeps calls away from its instance.
+func (o *Override) TakesOut() bool { return o.Drain != nil || o.disables() || o.HasZeroWeight() }
+
+func (o *Override) disables() bool { return o.Enabled != nil && !*o.Enabled }
+
+// TakesOut reports whether the command takes anything out of traffic.
+func (c *ChangeInstances) TakesOut() bool {
+	return c.SetMark != nil || slices.ContainsFunc(c.Changes, func(e InstanceChange) bool { return e.Set.TakesOut() })
+}
+
+// NewTakeOut returns a command that makes the changes of c, and records their author and time.
+func NewTakeOut(c *ChangeInstances, guarded []ServiceKey) *TakeOut {
+	origin := &Origin{Author: c.Cause.Actor, Since: c.At.Wall}
+	if origin.Author == "" && c.Cause.From.IsValid() {
+		origin.Author = c.Cause.From.String()
+	}
+	cmd := &TakeOut{ChangeInstances: *c, Guarded: guarded}
+	cmd.Changes = slices.Clone(c.Changes)
+	for i := range cmd.Changes {
+		set := &cmd.Changes[i].Set
+		if set.Drain != nil {
+			set.Drain = new(*set.Drain)
+			set.Drain.Author = origin.Author
+		}
+		if set.disables() {
+			set.DisabledBy = origin
+		}
+		if set.HasZeroWeight() {
+			set.ZeroedBy = origin
+		}
+	}
+	return cmd
+}
+
+// Emptied returns those of the given services from which a command would take the last available instance.
+func (s *Store) Emptied(c *ChangeInstances, services []ServiceKey) (emptied []ServiceKey) {
+	taken := map[InstanceRef]bool{}
+	for i := range c.Changes {
+		e := &c.Changes[i]
+		taken[InstanceRef{e.Service, e.Target.identity()}] = e.Set.TakesOut()
+	}
+	for _, key := range services {
+		staysAvailable := func(i *Instance) bool {
+			isMarked := c.SetMark != nil && c.SetMark.Covers(key, i)
+			return i.IsAvailable() && !isMarked && !taken[InstanceRef{key, i.Key().identity()}]
+		}
+		view := s.View(key)
+		if view != nil && slices.ContainsFunc(view.Instances, (*Instance).IsAvailable) && !slices.ContainsFunc(view.Instances, staysAvailable) {
+			emptied = append(emptied, key)
+		}
+	}
+	return emptied
+}

@@ -1,0 +1,190 @@
+package naming
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
+)
+
+// A process that was killed and started again looks like one that has reconnected, so it inherits its drain. Only
+// the program that restarts it knows better. That program drains with [Order].Restart, follows the signs of life
+// with [Core.RestartState], and then ends its drain.
+
+// callHeartbeats is the path of the call that asks another member for recent heartbeats.
+const callHeartbeats = "recent-heartbeats"
+
+// RestartState describes a machine or a process during a restart.
+type RestartState struct {
+	Instances []SignsOfLife
+	// Drained is true if the drain of the restart is in force, or is remembered for the return of an instance.
+	Drained bool
+}
+
+// SignsOfLife says what is known of the program behind an instance.
+type SignsOfLife struct {
+	Target
+	// Connections are the gRPC connections that register the instance and are not known to have ended.
+	Connections []registry.ClientID
+	// Responded is true if the instance has sent a heartbeat or passed a probe since the restart command ended.
+	Responded bool
+	// Unprobed is true if the instance is only persistent, and cannot be probed.
+	Unprobed bool
+}
+
+// ProbeFunc probes a persistent instance now. isProbed is false if the settings allow no probe.
+type ProbeFunc func(ctx context.Context, key registry.ServiceKey, i *registry.Instance) (isUp, isProbed bool)
+
+func restartNeedsUpgrade() error { // remove in v0.7.0
+	return command.Refusal(command.InvalidArgument, "", "",
+		phrase.Plain("a drain with a command needs all members of the cluster to be upgraded; `rollcall members` shows their versions"))
+}
+
+// RestartState describes the instances at an address that a user may change. sinceEnd is the time since the restart
+// command ended. If it is 0, the command has not ended, and neither heartbeats nor probes are considered.
+func (c *Core) RestartState(ctx context.Context, a Address, mayChange Permit, sinceEnd time.Duration, probe ProbeFunc) (RestartState, error) {
+	if c.hasOldMember() {
+		return RestartState{}, restartNeedsUpgrade()
+	}
+	if err := c.Sync(ctx); err != nil {
+		return RestartState{}, err
+	}
+	state := RestartState{Drained: len(c.drainedForRestart(a, mayChange)) > 0}
+	for _, t := range instancesAt(c.ownershipsAround(a.IP), a) {
+		if !mayChange(t.Service) {
+			continue
+		}
+		if source := t.Instance.MirroredFrom(); source != "" && t.Instance.Ephemeral && sinceEnd == 0 {
+			return RestartState{}, command.Refuse(command.InvalidArgument, "", "",
+				"the mirror has copied %s from %.200s, so this server cannot stop its calls or see its restart; drain it there", a.markKey().Address(), source)
+		}
+		signs := SignsOfLife{Target: t}
+		for _, owner := range c.store.ConnectionsOf(t.Service, t.Instance.Key()) {
+			if !c.store.IsDetached(owner.Client) {
+				signs.Connections = append(signs.Connections, owner.Client)
+			}
+		}
+		state.Instances = append(state.Instances, signs)
+	}
+	if sinceEnd > 0 {
+		c.addResponses(ctx, state.Instances, sinceEnd, probe)
+	}
+	return state, nil
+}
+
+// restartProbeTime limits the probes of one call of [Core.RestartState].
+const restartProbeTime = 4 * time.Second
+
+// addResponses sets Responded and Unprobed.
+func (c *Core) addResponses(ctx context.Context, instances []SignsOfLife, sinceEnd time.Duration, probe ProbeFunc) {
+	probing, cancel := context.WithTimeout(ctx, restartProbeTime)
+	defer cancel()
+	question := heartbeatQuestion{Within: sinceEnd}
+	beating := map[registry.Lease]*SignsOfLife{}
+	for n := range instances {
+		signs := &instances[n]
+		key := signs.Instance.Key()
+		switch {
+		case c.store.HasOwner(signs.Service, key, registry.OwnerHTTP):
+			lease := registry.Lease{Service: signs.Service, Instance: key}
+			question.Leases = append(question.Leases, lease)
+			beating[lease] = signs
+		case c.store.HasOwner(signs.Service, key, registry.OwnerDurable):
+			isUp, isProbed := probe(probing, signs.Service, signs.Instance)
+			signs.Responded = isUp && signs.Instance.Healthy
+			signs.Unprobed = !isProbed && len(signs.Connections) == 0
+		}
+	}
+	for _, lease := range c.recentHeartbeats(ctx, question) {
+		if signs := beating[lease]; signs != nil {
+			signs.Responded = true
+		}
+	}
+}
+
+// heartbeatQuestion asks which of some leases their clients have renewed within a time.
+type heartbeatQuestion struct {
+	Leases []registry.Lease `json:"leases"`
+	Within time.Duration    `json:"within"`
+}
+
+// recentHeartbeats answers a question with the heartbeats at all members that reply.
+func (c *Core) recentHeartbeats(ctx context.Context, q heartbeatQuestion) []registry.Lease {
+	renewed := c.ownHeartbeats(q)
+	if c.others == nil || len(renewed) == len(q.Leases) {
+		return renewed
+	}
+	question, err := json.Marshal(q)
+	if err != nil {
+		panic("naming: strings must encode: " + err.Error())
+	}
+	for _, reply := range c.others.Ask(ctx, callHeartbeats, question) {
+		var theirs []registry.Lease
+		if reply.Err == nil && json.Unmarshal(reply.Answer, &theirs) == nil {
+			renewed = append(renewed, theirs...)
+		}
+	}
+	return renewed
+}
+
+// ownHeartbeats answers a question with the heartbeats at this server. The lease that an instance gets when the
+// server loads its data is no heartbeat.
+func (c *Core) ownHeartbeats(q heartbeatQuestion) (renewed []registry.Lease) {
+	loadedAt := c.store.MergedAt()
+	if c.replica != nil {
+		c.replica.mu.Lock()
+		loadedAt = max(loadedAt, c.replica.restoredAt)
+		c.replica.mu.Unlock()
+	}
+	for _, lease := range q.Leases {
+		state, ok := c.store.LeaseState(lease)
+		if ok && state.Heard > loadedAt && c.age(state.Heard) < q.Within {
+			renewed = append(renewed, lease)
+		}
+	}
+	return renewed
+}
+
+// age returns how long ago a time on the lease clock was. It includes the pauses of the server if the clock knows them.
+func (c *Core) age(lease time.Duration) time.Duration {
+	if clock, ok := c.clock.(ReplicaClock); ok {
+		return clock.Age(lease)
+	}
+	return c.clock.Now().Lease - lease
+}
+
+// answerHeartbeats answers a [heartbeatQuestion] of another member.
+func (c *Core) answerHeartbeats(_ context.Context, question []byte) ([]byte, error) {
+	var q heartbeatQuestion
+	if err := json.Unmarshal(question, &q); err != nil {
+		return nil, fmt.Errorf("the question cannot be read: %w", err)
+	}
+	return json.Marshal(c.ownHeartbeats(q))
+}
+
+// drainedForRestart returns the instances, registered or gone, whose drain the restart of an address holds. They have
+// only their address and cluster.
+func (c *Core) drainedForRestart(a Address, mayChange Permit) (targets []Target) {
+	restart := a.markKey().Address()
+	c.store.EachOverride(func(service registry.ServiceKey, key registry.InstanceKey, o *registry.Override) {
+		if o.Drain != nil && o.Drain.Restart == restart && a.includes(service.Namespace) {
+			targets = append(targets, Target{Service: service, Instance: &registry.Instance{IP: key.IP, Port: key.Port, Cluster: key.Cluster}})
+		}
+	})
+	slices.SortFunc(targets, Target.compare)
+	return slices.DeleteFunc(targets, func(t Target) bool { return !mayChange(t.Service) })
+}
+
+// addEndOfRestart adds to a plan the end of the drains that the restart of an address holds.
+func (c *Core) addEndOfRestart(plan *Plan, a Address, mayChange Permit) {
+	for _, t := range c.drainedForRestart(a, mayChange) {
+		change := registry.OverrideChange{Target: t.Instance.Key(), End: []registry.OverrideField{registry.FieldRestartDrain}}
+		plan.command.Changes = append(plan.command.Changes, c.ifListed(t.Service, change))
+		plan.Steps = append(plan.Steps, Step{Target: t})
+	}
+}
