@@ -254,7 +254,7 @@ func TestOpenAPIAnswers(t *testing.T) {
 	}
 
 	// Reads need no line here, unless they require a parameter that has no sample.
-	samples := map[string]string{"service": "orders", "application": "orders", "dataId": "orders.yaml", "at": "0s", "id": "127.0.0.1:8080#true", "search": "127"}
+	samples := map[string]string{"service": "orders", "application": "orders", "dataId": "orders.yaml", "at": "0s", "id": "127.0.0.1:8080#true", "search": "127", "address": "127.0.0.1"}
 	for _, route := range slices.Sorted(maps.Keys(c.ops)) {
 		if strings.HasPrefix(route, "GET ") && c.ops[route].Responses.Status(200) != nil {
 			query := url.Values{}

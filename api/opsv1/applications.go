@@ -239,6 +239,10 @@ type AddressChange struct {
 	// OtherPorts are available ports of the same application and machine that may belong to the process. The server
 	// cannot pair the HTTP and Dubbo ports of an application that runs there several times.
 	OtherPorts []int32 `json:"otherPorts,omitempty"`
+	// Elsewhere counts the available instances at the address that stay in traffic, because the request names another
+	// namespace. ElsewhereInstances lists those of them that the user may read.
+	Elsewhere          int              `json:"elsewhere,omitempty"`
+	ElsewhereInstances []ClientInstance `json:"elsewhereInstances,omitempty"`
 	// Callers is set if the request had wait=auto or wait=push.
 	Callers *Callers `json:"callers,omitempty"`
 }
@@ -249,6 +253,9 @@ type AddressInstance struct {
 	Application string `json:"application"`
 	// Last is true if the action leaves the service without an available instance.
 	Last bool `json:"last,omitempty"`
+	// LastOf is cluster, protocol or revision if the service keeps an available instance, but none with the cluster,
+	// the Dubbo protocol or the Dubbo revision of this one.
+	LastOf string `json:"lastOf,omitempty"`
 	// MirroredFrom is the registry from which the mirror has copied the instance. Its callers are not affected.
 	MirroredFrom string `json:"mirroredFrom,omitempty"`
 }

@@ -20,8 +20,60 @@ type Maintenance struct {
 // MaintenanceList is the answer of GET /rollcall/v1/maintenance.
 type MaintenanceList struct {
 	Maintenance []Maintenance `json:"maintenance"`
+	// OutOfTraffic has the registered instances that get no calls for another reason than maintenance or their health.
+	// It has at most 10,000 instances, and Omitted counts the others. Servers up to v0.5.0 do not send it.
+	OutOfTraffic []OutOfTraffic `json:"outOfTraffic,omitzero"`
+	Omitted      int            `json:"omitted,omitempty"`
+	// Instances counts the instances that are out of traffic, including those in maintenance.
+	Instances int `json:"instances,omitempty"`
 	// Leaderless is true if the member that answers has no leader, so that it may lack recent changes.
 	Leaderless bool `json:"leaderless,omitempty"`
+}
+
+// The values of [OutOfTraffic.State].
+const (
+	TrafficDrained    = "drained"
+	TrafficDisabled   = "disabled"
+	TrafficZeroWeight = "zero-weight"
+)
+
+// OutOfTraffic is a group of instances with one IP address, port and namespace that one action has taken out of traffic.
+// An instance that is in several states is in one group for each.
+type OutOfTraffic struct {
+	// State is drained, disabled or zero-weight.
+	State     string           `json:"state"`
+	Instances []ClientInstance `json:"instances"`
+	// ByClient is true if the client has registered the instance in this state.
+	ByClient bool `json:"byClient,omitempty"`
+	// Author is the user, or the IP address of the request on a server without authentication. Author and Since are
+	// absent if they are unknown.
+	Author string `json:"author,omitempty"`
+	Since  int64  `json:"since,omitempty"`
+	// Until is the time limit; absent if there is none.
+	Until int64 `json:"until,omitempty"`
+	// Action is the command that ends the state: undrain, enable, or weight with a value above 0.
+	Action string `json:"action"`
+}
+
+// Restart is the answer of GET /rollcall/v1/restart. It describes a machine or a process that is being restarted.
+type Restart struct {
+	Instances []RestartInstance `json:"instances"`
+	// Drained is true if the drain of the restart is in force, or is remembered for the return of an instance.
+	Drained bool `json:"drained"`
+}
+
+// RestartInstance is a registered instance with its signs of life.
+type RestartInstance struct {
+	ClientInstance
+	// Connections are the IDs of the gRPC connections that register the instance.
+	Connections []string `json:"connections,omitempty"`
+	// Responded is true if the instance has sent a heartbeat or passed a probe since the restart command ended.
+	Responded bool `json:"responded,omitempty"`
+	// Unprobed is true if the instance is persistent and is not probed, so that it is unknown whether it runs.
+	Unprobed bool `json:"unprobed,omitempty"`
+	// Drained is true during any drain or maintenance. Available is true if the instance gets calls.
+	Drained   bool `json:"drained,omitempty"`
+	Available bool `json:"available,omitempty"`
 }
 
 // The values of [Callers.Cache].

@@ -182,6 +182,8 @@ type InstanceState struct {
 	Override  *Override `json:"override,omitempty"`
 	// Drained is true if look-ups leave the instance out because of a drain or maintenance. Its Weight is then 0.
 	Drained bool `json:"drained,omitempty"`
+	// KeptWeight is the weight that a drained instance has again afterwards. Servers up to v0.5.0 do not send it.
+	KeptWeight *float64 `json:"keptWeight,omitempty"`
 	// Maintenance is the mark that covers the instance.
 	Maintenance *Maintenance `json:"maintenance,omitempty"`
 }

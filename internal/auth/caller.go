@@ -32,6 +32,7 @@ type Authorizer struct {
 	recorded       recorded
 	unknownKeys    notice
 	unreported     notice // see [Caller.Report]
+	refusedDrains  notice
 	refusedClients refusedClients
 }
 

@@ -54,6 +54,11 @@ func (a *Authorizer) Problems() (list []problem.Problem) {
 			"clients get no changes of what they may not read, and no error (%s): %s; add the permission, or restart clients whose sessions were ended",
 			"有客户端（%s）无权读取所订阅的内容，因此收不到变更，也不会报错。请添加权限，或重启会话已被终止的客户端。原始信息：%s", from, example)))
 	}
+	if from, example := a.refusedDrains.recent(now); from.EN != "" {
+		list = append(list, loginProblem("drains-are-refused", problem.Textf(
+			"drains are refused (%s), so processes may stop while they get calls: %s; give the hook a valid token with the permission, and check its namespace",
+			"有摘流请求（%s）被拒绝，进程可能在仍有调用时停止。请为钩子配置有权限的有效令牌，并检查其命名空间。原始信息：%s", from, example)))
+	}
 	if clients := a.refusedClients.persistent(now); len(clients) > 0 {
 		list = append(list, loginProblem("clients-keep-being-refused", describeRefused(clients)))
 	}

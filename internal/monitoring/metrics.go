@@ -107,6 +107,10 @@ func (s *Sources) Register(m *metrics.Metrics) {
 	m.Gauge("instances", "Instances.", func() float64 { return float64(counts().Ephemeral) }, label("kind", "ephemeral"))
 	m.Gauge("instances", "Instances.", func() float64 { return float64(counts().Persistent) }, label("kind", "persistent"))
 	m.Gauge("healthy_instances", "Instances that are healthy.", func() float64 { return float64(counts().Healthy) })
+	for _, state := range []registry.TrafficState{registry.Drained, registry.Disabled, registry.ZeroWeight} {
+		m.Gauge("out_of_traffic_instances", "Instances that are drained or in maintenance, are disabled, or have the weight 0.",
+			func() float64 { return float64(s.Store.CountOutOfTraffic(state)) }, label("state", state.String()))
+	}
 	m.Gauge("cache_bytes", "Memory used by cached instance lists.", func() float64 { return float64(s.Encoder.Used()) })
 	m.Gauge("push_pending", "Services with changes that have not been pushed yet.", func() float64 { return float64(s.Pusher.Pending()) })
 	m.Gauge("udp_unacked", "UDP pushes that have not been acknowledged yet.", func() float64 { return float64(s.UDP.Unacked()) })

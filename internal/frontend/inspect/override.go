@@ -94,6 +94,11 @@ func (s *sentences) overrides(q *Question, e *opsv1.Explanation) {
 		if q.Service.Namespace != registry.DefaultNamespace {
 			flags = append(flags, "--namespace", q.Service.Namespace)
 		}
+		if c.Override.Drained {
+			undrain := cmdline.Format("undrain", flags, q.Service.Grouped(), hostPort(c.IP, c.Port))
+			s.add("An operator overrides what its client registers: %s; `%s` ends the drain.", overridden(c.Override), undrain)
+			continue
+		}
 		command := cmdline.Format("reset", flags, q.Service.Grouped(), hostPort(c.IP, c.Port))
 		s.add("An operator overrides what its client registers: %s; `%s` ends that.", overridden(c.Override), command)
 	}

@@ -37,6 +37,12 @@ func wireStatus(st *registry.InstanceStatus) opsv1.InstanceState {
 	}
 	out.Override = wireOverride(st.Override)
 	out.Drained = st.Instance.Drained
+	if out.Drained {
+		out.KeptWeight = new(st.RegisteredWeight)
+		if st.Override != nil && st.Override.Weight != nil {
+			out.KeptWeight = st.Override.Weight
+		}
+	}
 	out.Maintenance = WireMark(st.Mark)
 	if out.Override != nil && out.Override.Weight != nil {
 		out.Override.RegisteredWeight = new(st.RegisteredWeight)

@@ -37,6 +37,9 @@ func Authorize(authorizer *auth.Authorizer) httpd.AuthorizeFunc {
 			}
 			authorizer.NoteRefused(client, refusal)
 		}
+		if strings.HasSuffix(x.Route().Path, "/address/{action}") && x.PathValue("action") == "drain" {
+			authorizer.NoteRefusedDrain(credentials(x, need), refusal)
+		}
 		explain(x, refusal)
 		denial := &httpd.Denial{Status: refusalStatus(refusal), Reason: reasonText(x.Route().Path, refusal)}
 		if strings.HasPrefix(x.Route().Path, operatorAPI) { // other routes answer exactly as Nacos does

@@ -34,11 +34,12 @@ func (a *API) drainRoutes() []httpd.Route {
 		instances(naming.Drain),
 		instances(naming.Undrain),
 		listOf(namespaceTarget, "/maintenance", a.reply(a.maintenance)),
+		httpd.Get(base+"/restart", httpd.LoggedIn, sameOrigin(a.reply(a.restart))),
 	}
 }
 
 // changeAddress answers POST /rollcall/v1/address/{action}. Parameters: address (IP or IP:PORT), namespace
-// (all by default), dryRun, confirm, and those of [readOrder] and [readWait].
+// (all by default), dryRun, confirm, restart, and those of [readOrder] and [readWait].
 func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	p := x.Params()
 	order, orderErr := readOrder(p, naming.Action(x.PathValue("action")))
@@ -46,23 +47,23 @@ func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	wait, waitErr := readWait(p, order.Action)
 	dryRun, dryRunErr := opswire.Boolean(p, "dryRun")
 	confirmed, confirmErr := opswire.Boolean(p, "confirm")
-	if err := cmp.Or(orderErr, addressErr, waitErr, dryRunErr, confirmErr); err != nil {
+	isRestart, restartErr := opswire.Boolean(p, "restart")
+	if err := cmp.Or(orderErr, addressErr, waitErr, dryRunErr, confirmErr, restartErr); err != nil {
+		return nil, err
+	}
+	order.Restart = isRestart
+	plan, err := a.planAddress(x, order, address, dryRun)
+	if err != nil {
 		return nil, err
 	}
 	rights := x.Caller().Rights()
-	mayChange, err := permitOf(rights, order)
-	if err != nil {
-		return nil, err
-	}
-	plan, err := a.cfg.Naming.PlanAddress(x.Context(), order, address, mayChange)
-	if err != nil {
-		return nil, err
-	}
-	// The answer is the same if the user may change none, so that it tells nothing about the others.
-	if plan.IsEmpty() {
-		return nil, opswire.NewRefusal(404, phrase.New("nothing-at-address", "no instance that you may change is registered at %{address}.200s", p.Optional("address", "")))
-	}
 	answer := wirePlan(plan)
+	answer.Elsewhere = len(plan.Elsewhere)
+	for _, t := range plan.Elsewhere {
+		if rights.Allow(auth.Read, auth.Resource{Namespace: t.Service.Namespace, Group: t.Service.Group, Name: t.Service.Name}) {
+			answer.ElsewhereInstances = append(answer.ElsewhereInstances, inspect.WireAddress(t.Service, t.Instance.Key()))
+		}
+	}
 	answer.DryRun = dryRun
 	if !dryRun {
 		if err := a.cfg.Naming.Carry(x.Context(), cause(x, order.Action.AddressOp()), plan, confirmed); err != nil {
@@ -74,6 +75,65 @@ func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	}
 	remaining := slices.DeleteFunc(a.cfg.Naming.MarksAt(address), func(m *registry.Mark) bool { return slices.Contains(plan.Ends, m) })
 	answer.Maintenance = visibleMarks(rights, remaining)
+	return answer, nil
+}
+
+// planAddress plans an order within the caller's permissions. It refuses an order that finds nothing.
+func (a *API) planAddress(x *httpd.Exchange, order naming.Order, address naming.Address, dryRun bool) (*naming.Plan, error) {
+	noteRefusal := func(why error) {
+		if order.Action == naming.Drain && !dryRun {
+			x.Caller().NoteRefusedDrain(x.Client(), why)
+		}
+	}
+	mayChange, err := permitOf(x.Caller().Rights(), order)
+	if err != nil {
+		noteRefusal(err)
+		return nil, err
+	}
+	plan, err := a.cfg.Naming.PlanAddress(x.Context(), order, address, mayChange)
+	if err != nil || !plan.IsEmpty() {
+		return plan, err
+	}
+	mayEnd := func(m *registry.Mark) bool { return mayChange(registry.ServiceKey{Namespace: m.Namespace}) }
+	if order.Action == naming.Undrain && (order.Restart || slices.ContainsFunc(a.cfg.Naming.MarksAt(address), mayEnd)) {
+		plan.Forbidden = 0
+		return plan, nil // the drain of the restart has ended by itself, or the answer names the marks that stay
+	}
+	// The answer is the same if the user may change none, so that it tells nothing about the others.
+	refusal := opswire.NewRefusal(404, phrase.New("nothing-at-address", "no instance that you may change is registered at %{address}.200s", x.Params().Optional("address", "")))
+	if plan.Forbidden+len(plan.Elsewhere) > 0 {
+		noteRefusal(refusal)
+	}
+	return nil, refusal
+}
+
+// restart answers GET /rollcall/v1/restart. Parameters: address, namespace, ended.
+func (a *API) restart(x *httpd.Exchange) (any, error) {
+	address, addressErr := readAddress(x.Params())
+	mayChange, permitErr := permitOf(x.Caller().Rights(), naming.Order{Action: naming.Undrain})
+	if err := cmp.Or(addressErr, permitErr); err != nil {
+		return nil, err
+	}
+	text := x.Params().Optional("ended", "0s")
+	sinceEnd, err := time.ParseDuration(text)
+	if err != nil || sinceEnd < 0 {
+		return nil, invalid("ended: %.64q is not a duration such as 3s", text)
+	}
+	state, err := a.cfg.Naming.RestartState(x.Context(), address, mayChange, sinceEnd, a.cfg.Probe)
+	if err != nil {
+		return nil, err
+	}
+	answer := opsv1.Restart{Instances: []opsv1.RestartInstance{}, Drained: state.Drained}
+	for _, signs := range state.Instances {
+		i := opsv1.RestartInstance{
+			ClientInstance: inspect.WireAddress(signs.Service, signs.Instance.Key()),
+			Responded:      signs.Responded, Unprobed: signs.Unprobed, Drained: signs.Instance.Drained, Available: signs.Instance.IsAvailable(),
+		}
+		for _, id := range signs.Connections {
+			i.Connections = append(i.Connections, string(id))
+		}
+		answer.Instances = append(answer.Instances, i)
+	}
 	return answer, nil
 }
 
@@ -114,7 +174,10 @@ func (a *API) maintenance(x *httpd.Exchange) (any, error) {
 	marks := slices.DeleteFunc(a.cfg.Naming.Marks(), func(m *registry.Mark) bool {
 		return namespace != "" && m.Namespace != "" && m.Namespace != namespace
 	})
-	return opsv1.MaintenanceList{Maintenance: visibleMarks(x.Caller().Rights(), marks), Leaderless: a.isLeaderless()}, nil
+	list := a.cfg.Inspector.For(x.Caller().Rights).OutOfTraffic(namespace)
+	list.Maintenance = visibleMarks(x.Caller().Rights(), marks)
+	list.Leaderless = a.isLeaderless()
+	return list, nil
 }
 
 func (a *API) isLeaderless() bool { return a.cfg.Self != nil && a.cfg.Self.Leaderless() }
@@ -162,6 +225,7 @@ func readOrder(p *httpd.Params, action naming.Action) (naming.Order, error) {
 func readAddress(p *httpd.Params) (naming.Address, error) {
 	text := strings.TrimSpace(p.Optional("address", ""))
 	a := naming.Address{IP: strings.TrimSuffix(strings.TrimPrefix(text, "["), "]"), Namespace: selection(p).Namespace}
+	a.SpansNamespaces = p.Optional("namespace", "") == "*"
 	if _, err := netip.ParseAddr(a.IP); err == nil || a.IP != "" && !strings.Contains(text, ":") {
 		return a, nil
 	}
@@ -257,8 +321,7 @@ func (a *API) awaitCallers(x *httpd.Exchange, plan *naming.Plan, w wait) (*opsv1
 	return out, nil
 }
 
-// checkHeld refuses to report a drain that has ended during its wait. curl --retry does not repeat a call with this
-// status, so a hook does not undo an operator's undrain.
+// checkHeld refuses to report a drain that has ended during its wait.
 func (a *API) checkHeld(x *httpd.Exchange, plan *naming.Plan) error {
 	count, err := a.cfg.Naming.CountUndrained(x.Context(), plan)
 	if err != nil || count == 0 {
@@ -270,11 +333,10 @@ func (a *API) checkHeld(x *httpd.Exchange, plan *naming.Plan) error {
 func wirePlan(plan *naming.Plan) opsv1.AddressChange {
 	out := opsv1.AddressChange{Instances: []opsv1.AddressInstance{}, Unchanged: len(plan.Unchanged), Forbidden: plan.Forbidden, OtherPorts: plan.OtherPorts}
 	for _, step := range plan.Steps {
-		service := opsv1.Service{Namespace: step.Service.Namespace, Group: step.Service.Group, Service: step.Service.Name}
 		i := step.Instance
 		out.Instances = append(out.Instances, opsv1.AddressInstance{
-			ClientInstance: opsv1.ClientInstance{Service: service, IP: i.IP, Port: i.Port, Cluster: i.Cluster},
-			Application:    cmp.Or(step.Application, application.OfInstance(step.Service, i).Name), Last: step.IsLast, MirroredFrom: i.MirroredFrom(),
+			ClientInstance: inspect.WireAddress(step.Service, i.Key()),
+			Application:    cmp.Or(step.Application, application.OfInstance(step.Service, i).Name), Last: step.IsLast, LastOf: string(step.LastOf), MirroredFrom: i.MirroredFrom(),
 		})
 	}
 	for _, m := range plan.Ends {

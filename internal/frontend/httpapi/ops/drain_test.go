@@ -122,3 +122,49 @@ func TestDrainTokenCanDoNothingElse(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusedHookOpensAProblem(t *testing.T) {
+	t.Parallel()
+	for _, fault := range []string{"a removed token", "another namespace"} {
+		r := newGuardedRig(t)
+		var hook opsv1.Login
+		if err := json.Unmarshal([]byte(r.must("POST", "/rollcall/v1/tokens?"+query(r.admin, "name=hook", "grant=w prod:*:drain/*"))), &hook); err != nil {
+			t.Fatal(err)
+		}
+		drain := func(token, namespace string, want int) {
+			t.Helper()
+			if status, body := r.do("POST", "/rollcall/v1/address/drain?for=2m&address=127.0.0.1&namespace="+namespace+"&accessToken="+token, http.NoBody); status != want {
+				t.Errorf("%s: got %d %s, want %d", fault, status, body, want)
+			}
+		}
+		isOpen := func() bool {
+			return strings.Contains(r.must("GET", "/rollcall/v1/problems?"+r.admin), "are refused (from")
+		}
+		drain(hook.Token, "prod", http.StatusConflict)
+		drain("rollcall_"+strings.Repeat("A", 26), "prod", http.StatusForbidden)
+		if isOpen() {
+			t.Error("a last instance or an unknown token has opened the problem")
+		}
+		if fault == "a removed token" {
+			r.must("DELETE", "/rollcall/v1/tokens/hook?"+r.admin)
+			drain(hook.Token, "prod", http.StatusForbidden)
+		} else {
+			drain(hook.Token, "prd", http.StatusNotFound)
+		}
+		waittest.Until(t, fault+" opens the problem", isOpen)
+	}
+}
+
+func TestListHasOnlyWhatTheUserMayRead(t *testing.T) {
+	t.Parallel()
+	r := newGuardedRig(t)
+	r.must("POST", "/rollcall/v1/address/drain?address=127.0.0.1&confirm=true&"+r.admin)
+	all := ask[opsv1.MaintenanceList](r.rig, "maintenance", "namespace=*", r.admin)
+	own := ask[opsv1.MaintenanceList](r.rig, "maintenance", "namespace=*", r.billing)
+	if own.Instances == 0 || own.Instances >= all.Instances || own.OutOfTraffic[0].Author == "" {
+		t.Errorf("a reader of one group sees %+v of %+v", own, all)
+	}
+	if got := ask[opsv1.Restart](r.rig, "restart", "address=127.0.0.1", r.billing); len(got.Instances) > 0 {
+		t.Errorf("a reader follows a restart: %+v", got)
+	}
+}

@@ -40,6 +40,7 @@ type Config struct {
 	Inspector *inspect.Inspector
 	Naming    *naming.Core   // makes the changes
 	Configs   *configs.Store // may be nil
+	Probe     naming.ProbeFunc
 	Durable   Durable
 	Backups   Backups
 	Settings  ClusterSettings
