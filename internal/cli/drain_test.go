@@ -40,7 +40,7 @@ func TestMaintenanceCommands(t *testing.T) {
 		step{"why orders 127.0.0.1:81", exitOK, "`rollcall undrain 127.0.0.1` ends that"},
 		step{"undrain orders 127.0.0.1:80", exitFailed, `127.0.0.1 stays in maintenance ("disk"); to end that: rollcall undrain 127.0.0.1`},
 		step{"undrain 127.0.0.1:80", exitFailed, "stays in maintenance"},
-		step{"undrain -n public 127.0.0.1", exitFailed, "without a namespace"},
+		step{"undrain -n public 127.0.0.1", exitFailed, "rollcall undrain --namespace '*' 127.0.0.1"},
 		step{"drain --keep --wait 0s 127.0.0.1:81", exitOK, "127.0.0.1:81 is in maintenance"},
 		step{"undrain 127.0.0.1", exitOK, "note: 127.0.0.1:81 stays in maintenance"},
 		step{"instances --json orders", exitOK, `"weight": 0.2`},
@@ -121,3 +121,63 @@ func TestDrainFailsIfItIsEnded(t *testing.T) {
 type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
+
+func TestEachEntryOfTheListHasTheCommandThatEndsIt(t *testing.T) {
+	t.Parallel()
+	environ := []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()}
+	runSteps(t, environ, stopExpiry())
+	for _, line := range []string{
+		"register orders 127.0.0.1:80", "register stock 127.0.0.1:80", "drain --yes --wait 0s 127.0.0.1:80", "disable stock 127.0.0.1:80",
+		"register -n dev -g shop --cluster east mail 127.0.0.1:81", "weight -n dev -g shop mail 127.0.0.1:81 0",
+		"register --weight 0 orders 127.0.0.1:82", "register orders 127.0.0.2:80", "drain --yes --keep --wait 0s 127.0.0.2",
+	} {
+		runSteps(t, environ, step{line, exitOK, ""})
+	}
+	runSteps(t, environ,
+		step{"status", exitOK, "5 out of traffic"},
+		step{"maintenance", exitOK, "127.0.0.1   drained: orders and 1 more"},
+		step{"maintenance", exitOK, "127.0.0.1   disabled: stock"},
+		step{"maintenance", exitOK, "its client  zero-weight: orders"},
+		step{"why orders 127.0.0.1:80", exitOK, "`rollcall undrain DEFAULT_GROUP@@orders 127.0.0.1:80` ends the drain"},
+	)
+	commands := strings.Split(run(t, Process{Environ: environ}, "maintenance").stdout, "  rollcall ")[1:]
+	for done, line := range commands {
+		list := run(t, Process{Environ: environ}, "maintenance").stdout
+		if strings.Count(list, "  rollcall ") != 5-done {
+			t.Errorf("after %d of 5 commands:\n%s", done, list)
+		}
+		runSteps(t, environ, step{line, exitOK, ""})
+	}
+	runSteps(t, environ, step{"maintenance", exitOK, "nothing is in maintenance or otherwise"})
+}
+
+func TestMachineWithSeveralNamespaces(t *testing.T) {
+	t.Parallel()
+	const keep = "drain --yes --wait 0s --keep "
+	runSteps(t, []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()}, stopExpiry(),
+		step{"register -n shop orders 127.0.0.1:80", exitOK, "registered"},
+		step{"register -n billing invoices 127.0.0.1:80", exitOK, "registered"},
+		step{"drain --yes 127.0.0.1:80", exitFailed, "several namespaces (billing, shop)"},
+		step{"drain --dry-run -n * 127.0.0.1:80", exitOK, "2 would change"},
+		step{keep + "-n shop 127.0.0.1", exitOK, "in namespace billing, calls still reach 127.0.0.1:80 of invoices"},
+		step{keep + "-n shop -m cache 127.0.0.1", exitOK, "is in maintenance in namespace shop; to end that: rollcall undrain --namespace shop 127.0.0.1"},
+		step{keep + "127.0.0.1", exitOK, "is in maintenance;"},
+		step{"undrain 127.0.0.1", exitOK, `note: 127.0.0.1 stays in maintenance in namespace shop ("cache")`},
+		step{"undrain -n shop 127.0.0.1", exitOK, `the maintenance of 127.0.0.1 in namespace shop ("cache") has ended`},
+		step{keep + "-n shop 127.0.0.9", exitOK, ""},
+		step{"undrain 127.0.0.9", exitFailed, "rollcall undrain --namespace shop 127.0.0.9"},
+	)
+}
+
+func TestImportTakesTheKeptWeight(t *testing.T) {
+	t.Parallel()
+	source, target := servertest.New(t), servertest.New(t)
+	runSteps(t, []string{"ROLLCALL_SERVER=" + source.URL()}, stopExpiry(),
+		step{"register --persistent --weight 3 orders 127.0.0.1:80", exitOK, "registered"},
+		step{"drain --yes --keep --wait 0s 127.0.0.1", exitOK, "is in maintenance"},
+	)
+	runSteps(t, []string{"ROLLCALL_SERVER=" + target.URL()}, stopExpiry(), step{"import --from " + source.URL(), exitOK, "is not copied"})
+	if got := instancesOf(t, target, "orders").Instances; len(got) != 1 || got[0].Weight != 3 {
+		t.Errorf("the target has %+v", got)
+	}
+}

@@ -62,6 +62,8 @@ type counts struct {
 	Instances   int64  `json:"instances"`
 	Healthy     int64  `json:"healthy"`
 	Subscribers int64  `json:"subscribers"`
+	// OutOfTraffic counts the instances that are drained, in maintenance or disabled, or have the weight 0.
+	OutOfTraffic int `json:"outOfTraffic,omitempty"`
 }
 
 func readStatus(ctx context.Context, c *remote.Client) (*status, error) {
@@ -91,7 +93,21 @@ func readStatus(ctx context.Context, c *remote.Client) (*status, error) {
 	if s.Counts == nil && (err == nil || denied(err)) {
 		err = s.readNamespace(ctx, c)
 	}
+	if s.Counts != nil && err == nil {
+		err = s.Counts.readOutOfTraffic(ctx, c)
+	}
 	return s, err
+}
+
+// readOutOfTraffic sets OutOfTraffic, unless the server is too old to know it.
+func (n *counts) readOutOfTraffic(ctx context.Context, c *remote.Client) error {
+	var list opsv1.MaintenanceList
+	err := c.Get(ctx, "/maintenance", remote.Query("namespace", cmp.Or(n.Namespace, remote.AllNamespaces)), &list)
+	if remote.NotRollcall(err) {
+		return nil
+	}
+	n.OutOfTraffic = list.Instances
+	return err
 }
 
 func denied(err error) bool {
@@ -147,7 +163,11 @@ func (s *status) print(out *table.Output, w io.Writer) {
 	}
 	if n := s.Counts; n != nil {
 		table.Row(w, "services", fmt.Sprintf("%d in %s", n.Services, cmp.Or(names.Of(n.Namespace), "all namespaces")))
-		table.Row(w, "instances", fmt.Sprintf("%d, %d healthy", n.Instances, n.Healthy))
+		instances := fmt.Sprintf("%d, %d healthy", n.Instances, n.Healthy)
+		if n.OutOfTraffic > 0 {
+			instances += fmt.Sprintf(", %d out of traffic; see `rollcall maintenance`", n.OutOfTraffic)
+		}
+		table.Row(w, "instances", instances)
 		table.Row(w, "subscribers", fmt.Sprint(n.Subscribers))
 	}
 	if s.Problems == nil {

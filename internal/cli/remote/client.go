@@ -235,7 +235,10 @@ func (c *Client) IsGiven(name string) bool { return len(c.givenFlags(name)) > 0 
 // Hint returns a command line that works with the same server, login and namespace as the
 // running command; see [program.CommandLine].
 func (c *Client) Hint(name string, flags []string, operands ...string) string {
-	given := c.givenFlags(FlagServer, flagFile, FlagUser, FlagPassword, FlagToken, FlagCA, FlagCert, FlagKey, FlagServerName, FlagNamespace)
+	given := c.givenFlags(FlagServer, flagFile, FlagUser, FlagPassword, FlagToken, FlagCA, FlagCert, FlagKey, FlagServerName)
+	if len(flags) == 0 || flags[0] != "--"+FlagNamespace { // a namespace at the start of flags replaces the given one
+		given = append(given, c.givenFlags(FlagNamespace)...)
+	}
 	return table.Printable(program.CommandLine(name, append(given, flags...), operands...))
 }
 

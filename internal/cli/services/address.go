@@ -9,7 +9,9 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -24,6 +26,7 @@ type addressAction struct {
 	cmd         *cobra.Command
 	dryRun, yes bool
 	at          endpoint // set by run
+	command     []string // of `drain ADDRESS -- COMMAND`
 }
 
 // addAddressForm lets a command take an address without a service.
@@ -68,10 +71,26 @@ func (a *addressAction) namespace(c *remote.Client) string {
 	return c.Namespace
 }
 
+// within is like namespace, but is also empty if the user has asked for all namespaces.
+func (a *addressAction) within(c *remote.Client) string {
+	if c.Namespace == remote.AllNamespaces {
+		return ""
+	}
+	return a.namespace(c)
+}
+
+// parseWholeAddress parses the address of a machine or a process. A host name without a port would be a service.
+func parseWholeAddress(text string) (at endpoint, ok bool) {
+	at, err := parseAddress(text)
+	_, ipErr := netip.ParseAddr(at.host)
+	return at, err == nil && (at.port != "" || ipErr == nil)
+}
+
 // run carries out an action of the operator API at an address, and prints the result. options are further parameters.
 func (a *addressAction) run(ctx context.Context, c *remote.Client, action, address string, options url.Values) (change opsv1.AddressChange, err error) {
-	a.at, err = parseAddress(address)
-	if _, ipErr := netip.ParseAddr(a.at.host); err != nil || a.at.port == "" && ipErr != nil {
+	var isAddress bool
+	a.at, isAddress = parseWholeAddress(address)
+	if !isAddress {
 		return change, program.Usagef("%s: %q is not an address; write `rollcall %[1]s SERVICE IP:PORT`, or only IP or IP:PORT", a.cmd.Name(), address)
 	}
 	send := func(dryRun bool) (done opsv1.AddressChange, err error) {
@@ -93,15 +112,39 @@ func (a *addressAction) run(ctx context.Context, c *remote.Client, action, addre
 		return change, err
 	}
 	if needsConsent {
-		return change, fmt.Errorf("nothing was changed, because services would lose their last available instance; to do that, run `%s`", c.Hint(a.cmd.Name(), a.flagsWithConsent(), address))
+		return change, a.askForConsent(c, address, change.Instances)
 	}
 	if action != "undrain" && action != "enable" {
 		noteGaps(c, &change)
+		noteSharedConnection(c, a.at, change.Instances)
 	}
 	if change.Forbidden > 0 && !a.dryRun {
 		return change, fmt.Errorf("%d instances at %s were not changed, because you may not change their services", change.Forbidden, a.at)
 	}
 	return change, nil
+}
+
+// maxNamedServices limits the services that an error names. The table above it has all.
+const maxNamedServices = 5
+
+// askForConsent returns the error for an action that would take the last available instance from services.
+func (a *addressAction) askForConsent(c *remote.Client, address string, instances []opsv1.AddressInstance) error {
+	var names []string
+	for _, i := range instances {
+		if i.Last {
+			names = append(names, table.Printable(nameOf(i.Service)))
+		}
+	}
+	names = slices.Compact(names)
+	services := ""
+	if named := min(len(names), maxNamedServices); named > 0 {
+		services = " (" + strings.Join(names[:named], ", ") + andMore(len(names)-named) + ")"
+	}
+	line := c.Hint(a.cmd.Name(), a.flagsWithConsent(), address)
+	if a.command != nil {
+		line = c.Hint(a.cmd.Name(), slices.Concat(a.flagsWithConsent(), []string{address, "--"}, a.command))
+	}
+	return fmt.Errorf("nothing was changed, because services would lose their last available instance%s; to do that, run `%s`", services, line)
 }
 
 // flagsWithConsent returns --yes and the given flags that affect the action.
@@ -111,7 +154,7 @@ func (a *addressAction) flagsWithConsent() []string {
 	if keep, _ := flags.GetBool("keep"); keep { // only drain has it
 		words = append(words, "--keep")
 	}
-	for _, name := range []string{"reason", "for", "wait"} {
+	for _, name := range []string{"reason", "for", "wait", "start-timeout"} {
 		if flags.Changed(name) {
 			words = append(words, "--"+name, flags.Lookup(name).Value.String())
 		}
@@ -142,6 +185,7 @@ func addressRows(w io.Writer, action string, change *opsv1.AddressChange) {
 	}
 	fmt.Fprintln(w)
 	for i := range change.Ended {
-		fmt.Fprintf(w, "the maintenance of %s %s\n", table.Printable(addressOfMark(&change.Ended[i])), ending)
+		m := &change.Ended[i]
+		fmt.Fprintf(w, "the maintenance of %s %s\n", table.Printable(addressOfMark(m)+detailsOfMark(m)), ending)
 	}
 }

@@ -3,6 +3,7 @@ package services
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -40,8 +41,20 @@ func (w *callerWait) parameter() string {
 	return "push"
 }
 
-// await says how long it waits and why, waits, and checks that the drain still holds. callers is nil if the server has said nothing about them.
+// await is [callerWait.pause], and then checks that the drain still holds.
 func (w *callerWait) await(ctx context.Context, c *remote.Client, callers *opsv1.Callers, find undrained) error {
+	err := w.pause(ctx, c, callers)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return fmt.Errorf("%w; it stays drained", err)
+	case err != nil || w.isFixed && w.fixed == 0:
+		return err
+	}
+	return checkHeld(ctx, c, find)
+}
+
+// pause says how long it waits and why, and waits. callers is nil if the server has said nothing about them.
+func (w *callerWait) pause(ctx context.Context, c *remote.Client, callers *opsv1.Callers) error {
 	if callers != nil {
 		noteAcknowledgements(c, callers)
 	}
@@ -49,21 +62,18 @@ func (w *callerWait) await(ctx context.Context, c *remote.Client, callers *opsv1
 	if w.limit != 0 && w.limit <= d {
 		return fmt.Errorf("the drain ends after %v, but the wait takes %v; give a longer --for", w.limit, d)
 	}
-	if d == 0 && w.isFixed {
+	if d == 0 {
 		return nil
-	}
-	if d == 0 { // the server has waited
-		return checkHeld(ctx, c, find)
 	}
 	fmt.Fprintf(c.Notes, "waiting %v%s\n", d, why)
 	if !sleep.For(ctx, d) {
-		return fmt.Errorf("%w; it stays drained", context.Cause(ctx))
+		return context.Cause(ctx)
 	}
-	return checkHeld(ctx, c, find)
+	return nil
 }
 
 func (w *callerWait) duration(callers *opsv1.Callers) (d time.Duration, why string) {
-	const spring = ", because Spring Cloud callers keep their lists for up to 35s; --wait sets another time"
+	const spring = ", because Spring Cloud callers keep their lists for up to 35s; if they have spring.cloud.loadbalancer.cache.enabled=false, --wait 3s is enough"
 	const others = " for the callers' caches and calls in progress; --wait sets another time"
 	switch {
 	case w.isFixed:
@@ -100,13 +110,67 @@ func noteGaps(c *remote.Client, change *opsv1.AddressChange) {
 		fmt.Fprintln(c.Notes, "warning: until all members are upgraded, a drain only sets the weight to 0, which Dubbo ignores; `rollcall disable` stops its calls")
 	}
 	if slices.ContainsFunc(change.Instances, func(i opsv1.AddressInstance) bool { return i.Last }) {
-		fmt.Fprintln(c.Notes, "warning: some clients ignore an empty list, so the last instance of a service may still get calls")
+		fmt.Fprintln(c.Notes, "warning: a service has no other available instance, so its calls fail; some clients ignore an empty list, and go on calling")
 	}
+	noteLastOfSubsets(c, change.Instances)
+	noteOtherNamespaces(c, change)
 	if n := slices.IndexFunc(change.Instances, func(i opsv1.AddressInstance) bool { return i.MirroredFrom != "" }); n >= 0 {
 		fmt.Fprintf(c.Notes, "warning: the mirror has copied it from %s, whose callers still call it; take it out of traffic there, too\n", table.Printable(change.Instances[n].MirroredFrom))
 	}
 	if len(change.OtherPorts) > 0 {
 		fmt.Fprintf(c.Notes, "warning: its application runs several times on this machine, so it is unknown which HTTP and Dubbo ports belong together; these still get calls: %s\n",
 			strings.Trim(fmt.Sprint(change.OtherPorts), "[]"))
+	}
+}
+
+// noteLastOfSubsets warns of the instances that are the last of a cluster, a protocol or a revision.
+func noteLastOfSubsets(c *remote.Client, instances []opsv1.AddressInstance) {
+	for _, subset := range []struct{ name, callers string }{
+		{"cluster", "that use only this cluster"},
+		{"protocol", "that use only this protocol"},
+		{"revision", "of an interface that only this revision has"},
+	} {
+		var last []opsv1.ClientInstance
+		for _, i := range instances {
+			if i.LastOf == subset.name {
+				last = append(last, i.ClientInstance)
+			}
+		}
+		if len(last) > 0 {
+			fmt.Fprintf(c.Notes, "warning: no other available instance has the %s of %s, so callers %s have none\n", subset.name, describeSome(last), subset.callers)
+		}
+	}
+}
+
+// noteOtherNamespaces names the instances that the namespace of a command leaves in traffic.
+func noteOtherNamespaces(c *remote.Client, change *opsv1.AddressChange) {
+	byNamespace := map[string][]opsv1.ClientInstance{}
+	for _, i := range change.ElsewhereInstances {
+		byNamespace[i.Namespace] = append(byNamespace[i.Namespace], i)
+	}
+	for _, namespace := range slices.Sorted(maps.Keys(byNamespace)) {
+		fmt.Fprintf(c.Notes, "warning: in namespace %s, calls still reach %s; -n '*' covers all namespaces\n", table.Printable(namespace), describeSome(byNamespace[namespace]))
+	}
+	if hidden := change.Elsewhere - len(change.ElsewhereInstances); hidden > 0 {
+		fmt.Fprintf(c.Notes, "warning: in other namespaces, calls still reach instances at this address that you may not read (%d)\n", hidden)
+	}
+}
+
+// noteSharedConnection warns if a process has other applications on other ports. They may be programs of their own.
+func noteSharedConnection(c *remote.Client, at endpoint, instances []opsv1.AddressInstance) {
+	isAtPort := map[string]bool{}
+	for _, i := range instances {
+		if i.Port == int32(at.number) {
+			isAtPort[i.Application] = true
+		}
+	}
+	var others []opsv1.ClientInstance
+	for _, i := range instances {
+		if !isAtPort[i.Application] {
+			others = append(others, i.ClientInstance)
+		}
+	}
+	if len(isAtPort) > 0 && len(others) > 0 {
+		fmt.Fprintf(c.Notes, "note: this includes %s, which the same connection has registered; if that is another program, name the service before the address\n", describeSome(others))
 	}
 }

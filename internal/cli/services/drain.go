@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/slips"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/textvalue"
 )
 
@@ -23,6 +25,7 @@ type drain struct {
 	wait             callerWait
 	limit, reason    string
 	keep, deregister bool
+	startTimeout     time.Duration
 }
 
 // DrainCommand returns `rollcall drain`.
@@ -33,14 +36,20 @@ func DrainCommand(p *program.Process) *cobra.Command {
 		Long: `Leave instances out of all look-ups, and wait until their callers have stopped calling: for
 their acknowledgements, and then 10s for their caches, or 40s for those of Spring Cloud.
 The instances stay registered and keep their weights. The drain ends with "rollcall undrain",
-with their deregistration, or after --for. If it has ended during the wait, the exit code is 1.
+with their deregistration, after 60s of absence, or after --for. A killed process that is back
+sooner stays drained. If the drain has ended during the wait, the exit code is 1.
+
+With an address and -- COMMAND, it restarts a process: it drains, waits, runs the command, waits
+until the process has registered anew, and ends its drain. It runs nothing if the drain is
+refused. After a failure, the exit code is 1, and it says whether the process is still drained.
 
 With --keep, the address is in maintenance: whatever registers there is drained too, also
-after a restart, until "rollcall undrain". "rollcall maintenance" lists these addresses.
+after a restart, until "rollcall undrain". "rollcall maintenance" lists all that is out of traffic.
 
 On Nacos, it sets the weight to 0, which Dubbo ignores. An instance of a connected gRPC
 client cannot be deregistered: with --deregister it stays drained, and the exit code is 1.`,
-		Example: `  rollcall drain orders 10.0.0.7:8080
+		Example: `  rollcall drain 10.0.0.7:8080 -- systemctl restart orders
+  rollcall drain orders 10.0.0.7:8080
   rollcall drain --wait 30s --deregister orders 10.0.0.7:8080
   rollcall drain --keep --reason 'new disk' 10.0.0.7`,
 		Args: program.Args(2, 2),
@@ -48,7 +57,15 @@ client cannot be deregistered: with --deregister it stays drained, and the exit 
 	d := drain{}
 	d.addTargetFlags(p, cmd)
 	whole := addAddressForm(cmd)
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		operands, _ := splitCommand(cmd, args)
+		if len(operands) > 2 && cmd.ArgsLenAtDash() > 0 {
+			return errors.New("drain: a command needs only an address before it; write `rollcall drain IP:PORT -- COMMAND`")
+		}
+		return program.Args(1, 2)(cmd, operands)
+	}
 	flags := cmd.Flags()
+	flags.DurationVar(&d.startTimeout, "start-timeout", defaultStartTimeout, "With a command: how long the process may take to register anew after it.")
 	flags.Float64Var(&d.weight, "weight", 0, `The earlier form of "rollcall weight".`)
 	flags.Lookup("weight").Hidden = true
 	flags.DurationVar(&d.wait.fixed, "wait", 0, "Wait for this time, instead of for the callers.")
@@ -59,7 +76,8 @@ client cannot be deregistered: with --deregister it stays drained, and the exit 
 	slips.Refuse(flags, "for")
 	return remote.SDKCommand(p, cmd, "http", func(ctx context.Context, c *remote.Client, args []string) error {
 		d.wait.isFixed = flags.Changed("wait")
-		if err := d.check(); err != nil {
+		args, whole.command = splitCommand(cmd, args)
+		if err := cmp.Or(d.check(), d.checkCommand(whole)); err != nil {
 			return err
 		}
 		if !d.wait.isFixed {
@@ -68,6 +86,10 @@ client cannot be deregistered: with --deregister it stays drained, and the exit 
 		isWhole, err := whole.applies(args)
 		if err != nil {
 			return err
+		}
+		if whole.command != nil {
+			r := restart{drain: &d, process: p, client: c, whole: whole, address: args[0]}
+			return r.run(ctx)
 		}
 		if isWhole {
 			return d.drainAddress(ctx, c, whole, args[0])
@@ -103,6 +125,19 @@ func (d *drain) check() error {
 	return nil
 }
 
+// checkCommand checks the flags that depend on whether a command follows the address.
+func (d *drain) checkCommand(whole *addressAction) error {
+	switch {
+	case whole.command == nil && whole.cmd.Flags().Changed("start-timeout"):
+		return program.Usagef("start-timeout: it needs a command; write `rollcall drain IP:PORT -- COMMAND`")
+	case whole.command != nil && d.keep:
+		return program.Usagef("keep: maintenance does not end with a command; write `rollcall drain --keep ADDRESS && COMMAND`")
+	case d.startTimeout <= 0:
+		return program.Usagef("start-timeout: %v is too short; write a time such as 5m", d.startTimeout)
+	}
+	return nil
+}
+
 // options returns the parameters that both forms of the drain send.
 func (d *drain) options() url.Values {
 	return remote.Query("for", d.limit, "reason", d.reason, "wait", d.wait.parameter())
@@ -123,7 +158,8 @@ func (d *drain) drainAddress(ctx context.Context, c *remote.Client, whole *addre
 		return err
 	}
 	if d.keep {
-		fmt.Fprintf(c.Notes, "%s is in maintenance; to end that: %s\n", whole.at, c.Hint("undrain", nil, address))
+		mark := &opsv1.Maintenance{IP: whole.at.host, Port: int32(whole.at.number), Namespace: whole.within(c)}
+		fmt.Fprintf(c.Notes, "%s is in maintenance%s; to end that: %s\n", whole.at, table.Printable(detailsOfMark(mark)), undrainHint(c, mark))
 	} else {
 		fmt.Fprintf(c.Notes, "to end the drain: %s\n", c.Hint("undrain", nil, address))
 	}
@@ -223,7 +259,7 @@ func UndrainCommand(p *program.Process) *cobra.Command {
 		Use:   "undrain SERVICE IP:PORT",
 		Short: "Let drained instances get requests again",
 		Long: `End a drain, and an operator's weight of 0. Other changes by operators stay. Maintenance
-ends only with the address for which it was begun: that of the machine, or of the process.
+ends only with the address and the namespace for which it was begun.
 
 On Nacos, it sets the weight from 0 to 1.`,
 		Example: `  rollcall undrain orders 10.0.0.7:8080`,
@@ -247,21 +283,25 @@ On Nacos, it sets the weight from 0 to 1.`,
 	})
 }
 
-// undrainAddress fails if the whole address stays in maintenance.
+// undrainAddress fails if the whole address stays in maintenance. It also fails if it has changed nothing because
+// the maintenance was begun with a namespace.
 func undrainAddress(ctx context.Context, c *remote.Client, whole *addressAction, address string) error {
 	change, err := whole.run(ctx, c, "undrain", address, nil)
 	if err != nil {
 		return err
 	}
+	hasChanged := len(change.Instances)+len(change.Ended) > 0
+	var failures []error
 	for i := range change.Maintenance {
 		m := &change.Maintenance[i]
-		isPart := m.Port != 0 && whole.at.port == "" || m.Namespace != "" && whole.namespace(c) == ""
+		isPart := m.Port != 0 && whole.at.port == "" || m.Namespace != "" && whole.within(c) == "" && hasChanged
 		if !isPart && !change.DryRun {
-			return errors.New(staysInMaintenance(c, m))
+			failures = append(failures, errors.New(staysInMaintenance(c, m)))
+			continue
 		}
 		fmt.Fprintln(c.Notes, "note:", staysInMaintenance(c, m))
 	}
-	return nil
+	return errors.Join(failures...)
 }
 
 func undrainInstance(ctx context.Context, c *remote.Client, r *registration) error {

@@ -28,13 +28,30 @@ func checkHeld(ctx context.Context, c *remote.Client, find undrained) error {
 	case len(found) == 0:
 		return nil
 	}
-	first := &found[0]
-	subject := table.HostPort(first.IP, first.Port) + " of " + nameOf(first.Service)
-	if len(found) > 1 {
-		subject += fmt.Sprintf(" and %d more", len(found)-1)
+	names := make([]opsv1.ClientInstance, len(found))
+	for n := range found {
+		names[n] = found[n].ClientInstance
 	}
+	return drainEnded(c, names)
+}
+
+// drainEnded returns the error for instances that are not drained after the wait.
+func drainEnded(c *remote.Client, found []opsv1.ClientInstance) error {
 	return fmt.Errorf("the drain no longer holds for %s: it was ended during the wait, or the program has registered anew; `%s` shows which",
-		table.Printable(subject), c.Hint("history", []string{"--ip", first.IP}))
+		describeSome(found), c.Hint("history", []string{"--ip", found[0].IP}))
+}
+
+// describeSome names the first of one or more instances, and counts the others.
+func describeSome(instances []opsv1.ClientInstance) string {
+	first := &instances[0]
+	return table.Printable(table.HostPort(first.IP, first.Port) + " of " + nameOf(first.Service) + andMore(len(instances)-1))
+}
+
+func andMore(count int) string {
+	if count == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" and %d more", count)
 }
 
 // undrainedAt returns the instances that an action on an address would still change. A dry run needs no permission

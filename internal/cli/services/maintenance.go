@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
@@ -19,9 +20,10 @@ import (
 func MaintenanceCommand(p *program.Process) *cobra.Command {
 	return remote.Command(p, &cobra.Command{
 		Use:   "maintenance",
-		Short: "List the machines and processes that are in maintenance",
-		Long: `List the machines and processes that are in maintenance, in all namespaces unless one is
-given. "rollcall drain --keep" begins maintenance, and "rollcall undrain" ends it.`,
+		Short: "List all that is out of traffic",
+		Long: `List all that is out of traffic: machines and processes in maintenance, drains, and instances
+that are disabled or have the weight 0. It covers all namespaces unless one is given, and
+prints the command that ends each entry.`,
 		Example: `  rollcall maintenance`,
 		Args:    program.Args(0, 0),
 	}, listMaintenance)
@@ -41,28 +43,98 @@ func listMaintenance(ctx context.Context, c *remote.Client, _ []string) error {
 		return err
 	}
 	noteLeaderless(c, all.Leaderless)
-	if len(all.Maintenance) == 0 && c.Namespace != "" {
+	if len(all.Maintenance)+len(all.OutOfTraffic) == 0 && c.Namespace != "" {
 		c.NoteMatchesElsewhere(ctx, func(everywhere *remote.Client) []string {
 			found, _ := fetchMaintenance(ctx, everywhere) // they are only a hint
-			return namespacesOf(found.Maintenance, func(m opsv1.Maintenance) string { return m.Namespace })
+			return namespacesOf(trafficRows(c, &found), func(row trafficRow) string { return row.namespace })
 		})
 	}
-	return c.Show(all, func(w io.Writer) {
-		if len(all.Maintenance) == 0 {
-			fmt.Fprintln(w, "nothing is in maintenance")
-			return
+	rows := trafficRows(c, &all)
+	if err := c.Show(all, func(w io.Writer) { printTraffic(w, rows, all.OutOfTraffic != nil) }); err != nil {
+		return err
+	}
+	if all.Omitted > 0 {
+		fmt.Fprintf(c.Notes, "warning: %d more instances are out of traffic; name a namespace\n", all.Omitted)
+	}
+	return nil
+}
+
+// trafficRow is an entry in the list of all that is out of traffic.
+type trafficRow struct {
+	address, ports, namespace string
+	since, until              int64
+	author, reason            string
+	end                       string // the command that ends it
+}
+
+func trafficRows(c *remote.Client, all *opsv1.MaintenanceList) (rows []trafficRow) {
+	for i := range all.Maintenance {
+		m := &all.Maintenance[i]
+		rows = append(rows, trafficRow{
+			address: addressOfMark(m), ports: strings.Trim(fmt.Sprint(m.Ports), "[]"), namespace: m.Namespace, since: m.Since, until: m.Until,
+			author: m.Author, reason: strings.TrimSuffix("maintenance: "+m.Reason, ": "), end: undrainHint(c, m),
+		})
+	}
+	for i := range all.OutOfTraffic {
+		e := &all.OutOfTraffic[i]
+		if len(e.Instances) == 0 {
+			continue
 		}
-		table.Row(w, "ADDRESS", "PORTS", "NAMESPACE", "SINCE", "UNTIL", "AUTHOR", "REASON")
-		for i := range all.Maintenance {
-			m := &all.Maintenance[i]
-			until := "-"
-			if m.Until != 0 {
-				until = table.Stamp(m.Until)
-			}
-			ports := strings.Trim(fmt.Sprint(m.Ports), "[]")
-			table.Row(w, addressOfMark(m), cmp.Or(ports, "all"), cmp.Or(m.Namespace, "*"), table.Stamp(m.Since), until, cmp.Or(m.Author, "-"), m.Reason)
+		first := e.Instances[0]
+		row := trafficRow{
+			address: table.HostPort(first.IP, first.Port), ports: fmt.Sprint(first.Port), namespace: first.Namespace, since: e.Since, until: e.Until,
+			author: e.Author, reason: e.State + ": " + nameOf(first.Service) + andMore(len(e.Instances)-1), end: endHint(c, e),
 		}
-	})
+		if e.ByClient {
+			row.author = "its client"
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// printTraffic prints the list. isComplete is false for a server that lists only maintenance.
+func printTraffic(w io.Writer, rows []trafficRow, isComplete bool) {
+	switch {
+	case len(rows) == 0 && isComplete:
+		fmt.Fprintln(w, "nothing is in maintenance or otherwise out of traffic")
+		return
+	case len(rows) == 0:
+		fmt.Fprintln(w, "nothing is in maintenance")
+		return
+	}
+	stamp := func(millis int64) string {
+		if millis == 0 {
+			return "-"
+		}
+		return table.Stamp(millis)
+	}
+	table.Row(w, "ADDRESS", "PORTS", "NAMESPACE", "SINCE", "UNTIL", "AUTHOR", "REASON")
+	for _, row := range rows {
+		table.Row(w, row.address, cmp.Or(row.ports, "all"), cmp.Or(row.namespace, "*"), stamp(row.since), stamp(row.until), cmp.Or(row.author, "-"), row.reason)
+	}
+	fmt.Fprintln(w, "\nThe command that ends each entry:")
+	for _, row := range rows {
+		fmt.Fprintln(w, "  "+row.end)
+	}
+}
+
+// endHint returns the command that ends an entry.
+func endHint(c *remote.Client, e *opsv1.OutOfTraffic) string {
+	first := e.Instances[0]
+	flags := []string{"--namespace", first.Namespace}
+	address := table.HostPort(first.IP, first.Port)
+	if len(e.Instances) > 1 {
+		return c.Hint(e.Action, flags, address)
+	}
+	if first.Cluster != rollcall.DefaultCluster {
+		flags = append(flags, "--cluster", first.Cluster)
+	}
+	operands := []string{nameOf(first.Service), address}
+	if e.Action == "weight" {
+		operands = append(operands, "1")
+	}
+	return c.Hint(e.Action, flags, operands...)
 }
 
 func addressOfMark(m *opsv1.Maintenance) string {
@@ -78,21 +150,34 @@ func staysInMaintenance(c *remote.Client, m *opsv1.Maintenance) string {
 
 // describeMark names a mark, and the command that ends it.
 func describeMark(c *remote.Client, m *opsv1.Maintenance, verb string) string {
-	text := addressOfMark(m) + " " + verb + " in maintenance"
+	text := table.Printable(addressOfMark(m) + " " + verb + " in maintenance" + detailsOfMark(m))
+	if m.Namespace == "" && c.Within() != "" {
+		text += ", in all namespaces"
+	}
+	return text + "; to end that: " + undrainHint(c, m)
+}
+
+// detailsOfMark returns the namespace, the author and the reason of a mark, each with a leading space.
+func detailsOfMark(m *opsv1.Maintenance) (text string) {
+	if m.Namespace != "" {
+		text += " in namespace " + m.Namespace
+	}
 	if m.Author != "" {
 		text += " by " + m.Author
 	}
 	if m.Reason != "" {
 		text += fmt.Sprintf(" (%q)", m.Reason)
 	}
-	if m.Namespace == "" && c.Within() != "" {
-		return table.Printable(text) + ", in all namespaces; to end that, run `rollcall undrain " + table.Printable(addressOfMark(m)) + "` without a namespace"
-	}
+	return text
+}
+
+// undrainHint returns the command that ends a mark.
+func undrainHint(c *remote.Client, m *opsv1.Maintenance) string {
 	var flags []string
-	if m.Namespace != "" && c.Within() == "" {
-		flags = []string{"--namespace", m.Namespace}
+	if m.Namespace != "" || c.Within() != "" {
+		flags = []string{"--namespace", cmp.Or(m.Namespace, remote.AllNamespaces)}
 	}
-	return table.Printable(text) + "; to end that: " + c.Hint("undrain", flags, addressOfMark(m))
+	return c.Hint("undrain", flags, addressOfMark(m))
 }
 
 // noteLeaderless warns that an answer comes from a member without a leader.

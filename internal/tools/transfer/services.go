@@ -176,6 +176,9 @@ func (r *run) instances(ctx context.Context, name rollcall.Service, theirs, ours
 	for _, i := range theirs {
 		item := Item{KindInstance, instanceName(name, &i), missing}
 		have := listed[item.Name]
+		if err := r.ignoreDrains(ctx, name, &i, have); err != nil {
+			return err
+		}
 		if have != nil {
 			item.Detail = admin.DescribeDifference(&i, have)
 		}
@@ -193,6 +196,23 @@ func (r *run) instances(ctx context.Context, name rollcall.Service, theirs, ours
 		}
 	}
 	return nil
+}
+
+// ignoreDrains gives an instance of the source, and its counterpart in the target, the weights that they have without
+// a drain. The weight 0 of a drain would never end in a copy. ours may be nil.
+func (r *run) ignoreDrains(ctx context.Context, name rollcall.Service, theirs, ours *rollcall.Instance) error {
+	weight, isDrained, err := r.from.KeptWeight(ctx, name, theirs)
+	if err != nil {
+		return err
+	}
+	theirs.Weight = weight
+	if isDrained {
+		r.note(KindInstance, instanceName(name, theirs), fmt.Sprintf("its drain or maintenance in %s is not copied; its weight is taken as %v", r.from.Name, weight))
+	}
+	if ours != nil && !ours.Ephemeral {
+		ours.Weight, _, err = r.to.KeptWeight(ctx, name, ours)
+	}
+	return err
 }
 
 // replace registers a persistent instance again. An override in Rollcall hides the new values.

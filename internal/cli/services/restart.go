@@ -1,0 +1,255 @@
+package services
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
+)
+
+const (
+	defaultStartTimeout = 5 * time.Minute
+	// restartPoll is the pause between two requests of a restart.
+	restartPoll = 500 * time.Millisecond
+	// serverPatience is how long a restart repeats a request that no server answers. It covers an election.
+	serverPatience = 30 * time.Second
+	// lastLookTime limits the question whether a failed restart has left its drain.
+	lastLookTime = 5 * time.Second
+	// stopPatience is how long an interrupted command may take to end before it is killed.
+	stopPatience = 10 * time.Second
+	// reminderPause is the time between two lines that say what a restart is waiting for.
+	reminderPause = 15 * time.Second
+)
+
+// splitCommand separates the command from the arguments of `drain ADDRESS -- COMMAND`. In all other forms, "--" only
+// ends the flags, as in `drain SERVICE -- IP:PORT`.
+func splitCommand(cmd *cobra.Command, args []string) (operands, command []string) {
+	if cmd.ArgsLenAtDash() != 1 || len(args) == 1 {
+		return args, nil
+	}
+	_, isAddress := parseWholeAddress(args[0])
+	_, notInstance := netip.ParseAddrPort(args[1]) // a service may be named like an address
+	if !isAddress || notInstance == nil {
+		return args, nil
+	}
+	return args[:1], args[1:]
+}
+
+// restart is one run of `rollcall drain ADDRESS -- COMMAND`.
+type restart struct {
+	*drain
+	process *program.Process
+	client  *remote.Client
+	whole   *addressAction
+	address string
+	hasRun  bool // the command was started
+}
+
+// run drains, runs the command, waits for the new process and ends the drain. An error says what state it leaves.
+func (r *restart) run(ctx context.Context) error {
+	if err := r.prepare(ctx); err != nil {
+		return fmt.Errorf("%w; nothing was drained or run", err)
+	}
+	options := r.options()
+	options.Set("restart", "true")
+	change, err := r.whole.run(ctx, r.client, "drain", r.address, options)
+	if r.whole.dryRun {
+		return err
+	}
+	if err == nil {
+		err = r.replaceProcess(ctx, change.Callers)
+	}
+	if err == nil {
+		return nil
+	}
+	if !r.hasRun {
+		err = fmt.Errorf("%w; the command was not run", err)
+	}
+	return fmt.Errorf("%w; %s", err, r.describeDrain(ctx))
+}
+
+// prepare finds the faults that would otherwise show only after the drain.
+func (r *restart) prepare(ctx context.Context) error {
+	if _, err := exec.LookPath(r.whole.command[0]); err != nil {
+		return fmt.Errorf("%w; for a line of the shell, write -- sh -c 'LINE'", err)
+	}
+	_, err := r.look(ctx, 0)
+	if remote.NotRollcall(err) {
+		return fmt.Errorf("%s cannot follow a restart, which needs a version of Rollcall after v0.5.0", r.client.Server())
+	}
+	return err
+}
+
+// replaceProcess does the steps that follow the drain.
+func (r *restart) replaceProcess(ctx context.Context, callers *opsv1.Callers) error {
+	if err := r.wait.pause(ctx, r.client, callers); err != nil {
+		return err
+	}
+	before, err := r.lookPatiently(ctx)
+	if err != nil {
+		return err
+	}
+	if undrained := selectNames(before.Instances, func(i opsv1.RestartInstance) bool { return !i.Drained }); len(undrained) > 0 {
+		return drainEnded(r.client, undrained)
+	}
+	if err := r.runCommand(ctx); err != nil {
+		return err
+	}
+	if err := r.awaitReturn(ctx, newComeback(before.Instances, int32(r.whole.at.number))); err != nil {
+		return err
+	}
+	return r.endDrain(ctx)
+}
+
+// look returns the state of the process. sinceEnd is the time since the command ended; 0 asks for no signs of life.
+func (r *restart) look(ctx context.Context, sinceEnd time.Duration) (state opsv1.Restart, err error) {
+	err = r.client.Get(ctx, "/restart", remote.Query("address", r.address, "namespace", r.whole.namespace(r.client), "ended", sinceEnd.String()), &state)
+	return state, err
+}
+
+func (r *restart) lookPatiently(ctx context.Context) (state opsv1.Restart, err error) {
+	err = r.repeat(ctx, func() error {
+		state, err = r.look(ctx, 0)
+		return err
+	})
+	return state, err
+}
+
+// repeat repeats a request until a server answers it, for at most serverPatience.
+func (r *restart) repeat(ctx context.Context, request func() error) error {
+	began := time.Now()
+	for attempt := 0; ; attempt++ {
+		err := request()
+		if err == nil || isRefusal(err) || ctx.Err() != nil || time.Since(began) >= serverPatience {
+			return err
+		}
+		if attempt == 0 {
+			fmt.Fprintf(r.client.Notes, "waiting up to %v for a server: %v\n", serverPatience, err)
+		}
+		if !sleep.For(ctx, restartPoll) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// isRefusal reports whether a server has refused a request, and would do so again.
+func isRefusal(err error) bool {
+	refused, ok := errors.AsType[*remote.StatusError](err)
+	return ok && refused.Status/100 == 4 && refused.Status != http.StatusTooManyRequests
+}
+
+// runCommand runs the command with the streams of this process.
+func (r *restart) runCommand(ctx context.Context) error {
+	words := r.whole.command
+	fmt.Fprintln(r.client.Notes, "running", table.Printable(strings.Join(words, " ")))
+	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
+	cmd.Env = r.process.Environ
+	cmd.Stdin = r.process.Stdin
+	cmd.Stdout = r.process.Stdout
+	cmd.Stderr = r.process.Stderr
+	if locked, ok := cmd.Stderr.(*program.LockedWriter); ok {
+		cmd.Stderr = locked.W // a daemon that the command starts must not inherit a pipe that ends with this process
+	}
+	if r.client.JSON {
+		cmd.Stdout = cmd.Stderr
+	}
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.WaitDelay = stopPatience
+	err := cmd.Run()
+	r.hasRun = cmd.Process != nil
+	switch {
+	case ctx.Err() != nil:
+		return fmt.Errorf("%w during the command", context.Cause(ctx))
+	case err != nil:
+		return fmt.Errorf("the command has failed: %w", err)
+	}
+	return nil
+}
+
+// awaitReturn waits until the process has registered anew. The command has just ended.
+func (r *restart) awaitReturn(ctx context.Context, back *comeback) error {
+	ended := time.Now()
+	reminded := ended
+	notes := r.client.Notes
+	fmt.Fprintf(notes, "waiting up to %v until %s has registered anew\n", r.startTimeout, r.whole.at)
+	for sleep.For(ctx, restartPoll) {
+		waited := time.Since(ended)
+		// The server counts from the arrival of the request, so a delay lets it accept no earlier heartbeat.
+		state, err := r.look(ctx, waited)
+		isLate := time.Since(ended) >= r.startTimeout
+		if err == nil {
+			back.update(state.Instances, waited)
+			if back.isComplete(waited) || isLate && back.hasPorts() {
+				back.warn(notes)
+				return nil
+			}
+			err = errors.New(back.obstacle())
+		}
+		switch {
+		case isRefusal(err):
+			return err
+		case isLate:
+			return fmt.Errorf("%s is not back after %v (--start-timeout): %w", r.whole.at, r.startTimeout, err)
+		case time.Since(reminded) >= reminderPause:
+			reminded = time.Now()
+			fmt.Fprintf(notes, "still waiting after %v: %v\n", waited.Round(time.Second), err)
+		}
+	}
+	return fmt.Errorf("%w after the command", context.Cause(ctx))
+}
+
+// endDrain ends the drain of this restart, and says whether the process gets calls.
+func (r *restart) endDrain(ctx context.Context) error {
+	c := r.client
+	form := remote.Query("address", r.address, "namespace", r.whole.namespace(c), "restart", "true")
+	err := r.repeat(ctx, func() error {
+		return c.Submit(ctx, http.MethodPost, "/address/undrain", form, new(opsv1.AddressChange))
+	})
+	if err != nil {
+		return err
+	}
+	after, err := r.lookPatiently(ctx)
+	if err != nil {
+		return err
+	}
+	if len(after.Instances) == 0 {
+		return fmt.Errorf("%s has registered anew, but is gone again", r.whole.at)
+	}
+	if idle := selectNames(after.Instances, func(i opsv1.RestartInstance) bool { return !i.Available }); len(idle) > 0 {
+		fmt.Fprintf(c.Notes, "warning: the restart is complete, but something else keeps calls from %s; see `%s`\n", describeSome(idle), c.Hint("maintenance", nil))
+		return nil
+	}
+	fmt.Fprintf(c.Notes, "%s is back in traffic\n", r.whole.at)
+	return nil
+}
+
+// describeDrain says whether the process is still drained. It also works after ctx has ended.
+func (r *restart) describeDrain(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastLookTime)
+	defer cancel()
+	undrain := r.client.Hint("undrain", nil, r.address)
+	switch state, err := r.look(ctx, 0); {
+	case err != nil:
+		return fmt.Sprintf("it is unknown whether %s is still drained; to end a drain: %s", r.whole.at, undrain)
+	case state.Drained:
+		return fmt.Sprintf("%s is still drained; to end the drain: %s", r.whole.at, undrain)
+	case slices.ContainsFunc(state.Instances, func(i opsv1.RestartInstance) bool { return i.Drained }):
+		return fmt.Sprintf("%s is still drained, but not by this command; see `%s`", r.whole.at, r.client.Hint("maintenance", nil))
+	default:
+		return fmt.Sprintf("%s is not drained", r.whole.at)
+	}
+}
