@@ -6,8 +6,11 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net"
+	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -15,6 +18,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
 
 var (
@@ -35,11 +40,13 @@ func TestDeployments(t *testing.T) {
 		deploy         func(*testing.T, guide) error
 		membersRestart bool
 	}{
-		{"restart", s.restartProviders, false},
-		{"restart-with-members", s.restartProviders, true},
+		{"restart", s.restartProviders(syscall.SIGTERM), false},
+		{"restart-killed", s.restartProviders(syscall.SIGKILL), false},
+		{"restart-with-members", s.restartProviders(syscall.SIGTERM), true},
 		{"maintenance", s.maintainMachine, false},
 		{"maintenance-with-members", s.maintainMachine, true},
 		{"prestop", s.replacePod, true},
+		{"last-pod", s.evictLastPod, false},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			deploy := func() error { return step.deploy(t, g) }
@@ -50,6 +57,7 @@ func TestDeployments(t *testing.T) {
 			}
 		})
 	}
+	t.Run("no-drain", func(t *testing.T) { s.testWithoutDrain(t, g) })
 	t.Run("gateway-lost", s.testGatewayLost)
 	t.Run("bad-config", s.testBadConfig)
 	t.Run("crash", s.testCrash)
@@ -61,7 +69,7 @@ func (s *shop) countCalls(t *testing.T, deploy func() error) {
 	t.Helper()
 	s.settle(t)
 	began := time.Now()
-	l := startLoad(t.Context(), s.gateway.address())
+	l := startLoad(t.Context(), s.gateway.address(), usualRate)
 	defer func() {
 		l.end()
 		late := s.countLateCalls(t)
@@ -75,6 +83,11 @@ func (s *shop) countCalls(t *testing.T, deploy func() error) {
 	}()
 	if err := deploy(); err != nil {
 		t.Fatal(err)
+	}
+	var left opsv1.MaintenanceList
+	s.decode(t, &left, "maintenance")
+	if len(left.Maintenance)+len(left.OutOfTraffic) > 0 {
+		t.Fatalf("after the deployment, this is out of traffic: %+v", left)
 	}
 	s.awaitCalls(t)
 }
@@ -118,47 +131,65 @@ func shell(t *testing.T, m *machine, env []string, line ...string) error {
 	return nil
 }
 
-// restartProviders restarts every provider by the guide. The applications are deployed at the same
-// time, as by different teams.
-func (s *shop) restartProviders(t *testing.T, g guide) error {
-	var teams errgroup.Group
-	for _, name := range []string{"prices", "stock", "orders"} {
-		teams.Go(func() error {
-			for _, p := range s.named(name) {
-				if err := s.restartProcess(t, g, p, &teams); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
+// paste runs a block of the guide on a machine, as the deployer. The command systemctl calls the given function.
+func (s *shop) paste(t *testing.T, m *machine, block string, systemctl func() error) error {
+	listener, err := net.Listen("tcp", "10.0.0.1:0")
+	if err != nil {
+		return err
 	}
-	return teams.Wait()
+	server := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if err := systemctl(); err != nil {
+			t.Error(err)
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	})}
+	go func() { _ = server.Serve(listener) }() // it ends with Close
+	defer server.Close()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\nexec curl -fsS http://"+listener.Addr().String()), 0o700); err != nil {
+		return err
+	}
+	path := "PATH=" + dir + ":" + s.dir + ":" + os.Getenv("PATH")
+	return shell(t, m, append(s.env("deployer"), path), "sh", "-c", block)
 }
 
-// restartProcess restarts one process. Like systemd, it does not wait for the start, so the commands of
-// the guide must do that. It adds the start to starts.
-func (s *shop) restartProcess(t *testing.T, g guide, p *program, starts *errgroup.Group) error {
-	names := strings.NewReplacer("10.0.0.7:8080", p.address(), "orders", p.service)
-	for _, line := range g.restart {
-		if !strings.HasPrefix(line, "systemctl restart") {
-			if err := shell(t, p.machine, s.env("deployer"), "sh", "-c", names.Replace(line)); err != nil {
-				return err
-			}
-			continue
+// restartProviders returns a deployment that restarts every provider by the guide. The applications are deployed at
+// the same time, as by different teams.
+func (s *shop) restartProviders(signal syscall.Signal) func(*testing.T, guide) error {
+	return func(t *testing.T, g guide) error {
+		var teams errgroup.Group
+		for _, name := range []string{"prices", "stock", "orders"} {
+			teams.Go(func() error {
+				for _, p := range s.named(name) {
+					if err := s.restartProcess(t, g, p, signal, &teams); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
 		}
-		if err := p.stopDrained(); err != nil {
+		return teams.Wait()
+	}
+}
+
+// restartProcess restarts one process. Like systemd, it does not wait for the start, so the command of
+// the guide must do that. It adds the start to starts.
+func (s *shop) restartProcess(t *testing.T, g guide, p *program, signal syscall.Signal, starts *errgroup.Group) error {
+	names := strings.NewReplacer("10.0.0.7:8080", p.address(), "orders", p.name)
+	return s.paste(t, p.machine, names.Replace(g.restart), func() error {
+		if err := p.stopDrained(signal); err != nil {
 			return err
 		}
 		starts.Go(func() error { return s.start(t, p) })
-	}
-	return nil
+		return nil
+	})
 }
 
 // stopDrained stops a process whose drain has just returned.
-func (p *program) stopDrained() error {
+func (p *program) stopDrained(signal syscall.Signal) error {
 	drained := time.Now()
 	time.Sleep(lingering)
-	if err := p.stop(syscall.SIGTERM); err != nil {
+	if err := p.stop(signal); err != nil {
 		return err
 	}
 	p.outages = append(p.outages, period{drained, time.Now()})
@@ -175,18 +206,8 @@ const (
 
 // maintainMachine maintains a machine with three programs by the guide.
 func (s *shop) maintainMachine(t *testing.T, g guide) error {
-	for _, line := range g.maintenance {
-		var err error
-		if strings.HasPrefix(line, "systemctl reboot") {
-			err = s.reboot(t, s.on(s.shared))
-		} else {
-			err = shell(t, s.shared, s.env("deployer"), "sh", "-c", strings.ReplaceAll(line, "10.0.0.7", s.shared.ip))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	script := strings.ReplaceAll(g.reboot+" && "+g.undrain, "10.0.0.7", s.shared.ip)
+	return s.paste(t, s.shared, script, func() error { return s.reboot(t, s.on(s.shared)) })
 }
 
 // reboot restarts programs whose drain has just returned. The first is killed. They then run for long
@@ -212,8 +233,11 @@ func (s *shop) reboot(t *testing.T, programs []*program) error {
 // replacePod does what the kubelet does: it runs the hook, sends SIGTERM, and starts the next process at
 // the same address. The first member stands for the Service, so the hook also meets its restart.
 func (s *shop) replacePod(t *testing.T, g guide) error {
-	create := exec.Command("sh", "-c", g.token)
+	const kubectl = "kubectl() { cat token; }\n"
+	name := filepath.Base(t.Name())
+	create := exec.Command("sh", "-c", kubectl+strings.Replace(g.token, "prestop", name, 1))
 	create.Env = s.env("nacos")
+	create.Dir = t.TempDir()
 	token, err := create.Output()
 	if err != nil {
 		return fmt.Errorf("%s: %w", g.token, err)
@@ -227,9 +251,24 @@ func (s *shop) replacePod(t *testing.T, g guide) error {
 		return err
 	}
 	p := s.on(s.pod)[0]
-	if err := p.stopDrained(); err != nil {
+	if err := p.stopDrained(syscall.SIGTERM); err != nil {
 		return err
 	}
 	t.Logf("the hook and the shutdown took %v of %v", time.Since(began).Round(time.Second), g.gracePeriod)
 	return s.start(t, p)
+}
+
+// evictLastPod leaves stock with one process, and then starts its hook and its replacement at the same time.
+func (s *shop) evictLastPod(t *testing.T, g guide) error {
+	replacement := s.named("stock")[0]
+	err := s.paste(t, replacement.machine, "rollcall drain "+replacement.address()+" && systemctl stop stock", func() error {
+		return replacement.stopDrained(syscall.SIGTERM)
+	})
+	if err != nil {
+		return err
+	}
+	var kubelets errgroup.Group
+	kubelets.Go(func() error { return s.replacePod(t, g) })
+	kubelets.Go(func() error { return s.start(t, replacement) })
+	return kubelets.Wait()
 }

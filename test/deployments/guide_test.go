@@ -5,6 +5,7 @@ package deployments
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,15 +17,17 @@ import (
 
 // guide has the commands of the page "Deploy without failed calls".
 type guide struct {
-	restart, maintenance []string
-	token                string // the command that creates the token of the hook
-	preStop              []string
-	gracePeriod          time.Duration
+	restart, reboot, undrain string
+	token                    string // the commands that store the token of the hook
+	callerSetting            string // lets Spring Cloud do without a drain
+	preStop                  []string
+	gracePeriod              time.Duration
 }
 
 var (
-	codeBlock = regexp.MustCompile("(?s)```\\w+\n(.*?)```")
-	comment   = regexp.MustCompile(`\s+# .*`)
+	codeBlock     = regexp.MustCompile("(?s)```\\w+\n(.*?)```")
+	comment       = regexp.MustCompile(`\s+# .*`)
+	springSetting = regexp.MustCompile(`spring\.cloud\.[\w.]+=\w+`)
 )
 
 func readGuide(t *testing.T, path string) guide {
@@ -56,13 +59,14 @@ func readGuide(t *testing.T, path string) guide {
 	if err := yaml.Unmarshal([]byte(block("preStop:")), &pod); err != nil || len(pod.Spec.Containers) != 1 {
 		t.Fatalf("%s has no pod with one container: %v", path, err)
 	}
-	token, _, _ := strings.Cut(block("rollcall tokens add"), " > ")
 	return guide{
-		restart:     strings.Split(block("systemctl restart"), "\n"),
-		maintenance: strings.Split(block("systemctl reboot"), "\n"),
-		token:       strings.TrimPrefix(token, "(umask 077; "),
-		preStop:     pod.Spec.Containers[0].Lifecycle.PreStop.Exec.Command,
-		gracePeriod: time.Duration(pod.Spec.Grace) * time.Second,
+		restart:       block("systemctl restart"),
+		reboot:        block("systemctl reboot"),
+		undrain:       block("rollcall undrain"),
+		callerSetting: springSetting.FindString(string(page)),
+		token:         block("rollcall tokens add"),
+		preStop:       pod.Spec.Containers[0].Lifecycle.PreStop.Exec.Command,
+		gracePeriod:   time.Duration(pod.Spec.Grace) * time.Second,
 	}
 }
 
@@ -73,7 +77,48 @@ func TestGuide(t *testing.T) {
 	if fmt.Sprint(english) != fmt.Sprint(chinese) {
 		t.Errorf("the commands differ:\n%v\n%v", english, chinese)
 	}
-	if !slices.ContainsFunc(english.preStop, func(arg string) bool { return strings.HasPrefix(arg, "curl ") }) || english.gracePeriod == 0 {
+	if !slices.ContainsFunc(english.preStop, func(arg string) bool { return strings.Contains(arg, "curl ") }) || english.gracePeriod == 0 {
 		t.Errorf("want a hook with curl and a grace period, got %q and %v", english.preStop, english.gracePeriod)
+	}
+}
+
+func TestRecipesStopAtARefusal(t *testing.T) {
+	const standIns = "rollcall() { return 1; }; systemctl() { echo ran; }; kubectl() { echo ran; }\n"
+	g := readGuide(t, "../../docs/deploy.md")
+	for _, recipe := range []string{g.restart, g.reboot, g.token} {
+		cmd := exec.Command("sh", "-c", standIns+recipe)
+		cmd.Dir = t.TempDir()
+		if out, err := cmd.CombinedOutput(); err == nil || len(out) > 0 {
+			t.Errorf("%s: got %q and %v, want a failure and no further step", recipe, out, err)
+		}
+	}
+}
+
+// TestHook runs the hook with a simulated clock. Each case is the body of a stand-in for curl.
+func TestHook(t *testing.T) {
+	const standIns = `echo 0 > clock
+		date() { read now < clock; echo $now; }
+		sleep() { read now < clock; echo $((now + $1)) > clock; }
+		curl() {
+			read now < clock
+			case $* in *confirm=true*) [ -e confirmed ] || echo $now > confirmed; esac
+			%s
+		}
+		trap 'echo "exit $?, confirmed at $(cat confirmed 2> /dev/null), ended at $(date)"' EXIT
+		`
+	hook := readGuide(t, "../../docs/deploy.md").preStop
+	for name, tt := range map[string]struct{ curl, want string }{
+		"a replacement comes": {`[ $now -lt 20 ] && echo ' 409' || echo ' 200'`, "exit 0, confirmed at 20, ended at 20"},
+		"none comes":          {`[ -e confirmed ] && echo ' 200' || echo ' 409'`, "exit 0, confirmed at 55, ended at 55"},
+		"a member fails":      {`[ -e confirmed ] && [ $now -lt 3 ] && echo ' 000' || echo ' 200'`, "exit 0, confirmed at 0, ended at 3"},
+		"all members hang":    {`sleep 15; echo ' 000'`, "exit 1, confirmed at 64, ended at 128"},
+		"the token is old":    {`echo 'expired 403'`, "expired 403\nexit 1, confirmed at , ended at 0"},
+	} {
+		cmd := exec.Command("sh", "-c", fmt.Sprintf(standIns, tt.curl)+hook[len(hook)-1])
+		cmd.Dir = t.TempDir()
+		out, _ := cmd.CombinedOutput() // the output has the exit code
+		if !strings.HasSuffix(string(out), tt.want+"\n") {
+			t.Errorf("%s: got %q, want %q", name, out, tt.want)
+		}
 	}
 }

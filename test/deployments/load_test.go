@@ -11,8 +11,11 @@ import (
 	"time"
 )
 
-// loadPeriod is the time between two requests for each page.
-const loadPeriod = 250 * time.Millisecond
+// The rates of the load, in requests a second.
+const (
+	usualRate = 8
+	highRate  = 100
+)
 
 // load sends requests to the gateway at a steady rate, without retries.
 type load struct {
@@ -29,11 +32,11 @@ func pages() map[string]string {
 	return map[string]string{"/orders/new": "2 tea for 55, 98 left", "/stock/item": "tea"}
 }
 
-func startLoad(ctx context.Context, gateway string) *load {
+func startLoad(ctx context.Context, gateway string, rate int) *load {
 	ctx, stop := context.WithCancel(ctx)
 	l := &load{stop: stop}
 	l.running.Go(func() {
-		ticker := time.NewTicker(loadPeriod)
+		ticker := time.NewTicker(time.Duration(len(pages())) * time.Second / time.Duration(rate))
 		defer ticker.Stop()
 		for {
 			select {

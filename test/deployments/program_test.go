@@ -19,9 +19,9 @@ import (
 type application struct {
 	name   string // in Spring
 	module string
-	// service and port are those of the instance that a process registers last.
-	service string
-	port    int
+	port   int // any of its ports
+	// settings are further arguments for Spring.
+	settings []string
 	// operations are the calls that it serves, as its access log names them.
 	operations []string
 }
@@ -61,7 +61,8 @@ func (p *program) start(options ...string) error {
 		options = []string{"-XX:SharedArchiveFile=" + p.target(".jsa")} // the JVM ignores a missing file
 	}
 	args := append([]string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-XX:-UsePerfData", "-Duser.home=" + p.machine.home}, options...)
-	cmd := p.machine.command(p.env, append(args, "-jar", p.target(".jar"), "--spring.profiles.active="+p.name)...)
+	args = append(args, "-jar", p.target(".jar"), "--spring.profiles.active="+p.name)
+	cmd := p.machine.command(p.env, append(args, p.settings...)...)
 	log, err := os.OpenFile(p.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err

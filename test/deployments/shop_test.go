@@ -43,10 +43,10 @@ func newShop(t *testing.T, binary, logs string) *shop {
 	s.addUser(t, "shop", "rw prod:*:naming/*", "r prod:*:config/*", "rw prod:mapping:config/*", "rw prod:dubbo:config/*")
 	s.addUser(t, "deployer", "rw prod:*:naming/*")
 
-	gateway := &application{name: "gateway", module: "gateway", service: "gateway", port: 8000}
-	orders := &application{name: "orders", module: "services", service: "orders", port: 8080, operations: []string{"order"}}
-	stock := &application{name: "stock", module: "services", service: "providers:shop.Inventory::", port: 20881, operations: []string{"item", "available"}}
-	prices := &application{name: "prices", module: "services", service: "prices", port: 20882, operations: []string{"price", "discount"}}
+	gateway := &application{name: "gateway", module: "gateway", port: 8000}
+	orders := &application{name: "orders", module: "services", port: 8080, operations: []string{"order"}}
+	stock := &application{name: "stock", module: "services", port: 20881, operations: []string{"item", "available"}}
+	prices := &application{name: "prices", module: "services", port: 20882, operations: []string{"price", "discount"}}
 	for _, a := range []*application{gateway, orders, stock, prices} {
 		s.publish(t, a.name)
 	}
@@ -127,7 +127,7 @@ func (s *shop) settle(t *testing.T) {
 		}
 		return true
 	})
-	l := startLoad(t.Context(), s.gateway.address())
+	l := startLoad(t.Context(), s.gateway.address(), usualRate)
 	defer l.end()
 	s.awaitCalls(t)
 }

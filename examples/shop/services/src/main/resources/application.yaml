@@ -32,4 +32,6 @@ dubbo:
 ---
 spring.config.activate.on-profile: prices
 spring.main.web-application-type: none
-dubbo.protocol: {name: tri, port: 20882}
+dubbo.protocols:
+  tri: {name: tri, port: 20882}
+  dubbo: {name: dubbo, port: 20883}
