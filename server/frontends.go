@@ -117,7 +117,7 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 		Store: c.configs, Verdicts: c.problems.Verdicts, ApplicationOf: c.clientNames().ApplicationOf,
 		Sites: c.site.ConfigSites, Reach: func() configops.Reach { return c.site.Reach() }, Log: s.logger,
 	})
-	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, s.logger)
+	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, s.generationSetting(c.cores).InForce, s.logger)
 	loginRoutes := logins.Routes()
 	authorize := account.Authorize(c.users.authorizer)
 	identify := account.Identify(c.users.authorizer)
@@ -165,7 +165,7 @@ func (s *Server) newOperatorAPI(c *components) *ops.API {
 	return ops.New(ops.Config{
 		Inspector: newInspector(c), Notifier: c.notifier, Triage: c.triageDesk(), Naming: c.core, Probe: c.checker.ProbeNow, Configs: c.configs,
 		Durable: durableData{c.log, c.backups}, Backups: c.backups, Settings: c.keeper, Members: s.operatorMembers(c), Self: s.operatorSelf(c),
-		Restored: c.audit.Restored, KeepRevoked: c.users.service.KeepRevoked, SiteNote: c.siteState.RestoreNote,
+		GivenGeneration: s.cfg.NacosGeneration, Restored: c.audit.Restored, KeepRevoked: c.users.service.KeepRevoked, SiteNote: c.siteState.RestoreNote,
 		Ready: s.siteReadiness(c), Metrics: c.observer.Metrics.Write, Log: s.logger,
 	})
 }

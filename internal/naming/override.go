@@ -33,7 +33,9 @@ func (c *Core) overrideChange(key registry.ServiceKey, target registry.InstanceK
 		e.End = append(e.End, registry.FieldDrain)
 	}
 	if on := change.Enabled; on != nil {
-		setField(&e, registry.FieldEnabled, &e.Set.Enabled, on, earlier.Enabled, there && *on == base.Enabled && (*on || !base.IsCopy()))
+		// An early "online" takes back the "offline". As an override, it would keep the next process from disabling itself.
+		takesBack := !there && *on && earlier.Enabled != nil && !*earlier.Enabled
+		setField(&e, registry.FieldEnabled, &e.Set.Enabled, on, earlier.Enabled, takesBack || there && *on == base.Enabled && (*on || !base.IsCopy()))
 	}
 	if app := change.App; app != nil {
 		setField(&e, registry.FieldApp, &e.Set.App, app, earlier.App, there && *app == base.App)

@@ -42,6 +42,8 @@ the login; "rollcall doctor" examines more.`,
 type status struct {
 	Server  string `json:"server"`
 	Product string `json:"product"`
+	// NacosGeneration is absent for a server without that setting.
+	NacosGeneration int `json:"nacosGeneration,omitempty"`
 	// Login is absent for a server that is not Rollcall.
 	Login     *opsv1.Self    `json:"login,omitempty"`
 	Namespace string         `json:"namespace"`
@@ -84,6 +86,7 @@ func readStatus(ctx context.Context, c *remote.Client) (*status, error) {
 	case err != nil:
 		return nil, err
 	}
+	s.NacosGeneration = s.Login.NacosGeneration
 	if s.Problems, err = readProblems(ctx, c); err != nil {
 		return nil, err
 	}
@@ -158,6 +161,9 @@ func (s *status) print(out *table.Output, w io.Writer) {
 		table.Row(w, "login", describeLogin(s.Login))
 	}
 	table.Row(w, "namespace", names.Of(s.Namespace))
+	if s.NacosGeneration != 0 {
+		table.Row(w, "generation", describeGeneration(s.NacosGeneration))
+	}
 	if s.Cluster != nil {
 		table.Row(w, "members", describeMembers(s.Cluster, s.unanswered))
 	}

@@ -2,6 +2,7 @@ package services
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -21,7 +22,7 @@ func WeightCommand(p *program.Process) *cobra.Command {
 other instances. On Rollcall it overrides the weight that the client registers, until
 "rollcall reset". A weight above 0 ends a drain.
 
-Dubbo ignores this weight. To stop all calls, use "rollcall drain".`,
+Dubbo ignores this weight. To stop all calls, use "rollcall drain".` + overrideLifetime,
 		Example: `  rollcall weight orders 10.0.0.7:8080 5`,
 		Args:    program.Args(3, 3),
 	}
@@ -43,7 +44,11 @@ Dubbo ignores this weight. To stop all calls, use "rollcall drain".`,
 
 // reweigh sets the weight of r, and prints the result.
 func reweigh(ctx context.Context, c *remote.Client, r *registration) error {
-	if err := setWeight(ctx, c, r); err != nil {
+	err := setWeight(ctx, c, r)
+	if errors.Is(err, errGone) {
+		return printAbsent(c, "reweighed", r)
+	}
+	if err != nil {
 		return err
 	}
 	_, isOfApplication := r.metadata["dubbo.metadata.storage-type"]

@@ -32,5 +32,5 @@ func TestLaterRecordings(t *testing.T) {
 		}
 		cases[name] = &fstest.MapFile{Data: data}
 	}
-	golden.Replay(t, newTestServer(t).url, cases, golden.Options{})
+	golden.Replay(t, newTestServer(t).url, cases, golden.Options{Added: golden.FieldsOf2x()})
 }

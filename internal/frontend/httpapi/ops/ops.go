@@ -54,6 +54,8 @@ type Config struct {
 	KeepRevoked func(context.Context, command.Cause) (notes []string, err error)
 	// SiteNote, if set, describes the role of the site after a restore. It returns "" if there is nothing to say.
 	SiteNote func() string
+	// GivenGeneration is the setting nacos-generation, or 0. It takes precedence over the value of a backup.
+	GivenGeneration int
 	// Ready returns the reason why the server is not ready for requests, or nil.
 	Ready func() error
 	// Metrics writes the Prometheus text form.
