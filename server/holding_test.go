@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"os"
@@ -71,7 +72,7 @@ func TestOldCopyOfDiskHolds(t *testing.T) {
 		t.Errorf("a client with a newer version is told of %v, %v", changed, err)
 	}
 
-	if got := m.call(0, http.MethodPost, "/rollcall/v1/settings/apply"); !strings.Contains(got, "configurations: 2") || !isHolding(m.members[0]) {
+	if got := m.call(0, http.MethodPost, "/rollcall/v1/settings/apply"); !strings.Contains(got, "public/G/a1 goes back to version 1 for 1 client") || !isHolding(m.members[0]) {
 		t.Errorf("without a confirmation, got %s", got)
 	}
 	m.call(0, http.MethodPost, "/rollcall/v1/settings/apply?confirm=true")
@@ -94,10 +95,35 @@ func TestOldCopyOfDiskHolds(t *testing.T) {
 	}
 }
 
+func TestHoldRefusesExports(t *testing.T) {
+	t.Parallel()
+	m, _ := onOldCopy(t)
+	for _, path := range []string{
+		"/nacos/v1/cs/configs?export=true", "/nacos/v1/cs/configs?exportV2=true&ids=1", "/nacos/v3/admin/cs/config/export", "/rollcall/v1/export",
+	} {
+		answer, err := http.Get(fmt.Sprint("http://", m.members[0].Addrs().HTTP[0], path))
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, _ := io.ReadAll(answer.Body)
+		answer.Body.Close()
+		if answer.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(body), "older than its backups") {
+			t.Errorf("%s: status %d, %.200q", path, answer.StatusCode, body)
+		}
+	}
+	if list := m.call(0, http.MethodGet, "/rollcall/v1/configs"); !strings.Contains(list, `"staleReason":"the server holds`) {
+		t.Errorf("the list does not say why it is stale: %s", list)
+	}
+}
+
 func TestRestoreEndsAHold(t *testing.T) {
 	t.Parallel()
 	m, cfg := onOldCopy(t)
-	backup, err := backups.Open(t.Context(), backups.Source{Location: cfg.Backups.To})
+	advised := strings.Fields(m.members[0].components.Load().backups.Problems()[0].Command)
+	if len(advised) != 6 || advised[1] != "restore" || advised[5] != cfg.Backups.To {
+		t.Fatalf("the problem advises %q", advised)
+	}
+	backup, err := backups.Open(t.Context(), backups.Source{Location: advised[5], Cluster: advised[4]})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -150,14 +150,17 @@ func TestOnlyTheCauseHasDetails(t *testing.T) {
 	}
 }
 
-func TestHoldAsksForAKeyIfTheBackupIsEncrypted(t *testing.T) {
-	for _, encrypted := range []bool{false, true} {
-		advice := Step{Action: Hold, Backups: []Backup{{Encrypted: encrypted}}}.Words().Advice
+func TestHoldOffersTheRestoreFirst(t *testing.T) {
+	for want, test := range map[string]struct{ clustered, encrypted bool }{
+		"rollcall restore --yes --cluster a LOCATION":                       {},
+		"rollcall restore --yes --cluster a --identity KEYFILE LOCATION":    {encrypted: true},
+		"--restore LOCATION --restore-cluster a":                            {clustered: true},
+		"--restore LOCATION --restore-cluster a --restore-identity KEYFILE": {clustered: true, encrypted: true},
+	} {
+		advice := Step{Action: Hold, Clustered: test.clustered, Backups: []Backup{{Line: "a", Encrypted: test.encrypted}}}.Words().Advice
 		for _, text := range []string{advice.EN, advice.ZH} {
-			for _, flags := range []string{"restore --yes LOCATION --identity KEYFILE", "--restore LOCATION --restore-identity KEYFILE"} {
-				if strings.Contains(text, flags) != encrypted {
-					t.Errorf("encrypted is %t, but the advice about %q is: %s", encrypted, flags, text)
-				}
+			if first := strings.Split(text, "`")[1]; first != want || strings.Contains(text, ConfirmCommand+" --yes") {
+				t.Errorf("the advice should begin with %q, and offer only the preview of a confirmation: %s", want, text)
 			}
 		}
 	}

@@ -161,11 +161,11 @@ func (s Step) waitAdvice() problem.Text {
 	}
 	restore := problem.Textf("To restore the data, restart the server with --restore LOCATION%s, where LOCATION is the value of --backup-to.",
 		"如需恢复，请用 --restore LOCATION%s 启动，其中 LOCATION 是 --backup-to 的值。", choice)
-	begin := problem.Textf("To start without that data, use --start-empty %s; running applications then lose their configurations.", "如需放弃这些数据，请用 --start-empty %s 启动；运行中的应用会因此失去配置。", strings.Join(ids, ","))
+	begin := problem.Textf("To start without that data, use --start-empty %s. Running applications then lose their configurations.", "如需放弃这些数据，请用 --start-empty %s 启动；运行中的应用会因此失去配置。", strings.Join(ids, ","))
 	switch s.Reason {
 	case Unreadable:
 		return problem.Textf("Mount the share, create the folder, or correct the bucket's address and credentials. The server retries automatically. "+
-			"To start without data and backups, use --backup-to off; running applications then lose their configurations.",
+			"To start without data and backups, use --backup-to off. Running applications then lose their configurations.",
 			"请挂载共享、创建目录，或修正存储桶的地址和凭据；服务端会自动重试。如需在没有数据和备份的情况下开始，请用 --backup-to off 启动；运行中的应用会因此失去配置。")
 	case OtherMember:
 		return problem.Textf("Give all members the same backup-to, site and restore settings, and follow the advice in that member's log.",
