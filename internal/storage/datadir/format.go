@@ -27,6 +27,9 @@ const (
 	// backupPrefix is the prefix of backups in the directory. Migrations do not change
 	// them.
 	backupPrefix = "before-"
+	// lastBackupName is the file by which package backups notices that data is older than its backups. The
+	// copy lacks it, because an operator who goes back wants the older data.
+	lastBackupName = "last-backup"
 	// lostAndFound is a directory that mkfs creates on a new volume. Only root can read it.
 	lostAndFound = "lost+found"
 )
@@ -138,7 +141,8 @@ func (d *Dir) saveCopy(saved string) error {
 			return Explain("remove", old, err)
 		}
 	}
-	if err := copyTree(d.path, partial, notCopied); err != nil {
+	isLeftOut := func(rel string) bool { return notCopied(rel) || rel == lastBackupName }
+	if err := copyTree(d.path, partial, isLeftOut); err != nil {
 		return errors.Join(Explain("copy", d.path, err), os.RemoveAll(partial))
 	}
 	if err := os.Rename(partial, saved); err != nil {
