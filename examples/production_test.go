@@ -62,7 +62,11 @@ func testProduction(t *testing.T, binary string) {
 		list, _ := output(t, env, binary, "backups", share) // fails while the folder is empty
 		return strings.Contains(list, "encrypted")
 	})
-	eventually(t, "the check shows "+expected.String(), func() bool { return expected.MatchString(pasteInto(t, home, env, check)) })
+	eventually(t, "the check shows "+expected.String(), func() bool {
+		got, err := output(t, env, "sh", "-ec", "cd\n"+check)
+		t.Log(got, err)
+		return err == nil && expected.MatchString(got)
+	})
 
 	stranger := []string{"HOME=" + t.TempDir(), "XDG_CONFIG_HOME=", "ROLLCALL_CA_FILE=" + filepath.Join(home, "secrets", "cert.pem")}
 	if _, err := output(t, stranger, binary, "members", "--server", "https://"+hosts[0]+":8848"); err == nil {

@@ -109,7 +109,7 @@ const patience = 3 * time.Minute
 // Ready waits until the server is ready and returns its first address for clients. It returns an
 // error if the server ends before.
 func (p *Process) Ready() (address string, err error) {
-	line := regexp.MustCompile(`(?m)^ready http=([^\s,]+).*\n`)
+	line := regexp.MustCompile(`(?m)^ready https?=([^\s,]+).*\n`)
 	look := time.NewTicker(10 * time.Millisecond)
 	defer look.Stop()
 	for limit := time.After(patience); ; {
