@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/tools/bench/rpc"
 )
 
 // The defaults of the Java SDK 2.5.
@@ -25,7 +26,11 @@ const (
 	redoPeriod     = 3 * time.Second
 	loginPeriod    = 5 * time.Second
 	loginTimeout   = 10 * time.Second
+	receiveWindow  = 1 << 20 // of grpc-java at its start
 )
+
+// listBuffer is the size of the read buffer of a connection that gets lists. It saves system calls.
+const listBuffer = 64 << 10
 
 // A client keeps one connection for naming or for configurations, as RpcClient does in Java.
 type client struct {
@@ -34,7 +39,7 @@ type client struct {
 	module  string
 	onPush  func(body []byte)
 
-	conn      atomic.Pointer[conn]
+	conn      atomic.Pointer[rpc.Conn]
 	token     atomic.Pointer[string]
 	active    atomic.Int64  // when the server was last heard
 	next      int           // the server to try next
@@ -53,7 +58,7 @@ func newClient(p *process, module string, firstServer int, onPush func([]byte)) 
 func (c *client) run(ctx context.Context) {
 	for !c.login() && sleep(ctx, loginPeriod) {
 	}
-	var old *conn
+	var old *rpc.Conn
 	var advised string
 	for tries := 0; ctx.Err() == nil; {
 		servers := c.fleet.servers
@@ -64,7 +69,7 @@ func (c *client) run(ctx context.Context) {
 			i = c.next % len(servers)
 		}
 		resets := make(chan string, 1)
-		conn, pushes, err := c.connect(servers[i], resets)
+		conn, err := c.connect(ctx, servers[i], resets)
 		if err != nil {
 			c.fleet.stats().failedConnects.Add(1)
 			sleep(ctx, time.Duration(min(tries/len(servers)+1, 50))*100*time.Millisecond)
@@ -72,21 +77,18 @@ func (c *client) run(ctx context.Context) {
 			continue
 		}
 		if old != nil {
-			old.close(net.ErrClosed) // The SDK, too, ends the old connection only now.
+			old.Abort() // The SDK, too, ends the old connection only now.
 			c.fleet.stats().reconnects.Add(1)
 		}
 		old = conn
 		tries = 0
 		c.conn.Store(conn)
 		signal(c.connected)
-		advised, err = c.watch(ctx, conn, pushes, resets)
+		advised, err = c.watch(ctx, conn, resets)
 		c.conn.Store(nil)
 		if ctx.Err() == nil {
 			c.fleet.stats().note(c.module+" connection", err)
 		}
-	}
-	if old != nil {
-		old.close(net.ErrClosed)
 	}
 }
 
@@ -128,77 +130,95 @@ func (c *client) login() bool {
 	return false
 }
 
-// connect makes the handshake, and returns the stream of pushes.
-func (c *client) connect(server netip.AddrPort, resets chan<- string) (*conn, *stream, error) {
+// connect opens a connection and makes the handshake.
+func (c *client) connect(ctx context.Context, server netip.AddrPort, resets chan<- string) (*rpc.Conn, error) {
 	address := netip.AddrPortFrom(server.Addr(), server.Port()+uint16(c.fleet.grpcOffset)).String()
-	conn, err := dial(c.process.ip, address, c.fleet.unzipper, func(n int) {
-		c.fleet.stats().bytes.Add(int64(n))
-		c.process.waitWhileStalled()
+	dialer := rpc.NewDialer(address, callTimeout, nil)
+	dialer.From = &net.TCPAddr{IP: c.process.ip}
+	dialer.Window = receiveWindow
+	if c.module == "naming" {
+		dialer.ReadBuffer = listBuffer
+	}
+	if c.fleet.unzipper != nil {
+		dialer.AcceptGzip(c.fleet.unzipper.unzip)
+	}
+	acked := make(chan struct{}, 1)
+	conn, err := dialer.Dial(ctx, rpc.Handler{
+		Message: func(conn *rpc.Conn, message []byte) { c.receive(conn, message, acked, resets) },
+		Received: func(size int) {
+			c.fleet.stats().bytes.Add(int64(size))
+			c.process.waitWhileStalled()
+		},
 	})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	var negotiates atomic.Bool
-	err = c.callOn(conn, "ServerCheckRequest", `"module":"internal"`, func(body []byte) {
-		negotiates.Store(string(jsonValue(body, "supportAbilityNegotiation")) == "true")
-	})
-	if err != nil {
-		conn.close(err)
-		return nil, nil, err
+	if err := c.setUp(conn, acked); err != nil {
+		conn.Abort()
+		return nil, err
 	}
+	return conn, nil
+}
 
+// setUp introduces the client, and waits for acked if the server will acknowledge that.
+func (c *client) setUp(conn *rpc.Conn, acked <-chan struct{}) error {
+	negotiates := false
+	err := c.callOn(conn, "ServerCheckRequest", `"module":"internal"`, func(body []byte) {
+		negotiates = string(jsonValue(body, "supportAbilityNegotiation")) == "true"
+	})
+	if err != nil {
+		return err
+	}
 	setup := c.encode("ConnectionSetupRequest", fmt.Sprintf(`"clientVersion":%q,"tenant":"","abilityTable":{},`+
 		`"labels":{"source":"sdk","module":%q,"AppName":%q},"module":"internal"`, clientVersion, c.module, c.process.app))
-	acked, opened := make(chan struct{}, 1), make(chan struct{})
-	var pushes *stream
-	pushes = conn.open("/BiRequestStream/requestBiStream", setup, false, func(message []byte) {
-		<-opened
-		c.active.Store(int64(now()))
-		kind, body := decodePayload(message)
-		switch kind {
-		case "SetupAckRequest":
-			signal(acked)
-			return
-		case "NotifySubscriberRequest", "ConfigChangeNotifyRequest":
-			c.fleet.stats().pushes.Add(1)
-			c.onPush(body)
-		case "ConnectResetRequest":
-			select {
-			case resets <- string(jsonValue(body, "serverIp")):
-			default:
-			}
-		}
-		conn.send(pushes, encodePayload(strings.TrimSuffix(kind, "Request")+"Response", c.process.address,
-			fmt.Appendf(nil, `{"resultCode":200,"errorCode":0,"requestId":"%s","success":true}`, jsonValue(body, "requestId"))))
-	})
-	close(opened)
-
-	if !negotiates.Load() {
+	if err := conn.Send(setup); err != nil {
+		return err
+	}
+	if !negotiates {
 		time.Sleep(100 * time.Millisecond)
-		return conn, pushes, nil
+		return nil
 	}
 	select {
 	case <-acked:
-		return conn, pushes, nil
-	case <-conn.done:
+		return nil
+	case <-conn.Done():
+		return conn.Err()
 	case <-time.After(5 * time.Second):
+		return rpc.ErrTimeout
 	}
-	conn.close(errTimeout)
-	return nil, nil, errTimeout
+}
+
+// receive handles a request of the server.
+func (c *client) receive(conn *rpc.Conn, message []byte, acked chan<- struct{}, resets chan<- string) {
+	c.active.Store(int64(now()))
+	kind, body := decodePayload(message)
+	switch kind {
+	case "SetupAckRequest":
+		signal(acked)
+		return
+	case "NotifySubscriberRequest", "ConfigChangeNotifyRequest":
+		c.fleet.stats().pushes.Add(1)
+		c.onPush(body)
+	case "ConnectResetRequest":
+		select {
+		case resets <- string(jsonValue(body, "serverIp")):
+		default:
+		}
+	}
+	answer := fmt.Appendf(nil, `{"resultCode":200,"errorCode":0,"requestId":"%s","success":true}`, jsonValue(body, "requestId"))
+	_ = conn.Send(encodePayload(strings.TrimSuffix(kind, "Request")+"Response", c.process.address, answer)) // watch notices a failure
 }
 
 // watch returns when the connection must be replaced, with the server that was advised, if any.
-func (c *client) watch(ctx context.Context, conn *conn, pushes *stream, resets <-chan string) (string, error) {
+func (c *client) watch(ctx context.Context, conn *rpc.Conn, resets <-chan string) (string, error) {
 	tick := time.NewTicker(keepAlive)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return "", ctx.Err()
-		case <-conn.done:
-			return "", conn.err
-		case err := <-pushes.ended:
-			return "", cmp.Or(err, errors.New("the server ended the stream"))
+		case <-conn.Done():
+			return "", conn.Err()
 		case server := <-resets:
 			return server, errors.New("ConnectResetRequest")
 		case <-c.suspect:
@@ -214,10 +234,10 @@ func (c *client) watch(ctx context.Context, conn *conn, pushes *stream, resets <
 	}
 }
 
-func (c *client) checkHealth(conn *conn) (err error) {
+func (c *client) checkHealth(conn *rpc.Conn) (err error) {
 	for range healthAttempts {
 		err = c.callOn(conn, "HealthCheckRequest", `"module":"internal"`, nil)
-		if !errors.Is(err, errTimeout) || c.process.stalled() {
+		if !errors.Is(err, rpc.ErrTimeout) || c.process.stalled() {
 			break
 		}
 		c.fleet.stats().fail("HealthCheckRequest", err)
@@ -227,22 +247,22 @@ func (c *client) checkHealth(conn *conn) (err error) {
 
 // call makes a request of the application, and counts it. fields are those of its JSON.
 // onAnswer runs in the reading goroutine, so answers and pushes keep their order.
-func (c *client) call(conn *conn, kind, fields string, onAnswer func(body []byte)) bool {
+func (c *client) call(conn *rpc.Conn, kind, fields string, onAnswer func(body []byte)) bool {
 	began := now()
 	err := c.callOn(conn, kind, fields, onAnswer)
-	if err == nil || errors.Is(err, errTimeout) {
+	if err == nil || errors.Is(err, rpc.ErrTimeout) {
 		c.fleet.stats().calls(kind).add(now() - began)
 	}
-	if err != nil && !errors.Is(err, net.ErrClosed) { // unless we closed it ourselves
+	if err != nil && !errors.Is(err, rpc.ErrClosed) { // unless we closed it ourselves
 		c.fleet.stats().fail(kind, err)
 		signal(c.suspect)
 	}
 	return err == nil
 }
 
-func (c *client) callOn(conn *conn, kind, fields string, onAnswer func(body []byte)) error {
-	refusal := make(chan error, 1)
-	err := conn.call(c.encode(kind, fields), func(message []byte) {
+func (c *client) callOn(conn *rpc.Conn, kind, fields string, onAnswer func(body []byte)) error {
+	var refusal error
+	err := conn.CallInOrder(c.encode(kind, fields), func(message []byte) {
 		c.active.Store(int64(now()))
 		_, body := decodePayload(message)
 		if string(jsonValue(body, "resultCode")) != "200" {
@@ -250,13 +270,13 @@ func (c *client) callOn(conn *conn, kind, fields string, onAnswer func(body []by
 			if code == "403" {
 				c.token.Store(nil)
 			}
-			refusal <- fmt.Errorf("code %s: %.150s", code, jsonValue(body, "message"))
+			refusal = fmt.Errorf("code %s: %.150s", code, jsonValue(body, "message"))
 		} else if onAnswer != nil {
 			onAnswer(body)
 		}
 	})
-	if len(refusal) > 0 {
-		return <-refusal
+	if refusal != nil {
+		return refusal
 	}
 	return err
 }

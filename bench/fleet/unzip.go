@@ -21,7 +21,7 @@ type unzipper struct {
 	recent, older map[string][]byte
 	recentBytes   int
 
-	gzipReaders, flateReaders sync.Pool
+	gzipReaders, flateReaders, buffers sync.Pool
 }
 
 // maxRecentBytes limits the texts in unzipper.recent.
@@ -104,10 +104,13 @@ func (u *unzipper) inflate(blocks []byte) []byte {
 		reader = flate.NewReader(nil)
 	}
 	defer u.flateReaders.Put(reader)
-	text := messageBuffers.Get().(*bytes.Buffer)
+	text, ok := u.buffers.Get().(*bytes.Buffer)
+	if !ok {
+		text = new(bytes.Buffer)
+	}
 	defer func() {
 		text.Reset()
-		messageBuffers.Put(text)
+		u.buffers.Put(text)
 	}()
 	source := bytes.NewReader(blocks)
 	if err := reader.(flate.Resetter).Reset(source, nil); err != nil {

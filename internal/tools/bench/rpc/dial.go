@@ -26,8 +26,24 @@ type Dialer struct {
 	Timeout time.Duration
 	// TLS is the TLS configuration; nil means no TLS.
 	TLS *tls.Config
+	// From is the local address; nil lets the system choose.
+	From net.Addr
+	// Window is the flow-control window for the server, and ReadBuffer the size of each
+	// connection's buffer, in bytes.
+	Window, ReadBuffer int
 
+	scheme string
+	unzip  Unzip // nil if gzip is not accepted
 	blocks headerBlocks
+}
+
+// Unzip writes the text of a gzip stream to plain, which is empty.
+type Unzip func(plain *bytes.Buffer, stream []byte) error
+
+// AcceptGzip lets the server compress its messages. Call it before [Dialer.Dial].
+func (d *Dialer) AcceptGzip(unzip Unzip) {
+	d.unzip = unzip
+	d.blocks = encodeHeaders(d.scheme, d.Address, hpack.HeaderField{Name: "grpc-accept-encoding", Value: "gzip"})
 }
 
 // NewDialer returns a dialer for a server. It uses TLS if secure is not nil.
@@ -38,7 +54,10 @@ func NewDialer(address string, timeout time.Duration, secure *tls.Config) *Diale
 		secure = secure.Clone()
 		secure.NextProtos = []string{http2.NextProtoTLS}
 	}
-	return &Dialer{Address: address, Timeout: timeout, TLS: secure, blocks: encodeHeaders(scheme, address)}
+	return &Dialer{
+		Address: address, Timeout: timeout, TLS: secure, Window: receiveWindow, ReadBuffer: readBuffer,
+		scheme: scheme, blocks: encodeHeaders(scheme, address),
+	}
 }
 
 // errNoHTTP2 is returned if the server did not agree to HTTP/2, which gRPC requires.
@@ -47,7 +66,7 @@ var errNoHTTP2 = errors.New("the server uses TLS, but did not agree to HTTP/2 (A
 
 // connect opens the connection, including the TLS handshake if there is one.
 func (d *Dialer) connect(ctx context.Context) (net.Conn, error) {
-	dialer := &net.Dialer{Timeout: d.Timeout}
+	dialer := &net.Dialer{Timeout: d.Timeout, LocalAddr: d.From}
 	if d.TLS == nil {
 		return dialer.DialContext(ctx, "tcp", d.Address)
 	}
@@ -62,7 +81,7 @@ func (d *Dialer) connect(ctx context.Context) (net.Conn, error) {
 	return nc, nil
 }
 
-// Handler receives the messages of the stream. Both functions are called by the
+// Handler receives the messages of the stream. Its functions are called by the
 // goroutine of the connection. They must not call any method of [Conn] except
 // [Conn.Send]. Each may be nil.
 type Handler struct {
@@ -70,6 +89,9 @@ type Handler struct {
 	Message func(c *Conn, message []byte)
 	// Closed is called once, when the connection has ended for any reason.
 	Closed func(err error)
+	// Received is called with the size of each frame, before the frame is handled. While it blocks,
+	// the connection reads nothing.
+	Received func(size int)
 }
 
 // headerBlocks holds the encoded headers of requests, which are the same for all
@@ -82,11 +104,11 @@ type headerBlocks struct {
 	plainCall []byte
 }
 
-func encodeHeaders(scheme, authority string) headerBlocks {
+func encodeHeaders(scheme, authority string, more ...hpack.HeaderField) headerBlocks {
 	var out bytes.Buffer
 	encode := func(e *hpack.Encoder, service, method string) []byte {
 		out.Reset()
-		for _, f := range []hpack.HeaderField{
+		fields := []hpack.HeaderField{
 			{Name: ":method", Value: "POST"},
 			{Name: ":scheme", Value: scheme},
 			{Name: ":path", Value: "/" + service + "/" + method},
@@ -94,7 +116,8 @@ func encodeHeaders(scheme, authority string) headerBlocks {
 			{Name: "content-type", Value: "application/grpc"},
 			{Name: "te", Value: "trailers"},
 			{Name: "user-agent", Value: "grpc-rollcall-bench"},
-		} {
+		}
+		for _, f := range append(fields, more...) {
 			_ = e.WriteField(f) // cannot fail: writes to memory
 		}
 		return bytes.Clone(out.Bytes())
@@ -111,9 +134,7 @@ func encodeHeaders(scheme, authority string) headerBlocks {
 }
 
 const (
-	// receiveWindow is the flow-control window for the server. It is larger than any
-	// answer to a call, so only the connection and the stream need updates, which are
-	// sent when half of it is used.
+	// receiveWindow is the default of [Dialer].Window. Updates are sent when half of a window is used.
 	receiveWindow = 16 << 20
 	// defaultWindow, defaultFrame and defaultTable are the limits of the server before
 	// it sends its settings. Source: RFC 9113 6.5.2.
@@ -133,8 +154,8 @@ func (d *Dialer) Dial(ctx context.Context, h Handler) (*Conn, error) {
 		return nil, err
 	}
 	c := &Conn{
-		nc: nc, blocks: &d.blocks, timeout: d.Timeout, handler: h,
-		in:     bufio.NewReaderSize(nc, readBuffer),
+		nc: nc, blocks: &d.blocks, timeout: d.Timeout, handler: h, unzip: d.unzip, ownWindow: int64(d.Window),
+		in:     bufio.NewReaderSize(nc, d.ReadBuffer),
 		window: defaultWindow, streamWindow: defaultWindow, initialWindow: defaultWindow, maxFrame: defaultFrame,
 		nextID: firstCall, answered: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
@@ -146,8 +167,8 @@ func (d *Dialer) Dial(ctx context.Context, h Handler) (*Conn, error) {
 	c.out = append(c.out, http2.ClientPreface...)
 	c.out = appendSettings(c.out,
 		http2.Setting{ID: http2.SettingEnablePush, Val: 0},
-		http2.Setting{ID: http2.SettingInitialWindowSize, Val: receiveWindow})
-	c.out = appendWindowUpdate(c.out, 0, receiveWindow-defaultWindow)
+		http2.Setting{ID: http2.SettingInitialWindowSize, Val: uint32(d.Window)})
+	c.out = appendWindowUpdate(c.out, 0, c.ownWindow-defaultWindow)
 	c.out = appendFrame(c.out, http2.FrameHeaders, http2.FlagHeadersEndHeaders, streamID, c.blocks.stream)
 	err = c.flush()
 	c.mu.Unlock()
@@ -162,13 +183,15 @@ func (d *Dialer) Dial(ctx context.Context, h Handler) (*Conn, error) {
 
 // Conn is a connection with its stream.
 type Conn struct {
-	nc      net.Conn
-	blocks  *headerBlocks
-	timeout time.Duration
-	handler Handler
-	stop    func() bool
-	ended   chan struct{}         // closed when the reading goroutine has ended
-	aborted atomic.Pointer[error] // why this side closed the connection; nil if it did not
+	nc        net.Conn
+	blocks    *headerBlocks
+	timeout   time.Duration
+	handler   Handler
+	unzip     Unzip
+	ownWindow int64 // see [Dialer].Window
+	stop      func() bool
+	ended     chan struct{}         // closed when the reading goroutine has ended
+	aborted   atomic.Pointer[error] // why this side closed the connection; nil if it did not
 
 	// callMu is held during a whole call.
 	callMu   sync.Mutex
@@ -192,7 +215,7 @@ type Conn struct {
 	// The fields below are used only by the reading goroutine.
 	in             *bufio.Reader
 	frame          []byte
-	message        []byte // incomplete message of the stream
+	message        *bytes.Buffer // incomplete message of the stream; nil if there is none
 	headers        *hpack.Decoder
 	heard          headersHeard
 	toReturn       int64 // received bytes for which no window update was sent
@@ -201,8 +224,10 @@ type Conn struct {
 
 // call is the current unary call; its id is 0 if there is none.
 type call struct {
-	id     uint32
-	answer []byte
-	err    error
-	done   bool
+	id       uint32
+	answer   []byte
+	err      error
+	done     bool
+	onAnswer func([]byte) // see [Conn.CallInOrder]; may be nil
+	toReturn int64        // received bytes for which no window update was sent
 }

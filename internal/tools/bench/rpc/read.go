@@ -1,23 +1,33 @@
 package rpc
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"strconv"
+	"sync"
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 )
 
 const (
-	// readBuffer is the size of the read buffer of each connection, in bytes. Most
-	// pushes fit into it.
+	// readBuffer is the default of [Dialer].ReadBuffer. Most pushes fit into it.
 	readBuffer = 4 << 10
 	// maxMessage is the maximum size of a message from the server, in bytes.
 	maxMessage = receiveWindow
 )
+
+// messageBuffers holds buffers for large messages, so that thousands of idle connections keep none.
+var messageBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+func takeBuffer() *bytes.Buffer {
+	b := messageBuffers.Get().(*bytes.Buffer)
+	b.Reset()
+	return b
+}
 
 // StatusError is returned for a call that ended with a status other than OK.
 type StatusError struct {
@@ -74,6 +84,9 @@ func (c *Conn) readFrames() error {
 		}
 		if h.Length > defaultFrame {
 			return errFrameSize
+		}
+		if c.handler.Received != nil {
+			c.handler.Received(frameHeader + int(h.Length))
 		}
 		if cap(c.frame) < int(h.Length) {
 			c.frame = make([]byte, h.Length)
@@ -150,6 +163,7 @@ func (c *Conn) data(h http2.FrameHeader, payload []byte) error {
 			return errMessage
 		}
 		c.call.answer = append(c.call.answer, content...)
+		c.call.toReturn += int64(len(payload))
 		if h.Flags.Has(http2.FlagDataEndStream) {
 			c.finish(errNoStatus)
 		}
@@ -160,7 +174,7 @@ func (c *Conn) data(h http2.FrameHeader, payload []byte) error {
 // returnWindow sends window updates for the received bytes. The caller holds mu.
 func (c *Conn) returnWindow(n int64) error {
 	c.toReturn += n
-	if c.toReturn < receiveWindow/2 {
+	if c.toReturn < c.ownWindow/2 {
 		return nil
 	}
 	c.out = appendWindowUpdate(c.out, 0, c.toReturn)
@@ -169,46 +183,70 @@ func (c *Conn) returnWindow(n int64) error {
 		c.out = appendWindowUpdate(c.out, streamID, c.streamToReturn)
 		c.streamToReturn = 0
 	}
+	if c.call.toReturn > 0 && c.call.id != 0 && !c.call.done {
+		c.out = appendWindowUpdate(c.out, c.call.id, c.call.toReturn)
+		c.call.toReturn = 0
+	}
 	return c.flush()
 }
 
 // streamData passes complete messages of the stream to the handler.
 func (c *Conn) streamData(content []byte) error {
-	if len(c.message) > 0 {
-		c.message = append(c.message, content...)
-		content = c.message
+	begun := c.message
+	if begun != nil {
+		begun.Write(content)
+		content = begun.Bytes()
 	}
-	for {
-		message, rest, err := nextMessage(content)
-		if err != nil {
-			return err
-		}
-		if message == nil {
-			break
-		}
-		content = rest
+	rest, err := c.eachMessage(content, func(message []byte) {
 		if c.handler.Message != nil {
 			c.handler.Message(c, message)
 		}
+	})
+	switch {
+	case begun == nil && len(rest) > 0:
+		c.message = takeBuffer()
+		c.message.Write(rest)
+	case begun != nil && len(rest) > 0:
+		begun.Next(len(content) - len(rest))
+	case begun != nil:
+		messageBuffers.Put(begun)
+		c.message = nil
 	}
-	c.message = append(c.message[:0], content...)
-	return nil
+	return err
 }
 
-// nextMessage returns the first message, or nil if it is incomplete.
-func nextMessage(b []byte) (message, rest []byte, err error) {
-	if len(b) < messageHeader {
-		return nil, b, nil
+// eachMessage calls use with each complete message in b, and returns the rest.
+func (c *Conn) eachMessage(b []byte, use func(message []byte)) (rest []byte, err error) {
+	for len(b) >= messageHeader {
+		isCompressed := b[0] != 0
+		size := binary.BigEndian.Uint32(b[1:])
+		if isCompressed && c.unzip == nil || size > maxMessage {
+			return nil, errMessage
+		}
+		end := messageHeader + int(size)
+		if len(b) < end {
+			break
+		}
+		message := b[messageHeader:end:end]
+		if !isCompressed {
+			use(message)
+		} else if err := c.decompress(message, use); err != nil {
+			return nil, err
+		}
+		b = b[end:]
 	}
-	size := binary.BigEndian.Uint32(b[1:])
-	if b[0] != 0 || size > maxMessage {
-		return nil, nil, errMessage
+	return b, nil
+}
+
+// decompress calls use with the text of a compressed message.
+func (c *Conn) decompress(message []byte, use func([]byte)) error {
+	plain := takeBuffer()
+	defer messageBuffers.Put(plain)
+	if err := c.unzip(plain, message); err != nil {
+		return err
 	}
-	if len(b)-messageHeader < int(size) {
-		return nil, b, nil
-	}
-	b = b[messageHeader:]
-	return b[:size:size], b[size:], nil
+	use(plain.Bytes())
+	return nil
 }
 
 func (c *Conn) headerBlock(h http2.FrameHeader, payload []byte) error {
@@ -291,18 +329,31 @@ func (c *Conn) finish(err error) {
 		return
 	}
 	if err == nil {
-		message, rest, bad := nextMessage(c.call.answer)
-		if message == nil || len(rest) > 0 {
-			bad = errMessage
-		}
-		// Move the message to the front, so that its memory is reused.
-		c.call.answer = append(c.call.answer[:0], message...)
-		err = bad
+		err = c.takeAnswer()
 	}
 	c.call.err = err
 	c.call.done = true
 	c.answered <- struct{}{} // does not block: each call ends once
 	c.room.Broadcast()       // the call may end while its request is being sent
+}
+
+// takeAnswer replaces the data of the current call by its only message, or passes that to onAnswer. The caller holds mu.
+func (c *Conn) takeAnswer() error {
+	data := c.call.answer
+	if len(data) < messageHeader || int64(binary.BigEndian.Uint32(data[1:])) != int64(len(data)-messageHeader) {
+		return errMessage
+	}
+	_, err := c.eachMessage(data, func(message []byte) {
+		if c.call.onAnswer == nil {
+			c.call.answer = append(data[:0], message...)
+			return
+		}
+		c.call.onAnswer(message)
+		if cap(data) > defaultFrame {
+			c.call.answer = nil // idle connections keep no large buffer
+		}
+	})
+	return err
 }
 
 func (c *Conn) reset(h http2.FrameHeader, payload []byte) error {

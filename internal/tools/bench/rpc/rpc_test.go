@@ -89,6 +89,17 @@ func TestCall(t *testing.T) {
 	}
 }
 
+func TestAnswerLargerThanTheWindow(t *testing.T) {
+	d := serve(t, echo)
+	d.Window = 128 << 10
+	c := dial(t, d, Handler{})
+	message := bytes.Repeat([]byte("x"), 8*d.Window)
+	isEqual := false
+	if err := c.CallInOrder(message, func(answer []byte) { isEqual = bytes.Equal(answer, message) }); err != nil || !isEqual {
+		t.Errorf("CallInOrder = %v; the answer is right: %t", err, isEqual)
+	}
+}
+
 func TestStatus(t *testing.T) {
 	c := dial(t, serve(t, func([]byte) ([]byte, error) { return nil, status.Error(codes.Unavailable, "not now") }), Handler{})
 	_, err := c.Call([]byte("x"))

@@ -82,10 +82,19 @@ func (c *Conn) fail(err error) {
 }
 
 // Call makes a unary call and returns its answer, which is valid until the next call.
-func (c *Conn) Call(message []byte) ([]byte, error) {
+func (c *Conn) Call(message []byte) ([]byte, error) { return c.roundTrip(message, nil) }
+
+// CallInOrder is like [Conn.Call], but the goroutine of the connection passes the answer to onAnswer. So answers
+// and messages of the stream are seen in the order of their arrival. onAnswer must neither keep the answer nor use c.
+func (c *Conn) CallInOrder(message []byte, onAnswer func([]byte)) error {
+	_, err := c.roundTrip(message, onAnswer)
+	return err
+}
+
+func (c *Conn) roundTrip(message []byte, onAnswer func([]byte)) ([]byte, error) {
 	c.callMu.Lock()
 	defer c.callMu.Unlock()
-	if err := c.begin(message); err != nil {
+	if err := c.begin(message, onAnswer); err != nil {
 		return nil, err
 	}
 	c.timer.Reset(c.timeout)
@@ -94,18 +103,21 @@ func (c *Conn) Call(message []byte) ([]byte, error) {
 		c.timer.Stop()
 		return c.call.answer, c.call.err
 	case <-c.timer.C:
-		return nil, c.abandon()
+		if err := c.abandon(); err != nil {
+			return nil, err
+		}
+		return c.call.answer, nil
 	}
 }
 
 // begin sends the request of a call.
-func (c *Conn) begin(message []byte) error {
+func (c *Conn) begin(message []byte, onAnswer func([]byte)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.failure != nil {
 		return c.failure
 	}
-	c.call = call{id: c.nextID, answer: c.call.answer[:0]}
+	c.call = call{id: c.nextID, answer: c.call.answer[:0], onAnswer: onAnswer}
 	c.callWindow = c.initialWindow
 	block := c.blocks.nextCall
 	if c.nextID == firstCall {
@@ -226,6 +238,9 @@ func (c *Conn) Err() error {
 	defer c.mu.Unlock()
 	return c.failure
 }
+
+// Done returns a channel that is closed when the connection has ended.
+func (c *Conn) Done() <-chan struct{} { return c.ended }
 
 // Close closes the connection and waits for its goroutine. It must not be called by a
 // [Handler].
