@@ -26,8 +26,8 @@ import (
 const benchHelp = `Measure a running server that speaks the protocols of Nacos: Rollcall or another.
 
 Each workload prepares the server, puts load on it, and then checks that the server has
-the data that it acknowledged. If it has not, the result is void. All registered
-instances are removed at the end. docs/bench.md describes the workloads and the method.
+the data that it acknowledged. If it has not, the result is void. Its instances and
+configurations are removed at the end. docs/bench.md describes the workloads and the method.
 
 Do not point it at a registry that is in use.`
 
@@ -46,6 +46,7 @@ type benchCommand struct {
 	server, grpc, name string
 	against            []string
 	pid                int
+	memberPIDs         []int
 	insecure           bool
 	profile, scenario  string
 	only               []string
@@ -88,10 +89,11 @@ func (b *benchCommand) addFlags() {
 	f.StringVar(&b.grpc, optionGRPC, "", "Its gRPC address as `host:port`, by default the HTTP port plus 1000. Prefix it with http:// or https:// if it uses TLS differently from HTTP.")
 	f.StringVar(&b.name, "name", "rollcall", "Name of the server in reports.")
 	f.IntVar(&b.pid, optionPID, 0, "Process ID of the server, to measure memory and CPU time; by default the process that listens at the address.")
+	f.IntSliceVar(&b.memberPIDs, optionMemberPID, nil, "Process `ID` of another member of its cluster, whose CPU time is added; may be repeated.")
 	remote.AddAccessFlags(f)
 	f.BoolVar(&b.insecure, optionInsecure, false, "Do not check the server's certificate.")
 	f.StringArrayVar(&b.against, "against", nil, "Another running server to compare with, as `NAME=host:port`[,grpc=host:port][,pid=N]; may be repeated. "+
-		"More options after commas: user, password-file, token-file, ca-file, cert-file, key-file and server-name, each with a value, and insecure.")
+		"More options after commas: member-pid, user, password-file, token-file, ca-file, cert-file, key-file and server-name, each with a value, and insecure.")
 	f.StringVar(&b.profile, "profile", "laptop", "What to run: "+strings.Join(plan.Profiles(), ", ")+".")
 	f.StringVar(&b.scenario, "scenario", "", "YAML `file` with your own workloads, instead of a profile.")
 	f.StringSliceVar(&b.only, "only", nil, "Run only these workloads of the profile or scenario.")

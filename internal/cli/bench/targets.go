@@ -22,9 +22,10 @@ import (
 // Options of a measured server, as flags and after --against, in addition to the settings
 // of all commands.
 const (
-	optionGRPC     = "grpc"
-	optionPID      = "pid"
-	optionInsecure = "insecure"
+	optionGRPC      = "grpc"
+	optionPID       = "pid"
+	optionMemberPID = "member-pid"
+	optionInsecure  = "insecure"
 )
 
 // againstSettings are the settings that may follow the address of --against.
@@ -36,6 +37,7 @@ func againstSettings() []string {
 type benchServer struct {
 	name, http, grpc string // addresses or URLs
 	pid              int
+	memberPIDs       []int
 	insecure         bool
 	access           *remote.Settings // login and TLS
 }
@@ -47,7 +49,7 @@ func (b *benchCommand) targets() ([]*target.Target, error) {
 	access := remote.NewSettings(b.flags, b.process.Getenv)
 	t, err := b.target(&benchServer{
 		name: b.name, http: cmp.Or(access.Get(remote.FlagServer), remote.DefaultServer), grpc: b.grpc,
-		pid: b.pid, insecure: b.insecure, access: access,
+		pid: b.pid, memberPIDs: b.memberPIDs, insecure: b.insecure, access: access,
 	})
 	if err != nil {
 		return nil, err
@@ -83,12 +85,16 @@ func (b *benchCommand) other(text string) (*target.Target, error) {
 		case option == "":
 		case key == optionGRPC:
 			s.grpc = value
-		case key == optionPID:
+		case key == optionPID, key == optionMemberPID:
 			n, err := strconv.Atoi(value)
 			if err != nil {
-				return nil, fmt.Errorf("pid: %q is no number", value)
+				return nil, fmt.Errorf("%s: %q is no number", key, value)
 			}
-			s.pid = n
+			if key == optionPID {
+				s.pid = n
+			} else {
+				s.memberPIDs = append(s.memberPIDs, n)
+			}
 		case option == optionInsecure:
 			s.insecure = true
 		case slices.Contains(againstSettings(), key):
@@ -96,7 +102,7 @@ func (b *benchCommand) other(text string) (*target.Target, error) {
 				return nil, err
 			}
 		default:
-			return nil, fmt.Errorf("%q is not one of grpc, pid, insecure, %s", key, strings.Join(againstSettings(), ", "))
+			return nil, fmt.Errorf("%q is not one of grpc, pid, member-pid, insecure, %s", key, strings.Join(againstSettings(), ", "))
 		}
 	}
 	s.access = remote.NewSettings(access, func(string) string { return "" })
@@ -122,6 +128,10 @@ func (b *benchCommand) target(s *benchServer) (*target.Target, error) {
 	if host := t.Remote(); host != "" && !b.allowRemote {
 		return nil, fmt.Errorf("%s is not on this machine; pass --allow-remote if you are allowed to load it", host)
 	}
+	if _, err := process.ReadAll(s.memberPIDs); err != nil {
+		return nil, err
+	}
+	t.MemberPIDs = s.memberPIDs
 	t.PID = s.pid
 	_, err = t.Process()
 	return t, err

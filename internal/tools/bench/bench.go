@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/load"
-	"github.com/rollcall-registry/rollcall/internal/tools/bench/process"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/report"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/workload"
@@ -139,7 +138,7 @@ func (r *Runner) once(ctx context.Context, g *gathered, round int, at Progress) 
 	env := &workload.Env{
 		Target: g.target, Config: *g.config, Rec: rec, Seed: r.Seed + uint64(round), Patience: cmp.Or(r.Patience, patience),
 		Prefix:   fmt.Sprintf("bench-%s-%d-", time.Now().UTC().Format("150405"), at.Step),
-		Resident: func() int64 { u, _ := process.Read(g.pid); return u.Resident },
+		Resident: func() int64 { return g.usage().Resident },
 	}
 	w := kind.New(env)
 	defer w.Close(ctx)
@@ -154,7 +153,7 @@ func (r *Runner) once(ctx context.Context, g *gathered, round int, at Progress) 
 		Workers: kind.WorkersOf(g.config), Rate: g.config.Rate, Count: g.config.Count,
 		Warmup: g.config.Warmup, Duration: g.config.Duration, Interval: cmp.Or(r.Interval, intervalOf(g.config.Duration)),
 	}
-	meter := newMeter(g.pid)
+	meter := newMeter(g.pids())
 	l.OnBegin = meter.begin
 	l.OnInterval = func(i *load.Interval) {
 		meter.sample(i)

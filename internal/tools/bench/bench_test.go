@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,6 +33,8 @@ func tiny() []workload.Config {
 		{Workload: "query", Services: 4, Instances: 3, Connections: 4, Count: 200, Duration: enough},
 		{Workload: "query", Services: 2, Instances: 300, Connections: 2, Duration: short, Rate: 50},
 		{Workload: "mixed", Services: 4, Instances: 3, Connections: 4, Count: 400, Duration: enough},
+		{Workload: "config-read", Connections: 4, Count: 200, Duration: enough},
+		{Workload: "config-publish", Connections: 4, Count: 40, Duration: enough},
 		{Workload: "subscribe", Services: 4, Instances: 3, Connections: 4, Count: 200, Duration: enough},
 		{Workload: "fanout", Instances: 3, Subscribers: 20, Rate: 20, Duration: short},
 		{Workload: "churn", Services: 4, Instances: 2, Subscribers: 20, Connections: 2, Rate: 50, Duration: short},
@@ -111,10 +114,37 @@ func TestWorkloads(t *testing.T) {
 					t.Errorf("%s: %v", f.Name, f.Value)
 				}
 			}
-			if r.Checked.Services == 0 && r.Checked.Subscribers == 0 {
+			if r.Checked == (report.Checked{}) {
 				t.Errorf("nothing was verified")
 			}
 		})
+	}
+}
+
+// Configurations do not expire like instances, so a stopped run must remove them.
+func TestStoppedRunLeavesNoConfigurations(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t)
+	for _, p := range []target.Protocol{target.HTTP, target.GRPC} {
+		c := workload.Config{Workload: "config-read", Protocol: p, Connections: 3}
+		complete(t, &c)
+		ctx, stop := context.WithCancel(t.Context())
+		r := &Runner{Targets: []*target.Target{targetOf(t, s)}, Work: []workload.Config{c}, Progress: func(p Progress) {
+			if p.Stage == "run" {
+				stop()
+			}
+		}}
+		if _, err := r.Run(ctx); !errors.Is(err, context.Canceled) {
+			t.Fatalf("Run via %s = %v", p, err)
+		}
+	}
+	answer, err := http.Get("http://" + s.Addr() + "/rollcall/v1/configs")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	if list, _ := io.ReadAll(answer.Body); answer.StatusCode != http.StatusOK || strings.Contains(string(list), "bench-") {
+		t.Errorf("the list has the status %d: %s", answer.StatusCode, list)
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 // meter measures the CPU time and memory of the server and of the generator. It is safe for
 // concurrent use.
 type meter struct {
-	pid int
+	pids []int
 
 	mu           sync.Mutex
 	server, self process.Usage // at the beginning
@@ -32,10 +32,11 @@ type meter struct {
 type used struct {
 	server, self time.Duration
 	resident     int64 // bytes; 0 if the process is not known or has ended
+	written      int64 // bytes
 }
 
-func newMeter(pid int) *meter {
-	m := &meter{pid: pid}
+func newMeter(pids []int) *meter {
+	m := &meter{pids: pids}
 	m.begin()
 	return m
 }
@@ -44,7 +45,7 @@ func newMeter(pid int) *meter {
 func (m *meter) begin() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.server, _ = process.Read(m.pid) // zero if the process is not known
+	m.server, _ = process.ReadAll(m.pids) // zero if the process is not known
 	m.self, _ = process.Read(process.Self())
 	m.last = m.server
 	m.stolen = process.Stolen()
@@ -54,7 +55,7 @@ func (m *meter) begin() {
 func (m *meter) sample(i *load.Interval) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now, err := process.Read(m.pid)
+	now, err := process.ReadAll(m.pids)
 	if err != nil {
 		return
 	}
@@ -69,9 +70,9 @@ func (m *meter) sample(i *load.Interval) {
 func (m *meter) end() used {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	server, _ := process.Read(m.pid)
+	server, _ := process.ReadAll(m.pids)
 	self, _ := process.Read(process.Self())
-	return used{max(server.CPU-m.server.CPU, 0), self.CPU - m.self.CPU, server.Resident}
+	return used{max(server.CPU-m.server.CPU, 0), self.CPU - m.self.CPU, server.Resident, max(server.Written-m.server.Written, 0)}
 }
 
 // gathered collects the results of a workload on a server over all rounds.
@@ -129,9 +130,12 @@ func (g *gathered) behind(err error, out *load.Outcome, u used) {
 	g.used.self = u.self
 }
 
+// pids returns the processes of the server and of the other members of its cluster.
+func (g *gathered) pids() []int { return append([]int{g.pid}, g.target.MemberPIDs...) }
+
 // usage returns the current resource usage of the server, or zero if it is unknown.
 func (g *gathered) usage() process.Usage {
-	u, _ := process.Read(g.pid)
+	u, _ := process.ReadAll(g.pids())
 	return u
 }
 
@@ -159,6 +163,7 @@ func (g *gathered) add(r *roundResult) {
 	res.Checked.Services += r.checked.Services
 	res.Checked.Instances += r.checked.Instances
 	res.Checked.Subscribers += r.checked.Subscribers
+	res.Checked.Configurations += r.checked.Configurations
 	for _, s := range r.rec.All() {
 		h, points := s.Result()
 		if g.times[s.Name] == nil {
@@ -173,6 +178,7 @@ func (g *gathered) add(r *roundResult) {
 	g.figures(r.figures)
 	g.used.server += r.used.server
 	g.used.self += r.used.self
+	g.used.written += r.used.written
 	g.used.resident = r.used.resident
 	if g.rounds == 0 {
 		g.before = r.before.Resident
@@ -230,7 +236,7 @@ func (g *gathered) finish() report.Result {
 	if g.pid != 0 && g.rounds > 0 && g.used.resident > 0 {
 		r.Process = &report.Process{
 			PID: g.pid, CPUSeconds: g.used.server.Seconds(), CPUPerUnit: micros(g.used.server) / units,
-			Before: g.before, After: g.used.resident,
+			Before: g.before, After: g.used.resident, WrittenPerUnit: float64(g.used.written) / units,
 		}
 	}
 	r.Generator = report.Generator{CPUSeconds: g.used.self.Seconds(), CPUPerUnit: micros(g.used.self) / units}

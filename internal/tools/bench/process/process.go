@@ -22,6 +22,8 @@ type Usage struct {
 	// CPU is the CPU time since the start of the process, in user and kernel mode, with a
 	// resolution of 10 ms or better.
 	CPU time.Duration
+	// Written is the number of bytes that the process has sent to disks; 0 if the user may not inspect it.
+	Written int64
 }
 
 // Read returns the usage of a process.
@@ -40,7 +42,26 @@ func Read(pid int) (Usage, error) {
 	if exact, err := scheduled(pid); err == nil {
 		u.CPU = max(u.CPU, exact)
 	}
+	if io, err := p.IO(); err == nil {
+		u.Written = int64(io.WriteBytes)
+	}
 	return u, nil
+}
+
+// ReadAll returns the usage of the members of a cluster: the sums of their CPU time and writes, and the
+// memory of the largest.
+func ReadAll(pids []int) (Usage, error) {
+	var all Usage
+	for _, pid := range pids {
+		u, err := Read(pid)
+		if err != nil {
+			return Usage{}, err
+		}
+		all.Resident = max(all.Resident, u.Resident)
+		all.CPU += u.CPU
+		all.Written += u.Written
+	}
+	return all, nil
 }
 
 // scheduled returns the total CPU time of the current threads of a process.

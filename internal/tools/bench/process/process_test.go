@@ -78,3 +78,16 @@ func TestListener(t *testing.T) {
 		t.Errorf("got process %d for a closed port", pid)
 	}
 }
+
+func TestReadAll(t *testing.T) {
+	one, err := Read(Self())
+	if err != nil {
+		t.Skipf("this system has no /proc: %v", err)
+	}
+	if twice, err := ReadAll([]int{Self(), Self()}); err != nil || twice.CPU < 2*one.CPU || twice.Resident == 0 {
+		t.Errorf("ReadAll = %+v, %v; one process has %+v", twice, err, one)
+	}
+	if _, err := ReadAll([]int{Self(), -1}); err == nil {
+		t.Error("a missing member is no error")
+	}
+}

@@ -89,9 +89,10 @@ type Result struct {
 
 // Checked is what the verification checked.
 type Checked struct {
-	Services    int `json:"services,omitempty"`
-	Instances   int `json:"instances,omitempty"`
-	Subscribers int `json:"subscribers,omitempty"`
+	Services       int `json:"services,omitempty"`
+	Instances      int `json:"instances,omitempty"`
+	Subscribers    int `json:"subscribers,omitempty"`
+	Configurations int `json:"configurations,omitempty"`
 }
 
 // Times summarizes one kind of time, in microseconds.
@@ -143,6 +144,8 @@ type Process struct {
 	// of the recorded time, in bytes.
 	Before int64 `json:"resident_before"`
 	After  int64 `json:"resident_after"`
+	// WrittenPerUnit is what was written to disks per unit, in bytes.
+	WrittenPerUnit float64 `json:"written_per_unit"`
 }
 
 // Generator is the resource usage of the load generator. It shows whether the

@@ -15,11 +15,12 @@ import (
 
 // grpcSession is a session of a 2.x client.
 type grpcSession struct {
-	ctx  context.Context
-	t    *Target
-	conn *rpc.Conn // nil after an error
-	on   callbacks
-	once bool // do not reconnect after the connection has ended
+	ctx    context.Context
+	t      *Target
+	conn   *rpc.Conn // nil after an error
+	module string    // naming or config
+	on     callbacks
+	once   bool // do not reconnect after the connection has ended
 
 	body, message []byte
 	answer        grpcv2.Payload
@@ -42,12 +43,13 @@ type callbacks struct {
 // does not allocate.
 type grpcHeads struct {
 	check, setup, instance, batch, query, subscribe, health, notified, detected grpcv2.Head
+	read, publish, remove                                                       grpcv2.Head
 }
 
-// sign adds a token to the messages that name a service. Clients send it only with
+// sign adds a token to the messages that name a service or configuration. Clients send it only with
 // these.
 func (h *grpcHeads) sign(token string) {
-	for _, head := range []*grpcv2.Head{&h.instance, &h.batch, &h.query, &h.subscribe} {
+	for _, head := range []*grpcv2.Head{&h.instance, &h.batch, &h.query, &h.subscribe, &h.read, &h.publish, &h.remove} {
 		head.Headers = map[string]string{tokenName: token}
 	}
 }
@@ -58,19 +60,25 @@ func newHeads() grpcHeads {
 		head(grpcv2.ServerCheck), head(grpcv2.ConnectionSetup), head(grpcv2.InstanceType), head(grpcv2.BatchInstance),
 		head(grpcv2.ServiceQuery), head(grpcv2.SubscribeService), head(grpcv2.HealthCheck),
 		head("NotifySubscriberResponse"), head("ClientDetectionResponse"),
+		head(grpcv2.ConfigQuery), head(grpcv2.ConfigPublish), head(grpcv2.ConfigRemove),
 	}
 }
 
-// dialGRPC connects to the server and sends the connection setup.
+// dialGRPC opens a session for naming.
 func (t *Target) dialGRPC(ctx context.Context, on callbacks) (*grpcSession, error) {
-	s := &grpcSession{ctx: ctx, t: t, on: on, heads: newHeads()}
+	return t.dialModule(ctx, "naming", on)
+}
+
+// dialModule connects to the server and sends the connection setup.
+func (t *Target) dialModule(ctx context.Context, module string, on callbacks) (*grpcSession, error) {
+	s := &grpcSession{ctx: ctx, t: t, module: module, on: on, heads: newHeads()}
 	return s, s.connect()
 }
 
 // setup is the connection setup of a Java client 2.5, without the ability table. With
 // the table, the server would send a request back. Without it, the client finds out by
 // trying a call whether the connection is registered.
-const setup = `{"clientVersion":"Nacos-Java-Client:v2.5.1","tenant":"","labels":{"source":"sdk","module":"naming","AppName":"unknown"}}`
+const setup = `{"clientVersion":"Nacos-Java-Client:v2.5.1","tenant":"","labels":{"source":"sdk","module":%q,"AppName":"unknown"}}`
 
 // setupPause is the pause between two attempts to find out whether the server has
 // registered the connection. The setup is sent on the stream, and calls may overtake
@@ -94,7 +102,7 @@ func (s *grpcSession) introduce() error {
 	if _, err := s.call(&s.heads.check, []byte("{}")); err != nil {
 		return err
 	}
-	s.message = grpcv2.AppendPayload(s.message[:0], &s.heads.setup, []byte(setup))
+	s.message = grpcv2.AppendPayload(s.message[:0], &s.heads.setup, fmt.Appendf(nil, setup, s.module))
 	if err := s.conn.Send(s.message); err != nil {
 		return err
 	}
@@ -186,12 +194,18 @@ func (s *grpcSession) reply(c *rpc.Conn, head *grpcv2.Head, request []byte) {
 
 // requestID returns the requestId of an encoded request.
 func requestID(body []byte) []byte {
-	value, _ := member(body, "requestId")
-	if len(value) == 0 || value[0] != '"' {
-		return nil
-	}
-	id, _, _ := bytes.Cut(value[1:], []byte(`"`))
+	id, _ := textMember(body, "requestId")
 	return id
+}
+
+// textMember returns the value of a member that is a string without escapes.
+func textMember(body []byte, name string) (text []byte, found bool) {
+	value, _ := member(body, name)
+	if len(value) == 0 || value[0] != '"' {
+		return nil, false
+	}
+	text, _, found = bytes.Cut(value[1:], []byte(`"`))
+	return text, found
 }
 
 // begin writes the fields that all naming requests share.

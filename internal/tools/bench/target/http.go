@@ -41,6 +41,7 @@ type httpSession struct {
 	conn    *http1.Conn // nil after an error
 	head    []byte      // headers that all requests have
 	request []byte
+	form    []byte // body of the next request that writes
 	tally   tally
 }
 
@@ -76,9 +77,13 @@ func (s *httpSession) do(line []byte, write bool) ([]byte, error) {
 	}
 	line = append(line, s.head...)
 	if write {
-		line = append(line, "Content-Length: 0\r\n"...)
+		line = append(line, "Content-Length: "...)
+		line = strconv.AppendInt(line, int64(len(s.form)), 10)
+		line = append(line, "\r\n"...)
 	}
-	s.request = append(line, "\r\n"...)
+	line = append(line, "\r\n"...)
+	s.request = append(line, s.form...)
+	s.form = s.form[:0]
 	if s.conn != nil && s.conn.Closed() {
 		s.Close()
 	}

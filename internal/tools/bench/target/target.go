@@ -1,7 +1,7 @@
 // Package target provides clients for a server under load: sessions over HTTP v1 and
 // gRPC that register, query and deregister the instances of a fleet and send
-// heartbeats for them, and subscribers that receive changes by UDP or on a gRPC
-// stream.
+// heartbeats for them, sessions for configurations, and subscribers that receive changes
+// by UDP or on a gRPC stream.
 //
 // Requests are the same as those of nacos-client 1.4 and 2.x. Every answer is checked:
 // a call returns an error unless the server confirmed success.
@@ -39,6 +39,8 @@ type Target struct {
 	HTTP, GRPC string
 	// PID is the server's process on this machine; 0 to look it up, see Process.
 	PID int
+	// MemberPIDs are the processes of the other members of its cluster on this machine.
+	MemberPIDs []int
 	// Timeout is the timeout of each call.
 	Timeout time.Duration
 

@@ -37,7 +37,7 @@ type Workload interface {
 
 // Checked counts what a verification has checked.
 type Checked struct {
-	Services, Instances, Subscribers int
+	Services, Instances, Subscribers, Configurations int
 }
 
 // Figure is a result other than a time, such as a number of lost states or a size in
@@ -58,7 +58,7 @@ type Figured interface {
 type Env struct {
 	Target *target.Target
 	Config Config
-	// Prefix is the prefix of the names of all services. No other workload uses it.
+	// Prefix is the prefix of the names of all services and configurations. No other workload uses it.
 	Prefix string
 	Seed   uint64
 	Rec    *load.Recorder
@@ -176,7 +176,7 @@ func (k *Kind) Usual() []string {
 
 // Kinds returns all kinds, in the order of the documentation.
 func Kinds() []Kind {
-	return slices.Concat(requestKinds(), pushKinds(), idleKinds(), upheavalKinds())
+	return slices.Concat(requestKinds(), configKinds(), pushKinds(), idleKinds(), upheavalKinds())
 }
 
 // WorkersOf returns the number of workers for a complete configuration.

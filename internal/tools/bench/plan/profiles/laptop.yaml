@@ -15,6 +15,8 @@ workloads:
     instances: 1000
     connections: 8
   - workload: mixed
+  - workload: config-read
+  - workload: config-publish
   - workload: subscribe
   - workload: fanout
   - workload: churn

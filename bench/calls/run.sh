@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# Starts one server or three members of each program, and compares their single calls with `rollcall bench`.
+#
+#   ./run.sh 1|3 ROLLCALL [flags of rollcall bench]
+#
+# RELEASE   another build of Rollcall to compare with
+# RNACOS    the program of r-nacos to compare with
+# LOGIN     if not empty, the servers require a login
+# SCENARIO  the workloads (server.yaml or cluster.yaml beside this script); memory.yaml measures memory
+# NET       the first two numbers of the addresses of the servers (127.0)
+# RESULTS   a file in which the JSON stays
+# With three members, it needs jq and fails if a result is outside budgets.jq.
+set -euo pipefail
+here=$(dirname "$(realpath "$0")")
+# shellcheck source=bench/servers.sh
+source "$here/../servers.sh"
+
+case ${1:-} in
+1) scenario=server.yaml cores=0 load_cores=1 ;;
+3) scenario=cluster.yaml cores='' load_cores='' && hash jq ;;
+*)
+	sed -n '2,12s/^# \?//p' "$0" >&2
+	exit 2
+	;;
+esac
+size=$1
+rollcall=${2:?name the rollcall binary}
+shift 2
+port=8848
+login=${LOGIN:-}
+work=$(mktemp -d)
+results=${RESULTS:-$work/results.json}
+trap 'for dir in "$work"/*/; do stop_all KILL; done; rm -r "$work"' EXIT
+
+targets=() # flags of rollcall bench
+
+# add_target NAME MEMBER measures calls to the member, and the processes of all members.
+add_target() {
+	local i options=("pid=$(<"$dir/$2.pid")")
+	for i in $(members); do
+		if ((i != $2)); then options+=("member-pid=$(<"$dir/$i.pid")"); fi
+	done
+	if [[ $login ]]; then options+=(user=app "password-file=$dir/password"); fi
+	if ((${#targets[@]} == 0)); then
+		targets=(--name "$1" --server "$net.$2:$port" "${options[@]/#/--}")
+	else
+		targets+=(--against "$1=$net.$2:$port$(printf ',%s' "${options[@]}")")
+	fi
+}
+
+# add_registry NUMBER NAME PROGRAM starts the servers of a program, and adds them to the targets.
+add_registry() {
+	local name=$2 leading=1
+	net=${NET:-127.0}.$1
+	dir=$work/$name
+	program=$3
+	mkdir "$dir"
+	make_secrets
+	if [[ $name == r-nacos ]]; then
+		start_rnacos
+	else
+		start_rollcall
+		if [[ $login ]]; then add_user; fi
+		if ((size > 1)); then leading=$(leader); fi
+	fi
+	if ((size == 1)); then
+		add_target "$name" 1
+	else
+		add_target "$name follower" $((leading % size + 1))
+		add_target "$name leader" "$leading"
+	fi
+}
+
+add_registry 1 rollcall "$rollcall"
+if [[ ${RELEASE:-} ]]; then add_registry 2 release "$RELEASE"; fi
+if [[ ${RNACOS:-} ]]; then add_registry 3 r-nacos "$RNACOS"; fi
+
+${load_cores:+taskset -c "$load_cores"} "$rollcall" bench --scenario "${SCENARIO:-$here/$scenario}" --save "$results" "${targets[@]}" "$@"
+if ((size > 1)); then
+	echo
+	jq -r -f "$here/budgets.jq" "$results"
+fi
