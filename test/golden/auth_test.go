@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/server"
@@ -28,6 +29,9 @@ func TestV1Auth(t *testing.T) {
 			s := &c.Steps[i]
 			if slices.Contains(s.Headers, param{"idk", "idv"}) {
 				s.Headers = headers{{"accessToken", token}}
+			}
+			if strings.HasPrefix(s.Path, "/nacos/v1/auth/") {
+				s.Ignore = append(s.Ignore, "data") // it repeats the text, as in 2.5.1
 			}
 			if s.Wait > longWait {
 				s.Wait = 0

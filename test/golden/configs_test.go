@@ -50,8 +50,8 @@ func TestConfigsAuth(t *testing.T) {
 			if status := differs[c.ID][i+1]; status != 0 {
 				s.Expect.Status = status
 				s.Volatile = []string{volatileBody}
-			} else if strings.HasPrefix(s.Path, "/nacos/v1/auth/") { // they answer as in 1.4.8
-				s.Volatile = []string{volatileBody}
+			} else if strings.HasPrefix(s.Path, "/nacos/v1/auth/") {
+				s.Ignore = append(s.Ignore, "message") // it repeats the text, as in 1.4.8
 			}
 		}
 	}})

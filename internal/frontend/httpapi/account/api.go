@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+	"github.com/rollcall-registry/rollcall/internal/wildcard"
 )
 
 // API serves the calls for users and their rights. Create it with [New].
@@ -44,8 +45,8 @@ func (a *API) Routes() []httpd.Route {
 			httpd.Change("POST", "/v1/auth/login", httpd.Open, old.login),
 			httpd.Change("POST", "/v1/auth/users/login", httpd.Open, old.login),
 			httpd.Change("POST", "/v3/auth/user/login", httpd.Open, modern.login),
-			httpd.Change("POST", "/v1/auth/users/admin", httpd.Open, refuseFirstAdmin("have admin user cannot use it")),
-			httpd.Change("POST", "/v3/auth/user/admin", httpd.Open, refuseFirstAdmin("have admin user cannot use it.")),
+			httpd.Change("POST", "/v1/auth/users/admin", httpd.Open, refuseFirstAdmin(envelope{Code: 409, Message: hasAdmin, Data: hasAdmin})),
+			httpd.Change("POST", "/v3/auth/user/admin", httpd.Open, refuseFirstAdmin(envelope{Code: 409, Message: hasAdmin + "."})),
 		},
 		old.routes("/v1/auth/users", "/v1/auth/roles", "/v1/auth/permissions", ""),
 		modern.routes("/v3/auth/user", "/v3/auth/role", "/v3/auth/permission", "/list"),
@@ -94,10 +95,17 @@ func loginCredentials(x *httpd.Exchange) auth.Credentials {
 	return auth.Credentials{User: x.Params().Optional("username", ""), Password: password(x, "password"), Address: x.Client()}
 }
 
+// hasAdmin is the text with which Nacos refuses a second first administrator.
+const hasAdmin = "have admin user cannot use it"
+
 // refuseFirstAdmin answers the call that creates the first administrator of a Nacos server.
 // Rollcall creates it at the first start, so there always is one.
-func refuseFirstAdmin(message string) httpd.Handler {
-	return func(x *httpd.Exchange) { opswire.Answer(x, 200, envelope{Code: 409, Message: message}) }
+func refuseFirstAdmin(answer envelope) httpd.Handler {
+	return func(x *httpd.Exchange) {
+		x.SetHeader(reasonHeader, "the password was not set: the first start has created the administrator; "+
+			"choose its password before that start with ROLLCALL_ADMIN_PASSWORD, or change it with `rollcall users password`")
+		opswire.Answer(x, 200, answer)
+	}
 }
 
 func (a nacosAPI) refuseLogin(x *httpd.Exchange, c auth.Credentials, err error) {
@@ -177,6 +185,7 @@ func (a nacosAPI) createUser(x *httpd.Exchange) {
 	p, err := required(x, "username", "password")
 	if err == nil {
 		_, err = a.accounts.CreateUser(x.Context(), cause(x, "create user"), p[0], p[1])
+		err = reword(err, auth.Exists, "user '"+p[0]+"' already exist!")
 	}
 	a.change(x, "create user ok!", err)
 }
@@ -185,6 +194,7 @@ func (a nacosAPI) setPassword(x *httpd.Exchange) {
 	p, err := required(x, "username", "newPassword")
 	if err == nil {
 		_, err = a.accounts.SetPassword(x.Context(), cause(x, "set password"), p[0], p[1])
+		err = reword(err, auth.NotFound, "user "+clip(p[0])+" not exist!")
 	}
 	a.change(x, "update user ok!", err)
 }
@@ -195,12 +205,22 @@ func (a nacosAPI) deleteUser(x *httpd.Exchange) {
 	if err == nil {
 		err = a.accounts.DeleteUser(x.Context(), cause(x, "delete user"), p[0])
 	}
-	a.change(x, "delete user ok!", ignoreMissing(err))
+	a.change(x, "delete user ok!", ignore(err, auth.NotFound))
 }
 
-func ignoreMissing(err error) error {
-	if errors.Is(err, &auth.Error{Reason: auth.NotFound}) {
+// ignore returns nil if err is a refusal for the reason, and err otherwise.
+func ignore(err error, reason auth.Reason) error {
+	if errors.Is(err, &auth.Error{Reason: reason}) {
 		return nil
+	}
+	return err
+}
+
+// reword gives a refusal for the reason the text of Nacos, which provisioning tools search for.
+// It returns other errors unchanged.
+func reword(err error, reason auth.Reason, text string) error {
+	if errors.Is(err, &auth.Error{Reason: reason}) {
+		return &auth.Error{Reason: reason, Text: text}
 	}
 	return err
 }
@@ -213,6 +233,8 @@ func (a nacosAPI) addRole(x *httpd.Exchange) {
 	}
 	if err == nil {
 		err = a.accounts.AddRole(x.Context(), cause(x, "add role"), p[0], p[1])
+		err = reword(err, auth.Exists, "user '"+p[1]+"' already bound to the role '"+p[0]+"'!")
+		err = reword(err, auth.NotFound, "user '"+clip(p[1])+"' not found!")
 	}
 	a.change(x, "add role ok!", err)
 }
@@ -223,7 +245,7 @@ func (a nacosAPI) dropRole(x *httpd.Exchange) {
 	if err == nil {
 		err = a.accounts.DropRole(x.Context(), cause(x, "delete role"), p[0], user)
 	}
-	a.change(x, "delete role of user "+user+" ok!", ignoreMissing(err))
+	a.change(x, "delete role of user "+user+" ok!", ignore(err, auth.NotFound))
 }
 
 func permission(x *httpd.Exchange) (auth.Permission, error) {
@@ -234,12 +256,14 @@ func permission(x *httpd.Exchange) (auth.Permission, error) {
 	return auth.Permission{Role: p[0], Resource: p[1], Action: p[2]}, nil
 }
 
+// addPermission succeeds if the role has the permission already, as in Nacos.
 func (a nacosAPI) addPermission(x *httpd.Exchange) {
 	p, err := permission(x)
 	if err == nil {
 		err = a.accounts.AddPermission(x.Context(), cause(x, "add permission"), p)
+		err = reword(err, auth.NotFound, "role "+clip(p.Role)+" not found!")
 	}
-	a.change(x, "add permission ok!", err)
+	a.change(x, "add permission ok!", ignore(err, auth.Exists))
 }
 
 func (a nacosAPI) dropPermission(x *httpd.Exchange) {
@@ -247,7 +271,7 @@ func (a nacosAPI) dropPermission(x *httpd.Exchange) {
 	if err == nil {
 		err = a.accounts.DropPermission(x.Context(), cause(x, "delete permission"), p)
 	}
-	a.change(x, "delete permission ok!", ignoreMissing(err))
+	a.change(x, "delete permission ok!", ignore(err, auth.NotFound))
 }
 
 // user is a user in the answers of Nacos. Password is always empty: Nacos sends the hash.
@@ -272,17 +296,35 @@ func (a nacosAPI) roles(x *httpd.Exchange) {
 	}))
 }
 
+// hasPermission answers whether a role has a permission for exactly the resource. Nacos 2.5 answers
+// this call in the format of 3.x.
+func (a nacosAPI) hasPermission(x *httpd.Exchange) {
+	asked, err := permission(x)
+	if err != nil {
+		a.fail(x, err)
+		return
+	}
+	modernForm{}.data(x, slices.ContainsFunc(a.accounts.Permissions(), func(p auth.Permission) bool {
+		return p.Role == asked.Role && p.Resource == asked.Resource && (p.Action == asked.Action || p.Action == "rw")
+	}))
+}
+
+// permissions answers a page of permissions, or the question for a single one, which has the same path.
 func (a nacosAPI) permissions(x *httpd.Exchange) {
+	if param(x, "pageNo") == "" && param(x, "resource") != "" {
+		a.hasPermission(x)
+		return
+	}
 	answerPage(a, x, slices.DeleteFunc(a.accounts.Permissions(), func(p auth.Permission) bool { return !matches(x, "role", p.Role) }))
 }
 
 // matches reports whether value equals the parameter param, or contains it if the request has
-// search=blur. Without the parameter everything matches.
+// search=blur; then * stands for any text. Without the parameter everything matches.
 func matches(x *httpd.Exchange, param, value string) bool {
 	p := x.Params()
 	filter := p.Optional(param, "")
 	if p.Optional("search", "") == "blur" {
-		return strings.Contains(value, strings.Trim(filter, "*"))
+		return wildcard.Match("*"+filter+"*", value)
 	}
 	return filter == "" || filter == value
 }

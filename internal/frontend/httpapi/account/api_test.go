@@ -33,7 +33,23 @@ func TestNacosLogin(t *testing.T) {
 		r.ask("", "POST "+path+"?username=alice&password=wrong").want(403, refusal)
 		r.ask("", "POST "+path+"?username=nobody&password="+authtest.Password).want(403, refusal)
 	}
-	r.ask("", "POST /v1/auth/users/admin?password=other").want(200, `"code":409`, "have admin user")
+	refused := r.ask("", "POST /v1/auth/users/admin?password=other").want(200, `"code":409`, `"data":"have admin user`)
+	if reason := refused.header.Get(reasonHeader); !strings.Contains(reason, "ROLLCALL_ADMIN_PASSWORD") {
+		t.Errorf("the reason %q does not say how to choose the password", reason)
+	}
+}
+
+func TestNacosAsksForOnePermission(t *testing.T) {
+	r := newRig(t)
+	r.ask(r.admin, "POST /v1/auth/permissions?role=dev&resource=test:*:*&action=rw").want(200, `"data":"add permission ok!"`)
+	for query, want := range map[string]string{
+		"role=dev&resource=dev:*:*&action=r":  "true",
+		"role=dev&resource=dev:*:*&action=rw": "false",
+		"role=dev&resource=test:*:*&action=w": "true",
+		"role=ops&resource=dev:*:*&action=r":  "false",
+	} {
+		r.ask(r.admin, "GET /v1/auth/permissions?"+query).want(200, `{"code":0,"message":"success","data":`+want+`}`)
+	}
 }
 
 func TestThrottledLoginsAreToldToWait(t *testing.T) {
@@ -71,7 +87,12 @@ func TestNacosAccounts(t *testing.T) {
 		change("POST "+g.role+"?role=ops&username=alice", "add role ok!")
 		change("POST "+g.permission+permission, "add permission ok!")
 		r.session("bob", "a password of bob")
-		r.ask(r.admin, "POST "+g.user+"?username=bob&password=another password").want(400, g.refused, "bob")
+		r.ask(r.admin, "POST "+g.user+"?username=bob&password=another password").want(400, g.refused, "user 'bob' already exist!")
+		r.ask(r.admin, "POST "+g.role+"?role=ops&username=bob").want(400, g.refused, "user 'bob' already bound to the role 'ops'!")
+		change("POST "+g.permission+permission, "add permission ok!") // a second time
+		r.ask(r.admin, "PUT "+g.user+"?username=carol&newPassword=a password").want(400, g.refused, "user carol not exist!")
+		r.ask(r.admin, "POST "+g.role+"?role=ops&username=carol").want(400, g.refused, "user 'carol' not found!")
+		r.ask(r.admin, "POST "+g.permission+"?role=qa&resource=:*:*&action=r").want(400, g.refused, "role qa not found!")
 		r.ask(r.admin, "POST "+g.user+"?username=carol").want(g.missing, g.refused, "password")
 		r.ask(r.admin, "POST "+g.role+"?role=ROLE_ADMIN&username=bob").want(400, g.refused, "not permitted")
 		r.ask(r.admin, "DELETE "+g.user+"?username=nacos").want(400, g.refused)
@@ -80,6 +101,7 @@ func TestNacosAccounts(t *testing.T) {
 		list(g.user, "username=bob", `{"username":"bob","password":""}`)
 		list(g.user, "username=bo", "")
 		list(g.user, "username=*bo*&search=blur", `{"username":"bob","password":""}`)
+		list(g.user, "username=b*b&search=blur", `{"username":"bob","password":""}`)
 		list(g.role, "role=ops&username=alice", `{"role":"ops","username":"alice"}`)
 		list(g.permission, "role=ops", `{"role":"ops","resource":"prod:*:*","action":"rw"}`)
 		r.ask(r.admin, "GET "+g.user+g.list+"?pageNo=2&pageSize=2").want(200, `{"totalCount":3,"pageNumber":2,"pagesAvailable":2,"pageItems":[{"username":"nacos","password":""}]}`)

@@ -30,8 +30,9 @@ type envelope struct {
 	Data    any    `json:"data"`
 }
 
+// done sends the text twice: 1.x has it in message, and 2.x in data.
 func (oldForm) done(x *httpd.Exchange, message string) {
-	opswire.Answer(x, 200, envelope{Code: 200, Message: message})
+	opswire.Answer(x, 200, envelope{Code: 200, Message: message, Data: message})
 }
 
 func (oldForm) data(x *httpd.Exchange, v any) { opswire.Answer(x, 200, v) }
