@@ -42,6 +42,15 @@ func FieldsOf2x() []string {
 	return []string{
 		"groupName", "allIPs", "valid", "reachProtectionThreshold", "checksum", "lastRefTime", "lightBeatEnabled", "contextType",
 		"instanceHeartBeatInterval", "instanceHeartBeatTimeOut", "ipDeleteTimeout", "instanceIdGenerator",
+		"namespace", "protectThreshold", "selector", "ephemeral", "clusterName", "healthChecker", "metadata", // the catalog
+		"port", "cluster", // subscribers
+		"abilities", "grpcReportEnabled", "readyToUpgrade", "supportGrayModel", // members
+		"namespaceDesc",
+		// the state of the server
+		"startup_mode", "server_port", "auth_enabled", "auth_system_type", "auth_admin_request", "login_page_enabled", "console_ui_enabled",
+		"config_retention_days", "datasource_platform", "plugin_datasource_log_enabled", "isManageCapacity", "isCapacityLimitCheck",
+		"isHealthCheck", "maxHealthCheckFailCount", "maxContent", "defaultMaxSize", "defaultMaxAggrSize", "defaultMaxAggrCount",
+		"defaultGroupQuota", "defaultClusterQuota", "notifyConnectTimeout", "notifySocketTimeout",
 	}
 }
 

@@ -89,13 +89,13 @@ func (a *Answers) refusal(x *httpd.Exchange, e *command.Error) {
 	case command.InvalidMetadata: // Nacos finds it in the check of names, outside of the handler
 		x.ErrorPage(500, "ErrCode:400, ErrMsg:"+httpd.ErrorText(e.Msg))
 	default:
-		f := faultOf(e)
+		f := FaultOf(e)
 		a.refuse(x, f.Status, f.Code, f.Data)
 	}
 }
 
-// faultOf returns the answer to an error of the core.
-func faultOf(e *command.Error) Fault {
+// FaultOf returns the answer to an error of the core.
+func FaultOf(e *command.Error) Fault {
 	switch e.Code {
 	case command.InvalidWeight:
 		return Fault{400, WeightError, e.Msg}

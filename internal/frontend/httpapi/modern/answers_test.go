@@ -120,7 +120,7 @@ func TestAnswersToRefusals(t *testing.T) {
 		}},
 	} {
 		for _, refusal := range tt.refusals {
-			got := faultOf(&command.Error{Code: refusal, Msg: "the cause", Value: "the cause"})
+			got := FaultOf(&command.Error{Code: refusal, Msg: "the cause", Value: "the cause"})
 			if got.Status != tt.status || got.Code != tt.code || !strings.Contains(got.Data, "the cause") {
 				t.Errorf("code %d: got %+v, want %d, %d and the cause", refusal, got, tt.status, tt.code)
 			}

@@ -12,7 +12,8 @@ import (
 // raftPortOffset is the difference between the ports for HTTP and Raft in Nacos.
 const raftPortOffset = 1000
 
-type memberJSON struct {
+// MemberJSON is a member as Nacos shows it.
+type MemberJSON struct {
 	IP         string          `json:"ip"`
 	Port       int             `json:"port"`
 	State      string          `json:"state"`
@@ -35,10 +36,10 @@ type memberInfo struct {
 const memberAbilities = `{"remoteAbility":{"supportRemoteConnection":true,"grpcReportEnabled":true},` +
 	`"configAbility":{"supportRemoteMetrics":false},"namingAbility":{"supportJraft":true}}`
 
-// describeMember returns a member in the format of Nacos. version is the release of Nacos that the
+// DescribeMember returns a member in the format of Nacos. version is the release of Nacos that the
 // API answers as: consoles and clients check it before they use a feature.
-func describeMember(m naming.Member, version string) memberJSON {
-	return memberJSON{
+func DescribeMember(m naming.Member, version string) MemberJSON {
+	return MemberJSON{
 		IP: m.Host, Port: m.Port, State: m.State, Address: m.Address(), Failures: m.Failures,
 		Info:      memberInfo{Seen: m.Seen, RaftPort: max(m.Port-raftPortOffset, 0), ReadyToUpgrade: true, SupportsGray: true, Version: version},
 		Abilities: json.RawMessage(memberAbilities), GRPCReport: true,
@@ -48,7 +49,7 @@ func describeMember(m naming.Member, version string) memberJSON {
 // Self answers with this server.
 func (a *API) Self(version string) httpd.Handler {
 	return func(x *httpd.Exchange) {
-		a.Value(x, describeMember(a.Members.Self(), version))
+		a.Value(x, DescribeMember(a.Members.Self(), version))
 	}
 }
 
@@ -75,10 +76,10 @@ var memberStates = []string{"STARTING", "UP", "SUSPICIOUS", "DOWN", "ISOLATION"}
 
 // AnswerMembers answers with the members that match.
 func (a *API) AnswerMembers(x *httpd.Exchange, version string, match func(naming.Member) bool) {
-	list := []memberJSON{}
+	list := []MemberJSON{}
 	for _, m := range a.Members.Members() {
 		if match(m) {
-			list = append(list, describeMember(m, version))
+			list = append(list, DescribeMember(m, version))
 		}
 	}
 	a.Value(x, list)

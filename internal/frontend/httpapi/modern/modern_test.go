@@ -88,7 +88,7 @@ func TestAppendText(t *testing.T) {
 // at port 80.
 func TestMemberPorts(t *testing.T) {
 	for port, want := range map[int]string{8848: `"raftPort":"7848"`, 80: `"raftPort":"0"`} {
-		if got, _ := json.Marshal(describeMember(naming.Member{Host: "10.0.0.1", Port: port}, "2.5.1")); !strings.Contains(string(got), want) {
+		if got, _ := json.Marshal(DescribeMember(naming.Member{Host: "10.0.0.1", Port: port}, "2.5.1")); !strings.Contains(string(got), want) {
 			t.Errorf("port %d: got %s, want %s", port, got, want)
 		}
 	}

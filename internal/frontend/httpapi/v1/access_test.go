@@ -55,3 +55,8 @@ func TestDescriptionsOfNamespacesNeedAPermission(t *testing.T) {
 	s := newTestAPI(t, httpapitest.Stopped{})
 	httpapitest.CheckDescriptions(t, s.core, s.api.Groups(), s.api.Routes(), "/v1/console/namespaces?show=all&namespaceId=")
 }
+
+func TestListOfNamespacesHasPermittedDescriptions(t *testing.T) {
+	s := newTestAPI(t, httpapitest.Stopped{})
+	httpapitest.CheckDescriptions(t, s.core, s.api.Groups(), s.api.Routes(), "/v1/console/namespaces?namespaceId=")
+}

@@ -31,6 +31,8 @@ type Deps struct {
 	// Ready returns nil if the server may receive traffic, otherwise the reason why
 	// not.
 	Ready func() error
+	// Auth says whether clients must log in.
+	Auth bool
 	// Levels changes log levels. If it is nil, requests to change a level succeed
 	// without effect.
 	Levels LogLevels
@@ -88,6 +90,7 @@ type API struct {
 	members Members
 	clients naming.Connected
 	ready   func() error
+	auth    bool
 	levels  LogLevels
 	log     *slog.Logger
 }
@@ -95,8 +98,8 @@ type API struct {
 // New returns an API over p.
 func New(p Deps) *API {
 	a := &API{
-		generation: p.Core.Generation,
-		core:       p.Core, configCount: p.ConfigCount, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, load: p.Load,
+		generation: p.Core.Generation, auth: p.Auth,
+		core: p.Core, configCount: p.ConfigCount, encoder: p.Encoder, admit: p.Admit, pushes: p.Pushes, probes: p.Probes, load: p.Load,
 		members: p.Members, clients: p.Connections, ready: p.Ready, levels: p.Levels, log: p.Log.With("component", "http-v1"),
 	}
 	a.older = new(*a)

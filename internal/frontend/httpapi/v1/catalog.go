@@ -24,7 +24,7 @@ func (a *API) catalogRoutes() []httpd.Route {
 func (a *API) catalogService(x *httpd.Exchange) {
 	view, err := a.boundView(x.Params())
 	if err != nil {
-		a.fail(x, err)
+		a.failCatalog(x, err)
 		return
 	}
 	type service struct {
@@ -42,11 +42,15 @@ func (a *API) catalogService(x *httpd.Exchange) {
 	}{
 		service{plainName(view.Key), javajson.Float(info.ProtectThreshold), view.Key.Group, values.ShowSelector(info.Selector), info.Metadata},
 		javajson.List(view.Clusters, func(c *registry.Cluster) catalogCluster {
-			return catalogCluster{
-				Service: view.Grouped, Name: c.Name, Checker: values.ShowChecker(c.Checker), UnusedPort: catalogPort, UnusedCheckPort: catalogPort,
+			shown := catalogCluster{
+				Service: view.Grouped, Name: c.Name, Checker: values.ShowChecker(c.Checker), UnusedPort: catalogPort, ModernCheckPort: catalogPort,
 				UseInstancePort: c.UseInstancePort, Metadata: c.Metadata, SiteGroup: c.SiteGroup,
 				CheckPort: c.CheckPort, Empty: !used[c.Name], DefaultPort: c.DefaultPort,
 			}
+			if a.isModern() {
+				shown.ModernCheckPort = c.CheckPort
+			}
+			return shown
 		}),
 	})
 }
@@ -61,7 +65,7 @@ func usedClusters(view *registry.View) map[string]bool {
 }
 
 // catalogPort is the value of defaultPort and defaultCheckPort in every cluster: 1.4.8
-// has these fields but never sets them. Source: Nacos api.naming.pojo.Cluster.
+// has these fields but never sets them, and 2.5.1 sets only the second. Source: Nacos api.naming.pojo.Cluster.
 const catalogPort = 80
 
 type catalogCluster struct {
@@ -69,7 +73,7 @@ type catalogCluster struct {
 	Name            string            `json:"name"`
 	Checker         values.Checker    `json:"healthChecker"`
 	UnusedPort      int               `json:"defaultPort"`
-	UnusedCheckPort int               `json:"defaultCheckPort"`
+	ModernCheckPort int32             `json:"defaultCheckPort"`
 	UseInstancePort bool              `json:"useIPPort4Check"`
 	Metadata        registry.Metadata `json:"metadata"`
 	SiteGroup       string            `json:"sitegroup"`

@@ -16,22 +16,22 @@ func (a *API) catalogInstances(x *httpd.Exchange) {
 	p := x.Params()
 	key, err := boundService(p)
 	if err != nil {
-		a.fail(x, err)
+		a.failGet(x, err)
 		return
 	}
 	cluster, err := p.Bound("clusterName")
 	if err != nil {
-		a.fail(x, err)
+		a.failGet(x, err)
 		return
 	}
 	number, size, err := boundPage(p)
 	if err != nil {
-		a.fail(x, err)
+		a.failGet(x, err)
 		return
 	}
 	page, err := newPage(number, size)
 	if err != nil {
-		a.fail(x, err)
+		a.failGet(x, err)
 		return
 	}
 	view, err := a.existing(key)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/paging"
@@ -228,7 +229,7 @@ func appendCount(b []byte, view *registry.View) []byte {
 	return append(b, `"}`...)
 }
 
-// appendDetails appends services with their instances.
+// appendDetails appends services with their instances. As in 2.5.1, selectors and health checks are null.
 func appendDetails(b []byte, views []*registry.View) []byte {
 	b = append(b, '[')
 	for n, view := range views {
@@ -245,12 +246,20 @@ func appendDetails(b []byte, views []*registry.View) []byte {
 				b = append(b, ',')
 			}
 			b = registry.AppendJSONString(b, c.Name)
-			b = append(b, `:{"hosts":[`...)
+			b = append(b, `:{"healthChecker":null,"metadata":`...)
+			b = c.Metadata.AppendJSON(b)
+			b = modern.AppendText(b, "clusterName", c.Name)
+			b = append(b, `,"hosts":[`...)
 			b = appendDetailedHosts(b, view, c.Name)
 			b = append(b, "]}"...)
 		}
 		b = append(b, `},"metadata":`...)
 		b = view.Info.Metadata.AppendJSON(b)
+		b = modern.AppendText(b, "namespace", view.Key.Namespace)
+		b = append(b, `,"selector":null,"protectThreshold":`...)
+		b = javajson.AppendFloat(b, view.Info.ProtectThreshold)
+		b = append(b, `,"ephemeral":`...)
+		b = strconv.AppendBool(b, modern.Ephemeral(view))
 		b = append(b, '}')
 	}
 	return append(b, ']')

@@ -19,11 +19,11 @@ func (a *API) setCluster(x *httpd.Exchange) {
 	p := x.Params()
 	name, key, err := clusterName(p)
 	if err != nil {
-		a.fail(x, err)
+		a.failService(x, err)
 		return
 	}
 	if a.core.Service(key) == nil {
-		a.fail(x, naming.NoServiceForCluster(key))
+		a.failService(x, naming.NoServiceForCluster(key))
 		return
 	}
 	next, err := clusterSettings(p)
@@ -34,7 +34,7 @@ func (a *API) setCluster(x *httpd.Exchange) {
 		})
 	}
 	if err != nil {
-		a.fail(x, err)
+		a.failService(x, err)
 		return
 	}
 	x.OK()

@@ -1,7 +1,7 @@
 package v1
 
 import (
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -18,17 +18,13 @@ func (a *API) consoleRoutes() []httpd.Route {
 	}
 }
 
-// serverState answers GET /console/server/state. The function mode null means that the
-// server offers all functions; consoles require that.
+// serverState answers GET /console/server/state with the fields of 1.x and 2.x.
 func (a *API) serverState(x *httpd.Exchange) {
 	a.markState(x)
-	mode := "standalone"
-	if len(a.members.Members()) > 1 {
-		mode = "cluster"
-	}
-	b := append(x.Scratch[:0], `{"version":"`+a.version()+`","standalone_mode":`...)
-	b = registry.AppendJSONString(b, mode)
-	x.Scratch = append(b, `,"function_mode":null}`...)
+	state := modern.State{Version: a.version(), Members: a.members, Auth: a.auth, Console: true}
+	b := state.AppendOpen(x.Scratch[:0])
+	b = modern.AppendText(b, "standalone_mode", state.Mode())
+	x.Scratch = append(b, '}')
 	x.JSON(200, x.Scratch)
 }
 

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -29,7 +30,7 @@ func (a *API) coreRoutes() []httpd.Route {
 }
 
 func (a *API) self(x *httpd.Exchange) {
-	values.AnswerRest(x, newMember(a.members.Self()))
+	values.AnswerRest(x, modern.DescribeMember(a.members.Self(), a.version()))
 }
 
 // nodes answers GET /core/cluster/nodes with the members whose address begins with the
@@ -42,7 +43,7 @@ func (a *API) nodes(x *httpd.Exchange) {
 			list = append(list, m)
 		}
 	}
-	values.AnswerRest(x, newMembers(list))
+	values.AnswerRest(x, a.describeMembers(list))
 }
 
 func (a *API) simpleNodes(x *httpd.Exchange) {

@@ -35,6 +35,10 @@ func (a *API) failAs(x *httpd.Exchange, status int, err error, codes ...command.
 // failGet works like fail for calls that read instances. They answer 404 if the service, the
 // cluster or the instance does not exist.
 func (a *API) failGet(x *httpd.Exchange, err error) {
+	if a.isModern() {
+		a.failCatalog(x, err)
+		return
+	}
 	a.failAs(x, 404, err, command.ServiceNotFound, command.ClusterNotFound, command.InstanceNotFound)
 }
 

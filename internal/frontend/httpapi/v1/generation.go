@@ -46,7 +46,6 @@ func (a *API) withRules(r naming.Registration) naming.Registration {
 	if !a.isModern() {
 		return r
 	}
-	r.Instance.Weight = registry.ClampWeight(r.Instance.Weight) // unlike v2, v1 raises small weights
 	return r.Modern()
 }
 

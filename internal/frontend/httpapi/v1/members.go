@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -24,37 +25,12 @@ type Members interface {
 // version of Rollcall.
 const Version = "1.4.8"
 
-// raftPortOffset is the difference between the ports for HTTP and Raft in Nacos 1.x.
-const raftPortOffset = 1000
-
-// member is a server as 1.x shows it.
-type member struct {
-	IP    string `json:"ip"`
-	Port  int    `json:"port"`
-	State string `json:"state"`
-	Info  struct {
-		Seen     int64  `json:"lastRefreshTime"`
-		RaftPort int    `json:"raftPort,string"`
-		Version  string `json:"version"`
-	} `json:"extendInfo"`
-	Address  string `json:"address"`
-	Failures int    `json:"failAccessCnt"`
-}
-
-func newMember(m naming.Member) member {
-	out := member{IP: m.Host, Port: m.Port, State: m.State, Address: m.Address(), Failures: m.Failures}
-	out.Info.Seen = m.Seen
-	out.Info.RaftPort = max(m.Port-raftPortOffset, 0)
-	out.Info.Version = Version
-	return out
-}
-
-func newMembers(list []naming.Member) []member {
-	out := make([]member, len(list))
+func (a *API) describeMembers(list []naming.Member) []modern.MemberJSON {
+	described := make([]modern.MemberJSON, len(list))
 	for i, m := range list {
-		out[i] = newMember(m)
+		described[i] = modern.DescribeMember(m, a.version())
 	}
-	return out
+	return described
 }
 
 // isMember reports whether there is a member at an address.
@@ -81,9 +57,9 @@ func (a *API) responsibleServer(x *httpd.Exchange) {
 
 // distroStatus answers GET /operator/distro/status.
 func (a *API) distroStatus(x *httpd.Exchange) {
-	answer := map[string][]member{}
+	answer := map[string][]modern.MemberJSON{}
 	if x.Params().BoundOptional("action", "view") == "view" {
-		answer["status"] = newMembers(a.members.Members())
+		answer["status"] = a.describeMembers(a.members.Members())
 	}
 	values.Answer(x, 200, answer)
 }
@@ -100,7 +76,7 @@ func (a *API) servers(x *httpd.Exchange) {
 	if healthy {
 		list = slices.DeleteFunc(list, func(m naming.Member) bool { return m.State != naming.MemberUp })
 	}
-	values.Answer(x, 200, map[string][]member{"servers": newMembers(list)})
+	values.Answer(x, 200, map[string][]modern.MemberJSON{"servers": a.describeMembers(list)})
 }
 
 // clusterState answers GET /operator/cluster/state about the Raft protocol of releases

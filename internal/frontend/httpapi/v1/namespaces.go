@@ -39,15 +39,14 @@ func (a *API) namespaceViews(x *httpd.Exchange) {
 // namespaceList answers with all namespaces, the default one first. Its ID is empty
 // here.
 func (a *API) namespaceList(x *httpd.Exchange) {
-	list := []namespaceSummary{a.summarize("", registry.DefaultNamespace, globalType)}
+	list := []namespaceJSON{a.describePublic()}
 	for _, n := range a.core.Namespaces() {
-		list = append(list, a.summarize(n.ID, n.Name, customType))
+		list = append(list, a.describeNamespace(x, n))
 	}
 	values.AnswerRest(x, list)
 }
 
-// namespaceView answers with one namespace, and with its description if the caller has a
-// permission in it.
+// namespaceView answers with one namespace.
 func (a *API) namespaceView(x *httpd.Exchange) {
 	id, err := x.Params().Bound("namespaceId")
 	if err != nil {
@@ -55,7 +54,12 @@ func (a *API) namespaceView(x *httpd.Exchange) {
 		return
 	}
 	if strings.TrimSpace(id) == "" {
-		values.Answer(x, 200, namespaceDetail{a.summarize("", "Public", globalType), new("Public Namespace")})
+		public := a.describePublic()
+		if !a.isModern() { // recorded: console-ns-bad
+			public.Name = "Public"
+			public.Description = new("Public Namespace")
+		}
+		values.Answer(x, 200, public)
 		return
 	}
 	n, ok := a.core.NamespaceByID(id)
@@ -64,11 +68,7 @@ func (a *API) namespaceView(x *httpd.Exchange) {
 			command.Refuse(command.NamespaceNotFound, "namespaceId", id, "namespace %s does not exist", id), command.NamespaceNotFound)
 		return
 	}
-	detail := namespaceDetail{namespaceSummary: a.summarize(n.ID, n.Name, customType)}
-	if x.Caller().Rights().InNamespace(n.ID) {
-		detail.Description = n.Description
-	}
-	values.Answer(x, 200, detail)
+	values.Answer(x, 200, a.describeNamespace(x, n))
 }
 
 // namespaceExists answers whether a namespace with this ID was created.
@@ -173,22 +173,28 @@ func withLabelParam(err error, nameParam string) error {
 	return err
 }
 
-// namespaceSummary is a namespace in a list.
-type namespaceSummary struct {
-	ID      string `json:"namespace"`
-	Name    string `json:"namespaceShowName"`
-	Quota   int    `json:"quota"`
-	Configs int    `json:"configCount"`
-	Type    int    `json:"type"`
-}
-
-type namespaceDetail struct {
-	namespaceSummary
+type namespaceJSON struct {
+	ID          string  `json:"namespace"`
+	Name        string  `json:"namespaceShowName"`
+	Quota       int     `json:"quota"`
+	Configs     int     `json:"configCount"`
+	Type        int     `json:"type"`
 	Description *string `json:"namespaceDesc"`
 }
 
-func (a *API) summarize(id, name string, kind int) namespaceSummary {
-	return namespaceSummary{id, name, namespaceQuota, a.configCount.Of(id), kind}
+func (a *API) describePublic() namespaceJSON {
+	return namespaceJSON{
+		Name: registry.DefaultNamespace, Description: new("Default Namespace"), Quota: namespaceQuota, Configs: a.configCount.Of(""), Type: globalType,
+	}
+}
+
+// describeNamespace includes the description only if the caller has a permission in the namespace.
+func (a *API) describeNamespace(x *httpd.Exchange, n registry.Namespace) namespaceJSON {
+	described := namespaceJSON{ID: n.ID, Name: n.Name, Quota: namespaceQuota, Configs: a.configCount.Of(n.ID), Type: customType}
+	if x.Caller().Rights().InNamespace(n.ID) {
+		described.Description = n.Description
+	}
+	return described
 }
 
 func answerBool(x *httpd.Exchange, b bool) {

@@ -80,11 +80,17 @@ func TestMembers(t *testing.T) {
 	s := newTestServer(t)
 	s.api.members = twoMembers()
 	const (
+		abilities = `,"abilities":{"remoteAbility":{"supportRemoteConnection":true,"grpcReportEnabled":true},` +
+			`"configAbility":{"supportRemoteMetrics":false},"namingAbility":{"supportJraft":true}},"grpcReportEnabled":true}`
 		one = `{"ip":"10.0.0.1","port":8848,"state":"UP","extendInfo":{"lastRefreshTime":1700000000000,` +
-			`"raftPort":"7848","version":"1.4.8"},"address":"10.0.0.1:8848","failAccessCnt":0}`
+			`"raftPort":"7848","readyToUpgrade":true,"supportGrayModel":true,"version":"1.4.8"},"address":"10.0.0.1:8848","failAccessCnt":0` + abilities
 		two = `{"ip":"10.0.0.2","port":8848,"state":"SUSPICIOUS","extendInfo":{"lastRefreshTime":1700000000001,` +
-			`"raftPort":"7848","version":"1.4.8"},"address":"10.0.0.2:8848","failAccessCnt":3}`
+			`"raftPort":"7848","readyToUpgrade":true,"supportGrayModel":true,"version":"1.4.8"},"address":"10.0.0.2:8848","failAccessCnt":3` + abilities
 	)
+	state := s.send(t, "GET", "/nacos/v1/console/server/state", "").body
+	if !strings.Contains(state, `"standalone_mode":"cluster"`) || !strings.Contains(state, `"startup_mode":"cluster"`) {
+		t.Errorf("got the state %s, want that of a cluster", state)
+	}
 	for target, body := range map[string]string{
 		"/operator/servers":                              `{"servers":[` + one + `,` + two + `]}`,
 		"/operator/servers?healthy=true":                 `{"servers":[` + one + `]}`,
@@ -92,7 +98,6 @@ func TestMembers(t *testing.T) {
 		"/nacos/v1/core/cluster/self":                    `{"code":200,"message":null,"data":` + one + `}`,
 		"/nacos/v1/core/cluster/nodes?keyword=10.0.0.2:": `{"code":200,"message":null,"data":[` + two + `]}`,
 		"/nacos/v1/core/cluster/simple/nodes":            `{"code":200,"message":null,"data":["10.0.0.1:8848","10.0.0.2:8848"]}`,
-		"/nacos/v1/console/server/state":                 `{"version":"1.4.8","standalone_mode":"cluster","function_mode":null}`,
 	} {
 		if got := s.send(t, "GET", target, ""); got.status != 200 || got.body != body {
 			t.Errorf("%s: got %d %s, want %s", target, got.status, got.body, body)

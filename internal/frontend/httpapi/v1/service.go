@@ -55,15 +55,15 @@ func (a *API) createService(x *httpd.Exchange) {
 	p := x.Params()
 	key, err := newService(p)
 	if err != nil {
-		a.fail(x, err)
+		a.failService(x, err)
 		return
 	}
 	info, err := a.settingsToCreate(p, key)
 	if err == nil {
-		err = a.core.CreateService(x.Context(), cause(x, "create service"), key, info, nil)
+		err = a.core.CreateService(x.Context(), cause(x, "create service"), key, info, a.checkService)
 	}
 	if err != nil {
-		a.failAs(x, 500, err, command.InvalidSelector)
+		a.failService(x, err)
 		return
 	}
 	x.OK()
@@ -76,7 +76,7 @@ func (a *API) settingsToCreate(p *httpd.Params, key registry.ServiceKey) (info r
 		return info, err
 	}
 	if a.core.Service(key) != nil {
-		return info, cmp.Or(registry.CheckServiceV1(key), registry.ServiceExists(key.Grouped()))
+		return info, cmp.Or(a.checkService(key), registry.ServiceExists(key.Grouped()))
 	}
 	err = serviceSettings(p, &info)
 	return info, err
@@ -102,7 +102,7 @@ func (a *API) updateService(x *httpd.Exchange) {
 	p := x.Params()
 	key, err := namedService(p)
 	if err != nil {
-		a.fail(x, err)
+		a.failService(x, err)
 		return
 	}
 	next, err := a.settingsToUpdate(p, key)
@@ -112,7 +112,7 @@ func (a *API) updateService(x *httpd.Exchange) {
 		})
 	}
 	if err != nil {
-		a.failAs(x, 500, err, command.InvalidSelector)
+		a.failService(x, err)
 		return
 	}
 	x.OK()
@@ -154,18 +154,23 @@ func (a *API) deleteService(x *httpd.Exchange) {
 	if err == nil {
 		err = a.core.DeleteService(x.Context(), cause(x, "delete service"), key)
 	}
-	if err != nil {
+	switch {
+	case err == nil:
+		x.OK()
+	case !command.HasCode(err, command.ServiceNotFound):
+		a.failService(x, err)
+	case a.isModern():
+		a.failService(x, naming.NoServiceToUpdate(key))
+	default:
 		a.failAs(x, 400, err, command.ServiceNotFound)
-		return
 	}
-	x.OK()
 }
 
 // service answers GET /service.
 func (a *API) service(x *httpd.Exchange) {
 	view, err := a.boundView(x.Params())
 	if err != nil {
-		a.fail(x, err)
+		a.failService(x, err)
 		return
 	}
 	type cluster struct {

@@ -2,7 +2,7 @@ package v1
 
 import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
-
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -51,8 +51,11 @@ type subscriberJSON struct {
 	IP        string `json:"ip"`
 	Namespace string `json:"namespaceId"`
 	Service   string `json:"serviceName"`
+	Port      int32  `json:"port"`
+	Clusters  string `json:"cluster"`
 }
 
 func describeSubscriber(s *registry.Subscriber) subscriberJSON {
-	return subscriberJSON{values.SubscriberAddress(s), s.Agent, s.App, s.Addr.Addr().String(), s.Service.Namespace, s.Service.Grouped()}
+	_, port := modern.SubscriberAddress(s)
+	return subscriberJSON{values.SubscriberAddress(s), s.Agent, s.App, s.Addr.Addr().String(), s.Service.Namespace, s.Service.Grouped(), port, s.Clusters}
 }

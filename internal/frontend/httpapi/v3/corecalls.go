@@ -2,7 +2,6 @@ package v3
 
 import (
 	"encoding/json"
-	"strconv"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/javajson"
@@ -167,40 +166,7 @@ func (a *API) bareState(x *httpd.Exchange) {
 	x.JSON(200, x.Scratch)
 }
 
-// appendState appends what consoles and clients of 3.x ask about a server. The values
-// about configurations are the defaults of Nacos, because consoles always read them.
 func (a *API) appendState(b []byte) []byte {
-	mode := "standalone"
-	if len(a.Members.Members()) > 1 {
-		mode = "cluster"
-	}
-	b = append(b, `{"function_mode":null`...)
-	for _, s := range []struct{ name, value string }{
-		{"version", Version},
-		{"startup_mode", mode},
-		{"server_port", strconv.Itoa(a.Members.Self().Port)},
-		{"auth_enabled", strconv.FormatBool(a.Auth)},
-		{"auth_system_type", "nacos"},
-		{"auth_admin_request", "false"},
-		{"login_page_enabled", "false"},
-		{"console_ui_enabled", "false"},
-		{"config_retention_days", "30"},
-		{"datasource_platform", ""},
-		{"plugin_datasource_log_enabled", "false"},
-		{"isManageCapacity", "true"},
-		{"isCapacityLimitCheck", "false"},
-		{"isHealthCheck", "true"},
-		{"maxHealthCheckFailCount", "12"},
-		{"maxContent", "10485760"},
-		{"defaultMaxSize", "102400"},
-		{"defaultMaxAggrSize", "1024"},
-		{"defaultMaxAggrCount", "10000"},
-		{"defaultGroupQuota", "200"},
-		{"defaultClusterQuota", "100000"},
-		{"notifyConnectTimeout", "100"},
-		{"notifySocketTimeout", "200"},
-	} {
-		b = modern.AppendText(b, s.name, s.value)
-	}
-	return append(b, '}')
+	state := modern.State{Version: Version, Members: a.Members, Auth: a.Auth}
+	return append(state.AppendOpen(b), '}')
 }
