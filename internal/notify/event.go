@@ -34,6 +34,8 @@ type event struct {
 	done func(*progress)
 	// remark follows the summary in a chat.
 	remark problem.Text
+	// isRepeat is true for a follow-up that is no more severe than the last message.
+	isRepeat bool
 }
 
 // afterDone adds a step to e.done.
@@ -159,13 +161,12 @@ func (c composer) opened(p *problem.Problem, r record) event {
 	current.Since = r.Since
 	e := c.aboutProblem(typeOpened, id, &current, r.Since)
 	e.about = p
-	if p.Recovering {
-		e.remark = problem.Textf("For now, it is well again.", "目前已暂时恢复正常。")
-	}
 	e.Data.Cause = c.language.of(p.Cause)
-	e.Data.Advice = c.language.of(p.Advice)
 	e.Data.Callers = p.Callers.Wire()
-	if len(p.Command) <= maxText { // a part of it would be another command
+	if !p.Recovering {
+		e.Data.Advice = c.language.of(p.Advice)
+	}
+	if !p.Recovering && len(p.Command) <= maxText { // a part of it would be another command
 		e.Data.Command = p.Command
 	}
 	current.Sent = true

@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	// followUpPause is the shortest time between two follow-ups about one application.
-	followUpPause = 10 * time.Minute
 	// relapseAfter is the time of health after which a new loss is news.
 	relapseAfter = time.Minute
-	// namespacePause is the shortest time between two messages about the problems of one namespace.
-	namespacePause = 15 * time.Second
+	// urgentPause is the shortest time between two messages about the new critical problems of one namespace, and
+	// digestPause between two messages about its other problems and their ends.
+	urgentPause = 15 * time.Second
+	digestPause = 5 * time.Minute
 )
 
 // condition is what a message says about an incident.
@@ -127,6 +127,7 @@ func (c *course) remark(s *standing) problem.Text {
 	switch {
 	case c.hasRelapsed:
 		return problem.Textf("It had been well for a while, and has failed again.", "此前曾恢复正常，现在再次发生故障。")
+	case s.heard.severity == problem.Note:
 	case s.heard.down && !s.found.down:
 		return problem.Textf("It is no longer down.", "已不再是完全不可用。")
 	case s.heard.severity == problem.Critical && s.found.severity != problem.Critical:
@@ -140,20 +141,32 @@ func (c *course) remark(s *standing) problem.Text {
 // send a message early.
 type pacer struct {
 	courses map[string]*course // of the incidents that the chat has heard of, by their keys
-	// nextFollowUp has the time until which an incident's follow-ups wait, by its key. nextMessage has the
-	// same for the messages of a namespace.
-	nextFollowUp, nextMessage map[string]time.Time
+	// nextMessage has the time until which the messages of each queue wait.
+	nextMessage map[queue]time.Time
+}
+
+// queue identifies the items that share messages.
+type queue struct {
+	namespace string
+	pause     time.Duration
+}
+
+// queueOf returns the queue of an item about a problem.
+func queueOf(it item) queue {
+	e := &it.events[0]
+	if e.Type == typeOpened && e.about.Severity == problem.Critical && !e.isRepeat {
+		return queue{e.about.Namespace(), urgentPause}
+	}
+	return queue{e.about.Namespace(), digestPause}
 }
 
 func newPacer() *pacer {
-	return &pacer{courses: map[string]*course{}, nextFollowUp: map[string]time.Time{}, nextMessage: map[string]time.Time{}}
+	return &pacer{courses: map[string]*course{}, nextMessage: map[queue]time.Time{}}
 }
 
 // news replaces the events about the entries of known incidents with the follow-ups that are due.
 func (pc *pacer) news(plan *planner, events []event) []event {
-	hasPassed := func(_ string, until time.Time) bool { return !plan.now.Before(until) }
-	maps.DeleteFunc(pc.nextFollowUp, hasPassed)
-	maps.DeleteFunc(pc.nextMessage, hasPassed)
+	maps.DeleteFunc(pc.nextMessage, func(_ queue, until time.Time) bool { return !plan.now.Before(until) })
 	standings := plan.standings()
 	maps.DeleteFunc(standings, func(_ string, s *standing) bool { return s.heard.severity == "" })
 	maps.DeleteFunc(pc.courses, func(key string, _ *course) bool { return standings[key] == nil })
@@ -165,6 +178,11 @@ func (pc *pacer) news(plan *planner, events []event) []event {
 	events = slices.DeleteFunc(plan.withoutEarlyEnds(events), func(e event) bool {
 		return e.Type == typeOpened && standings[e.Data.Incident] != nil
 	})
+	for i := range events {
+		if e := &events[i]; e.Type == typeOpened && e.about.Recovering {
+			plan.recordAsWell(e)
+		}
+	}
 	for _, key := range slices.Sorted(maps.Keys(standings)) {
 		s := standings[key]
 		if pc.courses[key] == nil {
@@ -183,24 +201,27 @@ func (pc *pacer) news(plan *planner, events []event) []event {
 	return events
 }
 
-// followUp returns the events of a follow-up, unless that has to wait. A severity above that of the last message
-// never waits. Rises cannot flood a chat, because the falls between them are limited.
+// recordAsWell makes the opening of a recovering problem count as a note. The chat hears that the application runs
+// again, so its next failure is a rise in severity.
+func (p *planner) recordAsWell(e *event) {
+	id := e.Data.Problem
+	e.afterDone(func() {
+		r := p.progress.Problems[id]
+		r.Severity = problem.Note
+		p.progress.Problems[id] = r
+	})
+}
+
+// followUp returns the events of a follow-up. Escalations cannot flood a chat, because the downgrades between them
+// wait for a digest.
 func (pc *pacer) followUp(plan *planner, key string, s *standing) []event {
 	c := pc.courses[key]
-	isRise := s.found.severity.Rank() < s.heard.severity.Rank()
-	if _, waits := pc.nextFollowUp[key]; waits && !isRise {
-		return nil
-	}
 	events := plan.restate(s)
 	for i := range events {
 		events[i].remark = c.remark(s)
+		events[i].isRepeat = s.found.severity.Rank() >= s.heard.severity.Rank()
 	}
-	events[0].afterDone(func() {
-		*c = course{checked: c.checked}
-		if !isRise {
-			pc.nextFollowUp[key] = time.Now().Add(followUpPause)
-		}
-	})
+	events[0].afterDone(func() { *c = course{checked: c.checked} })
 	return events
 }
 
@@ -225,21 +246,18 @@ func (p *planner) restate(s *standing) (events []event) {
 	return events
 }
 
-// withoutWaiting leaves out the problems of the namespaces that have just had a message, so that these share the
+// withoutWaiting leaves out the problems of the queues that have just had a message, so that these share the
 // next one. A message that has been tried does not wait.
-func (pc *pacer) withoutWaiting(items []item, box *outbox) []item {
-	items = slices.DeleteFunc(items, func(it item) bool {
-		about := it.events[0].about
-		if about == nil {
-			return false
-		}
-		_, waits := pc.nextMessage[about.Namespace()]
-		return waits && !box.hasTried(it.key)
-	})
+func (pc *pacer) withoutWaiting(items []item, box *outbox) (due []item) {
 	for _, it := range items {
-		if about := it.events[0].about; about != nil {
-			it.events[0].afterDone(func() { pc.nextMessage[about.Namespace()] = time.Now().Add(namespacePause) })
+		if it.events[0].about != nil {
+			q := queueOf(it)
+			if _, waits := pc.nextMessage[q]; waits && !box.hasTried(it.key) {
+				continue
+			}
+			it.events[0].afterDone(func() { pc.nextMessage[q] = time.Now().Add(q.pause) })
 		}
+		due = append(due, it)
 	}
-	return items
+	return due
 }

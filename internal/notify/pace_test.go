@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -42,12 +43,13 @@ func TestChatHearsWhenDegradedBecomesDownAndBack(t *testing.T) {
 		r.degrade()
 		r.wantText(time.Minute, "Warning: Application shop is degraded.")
 		r.become(opsv1.KindServiceDown, problem.Warning)
-		r.wantText(20*time.Second, "Warning: Application shop is down.")
+		r.wantSilence(3 * time.Minute)
+		r.wantText(70*time.Second, "Warning: Application shop is down.")
 		r.crash()
 		r.wantText(20*time.Second, "Critical: Application shop is down.") // a rise does not wait
 
 		r.degrade()
-		r.wantSilence(9 * time.Minute)
+		r.wantSilence(4 * time.Minute)
 		r.wantText(time.Minute, "Warning: Application shop is degraded. It is no longer down.")
 		r.crash()
 		r.wantText(11*time.Second, "Critical: Application shop is down.") // nor does a second one
@@ -58,7 +60,7 @@ func TestChatHearsWhenDegradedBecomesDownAndBack(t *testing.T) {
 	})
 }
 
-func TestFlappingSeveritySendsTwoMessagesInTenMinutes(t *testing.T) {
+func TestFlappingSeveritySendsTwoMessagesInFiveMinutes(t *testing.T) {
 	simulate(t, func(r *rig) {
 		r.start(target("slack"))
 		r.crash()
@@ -73,8 +75,8 @@ func TestFlappingSeveritySendsTwoMessagesInTenMinutes(t *testing.T) {
 				t.Fatalf("the application is down, and the last message is %q", last)
 			}
 		}
-		if len(texts) != 6 {
-			t.Errorf("got %q, want 6 messages", texts)
+		if len(texts) != 12 {
+			t.Errorf("got %q, want 12 messages", texts)
 		}
 	})
 }
@@ -128,8 +130,8 @@ func TestLossAfterAMinuteOfHealthIsSent(t *testing.T) {
 			r.crash()
 			texts = append(texts, r.texts(30*time.Second)...)
 		}
-		if len(texts) != 3 || !strings.Contains(texts[0], "Critical: Application shop is down. It had been well for a while, and has failed again.") {
-			t.Errorf("got %q, want a new loss every 10 minutes", texts)
+		if len(texts) != 5 || !strings.Contains(texts[0], "Critical: Application shop is down. It had been well for a while, and has failed again.") {
+			t.Errorf("got %q, want a new loss with each digest", texts)
 		}
 	})
 }
@@ -213,9 +215,44 @@ func TestProblemsOfANamespaceShareTheSecondMessage(t *testing.T) {
 		r.publish("a.yaml", "a: 1")
 		r.wantText(3*time.Second, "1 configuration change")
 		open("prod", "third")
-		r.change(func(p *problem.Problem) { p.Recovering = p.Service.Name == "third" })
 		r.wantSilence(7 * time.Second)
-		r.wantText(2*time.Second, "2 problems\n\n2 of 2 applications lost instances in the cluster zone-a.", "Service third is down. For now, it is well again.")
+		r.wantText(2*time.Second, "2 problems\n\n2 of 2 applications lost instances in the cluster zone-a.", "Service third is down.")
+	})
+}
+
+// Twenty services restart 10 s apart, and each is a warning for 20 s.
+func TestReleaseSharesFewMessages(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.start(target("slack"))
+		var texts []string
+		for i := range 22 {
+			if i < 20 {
+				r.openProblem("prod", fmt.Sprint("app-", i))
+			}
+			r.change(func(p *problem.Problem) { p.Severity, p.Bad = problem.Warning, time.Minute })
+			r.end(problem.End{Reason: problem.Recovered}, func(p *problem.Problem) bool { return p.Service.Name == fmt.Sprint("app-", i-2) })
+			texts = append(texts, r.texts(10*time.Second)...)
+		}
+		if len(texts) != 1 {
+			t.Fatalf("got %q, want only the first warning", texts)
+		}
+		r.openProblem("prod", "pay")
+		r.wantText(11*time.Second, "1 problem\n", "Critical")
+		r.wantText(time.Hour, "20 problems ended")
+	})
+}
+
+func TestFailureIsSentAfterAMessageThatAllRunsAgain(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.crash()
+		r.comeBack()
+		r.change(func(p *problem.Problem) { p.Advice = problem.Untranslated("Start it.") })
+		r.start(target("slack"))
+		if text := r.wantText(20 * time.Second); strings.Contains(text, "Start it.") {
+			t.Errorf("got advice for an application that runs: %s", text)
+		}
+		r.crash()
+		r.wantText(11*time.Second, "Critical: Application shop is down.", "Start it.")
 	})
 }
 

@@ -89,10 +89,44 @@ func (m *Monitor) appendIncident(list []problem.Problem, in *judge.Incident, ent
 			p.AppSummary = summaryOfDropped(in)
 		}
 		p.Advice = adviceOf(e)
+		if e.Recovering {
+			p.Summary = summaryOfRecovering(asService(name), e, p.DownTime)
+			p.Advice = problem.Text{}
+		}
+		if e.Recovering && p.AppSummary.EN != "" {
+			p.AppSummary = summaryOfRecovering(asApplication(in.App), e, p.DownTime)
+		}
 		link.addTo(&p)
 		list = append(list, p)
 	}
 	return list
+}
+
+// summaryOfRecovering says in the past tense what was wrong with a service or its application.
+func summaryOfRecovering(subject problem.Text, e *judge.Entry, downTime time.Duration) problem.Text {
+	past := problem.Textf("%s was down%s for %v", "%s %s曾中断 %v", subject, clusterOf(e), max(downTime.Round(time.Second), time.Second))
+	present := problem.Textf("runs again", "现已恢复运行")
+	switch e.State {
+	case judge.Degraded:
+		past = problem.Textf("%s was degraded", "%s 曾部分不可用", subject)
+		present = problem.Textf("is recovering", "正在恢复")
+	case judge.InterfaceDropped:
+		past = problem.Textf("%s lacked a provider for an interface", "%s 曾有接口缺少提供者", subject)
+		present = problem.Textf("has one again", "现已恢复")
+	default:
+	}
+	if !e.IsServed {
+		return problem.Textf("%s.", "%s。", past)
+	}
+	return problem.Textf("%s, and %s.", "%s，%s。", past, present)
+}
+
+// clusterOf names the empty cluster of an entry, if other clusters have instances.
+func clusterOf(e *judge.Entry) problem.Text {
+	if !e.IsPartial {
+		return problem.Text{}
+	}
+	return problem.Textf(" in the cluster %s", "的集群 %s ", e.Clusters)
 }
 
 // summaryOfDropped names the first of the interfaces that an application has dropped, and counts the others.
@@ -118,10 +152,7 @@ func summaryOfApplication(app application.Key, e *judge.Entry, lost, size int) p
 
 // summaryOf says what is wrong with a service or its application. lost and size count processes.
 func summaryOf(subject problem.Text, e *judge.Entry, lost, size int) problem.Text {
-	var where problem.Text
-	if e.IsPartial {
-		where = problem.Textf(" in the cluster %s", "的集群 %s ", e.Clusters)
-	}
+	where := clusterOf(e)
 	switch {
 	case e.State == judge.Degraded && e.Severity == problem.Note:
 		return problem.Textf("%s has lost %d of %d processes.", "%[1]s 的 %[3]d 个进程减少了 %[2]d 个。", subject, lost, size)
@@ -163,7 +194,7 @@ func (m *Monitor) causeOf(app application.Key, e *judge.Entry) problem.Text {
 	case d.How == judge.Unready:
 		cause = problem.Textf("None of its instances has been healthy, enabled and of a weight above 0.", "没有任何实例处于健康、上线且权重大于 0 的状态。")
 	case e.State == judge.Degraded:
-		cause = problem.Textf("No new ones have replaced them. The last one, %s, %s.", "没有新进程接替。最后一个故障进程 %s %s。", addressOf(d), describeDeparture(d))
+		cause = problem.Textf("The last failed process, %s, %s.", "最后一个故障进程 %s %s。", addressOf(d), describeDeparture(d))
 	default:
 		cause = problem.Textf("The last instance, %s, %s.", "最后一个实例 %s %s。", addressOf(d), describeDeparture(d))
 	}

@@ -74,6 +74,8 @@ type Entry struct {
 	// LastBad is the last round in which the service had the state.
 	LastBad    int64 `json:"lastBad"`
 	Recovering bool  `json:"recovering,omitempty"`
+	// IsServed is true if a recovering service has an available instance.
+	IsServed bool `json:"-"`
 
 	waited int64 // see [demand.waited]
 }
@@ -236,12 +238,12 @@ func (ev *evaluation) endOf(e *Entry, ending *problem.End) *problem.End {
 		return nil
 	}
 	a := ev.app
-	isServed := a.up > 0
+	e.IsServed = a.up > 0
 	if svc := ev.services[a.serviceKey(e.Service)]; svc != nil && e.isOfList() {
-		isServed = svc.list(e.Clusters).served
+		e.IsServed = svc.list(e.Clusters).served
 	}
 	switch {
-	case e.IsMarked && !ev.isMarked(a) && !isServed:
+	case e.IsMarked && !ev.isMarked(a) && !e.IsServed:
 		return &problem.End{Reason: problem.Resolved}
 	case !e.isOfList() && ending != nil && !ev.size.isHalf():
 		return ending
@@ -249,7 +251,7 @@ func (ev *evaluation) endOf(e *Entry, ending *problem.End) *problem.End {
 		return nil
 	case ev.size.isHalf() && a.Incident.Recovering:
 		return nil // new instances come, but half are still missing
-	case !isServed:
+	case !e.IsServed:
 		return &problem.End{Reason: problem.Forgotten} // it came back and was then stopped, or nobody needs it
 	}
 	return &problem.End{Reason: problem.Recovered}
