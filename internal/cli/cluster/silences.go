@@ -192,8 +192,8 @@ func resolveCommand(p *program.Process) *cobra.Command {
 	cmd := remote.Command(p, &cobra.Command{
 		Use:   "resolve NAME",
 		Short: "End a problem because the state is intended",
-		Long: `Say that the state of an application or a version is intended. Its problem ends, the present size of the
-application becomes its usual size, and the version is no longer suspected. A later loss opens a new problem.
+		Long: `Say that the state of an application or a version is intended. The problem ends, missing processes are
+no longer expected back, and the version is no longer suspected. A later loss opens a new problem.
 
 NAME is an application, one of its services, a configuration, or the ID of a problem. You need the
 permission to write all services of the problem, and the configuration of a suspected version.`,
@@ -208,7 +208,7 @@ permission to write all services of the problem, and the configuration of a susp
 		}
 		return c.Show(resolved, func(w io.Writer) {
 			for _, name := range resolved.Applications {
-				fmt.Fprintf(w, "resolved %s: its present size is its usual size\n", table.Printable(name))
+				fmt.Fprintf(w, "resolved %s: its missing processes are no longer expected back\n", table.Printable(name))
 			}
 			for _, v := range resolved.Versions {
 				fmt.Fprintf(w, "resolved %s: version %d is no longer suspected\n", table.Printable(v.DataID), v.Version)

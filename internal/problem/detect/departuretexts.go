@@ -17,10 +17,16 @@ func describeDeparture(d *judge.Departure) problem.Text {
 	switch {
 	case d.How == judge.Disconnected:
 		return problem.Textf("closed its connection: it crashed or was stopped", "断开了连接：它已崩溃或被停止")
-	case d.How == judge.TimedOut && d.Cause.Kind == command.CauseDisconnect && d.Cause.Detail != "":
-		return problem.Textf("stopped answering (%s)", "已无响应（%s）", d.Cause.Detail)
+	case d.How == judge.TimedOut && d.Cause.Kind == command.CauseDisconnect && !d.Cause.From.IsValid():
+		return problem.Textf("did not reconnect after its Rollcall server had stopped or failed", "在所连的 Rollcall 服务端停止或故障后没有重新连接")
+	case d.How == judge.TimedOut && d.Cause.Kind == command.CauseDisconnect:
+		return problem.Textf("stopped answering on its gRPC connection", "的 gRPC 连接已无响应")
+	case d.How == judge.TimedOut && d.Cause.Kind == command.CauseBeatLost:
+		return problem.Textf("stopped sending heartbeats", "已停止发送心跳")
+	case d.How == judge.TimedOut && d.Cause.Kind == command.CauseProbe:
+		return problem.Textf("failed its health check (%s)", "未通过健康检查（原始信息：%s）", d.Cause.Detail)
 	case d.How == judge.TimedOut:
-		return problem.Textf("stopped answering (%s)", "已无响应（%s）", d.Cause)
+		return problem.Textf("became unhealthy (%s)", "已变为不健康（原始信息：%s）", d.Cause)
 	case d.How == judge.Deregistered && d.Removed && isByItself(d):
 		return problem.Textf("shut down", "已正常关闭")
 	case d.How == judge.Deregistered && d.Removed:
@@ -28,7 +34,7 @@ func describeDeparture(d *judge.Departure) problem.Text {
 	case d.How == judge.Deregistered && isByItself(d):
 		return problem.Textf("took itself out of traffic", "已自行摘除流量")
 	case causerOf(d) == "":
-		return problem.Textf("was taken away (%s)", "已被移除（%s）", d.Cause)
+		return problem.Textf("became unavailable (%s)", "已不可用（原始信息：%s）", d.Cause)
 	case d.Removed:
 		return problem.Textf("was removed by %s", "已被 %s 移除", causerOf(d))
 	}

@@ -262,6 +262,6 @@ func (w *witness) checkTrue(p *problem.Problem) {
 	w.expect(!says("is down") || time.Since(w.emptyAt) < lag, "the list is served")
 	w.expect(!says("is degraded") || time.Since(w.servedAt) < lag, "the list is empty")
 	w.expect(!says("no longer provide"), "no interface was dropped")
-	w.expect(!says("have gone too") || time.Since(w.uncalledAt) < 3*lag || time.Since(w.servedAt) < lag, "the list has a caller")
+	w.expect(!says("no callers at present") || time.Since(w.uncalledAt) < 3*lag || time.Since(w.servedAt) < lag, "the list has a caller")
 	w.expect(!says("still has callers") && !says("callers get") || time.Since(w.calledAt) < 5*time.Minute+lag, "the list has no caller")
 }

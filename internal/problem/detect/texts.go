@@ -165,15 +165,15 @@ func summaryOf(subject problem.Text, e *judge.Entry, lost, size int) problem.Tex
 	case e.State == judge.InterfaceDropped:
 		return problem.Textf("%s is no longer provided.", "%s 已不再被提供。", subject)
 	case e.State == judge.ServedElsewhere:
-		return problem.Textf("%s is down here%s, and is served by the site %s.", "%s %s在本站点不可用，目前由站点 %s 提供。", subject, where, e.Site)
+		return problem.Textf("%s is down at this site%s, and is served by the site %s.", "%s %s在本站点不可用，目前由站点 %s 提供。", subject, where, e.Site)
 	case e.IsMarked:
 		return problem.Textf("%s is down: it must run, and has no available process.", "%s 不可用：它被标记为必须运行，但没有可用进程。", subject)
 	case !e.HasCallers:
-		return problem.Textf("%s is down%s: it has no available instance, and its callers have gone too.", "%s %s不可用：没有可用实例，其调用方也已离开。", subject, where)
+		return problem.Textf("%s is down%s: it has no available instance, and no callers at present.", "%s %s不可用：没有可用实例，目前也没有调用方。", subject, where)
 	case e.State == judge.EmptyAfterStop:
 		return problem.Textf("%s is down%s: it has no available instance, but still has callers.", "%s %s不可用：没有可用实例，但仍有调用方。", subject, where)
 	case e.IsPartial:
-		return problem.Textf("%s is down%s: callers that ask for it get no instance.", "%s %s不可用：指定该集群的调用方获取不到任何实例。", subject, where)
+		return problem.Textf("%s is down%s: callers that ask for this cluster get no instance.", "%s %s不可用：指定该集群的调用方获取不到任何实例。", subject, where)
 	}
 	return problem.Textf("%s is down: its callers get no instance.", "%s 不可用：调用方获取不到任何实例。", subject)
 }
@@ -186,13 +186,13 @@ func (m *Monitor) causeOf(app application.Key, e *judge.Entry) problem.Text {
 		return problem.Textf("The newer processes of %s do not register the interface, but consumers have subscribed to it. Dubbo consumers subscribe even if they never call.",
 			"应用 %s 的新进程没有注册该接口，但有消费者订阅过它。Dubbo 消费者即使从不调用也会订阅。", app.Name)
 	case d.How == judge.Absent:
-		return problem.Textf("No process of it is registered and available.", "它没有任何已注册且可用的进程。")
+		return problem.Textf("No process of the application is registered and available.", "该应用没有任何已注册且可用的进程。")
 	case d.How == judge.Restored:
 		return problem.Textf("No instance has come back since the data was restored.", "数据恢复之后没有任何实例重新注册。")
 	case d.How == judge.Vanished:
-		return problem.Textf("Its instances left while the server could not see how, as during a restart.", "其实例在服务端无法观察的期间（例如重启时）消失。")
+		return problem.Textf("The instances disappeared while Rollcall was not watching, for example during its restart.", "其实例在服务端无法观察的期间（例如重启时）消失。")
 	case d.How == judge.Unready:
-		cause = problem.Textf("None of its instances has been healthy, enabled and of a weight above 0.", "没有任何实例处于健康、上线且权重大于 0 的状态。")
+		cause = problem.Textf("Every instance is unhealthy, is disabled or has the weight 0.", "没有任何实例处于健康、上线且权重大于 0 的状态。")
 	case e.State == judge.Degraded:
 		cause = problem.Textf("The last failed process, %s, %s.", "最后一个故障进程 %s %s。", addressOf(d), describeDeparture(d))
 	default:
@@ -209,7 +209,7 @@ func (m *Monitor) describeMaintenance(service registry.ServiceKey, d *judge.Depa
 	}
 	text := problem.Textf("%s is in maintenance", "%s 正在维护", mark.Address())
 	if mark.Author != "" {
-		text = problem.Textf("%s, begun by %s", "%s（由 %s 发起）", text, mark.Author)
+		text = problem.Textf("%s, started by %s", "%s（由 %s 发起）", text, mark.Author)
 	}
 	if mark.Reason != "" {
 		text = problem.Textf("%s: “%s”", "%s：“%s”", text, mark.Reason)
@@ -222,26 +222,26 @@ func describeRepeats(in *judge.Incident) problem.Text {
 		return problem.Text{}
 	}
 	took := (time.Duration(in.Last.At-in.Since) * time.Millisecond).Round(time.Second)
-	return problem.Textf("It has gone down %d times in %s.", "它在 %[2]s 内已经中断 %[1]d 次。", in.Failures, took)
+	return problem.Textf("The application has gone down %d times in %s.", "该应用在 %[2]s 内已经中断 %[1]d 次。", in.Failures, took)
 }
 
 func adviceOf(e *judge.Entry) problem.Text {
 	switch d := e.Last; {
 	case e.State == judge.Degraded:
-		return problem.Textf("Check their logs, machines and network, and whether the other processes can take the load. If the smaller size is intended, resolve the problem.",
-			"请检查它们的日志、机器和网络，并确认其余进程能否承受负载。如果缩容是有意的，请将该问题标记为符合预期。")
+		return problem.Textf("Check the logs, machines and network of the failed processes. Make sure that the others can take the load. If you have scaled down on purpose, resolve the problem.",
+			"请检查故障进程的日志、机器和网络，并确认其余进程能否承受负载。如果缩容是有意的，请将该问题标记为符合预期。")
 	case e.State == judge.InterfaceDropped:
-		return problem.Textf("Deploy a version that provides it. If the subscribers no longer call it, resolve the problem.",
+		return problem.Textf("Deploy a version that provides the interface. If the consumers no longer call it, resolve the problem.",
 			"请部署提供该接口的版本。如果订阅者已不再调用它，请将该问题标记为符合预期。")
 	case !d.Removed && (d.How == judge.Stopped || d.How == judge.Deregistered):
 		return problem.Textf("Undrain or enable an instance, or give it a weight. If this is intended, resolve the problem.",
 			"请恢复一个实例的流量、将其上线，或为其设置权重。如果这是有意的，请将该问题标记为符合预期。")
 	case e.IsMarked:
-		return problem.Textf("Start the application, or read its log. If it is no longer needed, remove the mark with `rollcall must-run --off APP`.",
-			"请启动应用或查看其日志。如果不再需要它，请用 `rollcall must-run --off APP` 取消标记。")
+		return problem.Textf("Start the application, or read its log to see why it stopped. If it is no longer needed, run `rollcall must-run --off APP`.",
+			"请启动应用，或查看日志了解其停止的原因。如果不再需要它，请用 `rollcall must-run --off APP` 取消标记。")
 	}
-	return problem.Textf("Start the application, or read its log. If the service is no longer needed, resolve the problem or delete the service.",
-		"请启动应用或查看其日志。如果不再需要该服务，请将该问题标记为符合预期或删除该服务。")
+	return problem.Textf("Start the application, or read its log to see why it stopped. If the service is no longer needed, resolve the problem or delete the service.",
+		"请启动应用，或查看日志了解其停止的原因。如果不再需要该服务，请将该问题标记为符合预期或删除该服务。")
 }
 
 // unlistedProblem counts the services of a namespace that the list does not name. Users see it if they
@@ -269,7 +269,7 @@ func (m *Monitor) pendingNote(note *judge.Note, e *judge.Entry) problem.Problem 
 	if e.State != judge.InterfaceDropped {
 		p.AppSummary = summaryOfApplication(note.App, e, note.Lost, note.Size)
 	}
-	p.Cause = problem.Textf("This becomes a warning if no new process comes for a minute.", "如果一分钟内没有新进程加入，将升级为警告。")
+	p.Cause = problem.Textf("This becomes a warning unless a new process starts within a minute.", "如果一分钟内没有新进程加入，将升级为警告。")
 	if e.State != judge.Degraded {
 		p.Cause = problem.Join(m.causeOf(note.App, e),
 			problem.Textf("This note becomes a warning after a minute.", "持续一分钟将升级为警告。"))
@@ -287,7 +287,7 @@ func unknownNote(key registry.ServiceKey) problem.Problem {
 
 func expiryDelayedProblem(key registry.ServiceKey) problem.Problem {
 	p, name := serviceProblem(opsv1.KindExpiryDelayed, problem.Warning, key)
-	p.Summary = problem.Textf("Many instances of %s fell silent at once, so their removal is delayed.", "服务 %s 的大量实例同时失去心跳，已暂缓摘除。", name)
+	p.Summary = problem.Textf("Many instances of %s stopped sending heartbeats at the same time, so their removal is delayed.", "服务 %s 的大量实例同时失去心跳，已暂缓摘除。", name)
 	p.Advice = problem.Textf("Check the network between these instances and Rollcall.", "请检查这些实例与 Rollcall 之间的网络。")
 	return p
 }

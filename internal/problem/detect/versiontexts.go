@@ -35,7 +35,7 @@ func (m *Monitor) suspectProblem(s *judge.Suspect) problem.Problem {
 	case 0:
 		p.Summary = problem.Textf("Processes fail after starting with version %d of %s.", "进程在使用 %[2]s 的版本 %[1]d 启动后失败。", v.Number, nameOf(v))
 	case 1:
-		p.Summary = problem.Textf("The only client that fetched version %d of %s went away after fetching it.", "唯一获取了 %[2]s 版本 %[1]d 的客户端随后失联。", v.Number, nameOf(v))
+		p.Summary = problem.Textf("The only client that fetched version %d of %s went away soon afterwards.", "唯一获取了 %[2]s 版本 %[1]d 的客户端随后失联。", v.Number, nameOf(v))
 	default:
 		p.Summary = countFailures(s)
 	}
@@ -138,7 +138,7 @@ func (m *Monitor) undoAdvice(v *judge.Version) (ref *problem.Config, advice prob
 		advice = problem.Textf("If this version is the cause, end its gray release.", "如果原因是该版本，请停止其灰度发布。")
 		command = cmdline.Format("config abort", append(atPrimary, "--gray", v.Gray), ref.DataID)
 	case v.RollbackTo == 0:
-		advice = problem.Textf("There is no earlier version to go back to. If this version is the cause, correct or delete the configuration.",
+		advice = problem.Textf("There is no earlier version to roll back to. If this version is the cause, correct or delete the configuration.",
 			"没有可以回滚到的更早版本。如果原因是该版本，请修正或删除该配置。")
 		command = cmdline.Format("config status", flags, ref.DataID)
 	case url != "":
@@ -167,9 +167,9 @@ func (m *Monitor) linkVersions(in *judge.Incident) (link versionLink) {
 		evidence := countFailures(s)
 		switch s.Fetched {
 		case 0:
-			evidence = problem.Textf("It fails after starting with version %d of %s.", "它在使用 %[2]s 的版本 %[1]d 启动后失败。", v.Number, nameOf(v))
+			evidence = problem.Textf("The application fails after starting with version %d of %s.", "该应用在使用 %[2]s 的版本 %[1]d 启动后失败。", v.Number, nameOf(v))
 		case 1:
-			evidence = problem.Textf("Its client went away after fetching version %d of %s.", "其客户端在获取 %[2]s 的版本 %[1]d 后失联。", v.Number, nameOf(v))
+			evidence = problem.Textf("The application's only client went away after fetching version %d of %s.", "该应用唯一的客户端在获取 %[2]s 的版本 %[1]d 后失联。", v.Number, nameOf(v))
 		}
 		ref, advice, command := m.undoAdvice(v)
 		if i == 0 {
@@ -184,7 +184,7 @@ func (m *Monitor) linkVersions(in *judge.Incident) (link versionLink) {
 		ref := reference(v)
 		ref.RollbackTo = 0
 		link.changed = append(link.changed, *ref)
-		fact := problem.Textf("Changed before: version %d of %s.", "此前的变更：%[2]s 的版本 %[1]d。", v.Number, nameOf(v))
+		fact := problem.Textf("Changed before the failure: version %d of %s.", "故障前的变更：%[2]s 的版本 %[1]d。", v.Number, nameOf(v))
 		link.cause = problem.Join(link.cause, fact, m.describePublication(v))
 	}
 	return link
