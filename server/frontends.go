@@ -181,8 +181,8 @@ func newInspector(c *components) *inspect.Inspector {
 	cfg := inspect.Config{
 		Naming: c.core, ConfigCounts: c.configs.Counts, Roster: naming.NewRoster(c.core, c.grpc, waiting),
 		Changes: c.history, Feed: c.feed, Activity: c.observer.Activity, Agents: c.grpc.Agents, OwnProblems: c.warner().AllProblems, Problems: c.problems.List,
-		ApplicationOf: c.clientNames().ApplicationOf,
-		Monitor:       c.problems, Configs: c.configs,
+		DescribeClient: c.clientNames().DescribeClient,
+		Monitor:        c.problems, Configs: c.configs,
 		Others:  c.others(),
 		Members: func() int { return len(c.members.Members()) },
 		Self:    func() inspect.PeerName { return inspect.PeerName{ID: c.dir.ID(), Server: c.members.Self().Address()} },

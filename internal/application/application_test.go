@@ -56,10 +56,14 @@ func TestOfClient(t *testing.T) {
 		"a Dubbo consumer beside its provider": {Client{
 			DataIDs:   []string{"shop.migration", "shop.condition-router", "stock.condition-router", "stock.tag-router", "stock.MESHAPPRULE"},
 			AtAddress: []string{"shop", "stock"},
-		}, "shop", ByDataID},
-		"only the address":          {Client{Named: "unknown", DataIDs: []string{"common.yml"}, AtAddress: []string{"a", "a"}}, "a", ByAddress},
-		"several share its address": {Client{Named: "-", AtAddress: []string{"a", "b"}}, "", ""},
-		"nothing is known":          {Client{}, "", ""},
+		}, "shop", ByName},
+		"a mere Dubbo consumer":          {Client{DataIDs: []string{"job.migration"}, AtAddress: []string{"a"}}, "job", ByName},
+		"Dubbo's rules beside Spring":    {Client{DataIDs: []string{"b.tag-router"}, AtAddress: []string{"a"}}, "", ""},
+		"Dubbo subscribes beside Spring": {Client{IsDubbo: true, AtAddress: []string{"a"}}, "", ""},
+		"Dubbo subscribes beside Dubbo":  {Client{IsDubbo: true, AtAddress: []string{"a"}, DubboAtAddress: []string{"a"}}, "a", ByAddress},
+		"only the address":               {Client{Named: "unknown", DataIDs: []string{"common.yml"}, AtAddress: []string{"a", "a"}}, "a", ByAddress},
+		"several share its address":      {Client{Named: "-", AtAddress: []string{"a", "b"}}, "", ""},
+		"nothing is known":               {Client{}, "", ""},
 	} {
 		if got, basis := OfClient(tt.client); got != tt.want || basis != tt.basis {
 			t.Errorf("%s: got %q by %q, want %q by %q", name, got, basis, tt.want, tt.basis)

@@ -16,6 +16,10 @@ type Client struct {
 	// AtAddress has the applications that run at the IP address that the client states. RanAtAddress has those
 	// that have run there lately.
 	AtAddress, RanAtAddress []string
+	// DubboAtAddress has those of AtAddress that are known to use Dubbo.
+	DubboAtAddress []string
+	// IsDubbo is true if the client subscribes to a service of Dubbo.
+	IsDubbo bool
 }
 
 // Basis says how the application of a client is known.
@@ -43,10 +47,14 @@ func OfClient(c Client) (string, Basis) {
 	if len(c.Registered) > 0 {
 		return "", ""
 	}
+	if name := only(DubboNames(c.DataIDs)); name != "" {
+		return name, ByName
+	}
 	if name := only(c.namesakes()); name != "" {
 		return name, ByDataID
 	}
-	if name := only(c.AtAddress); name != "" {
+	isDubbo := c.IsDubbo || slices.ContainsFunc(c.DataIDs, IsDubboRule)
+	if name := only(c.AtAddress); name != "" && (!isDubbo || slices.Contains(c.DubboAtAddress, name)) {
 		return name, ByAddress
 	}
 	return "", ""
@@ -76,7 +84,7 @@ func isNamedAfter(dataID, name string) bool {
 	if !ok || rest == "" {
 		return ok
 	}
-	if strings.HasSuffix(rest, "-router") || strings.HasSuffix(rest, ".MESHAPPRULE") {
+	if isRoutingRule(rest) {
 		return false
 	}
 	extension := strings.LastIndexByte(rest, '.')

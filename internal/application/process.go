@@ -3,13 +3,9 @@ package application
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
-
-// dubboInstanceKey is in the metadata that Dubbo registers with application-level discovery.
-const dubboInstanceKey = `"dubbo.metadata.storage-type"`
 
 // Part has the facts about one registration that decide which process it belongs to.
 type Part struct {
@@ -27,7 +23,7 @@ type Part struct {
 func PartOf(service registry.ServiceKey, instance *registry.Instance, client registry.ClientID) Part {
 	return Part{
 		App: OfInstance(service, instance), IP: registry.CanonicalIP(instance.IP), Port: instance.Port, Connection: client.Hash(),
-		IsRelayed: instance.IsCopy(), IsDubbo: IsInterface(service) || strings.Contains(string(instance.Metadata), dubboInstanceKey),
+		IsRelayed: instance.IsCopy(), IsDubbo: IsDubbo(service, instance),
 	}
 }
 

@@ -69,7 +69,7 @@ type Clients struct {
 
 // has reports whether c, which may be nil to select all, selects a client.
 func (c *Clients) has(client *catalog.Client) bool {
-	if c == nil || client.App == c.App {
+	if c == nil || c.App != "" && client.App == c.App {
 		return true
 	}
 	_, found := slices.BinarySearch(c.Addresses, client.Address)

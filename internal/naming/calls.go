@@ -63,6 +63,7 @@ func (r *Roster) Calls(ctx context.Context) ([]Call, error) {
 
 // provider is what one client registered.
 type provider struct {
+	usesDubbo    bool
 	services     []registry.ServiceKey
 	applications []string // one for each service
 }
@@ -91,6 +92,7 @@ func (p *providers) add(h registry.Ownership) {
 	}
 	if !slices.Contains(c.services, h.Service) {
 		c.services = append(c.services, h.Service)
+		c.usesDubbo = c.usesDubbo || application.IsDubbo(h.Service, h.Instance)
 		c.applications = append(c.applications, application.OfInstance(h.Service, h.Instance).Name)
 	}
 }
@@ -159,7 +161,8 @@ func (r *Roster) host(key clientKey, sub *registry.Subscriber) host {
 func (r *Roster) application(p *providers, key clientKey, sub *registry.Subscriber) (a *Application, id string) {
 	h := r.host(key, sub)
 	provided := p.of(key, h)
-	if provided == nil {
+	isMereNeighbor := provided != nil && !provided.usesDubbo && p.clients[key] == nil
+	if provided == nil || isMereNeighbor && application.IsDubboService(sub.Service, r.core.store.View(sub.Service)) {
 		a = &Application{Name: cmp.Or(h.application, h.ip)}
 		return a, a.ID()
 	}

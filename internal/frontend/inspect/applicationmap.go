@@ -25,6 +25,7 @@ func (in *Inspector) ownCalls(s *survey) callGraph {
 	type clientIn struct {
 		registry.SubscriberKey
 		namespace string
+		isDubbo   bool
 	}
 	var graph callGraph
 	index := map[*surveyedApp]int{}
@@ -49,11 +50,11 @@ func (in *Inspector) ownCalls(s *survey) callGraph {
 			if sub.App == opsv1.MirrorApp {
 				continue
 			}
-			client := clientIn{sub.SubscriberKey, key.Namespace}
+			client := clientIn{sub.SubscriberKey, key.Namespace, svc.isDubbo}
 			caller, isKnown := callers[client]
 			if !isKnown {
 				ip, named := in.cfg.Roster.Stated(sub)
-				caller = s.appOfClient(sub.Client, ip, named, key.Namespace)
+				caller = s.appOfClient(sub.Client, ip, named, key.Namespace, svc)
 				callers[client] = caller
 			}
 			// Providers subscribe to their own services.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/paging"
@@ -21,37 +20,13 @@ func (in *Inspector) Clients(ctx context.Context, f naming.ClientFilter, offset,
 	f = in.limitClients(f)
 	if in.cfg.Others != nil {
 		out, err := in.clientsInCluster(ctx, f, offset, limit)
-		in.nameClients(out.Clients)
+		in.nameClients(ctx, out.Clients)
 		return out, err
 	}
 	page, total, err := in.cfg.Roster.List(ctx, f, offset, limit, in.itemsPerClient())
 	list := in.wireClients(page)
-	in.nameClients(list)
+	in.nameClients(ctx, list)
 	return opsv1.Clients{Clients: list, Total: total}, err
-}
-
-func (in *Inspector) nameClients(list []opsv1.Client) {
-	for i := range list {
-		in.nameClient(&list[i])
-	}
-}
-
-// nameClient sets the application of a gRPC client. A derived name is that of a service, so it is shown only to users
-// who may read that.
-func (in *Inspector) nameClient(c *opsv1.Client) {
-	c.Application, _ = application.OfClient(application.Client{Named: c.App})
-	if in.cfg.ApplicationOf == nil || c.Protocol != string(registry.ProtocolGRPC) {
-		return
-	}
-	name, basis := in.cfg.ApplicationOf(registry.ClientID(c.ID), c.IP, c.App)
-	visible := in.visibility()
-	mayRead := func(namespace string) bool {
-		return visible(registry.ServiceKey{Namespace: registry.NamespaceID(namespace), Group: registry.DefaultGroup, Name: name})
-	}
-	seesItsInstances := basis == application.ByRegistration && len(c.Instances) > 0
-	if seesItsInstances || mayRead(c.Namespace) || slices.ContainsFunc(c.Namespaces, mayRead) {
-		c.Application = name
-	}
 }
 
 // searchedDetails is among how many of its instances, and of its subscriptions, the visible ones of
@@ -117,7 +92,7 @@ func (in *Inspector) wireClients(list []naming.Client) []opsv1.Client {
 // Client returns one client with a page of its instances and one of its
 // subscriptions; ok is false when there is no such client.
 func (in *Inspector) Client(ctx context.Context, id string, offset, limit int) (out opsv1.Client, ok bool, err error) {
-	defer func() { in.nameClient(&out) }()
+	defer func() { in.nameClient(&out, in.listenedBy(ctx, out)) }()
 	out, ok, err = in.ownClient(ctx, id, offset, limit)
 	if err != nil || in.cfg.Others == nil {
 		return out, ok, err

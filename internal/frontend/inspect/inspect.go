@@ -49,8 +49,8 @@ type Config struct {
 	OwnProblems problem.Source
 	// Problems returns the open problems of the cluster; may be nil.
 	Problems func() *detect.List
-	// ApplicationOf returns the application of a client; may be nil.
-	ApplicationOf func(connection registry.ClientID, ip, named string, dataIDs ...string) (string, application.Basis)
+	// DescribeClient returns what is known about the application of a client; may be nil.
+	DescribeClient func(connection registry.ClientID, ip, named string) application.Client
 	// Monitor knows the applications and instances that have left the registry; may be nil.
 	Monitor *detect.Monitor
 	// Configs adds configurations and listeners to the answers about applications; may be nil.

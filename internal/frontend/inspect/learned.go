@@ -137,6 +137,6 @@ func (in *Inspector) appOfSubscriber(s *registry.Subscriber) string {
 		return named
 	}
 	c.IP = in.cfg.Roster.StatedIP(s.Client)
-	in.nameClient(&c)
+	in.nameClient(&c, listened{})
 	return c.Application
 }

@@ -25,7 +25,7 @@ func (in *Inspector) ownSubscribers(s *survey, services []registry.ServiceKey) s
 		svc := cmp.Or(s.services[key], &surveyedService{})
 		for _, sub := range in.cfg.Naming.Audience(key) {
 			ip, named := in.cfg.Roster.Stated(sub)
-			caller := s.appOfClient(sub.Client, ip, named, key.Namespace)
+			caller := s.appOfClient(sub.Client, ip, named, key.Namespace, svc)
 			if sub.App != opsv1.MirrorApp && !slices.Contains(svc.providers, caller) {
 				apps[caller.key] = true
 			}

@@ -28,12 +28,18 @@ type ClientNames struct {
 // ApplicationOf returns the application of a client. connection may be empty; ip and named are what it states,
 // and dataIDs what it is known to listen to.
 func (n *ClientNames) ApplicationOf(connection registry.ClientID, ip, named string, dataIDs ...string) (string, application.Basis) {
-	c := n.Describe(connection, ip, named)
+	c := n.DescribeClient(connection, ip, named)
 	c.DataIDs = dataIDs
+	return application.OfClient(c)
+}
+
+// DescribeClient returns what the instances and the other connections say about a client.
+func (n *ClientNames) DescribeClient(connection registry.ClientID, ip, named string) application.Client {
+	c := n.Describe(connection, ip, named)
 	if len(c.Registered) == 0 && !application.IsName(named) {
 		c.AtAddress = append(c.AtAddress, n.applicationsStating(ip)...)
 	}
-	return application.OfClient(c)
+	return c
 }
 
 func (n *ClientNames) applicationsStating(ip string) []string {

@@ -33,6 +33,7 @@ type survey struct {
 
 type surveyedService struct {
 	isVisible bool
+	isDubbo   bool
 	providers []*surveyedApp
 }
 
@@ -229,6 +230,11 @@ func (s *survey) remember(census []detect.Remembered) {
 		for _, name := range r.Emptied {
 			s.provide(a, serviceOf(r.Key, name))
 		}
+		for _, name := range r.DubboServices {
+			if svc := s.services[serviceOf(r.Key, name)]; svc != nil {
+				svc.isDubbo = true
+			}
+		}
 		a.isVisible = a.isVisible || r.MustRun && s.visible(registry.ServiceKey(r.Key))
 		a.isVisible = a.isVisible || slices.ContainsFunc(r.Services, func(name string) bool { return s.visible(serviceOf(r.Key, name)) })
 	}
@@ -263,6 +269,11 @@ func appOfProblem(p *problem.Problem) application.Key {
 // describe returns what is known about a client. connection may be empty.
 func (s *survey) describe(connection registry.ClientID, ip, named string) application.Client {
 	c := application.Client{Named: named, Registered: namesOf(s.byClient[connection]), AtAddress: namesOf(s.byHost[ip]), RanAtAddress: s.ranAt[ip]}
+	for _, a := range s.byHost[ip] {
+		if a.remembered != nil && a.remembered.UsesDubbo {
+			c.DubboAtAddress = append(c.DubboAtAddress, a.key.Name)
+		}
+	}
 	if name := s.consumers[connection]; name != "" && len(c.Registered) == 0 {
 		c.Registered = []string{name}
 	}
@@ -276,10 +287,12 @@ func namesOf(apps []*surveyedApp) (names []string) {
 	return names
 }
 
-// appOfClient returns the application of a client that works in a namespace. A client without instances gets
+// appOfClient returns the application of a client that subscribes to svc in a namespace. A client without instances gets
 // a key without a group, and is named by its address if nothing else is known.
-func (s *survey) appOfClient(connection registry.ClientID, ip, named, namespace string) *surveyedApp {
-	name, _ := application.OfClient(s.describe(connection, ip, named))
+func (s *survey) appOfClient(connection registry.ClientID, ip, named, namespace string, svc *surveyedService) *surveyedApp {
+	client := s.describe(connection, ip, named)
+	client.IsDubbo = svc.isDubbo
+	name, _ := application.OfClient(client)
 	candidates := slices.Concat(s.byClient[connection], s.byHost[ip])
 	candidates = slices.DeleteFunc(candidates, func(a *surveyedApp) bool { return a.key.Name != name })
 	if i := slices.IndexFunc(candidates, func(a *surveyedApp) bool { return a.key.Namespace == namespace }); i >= 0 {

@@ -26,6 +26,9 @@ type Remembered struct {
 	// IsRecent is false if its last instance has left some time ago, and it has no problem.
 	IsRecent bool
 	MustRun  bool
+	// UsesDubbo is also true of a mere consumer. DubboServices has the services that Dubbo has registered.
+	UsesDubbo     bool
+	DubboServices []string
 }
 
 // removedProcesses returns the missing processes that are no longer registered.
@@ -37,9 +40,12 @@ func (j *Judge) removedProcesses(a *app) [][]*instance {
 func (j *Judge) Census() []Remembered {
 	list := make([]Remembered, 0, len(j.apps))
 	for _, a := range j.apps {
-		r := Remembered{Key: a.Key, IsRecent: len(a.Instances) > 0 || a.Incident != nil, MustRun: j.isMarked(a)}
+		r := Remembered{Key: a.Key, IsRecent: len(a.Instances) > 0 || a.Incident != nil, MustRun: j.isMarked(a), UsesDubbo: a.UsesDubbo}
 		for _, p := range a.Provides {
 			r.Services = append(r.Services, p.Service)
+			if p.IsDubbo {
+				r.DubboServices = append(r.DubboServices, p.Service)
+			}
 			if !p.service.hasRegistrations() && j.ProviderOf(p.service.Key) == a.Key {
 				r.Emptied = append(r.Emptied, p.Service)
 			}

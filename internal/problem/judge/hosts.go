@@ -115,6 +115,9 @@ func isRegistered(inst *instance) bool { return inst.registrations > 0 }
 func (j *Judge) clientAt(ip, named string, dataIDs []string, isThere func(*instance) bool) application.Client {
 	c := application.Client{Named: named, DataIDs: dataIDs}
 	for _, inst := range j.hosts.at(ip) {
+		if inst.app.UsesDubbo {
+			c.DubboAtAddress = append(c.DubboAtAddress, inst.app.Key.Name)
+		}
 		if isThere(inst) {
 			c.AtAddress = append(c.AtAddress, inst.app.Key.Name)
 		} else {

@@ -40,7 +40,9 @@ type app struct {
 
 	// needsRound is true if a round must look at the application.
 	needsRound bool
-	up         int32 // the number of available instances
+	// UsesDubbo is true if it has provided a service of Dubbo, or has listened to one of its rules.
+	UsesDubbo bool  `json:"dubbo,omitempty"`
+	up        int32 // the number of available instances
 }
 
 // instance is one run of an application at an address. It is available while any of its registrations is.

@@ -49,6 +49,7 @@ func (j *Judge) processes(instances []*instance) (processes [][]*instance) {
 // noteDubbo records that Dubbo has registered a service at a port. One flag for each instance would take more memory.
 func (p *providedService) noteDubbo(port int32) {
 	p.IsDubbo = true
+	p.app.UsesDubbo = true
 	if ports := p.app.DubboPorts; !slices.Contains(ports, port) {
 		p.app.DubboPorts = append(ports[max(len(ports)+1-maxDubboPorts, 0):], port)
 	}

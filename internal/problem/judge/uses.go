@@ -133,6 +133,7 @@ func (j *Judge) RecordUse(next Use) bool {
 	if a == nil || next.Config.WrittenByFramework() {
 		return false
 	}
+	a.UsesDubbo = a.UsesDubbo || next.LinkedAt == "" && application.IsDubboRule(next.Config.DataID)
 	switch u := a.useOf(next.Config); {
 	case next.HasEnded:
 		a.Configs = slices.DeleteFunc(a.Configs, func(u use) bool { return u.Config == next.Config && u.isByAddress() })
