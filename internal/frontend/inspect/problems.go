@@ -168,7 +168,7 @@ func (in *Inspector) listedService(key registry.ServiceKey, problems *detect.Lis
 		return view
 	}
 	if p := problems.OfService(key); p != nil {
-		return &registry.View{Key: key, Info: &registry.ServiceInfo{}, Revision: p.Since.UnixMilli()}
+		return &registry.View{Key: key, Info: &registry.ServiceInfo{}, Revision: p.Since.UnixMilli(), Changed: p.Since.UnixMilli()}
 	}
 	return nil
 }
