@@ -194,6 +194,9 @@ func showClients(c *remote.Client, all *opsv1.Clients, empty string) error {
 
 // appOf returns the application of a client, or "".
 func appOf(v *opsv1.Client) string {
+	if source := v.Labels["app_"+opsv1.MirrorLabel]; source != "" && source != "true" {
+		return "mirror of " + source
+	}
 	name := cmp.Or(v.Application, v.App)
 	if name == "" {
 		return ""

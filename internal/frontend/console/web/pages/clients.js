@@ -16,7 +16,10 @@ const pause = 5e3 // between updates
 const protocols = ['grpc', 'http', 'udp']
 
 // named replaces the name that a client sends, often "unknown", by that of its application.
-const named = (c) => ({ ...c, app: c.application ?? c.app })
+const named = (c) => {
+  const source = c.labels?.['app_rollcall.mirror'] // "true" up to v0.5.0
+  return { ...c, app: source && source !== 'true' ? t('clients.mirror', { source }) : c.application ?? c.app }
+}
 
 export default function clients(to, update) {
   return to.parts[0] ? one(to.parts[0], update) : all(to, update)
