@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
 const (
@@ -69,7 +70,8 @@ func firstFetchOfChange(fetches, changes []opsv1.Event) *opsv1.Event {
 	for i := range fetches {
 		fetch := &fetches[i]
 		isItsChange := func(e opsv1.Event) bool {
-			return e.Config.ConfigKey == fetch.Config.ConfigKey && e.Config.Version == fetch.Config.Version && fetch.Time-e.Time <= fetchWindow
+			isSame := e.Config.ConfigKey == fetch.Config.ConfigKey && e.Config.Version == fetch.Config.Version
+			return isSame && catalog.Key(e.Config.ConfigKey).IsFetchOfChange(e.Time, fetch.Time)
 		}
 		if slices.ContainsFunc(changes, isItsChange) {
 			return fetch

@@ -14,3 +14,12 @@ func (c *Config) IsRecent(now int64) bool {
 	isRollout := func(v *Version) bool { return v.Gray.Percent > 0 }
 	return c != nil && (now-c.Newest().StoredAt() < recentTime || slices.ContainsFunc(c.Gray, isRollout))
 }
+
+// deliveryTime is how long a listener may need to fetch a new version, in milliseconds. It is the time of one long poll.
+const deliveryTime = 30_000
+
+// IsFetchOfChange reports whether a fetch has delivered somebody's change. A later fetch is that of a process which
+// starts. The times are in milliseconds.
+func (k Key) IsFetchOfChange(published, fetched int64) bool {
+	return fetched-published <= deliveryTime && !k.WrittenByFramework()
+}

@@ -57,5 +57,5 @@ func (in *Inspector) isFetchOfChange(e *opsv1.Event) bool {
 		return false
 	}
 	v := c.Version(e.Config.Version)
-	return v != nil && e.Time-v.StoredAt() <= fetchWindow.Milliseconds()
+	return v != nil && c.Key.IsFetchOfChange(v.StoredAt(), e.Time)
 }
