@@ -159,6 +159,7 @@ func (c composer) opened(p *problem.Problem, r record) event {
 	id := p.ID()
 	current := recordOf(p)
 	current.Since = r.Since
+	current.earlierDownTime = r.earlierDownTime
 	e := c.aboutProblem(typeOpened, id, &current, r.Since)
 	e.about = p
 	e.Data.Cause = c.language.of(p.Cause)

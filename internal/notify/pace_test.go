@@ -256,6 +256,20 @@ func TestFailureIsSentAfterAMessageThatAllRunsAgain(t *testing.T) {
 	})
 }
 
+func TestWaitingRecoveryCoversTheNextOutageToo(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.start(target("slack"))
+		for range 2 {
+			r.become(opsv1.KindServiceDown, problem.Warning)
+			r.change(func(p *problem.Problem) { p.Since, p.DownTime = time.Now(), time.Minute })
+			r.texts(time.Minute)
+			r.end(problem.End{Reason: problem.Recovered}, anyProblem)
+			r.wantSilence(time.Minute)
+		}
+		r.wantText(time.Hour, "It was down for 2m0s.")
+	})
+}
+
 func TestRateLimitsOfChatsAreWaitedOut(t *testing.T) {
 	for format, answer := range map[string]string{"feishu": `{"code":9499}`, "dingtalk": `{"errcode":660026}`} {
 		simulate(t, func(r *rig) {

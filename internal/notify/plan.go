@@ -112,12 +112,15 @@ func (p *planner) hasRoom(pr *problem.Problem) bool {
 
 // refresh updates the record of an open problem, and decides when it is due.
 func (p *planner) refresh(r *record, pr *problem.Problem, isWanted bool) {
+	if r.Ended != 0 && pr.Since.UnixMilli() >= r.Ended {
+		r.earlierDownTime = r.downTime
+	}
 	r.Ended = 0
 	r.End = problem.End{}
 	r.Incident = pr.Incident
 	r.seen = true
 	r.processes = pr.Processes
-	r.downTime = pr.DownTime
+	r.downTime = r.earlierDownTime + pr.DownTime
 	hasWorsened := isWanted && pr.Severity.Rank() < r.Severity.Rank()
 	switch {
 	case r.Sent && !hasWorsened:

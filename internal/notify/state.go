@@ -67,6 +67,8 @@ type record struct {
 	// processes and downTime are those of the problem when this member last saw it. They are not in the log.
 	processes int
 	downTime  time.Duration
+	// earlierDownTime is the part of downTime from outages whose end was still waiting when the next one began.
+	earlierDownTime time.Duration
 	// due is when this member has to send the problem, because it is new or has become more severe. It
 	// is zero otherwise, and not in the log.
 	due time.Time
