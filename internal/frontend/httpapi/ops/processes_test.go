@@ -37,7 +37,6 @@ func TestProcessWithTwoPortsCountsOnce(t *testing.T) {
 	r := newQuietRig(t)
 	startDubbo(r, "pay", "10.0.0.2")
 	registerOver(r, connectAs(r, "naming", "10.0.0.2", "unknown"), "pay", "10.0.0.2", 8081)
-	// The process that ends starts last. Otherwise the other one could count as its replacement, depending on their ages.
 	shared := startDubbo(r, "pay", "10.0.0.1")
 	registerOver(r, shared, "pay-http", "10.0.0.1", 8081)
 
@@ -52,6 +51,38 @@ func TestProcessWithTwoPortsCountsOnce(t *testing.T) {
 	waittest.Until(t, "one process is missing", func() bool {
 		a := ask[opsv1.Application](r, "application", "application=pay")
 		return a.Summary.Processes == opsv1.ProcessCount{Total: 2, Available: 1, Missing: 1} && slices.Equal(a.Processes[0].Ports, []int32{8081, 20880})
+	})
+	for _, s := range ask[opsv1.Services](r, "services").Services {
+		if s.Missing > 1 {
+			t.Errorf("got %+v, want at most one missing instance", s)
+		}
+	}
+}
+
+func TestDubboConsumerIsNotTakenForItsNeighbor(t *testing.T) {
+	t.Parallel()
+	r := newQuietRig(t)
+	const ip = "10.0.0.1"
+	stock := startDubbo(r, "stock", "10.0.0.2")
+	registerOver(r, connectAs(r, "naming", ip, "unknown"), "system", ip, 80)
+	connectAs(r, "naming", ip, "unknown").Call(t, "SubscribeServiceRequest",
+		`{"namespace":"public","serviceName":"providers:stock.A::","groupName":"DEFAULT_GROUP","subscribe":true}`)
+	connectAs(r, "config", ip, "unknown").Call(t, grpcv2.ConfigListen, `{"listen":true,"configListenContexts":[{"group":"g","dataId":"job.migration"}]}`)
+
+	if a := ask[opsv1.Application](r, "application", "application=system"); len(a.Callees)+len(a.Configs) != 0 {
+		t.Errorf("got %+v, want neither callees nor configurations", a)
+	}
+	var names []string
+	for _, c := range ask[opsv1.Clients](r, "clients").Clients {
+		names = append(names, c.Application)
+	}
+	if slices.Sort(names); !slices.Equal(names, []string{"", "job", "stock", "system"}) {
+		t.Errorf("the clients belong to %q", names)
+	}
+	stock.Close()
+	waittest.Until(t, "the problem names the consumer's address", func() bool {
+		incidents := ask[opsv1.Problems](r, "problems").Incidents
+		return len(incidents) == 1 && incidents[0].Callers != nil && slices.Equal(incidents[0].Callers.Names, []string{ip})
 	})
 }
 
