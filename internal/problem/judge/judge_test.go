@@ -381,3 +381,30 @@ func TestOutageOfRelease4WithoutCallersStaysAWarning(t *testing.T) {
 		t.Fatalf("got %+v, want a warning", r)
 	}
 }
+
+// The text is what v0.5.0 saves when one process runs, two are lost, one is lost after a spare has started, and one is stopped.
+func TestShortageOfRelease5StaysOpen(t *testing.T) {
+	w := newWorld()
+	w.start("orders", "1")
+	since := w.time - 2*hour
+	loss := fmt.Sprintf(`"how":"disconnected","at":%d`, since)
+	state := fmt.Sprintf(`{"now":%[1]d,
+		"apps":[{"key":{"namespace":"public","group":"g","name":"orders"},"provides":[{"service":"orders"}],
+			"instances":[{"ip":"1","up":true,"started":1},{"ip":"2","vacant":true,"left":{%[3]s}},{"ip":"3","vacant":true,"left":{%[3]s}},
+				{"ip":"4","left":{%[3]s,"preceded":true}},{"ip":"5","vacant":true,"left":{"how":"stopped","at":%[1]d}}],
+			"incident":{"app":{},"since":%[2]d,"bad":7200000,"down":30000,"failures":1,"state":1,"severity":"warning","last":{%[3]s},
+				"entries":[{"service":"orders","state":1,"severity":"warning","last":{%[3]s},"lastBad":%[1]d}]}}],
+		"services":[{"key":{"ns":"public","group":"g","service":"orders"},"clusters":[],"demands":[{"at":%[1]d}]}]}`, w.time, since, loss)
+	var err error
+	if w.Judge, err = Load([]byte(state)); err != nil {
+		t.Fatal(err)
+	}
+	w.sync()
+	for range 3 {
+		in := w.pass(5 * minute).Incidents[0]
+		if in.Recovering || in.Lost != 3 || in.Size != 4 || in.Since != since || in.DownTime != 30*second {
+			t.Fatalf("got %+v, want 3 of 4 processes lost, with the saved times", in)
+		}
+		w.restart(t)
+	}
+}

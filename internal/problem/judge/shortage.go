@@ -53,8 +53,10 @@ func (j *Judge) missingProcesses(a *app) (missing [][]*instance) {
 	if s == nil {
 		return nil
 	}
-	if before := s.Since - min(usualTime, a.LongestUptime/2); s.Usual == 0 {
-		s.Usual = len(a.Instances.where(func(inst *instance) bool { return inst.Started <= before && inst.Started+inst.uptime(j.Now) >= before }))
+	if s.Usual == 0 {
+		before := s.Since - min(usualTime, a.LongestUptime/2)
+		wasUp := func(inst *instance) bool { return inst.Started <= before && before <= inst.Started+inst.uptime(j.Now) }
+		s.Usual = len(a.Instances.where(wasUp))
 	}
 	// The losses of one failure are some seconds apart, and all count if none of the processes is left.
 	if a.up > 0 && s.Usual > 0 && j.Now-s.ChangedAt >= problem.SendAfter.Milliseconds() {
