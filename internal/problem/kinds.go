@@ -52,7 +52,7 @@ var (
 // constants of packages opsv1 and consensus, the alerts and the manual.
 var kinds = []Kind{
 	{Name: opsv1.KindServiceDown, Severities: usuallyCritical, InNamespace: true, Alert: "RollcallServiceDown"},
-	{Name: opsv1.KindServiceDegraded, Severities: usuallyWarning, InNamespace: true, Alert: "RollcallServiceDegraded"},
+	{Name: opsv1.KindServiceDegraded, Severities: onlyWarning, InNamespace: true, Alert: "RollcallServiceDegraded"},
 	{Name: opsv1.KindServiceShrunk, Severities: onlyNote, InNamespace: true},
 	{Name: opsv1.KindServiceUnknown, Severities: onlyNote, InNamespace: true},
 	{Name: opsv1.KindServicesUnlisted, Severities: usuallyCritical, InNamespace: true, Alert: anyProblem},
