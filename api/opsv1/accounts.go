@@ -38,7 +38,8 @@ type Self struct {
 	NacosGeneration int `json:"nacosGeneration,omitempty"`
 }
 
-// MirrorLabel is the label of the gRPC connections of `rollcall mirror`.
+// MirrorLabel is the label of the gRPC connections of `rollcall mirror`. Its value is the address of the other
+// registry, or "true" up to v0.5.0.
 const MirrorLabel = "rollcall.mirror"
 
 // Users is the answer of GET /rollcall/v1/users.

@@ -164,7 +164,7 @@ func (f *mirrorFlags) serviceSides(ctx context.Context, servers *registries, nam
 			return sides, cfg, err
 		}
 		sdk, err := rollcall.New(append(f.sdkOptions(client), rollcall.WithResync(mirror.Resync),
-			rollcall.WithAppName(opsv1.MirrorApp), rollcall.WithLabels(map[string]string{opsv1.MirrorLabel: "true"}))...)
+			rollcall.WithAppName(opsv1.MirrorApp), rollcall.WithLabels(map[string]string{opsv1.MirrorLabel: servers.clients[1-side].Server().Host}))...)
 		if err != nil {
 			return sides, cfg, &program.UsageError{Err: err}
 		}

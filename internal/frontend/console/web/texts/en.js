@@ -127,7 +127,7 @@ export default {
   "silence.ended": "The silence has ended",
   "resolve": "Resolve",
   "resolve.title": "Is this state intended?",
-  "resolve.why": "The problem ends. The present size of the application becomes its usual size, and the version is no longer suspected. A later loss opens a new problem.",
+  "resolve.why": "The problem ends. Missing processes are no longer expected back, and the version is no longer suspected. A later loss opens a new problem.",
   "resolve.done": "The problem is resolved",
   "problems.notes": "{n} {n:note|notes}",
   "health.degraded": "Degraded",
@@ -407,6 +407,7 @@ export default {
   "history.actor": "User",
   "history.dataId": "Data ID",
 
+  "clients.mirror": "Mirror of {source}",
   "clients.count": "{n} {n:client|clients}",
   "clients.none": "No client matches.",
   "clients.registered": "{n} {n:instance|instances} registered",

@@ -127,7 +127,7 @@ export default {
   "silence.ended": "静默已结束",
   "resolve": "标记为符合预期",
   "resolve.title": "此状态符合预期吗？",
-  "resolve.why": "该问题将结束：应用当前的实例数会成为其正常规模，相关版本不再被怀疑。之后再丢失实例会产生新的问题。",
+  "resolve.why": "该问题将结束：不再等待缺失的进程恢复，相关版本不再被怀疑。之后再丢失实例会产生新的问题。",
   "resolve.done": "已标记为符合预期",
   "problems.notes": "{n} 条提示",
   "health.degraded": "部分不可用",
@@ -407,6 +407,7 @@ export default {
   "history.actor": "用户",
   "history.dataId": "Data ID",
 
+  "clients.mirror": "{source} 的镜像",
   "clients.count": "{n} 个客户端",
   "clients.none": "没有匹配的客户端。",
   "clients.registered": "已注册 {n} 个实例",
