@@ -213,7 +213,8 @@ func (m *Monitor) List() *List {
 		m.shared = append(m.shared, m.delayedExpiries()...)
 	}
 	ends := m.ends(result.Ends)
-	m.list = m.newList(slices.Concat(judged, m.shared, m.peerProblems(now), viewed), now)
+	ofMembers := slices.Concat(m.shared, m.peerProblems(now))
+	m.list = m.newList(slices.Concat(judged, m.loginProblems(ofMembers, now), ofMembers, viewed), now)
 	m.list.Ends = ends
 	return m.list
 }
