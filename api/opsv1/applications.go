@@ -141,6 +141,8 @@ type ApplicationListener struct {
 	// Current is true if that is the content which the server has for this client.
 	Current bool   `json:"current"`
 	Gray    string `json:"gray,omitempty"`
+	// Refused is true if the client may not read the configuration.
+	Refused bool `json:"refused,omitempty"`
 }
 
 // ApplicationMap is the answer of GET /rollcall/v1/applications/map. If not all applications fit, the

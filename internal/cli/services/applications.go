@@ -323,6 +323,8 @@ func describeListeners(c *opsv1.ApplicationConfig) string {
 	var others []string
 	for _, h := range c.Listeners {
 		switch {
+		case h.Refused:
+			others = append(others, h.IP+" is refused")
 		case !h.Current && h.Version == 0:
 			others = append(others, h.IP+" has other content")
 		case !h.Current:

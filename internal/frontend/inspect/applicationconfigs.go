@@ -76,7 +76,9 @@ func (in *Inspector) configsOf(ctx context.Context, s *survey, a *surveyedApp) (
 		for _, l := range listens {
 			c, isKnown := found[l.Key]
 			c.ByAddress = basis == application.ByAddress && (c.ByAddress || !isKnown)
-			c.Listeners = append(c.Listeners, opsv1.ApplicationListener{IP: cmp.Or(hosts[ip], l.Address), Version: l.Version, Current: l.Current, Gray: l.Gray})
+			c.Listeners = append(c.Listeners, opsv1.ApplicationListener{
+				IP: cmp.Or(hosts[ip], l.Address), Version: l.Version, Current: l.Current, Gray: l.Gray, Refused: l.Refused,
+			})
 			found[l.Key] = c
 		}
 	}

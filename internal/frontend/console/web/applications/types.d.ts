@@ -8,7 +8,7 @@ export type App = AppName & { processes: Size, services: number, callers: number
 export type Apps = { applications: App[], total: number, namespaces: number, processes: Size }
 export type Cause = { text: string, kind: string, op?: string, actor?: string }
 export type Process = { ip: string, port: number, ports: number[], state: string, services: number, available: number, drained?: number, disabled?: number, version?: string, lost?: number, cause?: Cause }
-export type Listener = { ip: string, version: number, current: boolean, gray?: string }
+export type Listener = { ip: string, version: number, current: boolean, gray?: string, refused?: boolean }
 export type AppConfig = ConfigKey & { version: number, time?: number, user?: string, byAddress?: boolean, listeners: Listener[] }
 export type AppDetails = {
   time: number, summary: App, problems: Incident[], processes: Process[], services: ServiceSummary[],
