@@ -81,7 +81,7 @@ func (s *Server) newNamingAPIs(c *workers) *namingAPIs {
 	a.v1 = v1.New(v1.Deps{
 		Core: c.core, ConfigCount: c.configs.Count, Encoder: c.encoder, Admit: udp.admit, Pushes: udp,
 		Probes: probeTimer{c.checker}, Load: load, Members: c.members,
-		Connections: c.grpc, Ready: s.readiness, Levels: s.levels, Log: s.logger,
+		Connections: c.grpc, Ready: s.readiness, Levels: s.levels, Auth: s.cfg.Auth.Enabled, Log: s.logger,
 	})
 	a.legacy = legacy.New(legacy.Deps{
 		Core: c.core, Encoder: c.encoder, Admit: udp.admit, Members: c.members, Load: load.numbers, Log: s.logger,
