@@ -10,12 +10,13 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 func TestFail(t *testing.T) {
 	var log bytes.Buffer
-	api := &API{log: slog.New(slog.NewTextHandler(&log, nil))}
+	api := &API{log: slog.New(slog.NewTextHandler(&log, nil)), generation: func() registry.Generation { return registry.Generation1 }}
 	check := func(fail func(*httpd.Exchange, error), err error, status int, text string) {
 		t.Helper()
 		server := httpapitest.Server(t, httpd.DefaultConfig(), httpd.Hooks{}, httpd.Get("/call", httpd.Open, func(x *httpd.Exchange) { fail(x, err) }))

@@ -114,7 +114,7 @@ func (a *API) done(x *httpd.Exchange, err error) {
 	x.OK()
 }
 
-// failInstance answers an error of a call for instances. Nacos 2.5.1 sends a refusal as a bare sentence.
+// failInstance answers an error of a call for instances, and the general errors of calls for services. Nacos 2.5.1 sends a refusal as a bare sentence.
 func (a *API) failInstance(x *httpd.Exchange, err error) {
 	fault, isFault := errors.AsType[*modern.Fault](err)
 	param, isParam := errors.AsType[*httpd.ParamError](err)
