@@ -54,4 +54,21 @@
 // client are called on the caller's goroutine or on a separate one, so that a slow function
 // delays nothing else. If a function panics, the client logs and counts the panic and goes
 // on.
+//
+// # Differences from Nacos clients
+//
+//   - If Register fails, the instance is not registered. Nacos clients keep trying after an error;
+//     [WithAsync] asks for that.
+//   - Requests that a server has refused for good are not repeated, and a refused update is undone. A refused
+//     set of instances is registered one by one, so that one invalid instance does not block the others.
+//   - Register and Watch wait until their context ends. Lookup waits at most 5 s if its context has no
+//     deadline.
+//   - An [Update] is relative to the previous one of the same reader, so slow readers need not compare lists.
+//   - A nil option or argument of an option is an error, because WithTLS(nil) would send passwords in clear
+//     text. Options that describe servers are valid with every protocol, so a flag can select the protocol.
+//   - A balancer has no state and can be shared, because each new picker takes over the state of the previous
+//     one. Always call Done: some pickers count running requests.
+//   - Only errors slow down polling. The Java client also slows down for an empty service, and so loses its
+//     push subscription.
+//   - A dump request over UDP gets an empty object. The Java client sends its cache to anybody who asks.
 package rollcall

@@ -1,6 +1,10 @@
 // Package opsv1 has the response types of Rollcall's operator API, /rollcall/v1. All times are
 // milliseconds since the Unix epoch, and all durations milliseconds. Fields with omitempty are
 // absent if they are empty, zero or false.
+//
+// "make generate" writes openapi.json from these types, their comments and a table of calls. Generating the
+// types instead would change a released API, and existing generators need net/http handlers. Tests compare
+// the file with the server's routes and answers, but cannot notice a parameter that the table lacks.
 package opsv1
 
 // Error is the body of every answer that is not 2xx.

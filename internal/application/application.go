@@ -1,5 +1,16 @@
 // Package application decides what a process is, and which application an instance or a client belongs to.
 // Nobody registers either, so problems, lists and the console all derive it here.
+//
+// # Design
+//
+//   - Spring and Dubbo use separate connections and ports. They count as one process if an application has
+//     exactly one of each at an address. With more, each counts by itself, because a wrong guess would drain
+//     a neighbour's port.
+//   - A client that registers two services belongs to two applications unless its metadata names one, because
+//     nothing says which service is the main one.
+//   - Spring sends no application name, so the data ID links a listener to its application. -Dproject.name
+//     takes precedence. A link by address alone is too weak to advise a rollback.
+//   - The judge tracks addresses and groups them only to count, so it never has to split a record.
 package application
 
 import (

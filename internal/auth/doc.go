@@ -21,4 +21,15 @@
 // understand.
 //
 // All these types are safe for concurrent use.
+//
+// # Company accounts
+//
+// A login through LDAP or OpenID Connect stores a user without a password and issues an ordinary session. So
+// permissions, logout and backups need no second mechanism, and requests never wait for the provider. The
+// login needs a leader only if the user is new, renamed or has other roles. A change at the provider takes
+// effect at the next login, or when the session ends.
+//
+// Source and subject identify an account, so roles and revocations apply to all its names. Subscriptions are
+// suspended when the account's last session ends, because SDKs log in again without renewing them. The client
+// keeps the encrypted state of a login in progress, so members store nothing for anonymous visitors.
 package auth

@@ -30,4 +30,25 @@
 //
 // If the process has a memory limit, [Budget.Run] measures how much of it the stored data takes.
 // Requests get only the rest, and [Budget.CheckGrowth] refuses new data before the rest is gone.
+//
+// # Design
+//
+// A small request can need much memory, and Go cannot fail an allocation, so a request reserves an upper
+// estimate first. A new route that parses or lists needs a row in test/memory, which checks the estimates.
+// GOMEMLIMIT alone refuses nothing, and a limit on concurrent requests would have to suit the largest
+// request.
+//
+//   - Needs of up to 256 KiB are free, so hot paths take no lock. Small transfers count only while they wait
+//     for the client, against a separate limit.
+//   - Each kind of memory has its own limit, so that slow readers cannot stop writes. Only one request that
+//     already has work memory may wait for more.
+//   - The largest request without a login is exempt from the strangers' share, because 1.x SDKs send their
+//     token in the body.
+//   - Stalled transfers are evicted because shares do not separate clients behind one proxy. That happens
+//     only when memory is short, because closing a gRPC connection removes its instances.
+//   - A subscriber whose push waits is probed. Subscribers that answer go first and have a quarter of each
+//     share reserved, so that dead subscribers do not delay them.
+//   - The member that accepts a write checks the quota for names and attributes. In the state machine,
+//     different releases could decide differently. Small namespaces may exceed the common limit, which spares
+//     operators a quota for each.
 package budget

@@ -14,6 +14,13 @@
 // that return a *cobra.Command, and build on program, remote and table. Each [Run]
 // builds a new command tree, so that tests can run commands in parallel and without
 // starting a process.
+//
+// # Libraries
+//
+// Commands use cobra and pflag, because package flag has no short flags, subcommands or completion. Package
+// table does its own layout, because text/tabwriter knows neither the terminal's width nor double-width
+// characters. The handler that limits repeated log messages is our own, so that it can log how many lines it
+// has omitted.
 package cli
 
 import (

@@ -8,4 +8,17 @@
 // [LeaderTasks] runs on the leader. It decides which HTTP clients have expired, after asking the
 // other members for the heartbeats that they received, and what happens to the instances of
 // clients whose member no longer reports.
+//
+// # Wrong clocks
+//
+// The wall time follows the majority of the machines at once, in both directions. Revisions cannot follow it
+// back, because SDKs ignore a list with a lower lastRefTime. The log therefore carries the revision time, and
+// Instant.Ahead is its lead over the wall time. The leader reduces the lead by 1 % of the elapsed time, so 8
+// hours take 33 days. Meanwhile, registrations are stored as JSON instead of in binary form. A new leader
+// raises the lead past the highest revision.
+//
+// Stored times are never rewritten, and IDs give the order. A rollback places a misdated version by its
+// neighbours, or refuses (catalog.Moment). Future times in memory are corrected when the clock goes back.
+// Deletion by age waits an hour after a jump ahead (steady.Clock), but a server believes the clock that it
+// starts with.
 package cluster

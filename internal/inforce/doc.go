@@ -15,4 +15,18 @@
 // encryption of backups, and the return to the default name of the site. The record is in no backup.
 //
 // [State] is the record, and [Keeper] changes it. Both are safe for concurrent use.
+//
+// # Design
+//
+// Refusing members with other settings would make every change need a full stop. Settings that exist only in
+// the log would escape the review of files and charts. A majority's value would depend on which members run.
+// The cost of unanimity is that a change needs "rollcall settings apply" while a voter is down.
+//
+//   - The first record does not wait for agreement, which might never come. It prefers a value to the
+//     default, because the default is more likely a forgotten flag.
+//   - Credentials and target URLs stay out of the log, so a leader that lacks a target hands over.
+//   - A restored server has no record, so the backup scheduler also refuses to end encryption without a
+//     confirmation.
+//   - Package sites guards follow-except and follow-accounts, because only a comparison with the primary
+//     shows what a change removes.
 package inforce

@@ -3,6 +3,10 @@
 // An [Observer] counts requests, pushes and events as they happen. [Sources] has the values that are
 // read at each scrape. [Warner] finds what needs an operator's attention. All only read the
 // components, and are safe for concurrent use. docs/monitoring.md lists the metrics.
+//
+// The server creates no traces. It calls no other service to answer a client, so the caller's span has the
+// whole duration. The OpenTelemetry exporter would add 1.65 MB to the program; reconsider this if one appears
+// that does not include the gRPC gateway.
 package monitoring
 
 import (

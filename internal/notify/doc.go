@@ -13,4 +13,24 @@
 // and messages never have the content of a configuration.
 //
 // [State] and [Notifier] are safe for concurrent use.
+//
+// # Design
+//
+//   - A problem is stored before it is sent, so it is reported even if it ends while the target is down. If
+//     the log cannot be written, the leader continues from memory, because a full disk must be reported. It
+//     sends the ends of those problems even after it has lost the leadership.
+//   - Chats accept as few as 20 messages a minute. So messages are paced, but a new critical problem waits
+//     only seconds; otherwise "no longer down" could stand through an outage. A new leader forgets the
+//     pauses.
+//   - A refused digest is halved at most twice, because an attempt takes up to 3.5 s. It then loses its free
+//     text, and then its names. Chats do not document all error codes, so an unknown code counts as a refusal
+//     of the text. An open problem is never given up.
+//   - Markup in user text is replaced by full-width characters, because chats share no escape syntax. A
+//     command is shown unchanged or not at all.
+//   - The formats are written here, because libraries miss the errors that Chinese services return with
+//     status 200. Templates and e-mail are left to Alertmanager.
+//   - No request can add a target, so none can make the server call an address.
+//   - Exclusions have their own keys, because !dev is a tag in YAML. Contradictory filters are found by
+//     offering the target a sample of each message. They are only reported, because earlier releases accepted
+//     them. An unknown application is only a note, because it cannot be created in advance.
 package notify

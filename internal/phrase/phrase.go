@@ -7,6 +7,16 @@
 // so a released code keeps its meaning and its values.
 //
 // The package is pure, and safe for concurrent use.
+//
+// # Design
+//
+// The English text stays beside the rule that it explains, and is shown if a code is unknown. Neither go vet
+// nor the test checks the types of the arguments. Errors of libraries get their code where the library is
+// called. Fixed texts of Nacos and of released servers are matched where they are received.
+//
+// The JSON field is errorCode, because released commands read "code" as a number of Nacos. Members ignore
+// codes when they compare their data. A code adds 50 to 150 bytes to a history entry, so lost heartbeats have
+// none.
 package phrase
 
 import (

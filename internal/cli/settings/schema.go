@@ -37,6 +37,15 @@
 // struct that is handed to [New].
 //
 // A Schema does not change after New and may be used concurrently.
+//
+// # Design
+//
+// All sources are read as text before any value is decoded, so that every mistake is reported at once and
+// with its source. Libraries that fill a struct decode while they read. Besides, viper ignores the case of
+// keys and has global state, and koanf turns "1" into true and 5 into five nanoseconds. A setting of a new
+// type needs a few lines in codec.go.
+//
+// Boolean flags take a value unless they are bare, because pflag cannot accept both forms.
 package settings
 
 import (

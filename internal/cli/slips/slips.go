@@ -4,6 +4,23 @@
 // A slip gives a note on standard error, and the command runs. It is refused only for a flag that its
 // command has passed to [Refuse], because the command would remove data for good or end a protection.
 // The package names no command and no flag; each command marks its own.
+//
+// # Design
+//
+// Scripts also pass such values on purpose: the empty ID is the default namespace of Nacos, and wrappers put
+// defaults before their arguments. A refusal would stop a deployment or a nightly backup. The command lines
+// in internal/cli/testdata/released-lines.txt must keep their exit codes.
+//
+//   - A change of configurations gets only a note, because it can be rolled back. The server decides whether
+//     a rollback to a time needs a confirmation, because only the server knows the listeners.
+//   - An empty flag keeps its released meaning. Otherwise a stop hook could miss the instance that was
+//     registered before an upgrade.
+//   - An empty setting counts as missing, because templates are full of empty keys. It is refused if it would
+//     end a protection. Empty recipients and restore sources are always refused, because they usually come
+//     from a failed shell command.
+//   - A time without a zone is UTC, because scripts depend on that. If the local zone differs, commands print
+//     a note. A rollback refuses, because clients act on its result at once.
+//   - Input that cannot work is always an error, such as a truncated dump or a misspelt filter.
 package slips
 
 import (

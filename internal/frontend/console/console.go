@@ -1,6 +1,32 @@
 // Package console serves Rollcall's web console: one HTML page and its files, which are
 // embedded in the binary. The page runs in the browser and gets its data from the operator
 // API (/rollcall/v1). The package is safe for concurrent use.
+//
+// # Design
+//
+// The folder web has JavaScript modules without a build step. Pages rendered by the server would need a
+// second API, and would lose selection, focus and scroll position when a long list changes. Views are URL
+// fragments, so a proxy may add a prefix. The style sheet uses light-dark(), which needs a browser from 2024.
+//
+// After a change, a page reads its list again instead of applying the event. That one rule covers searches,
+// sorting and lost connections. The editor checks syntax with a dry run on the server, so it always agrees
+// with a publish.
+//
+// The session is in an HttpOnly, SameSite=Strict cookie, which an injected script cannot read and EventSource
+// can send. The server refuses changes from other origins. The Nacos APIs answer any origin, and therefore
+// ignore the cookie.
+//
+// A dense map is a grid, because its arrows would merge. It marks only the direct callers of a failed
+// application: with circular calls, every box is an indirect caller.
+//
+// # Libraries
+//
+// The page uses lit-html, uPlot, CodeMirror and dagre (50 kB; ELK routes lines better, but exceeds 1 MB). The
+// manual uses Prism (28 kB; Chroma would embed 2 MB).
+//
+//	make console-libraries   updates them, with their checksums in libraries.txt
+//	make console-check       runs ESLint and the type check
+//	make console-demo        serves a sample cluster with the files on disk
 package console
 
 import (

@@ -15,4 +15,16 @@
 // Locks are taken in this order: fuzzies.mu, fuzzy.mu, serviceWatches.changing, client.mu,
 // sharedConn.mu, API.mu, then those of the registry or of the configurations. The registry calls [API.Emit] while it
 // holds its own locks; Emit takes only fuzzies.changing.
+//
+// # Listens that the Go SDK forgets
+//
+// If nacos-sdk-go 2.3.5 reconnects while it handles a change, it listens only to the changing keys for up to
+// 5 minutes. So if a key of its first listen has changed recently, the answer also names the namespace's
+// other readable keys. The SDK queries those that it wants. Each queried key gets a notice, and joins the
+// listener if the SDK acknowledges it. An application that merely reads a key at that moment logs one
+// warning.
+//
+// Asking the previous member would fail after a crash. Refusing the listen would not help while the SDK still
+// handles an old answer. The remedy skips namespaces with over 1,000 configurations, keys that never existed,
+// and servers that may have outdated data.
 package grpcapi

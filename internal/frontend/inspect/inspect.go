@@ -4,6 +4,12 @@
 // front-end, the web console and other members of a cluster can all use them.
 //
 // It only reads. The rules that it explains are applied by [registry.Explain].
+//
+// Each answer about applications groups the registry anew, with the user's permissions. An index would make
+// every registration pay for pages that are seldom open.
+//
+// A timeline replays the history backwards, because periodic samples would need a second store and would miss
+// short crashes. It counts by health, because the history lacks earlier weights.
 package inspect
 
 import (

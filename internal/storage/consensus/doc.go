@@ -12,4 +12,13 @@
 // table of members, so all members agree on who belongs to the cluster.
 //
 // A [Log] is safe for concurrent use. See docs/decisions/0003-durable-store.md and 0015-cluster.md.
+//
+// # Empty servers beside a survivor
+//
+// An empty server with bootstrap-expect joins a cluster only while that cluster has a leader. Otherwise two
+// empty members would bind themselves to the third, and wait for ever if its disk is lost too. A member names
+// a lost leader for up to 3 s, so a replacement at a member's address waits that long.
+//
+// The empty servers share the address of each survivor. They start no new cluster until an empty server has
+// that address, because a survivor is also down during its recovery. A restart forgets these addresses.
 package consensus

@@ -14,6 +14,17 @@
 //     either side is repeated on the other one. A difference that it only finds is reported; see record.
 //   - A configuration is copied in one direction, so a change on the receiving side is a conflict;
 //     see [Configs].
+//
+// # Drains
+//
+// Nacos can express a drain only as weight 0, which Dubbo ignores. So the copy of an ephemeral instance with
+// weight 0 is disabled. A removal would look like a restarting server, and would be delayed. The last copy of
+// a service waits 5 s only if its side has no available instance of its own.
+//
+// A drain of a copy is not carried to the original. Nacos 2.x would apply it, with weight and metadata, to
+// the next process at that address, and a mirror that dies would leave the instance disabled.
+//
+// A list that a server has not sent counts as pending, so a mirror that copies nothing never looks ready.
 package mirror
 
 import (

@@ -1,6 +1,19 @@
 // Package socket reads and writes sockets without blocking, so that a server can keep
 // thousands of idle connections without a buffer for each. [Source] waits until a socket is
 // readable and takes a buffer only then.
+//
+// # Raw system calls
+//
+// An ordinary system call wakes the runtime's monitor thread (sysmon), which then polls every 20 µs and
+// competes with the server for a core. perf shows that time; Go's profiler does not. So on linux/amd64 and
+// linux/arm64, this package uses syscall.RawSyscall6, except with TLS or the race detector. That is safe
+// because the calls never block and copy at most 256 KiB. It saves 6 to 20 % of one amd64 core's time at
+// 20,000 requests/s of the workload "mixed".
+//
+// The monitor thread also preempts long computations, so [Monitor] wakes it every 10 ms while requests other
+// than gRPC health checks arrive. This relies on the runtime of Go 1.26. To check another version, pin a
+// server to one core and request a compressed list of several megabytes. Request /livez on another open
+// connection 2 ms later. Its answer must arrive within about 20 ms.
 package socket
 
 import (
