@@ -34,7 +34,7 @@ export function classify(path) {
   if (harmless.test(words)) return 'plain'
   const parent = path.slice(0, path.lastIndexOf('.') + 1)
   if (secret.test(words) || secretCollection.test(wordsOf(parent))) return 'secret'
-  return /(?:keys?| auth(?: code)?)$/.test(words) ? 'possible' : 'plain'
+  return /password|passwd|secret|(?:keys?| auth(?: code)?)$/.test(words) ? 'possible' : 'plain'
 }
 
 /**

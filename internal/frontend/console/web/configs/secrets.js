@@ -97,6 +97,7 @@ function read(text, position, pattern) {
 function* keysOf(text) {
   /** @type {{ name: string, column: number }[]} */
   const parents = []
+  // The empty alternative stands for a question mark, with which JavaScript would not capture an empty indentation.
   for (const match of text.matchAll(/(?:^([ \t#!/"'\ufeff-]*(?:export )?)|)([\w\u4e00-\u9fff][\w\u4e00-\u9fff.[\]-]*)/gm)) {
     const [whole, indentation, word] = match
     const to = match.index + whole.length
@@ -238,7 +239,7 @@ function linesOf(text, { from, to }) {
  */
 function withoutPlaceholders(text, range) {
   const value = text.slice(range.from, range.to)
-  if (/^(?:Bearer |Basic )?(?:\$\{[\w.[\]-]+:?\}[:/]?)+$|^@[a-z]+(?:[.-][a-z]+)+@$/.test(value)) return []
+  if (/^(?:Bearer |Basic )?(?:\$\{[\w.[\]-]+:?\}[:/]?){1,9}(?: +#.*)?$|^@[a-z]+(?:[.-][a-z]+)+@$/.test(value)) return []
   const opening = /^(?:\$\{[\w.[\]-]+:){1,5}/.exec(value)?.[0]
   const closing = opening ? '}'.repeat(opening.split('{').length - 1) : ''
   if (!opening || !value.endsWith(closing)) return [range]
