@@ -42,5 +42,5 @@ export function classify(path) {
  * @param {string} value
  */
 export function looksGenerated(value) {
-  return /^[^\s.:]{8,}$/.test(value) && /\d|^[A-Za-z+/=]{16,}$/.test(value)
+  return value.length >= 8 && !/[\s.:]/.test(value) && /\d|^[A-Za-z+/=]{16}/.test(value)
 }

@@ -22,7 +22,7 @@ const secretShapes = [
   /jdbc:oracle:\w+:\w+\/(\S{1,200})@/dg,
   /\w:([^\s"]{1,200})@(?:tcp|unix)\(/dg, // the MySQL driver of Go
   /(?:\/bot\/v2\/hook|hooks\.slack\.com\/services)\/([\w/-]+)/dg,
-  /\b(?:Bearer|Authorization, ?Basic) ([\w.~+/=-]{8,})/dg,
+  /\b(?:Bearer|Authorization, ?Basic) ((?=\S{8})[\w.~+/=-]+)/dg,
   /--(?:requirepass|password) +([^\s"',]+)/dg,
   /-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY(?: BLOCK)?-----([^]*?)(?:-----END|$)/dg,
   /\b(MI[GI][\w+/]{1,3}(?:IBADAN|IBAAK|AgEAM)[\w+/=]+)/dg, // a private key in Base64, without the lines of PEM
@@ -108,7 +108,11 @@ function* keysOf(text) {
     if (column !== undefined) {
       const parent = parents.findLastIndex((p) => p.column < column)
       if (parent >= 0) path = `${parents[parent].name}.${name}`
-      if (!isComment) parents.splice(parent + 1, Infinity, { name, column })
+      if (!isComment) {
+        parents.length = parent + 1
+        const opensBlock = read(text, to, /(["']? ?:)[ \t{[]*(?:[#&]|$)/dmy)
+        if (opensBlock) parents.push({ name, column })
+      }
     }
     yield { from: to - word.length, to, path, column, isComment }
   }
@@ -187,7 +191,7 @@ function assignedValue(text, key, separator) {
  * @param {number} start
  */
 function quotedValue(text, start) {
-  return read(text, start, /(?:"""([^]*?)"""|'''([^]*?)'''|"((?:\\.|[^"\\\n]){0,10000})"|'((?:''|[^'\n]){0,10000})'|\\"((?:[^"\\\n]|\\[^"]){0,10000})\\")(?![^\s,;}\]/>)"'])/dy)
+  return read(text, start, /(?:"""([^]*?)"""|'''([^]*?)'''|"([^"\\\n]*(?:\\.[^"\\\n]*){0,10000})"|'((?:''|[^'\n]){0,10000})'|\\"((?:[^"\\\n]|\\[^"]){0,10000})\\")(?![^\s,;}\]/>)"'])/dy)
 }
 
 /**
@@ -212,7 +216,7 @@ function indentedValue(text, start, { column = 0, isComment }) {
     const indentation = content.search(mayBeList ? /[^\s-]/ : /\S/)
     if (indentation < 0 || !header && content[indentation] === '#') continue
     const isKey = /^[^\s:]+ *:(?:\s|$)/.test(content.slice(indentation))
-    const isProse = isComment && !mayBeList
+    const isProse = isComment && !(mayBeList && /^\s*- /.test(content))
     if (indentation <= column || !header && (isKey || isProse)) break
     if (value.from === value.to) value.from = line.from
     value.to = line.to
