@@ -24,12 +24,13 @@ func (m *Membership) WhyBehind() string { return m.log.WhyBehind() }
 // for a member that is behind, and does not block. Members that neither answer nor refuse connections
 // count if they are a majority of the voters, until all have been silent for patience.
 func (m *Membership) OthersMayBeCurrent(patience time.Duration) bool {
-	return m.diagnose().othersMayBeCurrent(m.started, patience)
+	return m.diagnose().othersMayBeCurrent(m.started, m.log.LeadsMajority(), patience)
 }
 
-// othersMayBeCurrent implements [Membership.OthersMayBeCurrent] for a member that runs since started.
-func (d *diagnosis) othersMayBeCurrent(started time.Time, patience time.Duration) bool {
-	var leads, otherIsCurrent, recentlySilent bool
+// othersMayBeCurrent implements [Membership.OthersMayBeCurrent] for a member that runs since started. leads is
+// [consensus.Log.LeadsMajority].
+func (d *diagnosis) othersMayBeCurrent(started time.Time, leads bool, patience time.Duration) bool {
+	var otherIsCurrent, recentlySilent bool
 	var voters, silentVoters, electing int
 	leaderExists := d.leader != ""
 	for i := range d.members {
@@ -40,7 +41,6 @@ func (d *diagnosis) othersMayBeCurrent(started time.Time, patience time.Duration
 		}
 		switch c := d.contacts[m.ID]; {
 		case m.Self:
-			leads = m.ID == d.leader
 		case c.answers() && time.Since(c.asked) <= contactLifetime:
 			leaderExists = leaderExists || c.status.HasLeader
 			otherIsCurrent = otherIsCurrent || c.status.isCurrent()
@@ -57,7 +57,7 @@ func (d *diagnosis) othersMayBeCurrent(started time.Time, patience time.Duration
 	if electing > voters/2 {
 		return true // they may have elected a leader since they answered
 	}
-	// If a leader is behind, it merely commits slowly, and nobody has newer data. But a leader may not
+	// If a leader is behind, it is merely slow, and nobody has newer data. But a leader may not
 	// know that it was replaced, so the answers of the other members decide.
 	return otherIsCurrent || leaderExists && !leads || recentlySilent && silentVoters > voters/2
 }

@@ -222,7 +222,7 @@ func TestOthersMayBeCurrent(t *testing.T) {
 					d.leader = "a"
 				}
 				time.Sleep(tt.paused)
-				if got := d.othersMayBeCurrent(started, tt.patience); got != tt.want {
+				if got := d.othersMayBeCurrent(started, tt.leads, tt.patience); got != tt.want {
 					t.Errorf("got %v, want %v", got, tt.want)
 				}
 			})

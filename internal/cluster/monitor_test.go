@@ -39,11 +39,11 @@ func TestAnswersBeforeAPauseDoNotCount(t *testing.T) {
 			polled.record(id, status{Version: "1.0.0", HasLeader: true, Behind: true}, 0, nil)
 		}
 		d.contacts = polled.all()
-		if d.othersMayBeCurrent(started, time.Minute) {
+		if d.othersMayBeCurrent(started, true, time.Minute) {
 			t.Error("members that have just said that they are behind may be current")
 		}
 		time.Sleep(time.Minute)
-		if !d.othersMayBeCurrent(started, time.Minute) {
+		if !d.othersMayBeCurrent(started, true, time.Minute) {
 			t.Error("after a pause, the others still count as behind")
 		}
 	})

@@ -92,11 +92,11 @@ func TestMemberThatStartsAloneWaitsForTheOthers(t *testing.T) {
 				}
 			}
 			d.contacts = contacts.all()
-			if !d.othersMayBeCurrent(started, patience) {
+			if !d.othersMayBeCurrent(started, false, patience) {
 				t.Errorf("polled = %v: the member serves its old data at once", polled)
 			}
 			time.Sleep(time.Second)
-			if d.othersMayBeCurrent(started, patience) {
+			if d.othersMayBeCurrent(started, false, patience) {
 				t.Errorf("polled = %v: the member still waits", polled)
 			}
 		})
@@ -128,7 +128,7 @@ func TestOnlyAMajorityOfVotersMayHaveElectedALeader(t *testing.T) {
 				}
 			})
 			d.members[2].Role = tt.role
-			if got := d.othersMayBeCurrent(started, time.Minute); got != tt.want {
+			if got := d.othersMayBeCurrent(started, false, time.Minute); got != tt.want {
 				t.Errorf("the second member has just lost the leader, and the third %s: got %v", tt.name, got)
 			}
 		})

@@ -78,6 +78,8 @@ type cluster struct {
 	forwarded atomic.Uint64
 	// failedHeartbeats counts the heartbeats of this member, as the leader, that got no answer.
 	failedHeartbeats atomic.Uint64
+	// followed holds when each member has last accepted a heartbeat of this one, by ID.
+	followed sync.Map
 	// invited receives the ID of a cluster whose member has connected to this server before it
 	// belonged to one. Capacity 1.
 	invited chan string

@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -20,6 +21,25 @@ func (l *Log) Leader() string {
 func (l *Log) IsLeader() bool {
 	c := l.runningCluster()
 	return c != nil && c.leads() && c.stalled() == nil
+}
+
+// LeadsMajority is like [Log.IsLeader], but also requires that a majority has just answered heartbeats. The library
+// checks that too, but not while it waits for the disk. The result rests on a clock, so it cannot confirm a read.
+func (l *Log) LeadsMajority() bool {
+	if !l.IsLeader() {
+		return false
+	}
+	c := l.runningCluster()
+	servers, _ := c.configuration() // none after an error
+	electorate := voters(servers)
+	following := 0
+	for _, voter := range electorate {
+		at, found := c.followed.Load(voter.ID)
+		if string(voter.ID) == c.cfg.ID || found && time.Since(at.(time.Time)) <= lease {
+			following++
+		}
+	}
+	return following > len(electorate)/2
 }
 
 // watchLeader logs each new leader, reports to it at once, and notifies the proposer and the readers.

@@ -158,6 +158,9 @@ func TestReadAtDeposedLeaderFails(t *testing.T) {
 	withReadClusters(t, func(t *testing.T, c readCluster) {
 		old := c.first
 		term := old.LeaderTerm()
+		if !old.LeadsMajority() {
+			t.Error("LeadsMajority is false in a working cluster")
+		}
 		c.writeTime[old.cfg.ID].Store(int64(hungAfter))
 		old.cluster.own.enqueue([]byte("blocks"))
 		time.Sleep(time.Millisecond)
@@ -166,6 +169,9 @@ func TestReadAtDeposedLeaderFails(t *testing.T) {
 		c.followers[0].propose(t, "x")
 		if old.LeaderTerm() != term {
 			t.Skip("the election has outlasted the write")
+		}
+		if old.LeadsMajority() {
+			t.Error("LeadsMajority is true after the election of a successor")
 		}
 		// None of these senders completes a majority in the old term.
 		senders := map[string]uint64{c.followers[0].cfg.ID: c.followers[0].Stats().Term, "observer": term}

@@ -106,6 +106,9 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		}
 		size = smallMessage
 		if err == nil && resp.Success {
+			if heartbeat {
+				t.cluster.followed.Store(id, time.Now())
+			}
 			t.notices.acknowledged(id, part)
 			if rest == nil {
 				return nil
