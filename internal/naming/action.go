@@ -189,8 +189,8 @@ func (c *Core) PlanAddress(ctx context.Context, order Order, a Address, mayChang
 	}
 	if order.Action == Undrain {
 		plan.Ends = slices.DeleteFunc(c.marksOf(a), func(m *registry.Mark) bool { return !mayChange(registry.ServiceKey{Namespace: m.Namespace}) })
-		targets = append(targets, c.departedAt(a)...)
 	}
+	targets = append(targets, c.departedAt(a, order.Action)...)
 	found := len(targets)
 	targets = slices.DeleteFunc(targets, func(t Target) bool { return !mayChange(t.Service) })
 	plan.Forbidden = found - len(targets)
@@ -283,7 +283,7 @@ func (p *Plan) changeOf(t Target, registered *registry.Instance) *Change {
 		return &Change{Undrain: true}
 	case action == Disable && t.Instance.Enabled:
 		return &Change{Enabled: new(false)}
-	case action == Enable && !t.Instance.Enabled && registered != nil && registered.Enabled:
+	case action == Enable && !t.Instance.Enabled && (registered == nil || registered.Enabled):
 		return &Change{Enabled: new(true)}
 	default:
 		return &Change{}

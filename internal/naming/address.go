@@ -141,14 +141,16 @@ func (c *Core) ownershipsAround(ip string) []registry.Ownership {
 	return all
 }
 
-// departedAt returns the instances at an address that are gone, but whose drain is remembered for their return.
-// They have only their address and cluster.
-func (c *Core) departedAt(a Address) []Target {
+// departedAt returns the instances at an address that are gone, but whose remembered override an Undrain or Enable
+// would change. They have only their address and cluster.
+func (c *Core) departedAt(a Address, action Action) []Target {
 	ip := registry.CanonicalIP(a.IP)
 	var targets []Target
 	c.store.EachOverride(func(service registry.ServiceKey, key registry.InstanceKey, o *registry.Override) {
 		isThere := key.IP == ip && cmp.Or(a.Port, key.Port) == key.Port && a.includes(service.Namespace)
-		if isThere && (o.Drain != nil || o.HasZeroWeight()) {
+		isDrained := o.Drain != nil || o.HasZeroWeight()
+		isDisabled := o.Enabled != nil && !*o.Enabled
+		if isThere && (action == Undrain && isDrained || action == Enable && isDisabled) {
 			targets = append(targets, Target{Service: service, Instance: &registry.Instance{IP: key.IP, Port: key.Port, Cluster: key.Cluster}})
 		}
 	})

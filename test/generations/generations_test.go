@@ -132,9 +132,6 @@ func (s *rig) shows(t *testing.T, service, after string, want *instance) {
 	t.Helper()
 	for reader, answer := range s.readers(t, service) {
 		list := found(t, answer)
-		if reader == "v1 list" && !want.Healthy && len(list) == 1 && list[0].Healthy {
-			continue // if no instance is healthy, the list of 1.x shows all as healthy
-		}
 		if len(list) != 1 || list[0] != *want {
 			t.Errorf("after %s, %s shows %+v, want %+v", after, reader, list, *want)
 		}
@@ -217,7 +214,7 @@ func TestRegistered(t *testing.T) {
 // replaces those of the previous PUT.
 func TestChanged(t *testing.T) {
 	t.Parallel()
-	s := open(t)
+	s := open(t, servertest.WithNacosGeneration(1)) // the recorded sequences cover generation 2
 	for _, registrar := range []string{"/v1/ns/instance", "/v2/ns/instance", "/v3/client/ns/instance"} {
 		service := "c" + strings.ReplaceAll(registrar, "/", "-")
 		for _, step := range []step{

@@ -252,6 +252,9 @@ func checkConfigurations(t *testing.T, base string) {
 // checkDurable checks the durable data, and that each credential has the rights that it had.
 func checkDurable(t *testing.T, base string, files release) {
 	t.Helper()
+	if state := get(t, base+"/nacos/v1/console/server/state"); !strings.Contains(state, `"version":"1.4.8"`) {
+		t.Errorf("data of a release before v0.6.0 must keep nacos-generation 1: %s", state)
+	}
 	if files.format >= 2 {
 		checkConfigurations(t, base)
 	}

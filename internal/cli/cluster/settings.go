@@ -63,7 +63,7 @@ func listSettings(ctx context.Context, c *remote.Client) error {
 		table.Row(w, "SETTING", "IN FORCE", "THIS SERVER")
 		for _, s := range all.Settings {
 			own := "the same"
-			if s.Differs {
+			if s.Differs || s.Own != s.InForce { // nacos-generation may be unset without being a difference
 				own = s.Own
 			}
 			table.Row(w, s.Name, s.InForce, own)

@@ -18,6 +18,8 @@ import (
 
 // API serves the calls for users and their rights. Create it with [New].
 type API struct {
+	generation func() int
+
 	accounts   *auth.Accounts
 	guard      *auth.Guard
 	authorizer *auth.Authorizer
@@ -25,9 +27,9 @@ type API struct {
 	log        *slog.Logger
 }
 
-// New returns an API.
-func New(accounts *auth.Accounts, guard *auth.Guard, authorizer *auth.Authorizer, providers Providers, logger *slog.Logger) *API {
-	return &API{accounts: accounts, guard: guard, authorizer: authorizer, providers: providers, log: logger.With("component", "auth")}
+// New returns an API. generation returns the nacos-generation in force.
+func New(accounts *auth.Accounts, guard *auth.Guard, authorizer *auth.Authorizer, providers Providers, generation func() int, logger *slog.Logger) *API {
+	return &API{accounts: accounts, guard: guard, authorizer: authorizer, providers: providers, generation: generation, log: logger.With("component", "auth")}
 }
 
 const (

@@ -29,7 +29,7 @@ func (a *API) OpenRoutes(nacos []httpd.Route) []httpd.Route {
 		case selfPath:
 			r.Resource = httpd.Open
 			r.Handler = func(x *httpd.Exchange) {
-				opswire.Answer(x, 200, opsv1.Self{Admin: true, HidesCopies: true, KeepsCopies: true})
+				opswire.Answer(x, 200, opsv1.Self{Admin: true, HidesCopies: true, KeepsCopies: true, NacosGeneration: a.generation()})
 			}
 		default:
 			r.Resource = httpd.Open

@@ -109,7 +109,7 @@ func (a *API) self(x *httpd.Exchange) {
 
 // selfOf returns the rights of a user.
 func (a *API) selfOf(name string) opsv1.Self {
-	self := opsv1.Self{User: name, Source: a.accounts.Source(name), Admin: a.accounts.IsAdmin(name), Auth: true, HidesCopies: true, KeepsCopies: true}
+	self := opsv1.Self{User: name, Source: a.accounts.Source(name), Admin: a.accounts.IsAdmin(name), Auth: true, HidesCopies: true, KeepsCopies: true, NacosGeneration: a.generation()}
 	roles := map[string]bool{}
 	for _, m := range a.accounts.Roles() {
 		roles[m.Role] = roles[m.Role] || m.User == name

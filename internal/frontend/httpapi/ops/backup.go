@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -114,13 +117,32 @@ func (a *API) restore(x *httpd.Exchange) (any, error) {
 	}
 	// The backup is decoded only after its end, so a body without a length reserves its memory then.
 	body := counted{r: x.BodyReader(), atEnd: func(n int64) error { return budget.Reserve(x.Context(), n) }}
+	generation := a.cfg.Naming.Generation()
 	info, err := a.restoreAndRecord(x, &body)
 	if err != nil {
 		return nil, restoreFailure(&body, err)
 	}
 	a.log.Warn("durable state restored from a backup",
 		"made", info.Time, "member", info.ID, "bytes", body.n, "client", x.Client().String())
-	return opsv1.Restored{BackupInfo: info, Notes: append(a.keepRevoked(x), a.siteNotes()...)}, nil
+	notes := slices.Concat(a.settleGeneration(x, generation), a.keepRevoked(x), a.siteNotes())
+	return opsv1.Restored{BackupInfo: info, Notes: notes}, nil
+}
+
+// settleGeneration puts a given generation into force again after a restore. It returns a note if the backup has
+// another generation than the one before.
+func (a *API) settleGeneration(x *httpd.Exchange, before registry.Generation) (notes []string) {
+	restored := a.cfg.Naming.Generation()
+	if restored == before {
+		return nil
+	}
+	given := registry.Generation(a.cfg.GivenGeneration)
+	if given == 0 {
+		return []string{fmt.Sprintf("nacos-generation is now %d as in the backup, and was %d; to go back, restart the server with --nacos-generation %[2]d", restored, before)}
+	}
+	if err := a.cfg.Naming.SetGeneration(context.WithoutCancel(x.Context()), cause(x, "restore"), given); err != nil {
+		a.log.Warn("nacos-generation is that of the backup until the server can store its setting", "err", err)
+	}
+	return []string{fmt.Sprintf("the backup has nacos-generation %d, but the setting of this server keeps %d", restored, given)}
 }
 
 func (a *API) siteNotes() []string {
