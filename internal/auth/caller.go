@@ -19,8 +19,9 @@ type Access struct {
 	Partial bool
 }
 
-// Audit records a refused request or login in the history. It must not block.
-type Audit func(cause command.Cause, why phrase.Phrase)
+// Audit records a refused request or login in the history. It must not block. namespace is empty unless a
+// permission in a namespace is missing.
+type Audit func(cause command.Cause, namespace string, why phrase.Phrase)
 
 // Authorizer decides about the requests of all protocols, and records those that it refuses. A nil
 // Authorizer allows everything: authentication is off.

@@ -16,7 +16,7 @@ import (
 )
 
 func (r *rig) authorizer() *Authorizer {
-	return NewAuthorizer(r.Guard, func(command.Cause, phrase.Phrase) {}, slog.New(slog.DiscardHandler))
+	return NewAuthorizer(r.Guard, func(command.Cause, string, phrase.Phrase) {}, slog.New(slog.DiscardHandler))
 }
 
 func TestZeroCallerMayDoNothing(t *testing.T) {

@@ -73,7 +73,8 @@ type Error struct {
 	TextCode   phrase.Code   // empty if the text has no code
 	RetryAfter time.Duration // for Throttled
 
-	unknownKey bool // see [errUnknownKey]
+	namespace  string // of the resource, for a missing permission
+	unknownKey bool   // see [errUnknownKey]
 }
 
 func (e *Error) Error() string { return e.Text }

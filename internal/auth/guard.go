@@ -213,7 +213,9 @@ func (g *Guard) forbid(id Identity, r Resource, action Action) *Error {
 	if r.Kind == KindAdmin {
 		return Refuse(Forbidden, phrase.New("not-administrator", "user %{user}q is not an administrator", id.Name))
 	}
-	return Refuse(Forbidden, phrase.New("no-permission", "user %{user}q has no permission %{action}q on %{resource}s", id.Name, action, r))
+	refusal := Refuse(Forbidden, phrase.New("no-permission", "user %{user}q has no permission %{action}q on %{resource}s", id.Name, action, r))
+	refusal.namespace = fmt.Sprintf("%.*s", maxText, r.Namespace) // a bounded copy of a request's text
+	return refusal
 }
 
 // identifyToken verifies a session token. It caches the result of the signature check.

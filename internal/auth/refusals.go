@@ -27,7 +27,7 @@ func (a *Authorizer) Record(cause command.Cause, refusal *Error) {
 	if refusal.Reason == Unavailable || !a.recorded.first(cause, refusal.Text, now) {
 		return
 	}
-	a.audit(cause, refusal.Phrase())
+	a.audit(cause, refusal.namespace, refusal.Phrase())
 	if refusal.unknownKey && a.unknownKeys.note(cause.From, "", now) {
 		a.log.Warn(unknownKeyProblem+"; "+unknownKeyAdvice, "client", cause.From.String())
 	}

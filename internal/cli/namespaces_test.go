@@ -64,6 +64,27 @@ func TestIDsPrecedeDisplayNames(t *testing.T) {
 	)
 }
 
+func TestRefusalsAreFoundInTheirNamespace(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t, withLogin).with("ROLLCALL_NAMESPACE=prod", "ROLLCALL_USER=nacos", "ROLLCALL_PASSWORD_FILE="+passwordFile(t, testPassword))
+	w.run("namespaces add prod", exitOK)
+	for user, resource := range map[string]string{"team": "prod:*:*", "shop": "prod:*:naming/*"} {
+		w.pipe(testPassword, "users add "+user+" --new-password-file -", exitOK)
+		w.run("roles add "+user+" "+user, exitOK)
+		w.run("permissions add "+user+" r "+resource, exitOK)
+	}
+	w.with("ROLLCALL_USER=shop").run("register orders 127.0.0.1:80", exitFailed)
+	w.with("ROLLCALL_USER=stranger").run("services list", exitFailed)
+
+	const refusals = "history --kind access-refused"
+	w.run(refusals, exitOK, "naming/orders", "login")
+	w.with("ROLLCALL_USER=team").run(refusals, exitOK, "naming/orders", "only administrators")
+	w.with("ROLLCALL_USER=shop").run(refusals, exitOK, "no events match", "only administrators")
+	if got := w.run(refusals+" -n public", exitOK, "login"); strings.Contains(got.stdout, "orders") {
+		t.Errorf("got a refusal of another namespace: %s", got.stdout)
+	}
+}
+
 func TestHintsNameOnlyReadableNamespaces(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t, withLogin).with("ROLLCALL_NAMESPACE=", "ROLLCALL_USER=nacos", "ROLLCALL_PASSWORD_FILE="+passwordFile(t, testPassword))

@@ -37,7 +37,7 @@ func New(t testing.TB) *Accounts {
 	t.Helper()
 	a := &Accounts{t: t, dir: auth.NewDirectory()}
 	a.guard = auth.NewGuard(auth.DefaultConfig(), a.dir, time.Now)
-	a.Authorizer = auth.NewAuthorizer(a.guard, func(_ command.Cause, why phrase.Phrase) { a.refusal.Store(why.Text) }, slog.New(slog.DiscardHandler))
+	a.Authorizer = auth.NewAuthorizer(a.guard, func(_ command.Cause, _ string, why phrase.Phrase) { a.refusal.Store(why.Text) }, slog.New(slog.DiscardHandler))
 	a.Apply(&auth.AddSigningKey{SigningKey: auth.NewSigningKey(time.Now())})
 	return a
 }

@@ -181,6 +181,7 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 		linkStates(entries)
 	}
 	linkFetches(ctx, c, entries)
+	f.noteHiddenRefusals(ctx, c)
 	hint := ""
 	if len(entries) == 0 {
 		hint = namesakeHintOf(ctx, c, f.service, f.group)
@@ -210,6 +211,18 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 	}
 	noteIfUnknown(ctx, c, s)
 	return nil
+}
+
+// noteHiddenRefusals tells a user who asks for refusals, and is no administrator, which ones are left out.
+func (f *historyFlags) noteHiddenRefusals(ctx context.Context, c *remote.Client) {
+	if !strings.Contains(strings.Join(f.kinds, ","), "refused") {
+		return
+	}
+	var self opsv1.Self
+	if err := c.Get(ctx, "/self", nil, &self); err == nil && self.Auth && !self.Admin {
+		fmt.Fprintln(c.Notes, "note: only administrators see all refusals, such as wrong passwords. "+
+			"You see missing permissions in the namespaces where you may read everything.")
+	}
 }
 
 // historyAnswer is the output as JSON.

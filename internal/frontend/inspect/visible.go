@@ -104,6 +104,10 @@ func (in *Inspector) entryFilter() func(registry.EventKind, registry.ServiceKey)
 		if kind == history.ProblemResolved && key.Name == "" {
 			return in.rights().Allow(auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: key.Namespace})
 		}
+		// A refusal may name any service or configuration of its namespace.
+		if kind == history.AccessRefused && !in.rights().Allow(auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: key.Namespace}) {
+			return false
+		}
 		return kind == history.Lost || key.Namespace != "" && visible(key)
 	}
 }

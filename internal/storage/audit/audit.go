@@ -70,8 +70,11 @@ func (r *Recorder) SettingChanged(at int64, cause command.Cause, detail string) 
 }
 
 // AccessRefused records a refused login or request.
-func (r *Recorder) AccessRefused(cause command.Cause, why phrase.Phrase) {
-	r.add(history.Note{Kind: history.AccessRefused, At: r.clock.Now().Wall, Cause: cause, Detail: why.Text, DetailCode: why.Code})
+func (r *Recorder) AccessRefused(cause command.Cause, namespace string, why phrase.Phrase) {
+	r.add(history.Note{
+		Kind: history.AccessRefused, At: r.clock.Now().Wall, Cause: cause, Detail: why.Text, DetailCode: why.Code,
+		Service: registry.ServiceKey{Namespace: namespace},
+	})
 }
 
 // ProblemDecided records a silence, its end, or a resolution.

@@ -129,7 +129,8 @@ func (f *Filter) matches(r *Record) bool {
 	case e.Kind == Lost && len(f.Kinds) == 0:
 		return true
 	}
-	return (f.Namespace == "" || f.Namespace == e.Service.Namespace) &&
+	isInEveryNamespace := e.Kind == AccessRefused && e.Service.Namespace == "" // such as a wrong password
+	return (f.Namespace == "" || f.Namespace == e.Service.Namespace || isInEveryNamespace) &&
 		(f.Group == "" || f.Group == e.Service.Group) &&
 		(f.Service == "" || f.Service == e.Service.Name) && f.matchesServices(e.Service.Name) &&
 		(f.Actor == "" || f.Actor == e.Cause.Actor) &&
@@ -217,6 +218,9 @@ func (m *matcher) maybe(line []byte, h head) bool {
 	}
 	if m.onlyConfigs || m.ip != "" && !m.maybeIP(line) || len(m.services) > 0 && !m.maybeService(line) {
 		return false
+	}
+	if Kind(h.kind) == AccessRefused {
+		return true // it may lack the namespace
 	}
 	for _, needle := range m.needles {
 		if !bytes.Contains(line, needle) {
