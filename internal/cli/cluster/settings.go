@@ -94,6 +94,9 @@ func applySettings(ctx context.Context, c *remote.Client, args []string, confirm
 		for _, s := range changed.Settings {
 			fmt.Fprintln(w, table.Printable(fmt.Sprintf("%s is now %s, and was %s", s.Name, s.Own, s.InForce)))
 		}
+		if changed.BackupID != "" {
+			fmt.Fprintln(w, "before this confirmation, the server reported:")
+		}
 		for line := range strings.Lines(changed.Doubt) {
 			fmt.Fprintln(w, table.Printable(strings.TrimSpace(line)))
 		}
