@@ -135,12 +135,14 @@ func TestRestartEndsTheDrainOfAPortThatIsGone(t *testing.T) {
 	r := newRig(t)
 	process := Address{IP: web.IP, Port: web.Port}
 	second := key(web.IP, 81, "DEFAULT")
-	r.Open("c1")
-	r.publish(Slot{Service: orders, Client: "c1", Instances: []registry.Instance{registration(web).Instance, registration(second).Instance}})
-	r.order(Order{Action: Drain, Restart: true}, process)
-	r.Close(testCause, "c1")
-	r.order(Order{Action: Undrain, Restart: true}, process)
-	r.overridden("the other port", second, false)
+	for _, end := range []Order{{Action: Undrain, Restart: true}, {Action: Undrain}} {
+		r.Open("c1")
+		r.publish(Slot{Service: orders, Client: "c1", Instances: []registry.Instance{registration(web).Instance, registration(second).Instance}})
+		r.order(Order{Action: Drain, Restart: true}, process)
+		r.Close(testCause, "c1")
+		r.order(end, process)
+		r.overridden(fmt.Sprintf("the other port after %+v", end), second, false)
+	}
 }
 
 func TestSignsOfLife(t *testing.T) {
