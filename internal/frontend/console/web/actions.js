@@ -58,15 +58,28 @@ function list(instances) {
 
 const about = (instances) => instances.length === 1 ? plain(endpoint(instances[0])) : t('count.instances', { n: instances.length })
 
+// A process that is killed and started again inherits its drain, so the console's drains have a time limit.
+export const defaultDrainLimit = '15m'
+
+/**
+ * Draws the field for the time limit of a drain.
+ * @param {string} value
+ * @param {(value: string) => void} set
+ */
+export function drainLimitField(value, set) {
+  return html`<label>${t('drain.limit')}<input name="limit" required pattern=".*\\S.*" autocomplete="off" .value=${value} @input=${(event) => set(event.target.value)}></label>`
+}
+
 export function drain(s, instances) {
+  let limit = defaultDrainLimit
   const left = remaining(s, instances)
   ask({
     title: t('drain.title', { what: about(instances) }),
     action: t('drain'),
-    body: (draw) => html`<p>${t('drain.why')}</p>${list(instances)}${left(draw)}`,
-    command: () => ofInstances('drain', s, instances),
+    body: (draw) => html`<p>${t('drain.why')}</p>${list(instances)}${drainLimitField(limit, (value) => { limit = value })}${left(draw)}`,
+    command: () => ofInstances('drain', s, instances, { for: limit.trim() }),
     async run() {
-      const answers = await sendAll('POST', s, instances, { wait: 'push' }, 'instances/drain')
+      const answers = await sendAll('POST', s, instances, { wait: 'push', for: limit.trim() }, 'instances/drain')
       const changed = answers.flatMap((a) => a.instances)
       const siblings = answers[0].siblings ? ` ${t('drain.siblings', { n: answers[0].siblings })}` : ''
       say(drainedMessage(about(instances), answers.at(-1)) + siblings, async () => {

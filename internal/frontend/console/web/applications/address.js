@@ -3,7 +3,8 @@
 /** @import { FieldEvent } from '../types.js' */
 /** @import { AddressChange } from './types.js' */
 import { html, nothing } from '../lit/lit-html.js'
-import { namespace } from '../about.js'
+import { namespace, namespaceName } from '../about.js'
+import { defaultDrainLimit, drainLimitField } from '../actions.js'
 import { send } from '../api.js'
 import { rollcall } from '../commands.js'
 import { t } from '../i18n.js'
@@ -18,10 +19,10 @@ const typingPause = 250 // ms
 const opposites = { drain: 'undrain', disable: 'enable' }
 
 /**
- * Opens the dialog. Without an IP address, the user types one.
- * @param {{ ip?: string, port?: number, action?: string, done: () => void }} request
+ * Opens the dialog. Without an IP address, the user types one. home is the namespace to which the user can limit the action.
+ * @param {{ ip?: string, port?: number, home?: string, action?: string, done: () => void }} request
  */
-export function changeAddress({ ip = '', port, action = 'drain', done }) {
+export function changeAddress({ ip = '', port, home = namespace, action = 'drain', done }) {
   const process = port ? endpoint({ ip, port }) : ''
   let address = process || ip
   /** @type {AddressChange | undefined} */
@@ -32,13 +33,16 @@ export function changeAddress({ ip = '', port, action = 'drain', done }) {
   let isKept = false
   let reason = ''
   let limit = ''
+  let drainLimit = defaultDrainLimit
+  let isLimitedToHome = !!process
   let redraw = () => {}
   let timer = 0
   let asked = 0
   const isMaintenance = () => action === 'drain' && isKept
   const path = () => `address/${isMaintenance() ? 'maintain' : action}`
-  // A mark covers all namespaces, if the user may write them all.
-  const within = () => isMaintenance() && !may('w', 'naming', '**', '*', '*') && namespace !== '*' ? namespace : ''
+  // Only a user who may write all namespaces can mark them all.
+  const mustLimit = () => isMaintenance() && !may('w', 'naming', '**', '*', '*')
+  const within = () => (isLimitedToHome || mustLimit()) && home !== '*' ? home : ''
   const emptied = () => new Set(plan?.instances.filter((i) => i.last).map((i) => `${i.namespace} ${i.group} ${i.service}`)).size
   const preview = (pause = 0) => {
     const turn = ++asked
@@ -61,18 +65,25 @@ export function changeAddress({ ip = '', port, action = 'drain', done }) {
   const target = () => {
     if (process) {
       return html`<div class="segments" role="group" aria-label=${t('address')}>
-        ${segment(t('address.process', { address: plain(process) }), address === process, () => { address = process })}
-        ${segment(t('address.machine', { address: plain(ip) }), address === ip, () => { address = ip })}</div>`
+        ${segment(t('address.process', { address: plain(process) }), address === process, () => { address = process; isLimitedToHome = true })}
+        ${segment(t('address.machine', { address: plain(ip) }), address === ip, () => { address = ip; isLimitedToHome = false })}</div>`
     }
     return html`<label>${t('address.field')}<input name="address" value=${ip} required autofocus autocomplete="off" spellcheck="false" placeholder="10.0.0.7"
       @input=${(/** @type {FieldEvent} */ event) => { address = event.target.value.trim(); preview(typingPause) }}></label>`
   }
+  const scope = () => html`<div class="segments" role="group" aria-label=${t('namespace')}>
+      ${mustLimit() ? nothing : segment(t('namespace.all'), !within(), () => { isLimitedToHome = false })}
+      ${segment(t('address.only', { namespace: namespaceName(home) }), !!within(), () => { isLimitedToHome = true })}</div>`
   const lifetime = () => html`<div class="segments" role="group" aria-label=${t('address.lifetime')}>
-      ${segment(t('address.until.restart'), !isKept, () => { isKept = false })}${segment(t('address.until.ended'), isKept, () => { isKept = true })}</div>
+      ${segment(t('address.until.limit'), !isKept, () => { isKept = false })}${segment(t('address.until.ended'), isKept, () => { isKept = true })}</div>
     ${isKept ? html`<div class="fields">
       <label>${t('maintenance.reason')}<input name="reason" maxlength="500" autocomplete="off" .value=${reason} @input=${(/** @type {FieldEvent} */ event) => { reason = event.target.value }}></label>
-      <label>${t('address.limit')}<input name="limit" autocomplete="off" placeholder="2h" .value=${limit} @input=${(/** @type {FieldEvent} */ event) => { limit = event.target.value }}></label></div>` : nothing}`
-  const markOptions = () => isMaintenance() ? { namespace: within(), reason: reason.trim(), for: limit.trim() } : {}
+      <label>${t('address.limit')}<input name="limit" autocomplete="off" placeholder="2h" .value=${limit} @input=${(/** @type {FieldEvent} */ event) => { limit = event.target.value }}></label></div>`
+    : drainLimitField(drainLimit, (value) => { drainLimit = value })}`
+  const options = () => {
+    if (isMaintenance()) return { namespace: within(), reason: reason.trim(), for: limit.trim() }
+    return { namespace: within(), for: action === 'drain' ? drainLimit.trim() : '' }
+  }
   preview()
   ask({
     title: t('address.title'),
@@ -81,6 +92,7 @@ export function changeAddress({ ip = '', port, action = 'drain', done }) {
     body(draw) {
       redraw = draw
       return html`${target()}
+        ${home === '*' ? nothing : scope()}
         <div class="segments" role="group" aria-label=${t('actions')}>${actions.map((a) => segment(t(a), a === action, () => { action = a }))}</div>
         ${action === 'drain' ? lifetime() : nothing}
         <p class="muted">${t(isMaintenance() ? 'address.maintain' : `address.${action}`)}</p>
@@ -89,13 +101,13 @@ export function changeAddress({ ip = '', port, action = 'drain', done }) {
         ${emptied() ? html`<label class="check banner bad"><input type="checkbox" name="confirm" .checked=${isConfirmed}
           @input=${(/** @type {FieldEvent} */ event) => { isConfirmed = event.target.checked }}>${t('address.last', { n: emptied() })}</label>` : nothing}`
     },
-    command: () => rollcall([action, address || 'ADDRESS'], { keep: isMaintenance(), ...markOptions(), yes: isConfirmed }),
+    command: () => rollcall([action, address || 'ADDRESS'], { keep: isMaintenance(), ...options(), yes: isConfirmed }),
     ready: () => !!plan && (isMaintenance() || plan.instances.length > 0 || !!plan.ended) && (!emptied() || isConfirmed),
     closed: () => clearTimeout(timer),
     async run() {
       const wait = action === 'drain' ? 'push' : ''
       /** @type {AddressChange} */
-      const changed = await send('POST', path(), {}, { address, confirm: isConfirmed, wait, ...markOptions() }).catch((refusal) => {
+      const changed = await send('POST', path(), {}, { address, confirm: isConfirmed, wait, ...options() }).catch((refusal) => {
         preview()
         throw refusal
       })
@@ -123,6 +135,8 @@ function planList(plan) {
       ${list.map((i) => html`<p class="data">${name(i.service)}</p>`)}</details></li>`)}</ul></div>` : html`<p>${t('address.nothing')}</p>`}
     ${plan.ended?.map((m) => html`<p>${t('address.mark.ends', { address: plain(maintained(m)) })} <small>${aboutMark(m)}</small></p>`)}
     ${plan.maintenance?.map((m) => html`<p class="banner warn">${t('address.mark.stays', { address: plain(maintained(m)) })} ${aboutMark(m)}</p>`)}
+    ${plan.elsewhere ? html`<p class="banner warn">${t('address.elsewhere', { n: plan.elsewhere })}</p>` : nothing}
+    ${plan.instances.some((i) => i.lastOf) ? html`<p class="banner warn">${t('address.last.subset')}</p>` : nothing}
     ${plan.otherPorts ? html`<p class="banner warn">${t('address.other.ports', { ports: plan.otherPorts.join(', ') })}</p>` : nothing}
     ${plan.instances.some((i) => i.mirroredFrom) ? html`<p class="banner warn">${t('address.mirrored')}</p>` : nothing}
     ${plan.forbidden ? html`<p class="banner warn">${t('address.forbidden', { n: plan.forbidden })}</p>` : nothing}`

@@ -1,61 +1,97 @@
-// The card that lists the machines and processes in maintenance.
+// The card that lists all that is out of traffic: maintenance, drains, and instances that are disabled or have the weight 0.
 
 /** @import { Update } from '../types.js' */
-/** @import { Maintenance } from './types.js' */
+/** @import { Maintenance, MaintenanceList, OutOfTraffic } from './types.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { namespace, namespaceName } from '../about.js'
-import { get, send } from '../api.js'
-import { rollcall } from '../commands.js'
+import { keyOf } from '../actions.js'
+import { get, ofService, send } from '../api.js'
+import { ofInstances, rollcall } from '../commands.js'
 import { t, when } from '../i18n.js'
 import { maintained } from '../instance.js'
 import { Poller } from '../poller.js'
-import { may } from '../rights.js'
-import { ask, plain, say } from '../ui.js'
+import { may, mayChange } from '../rights.js'
+import { ask, endpoint, mark, name, plain, say } from '../ui.js'
+
+const few = 5 // rows that are shown at first
+/** @type {Record<string, string>} */
+const stateTexts = { 'drained': 'drained', 'disabled': 'disabled', 'zero-weight': 'weight.zero' }
+/**
+ * The label, the request and the further words of the command, for each action that ends an entry.
+ * @type {Record<string, { label: string, method: string, path: string, values: object, words: string[] }>}
+ */
+const endings = {
+  undrain: { label: 'undrain', method: 'POST', path: 'instances/undrain', values: {}, words: [] },
+  enable: { label: 'enable', method: 'PATCH', path: 'instances', values: { enabled: true }, words: [] },
+  weight: { label: 'traffic.weight', method: 'PATCH', path: 'instances', values: { weight: 1 }, words: ['1'] },
+}
 
 export class MaintenanceCard {
-  /** @type {Poller<{ maintenance: Maintenance[] }>} */
-  #marks
+  /** @type {Poller<MaintenanceList>} */
+  #list
+  #update
   #done
+  #showsAll = false
 
   /**
    * @param {Update} update
-   * @param {() => void} done is called when the user has ended a mark
+   * @param {() => void} done is called when the user has ended an entry
    */
   constructor(update, done) {
-    this.#marks = new Poller(() => get('maintenance', { namespace }), update)
+    this.#list = new Poller(() => get('maintenance', { namespace }), update)
+    this.#update = update
     this.#done = done
   }
 
   request() {
-    this.#marks.request()
+    this.#list.request()
   }
 
   now() {
-    this.#marks.now()
+    this.#list.now()
   }
 
   stop() {
-    this.#marks.stop()
+    this.#list.stop()
   }
 
   render() {
-    const marks = this.#marks.answer?.maintenance ?? []
-    if (!marks.length) return nothing
-    return html`<h2>${t('maintenance')}</h2><table id="maintenance" class="plain">
+    const { maintenance = [], outOfTraffic = [], omitted = 0 } = this.#list.answer ?? {}
+    const entries = [...maintenance, ...outOfTraffic]
+    if (!entries.length) return nothing
+    const shown = this.#showsAll ? entries : entries.slice(0, few)
+    const showAll = () => {
+      this.#showsAll = true
+      this.#update()
+    }
+    return html`<h2>${t('traffic')}</h2><table id="maintenance" class="plain">
       <thead><tr><th>${t('address')}</th><th class="wide">${t('namespace')}</th><th>${t('maintenance.reason')}</th><th class="wide">${t('maintenance.since')}</th><th class="wide">${t('maintenance.until')}</th><td></td></tr></thead>
-      <tbody>${marks.map((m) => html`<tr>
-        <td class="address fit">${plain(maintained(m))}</td><td class="wide">${m.namespace ? namespaceName(m.namespace) : t('namespace.all')}</td>
-        <td><bdi>${plain(m.reason ?? '')}</bdi>${m.author ? html`<small>${t('cause.actor', { user: plain(m.author) })}</small>` : nothing}</td>
-        <td class="wide">${when(m.since)}</td><td class="wide">${m.until ? when(m.until) : t('maintenance.open')}</td>
-        <td class="number">${may('w', 'naming', m.namespace ?? '**', '*', '*') ? html`<button @click=${() => this.#end(m)}>${t('maintenance.end')}</button>` : nothing}</td></tr>`)}</tbody></table>`
+      <tbody>${shown.map((entry) => 'state' in entry ? this.#instancesRow(entry) : this.#markRow(entry))}</tbody></table>
+      ${shown.length < entries.length ? html`<p><button @click=${showAll}>${t('traffic.all', { n: entries.length })}</button></p>` : nothing}
+      ${omitted ? html`<p class="muted">${t('and.more', { n: omitted })}</p>` : nothing}`
   }
 
   /** @param {Maintenance} m */
-  #end(m) {
+  #markRow(m) {
+    return html`<tr><td class="address fit">${plain(maintained(m))}</td><td class="wide">${m.namespace ? namespaceName(m.namespace) : t('namespace.all')}</td>
+      <td>${mark('off', t('maintenance'))} <bdi>${plain(m.reason ?? '')}</bdi>${author(m)}</td>${times(m)}
+      <td class="number">${may('w', 'naming', m.namespace ?? '**', '*', '*') ? html`<button @click=${() => this.#endMark(m)}>${t('undrain')}</button>` : nothing}</td></tr>`
+  }
+
+  /** @param {OutOfTraffic} entry */
+  #instancesRow(entry) {
+    const [first] = entry.instances
+    return html`<tr><td class="address fit">${plain(endpoint(first))}</td><td class="wide">${namespaceName(first.namespace)}</td>
+      <td>${reason(entry)}${author(entry)}</td>${times(entry)}
+      <td class="number">${entry.instances.every(mayChange) ? html`<button @click=${() => this.#endEntry(entry)}>${t(endings[entry.action].label)}</button>` : nothing}</td></tr>`
+  }
+
+  /** @param {Maintenance} m */
+  #endMark(m) {
     const address = maintained(m)
     ask({
-      title: t('maintenance.end.title', { address: plain(address) }),
-      action: t('maintenance.end'),
+      title: t('undrain.title', { what: plain(address) }),
+      action: t('undrain'),
       body: () => html`<p>${t('address.undrain')}</p>`,
       command: () => rollcall(['undrain', address], { namespace: m.namespace }),
       run: async () => {
@@ -65,4 +101,37 @@ export class MaintenanceCard {
       },
     })
   }
+
+  /** @param {OutOfTraffic} entry */
+  #endEntry(entry) {
+    const { label, method, path, values, words } = endings[entry.action]
+    const address = plain(endpoint(entry.instances[0]))
+    ask({
+      title: t('traffic.title', { action: t(label), address }),
+      action: t(label),
+      body: () => html`<p>${reason(entry)}</p>${entry.byClient ? html`<p class="banner warn">${t('traffic.client.why')}</p>` : nothing}`,
+      command: () => entry.instances.map((i) => ofInstances(entry.action, i, [i], {}, words)).join('\n'),
+      run: async () => {
+        for (const i of entry.instances) await send(method, path, ofService(i), { ...values, instance: keyOf(i) })
+        say(t('traffic.ended', { address, state: t(stateTexts[entry.state]) }))
+        this.#done()
+      },
+    })
+  }
+}
+
+/** @param {OutOfTraffic} entry */
+function reason({ state, instances }) {
+  return html`${mark('off', t(stateTexts[state]))} ${name(instances[0].service)} ${instances.length > 1 ? t('and.more', { n: instances.length - 1 }) : nothing}`
+}
+
+/** @param {{ author?: string, byClient?: boolean }} entry */
+function author(entry) {
+  if (entry.byClient) return html`<small>${t('traffic.client')}</small>`
+  return entry.author ? html`<small>${t('cause.actor', { user: plain(entry.author) })}</small>` : nothing
+}
+
+/** @param {{ since?: number, until?: number }} entry */
+function times({ since, until }) {
+  return html`<td class="wide">${since ? when(since) : '–'}</td><td class="wide">${until ? when(until) : t('maintenance.open')}</td>`
 }

@@ -92,7 +92,7 @@ function instances(a, showAll, done) {
   const mayChange = may('w', 'naming', a.summary.namespace, a.summary.group)
   const used = a.configs.filter((c) => c.version)
   /** @type {(i: Process, action: string) => unknown} */
-  const button = (i, action) => html`<button aria-label="${t(action)} ${plain(endpoint(i))}" @click=${() => changeAddress({ ip: i.ip, port: i.port, action, done })}>${t(action)}</button>`
+  const button = (i, action) => html`<button aria-label="${t(action)} ${plain(endpoint(i))}" @click=${() => changeAddress({ ip: i.ip, port: i.port, home: a.summary.namespace, action, done })}>${t(action)}</button>`
   return html`<table id="processes" class="plain">
     <thead><tr><th>${t('address')}</th><th>${t('state')}</th><th>${t('version')}</th><th>${t('configs.noun')}</th><td></td></tr></thead>
     <tbody>${shown.map((i) => html`<tr>

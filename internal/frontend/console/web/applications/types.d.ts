@@ -22,9 +22,13 @@ export type Change = Service & {
 export type Mark = { time: number, config?: ConfigKey & { version: number }, application?: string, severity?: string }
 export type Timeline = { from: number, to: number, points: { time: number, healthy: number, unhealthy: number }[], marks: Mark[] }
 export type Maintenance = { ip: string, port?: number, namespace?: string, author?: string, reason?: string, since: number, until?: number }
+export type OutOfTraffic = {
+  state: string, action: string, instances: (Service & Address & { cluster: string })[], byClient?: boolean, author?: string, since?: number, until?: number,
+}
+export type MaintenanceList = { maintenance: Maintenance[], outOfTraffic?: OutOfTraffic[], omitted?: number }
 export type AddressChange = {
-  instances: (Service & Address & { application: string, last?: boolean, mirroredFrom?: string })[], unchanged: number, forbidden?: number,
-  maintenance?: Maintenance[], ended?: Maintenance[], otherPorts?: number[], asWeight?: boolean,
+  instances: (Service & Address & { application: string, last?: boolean, lastOf?: string, mirroredFrom?: string })[], unchanged: number, forbidden?: number,
+  maintenance?: Maintenance[], ended?: Maintenance[], otherPorts?: number[], elsewhere?: number, asWeight?: boolean,
   callers?: { pending: number, unanswered?: string[], remainingMillis: number },
 }
 export type Point = { x: number, y: number }

@@ -105,7 +105,7 @@ function one(id, update) {
     },
     render: () => html`<nav class="path" aria-label=${t('path')}><a href=${link('clients')}>${t('clients')}</a></nav>
       <div class="head"><h1 tabindex="-1">${title()}</h1>${client?.app ? html`<span class="address">${plain(client.ip || client.address || '')}</span>` : nothing}
-        ${client?.instances.some(mayChange) ? html`<button @click=${() => changeAddress({ ip: client.instances[0].ip, port: client.instances[0].port, done: () => refresher.request() })}>${t('address.client')}</button>` : nothing}</div>
+        ${client?.instances.some(mayChange) ? html`<button @click=${() => changeAddress({ ip: client.instances[0].ip, port: client.instances[0].port, home: client.instances[0].namespace, done: () => refresher.request() })}>${t('address.client')}</button>` : nothing}</div>
       ${fault(error)}
       ${client ? details(client, listeners) : nothing}`,
   }

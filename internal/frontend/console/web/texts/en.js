@@ -205,9 +205,9 @@ export default {
   "pick.none": "Select none",
   "picked": "{n} selected",
 
-  "drain": "Take out of traffic",
-  "drain.title": "Take {what} out of traffic?",
-  "drain.why": "Look-ups leave it out until it deregisters or you undrain it. Its weight is kept.",
+  "drain": "Drain",
+  "drain.title": "Drain {what}?",
+  "drain.why": "Look-ups leave it out until it deregisters, you undrain it, or the time is over. A killed process that is back within 60 s stays drained. Its weight is kept.",
   "drain.done": "{what} drained.",
   "weight.set": "Set weight",
   "weight.title": "Weight of {what}",

@@ -93,6 +93,7 @@ const zh = {
   'json-trailing-comma': '右括号前多了逗号，请删除',
   'json-value-expected': '此处缺少值，文本需要加双引号',
   'kind-unknown': '“{value}”不是问题类型，请写成 service-down、harmful-version 或 member-* 的形式。',
+  'address-ambiguous': '未做任何修改：{address} 注册在多个命名空间中（{namespaces}），可能是不同的进程。请指定一个命名空间。',
   'last-instances': '未做任何修改：此操作会使 {count} 个服务失去最后一个可用实例，请先确认。',
   'ldap-unavailable': 'LDAP 暂时不可用，请稍后重试。',
   'limit-short': '时限 {value} 小于 1s。',

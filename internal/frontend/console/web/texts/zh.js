@@ -207,7 +207,7 @@ export default {
 
   "drain": "摘流",
   "drain.title": "摘除 {what} 的流量？",
-  "drain.why": "在注销或恢复流量之前，它不会出现在查询中。权重保持不变。",
+  "drain.why": "在注销、恢复流量或到达时限之前，它不会出现在查询中。被强制结束的进程如果在 60 秒内重新注册，仍处于摘流状态。权重保持不变。",
   "drain.done": "已摘除 {what} 的流量。",
   "weight.set": "设置权重",
   "weight.title": "{what} 的权重",
