@@ -30,7 +30,8 @@ func pages(t *testing.T) string {
 
 func commandsOfPage(page string) (commands []string) {
 	for _, match := range commandLine.FindAllStringSubmatch(strings.ReplaceAll(page, "\\\n", ""), -1) {
-		commands = append(commands, match[1])
+		command, _, _ := strings.Cut(match[1], " &&")
+		commands = append(commands, command)
 	}
 	return commands
 }

@@ -212,6 +212,7 @@ func commandsOfPage(page string) (commands []string) {
 		for line := range strings.Lines(strings.ReplaceAll(block[2], "\\\n", "")) {
 			command, prompted := strings.CutPrefix(strings.TrimSpace(line), "$ ")
 			command = comment.ReplaceAllString(command, "")
+			command = strings.TrimSuffix(command, " &&") // each step must succeed anyway
 			if command != "" && (prompted || block[1] == "sh") {
 				commands = append(commands, command)
 			}
