@@ -147,7 +147,8 @@ func (c *Core) departedAt(a Address, action Action) []Target {
 	ip := registry.CanonicalIP(a.IP)
 	var targets []Target
 	c.store.EachOverride(func(service registry.ServiceKey, key registry.InstanceKey, o *registry.Override) {
-		isThere := key.IP == ip && cmp.Or(a.Port, key.Port) == key.Port && a.includes(service.Namespace)
+		isOfProcess := cmp.Or(a.Port, key.Port) == key.Port || o.Drain != nil && o.Drain.Restart == a.markKey().Address()
+		isThere := key.IP == ip && isOfProcess && a.includes(service.Namespace)
 		isDrained := o.Drain != nil || o.HasZeroWeight()
 		isDisabled := o.Enabled != nil && !*o.Enabled
 		if isThere && (action == Undrain && isDrained || action == Enable && isDisabled) {
