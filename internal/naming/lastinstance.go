@@ -39,7 +39,7 @@ func (c *Core) proposeGuarded(ctx context.Context, cmd *registry.ChangeInstances
 		return c.propose(ctx, cmd)
 	}
 	takeOut := registry.NewTakeOut(cmd, guarded)
-	if !c.IsClustered() {
+	if !c.IsClustered() && len(guarded) > 0 {
 		takeOut.Guarded = nil
 		c.takingOut.Lock()
 		defer c.takingOut.Unlock()

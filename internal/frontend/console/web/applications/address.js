@@ -74,7 +74,7 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
   const scope = () => html`<div class="segments" role="group" aria-label=${t('namespace')}>
       ${mustLimit() ? nothing : segment(t('namespace.all'), !within(), () => { isLimitedToHome = false })}
       ${segment(t('address.only', { namespace: namespaceName(home) }), !!within(), () => { isLimitedToHome = true })}</div>`
-  const lifetime = () => html`<div class="segments" role="group" aria-label=${t('address.lifetime')}>
+  const duration = () => html`<div class="segments" role="group" aria-label=${t('address.lifetime')}>
       ${segment(t('address.until.limit'), !isKept, () => { isKept = false })}${segment(t('address.until.ended'), isKept, () => { isKept = true })}</div>
     ${isKept ? html`<div class="fields">
       <label>${t('maintenance.reason')}<input name="reason" maxlength="500" autocomplete="off" .value=${reason} @input=${(/** @type {FieldEvent} */ event) => { reason = event.target.value }}></label>
@@ -94,7 +94,7 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
       return html`${target()}
         ${home === '*' ? nothing : scope()}
         <div class="segments" role="group" aria-label=${t('actions')}>${actions.map((a) => segment(t(a), a === action, () => { action = a }))}</div>
-        ${action === 'drain' ? lifetime() : nothing}
+        ${action === 'drain' ? duration() : nothing}
         <p class="muted">${t(isMaintenance() ? 'address.maintain' : `address.${action}`)}</p>
         ${action === 'disable' ? lifetime(true) : nothing}
         <div class="plan" aria-live="polite">${fault(error)}${plan ? planList(plan) : nothing}</div>
