@@ -62,6 +62,7 @@ func runConfigs(w *world, random *rand.Rand) []invariant {
 			return between(random, 0, 10*time.Second)
 		})
 	}
+	w.writeProbe = c.writeProbe
 	listeners := []*simListener{newSimListener(c, 0, fork(random)), newSimListener(c, 1, fork(random))}
 	w.spawn(listeners[0].connect)
 	w.spawn(listeners[1].poll)
@@ -82,6 +83,7 @@ func runConfigs(w *world, random *rand.Rand) []invariant {
 		{name: "listeners end with the last content", settled: func() error { return errors.Join(listeners[0].hasLast(), listeners[1].hasLast()) }},
 		{name: "members have the same versions", settled: c.snapshotsAgree},
 		{always: c.writeLargeBeforeFault},
+		{always: c.probeAfterSteps},
 	}
 }
 

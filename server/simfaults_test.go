@@ -45,6 +45,9 @@ func simFaults() []fault {
 		{name: "wiped disk in an outage", begin: outage(true), losesDisk: true},
 		{name: "interrupted join", begin: interruptJoin, losesDisk: true},
 		{name: "old copy of a disk", begin: restoreOldCopy, losesDisk: true},
+
+		{name: "deposed leader", begin: deposeUnnoticed},
+		{name: "crash after a commit", begin: crashAfterCommit},
 	}
 }
 

@@ -35,6 +35,8 @@ type simMachine struct {
 	skew       atomic.Int64           // error of the machine's clock, in nanoseconds
 	inMajority atomic.Bool            // see [world.majority]
 	cutOff     since                  // see [simMachine.isCutOff]
+	// patient is since when it has had no reason to give up on the others. It learns of a healed link with its next poll.
+	patient since
 
 	dir      string
 	cluster  ClusterConfig // for the next start
@@ -255,6 +257,9 @@ func (r *simRun) pause() (resume func()) {
 func (r *simRun) diskFault() error {
 	r.paused.wait()
 	r.hung.wait()
+	if r.machine.world.slowDisks.Load() {
+		time.Sleep(simSlowWrite)
+	}
 	if r.full.Load() > 0 && !r.ended.Load() {
 		return syscall.ENOSPC
 	}

@@ -86,7 +86,7 @@ func (p *simPoller) getsChanges() error {
 func (c *configWorkload) checkOutdated(run *simRun, have, acknowledged int64) {
 	if run.get("/readyz?strict") == "ok" {
 		c.outdated.reportf("machine %d is ready, and returns version %d after %d was acknowledged", run.machine.number, have, acknowledged)
-	} else if c.world.majority.lasts(simSteady) && !run.machine.cutOff.lasts(simGiveUp) {
+	} else if c.world.majority.lasts(simSteady) && run.machine.patient.lasts(simCatchUp) {
 		c.outdated.reportf("machine %d returns version %d after %d was acknowledged, while a majority works", run.machine.number, have, acknowledged)
 	}
 }

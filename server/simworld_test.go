@@ -26,9 +26,12 @@ type world struct {
 	shutdowns atomic.Int32
 	// majority is since when most voters have worked and reached each other quickly.
 	majority since
+	// While slowDisks is set, each write to a log takes simSlowWrite.
+	slowDisks atomic.Bool
 	// Workloads set these before the first server starts.
-	onEvent func(*simRun, *registry.Event) // gets the events of all servers; it must not block
-	answers func(port int32) bool          // says how probes of persistent instances end
+	onEvent    func(*simRun, *registry.Event) // gets the events of all servers; it must not block
+	answers    func(port int32) bool          // says how probes of persistent instances end
+	writeProbe func(*simRun) bool             // see [configWorkload.writeProbe]
 
 	clients, servers sync.WaitGroup
 	invariants       []invariant
@@ -155,6 +158,7 @@ func (w *world) serving() (runs []*simRun) {
 func (w *world) observe() {
 	for _, s := range w.machines {
 		s.cutOff.set(s.isCutOff())
+		s.patient.set(!s.cutOff.lasts(simGiveUp))
 		if run := s.run.Load(); run != nil {
 			run.healthy.set(!run.paused.isClosed() && run.get("/readyz") == "ok")
 		}
