@@ -53,11 +53,14 @@ func destroy(t *testing.T, members ...*member) {
 func (m *member) awaitBackup(t *testing.T) {
 	t.Helper()
 	after := time.Now().UnixMilli()
-	until(t, "a backup is complete", func() bool {
-		var status opsv1.BackupStatus
-		_, body := m.operate(http.MethodGet, "/backups/status", "")
-		return json.Unmarshal(body, &status) == nil && status.Last != nil && status.Last.Time > after
-	})
+	until(t, "a backup is complete", func() bool { return m.hasBackupAfter(after) })
+}
+
+// hasBackupAfter reports whether the last backup was made after a time in milliseconds.
+func (m *member) hasBackupAfter(after int64) bool {
+	var status opsv1.BackupStatus
+	_, body := m.operate(http.MethodGet, "/backups/status", "")
+	return json.Unmarshal(body, &status) == nil && status.Last != nil && status.Last.Time > after
 }
 
 // repeatUntilEnd calls step every few milliseconds until the test ends.

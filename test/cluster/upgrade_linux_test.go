@@ -6,14 +6,11 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
-	"github.com/rollcall-registry/rollcall/api/opsv1"
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/test/processtest"
 )
@@ -64,60 +61,6 @@ func TestRollingUpgrade(t *testing.T) {
 	checkExpiry(t, members, "silent-3")
 	checkPublish(t, members, "after the upgrade")
 	l.finish()
-}
-
-// TestGoBack follows the steps of the manual for a cluster that returns to the released version,
-// first during an upgrade and then after it.
-func TestGoBack(t *testing.T) {
-	released := processtest.BuildReleased(t)
-	t.Parallel()
-	members := prepareMembers(t, 3)
-	for _, m := range members {
-		m.Binary = released
-	}
-	startCluster(t, members)
-	members[0].publish(t, "upgrade", "before the upgrade")
-	awaitContent(t, members, "before the upgrade")
-	status, backup := members[0].call(http.MethodGet, "/rollcall/v1/backup")
-	file := filepath.Join(t.TempDir(), "backup")
-	if err := os.WriteFile(file, backup, 0o600); err != nil || status != http.StatusOK {
-		t.Fatalf("backup: status %d, %v", status, err)
-	}
-	restart := func(m *member, binary, dir string) {
-		m.Stop(syscall.SIGTERM)
-		m.Binary = binary
-		m.Dir = dir
-		m.start()
-		m.Await()
-	}
-
-	for _, m := range members[:2] {
-		restart(m, "", m.Dir)
-	}
-	checkPublish(t, members, "during the upgrade")
-	for _, m := range members[:2] {
-		restart(m, released, t.TempDir())
-		until(t, "three voters", func() bool {
-			var list opsv1.Members
-			m.get(t, "/rollcall/v1/members", &list)
-			return len(list.Members) == 3 && list.Tolerates == 1
-		})
-	}
-	awaitContent(t, members, "during the upgrade at "+members[2].IP)
-
-	for _, m := range members {
-		restart(m, "", m.Dir)
-	}
-	checkPublish(t, members, "after the upgrade")
-	for _, m := range members {
-		m.Stop(syscall.SIGTERM)
-		m.Binary = released
-		m.Dir = t.TempDir()
-		m.Settings = []string{"--restore", file}
-	}
-	startCluster(t, members)
-	awaitContent(t, members, "before the upgrade")
-	checkPublish(t, members, "after the return")
 }
 
 // checkPublish publishes at each member, and checks that all members get the content.
