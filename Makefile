@@ -1,4 +1,4 @@
-# `make` lists the targets. CI runs `make tools` and `make check`. Longer recipes are in scripts/.
+# `make` lists the targets. CI runs `make tools`, `make test` and `make check`. Longer recipes are in scripts/.
 
 BIN      := bin/rollcall
 TOOL     := go tool -modfile=tools/go.mod
