@@ -35,7 +35,7 @@ archives:
     format_overrides: [{goos: windows, formats: [zip]}]
     builds_info: {owner: root, group: root, mode: 0755, mtime: '{{ .Env.COMMIT_TIME }}'}
     files:
-      - src: bin/_release/archive/**/*
+      - src: bin/_release/archive
         dst: .
         info: {owner: root, group: root, mode: 0644, mtime: '{{ .Env.COMMIT_TIME }}'}
 

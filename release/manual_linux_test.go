@@ -94,4 +94,11 @@ func TestInstallationPage(t *testing.T) {
 	if err != nil || string(out) != "started with serve\n" {
 		t.Errorf("the commands for the archive end with %v, and print %q", err, out)
 	}
+	names, err := documents(os.DirFS(".."))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range append(names, "THIRD-PARTY-LICENSES.txt", "man/rollcall.1", "completions/rollcall.bash") {
+		one(t, dist, "*_linux_amd64/"+name)
+	}
 }
