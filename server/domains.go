@@ -1,10 +1,10 @@
 package server
 
 import (
+	"github.com/rollcall-registry/rollcall/internal/activesettings"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/inforce"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -64,7 +64,7 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool) domains {
 		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, FSM: accounts},
 		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), EmptyBackup: catalog.EmptyBackup, FSM: d.configState},
 		{Section: "notify", Prefix: notify.CommandPrefix, Commands: notify.CommandNames(), Bookkeeping: true, FSM: d.notifyState},
-		{Section: "settings", Prefix: inforce.CommandPrefix, Commands: inforce.CommandNames(), Secret: true, Bookkeeping: true, FSM: d.inForce.State},
+		{Section: "settings", Prefix: activesettings.CommandPrefix, Commands: activesettings.CommandNames(), Secret: true, Bookkeeping: true, FSM: d.inForce.State},
 		{Section: "triage", Prefix: triage.CommandPrefix, Commands: triage.CommandNames(), Bookkeeping: true, FSM: d.triageState},
 		{Section: "must-run", Prefix: triage.MarkPrefix, Commands: triage.MarkCommandNames(), FSM: d.mustRun},
 		{Commands: registry.CommandNames(), NameOf: registry.CommandName, FSM: services},

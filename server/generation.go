@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/activesettings"
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/inforce"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
@@ -30,9 +30,9 @@ func (c Config) validateGeneration() error {
 }
 
 // generationSetting connects the keeper of the settings to the generation in the data.
-func (s *Server) generationSetting(c *cores) inforce.Generation {
+func (s *Server) generationSetting(c *cores) activesettings.Generation {
 	core := c.core
-	return inforce.Generation{
+	return activesettings.Generation{
 		Own:     s.cfg.NacosGeneration,
 		InForce: func() int { return int(core.Generation()) },
 		Set: func(ctx context.Context, cause command.Cause, value int) error {
@@ -50,7 +50,7 @@ func markNewData(dir *datadir.Dir, isNew bool) error {
 }
 
 // decideGeneration gives the data its generation at the first start of a server, and at its first start as a member.
-// It runs after a restore, and before other servers can join. Later changes are the task of [inforce.Keeper].
+// It runs after a restore, and before other servers can join. Later changes are the task of [activesettings.Keeper].
 func (s *Server) decideGeneration(ctx context.Context, c *components) error {
 	_, err := os.Stat(c.dir.Path(newDataFile))
 	isNew := !errors.Is(err, os.ErrNotExist)

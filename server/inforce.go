@@ -3,9 +3,9 @@ package server
 import (
 	"sync/atomic"
 
+	"github.com/rollcall-registry/rollcall/internal/activesettings"
 	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
-	"github.com/rollcall-registry/rollcall/internal/inforce"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
@@ -13,7 +13,7 @@ import (
 
 // settingsInForce gives the components the settings of the log's record, in their own types.
 type settingsInForce struct {
-	*inforce.State
+	*activesettings.State
 	current atomic.Pointer[leaderSettings]
 }
 
@@ -24,10 +24,10 @@ type leaderSettings struct {
 }
 
 // A restore keeps the record.
-var _ state.AdaptingFSM = (*inforce.State)(nil)
+var _ state.AdaptingFSM = (*activesettings.State)(nil)
 
 func newSettingsInForce(own Config, notes *audit.Recorder) *settingsInForce {
-	s := &settingsInForce{State: inforce.NewState(inforce.Local{
+	s := &settingsInForce{State: activesettings.NewState(activesettings.Local{
 		Own: own.leaderValues(), Defaults: DefaultConfig().leaderValues(), Show: showSetting, Noted: notes.SettingChanged,
 	})}
 	convert := func() {
@@ -45,7 +45,7 @@ func newSettingsInForce(own Config, notes *audit.Recorder) *settingsInForce {
 
 func (s *settingsInForce) ofSites() sites.Settings     { return s.current.Load().sites }
 func (s *settingsInForce) ofBackups() backups.Settings { return s.current.Load().backups }
-func (s *settingsInForce) targetNames() []string       { return s.Values()[inforce.Targets] }
+func (s *settingsInForce) targetNames() []string       { return s.Values()[activesettings.Targets] }
 func (s *settingsInForce) siteName() string            { return s.ofSites().Name }
 
 // namedSite returns the name of the site, or "" if it has the default one.
@@ -58,8 +58,8 @@ func (s *settingsInForce) namedSite() string {
 }
 
 // newKeeper returns the keeper of the settings in force.
-func (s *Server) newKeeper(c *cores) *inforce.Keeper {
-	return inforce.NewKeeper(inforce.Deps{
+func (s *Server) newKeeper(c *cores) *activesettings.Keeper {
+	return activesettings.NewKeeper(activesettings.Deps{
 		State: c.inForce.State, Log: c.log, Leadership: c.log, ID: c.dir.ID(), Others: c.others(), Expected: s.cfg.Cluster.Expect,
 		Generation: s.generationSetting(c), Now: func() int64 { return c.clock.Now().Wall }, Logger: s.logger,
 	})
@@ -68,10 +68,10 @@ func (s *Server) newKeeper(c *cores) *inforce.Keeper {
 // taskLog is the log for the tasks of the leader, which act on the settings in force.
 type taskLog struct {
 	*state.Log
-	keeper *inforce.Keeper
+	keeper *activesettings.Keeper
 }
 
-// IsLeader is [inforce.Keeper.MayLead].
+// IsLeader is [activesettings.Keeper.MayLead].
 func (l taskLog) IsLeader() bool { return l.keeper.MayLead() }
 
 func (c *cores) taskLog() taskLog { return taskLog{c.log, c.keeper} }

@@ -13,7 +13,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/inforce"
+	"github.com/rollcall-registry/rollcall/internal/activesettings"
 	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
@@ -43,7 +43,7 @@ func TestLeaderValuesSurviveTheLog(t *testing.T) {
 	if got := DefaultConfig().withLeaderValues(cfg.leaderValues()); !reflect.DeepEqual(got, cfg) {
 		t.Errorf("%v became %v", cfg.leaderValues(), got.leaderValues())
 	}
-	for _, name := range []string{inforce.BackupTo, inforce.Recipients, inforce.Targets} {
+	for _, name := range []string{activesettings.BackupTo, activesettings.Recipients, activesettings.Targets} {
 		if _, found := cfg.leaderValues()[name]; !found {
 			t.Errorf("%s is no setting of the leader", name)
 		}

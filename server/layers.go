@@ -3,6 +3,7 @@ package server
 import (
 	"sync/atomic"
 
+	"github.com/rollcall-registry/rollcall/internal/activesettings"
 	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
@@ -11,7 +12,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
-	"github.com/rollcall-registry/rollcall/internal/inforce"
 	"github.com/rollcall-registry/rollcall/internal/metrics"
 	"github.com/rollcall-registry/rollcall/internal/monitoring"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -67,7 +67,7 @@ type storage struct {
 type cores struct {
 	*base
 	members     *cluster.Membership
-	keeper      *inforce.Keeper
+	keeper      *activesettings.Keeper
 	link        *cluster.Link // nil on a standalone server, like replica
 	replica     *naming.Replica
 	namingHooks *namingHooks

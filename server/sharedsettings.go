@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/activesettings"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/backups/location"
-	"github.com/rollcall-registry/rollcall/internal/inforce"
 	"github.com/rollcall-registry/rollcall/internal/notify"
 )
 
@@ -80,7 +80,7 @@ func settingText(field reflect.StructField, value reflect.Value) string {
 const notSet = "not set"
 
 // leaderValues returns the settings for the tasks of the leader, each in one spelling.
-func (c Config) leaderValues() inforce.Values {
+func (c Config) leaderValues() activesettings.Values {
 	c.Sites.Name = c.Sites.SiteName()
 	c.Auth.AdminUser, _ = auth.UserName(c.Auth.AdminUser) // [Config.Validate] has reported an error
 	if c.Backups.Enabled() && !location.IsURL(c.Backups.To) {
@@ -88,7 +88,7 @@ func (c Config) leaderValues() inforce.Values {
 			c.Backups.To = folder
 		}
 	}
-	values := inforce.Values{}
+	values := activesettings.Values{}
 	for field, value := range fieldsIn(reflect.ValueOf(c), scopeLeader) {
 		var texts []string
 		switch v := value.Interface().(type) {
@@ -105,12 +105,12 @@ func (c Config) leaderValues() inforce.Values {
 		}
 		values[field.Tag.Get("config")] = slices.DeleteFunc(texts, func(text string) bool { return text == "" })
 	}
-	delete(values, inforce.NacosGeneration) // the data has it, and not the record
+	delete(values, activesettings.NacosGeneration) // the data has it, and not the record
 	return values
 }
 
 // withLeaderValues reverses [Config.leaderValues], except for the targets of notifications.
-func (c Config) withLeaderValues(values inforce.Values) Config {
+func (c Config) withLeaderValues(values activesettings.Values) Config {
 	for field, value := range fieldsIn(reflect.ValueOf(&c).Elem(), scopeLeader) {
 		texts := values[field.Tag.Get("config")]
 		text := strings.Join(texts, "")
@@ -135,7 +135,7 @@ func showSetting(name string, texts []string) string {
 	if len(texts) == 0 {
 		return notSet
 	}
-	if name == inforce.Recipients {
+	if name == activesettings.Recipients {
 		texts = backups.RecipientHints(texts)
 	}
 	return strings.Join(texts, ",")

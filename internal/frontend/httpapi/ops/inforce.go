@@ -10,12 +10,12 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// ClusterSettings are the settings in force for the tasks of the leader; see package inforce.
+// ClusterSettings are the settings in force for the tasks of the leader; see package activesettings.
 type ClusterSettings interface {
 	// List returns all settings. It does no I/O.
 	List() opsv1.Settings
 	// Apply puts the values of a member into force, and waits for the commit or the end of ctx. The
-	// error wraps [inforce.ErrUnconfirmed] if the change needs confirmed.
+	// error wraps [activesettings.ErrUnconfirmed] if the change needs confirmed.
 	Apply(ctx context.Context, member string, confirmed bool, cause command.Cause) (opsv1.Settings, error)
 }
 

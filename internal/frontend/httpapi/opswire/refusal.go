@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/activesettings"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
-	"github.com/rollcall-registry/rollcall/internal/inforce"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
@@ -130,7 +130,7 @@ func statusOfSentinel(err error) int {
 		return 403
 	case errors.Is(err, triage.ErrNoSilence), errors.Is(err, inspect.ErrNoPushes):
 		return 404
-	case errors.Is(err, inforce.ErrUnconfirmed):
+	case errors.Is(err, activesettings.ErrUnconfirmed):
 		return 409
 	case errors.Is(err, httpd.ErrBodyTooLarge):
 		return 413

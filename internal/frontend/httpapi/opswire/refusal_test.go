@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/activesettings"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
-	"github.com/rollcall-registry/rollcall/internal/inforce"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
@@ -39,7 +39,7 @@ func TestRefusalOf(t *testing.T) {
 		{"no pushes", inspect.ErrNoPushes, 404, inspect.ErrNoPushes.Error()},
 		{"past", fmt.Errorf("too early%w", &inspect.PastError{}), 400, "too early"},
 		{"last instances", &naming.LastInstancesError{}, 409, new(naming.LastInstancesError).Error()},
-		{"unconfirmed", inforce.ErrUnconfirmed, 409, inforce.ErrUnconfirmed.Error()},
+		{"unconfirmed", activesettings.ErrUnconfirmed, 409, activesettings.ErrUnconfirmed.Error()},
 		{"large body", httpd.ErrBodyTooLarge, 413, httpd.ErrBodyTooLarge.Error()},
 		{"too late", context.DeadlineExceeded, 503, "the server is stopping, or the request took too long; try again"},
 		{"cancelled", fmt.Errorf("read: %w", context.Canceled), 503, "the server is stopping, or the request took too long; try again"},

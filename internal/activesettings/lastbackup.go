@@ -1,4 +1,4 @@
-package inforce
+package activesettings
 
 import (
 	"context"

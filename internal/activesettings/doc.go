@@ -1,4 +1,4 @@
-// Package inforce keeps the settings that are in force for the tasks of the leader, so that an election
+// Package activesettings keeps the settings that are in force for the tasks of the leader, so that an election
 // never changes what a cluster does.
 //
 // Each member has its own values, from its flags and file. The log has one record of the values in
@@ -29,4 +29,4 @@
 //     confirmation.
 //   - Package sites guards follow-except and follow-accounts, because only a comparison with the primary
 //     shows what a change removes.
-package inforce
+package activesettings
