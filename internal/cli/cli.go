@@ -32,8 +32,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 )
 
 // The exit codes of the process.
@@ -117,7 +117,7 @@ Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			if err := slips.Check(&a.process, cmd); err != nil {
+			if err := argcheck.Check(&a.process, cmd); err != nil {
 				return err
 			}
 			a.started = true
@@ -138,7 +138,7 @@ Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting
 	root.SetHelpCommandGroupID(programGroup)
 	root.SetCompletionCommandGroupID(programGroup)
 	refuseUnknownTopics(root)
-	slips.Prepare(root)
+	argcheck.Prepare(root)
 	return root, nil
 }
 

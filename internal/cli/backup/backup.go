@@ -15,9 +15,9 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/backups"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 )
 
 // stdio is the file name for standard input and output.
@@ -40,7 +40,7 @@ encrypts it. For backups that happen by themselves, start the server with --back
 		Args: program.NonEmptyArgs(0, 1),
 	}
 	keys := cmd.Flags().StringSlice("recipient", nil, "Encrypt the backup for this public `key` of age. It may be repeated.")
-	slips.Refuse(cmd.Flags(), "recipient")
+	argcheck.Refuse(cmd.Flags(), "recipient")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		target := fileOf(args)
 		if target == stdio && isTerminal(c.Out) {
@@ -53,7 +53,7 @@ encrypts it. For backups that happen by themselves, start the server with --back
 		if err != nil {
 			return program.Usagef("recipient: %v", err)
 		}
-		if err := checkOutput(c.Notes, target, slips.BackupFile); err != nil {
+		if err := checkOutput(c.Notes, target, argcheck.BackupFile); err != nil {
 			return err
 		}
 		return download(ctx, c, "/backup", target, recipients)
@@ -72,7 +72,7 @@ backup and restore.`,
 	}
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		target := fileOf(args)
-		if err := checkOutput(c.Notes, target, slips.ExportFile); err != nil {
+		if err := checkOutput(c.Notes, target, argcheck.ExportFile); err != nil {
 			return err
 		}
 		return download(ctx, c, "/export", target, nil)

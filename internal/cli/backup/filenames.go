@@ -6,23 +6,23 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 )
 
 // checkOutput refuses to replace a file that nothing could bring back. It writes a note if the name of the
 // file suggests that another command was meant. written is the kind of file that the command writes.
-func checkOutput(notes io.Writer, file string, written slips.FileKind) error {
+func checkOutput(notes io.Writer, file string, written argcheck.FileKind) error {
 	if file == stdio {
 		return nil
 	}
-	existing := slips.KindOf(file)
+	existing := argcheck.KindOf(file)
 	switch {
-	case existing == slips.KeyFile:
+	case existing == argcheck.KeyFile:
 		return program.Usagef("file: %q has a private key, which the command would replace; name another file", file)
-	case existing == slips.BackupFile && written != slips.BackupFile:
+	case existing == argcheck.BackupFile && written != argcheck.BackupFile:
 		return program.Usagef("file: %q is a backup, and no command could restore what would replace it; name another file, or run `rollcall backup`", file)
-	case existing == slips.OtherFile && isForConfigs(file):
+	case existing == argcheck.OtherFile && isForConfigs(file):
 		return program.Usagef("file: %q looks like a ZIP file or dump, which the command would replace; name another file, or run `rollcall config export FILE.zip`", file)
 	}
 	if advice := otherCommand(file); advice != "" {
@@ -52,7 +52,7 @@ func otherCommand(file string) string {
 
 // checkInput names the right command for a ZIP file or dump that is given to restore.
 func checkInput(file string) error {
-	if isForConfigs(file) && slips.KindOf(file) == slips.OtherFile {
+	if isForConfigs(file) && argcheck.KindOf(file) == argcheck.OtherFile {
 		return program.Usagef("restore: %q is no backup; `%s` reads it", file, program.CommandLine("config import", nil, file))
 	}
 	return nil

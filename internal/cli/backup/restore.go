@@ -15,9 +15,9 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/backups"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/textvalue"
 )
@@ -48,7 +48,7 @@ a cluster, start its members with --restore instead.`,
 	yes := cmd.Flags().Bool("yes", false, "Replace existing durable data.")
 	until := cmd.Flags().String("time", "", "Restore the last backup from this `time` or before, such as 2026-01-02T15:04:05Z or the age 2h. A time without a zone is in UTC.")
 	program.AcceptAs(cmd.Flags(), "at", "time")
-	slips.Time(cmd.Flags(), "time")
+	argcheck.Time(cmd.Flags(), "time")
 	cmd.Flags().StringVar(&source.Cluster, "cluster", "", "The `ID` of the cluster whose backup is restored, if there are backups of several.")
 	cmd.Flags().StringVar(&source.IdentityFile, "identity", "", "The `file` with the private key of age that decrypts the backup.")
 	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) (err error) {

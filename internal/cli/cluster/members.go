@@ -18,9 +18,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/server"
 )
@@ -77,7 +77,7 @@ data again: it could form a second cluster with other lost ones.`,
 		Args:    program.Args(0, 0),
 	}
 	dir := cmd.Flags().String("data-dir", server.DefaultConfig().DataDir, "The data directory of the stopped server.")
-	slips.Refuse(cmd.Flags(), "data-dir")
+	argcheck.Refuse(cmd.Flags(), "data-dir")
 	voters := cmd.Flags().StringSlice("voters", nil, "The whole IDs of all members that are left. `rollcall members` and the log name them.")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		if len(*voters) == 0 {

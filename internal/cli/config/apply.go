@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/folder"
 )
@@ -70,7 +70,7 @@ type folderFlags struct {
 func addFolderFlags(cmd *cobra.Command) *folderFlags {
 	f := new(folderFlags)
 	cmd.Flags().StringVar(&f.source, "source", "", "The `label` by which pruning knows the folder. By default, its git repository and its path there.")
-	slips.Target(cmd.Flags(), "source")
+	argcheck.Target(cmd.Flags(), "source")
 	cmd.Flags().BoolVar(&f.adopt, "adopt", false, "Make the folder the owner of all configurations that it contains, so that pruning covers them.")
 	cmd.Flags().BoolVar(&f.frameworkData, "framework-data", false, "Also overwrite the data that Dubbo writes at run time.")
 	return f

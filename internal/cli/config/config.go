@@ -16,9 +16,9 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	sdk "github.com/rollcall-registry/rollcall/client/configs"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -75,7 +75,7 @@ type session struct {
 // command completes cmd with the flags that all commands for configurations have.
 func command(p *program.Process, cmd *cobra.Command, run func(ctx context.Context, s *session, args []string) error) *cobra.Command {
 	group := cmd.Flags().StringP("group", "g", "", "The `group`. A NAME without one is in DEFAULT_GROUP; lists have all groups.")
-	slips.Target(cmd.Flags(), "group")
+	argcheck.Target(cmd.Flags(), "group")
 	p.CompleteFlag(cmd, "group", completeGroups(p))
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		colour := p.OnTerminal() && p.Getenv("NO_COLOR") == "" && p.Getenv("TERM") != "dumb"

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -33,7 +33,7 @@ you do not give. If the new name exists, the command fails unless you add --over
 	var to opsv1.ConfigKey
 	cmd.Flags().StringVar(&to.Namespace, "to-namespace", "", "The `ID` or display name of the namespace that gets the copy.")
 	cmd.Flags().StringVar(&to.Group, "to-group", "", "The `group` of the copy.")
-	slips.Target(cmd.Flags(), "to-namespace", "to-group")
+	argcheck.Target(cmd.Flags(), "to-namespace", "to-group")
 	overwrite := cmd.Flags().Bool("overwrite", false, "Replace the configuration with the new name if it exists.")
 	return keyCommand(p, cmd, func(ctx context.Context, s *session, from opsv1.ConfigKey, rest []string) error {
 		target, err := s.copyTarget(ctx, from, to, rest)

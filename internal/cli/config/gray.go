@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
@@ -84,6 +84,6 @@ func abortCommand(p *program.Process) *cobra.Command {
 
 func addGrayFlag(cmd *cobra.Command) *string {
 	gray := cmd.Flags().String("gray", "", "The `name` of the gray release, if there are several; that of a rollout is percent.")
-	slips.Target(cmd.Flags(), "gray")
+	argcheck.Target(cmd.Flags(), "gray")
 	return gray
 }

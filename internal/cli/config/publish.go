@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 )
@@ -39,7 +39,7 @@ its type from the ending of NAME, or else of FILE. Attributes that are not given
 	flags.String("tags", "", "Up to five `tags` for searches, separated by commas.")
 	ifVersion := flags.Int64("if-version", 0, "Fail unless this `version` is the current one; 0 means that there must be none.")
 	gray := flags.String("gray", "", "Publish only for the clients of a `rule`: 10%, addresses=IP,IP, tag=TAG or label=KEY=VALUE.")
-	slips.Refuse(flags, "gray") // without a rule, all clients would get the content
+	argcheck.Refuse(flags, "gray") // without a rule, all clients would get the content
 	p.CompleteFlag(cmd, "type",
 		cobra.FixedCompletions([]cobra.Completion{"text", "json", "xml", "yaml", "html", "properties", "toml"}, cobra.ShellCompDirectiveNoFileComp))
 	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, rest []string) error {

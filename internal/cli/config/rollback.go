@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 )
 
 func rollbackCommand(p *program.Process) *cobra.Command {
@@ -36,14 +36,14 @@ configurations of the namespace, or some that clients listen to.`,
 	f := addChangeFlags(cmd)
 	to := cmd.Flags().String("to", "", "Go back to this `time`, such as 2026-01-02T15:04:05Z or the age 1h. It needs its zone, unless this machine uses UTC.")
 	program.AcceptAs(cmd.Flags(), "at", "to")
-	slips.ZonedTime(cmd.Flags(), "to")
+	argcheck.ZonedTime(cmd.Flags(), "to")
 	yes := cmd.Flags().Bool("yes", false, "With --to, do not ask before deleting all configurations, or some that have listeners.")
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		switch toTime := cmd.Flags().Changed("to"); {
-		case toTime && slips.IsEmpty(cmd.Flags().Lookup("to")):
-			return slips.EmptyError("to")
-		case toTime && len(args) == 0 && slips.IsEmpty(cmd.Flags().Lookup("group")): // all groups would go back
-			return slips.EmptyError("group")
+		case toTime && argcheck.IsEmpty(cmd.Flags().Lookup("to")):
+			return argcheck.EmptyError("to")
+		case toTime && len(args) == 0 && argcheck.IsEmpty(cmd.Flags().Lookup("group")): // all groups would go back
+			return argcheck.EmptyError("group")
 		case toTime && len(args) == 2:
 			return program.Usagef("to: give a time or a version, not both")
 		case toTime:

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
@@ -194,7 +194,7 @@ func (s *session) readSource(ctx context.Context, path string, f *importFlags) (
 	if isDir(path) {
 		return s.readFolder(ctx, path)
 	}
-	if slips.KindOf(path) == slips.BackupFile {
+	if argcheck.KindOf(path) == argcheck.BackupFile {
 		return nil, program.Usagef("config import: %q is a backup of a whole server; `%s` reads it", path, program.CommandLine("restore", nil, path))
 	}
 	return s.readImport(ctx, path, sqldump.Options{Namespace: s.Namespace, Group: s.group, Prefer: side, AcceptIncomplete: f.force})

@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/tools/transfer"
 )
@@ -77,7 +77,7 @@ docs/moving.md describes a whole move.`,
 		"Like --overwrite, for these `parts`, with commas: namespaces, services, configs, switches, passwords.")
 	flags.StringArrayVar(&f.options.Accept, "accept", nil, "A `difference` that is intended, as 'KIND NAME' with * for any text. It may be repeated.")
 	flags.StringSliceVar(&f.options.Skip, "skip", nil, "The `parts` to leave out, with commas: services, configs, accounts, switches.")
-	slips.Target(flags, "skip")
+	argcheck.Target(flags, "skip")
 	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runImport(ctx, c, f) })
 }
 

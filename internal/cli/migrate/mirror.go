@@ -13,9 +13,9 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 	"github.com/rollcall-registry/rollcall/internal/tools/mirror"
@@ -65,7 +65,7 @@ how far running mirrors are.`,
 	flags.BoolVar(&f.bothWays, "both-ways", false, "Also copy instances to the other registry.")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "Show what would be copied, and change nothing.")
 	flags.StringSliceVar(&f.groups, "groups", []string{"*"}, "The groups to mirror, with commas; * stands for any text.")
-	slips.Target(flags, "groups")
+	argcheck.Target(flags, "groups")
 	flags.StringVar(&f.status, "status-listen", mirrorStatus, "Where the state is served: /status for `rollcall mirror status`, /metrics for Prometheus.")
 	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long clients may take to register again after a registry was away. Copies stay meanwhile, and as long after the mirror has stopped.")
 	remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runMirror(ctx, c, f) })

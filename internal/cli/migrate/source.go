@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/pflag"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/textfile"
 )
 
@@ -32,7 +32,7 @@ type sourceFlags struct {
 func (f *sourceFlags) add(flags *pflag.FlagSet, byDefault string) {
 	f.addLogin(flags)
 	flags.StringSliceVar(&f.namespaces, "namespaces", nil, "The `IDs` or display names of the namespaces, with commas, or * for all (default "+byDefault+").")
-	slips.Target(flags, "namespaces")
+	argcheck.Target(flags, "namespaces")
 }
 
 // addLogin adds the flags that name the other registry and its login.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/settings"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 )
 
 // Settings of the commands for running servers are looked up in this order: flag,
@@ -71,7 +71,7 @@ func addSettingFlags(flags *pflag.FlagSet) {
 	flags.StringP(FlagNamespace, "n", "", DescribeSetting(FlagNamespace, "The `ID` or display name of the namespace (default public)."))
 	AddAccessFlags(flags)
 	flags.String(flagFile, "", DescribeSetting(flagFile, "YAML `file` with these settings."))
-	slips.Target(flags, flagFile)
+	argcheck.Target(flags, flagFile)
 	flags.Duration("timeout", defaultTimeout, "How long to wait for the answer of each server.")
 	program.SetSection(flags, connectionSection, FlagServer, FlagNamespace, FlagVia, flagFile, "timeout")
 }

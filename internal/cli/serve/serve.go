@@ -23,11 +23,11 @@ import (
 	"github.com/spf13/pflag"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/logs"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/settings"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/server"
 )
@@ -60,7 +60,7 @@ func Command(p *program.Process) (*cobra.Command, error) {
 	flags.SortFlags = false // keep the order of declaration
 	s := &serve{process: p, schema: schema, flags: flags}
 	s.file = flags.String("config", "", "YAML `file` of settings.\nenv ROLLCALL_CONFIG, no key, default none")
-	slips.Target(flags, "config")
+	argcheck.Target(flags, "config")
 	schema.AddFlags(flags)
 	all := flags.Bool("help-all", false, "Show all settings, with their environment variables and keys.")
 	cmd.SetUsageFunc(shortUsage)
@@ -146,8 +146,8 @@ func (s *serve) run(ctx context.Context) error {
 
 // warn logs likely mistakes, and which environment variables and files were ignored.
 func (s *serve) warn(loaded *settings.Loaded[serveSettings]) {
-	for _, slip := range loaded.Slips {
-		s.log.Warn("a setting may be a mistake", "err", slip.Error())
+	for _, mistake := range loaded.Warnings {
+		s.log.Warn("a setting may be a mistake", "err", mistake.Error())
 	}
 	if len(loaded.UnknownEnv) > 0 {
 		s.log.Warn("unknown environment variables are ignored", "names", loaded.UnknownEnv)

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/textvalue"
 )
@@ -73,7 +73,7 @@ client cannot be deregistered: with --deregister it stays drained, and the exit 
 	flags.StringVar(&d.limit, "for", "", "End the drain after this `duration`, such as 10m or 2d.")
 	flags.BoolVar(&d.keep, "keep", false, "Without a service: also drain what registers at the address later.")
 	flags.StringVarP(&d.reason, "reason", "m", "", "With --keep: a `text` that says why, which is shown with the address.")
-	slips.Refuse(flags, "for")
+	argcheck.Refuse(flags, "for")
 	return remote.SDKCommand(p, cmd, "http", func(ctx context.Context, c *remote.Client, args []string) error {
 		d.wait.isFixed = flags.Changed("wait")
 		args, whole.command = splitCommand(cmd, args)

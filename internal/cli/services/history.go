@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 )
 
 // historyFlags holds the filters of `rollcall history`.
@@ -62,7 +62,7 @@ its address has fetched a version is shown with that version.
 	flags.StringSliceVar(&f.kinds, "kind", nil, "Only events of these kinds, such as registered,removed,unhealthy.")
 	flags.StringVar(&f.since, "since", "", "Only events since this time.")
 	flags.StringVar(&f.until, "until", "", "Only events until this time.")
-	slips.Time(flags, "since", "until")
+	argcheck.Time(flags, "since", "until")
 	flags.IntVar(&f.limit, "limit", 50, "Maximum number of events to show.")
 	flags.BoolVar(&f.pushes, "pushes", false, "Also show when each subscriber acknowledged each change.")
 	flags.BoolVarP(&f.follow, "follow", "f", false, "Continue with new events until interrupted.")

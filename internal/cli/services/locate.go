@@ -16,9 +16,9 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
@@ -27,7 +27,7 @@ import (
 func (r *registration) addTargetFlags(p *program.Process, cmd *cobra.Command) {
 	cmd.ValidArgsFunction = program.Completer(p, completeInstance)
 	cmd.Flags().StringVar(&r.cluster, "cluster", "", "The cluster of the instance, if several have its address.")
-	slips.Target(cmd.Flags(), "cluster")
+	argcheck.Target(cmd.Flags(), "cluster")
 	r.group = addGroupFlag(cmd)
 }
 

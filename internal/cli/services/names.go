@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 )
 
 const groupSeparator = "@@"
@@ -38,7 +38,7 @@ type groupFlag struct{ group string }
 func addGroupFlag(cmd *cobra.Command) *groupFlag {
 	g := &groupFlag{}
 	cmd.Flags().StringVarP(&g.group, "group", "g", "", "The group of the service (default DEFAULT_GROUP); or write group@@service.")
-	slips.Target(cmd.Flags(), "group")
+	argcheck.Target(cmd.Flags(), "group")
 	return g
 }
 

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
@@ -34,7 +34,7 @@ earliest possible one.`,
 	flags := cmd.Flags()
 	at := flags.String("at", "1h", "The time, or how long ago.")
 	program.AcceptAs(flags, "time", "at")
-	slips.Time(flags, "at")
+	argcheck.Time(flags, "at")
 	different := flags.Bool("different", false, "Leave out what has not changed.")
 	group := addGroupFlag(cmd)
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/rollcall-registry/rollcall/internal/cli/slips"
+	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 )
 
 // AddFlags adds a flag for each setting, those without a section first. A flag
@@ -24,7 +24,7 @@ func (s *Schema[T]) AddFlags(fs *pflag.FlagSet) {
 			f.NoOptDefVal = "true"
 		}
 		if n.Value == "time" {
-			slips.Time(fs, n.Flag)
+			argcheck.Time(fs, n.Flag)
 		}
 	}
 }

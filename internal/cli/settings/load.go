@@ -44,8 +44,8 @@ type Loaded[T any] struct {
 	NacosEnv []Hint
 	// EmptyFile tells that the file has no settings.
 	EmptyFile bool
-	// Slips lists the values that were accepted, but may be mistakes.
-	Slips []Fault
+	// Warnings lists the values that were accepted, but may be mistakes.
+	Warnings []Fault
 }
 
 // A Fault is one thing that is wrong with the given settings.
@@ -228,8 +228,8 @@ func (s *Schema[T]) decode(out *Loaded[T], values map[string]given, getenv func(
 			continue
 		}
 		out.Origins[n.Key] = v.source
-		if reason := n.slip(v); reason != "" {
-			out.Slips = append(out.Slips, Fault{Key: n.Key, Value: v.String(), Source: v.source, Reason: reason})
+		if reason := n.warning(v); reason != "" {
+			out.Warnings = append(out.Warnings, Fault{Key: n.Key, Value: v.String(), Source: v.source, Reason: reason})
 		}
 		if n.Fields != nil {
 			faults = append(faults, n.setRecords(root, v, getenv)...)

@@ -1,4 +1,4 @@
-package slips
+package argcheck
 
 import (
 	"cmp"

@@ -1,7 +1,7 @@
-// Package slips checks command lines for likely mistakes: the empty value of a variable that is not set,
+// Package argcheck checks command lines for likely mistakes: the empty value of a variable that is not set,
 // a flag with two values, and a time without a zone.
 //
-// A slip gives a note on standard error, and the command runs. It is refused only for a flag that its
+// A mistake gives a note on standard error, and the command runs. It is refused only for a flag that its
 // command has passed to [Refuse], because the command would remove data for good or end a protection.
 // The package names no command and no flag; each command marks its own.
 //
@@ -21,7 +21,7 @@
 //   - A time without a zone is UTC, because scripts depend on that. If the local zone differs, commands print
 //     a note. A rollback refuses, because clients act on its result at once.
 //   - Input that cannot work is always an error, such as a truncated dump or a misspelt filter.
-package slips
+package argcheck
 
 import (
 	"cmp"
@@ -65,7 +65,7 @@ func isMarked(f *pflag.Flag, key string) bool {
 	return ok
 }
 
-// Check writes notes about the parsed command line of cmd, and returns an error for the first slip that
+// Check writes notes about the parsed command line of cmd, and returns an error for the first mistake that
 // is refused.
 func Check(p *program.Process, cmd *cobra.Command) (err error) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {

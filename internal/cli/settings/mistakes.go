@@ -23,8 +23,8 @@ func (n *Setting) checkEmpty(v given) error {
 	return nil
 }
 
-// slip says why a value may be a mistake, or returns "".
-func (n *Setting) slip(v given) string {
+// warning says why a value may be a mistake, or returns "".
+func (n *Setting) warning(v given) string {
 	switch {
 	case v.repeated:
 		return "is given more than once; the last value applies"

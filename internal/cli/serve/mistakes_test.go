@@ -30,8 +30,8 @@ func TestEverySettingHasAScope(t *testing.T) {
 	}
 }
 
-// slip says what guards the data when an operator forgets a setting, or gives it an empty value.
-type slip struct {
+// mistake says what guards the data when an operator forgets a setting, or gives it an empty value.
+type mistake struct {
 	// omitted is what protects the data without the setting.
 	omitted string
 	empty   onEmpty
@@ -51,7 +51,7 @@ const (
 const inForce = "the value in force stays until all voters lack it"
 
 // guards has the settings whose absence could lose or expose data.
-var guards = map[string]slip{
+var guards = map[string]mistake{
 	"backup-to":           {inForce, protects},
 	"backup-recipient":    {inForce, refuses},
 	"site":                {inForce, unchecked},
