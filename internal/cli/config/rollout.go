@@ -84,7 +84,7 @@ type rollout struct {
 
 	base         int64 // the normal version at the start, or 0
 	release      int64 // the current version of the gray release, or 0
-	suspicion    suspicion
+	failureTimer failureTimer
 	notedMissing int                // the clients of lost members that a warning has counted
 	status       opsv1.ConfigStatus // the last one
 	// judgedAtEnd has [opsv1.ConfigSite.Judged] of each site at the end of the current step; nil before that.

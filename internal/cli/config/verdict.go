@@ -25,11 +25,11 @@ const (
 	goneAfter = 10 * time.Second
 )
 
-// suspicion says since when a command has seen a suspect version.
-type suspicion struct{ since time.Time }
+// failureTimer says since when a command has seen a suspect version.
+type failureTimer struct{ since time.Time }
 
 // confirms records the newest verdict, which may be nil, and reports whether the command should give up.
-func (s *suspicion) confirms(v *opsv1.VersionVerdict) bool {
+func (s *failureTimer) confirms(v *opsv1.VersionVerdict) bool {
 	switch {
 	case v == nil || !v.IsFailing():
 		s.since = time.Time{}
@@ -49,7 +49,7 @@ func timeToConfirm(v *opsv1.VersionVerdict) time.Duration {
 	return confirmTime
 }
 
-func (s *suspicion) isPending() bool { return !s.since.IsZero() }
+func (s *failureTimer) isPending() bool { return !s.since.IsZero() }
 
 // worstVerdict returns a verdict against one of the outcomes, or else an unknown one, or nil.
 func worstVerdict(verdicts []opsv1.VersionVerdict, outcomes []opsv1.ConfigOutcome) (worst *opsv1.VersionVerdict) {
@@ -174,7 +174,7 @@ func (r *rollout) judge() verdict {
 		return verdict{Fetched: tested, Others: r.status.Total - tested}
 	}
 	v := &r.status.Verdicts[i]
-	isHarmful := r.suspicion.confirms(v)
+	isHarmful := r.failureTimer.confirms(v)
 	if v.Missing > r.notedMissing {
 		r.notedMissing = v.Missing
 		r.note("warning: %s", r.describeMissing(v))
@@ -183,7 +183,7 @@ func (r *rollout) judge() verdict {
 	isShort := v.Failed > 0 && v.Listening < v.Fetched-v.Missing && v.Failed*cmp.Or(v.Others, 1) > v.OthersFailed*v.Fetched
 	return verdict{
 		Fetched: max(v.Fetched, v.Listening), Failed: v.Failed, Failures: v.Failures, Others: v.Others, OthersFailed: v.OthersFailed,
-		harmful: isHarmful, undecided: isShort || r.suspicion.isPending(),
+		harmful: isHarmful, undecided: isShort || r.failureTimer.isPending(),
 	}
 }
 

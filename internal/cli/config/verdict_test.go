@@ -22,7 +22,7 @@ func TestClientThatStillListensMayRegisterAgain(t *testing.T) {
 			v := &opsv1.VersionVerdict{
 				State: opsv1.VerdictSuspect, Fetched: 1, Failed: 1, Listening: tt.listening, Failures: []opsv1.ClientFailure{{Deregistered: tt.deregistered}},
 			}
-			var s suspicion
+			var s failureTimer
 			began := time.Now()
 			for !s.confirms(v) {
 				time.Sleep(confirmTime)

@@ -147,7 +147,7 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 	start := time.Now()
 	known := stragglers{}
 	var shown opsv1.ConfigCount
-	var suspect suspicion
+	var suspect failureTimer
 	for pause := pollBackoff.First; ; pause = pollBackoff.Next(pause) {
 		var status *opsv1.ConfigStatus
 		list, err := s.listenersOf(ctx, outcomes, f)
@@ -202,7 +202,7 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 // observeClients fails if the clients that have fetched outcomes go away within the time of --observe.
 // If a member is lost meanwhile, it waits until the clients of that member have had time to come back.
 func (s *session) observeClients(ctx context.Context, outcomes []opsv1.ConfigOutcome, f *changeFlags, d *delivery) error {
-	var suspect suspicion
+	var suspect failureTimer
 	end := time.Now().Add(f.observe)
 	extend := sync.OnceFunc(func() { end = time.Now().Add(max(time.Until(end), goneAfter)) })
 	for time.Now().Before(end) || suspect.isPending() {
