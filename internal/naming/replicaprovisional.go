@@ -151,8 +151,18 @@ func (r *ReplicaState) withdraw(key registry.RegistrationKey, m registry.Meta, k
 func (r *ReplicaState) discard(p *provisionalChange) {
 	r.provisional.remove(p)
 	if p.endsOverride {
-		r.enqueue(&registry.DropOverride{Meta: p.meta, Service: p.key.Service, Target: p.key.Instance, KeepsValues: p.keepsValues})
+		r.enqueueDrop(&registry.DropOverride{Meta: p.meta, Service: p.key.Service, Target: p.key.Instance, KeepsValues: p.keepsValues})
 	}
+}
+
+// enqueueDrop queues the end of an override, in place of an earlier one. A program that keeps restarting while
+// there is no leader therefore does not fill the queue.
+func (r *ReplicaState) enqueueDrop(drop *registry.DropOverride) {
+	r.queued = slices.DeleteFunc(r.queued, func(c registry.Command) bool {
+		earlier, ok := c.(*registry.DropOverride)
+		return ok && earlier.Target == drop.Target && earlier.Service == drop.Service && earlier.KeepsValues == drop.KeepsValues && earlier.At.Lease <= drop.At.Lease
+	})
+	r.enqueue(drop)
 }
 
 // endProvisional ends a provisional change about which the log has decided. The member then lists the committed

@@ -84,7 +84,7 @@ func TestWhichChangesCatchUp(t *testing.T) {
 		// The plan has caught up.
 		"Carry", "AwaitCallers",
 		// No request asks for a change.
-		"Expire", "InheritGeneration", "DropAbandonedCopies", "Subscribers",
+		"Expire", "InheritGeneration", "DropAbandonedCopies", "Subscribers", "RestartState",
 		// The rules themselves.
 		"Attempt", "Sync", "ServiceToRegisterIn",
 	}
