@@ -112,6 +112,9 @@ func (m *Marks) Backup() func(io.Writer) error { return m.Snapshot() }
 
 // AdaptBackup returns the section that a restore installs. A backup without one had no marks.
 func (m *Marks) AdaptBackup(section io.Reader) func(io.Writer) error {
+	if section == nil && m.current.Load() == nil {
+		return nil // so that the next backup equals the restored one
+	}
 	if section == nil {
 		section = strings.NewReader("[]\n")
 	}
