@@ -141,7 +141,7 @@ func TestRolloutStopsAndExplains(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t)
 	w.pipe("a: 1", "config publish o.yaml", exitOK)
-	crashed := w.startApps(6)
+	crashed := w.startApps(6, "orders", "unknown")
 	got := w.pipe("crash", "config rollout o.yaml - --steps 1% --hold 1h", exitFailed, "stopped at", "taken back", "orders", "removed")
 	if n := crashed.Load(); n != 1 {
 		t.Errorf("%d of 6 applications crashed, want 1", n)
