@@ -154,8 +154,8 @@ func describe(i *registry.Instance) string {
 }
 
 // Overlay handles the PUT request for an instance in 2.x and later. r contains all fields
-// with their defaults, change only those that were sent. The service must exist; the
-// instance need not.
+// with their defaults, change only those that were sent. The instance need not exist. The
+// service must, unless the address has an override, which can outlast an empty service.
 func (c *Core) Overlay(ctx context.Context, cause command.Cause, r Registration, change Change) error {
 	if err := c.checkRegistration(&r); err != nil {
 		return err
@@ -163,7 +163,8 @@ func (c *Core) Overlay(ctx context.Context, cause command.Cause, r Registration,
 	if err := c.syncBefore(ctx, comparing); err != nil {
 		return err
 	}
-	if c.store.View(r.Service) == nil {
+	_, hasOverride := c.store.Override(r.Service, r.Instance.Key())
+	if c.store.View(r.Service) == nil && !hasOverride {
 		return command.Refuse(command.ServiceNotFound, "serviceName", r.Service.Grouped(),
 			"service not found, namespace: %s, service: %s", r.Service.Namespace, r.Service.Grouped())
 	}
