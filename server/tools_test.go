@@ -50,7 +50,7 @@ func TestMissingServiceHasTheWordsOfBothVersions(t *testing.T) {
 	t.Parallel()
 	s := servertest.New(t)
 	for _, words := range []string{"service DEFAULT_GROUP@@web is not found!", "service not found, namespace: dev"} {
-		expectAnswer(t, httptest.NewRequest(http.MethodGet, s.URL()+"/nacos/v1/ns/service?namespaceId=dev&serviceName=web", nil), 500, words)
+		expectAnswer(t, httptest.NewRequest(http.MethodGet, s.URL()+"/nacos/v1/ns/service?namespaceId=dev&serviceName=web", nil), 400, words)
 	}
 }
 
