@@ -14,7 +14,7 @@ import (
 // TestImportGoesOn checks that a service with a name that only v1 accepts does not end an import.
 func TestImportGoesOn(t *testing.T) {
 	t.Parallel()
-	from, to := servertest.New(t), servertest.New(t)
+	from, to := servertest.New(t, servertest.WithNacosGeneration(1)), servertest.New(t, servertest.WithNacosGeneration(1))
 	for _, name := range []string{"a@@first", "g@@e@@f", "z@@last"} {
 		post(t, from, "/nacos/v1/ns/instance", url.Values{"serviceName": {name}, "ip": {"127.0.0.1"}, "port": {"21999"}, "ephemeral": {"false"}})
 	}

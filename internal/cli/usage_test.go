@@ -132,7 +132,7 @@ func TestEarlierForms(t *testing.T) {
 
 func TestInstanceCommands(t *testing.T) {
 	t.Parallel()
-	runSteps(t, []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()}, stopExpiry(),
+	runSteps(t, []string{"ROLLCALL_SERVER=" + servertest.New(t, servertest.WithNacosGeneration(1)).URL()}, stopExpiry(),
 		step{"register -n prod -g shop --cluster a --weight 3 --metadata x=1,y=2 orders 127.0.0.1:80", exitOK, `warning: "x" gets the value "1,y=2"`},
 		step{"drain -n prod --json --wait 0s shop@@orders 127.0.0.1:80", exitOK, ": rollcall undrain --namespace prod --cluster a shop@@orders 127.0.0.1:80\n"},
 		step{"enable -n prod shop@@orders 127.0.0.1:80", exitOK, "unchanged 127.0.0.1:80 in shop@@orders\nit is drained"},

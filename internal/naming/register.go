@@ -28,6 +28,8 @@ type Registration struct {
 	fromBeat bool
 	// modern: the rules of 2.x and later apply; see [Registration.Modern].
 	modern bool
+	// anyBeatTimes: the timeouts need not fit the heartbeat interval.
+	anyBeatTimes bool
 }
 
 // Modern returns r with the rules for registrations of 2.x and later, over HTTP and gRPC:
@@ -44,6 +46,15 @@ func (r Registration) Modern() Registration {
 	r.CheckService = registry.CheckServiceV2
 	r.TakeHealth = true
 	r.modern = true
+	return r
+}
+
+// ModernV1 is [Registration.Modern] for v1 with generation 2. It omits two refusals of Nacos 2.x, because
+// `rollcall register` and imports from 1.x use v1: a service may have both kinds, and an instance any timeouts.
+func (r Registration) ModernV1() Registration {
+	r = r.Modern()
+	r.Kind = registry.KindAny
+	r.anyBeatTimes = true
 	return r
 }
 
@@ -103,7 +114,7 @@ func (c *Core) checkRegistration(r *Registration) error {
 	if err := c.checkInstance(&r.Instance); err != nil {
 		return err
 	}
-	if err := registry.CheckBeatTimes(r.Instance.Metadata); err != nil {
+	if err := registry.CheckBeatTimes(r.Instance.Metadata); err != nil && !r.anyBeatTimes {
 		return err
 	}
 	return registry.CheckCluster(r.Instance.Cluster)

@@ -180,8 +180,7 @@ func TestNameLengths(t *testing.T) {
 	}
 }
 
-// TestWeightsAreExact checks that all APIs show the registered weight, including 0. Only 1.x raises
-// weights between 0 and 0.01 to 0.01 (recording reg-weight-edge).
+// TestWeightsAreExact checks that all APIs show the registered weight, including 0.
 func TestWeightsAreExact(t *testing.T) {
 	t.Parallel()
 	s := open(t)
@@ -189,16 +188,12 @@ func TestWeightsAreExact(t *testing.T) {
 	for how, register := range s.writers() {
 		for _, sent := range []float64{0, 0.001, 0.01, 0.5, 10000} {
 			n++
-			want := sent
-			if sent == 0.001 && strings.HasPrefix(how, "v1") {
-				want = 0.01
-			}
 			w := ordinary(fmt.Sprintf("w%d", n))
 			w.weight = sent
 			if got := register(t, w); got != "" {
 				t.Errorf("%s with weight %v: %s", how, sent, got)
 			}
-			s.shows(t, w.service, fmt.Sprintf("%s with weight %v", how, sent), &instance{want, true, "{}"})
+			s.shows(t, w.service, fmt.Sprintf("%s with weight %v", how, sent), &instance{sent, true, "{}"})
 		}
 	}
 }

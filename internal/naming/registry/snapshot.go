@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// entry is one line of a snapshot. Exactly one field is set, except that Log accompanies Switches.
+// entry is one line of a snapshot. Exactly one field is set, except that Log and Generation accompany Switches.
 type entry struct {
 	Log       *logEntry      `json:"log,omitempty"`
 	Switches  *Switches      `json:"switches,omitempty"`
@@ -18,7 +18,8 @@ type entry struct {
 	Override  *overrideEntry `json:"override,omitempty"`
 	Mark      *Mark          `json:"mark,omitempty"`
 	Unhealthy *healthEntry   `json:"unhealthy,omitempty"`
-	// Generation is missing in data of releases before v0.6.0.
+	// Generation is missing in data of releases before v0.6.0. It has no line of its own, because `rollcall restore`
+	// takes each further line of an export for data that needs a confirmation.
 	Generation *StoredGeneration `json:"generation,omitempty"`
 	// Shown is the visible state of a service in a cluster. Ephemeral instances may have
 	// created the service, its clusters and its kind.
@@ -125,10 +126,7 @@ func (s *Store) captureDurable(overrides []entry, blank bool) func(io.Writer) er
 
 // headEntries returns the first lines of a snapshot: the switches, the generation, the namespaces and the marks.
 func (s *Store) headEntries() []entry {
-	head := []entry{{Switches: s.currentDurableSwitches()}}
-	if g := s.generation.Load(); g != nil {
-		head = append(head, entry{Generation: g})
-	}
+	head := []entry{{Switches: s.currentDurableSwitches(), Generation: s.generation.Load()}}
 	for _, n := range s.Namespaces() {
 		head = append(head, entry{Namespace: &n})
 	}

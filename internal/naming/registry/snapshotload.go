@@ -45,7 +45,7 @@ func (e *entry) check() error {
 		return errors.New("an owner without its instance")
 	case e.Generation != nil && !e.Generation.Value.IsValid():
 		return fmt.Errorf("the unknown Nacos generation %d", e.Generation.Value)
-	case e.Switches != nil, e.Generation != nil, e.Namespace != nil, e.Service != nil, e.Instance != nil, e.Override != nil, e.Mark != nil, e.Unhealthy != nil, e.Shown != nil, e.Detached != nil, e.Left != nil:
+	case e.Switches != nil, e.Namespace != nil, e.Service != nil, e.Instance != nil, e.Override != nil, e.Mark != nil, e.Unhealthy != nil, e.Shown != nil, e.Detached != nil, e.Left != nil:
 		return nil
 	}
 	return errors.New("an entry of no known kind; it is from a newer version")

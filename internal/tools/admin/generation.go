@@ -30,7 +30,7 @@ func GenerationWarning(ctx context.Context, source, target *Server) string {
 	if from == 0 || to == 0 || from == to {
 		return ""
 	}
-	effect := "an instance that a script has set offline stays offline after its restart"
+	effect := "an instance that a script has set offline stays offline after its restart, and an address is in only one cluster of a service"
 	if to == 1 {
 		effect = "an update through v1 replaces the registered metadata, and a restart ends what operators have set"
 	}

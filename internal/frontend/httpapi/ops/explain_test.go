@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/servertest"
 	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
@@ -142,7 +143,7 @@ func TestExplainSummary(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			r := newRig(t)
+			r := newRig(t, servertest.WithNacosGeneration(1)) // it protects every service, and lists an address in two clusters
 			tt.do(r)
 			got := ask[opsv1.Explanation](r, "explain", strings.Fields(tt.ask)...)
 			if text := maskTimes(got.Summary); text != tt.want {

@@ -17,6 +17,7 @@ func TestOverride(t *testing.T) {
 	r.register(with("metadata=version=1.0,zone=a", "weight=2")...)
 	r.v1("PUT", "/instance", with("enabled=false")...)
 	r.v1("PUT", "/instance", with("metadata=version=1.0,extra=1")...)
+	r.must("PATCH", "/rollcall/v1/instances?service=orders&instance=10.0.0.1:80&metadata=%7B%22zone%22:null%7D")
 
 	summary := func() string {
 		return ask[opsv1.Explanation](r, "explain", "service=orders", "ip=10.0.0.1", "port=80").Summary

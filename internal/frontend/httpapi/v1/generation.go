@@ -46,7 +46,7 @@ func (a *API) withRules(r naming.Registration) naming.Registration {
 	if !a.isModern() {
 		return r
 	}
-	return r.Modern()
+	return r.ModernV1()
 }
 
 // deregisterAddress answers DELETE /instance, whatever the cluster of the instance.
@@ -65,7 +65,7 @@ func (a *API) overlay(x *httpd.Exchange) {
 	p := x.Params()
 	r, err := a.registration(p)
 	if err == nil {
-		err = a.core.Overlay(x.Context(), cause(x, "update"), r.Modern(), asOverlay(sentFields(p, &r.Instance)))
+		err = a.core.Overlay(x.Context(), cause(x, "update"), r.ModernV1(), asOverlay(sentFields(p, &r.Instance)))
 	}
 	if command.HasCode(err, command.ServiceNotFound) {
 		err = modern.NoServiceForUpdate(&r)
@@ -134,7 +134,7 @@ func (a *API) failInstance(x *httpd.Exchange, err error) {
 // modernStatus is [status] for Nacos 2.5.1.
 func modernStatus(code command.Code) int {
 	switch code {
-	case command.InvalidWeight, command.InvalidBeatTimes, command.RefusedName:
+	case command.InvalidWeight, command.RefusedName:
 		return 400
 	case command.InstanceNotFound:
 		return 404
