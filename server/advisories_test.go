@@ -71,7 +71,7 @@ func TestPublishedAdvisories(t *testing.T) {
 		{"CVE-2021-29442: import of SQL", "POST", "/nacos/v1/cs/ops/data/removal", "User-Agent: Nacos-Server", 404, ""},
 		{"#9732: namespaces of 1.x", "POST", "/nacos/v1/console/namespaces?customNamespaceId=&namespaceName=mallory", "X: y", 403, "unknown user!"},
 		{"#9732: namespaces of 2.x", "POST", "/nacos/v2/console/namespace?namespaceId=mallory&namespaceName=mallory", "X: y", 403, "user not found!"},
-		{"first administrator of 2.x", "POST", "/nacos/v1/auth/users/admin?password=mallory-has-one", "X: y", 200, `{"code":409,"message":"have admin user cannot use it","data":null}`},
+		{"first administrator of 2.x", "POST", "/nacos/v1/auth/users/admin?password=mallory-has-one", "X: y", 200, `{"code":409,"message":"have admin user cannot use it","data":"have admin user cannot use it"}`},
 		{"first administrator of 3.x", "POST", "/nacos/v3/auth/user/admin?password=mallory-has-one", "X: y", 200, `{"code":409,"message":"have admin user cannot use it.","data":null}`},
 		{"#10403: password of the administrator", "PUT", "/nacos/v1/auth/users?username=nacos&newPassword=mallory-has-one", "accessToken: " + eve, 403, "authorization failed!"},
 		{"#9577: answer of a login that was edited", "GET", users + "&globalAdmin=true", "accessToken: " + eve, 403, "authorization failed!"},
