@@ -43,6 +43,7 @@ func TestDeployments(t *testing.T) {
 		{"restart", s.restartProviders(syscall.SIGTERM), false},
 		{"restart-killed", s.restartProviders(syscall.SIGKILL), false},
 		{"restart-with-members", s.restartProviders(syscall.SIGTERM), true},
+		{"two-protocols", s.restartAfterPlainDrain, false},
 		{"maintenance", s.maintainMachine, false},
 		{"maintenance-with-members", s.maintainMachine, true},
 		{"prestop", s.replacePod, true},
@@ -182,6 +183,17 @@ func (s *shop) restartProcess(t *testing.T, g guide, p *program, signal syscall.
 		}
 		starts.Go(func() error { return s.start(t, p) })
 		return nil
+	})
+}
+
+// restartAfterPlainDrain restarts a provider with two protocols. Nothing but its deregistration ends the drain.
+func (s *shop) restartAfterPlainDrain(t *testing.T, _ guide) error {
+	p := s.named("prices")[0]
+	return s.paste(t, p.machine, "rollcall drain "+p.address()+" && systemctl restart prices", func() error {
+		if err := p.stopDrained(syscall.SIGTERM); err != nil {
+			return err
+		}
+		return s.start(t, p)
 	})
 }
 

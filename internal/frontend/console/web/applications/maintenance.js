@@ -74,7 +74,7 @@ export class MaintenanceCard {
   /** @param {Maintenance} m */
   #markRow(m) {
     return html`<tr><td class="address fit">${plain(maintained(m))}</td><td class="wide">${m.namespace ? namespaceName(m.namespace) : t('namespace.all')}</td>
-      <td>${mark('off', t('maintenance'))} <bdi>${plain(m.reason ?? '')}</bdi>${author(m)}</td>${times(m)}
+      <td>${mark('off', t('maintenance'))} <bdi>${plain(m.reason ?? '')}</bdi> ${author(m)}</td>${times(m)}
       <td class="number">${may('w', 'naming', m.namespace ?? '**', '*', '*') ? html`<button @click=${() => this.#endMark(m)}>${t('undrain')}</button>` : nothing}</td></tr>`
   }
 
@@ -82,7 +82,7 @@ export class MaintenanceCard {
   #instancesRow(entry) {
     const [first] = entry.instances
     return html`<tr><td class="address fit">${plain(endpoint(first))}</td><td class="wide">${namespaceName(first.namespace)}</td>
-      <td>${reason(entry)}${author(entry)}</td>${times(entry)}
+      <td>${reason(entry)} ${author(entry)}</td>${times(entry)}
       <td class="number">${entry.instances.every(mayChange) ? html`<button @click=${() => this.#endEntry(entry)}>${t(endings[entry.action].label)}</button>` : nothing}</td></tr>`
   }
 
@@ -133,5 +133,5 @@ function author(entry) {
 
 /** @param {{ since?: number, until?: number }} entry */
 function times({ since, until }) {
-  return html`<td class="wide">${since ? when(since) : '–'}</td><td class="wide">${until ? when(until) : t('maintenance.open')}</td>`
+  return html`<td class="wide fit">${since ? when(since) : '–'}</td><td class="wide fit">${until ? when(until) : t('maintenance.open')}</td>`
 }
