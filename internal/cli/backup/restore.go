@@ -159,8 +159,8 @@ func openBackup(ctx context.Context, c *remote.Client, source backups.Source) (b
 	return backup, err
 }
 
-// checkEmpty returns an error if the server has durable data other than switches, which
-// every server has.
+// checkEmpty returns an error if the server has durable data other than the switches and
+// the Nacos generation, which every server has.
 func checkEmpty(ctx context.Context, c *remote.Client) error {
 	body, err := c.Do(ctx, http.MethodGet, remote.OperatorAPI+"/export", nil)
 	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Status == http.StatusServiceUnavailable {
@@ -202,10 +202,10 @@ func checkNoAccounts(ctx context.Context, c *remote.Client) error {
 	return err
 }
 
-// checkNoRecords returns an error if there are records other than switches. records has the
+// checkNoRecords returns an error if there are records that a new server lacks. records has the
 // number of records by kind.
 func checkNoRecords(c *remote.Client, records map[string]int) error {
-	total := -records["switches"]
+	total := -records["switches"] - records["generation"]
 	for _, n := range records {
 		total += n
 	}
