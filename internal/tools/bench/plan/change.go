@@ -28,15 +28,19 @@ type Change struct {
 // Apply changes the plan.
 func (p *Plan) Apply(c *Change) error {
 	if c.Command != "" && !slices.ContainsFunc(p.Work, restarts) {
-		for _, protocol := range []target.Protocol{target.HTTP, target.GRPC} {
-			p.Work = append(p.Work, workload.Config{Workload: "restart", Protocol: protocol})
-		}
+		p.addOverBothProtocols(workload.Config{Workload: "restart"})
 	}
 	for _, name := range c.Only {
-		if !slices.ContainsFunc(p.Work, func(w workload.Config) bool { return w.Workload == name }) {
-			if restarts(workload.Config{Workload: name}) {
-				return errNoCommand
-			}
+		if slices.ContainsFunc(p.Work, func(w workload.Config) bool { return w.Workload == name }) {
+			continue
+		}
+		kind, _ := workload.KindOf(name) // zero if the name is unknown
+		switch {
+		case kind.OnRequest:
+			p.addOverBothProtocols(workload.Config{Workload: name, Warmup: kind.Defaults.Warmup})
+		case kind.Restarts:
+			return errNoCommand
+		default:
 			return fmt.Errorf("only: %s has no workload %q", p.Name, name)
 		}
 	}
@@ -58,6 +62,13 @@ func (p *Plan) Apply(c *Change) error {
 	}
 	p.Work = kept
 	return c.used(kept)
+}
+
+func (p *Plan) addOverBothProtocols(w workload.Config) {
+	for _, protocol := range []target.Protocol{target.HTTP, target.GRPC} {
+		w.Protocol = protocol
+		p.Work = append(p.Work, w)
+	}
 }
 
 // bounds returns an error for each negative value.

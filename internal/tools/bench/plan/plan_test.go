@@ -23,12 +23,23 @@ func TestProfiles(t *testing.T) {
 		}
 	}
 	for _, k := range workload.Kinds() {
-		if !used[k.Name] && !k.Restarts {
-			t.Errorf("no profile has %s", k.Name)
+		if want := !k.Restarts && !k.OnRequest; used[k.Name] != want {
+			t.Errorf("a profile has %s: %t, want %t", k.Name, used[k.Name], want)
 		}
 	}
 	if _, err := Profile("../plan"); err == nil {
 		t.Error("a path is a profile")
+	}
+}
+
+func TestOnlyAddsWorkloadsForConfigurations(t *testing.T) {
+	p, err := Profile("smoke")
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = p.Apply(&Change{Only: []string{"config-read"}, Rate: 200})
+	if err != nil || len(p.Work) != 2 || p.Work[1].Workload != "config-read" || p.Work[1].Rate != 200 || p.Work[1].Connections == 0 {
+		t.Errorf("got %+v, %v", p.Work, err)
 	}
 }
 

@@ -19,11 +19,11 @@ func configKinds() []Kind {
 	return []Kind{
 		{
 			Name: "config-read", Summary: "read a configuration of 1 KiB",
-			Defaults: usual, New: func(e *Env) Workload { return &configCalls{Env: e, call: (*configOwner).read} },
+			Defaults: usual, OnRequest: true, New: func(e *Env) Workload { return &configCalls{Env: e, call: (*configOwner).read} },
 		},
 		{
 			Name: "config-publish", Summary: "publish a new version of a configuration of 1 KiB",
-			Defaults: usual, New: func(e *Env) Workload { return &configCalls{Env: e, call: (*configOwner).publish} },
+			Defaults: usual, OnRequest: true, New: func(e *Env) Workload { return &configCalls{Env: e, call: (*configOwner).publish} },
 		},
 	}
 }

@@ -139,6 +139,9 @@ type Kind struct {
 	// configuration is valid without it, because the command can also be set on the
 	// command line.
 	Restarts bool
+	// OnRequest is set if no profile has the kind, because it needs further permissions and leaves
+	// durable data. It runs if the command line or a scenario names it.
+	OnRequest bool
 }
 
 // Usual returns the default settings as a list of keys and values.

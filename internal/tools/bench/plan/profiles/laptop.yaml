@@ -15,8 +15,6 @@ workloads:
     instances: 1000
     connections: 8
   - workload: mixed
-  - workload: config-read
-  - workload: config-publish
   - workload: subscribe
   - workload: fanout
   - workload: churn

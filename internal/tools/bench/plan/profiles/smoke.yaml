@@ -22,8 +22,6 @@ workloads:
     services: 20
   - workload: mixed
     services: 20
-  - workload: config-read
-  - workload: config-publish
   - workload: subscribe
     services: 20
   - workload: fanout
