@@ -424,6 +424,8 @@ type EventConfig struct {
 	CopyOf int64  `json:"copyOf,omitempty"` // the version that a rollback or promotion has copied
 	// Unlisted is the number of further versions of the same write that have no entries.
 	Unlisted int `json:"unlisted,omitempty"`
+	// Fresh is true in a page of the history if a fetch came soon after the publication, and no framework has written the key.
+	Fresh bool `json:"fresh,omitempty"`
 }
 
 // WarnConfigLimit is the kind of a [Warning] that configurations use 80 % of a limit or more.

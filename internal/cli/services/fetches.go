@@ -11,7 +11,6 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
-	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
 const (
@@ -50,34 +49,15 @@ func linkFetches(ctx context.Context, c *remote.Client, entries []entry) {
 // lastFetchOfChange returns the last fetch of a new version by the address of a failure, or nil. Every start fetches
 // old versions too.
 func lastFetchOfChange(ctx context.Context, c *remote.Client, failure *opsv1.Event) (*opsv1.Event, error) {
-	read := func(kind, ip string, window int64) ([]opsv1.Event, error) {
-		var found opsv1.History
-		q := remote.Query("kind", kind, "ip", ip, "limit", "500",
-			"since", strconv.FormatInt(failure.Time-window, 10), "until", strconv.FormatInt(failure.Time, 10))
-		err := c.Get(ctx, "/history", q, &found)
-		return slices.DeleteFunc(found.Events, func(e opsv1.Event) bool { return e.Config == nil }), err
-	}
-	fetches, err := read(kindFetched, failure.Instance.IP, fetchWindow)
-	if err != nil || len(fetches) == 0 {
+	var found opsv1.History
+	q := remote.Query("kind", kindFetched, "ip", failure.Instance.IP, "limit", "500",
+		"since", strconv.FormatInt(failure.Time-fetchWindow, 10), "until", strconv.FormatInt(failure.Time, 10))
+	err := c.Get(ctx, "/history", q, &found)
+	i := slices.IndexFunc(found.Events, func(e opsv1.Event) bool { return e.Config != nil && e.Config.Fresh })
+	if err != nil || i < 0 {
 		return nil, err
 	}
-	changes, err := read("config changed", "", 2*fetchWindow)
-	return firstFetchOfChange(fetches, changes), err
-}
-
-// firstFetchOfChange returns the first of fetches that came soon after one of changes had made its version, or nil.
-func firstFetchOfChange(fetches, changes []opsv1.Event) *opsv1.Event {
-	for i := range fetches {
-		fetch := &fetches[i]
-		isItsChange := func(e opsv1.Event) bool {
-			isSame := e.Config.ConfigKey == fetch.Config.ConfigKey && e.Config.Version == fetch.Config.Version
-			return isSame && catalog.Key(e.Config.ConfigKey).IsFetchOfChange(e.Time, fetch.Time)
-		}
-		if slices.ContainsFunc(changes, isItsChange) {
-			return fetch
-		}
-	}
-	return nil
+	return &found.Events[i], nil
 }
 
 // afterFetch says how long after a fetch the entry happened, or returns "".

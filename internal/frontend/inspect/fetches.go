@@ -33,7 +33,7 @@ func (in *Inspector) addFetches(ctx context.Context, out *opsv1.Explanation, fai
 	found, err := in.History(ctx, history.Filter{
 		Configs: true, Kinds: []history.Kind{history.ConfigFetched}, IP: failure.Instance.IP, Since: failed.Add(-fetchWindow), Until: failed, Limit: searchedFetches,
 	}, Position{})
-	fetches := slices.DeleteFunc(found.Events, func(e opsv1.Event) bool { return !in.isFetchOfChange(&e) })
+	fetches := slices.DeleteFunc(found.Events, func(e opsv1.Event) bool { return e.Config == nil || !e.Config.Fresh })
 	if err != nil || len(fetches) == 0 {
 		return // the explanation is complete without them
 	}
@@ -45,6 +45,14 @@ func (in *Inspector) addFetches(ctx context.Context, out *opsv1.Explanation, fai
 	}
 	out.Summary += fmt.Sprintf(" The address %s fetched %s, %v before the instance was %s; they are linked only by the address.",
 		failure.Instance.IP, last.Detail, failed.Sub(time.UnixMilli(last.Time)).Round(100*time.Millisecond), fate)
+}
+
+func (in *Inspector) markFreshFetches(events []opsv1.Event) {
+	for i := range events {
+		if e := &events[i]; e.Kind == string(history.ConfigFetched) && in.isFetchOfChange(e) {
+			e.Config.Fresh = true
+		}
+	}
 }
 
 // isFetchOfChange reports whether a fetch is that of a version which was new. Every start fetches old versions too.

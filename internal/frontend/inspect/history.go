@@ -20,9 +20,11 @@ func (in *Inspector) History(ctx context.Context, f history.Filter, from Positio
 	c := in.changes()
 	if in.cfg.Others == nil {
 		page, err := c.read(ctx, pageQuestion{f, from}, in.self().ID)
+		in.markFreshFetches(page.Entries)
 		return opsv1.History{Events: foldActions(page.Entries), Next: page.next(), Damaged: page.Damaged}, err
 	}
 	all, err := c.readAll(ctx, in, f, from)
+	in.markFreshFetches(all.entries)
 	return opsv1.History{
 		Events: emptyIfNil(foldActions(in.visibleEvents(all.entries))), Next: all.next(), Position: all.position.String(), Damaged: all.damaged, Unanswered: all.unanswered,
 	}, err
