@@ -38,7 +38,7 @@ type Config struct {
 	// Advertise is host:port, or empty for the default.
 	Advertise string `config:"advertise" scope:"member" value:"host:port" help:"Address at which clients reach this server, if it differs from listen. A member of a cluster that stops or is drained sends its clients to the advertised addresses of the others." unset:"the first --listen address; if that has no host, the host name of the machine"`
 	DataDir   string `config:"data-dir" scope:"member" value:"directory" help:"Directory for durable data, the history and the saved ephemeral instances. It is created if it does not exist. Only one server at a time can use it."`
-	Restore   string `config:"restore" scope:"member" empty:"refuse" value:"file" help:"Backup with which a new server or cluster starts, so that no client finds it empty: a file, a folder or s3://BUCKET/PREFIX. Later starts and members that join a running cluster ignore it."`
+	Restore   string `config:"restore" scope:"member" empty:"refuse" value:"file" help:"Backup to restore before a new server or cluster answers clients: a file, a folder or s3://BUCKET/PREFIX. Later starts and members that join a running cluster ignore it."`
 	// ImportConfigs has paths, which may begin with NAMESPACE=.
 	ImportConfigs []string `config:"import-configs" scope:"member" empty:"warn" value:"[namespace=]path" help:"MySQL dump of Nacos, ZIP file or folder whose configurations a new server imports before it listens. It is ignored once the server has had a configuration."`
 	CacheBytes    int      `config:"cache" scope:"member" unit:"bytes" help:"Maximum memory for encoded instance lists of services without subscribers. The lists of services with subscribers are kept in addition, until the service changes."`
@@ -53,7 +53,7 @@ type Config struct {
 
 	RestoreOptions RestoreConfig
 	// StartEmpty is not in RestoreConfig, which must stay comparable.
-	StartEmpty []string `config:"start-empty" scope:"member" value:"id" help:"ID of a cluster whose backups in backup-to do not keep this server from starting without data. The log of a server that waits names it."`
+	StartEmpty []string `config:"start-empty" scope:"member" value:"id" help:"Start without data although backup-to has backups of the cluster with this ID. A waiting server logs the ID."`
 	Backups    backups.Config
 	// BackupsOff is true if Backups.To is empty on purpose. A server that has waited for a backup then starts empty.
 	BackupsOff bool `config:"-"`

@@ -17,7 +17,7 @@ type Config struct {
 	HistorySize     int64         `config:"configs.history-size" scope:"cluster" unit:"bytes" help:"Maximum size of all old versions together. Beyond it, the configurations with the largest history lose their oldest versions."`
 
 	MaxClientListens int `config:"configs.max-client-listens" scope:"member" help:"Maximum number of configurations that one connection or long poll listens to."`
-	MaxListens       int `config:"configs.max-listens" scope:"member" help:"Maximum number of listens on the server. Each client counts once for each configuration, and a listened key once more for each 200 bytes of its names."`
+	MaxListens       int `config:"configs.max-listens" scope:"member" help:"Maximum number of listens on the server. A listen is one client watching one configuration. A key with long names counts one more listen per 200 bytes."`
 
 	RefuseBadSyntax bool `config:"configs.refuse-bad-syntax" scope:"cluster" help:"Make the Nacos APIs refuse content that does not parse as its type. By default they store it with a warning."`
 }

@@ -42,13 +42,13 @@ needs. It prints [what a start would do](starts.md#what-a-start-does), the value
   not there is also looked for beside the settings file.
 - **Files** of settings, passwords, secrets and certificates may be UTF-8 or UTF-16, with a byte-order mark and any line
   ends. White space around a password or a secret is ignored.
-- **Lists** are YAML lists, values separated by commas, or repeated flags. A list replaces that of a weaker place.
+- **Lists** are YAML lists, values separated by commas, or repeated flags. Lists from different places are not merged.
 - **Durations** have a unit: ~500ms~, ~1h30m~, ~7d~. **Sizes** may have one: ~64KiB~, ~8MiB~; without it they are in
   bytes.
 - **Mistakes:** an unknown key in the file is an error. An unknown variable that begins with ~ROLLCALL_~ is only logged.
   An empty variable counts as not set. An empty flag or key is an error for ~backup-recipient~ and the settings of a
   restore. For others that protect something, such as ~tls.cert~ and ~backup-to~, it is a warning, and an error only if
-  it would replace a value from a weaker place. All errors are reported together.
+  it would replace a value from a variable or the file. All errors are reported together.
 - **In a cluster,** each member has its own values, unless a setting says otherwise. See
   [Settings of a cluster](cluster-settings.md).
 - **SIGHUP** makes the server read the file again. Settings marked "Reloaded on SIGHUP" take effect at once. The log

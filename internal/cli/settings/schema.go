@@ -178,14 +178,19 @@ func newSetting(key string, field reflect.StructField, value reflect.Value) (*Se
 	if placeholder == "" {
 		placeholder = c.placeholder
 	}
+	unset := field.Tag.Get("unset")
+	defaultText := strings.Join(c.format(value), ",")
+	if unset != "" && value.IsZero() {
+		defaultText = "" // the number 0 means "not set" here
+	}
 	return &Setting{
 		Key:     key,
 		Flag:    flat,
 		Env:     EnvPrefix + strings.ToUpper(strings.ReplaceAll(flat, "-", "_")),
 		Help:    help,
 		Value:   placeholder,
-		Default: strings.Join(c.format(value), ","),
-		Unset:   field.Tag.Get("unset"),
+		Default: defaultText,
+		Unset:   unset,
 		Words:   c.words,
 		List:    c.list,
 		Bare:    field.Tag.Get("bare") == "true" && field.Type.Kind() == reflect.Bool,

@@ -27,7 +27,7 @@ type Config struct {
 	GroupBase        string        `config:"ldap.group-base" scope:"cluster" value:"dn" help:"Entry below which groups are searched." unset:"ldap.base"`
 	GroupFilter      string        `config:"ldap.group-filter" scope:"cluster" value:"filter" help:"Filter that finds the groups of a user. {dn} stands for the user's DN, and {user} for its name."`
 	Roles            []string      `config:"ldap.roles" scope:"cluster" value:"group=role" split:";" help:"Role for the members of a group, which is given by its name or its DN. Users without a role cannot log in. Semicolons separate entries, not commas."`
-	Cache            time.Duration `config:"ldap.cache" scope:"member" help:"How long a password that the directory has accepted is not checked again."`
+	Cache            time.Duration `config:"ldap.cache" scope:"member" help:"How long an accepted password is cached."`
 	Timeout          time.Duration `config:"ldap.timeout" scope:"member" help:"How long a login waits for one server of the directory."`
 }
 

@@ -23,7 +23,7 @@ type Config struct {
 	RedirectURL      string        `config:"oidc.redirect-url" scope:"member" value:"url" help:"Redirect URL that is registered at the provider: the address at which browsers reach Rollcall, followed by /rollcall/v1/oidc/callback."`
 	Scopes           []string      `config:"oidc.scopes" scope:"member" value:"scope" help:"Scope to request besides openid. Some providers send groups only with the scope groups."`
 	UserClaim        string        `config:"oidc.user-claim" scope:"cluster" value:"name" help:"Claim with the name of a user."`
-	GroupsClaim      string        `config:"oidc.groups-claim" scope:"cluster" value:"name" help:"Claim with the groups of a user, in the ID token or the UserInfo. Dots lead into objects, as in realm_access.roles."`
+	GroupsClaim      string        `config:"oidc.groups-claim" scope:"cluster" value:"name" help:"Claim with the groups of a user, in the ID token or the UserInfo. Dots select nested fields, as in realm_access.roles."`
 	Roles            []string      `config:"oidc.roles" scope:"cluster" value:"group=role" split:";" help:"Role for the members of a group. Users without a role cannot log in. Semicolons separate entries, not commas."`
 	Timeout          time.Duration `config:"oidc.timeout" scope:"member" help:"How long a login waits for one answer of the provider."`
 }

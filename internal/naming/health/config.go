@@ -10,7 +10,7 @@ import (
 // Config configures the detection of failed instances. Start from [DefaultConfig]. The
 // settings for expiry and the brake are in package registry.
 type Config struct {
-	PauseGrace time.Duration `config:"health.pause-grace" scope:"member" help:"How long no instance expires after the server itself was paused for more than a second, so that clients can send a heartbeat first. Between 0 and 10m."`
+	PauseGrace time.Duration `config:"health.pause-grace" scope:"member" help:"How long expiry is suspended after the server was paused for more than a second, so that clients can send a heartbeat first. Between 0 and 10m."`
 
 	ProbeConcurrency int            `config:"health.probe-concurrency" scope:"member" help:"Maximum number of probes of persistent instances at the same time. Each needs a file descriptor. Between 1 and 4096."`
 	ProbeRate        int            `config:"health.probe-rate" scope:"member" help:"Maximum number of probes that start in a second. If there are more persistent instances, each is probed less often. Between 1 and 100000."`

@@ -16,7 +16,7 @@ type Config struct {
 	BacklogBytes  int           `config:"history.backlog" scope:"member" unit:"bytes" help:"Maximum size of the history that waits in memory for a slow or full disk. Beyond it, the oldest entries are lost, and the server logs that."`
 	SegmentBytes  int64         `config:"history.segment" scope:"member" unit:"bytes" help:"Size of one history file."`
 	TotalBytes    int64         `config:"history.total" scope:"member" unit:"bytes" help:"Maximum size of all history files. The oldest ones are deleted, except those that a restart still needs."`
-	MaxAge        time.Duration `config:"history.max-age" scope:"member" help:"Age at which history files are deleted. An entry may stay an eighth longer."`
+	MaxAge        time.Duration `config:"history.max-age" scope:"member" help:"Age at which history files are deleted. An entry may exceed this age by an eighth."`
 	FlushInterval time.Duration `config:"history.flush-interval" scope:"member" help:"How long an entry may wait in memory before it is written to disk. If the process is killed, waiting entries are lost."`
 	// FlushBytes is the size of unwritten records above which they are written at once,
 	// without waiting for FlushInterval.

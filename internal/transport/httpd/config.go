@@ -38,7 +38,7 @@ type Config struct {
 	WriteTimeout time.Duration `config:"http.write-timeout" scope:"member" help:"How long the server waits for a client that does not read its answer."`
 	// IdleTimeout is how long a connection may wait for the first byte of a
 	// request. It is closed after this time, at most half as much later.
-	IdleTimeout time.Duration `config:"http.idle-timeout" scope:"member" help:"How long a connection may stay open without a request. The server closes it after this time, and after one and a half times as long at the latest."`
+	IdleTimeout time.Duration `config:"http.idle-timeout" scope:"member" help:"How long a connection may stay open without a request. Closing it can take up to 1.5 times as long."`
 	// DrainTimeout is how long running requests may take once the server stops;
 	// then their connections are closed.
 	DrainTimeout time.Duration `config:"http.drain-timeout" scope:"member" help:"How long running requests may take when the server stops."`
