@@ -36,13 +36,12 @@ func startLoad(ctx context.Context, gateway string, rate int) *load {
 	ctx, stop := context.WithCancel(ctx)
 	l := &load{stop: stop}
 	l.running.Go(func() {
-		ticker := time.NewTicker(time.Duration(len(pages())) * time.Second / time.Duration(rate))
-		defer ticker.Stop()
-		for {
+		period := time.Duration(len(pages())) * time.Second / time.Duration(rate)
+		for due := time.Now(); ; due = due.Add(period) { // a ticker would lower the rate on a busy machine
 			select {
 			case <-ctx.Done():
 				return
-			case <-ticker.C:
+			case <-time.After(time.Until(due)):
 			}
 			for path, want := range pages() {
 				l.running.Go(func() { l.request("http://"+gateway+path, want) })

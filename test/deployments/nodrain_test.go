@@ -14,6 +14,8 @@ const warmUp = 20 * time.Second
 
 // testWithoutDrain measures how many requests fail if each provider is restarted with SIGTERM alone, and the callers
 // have the setting of the guide. A request that meets the moment of the push may fail, but one in a hundred may not.
+//
+// The figure of orders is only printed. The guide advises a drain for it, because it serves HTTP and calls Dubbo.
 func (s *shop) testWithoutDrain(t *testing.T, g guide) {
 	s.configureCallers(t, "--"+g.callerSetting)
 	defer s.configureCallers(t)
@@ -37,7 +39,7 @@ func (s *shop) testWithoutDrain(t *testing.T, g guide) {
 		took := time.Since(began).Round(time.Second)
 		l.end()
 		t.Logf("RESULT: restarts of %s: %d of %d requests failed in %v\n%s", name, len(l.failures), l.sent, took, strings.Join(l.failures[:min(len(l.failures), 20)], "\n"))
-		if 100*len(l.failures) >= l.sent {
+		if name != "orders" && 100*len(l.failures) >= l.sent {
 			t.Errorf("the restarts of %s have failed too many requests", name)
 		}
 	}
