@@ -65,7 +65,7 @@ var rows = []row{
 	{"internal/storage/recovery", []string{"internal/command", "internal/naming/registry", "internal/naming", "internal/storage/history", "internal/storage/datadir"}, "it fills the core from the snapshot and the history, before the front-ends open"},
 	{"internal/storage/consensus", []string{"internal/transport/peer", "internal/storage/datadir", "internal/storage/logfile"}, "the log does not know what its commands mean"},
 	{"internal/storage/logfile", []string{"internal/storage/datadir"}, "it stores entries without knowing how members agree on them"},
-	{"internal/transport/peer", nil, "it connects members without knowing their messages"},
+	{"internal/transport/peer", []string{"internal/transport/socket"}, "it connects members without knowing their messages"},
 	{"internal/metrics", nil, "the components that count import it, not the other way round"},
 	{"internal/tools/login", nil, "it logs in to any server"},
 	{"internal/tools/admin", []string{"api", "client"}, "it asks any server, only through the protocols"},

@@ -22,8 +22,13 @@ const (
 	tellNoQuestions = 'o' // the sender has met [peer.ErrNoQuestions]; remove in v0.7.0
 )
 
-// askAllAfter is how long a leader waits for the voters that it has asked first. Then it asks the others too.
-const askAllAfter = 10 * time.Millisecond
+const (
+	// askAllAfter is how long a leader waits for the voters that it has asked first. Then it asks the others too.
+	// A timer that is shorter than the pause between heartbeats would wake another thread for each read.
+	askAllAfter = 200 * time.Millisecond
+	// askAllEvery is how often a leader asks all voters at once, to find the quickest.
+	askAllEvery = time.Second
+)
 
 var errUnconfirmed = errors.New("no leader has confirmed a read index")
 
@@ -32,9 +37,14 @@ type readHints struct {
 	// committedTerm is a term in which this member has led and has committed an entry.
 	committedTerm atomic.Uint64
 	// passed is an index for which [cluster.hasApplied] is true.
-	passed atomic.Uint64
-	// quickest has the IDs of the voters that have confirmed this leader last.
-	quickest atomic.Pointer[[]string]
+	passed   atomic.Uint64
+	quickest atomic.Pointer[quickestVoters]
+}
+
+// quickestVoters are the voters that answered first when this leader last asked all of them.
+type quickestVoters struct {
+	ids []string
+	at  time.Time
 }
 
 // confirm returns a read index: an index that covers all entries that were committed before the call. It follows
@@ -140,16 +150,21 @@ func (c *cluster) askMajority(claim indexClaim, interrupted <-chan struct{}) err
 			}
 		}
 	}
-	c.reads.quickest.Store(&confirmed)
+	if len(spare) == 0 {
+		c.reads.quickest.Store(&quickestVoters{ids: confirmed, at: time.Now()})
+	}
 	return nil
 }
 
 // chooseVoters divides the other voters into those that were quickest last time and the rest. If the former are
-// too few, all come first.
+// too few or that was long ago, all come first.
 func (c *cluster) chooseVoters(claim indexClaim) (first, spare []string) {
 	quickest := c.reads.quickest.Load()
+	if quickest == nil || time.Since(quickest.at) >= askAllEvery {
+		return claim.others, nil
+	}
 	for _, id := range claim.others {
-		if quickest != nil && slices.Contains(*quickest, id) {
+		if slices.Contains(quickest.ids, id) {
 			first = append(first, id)
 		} else {
 			spare = append(spare, id)

@@ -239,7 +239,7 @@ func TestReadWaitsForTheStateMachine(t *testing.T) {
 func TestReadAvoidsASilentVoter(t *testing.T) {
 	withReadClusters(t, func(t *testing.T, c readCluster) {
 		time.Sleep(time.Millisecond)
-		quickest := *c.first.cluster.reads.quickest.Load()
+		quickest := c.first.cluster.reads.quickest.Load().ids
 		c.isolate(c.members[quickest[0]])
 		for _, want := range []time.Duration{askAllAfter, 0} {
 			began := time.Now()
@@ -248,6 +248,21 @@ func TestReadAvoidsASilentVoter(t *testing.T) {
 			}
 		}
 		c.net.HealAll()
+	})
+}
+
+func TestReadAvoidsASlowVoter(t *testing.T) {
+	withReadClusters(t, func(t *testing.T, c readCluster) {
+		time.Sleep(time.Millisecond)
+		quickest := c.first.cluster.reads.quickest.Load().ids
+		defer c.delay(c.members[quickest[0]], askAllAfter/2)()
+		for began := time.Now(); time.Since(began) < askAllEvery; time.Sleep(time.Millisecond) {
+			_ = c.read(c.first, 0)
+		}
+		began := time.Now()
+		if err := c.read(c.first, 0); err != nil || time.Since(began) != 0 {
+			t.Errorf("read = %v after %v, want success at once", err, time.Since(began))
+		}
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/sleep"
+	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 )
 
 func (n *Node) accept() {
@@ -44,7 +45,8 @@ func (n *Node) admit(raw net.Conn) {
 	stop := context.AfterFunc(n.ctx, func() { _ = raw.Close() })
 	defer stop()
 	_ = raw.SetDeadline(time.Now().Add(handshakeTime)) // an error also fails the next read
-	conn, other, err := n.acceptor(raw)
+	direct := &socket.Direct{Conn: raw}
+	conn, other, err := n.acceptor(direct)
 	if err != nil {
 		n.untrack(raw)
 		_ = raw.Close()
@@ -52,6 +54,9 @@ func (n *Node) admit(raw net.Conn) {
 		return
 	}
 	_ = raw.SetDeadline(time.Time{})
+	if other.Stream == questionStream {
+		direct.Enable()
+	}
 	n.streams[other.Stream].deliver(&Conn{Conn: conn, Peer: other.Identity, Wanted: other.To, closed: func() { n.untrack(raw) }})
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net"
 	"syscall"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 )
 
 // HandshakeError is returned when a server answers, but it and this one do not accept each other.
@@ -41,7 +43,8 @@ func (n *Node) DialMember(ctx context.Context, address, member, stream string) (
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	conn, other, err := n.dialer(raw, address, member, stream)
+	direct := &socket.Direct{Conn: raw}
+	conn, other, err := n.dialer(direct, address, member, stream)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	} else if err != nil && !isInterruption(err) {
@@ -50,6 +53,9 @@ func (n *Node) DialMember(ctx context.Context, address, member, stream string) (
 	if err != nil {
 		_ = raw.Close()
 		return nil, fmt.Errorf("connect to the member at %s: %w", address, err)
+	}
+	if stream == questionStream {
+		direct.Enable()
 	}
 	return &Conn{Conn: conn, Peer: other.Identity}, nil
 }

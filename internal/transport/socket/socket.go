@@ -6,7 +6,7 @@
 //
 // An ordinary system call wakes the runtime's monitor thread (sysmon), which then polls every 20 µs and
 // competes with the server for a core. perf shows that time; Go's profiler does not. So on linux/amd64 and
-// linux/arm64, this package uses syscall.RawSyscall6, except with TLS or the race detector. That is safe
+// linux/arm64, this package uses syscall.RawSyscall6, except for TLS clients or with the race detector. That is safe
 // because the calls never block and copy at most 256 KiB. It saves 6 to 20 % of one amd64 core's time at
 // 20,000 requests/s of the workload "mixed".
 //
