@@ -75,7 +75,11 @@ func firstDifference(got, want string) string {
 
 // play runs a transcript and returns it with what the commands print now.
 func play(t *testing.T, script string) string {
-	s := &theatre{t: t, server: servertest.New(t), dir: t.TempDir()}
+	var options []servertest.Option
+	if strings.HasPrefix(script, "# With nacos-generation 1.") {
+		options = append(options, servertest.WithNacosGeneration(1))
+	}
+	s := &theatre{t: t, server: servertest.New(t, options...), dir: t.TempDir()}
 	var out strings.Builder
 	for line := range strings.Lines(script) {
 		line = strings.TrimSuffix(line, "\n")

@@ -182,6 +182,7 @@ func (g *allSDKs) override(t *testing.T) {
 		changed.Weight = 42
 		changed.Metadata = map[string]string{"by": "hand"}
 		g.call(http.MethodPut, "/nacos/v1/ns/instance", g.instanceParams(g.place, changed))
+		maps.Copy(changed.Metadata, m.inst.Metadata) // the registered keys stay
 		g.show(changed)
 		g.seen(t, start, pushWithin, "the instance of "+m.name+" was changed over HTTP")
 	}

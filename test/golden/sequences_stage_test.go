@@ -2,7 +2,6 @@ package golden
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -184,6 +183,7 @@ type connection struct {
 	id     string
 	member *servertest.Server
 	stream *grpctest.Stream
+	last   sync.Map // the last unread message of each kind
 }
 
 func (st *stage) connect(module string) *connection {
@@ -191,6 +191,9 @@ func (st *stage) connect(module string) *connection {
 	c.id = c.ask("ServerCheckRequest", object{}).Get("connectionId").Str
 	c.stream = c.Open(st.t)
 	c.stream.Say(st.t, "ConnectionSetupRequest", asJSON(object{"clientVersion": javaAgent, "labels": object{"source": "sdk", "module": module}}))
+	var answering sync.WaitGroup
+	answering.Go(c.acknowledge)
+	st.t.Cleanup(answering.Wait)
 	waittest.Until(st.t, "the connection is registered", func() bool { return c.tell("HealthCheckRequest", object{}) == "200" })
 	return c
 }
@@ -208,16 +211,27 @@ func (c *connection) tell(kind string, body object) string {
 	return answer.Get("resultCode").Raw + " " + answer.Get("errorCode").Raw
 }
 
-// received acknowledges the messages that have arrived, and returns the last one of a kind, if any.
-func (c *connection) received(kind string) (last gjson.Result) {
-	for len(c.stream.Frames()) > 0 {
-		frame := c.stream.Next(c.t)
-		body := gjson.ParseBytes(frame.Body)
-		ack := object{"resultCode": 200, "requestId": json.RawMessage(cmp.Or(body.Get("requestId").Raw, "null"))}
-		c.stream.Say(c.t, strings.Replace(frame.Type, "Request", "Response", 1), asJSON(ack))
-		if frame.Type == kind {
-			last = body
+// acknowledge answers all messages of the server until the test ends.
+func (c *connection) acknowledge() {
+	for {
+		select {
+		case <-c.t.Context().Done():
+			return
+		case frame := <-c.stream.Frames():
+			if frame.Err != nil {
+				return
+			}
+			body := gjson.ParseBytes(frame.Body)
+			c.last.Store(frame.Type, body)
+			ack := object{"resultCode": 200, "requestId": body.Get("requestId").Value()}
+			c.stream.Say(c.t, strings.Replace(frame.Type, "Request", "Response", 1), asJSON(ack))
 		}
 	}
-	return last
+}
+
+// received returns the last message of a kind since the previous call, if any.
+func (c *connection) received(kind string) gjson.Result {
+	message, _ := c.last.LoadAndDelete(kind)
+	body, _ := message.(gjson.Result)
+	return body
 }

@@ -40,7 +40,7 @@ func TestSequences(t *testing.T) {
 // TestSequencesInCluster sends each step to the next member, and compares what all members list.
 func TestSequencesInCluster(t *testing.T) {
 	if testing.Short() {
-		t.Skip("make check runs it: it waits for three members after each of 2,500 steps")
+		t.Skip("make check runs it: it waits for three members after each step")
 	}
 	t.Parallel()
 	replaySequences(t, servertest.NewCluster(t, 3))
@@ -50,12 +50,17 @@ func replaySequences(t *testing.T, members []*servertest.Server) {
 	sequences, fields := readSequences(t)
 	shared := newWorld(t, members)
 	var running sync.WaitGroup
-	turns := make(chan struct{}, 16)
+	turns := make(chan struct{}, 3) // more would cost the cluster its leader on a busy machine
 	for _, s := range sequences {
+		play := func() { t.Run(s.ID, func(t *testing.T) { s.play(t, shared) }) }
+		if s.isSlow() {
+			running.Go(play)
+			continue
+		}
 		turns <- struct{}{}
 		running.Go(func() {
 			defer func() { <-turns }()
-			t.Run(s.ID, func(t *testing.T) { s.play(t, shared) })
+			play()
 		})
 	}
 	running.Wait()
@@ -93,8 +98,12 @@ func readSequences(t *testing.T) (all []sequence, fields []string) {
 	return all, fields
 }
 
+func (s *sequence) isSlow() bool {
+	return slices.ContainsFunc(s.Steps, func(step string) bool { return strings.HasPrefix(step, "wait") })
+}
+
 func (s *sequence) play(t *testing.T, w *world) {
-	if testing.Short() && slices.ContainsFunc(s.Steps, func(step string) bool { return strings.HasPrefix(step, "wait") }) {
+	if testing.Short() && s.isSlow() {
 		t.Skip("the case waits longer than a second")
 	}
 	setup := parseArguments(strings.Fields(s.Setup))

@@ -205,7 +205,7 @@ func checkNoAccounts(ctx context.Context, c *remote.Client) error {
 // checkNoRecords returns an error if there are records that a new server lacks. records has the
 // number of records by kind.
 func checkNoRecords(c *remote.Client, records map[string]int) error {
-	total := -records["switches"] - records["generation"]
+	total := -records["switches"]
 	for _, n := range records {
 		total += n
 	}

@@ -71,8 +71,8 @@ func (s *Store) StoredGeneration() (g StoredGeneration, ok bool) {
 // generation returns the generation that a snapshot names, or nil.
 func (snap *Snapshot) generation() *StoredGeneration {
 	for i := range snap.entries {
-		if g := snap.entries[i].Generation; g != nil {
-			return g
+		if e := snap.entries[i].Switches; e != nil {
+			return e.Generation
 		}
 	}
 	return nil

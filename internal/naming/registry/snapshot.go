@@ -8,19 +8,16 @@ import (
 	"slices"
 )
 
-// entry is one line of a snapshot. Exactly one field is set, except that Log and Generation accompany Switches.
+// entry is one line of a snapshot. Exactly one field is set, except that Log accompanies Switches.
 type entry struct {
 	Log       *logEntry      `json:"log,omitempty"`
-	Switches  *Switches      `json:"switches,omitempty"`
+	Switches  *switchesEntry `json:"switches,omitempty"`
 	Namespace *Namespace     `json:"namespace,omitempty"`
 	Service   *serviceEntry  `json:"service,omitempty"`
 	Instance  *instanceEntry `json:"instance,omitempty"`
 	Override  *overrideEntry `json:"override,omitempty"`
 	Mark      *Mark          `json:"mark,omitempty"`
 	Unhealthy *healthEntry   `json:"unhealthy,omitempty"`
-	// Generation is missing in data of releases before v0.6.0. It has no line of its own, because `rollcall restore`
-	// takes each further line of an export for data that needs a confirmation.
-	Generation *StoredGeneration `json:"generation,omitempty"`
 	// Shown is the visible state of a service in a cluster. Ephemeral instances may have
 	// created the service, its clusters and its kind.
 	Shown *shownEntry `json:"shown,omitempty"`
@@ -29,6 +26,26 @@ type entry struct {
 	Detached *Owner `json:"away,omitempty"`
 	// Left is a recently ended HTTP registration in a cluster.
 	Left *leftEntry `json:"left,omitempty"`
+}
+
+// switchesEntry has the settings that all data has. `rollcall restore` takes any other entry of an export for
+// data that needs a confirmation.
+type switchesEntry struct {
+	Switches
+	// Generation is missing in data of releases before v0.6.0.
+	Generation *StoredGeneration `json:"nacosGeneration,omitempty"`
+}
+
+// UnmarshalJSON implements [json.Unmarshaler]. The method of the embedded switches would skip the generation.
+func (e *switchesEntry) UnmarshalJSON(data []byte) error {
+	var rest struct {
+		Generation *StoredGeneration `json:"nacosGeneration"`
+	}
+	if err := json.Unmarshal(data, &rest); err != nil {
+		return err
+	}
+	e.Generation = rest.Generation
+	return e.Switches.UnmarshalJSON(data)
 }
 
 type serviceEntry struct {
@@ -126,7 +143,7 @@ func (s *Store) captureDurable(overrides []entry, blank bool) func(io.Writer) er
 
 // headEntries returns the first lines of a snapshot: the switches, the generation, the namespaces and the marks.
 func (s *Store) headEntries() []entry {
-	head := []entry{{Switches: s.currentDurableSwitches(), Generation: s.generation.Load()}}
+	head := []entry{{Switches: &switchesEntry{*s.currentDurableSwitches(), s.generation.Load()}}}
 	for _, n := range s.Namespaces() {
 		head = append(head, entry{Namespace: &n})
 	}

@@ -43,8 +43,8 @@ func (e *entry) check() error {
 		return errors.New("a service or cluster without its settings")
 	case e.Instance != nil && e.Instance.Instance == nil:
 		return errors.New("an owner without its instance")
-	case e.Generation != nil && !e.Generation.Value.IsValid():
-		return fmt.Errorf("the unknown Nacos generation %d", e.Generation.Value)
+	case e.Switches != nil && e.Switches.Generation != nil && !e.Switches.Generation.Value.IsValid():
+		return fmt.Errorf("the unknown Nacos generation %d", e.Switches.Generation.Value)
 	case e.Switches != nil, e.Namespace != nil, e.Service != nil, e.Instance != nil, e.Override != nil, e.Mark != nil, e.Unhealthy != nil, e.Shown != nil, e.Detached != nil, e.Left != nil:
 		return nil
 	}
@@ -90,7 +90,7 @@ func (snap *Snapshot) Clients() []ClientID {
 func (s *Store) load(e *entry, m Meta) {
 	switch {
 	case e.Switches != nil:
-		s.resetSwitches(e.Switches)
+		s.resetSwitches(&e.Switches.Switches)
 	case e.Namespace != nil:
 		s.namespaces.set(*e.Namespace)
 	case e.Service != nil:
