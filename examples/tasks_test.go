@@ -293,7 +293,7 @@ func (term *terminal) succeed(command string) {
 		t.Fatal(err)
 	}
 	differs := code == "3" && (strings.Contains(command, "--dry-run") || strings.Contains(command, "config diff"))
-	takenBack := code == "1" && strings.Contains(string(output), "the rollout was taken back")
+	takenBack := code == "1" && strings.Contains(string(output), "the rollout was rolled back")
 	notListed := code == "1" && strings.HasPrefix(command, "rollcall why") && strings.Contains(string(output), "It was removed at")
 	if code != "0" && !differs && !takenBack && !notListed {
 		t.Errorf("%s\nexits with %s and prints\n%s", command, code, output)

@@ -52,7 +52,7 @@ func (s *Server) newAccounts(d domains, log *state.Log, members *cluster.Members
 	if cfg.Enabled {
 		a.required = a.authorizer
 	} else if len(providers.Roles) > 0 {
-		s.logger.Warn("company login is configured, but nobody has to log in: start the server with --auth=on")
+		s.logger.Warn("company login is configured, but authentication is off: start the server with --auth=on")
 	}
 	return a, nil
 }

@@ -150,7 +150,7 @@ func (b durableData) Restore(r io.Reader) (made opsv1.BackupInfo, err error) {
 		return made, err
 	}
 	if err := b.backups.Restored(context.Background()); err != nil {
-		return made, fmt.Errorf("the backup was restored, but the server still holds: %w", err)
+		return made, fmt.Errorf("the backup was restored, but the server is still on hold: %w", err)
 	}
 	made = wireBackup(restored.BackupInfo)
 	made.Replaced = restored.Replaced

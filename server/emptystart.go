@@ -84,7 +84,7 @@ func (e *emptyStart) surveyUntilEnd(ctx context.Context, answered chan<- struct{
 func (e *emptyStart) Verdict() (loads bool, objection string) {
 	step := e.decide(start.Peers{})
 	if step.Action == start.Restore {
-		return true, "backup-to has a backup to restore, which the member that loads the first data does not find"
+		return true, "backup-to has a backup to restore, but the member that loads the initial data cannot find it"
 	}
 	if step.Action == start.Wait {
 		return false, step.Words().String()

@@ -88,9 +88,9 @@ func (s *Server) storeFirstGeneration(ctx context.Context, c *components, isNew 
 	stored, isStored := c.store.StoredGeneration()
 	switch {
 	case isRestored && given != 0 && given != stored.Value:
-		s.logger.Warn("nacos-generation replaces the value of the backup", "value", given, "before", stored.Value)
+		s.logger.Warn("nacos-generation overrides the value in the backup", "value", given, "before", stored.Value)
 	case isRestored:
-		s.logger.Info("nacos-generation is that of the backup", "value", stored.Value)
+		s.logger.Info("nacos-generation is taken from the backup", "value", stored.Value)
 	}
 	switch {
 	case given != 0:

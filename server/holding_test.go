@@ -111,7 +111,7 @@ func TestHoldRefusesExports(t *testing.T) {
 			t.Errorf("%s: status %d, %.200q", path, answer.StatusCode, body)
 		}
 	}
-	if list := m.call(0, http.MethodGet, "/rollcall/v1/configs"); !strings.Contains(list, `"staleReason":"the server holds`) {
+	if list := m.call(0, http.MethodGet, "/rollcall/v1/configs"); !strings.Contains(list, `"staleReason":"the server is on hold`) {
 		t.Errorf("the list does not say why it is stale: %s", list)
 	}
 }

@@ -17,7 +17,9 @@ func TestMustRunNeedsRightsAndSurvivesARestart(t *testing.T) {
 	s.call(s.alice, 200, "PUT /must-run", "namespace=prod&application=gateway")
 	s.call(s.admin, 200, "PUT /must-run", "namespace=prod&application=billing")
 	s.call(s.alice, 403, "DELETE /must-run?namespace=prod&application=billing", "")
-	waittest.Until(t, "the note about the gateway", func() bool { return strings.Contains(s.call(s.alice, 200, "GET /problems", ""), "it must run") })
+	waittest.Until(t, "the note about the gateway", func() bool {
+		return strings.Contains(s.call(s.alice, 200, "GET /problems", ""), "it is marked as must-run")
+	})
 
 	s.restart()
 	for route, text := range map[string]string{

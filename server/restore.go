@@ -200,6 +200,6 @@ func (c Config) restoreProblems() []problem.Problem {
 		Kind: opsv1.KindRestoreSetting, Subject: setting, Severity: problem.Warning,
 		Summary: problem.Textf("The setting %s still chooses an old backup.", "设置 %s 仍然指向一份旧备份。", setting),
 		Cause:   problem.Textf("After the next loss of the disks, the servers would go back to it and lose the later changes.", "下次磁盘丢失后，服务端会再次回到这份备份，并丢失之后的变更。"),
-		Advice:  problem.Textf("Remove the setting and restart the servers. restore-if-empty may stay for ever.", "请删除该设置并重启服务端。restore-if-empty 可以一直保留。"),
+		Advice:  problem.Textf("Remove the setting and restart the servers. restore-if-empty is safe to leave on.", "请删除该设置并重启服务端。restore-if-empty 可以一直保留。"),
 	}}
 }

@@ -68,6 +68,6 @@ func (k *Keeper) setGeneration(ctx context.Context, cause command.Cause, value i
 	if err := g.Set(ctx, cause, value); err != nil {
 		return err
 	}
-	k.log.Info("a setting has come into force", "setting", NacosGeneration, "value", value, "before", before)
+	k.log.Info("a setting has taken effect", "setting", NacosGeneration, "value", value, "before", before)
 	return nil
 }

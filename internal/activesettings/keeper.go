@@ -269,7 +269,7 @@ func (k *Keeper) handOver(r *record, voters []offer) (missing []string) {
 	if best == "" || time.Now().Before(k.nextHandOver) {
 		return missing
 	}
-	k.log.Warn("this member lacks targets of notifications, and hands the leadership over", "targets", missing, "member", best)
+	k.log.Warn("this member lacks some notification targets, so it transfers the leadership", "targets", missing, "member", best)
 	if err := k.deps.Leadership.HandOverTo(best); err != nil { // each attempt delays the changes of clients
 		k.log.Warn("the leadership was not handed over", "err", err)
 		k.handOverPause = backoff.Policy{First: askEvery, Max: time.Minute}.Next(k.handOverPause)
@@ -291,7 +291,7 @@ func (k *Keeper) propose(ctx context.Context, next *record, cause command.Cause)
 		return err
 	}
 	for _, d := range changes {
-		k.log.Info("a setting has come into force", "setting", d.Name, "value", d.Own, "before", d.InForce)
+		k.log.Info("a setting has taken effect", "setting", d.Name, "value", d.Own, "before", d.InForce)
 	}
 	return nil
 }

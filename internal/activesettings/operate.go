@@ -135,7 +135,7 @@ func needsConfirmation(name string, before, next Values) bool {
 }
 
 // ErrUnconfirmed is wrapped by the error for a change that needs a confirmation.
-var ErrUnconfirmed = errors.New("nothing was changed without a confirmation")
+var ErrUnconfirmed = errors.New("nothing was changed, because a confirmation is required")
 
 func unconfirmed(changes []opsv1.Setting, doubt string) error {
 	var parts []string
@@ -143,7 +143,7 @@ func unconfirmed(changes []opsv1.Setting, doubt string) error {
 		parts = append(parts, fmt.Sprintf("%s would be %s instead of %s", d.Name, d.Own, d.InForce))
 	}
 	if doubt != "" {
-		parts = append(parts, "the data needs a decision too: "+strings.TrimSuffix(strings.ReplaceAll(doubt, "\n", " "), "."))
+		parts = append(parts, "the data also needs your confirmation: "+strings.TrimSuffix(strings.ReplaceAll(doubt, "\n", " "), "."))
 	}
 	return fmt.Errorf("%w: %s", ErrUnconfirmed, strings.Join(parts, "; "))
 }
@@ -157,7 +157,7 @@ func (k *Keeper) offerOfVoter(ctx context.Context, id string) (offer, error) {
 	voters, _ := k.votersAmong(k.collectOffers(ctx))
 	i := slices.IndexFunc(voters, func(o offer) bool { return o.id == id })
 	if i < 0 {
-		return offer{}, command.Refuse(command.InvalidArgument, "member", id, "member %.64q is not a voter that answers; `rollcall members` lists them", id)
+		return offer{}, command.Refuse(command.InvalidArgument, "member", id, "member %.64q is not a reachable voting member; `rollcall members` lists the members", id)
 	}
 	return voters[i], nil
 }

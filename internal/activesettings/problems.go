@@ -35,7 +35,7 @@ func (k *Keeper) Problems() (list []problem.Problem) {
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindSettingsPending, Subject: Recipients, Severity: problem.Warning, Command: confirmCommand,
 			Summary: problem.Textf("backup-recipient is no longer set, but backups stay encrypted.", "backup-recipient 已不再设置，但备份仍然加密。"),
-			Advice:  problem.Textf("Set it again, or confirm the end of the encryption.", "请重新设置它，或确认停止加密。"),
+			Advice:  problem.Textf("Set it again, or confirm that encryption should be turned off.", "请重新设置它，或确认停止加密。"),
 		})
 	}
 	if site := r.Values[Site]; found.forgetsSite && !sameItems(site, k.deps.State.local.Defaults[Site]) {

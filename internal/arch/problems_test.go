@@ -137,7 +137,7 @@ func TestAlertsSelectTheKindsOfTheTable(t *testing.T) {
 			selector := regexp.MustCompile("^" + pattern + "$")
 			selected := slices.DeleteFunc(tableOfKinds(), func(name string) bool { return !selector.MatchString(name) })
 			if len(selected) == 0 {
-				t.Errorf("%s selects %s, which is no kind", alert, pattern)
+				t.Errorf("%s selects %s, which is not a problem kind", alert, pattern)
 			}
 			for _, name := range selected {
 				selectedBy[name] = alert

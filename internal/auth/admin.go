@@ -33,10 +33,10 @@ func (a *Accounts) EnsureAdmin(ctx context.Context, admin Admin, log *slog.Logge
 		if err := a.ResetAdmin(ctx, user, password); err != nil {
 			return "", fmt.Errorf("reset-admin: %w", err)
 		}
-		log.Warn("reset the password of the administrator: leave out reset-admin at the next start", "user", user)
+		log.Warn("the administrator's password was reset; remove reset-admin before the next start", "user", user)
 	default:
 		if random == "" && a.IsAdmin(user) && !a.HasPassword(user, password) {
-			log.Info("the administrator has another password than the one in the settings, which counts for the first start only; start once with --reset-admin to set it", "user", user)
+			log.Info("the administrator's password differs from the configured one, which applies only to the first start; start once with --reset-admin to set it", "user", user)
 		}
 		return "", nil
 	}

@@ -152,9 +152,9 @@ func (c Caller) CheckPasswordChange(user, oldPassword string, from netip.Addr) *
 	case c.id.method == byPassword:
 		return nil
 	case c.by != nil && c.by.guard.dir.Source(c.id.Name) != "":
-		return refuse(Forbidden, "your password is that of your company account: change it there")
+		return refuse(Forbidden, "you log in with your company account: change the password there")
 	case c.id.method != bySession:
-		return refuse(Forbidden, "only a user who has logged in with the password, or an administrator, can change it")
+		return refuse(Forbidden, "only a user who has logged in with the password, or an administrator, can change the password")
 	case oldPassword == "":
 		return refuse(Forbidden, "to change your own password, send the current one as oldPassword")
 	}

@@ -179,7 +179,7 @@ func (d *Directory) isLastAdmin(user string) bool {
 }
 
 func lastAdmin(user string) *Error {
-	return RefuseField(Invalid, "username", phrase.New("only-administrator", "user %{user}q is the only administrator: make another local one first", user))
+	return RefuseField(Invalid, "username", phrase.New("only-administrator", "user %{user}q is the only administrator: create another local administrator first", user))
 }
 
 func (c *AddRole) apply(d *Directory) error {

@@ -60,9 +60,9 @@ func Describe(c Command) phrase.Phrase {
 		return phrase.New("expired-tokens-deleted", "tokens that expired before %{date}s deleted", time.UnixMilli(c.Before).UTC().Format(time.DateOnly))
 	case *MapCertificate:
 		if c.User == "" {
-			return phrase.New("certificate-unmapped", "certificate %{subject}q no longer stands for a user", c.Subject)
+			return phrase.New("certificate-unmapped", "certificate %{subject}q is no longer assigned to a user", c.Subject)
 		}
-		return phrase.New("certificate-mapped", "certificate %{subject}q stands for user %{user}q", c.Subject, c.User)
+		return phrase.New("certificate-mapped", "certificate %{subject}q is assigned to user %{user}q", c.Subject, c.User)
 	case *AddSigningKey:
 		return phrase.New("signing-key-created", "signing key %{key}q created", c.ID)
 	}

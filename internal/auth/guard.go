@@ -208,7 +208,7 @@ func (g *Guard) Allow(id Identity, r Resource, action Action) error {
 func (g *Guard) forbid(id Identity, r Resource, action Action) *Error {
 	g.refused[Forbidden].Add(1)
 	if r.Kind == KindAdmin && id.method == byNacosToken {
-		return refuse(Forbidden, "a token of Nacos does not allow administration: log in here")
+		return refuse(Forbidden, "a Nacos token does not allow administration: log in to Rollcall")
 	}
 	if r.Kind == KindAdmin {
 		return Refuse(Forbidden, phrase.New("not-administrator", "user %{user}q is not an administrator", id.Name))

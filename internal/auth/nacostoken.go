@@ -67,10 +67,10 @@ func (g *Guard) verifyNacos(token string) (session, error) {
 	name, _ := UserName(c.Subject)
 	user, ok := g.dir.user(name)
 	if !ok {
-		return session{}, refuse(BadToken, "the token of Nacos is for the user %q, who does not exist here", c.Subject)
+		return session{}, refuse(BadToken, "the Nacos token is for the user %q, who does not exist here", c.Subject)
 	}
 	if user.Source != "" { // the key of Nacos must not bypass the provider
-		return session{}, refuse(BadToken, "a token of Nacos is valid only for a local user, and %q logs in through %s: log in again", user.Name, user.Source)
+		return session{}, refuse(BadToken, "a Nacos token is valid only for a local user, and %q logs in through %s: log in again", user.Name, user.Source)
 	}
 	s := session{user: user.Name, generation: g.nacos.generation(user), expires: c.ExpiresAt.Time}
 	if g.nacos.until.Before(s.expires) {

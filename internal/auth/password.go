@@ -94,7 +94,7 @@ func WeakPassword(user, password string) string {
 	password = trimPassword(password)
 	switch lower := strings.ToLower(password); {
 	case strings.Contains(lower, "nacos"), strings.Contains(lower, "rollcall"):
-		return "it contains a name that everybody tries first"
+		return "it contains an easily guessed name"
 	case user != "" && strings.Contains(lower, strings.ToLower(user)):
 		return "it contains the name of the user"
 	case utf8.RuneCountInString(password) < goodPassword:

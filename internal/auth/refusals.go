@@ -35,7 +35,7 @@ func (a *Authorizer) Record(cause command.Cause, refusal *Error) {
 
 const (
 	unknownKeyProblem = "clients are refused because another server, such as Nacos, has signed their tokens"
-	unknownKeyAdvice  = "restart them, or set login.nacos-key-file and login.nacos-key-until; otherwise they stay away until their tokens expire"
+	unknownKeyAdvice  = "restart them, or set login.nacos-key-file and login.nacos-key-until; otherwise they cannot connect until their tokens expire"
 )
 
 // Problems returns the problems with logins. It is a [problem.Source].
@@ -53,7 +53,7 @@ func (a *Authorizer) Problems() (list []problem.Problem) {
 	if from, example := a.unreported.recent(now); from.EN != "" {
 		summary := problem.Textf("Clients (%s) may not read what they subscribe to.", "有客户端（%s）无权读取所订阅的内容。", from)
 		list = append(list, loginProblem("clients-get-no", summary, problem.Textf(
-			"clients get no changes of what they may not read, and no error (%s): %s; add the permission, or restart clients whose sessions were ended",
+			"clients lack a read permission, so they silently miss updates (%s): %s; add the permission, or restart clients whose sessions were ended",
 			"有客户端（%s）无权读取所订阅的内容，因此收不到变更，也不会报错。请添加权限，或重启会话已被终止的客户端。原始信息：%s", from, example)))
 	}
 	if from, example := a.refusedDrains.recent(now); from.EN != "" {

@@ -136,6 +136,6 @@ func describeRefused(list []refusedRecord) problem.Text {
 	if len(list) > maxNamedClients {
 		clients = append(clients, "…")
 	}
-	return problem.Textf("clients keep being refused, so they get no changes (%d): %s; the reason for the first: %s; give them valid credentials and permissions, and restart them",
+	return problem.Textf("clients keep being refused, so they get no changes (%d): %s; the first was refused with: %s; give the clients valid credentials and permissions, and restart them",
 		"有 %d 个客户端持续被拒绝，因此收不到变更。请为它们配置有效的凭据和权限，然后重启。原始信息：%s; %s", len(list), strings.Join(clients, ", "), list[0].why)
 }

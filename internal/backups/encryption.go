@@ -32,7 +32,7 @@ func ParseRecipients(keys []string) (Recipients, error) {
 		}
 		parsed, err := age.ParseRecipients(strings.NewReader(strings.TrimSpace(key)))
 		if err != nil {
-			return nil, fmt.Errorf("key %d is not a valid public key of age; `age-keygen -y FILE` prints one, which begins with age1", i+1)
+			return nil, fmt.Errorf("key %d is not a valid age public key; `age-keygen -y FILE` prints one, which begins with age1", i+1)
 		}
 		recipients = append(recipients, parsed...)
 	}

@@ -124,9 +124,9 @@ func (s *Scheduler) announceHold() {
 	later := s.laterLocked()
 	switch {
 	case later != nil && !s.holds:
-		s.log.Error("this server holds", "why", s.holdStep(later).Words().String())
+		s.log.Error("this server is on hold: configurations are read-only", "why", s.holdStep(later).Words().String())
 	case later == nil && s.holds:
-		s.log.Info("this server no longer holds")
+		s.log.Info("this server is no longer on hold")
 	}
 	s.holds = later != nil
 	s.deps.Hold(s.holds)
@@ -266,7 +266,7 @@ func (s *Scheduler) hold(ctx context.Context, p *place, later *start.Backup) err
 	s.holdLocally(p, later)
 	next := p.Line
 	next.Later = later
-	if err := s.replaceLine(ctx, p, next, ownCause(), "the server holds, because its data is older than its backups"); err != nil {
+	if err := s.replaceLine(ctx, p, next, ownCause(), "the server is on hold, because its data is older than its backups"); err != nil {
 		s.log.Debug("the log does not store that the cluster holds; the members learn it from the leader", "err", err)
 	}
 	return errHolding
@@ -278,7 +278,7 @@ func (s *Scheduler) release(ctx context.Context, p *place, why string) error {
 	s.holdLocally(p, nil)
 	next := p.Line
 	next.Later = nil
-	return cmp.Or(s.replaceLine(ctx, p, next, ownCause(), "the server no longer holds, because "+why), errNewLine)
+	return cmp.Or(s.replaceLine(ctx, p, next, ownCause(), "the server is no longer on hold, because "+why), errNewLine)
 }
 
 // part leaves the line to the clone that has written a backup into it. Neither line supersedes the other, so no

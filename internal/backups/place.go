@@ -142,7 +142,7 @@ func isBelow(path, dir string) bool {
 func (s *Scheduler) checkDisk(p *place) {
 	same := location.SameDisk(p.To, s.deps.DataDir)
 	if was := p.sameDisk.Swap(same); same && !was {
-		s.log.Warn("the backups are on the file system of the data directory, and would be lost with it; is a share not mounted?", "location", p.To)
+		s.log.Warn("the backups are on the file system of the data directory, and would be lost with it; check that the share is mounted", "location", p.To)
 	}
 }
 

@@ -57,7 +57,7 @@ func TestAccountCommands(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
 		{"register orders 10.0.0.7:80 --beat", `refuses to register: user "alice" has no permission "w" on public:DEFAULT_GROUP:naming/orders; an administrator`},
 		{"watch billing@@orders --namespace other", `refuses to watch: user "alice" has no permission "r" on other:billing:naming/orders; an administrator`},
-		{"services --namespace other", `"r" on other:DEFAULT_GROUP:naming/*; an administrator can give it to a role of that user: rollcall permissions add ROLE r 'other:DEFAULT_GROUP:naming/*'`},
+		{"services --namespace other", `"r" on other:DEFAULT_GROUP:naming/*; an administrator can grant the permission to a role of that user: rollcall permissions add ROLE r 'other:DEFAULT_GROUP:naming/*'`},
 	} {
 		args := append(strings.Fields(tt.args), "--via", "grpc", "--server", s.URL(), "--user", "alice", "--password-file", alice)
 		if got := run(t, grpc, args...); got.code != exitFailed || !strings.Contains(got.stderr, tt.want) {
@@ -89,10 +89,10 @@ func TestAccountCommands(t *testing.T) {
 	as("nacos", root, 0, "alice", "keys")
 	as("nacos", root, 0, "renewed", "keys", "rotate")
 	certificate, _ := certstest.NewAuthority(t).Issue(t, 1, time.Now().Add(time.Hour)).Write(t, dir)
-	as("nacos", root, 0, "CN=a test stands for alice", "certificates", "add", certificate, "alice")
+	as("nacos", root, 0, "CN=a test is assigned to alice", "certificates", "add", certificate, "alice")
 	as("nacos", root, 1, "holds no certificate", "certificates", "add", root, "alice")
 	as("nacos", root, 0, "CN=a test", "certificates")
-	as("nacos", root, 0, "no longer stands for a user", "certificates", "delete", "CN=a test")
+	as("nacos", root, 0, "is no longer assigned to a user", "certificates", "delete", "CN=a test")
 	as("nacos", root, 0, "deleted token ci", "tokens", "delete", "ci")
 	as("nacos", root, 0, "changed the password", "users", "password", "alice", "--new-password-file", root)
 	as("alice", alice, 1, "", "services")

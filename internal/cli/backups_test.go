@@ -33,7 +33,7 @@ func TestEncryptedBackupByHand(t *testing.T) {
 	w.pipe("a: "+strings.Repeat("secret", 50_000), "config publish a.yaml", exitOK)
 	w.run("backup @file --recipient "+recipient, exitOK, "wrote")
 	w.run("backup @file --recipient=", 2, "is empty")
-	w.run("backup @file --recipient age1wrong", 2, "not a valid public key")
+	w.run("backup @file --recipient age1wrong", 2, "not a valid age public key")
 	stored, err := os.ReadFile(filepath.Join(w.dir, "file"))
 	if err != nil || strings.Contains(string(stored), "secret") {
 		t.Fatalf("the backup is not encrypted: %v", err)

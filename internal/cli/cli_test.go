@@ -71,7 +71,7 @@ func TestExitCodesAndTexts(t *testing.T) {
 		{"weight to drain to", []string{"drain", "orders", "10.0.0.7:80", "--weight", "10001"}, exitUsage, "", "rollcall: weight: 10001 is not valid"},
 		{"wait", []string{"drain", "orders", "10.0.0.7:80", "--wait", "-1s"}, exitUsage, "", "rollcall: wait: -1s is negative"},
 		{"port 0", []string{"register", "orders", "10.0.0.7:0"}, exitUsage, "", "rollcall: instance: port 0 is not valid"},
-		{"two separators", []string{"register", "g1@@svc@@x", "10.0.0.7:80", "--beat"}, exitUsage, "", "rollcall: service: @@ parts group and name"},
+		{"two separators", []string{"register", "g1@@svc@@x", "10.0.0.7:80", "--beat"}, exitUsage, "", "rollcall: service: @@ separates the group from the name"},
 		{"no password", []string{"list", "--user", "u", "--password-file", os.DevNull}, exitUsage, "", "rollcall: password-file: /dev/null is empty\n"},
 		{"no password for the SDK", []string{"services", "--user", "u", "--password-file", os.DevNull}, exitUsage, "", "rollcall: password-file: /dev/null is empty\n"},
 		{"completion", []string{"completion", "bash"}, exitOK, "bash completion", ""},

@@ -167,7 +167,7 @@ func TestKeepingGoesOn(t *testing.T) {
 	l := start(t, "register", "orders", "10.0.0.7:8080", "--beat", "--via", "http", "-s", server.URL)
 	l.waitFor("keeping it alive")
 	is(true)
-	l.waitFor("not connected, going on: ")
+	l.waitFor("not connected, retrying: ")
 	is(false)
 	l.waitFor("connected to " + strings.TrimPrefix(server.URL, "http://") + " over http")
 	if got := l.interrupt(); got.code != exitOK {
@@ -367,7 +367,7 @@ func TestRestoreBreaksOff(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "backup")
 	writeFile(t, path, make([]byte, 1<<20))
 	got := run(t, Process{}, "restore", path, "--yes", "-s", server.URL)
-	if got.code != exitFailed || !strings.Contains(got.stderr, server.URL+" closed the connection") || !strings.Contains(got.stderr, "`rollcall export` shows whether the backup is in place") {
+	if got.code != exitFailed || !strings.Contains(got.stderr, server.URL+" closed the connection") || !strings.Contains(got.stderr, "`rollcall export` shows whether the backup was restored") {
 		t.Errorf("got %+v", got)
 	}
 }

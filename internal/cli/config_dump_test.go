@@ -35,7 +35,7 @@ func TestConfigImportDump(t *testing.T) {
 	all.pipe(nacosDump, "config import -", exitOK, "1 created, 1 unchanged")
 	all.run("config get shop.yaml", exitOK, "a: 1")
 	w.pipe("a: 3", "config publish shop.yaml", exitOK)
-	all.run("config import @nacos.sql", exitFailed, "other content for prod/DEFAULT_GROUP/shop.yaml")
+	all.run("config import @nacos.sql", exitFailed, "different content for prod/DEFAULT_GROUP/shop.yaml")
 }
 
 func TestServerStartsWithFirstConfigurations(t *testing.T) {

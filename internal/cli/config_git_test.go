@@ -91,7 +91,7 @@ func TestConfigMistypedNamespace(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t)
 	w.write("git/G/a", "1")
-	w.run("config apply -n early @git", exitOK, "nobody has created a namespace early")
+	w.run("config apply -n early @git", exitOK, "namespace early has not been created")
 	w.run("namespaces add --name live 7c1e52b4", exitOK)
 	for _, command := range []string{"publish a @git/G/a", "apply @git", "import @git", "diff @git", "diff a @git/G/a"} {
 		w.run("config "+command+" -n LIVE", exitFailed, "LIVE is not live")

@@ -50,13 +50,13 @@ func TestDoctor(t *testing.T) {
 			"a weak password",
 			[]string{"--server", guarded.URL(), "--grpc", "off", "--user", "nacos", "--password-file", password},
 			1,
-			[]string{"clients have to log in", "action   password: that of nacos is weak", "rollcall users password nacos", "ok       signing key"},
+			[]string{"clients have to log in", "action   password: the password of nacos is weak", "rollcall users password nacos", "ok       signing key"},
 		},
 		{
 			"nobody logged in",
 			[]string{"--server", guarded.URL(), "--grpc", "off"},
 			0,
-			[]string{"clients have to log in", "unknown  password: not examined, nor are keys and tokens; log in"},
+			[]string{"clients have to log in", "unknown  password: passwords, keys and tokens were not examined; log in"},
 		},
 		{
 			"a wrong token",

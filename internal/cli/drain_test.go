@@ -111,7 +111,7 @@ func TestDrainFailsIfItIsEnded(t *testing.T) {
 				return ended.Write(line)
 			})
 			code := Run(t.Context(), Process{Args: args, Environ: w.environ, Stdout: io.Discard, Stderr: notes})
-			if code != exitFailed || !strings.Contains(ended.String(), "no longer holds for 127.0.0.1:80 of orders") {
+			if code != exitFailed || !strings.Contains(ended.String(), "is no longer active for 127.0.0.1:80 of orders") {
 				t.Errorf("a drain that was ended: exit code %d, %s", code, ended.String())
 			}
 		})

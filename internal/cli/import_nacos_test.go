@@ -231,7 +231,7 @@ func TestMirrorKeepsOperatorsDecisions(t *testing.T) {
 	m := start(t, append(strings.Fields(target.from+" --status-listen 127.0.0.1:0"), target.login...)...)
 	defer m.interrupt()
 	waittest.Until(t, "the instance and the copy are disabled", func() bool {
-		return strings.Count(m.stderr.String(), "is out of service stays so") >= 2
+		return strings.Count(m.stderr.String(), "is kept out of service") >= 2
 	})
 	waiting.Set("enabled", "true")
 	post(t, to, "/nacos/v1/ns/instance", waiting) // it is not in service for a moment
@@ -327,8 +327,8 @@ func TestVerifyFindsRevokedAccounts(t *testing.T) {
 
 	shop := `{"username":"shop","password":"` + hash + `"}`
 	changed.Store(&map[string]string{"users": shop})
-	to.want(to.from, exitOK, "note: user shop: has another password here")
-	to.want(to.from+" --verify", exitFailed, "user shop has another password here", "1 difference")
+	to.want(to.from, exitOK, "note: user shop: has a different password here")
+	to.want(to.from+" --verify", exitFailed, "user shop has a different password here", "1 difference")
 	to.want(to.from+" --overwrite-only passwords", exitOK, "user shop changed: differs in password")
 	to.want(to.from+" --verify", exitOK)
 
@@ -349,8 +349,8 @@ func TestVerifyTriesThePasswordOfNacos(t *testing.T) {
 		t.Fatal(err)
 	}
 	to.from += " --from-password-file " + file
-	to.want(to.from, exitOK, "note: user nacos: has another password here, so its clients cannot log in")
-	to.want(to.from+" --verify", exitFailed, "user nacos has another password here", "1 difference")
+	to.want(to.from, exitOK, "note: user nacos: has a different password here, so its clients cannot log in")
+	to.want(to.from+" --verify", exitFailed, "user nacos has a different password here", "1 difference")
 }
 
 func TestVerifyFindsDeletedConfiguration(t *testing.T) {

@@ -53,8 +53,8 @@ func TestProblemsOfMembersAreNamed(t *testing.T) {
 	t.Parallel()
 	url, _ := troubledMember(t)
 	for command, want := range map[string][]string{
-		"members":           {"degraded", "v2", "17", "member a at a:1: it is full\n  Make room.", "member c at c:1: it is open", "no further failure"},
-		"doctor --grpc off": {"is not ready: this member cannot write", "no further failure", "unknown  disk"},
+		"members":           {"degraded", "v2", "17", "member a at a:1: it is full\n  Make room.", "member c at c:1: it is open", "loses its majority if another voter fails"},
+		"doctor --grpc off": {"is not ready: this member cannot write", "loses its majority if another voter fails", "unknown  disk"},
 	} {
 		got := run(t, Process{}, append(strings.Fields(command), "--server", url)...)
 		for _, text := range want {

@@ -62,7 +62,7 @@ func TestOtherRegistryFails(t *testing.T) {
 	guarded := servertest.New(t, func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, "the-first-password" })
 	for from, want := range map[string]string{
 		guarded.Addr(): "log in there with --from-user and --from-password-file\n",
-		"127.0.0.1:1":  "see whether --from is right\n",
+		"127.0.0.1:1":  "check --from\n",
 	} {
 		commands := [][]string{{"import"}, {"mirror", "--dry-run"}}
 		if from == guarded.Addr() { // a mirror waits for a registry that is away
@@ -122,7 +122,7 @@ func TestMirrorCommand(t *testing.T) {
 // statusAddress returns where a mirror that has started serves its state.
 func statusAddress(t *testing.T, output func() string) string {
 	t.Helper()
-	waittest.Until(t, "the mirror has started", func() bool { return strings.Contains(output(), "how far it is") })
+	waittest.Until(t, "the mirror has started", func() bool { return strings.Contains(output(), "for the progress") })
 	_, rest, _ := strings.Cut(output(), "status` asks ")
 	address, _, _ := strings.Cut(rest, " ")
 	return address
@@ -278,7 +278,7 @@ func TestDrainCrossesTheMirror(t *testing.T) {
 					waittest.Until(t, service+": "+what, func() bool { return strings.Contains(at(1-side, "instances", service), "127.0.0.1:81") == listed })
 				}
 				awaitCopy("the copy is listed", true)
-				const warning = "take it out of traffic there, too"
+				const warning = "drain it there, too"
 				if got := at(1-side, "drain", "--yes", "--wait", "0s", "127.0.0.1:81"); !strings.Contains(got, warning) {
 					t.Errorf("the drain of a copy does not name the original: %s", got)
 				}

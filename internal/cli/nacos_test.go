@@ -344,7 +344,7 @@ func TestNacosClusters(t *testing.T) {
 		step{"register --persistent --cluster a db 127.0.0.1:1", exitOK, "registered"},
 		step{"drain --json --wait 0s db 127.0.0.1:1", exitOK, "Nacos 2.5.1 may keep the weight 0"},
 		step{"undrain db 127.0.0.1:1", exitOK, "now has weight 1"},
-		step{"register --json --persistent --cluster b db 127.0.0.1:1", exitOK, "this one replaces that in cluster a"},
+		step{"register --json --persistent --cluster b db 127.0.0.1:1", exitOK, "this one replaces the instance in cluster a"},
 		step{"status", exitOK, "is ready (Nacos 2.5.1)"},
 	)
 }

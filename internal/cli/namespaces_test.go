@@ -39,7 +39,7 @@ func TestDisplayNames(t *testing.T) {
 	watcher.interrupt()
 	w.run("clients -n *", exitOK, "127.0.0.1:80#true")
 	for _, one := range []string{"applications orders", "past orders", "instances orders", "instances list orders", "why orders", "calls orders", "watch", "services show orders", "config get o.yaml", "drain orders 127.0.0.1:80"} {
-		w.run(one+" -n *", exitUsage, "works in one namespace")
+		w.run(one+" -n *", exitUsage, "needs a single namespace")
 	}
 
 	w.run("config copy -n 生产环境 o.yaml --to-namespace public", exitOK)

@@ -37,7 +37,7 @@ func TestRefusedListenersFailTheWait(t *testing.T) {
 	w.pipe("a: 1", "config publish o.yaml", exitOK)
 	w.listenAs("prod", rollcall.WithUserPassword("app", "the old password"))
 
-	w.pipe("the new password", "users password app --new-password-file -", exitOK, "connections of app that get no more changes until they log in again: 1 (shop)")
+	w.pipe("the new password", "users password app --new-password-file -", exitOK, "connections of app get no updates until they log in again: 1 (shop)")
 	w.pipe("a: 2", "config publish o.yaml --wait-timeout 2s", exitFailed, "1 of 1 listener did not fetch it", "1 of them are refused")
 	w.run("config status o.yaml", exitOK, "Up to date: 0 of 1", "shop", "is refused")
 	w.pipe("a: 3", "config rollout o.yaml -", exitFailed, "nothing was published", "refused")
@@ -59,5 +59,5 @@ func TestStatusNamesClientsThatWaitElsewhere(t *testing.T) {
 	w.run("namespaces add --name live prod", exitOK)
 	w.pipe("a: 1", "config publish o.yaml", exitOK)
 	w.listenAs("live")
-	w.run("config status o.yaml", exitOK, "No client listens.", "wait for this data ID where it does not exist", "shop", "live is the display name of a namespace; its ID is prod")
+	w.run("config status o.yaml", exitOK, "No client listens.", "wait for this data ID in a group or namespace where it does not exist", "shop", "live is the display name of a namespace; its ID is prod")
 }

@@ -142,7 +142,7 @@ func TestRolloutStopsAndExplains(t *testing.T) {
 	w := newWorkplace(t)
 	w.pipe("a: 1", "config publish o.yaml", exitOK)
 	crashed := w.startApps(6, "orders", "unknown")
-	got := w.pipe("crash", "config rollout o.yaml - --steps 1% --hold 1h", exitFailed, "stopped at", "taken back", "orders", "removed")
+	got := w.pipe("crash", "config rollout o.yaml - --steps 1% --hold 1h", exitFailed, "stopped at", "rolled back", "orders", "removed")
 	if n := crashed.Load(); n != 1 {
 		t.Errorf("%d of 6 applications crashed, want 1", n)
 	}
@@ -150,8 +150,8 @@ func TestRolloutStopsAndExplains(t *testing.T) {
 	w.run("config abort o.yaml", exitFailed, "no gray release")
 
 	instance := regexp.MustCompile(`127\.21\.0\.\d:8080`).FindString(got.stdout)
-	w.run("why orders "+instance, exitFailed, "config fetched", "o.yaml", "linked only by the address")
-	w.run("history orders", exitOK, "after its address fetched version", "of o.yaml", "linked only by the address")
+	w.run("why orders "+instance, exitFailed, "config fetched", "o.yaml", "by IP address only")
+	w.run("history orders", exitOK, "after its address fetched version", "of o.yaml", "by IP address only")
 }
 
 func TestOutageIsVisible(t *testing.T) {

@@ -106,7 +106,7 @@ func TestRegisterVia(t *testing.T) {
 		code    int
 		want    string // of both outputs
 	}{
-		{"register orders 10.0.0.1:80 --via grpc", nil, exitUsage, "the instance would go with this command"},
+		{"register orders 10.0.0.1:80 --via grpc", nil, exitUsage, "the instance would be removed when this command exits"},
 		{"register orders 10.0.0.1:80", []string{"ROLLCALL_VIA=grpc"}, exitOK, "registered"},
 		{"register carts 10.0.0.1:80 --persistent --via grpc", nil, exitOK, "registered"},
 		{"register carts 10.0.0.1:0 --persistent --via grpc", nil, exitUsage, "port 0 is not valid"},

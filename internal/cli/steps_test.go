@@ -112,7 +112,7 @@ func TestRolloutAsksApplications(t *testing.T) {
 
 	w.pipe("a: 2", rollout+" --check-url http://localhost/health", exitUsage, "{ip}")
 	w.pipe("a: 2", rollout+" --check-url http://{ip}:{port}/mistyped", exitFailed, "nothing was published", "fails before the change", "status 404")
-	w.pipe("a: broken", rollout+" --hold 1h"+bothChecks, exitFailed, "1 of 2 checks failed", "/orders: status 500", "taken back")
+	w.pipe("a: broken", rollout+" --hold 1h"+bothChecks, exitFailed, "1 of 2 checks failed", "/orders: status 500", "rolled back")
 	if n := broken.Load(); n != 1 {
 		t.Errorf("%d of 4 applications got the broken content, want 1", n)
 	}
@@ -134,7 +134,7 @@ func TestRolloutReadsAnswers(t *testing.T) {
 	w.pipe("a: 2", rollout+" --hold 0s"+checks+" --check-text hello", exitOK, "promoted")
 	w.pipe("a: 3", rollout+" --hold 0s --check-url http://{ip}:{port}/code/500", exitFailed, "nothing was published", `error code "500"`)
 	w.pipe("a: 3", rollout+" --hold 0s --check-url http://{ip}:{port}/code/A01", exitOK, `the code "A01" before the change`, "promoted")
-	w.pipe("a: broken", rollout+" --hold 1h"+checks, exitFailed, `the code in the answer is "500" instead of "200"`, "  orders  ", "taken back")
+	w.pipe("a: broken", rollout+" --hold 1h"+checks, exitFailed, `the code in the answer is "500" instead of "200"`, "  orders  ", "rolled back")
 }
 
 func TestRolloutRunsACommand(t *testing.T) {
@@ -151,7 +151,7 @@ func TestRolloutRunsACommand(t *testing.T) {
 	}{
 		{"", exitUsage, "it is empty", "a: 1"},
 		{"exit 3", exitFailed, "fails before the change: exit status 3", "a: 1"},
-		{`test "$ROLLOUT_PERCENT" != 100`, exitFailed, "taken back", "a: 1"},
+		{`test "$ROLLOUT_PERCENT" != 100`, exitFailed, "rolled back", "a: 1"},
 		{`echo "$ROLLOUT_PERCENT: $ROLLOUT_ADDRESSES"`, exitOK, "100: 127.22.0.1 127.22.0.2", "a: 2"},
 	} {
 		args := append(w.words("config rollout o.yaml @next --steps 50%,100% --hold 0s --observe 0s --check-command"), tt.command)
@@ -177,7 +177,7 @@ func TestApplyInSteps(t *testing.T) {
 	w.write("git/DEFAULT_GROUP/new.yaml", "c: [")
 	w.run(apply+" --steps 25%", exitFailed, "new.yaml")
 	w.write("git/DEFAULT_GROUP/new.yaml", "c: 1")
-	w.run(apply+" --steps 25% --hold 1h"+bothChecks, exitFailed, "no step tests 1 configuration", "clients of o.yaml get version 1", "clients of p.yaml get version 1")
+	w.run(apply+" --steps 25% --hold 1h"+bothChecks, exitFailed, "the rollout does not test 1 configuration", "clients of o.yaml get version 1", "clients of p.yaml get version 1")
 	if n := broken.Load(); n != 1 {
 		t.Errorf("%d of 4 applications got the broken content, want 1", n)
 	}
@@ -216,7 +216,7 @@ func TestRolloutWatchesFollowers(t *testing.T) {
 	waittest.Until(t, "east has its listener", func() bool { return strings.Contains(east.run("config status o.yaml", exitOK).stdout, "1 of 1") })
 
 	east.pipe("a: 2", "config rollout o.yaml - --steps 20% --hold 0s --observe 0s", exitOK, "promoted", "site west is up to date")
-	east.pipe("crash", "config rollout o.yaml - --steps 20% --hold 1h", exitFailed, "at site west failed with the new content", "taken back")
+	east.pipe("crash", "config rollout o.yaml - --steps 20% --hold 1h", exitFailed, "at site west failed with the new content", "rolled back")
 	if n := crashed.Load(); n > 8 {
 		t.Errorf("the step 20%% reached %d of the 20 clients of the follower", n)
 	}

@@ -138,6 +138,7 @@ func (s *theatre) calm(text string) string {
 		{`\d{4}-\d\d-\d\dT[\d:.]+Z`, "TIME"},
 		{`127\.0\.0\.1:\d{4,5}`, "127.0.0.1:PORT"},
 		{`\b\d+(\.\d+)?(µs|ms|s) after`, "SOON after"},
+		{`slowest after \d+(\.\d+)?(µs|ms|s)`, "slowest after SOON"},
 		{`(ephemeral +)\d+(\.\d+)?m?s `, "${1}AGE "},
 		{`"(time|changed|seq|revision|sinceBeat|expiresIn|since|took|lag|waitingFor|lastSeen|sinceSeen|acknowledgedAt|acknowledged|index|bytes|next|opened)": [\d.]+`, `"$1": N`},
 		{`\d+ bytes`, "N bytes"},

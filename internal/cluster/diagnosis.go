@@ -244,7 +244,7 @@ func isLoggedHere(kind string) bool {
 // A member without a leader stays ready unless others can serve its clients better. Otherwise the
 // loss of the majority would also take the remaining members out of the load balancer.
 func (d *diagnosis) readiness(self string, symptom consensus.Symptom, behind, drained bool) (ready bool, warning string) {
-	const stale = ": it gets no changes of other members, and persistent data cannot be changed"
+	const stale = ": it gets no changes from other members, and persistent data cannot be changed"
 	othersServe := slices.ContainsFunc(d.members, func(m consensus.MemberStatus) bool {
 		c := d.contacts[m.ID]
 		return m.ID != self && c.answers() && c.status.isCurrent() && !isDrained(&m)
@@ -266,9 +266,9 @@ func (d *diagnosis) readiness(self string, symptom consensus.Symptom, behind, dr
 	case drained && othersServe:
 		return false, "this member is drained; it accepts clients again after a restart, or after ten minutes"
 	case symptom.Kind == consensus.SymptomDigest:
-		return true, "this member has other persistent data than the other members"
+		return true, "this member has persistent data that differs from the other members"
 	case symptom.Kind == consensus.SymptomOtherCluster:
-		return true, "this member is called by servers of another cluster"
+		return true, "this member gets connections from servers of another cluster"
 	}
 	return true, ""
 }

@@ -99,7 +99,7 @@ func TestDiagnosis(t *testing.T) {
 		{"overloaded and slow", func(_, _, c *poll) {
 			c.Overloaded = true
 			c.trip = 700 * time.Millisecond
-		}, "c:distant c:overload", "processor time", 1, true, ""},
+		}, "c:distant c:overload", "short of CPU", 1, true, ""},
 		{"a little behind", func(_, _, c *poll) { c.Applied -= 50 }, "", "", 1, true, ""},
 		{"far behind", func(_, _, c *poll) { c.Applied = 100 + c.Applied/100 }, "c:lag", "890 log entries", 1, true, ""},
 		{"other disk", func(_, _, c *poll) { fullDisk(c) }, "c:disk", "no space", 0, true, ""},
@@ -119,7 +119,7 @@ func TestDiagnosis(t *testing.T) {
 		}, "a:join b:down c:down", "", 0, false, "cannot join"},
 		{"other data", func(a, _, _ *poll) {
 			a.Symptom = consensus.Symptom{Kind: consensus.SymptomDigest, Text: "differs"}
-		}, "a:digest", "differs", 1, true, "other persistent data"},
+		}, "a:digest", "differs", 1, true, "persistent data that differs"},
 		{"authentication off on one", func(_, b, _ *poll) { b.Auth = false }, "b:auth", "anybody", 1, true, ""},
 		{"authentication off on all", func(a, b, c *poll) { a.Auth, b.Auth, c.Auth = false, false, false }, "", "", 1, true, ""},
 		{"cluster time ahead", func(a, b, c *poll) {
@@ -150,7 +150,7 @@ func TestDiagnosis(t *testing.T) {
 		{"old version that is down", func(_, _, c *poll) {
 			lost(c, syscall.ECONNREFUSED)
 			c.unknown = []string{"publish"}
-		}, "c:down c:version", "all others work", 0, true, ""},
+		}, "c:down c:version", "all other features work", 0, true, ""},
 		{"drained", func(a, _, _ *poll) { a.drained = true }, "", "", 1, false, "drained"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

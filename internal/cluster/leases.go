@@ -150,14 +150,14 @@ func (t *LeaderTasks) noteAnswer(m Member, err error) {
 	switch {
 	case err == nil:
 		if failed && since.IsZero() {
-			t.log.Info("a member answers questions about heartbeats again", "member", id)
+			t.log.Info("a member answers heartbeat queries again", "member", id)
 		}
 		delete(t.gaps.unanswered, id)
 	case time.Since(m.Seen) >= detachAfter: // the log has reported it as silent
 	case !failed:
 		t.gaps.unanswered[id] = time.Now()
 	case !since.IsZero() && time.Since(since) > unansweredLog:
-		t.log.Warn("a member reports, but the leader cannot ask it for heartbeats, so silent instances expire later; check the network to its cluster port",
+		t.log.Warn("the leader cannot query a running member for heartbeats, so dead instances expire late; check the network to that member's cluster port",
 			"member", id, "delay", unreachableGrace, "err", err)
 		t.gaps.unanswered[id] = time.Time{}
 	}

@@ -35,7 +35,7 @@ func joinClauses(clauses []problem.Text) problem.Text {
 func asMemberProblem(p consensus.Symptom) opsv1.MemberProblem {
 	if p.Kind == consensus.SymptomDisk {
 		return memberProblem(string(p.Kind),
-			problem.Textf("it cannot write to its disk and gets no changes of the others: %s", "该节点无法写入磁盘，收不到其他节点的变更：%s", p.Text),
+			problem.Textf("it cannot write to its disk and gets no changes from the other members: %s", "该节点无法写入磁盘，收不到其他节点的变更：%s", p.Text),
 			problem.Textf("Make room on the disk or repair it, but delete nothing in the data directory. The member then catches up by itself.",
 				"请清理或修复磁盘，但不要删除数据目录中的任何文件。之后该节点会自动追上。"))
 	}
@@ -93,14 +93,14 @@ func downProblem(m *consensus.MemberStatus, err error) opsv1.MemberProblem {
 
 func unreachableProblem(address string, err error) opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemUnreachable,
-		problem.Textf("it reports to the leader, but calls to %s fail (%v), so silent instances may expire later",
+		problem.Textf("it reports to the leader, but calls to %s fail (%v), so instances without heartbeats may expire later",
 			"该节点能向 Leader 汇报，但对 %s 的调用失败（%v），因此没有心跳的实例可能延迟过期。", address, err),
 		problem.Textf("Check the firewalls between the members in both directions, and its cluster-advertise.", "请检查节点之间双向的防火墙，以及它的 cluster-advertise。"))
 }
 
 func noLeaderProblem() opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemNoLeader,
-		problem.Textf("it has no contact with a leader: it gets no changes of the others, and nothing expires on it",
+		problem.Textf("it has no contact with a leader: it gets no changes from the other members, and no instance expires on it",
 			"该节点联系不到 Leader：它收不到其他节点的变更，其上的实例也不会过期。"),
 		problem.Textf("Start the members that are down, with their data directories, and check the network between the members.",
 			"请用原数据目录启动已宕机的节点，并检查节点之间的网络。"))
@@ -108,14 +108,14 @@ func noLeaderProblem() opsv1.MemberProblem {
 
 func behindProblem() opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemBehind,
-		problem.Textf("it cannot confirm in time that it has the latest changes, and sends the clients of configurations to other members",
+		problem.Textf("it cannot confirm in time that it has the latest changes, and redirects configuration clients to other members",
 			"该节点无法及时确认自己拥有最新的变更，因此会把配置客户端转到其他节点。"),
 		problem.Textf("Check its disk, its load and its network. It serves again as soon as it has caught up.", "请检查其磁盘、负载和网络。追上之后它会立即恢复服务。"))
 }
 
 func overloadProblem() opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemOverload,
-		problem.Textf("it is short of processor time, so it answers its clients and the other members late",
+		problem.Textf("it is short of CPU, so it answers its clients and the other members late",
 			"该节点的 CPU 不足，因此对客户端和其他节点的响应都变慢了。"),
 		problem.Textf("Raise its CPU limit, or move other work off its machine. Do not restart it: its clients would add to the load of the others.",
 			"请提高其 CPU 限额，或把其他负载迁出这台机器。不要重启该节点，否则它的客户端会加重其他节点的负载。"))
@@ -135,7 +135,7 @@ func lagProblem(entries uint64, age time.Duration) opsv1.MemberProblem {
 
 func authProblem() opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemAuth,
-		problem.Textf("authentication is off on it but on for other members, so anybody who reaches it can read and change the data of all",
+		problem.Textf("authentication is off on this member but not on the others, so anybody who reaches it can read and change the whole cluster's data",
 			"其他节点开启了鉴权，而该节点没有，因此任何能访问它的人都可以读取和修改整个集群的数据。"),
 		problem.Textf("Restart it with --auth=on.", "请使用 --auth=on 重启该节点。"))
 }
@@ -143,7 +143,7 @@ func authProblem() opsv1.MemberProblem {
 func damageProblem(damage string) opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemDamage,
 		problem.Textf("%s", "该节点发现了损坏的文件。原始信息：%s", damage),
-		problem.Textf("Check its disk, and replace the disk if this happens again. A restart of the member ends this report.",
+		problem.Textf("Check its disk, and replace the disk if this happens again. A restart of the member clears this problem.",
 			"请检查其磁盘；如果再次发生，请更换磁盘。重启该节点后此提示会消失。"))
 }
 
@@ -155,7 +155,7 @@ func settingsProblem(differences []problem.Text) opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemSettings,
 		problem.Textf("its settings differ from those of other members: %s", "该节点的设置与其他节点不同：%s。", joinClauses(differences)),
 		problem.Textf("Give all members the same values. A change is checked against the limits of the member that receives it, "+
-			"and the leader removes old versions and silent instances for all. `rollcall settings` shows the values in force for backups, sites and targets.",
+			"and the leader removes old versions and expired instances for the whole cluster. `rollcall settings` shows the values in force for backups, sites and targets.",
 			"请在所有节点上使用相同的值。变更按接收它的节点的限额检查，而历史版本和没有心跳的实例由 Leader 统一清理。`rollcall settings` 显示备份、站点和通知目标的生效值。"))
 }
 
@@ -167,7 +167,7 @@ func clockProblem(offset time.Duration) opsv1.MemberProblem {
 	}
 	return memberProblem(opsv1.ProblemClock,
 		problem.Textf("the time of the cluster is %v %s its clock", "集群时间比该节点的时钟%[2]s %[1]v。", offset.Abs().Round(time.Second), direction),
-		problem.Textf("Set the clocks of all members by NTP. The cluster follows most of them within 10 s.",
+		problem.Textf("Synchronize the clocks of all members by NTP. Cluster time adjusts to the majority of the clocks within 10 s.",
 			"请用 NTP 同步所有节点的时钟。集群时间会在 10 秒内跟随多数节点。"))
 }
 
@@ -182,7 +182,7 @@ func otherVersionText(version, usual string) problem.Text {
 }
 
 func newFeaturesOffText() problem.Text {
-	return problem.Textf("features that its version lacks are off in the whole cluster, and all others work", "该节点的版本所没有的功能在整个集群中暂不可用，其他功能不受影响")
+	return problem.Textf("features that need the newer version are off in the whole cluster; all other features work", "需要较新版本的功能在整个集群中暂不可用，其他功能不受影响")
 }
 
 func upgradeProblem(facts []problem.Text) opsv1.MemberProblem {

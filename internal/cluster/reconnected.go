@@ -56,7 +56,7 @@ func (t *LeaderTasks) reconnectedClients(ctx context.Context, members []Member, 
 				err = json.Unmarshal(answer, &away)
 			}
 			if err != nil {
-				t.log.Debug("a member did not answer which clients are connected to it", "member", m.Run.Member, "err", err)
+				t.log.Debug("a member did not report which clients are connected to it", "member", m.Run.Member, "err", err)
 				return
 			}
 			slices.Sort(away)

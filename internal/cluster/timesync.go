@@ -250,7 +250,7 @@ func (s *TimeSync) followMajority(ctx context.Context) {
 		now := s.Clock.Now()
 		wall := now.Wall + by.Milliseconds()
 		s.Clock.SetWall(wall, max(now.RevisionTime()-wall, 0))
-		s.Log.Warn("the clocks of most machines differ from the time of the cluster, which follows them", "step", by)
+		s.Log.Warn("the clocks of most machines differ from cluster time; adjusting cluster time to match", "step", by)
 		s.askClocks(ctx, members) // so that they adopt the new time at once
 	}
 }

@@ -51,7 +51,7 @@ func (s *State) errAwaited() error {
 
 func errHolding(consequence string) error {
 	return command.Refusal(command.Unavailable, "", "",
-		phrase.New("server-holds", "the server holds, because its data is older than its backups, so %s; `rollcall settings apply` shows how to restore the newer data", consequence))
+		phrase.New("server-holds", "the server is on hold, because its data is older than its backups, so %s; `rollcall settings apply` shows how to restore the newer data", consequence))
 }
 
 // maxEffects limits the configurations that [Store.DescribeEndOfHold] names.

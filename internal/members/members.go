@@ -12,7 +12,7 @@ import (
 )
 
 // ErrUnknownCall means that a member runs a version without the call.
-var ErrUnknownCall = errors.New("its version does not know this call; upgrade it")
+var ErrUnknownCall = errors.New("its version does not support this call; upgrade it")
 
 // Cluster reaches the other members. Components get nil on a standalone server.
 type Cluster interface {

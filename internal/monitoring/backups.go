@@ -21,7 +21,7 @@ func (s *Sources) registerBackups(m *metrics.Metrics) {
 		func(status opsv1.BackupStatus) float64 { return float64(status.AgeMillis) / 1000 })
 	ofLast("backup_bytes", "Size of the last good backup.",
 		func(status opsv1.BackupStatus) float64 { return float64(status.Last.Bytes) })
-	m.Gauges("backup_waiting_seconds", "Time for which the oldest change that is in no backup has waited.", nil, func() []metrics.Sample {
+	m.Gauges("backup_waiting_seconds", "Age of the oldest change that is not in a backup yet.", nil, func() []metrics.Sample {
 		status := s.Backups.Status()
 		if status.State == opsv1.BackupsOff {
 			return nil

@@ -78,7 +78,7 @@ func overload(usage *budget.Usage) problem.Problem {
 	for _, c := range usage.Consumers[1:] {
 		consumers = problem.Textf("%s; %s", "%s；%s", consumers, describeConsumer(c))
 	}
-	p.Cause = problem.Textf("These clients had the most memory: %s.", "占用内存最多的客户端：%s。", consumers)
+	p.Cause = problem.Textf("These clients used the most memory: %s.", "占用内存最多的客户端：%s。", consumers)
 	p.Advice = problem.Textf("Check whether these clients hang or have a slow network, and block those that you do not know.",
 		"请检查这些客户端是否卡住或网络缓慢，并屏蔽不认识的客户端。")
 	if setting := usage.Kind.Setting(); setting != "" {

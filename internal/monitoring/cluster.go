@@ -30,13 +30,13 @@ func (s *Sources) registerCluster(m *metrics.Metrics) {
 		func() float64 { return float64(s.Log.Stats().Forwarded) })
 	m.Counter("cluster_digest_mismatches_total", "Comparisons in which the persistent data of this member differed from that of the others.",
 		func() float64 { return float64(s.Log.Stats().DigestMismatches) })
-	m.Counter("cluster_refused_connections_total", "Connections to the port for members that were refused, for example for a wrong secret.",
+	m.Counter("cluster_refused_connections_total", "Connections to the cluster port that were refused, for example for a wrong secret.",
 		func() float64 { return float64(s.Log.Stats().Refused) })
-	m.Counter("cluster_interrupted_handshakes_total", "Handshakes on the port for members that timed out or broke off, for example because of packet loss.",
+	m.Counter("cluster_interrupted_handshakes_total", "Handshakes on the cluster port that timed out or broke off, for example because of packet loss.",
 		func() float64 { return float64(s.Log.Stats().Interrupted) })
 	m.Gauge("cluster_clock_offset_seconds", "How far the time of the cluster is ahead of this machine's clock.",
 		func() float64 { return s.Clock.Offset().Seconds() })
-	const help = "Silent instances for which this member, as the leader, asked the others for heartbeats, by outcome: received or silent."
+	const help = "Overdue instances whose heartbeats this leader looked up on other members, by outcome: received or silent."
 	m.Counter("cluster_heartbeat_questions_total", help, func() float64 {
 		_, renewed := s.Node.Tasks.Questions()
 		return float64(renewed)
@@ -109,7 +109,7 @@ func registerMembership(m *metrics.Metrics, log *state.Log, ready bool) {
 
 // registerWaiting registers the metric that says why a server waits. waits returns "" if it does not.
 func registerWaiting(m *metrics.Metrics, waits func() start.Reason) {
-	const help = "1 for the reason for which this server has no data and waits instead of starting empty, otherwise 0."
+	const help = "1 while this server has no data and waits instead of starting empty, by reason; otherwise 0."
 	m.Gauges("server_waiting", help, []string{"reason"}, func() (samples []metrics.Sample) {
 		current := waits()
 		for _, reason := range start.Reasons() {

@@ -96,7 +96,7 @@ func (r *Restarts) silence(member restart, kind string, now time.Time) *problem.
 	switch {
 	case occursInRestarts(kind):
 		since = member.drained
-		reason = problem.Textf("the member was drained or stopped in order", "该节点已摘流或正常停止")
+		reason = problem.Textf("the member was drained or stopped gracefully", "该节点已摘流或正常停止")
 	case kind == opsv1.ProblemVersion:
 		since = member.otherVersion
 		reason = problem.Textf("versions differ during an upgrade", "升级期间各节点版本不同")

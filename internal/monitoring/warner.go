@@ -106,7 +106,7 @@ func (w Warner) configProblems() (list []problem.Problem) {
 	if stats.Looping > 0 {
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindConfigLoop, Subject: "listeners", Local: true, Severity: problem.Warning, Command: "rollcall doctor",
-			Summary: problem.Textf("Clients fetch the same configuration again and again (listens: %d).", "有客户端在反复获取同一配置（监听数：%d）。", stats.Looping),
+			Summary: problem.Textf("Clients fetch the same configuration again and again (listeners: %d).", "有客户端在反复获取同一配置（监听数：%d）。", stats.Looping),
 			Advice: problem.Textf("Check that they read UTF-8, that their reads succeed, and that no proxy changes the content.",
 				"请确认客户端按 UTF-8 读取、读取能够成功，且没有代理修改内容。"),
 		})
@@ -118,9 +118,9 @@ func (w Warner) limitProblem(setting string, percent int64) problem.Problem {
 	p := problem.Problem{
 		Kind: opsv1.KindConfigLimit, Subject: setting, Severity: problem.Warning,
 		Summary: problem.Textf("Configurations use %d%% of %s.", "配置已占用 %[2]s 的 %[1]d%%。", percent, setting),
-		Advice: problem.Textf("Delete configurations, or raise the setting on all members. At 100%%, requests that add to it are refused.",
+		Advice: problem.Textf("Delete configurations, or raise the setting on all members. At 100%%, requests that add data are refused.",
 			"请删除不用的配置，或在所有节点上调高该设置。达到 100%% 后，增加用量的请求将被拒绝。"),
-		Brief: problem.Brief{Text: fmt.Sprintf("configurations use %d%% of %s; at 100%%, requests that add to it are refused", percent, setting)},
+		Brief: problem.Brief{Text: fmt.Sprintf("configurations use %d%% of %s; at 100%%, requests that add data are refused", percent, setting)},
 	}
 	if setting == "configs.max-total" {
 		var largest []string

@@ -262,7 +262,7 @@ func label(e *event, by string, l language) string {
 	case e.Data.Reason == problem.Replaced && e.Data.Service == nil:
 		return l.format("Closed after %v, replaced by another version: ", "已被其他版本取代（持续 %v）：", lasted)
 	case e.Data.Reason == problem.Replaced:
-		return l.format("Closed after %v, replaced by a lesser problem: ", "已转为较轻的问题（持续 %v）：", lasted)
+		return l.format("Closed after %v, replaced by a less severe problem: ", "已转为较轻的问题（持续 %v）：", lasted)
 	case e.Type == typeEnded:
 		return l.format("No longer watched after %v, not recovered: ", "不再跟踪，尚未恢复（持续 %v）：", lasted)
 	case e.Data.Severity == problem.Critical:

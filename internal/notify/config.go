@@ -13,7 +13,7 @@ const maxTargets = 32
 
 // Config says who is notified.
 type Config struct {
-	Targets    []Target `config:"notify.targets" scope:"leader" value:"target" help:"Webhooks and chats that are told of problems, their ends, and changes of configurations. Only the settings file can name them. Give all members of a cluster the same targets."`
+	Targets    []Target `config:"notify.targets" scope:"leader" value:"target" help:"Webhooks and chats that are notified of problems, recoveries and configuration changes. Only the settings file can name them. Give all members of a cluster the same targets."`
 	ConsoleURL string   `config:"notify.console-url" scope:"member" value:"URL" help:"Address of the web console for the links in messages, such as https://rollcall.example.com." unset:"the advertised address of the member that sends"`
 	Off        bool     `config:"notify.off" scope:"member" bare:"true" help:"Ignore notify.targets, so that a clone or a restore drill sends nothing to the chats of production."`
 }

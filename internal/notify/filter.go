@@ -88,7 +88,7 @@ func (t *Target) filterFaults() (faults []string) {
 	checkKinds := func(key string, patterns []string) {
 		for _, pattern := range patterns {
 			if !slices.ContainsFunc(known, func(kind string) bool { return matches([]string{pattern}, kind) }) {
-				faults = append(faults, fmt.Sprintf("%s: %q is no kind; write for example service-down, harmful-version, member-* or %s", key, pattern, KindConfigChanged))
+				faults = append(faults, fmt.Sprintf("%s: %q is not a problem kind; write for example service-down, harmful-version, member-* or %s", key, pattern, KindConfigChanged))
 			}
 		}
 	}

@@ -71,7 +71,7 @@ func (t *Target) unmatchedNamespaces(displayNames map[string]string) (texts []pr
 				texts = append(texts, problem.Textf("In %s, %q is the display name of a namespace; write its ID, %s.",
 					"%s 中的 %q 是命名空间的显示名称，请改用它的 ID %s。", key, pattern, ids[i]))
 			} else if isRequired {
-				texts = append(texts, problem.Textf("In %s, %q matches the ID of no namespace.", "%s 中的 %q 与任何命名空间的 ID 都不匹配。", key, pattern))
+				texts = append(texts, problem.Textf("In %s, %q does not match any namespace ID.", "%s 中的 %q 与任何命名空间的 ID 都不匹配。", key, pattern))
 			}
 		}
 	}
@@ -133,7 +133,7 @@ func (f filterFindings) problems(target string) (list []problem.Problem) {
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindNotifyFailing, Subject: target + " (filter)", Severity: problem.Warning, Cause: f.faults,
 			Summary: problem.Textf("A filter of the notifications to %s matches nothing.", "发往 %s 的通知有一个过滤条件不匹配任何内容。", target),
-			Advice: problem.Textf("Correct notify.targets in the settings file and restart the servers. If a namespace is still to come, add it.",
+			Advice: problem.Textf("Correct notify.targets in the settings file and restart the servers. If a namespace does not exist yet, create it.",
 				"请修改参数文件中的 notify.targets 并重启服务端。如果某个命名空间尚未创建，请创建它。"),
 		})
 	}

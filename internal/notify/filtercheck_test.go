@@ -50,9 +50,9 @@ func TestContradictions(t *testing.T) {
 		"kinds=service-down,config-loop applications=shop":                    `kinds, "config-loop" can match no message, because of applications.`,
 		"kinds=service-down,login severities=critical namespaces=prod":        `kinds, "login" can match no message, because of the other filters.`,
 		"kinds=service-shr*":                                                  `kinds, "service-shr*" can match no message, because it matches only notes, which severities does not list.`,
-		"except-kinds=*":                                                      "No message can pass all its filters.",
-		"except-namespaces=*,(server)":                                        "No message can pass all its filters.",
-		"severities=note except-kinds=service-*,backup-*,member-*,notify-f*g": "No message can pass all its filters.",
+		"except-kinds=*":                                                      "No message can pass all filters of this target.",
+		"except-namespaces=*,(server)":                                        "No message can pass all filters of this target.",
+		"severities=note except-kinds=service-*,backup-*,member-*,notify-f*g": "No message can pass all filters of this target.",
 	} {
 		hook := withFilters(filters)
 		if got := strings.TrimPrefix(problem.Join(hook.contradictions()...).EN, "In "); got != want {
@@ -66,10 +66,10 @@ func TestFilterThatMatchesNothingIsReported(t *testing.T) {
 		"namespaces=7f3a,pub*,(server) except-namespaces=dev": "",
 		"applications=sh* except-applications=pay":            "",
 		"namespaces=prod":                    `warning: In namespaces, "prod" is the display name of a namespace; write its ID, 7f3a.`,
-		"namespaces=public,prdo":             `warning: In namespaces, "prdo" matches the ID of no namespace.`,
+		"namespaces=public,prdo":             `warning: In namespaces, "prdo" does not match any namespace ID.`,
 		"except-namespaces=pro*":             `warning: In except-namespaces, "pro*" is the display name of a namespace; write its ID, 7f3a.`,
-		"namespaces=prdo applications=shop":  `warning: In namespaces, "prdo" matches the ID of no namespace.`,
-		"namespaces=a,b,c,d,e,f,g":           `warning: In namespaces, "a" … "e" matches the ID of no namespace. Further such entries: 2.`,
+		"namespaces=prdo applications=shop":  `warning: In namespaces, "prdo" does not match any namespace ID.`,
+		"namespaces=a,b,c,d,e,f,g":           `warning: In namespaces, "a" … "e" does not match any namespace ID. Further such entries: 2.`,
 		"kinds=service-down severities=note": `warning: In kinds, "service-down" can match no message, because of severities.`,
 		"applications=shop,sohp":             `note: In applications, "sohp" matches no known application.`,
 		"applications=shop namespaces=pub*":  `note: In applications, "shop" matches only applications that the other filters exclude…`,

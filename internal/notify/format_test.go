@@ -149,19 +149,19 @@ func TestUserTextStaysText(t *testing.T) {
 func TestValidate(t *testing.T) {
 	const address = "https://chat.example/TOKEN"
 	for want, targets := range map[string][]Target{
-		"format must be":            {{URL: address}},
-		"either url or url-file":    {{Format: "slack"}},
-		"must begin with http":      {{Format: "slack", URL: "chat.example/TOKEN"}},
-		"wecom has no signatures":   {{Format: "wecom", URL: address, Secret: "TOKEN"}},
-		"whsec_ and a key":          {{Format: "webhook", URL: address, Secret: "TOKEN!"}},
-		`"servce-down" is no kind`:  {{Format: "slack", URL: address, Kinds: []string{"servce-down"}}},
-		`"service-dwon" is no kind`: {{Format: "slack", URL: address, Kinds: []string{"service-dwon"}}},
-		`"member-overloaded" is no`: {{Format: "slack", URL: address, ExceptKinds: []string{"member-overloaded"}}},
-		`"high" is not critical`:    {{Format: "slack", URL: address, Severities: []string{"high"}}},
-		"use except-namespaces":     {{Format: "slack", URL: address, Namespaces: []string{"!dev"}}},
-		"a key in base64":           {{Format: "webhook", URL: address, Secret: "whsec_"}},
-		"variables are not":         {{Format: "dingtalk", URL: address, Secret: "${TOKEN}"}},
-		"target 2: an earlier targ": {{Format: "slack", URL: address}, {Name: "slack", Format: "wecom", URL: address}},
+		"format must be":                       {{URL: address}},
+		"either url or url-file":               {{Format: "slack"}},
+		"must begin with http":                 {{Format: "slack", URL: "chat.example/TOKEN"}},
+		"wecom has no signatures":              {{Format: "wecom", URL: address, Secret: "TOKEN"}},
+		"whsec_ and a key":                     {{Format: "webhook", URL: address, Secret: "TOKEN!"}},
+		`"servce-down" is not a problem kind`:  {{Format: "slack", URL: address, Kinds: []string{"servce-down"}}},
+		`"service-dwon" is not a problem kind`: {{Format: "slack", URL: address, Kinds: []string{"service-dwon"}}},
+		`"member-overloaded" is no`:            {{Format: "slack", URL: address, ExceptKinds: []string{"member-overloaded"}}},
+		`"high" is not critical`:               {{Format: "slack", URL: address, Severities: []string{"high"}}},
+		"use except-namespaces":                {{Format: "slack", URL: address, Namespaces: []string{"!dev"}}},
+		"a key in base64":                      {{Format: "webhook", URL: address, Secret: "whsec_"}},
+		"variables are not":                    {{Format: "dingtalk", URL: address, Secret: "${TOKEN}"}},
+		"target 2: an earlier targ":            {{Format: "slack", URL: address}, {Name: "slack", Format: "wecom", URL: address}},
 	} {
 		if err := (Config{Targets: targets}).Validate(); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "TOKEN") {
 			t.Errorf("got %v, want %q without secrets", err, want)

@@ -46,7 +46,7 @@ func (t *Target) contradictions() (texts []problem.Text) {
 		}
 	}
 	if len(texts) == 0 && len(t.passingExamples()) == 0 {
-		texts = append(texts, problem.Textf("No message can pass all its filters.", "没有任何消息能通过它的全部过滤条件。"))
+		texts = append(texts, problem.Textf("No message can pass all filters of this target.", "没有任何消息能通过它的全部过滤条件。"))
 	}
 	return texts
 }

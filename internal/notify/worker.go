@@ -304,13 +304,13 @@ func (w *worker) failingProblem(result *outcome) *problem.Problem {
 func adviceFor(cause fault) problem.Text {
 	switch cause {
 	case faultMessage:
-		return problem.Textf("Check the secret and the receiver. Open problems are offered again each minute; a change is dropped after two offers.",
+		return problem.Textf("Check the secret and the receiver. Open problems are retried each minute; a change is dropped after two attempts.",
 			"请检查密钥和接收方。未结束的问题每分钟重发一次；配置变更重发两轮后会被丢弃。")
 	case faultQuota:
 		return problem.Textf("The robot's messages for this month are used up. Raise the quota in DingTalk, or add config-changed to except-kinds.",
 			"机器人本月的消息额度已用完。请在钉钉中提高额度，或把 config-changed 加入 except-kinds。")
 	case faultGone:
-		return problem.Textf("The receiver wants no more requests. Remove the target, or mend it and send a test message to start it again.",
+		return problem.Textf("The receiver wants no more requests. Remove the target, or fix the receiver and send a test message to resume notifications.",
 			"接收方不再接受请求。请删除该目标，或修复后发送测试消息以恢复发送。")
 	default:
 		return problem.Textf("Check the URL, the secret and the network. The messages are kept and sent again.", "请检查 URL、密钥和网络。消息会保留并重试。")
@@ -320,7 +320,7 @@ func adviceFor(cause fault) problem.Text {
 func (w *worker) noteDropped(n int) {
 	if n > 0 {
 		w.dropped.Add(int64(n))
-		w.log.Warn("notifications were dropped; the next message counts them", "count", n)
+		w.log.Warn("notifications were dropped; the next message says how many", "count", n)
 	}
 }
 

@@ -97,10 +97,10 @@ var kinds = []Kind{
 	{Name: member + opsv1.ProblemLag, Severities: onlyWarning, InRestarts: true, State: Text{"lags behind the log", "的日志落后"}},
 	{Name: member + opsv1.ProblemVersion, Severities: onlyWarning, State: Text{"runs another version", "的版本与其他节点不同"}},
 	{Name: member + opsv1.ProblemClock, Severities: onlyWarning, Check: "clock", State: Text{"has a wrong clock", "的时钟不准"}},
-	{Name: member + opsv1.ProblemOverload, Severities: onlyWarning, InRestarts: true, State: Text{"is short of processor time", "的 CPU 不足"}},
+	{Name: member + opsv1.ProblemOverload, Severities: onlyWarning, InRestarts: true, State: Text{"is short of CPU", "的 CPU 不足"}},
 	{Name: member + opsv1.ProblemBehind, Severities: onlyWarning, InRestarts: true, State: Text{"cannot confirm that its data is current", "无法确认其数据是否最新"}},
 	{Name: member + opsv1.ProblemDamage, Severities: onlyWarning, State: Text{"has found a damaged file", "发现了损坏的文件"}},
-	{Name: member + opsv1.ProblemSettings, Severities: onlyWarning, State: Text{"has other settings than most members", "的设置与多数节点不同"}},
+	{Name: member + opsv1.ProblemSettings, Severities: onlyWarning, State: Text{"has settings that differ from most members", "的设置与多数节点不同"}},
 	{Name: member + opsv1.ProblemCopying, Severities: onlyNote, InRestarts: true, State: Text{"is copying data from the others", "正在从其他节点复制数据"}},
 	// Package consensus names these.
 	{Name: member + "disk", Severities: onlyCritical, State: logState},

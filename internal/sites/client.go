@@ -143,7 +143,7 @@ func statusError(base string, status int, body io.Reader) error {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return phrase.Errorf("site-token-refused", "%{url}s refuses the token: %s; site-token-file needs a token from `rollcall tokens add --allow 'r follow' sites`", base, why)
 	case http.StatusNotFound, http.StatusNotImplemented:
-		return phrase.Errorf("site-unsupported", "%{url}s does not know sites; check the address, and upgrade that server if it is an earlier release of Rollcall", base)
+		return phrase.Errorf("site-unsupported", "%{url}s does not support sites; check the address, and upgrade that server if it is an earlier release of Rollcall", base)
 	}
 	return fmt.Errorf("%s answers with status %d: %s", base, status, why)
 }
@@ -218,7 +218,7 @@ func (l *Lines) Next(v any) error {
 	case l.source.N <= 0:
 		return fmt.Errorf("an entry in the answer of the other site has more than %d bytes", l.limit)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return &SilentError{"the other site has ended its answer"}
+		return &SilentError{"the other site has closed the response"}
 	}
-	return fmt.Errorf("the answer is not that of a Rollcall site: %w", err)
+	return fmt.Errorf("the answer is not from a Rollcall site: %w", err)
 }

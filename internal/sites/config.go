@@ -23,7 +23,7 @@ type Config struct {
 	FollowExcept   []string `config:"follow-except" scope:"leader" empty:"warn" value:"pattern" help:"Configurations that are not copied from the primary, as DATAID or NAMESPACE/GROUP/DATAID with * for any text. Those that frameworks write at run time stay local too, except for Dubbo's revisions."`
 	FollowAccounts bool     `config:"follow-accounts" scope:"leader" help:"Copy the users, roles, permissions, keys and tokens of the primary site. If off, this site manages its own."`
 
-	Fallback         []string `config:"fallback" scope:"cluster" value:"URL" help:"Addresses of other sites, in order of preference. While a service of fallback-services has no available instance here, clients get those of the first site that has some."`
+	Fallback         []string `config:"fallback" scope:"cluster" value:"URL" help:"Addresses of other sites, in order of preference. While a service of fallback-services has no available instance here, clients get the instances of the first site that has any."`
 	FallbackServices []string `config:"fallback-services" scope:"cluster" value:"pattern" help:"Services for which fallback applies, as SERVICE or NAMESPACE/GROUP/SERVICE with * for any text."`
 
 	TokenFile string `config:"site-token-file" scope:"member" value:"file" help:"File with the token for requests to other sites. It needs the permission 'r follow', and is as secret as a backup. The file is read for each request."`

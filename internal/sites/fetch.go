@@ -58,7 +58,7 @@ func (s *Site) ask(ctx context.Context, url string, req *Request) (*reply, error
 	case r.Role == opsv1.SiteFollower:
 		err = &notPrimaryError{site: r.Site, url: url, follows: r.Follows}
 	case r.Role != opsv1.SitePrimary || r.Position.Epoch == "" || CheckName(r.Site) != nil:
-		err = fmt.Errorf("the answer of %s is not that of a Rollcall site", url)
+		err = fmt.Errorf("%s does not answer like a Rollcall site", url)
 	}
 	if err != nil {
 		body.Close()

@@ -24,7 +24,7 @@ type waitingError struct{ why string }
 func (e *waitingError) Error() string { return e.why }
 
 // errDiverged is the error for changes that do not continue the data of this site.
-var errDiverged = &waitingError{"the primary site has other contents than those that this site has copied from it, as after a return to an old copy of its disk"}
+var errDiverged = &waitingError{"the primary site's data differs from what this site has copied, perhaps because the primary's disk was reverted"}
 
 // puller is what the leader of a follower remembers between two requests.
 type puller struct {
@@ -126,7 +126,7 @@ func (p *puller) pull(ctx context.Context, r *record) error {
 		if resumed, err := p.resume(ctx, r, answer); resumed || err != nil {
 			return err
 		}
-		return &waitingError{fmt.Sprintf("site %s has another history than this site, because one of them was restored, promoted or created anew", answer.Site)}
+		return &waitingError{fmt.Sprintf("site %s has a different history from this site, because one of them was restored, promoted or recreated", answer.Site)}
 	}
 	if p.blocked.covers(c.key()) {
 		return s.storeAccounts(ctx, answer, c, isUnconfirmed, p.blocked.err)

@@ -168,7 +168,7 @@ func (s *Site) setLink(edit func(*link)) {
 	case works(now) && !works(before):
 		s.log.Info("copying the changes of the primary site", "site", now.Site, "url", now.URL)
 	case !works(now) && now.State != before.State && now.Detail != "":
-		s.log.Warn("this site does not copy the changes of another", "state", now.State, "why", now.Detail)
+		s.log.Warn("this site cannot copy changes from the primary site", "state", now.State, "why", now.Detail)
 	}
 	if now.Unconfirmed != "" && now.Unconfirmed != before.Unconfirmed {
 		s.log.Warn("a changed setting waits for `rollcall sites follow`", "why", now.Unconfirmed)

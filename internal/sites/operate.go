@@ -44,7 +44,7 @@ func (s *Site) previewFrom(ctx context.Context, url string, c *comparison) (opsv
 	defer answer.body.Close()
 	switch {
 	case answer.Position.Epoch != c.have.Epoch:
-		return opsv1.SitePlan{}, fmt.Errorf("site %s has just begun another history; try again", answer.Site)
+		return opsv1.SitePlan{}, fmt.Errorf("site %s has just been restored, promoted or recreated; try again", answer.Site)
 	case c.continues() && !answer.Sums:
 		return opsv1.SitePlan{}, errNoSums
 	}

@@ -95,12 +95,12 @@ func (s *Site) silentPrimaryProblem(l *opsv1.SiteLink, r *record) problem.Proble
 		Kind: opsv1.KindSiteSilent, Subject: "primary of " + s.Name(), Severity: s.severity(),
 		Summary: problem.Textf("Site %s has no contact with its primary site %s.", "站点 %s 与主站点 %s 失去联系。", s.Name(), cmp.Or(l.Site, l.URL)),
 		Cause:   SilenceText(l.LastContact, l.Detail),
-		Advice: problem.Textf("This site serves what it has copied. Mend the link, or promote this site if the primary is lost.",
+		Advice: problem.Textf("This site serves what it has copied. Repair the link, or promote this site if the primary is lost.",
 			"本站点继续提供已复制的数据。请修复链路；如果主站点已丢失，请提升本站点。"),
 		Command: "rollcall sites promote --dry-run",
 	}
 	if r.Role != follower && r.wasPrimary() {
-		p.Advice = problem.Textf("This site was a primary, and accepts no changes while it has --follow. Mend the link, or start it without --follow if no other site was promoted.",
+		p.Advice = problem.Textf("This site was a primary, and accepts no changes while it has --follow. Repair the link, or start this site without --follow if no other site was promoted.",
 			"本站点曾是主站点，带有 --follow 时不接受变更。请修复链路；如果没有提升过其他站点，请去掉 --follow 后启动。")
 	}
 	return p
@@ -109,7 +109,7 @@ func (s *Site) silentPrimaryProblem(l *opsv1.SiteLink, r *record) problem.Proble
 func silentFollowerProblem(l opsv1.SiteLink) problem.Problem {
 	return problem.Problem{
 		Kind: opsv1.KindSiteSilent, Subject: l.Site, Severity: problem.Warning,
-		Summary: problem.Textf("The follower site %s does not ask for changes.", "跟随站点 %s 没有请求变更。", l.Site),
+		Summary: problem.Textf("The follower site %s is not fetching changes.", "跟随站点 %s 没有请求变更。", l.Site),
 		Cause:   lastContactText(l.LastContact),
 		Advice: problem.Textf("Run `rollcall sites` at that site. If it no longer exists, remove it here with `rollcall sites forget %s`.",
 			"请在该站点运行 `rollcall sites`。如果它已不存在，请在这里用 `rollcall sites forget %s` 将其移除。", l.Site),
@@ -130,7 +130,7 @@ func (s *Site) waitingProblem(l *opsv1.SiteLink) problem.Problem {
 func (s *Site) unconfirmedProblem(why string) problem.Problem {
 	return problem.Problem{
 		Kind: opsv1.KindSiteWaiting, Subject: "settings of " + s.Name(), Severity: problem.Warning,
-		Summary: problem.Textf("Site %s copies with its earlier settings, because the new ones would destroy its own data.", "站点 %s 仍按原有设置复制，因为新设置会破坏它自己的数据。", s.Name()),
+		Summary: problem.Textf("Site %s still uses its previous settings, because the new ones would destroy local data.", "站点 %s 仍按原有设置复制，因为新设置会破坏它自己的数据。", s.Name()),
 		Cause:   quote(why),
 		Advice:  problem.Textf("Start the site with the earlier value, or look at what would change and confirm it.", "请用原来的值启动本站点，或查看将要发生的变更并确认。"),
 		Command: "rollcall sites follow --dry-run",
@@ -142,7 +142,7 @@ func (s *Site) failingProblem(l *link) problem.Problem {
 		Kind: opsv1.KindSiteFailing, Subject: s.Name(), Severity: s.severity(),
 		Summary: problem.Textf("Site %s cannot copy the changes of a primary site.", "站点 %s 无法复制主站点的变更。", s.Name()),
 		Cause:   quote(l.Detail),
-		Advice:  problem.Textf("The site serves what it has, and tries again by itself.", "该站点继续提供现有数据，并会自动重试。"),
+		Advice:  problem.Textf("The site serves its existing data, and retries automatically.", "该站点继续提供现有数据，并会自动重试。"),
 		Command: "rollcall sites",
 	}
 	if l.NoPrimary {

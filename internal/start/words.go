@@ -38,7 +38,7 @@ func (s Step) Words() Words {
 		return Words{Summary: problem.Textf("The server restores a backup.", "服务端将恢复一份备份。"), Cause: s.cause()}
 	case Hold:
 		return Words{
-			Summary: problem.Textf("The server holds, because its data is older than its backups.", "服务端处于保持状态，因为它的数据比备份更旧。"),
+			Summary: problem.Textf("The server is on hold, because its data is older than its backups.", "服务端处于保持状态，因为它的数据比备份更旧。"),
 			Cause:   s.cause(),
 			Advice:  s.holdAdvice(),
 		}

@@ -34,11 +34,11 @@ count, so a renewed one needs no change.`,
 		if err != nil {
 			return err
 		}
-		return submitChange(ctx, c, http.MethodPost, "/certificates", url.Values{"subject": {subject}, "user": {args[1]}}, subject+" stands for "+args[1])
+		return submitChange(ctx, c, http.MethodPost, "/certificates", url.Values{"subject": {subject}, "user": {args[1]}}, subject+" is assigned to "+args[1])
 	})
 	remove := remote.Command(p, &cobra.Command{
 		Use:     "delete CERTIFICATE",
-		Short:   "End the login by a client certificate",
+		Short:   "Stop a client certificate from logging in",
 		Example: `  rollcall certificates delete CN=billing`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
@@ -46,7 +46,7 @@ count, so a renewed one needs no change.`,
 		if err != nil {
 			return err
 		}
-		return submitRevocation(ctx, c, http.MethodDelete, "/certificates", url.Values{"subject": {subject}}, subject+" no longer stands for a user")
+		return submitRevocation(ctx, c, http.MethodDelete, "/certificates", url.Values{"subject": {subject}}, subject+" is no longer assigned to a user")
 	})
 	remote.Guard(remove)
 	return listing(p, &cobra.Command{

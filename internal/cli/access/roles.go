@@ -30,7 +30,7 @@ func RolesCommand(p *program.Process) *cobra.Command {
 	remove := remote.Command(p, &cobra.Command{
 		Use:     "delete ROLE USER",
 		Short:   "Take a role from a user",
-		Long:    "Take a role from a user. The role keeps its permissions, also without users.",
+		Long:    "Take a role from a user. The role keeps its permissions, even if no user has it.",
 		Example: `  rollcall roles delete dev bob`,
 		Args:    program.Args(2, 2),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
@@ -40,8 +40,8 @@ func RolesCommand(p *program.Process) *cobra.Command {
 	return listing(p, &cobra.Command{
 		Use:   "roles",
 		Short: "List, add and delete the roles of users",
-		Long: `List, add and delete the roles of users. ROLE_ADMIN has all permissions;
-"rollcall permissions" lists those of the other roles.`,
+		Long: `List, add and delete the roles of users. ROLE_ADMIN has all permissions; "rollcall
+permissions" lists the permissions of the other roles.`,
 		Example: `  rollcall roles
   rollcall roles add dev bob`,
 	}, "List the roles of all users", listUsers, add, remove)

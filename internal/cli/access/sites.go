@@ -44,11 +44,11 @@ func noteSites(ctx context.Context, c *remote.Client) {
 		}
 	}
 	if l := status.Primary; l != nil && l.FollowsAccounts {
-		fmt.Fprintf(c.Notes, "note: the change holds only at site %s; repeat it at the primary site %s\n", table.Printable(status.Site), table.Printable(cmp.Or(l.Site, l.URL)))
+		fmt.Fprintf(c.Notes, "note: the change applies only at site %s; repeat it at the primary site %s\n", table.Printable(status.Site), table.Printable(cmp.Or(l.Site, l.URL)))
 	}
 	for _, l := range status.Followers {
 		if lacks(l) {
-			fmt.Fprintf(c.Notes, "warning: site %s is not known to have the change (its link is %s); to lock somebody out there now, delete the user, token or key at that site\n", table.Printable(l.Site), table.Printable(l.State))
+			fmt.Fprintf(c.Notes, "warning: site %s may not have the change yet (its link is %s); to lock somebody out there now, delete the user, token or key at that site\n", table.Printable(l.Site), table.Printable(l.State))
 		}
 	}
 }

@@ -38,8 +38,9 @@ A new user has no permissions; see "rollcall roles add".`,
 		Short: "Change the password of a user",
 		Long: `Change the password of a user. The new one is asked for on the terminal, or read from
 --new-password-file. The user's sessions end, and its clients get no changes until they log in
-again. For applications, add a second user, deploy them with it, and then delete the first.
-Users other than administrators can change only their own password, and need the current one.`,
+again. For applications, add a second user, switch the applications to that user, and then
+delete the old user. Users other than administrators can change only their own password, and
+need the current one.`,
 		Example: `  rollcall users password alice`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, name, password string) error {
@@ -93,7 +94,7 @@ func passwordCommand(p *program.Process, cmd *cobra.Command, set func(ctx contex
 			return err
 		}
 		if *file == "" {
-			again, err := p.AskSecret("The same again: ")
+			again, err := p.AskSecret("Repeat the password: ")
 			if err != nil {
 				return err
 			}

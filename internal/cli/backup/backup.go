@@ -32,14 +32,14 @@ persistent instances, service and cluster settings, configurations, namespaces,
 switches, operators' changes and accounts. Checksums let restore detect a damaged
 copy. An existing FILE is replaced once the copy is complete.
 
-Keep the file secret: it has the signing keys, the secrets of access keys and the
-hashes of passwords. Whoever reads it can act as an administrator. --recipient
-encrypts it. For backups that happen by themselves, start the server with --backup-to.`,
+Keep the file secret: it has the signing keys, the secrets of access keys and the hashes
+of passwords. Whoever reads it can act as an administrator. --recipient encrypts it. For
+automatic backups, start the server with --backup-to.`,
 		Example: `  rollcall backup registry.backup
   rollcall backup --recipient age1... registry.backup.age`,
 		Args: program.NonEmptyArgs(0, 1),
 	}
-	keys := cmd.Flags().StringSlice("recipient", nil, "Encrypt the backup for this public `key` of age. It may be repeated.")
+	keys := cmd.Flags().StringSlice("recipient", nil, "Encrypt the backup for this age public `key`. It may be repeated.")
 	argcheck.Refuse(cmd.Flags(), "recipient")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		target := fileOf(args)

@@ -21,7 +21,7 @@ func checkOutput(notes io.Writer, file string, written argcheck.FileKind) error 
 	case existing == argcheck.KeyFile:
 		return program.Usagef("file: %q has a private key, which the command would replace; name another file", file)
 	case existing == argcheck.BackupFile && written != argcheck.BackupFile:
-		return program.Usagef("file: %q is a backup, and no command could restore what would replace it; name another file, or run `rollcall backup`", file)
+		return program.Usagef("file: %q is a backup, and this command would overwrite it with a file that cannot be restored; name another file, or run `rollcall backup`", file)
 	case existing == argcheck.OtherFile && isForConfigs(file):
 		return program.Usagef("file: %q looks like a ZIP file or dump, which the command would replace; name another file, or run `rollcall config export FILE.zip`", file)
 	}
@@ -53,7 +53,7 @@ func otherCommand(file string) string {
 // checkInput names the right command for a ZIP file or dump that is given to restore.
 func checkInput(file string) error {
 	if isForConfigs(file) && argcheck.KindOf(file) == argcheck.OtherFile {
-		return program.Usagef("restore: %q is no backup; `%s` reads it", file, program.CommandLine("config import", nil, file))
+		return program.Usagef("restore: %q is not a backup; `%s` reads it", file, program.CommandLine("config import", nil, file))
 	}
 	return nil
 }

@@ -31,14 +31,15 @@ location of its --backup-to. INSTANCES counts the persistent instances.
 
 --verify reads every backup and compares it with its checksum. With --identity, the command
 also decrypts them. The exit code is then 1 if a backup is damaged, or if there is none.
-Backups for another key are only counted, if the key decrypts a later one.`,
+Backups encrypted for an earlier key do not fail the check if your key decrypts a later
+backup.`,
 		Example: `  rollcall backups
   rollcall backups 's3://backups/rollcall?endpoint=https://minio.example:9000'
   rollcall backups --verify --identity backup.key /mnt/backups/rollcall`,
 		Args: program.Args(0, 1),
 	}
 	verify := cmd.Flags().Bool("verify", false, "Read every backup and compare it with its checksum.")
-	identity := cmd.Flags().String("identity", "", "The `file` with the private key of age, to verify that it decrypts the backups.")
+	identity := cmd.Flags().String("identity", "", "The `file` with the age private key, to verify that it decrypts the backups.")
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("identity") && (*identity == "" || !*verify || len(args) == 0) {
 			return program.Usagef("identity: name a file, and also give --verify and the folder or bucket; the key is never sent to a server")

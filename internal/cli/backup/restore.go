@@ -50,7 +50,7 @@ a cluster, start its members with --restore instead.`,
 	program.AcceptAs(cmd.Flags(), "at", "time")
 	argcheck.Time(cmd.Flags(), "time")
 	cmd.Flags().StringVar(&source.Cluster, "cluster", "", "The `ID` of the cluster whose backup is restored, if there are backups of several.")
-	cmd.Flags().StringVar(&source.IdentityFile, "identity", "", "The `file` with the private key of age that decrypts the backup.")
+	cmd.Flags().StringVar(&source.IdentityFile, "identity", "", "The `file` with the age private key that decrypts the backup.")
 	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) (err error) {
 		source.Location = args[0]
 		if err := checkInput(source.Location); err != nil {
@@ -99,7 +99,7 @@ func restore(ctx context.Context, c *remote.Client, source backups.Source, repla
 		return fmt.Errorf("nothing was restored: %s: %w", backup.Name, *failure)
 	}
 	if remote.ConnectionLost(err) {
-		return fmt.Errorf("%w; `rollcall export` shows whether the backup is in place", err)
+		return fmt.Errorf("%w; `rollcall export` shows whether the backup was restored", err)
 	}
 	if err != nil {
 		return err
@@ -115,7 +115,7 @@ func restore(ctx context.Context, c *remote.Client, source backups.Source, repla
 func printRestored(w io.Writer, answer *opsv1.Restored) {
 	fmt.Fprintf(w, "restored the backup of %s, made by the server %s\n", table.Stamp(answer.Time), answer.ID)
 	if answer.Replaced != "" {
-		fmt.Fprintf(w, "the state before it is kept on the server, as the backup %s\n", answer.Replaced)
+		fmt.Fprintf(w, "the previous state is kept on the server, as the backup %s\n", answer.Replaced)
 	}
 	for section := range strings.FieldsSeq(answer.Kept) {
 		if section == "configs" {

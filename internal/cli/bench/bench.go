@@ -25,9 +25,10 @@ import (
 
 const benchHelp = `Measure a running server that speaks the protocols of Nacos: Rollcall or another.
 
-Each workload prepares the server, puts load on it, and then checks that the server has
-the data that it acknowledged. If it has not, the result is void. Its instances and
-configurations are removed at the end. docs/bench.md describes the workloads and the method.
+Each workload prepares the server, puts load on it, and then checks that the server has the
+data that it acknowledged. If data is missing, the result is invalid. The workload's
+instances and configurations are removed at the end. docs/bench.md describes the workloads
+and the method.
 
 Do not point it at a registry that is in use.`
 

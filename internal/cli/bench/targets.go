@@ -88,7 +88,7 @@ func (b *benchCommand) other(text string) (*target.Target, error) {
 		case key == optionPID, key == optionMemberPID:
 			n, err := strconv.Atoi(value)
 			if err != nil {
-				return nil, fmt.Errorf("%s: %q is no number", key, value)
+				return nil, fmt.Errorf("%s: %q is not a number", key, value)
 			}
 			if key == optionPID {
 				s.pid = n

@@ -124,12 +124,12 @@ func (d *doctor) checkServer(ctx context.Context) finding {
 	sent := time.Now()
 	resp, err := d.HTTP.Do(req)
 	if err != nil {
-		return action("Look at the server, the address and the firewalls between.", "%v", d.ExplainHTTPError(ctx, d.server, err))
+		return action("Check the server, the address and the firewalls between them.", "%v", d.ExplainHTTPError(ctx, d.server, err))
 	}
 	defer resp.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, remote.MaxErrorText)) // a partial text will do
 	if err := d.ProxyRefusal(d.server, resp, text); err != nil {
-		return action("Look at the proxy and at the server.", "%v", err)
+		return action("Check the proxy and the server.", "%v", err)
 	}
 	if date, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
 		middle := sent.Add(time.Since(sent) / 2)
@@ -179,7 +179,7 @@ func (d *doctor) checkDataDir(context.Context) finding {
 			return action("Correct --data-dir.", "%v", err)
 		}
 		if mode := info.Mode().Perm(); mode&0o077 != 0 {
-			return action("Close it: chmod -R go-rwx "+d.dataDir, "other users of this machine may enter %s (%s); it has keys and hashes of passwords", path, mode)
+			return action("Restrict access: chmod -R go-rwx "+d.dataDir, "other users of this machine can access %s (%s); it contains keys and password hashes", path, mode)
 		}
 	}
 	return fine("only its owner may read %s", d.dataDir)

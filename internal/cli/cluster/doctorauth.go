@@ -30,9 +30,9 @@ func (d *doctor) checkAuthentication(ctx context.Context) finding {
 	}
 	if address := d.outside(ctx); address != "" {
 		return action("Start the server with --auth=on, or let it listen on loopback only.",
-			"nobody has to log in, and other machines can reach the server at %s", address)
+			"authentication is off, and other machines can reach the server at %s", address)
 	}
-	return fine("nobody has to log in; only this machine can reach the server")
+	return fine("authentication is off; only this machine can reach the server")
 }
 
 // outside returns an address of the server that is not on loopback, or "".
@@ -61,7 +61,7 @@ func (d *doctor) checkToken(ctx context.Context) finding {
 	var self opsv1.Self
 	err := d.Get(ctx, "/self", nil, &self)
 	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
-		f := action("Take one that `rollcall tokens` lists, or log in with --"+remote.FlagUser+" and --"+remote.FlagPassword+".", "%v", err)
+		f := action("Use a token that `rollcall tokens` lists, or log in with --"+remote.FlagUser+" and --"+remote.FlagPassword+".", "%v", err)
 		f.Check = "token"
 		return f
 	}
@@ -71,7 +71,7 @@ func (d *doctor) checkToken(ctx context.Context) finding {
 // checkPassword logs in with the given password, and reports it if the server finds it weak.
 func (d *doctor) checkPassword(ctx context.Context) finding {
 	if d.Login == nil && d.guarded {
-		return unknown("not examined, nor are keys and tokens; log in as an administrator with --%s and --%s", remote.FlagUser, remote.FlagPassword)
+		return unknown("passwords, keys and tokens were not examined; log in as an administrator with --%s and --%s", remote.FlagUser, remote.FlagPassword)
 	}
 	if d.Login == nil || !d.guarded {
 		return finding{}
@@ -91,12 +91,12 @@ func (d *doctor) checkPassword(ctx context.Context) finding {
 		return unknown("log in as %s: %v", d.Login.User, err)
 	}
 	if answer.Source != "" {
-		return fine("the directory accepts that of %s", d.Login.User)
+		return fine("the directory accepts the password of %s", d.Login.User)
 	}
 	if answer.Warning != "" {
-		return action("Choose another: "+program.CommandLine("users password", nil, d.Login.User), "that of %s is weak: %s", d.Login.User, answer.Warning)
+		return action("Choose another: "+program.CommandLine("users password", nil, d.Login.User), "the password of %s is weak: %s", d.Login.User, answer.Warning)
 	}
-	return fine("that of %s is long enough", d.Login.User)
+	return fine("the password of %s is long enough", d.Login.User)
 }
 
 func (d *doctor) checkSigningKey(ctx context.Context) finding {
@@ -106,9 +106,9 @@ func (d *doctor) checkSigningKey(ctx context.Context) finding {
 	}
 	created := time.UnixMilli(answer.SigningKeys[len(answer.SigningKeys)-1].Created)
 	if age := time.Since(created); age > oldKey {
-		return action("Renew it: rollcall keys rotate", "sessions are signed with a key of %s", created.Format(time.DateOnly))
+		return action("Renew it: rollcall keys rotate", "sessions are signed with a key created on %s", created.Format(time.DateOnly))
 	}
-	return fine("of %s", created.Format(time.DateOnly))
+	return fine("created on %s", created.Format(time.DateOnly))
 }
 
 func (d *doctor) checkTokens(ctx context.Context) finding {
@@ -123,9 +123,9 @@ func (d *doctor) checkTokens(ctx context.Context) finding {
 		}
 	}
 	if len(ending) > 0 {
-		return action("Replace them with `rollcall tokens add`, then delete the old ones.", "these expire or have expired: %s", strings.Join(ending, ", "))
+		return action("Replace them with `rollcall tokens add`, then delete the old ones.", "these tokens expire soon or have expired: %s", strings.Join(ending, ", "))
 	}
-	return fine("none of %d expires soon", len(answer.Tokens))
+	return fine("none of %d tokens expires soon", len(answer.Tokens))
 }
 
 // needsReplacement reports whether a token expires soon or has expired. One that was made for a short time,

@@ -54,5 +54,5 @@ func backupFindings(s *opsv1.BackupStatus) []finding {
 		return []finding{found}
 	}
 	return []finding{found, action("Create a key with age-keygen, and start every server with --backup-recipient.",
-		"they are not encrypted, so whoever reads %s gets all configurations and can act as an administrator", s.Location)}
+		"the backups are not encrypted, so whoever reads %s gets all configurations and can act as an administrator", s.Location)}
 }

@@ -56,7 +56,7 @@ func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
 		}
 	}
 	if len(found) == 0 && h.Configs > 0 {
-		found = append(found, fine("%d use %d%% of configs.max-total", h.Configs, 100*h.Bytes/max(h.MaxBytes, 1)))
+		found = append(found, fine("%d configurations use %d%% of configs.max-total", h.Configs, 100*h.Bytes/max(h.MaxBytes, 1)))
 	}
 	return found
 }

@@ -22,7 +22,7 @@ func (d *doctor) checkCertificate(context.Context) finding {
 	if time.Until(end) < expiresSoon {
 		return summary(action("Renew the certificate. The server reads the new files by itself.", "it expires on %s", end.Format(time.DateOnly)))
 	}
-	return fine("it is good until %s", end.Format(time.DateOnly))
+	return fine("the certificate is valid until %s", end.Format(time.DateOnly))
 }
 
 // probeGRPC asks the port that SDKs of 2.x and 3.x compute. The address is empty if that port is off.
@@ -53,10 +53,10 @@ func (d *doctor) checkGRPC(ctx context.Context) finding {
 // checkHTTP2 finds proxies that pass HTTP/1.1 only.
 func (d *doctor) checkHTTP2(ctx context.Context) finding {
 	if d.SpeaksHTTP2(ctx, d.server) {
-		return fine("%s takes HTTP/1.1 and HTTP/2", d.server.Host)
+		return fine("%s accepts HTTP/1.1 and HTTP/2", d.server.Host)
 	}
 	if address, answers := d.probeGRPC(ctx); answers {
-		return finding{Result: "note", Text: fmt.Sprintf("%s takes only HTTP/1.1, so gRPC clients must use %s, as the Nacos SDKs do", d.server.Host, address)}
+		return finding{Result: "note", Text: fmt.Sprintf("%s accepts only HTTP/1.1, so gRPC clients must use %s, as the Nacos SDKs do", d.server.Host, address)}
 	}
 	return action("Have the proxy or load balancer pass TCP connections, on this port or on the gRPC port.",
 		"%s answers HTTP/1.1 and no HTTP/2: gRPC clients cannot use this address", d.server.Host)

@@ -125,5 +125,5 @@ func (d *doctor) checkProblems(context.Context) finding {
 	case len(list.Unanswered) > 0:
 		return summary(unknown("no problem is known, but %s did not answer", list.Unanswered[0].Server))
 	}
-	return fine("no service is down, and no version harms its clients")
+	return fine("no service is down, and no configuration version harms its clients")
 }

@@ -29,16 +29,17 @@ func MembersCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "members",
 		Short: "List the servers of a cluster, remove or drain one",
-		Long: `List the servers of a cluster as one of them sees it: who leads, who votes, how many
-entries of the log each has yet to apply, and what is wrong with each.`,
+		Long: `List the servers of a cluster as one of them sees it: the role of each member, how many
+log entries it has yet to apply, and its problems. A voter is a member that takes part
+in elections and counts toward the majority.`,
 		Example: `  rollcall members
   rollcall members drain 3f2a91
   rollcall members remove 3f2a91`,
 	}
 	remove := remote.Command(p, &cobra.Command{
 		Use:   "remove ID",
-		Short: "Take a member out of the cluster for good",
-		Long: `Take a member out of the cluster for good: it cannot come back with its data. The
+		Short: "Remove a member from the cluster permanently",
+		Long: `Remove a member from the cluster permanently: it cannot come back with its data. The
 beginning of its ID is enough. The call is refused when the other members would have no
 majority.`,
 		Example: "  rollcall members remove 3f2a91",
@@ -49,7 +50,7 @@ majority.`,
 	remote.Guard(remove)
 	drain := remote.Command(p, &cobra.Command{
 		Use:   "drain [ID]",
-		Short: "Hand the clients and the leadership of a member over, before it is restarted",
+		Short: "Move clients and leadership away from a member before a restart",
 		Long: `Ask the gRPC clients of a member to connect to others, close the connections of those
 that do not, and let another member lead. The command ends when the clients have gone, and
 fails if some came back. The beginning of the ID is enough. Without an ID, it drains the
@@ -66,10 +67,10 @@ server that is asked.`,
 func recoverCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover --data-dir DIRECTORY --voters ID,...",
-		Short: "Go on with the members that are left, after most of them are lost for good",
-		Long: `Go on with the members that are left, after most voters of a cluster are lost for good.
-Stop all servers, run this for the data directory of each that is left, with the same
-list, and start them again.
+		Short: "Recover a cluster that has permanently lost its majority",
+		Long: `Recover a cluster with the surviving members after most voting members are permanently
+lost. Stop all servers, run this for the data directory of each surviving member, with
+the same list, and start them again.
 
 Changes that only the lost members had are gone. Never start a lost member with its old
 data again: it could form a second cluster with other lost ones.`,
@@ -78,17 +79,17 @@ data again: it could form a second cluster with other lost ones.`,
 	}
 	dir := cmd.Flags().String("data-dir", server.DefaultConfig().DataDir, "The data directory of the stopped server.")
 	argcheck.Refuse(cmd.Flags(), "data-dir")
-	voters := cmd.Flags().StringSlice("voters", nil, "The whole IDs of all members that are left. `rollcall members` and the log name them.")
+	voters := cmd.Flags().StringSlice("voters", nil, "The full IDs of all surviving members. `rollcall members` and the log name them.")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		if len(*voters) == 0 {
-			return program.Usagef("members recover: --voters names nobody")
+			return program.Usagef("members recover: --voters lists no member")
 		}
 		cfg := server.DefaultConfig()
 		cfg.DataDir = *dir
 		if err := server.RecoverMembers(cfg, *voters, slog.New(slog.NewTextHandler(p.Stderr, nil))); err != nil {
 			return err
 		}
-		_, err := fmt.Fprintf(p.Stdout, "%s: the voters are now %s; start the servers when this is done for all of them\n", *dir, strings.Join(*voters, ", "))
+		_, err := fmt.Fprintf(p.Stdout, "%s: the voters are now %s; start the servers after you have run this command for each of them\n", *dir, strings.Join(*voters, ", "))
 		return err
 	}
 	return cmd
@@ -149,12 +150,12 @@ func printMemberNotes(w io.Writer, all *opsv1.Members) {
 	switch {
 	case isStandalone(all):
 	case all.Leader == "":
-		fmt.Fprintln(w, "this member has no contact with a leader, and gets no changes of the others")
+		fmt.Fprintln(w, "this member has no contact with a leader, and gets no changes from the other members")
 	case problems > 0:
 		fmt.Fprintln(w, tolerance(all))
 	}
 	if all.Provisional > 0 {
-		fmt.Fprintf(w, "%d changes are on this member only, and are proposed to the others again\n", all.Provisional)
+		fmt.Fprintf(w, "%d changes are on this member only, and are being resent to the cluster\n", all.Provisional)
 	}
 }
 
@@ -171,7 +172,7 @@ func nameOf(m *opsv1.Member) string {
 func tolerance(all *opsv1.Members) string {
 	switch all.Tolerates {
 	case 0:
-		return "the cluster tolerates no further failure of a voter"
+		return "the cluster loses its majority if another voter fails"
 	case 1:
 		return "the cluster tolerates the failure of 1 voter"
 	}
@@ -221,7 +222,7 @@ func changeMember(ctx context.Context, c *remote.Client, args []string, method, 
 	err = c.Show(map[string]any{"done": done, "member": id, "clients": drained.Clients, "remaining": drained.Remaining}, func(w io.Writer) {
 		fmt.Fprintf(w, "%s member %s", done, id)
 		if drained.Clients > 0 {
-			fmt.Fprintf(w, ", %s asked to go to others", countClients(drained.Clients, "was", "were"))
+			fmt.Fprintf(w, ", %s asked to move to other members", countClients(drained.Clients, "was", "were"))
 		}
 		fmt.Fprintln(w)
 	})

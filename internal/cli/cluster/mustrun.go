@@ -28,10 +28,11 @@ func MustRunCommand(p *program.Process) *cobra.Command {
 	cmd := remote.Command(p, &cobra.Command{
 		Use:   "must-run [APPLICATION]",
 		Short: "Mark an application that is needed even without callers, such as a gateway",
-		Long: `Mark an application as one that must run. Whenever it has no available process, it then has a problem:
-critical after 10 s if the last process was lost, and after stops a warning after 1 minute and critical after 5.
+		Long: `Mark an application as one that must run. A problem then opens whenever the application has no available
+process. If the last process was lost, the problem is critical after 10 s. After an orderly stop, it is a
+warning after 1 minute and critical after 5.
 
-You need the permission to write its services. Without an APPLICATION, list the marks.`,
+You need the permission to write its services. Without an APPLICATION, list the marked applications.`,
 		Example: `  rollcall must-run --namespace prod gateway
   rollcall must-run --off gateway
   rollcall must-run`,
@@ -67,7 +68,7 @@ func (f *mustRunFlags) run(ctx context.Context, c *remote.Client, args []string)
 	case f.off && isMarked:
 		method, result = http.MethodDelete, "need not run"
 	case f.off:
-		method, result = http.MethodDelete, "had no mark; `rollcall must-run` lists them"
+		method, result = http.MethodDelete, "was not marked as must-run; `rollcall must-run` lists the marked applications"
 	default:
 		warnOfUnknownScope(ctx, c, scope) // it is marked anyway, because it may start later
 	}

@@ -30,7 +30,8 @@ func ProblemsCommand(p *program.Process) *cobra.Command {
 		Use:   "problems",
 		Short: "List what is failing now, with causes; silence or resolve a problem",
 		Long: `List the open problems of all namespaces with their causes, the most urgent first. The services
-of one application are one problem. --namespace leaves out other namespaces, but not the server.`,
+of one application are one problem. --namespace leaves out other namespaces, but still shows the
+server's own problems.`,
 		Example: `  rollcall problems
   rollcall problems silence orders --for 2h -m 'moving to new hosts'
   rollcall problems resolve orders -m 'retired'`,
@@ -61,7 +62,7 @@ func givenNamespace(c *remote.Client) string {
 func listProblems(ctx context.Context, c *remote.Client, query url.Values, withNotes bool) error {
 	for kind := range strings.SplitSeq(query.Get("kind"), ",") {
 		if kind != "" && !slices.ContainsFunc(problem.Kinds(), func(k problem.Kind) bool { return k.Name == kind }) {
-			return fmt.Errorf("--kind: %q is no kind; write for example service-down or harmful-version", kind)
+			return fmt.Errorf("--kind: %q is not a problem kind; write for example service-down or harmful-version", kind)
 		}
 	}
 	list, err := queryProblems(ctx, c, query)
@@ -149,7 +150,7 @@ func describeProblemCount(list *opsv1.Problems) string {
 		text += fmt.Sprintf(", %d silenced", list.Silenced)
 	}
 	if len(list.Unanswered) > 0 {
-		text += ", as far as the members that answer know"
+		text += ", according to the members that answered"
 	}
 	return text
 }

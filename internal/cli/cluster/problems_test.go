@@ -31,7 +31,7 @@ critical for 50s, recovering: Application shop is down.
   Services: A, B, C and 16 more.
 
 critical for 50s, silenced: Service orders is down.
-  Not sent until 1970-01-01T00:00:00Z (silence 3 by alice): moving
+  Silenced until 1970-01-01T00:00:00Z (silence 3 by alice): moving
 
 and 1 more; see ` + "`rollcall problems`\n"
 	if got.String() != want {

@@ -24,7 +24,7 @@ func SettingsCommand(p *program.Process) *cobra.Command {
 		Use:   "settings",
 		Short: "Show Rollcall's settings in force for backups, sites and notifications",
 		Long: `Show the settings that every leader of the cluster acts on, and the values with which the
-asked member was started. A new value comes into force when all voters have it.`,
+member at --server was started. A new value comes into force when all voters have it.`,
 		Example: `  rollcall settings
   rollcall settings apply 3f2a91`,
 	}
@@ -35,9 +35,9 @@ asked member was started. A new value comes into force when all voters have it.`
 while a voter is down. The beginning of its ID is enough. Without an ID, the command takes
 the settings of the server that is asked.
 
-A forgotten flag looks like a change, so --yes is required to end backups, to remove a
-recipient or a target, and to change a setting of sites. It also confirms backups without
-encryption, and that backups or notifications have ended.
+A forgotten flag looks like a change, so --yes is required to turn off backups, to remove
+a recipient or a target, and to change a setting of sites. It also confirms backups
+without encryption, and that backups or notifications were turned off.
 
 The command also explains conflicts between the data and its backups: newer backups, a
 clone that writes backups, a folder that is no longer mounted, or backups that block

@@ -30,9 +30,10 @@ func silenceCommand(p *program.Process) *cobra.Command {
 	var f silenceFlags
 	cmd := remote.Command(p, &cobra.Command{
 		Use:   "silence [APPLICATION] {--for DURATION | --daily FROM-TO} -m REASON",
-		Short: "Keep problems from being sent, for a time or at a time of each day",
-		Long: `Keep the problems of an application, a namespace, a host or a kind from being sent. They are still
-listed, and they are sent if they outlast the silence. In all names, * matches any text.
+		Short: "Mute notifications of problems, once or daily",
+		Long: `Mute notifications for an application, a namespace, a host or a kind of problem. The problems are
+still listed. If a problem is still open when the silence ends, its notification is sent then. In
+all names, * matches any text.
 
 Without an APPLICATION and --namespace, the silence covers all namespaces and the server, which only
 administrators may do. Otherwise you need the permission to write all that it covers.`,
@@ -43,11 +44,11 @@ administrators may do. Otherwise you need the permission to write all that it co
 	}, f.run)
 	flags := cmd.Flags()
 	flags.StringVarP(&f.group, "group", "g", "", "Only problems in this `group`.")
-	flags.StringVar(&f.host, "host", "", "Only problems whose lost instances were all at this `address`, and those of a member there.")
+	flags.StringVar(&f.host, "host", "", "Only problems whose lost instances were all at this `address`, and problems of a cluster member at that address.")
 	flags.StringVar(&f.kind, "kind", "", "Only problems of this `kind`, such as service-degraded or member-*.")
 	flags.StringVar(&f.duration, "for", "", "How long the silence lasts: a `duration` such as 30m or 2d.")
 	flags.StringVar(&f.daily, "daily", "", "Silence only at this `time` of each day, such as 22:00-06:00. Without --for, it lasts until it is ended.")
-	flags.StringVar(&f.zone, "zone", "", "The time `zone` of --daily, such as Asia/Shanghai or +08:00 (default that of this machine).")
+	flags.StringVar(&f.zone, "zone", "", "The time `zone` of --daily, such as Asia/Shanghai or +08:00 (default: this machine's zone).")
 	flags.StringVarP(&f.message, "message", "m", "", "The `reason`, which is shown with each silenced problem.")
 	return remote.Guard(cmd, remote.FlagNamespace, "group") // an empty value would silence more
 }
@@ -74,7 +75,7 @@ func (f *silenceFlags) run(ctx context.Context, c *remote.Client, args []string)
 	}
 	return c.Show(s, func(w io.Writer) {
 		fmt.Fprintf(w, "silence %d: %s, %s\n", s.ID, table.Printable(describeScope(&s.SilenceScope)), describeTime(&s))
-		fmt.Fprintf(w, "open problems that it covers: %d\n", s.Covers)
+		fmt.Fprintf(w, "open problems that the silence covers: %d\n", s.Covers)
 		fmt.Fprintf(w, "to end it: %s\n", c.Hint("problems unsilence", nil, strconv.FormatInt(s.ID, 10)))
 	})
 }
@@ -172,7 +173,7 @@ func unsilenceCommand(p *program.Process) *cobra.Command {
 	return remote.Command(p, &cobra.Command{
 		Use:     "unsilence ID",
 		Short:   "End a silence",
-		Long:    `End a silence now. The open problems that it has covered are sent.`,
+		Long:    `End a silence now. Notifications are then sent for the open problems that it covered.`,
 		Example: `  rollcall problems unsilence 3`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
@@ -192,8 +193,9 @@ func resolveCommand(p *program.Process) *cobra.Command {
 	cmd := remote.Command(p, &cobra.Command{
 		Use:   "resolve NAME",
 		Short: "End a problem because the state is intended",
-		Long: `Say that the state of an application or a version is intended. The problem ends, missing processes are
-no longer expected back, and the version is no longer suspected. A later loss opens a new problem.
+		Long: `Confirm that the state of an application or a configuration version is intended. The problem ends,
+missing processes are no longer expected back, and the version is no longer suspected. A later loss
+opens a new problem.
 
 NAME is an application, one of its services, a configuration, or the ID of a problem. You need the
 permission to write all services of the problem, and the configuration of a suspected version.`,
@@ -215,7 +217,7 @@ permission to write all services of the problem, and the configuration of a susp
 			}
 		})
 	})
-	cmd.Flags().StringVarP(&group, "group", "g", "", "The `group`, if several have a problem with this name.")
+	cmd.Flags().StringVarP(&group, "group", "g", "", "The `group`, if several groups have a problem with this name.")
 	cmd.Flags().StringVarP(&message, "message", "m", "", "A `text` for the history that says why.")
 	return cmd
 }

@@ -24,7 +24,7 @@ func (c *checkTexts) Type() string   { return "stringArray" }
 func (c *checkTexts) Set(text string) error {
 	switch {
 	case len(*c.urls) == 0:
-		return errors.New("write it after the --check-url whose answer must have the text")
+		return errors.New("write this flag after the --check-url whose answer must have the text")
 	case text == "":
 		return errors.New("it is empty; give a text, or leave the flag out")
 	}
@@ -54,7 +54,7 @@ func (t *checkTarget) checkBody(body []byte) error {
 	case code != "" && t.goodCode != "":
 		return fmt.Errorf("the code in the answer is %.20q instead of %q", code, t.goodCode)
 	case isErrorStatus(code):
-		return fmt.Errorf("the answer has the error code %.20q; if that is no error, name a text of a good answer with --check-text", code)
+		return fmt.Errorf("the answer has the error code %.20q; if the answer is healthy, give the expected text with --check-text", code)
 	default:
 		t.unclearCode = code
 	}

@@ -21,17 +21,17 @@ func applyCommand(p *program.Process) *cobra.Command {
 		Use:   "apply DIR",
 		Short: "Publish the files of a folder, in one atomic change",
 		Long: `Publish all files DIR/GROUP/DATAID in one atomic change. "config export" writes such a folder. With
---group, the files may also be directly in DIR, as in a mounted ConfigMap. Files that equal their
-configuration make no version. Hidden files and backups of editors are left out. Data that Dubbo
-writes at run time is never overwritten, unless --framework-data is given.
+--group, the files may also be directly in DIR, as in a mounted ConfigMap. Unchanged files create no
+version. Hidden files and editor backups are left out. Data that Dubbo writes at run time is never
+overwritten, unless --framework-data is given.
 
-The folder owns the configurations that it creates, and takes over those of other folders that it
-contains. With --adopt, it also takes over those that were published in another way. --prune deletes
-the configurations that the folder owns and no longer has.
+The folder owns the configurations that it creates, and takes over configurations from other folders if
+it has their files. With --adopt, it also takes over those that were published in another way. --prune
+deletes the configurations that the folder owns and no longer has.
 
 With --steps, the changed contents first go to a growing share of the clients, as with "config rollout".
-If the clients of one fail, all are taken back, and nothing is applied. New and deleted files take
-effect at the end.
+If the clients of any configuration fail, all changes are rolled back, and nothing is applied. New and
+deleted files take effect at the end.
 
 --dry-run needs only the permission to read.`,
 		Example: `  rollcall config apply -n prod --adopt ./prod               # once, after an export
@@ -69,7 +69,7 @@ type folderFlags struct {
 // addFolderFlags adds the flags that apply and diff share.
 func addFolderFlags(cmd *cobra.Command) *folderFlags {
 	f := new(folderFlags)
-	cmd.Flags().StringVar(&f.source, "source", "", "The `label` by which pruning knows the folder. By default, its git repository and its path there.")
+	cmd.Flags().StringVar(&f.source, "source", "", "The `label` that identifies the folder for --prune. By default, its git repository and its path there.")
 	argcheck.Target(cmd.Flags(), "source")
 	cmd.Flags().BoolVar(&f.adopt, "adopt", false, "Make the folder the owner of all configurations that it contains, so that pruning covers them.")
 	cmd.Flags().BoolVar(&f.frameworkData, "framework-data", false, "Also overwrite the data that Dubbo writes at run time.")

@@ -64,7 +64,7 @@ func (st *stepper) addChanged(ctx context.Context, trial opsv1.ConfigApply, b *b
 		}
 	}
 	if len(untested) > 0 {
-		st.note("note: no step tests %s (new, deleted, without gRPC listeners, or with the same content): %s", count(len(untested), "configuration"), st.names(untested))
+		st.note("note: the rollout does not test %s (new, deleted, without gRPC listeners, or with the same content): %s", count(len(untested), "configuration"), st.names(untested))
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func addChangeFlags(cmd *cobra.Command) *changeFlags {
 	flags := cmd.Flags()
 	flags.BoolVar(&f.dryRun, "dry-run", false, "Show the difference and change nothing. The exit code is 3 if something would change.")
 	flags.BoolVar(&f.diff, "diff", false, "Show the difference. Contents may have secrets, so they are not printed by default.")
-	flags.BoolVarP(&f.wait, "wait", "w", false, "Wait until all listening clients and follower sites have the change. Name those that have not, and fail.")
+	flags.BoolVarP(&f.wait, "wait", "w", false, "Wait until all listening clients and follower sites have the change. On a timeout, list the ones that lack it, and fail.")
 	return f
 }
 
@@ -50,7 +50,7 @@ func addMessageFlag(cmd *cobra.Command) *changeFlags {
 	f := new(changeFlags)
 	cmd.Flags().StringVarP(&f.message, "message", "m", "", "A `text` for the history that says why.")
 	cmd.Flags().DurationVar(&f.waitTimeout, "wait-timeout", time.Minute, "How long to wait for clients.")
-	cmd.Flags().DurationVar(&f.observe, "observe", 3*time.Second, "How long a wait then watches whether the clients go away.")
+	cmd.Flags().DurationVar(&f.observe, "observe", 3*time.Second, "How long --wait watches for client failures after the delivery.")
 	cmd.Flags().IntVar(&f.minListeners, "min-listeners", 0, "Wait for at least this `number` of listeners, and fail if there are fewer.")
 	cmd.Flags().BoolVar(&f.ignoreUnanswered, "ignore-unanswered", false, "Do not wait for members that do not answer, although they may have clients.")
 	cmd.Flags().BoolVar(&f.skipSites, "skip-sites", false, "Do not wait for the sites that follow this one.")

@@ -140,15 +140,15 @@ func (c *checks) checkTemplate(template string, targets []*checkTarget) error {
 	bad := slices.DeleteFunc(slices.Clone(targets), func(t *checkTarget) bool { return t.counts })
 	switch {
 	case len(targets) == 0:
-		return fmt.Errorf("%s fits no client: none has an IP address and, for {port}, an instance that you may read", template)
+		return fmt.Errorf("%s applies to no client: none has an IP address and, for {port}, an instance that you may read", template)
 	case len(bad) == len(targets):
 		return fmt.Errorf("fails before the change: %s: %w", bad[0].url, bad[0].err)
 	case len(bad) > 0:
-		c.note("warning: %d of %s fail before the change, and count only once they pass; for example %s: %v", len(bad), count(len(targets), "URL"), bad[0].url, bad[0].err)
+		c.note("warning: %d of %s fail before the change, and are ignored until they pass; for example %s: %v", len(bad), count(len(targets), "URL"), bad[0].url, bad[0].err)
 	}
 	if i := slices.IndexFunc(targets, func(t *checkTarget) bool { return t.unclearCode != "" }); i >= 0 {
 		c.note("warning: %s answers with the code %.20q before the change. That may be an error, but the check accepts it. "+
-			"Name a text of a good answer with --check-text", targets[i].url, targets[i].unclearCode)
+			"Give the text of a healthy answer with --check-text", targets[i].url, targets[i].unclearCode)
 	}
 	return nil
 }
@@ -375,7 +375,7 @@ func (c *checks) runCommand(ctx context.Context, listeners []opsv1.ConfigListene
 	cmd.WaitDelay = time.Second // a child of the shell may keep the output open
 	err := cmd.Run()
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("it did not end within %v; --wait-timeout gives it longer", c.commandTimeout)
+		return fmt.Errorf("it did not end within %v; --wait-timeout sets a longer limit", c.commandTimeout)
 	}
 	return err
 }

@@ -198,7 +198,7 @@ func (s *session) withNamesakes(ctx context.Context, err error) error {
 func parseVersion(text string) (int64, error) {
 	n, err := strconv.ParseInt(strings.TrimPrefix(text, "v"), 10, 64)
 	if err != nil || n < 1 {
-		return 0, program.Usagef("version: %q is not a number from 1; `rollcall config history NAME` lists the versions", text)
+		return 0, program.Usagef("version: %q is not a positive number; `rollcall config history NAME` lists the versions", text)
 	}
 	return n, nil
 }

@@ -49,7 +49,7 @@ func (s *session) readImport(ctx context.Context, file string, o sqldump.Options
 func explainDump(file string, err error) error {
 	text := fmt.Sprintf("%s: %s; nothing was imported", fileName(file), table.Printable(err.Error()))
 	if _, ok := errors.AsType[*sqldump.IncompleteError](err); ok {
-		text += ". Dump the database again; --force imports what the file has"
+		text += ". Dump the database again; --force imports the incomplete dump"
 	}
 	if twins, ok := errors.AsType[*sqldump.TwinsError](err); ok {
 		lines := []string{text + ". Choose the rows with --prefer empty or --prefer public:"}

@@ -103,7 +103,7 @@ func (s *session) editUntilPublished(ctx context.Context, f *changeFlags, base *
 		}
 		if now, failed := s.lookUp(ctx, base.ConfigKey); failed == nil && (now.Version != base.Version || now.MD5 != base.MD5) {
 			s.showConcurrentChange(base, now)
-			base, err = now, fmt.Errorf("%s has changed while you edited it, so nothing was published; add that change to your text", s.name(base.ConfigKey))
+			base, err = now, fmt.Errorf("%s has changed while you edited it, so nothing was published; merge that change into your text", s.name(base.ConfigKey))
 		}
 		if !s.inputIsTerminal() || ctx.Err() != nil {
 			return nil, base, err

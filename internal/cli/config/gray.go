@@ -17,10 +17,10 @@ import (
 func promoteCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "promote NAME",
-		Short: "Give the content of a rollout or gray release to all clients",
-		Long: `Make the content of a gray release, such as an unfinished rollout, the normal one, and end the release.
-The server refuses if somebody has changed the normal content since the release began, because the
-promotion would undo that change.`,
+		Short: "Publish the content of a rollout or gray release to all clients",
+		Long: `Make the content of a gray release, such as an unfinished rollout, the version for all clients, and end
+the release. The server refuses if somebody has changed the normal content since the release began,
+because the promotion would undo that change.`,
 		Example: `  rollcall config promote --wait orders.yaml`,
 		Args:    program.Args(1, 1),
 	}
@@ -66,7 +66,7 @@ func (s *session) overtakenAdvice(key opsv1.ConfigKey, version int64, gray strin
 func abortCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "abort NAME",
-		Short:   "Take back a rollout or gray release",
+		Short:   "Abort a rollout or gray release",
 		Long:    `End a gray release, such as an unfinished rollout. Its clients return to the normal version.`,
 		Example: `  rollcall config abort --wait orders.yaml`,
 		Args:    program.Args(1, 1),
@@ -83,7 +83,7 @@ func abortCommand(p *program.Process) *cobra.Command {
 }
 
 func addGrayFlag(cmd *cobra.Command) *string {
-	gray := cmd.Flags().String("gray", "", "The `name` of the gray release, if there are several; that of a rollout is percent.")
+	gray := cmd.Flags().String("gray", "", "The `name` of the gray release, if there are several; a rollout is named percent.")
 	argcheck.Target(cmd.Flags(), "gray")
 	return gray
 }

@@ -77,7 +77,7 @@ func (s *session) nacosGet(ctx context.Context, key opsv1.ConfigKey) (*opsv1.Con
 // nacosList returns the configurations that f selects.
 func (s *session) nacosList(ctx context.Context, f filter) ([]opsv1.Config, error) {
 	if f.gray || f.deleted || s.Namespace == "*" {
-		return nil, fmt.Errorf("%s is Nacos, which lists one namespace at a time, and neither gray nor deleted configurations", s.Server())
+		return nil, fmt.Errorf("%s is Nacos, which lists one namespace at a time, and cannot list gray or deleted configurations", s.Server())
 	}
 	pattern := opsv1.ConfigKey{Namespace: s.NamespaceID(), Group: f.group, DataID: f.dataID}
 	all, err := s.Nacos().SearchConfigs(ctx, admin.Search{Key: pattern, App: f.app, Tag: f.tag})
@@ -195,7 +195,7 @@ func (s *session) nacosPublishAll(ctx context.Context, f *changeFlags, drafts []
 	for i, d := range drafts {
 		o, err := s.nacosPublish(ctx, f, d, current.of(d.ConfigKey))
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w; the %d before it are imported, since Nacos has no atomic changes", d.file, err, i)
+			return nil, fmt.Errorf("%s: %w; the previous %d were imported, since Nacos has no atomic changes", d.file, err, i)
 		}
 		outcomes = append(outcomes, *o)
 		progress(i + 1)

@@ -31,7 +31,7 @@ func (s *session) checkNamespace(ctx context.Context, id string) error {
 	if created, _ := s.Namespaces(ctx); len(created) > 1 { // the first is public
 		return fmt.Errorf("there is no namespace %s; `rollcall namespaces` lists them, and `%s` creates it", table.Printable(id), create)
 	}
-	s.note("note: nobody has created a namespace %s; `%s` does", id, create)
+	s.note("note: namespace %s has not been created; `%s` creates it", id, create)
 	return nil
 }
 

@@ -25,7 +25,7 @@ func publishCommand(p *program.Process) *cobra.Command {
 		Short:   "Create or change a configuration from a file",
 		Long: `Create or change a configuration. The content comes from FILE or standard input and is stored byte
 for byte; it must be UTF-8. YAML, JSON, TOML, XML and properties must parse. A new configuration gets
-its type from the ending of NAME, or else of FILE. Attributes that are not given stay.`,
+its type from the extension of NAME, or else of FILE. Attributes that are not given are unchanged.`,
 		Example: `  rollcall config publish --dry-run orders.yaml ./orders.yaml
   rollcall config publish --wait -m "raise the timeout" orders.yaml ./orders.yaml
   rollcall config publish --gray addresses=10.0.0.7 SHOP/flags.json < flags.json`,
@@ -37,7 +37,7 @@ its type from the ending of NAME, or else of FILE. Attributes that are not given
 	flags.String("app", "", "The `name` of the application.")
 	flags.String("description", "", "The `text` that describes the configuration.")
 	flags.String("tags", "", "Up to five `tags` for searches, separated by commas.")
-	ifVersion := flags.Int64("if-version", 0, "Fail unless this `version` is the current one; 0 means that there must be none.")
+	ifVersion := flags.Int64("if-version", 0, "Fail unless this `version` is the current one; 0 means that the configuration must not exist.")
 	gray := flags.String("gray", "", "Publish only for the clients of a `rule`: 10%, addresses=IP,IP, tag=TAG or label=KEY=VALUE.")
 	argcheck.Refuse(flags, "gray") // without a rule, all clients would get the content
 	p.CompleteFlag(cmd, "type",

@@ -22,11 +22,11 @@ func rollbackCommand(p *program.Process) *cobra.Command {
 differs from the current one, so a second rollback undoes the first. A deleted configuration comes back.
 An unfinished rollout is ended with "config abort" instead.
 
-With --to, undo all changes in the namespace since a time, all together or not at all: changed and
-deleted configurations and gray releases come back, and newer ones are deleted. --group or NAME limits
-that. Configurations that frameworks write stay as they are. So do those whose history does not reach
-back so far; they are named, and the exit code is 1. The command asks before it deletes all
-configurations of the namespace, or some that clients listen to.`,
+With --to, undo all changes in the namespace since a time, in one atomic change: changed and deleted
+configurations and gray releases come back, and newer ones are deleted. --group or NAME limits that.
+Configurations that frameworks write stay as they are. Configurations whose history is too short also
+stay; they are listed, and the exit code is 1. The command asks before it deletes all configurations of
+the namespace, or any that clients listen to.`,
 		Example: `  rollcall config rollback --dry-run orders.yaml
   rollcall config rollback --wait orders.yaml 41
   rollcall config rollback --namespace prod --to 1h --dry-run`,
@@ -34,7 +34,7 @@ configurations of the namespace, or some that clients listen to.`,
 		ValidArgsFunction: completeName(p, false),
 	}
 	f := addChangeFlags(cmd)
-	to := cmd.Flags().String("to", "", "Go back to this `time`, such as 2026-01-02T15:04:05Z or the age 1h. It needs its zone, unless this machine uses UTC.")
+	to := cmd.Flags().String("to", "", "Go back to this `time`, such as 2026-01-02T15:04:05Z or the age 1h. Include the time zone, unless this machine uses UTC.")
 	program.AcceptAs(cmd.Flags(), "at", "to")
 	argcheck.ZonedTime(cmd.Flags(), "to")
 	yes := cmd.Flags().Bool("yes", false, "With --to, do not ask before deleting all configurations, or some that have listeners.")
@@ -68,7 +68,7 @@ configurations of the namespace, or some that clients listen to.`,
 		c := cmp.Or(status.Config, new(opsv1.Config))
 		if g := liveVersion(c, rolloutRelease); g != nil && target == 0 {
 			// A rollback would take the clients that are well to older content, and leave the others.
-			return fmt.Errorf("%s has an unfinished rollout to %s. To take that back, run `%s`; to change the version of the other clients, name a version",
+			return fmt.Errorf("%s has an unfinished rollout to %s. To abort the rollout, run `%s`; to change the version of the other clients, name a version",
 				s.name(key), formatRule(g.Gray), s.hint("abort", key, []string{"--gray", rolloutRelease}))
 		}
 		// With the condition, a request that is repeated at another member does not go back twice.

@@ -33,16 +33,16 @@ func rolloutCommand(p *program.Process) *cobra.Command {
 then watches them for the time of --hold. After the last step, all clients get it. A share is rounded
 down to whole addresses, but has at least one: 10% of ten clients, or of four, is one.
 
-The rollout stops and takes the content back if, in any one application, at least half of the clients
-that fetched it stop listening or lose their instances. If fewer fail, it goes on only when they are
-replaced. Clients and instances are linked only by the address. Each step also reaches about its share
-of the clients of follower sites, and stops if those fail.
+The rollout stops and rolls back if, in any one application, at least half of the clients that fetched
+it stop listening or lose their instances. If fewer fail, it continues only after they are replaced.
+Clients are matched to instances by IP address. Each step also reaches about its share of the clients
+of follower sites, and stops if those fail.
 
 An application can also keep running and fail every request. To notice that, give --check-url or
---check-command. Both are tried before the first step. A URL must answer with a status of 2xx and
-with the texts of --check-text, and stops the rollout when it has not done so three times in a row.
-Without a text, a JSON "code" that was 0 or 200 must not become another. The command gets the
-addresses of the selected clients in $ROLLOUT_ADDRESSES, and the share in $ROLLOUT_PERCENT.
+--check-command. Both are tried before the first step. A URL must answer with a status of 2xx and with
+the texts of --check-text. Three failures in a row stop the rollout. Without a text, a JSON "code"
+that was 0 or 200 must not change to another value. The command gets the addresses of the selected
+clients in $ROLLOUT_ADDRESSES, and the share in $ROLLOUT_PERCENT.
 
 This command drives the steps. If it is interrupted, the share stays as it is: run it again to
 continue, or finish with "config promote" or "config abort".`,
@@ -180,7 +180,7 @@ func (r *rollout) prepare(ctx context.Context) error {
 	case r.status.Total < r.flags.minListeners:
 		return fmt.Errorf("nothing was published, because %s has only %s, and --min-listeners is %d", r.name(key), count(r.status.Total, "listener"), r.flags.minListeners)
 	case countRefused(r.status.Listeners) > 0:
-		return fmt.Errorf("nothing was published, because %d of %s are refused and would not get it; see `%s`",
+		return fmt.Errorf("nothing was published, because %d of %s are refused and would not get the change; see `%s`",
 			countRefused(r.status.Listeners), count(r.status.Total, "listener"), r.hint("status", key, nil))
 	case !slices.ContainsFunc(r.status.Listeners, canTest):
 		return errNoTesters
@@ -205,14 +205,14 @@ func (r *rollout) checkJudges(ctx context.Context) error {
 		var problems opsv1.Problems
 		err := r.ask(ctx, "/problems", remote.Query("limit", "1"), &problems)
 		if err != nil {
-			return fmt.Errorf("nothing was published, because the server does not say whether clients fail; if it is of an early release, upgrade it: %w", err)
+			return fmt.Errorf("nothing was published, because the server does not say whether clients fail; if it runs an old release, upgrade it: %w", err)
 		}
 		silent := slices.DeleteFunc(problems.Unanswered, r.isExcused)
 		if len(silent) == 0 {
 			return nil
 		}
 		if try == tries || !sleep.For(ctx, maxPause/2) {
-			return fmt.Errorf("nothing was published, because the member %s cannot tell whether its clients fail: %s; --ignore-unanswered goes on without it",
+			return fmt.Errorf("nothing was published, because the member %s cannot tell whether its clients fail: %s; --ignore-unanswered skips that member",
 				silent[0].Server, silent[0].Problem)
 		}
 	}
@@ -239,7 +239,7 @@ func (r *rollout) awaitMembers(ctx context.Context) error {
 		}
 		r.NoteUnanswered(r.status.Unanswered)
 		if time.Now().After(deadline) {
-			return fmt.Errorf("nothing was published, because the listeners of %s cannot be checked; --ignore-unanswered goes on without them", count(len(r.status.Unanswered), "member"))
+			return fmt.Errorf("nothing was published, because the listeners of %s cannot be checked; --ignore-unanswered skips them", count(len(r.status.Unanswered), "member"))
 		}
 		if !sleep.For(ctx, maxPause) {
 			return context.Cause(ctx)
@@ -323,7 +323,7 @@ func (r *rollout) observe(ctx context.Context, deadline time.Time, done func(*ro
 	r.result.verdict = r.judge()
 	v := &r.result.verdict
 	if v.harmful {
-		return false, &harmError{fmt.Sprintf("%d of %s failed with the new content, and %d of %d without it", v.Failed, count(v.Fetched, "client"), v.OthersFailed, v.Others)}
+		return false, &harmError{fmt.Sprintf("%d of %s failed with the new content, and %d of %d with the old content", v.Failed, count(v.Fetched, "client"), v.OthersFailed, v.Others)}
 	}
 	if err := r.siteHarm(); err != nil {
 		return false, err
@@ -348,7 +348,7 @@ func (r *rollout) explainWait(unanswered []opsv1.Unanswered) error {
 		return fmt.Errorf("%d of %s that fetched the content have failed or keep disconnecting, and were not replaced",
 			max(r.result.Failed, 1), count(r.result.Fetched, "client"))
 	case len(unanswered) == 0 && n.Current == n.Total:
-		return errors.New("a follower site has not stored the step, or has not said whether its clients fail; see `rollcall sites`, or go on without the sites with --skip-sites")
+		return errors.New("a follower site has not stored the step, or has not said whether its clients fail; see `rollcall sites`, or skip the sites with --skip-sites")
 	}
 	late := slices.DeleteFunc(behind(&r.status), func(l opsv1.ConfigListener) bool { return l.Gray != rolloutRelease })
 	r.result.delivery = delivery{Listeners: &n, Behind: late[:min(len(late), maxBehind)], Unanswered: unanswered}

@@ -65,7 +65,7 @@ func (s *session) awaitSites(ctx context.Context, outcomes []opsv1.ConfigOutcome
 			}
 			return nil
 		case late:
-			return fmt.Errorf("the change is stored, but not at all sites: %s; see `rollcall sites`, or go on without them with --skip-sites", strings.Join(lacking, ", "))
+			return fmt.Errorf("the change is stored, but not at all sites: %s; see `rollcall sites`, or skip them with --skip-sites", strings.Join(lacking, ", "))
 		}
 		if !sleep.For(ctx, pause) {
 			return fmt.Errorf("the change is stored, but the wait for other sites was %w", context.Cause(ctx))
@@ -165,7 +165,7 @@ func (r *rollout) checkSites() error {
 	for _, site := range r.watchedSites() {
 		switch {
 		case site.State == opsv1.LinkUnknown:
-			return fmt.Errorf("nothing was published, because site %s; see `rollcall sites`, or go on without it with --skip-sites", describeSite(site))
+			return fmt.Errorf("nothing was published, because site %s; see `rollcall sites`, or skip the site with --skip-sites", describeSite(site))
 		case site.Judged == 0:
 			r.note("warning: site %s or its primary runs an earlier release: a step may reach more of its clients, and the rollout does not watch them", table.Printable(site.Site))
 		}

@@ -21,11 +21,11 @@ import (
 func statusCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status [NAME]",
-		Short: "Show which client holds which version",
-		Long: `Show which listening client holds which version since when, on all members, and any unfinished
-rollout. Without NAME, show the listeners of the whole namespace. Clients that are behind come first.
-The server knows what a client has fetched, not whether its application has applied it. For a
-client that does not name its application, the service at its address is shown in parentheses.`,
+		Short: "Show which client has which version",
+		Long: `Show the version that each listening client has and when it was fetched, on all members, and any
+unfinished rollout. Without NAME, show the listeners of the whole namespace. Clients that are behind
+come first. The server knows what a client has fetched, not whether its application has applied it.
+For a client that does not name its application, the service at its address is shown in parentheses.`,
 		Example: `  rollcall config status orders.yaml
   rollcall config status -n prod --ip 10.0.0.7`,
 		Args:              program.Args(0, 1),
@@ -103,14 +103,14 @@ func (s *session) describeVersions(w io.Writer, key opsv1.ConfigKey, status *ops
 		fmt.Fprintf(w, "\n%s for %s: %s\n", s.paint(yellow, "Gray release "+table.Printable(v.Gray.Name)), table.Printable(formatRule(v.Gray)), describe(v))
 		fmt.Fprintf(w, "  It selects %d of %s, of which %d fetched it.\n", n.Total, count(status.Total, "listener"), n.Current)
 		if v.OvertakenBy != 0 {
-			warning := fmt.Sprintf("A promotion would undo version %d, which the clients of the release do not get.", v.OvertakenBy)
+			warning := fmt.Sprintf("A promotion would undo version %d, which the clients of the gray release do not get.", v.OvertakenBy)
 			fmt.Fprintf(w, "  %s\n%s\n", s.paint(red, warning), s.overtakenAdvice(key, v.OvertakenBy, gray))
 			continue
 		}
 		if v.Gray.Name == rolloutRelease {
-			fmt.Fprintln(w, "  Only a running `config rollout` advances it. If that was interrupted, run it again to continue.")
+			fmt.Fprintln(w, "  Only a running `config rollout` advances the rollout. If the command was interrupted, run it again to continue.")
 		}
-		fmt.Fprintf(w, "  To give it to all: %s\n  To take it back:   %s\n", s.hint("promote", key, flags), s.hint("abort", key, flags))
+		fmt.Fprintf(w, "  To promote it: %s\n  To abort it:   %s\n", s.hint("promote", key, flags), s.hint("abort", key, flags))
 	}
 	if len(c.Releases) > 0 {
 		fmt.Fprintln(w)
@@ -159,7 +159,7 @@ func describeNamesakes(w io.Writer, namesakes []opsv1.ConfigListener, why string
 	if len(namesakes) == 0 {
 		return
 	}
-	fmt.Fprint(w, "\nOther clients wait for this data ID where it does not exist:\n\n")
+	fmt.Fprint(w, "\nOther clients wait for this data ID in a group or namespace where it does not exist:\n\n")
 	table.Row(w, "NAMESPACE", "GROUP", "APP", "ADDRESS")
 	for i := range min(len(namesakes), maxNamesakes) {
 		l := &namesakes[i]
@@ -175,7 +175,7 @@ func describeNamesakes(w io.Writer, namesakes []opsv1.ConfigListener, why string
 
 func (s *session) listenerRows(w io.Writer, listeners []opsv1.ConfigListener, withKeys bool) {
 	inCluster := slices.ContainsFunc(listeners, func(l opsv1.ConfigListener) bool { return l.Member != "" })
-	table.Row(w, slices.Concat(table.Optional(withKeys, "CONFIGURATION"), []string{"APP", "ADDRESS", "HOLDS", "SINCE"}, table.Optional(inCluster, "MEMBER"), []string{"AGENT", "REMARKS"})...)
+	table.Row(w, slices.Concat(table.Optional(withKeys, "CONFIGURATION"), []string{"APP", "ADDRESS", "VERSION", "SINCE"}, table.Optional(inCluster, "MEMBER"), []string{"AGENT", "REMARKS"})...)
 	for i := range listeners {
 		l := &listeners[i]
 		has := cmp.Or(number(l.Version), "unknown")

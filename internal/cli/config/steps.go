@@ -31,8 +31,8 @@ func addStepFlags(cmd *cobra.Command, shares string) *stepFlags {
 	flags := cmd.Flags()
 	flags.StringVar(&f.shares, "steps", shares, "The `shares` of the clients, in rising order, such as 10%,50%.")
 	flags.DurationVar(&f.hold, "hold", 2*time.Minute, "How long to watch each step.")
-	flags.BoolVar(&f.keep, "keep", false, "If clients fail, leave them the new content, to examine them.")
-	flags.StringArrayVar(&f.checkURLs, "check-url", nil, "Ask each selected client at this `URL`, in which {ip} and {port} stand for its instance. May be repeated.")
+	flags.BoolVar(&f.keep, "keep", false, "If clients fail, do not roll back, so that you can examine them.")
+	flags.StringArrayVar(&f.checkURLs, "check-url", nil, "Check each selected client at this `URL`, in which {ip} and {port} stand for its instance. May be repeated.")
 	f.checkTexts = checkTexts{urls: &f.checkURLs, byURL: map[string][]string{}}
 	flags.Var(&f.checkTexts, "check-text", "The answer of the --check-url before this flag must contain this `text`. May be repeated.")
 	flags.StringVar(&f.checkCommand, "check-command", "", "Run this shell `command` at the end of each step, and stop unless its exit code is 0.")
@@ -95,7 +95,7 @@ func (st *stepper) run(ctx context.Context, finish func(context.Context) error) 
 	var advice strings.Builder
 	for _, r := range st.unfinished() {
 		key := r.draft.ConfigKey
-		fmt.Fprintf(&advice, "\nto see its state:  %s\nto give it to all: %s\nto take it back:   %s",
+		fmt.Fprintf(&advice, "\nto see its state: %s\nto promote it:    %s\nto abort it:      %s",
 			r.hint("status", key, nil), r.hint("promote", key, r.releaseFlag()), r.hint("abort", key, r.releaseFlag()))
 	}
 	if err != nil && advice.Len() > 0 {
@@ -238,7 +238,7 @@ func (st *stepper) sayProgress(left time.Duration) {
 		failed += r.result.Failed
 		othersFailed += r.result.OthersFailed
 	}
-	st.say("%d%%: %d failed with the new content, %d without; %v to go", st.percent, failed, othersFailed, left.Round(time.Second))
+	st.say("%d%%: %d failed with the new content, %d with the old; %v to go", st.percent, failed, othersFailed, left.Round(time.Second))
 }
 
 // observe looks at the clients of each rollout once, and reports whether done is true for all.
@@ -274,9 +274,9 @@ func (st *stepper) stop(ctx context.Context, reason string) error {
 	case st.options.keep:
 		return errors.New(reason)
 	case err != nil:
-		return fmt.Errorf("%s\nit could not be taken back: %w", reason, err)
+		return fmt.Errorf("%s\nthe rollout could not be rolled back: %w", reason, err)
 	}
-	return fmt.Errorf("%s; the rollout was taken back, and %s", reason, strings.Join(restored, ", and "))
+	return fmt.Errorf("%s; the rollout was rolled back, and %s", reason, strings.Join(restored, ", and "))
 }
 
 // abort ends all gray releases that it can, and says what their clients get now.

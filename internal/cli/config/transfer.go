@@ -31,7 +31,8 @@ func exportCommand(p *program.Process) *cobra.Command {
 format of Nacos. Their attributes go to .metadata.yml. Old versions and gray releases are not written;
 "rollcall backup" saves everything. Contents are written in the clear, including passwords.
 
-Data that Dubbo writes at run time is left out, because an import or apply would later set it back.`,
+Data that Dubbo writes at run time is left out, because an import or apply would later overwrite newer
+data.`,
 		Example: `  rollcall config export -n prod ./prod
   rollcall config export -s nacos.internal:8848 -g SHOP shop.zip`,
 		Args: program.Args(1, 1),
@@ -74,7 +75,7 @@ Data that Dubbo writes at run time is left out, because an import or apply would
 }
 
 func (s *session) errEmptyNamespace() error {
-	return fmt.Errorf("namespace %s has no configurations that match and that you may read", s.NamespaceID())
+	return fmt.Errorf("namespace %s has no matching configurations that you may read", s.NamespaceID())
 }
 
 func selected(list []*opsv1.Config, keep func(*opsv1.Config) bool) []*opsv1.Config {
@@ -140,7 +141,7 @@ func (s *session) exportArchive(file string, list []*opsv1.Config, overwrite boo
 		return err
 	}
 	if more := selected(list, func(c *opsv1.Config) bool { return c.Use+c.Effect+c.Schema != "" }); len(more) > 0 {
-		s.note("note: a ZIP file has no place for the attributes use, effect and schema of %s; a folder keeps them", s.names(more))
+		s.note("note: a ZIP file cannot store the attributes use, effect and schema of %s; a folder keeps them", s.names(more))
 	}
 	return program.ReplaceFile(file, &b)
 }
@@ -149,14 +150,15 @@ func importCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import DIR|FILE.zip|FILE.sql",
 		Short: "Publish the configurations of a folder, or of a ZIP file or MySQL dump of Nacos",
-		Long: `Publish the configurations of a folder, or of a ZIP file that Nacos or "config export" wrote. If one
-exists with another content, nothing is imported, unless a flag decides. On Rollcall the import is one
-atomic change. Unlike "config apply", it does not make the folder the owner of what it creates.
-With --group, the files may also be directly in DIR, as in a mounted ConfigMap.
+		Long: `Publish the configurations of a folder, or of a ZIP file that Nacos or "config export" wrote. If a
+configuration exists with different content, nothing is imported without --overwrite or
+--skip-existing. On Rollcall the import is one atomic change. Unlike "config apply", it does not make
+the folder the owner of what it creates. With --group, the files may also be directly in DIR, as in a
+mounted ConfigMap.
 
 A dump of Nacos's MySQL database, also in gzip or ZIP, is imported with all its namespaces. With
---namespace, only that namespace is imported; a dump with a single namespace is imported into it.
-A dump that shows that it has broken off is refused.`,
+--namespace, only that namespace is imported; a dump with a single namespace is imported into it. A
+dump that is visibly truncated is refused.`,
 		Example: `  rollcall config import nacos_config.sql
   rollcall config import -n prod --dry-run nacos_config_export.zip
   rollcall config import -n staging --overwrite ./prod`,
@@ -166,7 +168,7 @@ A dump that shows that it has broken off is refused.`,
 	cmd.Flags().BoolVar(&f.overwrite, "overwrite", false, "Update configurations that exist.")
 	cmd.Flags().BoolVar(&f.skipExisting, "skip-existing", false, "Keep configurations that exist.")
 	cmd.Flags().StringVar(&f.prefer, "prefer", "", "If a dump has two contents for a name, take the row with this `tenant_id`: empty or public.")
-	cmd.Flags().Lookup("force").Usage = "Store content that has syntax errors, and accept a dump that shows that it is incomplete."
+	cmd.Flags().Lookup("force").Usage = "Store content that has syntax errors, and accept a truncated dump."
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		if f.overwrite && f.skipExisting {
 			return program.Usagef("overwrite: it cannot be combined with --skip-existing; leave one of them out")
@@ -215,7 +217,7 @@ func (s *session) protectExisting(drafts []*draft, current snapshot) error {
 		}
 	}
 	if len(conflicts) > 0 {
-		return fmt.Errorf("nothing was imported, because the server has other content for %s; choose --overwrite or --skip-existing, and see the effect with --dry-run", s.names(conflicts))
+		return fmt.Errorf("nothing was imported, because the server has different content for %s; choose --overwrite or --skip-existing, and see the effect with --dry-run", s.names(conflicts))
 	}
 	return nil
 }
@@ -258,7 +260,7 @@ func (s *session) importBatch(ctx context.Context, b *batch, f *importFlags) err
 // archiveBatch returns the configurations of a ZIP file.
 func (s *session) archiveBatch(data []byte, file string) (*batch, error) {
 	if bytes.HasPrefix(data, []byte(`{"`)) {
-		return nil, fmt.Errorf("%s has JSON, like the files of `rollcall export`, which no command reads; `rollcall config export` writes files for this command, and `rollcall config publish` takes one content", fileName(file))
+		return nil, fmt.Errorf("%s looks like JSON from `rollcall export`, which cannot be imported; `rollcall config export` writes files for this command, and `rollcall config publish` takes a single file", fileName(file))
 	}
 	found, err := archive.Read(data, archive.Limits{Content: configs.MaxWriteSize})
 	if err != nil {

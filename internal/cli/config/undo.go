@@ -82,7 +82,7 @@ func (s *session) confirmRollback(plan *opsv1.ConfigRollback, names []string) er
 		return fmt.Errorf("nothing was changed, because %s; to do that, run `%s`", danger, s.rollbackHint(plan.To, names, "--yes"))
 	}
 	s.note("warning: %s", danger)
-	answer, err := s.process.Ask("Type yes to go on: ")
+	answer, err := s.process.Ask("Type yes to continue: ")
 	if err == nil && strings.TrimSpace(answer) != "yes" {
 		return errors.New("nothing was changed")
 	}
@@ -101,7 +101,7 @@ func (s *session) formatRollback(done *opsv1.ConfigRollback) string {
 		fmt.Fprintf(&text, "skipped %s that frameworks write, such as %s\n", count(n, "configuration"), s.name(done.Frameworks[0]))
 	}
 	if done.Horizon != 0 {
-		fmt.Fprintf(&text, "configurations that were deleted before %s have left the history, and do not come back\n", s.Time(done.Horizon))
+		fmt.Fprintf(&text, "configurations that were deleted before %s are no longer in the history, and are not restored\n", s.Time(done.Horizon))
 	}
 	summary := count(len(done.Outcomes), "change")
 	if len(done.Outcomes) == 0 {

@@ -69,7 +69,7 @@ func worstVerdict(verdicts []opsv1.VersionVerdict, outcomes []opsv1.ConfigOutcom
 
 // describeMissing says how many clients of a version were lost with their member.
 func (s *session) describeMissing(v *opsv1.VersionVerdict) string {
-	return fmt.Sprintf("%d of %s of version %d of %s lost their member and did not come back", v.Missing, count(v.Fetched, "client"), v.Version, s.name(v.ConfigKey))
+	return fmt.Sprintf("%d of %s of version %d of %s did not reconnect after their cluster member was lost", v.Missing, count(v.Fetched, "client"), v.Version, s.name(v.ConfigKey))
 }
 
 // checkMissing returns an error if it is unknown what became of some clients of a version. v may be nil.
@@ -81,7 +81,7 @@ func (s *session) checkMissing(v *opsv1.VersionVerdict, f *changeFlags) error {
 		s.note("note: %s", s.describeMissing(v))
 		return nil
 	}
-	return fmt.Errorf("the change is stored, but its effect is unknown: %s; check that they still run; %s", s.describeMissing(v), s.wayBack(v))
+	return fmt.Errorf("the change is stored, but its effect is unknown: %s; check that the clients still run; %s", s.describeMissing(v), s.wayBack(v))
 }
 
 // describeLoss says how many clients of a version went away.
@@ -107,9 +107,9 @@ func (s *session) describeLoss(v *opsv1.VersionVerdict) string {
 func (s *session) wayBack(v *opsv1.VersionVerdict) string {
 	switch {
 	case v.Primary != "":
-		return "the configuration can be changed only at the primary site, " + table.Printable(v.Primary) + ", where its versions have other numbers"
+		return "the configuration can be changed only at the primary site, " + table.Printable(v.Primary) + ", where the version numbers differ"
 	case v.Gray != "":
-		return "to take it back: " + s.hint("abort", v.ConfigKey, []string{"--gray", v.Gray})
+		return "to abort the gray release: " + s.hint("abort", v.ConfigKey, []string{"--gray", v.Gray})
 	case v.RollbackTo != 0:
 		return "to go back: " + s.hint("rollback", v.ConfigKey, nil, number(v.RollbackTo))
 	}

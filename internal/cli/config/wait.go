@@ -219,7 +219,7 @@ func (s *session) observeClients(ctx context.Context, outcomes []opsv1.ConfigOut
 			return nil
 		}
 		if err != nil && time.Now().After(end) {
-			return fmt.Errorf("the change is delivered, but what became of its clients is unknown: %w", err)
+			return fmt.Errorf("the change is delivered, but the state of its clients is unknown: %w", err)
 		}
 		if err != nil {
 			continue // another member may answer
@@ -310,7 +310,7 @@ func (s *session) checkNotReplaced(o *opsv1.ConfigOutcome, c *opsv1.Config) erro
 	if v := liveVersion(c, o.Gray); v != nil && v.Version > o.Version {
 		return replacedError(fmt.Sprintf("%s has replaced version %d of %s with version %d meanwhile", table.Printable(formatAuthor(v.Author)), o.Version, s.name(o.ConfigKey), v.Version))
 	} else if v == nil && o.Change != opsv1.ConfigDeleted {
-		return replacedError(fmt.Sprintf("version %d of %s was deleted or taken back meanwhile", o.Version, s.name(o.ConfigKey)))
+		return replacedError(fmt.Sprintf("version %d of %s was deleted or rolled back meanwhile", o.Version, s.name(o.ConfigKey)))
 	}
 	return nil
 }
@@ -321,7 +321,7 @@ func (s *session) explainDelay(d *delivery, timeout time.Duration) error {
 	s.NoteUnanswered(d.Unanswered)
 	n := d.Listeners
 	if n.Current == n.Total {
-		return errors.New("the listeners of " + count(len(d.Unanswered), "member") + " could not be checked; --ignore-unanswered goes on without them")
+		return errors.New("the listeners of " + count(len(d.Unanswered), "member") + " could not be checked; --ignore-unanswered skips them")
 	}
 	severalKeys := slices.ContainsFunc(d.Behind, func(l opsv1.ConfigListener) bool { return l.ConfigKey != d.Behind[0].ConfigKey })
 	_ = (&table.Layout{Width: s.Width}).Print(s.Notes, func(w io.Writer) { s.listenerRows(w, d.Behind, severalKeys) }) // the error below matters more

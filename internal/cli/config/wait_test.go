@@ -83,7 +83,7 @@ func TestWaitForListenersThatLeave(t *testing.T) {
 }
 
 func TestRolloutNeedsServersThatJudge(t *testing.T) {
-	old := opsv1.Problems{Unanswered: []opsv1.Unanswered{{ID: "m3", Server: "127.0.0.3:8848", Problem: "its version does not know this call; upgrade it"}}}
+	old := opsv1.Problems{Unanswered: []opsv1.Unanswered{{ID: "m3", Server: "127.0.0.3:8848", Problem: "its version does not support this call; upgrade it"}}}
 	for name, tt := range map[string]struct {
 		answer any
 		ignore bool

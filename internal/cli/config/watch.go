@@ -21,7 +21,7 @@ func watchCommand(p *program.Process) *cobra.Command {
 		Use:   "watch [NAME]",
 		Short: "Follow new versions as they are published",
 		Long: `Print a line for each new version of a configuration, or of all in the namespace, until interrupted.
-After a lost connection, the versions of the meantime are printed. With Nacos, NAME is required.
+After a lost connection, any missed versions are printed. With Nacos, NAME is required.
 
 With --listen, the command is a real gRPC client of NAME, and prints each content that it fetches. Use
 this to try "publish --wait", "status" and "rollout" without an application. Rollouts and gray releases

@@ -39,8 +39,8 @@ docs/moving.md describes a whole move.`,
 	flags := cmd.Flags()
 	f.add(flags, "all")
 	flags.BoolVar(&back, "back", false, "Copy configurations from --server to --from.")
-	flags.StringVar(&f.status, "status-listen", mirrorStatus, "The `address` of the state: /status for \"rollcall mirror status\", /metrics for Prometheus.")
-	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long nothing is removed after a registry was away, and after the mirror has stopped.")
+	flags.StringVar(&f.status, "status-listen", mirrorStatus, "The `address` of the status endpoint: /status for \"rollcall mirror status\", /metrics for Prometheus.")
+	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long removals are delayed after a registry was unreachable, or after the mirror has stopped.")
 	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runAll(ctx, c, f, back) })
 }
 
@@ -71,7 +71,7 @@ func runAll(ctx context.Context, c *remote.Client, f *mirrorFlags, back bool) er
 	services := mirror.New(sides[0], sides[1], cfg, logger)
 	servers.startup.finish(func() status { return status{Status: new(services.Status()), Configs: new(configs.Status())} })
 	direction := configs.Status()
-	fmt.Fprintf(c.Notes, "mirroring services both ways, and configurations from %s to %s; `rollcall mirror status` asks %s how far it is\n",
+	fmt.Fprintf(c.Notes, "mirroring services both ways, and configurations from %s to %s; `rollcall mirror status` asks %s for the progress\n",
 		direction.From, direction.To, address)
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup

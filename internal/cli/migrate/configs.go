@@ -41,7 +41,7 @@ func configsCommand(p *program.Process) *cobra.Command {
 A configuration that somebody edits on the receiving side is not overwritten; the log
 and "rollcall mirror status" report the conflict, and "rollcall mirror resolve" ends it.
 What Dubbo writes at run time is merged on both sides. Nothing is deleted because a
-server is away or lists nothing for a moment.`,
+server is unreachable or lists nothing for a moment.`,
 		Example: `  rollcall mirror configs --from nacos://10.0.0.1:8848
   rollcall mirror configs --from nacos://10.0.0.1:8848 --back`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -54,8 +54,8 @@ server is away or lists nothing for a moment.`,
 	flags := cmd.Flags()
 	f.add(flags, "all")
 	flags.BoolVar(&f.back, "back", false, "Copy from --server to --from.")
-	flags.StringVar(&f.status, "status-listen", configsStatus, "The `address` of the state: /status for \"rollcall mirror status\", /metrics for Prometheus.")
-	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long nothing is deleted after the start, and after the source was away.")
+	flags.StringVar(&f.status, "status-listen", configsStatus, "The `address` of the status endpoint: /status for \"rollcall mirror status\", /metrics for Prometheus.")
+	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long deletions are delayed after the start, and after the source was unreachable.")
 	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runConfigs(ctx, c, f) })
 }
 
@@ -80,7 +80,7 @@ func runConfigs(ctx context.Context, c *remote.Client, f *configsFlags) error {
 	}
 	servers.startup.finish(func() status { return status{Configs: new(m.Status())} })
 	direction := m.Status()
-	fmt.Fprintf(c.Notes, "mirroring configurations from %s to %s; `rollcall mirror status` asks %s how far it is\n", direction.From, direction.To, address)
+	fmt.Fprintf(c.Notes, "mirroring configurations from %s to %s; `rollcall mirror status` asks %s for the progress\n", direction.From, direction.To, address)
 	m.Run(ctx)
 	return nil
 }

@@ -44,22 +44,22 @@ permissions and switches. Instances of running clients come with "rollcall mirro
 An import can be interrupted and repeated. It deletes nothing, and keeps the
 configurations, settings and switches that were edited in Rollcall. It lists what it
 creates or changes. It also names whatever it leaves out, and then exits with 1.
-Permissions with regular expressions are translated to those with * alone.
+Permissions with regular expressions are translated to * wildcards.
 
-A repeat creates the users, roles, permissions, namespaces, services and persistent
-instances again that were deleted in Rollcall. "--skip accounts" keeps the accounts as
-they are.
+A repeated import recreates the users, roles, permissions, namespaces, services and
+persistent instances that were deleted in Rollcall. "--skip accounts" keeps the accounts
+as they are.
 
 --verify changes nothing. It lists the differences, including rights that only Rollcall
 grants, and the clients that still use the other registry. It exits with 0 only if there
-are none and every question was answered. --accept names a difference that you intend.
+are none and every check was completed. --accept names a difference that you intend.
 docs/moving.md describes a whole move.`,
 		Example: `  rollcall import --from nacos://10.0.0.1:8848 --dry-run
   rollcall import --from nacos://10.0.0.1:8848 --from-user nacos --from-password-file old-password --history
   rollcall import --from nacos://10.0.0.1:8848 --verify`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return errors.New("import: it copies from the running registry of --from; `rollcall config import` reads a ZIP file, dump or folder, and `rollcall restore` a backup")
+				return errors.New("import: this command copies from the running registry at --from; `rollcall config import` reads a ZIP file, dump or folder, and `rollcall restore` a backup")
 			}
 			if f.from == "" {
 				return errors.New("import: name the other registry with --from")
@@ -192,9 +192,9 @@ func (f *importFlags) verdict(w io.Writer, report *transfer.Report, from, to str
 	case f.options.Namespaces != nil || len(f.options.Skip) > 0:
 		scope = ", in the parts that were compared"
 	case report.PasswordsUnchecked:
-		scope = "; passwords were not compared, because one of the two is a Rollcall that does not show them"
+		scope = "; passwords were not compared, because one side is a Rollcall server that does not reveal them"
 	}
-	fmt.Fprintf(w, "%s has nothing that %s lacks, and lists no clients%s\n", from, to, scope)
+	fmt.Fprintf(w, "%s has no data that is missing from %s, and lists no clients%s\n", from, to, scope)
 	return nil
 }
 

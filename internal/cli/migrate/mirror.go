@@ -39,17 +39,17 @@ func MirrorCommand(p *program.Process) *cobra.Command {
 	f := &mirrorFlags{}
 	cmd := &cobra.Command{
 		Use:   "mirror --from SERVER",
-		Short: "Keep the services of two registries the same",
-		Long: `Keep the services of another registry and of the one at --server the same, while
-clients move from one to the other, until interrupted. Instances of --from are
-registered at --server, and with --both-ways the other way round too. Both speak a
-Nacos protocol. docs/moving.md describes a whole move.
+		Short: "Keep the services of two registries in sync",
+		Long: `Keep the services of another registry and of the one at --server in sync, while clients
+move from one to the other, until interrupted. Instances of --from are registered at
+--server, and with --both-ways the other way round too. Both speak a Nacos protocol.
+docs/moving.md describes a whole move.
 
-A copy is removed with its original, but not when the other registry is away or
+A copy is removed with its original, but not when the other registry is unreachable or
 restarts. A persistent instance is the same on both sides: changing or removing it on
-one side reaches the other. "rollcall mirror configs" copies configurations,
-"rollcall mirror all" does both in one process, and "rollcall mirror status" shows
-how far running mirrors are.`,
+one side reaches the other. "rollcall mirror configs" copies configurations, "rollcall
+mirror all" does both in one process, and "rollcall mirror status" shows the progress of
+running mirrors.`,
 		Example: `  rollcall mirror --from nacos://10.0.0.1:8848 --dry-run
   rollcall mirror --from nacos://10.0.0.1:8848 --both-ways --namespaces '*'
   rollcall mirror status`,
@@ -66,18 +66,18 @@ how far running mirrors are.`,
 	flags.BoolVar(&f.dryRun, "dry-run", false, "Show what would be copied, and change nothing.")
 	flags.StringSliceVar(&f.groups, "groups", []string{"*"}, "The groups to mirror, with commas; * stands for any text.")
 	argcheck.Target(flags, "groups")
-	flags.StringVar(&f.status, "status-listen", mirrorStatus, "Where the state is served: /status for `rollcall mirror status`, /metrics for Prometheus.")
-	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long clients may take to register again after a registry was away. Copies stay meanwhile, and as long after the mirror has stopped.")
+	flags.StringVar(&f.status, "status-listen", mirrorStatus, "Address of the status endpoint: /status for `rollcall mirror status`, /metrics for Prometheus.")
+	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long clients may take to register again after a registry was unreachable. Copies are kept for this time, also after the mirror has stopped.")
 	remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runMirror(ctx, c, f) })
 	status := &cobra.Command{
 		Use:   "status",
-		Short: "Show how far a running mirror is",
-		Long: `Show how far a running mirror is, and what it cannot copy. The command exits with 1 if
-no mirror answers, or if a mirror cannot reach one of its registries.`,
+		Short: "Show the progress of a running mirror",
+		Long: `Show the progress of a running mirror, and what it cannot copy. The command exits with 1
+if no mirror answers, or if a mirror cannot reach one of its registries.`,
 		Example: `  rollcall mirror status`,
 		Args:    program.Args(0, 0),
 	}
-	status.Flags().StringVar(&f.status, "status-listen", mirrorStatus, "Where the mirror serves its state. By default, the mirror of configurations is asked as well.")
+	status.Flags().StringVar(&f.status, "status-listen", mirrorStatus, "Address of the mirror's status endpoint. By default, the mirror of configurations is asked as well.")
 	remote.Command(p, remote.WithoutLogin(status), func(ctx context.Context, c *remote.Client, _ []string) error {
 		if status.Flags().Changed("status-listen") || cmd.Flags().Changed("status-listen") {
 			return showMirrors(ctx, c, f.status)
@@ -92,7 +92,7 @@ no mirror answers, or if a mirror cannot reach one of its registries.`,
 func finishCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "finish",
-		Short: "Remove the marks of the mirror from persistent instances",
+		Short: "Remove the mirror's metadata entry from persistent instances",
 		Long: `Remove the metadata entry rollcall.mirrored-from from the persistent instances at
 --server. Run it once, after the mirror has stopped for good.`,
 		Example: `  rollcall mirror finish`,
@@ -105,7 +105,7 @@ func finishCommand(p *program.Process) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return c.Show(map[string]int{"instances": n}, func(w io.Writer) { fmt.Fprintln(w, "removed the mark from "+counted(n, "instance")) })
+		return c.Show(map[string]int{"instances": n}, func(w io.Writer) { fmt.Fprintln(w, "removed the mirror's metadata entry from "+counted(n, "instance")) })
 	})
 }
 
@@ -134,7 +134,7 @@ func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {
 	if f.bothWays {
 		direction = "services both ways between " + sides[0].Name + " and " + sides[1].Name
 	}
-	fmt.Fprintf(c.Notes, "mirroring %s; `rollcall mirror status` asks %s how far it is\n", direction, address)
+	fmt.Fprintf(c.Notes, "mirroring %s; `rollcall mirror status` asks %s for the progress\n", direction, address)
 	return runServices(ctx, m, stop)
 }
 

@@ -27,10 +27,10 @@ func resolveCommand(p *program.Process) *cobra.Command {
 	var keep string
 	cmd := &cobra.Command{
 		Use:   "resolve NAMESPACE/GROUP/DATAID --from SERVER",
-		Short: "End the conflict about a configuration by keeping one side",
-		Long: `End the conflict about a configuration. The side that --keep names stays as it is, and the
-other side gets its content, attributes and gray releases. If the kept side does not have
-the configuration, it is deleted. A running mirror then mirrors the configuration again.
+		Short: "Resolve a configuration conflict by keeping one side",
+		Long: `Resolve a configuration conflict. The side that --keep names stays as it is, and the other
+side gets its content, attributes and gray releases. If the kept side does not have the
+configuration, it is deleted. A running mirror then mirrors the configuration again.
 
 Without --keep, the command shows who has changed each side, and changes nothing.`,
 		Example: `  rollcall mirror resolve public/DEFAULT_GROUP/app.yaml --from nacos://10.0.0.1:8848
@@ -49,7 +49,7 @@ Without --keep, the command shows who has changed each side, and changes nothing
 		},
 	}
 	f.addLogin(cmd.Flags())
-	cmd.Flags().StringVar(&keep, "keep", "", "The `side` that is right: nacos for --from, or rollcall for --server.")
+	cmd.Flags().StringVar(&keep, "keep", "", "The `side` to keep: nacos for --from, or rollcall for --server.")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		parts := strings.SplitN(args[0], "/", 3)
 		key := admin.Key{Namespace: cmp.Or(parts[0], admin.Public), Group: parts[1], DataID: parts[2]}

@@ -39,7 +39,7 @@ func (f *sourceFlags) add(flags *pflag.FlagSet, byDefault string) {
 func (f *sourceFlags) addLogin(flags *pflag.FlagSet) {
 	f.flags = flags
 	flags.StringVar(&f.from, "from", "", "The other `registry`, such as nacos://10.0.0.1:8848.")
-	flags.StringVar(&f.user, "from-user", "", "The user to log in there as.")
+	flags.StringVar(&f.user, "from-user", "", "The user name for the other registry.")
 	flags.StringVar(&f.passwordFile, "from-password-file", "", "The `file` with that user's password.")
 }
 

@@ -184,7 +184,7 @@ func printServices(w io.Writer, s *mirror.Status) {
 		case !side.Connected:
 			state = "away: " + side.Error
 		case side.Held:
-			state = "connected, removals wait"
+			state = "connected, removals are delayed"
 		}
 		table.Row(w, side.Name, state, fmt.Sprint(side.Copies), fmt.Sprint(side.Pending), (time.Duration(side.Behind) * time.Millisecond).String())
 	}

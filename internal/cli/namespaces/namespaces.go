@@ -50,7 +50,7 @@ func Command(p *program.Process) *cobra.Command {
 	})
 	remote.Guard(remove)
 	for _, cmd := range []*cobra.Command{add, rename} {
-		cmd.Flags().StringVar(&name, "name", "", "The display name; that of a new namespace is its ID by default.")
+		cmd.Flags().StringVar(&name, "name", "", "The display name. For a new namespace, the default is its ID.")
 		cmd.Flags().StringVar(&description, "description", "", "The description.")
 	}
 	rename.ValidArgsFunction = program.Completer(p, remote.CompleteNamespaces)

@@ -36,9 +36,9 @@ func (c *Client) ExplainForbidden(err error) error {
 		verb = "list instances"
 	}
 	text := fmt.Sprintf("%s refuses to %s: %s has no permission %q on %s", cmp.Or(failed.Server, c.Server().Host), verb, c.Login.name(), action, resource)
-	advice := "an administrator can give it to a role of that user: " + program.CommandLine("permissions add", nil, "ROLE", action, resource)
+	advice := "an administrator can grant the permission to a role of that user: " + program.CommandLine("permissions add", nil, "ROLE", action, resource)
 	if c.Login.user() == "" {
-		advice = "an administrator can create a token that has it: " + program.CommandLine("tokens add", []string{"--allow", action + " " + resource}, "NAME")
+		advice = "an administrator can create a token with the permission: " + program.CommandLine("tokens add", []string{"--allow", action + " " + resource}, "NAME")
 	}
 	return &AdvisedError{text + "; " + advice, err}
 }

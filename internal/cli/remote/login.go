@@ -91,9 +91,9 @@ func (c *Client) loginAdvice() string {
 	case c.Login == nil:
 		return "log in with --" + FlagUser + " and --" + FlagPassword + ", or with --" + FlagToken + ", or run `" + c.loginCommand() + "`"
 	case c.Login.user() == "":
-		return "an administrator sees with `rollcall tokens` what the token may do"
+		return "an administrator can run `rollcall tokens` to see what the token may do"
 	default:
-		return "an administrator sees with `rollcall permissions` what " + c.Login.user() + " may do"
+		return "an administrator can run `rollcall permissions` to see what " + c.Login.user() + " may do"
 	}
 }
 

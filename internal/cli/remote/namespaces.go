@@ -170,7 +170,7 @@ func (c *Client) RefuseAllNamespaces() error {
 	if c.Namespace != AllNamespaces {
 		return nil
 	}
-	return program.Usagef("namespace: this command works in one namespace here, not in *; name one that `rollcall namespaces` lists")
+	return program.Usagef("namespace: this command needs a single namespace, not *; name one that `rollcall namespaces` lists")
 }
 
 // Within returns the namespace to which an answer about clients is limited; empty for all.

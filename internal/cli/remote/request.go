@@ -204,7 +204,7 @@ func (c *Client) ExplainNetError(ctx context.Context, server *url.URL, err error
 			return fmt.Errorf("nothing listens at %s", server)
 		}
 		if c.source {
-			return fmt.Errorf("nothing listens at %s; see whether --from is right", server)
+			return fmt.Errorf("nothing listens at %s; check --from", server)
 		}
 		return fmt.Errorf("nothing listens at %s; start a server with `rollcall serve`, or name another with --server", server)
 	}
@@ -230,7 +230,7 @@ func (c *Client) ExplainNetError(ctx context.Context, server *url.URL, err error
 	if errors.As(err, &slow) && slow.Timeout() {
 		return fmt.Errorf("%s does not answer in time (%w); wait longer with --timeout, or look at the server", server, err)
 	}
-	return fmt.Errorf("ask %s: %w; see whether --server is right, or wait longer with --timeout", server, err)
+	return fmt.Errorf("ask %s: %w; check --server, or wait longer with --timeout", server, err)
 }
 
 // isNoHTTP1 reports whether an error is typical of a port that does not support HTTP/1.1.

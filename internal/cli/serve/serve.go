@@ -153,7 +153,7 @@ func (s *serve) warn(loaded *settings.Loaded[serveSettings]) {
 		s.log.Warn("unknown environment variables are ignored", "names", loaded.UnknownEnv)
 	}
 	if len(loaded.KubernetesEnv) > 0 {
-		s.log.Warn("environment variables that Kubernetes set for a Service are ignored; enableServiceLinks: false in the pod keeps them away",
+		s.log.Warn("environment variables that Kubernetes set for a Service are ignored; enableServiceLinks: false in the pod turns them off",
 			"names", loaded.KubernetesEnv)
 	}
 	for _, hint := range loaded.NacosEnv {
@@ -285,7 +285,7 @@ func (s *serve) pprof() (stop func(), err error) {
 	s.log.Info("profiles are served", "url", "http://"+addr.String()+"/debug/pprof/")
 	return func() {
 		if err := end(); err != nil {
-			s.log.Warn("the listener of profiles ended badly", "err", err)
+			s.log.Warn("the pprof listener failed", "err", err)
 		}
 	}, nil
 }

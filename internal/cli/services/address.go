@@ -42,7 +42,7 @@ ports (IP:PORT), in all namespaces unless one is given. The history gets one ent
 	cmd.Example += "\n  rollcall " + name + " --dry-run 10.0.0.7\n  rollcall " + name + " 10.0.0.7:20880"
 	cmd.Flags().BoolVar(&a.dryRun, "dry-run", false, "Without a service: only list the instances that would change.")
 	if name == "drain" || name == "disable" {
-		cmd.Flags().BoolVar(&a.yes, "yes", false, "Without a service: go on although services lose their last available instance.")
+		cmd.Flags().BoolVar(&a.yes, "yes", false, "Without a service: continue even if services lose their last available instance.")
 	}
 	return a
 }

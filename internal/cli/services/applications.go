@@ -60,7 +60,7 @@ Processes that are lost and not replaced are shown as missing.`,
 		case len(args) == 0:
 			return tooOld(ctx, c, listApplications(ctx, c, &f))
 		case f.search != "" || f.problems:
-			return program.Usagef("search, problems: they select from the list; leave out the flag or %q", args[0])
+			return program.Usagef("search, problems: these flags filter the list; leave out the flag or %q", args[0])
 		}
 		return tooOld(ctx, c, showApplication(ctx, c, args[0], &f))
 	})
@@ -205,7 +205,7 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 		n := processesOf(s)
 		fmt.Fprintf(w, "%s: %s; %d of %d processes available; services: %d\n", table.Printable(applicationName(s)), applicationState(s), n.Available, n.Total, s.Services)
 		if s.MustRun {
-			fmt.Fprintln(w, "it must run")
+			fmt.Fprintln(w, "it is marked as must-run")
 		}
 		for i := range a.Problems {
 			fmt.Fprintln(w)
@@ -286,7 +286,7 @@ func neighbourRows(w io.Writer, a *opsv1.Application) {
 		applicationRows(w, "CALLER", a.Callers, a.Summary.Callers, a.Summary.Namespace)
 	}
 	if indirect := a.Affected - a.Summary.Callers; indirect > 0 {
-		fmt.Fprintf(w, "applications that call it through these: %d\n", indirect)
+		fmt.Fprintf(w, "applications that call it indirectly: %d\n", indirect)
 	}
 	if a.HiddenCallers > 0 {
 		fmt.Fprintf(w, "callers that you may not read: %d\n", a.HiddenCallers)
@@ -338,9 +338,9 @@ func describeListeners(c *opsv1.ApplicationConfig) string {
 	case len(c.Listeners) == 0:
 		return "none now"
 	case c.ByAddress:
-		return text + " (linked only by the address)"
+		return text + " (matched by IP address only)"
 	case c.Uncertain:
-		return text + " (of some application at these addresses)"
+		return text + " (used by an unidentified application at these addresses)"
 	}
 	return text
 }

@@ -99,7 +99,7 @@ func noteAcknowledgements(c *remote.Client, callers *opsv1.Callers) {
 		fmt.Fprintf(c.Notes, "all subscriptions (%d) have acknowledged the drain\n", callers.Subscribers)
 	}
 	if len(callers.Unanswered) > 0 {
-		fmt.Fprintf(c.Notes, "warning: it is unknown whether the subscribers at %s have the drain, because these members did not answer or are too old\n",
+		fmt.Fprintf(c.Notes, "warning: it is unknown whether the subscribers at %s have received the drain, because these members did not answer or are too old\n",
 			table.Printable(strings.Join(callers.Unanswered, ", ")))
 	}
 }
@@ -115,7 +115,7 @@ func noteGaps(c *remote.Client, change *opsv1.AddressChange) {
 	noteLastOfSubsets(c, change.Instances)
 	noteOtherNamespaces(c, change)
 	if n := slices.IndexFunc(change.Instances, func(i opsv1.AddressInstance) bool { return i.MirroredFrom != "" }); n >= 0 {
-		fmt.Fprintf(c.Notes, "warning: the mirror has copied it from %s, whose callers still call it; take it out of traffic there, too\n", table.Printable(change.Instances[n].MirroredFrom))
+		fmt.Fprintf(c.Notes, "warning: the mirror has copied the instance from %s, whose callers still call it; drain it there, too\n", table.Printable(change.Instances[n].MirroredFrom))
 	}
 	if len(change.OtherPorts) > 0 {
 		fmt.Fprintf(c.Notes, "warning: its application runs several times on this machine, so it is unknown which HTTP and Dubbo ports belong together; these still get calls: %s\n",
@@ -137,7 +137,7 @@ func noteLastOfSubsets(c *remote.Client, instances []opsv1.AddressInstance) {
 			}
 		}
 		if len(last) > 0 {
-			fmt.Fprintf(c.Notes, "warning: no other available instance has the %s of %s, so callers %s have none\n", subset.name, describeSome(last), subset.callers)
+			fmt.Fprintf(c.Notes, "warning: no other available instance has the %s of %s, so callers %s have no instance to call\n", subset.name, describeSome(last), subset.callers)
 		}
 	}
 }

@@ -16,6 +16,11 @@ func plainCause(text string) string {
 	return strings.ReplaceAll(text, ": by the client", ": the process crashed, stopped or disconnected")
 }
 
+// plainVerdict rewords the API's verdict on an instance, so that it says what a look-up does.
+func plainVerdict(verdict string) string {
+	return strings.NewReplacer("kept", "returned", "dropped:", "left out:").Replace(verdict)
+}
+
 func weight(w float64) string { return strconv.FormatFloat(w, 'g', -1, 64) }
 
 func health(healthy bool) string {

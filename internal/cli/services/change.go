@@ -27,10 +27,10 @@ deregisters; "rollcall status" shows the generation.`
 func EnableCommand(p *program.Process) *cobra.Command {
 	return changeCommand(p, &cobra.Command{
 		Use:   "enable SERVICE IP:PORT",
-		Short: "Let look-ups return a disabled instance again",
-		Long: `Let look-ups return an instance again that "rollcall disable" or its client has disabled.
-This does not end a drain; see "rollcall undrain". A process that registers as disabled is
-disabled again after it has deregistered.`,
+		Short: "Enable a disabled instance, so that look-ups return it",
+		Long: `Enable an instance that "rollcall disable" or its client has disabled. This does not end a
+drain; see "rollcall undrain". A process that registers as disabled is disabled again
+after it has deregistered.`,
 		Example: `  rollcall enable orders 10.0.0.7:8080`,
 		Args:    program.Args(2, 2),
 	}, "enabled", func([]string) (string, error) { return "true", nil })
@@ -53,8 +53,9 @@ func LabelCommand(p *program.Process) *cobra.Command {
 	return changeCommand(p, &cobra.Command{
 		Use:   "label SERVICE IP:PORT KEY=VALUE|KEY-...",
 		Short: "Change the metadata of an instance",
-		Long: `Set entries of the metadata of an instance, or remove them with a hyphen after the
-key. The other entries stay those of its client. "rollcall reset" undoes this.` + overrideLifetime,
+		Long: `Set entries of the metadata of an instance, or remove them with a hyphen after the key.
+The other entries keep the values that the client registered. "rollcall reset" undoes
+this.` + overrideLifetime,
 		Example: `  rollcall label orders 10.0.0.7:8080 zone=a canary-`,
 		Args:    program.Args(3, 1000),
 	}, "metadata", readLabels)
@@ -139,7 +140,7 @@ func changeInstance(ctx context.Context, c *remote.Client, r *registration, fiel
 		noteNoTraffic(c, r)
 	}
 	if before != nil && reflect.DeepEqual(before.Instance, after.Instance) && reflect.DeepEqual(before.Override, after.Override) {
-		fmt.Fprintln(c.Notes, "it was like this already")
+		fmt.Fprintln(c.Notes, "the instance already had this state")
 		// Scripts repeat a change and expect "changed". Only an enable that was meant to end
 		// a drain must not look like a success.
 		if field == "enabled" && after.Enabled && after.Weight == 0 {

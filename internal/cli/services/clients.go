@@ -38,7 +38,7 @@ the change it acknowledged the latest push.
 
 Without --namespace and a service, the clients of all namespaces are listed. With an ID,
 the instances and subscriptions of that client are shown; the exit code is 1 if there is
-no such client. Of a cluster, the clients of all members are listed.` + machineHelp,
+no such client. In a cluster, the clients of all members are listed.` + machineHelp,
 			Example: `  rollcall clients --sdk java --version 1.4
   rollcall clients --protocol grpc orders
   rollcall clients 10.0.0.7
@@ -269,7 +269,7 @@ func clientRemarks(v *opsv1.Client) string {
 		words = append(words, waiting)
 	}
 	if n := v.Pushes.Failed; n > 0 {
-		words = append(words, fmt.Sprintf("%d not told the newest", n))
+		words = append(words, fmt.Sprintf("%d missed the latest push", n))
 	}
 	return strings.Join(words, ", ")
 }

@@ -17,7 +17,7 @@ func TestClientRemarks(t *testing.T) {
 		{opsv1.Client{Recalled: true}, "has not reconnected"},
 		{opsv1.Client{Pushes: opsv1.ClientPushes{Refused: "not its own"}}, "not pushed to: not its own"},
 		{opsv1.Client{Pushes: opsv1.ClientPushes{Unacknowledged: 2}}, "2 unacknowledged"},
-		{opsv1.Client{Pushes: opsv1.ClientPushes{Unacknowledged: 1, WaitingFor: 1500, Failed: 3}}, "1 unacknowledged for 1.5s, 3 not told the newest"},
+		{opsv1.Client{Pushes: opsv1.ClientPushes{Unacknowledged: 1, WaitingFor: 1500, Failed: 3}}, "1 unacknowledged for 1.5s, 3 missed the latest push"},
 	} {
 		if got := clientRemarks(&tt.client); got != tt.want {
 			t.Errorf("%+v: got %q, want %q", tt.client, got, tt.want)

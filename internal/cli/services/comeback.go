@@ -100,7 +100,7 @@ func (b *comeback) warn(notes io.Writer) {
 		fmt.Fprintf(notes, "warning: there is no new registration for %s\n", describeSome(missing))
 	}
 	if unprobed := b.unprobed(); len(unprobed) > 0 {
-		fmt.Fprintf(notes, "warning: there is no probe of %s, so it is unknown whether the program runs; let the command wait for its start\n", describeSome(unprobed))
+		fmt.Fprintf(notes, "warning: %s has no health check, so it is unknown whether the program runs; make your command wait until the program has started\n", describeSome(unprobed))
 	}
 }
 

@@ -33,14 +33,14 @@ func DrainCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain SERVICE IP:PORT",
 		Short: "Take instances out of traffic, and wait for their callers",
-		Long: `Leave instances out of all look-ups, and wait until their callers have stopped calling: for
-their acknowledgements, and then 10s for their caches, or 40s for those of Spring Cloud.
-The instances stay registered and keep their weights. The drain ends with "rollcall undrain",
-with their deregistration, after 60s of absence, or after --for. A killed process that is back
-sooner stays drained. If the drain has ended during the wait, the exit code is 1.
+		Long: `Leave instances out of all look-ups, and wait until their callers have stopped calling. The command
+waits for the callers' acknowledgements, and then 10s for their caches (40s for Spring Cloud). The
+instances stay registered and keep their weights. The drain ends with "rollcall undrain", with
+their deregistration, after 60s of absence, or after --for. A killed process that is back sooner
+stays drained. If the drain has ended during the wait, the exit code is 1.
 
 With an address and -- COMMAND, it restarts a process: it drains, waits, runs the command, waits
-until the process has registered anew, and ends its drain. It runs nothing if the drain is
+until the process has registered again, and ends its drain. It runs nothing if the drain is
 refused. After a failure, the exit code is 1, and it says whether the process is still drained.
 
 With --keep, the address is in maintenance: whatever registers there is drained too, also
@@ -65,10 +65,10 @@ client cannot be deregistered: with --deregister it stays drained, and the exit 
 		return program.Args(1, 2)(cmd, operands)
 	}
 	flags := cmd.Flags()
-	flags.DurationVar(&d.startTimeout, "start-timeout", defaultStartTimeout, "With a command: how long the process may take to register anew after it.")
+	flags.DurationVar(&d.startTimeout, "start-timeout", defaultStartTimeout, "With a command: how long the process may take to register again after the command ends.")
 	flags.Float64Var(&d.weight, "weight", 0, `The earlier form of "rollcall weight".`)
 	flags.Lookup("weight").Hidden = true
-	flags.DurationVar(&d.wait.fixed, "wait", 0, "Wait for this time, instead of for the callers.")
+	flags.DurationVar(&d.wait.fixed, "wait", 0, "Wait for this fixed time, instead of waiting for the callers.")
 	flags.BoolVar(&d.deregister, "deregister", false, "Deregister the instance after the wait.")
 	flags.StringVar(&d.limit, "for", "", "End the drain after this `duration`, such as 10m or 2d.")
 	flags.BoolVar(&d.keep, "keep", false, "Without a service: also drain what registers at the address later.")
@@ -164,7 +164,7 @@ func (d *drain) drainAddress(ctx context.Context, c *remote.Client, whole *addre
 		fmt.Fprintf(c.Notes, "to end the drain: %s\n", c.Hint("undrain", nil, address))
 	}
 	if change.Callers == nil && !d.wait.isFixed {
-		fmt.Fprintf(c.Notes, "warning: %s is too old to know drains, and has set the weight to 0, which Dubbo ignores\n", c.Server())
+		fmt.Fprintf(c.Notes, "warning: %s is too old to support drains, and has set the weight to 0, which Dubbo ignores\n", c.Server())
 	}
 	if d.wait.isFixed && len(change.Instances) == 0 {
 		return nil
@@ -175,7 +175,7 @@ func (d *drain) drainAddress(ctx context.Context, c *remote.Client, whole *addre
 }
 
 func needsDrains(c *remote.Client) error {
-	return fmt.Errorf("%s knows neither maintenance nor time limits; they need a version of Rollcall after v0.4.0", c.Server())
+	return fmt.Errorf("%s supports neither maintenance nor time limits; they need a version of Rollcall after v0.4.0", c.Server())
 }
 
 func (d *drain) drainInstance(ctx context.Context, c *remote.Client) error {
@@ -206,7 +206,7 @@ func (d *drain) drainInstance(ctx context.Context, c *remote.Client) error {
 	}
 	if isWeight { // the attempt to deregister may have removed the weight
 		if again := setWeight(ctx, c, r); again != nil {
-			return fmt.Errorf("%w; it has its own weight again (%w)", err, again)
+			return fmt.Errorf("%w; the original weight is restored (%w)", err, again)
 		}
 	}
 	return fmt.Errorf("%w; it stays drained", err)
@@ -258,8 +258,8 @@ func UndrainCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "undrain SERVICE IP:PORT",
 		Short: "Let drained instances get requests again",
-		Long: `End a drain, and an operator's weight of 0. Other changes by operators stay. Maintenance
-ends only with the address and the namespace for which it was begun.
+		Long: `End a drain, and undo a weight of 0 that an operator has set. Other changes by operators
+stay. To end maintenance, give the same address and namespace as when it began.
 
 On Nacos, it sets the weight from 0 to 1.`,
 		Example: `  rollcall undrain orders 10.0.0.7:8080`,

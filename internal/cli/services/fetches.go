@@ -91,6 +91,6 @@ func configWords(v *opsv1.Event) (about, why string) {
 func noteLink(w io.Writer, entries []entry) {
 	fetches := slices.ContainsFunc(entries, func(e entry) bool { return e.fetch != nil || e.event != nil && e.event.Kind == kindFetched })
 	if fetches && slices.ContainsFunc(entries, func(e entry) bool { return isFailure(e.event) }) {
-		fmt.Fprintln(w, "\nFetches and instances are linked only by the address, which several applications may share.")
+		fmt.Fprintln(w, "\nFetches are matched to instances by IP address only, which several applications may share.")
 	}
 }

@@ -47,7 +47,7 @@ func followHistory(ctx context.Context, c *remote.Client, f *historyFlags) error
 		}
 		entries, err := fresh(ctx, feeds)
 		if err != nil && ctx.Err() == nil && !failing {
-			fmt.Fprintf(c.Notes, "%s cannot follow for now, going on: %v\n", table.Now(), err)
+			fmt.Fprintf(c.Notes, "%s cannot get updates, retrying: %v\n", table.Now(), err)
 		}
 		if err == nil && failing {
 			fmt.Fprintf(c.Notes, "%s following %s again\n", table.Now(), c.Server())

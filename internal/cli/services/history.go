@@ -34,9 +34,9 @@ func HistoryCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history [SERVICE [IP[:PORT]]]",
 		Short: "List the changes one by one, with their time and cause",
-		Long: `Show the latest changes of the registry with their time and cause, in order of time.
-Without a service and --namespace, the changes in all namespaces are shown. Of a cluster,
-the histories of all members are shown, with the member that recorded each change.
+		Long: `Show the latest changes of the registry with their time and cause, in order of time. Without a
+service and --namespace, the changes in all namespaces are shown. In a cluster, the histories
+of all members are shown, with the member that recorded each change.
 
 New versions of configurations are changes too. An instance that fails within ten minutes after
 its address has fetched a version is shown with that version.
@@ -57,7 +57,7 @@ its address has fetched a version is shown with that version.
 	flags.StringVar(&f.cluster, "cluster", "", "Only events of instances in this cluster.")
 	flags.StringVar(&f.ip, "ip", "", "Only events of instances with this address, as IP or IP:PORT.")
 	flags.StringVar(&f.port, "port", "", "Only events of instances with this port.")
-	flags.StringVar(&f.actor, "actor", "", "Only what this `user` did or was refused, or token:NAME.")
+	flags.StringVar(&f.actor, "actor", "", "Only actions and refused requests of this `user`, or token:NAME.")
 	flags.StringVar(&f.config, "config", "", "Only changes and fetches of the configuration with this `name`.")
 	flags.StringSliceVar(&f.kinds, "kind", nil, "Only events of these kinds, such as registered,removed,unhealthy.")
 	flags.StringVar(&f.since, "since", "", "Only events since this time.")
@@ -142,7 +142,7 @@ func (f *historyFlags) check() error {
 	case f.follow && f.until != "":
 		return errors.New("until: it cannot be combined with --follow; leave one of them out")
 	case f.pushes && (f.ip != "" || f.port != "" || f.cluster != "" || f.actor != "" || len(f.kinds) > 0):
-		return errors.New("pushes: they have no instance and no event kind; leave out --ip, --port, --cluster, --actor and --kind")
+		return errors.New("pushes: a push has no instance and no event kind; leave out --ip, --port, --cluster, --actor and --kind")
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func keepAlive(ctx context.Context, c *remote.Client, sdk *rollcall.Client, r *r
 	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTime)
 	defer cancel()
 	if err := kept.Deregister(leaving); err != nil {
-		fmt.Fprintf(c.Notes, "%s was not deregistered, and goes when the server misses it\n", r.instance)
+		fmt.Fprintf(c.Notes, "%s was not deregistered, and will be removed when it expires\n", r.instance)
 		return c.WithAdvice(leaving, err)
 	}
 	if stillThere(leaving, sdk, r) {
@@ -92,7 +92,7 @@ func (t *reporter) connection(s *rollcall.Status) {
 	case s.State == rollcall.Connecting && !t.lost:
 		t.lost = true
 		t.missing = true
-		fmt.Fprintf(t.c.Notes, "%s not connected, going on: %v\n", table.Now(), s.LastError)
+		fmt.Fprintf(t.c.Notes, "%s not connected, retrying: %v\n", table.Now(), s.LastError)
 	}
 }
 
@@ -107,7 +107,7 @@ func (t *reporter) registration(s rollcall.RegState) {
 		if errors.Is(err, rollcall.ErrForbidden) {
 			err = t.c.ExplainForbidden(err)
 		}
-		fmt.Fprintf(t.c.Notes, "%s not registered, going on: %v\n", table.Now(), err)
+		fmt.Fprintf(t.c.Notes, "%s not registered, retrying: %v\n", table.Now(), err)
 	case s.Phase == rollcall.Registered && t.missing:
 		t.missing = false
 		fmt.Fprintf(t.c.Notes, "%s registered again\n", table.Now())

@@ -20,10 +20,10 @@ import (
 func MaintenanceCommand(p *program.Process) *cobra.Command {
 	return remote.Command(p, &cobra.Command{
 		Use:   "maintenance",
-		Short: "List all that is out of traffic",
-		Long: `List all that is out of traffic: machines and processes in maintenance, drains, and instances
-that are disabled or have the weight 0. It covers all namespaces unless one is given, and
-prints the command that ends each entry.`,
+		Short: "List everything that is out of traffic",
+		Long: `List everything that is out of traffic: machines and processes in maintenance, drains, and
+instances that are disabled or have the weight 0. It covers all namespaces unless one is
+given, and prints the command that ends each entry.`,
 		Example: `  rollcall maintenance`,
 		Args:    program.Args(0, 0),
 	}, listMaintenance)

@@ -76,7 +76,7 @@ func showPast(ctx context.Context, c *remote.Client, s serviceName, q map[string
 	err := c.Show(all, func(w io.Writer) {
 		fmt.Fprintf(w, "at %s; the history begins at %s\n", c.Time(all.At), c.Time(all.From))
 		if all.Lost > 0 {
-			fmt.Fprintf(w, "%d changes since then are not in the history, so that this may be incomplete\n", all.Lost)
+			fmt.Fprintf(w, "%d changes since then are not in the history, so this may be incomplete\n", all.Lost)
 		}
 		fmt.Fprintln(w)
 		switch {

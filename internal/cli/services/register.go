@@ -121,7 +121,7 @@ func checkWeight(w float64) error {
 func (r *registration) check() error {
 	switch {
 	case strings.Contains(r.service.name, groupSeparator):
-		return program.Usagef("service: %s parts group and name, and can be in neither; leave it out of %q", groupSeparator, r.service.name)
+		return program.Usagef("service: %s separates the group from the name, so neither may contain it; leave it out of %q", groupSeparator, r.service.name)
 	case r.instance.number == 0:
 		return program.Usagef("instance: port 0 is not valid; write 1 to 65535")
 	}
@@ -137,14 +137,14 @@ func register(ctx context.Context, c *remote.Client, r *registration, keep bool)
 		c.NoteNamespace(ctx)
 		return c.WithFailoverSDK(ctx, func(sdk *rollcall.Client) error { return keepAlive(ctx, c, sdk, r) })
 	case c.Via == rollcall.GRPC && !r.persistent:
-		return program.Usagef("%s: over gRPC the instance would go with this command; use http, or --beat to stay", remote.FlagVia)
+		return program.Usagef("%s: over gRPC the instance would be removed when this command exits; use http, or add --beat to keep it registered", remote.FlagVia)
 	}
 	replaced := replacedCluster(ctx, c, r)
 	if err := registerOnce(ctx, c, r); err != nil {
 		return err
 	}
 	if replaced != "" {
-		fmt.Fprintf(c.Notes, "warning: Nacos 2.x and 3.x, and Rollcall with nacos-generation 2, keep one persistent instance for an address in a service; this one replaces that in cluster %s\n", table.Printable(replaced))
+		fmt.Fprintf(c.Notes, "warning: Nacos 2.x and 3.x, and Rollcall with nacos-generation 2, keep one persistent instance for an address in a service; this one replaces the instance in cluster %s\n", table.Printable(replaced))
 	}
 	c.NoteNamespace(ctx)
 	if err := printDone(c, "registered", r); err != nil || c.JSON {

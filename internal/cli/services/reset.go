@@ -16,7 +16,7 @@ import (
 func ResetCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reset SERVICE IP:PORT",
-		Short: "Undo what operators have changed of an instance",
+		Short: "Undo operators' changes to an instance",
 		Long: `Remove the changes that operators made to an instance, so that it has the weight,
 metadata and enabled state that its client registers. ` + "`rollcall why SERVICE IP:PORT`" + `
 shows these changes. The instance need not be registered.`,

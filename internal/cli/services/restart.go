@@ -85,11 +85,11 @@ func (r *restart) run(ctx context.Context) error {
 // prepare finds the faults that would otherwise show only after the drain.
 func (r *restart) prepare(ctx context.Context) error {
 	if _, err := exec.LookPath(r.whole.command[0]); err != nil {
-		return fmt.Errorf("%w; for a line of the shell, write -- sh -c 'LINE'", err)
+		return fmt.Errorf("%w; for a shell command line, write -- sh -c 'LINE'", err)
 	}
 	_, err := r.look(ctx, 0)
 	if remote.NotRollcall(err) {
-		return fmt.Errorf("%s cannot follow a restart, which needs a version of Rollcall after v0.5.0", r.client.Server())
+		return fmt.Errorf("%s cannot track a restart, which needs a version of Rollcall after v0.5.0", r.client.Server())
 	}
 	return err
 }
@@ -185,7 +185,7 @@ func (r *restart) awaitReturn(ctx context.Context, back *comeback) error {
 	ended := time.Now()
 	reminded := ended
 	notes := r.client.Notes
-	fmt.Fprintf(notes, "waiting up to %v until %s has registered anew\n", r.startTimeout, r.whole.at)
+	fmt.Fprintf(notes, "waiting up to %v until %s has registered again\n", r.startTimeout, r.whole.at)
 	for sleep.For(ctx, restartPoll) {
 		waited := time.Since(ended)
 		// The server counts from the arrival of the request, so a delay lets it accept no earlier heartbeat.
@@ -227,10 +227,10 @@ func (r *restart) endDrain(ctx context.Context) error {
 		return err
 	}
 	if len(after.Instances) == 0 {
-		return fmt.Errorf("%s has registered anew, but is gone again", r.whole.at)
+		return fmt.Errorf("%s has registered again, but has since disappeared", r.whole.at)
 	}
 	if idle := selectNames(after.Instances, func(i opsv1.RestartInstance) bool { return !i.Available }); len(idle) > 0 {
-		fmt.Fprintf(c.Notes, "warning: the restart is complete, but something else keeps calls from %s; see `%s`\n", describeSome(idle), c.Hint("maintenance", nil))
+		fmt.Fprintf(c.Notes, "warning: the restart is complete, but something else blocks traffic to %s; see `%s`\n", describeSome(idle), c.Hint("maintenance", nil))
 		return nil
 	}
 	fmt.Fprintf(c.Notes, "%s is back in traffic\n", r.whole.at)

@@ -119,15 +119,15 @@ func probeCommand(p *program.Process) *cobra.Command {
 	flags := cmd.Flags()
 	flags.String("cluster", rollcall.DefaultCluster, "The cluster of the service whose probe to set.")
 	flags.String("kind", "", "Probe with tcp, http or none.")
-	flags.Int("port", 0, "Port to probe; 0 for that of each instance.")
+	flags.Int("port", 0, "Port to probe; 0 uses each instance's own port.")
 	flags.String("path", "", "Path to request with http.")
 	flags.String("headers", "", "Headers to send with http, as `name:value|name:value`.")
-	flags.Int("status", 0, "Status that http expects.")
+	flags.Int("status", 0, "Status code that an http probe expects.")
 	return serviceChangeCommand(p, cmd, http.MethodPatch, "/cluster", "changed")
 }
 
 func addSettingFlags(flags *pflag.FlagSet) {
-	flags.Float64("protect-threshold", 0, "If the share of healthy instances falls to this, look-ups return all; 0 to 1.")
+	flags.Float64("protect-threshold", 0, "If the share of healthy instances falls to this value (0 to 1), look-ups return all instances.")
 	flags.String("selector", "", "Label expression, which is stored for compatibility and filters nothing; empty for none.")
 	flags.Bool("disabled", false, "Refuse look-ups by clients of 0.9 and 1.x.")
 	flags.StringArray("metadata", nil, "Entry `KEY=VALUE` to set, or KEY- to remove. May be repeated.")

@@ -56,7 +56,7 @@ func reweigh(ctx context.Context, c *remote.Client, r *registration) error {
 		fmt.Fprintf(c.Notes, "warning: Dubbo ignores this weight; to stop all calls: %s\n", c.Hint("drain", nil, r.instance.String()))
 	}
 	if s := r.state; r.weight == 0 && s != nil && s.KeptWeight != nil && *s.KeptWeight > 0 {
-		fmt.Fprintf(c.Notes, "warning: it is drained, so it keeps its weight of %s for afterwards; to keep calls away then: %s\n", weight(*s.KeptWeight), r.hint(c, "disable"))
+		fmt.Fprintf(c.Notes, "warning: the instance is drained, and gets its weight of %s back when the drain ends; to block calls after that: %s\n", weight(*s.KeptWeight), r.hint(c, "disable"))
 	}
 	if r.weight > 0 {
 		noteNoTraffic(c, r)

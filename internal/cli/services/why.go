@@ -107,7 +107,7 @@ func candidateRows(w io.Writer, e *opsv1.Explanation) {
 	table.Row(w, "INSTANCE", "CLUSTER", "HEALTH", "WEIGHT", "KIND", "LAST BEAT", "OWNER", "LOOK-UP", "REMARKS")
 	for i := range e.Candidates {
 		c := &e.Candidates[i]
-		instanceRow(w, &c.InstanceState, c.Verdict, remarks(&c.InstanceState))
+		instanceRow(w, &c.InstanceState, plainVerdict(c.Verdict), remarks(&c.InstanceState))
 	}
 	if e.Omitted > 0 {
 		fmt.Fprintf(w, "and %d more\n", e.Omitted)
@@ -129,10 +129,10 @@ func subscriberRows(w io.Writer, e *opsv1.Explanation) {
 			at = table.Stamp(s.Learned.Time)
 		}
 		if s.Learned.Took > 0 {
-			remarks = table.Took(s.Learned.Took) + " after it"
+			remarks = table.Took(s.Learned.Took) + " after the change"
 		}
 		if s.Gone {
-			remarks = strings.TrimPrefix(remarks+", subscribes no longer", ", ")
+			remarks = strings.TrimPrefix(remarks+", no longer subscribed", ", ")
 		}
 		table.Row(w, slices.Concat([]string{s.Protocol + " " + s.Address}, table.Optional(inCluster, s.Member),
 			[]string{agent(s.Agent), s.Clusters, string(s.Learned.State), at, remarks})...)

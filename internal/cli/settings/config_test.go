@@ -207,7 +207,7 @@ func TestLoadFile(t *testing.T) {
 		{"tab", "push:\n\tgzip: on\n", "line 2 is indented with a tab; use spaces"},
 		{"no-break space as indentation", "push:\n\u00a0\u00a0gzip: on\n", "looks like a plain space"},
 		{"no-break space after the colon", "auth: on\nudp-port:\u00a01\n", "line 2 has a special space (U+00A0)"},
-		{"pasted from a page", "```yaml\nauth: on\n```\n", "line 1 is a mark of Markdown; remove it"},
+		{"pasted from a page", "```yaml\nauth: on\n```\n", "line 1 is a Markdown code fence; remove it"},
 		{"second document", "auth: on\n---\nudp-port: 1\n", "line 3 belongs to a second YAML document"},
 		{"key given nested and dotted", "push.gzip: on\npush:\n  gzip: off\n", "lines 1 and 3 both set push.gzip"},
 		{"UTF-16 without a byte-order mark", "a\x00u\x00t\x00h\x00:\x00 \x00o\x00n\x00", "save it as UTF-8"},

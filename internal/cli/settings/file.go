@@ -188,7 +188,7 @@ func ExplainYAML(content []byte, err error) error {
 		return fmt.Errorf("%s (%w)", cause, err)
 	}
 	if m := quotedValue.FindStringSubmatch(err.Error()); m != nil {
-		return fmt.Errorf("line %s has quotes around %s, which make it a text; remove them (%w)", m[1], m[2], err)
+		return fmt.Errorf("line %s has quotes around %s, which make it a string; remove them (%w)", m[1], m[2], err)
 	}
 	return err
 }
@@ -207,7 +207,7 @@ func likelyCause(text string) string {
 			continue
 		}
 		if strings.HasPrefix(content, "```") {
-			return fmt.Sprintf("line %d is a mark of Markdown; remove it", number)
+			return fmt.Sprintf("line %d is a Markdown code fence; remove it", number)
 		}
 		indent := line[:len(line)-len(content)]
 		if strings.Contains(indent, "\t") {

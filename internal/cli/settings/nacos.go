@@ -20,7 +20,7 @@ type nacosSetting struct {
 // nacosSettings lists them; the first match counts. Sources: application.properties of Nacos,
 // and the README of nacos-group/nacos-docker.
 var nacosSettings = []nacosSetting{
-	{[]string{"MODE=cluster"}, "cluster-listen", "without cluster-listen, cluster-secret-file and join this server is a registry of its own"},
+	{[]string{"MODE=cluster"}, "cluster-listen", "without cluster-listen, cluster-secret-file and join this server is standalone"},
 	{
 		[]string{"NACOS_SERVERS", "nacos.member.list", "nacos.core.member.lookup.type"},
 		"join", "list the cluster-listen addresses of the members in join, not their ports for clients",

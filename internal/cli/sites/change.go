@@ -31,10 +31,10 @@ func promoteCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "promote",
 		Short: "Make this follower the primary site",
-		Long: `Make the server's site a primary: it stops following for good, also if it is started with --follow
-again, and accepts changes. The command refuses while the primary answers and this site differs
-from it, if this site had stopped copying before it lost the primary, and while it has no copy.
-Configurations that only this site has stay its own.`,
+		Long: `Make the server's site a primary, which accepts changes. The site stops following permanently,
+even if it is started with --follow again. The command refuses in three cases: the primary is
+reachable and has different data, this site had stopped copying before it lost the primary, or
+this site has no copy yet. Configurations that exist only at this site are kept.`,
 		Example: `  rollcall sites promote --dry-run
   rollcall sites promote`,
 		Args: program.Args(0, 0),
@@ -73,7 +73,7 @@ func writePromotion(w io.Writer, plan *opsv1.SitePlan, force bool) {
 	switch {
 	case plan.Done:
 		fmt.Fprintf(w, "Site %s is now the primary. Start site %s and all other sites with --follow and the address of site %s.\n", plan.Site, primary, plan.Site)
-		fmt.Fprintln(w, "With a login, they also need --site-token-file. The token that this site has used is valid here too, if it copied accounts.")
+		fmt.Fprintln(w, "With authentication on, those sites also need --site-token-file. The token that this site has used is valid here too, if it copied accounts.")
 		if plan.Unknown == "" {
 			fmt.Fprintf(w, "Until then site %s accepts changes too, and site %s does not get them.\n", primary, plan.Site)
 		}
@@ -86,14 +86,14 @@ func writePromotion(w io.Writer, plan *opsv1.SitePlan, force bool) {
 func writeLack(w io.Writer, plan *opsv1.SitePlan) {
 	switch {
 	case plan.CurrentAt == 0 && plan.Refusal != "":
-		fmt.Fprintf(w, "Site %s is not known to have copied that site, so it may lack any of its changes.\n", plan.Site)
+		fmt.Fprintf(w, "Site %s may never have copied that site, so any change made there may be missing.\n", plan.Site)
 	case plan.Stopped != "":
-		fmt.Fprintf(w, "Site %s was last current %s, and lacks any later changes.\n", plan.Site, ago(plan.CurrentAt))
+		fmt.Fprintf(w, "Site %s was last up to date %s, and lacks any later changes.\n", plan.Site, ago(plan.CurrentAt))
 	default:
 		fmt.Fprintf(w, "The last contact was %s. Site %s lacks any later changes.\n", ago(cmp.Or(plan.CurrentAt, plan.LastContact)), plan.Site)
 	}
 	if plan.Stopped != "" {
-		fmt.Fprintf(w, "It had stopped copying while that site answered: %s\n", table.Printable(plan.Stopped))
+		fmt.Fprintf(w, "It had stopped copying while that site was still reachable: %s\n", table.Printable(plan.Stopped))
 	}
 }
 
@@ -140,11 +140,11 @@ func followCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "follow",
 		Short: "Show what following the primary would change here, and confirm it",
-		Long: `Show what a copy from the site in the server's setting follow would change, and confirm it. A site
-waits for this command if it was a primary, if it or its primary was restored, if another site
-has become the primary, or if the first copy or a changed setting would replace its data.
-The command compares all contents, so --dry-run also shows that two sites agree. Configurations that
-the copy replaces or deletes stay as earlier versions.`,
+		Long: `Show what a copy from the primary site (--follow) would change, and confirm it. A site waits for
+this command if it was a primary, if it or its primary was restored, if another site has become the
+primary, or if the first copy or a changed setting would replace its data. The command compares all
+contents, so --dry-run also shows that two sites agree. Configurations that the copy replaces or
+deletes stay as earlier versions.`,
 		Example: `  rollcall sites follow --dry-run
   rollcall sites follow --yes`,
 		Args: program.Args(0, 0),
@@ -206,7 +206,7 @@ func confirm(p *program.Process, plan *opsv1.SitePlan) error {
 // shorter failure may be from before the confirmation.
 func awaitCopy(ctx context.Context, c *remote.Client) error {
 	const patience = 15 * time.Second
-	ctx, cancel := context.WithTimeoutCause(ctx, copyWait, errors.New("it goes on; watch it with `rollcall sites`"))
+	ctx, cancel := context.WithTimeoutCause(ctx, copyWait, errors.New("copying continues; watch it with `rollcall sites`"))
 	defer cancel()
 	ticker := time.NewTicker(copyCheck)
 	defer ticker.Stop()

@@ -27,8 +27,8 @@ func Command(p *program.Process) *cobra.Command {
 		Aliases: []string{"remove"},
 		Short:   "Remove a follower that no longer exists from the primary's list",
 		Long: `Remove a follower that no longer exists from the primary's list, so that --wait does not wait
-for it and its silence is no problem. A follower that still runs adds itself again; delete its
-token to lock it out.`,
+for it and it is no longer reported as a problem. A follower that still runs adds itself
+again; delete its token to lock it out.`,
 		Example: `  rollcall sites forget west`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
@@ -43,7 +43,7 @@ token to lock it out.`,
 		Use:   "sites",
 		Short: "Show the links to other sites, promote a follower, or confirm following",
 		Long: `Show the role of the server's site, and its links to the primary, to followers and to fallback
-sites. LAG is the time since a follower that lacks changes was last current.`,
+sites. LAG is the time since a follower was last up to date.`,
 		Example: `  rollcall sites
   rollcall sites promote --dry-run`,
 	}, "Show this site and its links", list, remote.Guard(promoteCommand(p)), remote.Guard(followCommand(p)), forget))
@@ -52,7 +52,7 @@ sites. LAG is the time since a follower that lacks changes was last current.`,
 // explain replaces the error of a server without the routes for sites.
 func explain(c *remote.Client, err error) error {
 	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-		return fmt.Errorf("%s does not know sites: it is Nacos, or a release of Rollcall that is too old", c.Server())
+		return fmt.Errorf("%s does not support sites: it is Nacos, or a release of Rollcall that is too old", c.Server())
 	}
 	return err
 }

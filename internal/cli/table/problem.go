@@ -56,9 +56,9 @@ func DescribeSilence(s *opsv1.ProblemSilence) string {
 	until := time.UnixMilli(s.Until).UTC().Format(time.RFC3339)
 	switch {
 	case s.ID == 0:
-		return fmt.Sprintf("Not sent until %s: %s.", until, s.Reason)
+		return fmt.Sprintf("Silenced until %s: %s.", until, s.Reason)
 	case s.By == "":
-		return fmt.Sprintf("Not sent until %s (silence %d): %s", until, s.ID, s.Reason)
+		return fmt.Sprintf("Silenced until %s (silence %d): %s", until, s.ID, s.Reason)
 	}
-	return fmt.Sprintf("Not sent until %s (silence %d by %s): %s", until, s.ID, s.By, s.Reason)
+	return fmt.Sprintf("Silenced until %s (silence %d by %s): %s", until, s.ID, s.By, s.Reason)
 }

@@ -80,7 +80,7 @@ func (s *sentences) overrides(q *Question, e *opsv1.Explanation) {
 		return
 	}
 	if e.Override != nil {
-		s.add("An operator's override is kept for the next instance at %s: %s.", q.address(), overridden(e.Override))
+		s.add("An operator's override is kept for the next instance that registers at %s: %s.", q.address(), overridden(e.Override))
 	}
 	for i := range e.Candidates {
 		c := &e.Candidates[i]

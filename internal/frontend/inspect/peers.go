@@ -173,6 +173,6 @@ func (in *Inspector) answer(ctx context.Context, q *question) (any, error) {
 		c, _, err := in.Client(ctx, q.Client.ID, q.Client.Offset, q.Client.Limit)
 		return c, err
 	default:
-		return nil, errors.New("its version does not know this question; upgrade it")
+		return nil, errors.New("its version does not support this query; upgrade it")
 	}
 }

@@ -69,7 +69,7 @@ func (s *sentences) removal(e *opsv1.Explanation) {
 	case e.Change != nil:
 		s.change("It", e.Change)
 		if k := e.Change.Kind; k == string(registry.InstanceRegistered) || k == string(registry.ServiceCreated) {
-			s.add("The history does not tell how it went.")
+			s.add("The history does not show how it was removed.")
 		}
 	case e.HistoryPartial:
 		s.add("The searched part of the history has no entry about it.")
@@ -149,7 +149,7 @@ func (s *sentences) kept(c *opsv1.Candidate, unanswered []opsv1.Unanswered) {
 		if o.Agent != "" {
 			who = "of " + o.Agent
 		}
-		s.add("The connection %s %s keeps it.", o.Client, who)
+		s.add("It is registered over the connection %s %s.", o.Client, who)
 	}
 }
 
@@ -174,7 +174,7 @@ func (s *sentences) service(q *Question, e *opsv1.Explanation) {
 		s.protected(e)
 	}
 	if e.ExpiryHeld {
-		s.add("The brake holds the removal of silent instances.")
+		s.add("Many instances stopped sending heartbeats at once, so their removal is delayed.")
 	}
 }
 
@@ -270,10 +270,10 @@ func (s *sentences) learned(e *opsv1.Explanation) {
 	if pushed := acknowledged + failed + count[opsv1.Waiting]; pushed > 0 {
 		text := fmt.Sprintf("%d of %s acknowledged it", acknowledged, plural(pushed, "subscriber"))
 		if slowest > 0 {
-			text += fmt.Sprintf(", the last %v after it", time.Duration(slowest*float64(time.Millisecond)).Round(time.Microsecond))
+			text += fmt.Sprintf(", the slowest after %v", time.Duration(slowest*float64(time.Millisecond)).Round(time.Microsecond))
 		}
 		if failed > 0 {
-			text += fmt.Sprintf(", %d could not be told", failed)
+			text += fmt.Sprintf(", %d could not be reached", failed)
 		}
 		s.add("%s.", text)
 	}

@@ -38,7 +38,7 @@ func (in *Inspector) warnings() []opsv1.Warning {
 	for _, key := range held[:min(len(held), maxWarnings)] {
 		problems = append(problems, problem.Problem{
 			Kind: opsv1.KindExpiryDelayed, Service: &problem.Service{Namespace: key.Namespace, Group: key.Group, Name: key.Name},
-			Brief: problem.Brief{Text: "many instances of " + key.Grouped() + " fell silent at once; their removal is held"},
+			Brief: problem.Brief{Text: "many instances of " + key.Grouped() + " stopped sending heartbeats at once; their removal is delayed"},
 		})
 	}
 	list := []opsv1.Warning{}

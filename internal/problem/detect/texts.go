@@ -167,7 +167,7 @@ func summaryOf(subject problem.Text, e *judge.Entry, lost, size int) problem.Tex
 	case e.State == judge.ServedElsewhere:
 		return problem.Textf("%s is down at this site%s, and is served by the site %s.", "%s %s在本站点不可用，目前由站点 %s 提供。", subject, where, e.Site)
 	case e.IsMarked:
-		return problem.Textf("%s is down: it must run, and has no available process.", "%s 不可用：它被标记为必须运行，但没有可用进程。", subject)
+		return problem.Textf("%s is down: it is marked as must-run, and has no available process.", "%s 不可用：它被标记为必须运行，但没有可用进程。", subject)
 	case !e.HasCallers:
 		return problem.Textf("%s is down%s: it has no available instance, and no callers at present.", "%s %s不可用：没有可用实例，目前也没有调用方。", subject, where)
 	case e.State == judge.EmptyAfterStop:
@@ -279,7 +279,7 @@ func (m *Monitor) pendingNote(note *judge.Note, e *judge.Entry) problem.Problem 
 
 func unknownNote(key registry.ServiceKey) problem.Problem {
 	p, name := serviceProblem(opsv1.KindServiceUnknown, problem.Note, key)
-	p.Summary = problem.Textf("Service %s has subscribers, but has had no instance.", "服务 %s 有订阅者，但一直没有实例。", name)
+	p.Summary = problem.Textf("Service %s has subscribers, but no instance has registered.", "服务 %s 有订阅者，但一直没有实例。", name)
 	p.Advice = problem.Textf("This is normal for Dubbo consumers. Otherwise compare the name, group and namespace with those of the provider.",
 		"对 Dubbo 消费者来说这是正常现象。否则请核对提供方的服务名、分组和命名空间。")
 	return p

@@ -128,7 +128,7 @@ func (m *Monitor) undoAdvice(v *judge.Version) (ref *problem.Config, advice prob
 	var where problem.Text
 	if url != "" {
 		atPrimary = append([]string{"--server", url}, flags...)
-		where = problem.Textf("The configuration can be changed only at the primary site %s, where its versions have other numbers.",
+		where = problem.Textf("The configuration can be changed only at the primary site %s, where the version numbers differ.",
 			"该配置只能在主站点 %s 修改，那里的版本号与本站点不同。", site)
 		ref.RollbackTo = 0 // this site refuses a rollback
 	}

@@ -95,15 +95,15 @@ func (r *Request) check() error {
 	case r.SilenceScope == opsv1.SilenceScope{}:
 		return invalid("application", phrase.New("silence-without-scope", "name an application, a namespace, a host or a kind; the kind * silences everything"))
 	case r.Kind != "" && !slices.ContainsFunc(problem.Kinds(), isKind):
-		return invalid("kind", phrase.New("kind-unknown", "%{value}q is no kind; write for example service-down, harmful-version or member-*", r.Kind))
+		return invalid("kind", phrase.New("kind-unknown", "%{value}q is not a problem kind; write for example service-down, harmful-version or member-*", r.Kind))
 	case portErr == nil || strings.ContainsAny(r.Host, "/ ,"):
 		return invalid("host", phrase.New("silence-host-invalid", "%{value}q is not one address without a port, or a pattern such as 10.0.3.*", r.Host))
 	case strings.TrimSpace(r.Reason) == "":
-		return invalid("reason", phrase.New("silence-without-reason", "say why the problems are not to be sent"))
+		return invalid("reason", phrase.New("silence-without-reason", "give a reason for the silence"))
 	case r.For < 0 || r.For > maxDuration || r.For == 0 && r.Daily == "":
 		return invalid("for", phrase.New("silence-time-invalid", "give a duration of up to a year, such as 2h, or a daily time"))
 	case r.Daily == "" && r.Zone != "":
-		return invalid("zone", phrase.New("zone-without-daily", "it belongs to a daily time"))
+		return invalid("zone", phrase.New("zone-without-daily", "it applies only to a daily silence"))
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (d *Desk) Silence(ctx context.Context, user User, r Request) (opsv1.Silence
 	}
 	if len(s.Grants) > maxGrants {
 		return opsv1.Silence{}, command.Refusal(command.LimitExceeded, "", "", phrase.New("silence-too-many-grants",
-			"a silence can keep %{limit}d permissions of its author; ask a user who may write the whole group", maxGrants))
+			"a silence can store at most %{limit}d permissions of its author; ask a user who may write the whole group", maxGrants))
 	}
 	if err := s.prepare(); err != nil {
 		return opsv1.Silence{}, err
@@ -257,7 +257,7 @@ func (d *Desk) entriesOf(user User, target Target) ([]*problem.Problem, error) {
 	}
 	incidents := problem.Incidents(slices.DeleteFunc(named, func(p *problem.Problem) bool { return !isResolvable(p) }))
 	if len(incidents) == 0 {
-		return nil, invalid("problem", phrase.New("problem-not-resolvable", "this problem ends only with its cause; silence it instead"))
+		return nil, invalid("problem", phrase.New("problem-not-resolvable", "this problem ends only when its cause is fixed; silence it instead"))
 	}
 	if len(incidents) > 1 {
 		return nil, invalid("problem", phrase.New("problem-ambiguous",

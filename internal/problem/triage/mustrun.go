@@ -42,7 +42,7 @@ func (d *Desk) SetMustRun(ctx context.Context, user User, app opsv1.ApplicationN
 		services = []string{key.Name}
 	}
 	if slices.ContainsFunc(services, func(name string) bool { return !allowsService(user.Rights, auth.Write, key, name) }) {
-		return auth.Refuse(auth.Forbidden, phrase.New("must-run-forbidden", "the mark needs the permission to write all services of the application"))
+		return auth.Refuse(auth.Forbidden, phrase.New("must-run-forbidden", "must-run needs the permission to write all services of the application"))
 	}
 	e := markEntry{Name: commandUnmark, Time: d.Now().UnixMilli(), Cause: user.Cause, App: app}
 	if mustRun {

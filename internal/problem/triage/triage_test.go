@@ -175,14 +175,14 @@ func TestDailySilence(t *testing.T) {
 func TestBadRequests(t *testing.T) {
 	prod := scope{Namespace: "prod"}
 	for want, request := range map[string]Request{
-		"name an application": {For: time.Hour, Reason: "r"},
-		"is no kind":          {SilenceScope: scope{Kind: "service-dwon"}, For: time.Hour, Reason: "r"},
-		"without a port":      {SilenceScope: scope{Host: "10.0.0.1:80"}, For: time.Hour, Reason: "r"},
-		"say why":             {SilenceScope: prod, For: time.Hour},
-		"one line":            {SilenceScope: prod, For: time.Hour, Reason: "a\nb"},
-		"give a duration":     {SilenceScope: prod, Reason: "r"},
-		"two different times": {SilenceScope: prod, Daily: "22-6", Zone: "UTC", Reason: "r"},
-		"is not a time zone":  {SilenceScope: prod, Daily: "22:00-24:00", Zone: "../etc", Reason: "r"},
+		"name an application":   {For: time.Hour, Reason: "r"},
+		"is not a problem kind": {SilenceScope: scope{Kind: "service-dwon"}, For: time.Hour, Reason: "r"},
+		"without a port":        {SilenceScope: scope{Host: "10.0.0.1:80"}, For: time.Hour, Reason: "r"},
+		"give a reason":         {SilenceScope: prod, For: time.Hour},
+		"one line":              {SilenceScope: prod, For: time.Hour, Reason: "a\nb"},
+		"give a duration":       {SilenceScope: prod, Reason: "r"},
+		"two different times":   {SilenceScope: prod, Daily: "22-6", Zone: "UTC", Reason: "r"},
+		"is not a time zone":    {SilenceScope: prod, Daily: "22:00-24:00", Zone: "../etc", Reason: "r"},
 	} {
 		if _, err := newRig(t).Silence(t.Context(), admin(), request); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

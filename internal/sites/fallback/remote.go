@@ -167,7 +167,7 @@ func (c *Copier) readBatch(r *remote, lines *sites.Lines) error {
 			continue
 		}
 		if err := sites.CheckName(l.Site); err != nil {
-			return fmt.Errorf("the answer is not that of a Rollcall site: %w", err)
+			return fmt.Errorf("the answer is not from a Rollcall site: %w", err)
 		}
 		c.renew(r, l.Site)
 		return nil

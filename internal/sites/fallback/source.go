@@ -68,7 +68,7 @@ func (s *Source) Open(request []byte) (*Stream, error) {
 	case sites.CheckName(req.Site) != nil:
 		return nil, command.Refuse(command.InvalidArgument, "site", "", "site: %v", sites.CheckName(req.Site))
 	case req.Site == s.site():
-		return nil, command.Refuse(command.InvalidArgument, "site", "", "both sites have the name %s; give each its own with --site", req.Site)
+		return nil, command.Refuse(command.InvalidArgument, "site", "", "both sites have the name %s; give each its own name with --site", req.Site)
 	case len(req.Services) > MaxServices:
 		return nil, command.Refuse(command.LimitExceeded, "", "", "the request has %d services, and the limit is %d", len(req.Services), MaxServices)
 	}

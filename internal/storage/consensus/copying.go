@@ -141,7 +141,7 @@ func (w *watcher) checkTransfer() {
 		return
 	}
 	if time.Since(w.receivedAt) >= transferStall {
-		w.log.Warn("a snapshot has stopped arriving; its transfer begins again", "received_bytes", received)
+		w.log.Warn("a snapshot transfer has stalled; restarting the transfer", "received_bytes", received)
 		w.receivedAt = time.Now()
 		w.accepted.closeAll()
 	}

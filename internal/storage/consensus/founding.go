@@ -158,7 +158,7 @@ func (c *cluster) found(ctx context.Context) error {
 			return c.bootstrap(r, []meeting{{ID: c.cfg.ID}})
 		case allPresent:
 			if seeder != awaited {
-				c.log.Info("waiting for the member that loads the first data of the cluster", "member", seeder)
+				c.log.Info("waiting for the member that loads the initial data of the cluster", "member", seeder)
 				awaited = seeder
 			}
 		case !told:
@@ -181,7 +181,7 @@ func (c *cluster) explainWait(present int, survivors []string, faults error) {
 		c.log.Error("no leader answers; this server has not copied its data yet and keeps waiting",
 			"advice", keepSurvivors, "survivors", survivors, "join", own.Join)
 	case faults == nil:
-		c.log.Warn("still waiting: the join list leads to no cluster and to too few servers with the same bootstrap-expect",
+		c.log.Warn("still waiting: the join list has no running cluster, and too few servers with the same bootstrap-expect",
 			"join", own.Join, "expected", own.Expect, "present", present)
 	default:
 		c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this one", "expected", own.Expect, "present", present, "err", faults)
@@ -197,7 +197,7 @@ func (c *cluster) foundAlone(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case cluster := <-c.invited:
-			c.log.Warn("this server has no data, but it was a member of a cluster; it joins that one again", "cluster", cluster)
+			c.log.Warn("this server has no data, but it was a member of a cluster; it is rejoining that cluster", "cluster", cluster)
 			return c.belong(cluster)
 		case <-time.After(invitationTime):
 		}
@@ -284,15 +284,14 @@ func (c *cluster) checkJoinList(ctx context.Context) {
 // adviseOn says what to do about a server of another cluster at address.
 func (c *cluster) adviseOn(address string) string {
 	if c.hasMemberAt(address) {
-		return "a member of this cluster had that address, so that server has probably lost its data; keep the data directory of this server, " +
-			"move the data directory of that one away and start it with join"
+		return "a member of this cluster had that address, so that server has probably lost its data; keep the data directory of this server. Move the other server's data directory away, and start that server with --join"
 	}
 	return twoClusters
 }
 
 // twoClusters is the advice for servers of two clusters if it is not known which data is wanted.
 const twoClusters = "each cluster has its own data: compare them with `rollcall export`, " +
-	"then move away the data directories of the one that you do not need and start its servers with join"
+	"then move away the data directories of the cluster that you do not need and start its servers with --join"
 
 // noteOtherCluster is called when a member of another cluster has connected. If it sends messages of
 // the library, that cluster counts on a member at this address. A server that has started its

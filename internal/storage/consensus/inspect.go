@@ -88,7 +88,7 @@ func checkJournal(dir string) error {
 		return err
 	}
 	path := filepath.Join(dir, logfile.JournalName)
-	return fmt.Errorf("%s is %s, and the newest changes with it: put the file back; or, if a majority of the other members runs, move %s away "+
+	return fmt.Errorf("%s is %s, so the newest changes are missing: put the file back; or, if a majority of the other members runs, move %s away "+
 		"and let the server join again; or accept the loss with `rollcall members recover`", path, fault, filepath.Dir(dir))
 }
 

@@ -81,14 +81,14 @@ func (c *cluster) replacePredecessor(m Member) error {
 			continue
 		}
 		if _, ok := c.reachable(old.ID); ok || old.ID == c.cfg.ID {
-			return fmt.Errorf("the address %s belongs to member %s, which is running: give each member its own", m.Address, old.ID)
+			return fmt.Errorf("the address %s belongs to member %s, which is running: give each member its own address", m.Address, old.ID)
 		}
 		predecessors = append(predecessors, old)
 	}
 	if _, known := c.fsm.members.get(m.ID); known || len(predecessors) != 1 {
 		return nil
 	}
-	c.log.Warn("a server returned without its data; it joins as a new member and its previous member is removed",
+	c.log.Warn("a server returned without its data; it joins as a new member and its previous membership is removed",
 		"member", m.ID, "address", m.Address, "predecessor", predecessors[0].ID)
 	return c.remove(predecessors[0])
 }
@@ -194,7 +194,7 @@ func (c *cluster) removeMember(ctx context.Context, id string) error {
 		case to.id == c.cfg.ID:
 			return c.removal(id)
 		case to.id == id:
-			return fmt.Errorf("member %s leads; ask it to hand over first, with drain", id)
+			return fmt.Errorf("member %s is the leader; run `rollcall members drain` for it first", id)
 		default:
 			address, err := c.locate(to.id)
 			if err == nil {

@@ -32,7 +32,7 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 		return err
 	}
 	if found.empty() {
-		return fmt.Errorf("%s holds no data: start the server with join instead", cfg.Dir)
+		return fmt.Errorf("%s holds no data: start the server with --join instead", cfg.Dir)
 	}
 	if found.journalErr != nil {
 		logger.Warn("recovering without the newest changes of this member", "err", found.journalErr)

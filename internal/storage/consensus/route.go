@@ -79,7 +79,7 @@ func (w *watcher) checkRoutes() {
 		return
 	}
 	w.detoured = time.Now()
-	w.log.Warn("a member can reach this leader only through another one, which becomes the leader; check the network between the two",
+	w.log.Warn("a member can reach this leader only through another member, so that member takes over as leader; check the network between the two",
 		"member", member, "address", w.addressOf(member), "own_address", w.identity().Address,
 		"new_leader", way.via, "new_leader_address", w.addressOf(way.via))
 	if err := w.raft.Load().LeadershipTransferToServer(next.ID, next.Address).Error(); err != nil {
@@ -110,6 +110,6 @@ func (w *watcher) checkReports() {
 		return
 	}
 	w.unreported = 0
-	w.log.Warn("most voters cannot connect to this leader, so another member takes over; check its port for members", "own_address", w.address)
+	w.log.Warn("most voters cannot connect to this leader, so another member takes over; check this server's cluster port", "own_address", w.address)
 	w.handOver()
 }

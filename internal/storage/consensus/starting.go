@@ -30,7 +30,7 @@ const awaitsDNSText = "it has just started, and waits for the leader to connect,
 // The advice for a server that has joined a cluster without a leader.
 const (
 	keepSurvivors = "keep the data directories of the other members, and start those that are down; " +
-		"if most voters have lost their data, continue with the remaining ones by `rollcall members recover`"
+		"if most voters have lost their data, recover the remaining members with `rollcall members recover`"
 	repeatRestore = "no member that answers has the data, so start the members that are down; " +
 		"only if no member has it any more, move the data directories of all members away and restore again"
 )

@@ -175,7 +175,7 @@ func (p *symptoms) noticedByLeader(id string) Symptom {
 }
 
 const (
-	checkLink        = "check that the other members can connect to its port for members (firewall, cluster-advertise, DNS)"
+	checkLink        = "check that the other members can connect to its cluster port (firewall, cluster-advertise, DNS)"
 	checkCredentials = "all members need the same cluster-secret-file and cluster-ca"
 )
 
@@ -224,7 +224,7 @@ func dialSymptom(err error) Symptom {
 		return Symptom{SymptomReplaced, err.Error() + "; that server can take the member's place only when a majority of the other voters runs: " +
 			"start them, or use `rollcall members recover` if they are lost for good"}
 	case errors.Is(err, peer.ErrOtherCluster):
-		return Symptom{SymptomReplaced, err.Error() + "; if that server has lost its data, move its new data directory away and start it with join"}
+		return Symptom{SymptomReplaced, err.Error() + "; if that server has lost its data, move its new data directory away and start it with --join"}
 	case errors.Is(err, peer.ErrSecret):
 		return Symptom{SymptomJoin, err.Error() + "; " + checkCredentials}
 	case refused:

@@ -69,7 +69,7 @@ func (w *watcher) checkDisk() {
 	err := w.disk.get()
 	switch {
 	case err != nil && !w.failed:
-		w.log.Error("the disk does not accept writes; the other members go on without this one", "err", err)
+		w.log.Error("the disk does not accept writes; the other members continue without this one", "err", err)
 	case err == nil && w.failed:
 		w.log.Info("the disk accepts writes again")
 	}
@@ -123,7 +123,7 @@ func (w *watcher) checkLeader() {
 		w.leaderless = false
 	case w.leaderless || time.Since(w.lastLeader) < leaderlessLog || w.awaitsDNS():
 	case known != "":
-		w.log.Warn("this member cannot reach the leader, although others can, and gets no changes of other members; check the network between the two",
+		w.log.Warn("this member cannot reach the leader, although others can, and gets no changes from other members; check the network between this member and the leader",
 			"leader", known, "address", w.addressOf(known), "own_address", w.identity().Address)
 		w.leaderless = true
 	default:

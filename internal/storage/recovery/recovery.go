@@ -163,7 +163,7 @@ func (k *Snapshotter) Run(ctx context.Context) error {
 		case <-k.history.SnapshotWanted():
 		}
 		if err := k.save(); err != nil {
-			k.log.Error("cannot write the snapshot of ephemeral instances; the history still remembers them", "err", err)
+			k.log.Error("cannot write the snapshot of ephemeral instances; the history still records them", "err", err)
 		}
 	}
 }

@@ -130,7 +130,7 @@ func (l *Log) Unavailable(err error) error {
 	case errors.Is(err, consensus.ErrNoLeader) && l.IsClustered():
 		why = phrase.New("no-leader", "the cluster has no leader, because most of its voters do not answer")
 	case errors.Is(err, consensus.ErrNoLeader):
-		why = phrase.New("busy", "the server is not ready to store it, try again")
+		why = phrase.New("busy", "the server is not ready to store the change, try again")
 	case errors.Is(err, consensus.ErrClosed):
 		why = phrase.New("busy", "the server is stopping")
 	case errors.Is(err, context.DeadlineExceeded):

@@ -233,7 +233,7 @@ func list[T any, K comparable](ctx context.Context, s *Server, path string, quer
 			}
 			count := cmp.Or(p.TotalCount, p.Count)
 			if count == nil {
-				return nil, refuse("the answer of %s to %s is no list", s.Name, path)
+				return nil, refuse("the answer of %s to %s is not a list", s.Name, path)
 			}
 			if number == 1 {
 				total = *count
@@ -259,7 +259,7 @@ func list[T any, K comparable](ctx context.Context, s *Server, path string, quer
 			return all, nil
 		}
 	}
-	return nil, refuse("%s counts %d entries in %s, but its pages had %d in the last of %d attempts", s.Name, total, path, len(all), attempts)
+	return nil, refuse("%s reports %d entries in %s, but its pages contained %d in the last of %d attempts", s.Name, total, path, len(all), attempts)
 }
 
 func itself[T any](v T) T { return v }

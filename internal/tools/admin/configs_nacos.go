@@ -194,7 +194,7 @@ func (s *Server) detail(ctx context.Context, d dialect, key Key, tenant string) 
 		err = s.get(ctx, configsV1, with(keyV1(key, tenant), "show", "all"), &r)
 	}
 	if err == nil && r != nil && r.DataID == "" {
-		return nil, refuse("the answer of %s is no configuration", s.Name)
+		return nil, refuse("the answer of %s is not a configuration", s.Name)
 	}
 	return r, err
 }

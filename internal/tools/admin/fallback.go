@@ -43,7 +43,7 @@ func (s *Server) first(ctx context.Context, what string, requests ...Request) ([
 			return answer, err
 		}
 	}
-	return nil, fmt.Errorf("%s has no %s, neither as Nacos 1.x has them nor as 3.x has: it is %s", s.Name, what, s.Product(ctx))
+	return nil, fmt.Errorf("%s has no %s in either the Nacos 1.x or the 3.x API; the server is %s", s.Name, what, s.Product(ctx))
 }
 
 // firstInto is like first, and decodes the answer into v.

@@ -32,8 +32,8 @@ func GenerationWarning(ctx context.Context, source, target *Server) string {
 	}
 	effect := "an instance that a script has set offline stays offline after its restart, and an address is in only one cluster of a service"
 	if to == 1 {
-		effect = "an update through v1 replaces the registered metadata, and a restart ends what operators have set"
+		effect = "an update through v1 replaces the registered metadata, and a restart discards operators' changes"
 	}
-	return fmt.Sprintf("%s has the rules of Nacos %d.x, but %s has nacos-generation %d, where %s; to keep the rules, restart its servers with --nacos-generation %[2]d",
+	return fmt.Sprintf("%s behaves like Nacos %d.x, but %s has nacos-generation %d, where %s; to keep the behavior, restart the Rollcall servers with --nacos-generation %[2]d",
 		source.Name, from, target.Name, to, effect)
 }

@@ -244,7 +244,7 @@ func describeConflict(key admin.Key, want, have admin.Config) string {
 	case !have.Exists():
 		return "conflict: it was deleted here" + advice
 	case !want.Exists() && have.Copied:
-		return "conflict: it was imported, and the source has neither it nor its history" + advice
+		return "conflict: it was imported, and the source has no record of it" + advice
 	case !want.Exists():
 		return "conflict: it was created or edited here, and the source does not have it" + advice
 	default:

@@ -99,7 +99,7 @@ func (p *pair) addDuplicate(ctx context.Context, m *Mirror, side int, a address,
 	}
 	registration, err := m.sides[side].Client.Register(ctx, p.service, instance, rollcall.WithAsync())
 	if err != nil {
-		m.log.Error("cannot keep an instance that moves", "service", p.service.String(), "instance", here.Addr(), "registry", m.sides[side].Name, "err", err)
+		m.log.Error("cannot keep an instance registered while it moves between the registries", "service", p.service.String(), "instance", here.Addr(), "registry", m.sides[side].Name, "err", err)
 		return
 	}
 	if p.duplicates[side] == nil {

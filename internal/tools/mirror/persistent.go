@@ -128,7 +128,7 @@ func (r *record) describeDifference(m *Mirror) (obstacle string, side int) {
 		}
 	}
 	difference := admin.DescribeDifference(r.sides[0].instance, r.sides[1].instance)
-	return "this persistent instance was changed on one side while the mirror was not connected (" + difference + "); give the wrong side the right values", 1
+	return "this persistent instance was changed on one side while the mirror was not connected (" + difference + "); correct the values on the outdated side", 1
 }
 
 func (w *write) send(ctx context.Context, api Writer, service rollcall.Service) error {

@@ -41,7 +41,7 @@ func (r *run) accounts(ctx context.Context, namespaces []string) error {
 	if errors.Is(err, admin.ErrLoginOff) {
 		for _, u := range theirs.Users {
 			if u.Name != firstAdmin {
-				r.leaveOut(KindUser, u.Name, "the login of Rollcall is off; start it with --auth=on, or import with --skip accounts")
+				r.leaveOut(KindUser, u.Name, "authentication is off in Rollcall; start it with --auth=on, or import with --skip accounts")
 			}
 		}
 		return nil
@@ -94,7 +94,7 @@ func (r *run) users(ctx context.Context, theirs, ours []admin.User) (leftOut map
 		case exists:
 			r.comparePassword(ctx, u, have)
 		case strings.HasPrefix(u.Name, ldapPrefix):
-			r.leaveOut(KindUser, u.Name, "it stands for an LDAP account and has a publicly known password, so neither it nor its roles are taken; "+
+			r.leaveOut(KindUser, u.Name, "this user is a placeholder for an LDAP account and has a publicly known password, so neither it nor its roles are imported; "+
 				"give the roles to its group with ldap.roles, and later use --accept 'user LDAP_*'")
 			leftOut[u.Name] = true
 		case u.Hash == "":
@@ -122,7 +122,7 @@ func (r *run) comparePassword(ctx context.Context, theirs, ours admin.User) {
 	if ours.External || canCompare && opsv1.PasswordID(theirs.Hash) == ours.PasswordID {
 		return
 	}
-	detail := "has another password here, or one that was set separately"
+	detail := "has a different password here, or one that was set separately"
 	if theirs.Name == r.SourceUser && r.TrySourceLogin != nil {
 		accepted, err := r.TrySourceLogin(ctx)
 		switch {
@@ -132,7 +132,7 @@ func (r *run) comparePassword(ctx context.Context, theirs, ours admin.User) {
 			r.unknown(KindUser, theirs.Name, "cannot try its password: "+err.Error())
 			return
 		}
-		detail = "has another password here, so its clients cannot log in"
+		detail = "has a different password here, so its clients cannot log in"
 	} else if !canCompare {
 		r.report.PasswordsUnchecked = true
 		return
@@ -143,7 +143,7 @@ func (r *run) comparePassword(ctx context.Context, theirs, ours admin.User) {
 	case slices.Contains(r.OverwriteOnly, Passwords):
 		r.newPasswords = append(r.newPasswords, theirs)
 	default:
-		r.needsDecision(KindUser, theirs.Name, detail+"; --overwrite-only passwords takes that of "+r.from.Name)
+		r.needsDecision(KindUser, theirs.Name, detail+"; --overwrite-only passwords copies the password from "+r.from.Name)
 	}
 }
 

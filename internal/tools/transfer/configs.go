@@ -92,7 +92,7 @@ func (r *run) extraConfig(ctx context.Context, key admin.Listed) error {
 	switch {
 	case err != nil || !ours.Exists():
 	case ours.Copied && !framework.Writes(key.Key):
-		r.leaveOut(KindConfig, key.String(), fmt.Sprintf("it was imported, but %s no longer has it, so clients that move get it back; `%s` deletes it",
+		r.leaveOut(KindConfig, key.String(), fmt.Sprintf("it was imported, but %s no longer has it, so clients that move would see it again; `%s` deletes it",
 			r.from.Name, cmdline.Format("config delete", []string{"-n", key.Namespace}, key.Group+"/"+key.DataID)))
 	default:
 		r.extra(KindConfig, key.String())
@@ -116,8 +116,8 @@ func (r *run) config(ctx context.Context, key admin.Listed) (change *admin.Chang
 	}
 	r.count(KindConfig, 1)
 	if theirs.Hidden {
-		r.leaveOut(KindConfig, key.String(), `there are two with different contents; the one of the empty namespace is taken, `+
-			`and the one of the namespace "public" is not. Delete one of them, or make them equal`)
+		r.leaveOut(KindConfig, key.String(), `there are two configurations with different contents; the one in the empty namespace is imported, `+
+			`and the one in the namespace "public" is not. Delete one of them, or make them equal`)
 	}
 	change = &admin.Change{Key: key.Key, Have: ours, Want: theirs}
 	merged := framework.Writes(key.Key) && ours.Exists()

@@ -120,7 +120,7 @@ func (c *permissionComparison) translate(ctx context.Context, p opsv1.Permission
 	case original.regexp == nil:
 		c.leaveOut(KindPermission, permissionName(p), "its regular expression cannot be read; give the role what it needs with `rollcall permissions add`")
 	case !ok:
-		c.note(KindPermission, permissionName(p), "it cannot be written with * alone, so it is not imported; give the role what it needs with `rollcall permissions add`")
+		c.note(KindPermission, permissionName(p), "it cannot be expressed with * wildcards, so it is not imported; give the role what it needs with `rollcall permissions add`")
 	}
 	for _, glob := range globs {
 		added := grant{newPattern(glob, rollcallSyntax()), p.Action}

@@ -103,7 +103,7 @@ func (r *run) extraInstance(name rollcall.Service, i *rollcall.Instance) {
 		return
 	}
 	deregister := cmdline.Format("deregister", []string{"-n", name.Namespace, "-g", name.Group, "--cluster", i.Cluster}, name.Name, i.Addr())
-	r.leaveOut(KindInstance, instanceName(name, i), fmt.Sprintf("it is a copy, but %s no longer has it, so clients that move get it back; `%s` removes it", r.from.Name, deregister))
+	r.leaveOut(KindInstance, instanceName(name, i), fmt.Sprintf("it is a copy, but %s no longer has it, so clients that move would see it again; `%s` removes it", r.from.Name, deregister))
 }
 
 // extraServices reports the persistent instances of the services that only the target has. Nacos
@@ -245,14 +245,14 @@ func (r *run) ephemeral(ctx context.Context, name rollcall.Service, item Item, i
 	switch {
 	case admin.InService(i):
 		if have == nil && r.Mode == Verify {
-			item.Detail = "missing; it comes with its client, or with the mirror"
+			item.Detail = "missing; its client or the mirror will register it"
 			return r.mend(item, nil)
 		}
 		if have != nil && !admin.IsCopy(have) && admin.InService(have) && have.Weight != i.Weight {
 			r.leaveOut(item.Kind, item.Name, item.Detail+"; if an operator has set that weight, set it with `rollcall weight`")
 		}
 	case have == nil:
-		r.needsDecision(item.Kind, item.Name, "it is out of service, which Rollcall can record only while it has the instance; the mirror does that, or import again after the client has moved")
+		r.needsDecision(item.Kind, item.Name, "it is out of service, which Rollcall can record only for a registered instance; run the mirror, or import again after the client has moved")
 	case admin.InService(have):
 		return r.mend(item, func() error { return r.to.Override(ctx, name, *i, admin.OutOfService(i)) })
 	}

@@ -247,7 +247,7 @@ func (r *run) unknown(kind, name, reason string) {
 }
 
 func (r *run) extra(kind, name string) {
-	r.add(&r.report.Extra, Item{kind, name, "only here, which loses nothing"})
+	r.add(&r.report.Extra, Item{kind, name, "only here, which is harmless"})
 }
 
 // needsDecision records a difference that is normal during a move, but must be settled before its

@@ -120,7 +120,7 @@ func TestFaultyFiles(t *testing.T) {
 			r := newRig(t)
 			tt.damage(t, r)
 			r.reloadIfChanged(false)
-			r.logged(t, 1, `level=ERROR msg="certificate not reloaded, the old one stays"`)
+			r.logged(t, 1, `level=ERROR msg="certificate not reloaded, the old one is still in use"`)
 			r.reloadIfChanged(false)
 			r.logged(t, 0, "") // the same error is logged once
 			r.Reload()

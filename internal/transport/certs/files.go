@@ -112,7 +112,7 @@ func (f *Files) reloadIfChanged(again bool) {
 		err = fmt.Errorf("%s: the certificate has expired on %s", f.cfg.Cert, next.notAfter.Format(time.RFC3339))
 	}
 	if err != nil {
-		f.log.Error("certificate not reloaded, the old one stays", "err", err)
+		f.log.Error("certificate not reloaded, the old one is still in use", "err", err)
 		return
 	}
 	f.current.Store(next)

@@ -88,7 +88,7 @@ func TestRefusals(t *testing.T) {
 		secret []byte
 		says   string
 	}{
-		{"another secret", Identity{ID: "b"}, other, "another cluster secret"},
+		{"another secret", Identity{ID: "b"}, other, "a different cluster secret"},
 		{"another cluster", Identity{ID: "b", Cluster: "blue"}, secret, "members of different clusters: blue and red"},
 		{"the same ID", Identity{ID: "a", Cluster: "red"}, secret, "two members have the ID a"},
 	} {

@@ -23,7 +23,7 @@ const (
 	frameSize = 8 + 1 + 8
 )
 
-var errTooManyQuestions = errors.New("the member has not answered the earlier questions")
+var errTooManyQuestions = errors.New("the member has not answered the earlier queries")
 
 // Message is the content of a question or an answer. The user of the node defines its meaning.
 type Message struct {
@@ -246,7 +246,7 @@ func writeFrames(conn net.Conn, frames []byte) {
 }
 
 // ErrNoQuestions is the error of [Node.Ask] for a member of v0.5.0. Remove in v0.7.0.
-var ErrNoQuestions = errors.New("the member runs a release that answers no questions")
+var ErrNoQuestions = errors.New("the member runs a release that does not support queries")
 
 // noteVersion records whether the server at address answers questions. A member of v0.5.0 would log and count
 // each attempt as a refused connection. Remove in v0.7.0.

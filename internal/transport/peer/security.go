@@ -115,10 +115,10 @@ func makeCertificate() (*tls.Certificate, error) {
 }
 
 // ErrSecret is returned when the other side does not know the cluster's secret.
-var ErrSecret = errors.New("the other side has another cluster secret")
+var ErrSecret = errors.New("the other side has a different cluster secret")
 
 // ErrNotMemberPort is returned when the other side speaks another protocol.
-var ErrNotMemberPort = errors.New("this is not a port for members: join takes the cluster-listen addresses of Rollcall servers " +
+var ErrNotMemberPort = errors.New("this is not a cluster port: join takes the cluster-listen addresses of Rollcall servers " +
 	"(usually port 7848), not the addresses for clients (8848) that the cluster.conf of Nacos lists, and not Nacos servers")
 
 // secure encrypts a connection and authenticates both sides. It reads no other data

@@ -183,7 +183,7 @@ func TestClient(t *testing.T) {
 	// The explanation of its instance names the client, also after it has disconnected.
 	const instance = "ip=10.0.0.5"
 	why := ask[opsv1.Explanation](r, "explain", "service=orders", instance)
-	if owner := why.Candidates[0].Owners[0]; owner.Client != id || owner.Agent != one.Agent || !strings.Contains(why.Summary, "The connection "+id+" of Nacos-Java-Client:v2.5.1 keeps it.") {
+	if owner := why.Candidates[0].Owners[0]; owner.Client != id || owner.Agent != one.Agent || !strings.Contains(why.Summary, "registered over the connection "+id+" of Nacos-Java-Client:v2.5.1.") {
 		t.Errorf("owner %+v; %s", owner, why.Summary)
 	}
 	c.Close()
@@ -252,7 +252,7 @@ func TestRecalledClients(t *testing.T) {
 		t.Errorf("the HTTP client: %+v, before %+v", address, before.Clients[1])
 	}
 	why := ask[opsv1.Explanation](r, "explain", "service=orders", "ip=10.0.0.5")
-	if !strings.Contains(why.Summary, "of a client that has not come back since the restart keeps it.") {
+	if !strings.Contains(why.Summary, "of a client that has not come back since the restart.") {
 		t.Errorf("got %s", why.Summary)
 	}
 	beat()

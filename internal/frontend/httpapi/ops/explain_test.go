@@ -209,10 +209,10 @@ func TestExplainSubscribers(t *testing.T) {
 				t.Errorf("the subscriber with the address of another host: %+v", s)
 			}
 			want := "10.0.0.1:80 is not in DEFAULT_GROUP@@orders. It was removed at TIME (http-v1 deregister from 127.0.0.1). " +
-				"1 of 2 subscribers acknowledged it, the last SOON after it. " +
+				"1 of 2 subscribers acknowledged it, the slowest after SOON. " +
 				"1 subscriber is never pushed to: its address is not the one it calls from, and push.udp-allow does not name it."
 			if !kept {
-				want = strings.Replace(want, ", the last SOON after it", "", 1)
+				want = strings.Replace(want, ", the slowest after SOON", "", 1)
 			}
 			if text := maskTimes(got.Summary); text != want {
 				t.Errorf("got\n%s\nwant\n%s", text, want)

@@ -64,7 +64,7 @@ func TestOverrideOfExpiredInstance(t *testing.T) {
 	waittest.Until(t, "the instance expires", func() bool {
 		return len(ask[opsv1.Explanation](r, "explain", question...).Candidates) == 0
 	})
-	const want = "An operator's override is kept for the next instance at 10.0.0.1:80: weight=5. "
+	const want = "An operator's override is kept for the next instance that registers at 10.0.0.1:80: weight=5. "
 	if e := ask[opsv1.Explanation](r, "explain", question...); !strings.HasPrefix(e.Summary, want) || *e.Override.Weight != 5 {
 		t.Errorf("summary %q, want %q first", e.Summary, want)
 	}

@@ -164,5 +164,5 @@ func (h *udpClient) port() string {
 // maskTimes replaces times and durations, which differ in each run.
 func maskTimes(text string) string {
 	text = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z`).ReplaceAllString(text, "TIME")
-	return regexp.MustCompile(`\d+(\.\d+)?(ms|µs|s) after`).ReplaceAllString(text, "SOON after")
+	return regexp.MustCompile(`slowest after \d+(\.\d+)?(ms|µs|s)`).ReplaceAllString(text, "slowest after SOON")
 }
