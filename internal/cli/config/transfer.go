@@ -75,7 +75,7 @@ data.`,
 }
 
 func (s *session) errEmptyNamespace() error {
-	return fmt.Errorf("namespace %s has no matching configurations that you may read", s.NamespaceID())
+	return fmt.Errorf("namespace %s has no configurations that match, or you may not read them", s.NamespaceID())
 }
 
 func selected(list []*opsv1.Config, keep func(*opsv1.Config) bool) []*opsv1.Config {
