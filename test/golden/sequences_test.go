@@ -33,6 +33,9 @@ type subject interface {
 }
 
 func TestSequences(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it replays thousands of steps")
+	}
 	t.Parallel()
 	replaySequences(t, []*servertest.Server{servertest.New(t)})
 }
