@@ -216,7 +216,7 @@ func (c *Core) endOverride(ctx context.Context, drop *registry.DropOverride) (en
 	if _, changes := drop.Remainder(have); !ok || !changes {
 		return false, nil
 	}
-	return true, c.propose(ctx, drop)
+	return true, c.propose(ctx, new(*drop)) // only what goes through the log is allocated
 }
 
 // ifMissing says what becomes of a change whose instance is not registered when the log applies it.
