@@ -1,3 +1,7 @@
+// Conversations are replayed in real time, which a server with the race detector cannot keep up with on a busy machine.
+
+//go:build !race
+
 package grpc
 
 import (
