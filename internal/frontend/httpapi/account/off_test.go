@@ -14,7 +14,7 @@ func TestAuthenticationIsOff(t *testing.T) {
 	r.serve(r.AuthorizeOpen(), r.OpenRoutes([]httpd.Route{acceptAny}))
 	const login = "POST /v1/auth/login?username=alice&password="
 
-	wantEqual(t, decode[opsv1.Self](r.ask("", "GET "+selfPath)), opsv1.Self{Admin: true, HidesCopies: true, KeepsCopies: true})
+	wantEqual(t, decode[opsv1.Self](r.ask("", "GET "+selfPath)), opsv1.Self{Admin: true, HidesCopies: true, KeepsCopies: true, NacosGeneration: 2})
 	r.ask("", "POST /rollcall/v1/users?name=bob&password=a password of bob").want(409, "--auth=on")
 	r.ask("", login+authtest.Password).is("any login")
 	r.ask("", "GET "+countPath).want(200)

@@ -33,7 +33,7 @@ func TestOperatorLogin(t *testing.T) {
 		r.operate("POST /permissions?role=dev&resource=dev:g:*&action=w").want(200)
 		const request = "POST /rollcall/v1/login?username=alice&password=" + authtest.Password
 		self := opsv1.Self{
-			User: "alice", Auth: true, HidesCopies: true, KeepsCopies: true, Namespaces: []string{"dev"},
+			User: "alice", Auth: true, HidesCopies: true, KeepsCopies: true, NacosGeneration: 2, Namespaces: []string{"dev"},
 			Grants: []opsv1.Grant{{Resource: "dev:*:*", Action: "r"}, {Resource: "dev:g:*", Action: "w"}},
 		}
 		login := decode[opsv1.Login](r.ask("", request))
