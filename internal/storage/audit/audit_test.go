@@ -24,9 +24,9 @@ func open(r *Recorder) *[]history.Note {
 
 func TestEventsBeforeOpenAreDropped(t *testing.T) {
 	r := New(&fixedClock{})
-	r.AccessRefused(command.Cause{}, phrase.Plain("early"))
+	r.AccessRefused(command.Cause{}, "", phrase.Plain("early"))
 	notes := open(r)
-	r.AccessRefused(command.Cause{}, phrase.Plain("late"))
+	r.AccessRefused(command.Cause{}, "", phrase.Plain("late"))
 	if len(*notes) != 1 || (*notes)[0].Detail != "late" {
 		t.Errorf("got %+v, want only the late refusal", *notes)
 	}
