@@ -63,7 +63,7 @@ func table() []row {
 			{disk: Disk{HasData: true, Line: "a"}, backups: having(later), settings: plain},
 			{disk: data, settings: Settings{Restore: true}},
 		}},
-		{"is empty", "a cluster of its `--join` list runs, or it has `--join` without `--bootstrap-expect`", Join, "", []facts{
+		{"is empty", "the servers in `--join` already form a cluster, or the server has `--join` without `--bootstrap-expect`", Join, "", []facts{
 			{backups: unreadable, peers: Peers{Running: true}, settings: member},
 			{backups: having(a), settings: Settings{Site: "east", Clustered: true, Joins: true, RestoreIfEmpty: true}, says: "--bootstrap-expect"},
 		}},
