@@ -43,9 +43,17 @@ func (s byAddress) find(at address) *instance {
 	return s[len(s)-1]
 }
 
-// where returns the instances that match.
-func (s byAddress) where(matches func(*instance) bool) byAddress {
-	return slices.DeleteFunc(slices.Clone(s), func(inst *instance) bool { return !matches(inst) })
+// where returns the instances that match. The result may be s itself, so callers must not change it.
+func (s byAddress) where(matches func(*instance) bool) (found byAddress) {
+	if !slices.ContainsFunc(s, func(inst *instance) bool { return !matches(inst) }) {
+		return s
+	}
+	for _, inst := range s {
+		if matches(inst) {
+			found = append(found, inst)
+		}
+	}
+	return found
 }
 
 // add adds an instance. A full slice grows by a quarter instead of doubling.
