@@ -33,7 +33,7 @@ func onOldCopy(t *testing.T) (*team, Config) {
 	publishAndBackUp(t, cfg, 2)
 	expectCheck(t, cfg, "serves its data")
 	cfg.DataDir = oldCopy
-	expectCheck(t, cfg, "holds")
+	expectCheck(t, cfg, "is on hold")
 	m, ready := startAlone(t, cfg)
 	if !ready || !isHolding(m.members[0]) {
 		t.Fatalf("the server is ready: %v, but does not hold", ready)

@@ -194,7 +194,7 @@ func TestHoldOutlastsTheLocation(t *testing.T) {
 		pass(interval)
 		again.expectHold(t, true)
 		set(again, &again.faults, map[string]error{"list": errors.New("down")})
-		again.confirm(t, "holds")
+		again.confirm(t, "is on hold")
 		again.expectHold(t, false)
 	})
 }

@@ -148,7 +148,7 @@ func TestDroppedEventsAreMadeUpFor(t *testing.T) {
 		orders.kill()
 		monitor.mu.Unlock()
 		r.pass(65 * time.Second)
-		if p := r.want(opsv1.KindServiceDown)[0]; !strings.Contains(p.Cause.EN, "could not see how") {
+		if p := r.want(opsv1.KindServiceDown)[0]; !strings.Contains(p.Cause.EN, "was not watching") {
 			t.Errorf("got the cause %q", p.Cause.EN)
 		}
 	})
