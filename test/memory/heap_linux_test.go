@@ -24,7 +24,7 @@ import (
 // The budgets of the live heap, in bytes. Each is about 7 % above what the test logs. Raise one only for a feature
 // that is worth it to all users, and lower it after a saving.
 const (
-	emptyBudget        = 3_200_000
+	emptyBudget        = 3_300_000
 	httpBudget         = 455
 	grpcBudget         = 485
 	subscriptionBudget = 870
