@@ -82,6 +82,12 @@ func TestDoctor(t *testing.T) {
 			1,
 			[]string{"ok       gRPC port", "note     HTTP/2", "action   clock"},
 		},
+		{
+			"the first server is down",
+			[]string{"--server", "127.0.0.1:1," + open.URL(), "--grpc", "off"},
+			1,
+			[]string{"action   server", "ok       server", "ok       problems"},
+		},
 		{"an open directory", []string{"--server", open.URL(), "--grpc", "off", "--data-dir", wide}, 1, []string{"action   data directory", "chmod -R go-rwx"}},
 		{"JSON", []string{"--server", odd.URL, "--grpc", "off", "--json"}, 1, []string{`"check": "HTTP/2"`, `"result": "action"`, `"advice":`}},
 	} {

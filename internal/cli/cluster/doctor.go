@@ -82,7 +82,7 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		name string
 		run  probe
 	}{
-		{"server", one(d.checkServer)},
+		{"server", d.checkServers},
 		{generalCheck, one(d.checkProblems)},
 		{"authentication", one(d.checkAuthentication)},
 		{"password", one(d.checkPassword)},
@@ -111,6 +111,19 @@ func (d *doctor) examine(ctx context.Context) []finding {
 			if f.Result != "" {
 				findings = append(findings, f)
 			}
+		}
+	}
+	return findings
+}
+
+// checkServers tries the given servers in turn. The other checks examine the first one that serves requests.
+func (d *doctor) checkServers(ctx context.Context) (findings []finding) {
+	for i, server := range d.Servers {
+		d.server = server
+		findings = append(findings, d.checkServer(ctx))
+		if d.serves {
+			d.Servers = d.Servers[i:]
+			break
 		}
 	}
 	return findings

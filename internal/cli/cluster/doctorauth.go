@@ -125,7 +125,7 @@ func (d *doctor) checkTokens(ctx context.Context) finding {
 	if len(ending) > 0 {
 		return action("Replace them with `rollcall tokens add`, then delete the old ones.", "these tokens expire soon or have expired: %s", strings.Join(ending, ", "))
 	}
-	return fine("none of %d tokens expires soon", len(answer.Tokens))
+	return fine("no token expires soon")
 }
 
 // needsReplacement reports whether a token expires soon or has expired. One that was made for a short time,
