@@ -65,3 +65,16 @@ func TestRestartProbesAPersistentInstance(t *testing.T) {
 	})
 	runSteps(t, environ, stopExpiry(), step{drain + " -- true", exitOK, "it is unknown whether the program runs"})
 }
+
+func TestRestartWarnsOfAnExpiredLimit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the limit passes in real time")
+	}
+	t.Parallel()
+	environ := []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()}
+	runSteps(t, environ,
+		stopExpiry(),
+		step{"register --persistent db 127.0.0.1:1", exitOK, "registered"},
+		step{"drain --yes --wait 0s --for 10s 127.0.0.1:1 -- sleep 10", exitOK, "has passed during the command"},
+	)
+}

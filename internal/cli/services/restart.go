@@ -56,7 +56,8 @@ type restart struct {
 	client  *remote.Client
 	whole   *addressAction
 	address string
-	hasRun  bool // the command was started
+	began   time.Time // just before the drain
+	hasRun  bool      // the command was started
 }
 
 // run drains, runs the command, waits for the new process and ends the drain. An error says what state it leaves.
@@ -66,6 +67,7 @@ func (r *restart) run(ctx context.Context) error {
 	}
 	options := r.options()
 	options.Set("restart", "true")
+	r.began = time.Now()
 	change, err := r.whole.run(ctx, r.client, "drain", r.address, options)
 	if r.whole.dryRun {
 		return err
@@ -108,6 +110,9 @@ func (r *restart) replaceProcess(ctx context.Context, callers *opsv1.Callers) er
 	}
 	if err := r.runCommand(ctx); err != nil {
 		return err
+	}
+	if limit := r.wait.limit; limit > 0 && time.Since(r.began) > limit {
+		fmt.Fprintf(r.client.Notes, "warning: the time limit of %v (--for) has passed during the command, so the process may have got calls while it stopped\n", limit)
 	}
 	if err := r.awaitReturn(ctx, newComeback(before.Instances, int32(r.whole.at.number))); err != nil {
 		return err
