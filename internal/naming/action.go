@@ -152,7 +152,7 @@ func (e *MarkForbiddenError) Error() string { return e.Phrase().Text }
 
 // Phrase returns the text with its code.
 func (e *MarkForbiddenError) Phrase() phrase.Phrase {
-	return phrase.New("mark-forbidden", "maintenance covers whatever registers at the address, so it needs the permission to write all services; name a namespace in which you have it")
+	return phrase.New("mark-forbidden", "maintenance covers whatever registers at the address, so it needs the permission to write all services; name a namespace in which you may write all services, or ask an administrator")
 }
 
 // PlanAddress plans an order for all instances of a machine or a process.

@@ -125,7 +125,7 @@ func (d *Desk) Silence(ctx context.Context, user User, r Request) (opsv1.Silence
 	if !maySilence(user.Rights, &s.SilenceScope, filter(open, s.covers)) {
 		return opsv1.Silence{}, auth.Refuse(auth.Forbidden, phrase.New("silence-forbidden",
 			"a silence needs the permission to write all services and configurations that it covers, "+
-				"and only administrators may silence the server; name a namespace, an application or a kind to cover less"))
+				"and only administrators may silence problems of servers and members; limit the silence to your own namespace or application"))
 	}
 	if !allowsWhole(user.Rights, auth.Write, &s.SilenceScope) {
 		s.Grants = writeGrants(user.Rights, s.Namespace)
