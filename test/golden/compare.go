@@ -169,9 +169,10 @@ func (c *comparison) sorted(items []any) []any {
 		text  string
 		value any
 	}
+	withAdded := comparison{volatile: c.volatile} // added keys only break ties, because one side may lack them
 	list := make([]item, len(items))
 	for i, value := range items {
-		list[i] = item{text(c.scrub(value)), value}
+		list[i] = item{text(c.scrub(value)) + text(withAdded.scrub(value)), value}
 	}
 	slices.SortStableFunc(list, func(a, b item) int {
 		switch {
@@ -189,13 +190,13 @@ func (c *comparison) sorted(items []any) []any {
 	return ordered
 }
 
-// scrub returns v without volatile members, and with the same text for equal numbers.
+// scrub returns v without volatile and added members, and with the same text for equal numbers.
 func (c *comparison) scrub(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
 		kept := make(map[string]any, len(v))
 		for k, one := range v {
-			if !c.volatile[k] {
+			if !c.volatile[k] && !c.added[k] {
 				kept[k] = c.scrub(one)
 			}
 		}
