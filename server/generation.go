@@ -93,6 +93,8 @@ func (s *Server) storeFirstGeneration(ctx context.Context, c *components, isNew 
 		s.logger.Info("nacos-generation is taken from the backup", "value", stored.Value)
 	}
 	switch {
+	case isNew && !isRestored && c.store.Counts().Services > 0:
+		return nil // this member has joined data from a release that recorded no settings
 	case given != 0:
 		return c.core.SetGeneration(ctx, cause, given)
 	case isStored:
