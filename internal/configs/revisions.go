@@ -39,6 +39,7 @@ func (s *Store) RemoveUnusedRevisions(ctx context.Context, inUse func() (revisio
 	ticker := time.NewTicker(RevisionPause)
 	defer ticker.Stop()
 	named := map[string]bool{}
+	hasFailed := false
 	var watched time.Duration // counted in ticks, so that a pause of the server adds nothing
 	for {
 		select {
@@ -62,12 +63,13 @@ func (s *Store) RemoveUnusedRevisions(ctx context.Context, inUse func() (revisio
 			if err == nil {
 				named = setOf(revisions)
 			}
-		case len(named) > before: // the next leader must know of this use, even if it is brief
-			err = s.AgeRevisions(ctx, revisions, 0)
+		case len(named) > before || hasFailed: // the next leader must know of this use, even if it is brief
+			err = s.AgeRevisions(ctx, slices.Collect(maps.Keys(named)), 0)
 		}
-		if err != nil && ctx.Err() == nil {
+		if err != nil && !hasFailed && ctx.Err() == nil {
 			s.opts.Logger.Warn("cannot record which Dubbo revisions are in use; trying again later", "err", err)
 		}
+		hasFailed = err != nil
 	}
 }
 

@@ -155,3 +155,19 @@ func TestRevisionsAgeOnlyWhileInstancesAreWatched(t *testing.T) {
 		r.after(3*time.Hour, 1)
 	})
 }
+
+func TestBriefUseIsStoredAfterAFailure(t *testing.T) {
+	withRevisions(t, func(r *revisionRig) {
+		r.provide(1, 2)
+		r.name(1)
+		r.after(revisionAge/2+5*time.Minute, 1, 2)
+		r.log.Cut.Store(true)
+		r.name(1, 2)
+		r.after(3*time.Minute, 1, 2)
+		r.name(1)
+		r.log.Cut.Store(false)
+		r.after(3*time.Minute, 1, 2)
+		r.restart()
+		r.after(revisionAge-time.Hour, 1, 2)
+	})
+}
