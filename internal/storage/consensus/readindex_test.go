@@ -33,6 +33,8 @@ func withReadClusters(t *testing.T, test func(t *testing.T, c readCluster)) {
 func formReadCluster(members *trio, size int) readCluster {
 	c := readCluster{trio: members, writeTime: map[string]*atomic.Int64{}}
 	c.logger = slog.New(slog.DiscardHandler)
+	// The library does not wait for a heartbeat that is storing a term, and virtual time stops when the test ends.
+	c.tb.Cleanup(func() { time.Sleep(hungAfter) })
 	ids := []string{"a", "b", "c", "d", "e"}[:size]
 	var join []string
 	for _, id := range ids {
