@@ -149,7 +149,7 @@ func Shared(incidents []Incident) (shared Text) {
 	}
 	enough := min(total, minSharing)
 	if common := byCount(versions, func(t Text) string { return t.EN }); len(common) > 0 && versions[common[0]] >= enough {
-		shared = Textf("%d of %d applications failed after %s.", "%[2]d 个应用中有 %[1]d 个在 %[3]s 发布后出现故障。", versions[common[0]], total, common[0])
+		shared = Textf("%d of %d applications failed after %s was published.", "%[2]d 个应用中有 %[1]d 个在 %[3]s 发布后出现故障。", versions[common[0]], total, common[0])
 	}
 	if common := byCount(hosts, strings.Clone); len(common) > 0 && hosts[common[0]] >= enough {
 		shared = Join(shared, Textf("%d of %d applications lost instances on the host %s.", "%[2]d 个应用中有 %[1]d 个在主机 %[3]s 上丢失了实例。",
@@ -175,7 +175,7 @@ func byCount[K comparable](counts map[K]int, name func(K) string) []K {
 func describeNamespaces(counts map[string]int, total int) Text {
 	names := byCount(counts, strings.Clone)
 	if len(names) == 1 {
-		return Textf("All %d are in the namespace %s.", "%d 个应用都在命名空间 %s 中。", total, names[0])
+		return Textf("All %d applications are in the namespace %s.", "%d 个应用都在命名空间 %s 中。", total, names[0])
 	}
 	var parts []string
 	for _, name := range names[:min(len(names), maxNamespaces)] {
@@ -184,5 +184,5 @@ func describeNamespaces(counts map[string]int, total int) Text {
 	if len(names) > maxNamespaces {
 		parts = append(parts, "…")
 	}
-	return Textf("Applications by namespace: %s.", "各命名空间的应用数：%s。", strings.Join(parts, ", "))
+	return Textf("Affected applications per namespace: %s.", "各命名空间的应用数：%s。", strings.Join(parts, ", "))
 }

@@ -60,9 +60,9 @@ func TestShared(t *testing.T) {
 		{"one application", []*Problem{outage("prod", "shop", "A", "h1"), outage("prod", "shop", "B", "h1")}, ""},
 		{"nothing in common", []*Problem{outage("prod", "a", "a", "h1"), outage("prod", "b", "b", "h2")}, ""},
 		{"a host", []*Problem{outage("prod", "a", "a", "h1", "h2"), outage("dev", "b", "b", "h2")}, "2 of 2 applications lost instances on the host h2."},
-		{"a version", []*Problem{after(outage("prod", "a", "a")), after(outage("prod", "b", "b"))}, "2 of 2 applications failed after version 2 of common.yaml."},
-		{"a namespace", []*Problem{outage("prod", "a", "a"), outage("prod", "b", "b"), outage("prod", "c", "c")}, "All 3 are in the namespace prod."},
-		{"namespaces", []*Problem{outage("prod", "a", "a"), outage("dev", "b", "b"), outage("dev", "c", "c")}, "Applications by namespace: dev 2, prod 1."},
+		{"a version", []*Problem{after(outage("prod", "a", "a")), after(outage("prod", "b", "b"))}, "2 of 2 applications failed after version 2 of common.yaml was published."},
+		{"a namespace", []*Problem{outage("prod", "a", "a"), outage("prod", "b", "b"), outage("prod", "c", "c")}, "All 3 applications are in the namespace prod."},
+		{"namespaces", []*Problem{outage("prod", "a", "a"), outage("dev", "b", "b"), outage("dev", "c", "c")}, "Affected applications per namespace: dev 2, prod 1."},
 	} {
 		if got := Shared(Incidents(tt.entries)).EN; got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)

@@ -111,8 +111,8 @@ func summaryOfRecovering(subject problem.Text, e *judge.Entry, downTime time.Dur
 		past = problem.Textf("%s was degraded", "%s 曾部分不可用", subject)
 		present = problem.Textf("is recovering", "正在恢复")
 	case judge.InterfaceDropped:
-		past = problem.Textf("%s lacked a provider for an interface", "%s 曾有接口缺少提供者", subject)
-		present = problem.Textf("has one again", "现已恢复")
+		past = problem.Textf("%s had an interface without a provider", "%s 曾有接口缺少提供者", subject)
+		present = problem.Textf("provides that interface again", "现已恢复")
 	default:
 	}
 	if !e.IsServed {
@@ -159,13 +159,13 @@ func summaryOf(subject problem.Text, e *judge.Entry, lost, size int) problem.Tex
 	case e.State == judge.Degraded:
 		return problem.Textf("%s is degraded: %d of %d processes have failed.", "%[1]s 部分不可用：%[3]d 个进程中有 %[2]d 个故障。", subject, lost, size)
 	case e.State == judge.AllLost && !e.Last.IsLoss():
-		return problem.Textf("%s is down: %d processes are lost, and the others are stopped.", "%s 不可用：%d 个进程已丢失，其余已停止。", subject, lost)
+		return problem.Textf("%s is down: %d processes are lost, and the rest were stopped.", "%s 不可用：%d 个进程已丢失，其余已停止。", subject, lost)
 	case e.State == judge.AllLost:
 		return problem.Textf("%s is down: all %d processes are lost.", "%s 不可用：全部 %d 个进程都已丢失。", subject, lost)
 	case e.State == judge.InterfaceDropped:
 		return problem.Textf("%s is no longer provided.", "%s 已不再被提供。", subject)
 	case e.State == judge.ServedElsewhere:
-		return problem.Textf("%s is down at this site%s, and is served by the site %s.", "%s %s在本站点不可用，目前由站点 %s 提供。", subject, where, e.Site)
+		return problem.Textf("%s is down at this site%s. Its callers get instances from the site %s.", "%s %s在本站点不可用，目前由站点 %s 提供。", subject, where, e.Site)
 	case e.IsMarked:
 		return problem.Textf("%s is down: it is marked as must-run, and has no available process.", "%s 不可用：它被标记为必须运行，但没有可用进程。", subject)
 	case !e.HasCallers:
@@ -183,16 +183,17 @@ func (m *Monitor) causeOf(app application.Key, e *judge.Entry) problem.Text {
 	var cause problem.Text
 	switch {
 	case e.State == judge.InterfaceDropped:
-		return problem.Textf("The newer processes of %s do not register the interface, but consumers have subscribed to it. Dubbo consumers subscribe even if they never call.",
+		return problem.Textf("The newer processes of %s do not register the interface, but consumers have subscribed to it. "+
+			"A Dubbo consumer subscribes even if it never calls the interface.",
 			"应用 %s 的新进程没有注册该接口，但有消费者订阅过它。Dubbo 消费者即使从不调用也会订阅。", app.Name)
 	case d.How == judge.Absent:
-		return problem.Textf("No process of the application is registered and available.", "该应用没有任何已注册且可用的进程。")
+		return problem.Textf("No process has registered, or all processes are unavailable.", "没有进程注册，或所有进程都不可用。")
 	case d.How == judge.Restored:
-		return problem.Textf("No instance has come back since the data was restored.", "数据恢复之后没有任何实例重新注册。")
+		return problem.Textf("No instance has registered since the backup was restored.", "数据恢复之后没有任何实例重新注册。")
 	case d.How == judge.Vanished:
 		return problem.Textf("The instances disappeared while Rollcall was not watching, for example during its restart.", "其实例在服务端无法观察的期间（例如重启时）消失。")
 	case d.How == judge.Unready:
-		cause = problem.Textf("Every instance is unhealthy, is disabled or has the weight 0.", "没有任何实例处于健康、上线且权重大于 0 的状态。")
+		cause = problem.Textf("Every instance is unhealthy, disabled or set to weight 0.", "没有任何实例处于健康、上线且权重大于 0 的状态。")
 	case e.State == judge.Degraded:
 		cause = problem.Textf("The last failed process, %s, %s.", "最后一个故障进程 %s %s。", addressOf(d), describeDeparture(d))
 	default:
@@ -228,16 +229,17 @@ func describeRepeats(in *judge.Incident) problem.Text {
 func adviceOf(e *judge.Entry) problem.Text {
 	switch d := e.Last; {
 	case e.State == judge.Degraded:
-		return problem.Textf("Check the logs, machines and network of the failed processes. Make sure that the others can take the load. If you have scaled down on purpose, resolve the problem.",
+		return problem.Textf("Check the logs, machines and network of the failed processes. Make sure that the remaining processes can handle the load. "+
+			"If you have scaled down on purpose, resolve the problem.",
 			"请检查故障进程的日志、机器和网络，并确认其余进程能否承受负载。如果缩容是有意的，请将该问题标记为符合预期。")
 	case e.State == judge.InterfaceDropped:
-		return problem.Textf("Deploy a version that provides the interface. If the consumers no longer call it, resolve the problem.",
+		return problem.Textf("Deploy a version that provides the interface. If the consumers no longer call the interface, resolve the problem.",
 			"请部署提供该接口的版本。如果订阅者已不再调用它，请将该问题标记为符合预期。")
 	case !d.Removed && (d.How == judge.Stopped || d.How == judge.Deregistered):
-		return problem.Textf("Undrain or enable an instance, or give it a weight. If this is intended, resolve the problem.",
+		return problem.Textf("Undrain or enable an instance, or raise its weight above 0. If the outage is intended, resolve the problem.",
 			"请恢复一个实例的流量、将其上线，或为其设置权重。如果这是有意的，请将该问题标记为符合预期。")
 	case e.IsMarked:
-		return problem.Textf("Start the application, or read its log to see why it stopped. If it is no longer needed, run `rollcall must-run --off APP`.",
+		return problem.Textf("Start the application, or read its log to see why it stopped. If the application is no longer needed, run `rollcall must-run --off APP`.",
 			"请启动应用，或查看日志了解其停止的原因。如果不再需要它，请用 `rollcall must-run --off APP` 取消标记。")
 	}
 	return problem.Textf("Start the application, or read its log to see why it stopped. If the service is no longer needed, resolve the problem or delete the service.",
@@ -253,8 +255,8 @@ func unlistedProblem(namespace string, services *unlistedServices) problem.Probl
 		p.Service = nil
 	}
 	p.Summary = problem.Textf("At least %d more services are down or degraded, such as %s.", "另有至少 %d 个服务不可用或部分不可用，例如 %s。", services.count, name)
-	p.Cause = problem.Textf("The list of problems is full, so it does not name them all.", "问题列表已满，因此没有逐个列出。")
-	p.Advice = problem.Textf("Look for a common cause, such as a lost network or data centre. `rollcall history` shows which instances were removed.",
+	p.Cause = problem.Textf("These services are not listed one by one, because the problem list is full.", "问题列表已满，因此没有逐个列出。")
+	p.Advice = problem.Textf("Look for a common cause, such as a network or data centre outage. `rollcall history` shows which instances were removed.",
 		"请查找共同的原因，例如网络或机房故障。`rollcall history` 会显示哪些实例被移除了。")
 	return p
 }
@@ -269,7 +271,7 @@ func (m *Monitor) pendingNote(note *judge.Note, e *judge.Entry) problem.Problem 
 	if e.State != judge.InterfaceDropped {
 		p.AppSummary = summaryOfApplication(note.App, e, note.Lost, note.Size)
 	}
-	p.Cause = problem.Textf("This becomes a warning unless a new process starts within a minute.", "如果一分钟内没有新进程加入，将升级为警告。")
+	p.Cause = problem.Textf("This note becomes a warning unless a new process starts within a minute.", "如果一分钟内没有新进程加入，将升级为警告。")
 	if e.State != judge.Degraded {
 		p.Cause = problem.Join(m.causeOf(note.App, e),
 			problem.Textf("This note becomes a warning after a minute.", "持续一分钟将升级为警告。"))
@@ -280,7 +282,7 @@ func (m *Monitor) pendingNote(note *judge.Note, e *judge.Entry) problem.Problem 
 func unknownNote(key registry.ServiceKey) problem.Problem {
 	p, name := serviceProblem(opsv1.KindServiceUnknown, problem.Note, key)
 	p.Summary = problem.Textf("Service %s has subscribers, but no instance has registered.", "服务 %s 有订阅者，但一直没有实例。", name)
-	p.Advice = problem.Textf("This is normal for Dubbo consumers. Otherwise compare the name, group and namespace with those of the provider.",
+	p.Advice = problem.Textf("This is normal for Dubbo consumers. For other subscribers, check that they use the same service name, group and namespace as the provider.",
 		"对 Dubbo 消费者来说这是正常现象。否则请核对提供方的服务名、分组和命名空间。")
 	return p
 }

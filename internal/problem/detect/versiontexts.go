@@ -57,7 +57,8 @@ func (m *Monitor) alarmProblem(alarm *judge.Suspect) problem.Problem {
 	p.Since = time.UnixMilli(alarm.Failures[0].At)
 	p.Bad = problem.SendAfter // the judge has already waited
 	p.Hosts = addressesOf(alarm)
-	p.Cause = problem.Join(p.Cause, problem.Textf("Rollcall cannot link these clients to instances, so it cannot tell a crash from a planned stop.", "Rollcall 无法把这些客户端关联到实例，因此无法区分崩溃和计划内的停止。"))
+	p.Cause = problem.Join(p.Cause, problem.Textf("These clients have no known instances, so Rollcall cannot tell whether they crashed or were stopped on purpose.",
+		"Rollcall 无法把这些客户端关联到实例，因此无法区分崩溃和计划内的停止。"))
 	return p
 }
 
@@ -128,14 +129,14 @@ func (m *Monitor) undoAdvice(v *judge.Version) (ref *problem.Config, advice prob
 	var where problem.Text
 	if url != "" {
 		atPrimary = append([]string{"--server", url}, flags...)
-		where = problem.Textf("The configuration can be changed only at the primary site %s, where the version numbers differ.",
+		where = problem.Textf("The configuration can be changed only at the primary site %s. That site has its own version numbers.",
 			"该配置只能在主站点 %s 修改，那里的版本号与本站点不同。", site)
 		ref.RollbackTo = 0 // this site refuses a rollback
 	}
 	number := strconv.FormatInt(v.RollbackTo, 10)
 	switch {
 	case v.Gray != "":
-		advice = problem.Textf("If this version is the cause, end its gray release.", "如果原因是该版本，请停止其灰度发布。")
+		advice = problem.Textf("If this version is the cause, abort its gray release.", "如果原因是该版本，请停止其灰度发布。")
 		command = cmdline.Format("config abort", append(atPrimary, "--gray", v.Gray), ref.DataID)
 	case v.RollbackTo == 0:
 		advice = problem.Textf("There is no earlier version to roll back to. If this version is the cause, correct or delete the configuration.",
