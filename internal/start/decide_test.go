@@ -38,10 +38,10 @@ func table() []row {
 		restoredAgain = Backup{Line: "s", Site: "east", Continues: "r", Time: time.Unix(2, 0)}
 	)
 	return []row{
-		{"has data", "it belongs to a running cluster", Join, "", []facts{
+		{"has data", "the server's cluster is running", Join, "", []facts{
 			{disk: data, backups: having(later), peers: Peers{Running: true}, settings: member},
 		}},
-		{"has data", "another copy of that data has written a later backup", Hold, "", []facts{
+		{"has data", "the backups are newer than the data", Hold, "", []facts{
 			{disk: data, backups: having(later, b), settings: plain, says: "host vm2"},
 			{disk: data, backups: having(later), settings: member, says: ConfirmCommand},
 			{disk: data, backups: having(a, Backup{Line: "c", Outdates: []string{"a"}}), settings: plain, says: "cluster c "},
@@ -51,33 +51,35 @@ func table() []row {
 			{disk: data, backups: having(restoredAgain, a, restored), settings: plain, says: "cluster s "},
 			{disk: data, backups: having(Backup{Line: "a", Number: 5, Damaged: true}), settings: automatic},
 		}},
-		{"has data", "it is a member of a cluster", Join, "", []facts{
+		{"has data", "the server's cluster is not running yet", Join, "", []facts{
 			{disk: data, backups: having(a), settings: member},
 			{disk: data, backups: having(a, restoredAgain), settings: member},
 			{disk: data, backups: having(a, Backup{Line: "w", Site: "west", Continues: "a"}), settings: member},
 			{disk: data, backups: having(Backup{Line: "a", Number: 13, Unnoted: true}), settings: member},
 		}},
-		{"has data", "otherwise, also if `backup-to` cannot be read", Serve, "", []facts{
+		{"has data", "the server is standalone. `--backup-to` need not be readable", Serve, "", []facts{
 			{disk: data, backups: having(a, b), settings: plain},
 			{disk: data, backups: unreadable, settings: plain, says: "unknown"},
 			{disk: Disk{HasData: true, Line: "a"}, backups: having(later), settings: plain},
 			{disk: data, settings: Settings{Restore: true}},
 		}},
-		{"is empty", "the servers in `--join` already form a cluster, or the server has `--join` without `--bootstrap-expect`", Join, "", []facts{
+		{"is empty", "the servers in `--join` already form a cluster", Join, "", []facts{
 			{backups: unreadable, peers: Peers{Running: true}, settings: member},
+		}},
+		{"is empty", "`--join` is set without `--bootstrap-expect`", Join, "", []facts{
 			{backups: having(a), settings: Settings{Site: "east", Clustered: true, Joins: true, RestoreIfEmpty: true}, says: "--bootstrap-expect"},
 		}},
-		{"is empty", "it has `--restore`", Restore, "", []facts{
+		{"is empty", "`--restore` is set", Restore, "", []facts{
 			{backups: unreadable, settings: Settings{Restore: true}},
 		}},
-		{"is empty", "`backup-to` cannot be read, or its folder is missing", Wait, Unreadable, []facts{
+		{"is empty", "the backup location is missing or unreadable", Wait, Unreadable, []facts{
 			{backups: unreadable, settings: automatic, says: "--backup-to off"},
 			{backups: unreadable, settings: Settings{StartEmpty: []string{"a"}}, says: "/b does not exist"},
 		}},
-		{"is empty", "another member of its new cluster waits, and no member loads a backup", Wait, OtherMember, []facts{
+		{"is empty", "another member is waiting, and no member is restoring a backup", Wait, OtherMember, []facts{
 			{peers: Peers{Objection: "it has found backups"}, settings: member, says: "it has found backups"},
 		}},
-		{"is empty", "there are no backups, or all are ignored", Found, "", []facts{
+		{"is empty", "there are no backups, or only ignored backups (see below)", Found, "", []facts{
 			{settings: automatic},
 			{backups: having(untouched), settings: plain},
 			{backups: having(a), settings: Settings{Site: "east", RestoreIfEmpty: true, StartEmpty: []string{"a"}}},
@@ -85,12 +87,11 @@ func table() []row {
 			{backups: having(west), settings: Settings{Site: "east", Follows: true}},
 			{backups: having(west), settings: Settings{Site: "east", Follows: true, RestoreIfEmpty: true}},
 		}},
-		{"is empty", "the backups name another `--site`, or name no site while `--restore-if-empty` is set", Wait, OtherSite, []facts{
+		{"is empty", "all backups are from another `--site`", Wait, OtherSite, []facts{
 			{backups: having(west), settings: plain, says: "its own --backup-to"},
 			{backups: having(west), settings: automatic},
-			{backups: having(Backup{Line: "a"}), settings: automatic},
 		}},
-		{"is empty", "it does not have `--restore-if-empty`", Wait, BackupsExist, []facts{
+		{"is empty", "`--restore-if-empty` is not set", Wait, BackupsExist, []facts{
 			{backups: having(a), settings: plain, says: "--restore LOCATION, where"},
 			{backups: having(Backup{Line: "a", Site: "east", Encrypted: true}), settings: plain, says: "--restore-identity"},
 			{backups: having(a, untouched), settings: plain, says: "--restore-cluster a"},
@@ -98,19 +99,22 @@ func table() []row {
 			{backups: having(a, west), settings: Settings{Site: "east", Follows: true}, says: "--start-empty a."},
 			{backups: having(Backup{Line: "a"}), settings: Settings{Site: "east", Follows: true}},
 		}},
-		{"is empty", "several clusters of its site have backups", Wait, SeveralLines, []facts{
+		{"is empty", "several clusters of this site have backups", Wait, SeveralLines, []facts{
 			{backups: having(a, b), settings: automatic, says: "--start-empty a,b"},
 		}},
 		{"is empty", "the newest backup is damaged", Wait, Damaged, []facts{
 			{backups: having(Backup{Line: "a", Damaged: true}), settings: automatic, says: "--restore-time"},
 		}},
-		{"is empty", "it is standalone, and a cluster wrote the backup", Wait, NeedsCluster, []facts{
+		{"is empty", "the backup has no site name", Wait, OtherSite, []facts{
+			{backups: having(Backup{Line: "a"}), settings: automatic},
+		}},
+		{"is empty", "the server is standalone, but the backup is from a cluster", Wait, NeedsCluster, []facts{
 			{backups: having(Backup{Line: "a", Site: "east", Clustered: true}), settings: automatic},
 		}},
 		{"is empty", "`--restore-identity` does not decrypt the backup", Wait, WrongKey, []facts{
 			{backups: having(Backup{Line: "a", Site: "east", KeyFault: "no such file"}), settings: automatic, says: "no such file"},
 		}},
-		{"is empty", "otherwise", Restore, "", []facts{
+		{"is empty", "none of the above", Restore, "", []facts{
 			{backups: having(a, west, untouched), settings: automatic, says: "cluster a "},
 			{backups: having(Backup{Line: "a", Superseded: true}, b), settings: automatic, says: "cluster b "},
 			{backups: having(untouched, Backup{Line: "v", Site: "east", Untouched: true, Time: time.Unix(1, 0)}), settings: automatic, says: "cluster v "},
@@ -170,6 +174,9 @@ func TestManualShowsTheTable(t *testing.T) {
 	var english, outcomes []string
 	for _, r := range table() {
 		outcome := fmt.Sprintf("| %s |", r.action)
+		if r.action == Found {
+			outcome = "| start empty |"
+		}
 		if r.reason != "" {
 			outcome = fmt.Sprintf("| %s: `%s` |", r.action, r.reason)
 		}
