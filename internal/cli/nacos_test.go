@@ -128,7 +128,7 @@ func TestNacos(t *testing.T) {
 		t.Run(g.version, func(t *testing.T) {
 			t.Parallel()
 			address := nacos(t, g)
-			alone := address + " is Nacos " + g.version + ", and `rollcall %s` needs the operator API of Rollcall"
+			alone := address + " is Nacos " + g.version + ", but `rollcall %s` works only with a Rollcall server"
 			for _, tt := range []struct {
 				args string
 				code int

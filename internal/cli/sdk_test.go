@@ -63,7 +63,7 @@ func TestListElsewhere(t *testing.T) {
 			t.Errorf("%s: %+v, want %q", tt.args, got, tt.want)
 		}
 	}
-	if got := run(t, Process{}, "history", "-s", address); got.code != exitFailed || !strings.Contains(got.stderr, " is Nacos 2.5.1, and `rollcall history` needs the operator API of Rollcall") {
+	if got := run(t, Process{}, "history", "-s", address); got.code != exitFailed || !strings.Contains(got.stderr, " is Nacos 2.5.1, but `rollcall history` works only with a Rollcall server") {
 		t.Errorf("history: %+v", got)
 	}
 }

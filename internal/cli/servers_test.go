@@ -21,8 +21,6 @@ func TestSeveralServers(t *testing.T) {
 	t.Cleanup(starting.Close)
 	alsoStarting := newFakeServer(t, notReady)
 	t.Cleanup(alsoStarting.Close)
-	old := newFakeServer(t, http.NotFoundHandler())
-	t.Cleanup(old.Close)
 	const dead, other = "127.0.0.1:1", "127.0.0.1:2"
 	none := "rollcall: none of 2 servers can be reached:\n  nothing listens at http://" + dead + "\n  nothing listens at http://" + other + "\n"
 	for _, tt := range []struct {
@@ -48,7 +46,6 @@ func TestSeveralServers(t *testing.T) {
 		{[]string{"ready", "-s", dead + "," + starting.URL}, exitFailed, "503 Service Unavailable: server is STARTING now"},
 		{[]string{"members", "-s", dead + "," + starting.URL}, exitFailed, "none of 2 servers can serve the request:\n  nothing listens"},
 		{[]string{"members", "-s", starting.URL + "," + alsoStarting.URL}, exitFailed, "all 2 servers give the same answer:\n  " + starting.URL + " answered 503"},
-		{[]string{"must-run", "gateway", "-s", starting.URL + "," + old.URL}, exitFailed, old.URL + " is too old to mark applications"},
 		{[]string{"restore", "-", "-s", dead + "," + up}, exitUsage, "restore takes exactly one server"},
 	} {
 		got := run(t, Process{}, tt.args...)

@@ -92,14 +92,11 @@ func judge(list opsv1.StoredBackups) error {
 
 func listOfServer(ctx context.Context, c *remote.Client, verify bool) (list opsv1.StoredBackups, err error) {
 	err = c.Get(ctx, "/backups", remote.Query("verify", strconv.FormatBool(verify)), &list)
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-		return list, fmt.Errorf("%s is too old for scheduled backups; upgrade it, or name a folder or bucket", c.Server())
-	}
 	if err == nil && list.Location == "" {
 		return list, fmt.Errorf("%s makes no scheduled backups; start it with --backup-to, or name a folder or bucket", c.Server())
 	}
 	if err == nil && verify && !list.Verified {
-		return list, fmt.Errorf("%s is too old to verify backups; upgrade it, or name the folder or bucket", c.Server())
+		return list, remote.ErrTooOld
 	}
 	return list, err
 }

@@ -192,9 +192,6 @@ func checkEmpty(ctx context.Context, c *remote.Client) error {
 func checkNoAccounts(ctx context.Context, c *remote.Client) error {
 	var n opsv1.AccountCounts
 	err := c.Get(ctx, "/accounts", nil, &n)
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-		return nil // an older server cannot tell
-	}
 	if credentials := n.Tokens + n.AccessKeys + n.Certificates; err == nil && (n.Users > 1 || n.Permissions+credentials > 0) {
 		return fmt.Errorf("%s has accounts (users: %d, permissions: %d, tokens, keys and certificates: %d), and a restore replaces them; back them up first, then repeat with --yes",
 			c.Server(), n.Users, n.Permissions, credentials)

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -37,13 +36,7 @@ You need the permission to write its services. Without an APPLICATION, list the 
   rollcall must-run --off gateway
   rollcall must-run`,
 		Args: program.NonEmptyArgs(0, 1),
-	}, func(ctx context.Context, c *remote.Client, args []string) error {
-		err := f.run(ctx, c, args)
-		if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-			return c.TooOld("mark applications")
-		}
-		return err
-	})
+	}, f.run)
 	cmd.Flags().StringVarP(&f.group, "group", "g", remote.DefaultGroup, "The `group` of the application.")
 	cmd.Flags().BoolVar(&f.off, "off", false, "Remove the mark.")
 	return cmd

@@ -45,9 +45,6 @@ func testTargets(ctx context.Context, c *remote.Client, args []string) error {
 	}
 	var answer opsv1.NotifyTest
 	err := c.Submit(ctx, http.MethodPost, "/notify/test", remote.Query("target", target), &answer)
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-		return errors.New("this server is too old for notifications; upgrade it")
-	}
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/url"
@@ -69,9 +68,6 @@ func listProblems(ctx context.Context, c *remote.Client, query url.Values, withN
 	if err != nil {
 		return err
 	}
-	if list == nil {
-		return c.TooOld("know problems")
-	}
 	c.NoteUnanswered(list.Unanswered)
 	if !slices.ContainsFunc(list.Problems, func(p opsv1.Problem) bool { return p.Service != nil || p.Config != nil }) {
 		warnOfUnknownScope(ctx, c, opsv1.SilenceScope{Namespace: query.Get("namespace")})
@@ -88,8 +84,7 @@ func listProblems(ctx context.Context, c *remote.Client, query url.Values, withN
 	})
 }
 
-// readProblems returns the open problems that the user may see. It returns nil and no error for a
-// server that is too old to know problems.
+// readProblems returns the open problems that the user may see.
 func readProblems(ctx context.Context, c *remote.Client) (*opsv1.Problems, error) {
 	return queryProblems(ctx, c, url.Values{})
 }
@@ -97,27 +92,13 @@ func readProblems(ctx context.Context, c *remote.Client) (*opsv1.Problems, error
 func queryProblems(ctx context.Context, c *remote.Client, query url.Values) (*opsv1.Problems, error) {
 	var list opsv1.Problems
 	query.Set("limit", strconv.Itoa(remote.PageSize))
-	err := c.Get(ctx, "/problems", query, &list)
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-		return nil, nil //nolint:nilnil // see readProblems
-	}
-	if err != nil {
+	if err := c.Get(ctx, "/problems", query, &list); err != nil {
 		return nil, err
 	}
-	if list.TotalIncidents+list.TotalNoteIncidents == 0 { // an earlier version does not group them
-		list.Incidents = asIncidents(list.Problems)
-		list.TotalIncidents = list.Total
-		list.NoteIncidents = asIncidents(list.Notes)
-		list.TotalNoteIncidents = list.TotalNotes
+	if list.Total > 0 && list.TotalIncidents == 0 {
+		return nil, remote.ErrTooOld
 	}
 	return &list, nil
-}
-
-func asIncidents(problems []opsv1.Problem) (incidents []opsv1.Incident) {
-	for _, p := range problems {
-		incidents = append(incidents, opsv1.Incident{Problem: p})
-	}
-	return incidents
 }
 
 // printProblems prints problems below the table of `rollcall status`.

@@ -57,7 +57,7 @@ new ID. No backup is removed.`,
 func listSettings(ctx context.Context, c *remote.Client) error {
 	var all opsv1.Settings
 	if err := c.Get(ctx, "/settings", nil, &all); err != nil {
-		return explainSettingsError(c, err)
+		return err
 	}
 	return c.Show(all, func(w io.Writer) {
 		table.Row(w, "SETTING", "IN FORCE", "THIS SERVER")
@@ -88,7 +88,10 @@ func applySettings(ctx context.Context, c *remote.Client, args []string, confirm
 	var changed opsv1.Settings
 	query := remote.Query("member", id, "confirm", strconv.FormatBool(confirmed))
 	if err := c.Submit(ctx, http.MethodPost, "/settings/apply", query, &changed); err != nil {
-		return explainSettingsError(c, err)
+		if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Status == http.StatusConflict {
+			return fmt.Errorf("%w; if that is intended, add --yes", err)
+		}
+		return err
 	}
 	return c.Show(changed, func(w io.Writer) {
 		for _, s := range changed.Settings {
@@ -112,17 +115,6 @@ func applySettings(ctx context.Context, c *remote.Client, args []string, confirm
 			fmt.Fprintln(w, "these settings are in force already")
 		}
 	})
-}
-
-func explainSettingsError(c *remote.Client, err error) error {
-	refused, ok := errors.AsType[*remote.StatusError](err)
-	switch {
-	case ok && refused.UnknownPath():
-		return c.TooOld("record settings")
-	case ok && refused.Status == http.StatusConflict:
-		return fmt.Errorf("%w; if that is intended, add --yes", err)
-	}
-	return err
 }
 
 // describeNotInForce names the values of a member that leaders do not act on.

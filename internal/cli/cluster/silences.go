@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -67,7 +66,7 @@ func (f *silenceFlags) run(ctx context.Context, c *remote.Client, args []string)
 		form.Set("zone", cmp.Or(f.zone, localZone()))
 	}
 	var s opsv1.Silence
-	if err := submitDecision(ctx, c, http.MethodPost, "/silences", form, &s); err != nil {
+	if err := c.Submit(ctx, http.MethodPost, "/silences", form, &s); err != nil {
 		return err
 	}
 	if s.Covers == 0 { // it is stored anyway, because it may be meant for something that starts later
@@ -107,17 +106,6 @@ func zoneOrOffset(name string, now time.Time) string {
 	return name
 }
 
-func submitDecision(ctx context.Context, c *remote.Client, method, path string, form url.Values, answer any) error {
-	return explainOldServer(c, c.Submit(ctx, method, path, form, answer))
-}
-
-func explainOldServer(c *remote.Client, err error) error {
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-		return c.TooOld("silence or resolve problems")
-	}
-	return err
-}
-
 func describeScope(s *opsv1.SilenceScope) string {
 	var parts []string
 	for _, field := range [][2]string{{"application", s.Application}, {"namespace", s.Namespace}, {"group", s.Group}, {"host", s.Host}, {"kind", s.Kind}} {
@@ -149,7 +137,7 @@ func silencesCommand(p *program.Process) *cobra.Command {
 	}, func(ctx context.Context, c *remote.Client, _ []string) error {
 		var list opsv1.Silences
 		if err := c.Get(ctx, "/silences", nil, &list); err != nil {
-			return explainOldServer(c, err)
+			return err
 		}
 		return c.Show(list, func(w io.Writer) {
 			if len(list.Silences) == 0 {
@@ -181,7 +169,7 @@ func unsilenceCommand(p *program.Process) *cobra.Command {
 			return fmt.Errorf("%q is not the number of a silence; `rollcall problems silences` lists them", args[0])
 		}
 		var remaining opsv1.Silences
-		if err := submitDecision(ctx, c, http.MethodDelete, "/silences/"+args[0], nil, &remaining); err != nil {
+		if err := c.Submit(ctx, http.MethodDelete, "/silences/"+args[0], nil, &remaining); err != nil {
 			return err
 		}
 		return c.Show(remaining, func(w io.Writer) { fmt.Fprintf(w, "ended silence %s\n", args[0]) })
@@ -205,7 +193,7 @@ permission to write all services of the problem, and the configuration of a susp
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
 		var resolved opsv1.Resolved
 		form := remote.Query("problem", args[0], "namespace", c.NamespaceID(), "group", group, "reason", message)
-		if err := submitDecision(ctx, c, http.MethodPost, "/problems/resolve", form, &resolved); err != nil {
+		if err := c.Submit(ctx, http.MethodPost, "/problems/resolve", form, &resolved); err != nil {
 			return err
 		}
 		return c.Show(resolved, func(w io.Writer) {

@@ -87,7 +87,7 @@ func readStatus(ctx context.Context, c *remote.Client) (*status, error) {
 		return nil, err
 	}
 	s.NacosGeneration = s.Login.NacosGeneration
-	if s.Problems, err = readProblems(ctx, c); err != nil {
+	if err := s.readProblems(ctx, c); err != nil {
 		return nil, err
 	}
 	if !s.Login.Auth || s.Login.Admin || slices.Contains(s.Login.Namespaces, "*") {
@@ -102,7 +102,18 @@ func readStatus(ctx context.Context, c *remote.Client) (*status, error) {
 	return s, err
 }
 
-// readOutOfTraffic sets OutOfTraffic, unless the server is too old to know it.
+// readProblems sets Problems. An old server is no error, because an upgrade from any release begins with
+// `rollcall status`.
+func (s *status) readProblems(ctx context.Context, c *remote.Client) (err error) {
+	s.Problems, err = readProblems(ctx, c)
+	if remote.NotRollcall(err) || errors.Is(err, remote.ErrTooOld) {
+		s.Warnings = append(s.Warnings, "the server is too old to report its problems to this version of rollcall")
+		return nil
+	}
+	return err
+}
+
+// readOutOfTraffic sets OutOfTraffic. Like [status.readProblems], it accepts an old server.
 func (n *counts) readOutOfTraffic(ctx context.Context, c *remote.Client) error {
 	var list opsv1.MaintenanceList
 	err := c.Get(ctx, "/maintenance", remote.Query("namespace", cmp.Or(n.Namespace, remote.AllNamespaces)), &list)

@@ -99,7 +99,7 @@ func (s *session) applyFolder(ctx context.Context, dir string, options *folderFl
 		}
 	}
 	s.protectFrameworkData(b, current, options.frameworkData)
-	r.Adopt = options.adopt && len(b.ownerless(current)) > 0 // older servers refuse it
+	r.Adopt = options.adopt
 	if err := b.check(current, true); err != nil {
 		return err
 	}

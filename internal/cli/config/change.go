@@ -3,7 +3,6 @@ package config
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -118,14 +117,9 @@ func (s *session) write(ctx context.Context, r *opsv1.ConfigApply, drafts ...*dr
 		err = fmt.Errorf("%w (version %d is by %s, at %s)", err, v.Version, table.Printable(formatAuthor(v.Author)), table.Stamp(v.Time))
 	case problem.Syntax && i >= 0:
 		err = fmt.Errorf("%s: %w; %w", drafts[i].file, err, errSyntax)
-	case status == http.StatusBadRequest && strings.Contains(err.Error(), "json: unknown field"): // of an earlier release, which has no codes
-		err = fmt.Errorf("%s %w (%w)", s.Server(), errTooOld, err)
 	}
 	return done, err
 }
-
-// errTooOld is matched by the errors for requests that need a newer server.
-var errTooOld = errors.New("is too old for this request; upgrade it")
 
 // change sends a request without a content for one configuration. pairs are further parameters.
 func (s *session) change(ctx context.Context, method, path string, key opsv1.ConfigKey, f *changeFlags, pairs ...string) (done opsv1.ConfigOutcome, err error) {

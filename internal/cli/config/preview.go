@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"strings"
 
 	"github.com/aymanbagabas/go-udiff"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
-	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 )
 
 // review prints what the request r would do with the drafts of b, and changes nothing. It needs only
@@ -36,34 +34,16 @@ func (s *session) review(ctx context.Context, r *opsv1.ConfigApply, b *batch, cu
 	return err
 }
 
-// preview returns the outcomes of a dry run. The server computes them, unless it cannot: Nacos has
-// no dry runs, and older versions of Rollcall require the permission to write.
+// preview returns the outcomes of a dry run. Rollcall computes them on the server. Nacos has no dry runs.
 func (s *session) preview(ctx context.Context, r *opsv1.ConfigApply, b *batch, current snapshot) ([]opsv1.ConfigOutcome, error) {
 	if !s.nacos {
 		done, err := s.write(ctx, r, b.drafts...)
-		tooOld := errors.Is(err, errTooOld) && !r.Adopt
-		if !tooOld && !(isForbidden(err) && s.refusesEveryDryRun(ctx, b.drafts[0].ConfigKey)) {
-			return done.Outcomes, err
-		}
+		return done.Outcomes, err
 	}
 	if err := b.check(current, r.Force); err != nil {
 		return nil, err
 	}
 	return s.previewLocally(ctx, r, b)
-}
-
-func isForbidden(err error) bool {
-	status, _ := remote.ConfigProblem(err)
-	return status == http.StatusForbidden
-}
-
-// refusesEveryDryRun reports whether the server refuses an empty dry run to a user who may read key.
-func (s *session) refusesEveryDryRun(ctx context.Context, key opsv1.ConfigKey) bool {
-	if _, err := s.lookUp(ctx, key); err != nil {
-		return false
-	}
-	_, err := s.write(ctx, &opsv1.ConfigApply{DryRun: true})
-	return isForbidden(err)
 }
 
 // previewLocally reads the contents from the server and compares them with the drafts.

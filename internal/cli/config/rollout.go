@@ -197,7 +197,7 @@ func (r *rollout) prepare(ctx context.Context) error {
 	return nil
 }
 
-// checkJudges returns an error unless all members that count are new enough to judge versions.
+// checkJudges returns an error unless all members that the rollout waits for can report client failures.
 func (r *rollout) checkJudges(ctx context.Context) error {
 	// The list of problems may not show yet that a member has just begun to answer.
 	const tries = 3
@@ -205,7 +205,7 @@ func (r *rollout) checkJudges(ctx context.Context) error {
 		var problems opsv1.Problems
 		err := r.ask(ctx, "/problems", remote.Query("limit", "1"), &problems)
 		if err != nil {
-			return fmt.Errorf("nothing was published, because the server does not say whether clients fail; if it runs an old release, upgrade it: %w", err)
+			return fmt.Errorf("nothing was published, because the server cannot report client failures: %w", err)
 		}
 		silent := slices.DeleteFunc(problems.Unanswered, r.isExcused)
 		if len(silent) == 0 {
@@ -283,17 +283,12 @@ func canTest(l opsv1.ConfigListener) bool {
 }
 
 func (r *rollout) publishStep(ctx context.Context, percent int) error {
-	rule := r.ruleOf(percent)
 	d := *r.draft
-	d.Gray = new(opsv1.GrayRule(rule))
+	d.Gray = new(opsv1.GrayRule(r.ruleOf(percent)))
 	d.IfVersion = new(r.release)
 	f := *r.flags
 	f.message = cmp.Or(f.message, "rollout")
 	done, err := r.publish(ctx, &f, &d, r.status.Config)
-	if errors.Is(err, errTooOld) {
-		d.Gray = new(opsv1.GrayRule(rule.WithoutCutoff()))
-		done, err = r.publish(ctx, &f, &d, r.status.Config)
-	}
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package config
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
@@ -29,20 +27,12 @@ func (s *session) awaitEverywhere(ctx context.Context, outcomes []opsv1.ConfigOu
 	return s.awaitSites(ctx, outcomes, deadline, d)
 }
 
-// sites returns the links of the server's site. A server that does not know sites has none.
-func (s *session) sites(ctx context.Context) (status opsv1.Sites, err error) {
-	err = s.Call(ctx, http.MethodGet, "/sites", nil, nil, &status)
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-		return opsv1.Sites{}, nil
-	}
-	return status, err
-}
-
 // awaitSites waits until all followers that copy one of outcomes have the changes that the primary has now.
 func (s *session) awaitSites(ctx context.Context, outcomes []opsv1.ConfigOutcome, deadline time.Time, d *delivery) error {
 	var target int64
 	for pause := pollBackoff.First; ; pause = pollBackoff.Next(pause) {
-		status, err := s.sites(ctx)
+		var status opsv1.Sites
+		err := s.Call(ctx, http.MethodGet, "/sites", nil, nil, &status)
 		var lacking []string
 		if err == nil {
 			if target == 0 {

@@ -68,9 +68,6 @@ func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string,
 
 func (s *session) sendRollback(ctx context.Context, query url.Values) (done opsv1.ConfigRollback, err error) {
 	err = s.Call(ctx, http.MethodPost, "/configs/rollback", query, nil, &done)
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() && s.IsRollcall(ctx) {
-		err = fmt.Errorf("%s is too old for a rollback to a time; upgrade it, or roll back each configuration to a version", s.Server())
-	}
 	return done, err
 }
 

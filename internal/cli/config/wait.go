@@ -183,7 +183,7 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 		case isDelivered(status):
 			s.note("up to date after %v: %d of %s", time.Since(start).Round(time.Millisecond), status.Current, count(status.Total, "listener"))
 			if len(outcomes) == 1 && len(status.Verdicts) == 0 {
-				return nil // no application has changed to it, or the server is too old to judge
+				return nil // no application has changed to it
 			}
 			return s.observeClients(ctx, outcomes, f, d)
 		case late:

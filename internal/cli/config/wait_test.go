@@ -90,7 +90,7 @@ func TestRolloutNeedsServersThatJudge(t *testing.T) {
 		want   string // in the error
 	}{
 		"all members judge":    {opsv1.Problems{}, false, ""},
-		"the server is old":    {opsv1.Error{}, false, "upgrade it"},
+		"the server fails":     {opsv1.Error{}, false, "cannot report client failures"},
 		"a member is old":      {old, false, "127.0.0.3:8848 cannot tell"},
 		"the member is let go": {old, true, ""},
 	} {

@@ -79,7 +79,7 @@ func Command(p *program.Process, cmd *cobra.Command, run func(ctx context.Contex
 				return err
 			}
 		}
-		err = c.explainOtherProduct(ctx, program.Name(cmd), run(ctx, c, args))
+		err = c.explainUnsupported(ctx, program.Name(cmd), run(ctx, c, args))
 		return c.suggestNamespace(ctx, c.withNames(err))
 	}
 	return cmd

@@ -3,7 +3,6 @@ package remote
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
@@ -34,19 +33,3 @@ func (e *StatusError) asRefusal(err error) error {
 
 // Product returns the name and version of the server, if it reports them.
 func (c *Client) Product(ctx context.Context) string { return c.Nacos().Product(ctx) }
-
-// explainOtherProduct converts the error of a server that is not Rollcall to one that names its
-// product. command is the command that failed.
-func (c *Client) explainOtherProduct(ctx context.Context, command string, err error) error {
-	if !NotRollcall(err) || ctx.Err() != nil {
-		return err
-	}
-	if c.IsRollcall(ctx) { // it would call itself Nacos
-		return fmt.Errorf("%s is an older version of Rollcall, which lacks what `rollcall %s` needs; upgrade it", c.Server(), command)
-	}
-	product := c.Product(ctx)
-	if product == admin.Unknown {
-		return err
-	}
-	return fmt.Errorf("%s is %s, and `rollcall %s` needs the operator API of Rollcall", c.Server(), product, command)
-}

@@ -118,13 +118,13 @@ func (e *StatusError) UnknownPath() bool {
 	}
 }
 
-// TooOld returns the error for a server that does not know a request. It names the server that answered
-// last, because the others of the list may be upgraded already.
-func (c *Client) TooOld(task string) error {
-	return fmt.Errorf("%s is too old to %s; upgrade it", c.Server(), task)
+// unknownField reports whether the operator API does not know a field of the request.
+func (e *StatusError) unknownField() bool {
+	return e.Status == http.StatusBadRequest && strings.HasPrefix(e.path, OperatorAPI) && strings.Contains(e.text, "json: unknown field")
 }
 
-// NotRollcall reports whether an error says that the server is not Rollcall.
+// NotRollcall reports whether an error says that the server does not have a route of the operator API. The
+// server is then another product, or an older Rollcall.
 func NotRollcall(err error) bool {
 	refused, ok := errors.AsType[*StatusError](err)
 	return ok && refused.noOperatorAPI()

@@ -58,11 +58,11 @@ Processes that are lost and not replaced are shown as missing.`,
 		case len(args) == 0 && f.services:
 			return program.Usagef("services: it needs the name of an application")
 		case len(args) == 0:
-			return tooOld(ctx, c, listApplications(ctx, c, &f))
+			return listApplications(ctx, c, &f)
 		case f.search != "" || f.problems:
 			return program.Usagef("search, problems: these flags filter the list; leave out the flag or %q", args[0])
 		}
-		return tooOld(ctx, c, showApplication(ctx, c, args[0], &f))
+		return showApplication(ctx, c, args[0], &f)
 	})
 }
 
@@ -82,6 +82,9 @@ func listApplications(ctx context.Context, c *remote.Client, f *applicationFlags
 			noteApplicationsElsewhere(ctx, c, q, "")
 		}
 		return err
+	}
+	if !c.JSON && slices.ContainsFunc(all.Applications, omitsProcesses) {
+		return remote.ErrTooOld
 	}
 	c.NoteUnanswered(all.Unanswered)
 	if all.Total == 0 {
@@ -119,7 +122,7 @@ func applicationRows(w io.Writer, heading string, list []opsv1.ApplicationSummar
 	table.Row(w, slices.Concat([]string{heading}, table.Optional(isMixed, "NAMESPACE"), []string{"AVAILABLE", "SERVICES", "CALLED BY", "CALLS", "STATE"})...)
 	for i := range list {
 		a := &list[i]
-		n := processesOf(a)
+		n := a.Processes
 		table.Row(w, slices.Concat([]string{applicationName(a)}, table.Optional(isMixed, a.Namespace), []string{
 			fmt.Sprintf("%d/%d", n.Available, n.Total), strconv.Itoa(a.Services), strconv.Itoa(a.Callers), strconv.Itoa(a.Callees), applicationState(a),
 		})...)
@@ -127,9 +130,9 @@ func applicationRows(w io.Writer, heading string, list []opsv1.ApplicationSummar
 	printRest(w, total-len(list))
 }
 
-// processesOf returns the processes of an application. A server of v0.4.0 counts only addresses.
-func processesOf(a *opsv1.ApplicationSummary) opsv1.ProcessCount {
-	return cmp.Or(a.Processes, opsv1.ProcessCount{Total: a.Instances, Available: a.Available, Unhealthy: a.Unhealthy, Stopped: a.Stopped, Missing: a.Missing})
+// omitsProcesses reports whether the server is too old to count the processes of an application.
+func omitsProcesses(a opsv1.ApplicationSummary) bool {
+	return a.Instances > 0 && a.Processes.Total == 0
 }
 
 func printRest(w io.Writer, rest int) {
@@ -147,7 +150,7 @@ func applicationName(a *opsv1.ApplicationSummary) string {
 
 func applicationState(a *opsv1.ApplicationSummary) string {
 	var parts []string
-	n := processesOf(a)
+	n := a.Processes
 	switch {
 	case a.Group == "":
 		return "only a client"
@@ -194,6 +197,9 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 		}
 		return err
 	}
+	if !c.JSON && omitsProcesses(a.Summary) {
+		return remote.ErrTooOld
+	}
 	var latest opsv1.ApplicationChanges
 	if err := c.Get(ctx, "/applications/changes", remote.Query("namespace", c.Namespace, "group", a.Summary.Group, "application", name), &latest); err != nil {
 		return err
@@ -202,7 +208,7 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 	c.NoteUnanswered(a.Unanswered)
 	return c.Show(answer, func(w io.Writer) {
 		s := &a.Summary
-		n := processesOf(s)
+		n := s.Processes
 		fmt.Fprintf(w, "%s: %s; %d of %d processes available; services: %d\n", table.Printable(applicationName(s)), applicationState(s), n.Available, n.Total, s.Services)
 		if s.MustRun {
 			fmt.Fprintln(w, "it is marked as must-run")
@@ -222,17 +228,6 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 		}
 		changeRows(w, latest.Changes)
 	})
-}
-
-// processesIn returns the processes of an application. A server of v0.4.0 has one for each port.
-func processesIn(a *opsv1.Application) []opsv1.ApplicationProcess {
-	processes := a.Processes
-	if processes == nil {
-		for _, i := range a.Instances {
-			processes = append(processes, opsv1.ApplicationProcess{ApplicationInstance: i, Ports: []int32{i.Port}})
-		}
-	}
-	return processes
 }
 
 // processAddress returns the IP address of a process with all its ports.
@@ -255,7 +250,7 @@ func causeOf(p *opsv1.ApplicationProcess) string {
 }
 
 func processRows(w io.Writer, a *opsv1.Application) {
-	processes := processesIn(a)
+	processes := a.Processes
 	if len(processes) == 0 {
 		return
 	}
@@ -265,7 +260,7 @@ func processRows(w io.Writer, a *opsv1.Application) {
 		p := &processes[i]
 		table.Row(w, processAddress(p), p.State, fmt.Sprintf("%d/%d", p.Available, p.Services), p.Version, causeOf(p))
 	}
-	printRest(w, processesOf(&a.Summary).Total-len(processes))
+	printRest(w, a.Summary.Processes.Total-len(processes))
 }
 
 func providedRows(w io.Writer, a *opsv1.Application) {
@@ -339,8 +334,6 @@ func describeListeners(c *opsv1.ApplicationConfig) string {
 		return "none now"
 	case c.ByAddress:
 		return text + " (matched by IP address only)"
-	case c.Uncertain:
-		return text + " (used by an unidentified application at these addresses)"
 	}
 	return text
 }

@@ -70,6 +70,9 @@ func (m *machine) survey(ctx context.Context, c *remote.Client) (processes []mac
 	if err := c.Get(ctx, "/applications", remote.Query("namespace", m.namespace, "search", m.search(), "limit", limit), &candidates); err != nil {
 		return nil, nil, 0, err
 	}
+	if slices.ContainsFunc(candidates.Applications, omitsProcesses) {
+		return nil, nil, 0, remote.ErrTooOld
+	}
 	c.NoteUnanswered(candidates.Unanswered)
 	for i := range candidates.Applications {
 		name := candidates.Applications[i].ApplicationName
@@ -79,7 +82,7 @@ func (m *machine) survey(ctx context.Context, c *remote.Client) (processes []mac
 			return nil, nil, 0, err
 		}
 		before := len(processes)
-		for _, p := range processesIn(&a) {
+		for _, p := range a.Processes {
 			if m.has(p.IP) && (m.port == "" || slices.Contains(p.Ports, int32(m.number))) {
 				processes = append(processes, machineProcess{name, p})
 			}

@@ -28,7 +28,7 @@ type machineExplanation struct {
 func (m *machine) explain(ctx context.Context, c *remote.Client) error {
 	processes, problems, now, err := m.survey(ctx, c)
 	if err != nil {
-		return tooOld(ctx, c, err)
+		return err
 	}
 	marks, err := m.marks(ctx, c)
 	if err != nil {
@@ -70,7 +70,7 @@ func (m *machine) explain(ctx context.Context, c *remote.Client) error {
 // marks returns the marks of maintenance that cover the address or a part of it.
 func (m *machine) marks(ctx context.Context, c *remote.Client) ([]opsv1.Maintenance, error) {
 	all, err := fetchMaintenance(ctx, c)
-	if err != nil && !remote.NotRollcall(err) { // v0.4.0 has no maintenance
+	if err != nil {
 		return nil, err
 	}
 	noteLeaderless(c, all.Leaderless)

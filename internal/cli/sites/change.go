@@ -45,7 +45,7 @@ this site has no copy yet. Configurations that exist only at this site are kept.
 		var plan opsv1.SitePlan
 		form := remote.Query("dryRun", strconv.FormatBool(*dryRun), "force", strconv.FormatBool(*force))
 		if err := c.Submit(ctx, http.MethodPost, "/sites/promote", form, &plan); err != nil {
-			return explain(c, err)
+			return err
 		}
 		if err := c.Show(plan, func(w io.Writer) { writePromotion(w, &plan, *force) }); err != nil {
 			return err
@@ -154,7 +154,7 @@ deletes stay as earlier versions.`,
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
 		var plan opsv1.SitePlan
 		if err := c.Submit(ctx, http.MethodPost, "/sites/follow", nil, &plan); err != nil {
-			return explain(c, err)
+			return err
 		}
 		showPlan := func() error {
 			return c.Show(plan, func(w io.Writer) {

@@ -4,7 +4,6 @@ package sites
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -34,7 +33,7 @@ again; delete its token to lock it out.`,
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
 		var status opsv1.Sites
 		if err := c.Submit(ctx, http.MethodDelete, "/sites/followers/"+url.PathEscape(args[0]), nil, &status); err != nil {
-			return explain(c, err)
+			return err
 		}
 		return c.Show(status, func(w io.Writer) { fmt.Fprintf(w, "forgot site %s\n", args[0]) })
 	})
@@ -49,18 +48,10 @@ sites. LAG is the time since a follower was last up to date.`,
 	}, "Show this site and its links", list, remote.Guard(promoteCommand(p)), remote.Guard(followCommand(p)), forget))
 }
 
-// explain replaces the error of a server without the routes for sites.
-func explain(c *remote.Client, err error) error {
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() {
-		return fmt.Errorf("%s does not support sites: it is Nacos, or a release of Rollcall that is too old", c.Server())
-	}
-	return err
-}
-
 func list(ctx context.Context, c *remote.Client) error {
 	var status opsv1.Sites
 	if err := c.Get(ctx, "/sites", nil, &status); err != nil {
-		return explain(c, err)
+		return err
 	}
 	return c.Show(status, func(w io.Writer) {
 		var details []string

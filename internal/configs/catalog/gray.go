@@ -170,15 +170,6 @@ func (r Rule) Including(earlier Rule) Rule {
 // cutoff returns the lowest rank that a percentage does not select.
 func (r Rule) cutoff() int { return cmp.Or(r.Cutoff, r.Percent*ranksPerPercent) }
 
-// WithoutCutoff returns the smallest plain percentage that selects all clients of r. Servers that
-// do not know cutoffs need it.
-func (r Rule) WithoutCutoff() Rule {
-	if r.Cutoff == 0 {
-		return r
-	}
-	return Rule{Percent: (r.Cutoff + ranksPerPercent - 1) / ranksPerPercent}
-}
-
 const (
 	ranksPerPercent = 1_000_000
 	// MaxCutoff is the [Rule.Cutoff] that selects every address.

@@ -183,16 +183,11 @@ func TestShareOfSelectsAnExactNumber(t *testing.T) {
 		for i := range 200 {
 			key := named(fmt.Sprint(i)).Canonical()
 			rule := ShareOf(key, append(addresses, addresses[0]), tt.percent)
-			plain := rule.WithoutCutoff()
 			selected := 0
 			for _, address := range addresses {
 				client := &Client{Address: address, GRPC: true}
-				if !rule.matches(key, client) {
-					continue
-				}
-				selected++
-				if !plain.matches(key, client) {
-					t.Fatalf("%+v selects %s, and %+v does not", rule, address, plain)
+				if rule.matches(key, client) {
+					selected++
 				}
 			}
 			if selected != tt.want {
