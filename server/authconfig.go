@@ -20,12 +20,12 @@ type AuthConfig struct {
 	// AdminPassword is the password of the first administrator. When it and
 	// AdminPasswordFile are empty, a random one is created; see [WithAdminPassword].
 	AdminPassword     string `config:"-"`
-	AdminUser         string `config:"admin-user" scope:"leader" value:"name" help:"Name of the administrator that the first start with authentication creates."`
+	AdminUser         string `config:"admin-user" scope:"leader" value:"name" help:"Name of the administrator, who is created at the first start with authentication."`
 	AdminPasswordFile string `config:"admin-password-file" scope:"member" value:"file" help:"File with the password of the new administrator. ROLLCALL_ADMIN_PASSWORD can contain the password itself." unset:"a random password, printed once"`
 	// ResetAdmin gives the administrator the password of this configuration at the start.
-	ResetAdmin    bool   `config:"reset-admin" scope:"member" bare:"true" help:"Give admin-user a new password if the old one is lost: the one in admin-password-file, or a random one that is printed. Start the server once with this setting, then without."`
-	NacosKeyFile  string `config:"login.nacos-key-file" scope:"member" value:"file" help:"File with the token.secret.key of a Nacos server whose address this server takes over. Tokens of that server are then accepted for users that exist here, but not for administration."`
-	NacosKeyUntil string `config:"login.nacos-key-until" scope:"member" value:"time" help:"When login.nacos-key-file stops being accepted, such as 2030-01-31T18:00:00+08:00. Five hours after the move is enough with the default of Nacos."`
+	ResetAdmin    bool   `config:"reset-admin" scope:"member" bare:"true" help:"Reset the password of admin-user. The server uses admin-password-file, or prints a random password. Remove this setting after one start."`
+	NacosKeyFile  string `config:"login.nacos-key-file" scope:"member" value:"file" help:"File with Nacos's token.secret.key, for use during a migration. Rollcall then accepts tokens that Nacos issued, if the user exists in Rollcall. These tokens never grant administrator rights."`
+	NacosKeyUntil string `config:"login.nacos-key-until" scope:"member" value:"time" help:"Time at which Rollcall stops accepting Nacos's tokens, such as 2030-01-31T18:00:00+08:00. With Nacos's default token lifetime, five hours after the migration is enough."`
 
 	Guard auth.Config
 	LDAP  ldap.Config `help:"Logins with the passwords of an LDAP directory or Active Directory."`

@@ -17,13 +17,13 @@ import (
 
 // ClusterConfig holds the settings of a member of a cluster.
 type ClusterConfig struct {
-	Listen    string   `config:"cluster-listen" scope:"member" value:"host:port" help:"Address on which this server accepts connections from other members of its cluster. If unset, the server is standalone. Once started with this setting, the data directory can only be used in the cluster." unset:"standalone"`
+	Listen    string   `config:"cluster-listen" scope:"member" value:"host:port" help:"Address on which this server accepts connections from other members of its cluster. If unset, the server is standalone. After a start with this setting, the data directory cannot be used standalone." unset:"standalone"`
 	Advertise string   `config:"cluster-advertise" scope:"member" value:"host:port" help:"Address at which other members reach this one, if it differs from cluster-listen." unset:"the address of cluster-listen"`
 	Secret    string   `config:"cluster-secret-file" scope:"member" value:"file" help:"File with the secret that all members share: at least 32 random bytes, as text or binary. Leading and trailing white space is ignored."`
 	Cert      string   `config:"cluster-cert" scope:"member" value:"file" help:"Certificate of this member (PEM). It is required with cluster-ca."`
 	Key       string   `config:"cluster-key" scope:"member" value:"file" help:"Private key of cluster-cert (PEM)."`
 	CA        string   `config:"cluster-ca" scope:"member" empty:"protects" value:"file" help:"CA certificate (PEM) that authenticates the members. Anyone with a certificate of this CA can join, so use a CA for this cluster only."`
-	Join      []string `config:"join" scope:"member" empty:"warn" value:"host:port" help:"Addresses of other members, as set by their cluster-listen. A server without data joins their cluster; one reachable member is enough."`
+	Join      []string `config:"join" scope:"member" empty:"warn" value:"host:port" help:"Addresses of other members, as set by their cluster-listen. A server without data joins their cluster. One reachable member is enough."`
 	Expect    int      `config:"bootstrap-expect" scope:"member" help:"Number of servers without data that form a new cluster together. All of them need the same join list."`
 }
 

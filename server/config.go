@@ -32,28 +32,28 @@ import (
 type Config struct {
 	Listen []string `config:"listen" scope:"member" value:"host:port" help:"Address for clients, with HTTP/1.1 and gRPC on one port. With port 0 the server chooses a free port and prints it in the ready line."`
 	// GRPCListen is host:port, "off", or empty for the default.
-	GRPCListen string `config:"grpc-listen" scope:"member" value:"host:port|off" help:"Additional address that serves only gRPC, because Nacos SDKs of 2.x and 3.x connect to the configured port plus 1000. Every --listen address serves gRPC as well." unset:"the first --listen address, its port plus 1000"`
+	GRPCListen string `config:"grpc-listen" scope:"member" value:"host:port|off" help:"Additional address that serves only gRPC. Nacos 2.x and 3.x SDKs connect to the configured port plus 1000. Every --listen address serves gRPC as well." unset:"the first --listen address, with 1000 added to the port"`
 	// StatusListen is host:port, or empty for no such port.
 	StatusListen string `config:"status-listen" scope:"member" value:"host:port" help:"Additional address that serves only /livez, /readyz and /metrics, always in clear text. Use it with tls.client-ca if probes have no client certificate." unset:"no such port"`
 	// Advertise is host:port, or empty for the default.
-	Advertise string `config:"advertise" scope:"member" value:"host:port" help:"Address at which clients reach this server, if it differs from listen. A member of a cluster that stops or is drained sends its clients to the advertised addresses of the others." unset:"the first --listen address; if that has no host, the host name of the machine"`
+	Advertise string `config:"advertise" scope:"member" value:"host:port" help:"Address at which clients reach this server, if it differs from listen. Other cluster members redirect their clients to this address when they stop or are drained." unset:"the first --listen address; if that has no host, the host name of the machine"`
 	DataDir   string `config:"data-dir" scope:"member" value:"directory" help:"Directory for durable data, the history and the saved ephemeral instances. It is created if it does not exist. Only one server at a time can use it."`
-	Restore   string `config:"restore" scope:"member" empty:"refuse" value:"file" help:"Backup to restore before a new server or cluster answers clients: a file, a folder or s3://BUCKET/PREFIX. Later starts and members that join a running cluster ignore it."`
+	Restore   string `config:"restore" scope:"member" empty:"refuse" value:"file" help:"Backup to restore at the first start of a new server or cluster: a file, a folder or s3://BUCKET/PREFIX. It is ignored at later starts, and when joining a running cluster."`
 	// ImportConfigs has paths, which may begin with NAMESPACE=.
-	ImportConfigs []string `config:"import-configs" scope:"member" empty:"warn" value:"[namespace=]path" help:"MySQL dump of Nacos, ZIP file or folder whose configurations a new server imports before it listens. It is ignored once the server has had a configuration."`
-	CacheBytes    int      `config:"cache" scope:"member" unit:"bytes" help:"Maximum memory for encoded instance lists of services without subscribers. The lists of services with subscribers are kept in addition, until the service changes."`
+	ImportConfigs []string `config:"import-configs" scope:"member" empty:"warn" value:"[namespace=]path" help:"Configurations to import before a new server accepts clients: a Nacos MySQL dump, a ZIP file or a folder. It is ignored if the server has ever stored a configuration."`
+	CacheBytes    int      `config:"cache" scope:"member" unit:"bytes" help:"Maximum memory for cached instance lists. Services with subscribers are always cached, and do not count towards this limit."`
 
 	// ClientRate applies per IP address, so clients behind one NAT or proxy share it.
-	ClientRate int `config:"limits.requests-per-client" scope:"member" help:"Maximum number of requests per second from one client address, with bursts of up to one second's worth; 0 means no limit. Further requests get status 429, over gRPC code 503. Health checks, metrics and logins are not limited." reload:"true"`
+	ClientRate int `config:"limits.requests-per-client" scope:"member" help:"Maximum number of requests per second from one client address; 0 means no limit. A burst may use one second's allowance. Excess requests get HTTP status 429, or code 503 over gRPC. Health checks, metrics and logins are not limited." reload:"true"`
 	// WorkMemory may be 0 for the default.
-	WorkMemory int64 `config:"limits.work-memory" scope:"member" unit:"bytes" help:"Maximum memory for decoding, checking, comparing and encoding large requests, all together. Further requests wait for up to 20 s, and then get status 503. A request that needs more runs alone."`
+	WorkMemory int64 `config:"limits.work-memory" scope:"member" unit:"bytes" help:"Maximum total memory for processing large requests. At the limit, requests wait for up to 20 s, and then get status 503. A request that needs more than the whole limit runs alone."`
 
 	// NacosGeneration is 1 or 2, or 0 to keep the generation that the data has.
-	NacosGeneration int `config:"nacos-generation" scope:"leader" value:"1|2" unset:"as in the data: 2 for new data, 1 for data from before v0.6.0" help:"Version of Nacos that your scripts were written for. With 2, the v1 API changes and lists instances as Nacos 2.x does, and the values that operators have set outlast a restart of the instance. With 1, it follows Nacos 1.x, and a deregistration ends those values."`
+	NacosGeneration int `config:"nacos-generation" scope:"leader" value:"1|2" unset:"the stored value: 2 for new data, 1 for data from before v0.6.0" help:"Version of Nacos that your scripts were written for. With 2, the v1 instance API behaves like Nacos 2.x, and values set by operators survive an instance's restart. With 1, it behaves like Nacos 1.x, and deregistering clears these values."`
 
 	RestoreOptions RestoreConfig
 	// StartEmpty is not in RestoreConfig, which must stay comparable.
-	StartEmpty []string `config:"start-empty" scope:"member" value:"id" help:"Start without data although backup-to has backups of the cluster with this ID. A waiting server logs the ID."`
+	StartEmpty []string `config:"start-empty" scope:"member" value:"id" help:"Cluster ID whose backups to ignore, so that the server starts empty. Without it, an empty server that finds backups in backup-to waits and logs their cluster ID."`
 	Backups    backups.Config
 	// BackupsOff is true if Backups.To is empty on purpose. A server that has waited for a backup then starts empty.
 	BackupsOff bool `config:"-"`
@@ -72,7 +72,7 @@ type Config struct {
 	Limits   naming.Config   `help:"Limits for the data that clients register."`
 	History  history.Config  `help:"The history of changes."`
 
-	RecordPushes bool `config:"history.pushes" scope:"member" help:"Record in the history when each subscriber acknowledged each change. These records are in separate files, which use up to a quarter of history.total in addition."`
+	RecordPushes bool `config:"history.pushes" scope:"member" help:"Record in the history when each subscriber acknowledged each change. These records need extra disk space, up to 25 % of history.total."`
 
 	Configs configs.Config `help:"Configuration management."`
 

@@ -13,8 +13,8 @@ import (
 type TLSConfig struct {
 	Files certs.Config
 	// Mode is tlsBoth, tlsOnly, or empty for the default.
-	Mode          string `config:"tls.mode" scope:"member" enum:"both,only" help:"Whether the ports accept clear text as well as TLS (both), or TLS only (only)." unset:"both; with tls.client-ca, the default is only"`
-	MaxHandshakes int    `config:"tls.max-handshakes" scope:"member" help:"Maximum number of TLS handshakes at the same time. Further connections wait, for http.header-timeout at most."`
+	Mode          string `config:"tls.mode" scope:"member" enum:"both,only" help:"Whether the ports accept clear text as well as TLS (both), or TLS only (only)." unset:"'only' if tls.client-ca is set, otherwise 'both'"`
+	MaxHandshakes int    `config:"tls.max-handshakes" scope:"member" help:"Maximum number of TLS handshakes at the same time. Further connections wait for up to http.header-timeout."`
 }
 
 const (

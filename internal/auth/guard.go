@@ -19,7 +19,7 @@ import (
 
 // Config has the settings of a [Guard].
 type Config struct {
-	TokenTTL time.Duration `config:"login.token-ttl" scope:"cluster" help:"How long a login is valid. Clients renew it in time."`
+	TokenTTL time.Duration `config:"login.token-ttl" scope:"cluster" help:"How long a login is valid. Clients renew it automatically."`
 	// NacosKey, if set, is the signing key of a Nacos server. Its tokens are accepted before
 	// NacosKeyUntil.
 	NacosKey      string    `config:"-"`

@@ -9,15 +9,15 @@ import (
 // Config has the settings of configuration management.
 type Config struct {
 	MaxContent int64 `config:"configs.max-content" scope:"cluster" unit:"bytes" help:"Maximum size of one configuration."`
-	MaxTotal   int64 `config:"configs.max-total" scope:"cluster" unit:"bytes" help:"Maximum size of all current and gray configurations together, with long names and attributes. They are kept in memory. Namespaces that use less than 5 % of it may still grow until the total is 10 % higher."`
-	MaxCount   int   `config:"configs.max-count" scope:"cluster" help:"Maximum number of configurations. Namespaces that have less than 5 % of it may still grow until the total is 10 % higher."`
+	MaxTotal   int64 `config:"configs.max-total" scope:"cluster" unit:"bytes" help:"Maximum total size of all configurations and gray releases, which are kept in memory. Long names and attributes count too. An extra 10 % is reserved for namespaces that use less than 5 % of the limit."`
+	MaxCount   int   `config:"configs.max-count" scope:"cluster" help:"Maximum number of configurations. An extra 10 % is reserved for namespaces that use less than 5 % of the limit."`
 
 	HistoryVersions int           `config:"configs.history-versions" scope:"cluster" help:"Number of old versions that each configuration keeps."`
-	HistoryAge      time.Duration `config:"configs.history-age" scope:"cluster" help:"Age after which a configuration keeps only its newest 10 old versions, and a deleted one none. Unused Dubbo revisions are kept for this time too, but for at least 30 days."`
+	HistoryAge      time.Duration `config:"configs.history-age" scope:"cluster" help:"Retention period for old versions and deleted configurations. The newest 10 versions of an existing configuration do not expire. Unused Dubbo revisions are kept for this period or 30 days, whichever is longer."`
 	HistorySize     int64         `config:"configs.history-size" scope:"cluster" unit:"bytes" help:"Maximum size of all old versions together. Beyond it, the configurations with the largest history lose their oldest versions."`
 
 	MaxClientListens int `config:"configs.max-client-listens" scope:"member" help:"Maximum number of configurations that one connection or long poll listens to."`
-	MaxListens       int `config:"configs.max-listens" scope:"member" help:"Maximum number of listens on the server. A listen is one client watching one configuration. A key with long names counts one more listen per 200 bytes."`
+	MaxListens       int `config:"configs.max-listens" scope:"member" help:"Maximum number of listens on the server. A listen is one client watching one configuration. A long configuration name counts as one extra listen per 200 bytes."`
 
 	RefuseBadSyntax bool `config:"configs.refuse-bad-syntax" scope:"cluster" help:"Make the Nacos APIs refuse content that does not parse as its type. By default they store it with a warning."`
 }

@@ -13,29 +13,29 @@ const maxTargets = 32
 
 // Config says who is notified.
 type Config struct {
-	Targets    []Target `config:"notify.targets" scope:"leader" value:"target" help:"Webhooks and chats that are notified of problems, recoveries and configuration changes. Only the settings file can name them. Give all members of a cluster the same targets."`
+	Targets    []Target `config:"notify.targets" scope:"leader" value:"target" help:"Webhooks and chats that are notified of problems, recoveries and configuration changes. Define them in the settings file. Give all members of a cluster the same targets."`
 	ConsoleURL string   `config:"notify.console-url" scope:"member" value:"URL" help:"Address of the web console for the links in messages, such as https://rollcall.example.com." unset:"the advertised address of the member that sends"`
 	Off        bool     `config:"notify.off" scope:"member" bare:"true" help:"Ignore notify.targets, so that a clone or a restore drill sends nothing to the chats of production."`
 }
 
 // Target is one receiver of notifications.
 type Target struct {
-	Name        string `config:"name" help:"Name in logs, problems and commands." unset:"the format, with a number from the second target of a format"`
-	Format      string `config:"format" enum:"webhook,dingtalk,feishu,wecom,slack" help:"What the target expects. webhook follows the specification Standard Webhooks."`
+	Name        string `config:"name" help:"Name in logs, problems and commands." unset:"the format, plus a number for duplicates"`
+	Format      string `config:"format" enum:"webhook,dingtalk,feishu,wecom,slack" help:"Message format. The webhook format follows the Standard Webhooks specification."`
 	URL         string `config:"url" value:"URL" help:"Address that messages are posted to."`
 	URLFile     string `config:"url-file" value:"file" help:"File with the address, in place of url. It is read for each message."`
-	Secret      string `config:"secret" help:"Secret that signs messages, for webhook, dingtalk and feishu. A webhook may have several, separated by spaces, while you replace one."`
+	Secret      string `config:"secret" help:"Secret that signs messages, for webhook, dingtalk and feishu. To rotate a webhook's secret, list both secrets, separated by a space."`
 	SecretFile  string `config:"secret-file" value:"file" help:"File with the secret, in place of secret. It is read for each message."`
-	HeadersFile string `config:"headers-file" value:"file" help:"File with further headers of the request, one in each line, such as Authorization: Bearer TOKEN. It is read for each message."`
+	HeadersFile string `config:"headers-file" value:"file" help:"File with extra request headers, one per line, such as Authorization: Bearer TOKEN. It is read for each message."`
 	Language    string `config:"language" enum:"en,zh" help:"Language of the messages." unset:"en"`
 
-	Namespaces         []string `config:"namespaces" value:"namespace" help:"Send only what concerns the namespaces with these IDs; display names do not count. * matches any text. Problems of the server are sent only if (server) or * alone is listed." unset:"all"`
-	ExceptNamespaces   []string `config:"except-namespaces" value:"namespace" help:"Send nothing that concerns the namespaces with these IDs."`
-	Applications       []string `config:"applications" value:"application" help:"Send only the problems of these applications. * matches any text. To get changes or problems of the server too, list config-changed in kinds or (server) in namespaces." unset:"all"`
+	Namespaces         []string `config:"namespaces" value:"namespace" help:"Send only events from these namespaces. Use IDs, not display names. * matches any text. To include problems of Rollcall itself, list (server) or a single *." unset:"all"`
+	ExceptNamespaces   []string `config:"except-namespaces" value:"namespace" help:"Do not send events from the namespaces with these IDs."`
+	Applications       []string `config:"applications" value:"application" help:"Send only the problems of these applications. * matches any text. To include configuration changes, add config-changed to kinds. To include problems of Rollcall itself, add (server) to namespaces." unset:"all"`
 	ExceptApplications []string `config:"except-applications" value:"application" help:"Send no problems of these applications."`
-	Kinds              []string `config:"kinds" value:"kind" help:"Send only these kinds of problems, and changes of configurations only if config-changed is listed. * matches any text, as in member-*." unset:"all"`
-	ExceptKinds        []string `config:"except-kinds" value:"kind" help:"Do not send these kinds of problems, or config-changed."`
-	Severities         []string `config:"severities" value:"severity" help:"Send only problems with these severities: critical, warning or note. To get changes too, list config-changed in kinds." unset:"critical and warning"`
+	Kinds              []string `config:"kinds" value:"kind" help:"Send only these kinds of problems. Add config-changed to include configuration changes. * matches any text, as in member-*." unset:"all"`
+	ExceptKinds        []string `config:"except-kinds" value:"kind" help:"Do not send these kinds of problems. Add config-changed to exclude configuration changes."`
+	Severities         []string `config:"severities" value:"severity" help:"Send only problems with these severities: critical, warning or note. To include configuration changes, add config-changed to kinds." unset:"critical and warning"`
 	FrameworkKeys      bool     `config:"framework-keys" help:"Also report changes of the configurations that frameworks such as Dubbo write."`
 }
 

@@ -19,18 +19,18 @@ const defaultName = "main"
 type Config struct {
 	Name string `config:"site" scope:"leader" value:"name" help:"Name of this site, such as the name of its data centre. It is required with follow and fallback." unset:"main"`
 
-	Follow         []string `config:"follow" scope:"leader" empty:"warn" value:"URL" help:"Addresses of the primary site, such as https://east.example.com:8848. This site then copies its namespaces, configurations and accounts, and serves them read-only. Give a load balancer or several members."`
-	FollowExcept   []string `config:"follow-except" scope:"leader" empty:"warn" value:"pattern" help:"Configurations that are not copied from the primary, as DATAID or NAMESPACE/GROUP/DATAID with * for any text. Those that frameworks write at run time stay local too, except for Dubbo's revisions."`
+	Follow         []string `config:"follow" scope:"leader" empty:"warn" value:"URL" help:"Addresses of the primary site, such as https://east.example.com:8848. This site copies the primary's namespaces, configurations and accounts, and serves them read-only. Give a load balancer or several members."`
+	FollowExcept   []string `config:"follow-except" scope:"leader" empty:"warn" value:"pattern" help:"Configurations that are not copied from the primary, as DATAID or NAMESPACE/GROUP/DATAID with * for any text. Data that frameworks write at run time is never copied, except for Dubbo's revisions."`
 	FollowAccounts bool     `config:"follow-accounts" scope:"leader" help:"Copy the users, roles, permissions, keys and tokens of the primary site. If off, this site manages its own."`
 
-	Fallback         []string `config:"fallback" scope:"cluster" value:"URL" help:"Addresses of other sites, in order of preference. While a service of fallback-services has no available instance here, clients get the instances of the first site that has any."`
+	Fallback         []string `config:"fallback" scope:"cluster" value:"URL" help:"Addresses of other sites, in order of preference. When a service listed in fallback-services has no available local instance, clients get instances from the first site that can provide them."`
 	FallbackServices []string `config:"fallback-services" scope:"cluster" value:"pattern" help:"Services for which fallback applies, as SERVICE or NAMESPACE/GROUP/SERVICE with * for any text."`
 
-	TokenFile string `config:"site-token-file" scope:"member" value:"file" help:"File with the token for requests to other sites. It needs the permission 'r follow', and is as secret as a backup. The file is read for each request."`
-	CA        string `config:"site-ca" scope:"member" empty:"protects" value:"file" help:"CA certificate (PEM) that verifies other sites." unset:"the authorities of the system"`
+	TokenFile string `config:"site-token-file" scope:"member" value:"file" help:"File with the token for requests to other sites. The token needs the permission 'r follow'. Protect it as you would a backup. The file is read for each request."`
+	CA        string `config:"site-ca" scope:"member" empty:"protects" value:"file" help:"CA certificate (PEM) that verifies other sites." unset:"the system's CA certificates"`
 	Cert      string `config:"site-cert" scope:"member" value:"file" help:"Client certificate (PEM) for other sites that require one."`
 	Key       string `config:"site-key" scope:"member" value:"file" help:"Private key of site-cert (PEM)."`
-	PlainText bool   `config:"site-plain-text" scope:"member" bare:"true" help:"Allow http addresses of other sites beyond loopback. Use it only if the network encrypts the link: the token, configurations and accounts cross it."`
+	PlainText bool   `config:"site-plain-text" scope:"member" bare:"true" help:"Allow unencrypted http:// connections to remote sites. They carry the token, configurations and accounts, so use this only on an encrypted network."`
 }
 
 // DefaultConfig returns the settings of a site that follows no other.

@@ -23,7 +23,7 @@ Each setting of ~rollcall serve~ has a name, such as ~push.max-window~. You can 
 |---|---|
 | a flag | ~rollcall serve --push-max-window 200ms~ |
 | an environment variable | ~ROLLCALL_PUSH_MAX_WINDOW=200ms~ |
-| a YAML file, which ~--config~ or ~ROLLCALL_CONFIG~ names | ~push.max-window: 200ms~ |
+| a YAML file, given by ~--config~ or ~ROLLCALL_CONFIG~ | ~push.max-window: 200ms~ |
 
 A flag overrides the variable, the variable overrides the file, and the file overrides the default. A file looks like
 this:
@@ -38,24 +38,25 @@ push:
 ~rollcall serve --check~ checks all settings without starting a server, and reads the certificates and secrets that a start
 needs. It prints [what a start would do](starts.md#what-a-start-does), the value of each setting, and where it comes from.
 
-- **Paths** may begin with a tilde for the home directory. A relative path starts at the current directory. A file that is
-  not there is also looked for beside the settings file.
-- **Files** of settings, passwords, secrets and certificates may be UTF-8 or UTF-16, with a byte-order mark and any line
-  ends. White space around a password or a secret is ignored.
+- **Paths** may begin with a tilde for the home directory. Relative paths are resolved from the current directory.
+  If the file is not found there, the server tries the directory of the settings file.
+- **Files** with settings, passwords, secrets or certificates may be UTF-8 or UTF-16. Byte-order marks and any line
+  endings are accepted. White space around a password or a secret is ignored.
 - **Lists** are YAML lists, values separated by commas, or repeated flags. Lists from different places are not merged.
-- **Durations** have a unit: ~500ms~, ~1h30m~, ~7d~. **Sizes** may have one: ~64KiB~, ~8MiB~; without it they are in
-  bytes.
-- **Mistakes:** an unknown key in the file is an error. An unknown variable that begins with ~ROLLCALL_~ is only logged.
-  An empty variable counts as not set. An empty flag or key is an error for ~backup-recipient~ and the settings of a
-  restore. For others that protect something, such as ~tls.cert~ and ~backup-to~, it is a warning, and an error only if
-  it would replace a value from a variable or the file. All errors are reported together.
-- **In a cluster,** each member has its own values, unless a setting says otherwise. See
+- **Durations** have a unit: ~500ms~, ~1h30m~, ~7d~. **Sizes** are in bytes, or have a unit: ~64KiB~, ~8MiB~.
+- **Unknown keys** in the file are errors. An unknown ~ROLLCALL_~ variable is only logged. All errors are reported together.
+- **Empty variables** are treated as not set.
+- **Empty flags and keys** are errors for ~backup-recipient~ and the restore settings. They cause a warning for other
+  safety settings, such as ~tls.cert~ and ~backup-to~. That warning becomes an error if the empty value would override
+  a value set elsewhere.
+- **In a cluster,** most settings apply to one member. A "cluster-wide setting" has one active value for all members.
+  For settings marked "Should match on all members", Rollcall reports any difference. See
   [Settings of a cluster](cluster-settings.md).
-- **SIGHUP** makes the server read the file again. Settings marked "Reloaded on SIGHUP" take effect at once. The log
-  names others that you have changed; they take effect after a restart.
-- **Kubernetes** sets variables such as ~ROLLCALL_UDP_PORT=tcp://10.0.0.1:8848~ in all containers of a namespace with a
-  Service of that name (here ~rollcall-udp~). The server ignores them with a warning. ~enableServiceLinks: false~ in the
-  pod prevents them.
+- **SIGHUP** reloads the file. Settings marked "Reloaded on SIGHUP" take effect at once. Other changes need a restart,
+  and are listed in the log.
+- **Kubernetes** injects variables for each Service, which can collide with settings. For example, a Service named
+  ~rollcall-udp~ produces ~ROLLCALL_UDP_PORT=tcp://10.0.0.1:8848~. The server ignores these variables with a warning.
+  To prevent them, set ~enableServiceLinks: false~ in the pod.
 
 `
 

@@ -28,7 +28,7 @@ type accessConfig struct {
 
 // debugConfig configures diagnostics.
 type debugConfig struct {
-	PprofListen string `config:"pprof-listen" scope:"member" value:"host:port" help:"Loopback address that serves profiles of the process." unset:"off"`
+	PprofListen string `config:"pprof-listen" scope:"member" value:"host:port" help:"Loopback address that serves Go pprof profiles." unset:"off"`
 	Check       bool   `config:"check" scope:"member" bare:"true" help:"Check the settings, the data directory and backup-to, then exit. It prints what a start would do, and the value and source of each setting."`
 }
 

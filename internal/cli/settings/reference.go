@@ -64,9 +64,9 @@ func writeSetting(b *strings.Builder, n *Setting) {
 	}
 	switch n.Scope {
 	case "cluster":
-		b.WriteString("- In a cluster: members compare it\n")
+		b.WriteString("- Should match on all members\n")
 	case "leader":
-		b.WriteString("- In a cluster: one value is in force\n")
+		b.WriteString("- Cluster-wide setting\n")
 	}
 	if n.Fields != nil {
 		writeRecordFields(b, n)

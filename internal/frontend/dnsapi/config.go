@@ -15,8 +15,8 @@ import (
 // Config sets the address of the DNS server and the names that it answers.
 type Config struct {
 	Listen     string        `config:"dns.listen" scope:"member" value:"host:port" help:"Address for DNS queries over UDP and TCP, such as 127.0.0.1:8600." unset:"off"`
-	Domain     string        `config:"dns.domain" scope:"member" help:"Last part of all names."`
-	Namespaces []string      `config:"dns.namespaces" scope:"member" help:"Namespaces whose services can be looked up. DNS has no login, so anybody who can reach the port can do so."`
+	Domain     string        `config:"dns.domain" scope:"member" help:"Domain suffix of all DNS names."`
+	Namespaces []string      `config:"dns.namespaces" scope:"member" help:"Namespaces whose services can be looked up. DNS has no login, so anybody who can reach the port can query these namespaces."`
 	TTL        time.Duration `config:"dns.ttl" scope:"member" help:"How long resolvers may keep an answer."`
 }
 

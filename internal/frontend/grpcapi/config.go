@@ -9,11 +9,11 @@ import (
 // Config sets how long clients may be silent.
 type Config struct {
 	// ProbeAfter is 20 s in Nacos. SDKs check their connection every 5 s.
-	ProbeAfter time.Duration `config:"grpc.probe-after" scope:"member" help:"How long a gRPC client may be silent before the server asks whether it is alive."`
+	ProbeAfter time.Duration `config:"grpc.probe-after" scope:"member" help:"How long a gRPC client may be idle before the server sends a liveness probe."`
 	// ProbeTimeout is 5 s in Nacos.
-	ProbeTimeout time.Duration `config:"grpc.probe-timeout" scope:"member" help:"How long a silent gRPC client may take to answer when the server asks whether it is alive. Then the server closes its connection and removes its instances."`
+	ProbeTimeout time.Duration `config:"grpc.probe-timeout" scope:"member" help:"How long a gRPC client may take to answer a liveness probe. After that, the server closes the connection and removes the client's instances."`
 	// SetupTimeout is ours: Nacos keeps such connections for ever.
-	SetupTimeout time.Duration `config:"grpc.setup-timeout" scope:"member" help:"How long a gRPC connection may stay open if the client neither registers the connection nor makes a call."`
+	SetupTimeout time.Duration `config:"grpc.setup-timeout" scope:"member" help:"How long a new gRPC connection may stay open without a setup request or any other call."`
 }
 
 // DefaultConfig returns the times of Nacos.

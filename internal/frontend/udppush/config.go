@@ -8,9 +8,9 @@ import (
 
 // Config is the settings of a [Sender].
 type Config struct {
-	Port  int            `config:"udp-port" scope:"member" help:"UDP port from which the server sends changes to clients of Nacos 0.9 and 1.x, and on which it receives their acknowledgements. 0 means any free port." value:"port"`
-	Host  string         `config:"udp-host" scope:"member" help:"IP address of the UDP port. The server can send only to networks that this address can reach." value:"address" unset:"the host of --listen; all addresses if there are several that are not loopback"`
-	Allow []netip.Prefix `config:"push.udp-allow" scope:"member" help:"Networks to which the server may send UDP pushes in addition to the address of the client itself, for clients behind NAT or a load balancer." value:"CIDR" reload:"true"`
+	Port  int            `config:"udp-port" scope:"member" help:"UDP port for pushes to Nacos 0.9 and 1.x clients, and for their acknowledgements. 0 means any free port." value:"port"`
+	Host  string         `config:"udp-host" scope:"member" help:"IP address of the UDP port. The server can send only to networks that this address can reach." value:"address" unset:"the host of --listen, or all interfaces if --listen has several non-loopback addresses"`
+	Allow []netip.Prefix `config:"push.udp-allow" scope:"member" help:"Additional networks that may receive UDP pushes. By default, pushes go only to the client's source address. Set this for clients behind NAT or a load balancer." value:"CIDR" reload:"true"`
 }
 
 // DefaultConfig returns settings for any free port on the address where clients make

@@ -17,18 +17,18 @@ import (
 
 // Config has the settings of a [Directory].
 type Config struct {
-	URLs             []string      `config:"ldap.url" scope:"member" value:"url" help:"Server of the directory: ldaps://HOST, or ldap://HOST for StartTLS. Further servers are used when one fails." unset:"no logins through LDAP"`
-	CA               string        `config:"ldap.ca" scope:"member" empty:"protects" value:"file" help:"File with the authorities that sign the certificates of the directory." unset:"those of the system"`
-	BindDN           string        `config:"ldap.bind-dn" scope:"member" value:"dn" help:"Account with which the server searches for users and groups." unset:"users are searched anonymously, and groups as the user"`
+	URLs             []string      `config:"ldap.url" scope:"member" value:"url" help:"LDAP server: ldaps://HOST, or ldap://HOST for StartTLS. Further servers are used when one fails." unset:"no logins through LDAP"`
+	CA               string        `config:"ldap.ca" scope:"member" empty:"protects" value:"file" help:"File with the CA certificates that verify the LDAP servers." unset:"the system's CA certificates"`
+	BindDN           string        `config:"ldap.bind-dn" scope:"member" value:"dn" help:"Account with which the server searches for users and groups." unset:"user searches are anonymous, and group searches bind as the user"`
 	BindPasswordFile string        `config:"ldap.bind-password-file" scope:"member" value:"file" help:"File with the password of ldap.bind-dn. It is read for each connection."`
-	Base             string        `config:"ldap.base" scope:"cluster" value:"dn" help:"Entry below which users are searched, such as dc=example,dc=com."`
+	Base             string        `config:"ldap.base" scope:"cluster" value:"dn" help:"Base DN for user searches, such as dc=example,dc=com."`
 	UserAttribute    string        `config:"ldap.user-attribute" scope:"cluster" value:"name" help:"Attribute with the name of a user. For Active Directory, use sAMAccountName."`
-	UserFilter       string        `config:"ldap.user-filter" scope:"cluster" empty:"protects" value:"filter" help:"Filter that finds a user. {user} stands for the name in the login." unset:"ldap.user-attribute equals the name"`
-	GroupBase        string        `config:"ldap.group-base" scope:"cluster" value:"dn" help:"Entry below which groups are searched." unset:"ldap.base"`
+	UserFilter       string        `config:"ldap.user-filter" scope:"cluster" empty:"protects" value:"filter" help:"Filter that finds a user. {user} stands for the login name." unset:"ldap.user-attribute equals the name"`
+	GroupBase        string        `config:"ldap.group-base" scope:"cluster" value:"dn" help:"Base DN for group searches." unset:"ldap.base"`
 	GroupFilter      string        `config:"ldap.group-filter" scope:"cluster" value:"filter" help:"Filter that finds the groups of a user. {dn} stands for the user's DN, and {user} for its name."`
-	Roles            []string      `config:"ldap.roles" scope:"cluster" value:"group=role" split:";" help:"Role for the members of a group, which is given by its name or its DN. Users without a role cannot log in. Semicolons separate entries, not commas."`
+	Roles            []string      `config:"ldap.roles" scope:"cluster" value:"group=role" split:";" help:"Mapping from LDAP groups to roles. Specify each group by name or DN. Users without a role cannot log in. Semicolons separate entries, not commas."`
 	Cache            time.Duration `config:"ldap.cache" scope:"member" help:"How long an accepted password is cached."`
-	Timeout          time.Duration `config:"ldap.timeout" scope:"member" help:"How long a login waits for one server of the directory."`
+	Timeout          time.Duration `config:"ldap.timeout" scope:"member" help:"How long a login waits for each LDAP server."`
 }
 
 // DefaultConfig returns the default settings, which suit OpenLDAP. They name no server.

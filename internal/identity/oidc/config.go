@@ -17,15 +17,15 @@ import (
 // Config has the settings of a [Provider].
 type Config struct {
 	Issuer           string        `config:"oidc.issuer" scope:"cluster" value:"url" help:"Issuer of the provider, exactly as in its tokens. It must use https, except on loopback." unset:"no logins through OpenID Connect"`
-	CA               string        `config:"oidc.ca" scope:"member" empty:"protects" value:"file" help:"File with the authorities that sign the certificate of the provider." unset:"those of the system"`
+	CA               string        `config:"oidc.ca" scope:"member" empty:"protects" value:"file" help:"File with the CA certificates that verify the provider." unset:"the system's CA certificates"`
 	ClientID         string        `config:"oidc.client-id" scope:"cluster" value:"id" help:"ID under which Rollcall is registered at the provider."`
 	ClientSecretFile string        `config:"oidc.client-secret-file" scope:"member" value:"file" help:"File with the secret of the client. It is read for each login." unset:"a public client"`
 	RedirectURL      string        `config:"oidc.redirect-url" scope:"member" value:"url" help:"Redirect URL that is registered at the provider: the address at which browsers reach Rollcall, followed by /rollcall/v1/oidc/callback."`
-	Scopes           []string      `config:"oidc.scopes" scope:"member" value:"scope" help:"Scope to request besides openid. Some providers send groups only with the scope groups."`
+	Scopes           []string      `config:"oidc.scopes" scope:"member" value:"scope" help:"Scope to request besides openid. Some providers send groups only if you request the 'groups' scope."`
 	UserClaim        string        `config:"oidc.user-claim" scope:"cluster" value:"name" help:"Claim with the name of a user."`
 	GroupsClaim      string        `config:"oidc.groups-claim" scope:"cluster" value:"name" help:"Claim with the groups of a user, in the ID token or the UserInfo. Dots select nested fields, as in realm_access.roles."`
-	Roles            []string      `config:"oidc.roles" scope:"cluster" value:"group=role" split:";" help:"Role for the members of a group. Users without a role cannot log in. Semicolons separate entries, not commas."`
-	Timeout          time.Duration `config:"oidc.timeout" scope:"member" help:"How long a login waits for one answer of the provider."`
+	Roles            []string      `config:"oidc.roles" scope:"cluster" value:"group=role" split:";" help:"Mapping from groups to roles. Users without a role cannot log in. Semicolons separate entries, not commas."`
+	Timeout          time.Duration `config:"oidc.timeout" scope:"member" help:"How long a login waits for each response from the provider."`
 }
 
 // DefaultConfig returns the default settings. They name no provider.

@@ -14,11 +14,11 @@ import (
 // Their removal then waits for one more delete timeout. Explicit deregistrations and
 // ordinary removals are never delayed.
 type Brake struct {
-	Enabled bool `config:"expiry.brake" scope:"cluster" help:"Delay the removal of instances by one more delete timeout if many instances of a service stop sending heartbeats at the same time. The cause is then more likely the network than the instances."`
+	Enabled bool `config:"expiry.brake" scope:"cluster" help:"Delay removal when many instances of a service stop sending heartbeats at once, which suggests a network failure. The delay is one extra delete timeout, usually 30 s."`
 	// The brake holds when at least MinInstances, and at least the share MinShare of the
 	// instances with beats, are silent.
-	MinInstances int     `config:"expiry.brake-min-instances" scope:"cluster" help:"Minimum number of silent instances of a service for which expiry.brake delays the removal."`
-	MinShare     float64 `config:"expiry.brake-min-share" scope:"cluster" help:"Minimum share of silent instances for which expiry.brake delays the removal, among the instances of the service that send heartbeats."`
+	MinInstances int     `config:"expiry.brake-min-instances" scope:"cluster" help:"Minimum number of a service's instances that must miss their heartbeats to trigger expiry.brake."`
+	MinShare     float64 `config:"expiry.brake-min-share" scope:"cluster" help:"Minimum fraction of a service's instances that must miss their heartbeats to trigger expiry.brake. Only instances that use heartbeats are counted."`
 }
 
 // DefaultBrake holds when ten instances and half of a service are silent.

@@ -20,7 +20,7 @@ type Config struct {
 	OverrideMemory time.Duration `config:"expiry.override-memory" scope:"cluster" help:"How long the server remembers an operator's override after the instance has disappeared. If the instance is registered again within this time, the override applies again."`
 	// EmptyServiceMemory is how long an empty service is kept that nobody created or
 	// configured.
-	EmptyServiceMemory time.Duration `config:"expiry.empty-service-memory" scope:"cluster" help:"How long a service without instances stays, if nobody created or configured it by hand."`
+	EmptyServiceMemory time.Duration `config:"expiry.empty-service-memory" scope:"cluster" help:"How long an empty service is kept. Services that were created or configured by hand are never removed."`
 	// Expire removes instances that send no beats. Without it they only become unhealthy.
 	Expire bool `config:"expiry.remove" scope:"cluster" help:"Whether instances without heartbeats are removed. If off, they only become unhealthy."`
 	// Brake limits mass expiry; see [Brake].

@@ -12,11 +12,11 @@ type Config struct {
 	// exist. If Dir is empty, the history is kept only in memory.
 	Dir string `config:"-"`
 
-	MemoryBytes   int           `config:"history.memory" scope:"member" unit:"bytes" help:"Size of the latest part of the history, which is kept in memory."`
-	BacklogBytes  int           `config:"history.backlog" scope:"member" unit:"bytes" help:"Maximum size of the history that waits in memory for a slow or full disk. Beyond it, the oldest entries are lost, and the server logs that."`
+	MemoryBytes   int           `config:"history.memory" scope:"member" unit:"bytes" help:"Amount of recent history to keep in memory."`
+	BacklogBytes  int           `config:"history.backlog" scope:"member" unit:"bytes" help:"Maximum memory for buffering history while the disk is slow or full. On overflow, the server drops the oldest entries and logs the loss."`
 	SegmentBytes  int64         `config:"history.segment" scope:"member" unit:"bytes" help:"Size of one history file."`
-	TotalBytes    int64         `config:"history.total" scope:"member" unit:"bytes" help:"Maximum size of all history files. The oldest ones are deleted, except those that a restart still needs."`
-	MaxAge        time.Duration `config:"history.max-age" scope:"member" help:"Age at which history files are deleted. An entry may exceed this age by an eighth."`
+	TotalBytes    int64         `config:"history.total" scope:"member" unit:"bytes" help:"Maximum size of all history files. The oldest files are deleted first. Files needed for recovery after a restart are kept."`
+	MaxAge        time.Duration `config:"history.max-age" scope:"member" help:"Age at which history files are deleted. Individual entries may be kept up to 12.5 % longer."`
 	FlushInterval time.Duration `config:"history.flush-interval" scope:"member" help:"How long an entry may wait in memory before it is written to disk. If the process is killed, waiting entries are lost."`
 	// FlushBytes is the size of unwritten records above which they are written at once,
 	// without waiting for FlushInterval.

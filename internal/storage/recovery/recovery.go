@@ -25,8 +25,8 @@ import (
 // Config sets how often a snapshot is written, and how long the server waits for gRPC
 // clients after a start.
 type Config struct {
-	SnapshotInterval time.Duration `config:"recovery.snapshot-interval" scope:"member" help:"How often the ephemeral instances are saved to disk, if they have changed. The history has the changes since the last time."`
-	ReconnectTime    time.Duration `config:"recovery.reconnect-time" scope:"cluster" help:"How long the instances of a gRPC client stay after a restart of the server, until the client registers them again. They are unhealthy after 15s unless a connection from the client's address may still register them."`
+	SnapshotInterval time.Duration `config:"recovery.snapshot-interval" scope:"member" help:"How often the ephemeral instances are saved to disk, if they have changed. Changes between snapshots are recovered from the history."`
+	ReconnectTime    time.Duration `config:"recovery.reconnect-time" scope:"cluster" help:"How long gRPC clients have to register again after a server restart, before their instances are removed. The instances become unhealthy after 15s if no client has reconnected from that address."`
 }
 
 // unhealthyAfter is how long after a start the instances of a gRPC client that has not

@@ -20,7 +20,7 @@ type Config struct {
 	MaxStreams int `config:"grpc.max-streams" scope:"member" help:"Maximum number of concurrent calls and streams of a gRPC connection."`
 	// Keepalive finds connections that broke without notice. Registered clients are probed much
 	// earlier; see grpcapi.Config.
-	Keepalive time.Duration `config:"grpc.keepalive" scope:"member" help:"How long a gRPC connection may be silent before the server sends an HTTP/2 ping. It closes the connection if nothing arrives for another 20 s."`
+	Keepalive time.Duration `config:"grpc.keepalive" scope:"member" help:"How long a gRPC connection may be idle before the server sends an HTTP/2 ping. The server closes the connection if nothing arrives for another 20 s."`
 }
 
 // DefaultConfig returns the default settings.

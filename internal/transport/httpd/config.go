@@ -11,7 +11,7 @@ import (
 type Config struct {
 	// ContextPath is the prefix under which every route is served, besides the
 	// root. Clients of every Nacos version hard-code "/nacos". Empty: root only.
-	ContextPath string `config:"http.context-path" scope:"member" value:"path" help:"Path prefix under which all routes are served in addition to the root. Nacos clients expect /nacos." unset:"root only"`
+	ContextPath string `config:"http.context-path" scope:"member" value:"path" help:"Path prefix for all routes. They are also served without the prefix. Nacos clients expect /nacos." unset:"root only"`
 
 	// MaxHeaderBytes limits the request line and headers together (1 KiB to
 	// 1 MiB). More is answered 431.
@@ -30,15 +30,15 @@ type Config struct {
 
 	// HeaderTimeout is how long a request head may take from its first byte, and
 	// a PROXY header or TLS handshake before it. It is answered 408.
-	HeaderTimeout time.Duration `config:"http.header-timeout" scope:"member" help:"How long a client may take to send the request line and headers. It also applies to a PROXY header and to a TLS handshake, for gRPC too."`
+	HeaderTimeout time.Duration `config:"http.header-timeout" scope:"member" help:"How long a client may take to send the request line and headers. The timeout also covers PROXY headers and TLS handshakes, on both HTTP and gRPC connections."`
 	// BodyTimeout is how much longer a body may take. It is answered 408.
-	BodyTimeout time.Duration `config:"http.body-timeout" scope:"member" help:"How long a client may take to send the request body after the headers. Large uploads get more time, but must not be silent for this long."`
+	BodyTimeout time.Duration `config:"http.body-timeout" scope:"member" help:"How long a client may take to send the request body after the headers. Large uploads get more time, but fail if they stall for this long."`
 	// WriteTimeout is how long a client may keep an answer from being written. The
 	// connection is closed after this time, at most half as much later.
 	WriteTimeout time.Duration `config:"http.write-timeout" scope:"member" help:"How long the server waits for a client that does not read its answer."`
 	// IdleTimeout is how long a connection may wait for the first byte of a
 	// request. It is closed after this time, at most half as much later.
-	IdleTimeout time.Duration `config:"http.idle-timeout" scope:"member" help:"How long a connection may stay open without a request. Closing it can take up to 1.5 times as long."`
+	IdleTimeout time.Duration `config:"http.idle-timeout" scope:"member" help:"How long a connection may stay open without a request. The actual timeout can be up to 50 % longer."`
 	// DrainTimeout is how long running requests may take once the server stops;
 	// then their connections are closed.
 	DrainTimeout time.Duration `config:"http.drain-timeout" scope:"member" help:"How long running requests may take when the server stops."`
@@ -62,7 +62,7 @@ type Config struct {
 	// accepts gzip; 0 never compresses.
 	GzipMinBytes int `config:"http.gzip-min" scope:"member" unit:"bytes" help:"Minimum size of answers that are compressed, for clients that accept gzip; 0 turns compression off."`
 	// CORS lets web pages of any origin read answers, as Nacos does.
-	CORS bool `config:"http.cors" scope:"member" help:"Whether web pages of all origins may read answers, as with Nacos."`
+	CORS bool `config:"http.cors" scope:"member" help:"Whether to allow cross-origin requests (CORS) from any origin, as Nacos does."`
 }
 
 // DefaultConfig returns the default settings.
