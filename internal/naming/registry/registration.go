@@ -37,7 +37,7 @@ func (r *Registration) Key(service ServiceKey) RegistrationKey {
 	return registrationKey(service, r.Instance.Key(), r.Owner)
 }
 
-// Command returns the command that makes the registration again.
+// Command returns a [Register] command that recreates this registration, including its health and its time of change.
 func (r *Registration) Command(service ServiceKey, m Meta) *Register {
 	return &Register{Meta: m, Service: service, Owner: r.Owner, Instance: r.Instance, TakeHealth: true, Changed: r.Changed, stored: r.stored}
 }
