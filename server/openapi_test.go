@@ -239,6 +239,7 @@ func TestOpenAPIAnswers(t *testing.T) {
 	c.call(200, "POST /instances/undrain", instance, "")
 	c.call(200, "POST /address/{action}", "action=maintain&address=192.0.2.1&reason=test&wait=push", "")
 	c.call(200, "POST /address/{action}", "action=drain&address=127.0.0.1&dryRun=true", "")
+	c.call(200, "POST /restart/keep-alive", "restart=0123456789abcdef", "")
 	c.call(200, "PUT /config", key+"&message=first&tags=a,b", "timeout: 30\n")
 	c.call(200, "PUT /config", key+"&ifVersion=1&diff=true", "timeout: 45\n")
 	c.call(200, "PUT /config/gray", key+"&percent=10", "timeout: 60\n")

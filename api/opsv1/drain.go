@@ -15,16 +15,18 @@ type Maintenance struct {
 	Since  int64  `json:"since"`
 	// Until is the time limit; absent if there is none.
 	Until int64 `json:"until,omitempty"`
+	// Forbidden is true if the user may not end the maintenance. Only GET /maintenance and the calls that change instances set it.
+	Forbidden bool `json:"forbidden,omitempty"`
 }
 
 // MaintenanceList is the answer of GET /rollcall/v1/maintenance.
 type MaintenanceList struct {
 	Maintenance []Maintenance `json:"maintenance"`
-	// OutOfTraffic has the registered instances that get no calls for another reason than maintenance or their health.
+	// OutOfTraffic has the instances that get no calls for another reason than maintenance or their health.
 	// It has at most 10,000 instances, and Omitted counts the others. Servers up to v0.5.0 do not send it.
 	OutOfTraffic []OutOfTraffic `json:"outOfTraffic,omitzero"`
 	Omitted      int            `json:"omitted,omitempty"`
-	// Instances counts the instances that are out of traffic, including those in maintenance.
+	// Instances counts the registered instances that are out of traffic, including those in maintenance.
 	Instances int `json:"instances,omitempty"`
 	// Leaderless is true if the member that answers has no leader, so that it may lack recent changes.
 	Leaderless bool `json:"leaderless,omitempty"`
@@ -43,6 +45,8 @@ type OutOfTraffic struct {
 	// State is drained, disabled or zero-weight.
 	State     string           `json:"state"`
 	Instances []ClientInstance `json:"instances"`
+	// Absent is true if the instances are not registered. The state applies if they return within expiry.override-memory.
+	Absent bool `json:"absent,omitempty"`
 	// ByClient is true if the client has registered the instance in this state.
 	ByClient bool `json:"byClient,omitempty"`
 	// Author is the user, or the IP address of the request on a server without authentication. Author and Since are
@@ -60,6 +64,8 @@ type Restart struct {
 	Instances []RestartInstance `json:"instances"`
 	// Drained is true if the drain of the restart is in force, or is remembered for the return of an instance.
 	Drained bool `json:"drained"`
+	// OtherRestart is true if another restart holds the drain of an instance.
+	OtherRestart bool `json:"otherRestart,omitempty"`
 }
 
 // RestartInstance is a registered instance with its signs of life.

@@ -38,7 +38,7 @@ func TestMaintenanceCommands(t *testing.T) {
 		step{"instances list orders", exitOK, "in maintenance"},
 		step{"maintenance", exitOK, "disk"},
 		step{"why orders 127.0.0.1:81", exitOK, "`rollcall undrain 127.0.0.1` ends that"},
-		step{"undrain orders 127.0.0.1:80", exitFailed, `127.0.0.1 stays in maintenance ("disk"); to end that: rollcall undrain 127.0.0.1`},
+		step{"undrain orders 127.0.0.1:80", exitFailed, `127.0.0.1 stays in maintenance ("disk"); to end the maintenance: rollcall undrain 127.0.0.1`},
 		step{"undrain 127.0.0.1:80", exitFailed, "stays in maintenance"},
 		step{"undrain -n public 127.0.0.1", exitFailed, "rollcall undrain --namespace '*' 127.0.0.1"},
 		step{"drain --keep --wait 0s 127.0.0.1:81", exitOK, "127.0.0.1:81 is in maintenance"},

@@ -19,7 +19,7 @@ func TestRestartWaitsForANewConnection(t *testing.T) {
 	environ := []string{"ROLLCALL_SERVER=" + members[1].URL()}
 	const drain = "drain --yes --wait 0s 10.0.0.5:8080"
 	runSteps(t, environ,
-		step{"drain 10.0.0.5:8080 -- echo -n hello", exitFailed, "(orders); to do that, run `rollcall drain --yes 10.0.0.5:8080 -- echo -n hello`; the command was not run; 10.0.0.5:8080 is not drained"},
+		step{"drain 10.0.0.5:8080 -- echo -n hello", exitFailed, "of orders. To continue anyway, run `rollcall drain --yes 10.0.0.5:8080 -- echo -n hello`; the command was not run; 10.0.0.5:8080 is not drained"},
 		step{drain + " -- no-such-program", exitFailed, "nothing was drained or run"},
 		step{drain + " --dry-run -- false", exitOK, "1 would change"},
 		step{drain + " --keep -- true", exitUsage, "maintenance does not end with a command"},

@@ -88,6 +88,8 @@ const (
 	// ConfigConflict: the condition of a compare-and-set on the key Value does not hold. Param
 	// names the gray release, if it concerns one.
 	ConfigConflict
+	// RestartInProgress: another restart holds the drain of an instance.
+	RestartInProgress
 )
 
 // Error is an error that clients may see. All other errors are internal, and their text is

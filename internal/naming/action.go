@@ -54,14 +54,15 @@ type Order struct {
 	For time.Duration
 	// Reason is stored with the mark of Maintain.
 	Reason string
-	// Restart makes Drain the drain of a restart, and limits Undrain to that drain; see [registry.Drain].
-	Restart bool
+	// Restart is the ID of a restart, or empty. With an ID, Drain begins the drain of that restart, and Undrain ends only
+	// that drain; see [registry.Drain].
+	Restart string
 }
 
 // DrainLimit returns the time limit of a drain. It is 0 for a drain without one, for the drain of a restart, which
 // needs the permission to end it, and for the other actions.
 func (o *Order) DrainLimit() time.Duration {
-	if o.Action != Drain || o.Restart {
+	if o.Action != Drain || o.Restart != "" {
 		return 0
 	}
 	return o.For
@@ -76,8 +77,10 @@ func (o *Order) check() error {
 		why = phrase.New("limit-short", "for: %{value}v is below 1s", o.For)
 	case o.Reason != "" && o.Action != Maintain:
 		why = phrase.New("reason-unused", "reason: only maintenance has a reason")
-	case o.Restart && o.Action != Drain && o.Action != Undrain:
+	case o.Restart != "" && o.Action != Drain && o.Action != Undrain:
 		why = phrase.Plain("restart: only drain and undrain have this parameter")
+	case o.Restart != "" && !isRestartID(o.Restart):
+		why = phrase.Plain("restart: write a random ID of 16 to 64 ASCII characters")
 	case utf8.RuneCountInString(o.Reason) > maxReason || !utf8.ValidString(o.Reason):
 		why = phrase.New("reason-invalid", "reason: write at most %{limit}d characters in UTF-8", maxReason)
 	default:
@@ -104,8 +107,8 @@ type Plan struct {
 	Elsewhere []Target
 
 	order   Order
-	restart string // see [registry.Drain]
-	at      int64  // the time of the command
+	restart registry.Restart
+	at      int64 // the time of the command
 	command registry.ChangeInstances
 }
 
@@ -157,6 +160,13 @@ func (e *MarkForbiddenError) Phrase() phrase.Phrase {
 
 // PlanAddress plans an order for all instances of a machine or a process.
 func (c *Core) PlanAddress(ctx context.Context, order Order, a Address, mayChange Permit) (*Plan, error) {
+	if order.Restart != "" && order.Action == Drain {
+		return c.planRestart(ctx, order, a, mayChange)
+	}
+	return c.planAddress(ctx, order, a, mayChange)
+}
+
+func (c *Core) planAddress(ctx context.Context, order Order, a Address, mayChange Permit) (*Plan, error) {
 	if order.Action == Maintain && !mayChange(registry.ServiceKey{Namespace: a.Namespace}) {
 		return nil, &MarkForbiddenError{}
 	}
@@ -165,10 +175,10 @@ func (c *Core) PlanAddress(ctx context.Context, order Order, a Address, mayChang
 		return nil, err
 	}
 	plan.command.SkipMissing = true
-	if order.Restart {
-		plan.restart = a.markKey().Address()
+	if order.Restart != "" {
+		plan.restart = registry.Restart{ID: order.Restart, Address: a.markKey().Address()}
 	}
-	if order.Restart && order.Action == Undrain {
+	if order.Restart != "" && order.Action == Undrain {
 		c.addEndOfRestart(plan, a, mayChange)
 		return plan, nil
 	}
@@ -214,14 +224,14 @@ func (c *Core) checkMarkAddress(a Address, targets []Target) error {
 	return command.Refusal(command.NamespaceNotFound, "namespace", "", phrase.New("mark-no-namespace", "there is no namespace %{namespace}.64q", a.Namespace))
 }
 
-// PlanInstances plans an order other than Maintain for instances of one service. All of them must exist. An
-// instance without a cluster is found as in [Core.ChangeInstances].
+// PlanInstances plans an order other than Maintain for instances of one service. An action that takes instances out of
+// traffic requires that all are registered. An instance without a cluster is found as in [Core.ChangeInstances].
 func (c *Core) PlanInstances(ctx context.Context, order Order, key registry.ServiceKey, instances []registry.InstanceKey) (*Plan, error) {
 	plan, err := c.newPlan(ctx, order)
 	if err != nil {
 		return nil, err
 	}
-	targets, err := c.findTargets(key, instances)
+	targets, err := c.findTargets(key, instances, !order.Action.TakesOut())
 	if err != nil {
 		return nil, err
 	}
@@ -236,7 +246,7 @@ func (c *Core) newPlan(ctx context.Context, order Order) (*Plan, error) {
 	if err := c.syncBefore(ctx, comparing); err != nil {
 		return nil, err
 	}
-	if order.Restart && c.hasOldMember() {
+	if order.Restart != "" && c.hasOldMember() {
 		return nil, restartNeedsUpgrade()
 	}
 	now, err := c.wallTime(ctx)
@@ -278,7 +288,7 @@ func (c *Core) ifListed(key registry.ServiceKey, change registry.OverrideChange)
 func (p *Plan) changeOf(t Target, registered *registry.Instance) *Change {
 	switch action := p.order.Action; {
 	case action == Drain:
-		return &Change{Drain: &registry.Drain{Since: p.at, Until: limitAfter(p.at, p.order.For), Restart: p.restart}}
+		return &Change{Drain: p.drain()}
 	case action == Undrain:
 		return &Change{Undrain: true}
 	case action == Disable && t.Instance.Enabled:
@@ -288,6 +298,11 @@ func (p *Plan) changeOf(t Target, registered *registry.Instance) *Change {
 	default:
 		return &Change{}
 	}
+}
+
+// drain returns the drain that the plan begins.
+func (p *Plan) drain() *registry.Drain {
+	return &registry.Drain{Since: p.at, Until: limitAfter(p.at, p.order.For), Restart: p.restart}
 }
 
 // marksChange reports whether the mark that the plan adds drains an instance, or one that it ends has covered it.

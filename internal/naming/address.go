@@ -39,6 +39,11 @@ type Target struct {
 	Application string
 }
 
+// targetOfKey returns a target that has only the address and cluster of an instance, which need not be registered.
+func targetOfKey(service registry.ServiceKey, key registry.InstanceKey) Target {
+	return Target{Service: service, Instance: &registry.Instance{IP: key.IP, Port: key.Port, Cluster: key.Cluster}}
+}
+
 // targetID identifies the instance of a target.
 type targetID struct {
 	service  registry.ServiceKey
@@ -147,12 +152,12 @@ func (c *Core) departedAt(a Address, action Action) []Target {
 	ip := registry.CanonicalIP(a.IP)
 	var targets []Target
 	c.store.EachOverride(func(service registry.ServiceKey, key registry.InstanceKey, o *registry.Override) {
-		isOfProcess := cmp.Or(a.Port, key.Port) == key.Port || o.Drain != nil && o.Drain.Restart == a.markKey().Address()
+		isOfProcess := cmp.Or(a.Port, key.Port) == key.Port || o.Drain != nil && o.Drain.Restart.Address == a.markKey().Address()
 		isThere := key.IP == ip && isOfProcess && a.includes(service.Namespace)
 		isDrained := o.Drain != nil || o.HasZeroWeight()
 		isDisabled := o.Enabled != nil && !*o.Enabled
 		if isThere && (action == Undrain && isDrained || action == Enable && isDisabled) {
-			targets = append(targets, Target{Service: service, Instance: &registry.Instance{IP: key.IP, Port: key.Port, Cluster: key.Cluster}})
+			targets = append(targets, targetOfKey(service, key))
 		}
 	})
 	slices.SortFunc(targets, Target.compare)

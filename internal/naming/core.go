@@ -77,6 +77,8 @@ type Core struct {
 	// takingOut makes the check for the last instance and the commit one step on a standalone server.
 	takingOut sync.Mutex
 
+	keepAlives keepAlives // of restarts
+
 	lookups *recentLookups
 	drains  registry.DrainTimer // used only by Expire
 	warned  atomic.Int64        // lease-clock time of the last log line about refused subscriptions; 0: none
@@ -100,6 +102,7 @@ func NewClustered(cfg Config, store *registry.Store, durable Log, clock Clock, h
 	c.others.Handle(callSubscribers, c.answerSubscribers)
 	c.others.Handle(callAcknowledgements, c.answerAcknowledgements)
 	c.others.Handle(callHeartbeats, c.answerHeartbeats)
+	c.others.Handle(callKeepAlives, c.answerKeepAlives)
 	return c
 }
 

@@ -109,21 +109,21 @@ func TestWeightOfADrainIsNotWrittenBack(t *testing.T) {
 }
 
 func TestRestartEndsOnlyItsOwnDrain(t *testing.T) {
-	restart := Order{Action: Drain, Restart: true}
+	restart := Order{Action: Drain, Restart: firstRestart}
 	for name, tt := range map[string]struct {
 		orders []Order
 		want   string
 	}{
-		"alone":                  {[]Order{restart}, "10.0.0.1:80"},
-		"after a failed restart": {[]Order{restart, restart}, "10.0.0.1:80"},
-		"after an operator's":    {[]Order{{Action: Drain, For: time.Hour}, restart}, ""},
-		"before an operator's":   {[]Order{restart, {Action: Drain}}, ""},
-		"during maintenance":     {[]Order{{Action: Maintain}, restart}, ""},
+		"alone":                {[]Order{restart}, "10.0.0.1:80"},
+		"a repeated request":   {[]Order{restart, restart}, "10.0.0.1:80"},
+		"after an operator's":  {[]Order{{Action: Drain, For: time.Hour}, restart}, ""},
+		"before an operator's": {[]Order{restart, {Action: Drain}}, ""},
+		"during maintenance":   {[]Order{{Action: Maintain}, restart}, ""},
 	} {
 		r := newRig(t)
 		r.register(registration(web))
 		r.reweigh(web, 0)
-		for _, o := range append(tt.orders, Order{Action: Undrain, Restart: true}) {
+		for _, o := range append(tt.orders, Order{Action: Undrain, Restart: firstRestart}) {
 			r.order(o, Address{IP: web.IP, Port: web.Port})
 		}
 		r.serves(name, tt.want)
@@ -135,10 +135,10 @@ func TestRestartEndsTheDrainOfAPortThatIsGone(t *testing.T) {
 	r := newRig(t)
 	process := Address{IP: web.IP, Port: web.Port}
 	second := key(web.IP, 81, "DEFAULT")
-	for _, end := range []Order{{Action: Undrain, Restart: true}, {Action: Undrain}} {
+	for _, end := range []Order{{Action: Undrain, Restart: firstRestart}, {Action: Undrain}} {
 		r.Open("c1")
 		r.publish(Slot{Service: orders, Client: "c1", Instances: []registry.Instance{registration(web).Instance, registration(second).Instance}})
-		r.order(Order{Action: Drain, Restart: true}, process)
+		r.order(Order{Action: Drain, Restart: firstRestart}, process)
 		r.Close(testCause, "c1")
 		r.order(end, process)
 		r.overridden(fmt.Sprintf("the other port after %+v", end), second, false)
@@ -154,7 +154,7 @@ func TestSignsOfLife(t *testing.T) {
 	probe := func(context.Context, registry.ServiceKey, *registry.Instance) (bool, bool) { return isUp, isProbed }
 	expect := func(step, want string) {
 		t.Helper()
-		state, err := r.RestartState(t.Context(), machine, anyService, 2*time.Second, probe)
+		state, err := r.RestartState(t.Context(), firstRestart, machine, anyService, 2*time.Second, probe)
 		r.must(err)
 		beating, stored := state.Instances[0], state.Instances[1]
 		if got := fmt.Sprint(beating.Responded, stored.Responded, stored.Unprobed); got != want {
@@ -189,7 +189,7 @@ func TestDrainBesideAMemberOfTheLastRelease(t *testing.T) {
 	log := &interferingLog{Log: r.durable}
 	r.durable = log
 	r.checkCommand = func(string) error { return errors.New("unknown") }
-	_, err := r.PlanAddress(t.Context(), Order{Action: Drain, Restart: true}, machine, anyService)
+	_, err := r.PlanAddress(t.Context(), Order{Action: Drain, Restart: firstRestart}, machine, anyService)
 	r.refused("a restart", err, command.InvalidArgument)
 	r.order(Order{Action: Drain}, machine)
 	if got := strings.Join(log.names, " "); got != "change-instances" {

@@ -21,6 +21,8 @@ func FuzzQuestions(f *testing.F) {
 		other.Tell(t, callSubscribers, message)
 		other.Tell(t, callAcknowledgements, message)
 		other.Tell(t, callHeartbeats, message)
+		other.Tell(t, callKeepAlives, message)
+		core.recentKeepAlives(t.Context(), keepAliveQuestion{IDs: []string{firstRestart}})
 		core.recentHeartbeats(t.Context(), heartbeatQuestion{Leases: []registry.Lease{{Service: orders}}})
 		if list := core.Subscribers(t.Context(), SubscriberQuery{Service: orders}, true); len(list) == 0 {
 			t.Error("the member has lost its own subscriber")

@@ -16,34 +16,40 @@ func (c *Core) ChangeInstances(ctx context.Context, cause command.Cause, key reg
 	if err := c.syncBefore(ctx, comparing); err != nil {
 		return nil, err
 	}
-	keys := make([]registry.InstanceKey, len(instances))
-	missing := refuseMissing
-	for n, named := range instances {
-		keys[n] = c.WithCluster(key, named)
-		_, isRemembered := c.store.Override(key, keys[n])
-		switch listed := c.instance(key, keys[n]); {
-		case listed != nil:
-			keys[n] = listed.Key()
-		case isRemembered:
-			missing = keepForMissing
-		default:
-			return nil, registry.InstanceMissing(key, keys[n])
-		}
+	targets, err := c.findTargets(key, instances, true)
+	if err != nil {
+		return nil, err
 	}
-	return keys, c.change(ctx, cause, key, change, missing, keys...)
+	keys := make([]registry.InstanceKey, len(targets))
+	for n, t := range targets {
+		keys[n] = t.Instance.Key()
+	}
+	return keys, c.change(ctx, cause, key, change, keepForRemembered, keys...)
 }
 
-// findTargets returns instances of a service, or an error if one does not exist.
-func (c *Core) findTargets(key registry.ServiceKey, instances []registry.InstanceKey) ([]Target, error) {
+// findTargets returns instances of a service, or an error if one is not registered. With orRemembered, it also accepts
+// an absent instance that still has an override.
+func (c *Core) findTargets(key registry.ServiceKey, instances []registry.InstanceKey, orRemembered bool) ([]Target, error) {
 	targets := make([]Target, len(instances))
 	for n, instance := range instances {
 		instance = c.WithCluster(key, instance)
-		targets[n] = Target{Service: key, Instance: c.instance(key, instance)}
-		if targets[n].Instance == nil {
+		_, hasOverride := c.store.Override(key, instance)
+		switch listed := c.instance(key, instance); {
+		case listed != nil:
+			targets[n] = Target{Service: key, Instance: listed}
+		case orRemembered && hasOverride:
+			targets[n] = targetOfKey(key, instance)
+		default:
 			return nil, registry.InstanceMissing(key, instance)
 		}
 	}
 	return targets, nil
+}
+
+// isRemembered reports whether an instance is absent, but still has an override.
+func (c *Core) isRemembered(key registry.ServiceKey, instance registry.InstanceKey) bool {
+	_, hasOverride := c.store.Override(key, instance)
+	return hasOverride && !c.isListed(key, instance)
 }
 
 // WithCluster completes a key without a cluster: with the only cluster that has its address, or else the default one.

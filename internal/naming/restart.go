@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -24,6 +26,8 @@ type RestartState struct {
 	Instances []SignsOfLife
 	// Drained is true if the drain of the restart is in force, or is remembered for the return of an instance.
 	Drained bool
+	// HasOtherRestart is true if another restart holds the drain of an instance.
+	HasOtherRestart bool
 }
 
 // SignsOfLife says what is known of the program behind an instance.
@@ -40,22 +44,35 @@ type SignsOfLife struct {
 // ProbeFunc probes a persistent instance now. isProbed is false if the settings allow no probe.
 type ProbeFunc func(ctx context.Context, key registry.ServiceKey, i *registry.Instance) (isUp, isProbed bool)
 
+// isRestartID reports whether id is long enough to be unique, and can be stored unchanged.
+func isRestartID(id string) bool {
+	return len(id) >= 16 && len(id) <= 64 && !strings.ContainsFunc(id, func(r rune) bool { return r > unicode.MaxASCII })
+}
+
 func restartNeedsUpgrade() error { // remove in v0.7.0
 	return command.Refusal(command.InvalidArgument, "", "",
 		phrase.Plain("a drain with a command needs all members of the cluster to be upgraded; `rollcall members` shows their versions"))
 }
 
-// RestartState describes the instances at an address that a user may change. sinceEnd is the time since the restart
-// command ended. If it is 0, the command has not ended, and neither heartbeats nor probes are considered.
-func (c *Core) RestartState(ctx context.Context, a Address, mayChange Permit, sinceEnd time.Duration, probe ProbeFunc) (RestartState, error) {
+// RestartState describes the instances at an address that a user may change, for the restart with an ID. sinceEnd is the
+// time since the restart command ended. If it is 0, neither heartbeats nor probes are considered.
+func (c *Core) RestartState(ctx context.Context, id string, a Address, mayChange Permit, sinceEnd time.Duration, probe ProbeFunc) (RestartState, error) {
 	if c.hasOldMember() {
 		return RestartState{}, restartNeedsUpgrade()
 	}
 	if err := c.Sync(ctx); err != nil {
 		return RestartState{}, err
 	}
-	state := RestartState{Drained: len(c.drainedForRestart(a, mayChange)) > 0}
-	for _, t := range instancesAt(c.ownershipsAround(a.IP), a) {
+	var state RestartState
+	registered := instancesAt(c.ownershipsAround(a.IP), a)
+	for _, d := range c.restartDrainsAt(a, registered, mayChange) {
+		if d.drain.RestartID() == id {
+			state.Drained = true
+		} else {
+			state.HasOtherRestart = true
+		}
+	}
+	for _, t := range registered {
 		if !mayChange(t.Service) {
 			continue
 		}
@@ -167,24 +184,37 @@ func (c *Core) answerHeartbeats(_ context.Context, question []byte) ([]byte, err
 	return json.Marshal(c.ownHeartbeats(q))
 }
 
-// drainedForRestart returns the instances, registered or gone, whose drain the restart of an address holds. They have
-// only their address and cluster.
-func (c *Core) drainedForRestart(a Address, mayChange Permit) (targets []Target) {
-	restart := a.markKey().Address()
-	c.store.EachOverride(func(service registry.ServiceKey, key registry.InstanceKey, o *registry.Override) {
-		if o.Drain != nil && o.Drain.Restart == restart && a.includes(service.Namespace) {
-			targets = append(targets, Target{Service: service, Instance: &registry.Instance{IP: key.IP, Port: key.Port, Cluster: key.Cluster}})
-		}
-	})
-	slices.SortFunc(targets, Target.compare)
-	return slices.DeleteFunc(targets, func(t Target) bool { return !mayChange(t.Service) })
+// restartDrain is an instance that a restart has drained. The target is that of [targetOfKey].
+type restartDrain struct {
+	Target
+	drain *registry.Drain
 }
 
-// addEndOfRestart adds to a plan the end of the drains that the restart of an address holds.
+// restartDrainsAt returns the drains that restarts hold at an address, including those of absent instances. registered
+// are the instances of the machine or process.
+func (c *Core) restartDrainsAt(a Address, registered []Target, mayChange Permit) (drains []restartDrain) {
+	at := a.markKey()
+	ports := portsOf(a, registered)
+	c.store.EachOverride(func(service registry.ServiceKey, key registry.InstanceKey, o *registry.Override) {
+		if o.Drain.RestartID() == "" || key.IP != at.IP || !a.includes(service.Namespace) {
+			return
+		}
+		if a.Port == 0 || slices.Contains(ports, key.Port) || o.Drain.Restart.Address == at.Address() {
+			drains = append(drains, restartDrain{targetOfKey(service, key), o.Drain})
+		}
+	})
+	slices.SortFunc(drains, func(a, b restartDrain) int { return a.compare(b.Target) })
+	return slices.DeleteFunc(drains, func(d restartDrain) bool { return !mayChange(d.Service) })
+}
+
+// addEndOfRestart lets a plan end the drains that its restart holds.
 func (c *Core) addEndOfRestart(plan *Plan, a Address, mayChange Permit) {
-	for _, t := range c.drainedForRestart(a, mayChange) {
-		change := registry.OverrideChange{Target: t.Instance.Key(), End: []registry.OverrideField{registry.FieldRestartDrain}}
-		plan.command.Changes = append(plan.command.Changes, c.ifListed(t.Service, change))
-		plan.Steps = append(plan.Steps, Step{Target: t})
+	for _, d := range c.restartDrainsAt(a, nil, mayChange) {
+		if d.drain.RestartID() != plan.restart.ID {
+			continue
+		}
+		change := registry.OverrideChange{Target: d.Instance.Key(), EndRestart: plan.restart.ID}
+		plan.command.Changes = append(plan.command.Changes, c.ifListed(d.Service, change))
+		plan.Steps = append(plan.Steps, Step{Target: d.Target})
 	}
 }

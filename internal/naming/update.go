@@ -225,7 +225,8 @@ type ifMissing uint8
 const (
 	refuseMissing ifMissing = iota
 	skipMissing
-	keepForMissing // the override waits for the instance
+	keepForMissing    // the override waits for the instance
+	keepForRemembered // keepForMissing for an absent instance that has an override, and otherwise refuseMissing
 )
 
 // change overrides fields of instances of one service. On an error nothing is changed. It stores
@@ -244,7 +245,7 @@ func (c *Core) change(ctx context.Context, cause command.Cause, key registry.Ser
 		case err != nil:
 			return err
 		case e.IsZero():
-		case missing == keepForMissing:
+		case missing == keepForMissing, missing == keepForRemembered && c.isRemembered(key, target):
 			cmd.Changes = append(cmd.Changes, registry.InstanceChange{Service: key, OverrideChange: e})
 		default:
 			cmd.Changes = append(cmd.Changes, c.ifRegistered(key, e))

@@ -97,11 +97,11 @@ func (a *addressAction) run(ctx context.Context, c *remote.Client, action, addre
 		form := remote.Query("address", address, "namespace", a.namespace(c), "dryRun", strconv.FormatBool(dryRun), "confirm", strconv.FormatBool(a.yes))
 		maps.Copy(form, options)
 		err = c.Submit(ctx, http.MethodPost, "/address/"+action, form, &done)
-		return done, tooOld(ctx, c, err)
+		return done, err
 	}
 	change, err = send(a.dryRun)
 	refused, isRefused := errors.AsType[*remote.StatusError](err)
-	needsConsent := isRefused && refused.Status == http.StatusConflict
+	needsConsent := isRefused && refused.Status == http.StatusConflict && !refused.HasCode("restart-in-progress")
 	if needsConsent {
 		change, err = send(true) // to show the instances
 	}
@@ -118,7 +118,11 @@ func (a *addressAction) run(ctx context.Context, c *remote.Client, action, addre
 		noteGaps(c, &change)
 		noteSharedConnection(c, a.at, change.Instances)
 	}
-	if change.Forbidden > 0 && !a.dryRun {
+	if a.dryRun {
+		a.predictRefusal(c, &change)
+		return change, nil
+	}
+	if change.Forbidden > 0 {
 		return change, fmt.Errorf("%d instances at %s were not changed, because you may not change their services", change.Forbidden, a.at)
 	}
 	return change, nil
@@ -127,8 +131,8 @@ func (a *addressAction) run(ctx context.Context, c *remote.Client, action, addre
 // maxNamedServices limits the services that an error names. The table above it has all.
 const maxNamedServices = 5
 
-// askForConsent returns the error for an action that would take the last available instance from services.
-func (a *addressAction) askForConsent(c *remote.Client, address string, instances []opsv1.AddressInstance) error {
+// describeLast names the services that an action leaves without an available instance.
+func describeLast(instances []opsv1.AddressInstance) string {
 	var names []string
 	for _, i := range instances {
 		if i.Last {
@@ -136,15 +140,32 @@ func (a *addressAction) askForConsent(c *remote.Client, address string, instance
 		}
 	}
 	names = slices.Compact(names)
-	services := ""
-	if named := min(len(names), maxNamedServices); named > 0 {
-		services = " (" + strings.Join(names[:named], ", ") + andMore(len(names)-named) + ")"
+	if len(names) == 0 { // another instance has become available since the refusal
+		return "a service"
 	}
+	named := min(len(names), maxNamedServices)
+	return strings.Join(names[:named], ", ") + andMore(len(names)-named)
+}
+
+func isLast(i opsv1.AddressInstance) bool { return i.Last }
+
+// predictRefusal says after a dry run why the real run would not succeed.
+func (a *addressAction) predictRefusal(c *remote.Client, change *opsv1.AddressChange) {
+	if !a.yes && slices.ContainsFunc(change.Instances, isLast) {
+		fmt.Fprintf(c.Notes, "warning: %s is the last available instance of %s. Without --yes, this command would be refused\n", a.at, describeLast(change.Instances))
+	}
+	if change.Forbidden > 0 {
+		fmt.Fprintf(c.Notes, "warning: this command would fail, because you have no write permission for %d of the instances at %s\n", change.Forbidden, a.at)
+	}
+}
+
+// askForConsent returns the error for an action that would take the last available instance from services.
+func (a *addressAction) askForConsent(c *remote.Client, address string, instances []opsv1.AddressInstance) error {
 	line := c.Hint(a.cmd.Name(), a.flagsWithConsent(), address)
 	if a.command != nil {
 		line = c.Hint(a.cmd.Name(), slices.Concat(a.flagsWithConsent(), []string{address, "--"}, a.command))
 	}
-	return fmt.Errorf("nothing was changed, because services would lose their last available instance%s; to do that, run `%s`", services, line)
+	return fmt.Errorf("nothing was changed, because %s is the last available instance of %s. To continue anyway, run `%s`", a.at, describeLast(instances), line)
 }
 
 // flagsWithConsent returns --yes and the given flags that affect the action.

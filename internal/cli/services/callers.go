@@ -72,6 +72,17 @@ func (w *callerWait) pause(ctx context.Context, c *remote.Client, callers *opsv1
 	return nil
 }
 
+// predictFailure warns in a dry run if the time limit does not outlast the wait.
+func (w *callerWait) predictFailure(c *remote.Client) {
+	switch {
+	case w.limit == 0:
+	case w.isFixed && w.limit <= w.fixed:
+		fmt.Fprintln(c.Notes, "warning: this command would fail, because --for must be longer than --wait")
+	case !w.isFixed && w.limit <= springWait:
+		fmt.Fprintln(c.Notes, "warning: this command may fail, because --for must be longer than the wait for the callers (10s, or 40s for Spring Cloud)")
+	}
+}
+
 func (w *callerWait) duration(callers *opsv1.Callers) (d time.Duration, why string) {
 	const spring = ", because Spring Cloud callers keep their lists for up to 35s; if they have spring.cloud.loadbalancer.cache.enabled=false, --wait 3s is enough"
 	const others = " for the callers' caches and calls in progress; --wait sets another time"

@@ -154,8 +154,12 @@ func (d *drain) drainAddress(ctx context.Context, c *remote.Client, whole *addre
 		action = "maintain"
 	}
 	change, err := whole.run(ctx, c, action, address, d.options())
-	if err != nil || change.DryRun {
+	if err != nil {
 		return err
+	}
+	if change.DryRun {
+		d.wait.predictFailure(c)
+		return nil
 	}
 	if d.keep {
 		mark := &opsv1.Maintenance{IP: whole.at.host, Port: int32(whole.at.number), Namespace: whole.within(c)}
@@ -314,7 +318,7 @@ func undrainInstance(ctx context.Context, c *remote.Client, r *registration) err
 	}
 	switch state := r.state; {
 	case state == nil:
-		return errGone
+		return printAbsent(c, "undrained", r)
 	case state.Maintenance != nil:
 		return errors.New(staysInMaintenance(c, state.Maintenance))
 	case len(answer.Instances) > 0:

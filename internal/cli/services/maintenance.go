@@ -70,10 +70,14 @@ type trafficRow struct {
 func trafficRows(c *remote.Client, all *opsv1.MaintenanceList) (rows []trafficRow) {
 	for i := range all.Maintenance {
 		m := &all.Maintenance[i]
-		rows = append(rows, trafficRow{
+		row := trafficRow{
 			address: addressOfMark(m), ports: strings.Trim(fmt.Sprint(m.Ports), "[]"), namespace: m.Namespace, since: m.Since, until: m.Until,
 			author: m.Author, reason: strings.TrimSuffix("maintenance: "+m.Reason, ": "), end: undrainHint(c, m),
-		})
+		}
+		if m.Forbidden {
+			row.end += "  # " + whomToAsk(m)
+		}
+		rows = append(rows, row)
 	}
 	for i := range all.OutOfTraffic {
 		e := &all.OutOfTraffic[i]
@@ -84,6 +88,9 @@ func trafficRows(c *remote.Client, all *opsv1.MaintenanceList) (rows []trafficRo
 		row := trafficRow{
 			address: table.HostPort(first.IP, first.Port), ports: fmt.Sprint(first.Port), namespace: first.Namespace, since: e.Since, until: e.Until,
 			author: e.Author, reason: e.State + ": " + nameOf(first.Service) + andMore(len(e.Instances)-1), end: endHint(c, e),
+		}
+		if e.Absent {
+			row.reason += " (not registered)"
 		}
 		if e.ByClient {
 			row.author = "its client"
@@ -154,7 +161,18 @@ func describeMark(c *remote.Client, m *opsv1.Maintenance, verb string) string {
 	if m.Namespace == "" && c.Within() != "" {
 		text += ", in all namespaces"
 	}
-	return text + "; to end that: " + undrainHint(c, m)
+	if m.Forbidden {
+		return text + ". You have no permission to end this maintenance; " + whomToAsk(m)
+	}
+	return text + "; to end the maintenance: " + undrainHint(c, m)
+}
+
+// whomToAsk returns the advice for a user who may not end a mark.
+func whomToAsk(m *opsv1.Maintenance) string {
+	if m.Namespace == "" {
+		return "ask a user who may write all services of all namespaces"
+	}
+	return "ask a user who may write all services of namespace " + table.Printable(m.Namespace)
 }
 
 // detailsOfMark returns the namespace, the author and the reason of a mark, each with a leading space.

@@ -2,6 +2,7 @@ package services
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -56,20 +57,25 @@ type restart struct {
 	client  *remote.Client
 	whole   *addressAction
 	address string
+	id      string    // identifies this run at the server
 	began   time.Time // just before the drain
 	hasRun  bool      // the command was started
 }
 
 // run drains, runs the command, waits for the new process and ends the drain. An error says what state it leaves.
 func (r *restart) run(ctx context.Context) error {
+	r.id = rand.Text()
 	if err := r.prepare(ctx); err != nil {
 		return fmt.Errorf("%w; nothing was drained or run", err)
 	}
+	stop := r.keepAlive(ctx)
+	defer stop()
 	options := r.options()
-	options.Set("restart", "true")
+	options.Set("restart", r.id)
 	r.began = time.Now()
 	change, err := r.whole.run(ctx, r.client, "drain", r.address, options)
 	if r.whole.dryRun {
+		r.wait.predictFailure(r.client)
 		return err
 	}
 	if err == nil {
@@ -105,8 +111,8 @@ func (r *restart) replaceProcess(ctx context.Context, callers *opsv1.Callers) er
 	if err != nil {
 		return err
 	}
-	if undrained := selectNames(before.Instances, func(i opsv1.RestartInstance) bool { return !i.Drained }); len(undrained) > 0 {
-		return drainEnded(r.client, undrained)
+	if err := r.checkHeld(&before); err != nil {
+		return err
 	}
 	if err := r.runCommand(ctx); err != nil {
 		return err
@@ -120,9 +126,25 @@ func (r *restart) replaceProcess(ctx context.Context, callers *opsv1.Callers) er
 	return r.endDrain(ctx)
 }
 
+// checkHeld returns an error unless this restart still holds the drain of the whole process.
+func (r *restart) checkHeld(state *opsv1.Restart) error {
+	undrained := selectNames(state.Instances, func(i opsv1.RestartInstance) bool { return !i.Drained })
+	switch {
+	case state.OtherRestart:
+		return errTakenOver
+	case len(undrained) > 0:
+		return drainEnded(r.client, undrained)
+	case !state.Drained:
+		return errors.New("the drain ended during the wait, because the process stopped or somebody undrained it")
+	}
+	return nil
+}
+
+var errTakenOver = errors.New("another restart has taken over the process")
+
 // look returns the state of the process. sinceEnd is the time since the command ended; 0 asks for no signs of life.
 func (r *restart) look(ctx context.Context, sinceEnd time.Duration) (state opsv1.Restart, err error) {
-	err = r.client.Get(ctx, "/restart", remote.Query("address", r.address, "namespace", r.whole.namespace(r.client), "ended", sinceEnd.String()), &state)
+	err = r.client.Get(ctx, "/restart", remote.Query("address", r.address, "namespace", r.whole.namespace(r.client), "restart", r.id, "ended", sinceEnd.String()), &state)
 	return state, err
 }
 
@@ -220,7 +242,7 @@ func (r *restart) awaitReturn(ctx context.Context, back *comeback) error {
 // endDrain ends the drain of this restart, and says whether the process gets calls.
 func (r *restart) endDrain(ctx context.Context) error {
 	c := r.client
-	form := remote.Query("address", r.address, "namespace", r.whole.namespace(c), "restart", "true")
+	form := remote.Query("address", r.address, "namespace", r.whole.namespace(c), "restart", r.id)
 	err := r.repeat(ctx, func() error {
 		return c.Submit(ctx, http.MethodPost, "/address/undrain", form, new(opsv1.AddressChange))
 	})
@@ -230,6 +252,9 @@ func (r *restart) endDrain(ctx context.Context) error {
 	after, err := r.lookPatiently(ctx)
 	if err != nil {
 		return err
+	}
+	if after.OtherRestart {
+		return errTakenOver
 	}
 	if len(after.Instances) == 0 {
 		return fmt.Errorf("%s has registered again, but has since disappeared", r.whole.at)

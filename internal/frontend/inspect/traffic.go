@@ -1,6 +1,8 @@
 package inspect
 
 import (
+	"slices"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -14,6 +16,7 @@ func (in *Inspector) OutOfTraffic(namespace string) opsv1.MaintenanceList {
 	type group struct {
 		namespace, ip string
 		port          int32
+		isAbsent      bool
 		reason        registry.Exclusion
 	}
 	out := opsv1.MaintenanceList{OutOfTraffic: []opsv1.OutOfTraffic{}}
@@ -24,7 +27,9 @@ func (in *Inspector) OutOfTraffic(namespace string) opsv1.MaintenanceList {
 		if !visible(e.Service) {
 			continue
 		}
-		out.Instances++
+		if !e.Absent {
+			out.Instances++
+		}
 		if len(e.Reasons) == 0 {
 			continue
 		}
@@ -33,14 +38,15 @@ func (in *Inspector) OutOfTraffic(namespace string) opsv1.MaintenanceList {
 			continue
 		}
 		listed++
-		for _, reason := range e.Reasons {
-			key := group{e.Service.Namespace, e.Instance.IP, e.Instance.Port, reason}
+		for _, reason := range slices.Compact(e.Reasons) { // two drains can have the same author and times
+			key := group{e.Service.Namespace, e.Instance.IP, e.Instance.Port, e.Absent, reason}
 			// An action on an address undoes only what operators have set, so a client's own state has no group.
 			if _, exists := index[key]; !exists || reason.ByClient {
 				index[key] = len(out.OutOfTraffic)
 				out.OutOfTraffic = append(out.OutOfTraffic, wireExclusion(reason))
 			}
 			entry := &out.OutOfTraffic[index[key]]
+			entry.Absent = e.Absent
 			entry.Instances = append(entry.Instances, WireAddress(e.Service, e.Instance))
 		}
 	}

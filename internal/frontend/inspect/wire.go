@@ -60,7 +60,7 @@ func wireOverride(o *registry.Override) *opsv1.Override {
 	}
 	if o.Drain != nil {
 		out.Drained = true
-		out.DrainedUntil = o.Drain.Until
+		out.DrainedUntil = o.Drain.LatestLimit()
 		out.KeptWeight = o.Weight
 		out.Weight = new(0.0)
 	}

@@ -3,34 +3,90 @@ package registry
 import (
 	"maps"
 	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // Drain is the part of an [Override] that leaves its instance out of look-ups. Its times are wall-clock
 // milliseconds. It is immutable.
+//
+// An instance can have a plain drain and the drain of a restart at the same time. Each has its own time limit, and ends
+// without the other.
 type Drain struct {
 	Since int64 `json:"since"`
 	// Until is the time limit; 0 for none.
 	Until int64 `json:"until,omitempty"`
 	// Author is as in [Origin]; empty if it is unknown.
 	Author string `json:"author,omitempty"`
-	// Restart is the address of the restart that holds the drain and will end it; empty for other drains.
-	Restart string `json:"restart,omitempty"`
+	// Restart is the restart that holds the drain and will end it. It is zero for a plain drain.
+	Restart Restart `json:"heldBy,omitzero"`
+	// Plain is the plain drain that the instance has in addition to this drain of a restart, or nil.
+	Plain *Drain `json:"plain,omitempty"`
 }
 
-// Extend returns the drain that results when next is added to d, which may be nil. The later limit applies, so that
-// the short drain of a shutdown hook does not end that of an operator. The drain of a restart yields to any other,
-// so that a restart ends only a drain that nobody else has asked for.
+// Restart identifies one run of a program that restarts a process.
+type Restart struct {
+	ID string `json:"id"`
+	// Address is the machine or process, as in [MarkKey.Address].
+	Address string `json:"address"`
+}
+
+// RestartID returns the ID of the restart that holds d. It is empty if d is nil or a plain drain.
+func (d *Drain) RestartID() string {
+	if d == nil {
+		return ""
+	}
+	return d.Restart.ID
+}
+
+// RestartInProgress returns the refusal of a restart that finds the drain of another one.
+func RestartInProgress(held *Drain) error {
+	return command.Refusal(command.RestartInProgress, "", "", phrase.New("restart-in-progress",
+		"another restart of %{address}s is in progress, started by %{author}s; try again when it has finished", held.Restart.Address, held.Author))
+}
+
+// Extend returns the drain that results when next is added to d, which may be nil. Of two plain drains, the later limit
+// applies, so that a shutdown hook does not shorten an operator's drain. The drain of a restart replaces that of
+// an earlier restart.
 func (d *Drain) Extend(next *Drain) *Drain {
 	if d == nil {
 		return next
 	}
-	lastsLonger := d.Until != 0 && (next.Until == 0 || next.Until > d.Until)
-	if d.Restart == "" && (next.Restart != "" || !lastsLonger) {
-		return d
+	added := *next
+	added.Since = d.Since
+	plain := d
+	if d.RestartID() != "" {
+		plain = d.Plain
 	}
-	extended := *next
-	extended.Since = d.Since
-	return &extended
+	switch {
+	case next.RestartID() != "":
+		return added.withPlain(plain)
+	case plain != nil && !next.outlasts(plain):
+		return d
+	case d.RestartID() != "":
+		return d.withPlain(&added)
+	default:
+		return &added
+	}
+}
+
+func (d *Drain) outlasts(other *Drain) bool {
+	return other.Until != 0 && (d.Until == 0 || d.Until > other.Until)
+}
+
+func (d *Drain) withPlain(plain *Drain) *Drain {
+	both := *d
+	both.Plain = plain
+	return &both
+}
+
+// LatestLimit returns the time at which both d and d.Plain have expired; 0 for never.
+func (d *Drain) LatestLimit() int64 {
+	if d.Plain != nil && d.Plain.outlasts(d) {
+		return d.Plain.Until
+	}
+	return d.Until
 }
 
 // EndDrains is a durable command: it ends the drains and marks that have one of some time limits. A drain
@@ -64,10 +120,24 @@ func (c *EndDrains) apply(s *Store) (Result, error) {
 func (c *EndDrains) endIn(s *Store, sh *shard, key ServiceKey) {
 	for _, target := range slices.SortedFunc(maps.Keys(sh.overlays[key]), InstanceKey.compare) {
 		next := sh.overlay(key, target).Override
-		if next.Drain != nil && c.ends(next.Drain.Until) {
-			next.Drain = nil
+		if rest := c.remainder(next.Drain); rest != next.Drain {
+			next.Drain = rest
 			s.replaceOverride(sh, key, target, next, c.Meta)
 		}
+	}
+}
+
+// remainder returns what the command leaves of a drain. That is d itself if nothing ends.
+func (c *EndDrains) remainder(d *Drain) *Drain {
+	switch {
+	case d == nil:
+		return nil
+	case c.ends(d.Until):
+		return c.remainder(d.Plain)
+	case d.Plain != nil && c.ends(d.Plain.Until):
+		return d.withPlain(nil)
+	default:
+		return d
 	}
 }
 

@@ -54,8 +54,8 @@ func (s *Store) timeLimits() map[int64]int64 {
 		add(m.Since, m.Until)
 	}
 	s.EachOverride(func(_ ServiceKey, _ InstanceKey, o *Override) {
-		if o.Drain != nil {
-			add(o.Drain.Since, o.Drain.Until)
+		for d := o.Drain; d != nil; d = d.Plain {
+			add(d.Since, d.Until)
 		}
 	})
 	return limits

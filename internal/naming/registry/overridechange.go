@@ -16,8 +16,6 @@ const (
 	FieldMetadata OverrideField = "metadata"
 	// FieldDrain also stands for an operator's weight of 0, because v0.4.0 stored a drain in that form.
 	FieldDrain OverrideField = "drain"
-	// FieldRestartDrain stands for the drain only if a restart holds it; see [Drain].
-	FieldRestartDrain OverrideField = "restart-drain"
 )
 
 // ChangeOverride is a durable command: it changes the overrides of instances field
@@ -38,6 +36,8 @@ type OverrideChange struct {
 	// End names the fields whose override ends, EndKeys the keys of metadata.
 	End     []OverrideField `json:"end,omitempty"`
 	EndKeys []string        `json:"endKeys,omitempty"`
+	// EndRestart is the ID of a restart whose drain ends, or is replaced by the drain in Set.
+	EndRestart string `json:"endRestart,omitempty"`
 	// Set holds the fields that are overridden from now on. Its Extra and Hidden are
 	// added to those that are there; its Metadata is not used.
 	Set Override `json:"set,omitzero"`
@@ -45,7 +45,7 @@ type OverrideChange struct {
 
 // IsZero reports whether the change changes nothing.
 func (c *OverrideChange) IsZero() bool {
-	return len(c.End) == 0 && len(c.EndKeys) == 0 && c.Set.IsZero()
+	return len(c.End) == 0 && len(c.EndKeys) == 0 && c.EndRestart == "" && c.Set.IsZero()
 }
 
 func (c *ChangeOverride) apply(s *Store) (Result, error) {
@@ -87,10 +87,6 @@ func (o *Override) change(c *OverrideChange) {
 			o.Metadata = nil
 			o.Extra = nil
 			o.Hidden = nil
-		case FieldRestartDrain:
-			if o.Drain != nil && o.Drain.Restart != "" {
-				o.Drain = nil
-			}
 		case FieldDrain:
 			o.Drain = nil
 			if o.HasZeroWeight() {
@@ -100,6 +96,9 @@ func (o *Override) change(c *OverrideChange) {
 	}
 	if c.Set.Drain != nil {
 		o.Drain = o.Drain.Extend(c.Set.Drain)
+	}
+	if c.EndRestart != "" && c.EndRestart == o.Drain.RestartID() {
+		o.Drain = o.Drain.Plain
 	}
 	if c.Set.Weight != nil {
 		o.Weight = c.Set.Weight

@@ -16,10 +16,29 @@ type TakeOut struct {
 }
 
 func (c *TakeOut) apply(s *Store) (Result, error) {
+	if err := c.checkRestarts(s); err != nil {
+		return Result{}, err
+	}
 	if len(s.Emptied(&c.ChangeInstances, c.Guarded)) > 0 {
 		return Result{Outdated: true}, nil
 	}
 	return c.applyWithLimit(s, func(m *Mark) bool { return m.Namespace == c.SetMark.Namespace })
+}
+
+// checkRestarts refuses to replace the drain of another restart, unless the change names that restart in EndRestart.
+func (c *TakeOut) checkRestarts(s *Store) error {
+	for i := range c.Changes {
+		e := &c.Changes[i]
+		id := e.Set.Drain.RestartID()
+		if id == "" {
+			continue
+		}
+		o, _ := s.Override(e.Service, e.Target)
+		if holder := o.Drain.RestartID(); holder != "" && holder != id && holder != e.EndRestart {
+			return RestartInProgress(o.Drain)
+		}
+	}
+	return nil
 }
 
 // TakesOut reports whether the override keeps calls away from its instance.

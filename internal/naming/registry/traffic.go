@@ -51,10 +51,12 @@ func (s *Store) CountOutOfTraffic(state TrafficState) int64 {
 	return s.counts.outOfTraffic[state].Load()
 }
 
-// Excluded is a registered instance that is out of traffic.
+// Excluded is an instance that is out of traffic.
 type Excluded struct {
 	Service  ServiceKey
 	Instance InstanceKey
+	// Absent is true if the instance is not registered. Its remembered override applies if it returns.
+	Absent bool
 	// Reasons is empty if the instance is only in maintenance.
 	Reasons []Exclusion
 }
@@ -68,9 +70,26 @@ type Exclusion struct {
 	Until    int64 // the time limit of a drain; 0 for none
 }
 
-// OutOfTraffic returns the instances that are out of traffic, sorted by address and service. If there are any, it
-// scans all instances.
-func (s *Store) OutOfTraffic() (list []Excluded) {
+// OutOfTraffic returns the instances that are out of traffic, sorted by address and service.
+func (s *Store) OutOfTraffic() []Excluded {
+	list := append(s.excludedRegistered(), s.excludedAbsent()...)
+	slices.SortFunc(list, func(a, b Excluded) int { return cmp.Or(a.Instance.compare(b.Instance), a.Service.compare(b.Service)) })
+	return list
+}
+
+// excludedAbsent returns the absent instances whose overrides would keep them out of traffic.
+func (s *Store) excludedAbsent() (list []Excluded) {
+	available := &Instance{Enabled: true, Weight: 1}
+	s.EachOverride(func(service ServiceKey, target InstanceKey, o *Override) {
+		if o.TakesOut() && s.shard(service).services[service].find(target) == nil {
+			list = append(list, Excluded{Service: service, Instance: target, Absent: true, Reasons: o.exclusions(available)})
+		}
+	})
+	return list
+}
+
+// excludedRegistered returns the registered instances that are out of traffic. If there are any, it scans all instances.
+func (s *Store) excludedRegistered() (list []Excluded) {
 	if s.CountOutOfTraffic(Drained)+s.CountOutOfTraffic(Disabled)+s.CountOutOfTraffic(ZeroWeight) == 0 {
 		return nil
 	}
@@ -86,14 +105,13 @@ func (s *Store) OutOfTraffic() (list []Excluded) {
 			list = append(list, Excluded{Service: svc.key, Instance: r.inst.Key(), Reasons: o.exclusions(r.seen().base)})
 		}
 	})
-	slices.SortFunc(list, func(a, b Excluded) int { return cmp.Or(a.Instance.compare(b.Instance), a.Service.compare(b.Service)) })
 	return list
 }
 
 // exclusions returns the reasons why a registration with this override is out of traffic.
 func (o *Override) exclusions(registered *Instance) (reasons []Exclusion) {
 	unknown := &Origin{}
-	if d := o.Drain; d != nil {
+	for d := o.Drain; d != nil; d = d.Plain {
 		reasons = append(reasons, Exclusion{State: Drained, Origin: Origin{Author: d.Author, Since: d.Since}, Until: d.Until})
 	}
 	if isEnabled := *cmp.Or(o.Enabled, &registered.Enabled); !isEnabled {

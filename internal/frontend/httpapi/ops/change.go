@@ -32,7 +32,7 @@ func (a *API) changeInstances(x *httpd.Exchange) (any, error) {
 	}
 	return opsv1.InstancesChanged{
 		Service:   opsv1.Service{Namespace: key.Namespace, Group: key.Group, Service: key.Name},
-		Instances: a.cfg.Inspector.InstanceStates(key, targets),
+		Instances: a.changedStates(x, key, targets),
 	}, nil
 }
 

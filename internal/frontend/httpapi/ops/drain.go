@@ -35,6 +35,7 @@ func (a *API) drainRoutes() []httpd.Route {
 		instances(naming.Undrain),
 		listOf(namespaceTarget, "/maintenance", a.reply(a.maintenance)),
 		httpd.Get(base+"/restart", httpd.LoggedIn, sameOrigin(a.reply(a.restart))),
+		httpd.Change("POST", base+"/restart/keep-alive", httpd.LoggedIn, opswire.Serve(a.log, a.keepRestartAlive)),
 	}
 }
 
@@ -47,11 +48,10 @@ func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	wait, waitErr := readWait(p, order.Action)
 	dryRun, dryRunErr := opswire.Boolean(p, "dryRun")
 	confirmed, confirmErr := opswire.Boolean(p, "confirm")
-	isRestart, restartErr := opswire.Boolean(p, "restart")
-	if err := cmp.Or(orderErr, addressErr, waitErr, dryRunErr, confirmErr, restartErr); err != nil {
+	if err := cmp.Or(orderErr, addressErr, waitErr, dryRunErr, confirmErr); err != nil {
 		return nil, err
 	}
-	order.Restart = isRestart
+	order.Restart = restartID(p)
 	plan, err := a.planAddress(x, order, address, dryRun)
 	if err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func (a *API) planAddress(x *httpd.Exchange, order naming.Order, address naming.
 		return plan, err
 	}
 	mayEnd := func(m *registry.Mark) bool { return mayChange(registry.ServiceKey{Namespace: m.Namespace}) }
-	if order.Action == naming.Undrain && (order.Restart || slices.ContainsFunc(a.cfg.Naming.MarksAt(address), mayEnd)) {
+	if order.Action == naming.Undrain && (order.Restart != "" || slices.ContainsFunc(a.cfg.Naming.MarksAt(address), mayEnd)) {
 		plan.Forbidden = 0
 		return plan, nil // the drain of the restart has ended by itself, or the answer names the marks that stay
 	}
@@ -107,7 +107,7 @@ func (a *API) planAddress(x *httpd.Exchange, order naming.Order, address naming.
 	return nil, refusal
 }
 
-// restart answers GET /rollcall/v1/restart. Parameters: address, namespace, ended.
+// restart answers GET /rollcall/v1/restart. Parameters: address, namespace, restart, ended.
 func (a *API) restart(x *httpd.Exchange) (any, error) {
 	address, addressErr := readAddress(x.Params())
 	mayChange, permitErr := permitOf(x.Caller().Rights(), naming.Order{Action: naming.Undrain})
@@ -119,11 +119,11 @@ func (a *API) restart(x *httpd.Exchange) (any, error) {
 	if err != nil || sinceEnd < 0 {
 		return nil, invalid("ended: %.64q is not a duration such as 3s", text)
 	}
-	state, err := a.cfg.Naming.RestartState(x.Context(), address, mayChange, sinceEnd, a.cfg.Probe)
+	state, err := a.cfg.Naming.RestartState(x.Context(), restartID(x.Params()), address, mayChange, sinceEnd, a.cfg.Probe)
 	if err != nil {
 		return nil, err
 	}
-	answer := opsv1.Restart{Instances: []opsv1.RestartInstance{}, Drained: state.Drained}
+	answer := opsv1.Restart{Instances: []opsv1.RestartInstance{}, Drained: state.Drained, OtherRestart: state.HasOtherRestart}
 	for _, signs := range state.Instances {
 		i := opsv1.RestartInstance{
 			ClientInstance: inspect.WireAddress(signs.Service, signs.Instance.Key()),
@@ -136,6 +136,24 @@ func (a *API) restart(x *httpd.Exchange) (any, error) {
 	}
 	return answer, nil
 }
+
+// keepRestartAlive answers POST /rollcall/v1/restart/keep-alive. Parameters: restart, last. It checks no permission,
+// because only the program that runs a restart knows its ID.
+func (a *API) keepRestartAlive(x *httpd.Exchange) (any, error) {
+	isLast, err := opswire.Boolean(x.Params(), "last")
+	if err != nil {
+		return nil, err
+	}
+	id := restartID(x.Params())
+	if id == "" {
+		return nil, invalid("restart: the ID of the restart is missing")
+	}
+	a.cfg.Naming.KeepRestartAlive(id, isLast)
+	return struct{}{}, nil
+}
+
+// restartID returns a copy of the parameter restart, which may outlive the request.
+func restartID(p *httpd.Params) string { return strings.Clone(p.Optional("restart", "")) }
 
 // drainInstances answers POST /rollcall/v1/instances/drain and /instances/undrain. Parameters: service, group,
 // namespace; instance, once for each, see [instances]; and those of [readOrder] and [readWait].
@@ -160,7 +178,7 @@ func (a *API) drainInstances(x *httpd.Exchange, action naming.Action) (any, erro
 	for n, t := range targets {
 		keys[n] = t.Instance.Key()
 	}
-	answer.States = a.cfg.Inspector.InstanceStates(key, keys)
+	answer.States = a.changedStates(x, key, keys)
 	if action == naming.Drain && len(targets) == 1 {
 		answer.Siblings = a.cfg.Naming.CountAvailableSiblings(targets[0])
 	}
@@ -187,10 +205,27 @@ func visibleMarks(rights *auth.Rights, marks []*registry.Mark) []opsv1.Maintenan
 	out := []opsv1.Maintenance{}
 	for _, m := range marks {
 		if rights.AllowSome(auth.Read|auth.Write, auth.Resource{Namespace: m.Namespace}) {
-			out = append(out, *inspect.WireMark(m))
+			mark := inspect.WireMark(m)
+			mark.Forbidden = !mayEndMark(rights, mark)
+			out = append(out, *mark)
 		}
 	}
 	return out
+}
+
+// changedStates returns the states of instances for the user who has changed them.
+func (a *API) changedStates(x *httpd.Exchange, key registry.ServiceKey, targets []registry.InstanceKey) []opsv1.InstanceState {
+	states := a.cfg.Inspector.InstanceStates(key, targets)
+	for n := range states {
+		if mark := states[n].Maintenance; mark != nil {
+			mark.Forbidden = !mayEndMark(x.Caller().Rights(), mark)
+		}
+	}
+	return states
+}
+
+func mayEndMark(rights *auth.Rights, mark *opsv1.Maintenance) bool {
+	return rights.AllowInstanceChange(auth.Resource{Namespace: mark.Namespace}, 0)
 }
 
 // permitOf returns the services for which a user may give an order.

@@ -144,7 +144,7 @@ func statusOfCode(code command.Code) int {
 	case command.ServiceNotFound, command.ClusterNotFound, command.InstanceNotFound, command.NamespaceNotFound, command.UnknownSwitch,
 		command.ConfigNotFound:
 		return 404
-	case command.ServiceExists, command.ServiceNotEmpty, command.NamespaceExists, command.NamespaceNotEmpty, command.ConfigConflict:
+	case command.ServiceExists, command.ServiceNotEmpty, command.NamespaceExists, command.NamespaceNotEmpty, command.ConfigConflict, command.RestartInProgress:
 		return 409
 	case command.ContentTooLarge:
 		return 413

@@ -64,7 +64,7 @@ func TestStatusOfEachCode(t *testing.T) {
 			command.ServiceNotFound, command.ClusterNotFound, command.InstanceNotFound, command.NamespaceNotFound, command.UnknownSwitch,
 			command.ConfigNotFound,
 		},
-		409: {command.ServiceExists, command.ServiceNotEmpty, command.NamespaceExists, command.NamespaceNotEmpty, command.ConfigConflict},
+		409: {command.ServiceExists, command.ServiceNotEmpty, command.NamespaceExists, command.NamespaceNotEmpty, command.ConfigConflict, command.RestartInProgress},
 		413: {command.ContentTooLarge},
 		422: {command.InvalidSyntax},
 		503: {command.Unavailable},

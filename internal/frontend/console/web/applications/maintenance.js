@@ -82,7 +82,7 @@ export class MaintenanceCard {
   #instancesRow(entry) {
     const [first] = entry.instances
     return html`<tr><td class="address fit">${plain(endpoint(first))}</td><td class="wide">${namespaceName(first.namespace)}</td>
-      <td>${reason(entry)} ${author(entry)}</td>${times(entry)}
+      <td>${reason(entry)} ${entry.absent ? t('traffic.absent') : nothing} ${author(entry)}</td>${times(entry)}
       <td class="number">${entry.instances.every(mayChange) ? html`<button @click=${() => this.#endEntry(entry)}>${t(endings[entry.action].label)}</button>` : nothing}</td></tr>`
   }
 

@@ -23,7 +23,7 @@ export type Mark = { time: number, config?: ConfigKey & { version: number }, app
 export type Timeline = { from: number, to: number, points: { time: number, healthy: number, unhealthy: number }[], marks: Mark[] }
 export type Maintenance = { ip: string, port?: number, namespace?: string, author?: string, reason?: string, since: number, until?: number }
 export type OutOfTraffic = {
-  state: string, action: string, instances: (Service & Address & { cluster: string })[], byClient?: boolean, author?: string, since?: number, until?: number,
+  state: string, action: string, instances: (Service & Address & { cluster: string })[], absent?: boolean, byClient?: boolean, author?: string, since?: number, until?: number,
 }
 export type MaintenanceList = { maintenance: Maintenance[], outOfTraffic?: OutOfTraffic[], omitted?: number }
 export type AddressChange = {

@@ -126,6 +126,7 @@ export default {
   "drain.limit": "End after",
   "traffic": "Out of traffic",
   "traffic.all": "Show all {n}",
+  "traffic.absent": "(not registered)",
   "traffic.client": "by its client",
   "traffic.client.why": "Its client has registered it in this state, so it may not be ready for calls.",
   "traffic.weight": "Set weight to 1",

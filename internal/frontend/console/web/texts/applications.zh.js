@@ -126,6 +126,7 @@ export default {
   "drain.limit": "自动结束时间",
   "traffic": "不接收流量",
   "traffic.all": "显示全部 {n} 项",
+  "traffic.absent": "（当前未注册）",
   "traffic.client": "由客户端设置",
   "traffic.client.why": "客户端注册时就是这个状态，它可能还不能处理调用。",
   "traffic.weight": "权重设为 1",
