@@ -49,10 +49,6 @@ type Incident struct {
 	// the newest first.
 	Suspects []*Suspect `json:"suspects,omitempty"`
 	Changed  []Version  `json:"-"`
-
-	// Ending is set if an operator has written off losses since the last round. The incident then ends for that
-	// reason, and not as a recovery.
-	Ending *problem.End `json:"-"`
 }
 
 // Entry is the state of one service in an incident.
@@ -152,9 +148,7 @@ func (ev *evaluation) updateIncident(found []Entry, elapsed int64) {
 	}
 	in.Recovering = len(found) == 0
 	in.Up = ev.size.up
-	ending := in.Ending
-	in.Ending = nil
-	ev.endEntries(a, func(e *Entry) *problem.End { return ev.endOf(e, ending) })
+	ev.endEntries(a, ev.endOf)
 	if a.Incident != nil && ev.isDeserted(a) {
 		ev.forgetIncident(a)
 	}
@@ -233,7 +227,7 @@ func (in *Incident) isSendable() bool {
 }
 
 // endOf returns why an entry ends now, or nil if it goes on.
-func (ev *evaluation) endOf(e *Entry, ending *problem.End) *problem.End {
+func (ev *evaluation) endOf(e *Entry) *problem.End {
 	if !e.Recovering {
 		return nil
 	}
@@ -245,8 +239,6 @@ func (ev *evaluation) endOf(e *Entry, ending *problem.End) *problem.End {
 	switch {
 	case e.IsMarked && !ev.isMarked(a) && !e.IsServed:
 		return &problem.End{Reason: problem.Resolved}
-	case !e.isOfList() && ending != nil && !ev.size.isHalf():
-		return ending
 	case ev.Now-e.LastBad < recoverTime:
 		return nil
 	case ev.size.isHalf() && a.Incident.Recovering:

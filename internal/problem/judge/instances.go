@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
-	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
 // youngTime is the uptime up to which an instance is young. After that, it has started well.
@@ -126,14 +125,6 @@ func (j *Judge) depart(inst *instance, d *Departure) {
 	if d.IsLoss() && j.departed <= maxDeparted {
 		a.noteLoss(inst)
 	}
-}
-
-// writeOff records that somebody has removed an instance that was not available, so nobody expects it back.
-func (a *app) writeOff(inst *instance, by string) {
-	if inst.Missing && a.Incident != nil {
-		a.Incident.Ending = &problem.End{Reason: problem.Resolved, By: by}
-	}
-	inst.Missing = false
 }
 
 // noteUptime records the uptime of an instance that is up.

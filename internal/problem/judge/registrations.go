@@ -107,12 +107,8 @@ func (j *Judge) unregister(r registration, d Departure) {
 		j.removeAvailable(r, inst, d)
 		return
 	}
-	if inst.registrations > 0 || inst.Left == nil {
-		return
-	}
-	inst.Left.RemovedAt = d.At
-	if d.How == Stopped || d.How == Deregistered {
-		inst.app.writeOff(inst, d.Cause.Actor)
+	if inst.registrations == 0 && inst.Left != nil {
+		inst.Left.RemovedAt = d.At
 	}
 }
 
