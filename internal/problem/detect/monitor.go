@@ -246,7 +246,6 @@ func (m *Monitor) moment(now int64) judge.Moment {
 		Unsettled:     now < m.unsettledUntil,
 		ReconnectTime: m.settleTime(),
 		Config:        m.cfg.Configs.Peek,
-		Held:          m.cfg.Registry.HeldServices(),
 	}
 	if m.cfg.Resolutions != nil {
 		moment.Resolutions = pastResolutions(m.cfg.Resolutions(), now)

@@ -84,9 +84,6 @@ type Moment struct {
 	MustRun map[application.Key]int64
 	// Config returns a configuration, or nil if there is none.
 	Config func(catalog.Key) *catalog.Config
-	// Held has the services whose silent instances the brake removes late, because so many fell
-	// silent at once.
-	Held []registry.ServiceKey
 	// Resolutions has the problems that operators have resolved in the last day.
 	Resolutions []problem.Resolution
 }
@@ -128,10 +125,6 @@ func (j *Judge) Round(m Moment) Result {
 		j.resolve(&m.Resolutions[i])
 	}
 	evidence := j.judgeVersions()
-	held := map[application.Key]bool{}
-	for _, key := range m.Held {
-		held[j.ProviderOf(key)] = true
-	}
 
 	r := Result{Alarms: slices.Collect(maps.Values(j.alarms)), Unknown: slices.Collect(maps.Keys(j.unknown))}
 	for _, a := range j.apps {
@@ -139,7 +132,7 @@ func (j *Judge) Round(m Moment) Result {
 			continue
 		}
 		suspects := j.suspectsOf(a, evidence[a])
-		ev := evaluation{Judge: j, app: a, size: j.updateShortage(a), open: a.Incident.byService(), hasSuspect: len(suspects) > 0, isHeld: held[a.Key]}
+		ev := evaluation{Judge: j, app: a, size: j.updateShortage(a), open: a.Incident.byService(), hasSuspect: len(suspects) > 0}
 		note := ev.run(elapsed)
 		switch {
 		case a.Incident != nil:

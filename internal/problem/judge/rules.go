@@ -55,8 +55,6 @@ type evaluation struct {
 	open map[string]*Entry
 	// hasSuspect is true if there is strong evidence against a version.
 	hasSuspect bool
-	// isHeld is true if the brake holds one of the services.
-	isHeld bool
 }
 
 // findEntries returns the services that are bad now. An entry is a note if its time has not come yet.
@@ -184,8 +182,7 @@ func (ev *evaluation) judgeMark() (found []Entry) {
 	return found
 }
 
-// judgeSize returns the entries of an application that has lost half of its processes. If the brake holds one of its
-// services, they do not wait. Otherwise the end of the warning about the brake would look like a recovery.
+// judgeSize returns the entries of an application that has lost half of its processes.
 func (ev *evaluation) judgeSize() (found []Entry) {
 	a, s := ev.app, &ev.size
 	if !s.isHalf() {
@@ -193,7 +190,7 @@ func (ev *evaluation) judgeSize() (found []Entry) {
 	}
 	isContinued := a.Incident != nil && (a.up == 0 || a.Incident.State == Degraded && !a.Incident.Recovering)
 	isNew := func(inst *instance) bool { return inst.Up && inst.uptime(ev.Now) < youngTime }
-	isDue := isContinued || ev.isHeld || ev.Now-a.Shortage.HalfSince >= waitTime && !slices.ContainsFunc(a.Instances, isNew)
+	isDue := isContinued || ev.Now-a.Shortage.HalfSince >= waitTime && !slices.ContainsFunc(a.Instances, isNew)
 	e := Entry{State: Degraded, Severity: problem.Warning, Last: cmp.Or(a.Last, s.last)}
 	switch {
 	case a.up == 0 && e.Last.IsLoss() && a.LongestUptime >= establishedTime:
