@@ -73,7 +73,7 @@ type Entry struct {
 	// IsServed is true if a recovering service has an available instance.
 	IsServed bool `json:"-"`
 
-	waited int64 // see [demand.waited]
+	since int64 // when the state began
 }
 
 // isOfList reports whether the entry is about a list, and not about the whole application.
@@ -116,13 +116,13 @@ func (in *Incident) byService() map[string]*Entry {
 }
 
 // updateIncident opens, continues or ends the incident. found has the services that are bad now.
-func (ev *evaluation) updateIncident(found []Entry, elapsed int64) {
+func (ev *evaluation) updateIncident(found []Entry) {
 	a := ev.app
 	if a.Incident == nil && len(found) == 0 {
 		return
 	}
 	if a.Incident == nil {
-		a.Incident = &Incident{App: a.Key, Since: ev.beginningOf(&found[0]), Recovering: true}
+		a.Incident = &Incident{App: a.Key, Since: found[0].since, Recovering: true}
 		ev.revision++
 	}
 	in := a.Incident
@@ -144,7 +144,7 @@ func (ev *evaluation) updateIncident(found []Entry, elapsed int64) {
 		*e = next
 	}
 	if len(found) > 0 {
-		ev.noteBad(slices.MaxFunc(found, compareEntries), elapsed)
+		ev.noteBad(slices.MaxFunc(found, compareEntries))
 	}
 	in.Recovering = len(found) == 0
 	in.Up = ev.size.up
@@ -154,43 +154,17 @@ func (ev *evaluation) updateIncident(found []Entry, elapsed int64) {
 	}
 }
 
-// beginningOf returns when the state of an entry began.
-func (ev *evaluation) beginningOf(e *Entry) int64 {
-	switch {
-	case e.State == Degraded || e.State == AllLost:
-		return ev.size.first.At
-	case e.Last.IsLoss() || e.State == InterfaceDropped:
-		return e.Last.At
-	}
-	return ev.Now - ev.untoldWait(e)
-}
-
-// untoldWait returns how long the callers of an entry have waited. It leaves out the time of a problem that has ended,
-// which counts only for the severity.
-func (ev *evaluation) untoldWait(e *Entry) int64 {
-	if e.Last.At-ev.app.RecoveredAt < sumTime {
-		return min(e.waited, ev.Now-e.Last.At)
-	}
-	return e.waited
-}
-
 // noteBad records a round in which services are bad.
-func (ev *evaluation) noteBad(worst Entry, elapsed int64) {
+func (ev *evaluation) noteBad(worst Entry) {
 	a := ev.app
 	in := a.Incident
-	switch wasDown := !in.Recovering && in.State.IsDown(); {
-	case !worst.State.IsDown():
-	case wasDown:
-		in.DownTime += elapsed
-	case worst.Last.IsLoss():
-		in.DownTime += ev.Now - worst.Last.At
-	default:
-		in.DownTime = max(in.DownTime, ev.untoldWait(&worst))
+	if worst.State.IsDown() {
+		in.DownTime += max(ev.Now-max(in.LastBad, in.Since, worst.Last.At), 0)
 	}
 	if in.Recovering && worst.State.IsDown() || in.Failures == 0 {
 		in.Failures++
 	}
-	in.BadTime += max(ev.Now-cmp.Or(in.LastBad, max(ev.Now-elapsed, worst.Last.At)), 1)
+	in.BadTime += max(ev.Now-cmp.Or(in.LastBad, max(ev.Now-second, worst.Last.At)), 1)
 	in.LastBad = ev.Now
 	if !worst.Last.IsLoss() || worst.Severity == problem.Warning && worst.State != ServedElsewhere {
 		in.BadTime = max(in.BadTime, waitTime) // these states begin only after waitTime
@@ -269,9 +243,6 @@ func (j *Judge) endEntries(a *app, reason func(*Entry) *problem.End) {
 	}
 	for _, s := range in.Suspects {
 		j.addEnd(End{End: last, Version: &s.Version})
-	}
-	if last.Reason == problem.Recovered && in.isSendable() {
-		a.RecoveredAt = j.Now
 	}
 	a.Incident = nil
 }

@@ -31,11 +31,9 @@ type app struct {
 	// Mark counts the time without a process while the application must run. It is nil before that.
 	Mark *demand `json:"mark,omitempty"`
 	// DubboPorts has the ports at which Dubbo has registered lately.
-	DubboPorts []int32 `json:"dubboPorts,omitempty"`
-	// RecoveredAt is when it last recovered from an incident that was sent.
-	RecoveredAt int64     `json:"recoveredAt,omitempty"`
-	Shortage    *shortage `json:"shortage,omitempty"`
-	Incident    *Incident `json:"incident,omitempty"`
+	DubboPorts []int32   `json:"dubboPorts,omitempty"`
+	Shortage   *shortage `json:"shortage,omitempty"`
+	Incident   *Incident `json:"incident,omitempty"`
 
 	// needsRound is true if a round must look at the application.
 	needsRound bool

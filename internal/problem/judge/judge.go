@@ -113,8 +113,6 @@ type Note struct {
 
 // Round applies the rules. Call it about once a second.
 func (j *Judge) Round(m Moment) Result {
-	// A pause or a restart of the server must not count as bad time of an application.
-	elapsed := min(max(m.Now-j.Now, 0), 2*second)
 	j.FollowClock(m.Now)
 	j.Moment = m
 	j.SetMarks(m.MustRun)
@@ -133,7 +131,7 @@ func (j *Judge) Round(m Moment) Result {
 		}
 		suspects := j.suspectsOf(a, evidence[a])
 		ev := evaluation{Judge: j, app: a, size: j.updateShortage(a), open: a.Incident.byService(), hasSuspect: len(suspects) > 0}
-		note := ev.run(elapsed)
+		note := ev.run()
 		switch {
 		case a.Incident != nil:
 			j.nameCauses(a, suspects)
@@ -151,19 +149,19 @@ func (j *Judge) Round(m Moment) Result {
 }
 
 // run updates the incident of the application, and returns what is not due yet.
-func (ev *evaluation) run(elapsed int64) Note {
+func (ev *evaluation) run() Note {
 	a := ev.app
 	note := Note{App: a.Key, Lost: ev.size.lost, Size: ev.size.lost + ev.size.up}
 	var due []Entry
 	for _, e := range ev.findEntries() {
 		if e.Severity == problem.Note {
 			note.Entries = append(note.Entries, e)
-			note.Since = ev.beginningOf(&e)
+			note.Since = e.since
 		} else {
 			due = append(due, e)
 		}
 	}
-	ev.updateIncident(due, elapsed)
+	ev.updateIncident(due)
 	hasEmptyCluster := slices.ContainsFunc(a.Provides, func(p *providedService) bool { return p.service.hasEmptyCluster() })
 	a.needsRound = a.Incident != nil || hasEmptyCluster || a.Shortage != nil
 	return note

@@ -358,18 +358,19 @@ func loadStopOfRelease4(t *testing.T, sinceStop, sinceDemand int64) *world {
 	return w
 }
 
-// v0.4.0 counts neither the time without an instance nor that of the callers. An upgrade must not restart them.
+// v0.4.0 counts neither the time without an instance nor that of the callers. The first is derived, and the second
+// begins with the upgrade.
 func TestOutageOfRelease4KeepsItsTime(t *testing.T) {
 	w := loadStopOfRelease4(t, 4*minute, 30*second)
 	caller := Caller{Connection: 8, Since: w.time} // it has moved to another member
-	for down := 4*minute + second; down < 6*minute; down += second {
+	for down := 4*minute + second; down < 10*minute; down += second {
 		w.RecordDemand(&Demand{Service: serviceNamed("orders"), At: w.time, Caller: caller})
 		in := w.pass(second).Incidents[0]
 		if in.DownTime != down {
 			t.Fatalf("the time without an instance is %d ms, want %d", in.DownTime, down)
 		}
 		isCritical := in.Severity == problem.Critical
-		if isCritical && down < criticalTime || !isCritical && down > criticalTime+5*second {
+		if waited := down - 4*minute; isCritical && waited < criticalTime || !isCritical && waited > criticalTime+5*second {
 			t.Fatalf("the severity after %d ms is %s", down, in.Severity)
 		}
 	}

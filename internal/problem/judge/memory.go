@@ -158,8 +158,8 @@ func (j *Judge) loadApp(a *app) bool {
 	if a.Shortage == nil {
 		a.convertVacancies()
 	}
-	if a.Incident != nil && a.Incident.Severity == "" {
-		j.completeRelease4(a)
+	if a.Incident != nil && a.Incident.LastBad == 0 {
+		a.Incident.convert(j.Now)
 	}
 	return true
 }

@@ -17,33 +17,18 @@ func (a *app) convertVacancies() {
 	}
 }
 
-// renewalInRelease4 is the longest time after which v0.4.0 renews the demand of a caller that is still there.
-const renewalInRelease4 = minute + 15*second
-
-// completeRelease4 completes an incident that v0.4.0 has saved. The severities follow from the states, and the
-// times from BadTime.
-func (j *Judge) completeRelease4(a *app) {
-	in := a.Incident
+// convert completes an incident that v0.4.0 or v0.5.0 has saved at a time. Neither has LastBad, and v0.4.0 has
+// no severities and no DownTime.
+func (in *Incident) convert(savedAt int64) {
+	in.LastBad = savedAt
+	if in.Severity != "" {
+		return
+	}
 	in.Severity = severityInRelease4(in.State)
 	for _, e := range in.Entries {
 		e.Severity = severityInRelease4(e.State)
-		down := in.BadTime
-		if in.Failures == 1 {
-			down = min(down, e.LastBad-e.Last.At) // it may have been degraded before
-		}
 		if e.State.IsDown() {
-			in.DownTime = max(in.DownTime, down)
-		}
-		svc := j.services[a.serviceKey(e.Service)]
-		if svc == nil || e.State != EmptyAfterStop {
-			continue
-		}
-		for i := range svc.Demands {
-			if d := &svc.Demands[i]; d.Clusters == e.Clusters && e.LastBad-d.At <= renewalInRelease4 {
-				d.Waited = down
-				d.WaitedAt = e.LastBad
-				d.At = max(d.At, e.LastBad)
-			}
+			in.DownTime = max(in.DownTime, e.LastBad-e.Last.At)
 		}
 	}
 }

@@ -115,19 +115,21 @@ func (ev *evaluation) judgeList(e *Entry, d *demand, isLoss bool) {
 	before := ev.openEntry(e)
 	wasEmpty := before != nil && !before.Recovering && before.IsMarked == e.IsMarked
 	hasAsked := d.At >= e.Last.At && e.HasCallers
-	e.waited = d.waited(ev.Now, e.Last)
+	waited := d.waited(ev.Now, e.Last)
+	e.since = max(e.Last.At, ev.Now-waited)
 	switch {
 	case before == nil && ev.mayReconnect(e.Last):
 		return
 	case isLoss && (before != nil || d.At >= e.Last.At-demandWindow):
 		e.State = EmptyAfterLoss
+		e.since = e.Last.At
 		e.Severity = problem.Critical
 	case isLoss, !hasAsked && !wasEmpty:
 		return
-	case e.waited >= criticalTime, e.waited >= waitTime && ev.hasSuspect, before != nil && before.Severity == problem.Critical:
+	case waited >= criticalTime, waited >= waitTime && ev.hasSuspect, before != nil && before.Severity == problem.Critical:
 		e.State = EmptyAfterStop
 		e.Severity = problem.Critical
-	case e.waited >= waitTime, before != nil:
+	case waited >= waitTime, before != nil:
 		e.State = EmptyAfterStop
 		e.Severity = problem.Warning
 	default:
@@ -191,7 +193,7 @@ func (ev *evaluation) judgeSize() (found []Entry) {
 	isContinued := a.Incident != nil && (a.up == 0 || a.Incident.State == Degraded && !a.Incident.Recovering)
 	isNew := func(inst *instance) bool { return inst.Up && inst.uptime(ev.Now) < youngTime }
 	isDue := isContinued || ev.Now-a.Shortage.HalfSince >= waitTime && !slices.ContainsFunc(a.Instances, isNew)
-	e := Entry{State: Degraded, Severity: problem.Warning, Last: cmp.Or(a.Last, s.last)}
+	e := Entry{State: Degraded, Severity: problem.Warning, Last: cmp.Or(a.Last, s.last), since: s.first.At}
 	switch {
 	case a.up == 0 && e.Last.IsLoss() && a.LongestUptime >= establishedTime:
 		e.State = AllLost
