@@ -18,12 +18,12 @@ const (
 	registerTime = 5 * second
 	// restoreTime is how long after a restore a subscriber shows that its service had instances before.
 	restoreTime = 10 * minute
-	// lookupTime is how long a look-up counts as a caller.
-	lookupTime = 2 * minute
+	// callerTime is how long a look-up counts as a caller, and how long before a loss a caller makes a list needed.
+	callerTime = 2 * minute
+	// renewTime is how often the demand for a served list is renewed.
+	renewTime = minute
 	// sumTime is the longest pause between two outages whose times are summed.
 	sumTime = 10 * minute
-	// renewTime is how often the demand for an empty list is renewed when no rule needs it to the second.
-	renewTime = 20 * second
 )
 
 // Caller identifies who has asked for a list. It is zero for a look-up over HTTP or DNS.
@@ -49,46 +49,46 @@ type demand struct {
 	At       int64  `json:"at"`
 	Caller   Caller `json:"caller,omitzero"`
 	// Waited is the time for which the list has been empty while it had callers, up to WaitedAt. It begins anew when
-	// the callers have gone, or the list has been served for sumTime.
+	// the subscribers have gone, or the list has been served for sumTime.
 	Waited   int64 `json:"waited,omitempty"`
 	WaitedAt int64 `json:"waitedAt,omitempty"`
 }
 
-// hasCallers reports whether the list counts as having a caller at a time.
-func (d *demand) hasCallers(at int64) bool {
-	if d.Caller.Since == 0 {
-		return at-d.At <= lookupTime
+// lookupEnd returns when a look-up stops counting as a caller, or 0. A subscription to the list that last has emptied
+// is treated as a look-up too, because its sender may fail to start and try again.
+func (d *demand) lookupEnd(last *Departure) int64 {
+	if d.Caller.Since != 0 && (last == nil || d.Caller.Since < last.At) {
+		return 0
 	}
-	return at-d.At <= waitTime
+	return min(cmp.Or(d.Caller.Since, d.At), d.At) + callerTime
+}
+
+// hasCallers reports whether the list counts as having a caller at a time.
+func (d *demand) hasCallers(at int64, last *Departure) bool {
+	return at <= max(d.lookupEnd(last), d.At+renewTime)
 }
 
 // waited returns how long the callers of the list have waited by now, after last has emptied it.
 func (d *demand) waited(now int64, last *Departure) int64 {
-	switch {
-	case d.At < last.At:
+	if d.At < last.At {
 		return 0
-	case d.Caller.Since == 0:
-		return d.Waited + min(now-d.At, lookupTime)
 	}
-	return d.Waited
+	return d.Waited + max(min(now, d.lookupEnd(last))-d.At, 0)
 }
 
 // advance records a later demand. last is the departure that has emptied the list, or nil if it is served.
 func (d *demand) advance(next *Demand, last *Departure) {
 	arrived := cmp.Or(next.Caller.Since, next.At)
-	switch {
-	case last != nil && cmp.Or(d.Caller.Since, d.At) >= last.At:
-		arrived = d.At // both callers have found the list empty, as one does that polls or fails to start
-	case d.Caller.Since == 0 && d.hasCallers(arrived):
-		arrived = d.At
-	case !d.hasCallers(arrived):
+	if d.lookupEnd(last) < d.At && !d.hasCallers(arrived, last) {
 		d.Waited = 0
 	}
 	if last != nil && next.At >= last.At {
 		if last.At-d.WaitedAt > sumTime {
 			d.Waited = 0
 		}
-		d.Waited += max(next.At-max(d.At, last.At, arrived), 0)
+		from := max(d.At, last.At)
+		withoutCallers := max(arrived-max(from, d.lookupEnd(last)), 0)
+		d.Waited += max(next.At-from-withoutCallers, 0)
 		d.WaitedAt = next.At
 	}
 	d.At = next.At
@@ -99,13 +99,11 @@ func (d *demand) advance(next *Demand, last *Departure) {
 func (d *demand) precision(last *Departure) int64 {
 	switch {
 	case last == nil:
-		return minute
+		return renewTime
 	case d.At < last.At:
 		return 1
-	case d.Waited < criticalTime:
-		return 2 * second
 	}
-	return renewTime
+	return 2 * second
 }
 
 // IsOwn reports whether the caller is a provider of the service. Dubbo's providers and older Spring
@@ -160,7 +158,7 @@ func (svc *service) demandFor(next *Demand) *demand {
 		return &svc.Demands[i]
 	}
 	if len(svc.Demands) == maxLists {
-		svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return next.At-d.At >= 2*minute })
+		svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return next.At-d.At >= callerTime })
 	}
 	if len(svc.Demands) >= maxLists {
 		return nil

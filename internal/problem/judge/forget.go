@@ -112,7 +112,7 @@ func (j *Judge) isDeserted(a *app) bool {
 func (j *Judge) forgetIncident(a *app) {
 	a.acceptSize(j.Now)
 	for _, p := range a.Provides {
-		p.service.Demands = slices.DeleteFunc(p.service.Demands, func(d demand) bool { return !d.hasCallers(j.Now) })
+		p.service.Demands = slices.DeleteFunc(p.service.Demands, func(d demand) bool { return !d.hasCallers(j.Now, nil) })
 	}
 	j.endEntries(a, func(*Entry) *problem.End { return &problem.End{Reason: problem.Forgotten} })
 }

@@ -269,11 +269,6 @@ func (j *Judge) resolve(r *problem.Resolution) {
 		a.AcceptedAt = r.Time
 	}
 	a.Mark = nil
-	for _, p := range a.Provides {
-		for i := range p.service.Demands {
-			p.service.Demands[i].Waited = 0
-		}
-	}
 	j.endEntries(a, func(*Entry) *problem.End { return &problem.End{Reason: problem.Resolved, By: r.By} })
 }
 

@@ -8,8 +8,6 @@ import (
 )
 
 const (
-	// demandWindow is how long before a loss a caller makes a list needed.
-	demandWindow = 5 * minute
 	// waitTime is how long a restart or a deployment may take before it is a warning.
 	waitTime = minute
 	// criticalTime is how long callers may be without an instance after stops before that is critical.
@@ -90,7 +88,7 @@ func (ev *evaluation) judgeService(p *providedService) (worst Entry, ok bool) {
 		if l.last == nil || l.app != ev.app.Key.Name {
 			continue
 		}
-		e := Entry{Service: p.Service, Clusters: d.Clusters, IsPartial: p.service.list("").served, Site: l.site, Last: l.last, HasCallers: d.hasCallers(ev.Now)}
+		e := Entry{Service: p.Service, Clusters: d.Clusters, IsPartial: p.service.list("").served, Site: l.site, Last: l.last, HasCallers: d.hasCallers(ev.Now, l.last)}
 		e.HasProcess = ev.app.up > 0
 		isDropped := ev.hasDropped(p, l.last)
 		ev.judgeList(&e, d, l.last.IsLoss() && !isDropped)
@@ -120,7 +118,7 @@ func (ev *evaluation) judgeList(e *Entry, d *demand, isLoss bool) {
 	switch {
 	case before == nil && ev.mayReconnect(e.Last):
 		return
-	case isLoss && (before != nil || d.At >= e.Last.At-demandWindow):
+	case isLoss && (before != nil || d.At >= e.Last.At-callerTime-renewTime):
 		e.State = EmptyAfterLoss
 		e.since = e.Last.At
 		e.Severity = problem.Critical
