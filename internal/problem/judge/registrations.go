@@ -70,7 +70,6 @@ func (j *Judge) register(r registration, c *Change) {
 		inst = j.instanceAt(p.app, r.address)
 		inst.registrations++
 		cl.with(isAvailable).add(inst)
-		r.service.registeredAt = c.At
 	} else if isAvailable != wasAvailable {
 		cl.with(wasAvailable).remove(inst)
 		cl.with(isAvailable).add(inst)

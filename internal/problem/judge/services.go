@@ -18,8 +18,7 @@ type service struct {
 	// Demands has one entry for each list: each choice of clusters that callers have made.
 	Demands []demand `json:"demands,omitempty"`
 
-	providers    []*providedService
-	registeredAt int64 // when it last got a registration
+	providers []*providedService
 }
 
 type cluster struct {
@@ -177,11 +176,10 @@ func (j *Judge) ProviderOf(key registry.ServiceKey) application.Key {
 func (j *Judge) NoteRestore(at int64) { j.restoredAt = max(j.restoredAt, at) }
 
 // EachService calls visit for the services that the judge knows. isUrgent is true if a cluster of the service
-// is empty or has just grown, so that its demands matter to the second.
+// is empty, so that its demands matter to the second.
 func (j *Judge) EachService(visit func(key registry.ServiceKey, isUrgent bool)) {
 	for key, svc := range j.services {
-		isNew := len(svc.Demands) == 0 && j.Now-svc.registeredAt < registerTime
-		visit(key, isNew || svc.hasEmptyCluster())
+		visit(key, svc.hasEmptyCluster())
 	}
 	for key := range j.unknown {
 		visit(key, false)
