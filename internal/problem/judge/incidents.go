@@ -213,7 +213,7 @@ func (ev *evaluation) endOf(e *Entry) *problem.End {
 	switch {
 	case e.IsMarked && !ev.isMarked(a) && !e.IsServed:
 		return &problem.End{Reason: problem.Resolved}
-	case ev.Now-e.LastBad < recoverTime:
+	case ev.Now-e.LastBad < recoverTime, !e.IsServed && ev.Now-e.LastBad < forgetTime:
 		return nil
 	case ev.size.isHalf() && a.Incident.Recovering:
 		return nil // new instances come, but half are still missing

@@ -111,7 +111,6 @@ func (ev *evaluation) judgeService(p *providedService) (worst Entry, ok bool) {
 // judgeList applies the rules for an empty list to e. It leaves the state 0 if the list is not needed.
 func (ev *evaluation) judgeList(e *Entry, d *demand, isLoss bool) {
 	before := ev.openEntry(e)
-	wasEmpty := before != nil && !before.Recovering && before.IsMarked == e.IsMarked
 	hasAsked := d.At >= e.Last.At && e.HasCallers
 	waited := d.waited(ev.Now, e.Last)
 	e.since = max(e.Last.At, ev.Now-waited)
@@ -122,7 +121,7 @@ func (ev *evaluation) judgeList(e *Entry, d *demand, isLoss bool) {
 		e.State = EmptyAfterLoss
 		e.since = e.Last.At
 		e.Severity = problem.Critical
-	case isLoss, !hasAsked && !wasEmpty:
+	case isLoss, !hasAsked && before == nil:
 		return
 	case waited >= criticalTime, waited >= waitTime && ev.hasSuspect, before != nil && before.Severity == problem.Critical:
 		e.State = EmptyAfterStop
@@ -140,10 +139,11 @@ func (ev *evaluation) judgeList(e *Entry, d *demand, isLoss bool) {
 	}
 }
 
-// openEntry returns the entry that the incident has for the empty list of e, or nil.
+// openEntry returns the entry that the incident has for the empty list of e, or nil. Only callers continue the entry
+// of a mark.
 func (ev *evaluation) openEntry(e *Entry) *Entry {
 	before := ev.open[e.Service]
-	if before == nil || before.Clusters != e.Clusters || before.State == Degraded {
+	if before == nil || before.Clusters != e.Clusters || before.State == Degraded || before.IsMarked && !e.IsMarked && !e.HasCallers {
 		return nil
 	}
 	return before
