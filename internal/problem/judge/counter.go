@@ -133,10 +133,9 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 	name, basis := application.OfClient(n.client(l))
 	gone := n.goneAt(l)
 	// A client that goes on listening may deregister and register again, as some versions of Spring do.
-	living := slices.IndexFunc(n.hosts.at(l.IP), func(inst *instance) bool {
+	lives := slices.ContainsFunc(n.hosts.at(l.IP), func(inst *instance) bool {
 		return inst.Up && inst.app.Key.Name == name && (inst.Started <= l.Since || gone == 0)
 	})
-	lives := living >= 0
 	var departed *instance
 	if gone != 0 || !lives {
 		departed = n.claim(l, name)
@@ -155,9 +154,6 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 		})
 	case gone == 0:
 		g.running++
-		if lives {
-			n.hosts.at(l.IP)[living].noteFetch(n.tally.Version.Published)
-		}
 	default:
 		n.countGone(l, s, g, lives)
 	}

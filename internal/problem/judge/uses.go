@@ -35,18 +35,6 @@ type use struct {
 
 func (u *use) isByAddress() bool { return u.LinkedAt != "" }
 
-// noteFetch records that the listener of an instance has changed to a version. The process was therefore started before
-// the publication, even if it registered later.
-func (i *instance) noteFetch(published int64) {
-	if i.Started < published || i.Started-published > youngTime {
-		return
-	}
-	if i.app.LastGoodStart == i.Started {
-		i.app.LastGoodStart = published - 1
-	}
-	i.Started = published - 1
-}
-
 // useOf returns the use of a configuration, or nil.
 func (a *app) useOf(key catalog.Key) *use {
 	i := slices.IndexFunc(a.Configs, func(u use) bool { return u.Config == key })
