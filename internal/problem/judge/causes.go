@@ -120,7 +120,7 @@ func (j *Judge) suspectsOf(a *app, fetched []*Suspect) []*Suspect {
 	}
 	for _, u := range a.Configs {
 		version, hasChanged := j.changeBetween(u.Config, a.LastGoodStart, math.MaxInt64)
-		if hasChanged && !includes(suspects, version.Publication) && a.failsAtStart(version.Published) {
+		if hasChanged && !includes(suspects, version.Publication) && a.FailedStart >= version.Published {
 			suspects = append(suspects, &Suspect{Version: version, App: a.Key.Name})
 		}
 	}
@@ -195,25 +195,6 @@ func (j *Judge) changeBetween(key catalog.Key, since, until int64) (Version, boo
 		return Version{}, false
 	}
 	return j.describe(c, v), true
-}
-
-// failsAtStart reports whether half of the starts since a time have failed: the process left while it was young, or
-// before it registered.
-func (a *app) failsAtStart(since int64) bool {
-	failed, running := 0, 0
-	if a.FailedStart >= since {
-		failed++
-	}
-	for _, inst := range a.Instances {
-		switch d := inst.Left; {
-		case inst.Started < since:
-		case inst.Up:
-			running++
-		case d != nil && d.How != Stopped && !d.Unconfirmed && inst.uptime(0) < youngTime:
-			failed++
-		}
-	}
-	return failed > 0 && failed >= running
 }
 
 // Tallies returns the tallies of the live versions of a configuration. Call it after a round. For a key
