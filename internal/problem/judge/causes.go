@@ -39,7 +39,7 @@ func (j *Judge) judgeVersions() map[*app][]*Suspect {
 		for _, t := range j.tallies(key, w, w.delay()) {
 			for _, g := range t.Groups {
 				if g.Failing {
-					j.blame(t, g, found)
+					blame(t, g, found)
 				}
 				if alarms[t.Version.Publication] == nil && j.isAlarming(t, g) {
 					alarms[t.Version.Publication] = suspectOf(t, g)
@@ -63,21 +63,14 @@ func (j *Judge) updateSuspicion(t *Tally) {
 	}
 }
 
-// blame makes the version of t a suspect of each application that has failed with it and has no process that runs well.
-func (j *Judge) blame(t *Tally, g *Group, found map[*app][]*Suspect) {
+// blame adds the version of t to the evidence of each application that has failed with it.
+func blame(t *Tally, g *Group, found map[*app][]*Suspect) {
 	strong := slices.DeleteFunc(slices.Clone(g.Failures), func(f Failure) bool { return f.isWeak })
 	if 2*len(strong) < g.Fetched {
 		return
 	}
 	for _, f := range strong {
-		if f.app == nil || includes(found[f.app], t.Version.Publication) {
-			continue
-		}
-		runsWell := f.app.runsWell(j.Now, youngTime)
-		if t.Version.Gray != "" {
-			runsWell = g.running > 0 // the other processes have another version
-		}
-		if !runsWell {
+		if f.app != nil && !includes(found[f.app], t.Version.Publication) {
 			found[f.app] = append(found[f.app], suspectOf(t, g))
 		}
 	}
@@ -114,10 +107,10 @@ func (j *Judge) isAlarming(t *Tally, g *Group) bool {
 // suspectsOf returns the versions with strong evidence against them. fetched has those that running instances of the
 // application have failed with.
 func (j *Judge) suspectsOf(a *app, fetched []*Suspect) []*Suspect {
-	suspects := slices.Concat(fetched, j.lastingSuspects(a))
-	if len(a.Configs) == 0 || a.runsWell(j.Now, youngTime) {
-		return suspects
+	if a.runsWell(j.Now, youngTime) {
+		return nil
 	}
+	suspects := slices.Concat(fetched, j.lastingSuspects(a))
 	for _, u := range a.Configs {
 		version, hasChanged := j.changeBetween(u.Config, a.LastGoodStart, math.MaxInt64)
 		if hasChanged && !includes(suspects, version.Publication) && a.FailedStart >= version.Published {

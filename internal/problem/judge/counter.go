@@ -152,9 +152,7 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 			IP: l.IP, App: l.App, Fetched: l.Since, At: departed.Left.At, Departure: departed.Left, Service: a.serviceKey(a.mainService()),
 			app: a, isWeak: hasOutlived || n.isHostLost(departed, l.Key),
 		})
-	case gone == 0:
-		g.running++
-	default:
+	case gone != 0:
 		n.countGone(l, s, g, lives)
 	}
 }

@@ -67,7 +67,6 @@ type Group struct {
 	// Failures has all failed clients, oldest first.
 	Failures []Failure
 
-	running int // the clients that fetched the content and still listen
 	// Counts of the clients that started with the content:
 	young  int // they run, and are still young
 	proven int // they have outlived their youth
