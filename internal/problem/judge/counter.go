@@ -103,13 +103,8 @@ func (n *counter) countSameClient(s *sameClient) {
 			n.tally.Listening++
 		}
 	}
-	// Match departures first with the listeners that are known to have left.
-	for _, hasLeft := range []bool{true, false} {
-		for _, l := range s.fetchers {
-			if l.hasLeft() == hasLeft {
-				n.countFetcher(l, s)
-			}
-		}
+	for _, l := range s.fetchers {
+		n.countFetcher(l, s)
 	}
 	for _, l := range s.newcomers {
 		n.countNewcomer(l)
@@ -137,7 +132,7 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 		return inst.Up && inst.app.Key.Name == name && (inst.Started <= l.Since || gone == 0)
 	})
 	var departed *instance
-	if gone != 0 || !lives {
+	if l.hasLeft() || !lives {
 		departed = n.claim(l, name)
 	}
 	g := n.group(name)
