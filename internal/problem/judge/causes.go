@@ -52,14 +52,12 @@ func (j *Judge) judgeVersions() map[*app][]*Suspect {
 	return found
 }
 
-// updateSuspicion records whether a version is suspected, so that advice does not name it as the one to go
+// updateSuspicion records that a version is suspected, so that advice does not name it as the one to go
 // back to. Clients that have stopped in order raise no suspicion.
 func (j *Judge) updateSuspicion(t *Tally) {
 	isAbrupt := func(f Failure) bool { return f.Departure == nil || f.Departure.IsLoss() }
 	if slices.ContainsFunc(t.Groups, func(g *Group) bool { return g.Failing && slices.ContainsFunc(g.Failures, isAbrupt) }) {
 		j.RecordSuspicion(t.Version.Publication, j.Now)
-	} else {
-		delete(j.suspectedAt, t.Version.Publication) // an incident that suspects it adds it again
 	}
 }
 

@@ -17,8 +17,6 @@ const (
 	emptyRetention = 7 * day
 	// unknownRetention is how long a service without instances is noted after its last subscriber.
 	unknownRetention = 75 * second
-	// suspicionRetention is how long a publication is remembered as suspected.
-	suspicionRetention = 7 * day
 )
 
 // Limits of memory. What is registered is limited by the registry.
@@ -63,7 +61,6 @@ func (j *Judge) sweep() {
 	}
 	maps.DeleteFunc(j.unknown, func(_ registry.ServiceKey, asked int64) bool { return j.Now-asked > unknownRetention })
 	maps.DeleteFunc(j.answeredAt, func(_ string, at int64) bool { return j.Now-at > day })
-	maps.DeleteFunc(j.suspectedAt, func(_ Publication, at int64) bool { return j.Now-at > suspicionRetention })
 	j.ends = slices.DeleteFunc(j.ends, func(end End) bool { return j.Now-end.At > endRetention })
 	j.sweepWatches()
 }

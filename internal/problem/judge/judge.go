@@ -46,10 +46,9 @@ type Judge struct {
 	watches    map[catalog.Key]*watch
 	listens    int              // in all watches
 	answeredAt map[string]int64 // when each run of a member has last answered
-	// suspectedAt says when each publication was last suspected. Advice never names these as the
-	// version to go back to.
-	suspectedAt map[Publication]int64
-	alarms      map[Publication]*Suspect
+	// suspicions has the suspected publications, oldest first. See [Judge.rollbackTarget].
+	suspicions []Suspicion
+	alarms     map[Publication]*Suspect
 
 	ends []End // oldest first
 
@@ -60,16 +59,15 @@ type Judge struct {
 // New returns a judge that knows nothing.
 func New() *Judge {
 	return &Judge{
-		apps:        map[application.Key]*app{},
-		services:    map[registry.ServiceKey]*service{},
-		unknown:     map[registry.ServiceKey]int64{},
-		hosts:       hosts{seed: maphash.MakeSeed()},
-		clients:     map[uint64]*instance{},
-		relays:      map[uint64]bool{},
-		watches:     map[catalog.Key]*watch{},
-		answeredAt:  map[string]int64{},
-		suspectedAt: map[Publication]int64{},
-		alarms:      map[Publication]*Suspect{},
+		apps:       map[application.Key]*app{},
+		services:   map[registry.ServiceKey]*service{},
+		unknown:    map[registry.ServiceKey]int64{},
+		hosts:      hosts{seed: maphash.MakeSeed()},
+		clients:    map[uint64]*instance{},
+		relays:     map[uint64]bool{},
+		watches:    map[catalog.Key]*watch{},
+		answeredAt: map[string]int64{},
+		alarms:     map[Publication]*Suspect{},
 	}
 }
 

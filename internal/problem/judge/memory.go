@@ -34,10 +34,7 @@ type Suspicion struct {
 // Save writes the state of the judge as JSON. It encodes long lists element by element, so that it needs
 // no buffer for the whole text.
 func (j *Judge) Save(w io.Writer) error {
-	m := savedState{Now: j.Now, Restored: j.restoredAt, Heard: j.answeredAt, Alarms: slices.Collect(maps.Values(j.alarms))}
-	for publication, at := range j.suspectedAt {
-		m.Suspicions = append(m.Suspicions, Suspicion{publication, at})
-	}
+	m := savedState{Now: j.Now, Restored: j.restoredAt, Heard: j.answeredAt, Alarms: slices.Collect(maps.Values(j.alarms)), Suspicions: j.suspicions}
 	short, err := json.Marshal(m)
 	if err != nil {
 		return err
@@ -99,6 +96,7 @@ func Load(data []byte) (*Judge, error) {
 	j.Now = m.Now
 	j.restoredAt = m.Restored
 	j.ends = m.Ends
+	j.suspicions = m.Suspicions
 	maps.Copy(j.answeredAt, m.Heard)
 	for _, svc := range m.Services {
 		if slices.Contains(svc.Clusters, nil) || j.services[svc.Key] != nil {
@@ -116,9 +114,6 @@ func Load(data []byte) (*Judge, error) {
 	}
 	for _, alarm := range m.Alarms {
 		j.alarms[alarm.Version.Publication] = alarm
-	}
-	for _, d := range m.Suspicions {
-		j.RecordSuspicion(d.Publication, d.At)
 	}
 	return j, nil
 }

@@ -121,22 +121,18 @@ func (m *Moment) resolution(c *catalog.Config, v *catalog.Version) *problem.Reso
 // RecordSuspicion records that a publication was suspected at a time. If there are too many, it forgets the
 // oldest.
 func (j *Judge) RecordSuspicion(publication Publication, at int64) {
-	j.suspectedAt[publication] = at
-	if len(j.suspectedAt) <= maxSuspicions {
-		return
-	}
-	oldest := publication
-	for other, otherAt := range j.suspectedAt {
-		if otherAt < j.suspectedAt[oldest] {
-			oldest = other
-		}
-	}
-	delete(j.suspectedAt, oldest)
+	j.suspicions = slices.DeleteFunc(j.suspicions, func(s Suspicion) bool { return s.Publication == publication })
+	j.suspicions = append(j.suspicions[max(len(j.suspicions)+1-maxSuspicions, 0):], Suspicion{publication, at})
+}
+
+// wasSuspected reports whether a publication was still suspected at about a time.
+func (j *Judge) wasSuspected(publication Publication, at int64) bool {
+	return slices.ContainsFunc(j.suspicions, func(s Suspicion) bool { return s.Publication == publication && s.At >= at-noticeTime })
 }
 
 // rollbackTarget returns the number of the version to go back to from v, a live version of c. That is
-// the last normal version with other content that was neither suspected nor rolled back. It returns 0
-// if there is none or v is gray.
+// the last normal version with other content that was neither replaced while suspected nor rolled back.
+// It returns 0 if there is none or v is gray.
 func (j *Judge) rollbackTarget(c *catalog.Config, v *catalog.Version) int64 {
 	if v.Gray != nil {
 		return 0
@@ -145,8 +141,8 @@ func (j *Judge) rollbackTarget(c *catalog.Config, v *catalog.Version) int64 {
 	rejected := map[catalog.MD5]bool{v.MD5: true}
 	for i, old := range slices.Backward(normal) {
 		switch {
-		case old.Op == catalog.Deleted || rejected[old.MD5]:
-		case j.suspectedAt[publicationOf(c, old)] != 0:
+		case old.Number > v.Number || old.Op == catalog.Deleted || rejected[old.MD5]:
+		case j.wasSuspected(publicationOf(c, old), normal[i+1].StoredAt()):
 			rejected[old.MD5] = true
 		default:
 			return old.Number
