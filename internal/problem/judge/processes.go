@@ -56,21 +56,14 @@ func (p *providedService) noteDubbo(port int32) {
 }
 
 // providerOf returns the link between a service and the application of a registration, or nil if there are too many
-// applications. old is the instance that has the registration so far, or nil.
-func (j *Judge) providerOf(part *application.Part, svc *service, old *instance, at int64) *providedService {
+// applications.
+func (j *Judge) providerOf(part *application.Part, svc *service, at int64) *providedService {
 	if part.App.Name != svc.Key.Name {
 		return j.provide(part.App, svc, at)
 	}
-	if old != nil {
-		if p := old.app.provided(svc); p.IsAdopted {
-			return p
-		}
-	}
 	for _, other := range j.hosts.at(part.IP) {
 		if j.overrules(other, part, svc.Key.Name) {
-			p := j.provide(other.app.Key, svc, at)
-			p.IsAdopted = true
-			return p
+			return j.provide(other.app.Key, svc, at)
 		}
 	}
 	return j.provide(part.App, svc, at)

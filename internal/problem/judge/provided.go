@@ -13,9 +13,6 @@ type providedService struct {
 	Departed int64 `json:"departed,omitempty"`
 	// IsDubbo is true if Dubbo has registered the service.
 	IsDubbo bool `json:"dubbo,omitempty"`
-	// IsAdopted is true if the instances name no application, and have taken that of another instance of their
-	// process; see [application.Overrules].
-	IsAdopted bool `json:"adopted,omitempty"`
 
 	app     *app
 	service *service
