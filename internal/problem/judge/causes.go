@@ -108,10 +108,19 @@ func (j *Judge) suspectsOf(a *app, fetched []*Suspect) []*Suspect {
 	if a.runsWell(j.Now, youngTime) {
 		return nil
 	}
-	suspects := slices.Concat(fetched, j.lastingSuspects(a))
+	var former []*Suspect
+	if a.Incident != nil {
+		former = a.Incident.Suspects
+	}
+	suspects := fetched
 	for _, u := range a.Configs {
 		version, hasChanged := j.changeBetween(u.Config, a.LastGoodStart, math.MaxInt64)
-		if hasChanged && !includes(suspects, version.Publication) && a.FailedStart >= version.Published {
+		i := slices.IndexFunc(former, func(s *Suspect) bool { return s.Version == version })
+		switch {
+		case !hasChanged || includes(suspects, version.Publication):
+		case i >= 0 && !j.Config(u.Config).IsRecent(j.Now): // its listeners are no longer followed
+			suspects = append(suspects, former[i])
+		case a.FailedStart >= version.Published:
 			suspects = append(suspects, &Suspect{Version: version, App: a.Key.Name})
 		}
 	}
@@ -139,23 +148,6 @@ func (j *Judge) nameCauses(a *app, suspects []*Suspect) {
 	}
 	j.endFormerSuspects(in.Suspects, suspects, problem.Replaced)
 	in.Suspects = suspects
-}
-
-// lastingSuspects returns the suspects of an incident whose listeners are no longer followed. They stay
-// while they are live and unresolved, until an instance has started well with them.
-func (j *Judge) lastingSuspects(a *app) (lasting []*Suspect) {
-	if a.Incident == nil {
-		return nil
-	}
-	for _, old := range a.Incident.Suspects {
-		c, v := j.live(old.Version.Publication)
-		if v != nil && !c.IsRecent(j.Now) && a.LastGoodStart < old.Version.Published && j.resolution(c, v) == nil {
-			kept := *old
-			kept.Version = j.describe(c, v)
-			lasting = append(lasting, &kept)
-		}
-	}
-	return lasting
 }
 
 // endFormerSuspects records an end for each former suspect that is no longer one. cleared is the reason for a version

@@ -79,24 +79,15 @@ func (j *Judge) describe(c *catalog.Config, v *catalog.Version) Version {
 	return Version{Publication: Publication{c.Key, origin.ID}, Number: v.Number, Gray: v.GrayName(), Published: origin.StoredAt(), RollbackTo: j.rollbackTarget(c, v)}
 }
 
-// live returns the version of a publication that clients get now, and its configuration. The version is nil if there is none.
-func (m *Moment) live(publication Publication) (*catalog.Config, *catalog.Version) {
-	c := m.Config(publication.Key)
-	for _, v := range liveVersions(c) {
-		if publicationOf(c, v) == publication {
-			return c, v
-		}
-	}
-	return c, nil
-}
-
 // endOfVersion returns why a version is no longer suspected.
 func (m *Moment) endOfVersion(old *Version, cleared problem.EndReason) problem.End {
-	c, v := m.live(old.Publication)
-	if v == nil || v.Number != old.Number {
+	c := m.Config(old.Key)
+	live := liveVersions(c)
+	i := slices.IndexFunc(live, func(v *catalog.Version) bool { return v.Number == old.Number })
+	if i < 0 {
 		return problem.End{Reason: problem.Replaced}
 	}
-	if r := m.resolution(c, v); r != nil {
+	if r := m.resolution(c, live[i]); r != nil {
 		return problem.End{Reason: problem.Resolved, By: r.By}
 	}
 	if cleared == problem.Recovered && !c.IsRecent(m.Now) {
