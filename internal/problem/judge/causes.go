@@ -92,13 +92,13 @@ func (j *Judge) isHostLost(inst *instance, key catalog.Key) (isLost bool) {
 	return isLost && inst.Left.IsLoss()
 }
 
-// isAlarming reports whether a group of clients without instances has failed with a version, and has stayed away. While
-// the cluster is unsettled, the clients may yet return.
+// isAlarming reports whether a group of clients without instances has failed with a version, and has had the time to
+// restart and clear the version. While the cluster is unsettled, the clients may yet return.
 func (j *Judge) isAlarming(t *Tally, g *Group) bool {
 	if !g.Failing || g.Failed < 2 || slices.ContainsFunc(g.Failures, func(f Failure) bool { return f.app != nil }) {
 		return false
 	}
-	isDue := j.Now-g.Failures[1].At >= waitTime && g.young == 0 && !j.Unsettled
+	isDue := j.Now-g.Failures[1].At >= waitTime+youngTime && !j.Unsettled
 	return isDue || j.alarms[t.Version.Publication] != nil
 }
 

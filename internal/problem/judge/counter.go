@@ -107,7 +107,10 @@ func (n *counter) countSameClient(s *sameClient) {
 		n.countFetcher(l, s)
 	}
 	for _, l := range s.newcomers {
-		n.countNewcomer(l)
+		if cmp.Or(n.goneAt(l), n.Now)-l.Since >= youngTime {
+			name, _ := application.OfClient(n.client(l))
+			n.group(name).isProven = true
+		}
 	}
 }
 
@@ -209,18 +212,6 @@ func (n *counter) claim(l *Listen, name string) (first *instance) {
 	return first
 }
 
-func (n *counter) countNewcomer(l *Listen) {
-	name, _ := application.OfClient(n.client(l))
-	g := n.group(name)
-	gone := n.goneAt(l)
-	switch uptime := cmp.Or(gone, n.Now) - l.Since; {
-	case uptime >= youngTime:
-		g.proven++
-	case gone == 0:
-		g.young++
-	}
-}
-
 func (g *Group) fail(f Failure) {
 	g.Failed++
 	g.Failures = append(g.Failures, f)
@@ -238,7 +229,7 @@ func (n *counter) conclude(isResolved bool) {
 		slices.SortStableFunc(g.Failures, func(a, b Failure) int { return cmp.Compare(a.At, b.At) })
 		last := g.Failures[len(g.Failures)-1]
 		hasStartedWell := last.app != nil && t.Version.Gray == "" && last.app.LastGoodStart > t.Version.Published
-		isCleared := g.proven > 0 || hasStartedWell || isResolved
+		isCleared := g.isProven || hasStartedWell || isResolved
 		g.Failing = 2*g.Failed >= g.Fetched && !isCleared
 		t.Groups = append(t.Groups, g)
 	}

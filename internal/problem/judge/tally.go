@@ -67,9 +67,7 @@ type Group struct {
 	// Failures has all failed clients, oldest first.
 	Failures []Failure
 
-	// Counts of the clients that started with the content:
-	young  int // they run, and are still young
-	proven int // they have outlived their youth
+	isProven bool // a client has started with the content and outlived its youth
 }
 
 // Failure is a client that left after it had fetched a content.
