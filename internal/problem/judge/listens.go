@@ -50,12 +50,9 @@ type watch struct {
 	listens map[listenKey]*Listen
 	// hasFetchers is true if a client has changed to a content while it ran.
 	hasFetchers bool
-	// tallies caches one tally for each live version. The other fields say when it is outdated.
-	tallies    []*Tally
-	countedAt  int64  // when the tallies were counted
-	revision   uint64 // of the judge at that time
-	newest     int64  // the ID of the newest version at that time
-	hasChanged bool   // a listen has changed since
+	// tallies has one tally for each live version, as counted at countedAt.
+	tallies   []*Tally
+	countedAt int64
 }
 
 // RecordListen records the state of a listener.
@@ -81,7 +78,6 @@ func (j *Judge) RecordListen(l Listen) {
 	}
 	j.linkListen(&l)
 	w.listens[key] = &l
-	w.hasChanged = true
 	w.hasFetchers = w.hasFetchers || l.Changed
 }
 
@@ -122,17 +118,10 @@ func (j *Judge) tallies(key catalog.Key, w *watch, delay int64) []*Tally {
 		w.tallies = nil
 		return nil
 	}
-	maxAge := delay
-	if !w.hasChanged && w.revision == j.revision {
-		maxAge = max(delay, second) // only the time can change a tally
-	}
-	if age := j.Now - w.countedAt; age >= 0 && age < maxAge && w.newest == c.Newest().ID {
+	if age := j.Now - w.countedAt; age >= 0 && age < delay {
 		return w.tallies
 	}
 	w.countedAt = j.Now
-	w.hasChanged = false
-	w.revision = j.revision
-	w.newest = c.Newest().ID
 	w.tallies = nil
 	for _, v := range liveVersions(c) {
 		t := j.count(c, v, w)
@@ -144,4 +133,4 @@ func (j *Judge) tallies(key catalog.Key, w *watch, delay int64) []*Tally {
 
 // delay returns by how much a round may lag behind the events of the listeners. Counting takes about a microsecond
 // for each, and a problem is sent only after 10 s.
-func (w *watch) delay() int64 { return min(2*int64(len(w.listens)), 5*second) / second * second }
+func (w *watch) delay() int64 { return min(second/2+2*int64(len(w.listens)), 5*second) }
