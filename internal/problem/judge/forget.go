@@ -78,7 +78,6 @@ func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 		j.unindex(inst)
 		return true
 	})
-	a.Instances = a.Instances.shrunk()
 	if len(a.Instances) == 0 && a.Incident == nil {
 		a.LongestUptime = 0 // its next run is a new one
 	}

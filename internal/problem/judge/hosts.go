@@ -2,6 +2,7 @@ package judge
 
 import (
 	"hash/maphash"
+	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -31,20 +32,15 @@ func (h *hosts) bucket(ip string) *byAddress {
 // at returns the instances at an address. The result is valid until the next change.
 func (h *hosts) at(ip string) []*instance { return h.bucket(ip).atHost(ip) }
 
-// add adds an instance. At a full address, it takes the place of the oldest instance that is no longer registered.
+// add adds an instance. At a full address, it takes the place of an instance that is no longer registered.
 func (h *hosts) add(inst *instance) {
 	bucket := h.bucket(inst.IP)
 	if there := bucket.atHost(inst.IP); len(there) == maxAtHost {
-		var oldest *instance
-		for _, other := range there {
-			if other.registrations == 0 && (oldest == nil || other.Started < oldest.Started) {
-				oldest = other
-			}
-		}
-		if oldest == nil {
+		i := slices.IndexFunc(there, func(other *instance) bool { return !isRegistered(other) })
+		if i < 0 {
 			return
 		}
-		bucket.remove(oldest)
+		bucket.remove(there[i])
 	}
 	bucket.add(inst)
 }

@@ -43,11 +43,8 @@ func (s byAddress) find(at address) *instance {
 	return s[len(s)-1]
 }
 
-// where returns the instances that match. The result may be s itself, so callers must not change it.
+// where returns the instances that match.
 func (s byAddress) where(matches func(*instance) bool) (found byAddress) {
-	if !slices.ContainsFunc(s, func(inst *instance) bool { return !matches(inst) }) {
-		return s
-	}
 	for _, inst := range s {
 		if matches(inst) {
 			found = append(found, inst)
@@ -68,16 +65,8 @@ func (s *byAddress) add(inst *instance) {
 func (s *byAddress) remove(inst *instance) {
 	for i, other := range slices.Backward(s.upTo(inst.address())) {
 		if other == inst {
-			*s = slices.Delete(*s, i, i+1).shrunk()
+			*s = slices.Delete(*s, i, i+1)
 			return
 		}
 	}
-}
-
-// shrunk releases the memory of a slice that has lost most of its instances.
-func (s byAddress) shrunk() byAddress {
-	if len(s) > cap(s)/4 {
-		return s
-	}
-	return append(byAddress(nil), s...)
 }
