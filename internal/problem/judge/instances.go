@@ -30,7 +30,7 @@ type app struct {
 	AcceptedAt int64 `json:"acceptedAt,omitempty"`
 	// Mark counts the time without a process while the application must run. It is nil before that.
 	Mark *demand `json:"mark,omitempty"`
-	// DubboPorts has the ports at which Dubbo has registered lately.
+	// DubboPorts is set only in the saved state of v0.5.0, instead of [instance.IsDubbo].
 	DubboPorts []int32   `json:"dubboPorts,omitempty"`
 	Shortage   *shortage `json:"shortage,omitempty"`
 	Incident   *Incident `json:"incident,omitempty"`
@@ -54,6 +54,7 @@ type instance struct {
 	Up   bool       `json:"up,omitempty"`
 	// Missing is true if it is lost and counts for the shortage of its application.
 	Missing bool `json:"vacant,omitempty"`
+	IsDubbo bool `json:"dubbo,omitempty"`
 
 	app                      *app
 	registrations, available int32

@@ -140,6 +140,7 @@ func (j *Judge) loadApp(a *app) bool {
 			return false
 		}
 		inst.app = a
+		inst.IsDubbo = inst.IsDubbo || slices.Contains(a.DubboPorts, inst.Port)
 		j.hosts.add(inst)
 		for c := inst.Clients; c != nil; c = c.Earlier {
 			j.clients[c.Hash] = inst
@@ -150,6 +151,7 @@ func (j *Judge) loadApp(a *app) bool {
 			j.departed++
 		}
 	}
+	a.DubboPorts = nil
 	if a.Shortage == nil {
 		a.convertVacancies()
 	}

@@ -7,12 +7,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// maxDubboPorts limits the ports that an application remembers as Dubbo's.
-const maxDubboPorts = 64
-
 // part describes an instance, with its newest connection.
 func (j *Judge) part(inst *instance) application.Part {
-	p := application.Part{App: inst.app.Key, IP: inst.IP, Port: inst.Port, IsDubbo: slices.Contains(inst.app.DubboPorts, inst.Port)}
+	p := application.Part{App: inst.app.Key, IP: inst.IP, Port: inst.Port, IsDubbo: inst.IsDubbo}
 	if inst.Clients != nil {
 		p.Connection = inst.Clients.Hash
 		p.IsRelayed = j.relays[p.Connection]
@@ -44,15 +41,6 @@ func (j *Judge) processes(instances []*instance) (processes [][]*instance) {
 		processes[index[first]] = append(processes[index[first]], sharing[i])
 	}
 	return processes
-}
-
-// noteDubbo records that Dubbo has registered a service at a port. One flag for each instance would take more memory.
-func (p *providedService) noteDubbo(port int32) {
-	p.IsDubbo = true
-	p.app.UsesDubbo = true
-	if ports := p.app.DubboPorts; !slices.Contains(ports, port) {
-		p.app.DubboPorts = append(ports[max(len(ports)+1-maxDubboPorts, 0):], port)
-	}
 }
 
 // providerOf returns the link between a service and the application of a registration, or nil if there are too many

@@ -59,9 +59,6 @@ func (j *Judge) register(r registration, c *Change) {
 	if p == nil {
 		return
 	}
-	if part.IsDubbo {
-		p.noteDubbo(part.Port)
-	}
 	isAvailable := c.Instance.IsAvailable()
 	isNew := inst == nil || inst.app != p.app
 	if isNew {
@@ -73,6 +70,11 @@ func (j *Judge) register(r registration, c *Change) {
 	} else if isAvailable != wasAvailable {
 		cl.with(wasAvailable).remove(inst)
 		cl.with(isAvailable).add(inst)
+	}
+	if part.IsDubbo {
+		inst.IsDubbo = true
+		p.IsDubbo = true
+		p.app.UsesDubbo = true
 	}
 	switch {
 	case isAvailable && !wasAvailable:
