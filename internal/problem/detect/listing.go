@@ -98,7 +98,7 @@ func (m *Monitor) describe(r *judge.Result) (list []problem.Problem) {
 	for i := range r.Notes {
 		note := &r.Notes[i]
 		for j := range min(len(note.Entries), free) {
-			list = append(list, m.pendingNote(note, &note.Entries[j]))
+			list = append(list, m.pendingNote(note, note.Entries[j]))
 			free--
 		}
 	}

@@ -262,7 +262,7 @@ func unlistedProblem(namespace string, services *unlistedServices) problem.Probl
 }
 
 // pendingNote returns the note for an entry that becomes a warning if it lasts.
-func (m *Monitor) pendingNote(note *judge.Note, e *judge.Entry) problem.Problem {
+func (m *Monitor) pendingNote(note *judge.Incident, e *judge.Entry) problem.Problem {
 	p, name := serviceProblem(opsv1.KindServiceShrunk, problem.Note, serviceKey(note.App, e.Service))
 	p.Application = note.App.Name
 	p.Incident = note.App.String()

@@ -92,21 +92,12 @@ type Result struct {
 	Incidents []*Incident
 	// Alarms has the versions whose listeners without instances have gone.
 	Alarms []*Suspect
-	// Notes has the states that become a problem if they last.
-	Notes []Note
+	// Notes has the incidents that are not due yet. They open if their state lasts.
+	Notes []Incident
 	// Unknown has services with subscribers that have had no instance.
 	Unknown []registry.ServiceKey
 	// Ends says why problems have ended in the last hour, oldest first.
 	Ends []End
-}
-
-// Note has the entries of an application without an incident.
-type Note struct {
-	App     application.Key
-	Entries []Entry
-	Since   int64
-	// Lost and Size describe the shortage.
-	Lost, Size int
 }
 
 // Round applies the rules. Call it about once a second.
@@ -141,19 +132,19 @@ func (j *Judge) Round(m Moment) Result {
 	slices.SortFunc(r.Incidents, func(a, b *Incident) int {
 		return cmp.Or(cmp.Compare(a.Severity.Rank(), b.Severity.Rank()), cmp.Compare(b.State, a.State), cmp.Compare(a.Since, b.Since), a.App.Compare(b.App))
 	})
-	slices.SortFunc(r.Notes, func(a, b Note) int { return a.App.Compare(b.App) })
+	slices.SortFunc(r.Notes, func(a, b Incident) int { return a.App.Compare(b.App) })
 	r.Ends = j.ends
 	return r
 }
 
 // run updates the incident of the application, and returns what is not due yet.
-func (ev *evaluation) run() Note {
+func (ev *evaluation) run() Incident {
 	a := ev.app
-	note := Note{App: a.Key, Lost: ev.size.lost, Size: ev.size.lost + ev.size.up}
+	note := Incident{App: a.Key, Lost: ev.size.lost, Size: ev.size.lost + ev.size.up}
 	var due []Entry
 	for _, e := range ev.findEntries() {
 		if e.Severity == problem.Note {
-			note.Entries = append(note.Entries, e)
+			note.Entries = append(note.Entries, new(e))
 			note.Since = e.since
 		} else {
 			due = append(due, e)
