@@ -321,6 +321,18 @@ func TestClockIsSetBack(t *testing.T) {
 	}
 }
 
+// The registry does not know an empty service, so reading the registry anew after the step would lose this outage.
+func TestClockIsSetBackBeforeAProblemOpens(t *testing.T) {
+	w := newWorld()
+	w.remove(w.start("orders", "1"), crash)
+	w.pass(2 * minute)
+	w.pass(-8 * hour)
+	w.RecordDemand(&Demand{Service: serviceNamed("orders"), At: w.time})
+	if r := w.pass(second); len(r.Incidents) != 1 {
+		t.Fatalf("got %+v, want the outage", r)
+	}
+}
+
 // The text is what v0.4.0 saves for an application that is down.
 func TestStateOfRelease4(t *testing.T) {
 	const key = `"key":{"namespace":"public","group":"g","name":"orders"}`
