@@ -267,6 +267,7 @@ func (j *Judge) resolve(r *problem.Resolution) {
 	}
 	if a.Last != nil && a.Last.At <= r.Time {
 		a.AcceptedAt = r.Time
+		a.Last = nil // a later mark opens a problem that begins after the resolution
 	}
 	a.Mark = nil
 	j.endEntries(a, func(*Entry) *problem.End { return &problem.End{Reason: problem.Resolved, By: r.By} })
