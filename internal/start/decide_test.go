@@ -51,13 +51,13 @@ func table() []row {
 			{disk: data, backups: having(restoredAgain, a, restored), settings: plain, says: "cluster s "},
 			{disk: data, backups: having(Backup{Line: "a", Number: 5, Damaged: true}), settings: automatic},
 		}},
-		{"has data", "the server's cluster is not running yet", Join, "", []facts{
+		{"has data", "the server is a cluster member", Join, "", []facts{
 			{disk: data, backups: having(a), settings: member},
 			{disk: data, backups: having(a, restoredAgain), settings: member},
 			{disk: data, backups: having(a, Backup{Line: "w", Site: "west", Continues: "a"}), settings: member},
 			{disk: data, backups: having(Backup{Line: "a", Number: 13, Unnoted: true}), settings: member},
 		}},
-		{"has data", "the server is standalone. `--backup-to` need not be readable", Serve, "", []facts{
+		{"has data", "the server is standalone", Serve, "", []facts{
 			{disk: data, backups: having(a, b), settings: plain},
 			{disk: data, backups: unreadable, settings: plain, says: "unknown"},
 			{disk: Disk{HasData: true, Line: "a"}, backups: having(later), settings: plain},
