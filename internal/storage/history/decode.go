@@ -1,10 +1,14 @@
 package history
 
 import (
+	"bytes"
 	"errors"
 	"math"
 	"net/netip"
+	"strings"
 	"time"
+
+	"github.com/tidwall/gjson"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -17,113 +21,109 @@ var errNoRecord = errors.New("no record")
 // [intact]. It ignores unknown members, and members whose value has an unexpected type.
 func parseRecord(line []byte) (Record, error) {
 	h, ok := parseHead(line)
-	if !ok {
+	if !ok || !bytes.HasSuffix(line, []byte("}")) {
 		return Record{}, errNoRecord
 	}
 	rec := Record{Seq: h.seq}
 	e := &rec.Event
 	e.At.Wall = h.at
-	m := membersOf(string(line)) // one copy for all texts of the record
-	for m.next() {
-		switch m.key {
+	for f := range fieldsOf(string(line)) { // one copy for all texts of the record
+		switch f.key {
 		case fieldKind:
-			e.Kind = registry.EventKind(m.text())
+			e.Kind = registry.EventKind(f.text)
 		case fieldNamespace:
-			e.Service.Namespace = m.text()
+			e.Service.Namespace = f.text
 		case fieldGroup:
-			e.Service.Group = m.text()
+			e.Service.Group = f.text
 		case fieldService:
-			e.Service.Name = m.text()
+			e.Service.Name = f.text
 		case fieldCluster, fieldIP, fieldPort, fieldEphemeral, fieldHealthy, fieldWeight, fieldEnabled,
 			fieldMarked, fieldHideID, fieldSerial, fieldOwnID, fieldUncluster, fieldApp, fieldMetadata:
 			if e.Instance == nil {
 				e.Instance = new(registry.Instance)
 			}
-			parseInstance(e.Instance, &m)
+			parseInstance(e.Instance, f)
 		case fieldBase:
-			e.Base = parseBase(e.Instance, &m)
+			e.Base = parseBase(e.Instance, f)
 		case fieldOwner:
-			e.Owner.Kind = parseOwner(m.text())
+			e.Owner.Kind = parseOwner(f.text)
 		case fieldClient:
-			e.Owner.Client = registry.ClientID(m.text())
+			e.Owner.Client = registry.ClientID(f.text)
 		case fieldRevision:
-			e.Revision = m.integer()
+			e.Revision = f.integer()
 		case fieldSubscriber, fieldSubscriberProtocol, fieldSubscriberClient, fieldSubscriberAgent, fieldSubscriberClusters:
 			if e.Subscriber == nil {
 				e.Subscriber = new(registry.Subscriber)
 			}
-			parseSubscriber(e.Subscriber, &m)
+			parseSubscriber(e.Subscriber, f)
 		case fieldTook:
-			e.Took = microseconds(m.integer())
+			e.Took = microseconds(f.integer())
 		case fieldConfigNamespace:
-			rec.Config.Namespace = m.text()
+			rec.Config.Namespace = f.text
 		case fieldConfigGroup:
-			rec.Config.Group = m.text()
+			rec.Config.Group = f.text
 		case fieldConfigID:
-			rec.Config.DataID = m.text()
+			rec.Config.DataID = f.text
 		case fieldConfigVersion:
-			rec.Config.Version = m.integer()
+			rec.Config.Version = f.integer()
 		case fieldConfigChange:
-			rec.Config.Change = m.text()
+			rec.Config.Change = f.text
 		case fieldConfigGray:
-			rec.Config.Gray = m.text()
+			rec.Config.Gray = f.text
 		case fieldConfigCopyOf:
-			rec.Config.CopyOf = m.integer()
+			rec.Config.CopyOf = f.integer()
 		case fieldConfigUnlisted:
-			rec.Config.Unlisted = int(m.integer32())
+			rec.Config.Unlisted = int(f.integer32())
 		case fieldDetailCode:
-			e.DetailCode = phrase.Code(m.text())
+			e.DetailCode = phrase.Code(f.text)
 		case fieldDetail:
-			e.Detail = m.text()
+			e.Detail = f.text
 		case fieldCount:
-			rec.Count = uint64(max(m.integer(), 0))
+			rec.Count = uint64(max(f.integer(), 0))
 		default:
-			parseCause(&e.Cause, &m)
+			parseCause(&e.Cause, f)
 		}
-	}
-	if m.bad {
-		return Record{}, errNoRecord
 	}
 	return rec, nil
 }
 
-func parseInstance(i *registry.Instance, m *members) {
-	switch m.key {
+func parseInstance(i *registry.Instance, f field) {
+	switch f.key {
 	case fieldCluster:
-		i.Cluster = m.text()
+		i.Cluster = f.text
 	case fieldIP:
-		i.IP = m.text()
+		i.IP = f.text
 	case fieldPort:
-		i.Port = m.integer32()
+		i.Port = f.integer32()
 	case fieldEphemeral:
-		i.Ephemeral = m.flag()
+		i.Ephemeral = f.flag()
 	case fieldHealthy:
-		i.Healthy = m.flag()
+		i.Healthy = f.flag()
 	case fieldWeight:
-		i.Weight = m.float()
+		i.Weight = f.float()
 	case fieldEnabled:
-		i.Enabled = m.flag()
+		i.Enabled = f.flag()
 	case fieldMarked:
-		i.Marked = m.flag()
+		i.Marked = f.flag()
 	case fieldHideID:
-		i.HideID = m.flag()
+		i.HideID = f.flag()
 	case fieldSerial:
-		i.Serial = m.integer32()
+		i.Serial = f.integer32()
 	case fieldOwnID:
-		i.Rare = &registry.Rare{ID: m.text()}
+		i.Rare = &registry.Rare{ID: f.text}
 	case fieldUncluster:
-		i.Unclustered = registry.Unclustered(m.integer32())
+		i.Unclustered = registry.Unclustered(f.integer32())
 	case fieldApp:
-		i.App = m.text()
+		i.App = f.text
 	case fieldMetadata:
-		i.Metadata = parseMetadata(m.raw)
+		i.Metadata = parseMetadata(f.raw)
 	}
 }
 
 // parseBase returns the registration of the owner, without the override. The encoder writes
 // it after the members of i.
-func parseBase(i *registry.Instance, m *members) *registry.Instance {
-	if i == nil || m.flag() {
+func parseBase(i *registry.Instance, f field) *registry.Instance {
+	if i == nil || f.flag() {
 		return i
 	}
 	base := *i
@@ -131,26 +131,26 @@ func parseBase(i *registry.Instance, m *members) *registry.Instance {
 	base.Enabled = false
 	base.App = ""
 	base.Metadata = ""
-	for m := membersOf(m.raw); m.next(); {
-		parseInstance(&base, &m)
+	for inner := range fieldsOf(f.raw) {
+		parseInstance(&base, inner)
 	}
 	return &base
 }
 
-func parseSubscriber(s *registry.Subscriber, m *members) {
-	switch m.key {
+func parseSubscriber(s *registry.Subscriber, f field) {
+	switch f.key {
 	case fieldSubscriber:
-		if a, err := netip.ParseAddrPort(m.text()); err == nil {
+		if a, err := netip.ParseAddrPort(f.text); err == nil {
 			s.Addr = a
 		}
 	case fieldSubscriberProtocol:
-		s.Protocol = registry.Protocol(m.text())
+		s.Protocol = registry.Protocol(f.text)
 	case fieldSubscriberClient:
-		s.Client = registry.ClientID(m.text())
+		s.Client = registry.ClientID(f.text)
 	case fieldSubscriberAgent:
-		s.Agent = m.text()
+		s.Agent = f.text
 	case fieldSubscriberClusters:
-		s.Clusters = m.text()
+		s.Clusters = f.text
 	}
 }
 
@@ -163,24 +163,24 @@ func microseconds(n int64) time.Duration {
 	return time.Duration(n) * time.Microsecond
 }
 
-func parseCause(c *command.Cause, m *members) {
-	switch m.key {
+func parseCause(c *command.Cause, f field) {
+	switch f.key {
 	case fieldCause:
-		c.Kind = command.CauseKind(m.text())
+		c.Kind = command.CauseKind(f.text)
 	case fieldAPI:
-		c.API = m.text()
+		c.API = f.text
 	case fieldOp:
-		c.Op = m.text()
+		c.Op = f.text
 	case fieldFrom:
-		if a, err := netip.ParseAddr(m.text()); err == nil {
+		if a, err := netip.ParseAddr(f.text); err == nil {
 			c.From = a
 		}
 	case fieldActor:
-		c.Actor = m.text()
+		c.Actor = f.text
 	case fieldCauseDetail:
-		c.Detail = m.text()
+		c.Detail = f.text
 	case fieldCauseCode:
-		c.DetailCode = phrase.Code(m.text())
+		c.DetailCode = phrase.Code(f.text)
 	}
 }
 
@@ -210,7 +210,7 @@ func parseMetadata(raw string) registry.Metadata {
 // plainStrings reports whether raw is a non-empty JSON object of strings, without escapes
 // and without spaces between the members.
 func plainStrings(raw string) bool {
-	if len(raw) <= len("{}") {
+	if !strings.HasPrefix(raw, `{"`) {
 		return false
 	}
 	for i := range len(raw) {
@@ -218,11 +218,12 @@ func plainStrings(raw string) bool {
 			return false
 		}
 	}
-	m := membersOf(raw)
-	for m.next() {
-		if m.raw[0] != '"' {
+	length := len("{")
+	for f := range fieldsOf(raw) {
+		if !strings.HasPrefix(f.raw, `"`) {
 			return false
 		}
+		length += len(f.key) + len(f.raw) + len(`"":,`)
 	}
-	return !m.bad
+	return length == len(raw) && gjson.Valid(raw)
 }

@@ -130,15 +130,15 @@ func (s *segment) readHeader() error {
 	if !bytes.HasPrefix(line, []byte(headerStart)) || !intact(line) {
 		return nil
 	}
-	for m := membersOf(string(line)); m.next(); {
-		switch m.key {
+	for header := range fieldsOf(string(line)) {
+		switch header.key {
 		case "format":
-			if m.integer() > formatVersion {
+			if header.integer() > formatVersion {
 				return fmt.Errorf("%w: %s has format %s and this version understands up to %d",
-					datadir.ErrNewer, s.path, m.raw, formatVersion)
+					datadir.ErrNewer, s.path, header.raw, formatVersion)
 			}
 		case "begun":
-			if t, err := time.Parse(time.RFC3339, m.text()); err == nil {
+			if t, err := time.Parse(time.RFC3339, header.text); err == nil {
 				s.begun = anchored(t)
 			}
 		}
