@@ -8,9 +8,12 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -tags grpcnotrace -ldflags '-s -w' -o /image/usr/bin/rollcall ./cmd/rollcall
+ENV CGO_ENABLED=0 GOFLAGS="-trimpath -tags=grpcnotrace"
+RUN go build -ldflags '-s -w' -o /image/usr/bin/rollcall ./cmd/rollcall
+# In a workspace, the release program reuses the packages that are already compiled.
+RUN go work init . release && go run ./release licences >THIRD-PARTY-LICENSES.txt
 RUN install -D -m 0644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt \
- && install -D -m 0644 LICENSE /image/usr/share/doc/rollcall/LICENSE \
+ && install -D -m 0644 -t /image/usr/share/doc/rollcall LICENSE THIRD-PARTY-LICENSES.txt \
  && install -d -m 1777 /image/tmp \
  && install -d -m 0755 /image/var/lib \
  && install -d -m 0700 /volumes/rollcall

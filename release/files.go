@@ -37,11 +37,11 @@ func (r *release) commonFiles(found modules) ([]file, error) {
 		}
 		files = append(files, file{name, content, 0o644})
 	}
-	web, err := consoleLicences(r.source)
+	licences, err := r.thirdPartyLicences(found)
 	if err != nil {
 		return nil, err
 	}
-	files = append(files, file{"THIRD-PARTY-LICENSES.txt", append(found.licences(), web...), 0o644})
+	files = append(files, file{thirdPartyFile, licences, 0o644})
 	root, err := cli.Commands()
 	if err != nil {
 		return nil, err

@@ -187,7 +187,7 @@ func (r *release) imageLayer(files []file) (v1.Layer, error) {
 	}
 	for _, f := range files {
 		switch f.path {
-		case "LICENSE", "THIRD-PARTY-LICENSES.txt":
+		case "LICENSE", thirdPartyFile:
 			f.path = "usr/share/doc/rollcall/" + f.path
 		case "usr/bin/rollcall", rootsPath:
 		default:

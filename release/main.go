@@ -3,6 +3,8 @@
 //	prepare  writes the manual, man pages, completions and licences for GoReleaser to pack, and the SBOM, the chart and the notes
 //	image    writes the container image from the programs that GoReleaser has built
 //
+// The Dockerfile runs a third step, licences, which prints the licences of the libraries.
+//
 // GoReleaser needs a Docker daemon for an image with a volume and a user. The SBOM comes from the same scan of the libraries as
 // the licences. Unlike the output of syft and helm, all files have the same bytes in each build.
 package main
@@ -34,8 +36,10 @@ func main() {
 		err = r.prepare(context.Background(), strings.Split(*platforms, ","))
 	case "image":
 		err = r.writeImage()
+	case "licences":
+		err = r.printLicences(context.Background(), os.Stdout)
 	default:
-		err = fmt.Errorf("step %q is neither prepare nor image; `make release` runs both", step)
+		err = fmt.Errorf("step %q is none of prepare, image and licences", step)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -126,7 +127,32 @@ func (m *module) identifiers() []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-// licences returns the text that has to go with the program.
+const thirdPartyFile = "THIRD-PARTY-LICENSES.txt"
+
+// thirdPartyLicences returns the content of thirdPartyFile, which has to go with the program.
+func (r *release) thirdPartyLicences(found modules) ([]byte, error) {
+	web, err := consoleLicences(r.source)
+	if err != nil {
+		return nil, err
+	}
+	return append(found.licences(), web...), nil
+}
+
+// printLicences writes the content of thirdPartyFile for the platform of this machine.
+func (r *release) printLicences(ctx context.Context, w io.Writer) error {
+	found := make(modules)
+	if err := r.findModules(ctx, runtime.GOOS+"/"+runtime.GOARCH, found); err != nil {
+		return err
+	}
+	text, err := r.thirdPartyLicences(found)
+	if err != nil {
+		return err
+	}
+	_, err = w.Write(text)
+	return err
+}
+
+// licences returns the licences of the Go modules.
 func (m modules) licences() []byte {
 	var text bytes.Buffer
 	fmt.Fprintln(&text, "Rollcall contains the libraries below. Each was taken unchanged from the Go module of that name and version.")
