@@ -17,7 +17,7 @@ const minutes = 61
 
 // Activity counts changes and pushes by the minute. It is a [registry.Sink].
 type Activity struct {
-	mu   sync.Mutex // held while a minute is begun
+	mu   sync.Mutex // held while a slot is reset for a new minute
 	ring [minutes]minute
 }
 
@@ -28,20 +28,21 @@ type minute struct {
 	pushes, nanos, slowest                  atomic.Int64
 }
 
-// at returns the counters of a time in milliseconds.
+// at returns the counters for the minute that contains wall, a Unix time in milliseconds.
 func (h *Activity) at(wall int64) *minute {
 	number := wall / time.Minute.Milliseconds()
 	m := &h.ring[number%minutes]
-	// The counters of a later minute stay, unless that is in the future because the clock was set back.
-	isKept := func(held int64) bool {
-		return held == number || held > number && held <= time.Now().UnixMilli()/time.Minute.Milliseconds()+1
+	// A late event must not reset the slot of a newer minute. A slot in the future is reset,
+	// because the clock was set back.
+	isCurrent := func(stored int64) bool {
+		return stored == number || stored > number && stored <= time.Now().UnixMilli()/time.Minute.Milliseconds()+1
 	}
-	if isKept(m.number.Load()) {
+	if isCurrent(m.number.Load()) {
 		return m
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !isKept(m.number.Load()) {
+	if !isCurrent(m.number.Load()) {
 		for _, n := range []*atomic.Int64{&m.changes, &m.registered, &m.removed, &m.unhealthy, &m.pushes, &m.nanos, &m.slowest} {
 			n.Store(0)
 		}
@@ -68,8 +69,8 @@ func (h *Activity) Emit(e *registry.Event) {
 	}
 }
 
-// PushAcked counts an acknowledged push and the time since the change in it; 0 for a
-// push that tells of none, which is not counted.
+// PushAcked counts an acknowledged push. took is the time from the change to the acknowledgement.
+// It is 0 for a push without a change, which is not counted.
 func (h *Activity) PushAcked(took time.Duration) {
 	if took <= 0 {
 		return
@@ -82,7 +83,7 @@ func (h *Activity) PushAcked(took time.Duration) {
 	}
 }
 
-// read returns the minutes up to now, oldest first, quiet ones too.
+// read returns the minutes up to now, oldest first. It includes minutes without activity.
 func (h *Activity) read(now int64) []opsv1.Minute {
 	list := make([]opsv1.Minute, minutes)
 	first := now/time.Minute.Milliseconds() - minutes + 1
@@ -144,8 +145,8 @@ func (in *Inspector) members() int {
 	return in.cfg.Members()
 }
 
-// addOverview adds what another member alone counts: its clients and pushes, and what is wrong
-// with its machine.
+// addOverview adds the local figures of another member to out: its clients, its pushes and the
+// warnings about its machine.
 func addOverview(out, other *opsv1.Overview, server string) {
 	out.Subscribers += other.Subscribers
 	for _, c := range other.Clients {

@@ -199,7 +199,7 @@ func calmRate(c *Config) error {
 type idle struct {
 	*Env
 	fixture    *fixture
-	audience   *audience
+	pool       *subscriberPool
 	empty, end int64
 }
 
@@ -209,12 +209,12 @@ func (i *idle) Prepare(ctx context.Context) (err error) {
 		return err
 	}
 	i.empty = i.Resident()
-	i.audience = i.newAudience(i.fixture.fleet, c.Subscribers, c.Connections)
-	return i.audience.gather(ctx)
+	i.pool = i.newSubscriberPool(i.fixture.fleet, c.Subscribers, c.Connections)
+	return i.pool.subscribe(ctx)
 }
 
 func (i *idle) Step(_ context.Context, worker, n int) error {
-	return i.audience.renewOne(worker, n)
+	return i.pool.renewOne(worker, n)
 }
 
 // Verify makes a change and checks that all subscribers receive it.
@@ -232,10 +232,10 @@ func (i *idle) Verify(ctx context.Context) (Checked, error) {
 		}
 		defer func() { _ = session.Deregister(changed) }() // the server removes remaining instances itself
 	}
-	missing := i.audience.wait(ctx, func(l *listener) bool { return l.revision.Load() == 1 })
+	missing := i.pool.wait(ctx, func(l *listener) bool { return l.revision.Load() == 1 })
 	checked := Checked{Services: i.Config.Services, Subscribers: i.Config.Subscribers - missing}
 	if missing > 0 {
-		return checked, i.audience.missingPush(missing, "a change")
+		return checked, i.pool.missingPush(missing, "a change")
 	}
 	return checked, nil
 }
@@ -249,6 +249,6 @@ func (i *idle) Figures() []Figure {
 }
 
 func (i *idle) Close(ctx context.Context) {
-	i.audience.close()
+	i.pool.close()
 	i.fixture.close(ctx)
 }

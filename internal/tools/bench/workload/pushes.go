@@ -58,7 +58,7 @@ type publish struct {
 	publishers []target.Session
 	changes    *changes
 	answered   *load.Series
-	audience   *audience
+	pool       *subscriberPool
 	last       []int64 // last acknowledged revision of each service
 	uncertain  []bool  // for each service: a later change failed but may have been applied
 	lost       int
@@ -86,12 +86,12 @@ func (p *publish) Prepare(ctx context.Context) (err error) {
 	if p.beater, err = p.keepAlive(ctx, changing, p.beats); err != nil {
 		return err
 	}
-	p.audience = p.newAudience(f, c.Subscribers, fixtureSessions)
-	p.audience.time(p.changes)
-	if err := p.audience.gather(ctx); err != nil {
+	p.pool = p.newSubscriberPool(f, c.Subscribers, fixtureSessions)
+	p.pool.measureLatency(p.changes)
+	if err := p.pool.subscribe(ctx); err != nil {
 		return err
 	}
-	p.audience.keep(ctx)
+	p.pool.startRenewing(ctx)
 	// Make a first change before the measurement, because servers also push the
 	// current list to new subscribers, which is not a change.
 	for n := range c.Services {
@@ -100,7 +100,7 @@ func (p *publish) Prepare(ctx context.Context) (err error) {
 		}
 	}
 	if missing := p.missing(ctx); missing > 0 {
-		return p.audience.missingPush(missing, "the first change")
+		return p.pool.missingPush(missing, "the first change")
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (p *publish) Step(ctx context.Context, worker, n int) error {
 		return err
 	}
 	if missing := p.missing(ctx); missing > 0 {
-		return p.audience.missingPush(missing, "a change")
+		return p.pool.missingPush(missing, "a change")
 	}
 	return nil
 }
@@ -139,7 +139,7 @@ func (p *publish) Step(ctx context.Context, worker, n int) error {
 // missing returns the number of subscribers that do not receive the last revision of
 // their service in time.
 func (p *publish) missing(ctx context.Context) int {
-	return p.audience.wait(ctx, func(l *listener) bool { return l.revision.Load() >= p.last[l.service.N] })
+	return p.pool.wait(ctx, func(l *listener) bool { return l.revision.Load() >= p.last[l.service.N] })
 }
 
 // Verify counts the subscribers that did not receive the final state. If the last
@@ -169,7 +169,7 @@ func (p *publish) Verify(ctx context.Context) (Checked, error) {
 func (p *publish) Figures() []Figure {
 	figures := []Figure{
 		{Name: "lost final states", Value: float64(p.lost)},
-		{Name: "lists pushed", Value: float64(p.audience.pushed.Load())},
+		{Name: "lists pushed", Value: float64(p.pool.pushed.Load())},
 	}
 	if n := p.changes.lost.Load(); n > 0 {
 		figures = append(figures, Figure{Name: "changes told too late to be timed", Value: float64(n)})
@@ -178,7 +178,7 @@ func (p *publish) Figures() []Figure {
 }
 
 func (p *publish) Close(ctx context.Context) {
-	p.audience.close()
+	p.pool.close()
 	p.beater.close()
 	if p.Config.Protocol == target.HTTP && ctx.Err() == nil && p.fixture != nil && len(p.publishers) > 0 {
 		for n := range p.Config.Services {

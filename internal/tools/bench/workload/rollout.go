@@ -31,7 +31,7 @@ type rollout struct {
 	sessions []target.Session // one per instance, ordered by service
 	changes  *changes
 	beats    *pulse
-	audience *audience
+	pool     *subscriberPool
 	rolls    []int64 // number of deployed instances of each service
 	revision []int64 // revision of each instance since its last start
 
@@ -60,14 +60,14 @@ func (r *rollout) Prepare(ctx context.Context) (err error) {
 	if r.beater, err = r.keepAlive(ctx, r.fleet.All(), r.beats); err != nil {
 		return err
 	}
-	r.audience = r.newAudience(r.fleet, c.Subscribers, fixtureSessions)
-	r.audience.time(r.changes)
-	r.audience.onList = r.check
-	if err := r.audience.gather(ctx); err != nil {
+	r.pool = r.newSubscriberPool(r.fleet, c.Subscribers, fixtureSessions)
+	r.pool.measureLatency(r.changes)
+	r.pool.onList = r.check
+	if err := r.pool.subscribe(ctx); err != nil {
 		return err
 	}
-	r.audience.keep(ctx)
-	if missing := r.audience.wait(ctx, r.sees(int64(c.Instances))); missing > 0 {
+	r.pool.startRenewing(ctx)
+	if missing := r.pool.wait(ctx, r.sees(int64(c.Instances))); missing > 0 {
 		return errors.New("subscribers do not see all instances")
 	}
 	r.watching.Store(true)
@@ -110,7 +110,7 @@ func (r *rollout) Step(ctx context.Context, service, n int) error {
 	if !sleep.For(ctx, r.Config.Drain) {
 		return ctx.Err()
 	}
-	for _, l := range r.audience.list {
+	for _, l := range r.pool.list {
 		if l.service.N == service && l.enabled.Load() >= int64(r.fleet.Size) {
 			r.undrained.Add(1)
 		}
@@ -131,15 +131,15 @@ func (r *rollout) Step(ctx context.Context, service, n int) error {
 }
 
 func (r *rollout) Verify(ctx context.Context) (Checked, error) {
-	lost := r.audience.wait(ctx, func(l *listener) bool {
+	lost := r.pool.wait(ctx, func(l *listener) bool {
 		return l.revision.Load() >= r.rolls[l.service.N] && l.hosts.Load() == int64(r.fleet.Size)
 	})
 	checked, err := r.verify(ctx, r.fleet, func(s fleet.Service, hosts []fleet.Host) error {
 		return s.Check(hosts, func(host int) (fleet.Instance, bool) { return r.instance(s.N, host), true })
 	})
-	checked.Subscribers = len(r.audience.list) - lost
+	checked.Subscribers = len(r.pool.list) - lost
 	if err == nil && lost > 0 {
-		err = r.audience.missingPush(lost, "the final state")
+		err = r.pool.missingPush(lost, "the final state")
 	}
 	return checked, r.beats.blameSender(err)
 }
@@ -153,7 +153,7 @@ func (r *rollout) Figures() []Figure {
 }
 
 func (r *rollout) Close(ctx context.Context) {
-	r.audience.close()
+	r.pool.close()
 	r.beater.close()
 	if r.Config.Protocol == target.HTTP && ctx.Err() == nil && r.revision != nil {
 		for n, s := range r.sessions {

@@ -40,7 +40,7 @@ func TestChanges(t *testing.T) {
 
 // The memory for the changes is bounded for any number of services.
 func TestChangesAreBounded(t *testing.T) {
-	for services, want := range map[int]int64{1: mostKept, 100: allKept / 100, 200_000: leastKept} {
+	for services, want := range map[int]int64{1: maxRevisions, 100: totalRevisions / 100, 200_000: minRevisions} {
 		if got := newChanges(services).kept; got != want {
 			t.Errorf("%d services: storing %d revisions of each, want %d", services, got, want)
 		}

@@ -12,9 +12,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
 
-// audience is a group of subscribers to the services of a fleet, distributed evenly.
-// They keep their subscriptions until the audience is closed.
-type audience struct {
+// subscriberPool is a group of subscribers to the services of a fleet, distributed evenly.
+// They keep their subscriptions until the pool is closed.
+type subscriberPool struct {
 	env     *Env
 	fleet   *fleet.Fleet
 	changes *changes // nil if pushes are not timed
@@ -22,42 +22,41 @@ type audience struct {
 	// not block.
 	onList func(*listener, target.Seen)
 
-	groups      int
-	told, acked *load.Series
-	list        []*listener
-	via         []target.Session // sessions for queries over HTTP
-	stop        context.CancelFunc
-	renewers    sync.WaitGroup
-	wake        chan struct{} // capacity 1; signals that a subscriber received a list
-	pushed      atomic.Int64  // number of pushed lists
+	groups          int
+	received, acked *load.Series
+	list            []*listener
+	via             []target.Session // sessions for queries over HTTP
+	stop            context.CancelFunc
+	renewers        sync.WaitGroup
+	wake            chan struct{} // capacity 1; signals that a subscriber received a list
+	pushed          atomic.Int64  // number of pushed lists
 }
 
 // changes stores when each revision of each service was sent. It is safe for
 // concurrent use, if each service is changed by one goroutine.
 type changes struct {
 	kept     int64 // number of revisions stored for each service
-	services []changesOf
+	services []serviceChanges
 	lost     atomic.Int64 // revisions that arrived after their send time had been overwritten
 }
 
-// changesOf stores the changes of one service.
-type changesOf struct {
+// serviceChanges stores the changes of one service.
+type serviceChanges struct {
 	latest atomic.Int64   // latest revision
 	sent   []atomic.Int64 // send times, by revision modulo kept; 0 if not sent
 }
 
-// The number of revisions of a service that can be on their way to a subscriber and
-// still be timed: 64 Ki for one service, which is more than a run sends within its
-// patience. For many services it is limited so that all together take 8 MiB, but is at
-// least 16.
+// These limits bound the stored send times. A push can be timed only while the send time of its
+// revision is stored. One service gets more than a run sends before a push times out. Many services
+// share 8 MiB.
 const (
-	mostKept  = 64 << 10
-	leastKept = 16
-	allKept   = 1 << 20
+	maxRevisions   = 64 << 10
+	minRevisions   = 16
+	totalRevisions = 1 << 20
 )
 
 func newChanges(services int) *changes {
-	c := &changes{kept: int64(min(max(allKept/services, leastKept), mostKept)), services: make([]changesOf, services)}
+	c := &changes{kept: int64(min(max(totalRevisions/services, minRevisions), maxRevisions)), services: make([]serviceChanges, services)}
 	for i := range c.services {
 		c.services[i].sent = make([]atomic.Int64, c.kept)
 	}
@@ -71,8 +70,7 @@ func (c *changes) begin(service int, revision, now int64) {
 	s.sent[revision%c.kept].Store(now)
 }
 
-// each calls f with the send times of the revisions after one and up to another, as
-// far as they are known.
+// each calls f with the stored send times of the revisions in the range (after, upTo].
 func (c *changes) each(service int, after, upTo int64, f func(sent int64)) {
 	s := &c.services[service]
 	upTo = min(upTo, s.latest.Load())
@@ -88,7 +86,7 @@ func (c *changes) each(service int, after, upTo int64, f func(sent int64)) {
 
 // listener is one subscriber.
 type listener struct {
-	a       *audience
+	pool    *subscriberPool
 	n       int
 	service fleet.Service
 
@@ -108,34 +106,34 @@ func renewEvery(p target.Protocol) time.Duration {
 	return 10 * time.Second
 }
 
-// newAudience returns n unconnected listeners for the services of a fleet, in groups.
+// newSubscriberPool returns n unconnected listeners for the services of a fleet, in groups.
 // Each group may be used by one goroutine at a time.
-func (e *Env) newAudience(f *fleet.Fleet, n, groups int) *audience {
-	a := &audience{env: e, fleet: f, groups: min(groups, n), wake: make(chan struct{}, 1)}
-	a.list = make([]*listener, n)
-	for i := range a.list {
-		a.list[i] = &listener{a: a, n: i, service: f.Service(i)}
+func (e *Env) newSubscriberPool(f *fleet.Fleet, n, groups int) *subscriberPool {
+	p := &subscriberPool{env: e, fleet: f, groups: min(groups, n), wake: make(chan struct{}, 1)}
+	p.list = make([]*listener, n)
+	for i := range p.list {
+		p.list[i] = &listener{pool: p, n: i, service: f.Service(i)}
 	}
-	return a
+	return p
 }
 
-// time starts measuring how long changes take to reach the listeners.
-func (a *audience) time(c *changes) {
-	a.changes = c
-	a.told = a.env.Rec.Series("change to receipt")
-	a.acked = a.env.Rec.Series("change to acknowledgement")
+// measureLatency starts measuring how long changes take to reach the listeners.
+func (p *subscriberPool) measureLatency(c *changes) {
+	p.changes = c
+	p.received = p.env.Rec.Series("change to receipt")
+	p.acked = p.env.Rec.Series("change to acknowledgement")
 }
 
-// gather connects all listeners and subscribes them. They end with ctx.
-func (a *audience) gather(ctx context.Context) (err error) {
-	if a.env.Config.Protocol == target.HTTP {
-		if a.via, err = a.env.dialAll(ctx, a.groups); err != nil {
+// subscribe connects all listeners and subscribes them. They end with ctx.
+func (p *subscriberPool) subscribe(ctx context.Context) (err error) {
+	if p.env.Config.Protocol == target.HTTP {
+		if p.via, err = p.env.dialAll(ctx, p.groups); err != nil {
 			return err
 		}
 	}
-	err = parallel(ctx, a.groups, func(_ context.Context, g int) error {
-		for i := g; i < len(a.list); i += a.groups {
-			if err := a.list[i].subscribe(ctx, a.session(g)); err != nil {
+	err = parallel(ctx, p.groups, func(_ context.Context, g int) error {
+		for i := g; i < len(p.list); i += p.groups {
+			if err := p.list[i].subscribe(ctx, p.session(g)); err != nil {
 				return err
 			}
 		}
@@ -147,33 +145,33 @@ func (a *audience) gather(ctx context.Context) (err error) {
 	return nil
 }
 
-// keep renews all subscriptions until the audience is closed.
-func (a *audience) keep(ctx context.Context) {
-	ctx, a.stop = context.WithCancel(ctx)
-	for g := range a.groups {
-		a.renewers.Go(func() { a.renew(ctx, g) })
+// startRenewing renews all subscriptions until the pool is closed.
+func (p *subscriberPool) startRenewing(ctx context.Context) {
+	ctx, p.stop = context.WithCancel(ctx)
+	for g := range p.groups {
+		p.renewers.Go(func() { p.renew(ctx, g) })
 	}
 }
 
 // session returns the HTTP session of a group.
-func (a *audience) session(group int) target.Session {
-	if len(a.via) == 0 {
+func (p *subscriberPool) session(group int) target.Session {
+	if len(p.via) == 0 {
 		return nil
 	}
-	return a.via[group]
+	return p.via[group]
 }
 
 // size returns the number of listeners in a group.
-func (a *audience) size(group int) int { return (len(a.list) - group + a.groups - 1) / a.groups }
+func (p *subscriberPool) size(group int) int { return (len(p.list) - group + p.groups - 1) / p.groups }
 
 // renewOne renews the subscription of the n-th listener of a group.
-func (a *audience) renewOne(group, n int) error {
-	return a.list[group+n%a.size(group)*a.groups].renew(a.session(group))
+func (p *subscriberPool) renewOne(group, n int) error {
+	return p.list[group+n%p.size(group)*p.groups].renew(p.session(group))
 }
 
 // renew renews the subscriptions of a group at regular intervals until ctx ends.
-func (a *audience) renew(ctx context.Context, group int) {
-	tick := time.NewTicker(renewEvery(a.env.Config.Protocol) / time.Duration(a.size(group)))
+func (p *subscriberPool) renew(ctx context.Context, group int) {
+	tick := time.NewTicker(renewEvery(p.env.Config.Protocol) / time.Duration(p.size(group)))
 	defer tick.Stop()
 	for n := 0; ; n++ {
 		select {
@@ -181,30 +179,30 @@ func (a *audience) renew(ctx context.Context, group int) {
 		case <-ctx.Done():
 			return
 		}
-		_ = a.renewOne(group, n) // the verification detects lost subscriptions
+		_ = p.renewOne(group, n) // the verification detects lost subscriptions
 	}
 }
 
-// close closes all subscribers. It can be called on a nil audience.
-func (a *audience) close() {
-	if a == nil {
+// close closes all subscribers. It can be called on a nil pool.
+func (p *subscriberPool) close() {
+	if p == nil {
 		return
 	}
-	if a.stop != nil {
-		a.stop()
+	if p.stop != nil {
+		p.stop()
 	}
-	a.renewers.Wait()
-	_ = parallel(context.Background(), len(a.list), func(_ context.Context, i int) error {
-		a.list[i].close()
+	p.renewers.Wait()
+	_ = parallel(context.Background(), len(p.list), func(_ context.Context, i int) error {
+		p.list[i].close()
 		return nil
 	})
-	closeAll(a.via)
+	closeAll(p.via)
 }
 
 func (l *listener) subscribe(ctx context.Context, via target.Session) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	sub, err := l.a.env.Target.NewSubscriber(ctx, l.a.env.Config.Protocol, l)
+	sub, err := l.pool.env.Target.NewSubscriber(ctx, l.pool.env.Config.Protocol, l)
 	if err != nil {
 		return err
 	}
@@ -233,22 +231,22 @@ func (l *listener) close() {
 // Received implements [target.Listener].
 func (l *listener) Received(s target.Seen) {
 	if s.Pushed {
-		l.a.pushed.Add(1)
+		l.pool.pushed.Add(1)
 	}
 	l.hosts.Store(int64(s.Hosts))
 	l.enabled.Store(int64(s.Enabled))
-	l.arrived(&l.revision, s.Revision, l.a.told)
-	if l.a.onList != nil {
-		l.a.onList(l, s)
+	l.arrived(&l.revision, s.Revision, l.pool.received)
+	if l.pool.onList != nil {
+		l.pool.onList(l, s)
 	}
 	select {
-	case l.a.wake <- struct{}{}:
+	case l.pool.wake <- struct{}{}:
 	default:
 	}
 }
 
 // Acked implements [target.Listener].
-func (l *listener) Acked(s target.Seen) { l.arrived(&l.acked, s.Revision, l.a.acked) }
+func (l *listener) Acked(s target.Seen) { l.arrived(&l.acked, s.Revision, l.pool.acked) }
 
 // arrived records the times of all revisions up to the received one, because a push
 // may combine several changes.
@@ -261,21 +259,21 @@ func (l *listener) arrived(last *atomic.Int64, revision int64, times *load.Serie
 		if !last.CompareAndSwap(before, revision) {
 			continue
 		}
-		if l.a.changes == nil {
+		if l.pool.changes == nil {
 			return
 		}
-		now := l.a.env.Rec.Now()
-		l.a.changes.each(l.service.N, before, revision, func(sent int64) { times.Record(l.n, sent, now) })
+		now := l.pool.env.Rec.Now()
+		l.pool.changes.each(l.service.N, before, revision, func(sent int64) { times.Record(l.n, sent, now) })
 		return
 	}
 }
 
 // missingPush returns the error for subscribers that did not receive something in time. It
 // says so if no subscriber received anything.
-func (a *audience) missingPush(missing int, what string) error {
-	err := fmt.Errorf("%d of %d subscribers did not receive %s within %v", missing, len(a.list), what, a.env.Patience)
-	if a.pushed.Load() == 0 {
-		return noPushes(err, a.env.Config.Protocol)
+func (p *subscriberPool) missingPush(missing int, what string) error {
+	err := fmt.Errorf("%d of %d subscribers did not receive %s within %v", missing, len(p.list), what, p.env.Patience)
+	if p.pushed.Load() == 0 {
+		return noPushes(err, p.env.Config.Protocol)
 	}
 	return err
 }
@@ -290,28 +288,28 @@ func noPushes(err error, p target.Protocol) error {
 	return fmt.Errorf("%w: the server sent no pushes at all, although clients subscribed %s", err, asked)
 }
 
-// wait waits until all listeners fulfil a condition, but no longer than the patience
-// of the run. It returns the number of listeners that do not.
-func (a *audience) wait(ctx context.Context, ok func(*listener) bool) (missing int) {
-	give := time.NewTimer(a.env.Patience)
-	defer give.Stop()
+// wait blocks until ok is true for all listeners, or until [Env.Patience] has passed.
+// It returns the number of listeners for which ok is false.
+func (p *subscriberPool) wait(ctx context.Context, ok func(*listener) bool) (missing int) {
+	timeout := time.NewTimer(p.env.Patience)
+	defer timeout.Stop()
 	first := 0
 	for {
-		for first < len(a.list) && ok(a.list[first]) {
+		for first < len(p.list) && ok(p.list[first]) {
 			first++
 		}
-		if first == len(a.list) {
+		if first == len(p.list) {
 			break
 		}
 		select {
-		case <-a.wake:
+		case <-p.wake:
 			continue
 		case <-ctx.Done():
-		case <-give.C:
+		case <-timeout.C:
 		}
 		break
 	}
-	for _, l := range a.list[first:] {
+	for _, l := range p.list[first:] {
 		if !ok(l) {
 			missing++
 		}
