@@ -34,13 +34,13 @@ test: bin/gotestsum ## run the short tests; needs only Go
 	@echo "Long tests and integration tests are skipped; make check runs them."
 	bin/gotestsum --format-hide-empty-pkg --hide-summary skipped -- -short -vet=off -timeout 30m -p $(JOBS) -parallel 8 ./server ./test/... ./...
 
-check: bin/gotestsum bin/go.work ## run what CI runs (STAGES="lint race full integration")
+check: bin/gotestsum bin/all.work ## run what CI runs (STAGES="lint race full integration")
 	@scripts/check.sh $(STAGES)
 
 tools: ## install the programs that `make check` needs (Debian, Ubuntu)
 	scripts/install-tools.sh
 
-lint: bin/go.work ## run the linters of all languages
+lint: bin/all.work ## run the linters of all languages
 	@scripts/lint.sh
 
 fmt: ## format the Go code
@@ -75,7 +75,7 @@ screenshots: ## write docs/images (needs Chromium, Inter and a Chinese font)
 
 ## Long checks, which CI leaves out
 
-test-long: bin/gotestsum bin/go.work ## run all tests with the race detector, and more seeds of the simulations
+test-long: bin/gotestsum bin/all.work ## run all tests with the race detector, and more seeds of the simulations
 	@scripts/check.sh long
 
 fuzz: ## run each fuzz target (FUZZTIME=10s)
@@ -138,7 +138,8 @@ bin/gotestsum: tools/go.mod
 	go -C tools build -o ../$@ gotest.tools/gotestsum
 
 # Outside a workspace, the modules bench and release would compile this module again.
-bin/go.work: go.mod bench/go.mod release/go.mod
+# A file named go.work would also apply to the sources that checks unpack into bin.
+bin/all.work: go.mod bench/go.mod release/go.mod
 	mkdir -p bin && rm -f $@ && GOWORK=$(CURDIR)/$@ go work init . bench release
 
 bin/rollcall-$(RELEASED):

@@ -13,7 +13,7 @@ cd "$(dirname "$0")/.." || exit
 
 tags=${TEST_TAGS:?run this script with make check},integration
 results=bin/results
-workspace=$PWD/bin/go.work
+workspace=$PWD/bin/all.work
 tools=$PWD/bin/_tools
 failed=
 

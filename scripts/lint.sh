@@ -20,7 +20,7 @@ golangci() {
 
 lint_go() {
   local linter
-  linter=$(golangci) && GOWORK=$PWD/bin/go.work "$linter" run ./... ./bench/... ./release/...
+  linter=$(golangci) && GOWORK=$PWD/bin/all.work "$linter" run ./... ./bench/... ./release/...
 }
 
 lint_format() {
