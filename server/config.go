@@ -53,7 +53,7 @@ type Config struct {
 
 	RestoreOptions RestoreConfig
 	// StartEmpty is not in RestoreConfig, which must stay comparable.
-	StartEmpty []string `config:"start-empty" scope:"member" value:"id" help:"Cluster ID whose backups to ignore, so that the server starts empty. Without it, an empty server that finds backups in backup-to waits and logs their cluster ID."`
+	StartEmpty []string `config:"start-empty" scope:"member" value:"id" help:"Start empty even though backups exist. A server without data normally waits if it finds backups in backup-to, and logs their cluster ID. Pass that ID to ignore these backups."`
 	Backups    backups.Config
 	// BackupsOff is true if Backups.To is empty on purpose. A server that has waited for a backup then starts empty.
 	BackupsOff bool `config:"-"`

@@ -13,11 +13,11 @@ type Config struct {
 	PauseGrace time.Duration `config:"health.pause-grace" scope:"member" help:"How long to suspend expiry after the server process has frozen for more than a second. This gives clients time to send a heartbeat. Between 0 and 10m."`
 
 	ProbeConcurrency int            `config:"health.probe-concurrency" scope:"member" help:"Maximum number of probes of persistent instances at the same time. Each needs a file descriptor. Between 1 and 4096."`
-	ProbeRate        int            `config:"health.probe-rate" scope:"member" help:"Maximum number of probes that start in a second. If there are more persistent instances, each is probed less often. Between 1 and 100000."`
+	ProbeRate        int            `config:"health.probe-rate" scope:"member" help:"Maximum number of probes that start in a second. At this limit, each persistent instance is probed less often. Between 1 and 100000."`
 	ProbeTimeout     time.Duration  `config:"health.probe-timeout" scope:"cluster" help:"How long a probe may take to connect, including the DNS look-up of a host name. Between 10ms and 1m."`
 	AnswerTimeout    time.Duration  `config:"health.answer-timeout" scope:"cluster" help:"How long a probe waits for the response to an HTTP request, a MySQL login or a MySQL command. Between 10ms and 1m."`
 	ProbeMinInterval time.Duration  `config:"health.probe-min-interval" scope:"member" help:"Minimum time between two probes of an instance. It overrides shorter intervals in the Nacos switches tcpHealthParams, httpHealthParams and mysqlHealthParams. Between 100ms and 1h."`
-	ProbeAllow       []netip.Prefix `config:"health.probe-allow" scope:"cluster" empty:"protects" help:"Networks that probes may connect to. Link-local and cloud metadata addresses, such as 169.254.0.0/16, are blocked unless listed here." unset:"all other addresses"`
+	ProbeAllow       []netip.Prefix `config:"health.probe-allow" scope:"cluster" empty:"protects" help:"Restrict probes to these networks. Link-local and cloud metadata addresses, such as 169.254.0.0/16, are blocked unless listed here." unset:"all addresses except link-local and cloud metadata addresses"`
 	ProbeDeny        []netip.Prefix `config:"health.probe-deny" scope:"cluster" empty:"protects" help:"Networks that probes never connect to, even if health.probe-allow contains them. Instances in these networks keep their current health status." unset:"no addresses"`
 }
 

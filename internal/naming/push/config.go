@@ -8,8 +8,8 @@ import (
 
 // Config limits how long changes are merged.
 type Config struct {
-	MinWindow time.Duration `config:"push.min-window" scope:"member" help:"Minimum time for batching a service's changes after a push. An isolated change is always pushed at once."`
-	MaxWindow time.Duration `config:"push.max-window" scope:"member" help:"Maximum time for batching a service's changes under load. An idle server uses at most 40 % of this time."`
+	MinWindow time.Duration `config:"push.min-window" scope:"member" help:"Minimum pause between two pushes of a service. Changes during the pause are sent together. An isolated change is always pushed at once."`
+	MaxWindow time.Duration `config:"push.max-window" scope:"member" help:"Maximum time that a busy server delays a push to combine changes. A server that is not busy waits for at most 40 % of this time."`
 }
 
 // DefaultConfig returns a window of 10 to 500 milliseconds. Nacos 2.x delays every push

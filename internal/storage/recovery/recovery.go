@@ -26,7 +26,7 @@ import (
 // clients after a start.
 type Config struct {
 	SnapshotInterval time.Duration `config:"recovery.snapshot-interval" scope:"member" help:"How often the ephemeral instances are saved to disk, if they have changed. Changes between snapshots are recovered from the history."`
-	ReconnectTime    time.Duration `config:"recovery.reconnect-time" scope:"cluster" help:"How long gRPC clients have to register again after a server restart, before their instances are removed. The instances become unhealthy after 15s if no client has reconnected from that address."`
+	ReconnectTime    time.Duration `config:"recovery.reconnect-time" scope:"cluster" help:"How long a gRPC client's instances stay listed while the client reconnects. This applies after a server restart, the failure of a member, or a redirect to another member. After a restart, the instances become unhealthy at 15s, unless a new connection from the client's IP address may still register them."`
 }
 
 // unhealthyAfter is how long after a start the instances of a gRPC client that has not
