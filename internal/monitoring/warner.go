@@ -105,8 +105,8 @@ func (w Warner) configProblems() (list []problem.Problem) {
 	}
 	if stats.Looping > 0 {
 		list = append(list, problem.Problem{
-			Kind: opsv1.KindConfigLoop, Subject: "listeners", Local: true, Severity: problem.Warning, Command: "rollcall doctor",
-			Summary: problem.Textf("Clients fetch the same configuration again and again (listeners: %d).", "有客户端在反复获取同一配置（监听数：%d）。", stats.Looping),
+			Kind: opsv1.KindConfigLoop, Subject: "listeners", Severity: problem.Warning, Command: "rollcall doctor",
+			Summary: problem.Textf("Clients fetch the same configuration again and again.", "有客户端在反复获取同一配置。"),
 			Advice: problem.Textf("Check that they read UTF-8, that their reads succeed, and that no proxy changes the content.",
 				"请确认客户端按 UTF-8 读取、读取能够成功，且没有代理修改内容。"),
 		})

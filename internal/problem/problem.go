@@ -154,7 +154,7 @@ func (p *Problem) Namespace() string {
 
 // Brief has the fields of a warning of the overview that a problem lacks.
 type Brief struct {
-	Text string // an English clause
+	Text string // in English
 	Time int64  // when the certificate expires, in milliseconds
 	Free uint64 // bytes on the disk
 }
