@@ -117,9 +117,9 @@ func (r *refusedClients) persistent(now time.Time) (list []refusedRecord) {
 	return append(firsts, others...)
 }
 
-// describeRefused returns the cause of the problem about some clients, as a clause.
+// describeRefused returns a sentence about each of the first clients, and counts the other clients.
 func describeRefused(list []refusedRecord) problem.Text {
-	var clients []string
+	var sentences []problem.Text
 	for _, record := range list[:min(len(list), maxNamedClients)] {
 		details := []string{"no known user"}
 		if record.user != "" {
@@ -131,11 +131,10 @@ func describeRefused(list []refusedRecord) problem.Text {
 		if record.resource != "" {
 			details = append(details, record.resource)
 		}
-		clients = append(clients, record.from.String()+" ("+strings.Join(details, ", ")+")")
+		sentences = append(sentences, problem.Textf("Client %s (%s): %s.", "客户端 %s 的原始信息：(%s) %s。", record.from, strings.Join(details, ", "), record.why))
 	}
-	if len(list) > maxNamedClients {
-		clients = append(clients, "…")
+	if more := len(list) - maxNamedClients; more > 0 {
+		sentences = append(sentences, problem.Textf("Other refused clients: %d.", "另有 %d 个客户端被拒绝。", more))
 	}
-	return problem.Textf("clients keep being refused, so they get no changes (%d): %s; the first was refused with: %s; give the clients valid credentials and permissions, and restart them",
-		"有 %d 个客户端持续被拒绝，因此收不到变更。请为它们配置有效的凭据和权限，然后重启。原始信息：%s; %s", len(list), strings.Join(clients, ", "), list[0].why)
+	return problem.Join(slices.Compact(sentences)...)
 }
