@@ -126,7 +126,7 @@ func TestOtherPasswordInTheSettings(t *testing.T) {
 		case err = <-done:
 			cancel()
 		}
-		if said := strings.Contains(log.String(), "password differs from the configured one"); err != nil || said != start.said {
+		if said := strings.Contains(log.String(), "password differs from the configured password"); err != nil || said != start.said {
 			t.Errorf("start with %s: %v, the log says so: %t, want %t\n%s", start.password, err, said, start.said, log.String())
 		}
 	}

@@ -55,7 +55,7 @@ func CheckStart(ctx context.Context, cfg Config, options ...Option) (string, err
 	}
 	text := start.Decide(disk, survey, start.Peers{}, starter.Settings).Words().String()
 	if cfg.Cluster.Enabled() && !disk.HasData {
-		text += " If a cluster of its join list runs, the server joins that one."
+		text += " If the servers in --join already form a cluster, this server joins that cluster."
 	}
 	return text, nil
 }

@@ -149,7 +149,7 @@ func TestRestoreAtStart(t *testing.T) {
 	refused(dir, file, "no such file")
 	save(backup[:len(backup)-1])
 	refused(dir, file, "backup")
-	refused(dir, "", "was not loaded")
+	refused(dir, "", "did not finish")
 	save(backup)
 	refused(origin.DataDir(), file, "has data already")
 

@@ -239,11 +239,11 @@ func TestRestoreToNewPlaceStaysEncrypted(t *testing.T) {
 	}
 	automatic := lost
 	automatic.RestoreOptions = RestoreConfig{IfEmpty: true, Identity: cfg.RestoreOptions.Identity}
-	expectCheck(t, automatic, "serves its data")
+	expectCheck(t, automatic, "starts with its existing data")
 	other, _ := age.GenerateX25519Identity()
 	automatic.Backups.Recipients = []string{other.Recipient().String()}
 	automatic.DataDir = t.TempDir()
-	expectCheck(t, automatic, "belongs to a backup-recipient")
+	expectCheck(t, automatic, "matches a backup-recipient")
 
 	m, _ := startAlone(t, cfg)
 	var status opsv1.BackupStatus

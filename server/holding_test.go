@@ -31,7 +31,7 @@ func onOldCopy(t *testing.T) (*team, Config) {
 		t.Fatal(err)
 	}
 	publishAndBackUp(t, cfg, 2)
-	expectCheck(t, cfg, "serves its data")
+	expectCheck(t, cfg, "starts with its existing data")
 	cfg.DataDir = oldCopy
 	expectCheck(t, cfg, "is on hold")
 	m, ready := startAlone(t, cfg)
@@ -80,7 +80,7 @@ func TestOldCopyOfDiskHolds(t *testing.T) {
 	listener.Close()
 	m.publishAndBackUp(0, "b", 3)
 	m.stops[0]()
-	expectCheck(t, cfg, "serves its data")
+	expectCheck(t, cfg, "starts with its existing data")
 
 	// The next restore continues the new line, and so does the one after it.
 	cfg.RestoreOptions.IfEmpty = true

@@ -177,7 +177,7 @@ func TestClusterRefusesRestore(t *testing.T) {
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode != http.StatusConflict || !strings.Contains(string(text), "start them with --restore") {
+	if err != nil || resp.StatusCode != http.StatusConflict || !strings.Contains(string(text), "start the members with --restore") {
 		t.Errorf("got %s %s (%v), want 409 and what to do", resp.Status, text, err)
 	}
 }

@@ -114,13 +114,13 @@ func TestCompanyLoginInCluster(t *testing.T) {
 	// The console.
 	browser := identitytest.NewBrowser()
 	callback := c.callback(browser, "return=%23/services%3Fq=a%2520b", "root")
-	c.check(identitytest.NewBrowser().Visit(t, callback, ""), 401, "state of this login is unknown")
+	c.check(identitytest.NewBrowser().Visit(t, callback, ""), 401, "started in another browser")
 	state := strings.Index(callback, "state=") + len("state=") + 10
-	c.check(browser.Visit(t, callback[:state]+"x"+callback[state:], ""), 401, "state of this login is unknown")
+	c.check(browser.Visit(t, callback[:state]+"x"+callback[state:], ""), 401, "started in another browser")
 	if page := browser.Visit(t, callback, ""); page.URL != c.url+"/#/services?q=a%20b" {
 		t.Errorf("the login ends at %+v, want the page at which it began", page)
 	}
-	c.check(browser.Visit(t, callback, ""), 401, "state of this login is unknown")
+	c.check(browser.Visit(t, callback, ""), 401, "started in another browser")
 	for range c.members {
 		c.check(browser.Visit(t, c.api+"/self", ""), 200, `"user":"root","admin":true`)
 	}

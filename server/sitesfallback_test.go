@@ -186,7 +186,7 @@ func TestExplanationNamesSiteOfCopy(t *testing.T) {
 		question := inspect.Question{Service: centreService("orders"), Instance: registry.InstanceKey{IP: "10.0.0.1"}, Limit: 1}
 		why, err := newInspector(west.any()).Explain(context.Background(), question)
 		west.must(err)
-		if !strings.Contains(why.Summary, "It is a copy from site east") || strings.Contains(why.Summary, "registered over the connection") {
+		if !strings.Contains(why.Summary, "The instance is a copy from site east") || strings.Contains(why.Summary, "registered over the connection") {
 			t.Errorf("got %q, want a summary that names the site instead of a connection", why.Summary)
 		}
 	})

@@ -50,7 +50,7 @@ func (s *Server) whyWaiting() error {
 	}
 	words := w.step.Words()
 	if s.cfg.Auth.Enabled {
-		words.Cause = problem.Textf("Its log has the details.", "详情见它的日志。")
+		words.Cause = problem.Textf("The server's log has the details.", "详情见它的日志。")
 	}
 	return fmt.Errorf("%w. %s", ops.ErrWaiting, words)
 }
@@ -77,7 +77,7 @@ func (s *Server) announceStart(ctx context.Context, c *components, first *firstR
 	remember := func(p *problem.Problem) {
 		announced := announcedWait{Host: host, Since: p.Since, Summary: p.Summary}
 		if err := datadir.WriteFile(path, func(w io.Writer) error { return json.NewEncoder(w).Encode(announced) }); err != nil {
-			s.logger.Warn("cannot record the notification about the wait, so no all-clear will follow", "err", err)
+			s.logger.Warn("cannot record that the server-waiting alert was sent, so no recovery message will follow", "err", err)
 		}
 	}
 	c.notifier.Announce(ctx, func() *problem.Problem { return s.waitingProblem(host) }, remember, s.ready)
@@ -112,7 +112,7 @@ func (s *Server) describeStart(c *components, first *firstRestore, host string) 
 	now := time.Now()
 	summary := problem.Textf("%s has received the data of its cluster, and serves clients.", "%s 已从集群获取数据，正在提供服务。", host)
 	if first.loaded {
-		summary = problem.Textf("%s has restored the backup from %s, and serves clients. This ends any earlier alert about its missing or outdated data.",
+		summary = problem.Textf("%s has restored the backup from %s, and serves clients. Earlier alerts about its missing or outdated data no longer apply.",
 			"%s 已恢复 %s 的备份，正在提供服务。此前关于其数据缺失或过旧的告警均已结束。", host, c.log.FirstRestore().Made.UTC().Format(time.RFC3339))
 		started.Restored = summary
 		started.Possible = backups.EndedByRestore(summary, now)

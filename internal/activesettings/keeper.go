@@ -166,10 +166,10 @@ func (k *Keeper) noteRound(found findings) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if found.endsEncryption && !k.found.endsEncryption {
-		k.log.Warn("backup-recipient is not set, but backups stay encrypted; set it again, or end the encryption with `rollcall settings apply --yes`")
+		k.log.Warn("backup-recipient is no longer set, but backups stay encrypted. Set backup-recipient again, or turn encryption off with `rollcall settings apply --yes`")
 	}
 	if found.forgetsSite && !k.found.forgetsSite {
-		k.log.Warn("site is not set, but the site keeps its name; set it again, or take the default name with `rollcall settings apply --yes`")
+		k.log.Warn("--site is no longer set, but the site keeps its name. Set --site again, or switch to the default name with `rollcall settings apply --yes`")
 	}
 	k.found = found
 	if !differs {
@@ -269,9 +269,9 @@ func (k *Keeper) handOver(r *record, voters []offer) (missing []string) {
 	if best == "" || time.Now().Before(k.nextHandOver) {
 		return missing
 	}
-	k.log.Warn("this member lacks some notification targets, so it transfers the leadership", "targets", missing, "member", best)
+	k.log.Warn("transferring the leadership, because some notification targets are not configured on this member", "targets", missing, "member", best)
 	if err := k.deps.Leadership.HandOverTo(best); err != nil { // each attempt delays the changes of clients
-		k.log.Warn("the leadership was not handed over", "err", err)
+		k.log.Warn("the leadership transfer failed", "err", err)
 		k.handOverPause = backoff.Policy{First: askEvery, Max: time.Minute}.Next(k.handOverPause)
 		k.nextHandOver = time.Now().Add(k.handOverPause)
 		return missing

@@ -143,7 +143,7 @@ func unconfirmed(changes []opsv1.Setting, doubt string) error {
 		parts = append(parts, fmt.Sprintf("%s would be %s instead of %s", d.Name, d.Own, d.InForce))
 	}
 	if doubt != "" {
-		parts = append(parts, "the data also needs your confirmation: "+strings.TrimSuffix(strings.ReplaceAll(doubt, "\n", " "), "."))
+		parts = append(parts, "you also need to confirm which data to keep: "+strings.TrimSuffix(strings.ReplaceAll(doubt, "\n", " "), "."))
 	}
 	return fmt.Errorf("%w: %s", ErrUnconfirmed, strings.Join(parts, "; "))
 }

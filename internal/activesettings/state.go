@@ -39,7 +39,7 @@ type replacement struct {
 }
 
 // errConflict refuses a replacement that was made from an earlier record.
-var errConflict = errors.New("the settings in force were changed by another request; try again")
+var errConflict = errors.New("another request changed the active settings at the same time; try again")
 
 // Local has what one member knows without the log.
 type Local struct {

@@ -63,7 +63,7 @@ func (a *Accounts) commit(ctx context.Context, cause command.Cause, c Command) e
 		return err
 	}
 	if _, internal := c.(*Revoke); !internal && len(data) > maxChange {
-		return refuse(Invalid, "the change has %d bytes; at most %d are possible", len(data), maxChange)
+		return refuse(Invalid, "the change has %d bytes, and the limit is %d", len(data), maxChange)
 	}
 	_, err = a.log.Propose(ctx, data)
 	return err

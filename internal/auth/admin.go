@@ -36,7 +36,8 @@ func (a *Accounts) EnsureAdmin(ctx context.Context, admin Admin, log *slog.Logge
 		log.Warn("the administrator's password was reset; remove reset-admin before the next start", "user", user)
 	default:
 		if random == "" && a.IsAdmin(user) && !a.HasPassword(user, password) {
-			log.Info("the administrator's password differs from the configured one, which applies only to the first start; start once with --reset-admin to set it", "user", user)
+			log.Info("the administrator's password differs from the configured password, which is used only at the first start. "+
+				"To apply the configured password, start once with --reset-admin", "user", user)
 		}
 		return "", nil
 	}

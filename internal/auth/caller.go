@@ -124,7 +124,7 @@ func (c Caller) Check(action Action, r Resource) *Error {
 	case c.by == nil:
 		return Refuse(NoCredentials, phrase.New("no-credentials", "the request has no credentials"))
 	case c.Rights() == nil:
-		return Refuse(BadToken, phrase.New("token-revoked", "the credentials of user %q were revoked, or its sessions have ended", c.id.Name))
+		return Refuse(BadToken, phrase.New("token-revoked", "the credentials or sessions of user %q were revoked", c.id.Name))
 	}
 	return c.by.guard.forbid(c.id, r, action)
 }
@@ -152,9 +152,9 @@ func (c Caller) CheckPasswordChange(user, oldPassword string, from netip.Addr) *
 	case c.id.method == byPassword:
 		return nil
 	case c.by != nil && c.by.guard.dir.Source(c.id.Name) != "":
-		return refuse(Forbidden, "you log in with your company account: change the password there")
+		return refuse(Forbidden, "you log in with your company account: change the password at your company's identity provider")
 	case c.id.method != bySession:
-		return refuse(Forbidden, "only a user who has logged in with the password, or an administrator, can change the password")
+		return refuse(Forbidden, "to change a password, log in with that password or as an administrator")
 	case oldPassword == "":
 		return refuse(Forbidden, "to change your own password, send the current one as oldPassword")
 	}

@@ -71,7 +71,7 @@ func TestTokensOfNacos(t *testing.T) {
 	a := r.authorizer()
 	_, refusal := a.Authorize(eve, readDev)
 	a.Record(command.Cause{From: netip.MustParseAddr(office)}, refusal)
-	if got := a.Problems(); len(got) != 1 || !strings.Contains(got[0].Cause.EN, office) || !strings.Contains(got[0].Cause.ZH, "login.nacos-key-file") {
+	if got := a.Problems(); len(got) != 1 || !strings.Contains(got[0].Cause.EN, office) || !strings.Contains(got[0].Advice.ZH, "login.nacos-key-file") {
 		t.Errorf("warnings without the key: %v", got)
 	}
 	r.time = r.time.Add(noticeTime)

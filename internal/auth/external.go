@@ -48,7 +48,7 @@ func splitMapping(entry string) (group, role string) {
 // Validate returns an error if the map is empty or has a malformed entry.
 func (m RoleMap) Validate() error {
 	if len(m) == 0 {
-		return errors.New("no group has a role, so nobody could log in; add entries such as developers=dev")
+		return errors.New("no group is mapped to a role, so nobody could log in; add entries such as developers=dev")
 	}
 	for _, entry := range m {
 		group, role := splitMapping(entry)
@@ -153,7 +153,7 @@ func nameTaken(name string, owner User) *Error {
 	if owner.Source != "" {
 		kind = "another account, from " + owner.Source
 	}
-	return Refuse(Forbidden, phrase.New("name-taken", "the name %{name}q belongs to %s; an administrator can free it by deleting the user %q", name, kind, owner.Name))
+	return Refuse(Forbidden, phrase.New("name-taken", "the name %{name}q belongs to %s; an administrator can free the name by deleting the user %q", name, kind, owner.Name))
 }
 
 // localUser returns an error unless a user exists and is local. what is the thing that external
@@ -231,9 +231,9 @@ func (d *Directory) CheckPerson(p Person) error {
 	case p.NoGroups != "":
 		return Refuse(Forbidden, phrase.New("user-without-role", "user %{user}q is in no group: %s", p.Name, p.NoGroups))
 	case len(p.Groups) == 0:
-		return Refuse(Forbidden, phrase.New("user-without-role", "user %{user}q is in no group, and needs one that the setting %s.roles lists", p.Name, p.Source))
+		return Refuse(Forbidden, phrase.New("user-without-role", "user %{user}q is in no group; to log in, a user needs one of the groups in the setting %s.roles", p.Name, p.Source))
 	}
-	return Refuse(Forbidden, phrase.New("user-without-role", "user %{user}q is in no group that the setting %s.roles lists, only in %q", p.Name, p.Source, p.Groups))
+	return Refuse(Forbidden, phrase.New("user-without-role", "user %{user}q is in no group that the setting %s.roles lists; the user's groups are %q", p.Name, p.Source, p.Groups))
 }
 
 // Admission is the result of [Guard.Admit].

@@ -58,7 +58,7 @@ func HashPassword(password string) (string, error) {
 	case password == "":
 		return "", RefuseField(Invalid, "password", phrase.New("password-empty", "the password is empty"))
 	case len(password) > maxPassword:
-		return "", RefuseField(Invalid, "password", phrase.New("password-too-long", "the password has %d bytes; at most %{limit}d are possible", len(password), maxPassword))
+		return "", RefuseField(Invalid, "password", phrase.New("password-too-long", "the password has %d bytes, and the limit is %{limit}d", len(password), maxPassword))
 	}
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), hashCost)
 	if err != nil {
@@ -75,7 +75,7 @@ func checkHash(text string) error {
 		return &Error{Reason: Invalid, Field: "passwordHash", Text: "the hash of the password is not a bcrypt hash, such as $2a$10$…"}
 	}
 	if cost > maxHashCost {
-		return &Error{Reason: Invalid, Field: "passwordHash", Text: fmt.Sprintf("the hash of the password has the cost %d; at most %d is possible", cost, maxHashCost)}
+		return &Error{Reason: Invalid, Field: "passwordHash", Text: fmt.Sprintf("the password hash has bcrypt cost %d, and the limit is %d", cost, maxHashCost)}
 	}
 	return nil
 }

@@ -148,7 +148,7 @@ func (a *Accounts) KeepRevoked(ctx context.Context, cause command.Cause) (notes 
 		c.Signing = before.Signing
 	}
 	for _, what := range slices.Sorted(maps.Values(stale)) {
-		notes = append(notes, "not restored, because revoked after the backup: "+what)
+		notes = append(notes, "these credentials were revoked after the backup, so they were not restored: "+what)
 	}
 	return notes, a.commit(ctx, cause, c)
 }

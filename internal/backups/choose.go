@@ -27,10 +27,10 @@ func choose(ctx context.Context, store location.Reader, cluster string, until ti
 		return entry{}, err
 	}
 	if len(l.clusters) == 0 && len(l.incomplete) > 0 {
-		return entry{}, fmt.Errorf("%s has no backup with a manifest; to restore a file without one, such as %s, name that file", store, l.incomplete[0])
+		return entry{}, fmt.Errorf("%s has no backup with a manifest. To restore a file without a manifest, such as %s, specify the path of that file", store, l.incomplete[0])
 	}
 	if len(l.clusters) == 0 {
-		return entry{}, fmt.Errorf("%s has no scheduled backups; to restore a file of `rollcall backup`, name that file", store)
+		return entry{}, fmt.Errorf("%s has no scheduled backups. To restore a file written by `rollcall backup`, specify the path of that file", store)
 	}
 	lines, err := readLineage(ctx, store, l)
 	if err != nil {
@@ -60,7 +60,7 @@ func choose(ctx context.Context, store location.Reader, cluster string, until ti
 	}
 	err = fmt.Errorf("%s has no backup from %s or before; the oldest is from %s", store, until.UTC().Format(timeFormat), line[0].time.Format(timeFormat))
 	if cluster == "" && len(lines.setAside) > 0 {
-		err = fmt.Errorf("%w; for backups from before a confirmation, name their cluster: %s", err, strings.Join(slices.Sorted(maps.Keys(lines.setAside)), ", "))
+		err = fmt.Errorf("%w. Backups from before `rollcall settings apply --yes` have another cluster ID. To restore one, specify its cluster: %s", err, strings.Join(slices.Sorted(maps.Keys(lines.setAside)), ", "))
 	}
 	return entry{}, err
 }
@@ -79,8 +79,8 @@ func checkContinues(ctx context.Context, store location.Reader, l listing, named
 		}
 		origin := m.RestoredFrom
 		if last, _ := l.newest(origin.Cluster); !origin.Made.IsZero() && origin.Made.Before(last.time) {
-			return fmt.Errorf("%s: the cluster %s was restored from an older backup of %s, made at %s. "+
-				"To restore the newest backup of %[3]s, also give the time %[5]s. To restore the data of %[2]s, name that cluster",
+			return fmt.Errorf("%s: the cluster %s was restored from an older backup of %s, made at %s. To restore the newest backup of %[3]s, also give the time %[5]s. "+
+				"To restore the data of %[2]s, specify that cluster",
 				store, chosen, origin.Cluster, origin.Made.UTC().Format(timeFormat), last.time.Format(timeFormat))
 		}
 		chosen = origin.Cluster

@@ -66,10 +66,10 @@ func (s *Scheduler) Doubt(ctx context.Context) (description string, accept func(
 		lines = append(lines, b.Line)
 	}
 	slices.Sort(lines)
-	sentences = append(sentences, own+").", fmt.Sprintf("A confirmation keeps the data of this server, and writes its backups under a new ID. "+
-		"The backups of %s are kept, but a restore then uses them only if you name that ID.", strings.Join(slices.Compact(lines), " and ")))
+	sentences = append(sentences, own+").", fmt.Sprintf("If you confirm, this server keeps its data and writes backups under a new cluster ID. "+
+		"The backups of %s are kept, but a restore uses them only if you specify their cluster ID.", strings.Join(slices.Compact(lines), " and ")))
 	if _, holds := s.Holding(); holds {
-		sentences = append(sentences, "A confirmation also sends this server's configurations to running applications, including those that connect later:")
+		sentences = append(sentences, "Running applications then receive this server's configurations, and so do applications that connect later:")
 		sentences = append(sentences, s.deps.DescribeEndOfHold(ctx)...)
 	}
 	accept = func(ctx context.Context, cause command.Cause) (string, error) { return s.accept(ctx, others, cause) }
@@ -169,6 +169,6 @@ func (s *Scheduler) conflictAdvice(other *start.Backup) problem.Text {
 		advice = problem.Join(advice, problem.Textf("Then run `%s --yes`.", "然后运行 `%s --yes`。", start.ConfirmCommand))
 	}
 	return problem.Join(advice, problem.Textf(
-		"If there is a clone, do not restore. Stop the clone, or restart it with --backup-to off --notify-off, and run `%s --yes` at the original.",
+		"If there is a clone, do not restore. Stop the clone, or restart it with --backup-to off --notify-off. Then run `%s --yes` on the original server.",
 		"如果存在克隆机，请不要恢复：停止克隆机，或用 --backup-to off --notify-off 重启它，再在原服务端上运行 `%s --yes`。", start.ConfirmCommand))
 }

@@ -77,7 +77,7 @@ func (r Recipients) CheckIdentity(identityFile string) error {
 	case errors.Is(err, ErrNoIdentity):
 		return errors.New("it is not set, but backups are encrypted")
 	case errors.Is(err, errOtherKey):
-		return fmt.Errorf("no key in %s belongs to a backup-recipient", identityFile)
+		return fmt.Errorf("no key in %s matches a backup-recipient", identityFile)
 	}
 	return err
 }
@@ -128,7 +128,7 @@ func readIdentities(path string) ([]age.Identity, error) {
 	}
 	identities, err := age.ParseIdentities(strings.NewReader(trimmed.String()))
 	if err != nil { // the error of the library may quote a part of the file
-		return nil, fmt.Errorf("%s is not an identity file of age-keygen, whose keys begin with AGE-SECRET-KEY-; a file with a passphrase must be decrypted first", path)
+		return nil, fmt.Errorf("%s is not an identity file from age-keygen, whose keys begin with AGE-SECRET-KEY-. If the file has a passphrase, decrypt the file first", path)
 	}
 	return identities, nil
 }

@@ -234,7 +234,7 @@ func (s *Scheduler) surveyCopies(ctx context.Context, p *place, l listing, all b
 // errHolding ends a step of the leader while its cluster holds, and errNewLine after a change of the line.
 var (
 	errHolding = errors.New("the data is older than its backups")
-	errNewLine = errors.New("the line of backups has changed")
+	errNewLine = errors.New("the backups now use another cluster ID")
 )
 
 // checkLine returns nil if the leader may add a backup to its line. l is the listing of the place.
@@ -246,7 +246,7 @@ func (s *Scheduler) checkLine(ctx context.Context, p *place, l listing) error {
 	if p.Line.Later != nil {
 		// Without any backup of the line, the location may be a share that is not mounted.
 		if later == nil && len(l.clusters[s.lineID(p)]) > 0 && s.readLastNumber().To == p.To {
-			return s.release(ctx, p, "the later backups are gone")
+			return s.release(ctx, p, "the newer backups were deleted")
 		}
 		return errHolding
 	}
@@ -290,6 +290,7 @@ func (s *Scheduler) part(ctx context.Context, p *place, clone *start.Backup) err
 	if err := s.replaceLine(ctx, p, next, ownCause(), note); err != nil {
 		return fmt.Errorf("another server (%s) has written backups with this server's cluster ID, and a new ID cannot be stored: %w", clone.Host, err)
 	}
-	s.log.Error("a backup with this server's cluster ID was written by a clone, or before a snapshot was reverted; new backups get a new ID; see `rollcall problems`", "host", clone.Host, "id", next.ID)
+	s.log.Error("another copy of this server has written a backup: either a clone exists, or a snapshot was reverted. New backups get a new cluster ID. "+
+		"See `rollcall problems`", "host", clone.Host, "id", next.ID)
 	return errNewLine
 }

@@ -130,7 +130,7 @@ func TestConfirmationKeepsTheLaterBackups(t *testing.T) {
 		m.expect(t, opsv1.BackupsOK)
 		expectBackups(t, dir, 3, "monday")
 		expectRestored(t, Source{Location: dir, Cluster: "a"}, "friday")
-		expectRestored(t, Source{Location: dir, Until: time.Now().Add(-interval)}, "error: name their cluster: a")
+		expectRestored(t, Source{Location: dir, Until: time.Now().Add(-interval)}, "error: specify its cluster: a")
 		step := decided(t, Starter{To: dir, Settings: start.Settings{RestoreIfEmpty: true}})
 		if step.Action != start.Restore || step.Backups[0].Line != m.currentSettings().Line.ID {
 			t.Errorf("without data, a server would do %+v", step)

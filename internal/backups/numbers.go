@@ -71,7 +71,7 @@ func (s *Scheduler) noteNumber(ctx context.Context, p *place, number int64) erro
 	}
 	text, _ := json.Marshal(last) // it has only strings and a number
 	if err := location.WriteFile(filepath.Join(s.deps.DataDir, lastNumberFile), text); err != nil {
-		s.log.Warn("cannot store the number of the last backup; an old copy of this data directory would go unnoticed", "err", err)
+		s.log.Warn("cannot store the sequence number of the last backup. The server cannot detect a revert to an old copy of its data directory", "err", err)
 		s.removeNumberFile() // later backups would exceed its number
 	}
 	return nil

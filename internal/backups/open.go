@@ -61,7 +61,7 @@ func (b *Backup) Close() error {
 	return err
 }
 
-var errChoiceOfFile = errors.New("this is one file; a time or a cluster ID can only select a backup from a folder or bucket")
+var errChoiceOfFile = errors.New("the restore source is a single file. A time or a cluster ID can only select a backup from a folder or bucket")
 
 // Open finds a backup and opens it.
 func Open(ctx context.Context, s Source) (*Backup, error) {
@@ -187,7 +187,7 @@ func (s Source) openIn(ctx context.Context, store location.Store, name string) (
 	}
 	m, err := readManifest(ctx, store, chosen)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w; `rollcall backups` lists the earlier ones", pathIn(store, chosen.file()), err)
+		return nil, fmt.Errorf("%s: %w; `rollcall backups` lists the earlier backups", pathIn(store, chosen.file()), err)
 	}
 	file, err := store.Get(ctx, chosen.file())
 	if err != nil {

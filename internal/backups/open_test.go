@@ -35,7 +35,7 @@ func TestChoice(t *testing.T) {
 		expectRestored(t, Source{Location: dir, Until: began.Add(interval)}, "second")
 		expectRestored(t, Source{Location: dir, Until: began.Add(interval - time.Millisecond)}, "first")
 		expectRestored(t, Source{Location: dir, Until: began.Add(-time.Millisecond)}, "error: the oldest is from 2000-01-01T00:00:00.000Z")
-		expectRestored(t, Source{Location: filepath.Join(dir, stored(t, dir)[0].File), Until: began}, "error: this is one file")
+		expectRestored(t, Source{Location: filepath.Join(dir, stored(t, dir)[0].File), Until: began}, "error: the restore source is a single file")
 
 		// The cluster b replaces a, so nothing has to be named, and naming a does not lose b's changes.
 		pass(time.Minute)

@@ -125,7 +125,7 @@ func (s *Scheduler) visit(ctx context.Context, p *place) (listing, error) {
 	case used && !hasNewest && mount != "" && isBelow(mount, location.MountOf(p.To)):
 		return l, &lostFolderError{fmt.Sprintf("the folder %s was on the file system at %s, which is no longer mounted", p.To, mount)}
 	case used && missing:
-		return l, &lostFolderError{fmt.Sprintf("the folder %s has had backups, and is gone", p.To)}
+		return l, &lostFolderError{fmt.Sprintf("the folder %s contained backups, but no longer exists", p.To)}
 	case missing:
 		return listing{}, nil
 	}
@@ -142,7 +142,7 @@ func isBelow(path, dir string) bool {
 func (s *Scheduler) checkDisk(p *place) {
 	same := location.SameDisk(p.To, s.deps.DataDir)
 	if was := p.sameDisk.Swap(same); same && !was {
-		s.log.Warn("the backups are on the file system of the data directory, and would be lost with it; check that the share is mounted", "location", p.To)
+		s.log.Warn("the backups are on the same file system as the data directory, so one disk failure would destroy both. Check that the share is mounted", "location", p.To)
 	}
 }
 
@@ -152,7 +152,7 @@ func (p *place) checkEncryption(l listing, cluster string, origin Origin) error 
 	if len(p.recipients) > 0 || p.AllowPlain {
 		return nil
 	}
-	const advice = "but no backup-recipient is in force; set it on all members, or end the encryption with `rollcall settings apply --yes`"
+	const advice = "but the cluster has no backup-recipient. Set backup-recipient on all members, or turn encryption off with `rollcall settings apply --yes`"
 	predecessors := []string{cluster, p.Line.previous(), origin.Cluster}
 	if byAge := l.clustersByAge(); len(byAge) > 0 {
 		predecessors = append(predecessors, byAge[len(byAge)-1])

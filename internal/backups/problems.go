@@ -57,8 +57,10 @@ func oldBackupProblem(where string, p progress, encrypted bool) problem.Problem 
 	}
 	return problem.Problem{
 		Kind: opsv1.KindBackupOld, Subject: where, Severity: problem.Critical, Cause: cause,
-		Summary: problem.Textf("Changes have waited for a backup to %s for more than two intervals.", "变更等待备份到 %s 已超过两个备份间隔。", where),
-		Advice:  problem.Textf("If all disks fail, these changes are lost. Make a backup by hand, and check whether the location is down or slow.", "如果集群丢失，这些变更也会丢失。请手动备份，并检查备份位置是否不可用或过慢。"),
+		Summary: problem.Textf("The backup to %s is overdue: some changes have not been backed up for more than two backup intervals.",
+			"变更等待备份到 %s 已超过两个备份间隔。", where),
+		Advice: problem.Textf("If all disks fail, these changes are lost. Make a backup by hand, and check whether the location is down or slow.",
+			"如果所有磁盘都损坏，这些变更也会丢失。请手动备份，并检查备份位置是否不可用或过慢。"),
 		Command: byHand,
 	}
 }
@@ -72,15 +74,16 @@ func (s *Scheduler) followerProblems(where string, p progress) []problem.Problem
 		return []problem.Problem{{
 			Kind: opsv1.KindBackupFailing, Subject: where, Severity: problem.Warning,
 			Summary: problem.Textf("No backups are written to %s.", "没有备份写入 %s。", where),
-			Cause:   problem.Textf("The leader has no backup-to.", "Leader 没有设置 backup-to。"),
-			Advice:  problem.Textf("Give all members the same settings for backups.", "请让所有成员使用相同的备份设置。"),
+			Cause:   problem.Textf("backup-to is not set on the leader.", "Leader 没有设置 backup-to。"),
+			Advice:  problem.Textf("Give all members the same settings for backups.", "请让所有节点使用相同的备份设置。"),
 		}}
 	case unseen.Text != "" && p.Failure == "":
 		return []problem.Problem{{
 			Kind: opsv1.KindBackupUnreachable, Subject: where, Local: true, Severity: problem.Warning,
-			Summary: problem.Textf("This member cannot see the backups in %s.", "此成员无法看到 %s 中的备份。", where),
+			Summary: problem.Textf("This member cannot see the backups in %s.", "此节点无法看到 %s 中的备份。", where),
 			Cause:   problem.Untranslated(unseen.Text), CauseCode: unseen.Code,
-			Advice: problem.Textf("Any member can become the leader, so all need the same bucket and credentials, or a shared folder.", "任何成员都可能成为 Leader，因此所有成员都需要相同的存储桶和凭据，或共享的目录。"),
+			Advice: problem.Textf("Give all members the same bucket and credentials, or the same shared folder. Any member can become the leader, which writes the backups.",
+				"任何节点都可能成为 Leader，因此所有节点都需要相同的存储桶和凭据，或共享的目录。"),
 		}}
 	}
 	return nil

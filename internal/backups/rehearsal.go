@@ -99,7 +99,7 @@ func (s *Scheduler) collectPredictions(ctx context.Context, line string) (all []
 func blockedProblem(where string, obstacle *start.Obstacle) problem.Problem {
 	p := problem.Problem{
 		Kind: opsv1.KindRestoreBlocked, Subject: where, Severity: problem.Warning, Cause: obstacle.Cause, Advice: obstacle.Advice,
-		Summary: problem.Textf("After a loss of all disks, restore-if-empty would not bring this data back.", "所有磁盘丢失后，restore-if-empty 将无法恢复当前数据。"),
+		Summary: problem.Textf("If all disks were lost, restore-if-empty would not restore the current data.", "所有磁盘丢失后，restore-if-empty 将无法恢复当前数据。"),
 	}
 	if len(obstacle.Rivals) > 0 {
 		p.Command = start.ConfirmCommand

@@ -174,7 +174,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	visitor := StartVisitor(ctx, s.run)
 	<-ctx.Done()
 	if !visitor.Stop(stopTimeout) {
-		s.log.Warn("the backup location does not answer; stopping without it")
+		s.log.Warn("the backup location does not answer; shutting down anyway")
 	}
 	return nil
 }
@@ -217,7 +217,7 @@ func (s *Scheduler) followerStep(ctx context.Context, p *place) time.Duration {
 
 func (s *Scheduler) leaderStep(ctx context.Context, p *place) time.Duration {
 	if p.Line.Later != nil && s.readLastNumber().To == "" {
-		_ = s.release(ctx, p, "the number of its last backup was removed") // the next step tries again
+		_ = s.release(ctx, p, "the record of its last backup was removed from the data directory") // the next step tries again
 		return firstRetry
 	}
 	if p.store == nil {
@@ -296,7 +296,7 @@ func (s *Scheduler) lead(ctx context.Context, p *place, digest string) error {
 	if last.Backup != nil {
 		s.rememberFolder(p)
 	} else if s.currentProgress().Last.Backup != nil {
-		s.log.Warn("the location no longer has a good backup of this cluster; a new one is written", "location", p.store.String())
+		s.log.Warn("the location no longer has a good backup of this cluster; writing a new backup", "location", p.store.String())
 	}
 	s.nextVisit = began.Add(p.Interval)
 	s.update(func(state *progress) { state.setLast(last) })
@@ -358,7 +358,7 @@ func (s *Scheduler) findLast(ctx context.Context, p *place, l listing, digest st
 			err = s.reread(ctx, p, e, m)
 		}
 		if errors.Is(err, errDamaged) {
-			s.log.Warn("a backup is damaged; a new one is written", "file", pathIn(p.store, e.file()), "err", err)
+			s.log.Warn("a backup is damaged; writing a new backup", "file", pathIn(p.store, e.file()), "err", err)
 			s.update(func(state *progress) { state.noteDamage(e.file()) })
 			outdated = true
 			continue
@@ -411,7 +411,7 @@ func (s *Scheduler) fail(p *place, err error) {
 	holds := errors.Is(err, errHolding)
 	_, folderLost := errors.AsType[*lostFolderError](err)
 	if s.retry < lastRetry && !holds {
-		s.log.Error("the backup failed, and is tried again", "location", p.store.String(), "err", err)
+		s.log.Error("the backup failed; retrying", "location", p.store.String(), "err", err)
 	}
 	s.retry = retryPauses().Next(s.retry)
 	s.nextWrite = time.Now().Add(min(s.retry, p.Interval))

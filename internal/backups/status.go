@@ -31,7 +31,7 @@ func (s *Scheduler) Status() opsv1.BackupStatus {
 		status.Advice = step.Words().Advice.EN
 	case p.LeaderUnable:
 		status.State = opsv1.BackupsFailing
-		status.Error = "the leader has no backup-to"
+		status.Error = "backup-to is not set on the leader"
 	case p.Failure != "":
 		status.State = opsv1.BackupsFailing
 		status.ErrorCode = phrase.Decode[opsv1.Phrase](p.FailureCode)

@@ -36,7 +36,7 @@ func (s Starter) Survey(ctx context.Context) start.Survey {
 
 func (s Starter) readNewest(ctx context.Context) (newest []start.Backup, err error) {
 	if mount := location.MissingMount(os.DirFS("/"), s.To); mount != "" {
-		return nil, fmt.Errorf("/etc/fstab has a file system for %s, which is not mounted", mount)
+		return nil, fmt.Errorf("/etc/fstab lists a file system for %s, but that file system is not mounted", mount)
 	}
 	store, err := location.Open(s.To, s.Getenv)
 	if err != nil {

@@ -215,7 +215,7 @@ func TestMemoryLimit(t *testing.T) {
 	running.End()
 	b.measured(limit, 75*mib) // the collection may have seen the request's memory
 	b.measured(limit, 75*mib)
-	wantRefusal(t, b.CheckGrowth(), "takes 75 MiB of its memory limit of 100 MiB")
+	wantRefusal(t, b.CheckGrowth(), "uses 75 MiB of the 100 MiB")
 	wantRefusal(t, Reserve(request(t.Context(), b, "a"), 25*mib), "needs about 25 MiB of memory, and the server has 15 MiB left")
 	reserved(t, b, 10*mib).End()
 

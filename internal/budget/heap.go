@@ -36,7 +36,7 @@ func (b *Budget) CheckGrowth() error {
 }
 
 // ErrExhausted is the error of [Budget.CheckBuffers].
-var ErrExhausted = phrase.Errorf("busy", "the server is short of memory, because very many connections are sending or not reading; try again")
+var ErrExhausted = phrase.Errorf("busy", "the server is short of memory, because too many clients are sending requests or not reading responses; try again")
 
 // CheckBuffers returns [ErrExhausted] if a transport must not give a connection more than its first,
 // small buffer. The smallest buffers are not counted as [Buffers], but tens of thousands of slow
@@ -100,7 +100,7 @@ func (b *Budget) measured(limit, live int64) {
 		// Some room always remains, so that operators can list and delete data.
 		b.room = max(limit/100*usableShare-b.stored, limit/20)
 		if b.stored > limit/100*storedShare {
-			full = unavailable(phrase.New("memory-full", "the server stores nothing new, because its data takes %{used}s of its memory limit of %{limit}s; remove data, or give it more memory",
+			full = unavailable(phrase.New("memory-full", "the server refuses new data, because stored data uses %{used}s of the %{limit}s memory limit. Remove data, or give the server more memory",
 				mebibytes(b.stored), mebibytes(limit)))
 		}
 	}

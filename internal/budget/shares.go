@@ -117,9 +117,9 @@ func (b *Budget) change(t *Transfer, own int64, parts []part) error {
 	err := b.refuse(t.kind, (&Transfer{own: own, parts: parts}).size())
 	switch exceeded {
 	case oneAddress:
-		return unavailable(phrase.New("busy", "%v: the address %s has its whole share", err, t.client.Address))
+		return unavailable(phrase.New("busy", "%v. The client %s has reached its memory quota", err, t.client.Address))
 	case allStrangers, oneStranger:
-		return unavailable(phrase.New("busy", "%v, or send the credentials in a header or the query: clients that have shown none get only a small share", err))
+		return unavailable(phrase.New("busy", "%v. Anonymous clients have only a small memory quota, so send the credentials in a header or in the query", err))
 	default:
 		return err
 	}

@@ -49,10 +49,10 @@ func TestShares(t *testing.T) {
 			gets    int
 			refusal string
 		}{
-			{Client{Address: host(1), Stranger: true}, 4 + 1, "small share"},
-			{Client{Address: host(2), Stranger: true}, 4, "small share"},
-			{Client{Address: host(3), Stranger: true}, 0, "small share"},
-			{Client{Address: host(4), User: "ann"}, 48, "the address 10.0.0.4 has its whole share"},
+			{Client{Address: host(1), Stranger: true}, 4 + 1, "small memory quota"},
+			{Client{Address: host(2), Stranger: true}, 4, "small memory quota"},
+			{Client{Address: host(3), Stranger: true}, 0, "small memory quota"},
+			{Client{Address: host(4), User: "ann"}, 48, "The client 10.0.0.4 has reached its memory quota"},
 			{Client{Address: host(1), User: "bob"}, 7, "http.max-body-memory"},
 		} {
 			time.Sleep(stallTime / 8)
@@ -83,7 +83,7 @@ func TestOneTransferMayBeLarge(t *testing.T) {
 		}
 	}
 	_, err = begin(b, Bodies, stranger, 5*mib)
-	wantRefusal(t, err, "small share")
+	wantRefusal(t, err, "small memory quota")
 }
 
 // A fleet behind one proxy sends its credentials within its polls.

@@ -56,7 +56,7 @@ func TestDoctor(t *testing.T) {
 			"nobody logged in",
 			[]string{"--server", guarded.URL(), "--grpc", "off"},
 			0,
-			[]string{"clients have to log in", "unknown  password: passwords, keys and tokens were not examined; log in"},
+			[]string{"clients have to log in", "unknown  password: passwords, keys and tokens were not checked; log in"},
 		},
 		{
 			"a wrong token",

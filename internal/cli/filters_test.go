@@ -25,5 +25,5 @@ func TestUnknownApplicationInAFilterIsANote(t *testing.T) {
 	})
 	w.run("notify test", exitOK, "delivered", typo)
 	doctor := startWith(t, w.environ, "doctor") // its exit code depends on the disk of this machine
-	doctor.waitFor("note     problems: A filter of the notifications to webhook matches no application so far. " + typo)
+	doctor.waitFor("note     problems: A filter of the notification target webhook matches no application so far. " + typo)
 }

@@ -231,7 +231,7 @@ func TestMirrorKeepsOperatorsDecisions(t *testing.T) {
 	m := start(t, append(strings.Fields(target.from+" --status-listen 127.0.0.1:0"), target.login...)...)
 	defer m.interrupt()
 	waittest.Until(t, "the instance and the copy are disabled", func() bool {
-		return strings.Count(m.stderr.String(), "is kept out of service") >= 2
+		return strings.Count(m.stderr.String(), "stays out of service") >= 2
 	})
 	waiting.Set("enabled", "true")
 	post(t, to, "/nacos/v1/ns/instance", waiting) // it is not in service for a moment

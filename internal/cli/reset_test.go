@@ -17,9 +17,9 @@ func TestReset(t *testing.T) {
 	}{
 		{"register orders 10.0.0.7:80 --persistent --weight 3", exitOK, "registered 10.0.0.7:80 in orders"},
 		{"drain orders 10.0.0.7:80 --wait 0s", exitOK, "drained 10.0.0.7:80 in orders"},
-		{"why orders 10.0.0.7:80", exitOK, "An operator overrides what its client registers: drained;"},
+		{"why orders 10.0.0.7:80", exitOK, "An operator has overridden the registered values: drained."},
 		{"reset orders 10.0.0.7:80", exitOK, "reset 10.0.0.7:80 in orders"},
-		{"reset orders 10.0.0.7:80", exitFailed, "nothing is overridden of 10.0.0.7:80"},
+		{"reset orders 10.0.0.7:80", exitFailed, "there is no override for 10.0.0.7:80"},
 	} {
 		got := run(t, Process{}, append(strings.Fields(tt.args), "-s", server.URL())...)
 		if got.code != tt.code || !strings.Contains(got.stdout+got.stderr, tt.want) {

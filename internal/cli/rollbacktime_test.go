@@ -62,7 +62,7 @@ func TestRollbackToTime(t *testing.T) {
 	w.run("config rollback --to 41", 1, "not a version")
 	w.run("config rollback --to 2999-01-01T08:00", 1, "in the future", "UTC")
 	w.run("config rollback --to=", exitUsage, "it is empty")
-	w.run("config rollback --to yesterday", exitUsage, "is no time")
+	w.run("config rollback --to yesterday", exitUsage, "is not a time")
 	w.run("namespaces add empty", exitOK)
 	w.run("config rollback --namespace prdo --to "+good, 1, "there is no namespace prdo")
 	w.run("config rollback --namespace empty --to "+good, exitOK, "nothing to change")
@@ -125,7 +125,7 @@ func TestTimesWithoutAZone(t *testing.T) {
 		{"history --since 2024-01-02T10:00", exitOK, "read as 2024-01-02T10:00:00Z, in UTC"},
 		{"history --since 2024-01-02T10:00:00Z", exitOK, ""},
 		{"history --since 10m", exitOK, ""},
-		{"past --time never", exitUsage, "is no time"},
+		{"past --time never", exitUsage, "is not a time"},
 	} {
 		got := run(t, Process{Environ: w.environ, Zone: time.FixedZone("", -5*3600)}, w.words(c.line)...)
 		if got.code != c.code || !strings.Contains(got.stderr, c.want) || c.want == "" && got.stderr != "" {

@@ -130,7 +130,7 @@ func TestRollout(t *testing.T) {
 	overtaken.waitFor("which a promotion would overwrite")
 	w.run("config rollout o.yaml @next --steps 50% --hold 0s", exitFailed, "cannot continue", "would undo version")
 	w.run("config status o.yaml", exitOK, "A promotion would undo version", "config promote --force o.yaml")
-	w.run("config promote o.yaml", exitFailed, "rollcall: version", "a promotion would undo it", "config abort o.yaml")
+	w.run("config promote o.yaml", exitFailed, "rollcall: version", "a promotion would undo that version", "config abort o.yaml")
 	w.wantContent("o.yaml", "a: hotfix")
 	w.run("config search 3", exitOK, "o.yaml (gray release percent):1: a: 3")
 	w.run("config promote o.yaml --force --wait", exitOK, "this undoes version", "6 of 6")

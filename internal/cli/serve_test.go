@@ -87,7 +87,7 @@ func TestServeCheck(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	got := run(t, Process{Environ: []string{"ROLLCALL_DATA_DIR=" + dir}}, "serve", "--check")
-	if got.code != exitOK || !strings.HasSuffix(got.stdout, "\nthe settings are valid; the data directory "+dir+" does not exist and can be made\n") {
+	if got.code != exitOK || !strings.HasSuffix(got.stdout, "\nthe settings are valid; the data directory "+dir+" does not exist yet, and can be created\n") {
 		t.Errorf("got %+v", got)
 	}
 	for _, want := range []string{"SETTING ", "listen  ", "  127.0.0.1:8848  ", "  127.0.0.1:9848  ", "\nauth                              off  ", "  default\n", "  " + dir + "  ", "  ROLLCALL_DATA_DIR\n"} {

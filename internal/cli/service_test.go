@@ -26,8 +26,8 @@ func TestService(t *testing.T) {
 		{"service probe orders --kind http --path /healthz --port 81", exitOK, "changed orders\n", ""},
 		{"service orders", exitOK, "protect threshold 0.5\nselector\ndisabled false\nmetadata zone=b\n\n" +
 			"CLUSTER PROBE PORT PATH STATUS\nDEFAULT http 81 /healthz\n", ""},
-		{"service probe orders --kind smoke", exitFailed, "", `probe: "smoke" is none of tcp, http and none`},
-		{"service set orders --protect-threshold 2", exitFailed, "", `protectThreshold: "2" is no share from 0 to 1`},
+		{"service probe orders --kind smoke", exitFailed, "", `probe: "smoke" must be tcp, http or none`},
+		{"service set orders --protect-threshold 2", exitFailed, "", `protectThreshold: "2" is not a number from 0 to 1`},
 		{"service set orders", exitUsage, "", "service set: no setting is given"},
 		{"service set orders --kind tcp", exitUsage, "", "unknown flag: --kind"},
 		{"service orders --disabled", exitUsage, "", "disabled: write `rollcall services set SERVICE` to change it"},

@@ -63,7 +63,7 @@ func TestLoginThroughOIDC(t *testing.T) {
 		step{"users", exitOK, "oidc"},
 		step{"history", exitOK, `user "dave" is in no group`},
 		step{"doctor --grpc off", exitFailed, "ok       oidc: " + provider.Config.Issuer},
-		step{"doctor --grpc off", exitFailed, `the roles ["dev"], which allow nothing`},
+		step{"doctor --grpc off", exitFailed, `the roles ["dev"], which have no permissions`},
 	)
 	provider.Stop()
 	runSteps(t, environ, step{"doctor --grpc off", exitFailed, "action   oidc: the OpenID provider cannot be used now"})

@@ -252,13 +252,13 @@ func (d *diagnosis) readiness(self string, symptom consensus.Symptom, behind, dr
 	replaceable := othersServe && (behind || hasLasted(d.contacts[self].leaderless))
 	switch {
 	case symptom.Kind == consensus.SymptomJoin && d.leader == "":
-		return false, "this member cannot join its cluster, because the others refuse it; its log has the reason"
+		return false, "this member cannot join its cluster, because the other members refuse it. This member's log has the reason"
 	case symptom.Kind == consensus.SymptomDisk:
 		return !replaceable, "this member cannot write to its disk" + stale
 	case symptom.Kind == consensus.SymptomApply:
 		return !replaceable, "this member does not apply the log" + stale
 	case symptom.Kind == consensus.SymptomCopying:
-		return !replaceable, "this member is behind, and is copying the changes that it lacks"
+		return !replaceable, "this member is behind, and is copying the missing changes"
 	case d.leader == "":
 		return !replaceable, "this member has no contact with a leader" + stale
 	case behind:

@@ -150,7 +150,7 @@ func TestDiagnosis(t *testing.T) {
 		{"old version that is down", func(_, _, c *poll) {
 			lost(c, syscall.ECONNREFUSED)
 			c.unknown = []string{"publish"}
-		}, "c:down c:version", "all other features work", 0, true, ""},
+		}, "c:down c:version", "until all members are upgraded", 0, true, ""},
 		{"drained", func(a, _, _ *poll) { a.drained = true }, "", "", 1, false, "drained"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -157,7 +157,7 @@ func (t *LeaderTasks) noteAnswer(m Member, err error) {
 	case !failed:
 		t.gaps.unanswered[id] = time.Now()
 	case !since.IsZero() && time.Since(since) > unansweredLog:
-		t.log.Warn("the leader cannot query a running member for heartbeats, so dead instances expire late; check the network to that member's cluster port",
+		t.log.Warn("the leader cannot query a running member for heartbeats, so dead instances expire late. Check the network to that member's cluster port",
 			"member", id, "delay", unreachableGrace, "err", err)
 		t.gaps.unanswered[id] = time.Time{}
 	}

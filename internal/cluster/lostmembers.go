@@ -114,7 +114,7 @@ func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 		}
 		s.state = state
 		lost := &registry.MemberLost{Run: run, State: state, Meta: registry.Meta{At: now, Cause: command.Cause{Kind: command.CauseDisconnect}.Because(
-			phrase.New("member-lost", "the member of the cluster that had the connection does not answer"))}}
+			phrase.New("member-lost", "the client was connected to a member that no longer answers"))}}
 		if state == registry.RunSilent {
 			lost.Present = t.reconnectedClients(ctx, members, run)
 		}

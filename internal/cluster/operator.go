@@ -92,7 +92,7 @@ func decodeDrained(id string, answer []byte) (opsv1.MemberDrained, error) {
 func (n *Node) drain(ctx context.Context) (opsv1.MemberDrained, error) {
 	servers := n.otherMembers(ctx).best()
 	if len(servers) == 0 {
-		return opsv1.MemberDrained{}, errors.New("no other member is available for the clients")
+		return opsv1.MemberDrained{}, errors.New("no other member is available to take over the clients")
 	}
 	n.markDrained(true)
 	n.log.HandOver()

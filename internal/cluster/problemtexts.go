@@ -36,7 +36,7 @@ func asMemberProblem(p consensus.Symptom) opsv1.MemberProblem {
 	if p.Kind == consensus.SymptomDisk {
 		return memberProblem(string(p.Kind),
 			problem.Textf("it cannot write to its disk and gets no changes from the other members: %s", "该节点无法写入磁盘，收不到其他节点的变更：%s", p.Text),
-			problem.Textf("Make room on the disk or repair it, but delete nothing in the data directory. The member then catches up by itself.",
+			problem.Textf("Free some disk space or repair the disk. Do not delete anything in the data directory. The member then catches up automatically.",
 				"请清理或修复磁盘，但不要删除数据目录中的任何文件。之后该节点会自动追上。"))
 	}
 	chinese := explainInChinese(p.Kind)
@@ -65,85 +65,88 @@ func explainInChinese(kind consensus.SymptomKind) opsv1.MemberProblemTexts {
 
 // downProblem returns the problem of a member that is down. err is that of the last call to it.
 func downProblem(m *consensus.MemberStatus, err error) opsv1.MemberProblem {
-	forGood := problem.Textf("Only if it will never return, run `rollcall members remove ID`, or `rollcall members recover` if most voters are lost.",
-		"仅当它永远不会恢复时，才运行 `rollcall members remove ID`；如果多数投票节点已丢失，则运行 `rollcall members recover`。")
+	forGood := problem.Textf("If the member is permanently lost, run `rollcall members remove ID`. "+
+		"If a majority of the members is permanently lost, run `rollcall members recover` instead.",
+		"如果该节点已永久丢失，请运行 `rollcall members remove ID`。如果多数节点已永久丢失，请改用 `rollcall members recover`。")
 	what := problem.Textf("it does not answer", "该节点没有响应。")
-	advice := problem.Join(problem.Textf("Check its process, its machine and the network to %s.", "请检查其进程、机器，以及到 %s 的网络。", m.Address), forGood)
-	start := problem.Join(problem.Textf("Start it with its data directory, or with an empty one if its disk was reverted to a snapshot. If it stops again, its log has the reason.",
+	advice := problem.Join(problem.Textf("Check the member's process, its machine and the network to %s.", "请检查其进程、机器，以及到 %s 的网络。", m.Address), forGood)
+	start := problem.Join(problem.Textf("Start the member with its data directory. If its disk was reverted to a snapshot, use an empty directory instead. "+
+		"If the member stops again, read its log.",
 		"请用原数据目录启动该节点；如果它的磁盘被回滚到了快照，则使用空目录。如果它再次退出，原因见其日志。"), forGood)
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		what = problem.Textf("nothing listens at %s", "%s 上没有进程在监听。", m.Address)
 		advice = start
 	case isStopped(err):
-		what = problem.Textf("the name in %s does not exist", "%s 中的域名不存在。", m.Address)
+		what = problem.Textf("the host name in %s cannot be resolved", "%s 中的域名不存在。", m.Address)
 		advice = start
 	case m.Symptom.Kind != "" && m.Symptom.Kind != consensus.SymptomLink:
 		return asMemberProblem(m.Symptom)
 	case errors.Is(err, context.DeadlineExceeded):
-		what = problem.Textf("it does not answer: it is paused or cut off, or its machine is lost", "该节点没有响应：进程被暂停、网络中断，或机器已宕机。")
+		what = problem.Textf("it does not answer: the process is paused, or its machine or network is down", "该节点没有响应：进程被暂停、网络中断，或机器已宕机。")
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
 		what = problem.Textf("there is no route to %s", "没有到 %s 的路由。", m.Address)
 	case err != nil:
 		what = problem.Textf("the connection to it fails: %v", "无法连接该节点：%v", err)
-		advice = problem.Textf("Read the logs of both members, and keep their data directories.", "请查看两个节点的日志，并保留它们的数据目录。")
+		advice = problem.Textf("Read the logs of that member and of the member that reports the problem. Keep both data directories.", "请查看该节点和报告此问题的节点的日志，并保留它们的数据目录。")
 	}
 	return memberProblem(opsv1.ProblemDown, what, advice)
 }
 
 func unreachableProblem(address string, err error) opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemUnreachable,
-		problem.Textf("it reports to the leader, but calls to %s fail (%v), so instances without heartbeats may expire later",
+		problem.Textf("it can reach the leader, but calls to %s fail (%v). As a result, dead instances may expire late",
 			"该节点能向 Leader 汇报，但对 %s 的调用失败（%v），因此没有心跳的实例可能延迟过期。", address, err),
-		problem.Textf("Check the firewalls between the members in both directions, and its cluster-advertise.", "请检查节点之间双向的防火墙，以及它的 cluster-advertise。"))
+		problem.Textf("Check the firewalls between the members in both directions. Also check the member's cluster-advertise address.",
+			"请检查节点之间双向的防火墙，以及它的 cluster-advertise。"))
 }
 
 func noLeaderProblem() opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemNoLeader,
-		problem.Textf("it has no contact with a leader: it gets no changes from the other members, and no instance expires on it",
+		problem.Textf("it gets no changes from the other members and removes no dead instances, because it has no contact with a leader",
 			"该节点联系不到 Leader：它收不到其他节点的变更，其上的实例也不会过期。"),
-		problem.Textf("Start the members that are down, with their data directories, and check the network between the members.",
+		problem.Textf("Start the members that are down, using their existing data directories. Check the network between the members.",
 			"请用原数据目录启动已宕机的节点，并检查节点之间的网络。"))
 }
 
 func behindProblem() opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemBehind,
-		problem.Textf("it cannot confirm in time that it has the latest changes, and redirects configuration clients to other members",
+		problem.Textf("it may be missing the latest changes, so it redirects configuration clients to other members",
 			"该节点无法及时确认自己拥有最新的变更，因此会把配置客户端转到其他节点。"),
-		problem.Textf("Check its disk, its load and its network. It serves again as soon as it has caught up.", "请检查其磁盘、负载和网络。追上之后它会立即恢复服务。"))
+		problem.Textf("Check the member's disk, load and network. The member serves these clients again as soon as it has caught up.", "请检查其磁盘、负载和网络。追上之后它会立即恢复服务。"))
 }
 
 func overloadProblem() opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemOverload,
-		problem.Textf("it is short of CPU, so it answers its clients and the other members late",
+		problem.Textf("it responds slowly to clients and other members, because it is short of CPU",
 			"该节点的 CPU 不足，因此对客户端和其他节点的响应都变慢了。"),
-		problem.Textf("Raise its CPU limit, or move other work off its machine. Do not restart it: its clients would add to the load of the others.",
+		problem.Textf("Raise the member's CPU limit, or move other work off its machine. Do not restart the member, because its clients would add load to the other members.",
 			"请提高其 CPU 限额，或把其他负载迁出这台机器。不要重启该节点，否则它的客户端会加重其他节点的负载。"))
 }
 
 func distantProblem(trip time.Duration) opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemDistant,
 		problem.Textf("a call to it takes %v, which delays changes", "调用该节点需要 %v，变更会因此变慢。", trip.Round(10*time.Millisecond)),
-		problem.Textf("Check the network and the load of both machines. Members should be less than 100 ms apart.", "请检查网络和两台机器的负载。节点之间的延迟应低于 100 毫秒。"))
+		problem.Textf("Check the network and the load of both machines. Latency between members should be below 100 ms.", "请检查网络和两台机器的负载。节点之间的延迟应低于 100 毫秒。"))
 }
 
 func lagProblem(entries uint64, age time.Duration) opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemLag,
-		problem.Textf("it is %d log entries behind, and lacks changes that are %v old", "该节点落后 %d 条日志，还没有 %v 之前的变更。", entries, age.Round(time.Second)),
-		problem.Textf("Check its disk, its load and its network.", "请检查其磁盘、负载和网络。"))
+		problem.Textf("it is %d log entries behind, a replication lag of %v", "该节点落后 %d 条日志，还没有 %v 之前的变更。", entries, age.Round(time.Second)),
+		problem.Textf("Check the member's disk, load and network.", "请检查其磁盘、负载和网络。"))
 }
 
 func authProblem() opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemAuth,
-		problem.Textf("authentication is off on this member but not on the others, so anybody who reaches it can read and change the whole cluster's data",
+		problem.Textf("authentication is off on this member, but on for other members. Anyone who can reach this member can read and change the whole cluster's data",
 			"其他节点开启了鉴权，而该节点没有，因此任何能访问它的人都可以读取和修改整个集群的数据。"),
-		problem.Textf("Restart it with --auth=on.", "请使用 --auth=on 重启该节点。"))
+		problem.Textf("Restart the member with --auth=on.", "请使用 --auth=on 重启该节点。"))
 }
 
 func damageProblem(damage string) opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemDamage,
 		problem.Textf("%s", "该节点发现了损坏的文件。原始信息：%s", damage),
-		problem.Textf("Check its disk, and replace the disk if this happens again. A restart of the member clears this problem.",
+		problem.Textf("Check the member's disk, and replace it if this happens again. A restart of the member clears this problem.",
 			"请检查其磁盘；如果再次发生，请更换磁盘。重启该节点后此提示会消失。"))
 }
 
@@ -154,8 +157,9 @@ func otherSettingText(name, value, usual string) problem.Text {
 func settingsProblem(differences []problem.Text) opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemSettings,
 		problem.Textf("its settings differ from those of other members: %s", "该节点的设置与其他节点不同：%s。", joinClauses(differences)),
-		problem.Textf("Give all members the same values. A change is checked against the limits of the member that receives it, "+
-			"and the leader removes old versions and expired instances for the whole cluster. `rollcall settings` shows the values in force for backups, sites and targets.",
+		problem.Textf("Give all members the same values. "+
+			"Until then, each member enforces its own limits, and the leader's values decide when old versions and dead instances are removed. "+
+			"`rollcall settings` shows the active values for backups, sites and notifications.",
 			"请在所有节点上使用相同的值。变更按接收它的节点的限额检查，而历史版本和没有心跳的实例由 Leader 统一清理。`rollcall settings` 显示备份、站点和通知目标的生效值。"))
 }
 
@@ -166,23 +170,23 @@ func clockProblem(offset time.Duration) opsv1.MemberProblem {
 		direction = problem.Textf("behind", "慢")
 	}
 	return memberProblem(opsv1.ProblemClock,
-		problem.Textf("the time of the cluster is %v %s its clock", "集群时间比该节点的时钟%[2]s %[1]v。", offset.Abs().Round(time.Second), direction),
-		problem.Textf("Synchronize the clocks of all members by NTP. Cluster time adjusts to the majority of the clocks within 10 s.",
+		problem.Textf("the cluster time is %v %s this member's clock", "集群时间比该节点的时钟%[2]s %[1]v。", offset.Abs().Round(time.Second), direction),
+		problem.Textf("Synchronize the clocks of all members with NTP. Cluster time adjusts to the majority of the clocks within 10 s.",
 			"请用 NTP 同步所有节点的时钟。集群时间会在 10 秒内跟随多数节点。"))
 }
 
 func diskSpaceProblem(freeMiB uint64) opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemDiskSpace,
 		problem.Textf("%d MiB are free on its disk", "该节点的磁盘仅剩 %d MiB。", freeMiB),
-		problem.Textf("Make room, but delete nothing in the data directory.", "请清理磁盘，但不要删除数据目录中的任何文件。"))
+		problem.Textf("Free some disk space. Do not delete anything in the data directory.", "请清理磁盘，但不要删除数据目录中的任何文件。"))
 }
 
 func otherVersionText(version, usual string) problem.Text {
-	return problem.Textf("it runs %s, and others run %s", "该节点运行 %s，其他节点运行 %s", version, usual)
+	return problem.Textf("it runs %s, and other members run %s", "该节点运行 %s，其他节点运行 %s", version, usual)
 }
 
 func newFeaturesOffText() problem.Text {
-	return problem.Textf("features that need the newer version are off in the whole cluster; all other features work", "需要较新版本的功能在整个集群中暂不可用，其他功能不受影响")
+	return problem.Textf("features that need the newer version stay off until all members are upgraded", "需要较新版本的功能要等所有节点升级后才可用")
 }
 
 func upgradeProblem(facts []problem.Text) opsv1.MemberProblem {

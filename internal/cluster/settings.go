@@ -27,7 +27,7 @@ func (s *Settings) lastingDifferences() (list []problem.Text) {
 		return nil
 	}
 	for _, d := range s.NotInForce {
-		list = append(list, problem.Textf("%s is %s, but %s is in force", "%s 是 %s，但生效的是 %s", d.Name, d.Own, d.InForce))
+		list = append(list, problem.Textf("%s is %s, but the cluster uses %s", "%s 是 %s，但生效的是 %s", d.Name, d.Own, d.InForce))
 	}
 	return list
 }

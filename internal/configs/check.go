@@ -143,11 +143,11 @@ func (s *Store) checkValues(c *catalog.Change) error {
 	switch c.Action {
 	case catalog.Publish:
 		if c.GrayName != "" {
-			return command.Refuse(command.InvalidArgument, "gray", "", "a gray version is published with its rule, not with a name")
+			return command.Refuse(command.InvalidArgument, "gray", "", "to publish a gray version, specify the gray rule instead of the release name")
 		}
 	case catalog.Rollback:
 		if c.GrayName != "" || c.Gray != nil {
-			return command.Refuse(command.InvalidArgument, "gray", "", "a rollback changes the normal version; it takes no gray release")
+			return command.Refuse(command.InvalidArgument, "gray", "", "a rollback applies only to the normal version, so do not specify a gray release")
 		}
 		return nil
 	case catalog.Delete, catalog.Promote:
@@ -182,7 +182,7 @@ func CheckText(content string) error {
 	switch {
 	case isBlank(content):
 		return command.Refusal(command.ValueMissing, "content", "",
-			phrase.New("content-blank", "the content is blank, which most SDKs cannot tell from a missing configuration; add a comment, or delete the configuration"))
+			phrase.New("content-blank", "the content is blank, and most SDKs treat blank content as a missing configuration. Add a comment, or delete the configuration"))
 	case utf8.ValidString(content):
 		return nil
 	case strings.HasPrefix(content, "\xff\xfe") || strings.HasPrefix(content, "\xfe\xff"):
@@ -196,7 +196,7 @@ func CheckText(content string) error {
 		line++
 	}
 	return command.Refusal(command.InvalidArgument, "content", "",
-		phrase.New("content-not-utf8", "line %{line}d of the content is not valid UTF-8; convert it from its encoding, such as GBK", line))
+		phrase.New("content-not-utf8", "line %{line}d of the content is not valid UTF-8; convert the content to UTF-8 (it may be GBK)", line))
 }
 
 // checkTags returns ValueTooLong for "config_tags" if there are too many, and for "tag" if one is
@@ -240,12 +240,12 @@ func checkRule(r *catalog.Rule) error {
 		return checkTexts(text{"label", &r.Label, maxLabel})
 	case catalog.Rule{Percent: r.Percent, Cutoff: r.Cutoff}:
 		if r.Cutoff < 0 || r.Cutoff > catalog.MaxCutoff {
-			return invalid("cutoff", strconv.Itoa(r.Cutoff), phrase.New("gray-cutoff-invalid", "the cutoff is %{n}d; give one from 1 to %{most}d, or none", r.Cutoff, catalog.MaxCutoff))
+			return invalid("cutoff", strconv.Itoa(r.Cutoff), phrase.New("gray-cutoff-invalid", "the cutoff is %{n}d; give a number from 1 to %{most}d, or omit the cutoff", r.Cutoff, catalog.MaxCutoff))
 		}
 		if r.Percent < 1 || r.Percent > 100 {
-			return invalid("percent", strconv.Itoa(r.Percent), phrase.New("gray-percent-invalid", "the percentage is %{n}d; give one from 1 to 100", r.Percent))
+			return invalid("percent", strconv.Itoa(r.Percent), phrase.New("gray-percent-invalid", "the percentage is %{n}d; give a number from 1 to 100", r.Percent))
 		}
 		return nil
 	}
-	return invalid("gray", "", phrase.New("gray-rule-missing", "a gray release needs exactly one of addresses, a tag, a label and a percentage"))
+	return invalid("gray", "", phrase.New("gray-rule-missing", "a gray release needs exactly one of these rules: addresses, a tag, a label or a percentage"))
 }

@@ -67,8 +67,7 @@ func (s *Store) checkDataKey(c *catalog.Change) error {
 		return nil
 	}
 	return command.Refusal(command.InvalidArgument, "encryptedDataKey", "", phrase.New("data-key-outdated",
-		"the content does not look encrypted, but has the encryptedDataKey of version %{version}d; "+
-			"publish it with an SDK that has the encryption plugin, or leave out encryptedDataKey to store clear text", first.Number))
+		"the content does not look encrypted, but has the encryptedDataKey of version %{version}d. Publish with an SDK that has the encryption plugin. To store clear text instead, leave out encryptedDataKey", first.Number))
 }
 
 // errClearText is the warning of a version that has a data key and readable settings. Such a version is stored

@@ -35,7 +35,7 @@ func (s *State) checkHeldWrite(w *catalog.Write) error {
 	}
 	for i := range w.Changes {
 		if !w.Changes[i].Key.Canonical().WrittenByFramework() {
-			return errHolding("it accepts no changes of configurations")
+			return errHolding("it accepts no configuration changes")
 		}
 	}
 	return nil
@@ -51,7 +51,7 @@ func (s *State) errAwaited() error {
 
 func errHolding(consequence string) error {
 	return command.Refusal(command.Unavailable, "", "",
-		phrase.New("server-holds", "the server is on hold, because its data is older than its backups, so %s; `rollcall settings apply` shows how to restore the newer data", consequence))
+		phrase.New("server-holds", "the server is on hold because its data is older than its backups. As a result, %s. `rollcall settings apply` shows how to restore the newer data", consequence))
 }
 
 // maxEffects limits the configurations that [Store.DescribeEndOfHold] names.
@@ -104,13 +104,13 @@ func (s *Store) DescribeEndOfHold(ctx context.Context) (sentences []string) {
 		}
 	}
 	if unlisted > 0 {
-		sentences = append(sentences, fmt.Sprintf("Further listeners are affected, but not listed: %d.", unlisted))
+		sentences = append(sentences, fmt.Sprintf("Other affected listeners: %d.", unlisted))
 	}
 	for _, member := range report.Missing {
 		sentences = append(sentences, fmt.Sprintf("The listeners at the member %s are unknown: %v.", member.Server, member.Err))
 	}
 	if len(sentences) == 0 {
-		return []string{fmt.Sprintf("No connected listener has other content than this server (listeners: %d).", report.Total)}
+		return []string{fmt.Sprintf("All connected listeners already have the same content as this server (listeners: %d).", report.Total)}
 	}
 	return sentences
 }

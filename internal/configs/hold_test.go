@@ -44,7 +44,7 @@ func TestEndOfHoldNamesWhatListenersLose(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	expect("No connected listener has other content than this server (listeners: 4).")
+	expect("All connected listeners already have the same content as this server (listeners: 4).")
 	members[0].connect(catalog.Client{}).listen(held(key("changed"), "friday"))
 	members[1].connect(catalog.Client{}).listen(slices.Concat(held(key("changed"), "friday"), held(key("new"), "friday")))
 	all.Add("c", "c:8848") // it does not answer

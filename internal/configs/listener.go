@@ -157,7 +157,7 @@ func (l *Listener) checkRoom() error {
 		return command.Refuse(command.LimitExceeded, "", "", "a client may listen to at most %d configurations (configs.max-client-listens)", cfg.MaxClientListens)
 	}
 	if l.store.table.quota() >= cfg.MaxListens {
-		return command.Refuse(command.LimitExceeded, "", "", "the server has reached its limit of %d listened configurations (configs.max-listens)", cfg.MaxListens)
+		return command.Refuse(command.LimitExceeded, "", "", "the server has reached its limit of %d configuration subscriptions (configs.max-listens)", cfg.MaxListens)
 	}
 	return l.store.room.CheckMemory()
 }

@@ -51,7 +51,7 @@ func reserve(ctx context.Context, changes []catalog.Change) (size int64, err err
 
 func errWriteTooLarge() error {
 	return command.Refuse(command.LimitExceeded, "", "",
-		"the changes have more than %d bytes with their names and attributes, which is the limit for one request; split them", MaxWriteSize)
+		"the changes exceed the limit of %d bytes for one request, including names and attributes; split them", MaxWriteSize)
 }
 
 // textSize returns the size of the encoded texts of a change, without its content.
@@ -129,7 +129,7 @@ func (s *Store) setLimits(w *catalog.Write, size int64) error {
 	w.Limits = limits
 	if after.Total() > limits.Bytes && after.Total() > before.Total() && !s.behind.Load() {
 		return command.Refuse(command.LimitExceeded, "", "",
-			"all configurations together would have %d bytes, and the limit is %d; namespace %s has %d of them; delete some or raise configs.max-total",
+			"all configurations together would have %d bytes, and the limit is %d. The namespace %s uses %d bytes. Delete some configurations, or raise configs.max-total",
 			after.Total(), s.cfg.MaxTotal, own.Namespace, own.Total())
 	}
 	return nil

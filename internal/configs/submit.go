@@ -42,7 +42,7 @@ type ForbiddenError struct{ Key catalog.Key }
 func (e *ForbiddenError) Error() string { return "there is no permission to change " + e.Key.String() }
 
 // ErrPruneForbidden is the error for a prune of a configuration whose name the author may not see.
-var ErrPruneForbidden = errors.New("prune would delete a configuration that you may neither read nor write; apply without prune, or as another user")
+var ErrPruneForbidden = errors.New("prune would delete a configuration that you may neither read nor write; apply without prune, or log in as another user")
 
 // Submit is [Store.Write] with the rules for people and pipelines, which the Nacos APIs do not have:
 //

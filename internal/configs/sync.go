@@ -52,7 +52,7 @@ func (s *Store) Sync(ctx context.Context) bool {
 	}
 	err := s.syncWithin(ctx)
 	if err != nil && ctx.Err() == nil && s.behind.CompareAndSwap(false, true) {
-		s.opts.Logger.Warn("this member is behind: it cannot confirm that its configurations are current, and sends their clients to other members if one may be", "err", err)
+		s.opts.Logger.Warn("this member is behind, so its configurations may be outdated. It redirects configuration clients to other members where possible", "err", err)
 		signal(s.resync)
 	}
 	return err == nil

@@ -14,7 +14,8 @@ import (
 )
 
 // ErrUndoForbidden is the error for an undo of a configuration whose name the author may not see.
-var ErrUndoForbidden = errors.New("a configuration that you may neither read nor write has changed since then; name a group or a configuration, or ask an administrator")
+var ErrUndoForbidden = errors.New("the rollback includes a configuration that you may neither read nor write. " +
+	"Limit the rollback to a group or a configuration, or ask an administrator")
 
 // earliestYear is before the first version of any server. An earlier time was meant as a version number
 // or as seconds since 1970, and would delete everything.
@@ -55,10 +56,10 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 	since := r.Since.UTC().Format(time.RFC3339)
 	switch {
 	case r.Namespace == "":
-		return undo, command.Refuse(command.InvalidArgument, "namespace", "", "namespace: name one; a rollback to a time does not cover several")
+		return undo, command.Refuse(command.InvalidArgument, "namespace", "", "namespace: a rollback to a time needs exactly one namespace")
 	case r.Since.After(now):
 		return undo, command.Refusal(command.InvalidArgument, "to", since,
-			phrase.New("time-in-future", "to: %{time}s is in the future; a time without a zone is in UTC, so add yours, as in +08:00", since))
+			phrase.New("time-in-future", "to: %{time}s is in the future. A time without a zone is read as UTC, so add your offset, such as +08:00", since))
 	case r.Since.UTC().Year() < earliestYear:
 		return undo, command.Refuse(command.InvalidArgument, "to", since, "to: %s is too long ago; write a time such as 2006-01-02T15:04:05Z or an age such as 1h, not a version", since)
 	}
@@ -106,7 +107,7 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 	var err error
 	undo.Danger, err = s.dangerOf(ctx, r.Namespace, undo.Changes)
 	if err == nil && undo.Danger != "" && !r.Confirmed {
-		err = command.Refuse(command.ConfigConflict, "confirm", "", "nothing was changed, because %s; look at a dry run, and confirm it", undo.Danger)
+		err = command.Refuse(command.ConfigConflict, "confirm", "", "nothing was changed, because %s. Review a dry run, then confirm the rollback", undo.Danger)
 	}
 	return undo, err
 }
@@ -115,8 +116,8 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 func errMisdated(key catalog.Key, v *catalog.Version, since string) error {
 	dated := time.UnixMilli(v.StoredAt()).UTC().Format(time.RFC3339)
 	return command.Refuse(command.ConfigConflict, "to", since,
-		"nothing was changed, because a clock was wrong: version %d of %s is dated %s, and may have been stored before or after %s; "+
-			"choose another time, name a group or a configuration, or roll back to a version", v.Number, key, dated, since)
+		"nothing was changed, because a clock was wrong: version %d of %s is dated %s, but may have been stored before or after %s. "+
+			"Choose another time, limit the rollback to a group or a configuration, or roll back to a version number", v.Number, key, dated, since)
 }
 
 // dangerOf says whether changes delete all that people have published in a namespace, or a configuration
@@ -148,7 +149,7 @@ func (s *Store) dangerOf(ctx context.Context, namespace string, changes []catalo
 		}
 	}
 	if len(report.Missing) > 0 || report.Total > len(report.ListenStatuses) {
-		return "the rollback deletes configurations, and not all their listeners are known", nil
+		return "the rollback deletes configurations that may still have listeners", nil
 	}
 	return "", nil
 }

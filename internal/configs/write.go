@@ -238,7 +238,7 @@ func (s *Store) stage(ctx context.Context, data []byte) (any, error) {
 			_, _ = s.propose(ctx, &catalog.Discard{Upload: commit.Upload})
 			cancel()
 			if refusal, ok := errors.AsType[*command.Error](err); ok && refusal.Uncertain { // only the part is
-				err = command.Refuse(command.Unavailable, "", "", "storing the change took too long, and it has no effect; try again, or split it")
+				err = command.Refuse(command.Unavailable, "", "", "the change was not applied, because storing it took too long; try again, or split the change")
 			}
 			return nil, err
 		}
@@ -293,7 +293,7 @@ func (s *Store) maintain(ctx context.Context) {
 		}
 		for _, c := range due {
 			if _, err := s.propose(ctx, c); err != nil && ctx.Err() == nil {
-				s.opts.Logger.Warn("old versions and abandoned parts were not removed; trying again later", "err", err)
+				s.opts.Logger.Warn("old versions and incomplete uploads were not removed; trying again later", "err", err)
 			}
 		}
 	}

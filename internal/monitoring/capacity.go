@@ -82,7 +82,7 @@ func overload(usage *budget.Usage) problem.Problem {
 	p.Advice = problem.Textf("Check whether these clients hang or have a slow network, and block those that you do not know.",
 		"请检查这些客户端是否卡住或网络缓慢，并屏蔽不认识的客户端。")
 	if setting := usage.Kind.Setting(); setting != "" {
-		p.Advice = problem.Textf("%s If they work as intended, give the server more memory and raise %s.",
+		p.Advice = problem.Textf("%s If the clients work as intended, give the server more memory and raise %s.",
 			"%s如果它们工作正常，请为服务端分配更多内存并调高 %s。", p.Advice, setting)
 	}
 	return p

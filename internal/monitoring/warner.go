@@ -43,7 +43,7 @@ func (w Warner) AllProblems() []problem.Problem {
 }
 
 func (w Warner) storageProblems() (list []problem.Problem) {
-	advice := problem.Textf("Make room on the disk or repair it, but delete nothing in the data directory.", "请清理或修复磁盘，但不要删除数据目录中的任何文件。")
+	advice := problem.Textf("Free some disk space or repair the disk. Do not delete anything in the data directory.", "请清理或修复磁盘，但不要删除数据目录中的任何文件。")
 	if err := cmp.Or(w.Dir.ReadOnly(), w.Log.Health()); err != nil {
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindStorageFailing, Subject: "data-dir", Local: true, Severity: problem.Critical, Advice: advice,
@@ -58,7 +58,7 @@ func (w Warner) storageProblems() (list []problem.Problem) {
 			Kind: opsv1.KindDiskSpace, Subject: "data-dir", Local: true, Severity: problem.Warning, Advice: advice,
 			Summary: problem.Textf("Only %d MiB are free on the disk of the data directory.", "数据目录所在磁盘仅剩 %d MiB。", free),
 			Brief: problem.Brief{
-				Text: fmt.Sprintf("%d MiB are free on the disk of the data directory; persistent changes are refused when it is full", free),
+				Text: fmt.Sprintf("%d MiB are free on the disk of the data directory; persistent changes are refused when the disk is full", free),
 				Free: space.Free,
 			},
 		})
@@ -78,7 +78,7 @@ func (w Warner) certificateProblems() []problem.Problem {
 	p := problem.Problem{
 		Kind: opsv1.KindCertificate, Subject: "tls.cert", Local: true, Severity: problem.Warning,
 		Summary: problem.Textf("The certificate of the server expires at %s.", "服务端证书将于 %s 过期。", date),
-		Advice:  problem.Textf("Renew it. The server reads the new files by itself.", "请更新证书，服务端会自动读取新文件。"),
+		Advice:  problem.Textf("Renew the certificate. The server reloads the files automatically.", "请更新证书，服务端会自动读取新文件。"),
 		Brief:   problem.Brief{Text: "the certificate of the server is valid until " + date, Time: end.UnixMilli()},
 	}
 	if time.Now().After(end) {
@@ -107,7 +107,7 @@ func (w Warner) configProblems() (list []problem.Problem) {
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindConfigLoop, Subject: "listeners", Severity: problem.Warning, Command: "rollcall doctor",
 			Summary: problem.Textf("Clients fetch the same configuration again and again.", "有客户端在反复获取同一配置。"),
-			Advice: problem.Textf("Check that they read UTF-8, that their reads succeed, and that no proxy changes the content.",
+			Advice: problem.Textf("Check that the clients decode the content as UTF-8, that their reads succeed, and that no proxy changes the content.",
 				"请确认客户端按 UTF-8 读取、读取能够成功，且没有代理修改内容。"),
 		})
 	}

@@ -48,7 +48,8 @@ func (c *Core) Beat(ctx context.Context, cause command.Cause, key registry.Servi
 		}
 	}
 	if c.replica != nil && c.replica.beatsElsewhere.Load() {
-		return BeatAnswer{}, command.Refuse(command.Unavailable, "", "", "this server has no contact with the other members of its cluster: send heartbeats to another one")
+		return BeatAnswer{}, command.Refuse(command.Unavailable, "", "", "this server has no contact with the other members of its cluster: "+
+			"send heartbeats to another member")
 	}
 	answer.Known = true
 	answer.Unnamed = state.Unnamed

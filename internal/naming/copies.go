@@ -55,7 +55,7 @@ func (c *Core) PublishCopies(ctx context.Context, cause command.Cause, sites []s
 	counts := c.store.Counts()
 	added := len(s.Instances) - len(c.store.InstancesOf(s.Client, s.Service))
 	if limit := c.cfg.InstanceLimit; limit > 0 && added > 0 && int(counts.Ephemeral+counts.Persistent)+added > limit-limit/10 {
-		return command.Refuse(command.LimitExceeded, "", "", "the last tenth of limits.instances is kept for local instances")
+		return command.Refuse(command.LimitExceeded, "", "", "the last tenth of limits.instances is reserved for local instances")
 	}
 	cmd := &registry.Publish{Meta: c.meta(cause), Service: s.Service, Client: s.Client, Instances: s.Instances, Kind: registry.KindAny}
 	var err error
@@ -88,7 +88,7 @@ func (c *Core) DropAbandonedCopies(ctx context.Context, owner registry.Owner) (g
 	if c.hasClient(ctx, owner) {
 		return false
 	}
-	cause := command.Cause{Kind: command.CauseDisconnect, Detail: "the server that copied it from another site is gone"}
+	cause := command.Cause{Kind: command.CauseDisconnect, Detail: "the server that copied this instance from another site is down"}
 	if c.replica == nil {
 		c.Close(cause, owner.Client)
 		return true

@@ -91,7 +91,7 @@ func (c *Core) admitSubscription(s *registry.Subscriber) error {
 	}
 	c.warnOfLimit(limit)
 	return command.Refuse(command.LimitExceeded, "", "",
-		"the server has %d subscriptions, the limit of limits.subscriptions: end some, or have its operator raise it", limit)
+		"the server has reached its limit of %d subscriptions; remove some subscriptions, or raise limits.subscriptions", limit)
 }
 
 // warnInterval is the shortest time between two log lines about refused subscriptions.
@@ -102,7 +102,7 @@ func (c *Core) warnOfLimit(limit int64) {
 	now := int64(c.clock.Now().Lease)
 	last := c.warned.Load()
 	if (last == 0 || now-last >= int64(warnInterval)) && c.warned.CompareAndSwap(last, max(now, 1)) {
-		c.log.Warn("subscriptions are refused: the limit of limits.subscriptions is reached", "limit", limit)
+		c.log.Warn("subscriptions are refused, because limits.subscriptions is reached", "limit", limit)
 	}
 }
 

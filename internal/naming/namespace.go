@@ -74,7 +74,7 @@ func checkNamespace(n registry.Namespace, idFault error) error {
 func checkLabel(text string, limit int) *LabelFault {
 	length := utf8.RuneCountInString(text)
 	if length > limit {
-		return &LabelFault{Reason: fmt.Sprintf("it has %d characters and may have %d", length, limit), Length: length, Limit: limit}
+		return &LabelFault{Reason: fmt.Sprintf("it has %d characters but the limit is %d", length, limit), Length: length, Limit: limit}
 	}
 	for _, r := range text {
 		switch {

@@ -218,7 +218,7 @@ func (c *Core) admitService(namespace string) error {
 	}
 	if _, n := c.store.Services(namespace, "", 0, 0); n >= c.cfg.ServiceLimit {
 		return command.Refuse(command.LimitExceeded, "namespaceId", namespace,
-			"namespace %s has %d services, the limit of limits.services", namespace, n)
+			"namespace %s has reached its limit of %d services (limits.services)", namespace, n)
 	}
 	return nil
 }
@@ -234,7 +234,7 @@ func (c *Core) admitInstance() error {
 	n := c.store.Counts()
 	if total := int(n.Ephemeral + n.Persistent); total >= c.cfg.InstanceLimit {
 		return command.Refuse(command.LimitExceeded, "", "",
-			"the server has %d instances, the limit of limits.instances", total)
+			"the server has reached its limit of %d instances (limits.instances)", total)
 	}
 	return nil
 }
@@ -245,7 +245,7 @@ func (c *Core) admitInstances(added int) error {
 	total := int(counts.Ephemeral + counts.Persistent)
 	if c.cfg.InstanceLimit > 0 && added > 0 && total+added > c.cfg.InstanceLimit {
 		return command.Refuse(command.LimitExceeded, "", "",
-			"the server has %d instances, and %d more would exceed the %d of limits.instances", total, added, c.cfg.InstanceLimit)
+			"the server has %d instances, and %d more would exceed the limit of %d (limits.instances)", total, added, c.cfg.InstanceLimit)
 	}
 	return nil
 }

@@ -177,7 +177,7 @@ func (r *Replica) closeOverdue() {
 	for id, conn := range r.connections {
 		if conn.state == overdue {
 			r.enqueue(&registry.CloseClient{Client: id, Meta: registry.Meta{At: r.clock.Now(), Cause: connectionEnded().Because(
-				phrase.New("client-not-back", "its client was expected to reconnect, and is not back in time"))}})
+				phrase.New("client-not-back", "the client did not reconnect in time"))}})
 		}
 	}
 }

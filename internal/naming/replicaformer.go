@@ -15,7 +15,7 @@ import (
 // orphanDeregistrations returns the commands that deregister the orphans of instances, apart from those of the
 // connection that asks. It may ask other members whether their connections have a client.
 func (c *Core) orphanDeregistrations(ctx context.Context, cause command.Cause, service registry.ServiceKey, asking registry.ClientID, instances []registry.InstanceKey) (commands []*registry.Deregister) {
-	cause.Detail = "its client deregistered it with a new connection"
+	cause.Detail = "the client reconnected and deregistered the instance"
 	isUsed := map[registry.ClientID]bool{asking: true}
 	for _, instance := range instances {
 		for _, owner := range c.store.ConnectionsOf(service, instance) {

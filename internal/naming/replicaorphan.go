@@ -107,7 +107,7 @@ func (r *ReplicaState) deregisterOrphan(key registry.RegistrationKey, requestedA
 // movedMeta returns the time and the cause of the end of an orphan.
 func (r *ReplicaState) movedMeta() registry.Meta {
 	return registry.Meta{At: r.clock.Now(), Cause: connectionEnded().Because(
-		phrase.New("client-moved", "its client has registered it with a new connection"))}
+		phrase.New("client-moved", "the client reconnected and registered the instance again"))}
 }
 
 // connectionEnded returns the cause of changes that follow from the end of a connection.

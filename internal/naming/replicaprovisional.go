@@ -87,7 +87,7 @@ func (r *Replica) applyProvisionally(changes []registrationChange, requestedAt t
 		p := &provisionalChange{key: c.RegistrationKey().Clone(), requestedAt: requestedAt, mayBeInLog: proposed}
 		if r.provisional.find(p.key) == nil && r.provisional.count+len(r.queued) >= maxProvisional {
 			return command.Refusal(command.Unavailable, "", "",
-				phrase.New("no-leader", "the cluster has no leader, and this member has reached the limit of provisional changes"))
+				phrase.New("no-leader", "the cluster has no leader, and this member cannot buffer any more changes"))
 		}
 		if err := r.list(c, p); err != nil {
 			return err
@@ -177,7 +177,7 @@ func (r *ReplicaState) endProvisional(p *provisionalChange) {
 	case isCommitted != (p.wanted != nil): // the instance comes or goes, and the request is not the cause of that
 		m.At.Wall = r.clock.Now().Wall
 		m.Cause = command.Cause{Kind: command.CauseOverruled}.Because(
-			phrase.New("overruled", "this member had made a change alone, and the cluster has decided otherwise"))
+			phrase.New("overruled", "the cluster's data replaced a change that only this member had applied"))
 	}
 	m.Provisional = true // other members do not make this change
 	r.overlay(p.key.Ref(), m)

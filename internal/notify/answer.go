@@ -41,10 +41,10 @@ func faultOf(err error) fault {
 
 // checkAnswer returns an error unless an answer says that the message was accepted.
 func (f *format) checkAnswer(status int, body []byte) error {
-	text := fmt.Sprintf("it answered with status %d", status)
+	text := fmt.Sprintf("the receiver answered with status %d", status)
 	switch {
 	case status/100 == 3:
-		return fmt.Errorf("it redirects with status %d, and redirects are not followed; use the final URL", status)
+		return fmt.Errorf("the receiver redirects with status %d, and redirects are not followed; use the final URL", status)
 	case status == http.StatusGone:
 		return &answerError{faultGone, text}
 	// A firewall for web applications refuses a text with 403 or 451.
@@ -81,11 +81,11 @@ func checkCode(body []byte, faults map[int]fault, fields ...string) error {
 	_ = json.Unmarshal(body, &answer) // another body has no fields
 	i := slices.IndexFunc(fields, func(field string) bool { return answer[field] != nil })
 	if i < 0 {
-		return fmt.Errorf("its answer has no %s; check the URL and the format", fields[0])
+		return fmt.Errorf("the receiver's answer has no %s; check the URL and the format", fields[0])
 	}
 	code, err := strconv.Atoi(string(answer[fields[i]]))
 	if err != nil {
-		return fmt.Errorf("the %s of its answer is not a number; check the URL and the format", fields[i])
+		return fmt.Errorf("the %s of the receiver's answer is not a number; check the URL and the format", fields[i])
 	}
 	if code == 0 {
 		return nil
@@ -94,7 +94,7 @@ func checkCode(body []byte, faults map[int]fault, fields ...string) error {
 	if !known {
 		meaning = faultMessage
 	}
-	return &answerError{meaning, fmt.Sprintf("it refused the message with %s %d", fields[i], code)}
+	return &answerError{meaning, fmt.Sprintf("the receiver refused the message with %s %d", fields[i], code)}
 }
 
 // checkSlack accepts Slack's "ok". Other chats with its format answer with nothing, or with JSON.
@@ -105,10 +105,10 @@ func checkSlack(body []byte) error {
 	}
 	answer := struct{ OK, Success bool }{true, true}
 	if json.Unmarshal(body, &answer) != nil {
-		return errors.New("its answer is not ok; check the URL and the format")
+		return errors.New("the receiver's answer is not ok; check the URL and the format")
 	}
 	if !answer.OK || !answer.Success {
-		return &answerError{faultMessage, "it refused the message"}
+		return &answerError{faultMessage, "the receiver refused the message"}
 	}
 	return nil
 }

@@ -112,7 +112,7 @@ func (s chatStyle) footer(m *message, unlisted int) (parts []string) {
 		parts = append(parts, line)
 	}
 	if m.form != fullText {
-		parts = append(parts, l.format("The chat refused the full text. The console has the details.", "完整内容被群机器人拒绝，详情请查看控制台。"))
+		parts = append(parts, l.format("The chat service refused the full text. The console has the details.", "完整内容被群机器人拒绝，详情请查看控制台。"))
 	}
 	if m.dropped > 0 {
 		parts = append(parts, l.format("%d earlier notifications were dropped.", "此前有 %d 条通知被丢弃。", m.dropped))
@@ -264,7 +264,7 @@ func label(e *event, by string, l language) string {
 	case e.Data.Reason == problem.Replaced:
 		return l.format("Closed after %v, replaced by a less severe problem: ", "已转为较轻的问题（持续 %v）：", lasted)
 	case e.Type == typeEnded:
-		return l.format("No longer watched after %v, not recovered: ", "不再跟踪，尚未恢复（持续 %v）：", lasted)
+		return l.format("No longer tracked after %v, not recovered: ", "不再跟踪，尚未恢复（持续 %v）：", lasted)
 	case e.Data.Severity == problem.Critical:
 		return l.format("Critical: ", "严重：")
 	case e.Data.Severity == problem.Note:

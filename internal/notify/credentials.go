@@ -88,7 +88,7 @@ func hasVariable(text string) bool { return strings.Contains(text, "${") }
 func (t *Target) check(c credentials) error {
 	switch {
 	case hasVariable(c.url) || hasVariable(c.secret):
-		return errors.New("the URL or the secret has ${…}, but variables are not replaced; put the value into a file, and use url-file or secret-file")
+		return errors.New("the URL or the secret has ${…}, but variables are not replaced. Put the value into a file, and use url-file or secret-file")
 	case c.url != "" && !isHTTPURL(c.url):
 		return errors.New("the URL must begin with http:// or https:// and a host")
 	case t.Format == formatWebhook:

@@ -78,7 +78,7 @@ func (t *Target) filterFaults() (faults []string) {
 		if _, err := path.Match(pattern, ""); err != nil || pattern == "" {
 			faults = append(faults, fmt.Sprintf("%q is not a name or a pattern with *", pattern))
 		} else if pattern[0] == '!' {
-			faults = append(faults, fmt.Sprintf("%q excludes nothing; use except-namespaces, except-applications or except-kinds", pattern))
+			faults = append(faults, fmt.Sprintf("%q excludes nothing, because ! is not supported; use except-namespaces, except-applications or except-kinds", pattern))
 		}
 	}
 	known := []string{KindConfigChanged}

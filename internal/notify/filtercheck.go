@@ -52,7 +52,7 @@ func joinFirst(texts []problem.Text) problem.Text {
 	if len(texts) <= maxDescribed {
 		return problem.Join(texts...)
 	}
-	more := problem.Textf("Further such entries: %d.", "另有 %d 个这样的条目。", len(texts)-maxDescribed)
+	more := problem.Textf("Other entries that match nothing: %d.", "另有 %d 个这样的条目。", len(texts)-maxDescribed)
 	return problem.Join(problem.Join(texts[:maxDescribed]...), more)
 }
 
@@ -68,10 +68,10 @@ func (t *Target) unmatchedNamespaces(displayNames map[string]string) (texts []pr
 			}
 			i := slices.IndexFunc(ids, func(id string) bool { return fitsID(displayNames[id]) })
 			if i >= 0 {
-				texts = append(texts, problem.Textf("In %s, %q is the display name of a namespace; write its ID, %s.",
+				texts = append(texts, problem.Textf("In the filter %s, %q is the display name of a namespace; write its ID, %s.",
 					"%s 中的 %q 是命名空间的显示名称，请改用它的 ID %s。", key, pattern, ids[i]))
 			} else if isRequired {
-				texts = append(texts, problem.Textf("In %s, %q does not match any namespace ID.", "%s 中的 %q 与任何命名空间的 ID 都不匹配。", key, pattern))
+				texts = append(texts, problem.Textf("In the filter %s, %q does not match any namespace ID.", "%s 中的 %q 与任何命名空间的 ID 都不匹配。", key, pattern))
 			}
 		}
 	}
@@ -90,10 +90,10 @@ func (t *Target) unmatchedApplications(known []application.Key) (texts []problem
 		switch {
 		case slices.ContainsFunc(known, isWanted):
 		case slices.ContainsFunc(known, fits):
-			texts = append(texts, problem.Textf("In applications, %q matches only applications that the other filters exclude, for example by their namespace.",
+			texts = append(texts, problem.Textf("In the filter applications, %q matches only applications that the other filters exclude, for example by their namespace.",
 				"applications 中的 %q 只匹配被其他过滤条件（例如命名空间）排除的应用。", pattern))
 		default:
-			texts = append(texts, problem.Textf("In applications, %q matches no known application.", "applications 中的 %q 不匹配任何已知的应用。", pattern))
+			texts = append(texts, problem.Textf("In the filter applications, %q matches no known application.", "applications 中的 %q 不匹配任何已知的应用。", pattern))
 		}
 	}
 	return texts
@@ -132,7 +132,7 @@ func (f filterFindings) problems(target string) (list []problem.Problem) {
 	if f.faults.EN != "" {
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindNotifyFailing, Subject: target + " (filter)", Severity: problem.Warning, Cause: f.faults,
-			Summary: problem.Textf("A filter of the notifications to %s matches nothing.", "发往 %s 的通知有一个过滤条件不匹配任何内容。", target),
+			Summary: problem.Textf("A filter of the notification target %s matches nothing.", "发往 %s 的通知有一个过滤条件不匹配任何内容。", target),
 			Advice: problem.Textf("Correct notify.targets in the settings file and restart the servers. If a namespace does not exist yet, create it.",
 				"请修改参数文件中的 notify.targets 并重启服务端。如果某个命名空间尚未创建，请创建它。"),
 		})
@@ -140,8 +140,9 @@ func (f filterFindings) problems(target string) (list []problem.Problem) {
 	if f.unknownApplications.EN != "" {
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindNotifyFailing, Subject: target + " (applications)", Severity: problem.Note, Cause: f.unknownApplications,
-			Summary: problem.Textf("A filter of the notifications to %s matches no application so far.", "发往 %s 的通知有一个过滤条件目前不匹配任何应用。", target),
-			Advice: problem.Textf("This is normal until the application registers an instance. Otherwise correct notify.targets in the settings file and restart the servers.",
+			Summary: problem.Textf("A filter of the notification target %s matches no application so far.", "发往 %s 的通知有一个过滤条件目前不匹配任何应用。", target),
+			Advice: problem.Textf("This is normal until the application registers an instance. "+
+				"If the name is wrong, correct notify.targets in the settings file and restart the servers.",
 				"在应用注册实例之前，这是正常现象。否则请修改参数文件中的 notify.targets 并重启服务端。"),
 		})
 	}

@@ -40,7 +40,7 @@ func (t *Target) contradictions() (texts []problem.Text) {
 				return slices.ContainsFunc(t.passingExamples(), func(e example) bool { return s.asksFor(entry, e) })
 			}
 			if !canMatch(&narrowed) {
-				texts = append(texts, problem.Textf("In %s, %q can match no message, because %s.", "%s 中的 %q 无法匹配任何消息，因为%s。",
+				texts = append(texts, problem.Textf("In the filter %s, %q can match no message, because %s.", "%s 中的 %q 无法匹配任何消息，因为%s。",
 					s.key, entry, narrowed.obstacle(s.key, canMatch)))
 			}
 		}
@@ -69,15 +69,15 @@ func (t *Target) obstacle(own string, canMatch func(*Target) bool) problem.Text 
 		without = *t
 		*filter.entries = nil
 		if filter.key != own && canMatch(&without) {
-			return problem.Textf("of %s", "它与 %s 冲突", filter.key)
+			return problem.Textf("it conflicts with the filter %s", "它与 %s 冲突", filter.key)
 		}
 	}
 	withNotes := *t
 	withNotes.Severities = []string{string(problem.Note)}
 	if canMatch(&withNotes) {
-		return problem.Textf("it matches only notes, which severities does not list", "它只匹配提示，而 severities 没有列出 note")
+		return problem.Textf("it matches only notes, and the filter severities does not include note", "它只匹配提示，而 severities 没有列出 note")
 	}
-	return problem.Textf("of the other filters", "它与其他过滤条件冲突")
+	return problem.Textf("it conflicts with the other filters", "它与其他过滤条件冲突")
 }
 
 // passingExamples returns examples of all messages that pass the filters.

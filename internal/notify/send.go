@@ -136,10 +136,10 @@ func retryAfter(h http.Header) time.Duration {
 // explain describes the error of a request without the URL.
 func explain(err error, address *url.URL, secrets credentials) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("it did not answer within %v", sendTimeout)
+		return fmt.Errorf("the receiver did not answer within %v", sendTimeout)
 	}
 	if dns, ok := errors.AsType[*net.DNSError](err); ok {
-		return errors.New("its host name cannot be resolved: " + dns.Err)
+		return errors.New("the receiver's host name cannot be resolved: " + dns.Err)
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		err = op.Err

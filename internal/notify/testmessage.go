@@ -42,7 +42,7 @@ func (n *Notifier) Test(ctx context.Context, name, user string) ([]opsv1.NotifyR
 	answer, err := n.askForTest(ctx, testQuestion{Target: name, User: user})
 	switch {
 	case err != nil:
-		return nil, command.Refuse(command.Unavailable, "", "", "only the leader sends notifications, and it cannot be asked: %v", err)
+		return nil, command.Refuse(command.Unavailable, "", "", "only the leader sends notifications, and the leader is unreachable: %v", err)
 	case len(answer.Results) == 0 && len(answer.Targets) > 0:
 		return nil, command.Refuse(command.InvalidArgument, "target", name,
 			"target: there is no target %.64q; the targets are %s", name, strings.Join(answer.Targets, ", "))
@@ -71,7 +71,7 @@ func (n *Notifier) askForTest(ctx context.Context, q testQuestion) (answer testA
 }
 
 func missingTarget(name string) opsv1.NotifyResult {
-	return opsv1.NotifyResult{Target: name, Error: "the leader lacks this target; give all members the same notify.targets"}
+	return opsv1.NotifyResult{Target: name, Error: "this target is not configured on the leader; give all members the same notify.targets"}
 }
 
 // answerTest handles [callTest].

@@ -186,9 +186,9 @@ func (w *worker) reportLeaderless(ctx context.Context) {
 		open = append(open, problem.Problem{
 			Kind: opsv1.KindMemberPrefix + opsv1.ProblemNoLeader, Subject: self, Severity: problem.Critical, Since: w.leaderless, Opened: w.leaderless,
 			Summary: problem.Textf("Member %s has no contact with a leader.", "节点 %s 与 Leader 失去联系。", self),
-			Cause: problem.Textf("It is cut off, or most members are down. It cannot change configurations or report other problems.",
+			Cause: problem.Textf("The member is cut off from the network, or most members are down. It cannot change configurations or report other problems.",
 				"该节点被隔离，或多数节点已宕机。它无法修改配置，也无法报告其他问题。"),
-			Advice: problem.Textf("Start the members that are down, with their data directories, and check the network between the members.",
+			Advice: problem.Textf("Start the members that are down, using their existing data directories. Check the network between the members.",
 				"请用原数据目录启动已宕机的节点，并检查节点之间的网络。"),
 			Command: "rollcall members",
 		})
@@ -304,13 +304,14 @@ func (w *worker) failingProblem(result *outcome) *problem.Problem {
 func adviceFor(cause fault) problem.Text {
 	switch cause {
 	case faultMessage:
-		return problem.Textf("Check the secret and the receiver. Open problems are retried each minute; a change is dropped after two attempts.",
+		return problem.Textf("Check the secret and the receiver. Messages about open problems are retried every minute. "+
+			"A message about a configuration change is dropped after two attempts.",
 			"请检查密钥和接收方。未结束的问题每分钟重发一次；配置变更重发两轮后会被丢弃。")
 	case faultQuota:
-		return problem.Textf("The robot's messages for this month are used up. Raise the quota in DingTalk, or add config-changed to except-kinds.",
+		return problem.Textf("The robot's monthly message quota is used up. Raise the quota in DingTalk, or add config-changed to except-kinds.",
 			"机器人本月的消息额度已用完。请在钉钉中提高额度，或把 config-changed 加入 except-kinds。")
 	case faultGone:
-		return problem.Textf("The receiver wants no more requests. Remove the target, or fix the receiver and send a test message to resume notifications.",
+		return problem.Textf("The receiver has asked Rollcall to stop sending. Remove the target, or fix the receiver and send a test message to resume notifications.",
 			"接收方不再接受请求。请删除该目标，或修复后发送测试消息以恢复发送。")
 	default:
 		return problem.Textf("Check the URL, the secret and the network. The messages are kept and sent again.", "请检查 URL、密钥和网络。消息会保留并重试。")

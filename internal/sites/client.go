@@ -139,11 +139,11 @@ func statusError(base string, status int, body io.Reader) error {
 	}, why)
 	switch status {
 	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		return &SilentError{fmt.Sprintf("%s cannot serve (status %d): %s", base, status, why)}
+		return &SilentError{fmt.Sprintf("%s is unavailable (status %d): %s", base, status, why)}
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return phrase.Errorf("site-token-refused", "%{url}s refuses the token: %s; site-token-file needs a token from `rollcall tokens add --allow 'r follow' sites`", base, why)
 	case http.StatusNotFound, http.StatusNotImplemented:
-		return phrase.Errorf("site-unsupported", "%{url}s does not support sites; check the address, and upgrade that server if it is an earlier release of Rollcall", base)
+		return phrase.Errorf("site-unsupported", "%{url}s does not support sites. Check the address. If that server runs an earlier release of Rollcall, upgrade it", base)
 	}
 	return fmt.Errorf("%s answers with status %d: %s", base, status, why)
 }

@@ -54,7 +54,7 @@ type head struct {
 // the site needs a new one, and notes a new follower.
 func (s *Site) Admit(ctx context.Context, req *Request) error {
 	if req.Site == s.Name() {
-		return invalid("both sites have the name %s; give each its own name with --site, and do not follow a member of the same cluster", s.Name())
+		return invalid("both sites have the name %s. Give each site its own name with --site. Also check that --follow does not point to a member of the same cluster", s.Name())
 	}
 	if err := s.deps.Configs.CheckHold(); err != nil {
 		return err
@@ -67,7 +67,8 @@ func (s *Site) Admit(ctx context.Context, req *Request) error {
 			return false, nil, nil
 		}
 		if next.Epoch != "" && next.Epoch == req.Position.Epoch && s.hasLost(next, req.Position) {
-			s.log.Warn("a follower has changes that this site has lost, perhaps because this site's disk was reverted; followers must confirm with `rollcall sites follow`", "site", req.Site)
+			s.log.Warn("a follower has changes that this site has lost, perhaps because this site's disk was reverted. "+
+				"To resume replication, run `rollcall sites follow` at each follower", "site", req.Site)
 			next.Epoch = ""
 		}
 		if next.Epoch == "" {

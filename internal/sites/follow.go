@@ -209,7 +209,7 @@ func (p *puller) store(ctx context.Context, answer *reply, c *comparison, isUnco
 				l.State = opsv1.LinkBehind
 				l.Detail = ""
 				l.DetailCode = ""
-				l.Stopped = "the primary site had further changes, and their copy was not completed"
+				l.Stopped = "the latest changes of the primary site were not copied completely"
 			}
 		})
 	}
@@ -262,7 +262,8 @@ func (c *comparison) checkClashes(isUnconfirmed bool) error {
 		return &waitingError{fmt.Sprintf("the first copy from site %s would replace or remove data of this site, such as the %s %s (%d in all)", c.plan.Primary, first.Kind, first.Name, count)}
 	}
 	if isUnconfirmed && c.ownLosses > 0 {
-		return &waitingError{fmt.Sprintf("follow-except, follow-accounts or the administrator's name has changed, and a copy with the new value would replace or remove data of this site, such as the %s (%d in all)", c.firstOwnLoss, c.ownLosses)}
+		return &waitingError{fmt.Sprintf("follow-except, follow-accounts or the administrator's name has changed. "+
+			"Replicating with the new value would replace or remove data of this site, such as the %s (%d in all)", c.firstOwnLoss, c.ownLosses)}
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ type link struct {
 // must neither say "not found" nor accept changes in the time before its leader has stored its role.
 func (s *Site) Start() {
 	if len(s.settings().Follow) > 0 && s.record().Role == promoted {
-		s.log.Info("this site was promoted, so it ignores the setting follow until `rollcall sites follow`")
+		s.log.Info("this site was promoted, so it ignores --follow until you run `rollcall sites follow`")
 	}
 	s.deps.State.restrict()
 }
@@ -171,7 +171,7 @@ func (s *Site) setLink(edit func(*link)) {
 		s.log.Warn("this site cannot copy changes from the primary site", "state", now.State, "why", now.Detail)
 	}
 	if now.Unconfirmed != "" && now.Unconfirmed != before.Unconfirmed {
-		s.log.Warn("a changed setting waits for `rollcall sites follow`", "why", now.Unconfirmed)
+		s.log.Warn("a changed setting needs confirmation with `rollcall sites follow`", "why", now.Unconfirmed)
 	}
 }
 

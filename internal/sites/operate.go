@@ -101,7 +101,7 @@ func (s *Site) planPromotion(ctx context.Context, r *record) opsv1.SitePlan {
 	}
 	if err == nil {
 		if differences := plan.Added + plan.Replaced + plan.Removed; differences > 0 {
-			plan.Refusal = fmt.Sprintf("the primary site %s answers, and this site differs from it", plan.Primary)
+			plan.Refusal = fmt.Sprintf("the primary site %s is still running, and its data differs from this site's data", plan.Primary)
 		}
 		return plan
 	}
@@ -117,11 +117,11 @@ func (s *Site) planPromotion(ctx context.Context, r *record) opsv1.SitePlan {
 	case s.deps.State.lacksCopy(r):
 		plan.Refusal = "this site has no complete copy of the primary site"
 	case r.Role != follower || r.Position.Namespaces == "":
-		plan.Refusal = "this site has not copied the present data of the primary site"
+		plan.Refusal = "this site has not copied the current data of the primary site"
 	case primary != nil || !IsSilent(err) && !isFollower:
-		plan.Refusal = "the primary site may be working, and this site could not be compared with it"
+		plan.Refusal = "the primary site may still be running, and the data of the two sites could not be compared"
 	case plan.Stopped != "":
-		plan.Refusal = "this site had stopped copying before it lost the primary site"
+		plan.Refusal = "replication had already stopped before this site lost contact with the primary site"
 	}
 	return plan
 }
@@ -152,7 +152,7 @@ func (s *Site) Follow(ctx context.Context, user, epoch string) (opsv1.SitePlan, 
 		return opsv1.SitePlan{}, invalid("site %s cannot follow: %v", s.Name(), err)
 	}
 	if primary.Position.Epoch != epoch {
-		return opsv1.SitePlan{}, invalid("epoch: site %s does not have the epoch %.64q; look at the differences again", primary.Site, epoch)
+		return opsv1.SitePlan{}, invalid("epoch: %s is not at the epoch %.64q that you confirmed; run `rollcall sites follow --dry-run` again", primary.Site, epoch)
 	}
 	err = s.update(ctx, func(next *record) (changed bool, data *bundle, _ error) {
 		if next.Role != follower {

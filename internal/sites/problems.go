@@ -53,7 +53,7 @@ func (s *Site) Problems() (list []problem.Problem) {
 		list = append(list, s.twoPrimariesProblem(rivalry))
 	case own.Detail != "":
 		p := s.failingProblem(own)
-		p.Advice = problem.Textf("This site stays the primary, because it is told to follow its own follower. Start it without --follow.",
+		p.Advice = problem.Textf("--follow points to a follower of this site, so this site stays the primary. Restart this site without --follow.",
 			"本站点被要求跟随自己的跟随站点，因此仍是主站点。请去掉 --follow 后启动。")
 		list = append(list, p)
 	}
@@ -85,7 +85,7 @@ func SilenceText(lastContact int64, detail string) problem.Text {
 // lastContactText returns a sentence with the time of a last contact, which is in milliseconds or 0.
 func lastContactText(at int64) problem.Text {
 	if at == 0 {
-		return problem.Textf("No contact is known.", "没有已知的联系。")
+		return problem.Textf("No earlier contact is recorded.", "没有已知的联系。")
 	}
 	return problem.Textf("The last known contact was at %s.", "最后一次已知的联系在 %s。", time.UnixMilli(at).UTC().Format(time.RFC3339))
 }
@@ -95,12 +95,13 @@ func (s *Site) silentPrimaryProblem(l *opsv1.SiteLink, r *record) problem.Proble
 		Kind: opsv1.KindSiteSilent, Subject: "primary of " + s.Name(), Severity: s.severity(),
 		Summary: problem.Textf("Site %s has no contact with its primary site %s.", "站点 %s 与主站点 %s 失去联系。", s.Name(), cmp.Or(l.Site, l.URL)),
 		Cause:   SilenceText(l.LastContact, l.Detail),
-		Advice: problem.Textf("This site serves what it has copied. Repair the link, or promote this site if the primary is lost.",
+		Advice: problem.Textf("This site keeps serving the data that it has already copied. Repair the link. If the primary is lost, promote this site.",
 			"本站点继续提供已复制的数据。请修复链路；如果主站点已丢失，请提升本站点。"),
 		Command: "rollcall sites promote --dry-run",
 	}
 	if r.Role != follower && r.wasPrimary() {
-		p.Advice = problem.Textf("This site was a primary, and accepts no changes while it has --follow. Repair the link, or start this site without --follow if no other site was promoted.",
+		p.Advice = problem.Textf("This site was a primary, but --follow makes it read-only. Repair the link. "+
+			"If no other site was promoted, you can restart this site without --follow instead.",
 			"本站点曾是主站点，带有 --follow 时不接受变更。请修复链路；如果没有提升过其他站点，请去掉 --follow 后启动。")
 	}
 	return p
@@ -111,7 +112,7 @@ func silentFollowerProblem(l opsv1.SiteLink) problem.Problem {
 		Kind: opsv1.KindSiteSilent, Subject: l.Site, Severity: problem.Warning,
 		Summary: problem.Textf("The follower site %s is not fetching changes.", "跟随站点 %s 没有请求变更。", l.Site),
 		Cause:   lastContactText(l.LastContact),
-		Advice: problem.Textf("Run `rollcall sites` at that site. If it no longer exists, remove it here with `rollcall sites forget %s`.",
+		Advice: problem.Textf("Run `rollcall sites` at that site. If that site no longer exists, remove it here with `rollcall sites forget %s`.",
 			"请在该站点运行 `rollcall sites`。如果它已不存在，请在这里用 `rollcall sites forget %s` 将其移除。", l.Site),
 		Command: "rollcall sites",
 	}
@@ -120,9 +121,9 @@ func silentFollowerProblem(l opsv1.SiteLink) problem.Problem {
 func (s *Site) waitingProblem(l *opsv1.SiteLink) problem.Problem {
 	return problem.Problem{
 		Kind: opsv1.KindSiteWaiting, Subject: s.Name(), Severity: s.severity(),
-		Summary: problem.Textf("Site %s copies nothing from site %s until an administrator confirms it.", "在管理员确认之前，站点 %s 不会从站点 %s 复制任何数据。", s.Name(), l.Site),
+		Summary: problem.Textf("Site %s will not replicate from site %s until an administrator confirms.", "在管理员确认之前，站点 %s 不会从站点 %s 复制任何数据。", s.Name(), l.Site),
 		Cause:   quote(l.Detail),
-		Advice:  problem.Textf("Look at what would change, and confirm it.", "请查看将要发生的变更并确认。"),
+		Advice:  problem.Textf("Review the changes with a dry run, then confirm them.", "请查看将要发生的变更并确认。"),
 		Command: "rollcall sites follow --dry-run",
 	}
 }
@@ -132,7 +133,7 @@ func (s *Site) unconfirmedProblem(why string) problem.Problem {
 		Kind: opsv1.KindSiteWaiting, Subject: "settings of " + s.Name(), Severity: problem.Warning,
 		Summary: problem.Textf("Site %s still uses its previous settings, because the new ones would destroy local data.", "站点 %s 仍按原有设置复制，因为新设置会破坏它自己的数据。", s.Name()),
 		Cause:   quote(why),
-		Advice:  problem.Textf("Start the site with the earlier value, or look at what would change and confirm it.", "请用原来的值启动本站点，或查看将要发生的变更并确认。"),
+		Advice:  problem.Textf("Restart the site with the previous settings, or review the changes with a dry run and confirm them.", "请用原来的值启动本站点，或查看将要发生的变更并确认。"),
 		Command: "rollcall sites follow --dry-run",
 	}
 }
@@ -146,7 +147,8 @@ func (s *Site) failingProblem(l *link) problem.Problem {
 		Command: "rollcall sites",
 	}
 	if l.NoPrimary {
-		p.Advice = problem.Textf("Give --follow the address of the primary. If no site is the primary, run `rollcall sites promote` at the one with the best data.",
+		p.Advice = problem.Textf("Set --follow to the address of the primary. "+
+			"If no site is the primary, run `rollcall sites promote` at the site with the most complete data.",
 			"请在 --follow 中给出主站点的地址。如果没有任何站点是主站点，请在数据最完整的站点运行 `rollcall sites promote`。")
 	}
 	return p
@@ -156,7 +158,7 @@ func namesakesProblem(name string, count int) problem.Problem {
 	return problem.Problem{
 		Kind: opsv1.KindSiteFailing, Subject: "name " + name, Severity: problem.Warning,
 		Summary: problem.Textf("%d follower sites have the name %s.", "有 %d 个跟随站点使用名称 %s。", count, name),
-		Advice: problem.Textf("Give each site its own name with --site. If one of them no longer exists, run `rollcall sites forget %s`.",
+		Advice: problem.Textf("Give each site its own name with --site. If one of the sites no longer exists, run `rollcall sites forget %s`.",
 			"请用 --site 给每个站点起不同的名称。如果其中一个已不存在，请运行 `rollcall sites forget %s`。", name),
 		Command: "rollcall sites",
 	}

@@ -29,7 +29,7 @@ func TestPromotionAfterCopyingHasStopped(t *testing.T) {
 				east.kill()
 				for range 2 {
 					plan := west.promote(false)
-					west.wantIn("refusal", plan.Refusal, "had stopped copying")
+					west.wantIn("refusal", plan.Refusal, "had already stopped")
 					if gap := time.UnixMilli(plan.CurrentAt).Sub(stopped).Abs(); plan.Done || plan.Stopped == "" || gap > 10*time.Second {
 						t.Errorf("got %+v, want the cause and the time %v", plan, stopped)
 					}

@@ -80,7 +80,8 @@ func (s *State) RestoreNote() string {
 		return ""
 	}
 	return "after the restore, this site follows the primary site " + r.primaryText() + ", and its listeners get the configurations of that site. " +
-		"If this site was promoted after the backup was made, the restore has undone that: run `rollcall sites promote --force` before the other site returns"
+		"If this site was promoted after the backup was made, the restore has undone the promotion. " +
+		"In that case, run `rollcall sites promote --force` before the other site returns"
 }
 
 // handover gives the configurations and namespaces of a restored backup to the primary. The backup of

@@ -25,7 +25,7 @@ func (p *puller) resume(ctx context.Context, r *record, primary *reply) (bool, e
 	if err := s.commit(ctx, r, next, nil); err != nil {
 		return false, err
 	}
-	s.log.Info("the primary site's history has changed; following it without confirmation, because no local data is lost", "site", primary.Site)
+	s.log.Info("the primary site's history has changed. Replication continues without confirmation, because no local data is lost", "site", primary.Site)
 	return true, nil
 }
 

@@ -95,7 +95,7 @@ func (s *Site) currentRecord(ctx context.Context) (*record, error) {
 		ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 		defer cancel()
 		if err := s.deps.Log.Sync(ctx); err != nil {
-			return nil, command.Refuse(command.Unavailable, "", "", "this member of site %s cannot confirm that it is current; try again or ask another member", s.Name())
+			return nil, command.Refuse(command.Unavailable, "", "", "this member of site %s cannot confirm that its data is current; try again or ask another member", s.Name())
 		}
 	}
 	return s.record(), nil
@@ -156,7 +156,7 @@ func (s *Site) update(ctx context.Context, edit func(next *record) (changed bool
 			return err
 		}
 	}
-	return command.Refuse(command.Unavailable, "", "", "site %s is being changed by others at the same time; try again", s.Name())
+	return command.Refuse(command.Unavailable, "", "", "site %s is being changed by another request at the same time; try again", s.Name())
 }
 
 func invalid(format string, args ...any) error {

@@ -135,7 +135,7 @@ func (s *Site) followerLink(r *record, name string, known report) opsv1.SiteLink
 	})
 	if len(links) > 1 {
 		status.LacksAccounts = slices.ContainsFunc(links, func(l opsv1.SiteLink) bool { return l.LacksAccounts })
-		setDetail(&status, phrase.New("site-name-shared", "%{n}d sites have this name, and this is the one that is furthest behind; give each its own name with --site", len(links)))
+		setDetail(&status, phrase.New("site-name-shared", "%{n}d sites have this name, and only the site with the largest lag is shown. Give each site its own name with --site", len(links)))
 	}
 	return status
 }
@@ -156,10 +156,10 @@ func (s *Site) contactLink(r *record, name string, c contact) opsv1.SiteLink {
 		setDetail(&status, phrase.New("site-not-asked", "it has not fetched changes since the members of this site started"))
 	case s.deps.Now().Sub(c.At) > requestGap:
 		status.State = opsv1.LinkSilent
-		setDetail(&status, phrase.New("site-silent", "it is down, cannot reach this site, or has not stored the last changes yet; run `rollcall sites` there"))
+		setDetail(&status, phrase.New("site-silent", "the follower is down, cannot reach this site, or has not stored the last changes yet. Run `rollcall sites` at the follower"))
 	case c.Position.Epoch != "" && c.Position.Epoch != r.Epoch:
 		status.State = opsv1.LinkWaiting
-		setDetail(&status, phrase.New("site-other-history", "its history has diverged; run `rollcall sites follow` there"))
+		setDetail(&status, phrase.New("site-other-history", "its history has diverged; run `rollcall sites follow` at the follower"))
 	case current:
 		status.State = opsv1.LinkCurrent
 	default:

@@ -44,7 +44,7 @@ func Rehearse(line, site string, members []Prediction) *Obstacle {
 		return nil
 	}
 	return &Obstacle{
-		Cause: problem.Textf("All members would wait for a cluster to join, and none would load the backup.", "所有节点都会等待加入集群，没有节点会加载备份。"),
+		Cause: problem.Textf("All members would wait to join an existing cluster, and none would load the backup.", "所有节点都会等待加入集群，没有节点会加载备份。"),
 		Advice: problem.Textf("Give all members the same --join list, and --bootstrap-expect %d.",
 			"请为所有节点配置相同的 --join 列表和 --bootstrap-expect %d。", len(members)),
 	}
@@ -72,19 +72,20 @@ func (m Prediction) obstacle(line, site string) *Obstacle {
 	case Found:
 		outcome = problem.Textf("start empty", "从空数据启动")
 	case Restore:
-		outcome = problem.Textf("restore another cluster", "恢复另一个集群")
+		outcome = problem.Textf("restore another cluster's backup", "恢复另一个集群")
 	case Serve, Join, Hold, Wait:
 	}
 	obstacle := &Obstacle{Cause: problem.Join(problem.Textf("With an empty disk, %s would %s.", "磁盘为空时，%s 会%s。", m.Host, outcome), words.Cause)}
 	switch {
 	case step.Reason == SeveralLines, step.Action == Restore:
 		obstacle.Rivals = filter(step.Backups, func(b Backup) bool { return !isOwn(b) && !b.isOfOtherSite(Settings{Site: site}) })
-		obstacle.Advice = problem.Textf("Stop the other server if it still runs, or give it another backup-to. Then run `%s --yes` here, so that restores ignore its backups.",
-			"如果另一个服务端仍在运行，请停止它或为它指定其他 backup-to。然后在本服务端运行 `%s --yes`，之后的恢复会忽略它的备份。", ConfirmCommand)
+		obstacle.Advice = problem.Textf("Another server has written backups to this location. Stop that server, or change its backup-to. "+
+			"Then run `%s --yes` here, so that restores ignore that server's backups.",
+			"另一个服务端向该位置写入过备份。请停止它或为它指定其他 backup-to。然后在本服务端运行 `%s --yes`，之后的恢复会忽略它的备份。", ConfirmCommand)
 	case step.Reason == WrongKey:
 		obstacle.Advice = words.Advice
 	default:
-		obstacle.Advice = problem.Textf("Check backup-to, site and start-empty of that server.", "请检查该服务端的 backup-to、site 和 start-empty。")
+		obstacle.Advice = problem.Textf("Check the settings backup-to, site and start-empty on that server.", "请检查该服务端的 backup-to、site 和 start-empty。")
 	}
 	return obstacle
 }

@@ -25,9 +25,9 @@ func (w Words) String() string { return problem.Join(w.Summary, w.Cause, w.Advic
 func (s Step) Words() Words {
 	switch s.Action {
 	case Serve:
-		words := Words{Summary: problem.Textf("The server serves its data.", "服务端使用自己的数据提供服务。")}
+		words := Words{Summary: problem.Textf("The server starts with its existing data.", "服务端使用自己的数据提供服务。")}
 		if s.Detail != "" {
-			words.Cause = problem.Textf("It is unknown whether the backups are newer: %s.", "无法确定备份是否更新：%s。", s.Detail)
+			words.Cause = problem.Textf("The server cannot check whether the backups are newer than its data: %s.", "无法确定备份是否更新：%s。", s.Detail)
 		}
 		return words
 	case Join:
@@ -52,7 +52,7 @@ func (s Step) holdAdvice() problem.Text {
 	return problem.Join(
 		problem.Textf("Configurations are read-only, listeners are not notified, and no backups are written.", "配置为只读，不通知监听者，也不写入备份。"),
 		s.Backups[0].RestoreAdvice(s.Clustered),
-		problem.Textf("If a clone wrote that backup, or you want the older data, run `%s` instead. It shows which configurations running applications would lose.",
+		problem.Textf("If a clone wrote that backup, or you want the older data, run `%s` instead. That command shows which configurations running applications would lose.",
 			"如果该备份由克隆机写入，或者你需要较旧的数据，请改为运行 `%s`，它会显示运行中的应用将失去哪些配置。", ConfirmCommand))
 }
 
@@ -74,7 +74,8 @@ func (b Backup) RestoreAdvice(clustered bool) problem.Text {
 		names = problem.Textf("LOCATION is the value of --backup-to, and KEYFILE has the private key.", "LOCATION 是 --backup-to 的值，KEYFILE 是私钥文件。")
 	}
 	if clustered {
-		return problem.Join(problem.Textf("To restore the newer data, stop all members, move their data directories away, and start them with their usual settings and `%s`.",
+		return problem.Join(problem.Textf("To restore the newer data, stop all members, move their data directories away, "+
+			"and start the members with their usual settings and `%s`.",
 			"要恢复较新的数据，请停止所有节点，移走它们的数据目录，再用平时的参数加上 `%s` 启动。", flags), names)
 	}
 	return problem.Join(problem.Textf("To restore the newer data, run `%s`.", "要恢复较新的数据，请运行 `%s`。", b.RestoreCommand("LOCATION")), names)
@@ -86,7 +87,7 @@ func (s Step) needsKey() bool {
 }
 
 func (s Step) joinWords() Words {
-	words := Words{Summary: problem.Textf("The server joins its cluster, and takes the data from it.", "服务端将加入集群，并从集群获取数据。"), Cause: s.cause()}
+	words := Words{Summary: problem.Textf("The server joins its cluster, and copies the data from the other members.", "服务端将加入集群，并从集群获取数据。"), Cause: s.cause()}
 	if len(s.Backups) > 0 {
 		words.Advice = problem.Textf("A joining server never restores a backup. If all members have lost their disks, start them with the same --join and --bootstrap-expect, and add --restore or --restore-if-empty.",
 			"它不会自行恢复。如果所有节点都丢失了磁盘，请用相同的 --join、--bootstrap-expect 以及 --restore 或 --restore-if-empty 启动所有节点。")
@@ -100,11 +101,11 @@ func (r Reason) clause() problem.Text {
 	case Unreadable:
 		return problem.Textf("backup-to cannot be read", "无法读取 backup-to")
 	case OtherSite:
-		return problem.Textf("the backups in backup-to do not name its site", "备份记录的不是本站点")
+		return problem.Textf("the backups in backup-to are not labelled with this server's site", "备份记录的不是本站点")
 	case SeveralLines:
-		return problem.Textf("backup-to has backups of several clusters of its site", "本站点有多个集群的备份")
+		return problem.Textf("backup-to has backups of several clusters for this site", "本站点有多个集群的备份")
 	case NeedsCluster:
-		return problem.Textf("is standalone, but the backups are those of a cluster", "它是单机服务端，而备份属于一个集群")
+		return problem.Textf("is standalone, but the backups come from a cluster", "它是单机服务端，而备份属于一个集群")
 	case Damaged:
 		return problem.Textf("the newest backup is damaged", "最新的备份已损坏")
 	case WrongKey:
@@ -113,7 +114,7 @@ func (r Reason) clause() problem.Text {
 		return problem.Textf("another member keeps the cluster from starting", "另一个节点阻止了集群启动")
 	case BackupsExist:
 	}
-	return problem.Textf("backup-to has backups", "已有备份存在")
+	return problem.Textf("backup-to has backups that it could restore", "已有备份存在")
 }
 
 // maxNamed limits the backups that a text describes.
@@ -171,15 +172,15 @@ func (s Step) waitAdvice() problem.Text {
 		return problem.Textf("Give all members the same backup-to, site and restore settings, and follow the advice in that member's log.",
 			"请为所有节点配置相同的 backup-to、site 和恢复参数，并按该节点日志中的建议处理。")
 	case OtherSite:
-		return problem.Join(problem.Textf("A new site needs --follow or its own --backup-to. If the backups are those of this site, check --site.",
+		return problem.Join(problem.Textf("A new site needs --follow or its own --backup-to. If the backups belong to this site, check --site.",
 			"新站点需要 --follow 或自己的 --backup-to。如果备份属于本站点，请检查 --site。"), restore, begin)
 	case NeedsCluster:
-		return problem.Join(problem.Textf("If the server is a member, add --cluster-listen and --join.", "如果它是集群节点，请加上 --cluster-listen 和 --join。"), restore, begin)
+		return problem.Join(problem.Textf("If the server should be a cluster member, add --cluster-listen and --join.", "如果它是集群节点，请加上 --cluster-listen 和 --join。"), restore, begin)
 	case Damaged:
 		return problem.Join(problem.Textf("`rollcall backups LOCATION` lists the earlier backups; choose one with --restore-time.",
 			"`rollcall backups LOCATION` 会列出更早的备份；请用 --restore-time 选择一份。"), restore, begin)
 	case WrongKey:
-		return problem.Textf("Put the private key of a backup-recipient into the file that --restore-identity names. The server rereads that file automatically.",
+		return problem.Textf("Add the private key for one backup-recipient to the --restore-identity file. The server rereads that file automatically.",
 			"请让 --restore-identity 指向含有某个 backup-recipient 私钥的文件。服务端会自动重新读取该文件。")
 	case BackupsExist, SeveralLines:
 	}

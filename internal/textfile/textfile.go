@@ -131,7 +131,7 @@ func decode(raw []byte, name string) ([]byte, error) {
 		number++
 		switch {
 		case bytes.IndexByte(line, 0) >= 0:
-			return nil, readError(name, errors.New("it is not text, or UTF-16 without a byte-order mark; save it as UTF-8"))
+			return nil, readError(name, errors.New("it is either binary data or UTF-16 without a byte-order mark; save it as UTF-8"))
 		case !utf8.Valid(line):
 			return nil, readError(name, fmt.Errorf("line %d has characters in another encoding, such as GBK or Windows-1252; save it as UTF-8", number))
 		case isUTF16(raw) && bytes.ContainsRune(line, utf8.RuneError):

@@ -26,5 +26,5 @@ func ParseTimeIn(text string, now time.Time, zone *time.Location) (time.Time, er
 			return t, nil
 		}
 	}
-	return time.Time{}, errors.New("is no time; write 2006-01-02T15:04:05Z, milliseconds since 1970, or an age such as 15m")
+	return time.Time{}, errors.New("is not a time; write 2006-01-02T15:04:05Z, milliseconds since 1970, or an age such as 15m")
 }

@@ -171,7 +171,7 @@ func (s *server) connect(t *testing.T, c call) func() (int, string) {
 		case strings.Contains(text, "too many"):
 			return 503, text
 		case strings.Contains(text, `"resultCode":200`), strings.Contains(text, "received message larger than max"),
-			strings.Contains(text, "this client takes no more"): // the server has built the answer
+			strings.Contains(text, "this client accepts at most"): // the server has built the answer
 			return 200, text
 		case err == nil:
 			return 400, text

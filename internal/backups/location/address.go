@@ -47,7 +47,7 @@ func parseAddress(text string, getenv func(string) string) (address, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "s3" || u.Host == "" || u.Fragment != "" {
-		return a, errors.New("the URL is not valid; write s3://BUCKET/PREFIX, and for other stores than AWS add ?endpoint=https://HOST")
+		return a, errors.New("the URL is not valid; write s3://BUCKET/PREFIX. For a provider other than AWS, add ?endpoint=https://HOST")
 	}
 	if err := s3utils.CheckValidBucketNameStrict(u.Host); err != nil {
 		return a, fmt.Errorf("%w; write s3://BUCKET/PREFIX?endpoint=https://HOST", err)

@@ -53,7 +53,7 @@ func TestAnswersToLists(t *testing.T) {
 		"nothing":     {200, "", "other than a list"},
 		"OSS":         {400, refusal("PublicEndpointForbidden"), "-internal.aliyuncs.com"},
 		"OBS":         {403, refusal("VirtualHostDomainRequired"), "style=host"},
-		"bucket host": {404, refusal("NoSuchKey"), "stand for one bucket"},
+		"bucket host": {404, refusal("NoSuchKey"), "include the bucket name"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -80,7 +80,7 @@ func (b *bucket) List(ctx context.Context, prefix string) ([]File, error) {
 			return nil, b.explain("list", "", object.Err)
 		}
 		if len(files) == maxListed {
-			return nil, fmt.Errorf("list %s: it has more than %d files; use a prefix of its own", b, maxListed)
+			return nil, fmt.Errorf("list %s: it has more than %d files; use a separate prefix for the backups", b, maxListed)
 		}
 		if name := strings.TrimPrefix(object.Key, b.prefix); !strings.Contains(name, "/") {
 			files = append(files, File{Name: name, Size: object.Size, Modified: object.LastModified})
@@ -170,7 +170,7 @@ func (b *bucket) adviceFor(action string, answer minio.ErrorResponse) string {
 		return "this account may not use the public endpoint; use the internal one, such as endpoint=https://s3.oss-cn-hangzhou-internal.aliyuncs.com"
 	case "NoSuchKey":
 		if action == "list" {
-			return "the endpoint seems to stand for one bucket; for the host NAME.DOMAIN, write s3://NAME/PREFIX?endpoint=https://DOMAIN&style=host"
+			return "the endpoint seems to include the bucket name. For the host NAME.DOMAIN, write s3://NAME/PREFIX?endpoint=https://DOMAIN&style=host"
 		}
 	}
 	return message
@@ -187,7 +187,7 @@ func (b *bucket) adviceForDenial(action, message string) string {
 	case b.sse == sseKMS:
 		return "check that the access key may write objects, and has " + forKMS
 	case b.sse == "":
-		return "check that the access key may write objects; if the bucket requires server-side encryption, add sse=AES256 or sse=aws:kms to the options of the URL"
+		return "check that the access key may write objects. If the bucket requires server-side encryption, add sse=AES256 or sse=aws:kms to the options of the URL"
 	default:
 		return "check that the access key may write objects, and that the bucket allows sse=" + b.sse
 	}

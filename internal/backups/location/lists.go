@@ -22,7 +22,7 @@ func (c checkedLists) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	start, err := io.ReadAll(io.LimitReader(answer.Body, maxListStart))
 	if err == nil && !isList(start) {
-		err = fmt.Errorf("%s answered with something other than a list of objects; check the endpoint, and any proxy before it", request.URL.Host)
+		err = fmt.Errorf("%s answered with something other than a list of objects; check the endpoint, and any proxy in front of it", request.URL.Host)
 	}
 	if err != nil {
 		_ = answer.Body.Close() // it was only read

@@ -36,7 +36,7 @@ func CheckMounted(text string) error {
 	if IsURL(text) || filepath.VolumeName(text) != "" || !remoteShare.MatchString(text) {
 		return nil
 	}
-	return fmt.Errorf("%.200q names a share of another machine; mount the share, and give the path of a folder in it, such as /mnt/backups/rollcall", text)
+	return fmt.Errorf("%.200q is a network share; mount the share, and give the path of a folder in it, such as /mnt/backups/rollcall", text)
 }
 
 // nearest returns path or its nearest ancestor that exists, without symbolic links, and its device.

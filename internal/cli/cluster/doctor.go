@@ -47,21 +47,22 @@ func DoctorCommand(p *program.Process) *cobra.Command {
 	var grpc, dataDir, account string
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Check the setup: what is unprotected, weak, unreachable or about to expire",
-		Long: `Examine a server from where clients are, and say what to do about each problem: services
-that are down, harmful versions, authentication, company login, passwords, keys, tokens, members,
-disks, backups, certificates, ports, proxies and clocks. With --data-dir, next to the server, also
-the permissions of its files.
+		Short: "Check the setup for security risks, unreachable ports and expiring credentials",
+		Long: `Check a server, and say what to do about each finding. Run doctor on a client's machine, so that
+it also tests the network path.
 
-Keys and tokens are shown to administrators only. The exit code is 1 if something
-needs action.`,
+The checks cover services that are down, harmful configuration versions, authentication, company
+login, passwords, keys, tokens, members, disks, backups, certificates, ports, proxies and clocks.
+On the server's machine, add --data-dir to also check the file permissions.
+
+Only administrators see keys and tokens. The exit code is 1 if a finding needs action.`,
 		Example: `  rollcall doctor --server registry.example:8848 --user nacos --password-file ~/.password
   rollcall doctor --data-dir /var/lib/rollcall --json`,
 		Args: cobra.NoArgs,
 	}
-	cmd.Flags().StringVar(&grpc, "grpc", "", "The `host:port` at which SDKs of 2.x and 3.x reach the server, or off.\nDefault: the port of --server plus 1000.")
-	cmd.Flags().StringVar(&dataDir, "data-dir", "", "The data `directory` of the server, on its machine.")
-	cmd.Flags().StringVar(&account, "account", "", "Explain how the user with this `name` logs in, or why that is refused.")
+	cmd.Flags().StringVar(&grpc, "grpc", "", "The `host:port` at which Nacos 2.x and 3.x SDKs reach the server, or off.\nDefault: the port of --server plus 1000.")
+	cmd.Flags().StringVar(&dataDir, "data-dir", "", "The server's data `directory`. Use it only on the server's machine.")
+	cmd.Flags().StringVar(&account, "account", "", "Explain how the user with this `name` logs in, or why the login is refused.")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
 		d := &doctor{Client: c, server: c.Server(), grpc: grpc, dataDir: dataDir, account: account}
 		findings := d.examine(ctx)
@@ -159,7 +160,7 @@ func (d *doctor) checkServer(ctx context.Context) finding {
 		return action(seeMembers, "%s is not ready: %s", d.server, text)
 	}
 	if resp.Header.Get(opsv1.StateHeader) == opsv1.StateWaiting {
-		return action("The server shows the manual meanwhile: "+d.server.JoinPath("/docs/starts.md").String(), "%s: %s", d.server, text)
+		return action("For the next steps, see "+d.server.JoinPath("/docs/starts.md").String(), "%s: %s", d.server, text)
 	}
 	if resp.StatusCode != http.StatusOK {
 		return action("See the server's log.", "%s answers %s: %s", d.server, resp.Status, strings.TrimSpace(string(text)))
@@ -172,7 +173,7 @@ func (d *doctor) checkServer(ctx context.Context) finding {
 
 func (d *doctor) checkClock(context.Context) finding {
 	if offset := d.offset.Abs(); offset > clockOffset {
-		return action("Set both clocks by NTP.", "the clocks of the server and this machine differ by %s; signed requests and sessions fail", offset.Round(time.Second))
+		return action("Synchronize both clocks with NTP.", "the clocks of the server and this machine differ by %s, so signed requests and sessions can fail", offset.Round(time.Second))
 	}
 	return fine("the clocks of the server and this machine agree")
 }
@@ -192,8 +193,9 @@ func (d *doctor) checkDataDir(context.Context) finding {
 			return action("Correct --data-dir.", "%v", err)
 		}
 		if mode := info.Mode().Perm(); mode&0o077 != 0 {
-			return action("Restrict access: chmod -R go-rwx "+d.dataDir, "other users of this machine can access %s (%s); it contains keys and password hashes", path, mode)
+			return action("Restrict access: chmod -R go-rwx "+d.dataDir, "other users of this machine can access %s (%s), "+
+				"and the data directory contains keys and password hashes", path, mode)
 		}
 	}
-	return fine("only its owner may read %s", d.dataDir)
+	return fine("only the owner can read %s", d.dataDir)
 }

@@ -71,7 +71,7 @@ func (d *doctor) checkToken(ctx context.Context) finding {
 // checkPassword logs in with the given password, and reports it if the server finds it weak.
 func (d *doctor) checkPassword(ctx context.Context) finding {
 	if d.Login == nil && d.guarded {
-		return unknown("passwords, keys and tokens were not examined; log in as an administrator with --%s and --%s", remote.FlagUser, remote.FlagPassword)
+		return unknown("passwords, keys and tokens were not checked; log in as an administrator with --%s and --%s", remote.FlagUser, remote.FlagPassword)
 	}
 	if d.Login == nil || !d.guarded {
 		return finding{}
@@ -85,16 +85,16 @@ func (d *doctor) checkPassword(ctx context.Context) finding {
 	anybody.Login = nil
 	err := anybody.Submit(ctx, http.MethodPost, "/login", form, &answer)
 	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
-		return action("Correct --"+remote.FlagUser+" or the file of --"+remote.FlagPassword+".", "log in as %s: %v", d.Login.User, err)
+		return action("Correct --"+remote.FlagUser+" or the password in --"+remote.FlagPassword+".", "log in as %s: %v", d.Login.User, err)
 	}
 	if err != nil {
 		return unknown("log in as %s: %v", d.Login.User, err)
 	}
 	if answer.Source != "" {
-		return fine("the directory accepts the password of %s", d.Login.User)
+		return fine("the LDAP directory accepts the password of %s", d.Login.User)
 	}
 	if answer.Warning != "" {
-		return action("Choose another: "+program.CommandLine("users password", nil, d.Login.User), "the password of %s is weak: %s", d.Login.User, answer.Warning)
+		return action("Change the password: "+program.CommandLine("users password", nil, d.Login.User), "the password of %s is weak: %s", d.Login.User, answer.Warning)
 	}
 	return fine("the password of %s is long enough", d.Login.User)
 }
@@ -106,7 +106,7 @@ func (d *doctor) checkSigningKey(ctx context.Context) finding {
 	}
 	created := time.UnixMilli(answer.SigningKeys[len(answer.SigningKeys)-1].Created)
 	if age := time.Since(created); age > oldKey {
-		return action("Renew it: rollcall keys rotate", "sessions are signed with a key created on %s", created.Format(time.DateOnly))
+		return action("Rotate the key: rollcall keys rotate", "sessions are signed with a key created on %s", created.Format(time.DateOnly))
 	}
 	return fine("created on %s", created.Format(time.DateOnly))
 }
@@ -123,7 +123,7 @@ func (d *doctor) checkTokens(ctx context.Context) finding {
 		}
 	}
 	if len(ending) > 0 {
-		return action("Replace them with `rollcall tokens add`, then delete the old ones.", "these tokens expire soon or have expired: %s", strings.Join(ending, ", "))
+		return action("Create new tokens with `rollcall tokens add`, then delete the old tokens.", "these tokens expire soon or have expired: %s", strings.Join(ending, ", "))
 	}
 	return fine("no token expires soon")
 }

@@ -30,29 +30,29 @@ func backupFindings(s *opsv1.BackupStatus) []finding {
 	if s.Encrypted {
 		byHand = "rollcall backup --recipient KEY FILE"
 	}
-	advice := "Check the location, its free space and the credentials. Until then, use `" + byHand + "`."
+	advice := "Check the location, its free space and the credentials. Until backups work again, use `" + byHand + "`."
 	var found finding
 	switch {
 	case s.State == opsv1.BackupsOff:
-		found = note("Start every server with --backup-to FOLDER or --backup-to s3://BUCKET/PREFIX.", "none are scheduled")
+		found = note("Start every server with --backup-to FOLDER or --backup-to s3://BUCKET/PREFIX.", "no backups are scheduled")
 	case s.State == opsv1.BackupsFailing, s.State == opsv1.BackupsOld:
-		found = summary(action(cmp.Or(s.Advice, advice), "%s, and no new one is written: %s", last, cmp.Or(s.Error, "the next backup is overdue")))
+		found = summary(action(cmp.Or(s.Advice, advice), "%s, and new backups are not being written: %s", last, cmp.Or(s.Error, "the next backup is overdue")))
 	case s.State != opsv1.BackupsOK && s.Error != "":
 		found = action(advice, "the last backup cannot be confirmed: %s", s.Error)
 	case s.State != opsv1.BackupsOK:
-		found = unknown("%s; the leader has not said whether %s has the latest changes", last, s.Location)
+		found = unknown("%s. The leader has not reported whether the backups in %s include the latest changes", last, s.Location)
 	case s.WaitingMillis > 0:
-		found = fine("%s, in %s; newer changes follow within %v", last, s.Location, seconds(s.IntervalMillis))
+		found = fine("%s (in %s). Newer changes will be backed up within %v", last, s.Location, seconds(s.IntervalMillis))
 	default:
-		found = fine("%s, in %s, and has all changes", last, s.Location)
+		found = fine("%s (in %s) and has all changes", last, s.Location)
 	}
 	if s.SameDisk && s.State == opsv1.BackupsOK {
-		found = action("Mount the share, or give --backup-to a folder on another machine or a bucket.",
-			"%s; but that folder is on the file system of the data directory, and would be lost with it", found.Text)
+		found = action("Mount the share, or set --backup-to to a bucket or a network folder.",
+			"%s. That folder is on the same file system as the data directory, so one disk failure would destroy both", found.Text)
 	}
 	if !s.Bucket || s.Encrypted {
 		return []finding{found}
 	}
 	return []finding{found, action("Create a key with age-keygen, and start every server with --backup-recipient.",
-		"the backups are not encrypted, so whoever reads %s gets all configurations and can act as an administrator", s.Location)}
+		"the backups are not encrypted. Anyone who can read %s gets all configurations and can act as an administrator", s.Location)}
 }

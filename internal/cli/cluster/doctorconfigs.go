@@ -31,27 +31,28 @@ func (d *doctor) checkConfigs(ctx context.Context) []finding {
 
 func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
 	if lost := h.LostRollbacks; lost != nil && now.Sub(time.UnixMilli(lost.Time)) < recentLoss {
-		found = append(found, action("Raise configs.history-size on all members. A backup may still have the versions.",
+		found = append(found, action("Raise configs.history-size on all members. A backup may still have the deleted versions.",
 			"configs.history-size is too small: %s can no longer be rolled back (configurations that have lost their previous version: %d)", lost.Last, lost.Count))
 	}
 	for i, key := range h.Unencrypted[:min(len(h.Unencrypted), maxNamed)] {
 		more := ""
 		if i == maxNamed-1 && h.UnencryptedTotal > maxNamed {
-			more = fmt.Sprintf("; so are %d more", h.UnencryptedTotal-maxNamed)
+			more = fmt.Sprintf(" (other affected configurations: %d)", h.UnencryptedTotal-maxNamed)
 		}
-		found = append(found, action("The server never encrypts. Publish it with an SDK that has an encryption plug-in, or give it a name without cipher-.",
+		found = append(found, action("Only SDKs encrypt configurations. "+
+			"Publish this configuration with an SDK that has an encryption plug-in, or remove cipher- from its name.",
 			"%s has no data key, so it is probably stored in the clear%s", key, more))
 	}
 	for i, l := range h.Looping[:min(len(h.Looping), maxNamed)] {
 		more := ""
 		if i == maxNamed-1 && h.LoopingTotal > maxNamed {
-			more = fmt.Sprintf("; so do %d more", h.LoopingTotal-maxNamed)
+			more = fmt.Sprintf(" (other affected listeners: %d)", h.LoopingTotal-maxNamed)
 		}
 		found = append(found, note("", "the client %q of the application %q fetches %s again and again%s", l.Address, l.App, l.ConfigKey, more))
 	}
 	for _, r := range h.Refused[:min(len(h.Refused), maxNamed)] {
 		if now.Sub(time.UnixMilli(r.Time)) < recentRefusal {
-			found = append(found, action(fmt.Sprintf("If the application needs it, let a role of the user read %s:%s:config/%s.", r.Namespace, r.Group, r.DataID),
+			found = append(found, action(fmt.Sprintf("If the application needs this configuration, grant one of the user's roles read permission on %s:%s:config/%s.", r.Namespace, r.Group, r.DataID),
 				"the user %q at %q may not read %s (attempts: %d)", r.User, r.Address, r.ConfigKey, r.Count))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 )
@@ -25,6 +26,7 @@ type finding struct {
 	Advice string `json:"advice,omitempty"`
 
 	isSummary bool
+	command   string // the end of Advice, which the text output puts on its own line
 }
 
 // summary marks a finding that is printed only if the server reports no problem for its check.
@@ -65,8 +67,11 @@ func fixed(summaries ...finding) probe {
 func printFindings(w io.Writer, findings []finding) {
 	for _, f := range findings {
 		fmt.Fprintf(w, "%-8s %s: %s\n", f.Result, f.Check, f.Text)
-		if f.Advice != "" {
-			fmt.Fprintf(w, "         %s\n", f.Advice)
+		advice := strings.TrimSpace(strings.TrimSuffix(f.Advice, f.command))
+		for _, line := range []string{advice, f.command} {
+			if line != "" {
+				fmt.Fprintf(w, "         %s\n", line)
+			}
 		}
 	}
 }

@@ -33,9 +33,9 @@ func (d *doctor) checkMembers(ctx context.Context) (findings []finding) {
 		return findings
 	case down > 0:
 		// Scripts wait for this before they restart the next member, so no silence hides it.
-		return append(findings, action("Stop no other member until all are up.", "%d of %d are up; %s", total-down, total, tolerance(&all)))
+		return append(findings, action("Do not stop another member until all members are up.", "%d of %d are up; %s", total-down, total, tolerance(&all)))
 	case hasProblems && all.Tolerates == 0 && total > 2:
-		return append(findings, note("Stop no member until this is repaired.", "%s", tolerance(&all)))
+		return append(findings, note("Do not stop a member until the members' problems are fixed.", "%s", tolerance(&all)))
 	case len(findings) > 0:
 		return findings
 	}

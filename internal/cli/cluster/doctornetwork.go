@@ -15,12 +15,12 @@ func (d *doctor) checkCertificate(context.Context) finding {
 		if onLoopback(d.server.Hostname()) {
 			return finding{}
 		}
-		return action("Set tls.cert and tls.key, or use a network that nobody else can listen to.",
+		return action("Set tls.cert and tls.key, or use a trusted private network.",
 			"passwords and tokens go to %s in clear text", d.server.Host)
 	}
 	end := d.resp.TLS.PeerCertificates[0].NotAfter
 	if time.Until(end) < expiresSoon {
-		return summary(action("Renew the certificate. The server reads the new files by itself.", "it expires on %s", end.Format(time.DateOnly)))
+		return summary(action("Renew the certificate. The server reloads the files automatically.", "the certificate expires on %s", end.Format(time.DateOnly)))
 	}
 	return fine("the certificate is valid until %s", end.Format(time.DateOnly))
 }
@@ -46,8 +46,8 @@ func (d *doctor) checkGRPC(ctx context.Context) finding {
 	if answers {
 		return fine("%s answers", address)
 	}
-	return action("Open the port in firewalls and container settings, or name another with --grpc.",
-		"SDKs of 2.x and 3.x connect to %s, where nothing speaks gRPC", address)
+	return action("Open the port in firewalls and container settings. If clients use another port, specify it with --grpc.",
+		"gRPC is not reachable at %s, where Nacos 2.x and 3.x SDKs connect", address)
 }
 
 // checkHTTP2 finds proxies that pass HTTP/1.1 only.
@@ -56,8 +56,8 @@ func (d *doctor) checkHTTP2(ctx context.Context) finding {
 		return fine("%s accepts HTTP/1.1 and HTTP/2", d.server.Host)
 	}
 	if address, answers := d.probeGRPC(ctx); answers {
-		return finding{Result: "note", Text: fmt.Sprintf("%s accepts only HTTP/1.1, so gRPC clients must use %s, as the Nacos SDKs do", d.server.Host, address)}
+		return finding{Result: "note", Text: fmt.Sprintf("%s accepts only HTTP/1.1, so gRPC clients must use %s. The Nacos SDKs already use that port", d.server.Host, address)}
 	}
-	return action("Have the proxy or load balancer pass TCP connections, on this port or on the gRPC port.",
-		"%s answers HTTP/1.1 and no HTTP/2: gRPC clients cannot use this address", d.server.Host)
+	return action("Configure the proxy or load balancer for TCP passthrough, on this port or on the gRPC port.",
+		"%s accepts only HTTP/1.1, so gRPC clients cannot use this address", d.server.Host)
 }

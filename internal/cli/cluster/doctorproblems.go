@@ -58,7 +58,7 @@ func problemFindings(list *opsv1.Problems, check string, names table.Names) (fin
 		findings = slices.Insert(findings, 0, action("", "%s", table.Printable(list.Shared)))
 	}
 	if more > 0 {
-		rest := action("`rollcall problems` lists them.", "%d more are open", more)
+		rest := action("`rollcall problems` lists all problems.", "other open problems: %d", more)
 		if more <= list.Silenced { // silenced problems come last
 			rest.Result = resultNote
 		}
@@ -81,18 +81,18 @@ func noteFindings(list *opsv1.Problems, check string, names table.Names) (findin
 // findingOf converts a problem. A note or a silenced problem needs no action.
 func findingOf(p *opsv1.Problem, names table.Names) finding {
 	since := time.UnixMilli(p.Since).UTC().Format(time.RFC3339)
-	text := names.In(strings.TrimSpace(p.Summary+" "+p.Cause)) + " Since " + since + "."
+	text := names.In(strings.TrimSpace(p.Summary+" "+p.Cause)) + " Open since " + since + "."
 	if p.Recovering {
-		text += " It is recovering."
+		text += " The application is recovering."
 	}
 	if p.Silence != nil {
 		return note("", "%s", table.Printable(text+" "+table.DescribeSilence(p.Silence)))
 	}
-	advice := p.Advice
+	found := action(table.Printable(p.Advice), "%s", table.Printable(text))
 	if p.Command != "rollcall doctor" {
-		advice = strings.TrimSpace(advice + " " + p.Command)
+		found.command = table.Printable(p.Command)
+		found.Advice = strings.TrimSpace(found.Advice + " " + found.command)
 	}
-	found := action(table.Printable(advice), "%s", table.Printable(text))
 	if p.Severity == string(problem.Note) {
 		found.Result = resultNote
 	}
@@ -110,7 +110,7 @@ func (d *doctor) needsProblems(run probe) probe {
 		}
 		for i, f := range findings {
 			if f.Result == resultOK {
-				findings[i] = summary(unknown("not all of the server's problems could be read"))
+				findings[i] = summary(unknown("the server's problem list could not be read completely"))
 			}
 		}
 		return findings
@@ -125,5 +125,5 @@ func (d *doctor) checkProblems(context.Context) finding {
 	case len(list.Unanswered) > 0:
 		return summary(unknown("no problem is known, but %s did not answer", list.Unanswered[0].Server))
 	}
-	return fine("no service is down, and no configuration version harms its clients")
+	return fine("no service is down, and no configuration change is suspected of causing failures")
 }

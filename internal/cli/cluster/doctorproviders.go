@@ -21,7 +21,7 @@ func (d *doctor) checkProviders(ctx context.Context) (findings []finding) {
 	var answer opsv1.ProviderChecks
 	err := d.Get(ctx, "/providers", url.Values{"account": {d.account}}, &answer)
 	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
-		return []finding{unknown("not examined; log in as an administrator")}
+		return []finding{unknown("not checked; log in as an administrator")}
 	} else if err != nil {
 		return []finding{unknown("%v", err)}
 	}

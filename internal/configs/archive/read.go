@@ -312,7 +312,7 @@ func (r *reader) described(ctx context.Context, metadata string, found []Config,
 	for _, c := range items {
 		switch name := c.entryName(); {
 		case listed[name]:
-			r.skip(name, phrase.New("entry-listed-twice", ".metadata.yml lists it twice; the first item counts"))
+			r.skip(name, phrase.New("entry-listed-twice", ".metadata.yml lists it twice; the first entry is used"))
 		case byName[name].File == nil:
 			r.skip(name, phrase.New("entry-without-file", ".metadata.yml lists it, but there is no such file"))
 		default:

@@ -97,7 +97,7 @@ type Copy struct {
 }
 
 // ErrCopyIncomplete is the error for a [Copy] that relies on a version that the catalog lacks.
-var ErrCopyIncomplete = errors.New("the copy relies on a version that this site does not have")
+var ErrCopyIncomplete = errors.New("the changes from the primary site refer to a version that this site does not have")
 
 // ApplyCopy stores a copy, and marks its keys as followed. The contents that it replaces or deletes
 // become old versions. Like [Catalog.Apply], only the one writer may call it.

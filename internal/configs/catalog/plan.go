@@ -186,10 +186,10 @@ func (p *plan) checkPromotion(c *Config, change *Change, current *Version) error
 		return nil
 	case c.firstOfRelease(current) == nil:
 		return command.Refuse(command.ConfigConflict, "", c.Key.String(),
-			"a promotion might undo version %d of %s, because the history no longer shows when the gray release began", newer.Number, c.Key)
+			"a promotion might undo version %d of %s. The history no longer shows whether that version is newer than the gray release", newer.Number, c.Key)
 	}
 	return command.Refusal(command.ConfigConflict, "", c.Key.String(),
-		phrase.New("promotion-undoes", "version %{version}d of %s was published after the gray release began, and a promotion would undo it", newer.Number, c.Key))
+		phrase.New("promotion-undoes", "version %{version}d of %s was published after the gray release began, and a promotion would undo that version", newer.Number, c.Key))
 }
 
 func (change *Change) checkConditions(key Key, gray string, current *Version) error {
@@ -198,7 +198,7 @@ func (change *Change) checkConditions(key Key, gray string, current *Version) er
 	}
 	switch want := change.IfVersion; {
 	case change.IfMD5 != "" && current != nil && change.IfMD5 != current.MD5.String():
-		return conflict(phrase.New("config-content-changed", "%{name}s has other content than the MD5 in the request says; read it again", key))
+		return conflict(phrase.New("config-content-changed", "the content of %{name}s does not match the MD5 in the request; read it again", key))
 	case want == nil, current == nil && *want == 0, current != nil && *want == current.Number:
 		return nil
 	case current == nil:
@@ -224,7 +224,7 @@ func (c *Config) Release(name string) (*Version, error) {
 	case len(names) == 0:
 		return nil, command.Refusal(command.ConfigNotFound, "gray", name, phrase.New("gray-not-found", "%s has no gray release", c.Key))
 	case name == "":
-		return nil, command.Refuse(command.InvalidArgument, "gray", name, "%s has several gray releases; name one of %s", c.Key, strings.Join(names, ", "))
+		return nil, command.Refuse(command.InvalidArgument, "gray", name, "%s has several gray releases; specify one of %s", c.Key, strings.Join(names, ", "))
 	}
 	return nil, command.Refusal(command.ConfigNotFound, "gray", name,
 		phrase.New("gray-not-found", "%s has no gray release %q, only %s", c.Key, name, strings.Join(names, ", ")))
@@ -236,7 +236,7 @@ func (p *plan) act(c *Config, change *Change, gray string) error {
 	case Publish:
 		if gray != "" && c.Live(gray) == nil && len(c.Gray) >= MaxGray {
 			return command.Refusal(command.LimitExceeded, "gray", gray,
-				phrase.New("too-many-grays", "%s has %{limit}d gray releases, which is the limit; end one first", c.Key, MaxGray))
+				phrase.New("too-many-grays", "%s has %{limit}d gray releases, which is the limit; promote or abort one first", c.Key, MaxGray))
 		}
 		p.publish(c, change, &Version{
 			Gray: change.Gray, Content: change.Content, MD5: Sum(change.Content), DataKey: p.dataKey(c, change),

@@ -154,7 +154,7 @@ func (r *reader) walk(ctx context.Context, dir string, inGroup bool) error {
 			continue
 		}
 		if other := spellings[fold(name)]; other != "" {
-			r.refuse(entry, "it differs from %q only in case, which macOS and Windows cannot keep apart; if both are meant, rename %q to %s",
+			r.refuse(entry, "it differs from %q only in case, so macOS and Windows treat both as one file. To keep both, rename %q to %s",
 				other, other, escape(other, true))
 		}
 		spellings[fold(name)] = name
@@ -183,7 +183,7 @@ func (r *reader) isMisplaced(entry string, info fs.FileInfo, inGroup bool) bool 
 	case atTop && !isDir && isProse(path.Base(entry)):
 		r.leaveOut(entry, "it is documentation", true)
 	case !inGroup && !isDir && info != nil:
-		r.leaveOut(entry, "it is not in the folder of a group, such as DEFAULT_GROUP; -g GROUP takes the files of a folder that has none for GROUP", false)
+		r.leaveOut(entry, "it is not in a group folder, such as DEFAULT_GROUP. To read files without group folders, use -g GROUP", false)
 	case inGroup && atTop && isDir:
 		r.leaveOut(entry, "it is the folder of another group", false)
 	default:
@@ -200,7 +200,7 @@ func (r *reader) readEntry(ctx context.Context, entry string, info fs.FileInfo, 
 	case !info.IsDir():
 		r.refuse(entry, "it is not a regular file")
 	case inGroup && !more || strings.Count(entry, "/") > maxDepth:
-		r.refuse(entry, "a group cannot have folders; name the folder of one namespace, whose files are GROUP/DATAID")
+		r.refuse(entry, "a group cannot have folders. Specify the folder of one namespace, which contains files as GROUP/DATAID")
 	default:
 		return r.walk(ctx, entry, inGroup || !more)
 	}
@@ -218,7 +218,7 @@ func (r *reader) skip(entry string) bool {
 	case strings.HasPrefix(name, "."):
 		isFromTool := strings.HasPrefix(name, ".git") || strings.HasPrefix(name, "._") || name == ".DS_Store"
 		harmless := isFromTool || path.Dir(entry) == "." && name != ".meta.yml"
-		r.leaveOut(entry, "it is hidden; if a name begins with a dot, write %2E for it", harmless)
+		r.leaveOut(entry, "it is hidden; to include a name that begins with a dot, write the dot as %2E", harmless)
 	case isLitter(name):
 		r.leaveOut(entry, "it is a backup or a temporary file", false)
 	default:

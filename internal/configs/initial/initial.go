@@ -90,7 +90,7 @@ func (i Importer) store(ctx context.Context, all *set) error {
 			i.Log.Warn("an imported configuration has a syntax warning", "config", change.Key.String(), "warning", change.Warning)
 		}
 	}
-	i.Log.Info("imported the first configurations", "count", len(outcomes))
+	i.Log.Info("imported the initial configurations", "count", len(outcomes))
 	return nil
 }
 
@@ -126,7 +126,7 @@ func (s *set) read(ctx context.Context, source string) error {
 		return err
 	}
 	if len(changes) == 0 {
-		return errors.New("it has no configurations; they are files such as DEFAULT_GROUP/orders.yaml")
+		return errors.New("it has no configurations; expected files such as DEFAULT_GROUP/orders.yaml")
 	}
 	if cmp.Or(namespace, catalog.DefaultNamespace) != catalog.DefaultNamespace {
 		s.namespaces = append(s.namespaces, Namespace{ID: namespace, Name: namespace})
@@ -150,7 +150,7 @@ func (s *set) read(ctx context.Context, source string) error {
 }
 
 func (s *set) leftOut(path, name, reason string) {
-	s.log.Warn("a part of the first configurations is left out", "source", path, "name", name, "reason", reason)
+	s.log.Warn("some of the initial configurations were skipped", "source", path, "name", name, "reason", reason)
 }
 
 func (s *set) readFolder(ctx context.Context, dir, namespace string) (changes []catalog.Change, err error) {
@@ -196,16 +196,16 @@ func (s *set) readFile(path, namespace string) ([]catalog.Change, error) {
 func (s *set) readDump(r io.Reader, path, namespace string) (changes []catalog.Change, err error) {
 	dump, err := sqldump.Read(r, sqldump.Options{Namespace: namespace})
 	if _, ok := errors.AsType[*sqldump.IncompleteError](err); ok {
-		return nil, fmt.Errorf("%w; dump the database again, or add the missing end if the file has all that you need", err)
+		return nil, fmt.Errorf("%w. Dump the database again. If the file has all the data that you need, add the missing closing statement instead", err)
 	}
 	if twins, ok := errors.AsType[*sqldump.TwinsError](err); ok {
-		return nil, fmt.Errorf("%w; start without this source, and choose with `rollcall config import --prefer`:\n%s", err, strings.Join(twins.Pairs, "\n"))
+		return nil, fmt.Errorf("%w. Start without this source, then choose which rows to keep with `rollcall config import --prefer`:\n%s", err, strings.Join(twins.Pairs, "\n"))
 	}
 	if err != nil {
 		return nil, err
 	}
 	for _, note := range dump.Notes {
-		s.log.Warn("a dump of the first configurations is unusual", "source", path, "note", note)
+		s.log.Warn("the SQL dump with the initial configurations has a warning", "source", path, "note", note)
 	}
 	for _, skipped := range dump.Skipped {
 		s.leftOut(path, skipped.Name, skipped.Reason)

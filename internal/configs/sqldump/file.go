@@ -37,7 +37,7 @@ func Open(name string, r io.Reader) (dump io.Reader, other []byte, err error) {
 	case !isZIP && (hasDumpName(name) || looksLikeDump(data)):
 		return io.MultiReader(bytes.NewReader(data), r), nil, nil
 	case len(data) > archive.MaxSize:
-		return nil, nil, fmt.Errorf("it has more than %d MiB; split it, or unpack it if it is a dump", archive.MaxSize>>20)
+		return nil, nil, fmt.Errorf("it has more than %d MiB; split it. If it is a zipped SQL dump, unpack it instead", archive.MaxSize>>20)
 	}
 	if entry := packedDump(data); entry != nil {
 		dump, err = entry.Open()
@@ -133,7 +133,7 @@ func checkFormat(start []byte) error {
 
 // The problems of dumps from other databases.
 const (
-	otherWays         = "only dumps of MySQL can be read; copy from the running Nacos with `rollcall import`, or import a ZIP file that its console exports"
+	otherWays         = "only dumps of MySQL can be read. Copy from the running Nacos with `rollcall import`, or import a ZIP file exported from the Nacos console"
 	fromPostgreSQL    = "this is a dump of PostgreSQL; " + otherWays
 	fromOtherDatabase = "its names are quoted as in a dump of PostgreSQL, Oracle or SQL Server; " + otherWays
 )

@@ -116,7 +116,7 @@ func (l *lexer) skipSpace(startOfStatement bool) {
 		case len(ahead) == 0:
 			return
 		case ahead[0] == 0:
-			l.fail(l.line, "this is not text, or UTF-16 without a byte-order mark; save the dump as UTF-8")
+			l.fail(l.line, "this is either binary data or UTF-16 without a byte-order mark; save the dump as UTF-8")
 		case ahead[0] <= ' ':
 			l.read()
 		case ahead[0] == '#', strings.HasPrefix(string(ahead), "--") && (startOfStatement || len(ahead) == 2 || ahead[2] <= ' '):

@@ -217,8 +217,7 @@ func (p *parser) skipUnrelated() {
 	p.skipping = true
 	for !p.atEnd() {
 		if p.tok.kind != literal && p.tok.text == configsTable {
-			p.refuse("it names the table %s in a way that is not supported, or a %s is missing before this line; "+
-				"load the file into MySQL and dump it again", configsTable, p.delimiter)
+			p.refuse("it refers to the table %s in a way that is not supported, or a %s is missing before this line. Load the file into MySQL and dump it again", configsTable, p.delimiter)
 		}
 		p.advance()
 	}

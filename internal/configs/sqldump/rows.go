@@ -19,7 +19,7 @@ const (
 func (p *parser) spend(work int64) bool {
 	p.work += work
 	if p.work > maxWork {
-		p.refuse("the dump changes its rows too often; load it into MySQL and dump it again")
+		p.refuse("the dump has too many statements that change rows; load it into MySQL and dump it again")
 	}
 	return p.err == nil
 }
@@ -40,9 +40,9 @@ func (p *parser) store(t *table, r *row, column string, v value) {
 		delete(r.values, column) // the database would choose it
 	case !optional && !t.keeps(column):
 	case !v.known:
-		p.refuse("the value of %s is computed in a way that is not supported; write it as a text", column)
+		p.refuse("the value of %s is computed in a way that is not supported; write it as a string literal", column)
 	case !utf8.ValidString(v.text):
-		p.refuse("the value of %s is not UTF-8; convert the file from its encoding, such as GBK, or dump again with --default-character-set=utf8mb4", column)
+		p.refuse("the value of %s is not UTF-8. Convert the file to UTF-8 (it may be GBK), or dump again with --default-character-set=utf8mb4", column)
 	default:
 		p.keep(len(v.text) - len(r.values[column]))
 		r.values[column] = v.text
@@ -107,7 +107,7 @@ func (p *parser) insert() {
 			p.assign(t, &scope{table: t, row: old, inserted: r}, onDuplicate)
 			p.keep(-r.size())
 		case !ignore:
-			p.fail(r.line, "this row of %s repeats the names of the row in line %d, which MySQL would refuse too; remove one of them", t.name, old.line)
+			p.fail(r.line, "this row of %s has the same unique key as the row in line %d; remove one of the rows", t.name, old.line)
 		}
 	}
 }
@@ -228,7 +228,7 @@ func (p *parser) where(t *table) map[*row]bool {
 			}
 			v := left(&scope{table: t, row: r})
 			if !v.known {
-				p.refuse("its condition needs a value that the dump does not state; compare data_id, group_id and tenant_id")
+				p.refuse("its WHERE clause needs a value that is not in the dump; select rows by data_id, group_id and tenant_id")
 			}
 			return !candidates[v.text]
 		})
@@ -242,7 +242,7 @@ func (p *parser) candidates() map[string]bool {
 	add := func() {
 		v := p.expression(0)(nil)
 		if !v.known {
-			p.refuse("its condition compares with a value that is computed in a way that is not supported")
+			p.refuse("its WHERE clause uses an expression that is not supported")
 		}
 		p.keep(len(v.text) + 1)
 		found[v.text] = true

@@ -44,7 +44,7 @@ func (d *Dump) withoutTwins(rows []*row, prefer Side) ([]*row, error) {
 		switch {
 		case twin.values["content"] == r.values["content"], configs.CheckKey(r.key()) != nil:
 		case twin.side() == r.side():
-			return nil, &Error{r.line, fmt.Sprintf("%.300q has another content in line %d; remove one of the two rows", r.key(), twin.line)}
+			return nil, &Error{r.line, fmt.Sprintf("%.300q has different content in line %d; remove one of the two rows", r.key(), twin.line)}
 		case prefer == "":
 			pairs = append(pairs, fmt.Sprintf("%.300s: %s; %s", r.key(), twin.describe(), r.describe()))
 		default:
@@ -53,7 +53,7 @@ func (d *Dump) withoutTwins(rows []*row, prefer Side) ([]*row, error) {
 				kept[place] = r
 				dropped = twin
 			}
-			d.Skipped = append(d.Skipped, Skipped{dropped.name(), fmt.Sprintf("it has the tenant_id %q, and the other row is preferred", dropped.values["tenant_id"])})
+			d.Skipped = append(d.Skipped, Skipped{dropped.name(), fmt.Sprintf("it has the tenant_id %q, and a duplicate row with another tenant_id is preferred", dropped.values["tenant_id"])})
 		}
 	}
 	if len(pairs) > 0 {

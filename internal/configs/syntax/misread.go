@@ -55,13 +55,13 @@ func (m *misreadings) check(n, key *yaml.Node, name uint64) {
 	case yaml.SequenceNode:
 		for i, item := range n.Content {
 			if n.Style == yaml.FlowStyle && isPlain(item) && wideComma.MatchString(item.Value) {
-				m.warn(item, phrase.New("yaml-wide-comma", "a full-width comma does not separate items, so this is read as one; use an ASCII comma"))
+				m.warn(item, phrase.New("yaml-wide-comma", "a full-width comma does not separate items, so this is read as one item; use an ASCII comma"))
 			}
 			m.check(item, key, maphash.Comparable(m.seed, [2]uint64{name, uint64(i)}))
 		}
 	case yaml.MappingNode:
 		if n.Style == yaml.FlowStyle && len(n.Content) == 2 && isEmpty(n.Content[1]) {
-			m.warn(n, phrase.New("yaml-braces", "a value in braces is read as a mapping, here with one key and no value; if it is a text, put it in quotes"))
+			m.warn(n, phrase.New("yaml-braces", "a value in braces is read as a mapping with one key and no value. If you mean a string, put the value in quotes"))
 		}
 		for pair := range slices.Chunk(n.Content, 2) {
 			if pair[0].Tag != "!!merge" { // merged values are meant to be overridden
@@ -89,7 +89,7 @@ func (m *misreadings) extend(name uint64, key *yaml.Node) uint64 {
 // checkRepeat warns of a property that has two values, because dots spell it in two ways.
 func (m *misreadings) checkRepeat(n *yaml.Node, name uint64) {
 	if earlier := m.values[name]; earlier != nil && earlier.Value != n.Value {
-		m.warn(n, phrase.New("spring-repeated", "line %{line}d sets the same property, and Spring takes only one of the values; remove the other", earlier.Line))
+		m.warn(n, phrase.New("spring-repeated", "line %{line}d sets the same property, and Spring uses only one of the values; remove one of the lines", earlier.Line))
 	}
 	m.values[name] = n
 }
@@ -115,7 +115,7 @@ func (m *misreadings) checkCutSecret(n, key *yaml.Node) {
 		return
 	}
 	if n.Value != "" && strings.HasSuffix(m.line(n.Line), n.Value+" "+n.LineComment) {
-		m.warn(n, phrase.New("yaml-cut-value", "# after a space begins a comment, so the value ends there; put the whole value in quotes, or a space after the # of a comment"))
+		m.warn(n, phrase.New("yaml-cut-value", "# after a space begins a comment, so the value ends there. Put the whole value in quotes. If you mean a comment, add a space after the #"))
 	}
 }
 
@@ -220,15 +220,15 @@ func misreadNothing(n, key *yaml.Node) (reason phrase.Phrase) {
 	comment := key.LineComment + n.LineComment
 	switch {
 	case n.Anchor != "":
-		return phrase.New("yaml-meant-ampersand", "& begins an anchor, so the value is empty; if it is a part of the value, put the value in quotes")
+		return phrase.New("yaml-meant-ampersand", "& begins an anchor, so the value is empty. If the & is part of the value, put the value in quotes")
 	case colour.MatchString(comment), word.MatchString(comment) && secretKey.MatchString(key.Value):
-		return phrase.New("yaml-meant-hash", "# begins a comment, so the value is empty; if it is a part of the value, put the value in quotes")
+		return phrase.New("yaml-meant-hash", "# begins a comment, so the value is empty. If the # is part of the value, put the value in quotes")
 	}
 	return reason
 }
 
 func rewrittenNumber() phrase.Phrase {
-	return phrase.New("spring-rewritten-number", "Spring reads this as a number and changes its spelling, as 1.10 becomes 1.1; put it in quotes")
+	return phrase.New("spring-rewritten-number", "Spring reads this as a number and reformats it, so that 1.10 becomes 1.1; put it in quotes")
 }
 
 // isOverflow reports whether a text such as the short hash 12e34567 is read as infinity.

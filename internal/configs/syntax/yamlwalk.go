@@ -80,14 +80,14 @@ func (w *yamlWalk) checkNode(n *yaml.Node) {
 	case n.Kind == yaml.DocumentNode && len(n.Content) == 1:
 		w.checkMeantKey(n.Content[0])
 	case isPlain(n) && strings.HasPrefix(n.Value, atSign):
-		w.warn(n, phrase.New("spring-at-sign", "Spring cannot read a value that begins with @, and Maven replaces nothing in a content from the server; put it in quotes"))
+		w.warn(n, phrase.New("spring-at-sign", "Spring cannot read a value that begins with @. Maven does not replace @placeholders@ in configurations from the server. Put the value in quotes"))
 	case isPlain(n) && strings.HasPrefix(strings.TrimLeft(n.Value, "+-"), "._") && strings.Trim(n.Value, "+-._") == "":
-		w.warn(n, phrase.New("spring-number", "Spring takes this value for a number and cannot read it; put it in quotes"))
+		w.warn(n, phrase.New("spring-number", "Spring treats this value as a number and cannot parse it; put it in quotes"))
 	case n.Style&yaml.TaggedStyle == 0 || tagFits(n):
 	case n.Kind == yaml.ScalarNode && !strings.HasPrefix(n.Tag, "!!"):
-		w.warn(n, phrase.New("spring-unknown-tag", "! begins a tag, which Spring does not know; if it is part of the value, put the value in quotes"))
+		w.warn(n, phrase.New("spring-unknown-tag", "! begins a tag, which Spring does not know. If the ! is part of the value, put the value in quotes"))
 	default:
-		w.warn(n, phrase.New("spring-tag", "Spring cannot read a value with this tag; other programs, such as ShardingSphere, have tags of their own"))
+		w.warn(n, phrase.New("spring-tag", "Spring cannot read a value with this tag. The tag may be valid for another program, such as ShardingSphere"))
 	}
 }
 
@@ -148,7 +148,7 @@ func (w *yamlWalk) checkKeys(mapping *yaml.Node, inList bool) *Error {
 			asRead = resolve(asRead.text)
 		}
 		if asRead.tag == "!!null" || inList && asRead.tag != "!!str" {
-			w.warn(key, phrase.New("spring-key-not-text", "Spring cannot read this key, because it is not a text; put it in quotes"))
+			w.warn(key, phrase.New("spring-key-not-text", "Spring cannot read this key, because it is not a string; put it in quotes"))
 		}
 		if key.Kind != yaml.ScalarNode {
 			continue
@@ -159,7 +159,7 @@ func (w *yamlWalk) checkKeys(mapping *yaml.Node, inList bool) *Error {
 		}
 		written[asWritten] = key.Line
 		if first := read[asRead]; first != 0 {
-			w.warn(key, phrase.New("spring-duplicate", "Spring reads this key as the same as the one in line %{line}d, and refuses both; put them in quotes", first))
+			w.warn(key, phrase.New("spring-duplicate", "Spring treats this key as a duplicate of the key in line %{line}d; put both keys in quotes", first))
 		}
 		read[asRead] = key.Line
 	}

@@ -83,7 +83,7 @@ func (x *call) dispatch() (kind string) {
 	}
 	if n, most := x.answer.Len(), x.who.maxMessage(); n > most && !x.route.anySize {
 		x.fail(grpcv2.CodeServerError, grpcv2.CodeServerError,
-			fmt.Sprintf("the answer has %d bytes, and this client takes no more than %d", n, most))
+			fmt.Sprintf("the answer has %d bytes, and this client accepts at most %d", n, most))
 	}
 	return kind
 }

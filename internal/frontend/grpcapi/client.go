@@ -189,20 +189,20 @@ func (c *client) checkSilence(now command.Instant) {
 	switch {
 	case c.identity.Load() == nil:
 		if silence >= cfg.SetupTimeout && !c.sharesConnection() {
-			c.evict("not registered for " + cfg.SetupTimeout.String())
+			c.evict("the client did not finish connecting within " + cfg.SetupTimeout.String())
 		}
 	case c.isStuck(now):
-		c.timeOut("it reads nothing of its stream for " + stuckMax.String())
+		c.timeOut("the client read no pushes for " + stuckMax.String())
 	case silence >= cfg.ProbeTimeout && c.shared.Load() != nil && !c.hasStream():
 		// A proxy keeps a pooled connection open when its clients have gone. The end of a
 		// client's stream is the only sign.
-		c.evict("its stream on a shared connection has ended")
+		c.evict("the client closed its gRPC stream on a shared proxy connection")
 	case silence < cfg.ProbeAfter:
 		c.probed = 0
 	case c.probed == 0:
 		c.probed = now.Lease
 		if !c.send(&serverRequest{kind: grpcv2.ClientDetection, write: grpcv2.AppendClientDetection, timeout: cfg.ProbeTimeout}) {
-			c.timeOut("silent for " + cfg.ProbeAfter.String() + ", and without a stream")
+			c.timeOut("the client sent nothing for " + cfg.ProbeAfter.String() + " and could not be probed")
 		}
 	case now.Lease-c.probed >= cfg.ProbeTimeout:
 		c.timeOut("no answer to a probe for " + cfg.ProbeTimeout.String())

@@ -325,7 +325,7 @@ func TestConfigListenerThatDoesNotRead(t *testing.T) {
 			slow.call(grpcv2.HealthCheck, "{}")
 			time.Sleep(5 * time.Second)
 		}
-		if s := dead.connection.status(); s == nil || !strings.Contains(s.Message, "reads nothing") || slow.connection.status() != nil {
+		if s := dead.connection.status(); s == nil || !strings.Contains(s.Message, "read no pushes") || slow.connection.status() != nil {
 			t.Errorf("closed with %v and %v, want only the first one closed", s, slow.connection.status())
 		}
 	})

@@ -79,7 +79,7 @@ func (a *API) endWaits(now command.Instant) {
 	}
 	a.mu.Unlock()
 	cause := command.Cause{Kind: command.CauseDisconnect, API: "grpc"}.Because(
-		phrase.New("client-not-back", "its client was expected to reconnect, and is not back in time"))
+		phrase.New("client-not-back", "the client did not reconnect in time"))
 	for _, id := range late {
 		a.core.Close(cause, id)
 	}
@@ -132,7 +132,7 @@ const evictAfter = 10 * time.Second
 // it asked. With Evict, it also asks clients that connect meanwhile, and returns after every
 // client that it asked has left or was evicted. It stops when ctx ends.
 func (a *API) HandOver(ctx context.Context, h Handover) (asked int) {
-	a.log.Info("clients are asked to go to other servers", "clients", a.Count(), "per_second", h.PerSecond)
+	a.log.Info("redirecting clients to other servers", "clients", a.Count(), "per_second", h.PerSecond)
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 	room := make(chan struct{}, shedAtOnce)
@@ -180,7 +180,7 @@ func (a *API) sendAway(ctx context.Context, id registry.ClientID, server string,
 	}
 	silent := c.askToMove(ctx, server)
 	if silent && h.EvictSilent {
-		c.timeOut("no answer to the request to go to another server")
+		c.timeOut("the client did not answer a redirect to another server")
 	} else if h.Evict {
 		a.evictAfter(ctx, id, evictAfter)
 	}
@@ -208,7 +208,7 @@ func (a *API) evictAfter(ctx context.Context, id registry.ClientID, d time.Durat
 			return
 		}
 		if a.core.Now().Lease >= end {
-			c.evict("asked to go to another server")
+			c.evict("the client was redirected to another server")
 			return
 		}
 		select {
@@ -267,7 +267,7 @@ func (a *API) shedDown(ctx context.Context, s shed) {
 		return
 	}
 	slices.SortFunc(list, func(a, b naming.Connection) int { return cmp.Compare(b.Since, a.Since) })
-	a.log.Info("clients are asked to go to another server", "clients", surplus, "redirect", s.redirect)
+	a.log.Info("redirecting clients to another server", "clients", surplus, "redirect", s.redirect)
 	var asked sync.WaitGroup
 	defer asked.Wait()
 	room := make(chan struct{}, shedAtOnce)

@@ -165,7 +165,7 @@ func TestHandOver(t *testing.T) {
 			t.Errorf("it took %v, want 3 s to ask and up to 13 s for the one that stays", took)
 		}
 		synctest.Wait()
-		if status := clients[5].status(); status == nil || !strings.Contains(status.Message, "go to another server") {
+		if status := clients[5].status(); status == nil || !strings.Contains(status.Message, "to another server") {
 			t.Errorf("the client that stayed was closed with %v", status)
 		}
 		if r.listed() != "1" {

@@ -100,7 +100,7 @@ func TestUnreadStreamIsEvicted(t *testing.T) {
 			t.Fatalf("closed after 295 s: %+v", c.status())
 		}
 		time.Sleep(8 * time.Second)
-		r.gone(c, "reads nothing")
+		r.gone(c, "read no pushes")
 	})
 }
 
@@ -133,7 +133,7 @@ func TestStreamEnds(t *testing.T) {
 			t.Fatalf("closed too early: %+v", c.status())
 		}
 		time.Sleep(4 * time.Second)
-		r.gone(c, "without a stream")
+		r.gone(c, "could not be probed")
 	})
 }
 
@@ -176,7 +176,7 @@ func TestUnregisteredConnection(t *testing.T) {
 			time.Sleep(time.Second)
 			busy.call(grpcv2.ServerCheck, "")
 		}
-		if status := c.status(); status == nil || !strings.Contains(status.Message, "not registered") {
+		if status := c.status(); status == nil || !strings.Contains(status.Message, "did not finish connecting") {
 			t.Errorf("a connection without calls: %+v", status)
 		}
 		if busy.status() != nil {

@@ -213,7 +213,7 @@ func (d *delivery) drop(size int) {
 	a.log.Warn("a push is larger than the client accepts", "service", d.sub.Service.Grouped(), "namespace", d.sub.Service.Namespace,
 		"bytes", size, "client_id", c.id, "agent", d.sub.Agent)
 	a.observer.PushEnded(TooLarge, a.since(d.changed))
-	d.record(registry.PushFailed, phrase.New("push-too-large", "larger than the client takes"), a.since(d.changed))
+	d.record(registry.PushFailed, phrase.New("push-too-large", "the push exceeds the client's size limit"), a.since(d.changed))
 }
 
 // since returns the time since a change, 0 without one.
@@ -239,7 +239,7 @@ func (d *delivery) finished(how outcome) {
 		reason := phrase.New("push-unacknowledged", "not acknowledged within 5s")
 		if how == refused {
 			result = Refused
-			reason = phrase.New("push-refused", "the client says that it failed")
+			reason = phrase.New("push-refused", "the client reported an error")
 		}
 		a.observer.PushEnded(result, took)
 		d.record(registry.PushFailed, reason, took)

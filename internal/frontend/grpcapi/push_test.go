@@ -405,7 +405,7 @@ func TestTooLargeForTheClient(t *testing.T) {
 		if got := providers.take(); len(got) == 0 || len(strings.Fields(got[0].ports())) != 70 {
 			t.Error("a client that accepts larger messages got no push")
 		}
-		if got := c.call(grpcv2.ServiceQuery, inOrders("")); got.code() != grpcv2.CodeServerError || !strings.Contains(got.text, "no more than 4194304") {
+		if got := c.call(grpcv2.ServiceQuery, inOrders("")); got.code() != grpcv2.CodeServerError || !strings.Contains(got.text, "at most 4194304") {
 			t.Errorf("got %.200s", got)
 		}
 		c.call(grpcv2.SubscribeService, `{"serviceName":"other","groupName":"g","subscribe":true}`)

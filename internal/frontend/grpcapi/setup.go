@@ -124,7 +124,7 @@ func (s *clientStream) setUp(p *grpcv2.Payload) {
 	c := s.client
 	c.touch(a.core.Now())
 	if c.register(who) && dropped > 0 {
-		a.log.Warn("labels of a client are left out: there are too many, or they are too long",
+		a.log.Warn("some labels of a client are ignored, because there are too many or they are too long",
 			"client_id", c.id, "dropped", dropped, "kept", len(who.labels))
 	}
 	c.mu.Lock()

@@ -31,8 +31,8 @@ func (c *client) clientFor(who *identity) *client {
 		have := c.identity.Load()
 		if have == nil || have.matches(who) {
 			if have != nil && c.hasStream() && !c.warned.Swap(true) {
-				c.api.log.Warn("clients that cannot be distinguished share a connection and count as one, so their instances replace each other;  "+
-					"let the proxy between forward TCP, or give the clients different application names", "client_id", c.id, "ip", who.ip, "app", who.app)
+				c.api.log.Warn("several clients share a proxy connection and cannot be distinguished, so their instances replace each other. "+
+					"Configure the proxy for TCP passthrough, or give the clients different application names", "client_id", c.id, "ip", who.ip, "app", who.app)
 			}
 			return c
 		}

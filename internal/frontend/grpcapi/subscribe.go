@@ -202,7 +202,7 @@ func (c *client) watch(answer *grpcconn.Message, key registry.ServiceKey) (*watc
 	w := c.services.watches[key]
 	if w == nil {
 		if len(c.services.watches) >= maxWatches {
-			return nil, command.Refuse(command.LimitExceeded, "", "", "a connection may subscribe to %d services", maxWatches)
+			return nil, command.Refuse(command.LimitExceeded, "", "", "a connection may subscribe to at most %d services", maxWatches)
 		}
 		w = &watch{client: c}
 		if c.services.watches == nil {

@@ -43,7 +43,7 @@ func (in *Inspector) addFetches(ctx context.Context, out *opsv1.Explanation, fai
 	if failure.Kind == string(registry.InstanceRemoved) {
 		fate = "removed"
 	}
-	out.Summary += fmt.Sprintf(" The address %s fetched %s, %v before the instance was %s; the fetch was matched by IP address only.",
+	out.Summary += fmt.Sprintf(" The address %s fetched %s, %v before the instance was %s. The fetch was matched to the instance by IP address only.",
 		failure.Instance.IP, last.Detail, failed.Sub(time.UnixMilli(last.Time)).Round(100*time.Millisecond), fate)
 }
 

@@ -26,6 +26,6 @@ func whyOverdue(candidates []opsv1.Candidate, warnings func() []opsv1.Warning) s
 	}
 	c := &candidates[i]
 	silence := (time.Duration(*c.SinceBeat) * time.Millisecond).Round(time.Second)
-	return " The last known heartbeat of " + hostPort(c.IP, c.Port) + " was " + silence.String() + " ago. Instances expire late " +
-		"while a member cannot be asked, and not at all without a leader: " + strings.Join(problems, "; ") + "."
+	return " The last known heartbeat of " + hostPort(c.IP, c.Port) + " was " + silence.String() + " ago. Instances expire late while a member is unreachable, " +
+		"and do not expire while there is no leader. Current problems: " + strings.Join(problems, "; ") + "."
 }

@@ -55,12 +55,12 @@ func (s *sentences) maintenance(q *Question, e *opsv1.Explanation) {
 	}
 	for _, m := range marks {
 		address := registry.MarkKey{IP: m.IP, Port: m.Port}.Address()
-		text := address + " is in maintenance since " + stamp(m.Since)
+		text := address + " has been in maintenance since " + stamp(m.Since)
 		if m.Until != 0 {
 			text += " until " + stamp(m.Until)
 		}
 		if m.Author != "" {
-			text += ", by " + m.Author
+			text += ", started by " + m.Author
 		}
 		if m.Reason != "" {
 			text += ": " + strconv.Quote(m.Reason)
@@ -69,7 +69,7 @@ func (s *sentences) maintenance(q *Question, e *opsv1.Explanation) {
 		if m.Namespace != "" {
 			flags = []string{"--namespace", m.Namespace}
 		}
-		s.add("%s; `%s` ends that.", text, cmdline.Format("undrain", flags, address))
+		s.add("%s. `%s` ends the maintenance.", text, cmdline.Format("undrain", flags, address))
 	}
 }
 
@@ -96,11 +96,11 @@ func (s *sentences) overrides(q *Question, e *opsv1.Explanation) {
 		}
 		if c.Override.Drained {
 			undrain := cmdline.Format("undrain", flags, q.Service.Grouped(), hostPort(c.IP, c.Port))
-			s.add("An operator overrides what its client registers: %s; `%s` ends the drain.", overridden(c.Override), undrain)
+			s.add("An operator has overridden the registered values: %s. `%s` ends the drain.", overridden(c.Override), undrain)
 			continue
 		}
 		command := cmdline.Format("reset", flags, q.Service.Grouped(), hostPort(c.IP, c.Port))
-		s.add("An operator overrides what its client registers: %s; `%s` ends that.", overridden(c.Override), command)
+		s.add("An operator has overridden the registered values: %s. `%s` removes the override.", overridden(c.Override), command)
 	}
 }
 

@@ -136,7 +136,7 @@ func (in *Inspector) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	}
 	text, err := json.Marshal(answer)
 	if err == nil && len(text) > maxAnswer {
-		err = fmt.Errorf("its answer would have %d bytes, more than %d; ask for less, or ask this member itself", len(text), maxAnswer)
+		err = fmt.Errorf("its answer would have %d bytes, and the limit is %d; narrow the query, or query that member directly", len(text), maxAnswer)
 	}
 	return text, err
 }

@@ -172,7 +172,7 @@ func (s *pastOf) compare(is bool) {
 }
 
 func tooMany(most int) error {
-	return &PastError{phrase.New("too-many-changes-since", "at: more than %{limit}d instances have changed since; choose a later time, or one service", most)}
+	return &PastError{phrase.New("too-many-changes-since", "at: more than %{limit}d instances have changed since that time; choose a later time, or one service", most)}
 }
 
 func (t *trace) difference() opsv1.Difference {

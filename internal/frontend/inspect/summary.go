@@ -23,7 +23,7 @@ func summarize(q *Question, e *opsv1.Explanation) string {
 	case !e.Exists:
 		s.add("There is no service %s in namespace %s.", q.Service.Grouped(), e.Namespace)
 		if e.Change != nil && e.Change.Instance != nil && !q.aboutOne() {
-			s.add("The registry has removed it for being empty.")
+			s.add("The service was removed automatically because it had no instances.")
 			s.latest("Its last instance ", e.Change)
 		} else {
 			s.removal(e)
@@ -72,9 +72,9 @@ func (s *sentences) removal(e *opsv1.Explanation) {
 			s.add("The history does not show how it was removed.")
 		}
 	case e.HistoryPartial:
-		s.add("The searched part of the history has no entry about it.")
+		s.add("Only a part of the history was searched, and that part has no entry about it.")
 	default:
-		s.add("The history has no entry about it: it was never registered, or was removed before the history begins.")
+		s.add("The history has no entry about it. Either it was never registered, or its entries have expired.")
 	}
 }
 
@@ -90,9 +90,9 @@ func (s *sentences) members(q *Question, e *opsv1.Explanation) {
 		}
 		switch {
 		case c.Verdict == string(registry.Kept) && !c.Healthy:
-			s.add("%s is in %s, but it is unhealthy; clients that check health do not call it.", what, q.Service.Grouped())
+			s.add("%s is in %s, but it is unhealthy. Clients that check health do not call it.", what, q.Service.Grouped())
 		case c.Verdict == string(registry.Kept) && c.Weight == 0:
-			s.add("%s is in %s, but it has weight 0; clients that use weights do not call it.", what, q.Service.Grouped())
+			s.add("%s is in %s, but it has weight 0. Clients that use weights do not call it.", what, q.Service.Grouped())
 		case c.Kept && !c.Healthy:
 			s.add("%s is in %s and is unhealthy, but%s.", what, q.Service.Grouped(), strings.TrimPrefix(returned(c.Verdict), "and"))
 		default:
@@ -118,7 +118,7 @@ func (s *sentences) ignoredDeregistration(e *opsv1.Explanation) {
 		case string(registry.InstanceRegistered):
 			return
 		case string(registry.DeregistrationIgnored):
-			s.add("A deregistration was answered with ok and ignored at %s (%s).", stamp(event.Time), event.Cause.Text)
+			s.add("A deregistration request was ignored at %s, although the response was ok (%s).", stamp(event.Time), event.Cause.Text)
 			return
 		}
 	}
@@ -135,14 +135,14 @@ func returned(verdict string) string {
 // kept names the site that an instance is copied from, or the connections that keep it registered.
 func (s *sentences) kept(c *opsv1.Candidate, unanswered []opsv1.Unanswered) {
 	if site := c.Metadata[registry.SiteKey]; site != "" {
-		s.add("It is a copy from site %s, and is removed when this site has an available instance.", site)
+		s.add("The instance is a copy from site %s. The copy is removed as soon as this site has an available instance.", site)
 		return
 	}
 	for _, o := range c.Owners {
 		if o.Client == "" {
 			continue
 		}
-		who := "of a client that has not come back since the restart"
+		who := "of a client that has not reconnected since the server restarted"
 		if len(unanswered) > 0 {
 			who = "to a member that did not answer"
 		}
@@ -165,10 +165,10 @@ func (s *sentences) service(q *Question, e *opsv1.Explanation) {
 	case e.Disabled:
 		s.add("%s is disabled and answers no look-ups.", q.Service.Grouped())
 	case e.Omitted > 0:
-		s.add("A look-up of %s gives %d of the first %s of %d; %s healthy.",
+		s.add("A look-up of %s returns %d of the first %s. The service has %d in total, and %s healthy.",
 			q.Service.Grouped(), kept, plural(len(e.Candidates), "instance"), e.Total, plural(e.Healthy, "is", "are"))
 	default:
-		s.add("A look-up of %s gives %d of %s; %s healthy.", q.Service.Grouped(), kept, plural(e.Total, "instance"), plural(e.Healthy, "is", "are"))
+		s.add("A look-up of %s returns %d of %s; %s healthy.", q.Service.Grouped(), kept, plural(e.Total, "instance"), plural(e.Healthy, "is", "are"))
 	}
 	if e.Protected {
 		s.protected(e)
@@ -204,10 +204,10 @@ func (s *sentences) unserved(e *opsv1.Explanation) {
 // protected explains why callers are told that unhealthy instances are healthy.
 func (s *sentences) protected(e *opsv1.Explanation) {
 	if e.ProtectThreshold == 0 {
-		s.add("No instance is healthy, so callers get all of them, shown as healthy: the protect threshold of the service is 0.")
+		s.add("No instance is healthy, which triggers the protect threshold of 0. Callers get all instances, shown as healthy.")
 		return
 	}
-	s.add("The share of healthy instances is not above the protect threshold %g, so all are shown as healthy.", e.ProtectThreshold)
+	s.add("The share of healthy instances is at or below the protect threshold %g, so all instances are shown as healthy.", e.ProtectThreshold)
 }
 
 // latest describes the latest change, which may be nil, and names its instance or
@@ -241,9 +241,9 @@ func happened(kind string) string {
 	case registry.InstanceHealthy, registry.InstanceUnhealthy:
 		return "became " + kind
 	case registry.OwnerAdded:
-		return "got another owner"
+		return "was also registered by another client"
 	case registry.OwnerRemoved:
-		return "lost an owner"
+		return "lost one of the clients that registered it"
 	case registry.OverrideSet:
 		return "was overridden"
 	case registry.OverrideDropped:
@@ -268,17 +268,17 @@ func (s *sentences) learned(e *opsv1.Explanation) {
 	acknowledged := count[opsv1.Acknowledged]
 	failed := count[opsv1.Failed]
 	if pushed := acknowledged + failed + count[opsv1.Waiting]; pushed > 0 {
-		text := fmt.Sprintf("%d of %s acknowledged it", acknowledged, plural(pushed, "subscriber"))
+		text := fmt.Sprintf("%d of %s acknowledged the change", acknowledged, plural(pushed, "subscriber"))
 		if slowest > 0 {
 			text += fmt.Sprintf(", the slowest after %v", time.Duration(slowest*float64(time.Millisecond)).Round(time.Microsecond))
 		}
 		if failed > 0 {
-			text += fmt.Sprintf(", %d could not be reached", failed)
+			text += fmt.Sprintf(". %d could not be reached", failed)
 		}
 		s.add("%s.", text)
 	}
 	if n := count[opsv1.NeverPushed]; n > 0 {
-		s.add("%s never pushed to: %s.", plural(n, "subscriber is", "subscribers are"), refusal)
+		s.add("%s not receiving pushes: %s.", plural(n, "subscriber is", "subscribers are"), refusal)
 	}
 }
 
@@ -303,9 +303,9 @@ func (s *sentences) elsewhere(q *Question, e *opsv1.Explanation) {
 	for _, k := range e.Elsewhere {
 		names = append(names, k.Group+registry.GroupSeparator+k.Service+" in namespace "+k.Namespace)
 	}
-	what := "Its name is"
+	what := "The same service name exists"
 	if q.aboutOne() {
-		what = "Its address is"
+		what = "The same address is registered"
 	}
 	s.add("%s elsewhere: %s.", what, strings.Join(names, ", "))
 }

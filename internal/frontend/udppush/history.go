@@ -14,11 +14,11 @@ func failureReason(outcome string) phrase.Phrase {
 	case Failed:
 		return phrase.New("push-sent-twice", "sent twice and not acknowledged")
 	case Unsent:
-		return phrase.New("push-unsent", "the system would not send it")
+		return phrase.New("push-unsent", "the operating system refused to send the packet")
 	case TooLarge:
-		return phrase.New("push-datagram-too-large", "too large for the client or for a datagram; it polls")
+		return phrase.New("push-datagram-too-large", "too large for a UDP push; the client gets the change at its next poll")
 	case Overflow:
-		return phrase.New("push-given-up", "given up for newer ones: too many pushes were not acknowledged")
+		return phrase.New("push-given-up", "dropped, because too many pushes were waiting for an acknowledgement")
 	default:
 		return phrase.Phrase{}
 	}

@@ -127,7 +127,7 @@ const (
 // look-ups; without [Config.Host] the socket is bound to them.
 func (s *Sender) Listen(clients []netip.Addr) error {
 	if err := s.hosts.refresh(); err != nil {
-		s.log.Warn("only loopback addresses are known as this machine's", "err", err)
+		s.log.Warn("cannot list this machine's addresses; only loopback addresses are treated as local", "err", err)
 	}
 	conn, err := s.cfg.bind(clients)
 	if err != nil {

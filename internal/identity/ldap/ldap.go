@@ -84,7 +84,8 @@ func (d *Directory) Verify(ctx context.Context, name, password string) (person a
 	case <-time.After(d.cfg.Timeout):
 		return person, errBusy()
 	}
-	unavailable := auth.Refuse(auth.Unavailable, phrase.New("ldap-unavailable", "the LDAP directory cannot be used now: try again; `rollcall doctor` shows administrators the cause"))
+	unavailable := auth.Refuse(auth.Unavailable, phrase.New("ldap-unavailable",
+		"the LDAP directory cannot be used now: try again. Administrators can see the cause with `rollcall doctor`"))
 	if at := d.failedAt.Load(); at != nil && time.Since(*at) < retryPause {
 		return person, unavailable
 	}

@@ -32,7 +32,7 @@ func (s *session) person(ctx context.Context, token *oauth2.Token, nonce string)
 			return auth.Person{}, unavailable(err)
 		}
 		if info.Subject != id.Subject {
-			return auth.Person{}, auth.Refusal(auth.BadToken, "the UserInfo of the provider is about another subject than its ID token")
+			return auth.Person{}, auth.Refusal(auth.BadToken, "the provider's UserInfo and ID token have different subjects")
 		}
 		maps.Copy(more, all)
 		all = more
@@ -40,19 +40,20 @@ func (s *session) person(ctx context.Context, token *oauth2.Token, nonce string)
 	name, _ := all.get(s.cfg.UserClaim).(string)
 	switch verified := all["email_verified"]; {
 	case name == "":
-		return auth.Person{}, auth.Refusal(auth.Forbidden, "the provider sent no claim %q with a name, only %s; check oidc.user-claim and oidc.scopes",
+		return auth.Person{}, auth.Refusal(auth.Forbidden, "the provider sent no claim %q with a user name. It sent only %s. Check oidc.user-claim and oidc.scopes",
 			s.cfg.UserClaim, slices.Sorted(maps.Keys(all)))
 	case s.cfg.UserClaim == "email" && (verified == false || verified == "false"):
-		return auth.Person{}, auth.Refusal(auth.Forbidden, "the provider has not verified the address %q", name)
+		return auth.Person{}, auth.Refusal(auth.Forbidden, "the provider has not verified the email address %q", name)
 	}
 	var noGroups string
 	if all.get(s.cfg.GroupsClaim) == nil {
 		// The groups are unknown, not empty, so the person's sessions must not end.
 		if all.get("_claim_names."+s.cfg.GroupsClaim) != nil {
-			return auth.Person{}, auth.Refusal(auth.Forbidden, "the provider sent a link in place of the claim %q, as Entra ID does for a person in more than 200 groups; "+
-				"send only the groups that are assigned to the application, or use app roles with oidc.groups-claim: roles", s.cfg.GroupsClaim)
+			return auth.Person{}, auth.Refusal(auth.Forbidden, "the provider sent a link in place of the claim %q. Entra ID does this for users in more than 200 groups. "+
+				"Configure the provider to send only the groups assigned to the application, or use app roles with oidc.groups-claim: roles", s.cfg.GroupsClaim)
 		}
-		noGroups = fmt.Sprintf("the claim %q is missing from the ID token and the UserInfo; check oidc.groups-claim, oidc.scopes and the provider's mappers. These claims came: %s",
+		noGroups = fmt.Sprintf("the claim %q is missing from the ID token and the UserInfo; check oidc.groups-claim, oidc.scopes and the provider's mappers. "+
+			"Received claims: %s",
 			s.cfg.GroupsClaim, slices.Sorted(maps.Keys(all)))
 	}
 	groups := all.texts(s.cfg.GroupsClaim)
@@ -76,7 +77,7 @@ func (s *session) verify(ctx context.Context, token *oauth2.Token, nonce string)
 	}
 	switch party, _ := all["azp"].(string); {
 	case nonce != "" && id.Nonce != nonce:
-		return nil, nil, errors.New("its nonce is that of another login")
+		return nil, nil, errors.New("its nonce belongs to another login")
 	case party != "" && party != s.cfg.ClientID:
 		return nil, nil, errors.New("it was issued to another client")
 	case party == "" && slices.ContainsFunc(id.Audience, func(audience string) bool { return audience != s.cfg.ClientID }):

@@ -34,7 +34,7 @@ func (l *limiter) enter(from netip.Addr) error {
 		refusal.RetryAfter = time.Second
 		return refusal
 	case l.total == maxLogins:
-		return unavailable(errors.New("too many logins wait for it"))
+		return unavailable(errors.New("too many logins are waiting for the provider"))
 	case l.byHost == nil:
 		l.byHost = map[netip.Prefix]int{}
 	}

@@ -253,7 +253,7 @@ func (p *Provider) StartDevice(ctx context.Context, from netip.Addr, verifier st
 // These errors of [Provider.PollDevice] mean that the person has not confirmed the login yet.
 var (
 	ErrPending  = errors.New("the login is not confirmed yet")
-	ErrSlowDown = errors.New("the provider wants longer pauses")
+	ErrSlowDown = errors.New("the provider asks for slower polling")
 )
 
 // PollDevice asks once for the result of [Provider.StartDevice].
@@ -307,7 +307,7 @@ const invalidScope = "invalid_scope"
 func Refused(code, description string) error {
 	var advice string
 	if code == invalidScope {
-		advice = "; remove the scope from oidc.scopes, or give it to the client at the provider"
+		advice = "; remove the scope from oidc.scopes, or allow it for this client in the provider's settings"
 	}
 	return auth.Refusal(auth.BadCredentials, "the OpenID provider refused the login: %s (%s)%s", cmp.Or(description, "no details"), code, advice)
 }

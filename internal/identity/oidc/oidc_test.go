@@ -156,12 +156,12 @@ func TestIDTokens(t *testing.T) {
 		"no claim azp":                  {"aud": []string{"rollcall", "other"}},
 		"ice [dev]":                     {"aud": []string{"rollcall", "other"}, "azp": "rollcall"},
 		"more than 200 groups":          {"groups": nil, "_claim_names": map[string]any{"groups": "src1"}, "_claim_sources": map[string]any{"src1": map[string]any{"endpoint": f.URL}}},
-		"nonce is that of another":      {"nonce": "m"},
+		"nonce belongs to another":      {"nonce": "m"},
 		"its nonce":                     {"nonce": nil},
 		"token is expired":              {"exp": time.Now().Add(-time.Minute).Unix()},
 		"no subject":                    {"sub": ""},
 		`no claim "preferred_username"`: {"preferred_username": 7},
-		"about another subject":         {"sub": "2", "groups": nil},
+		"have different subjects":       {"sub": "2", "groups": nil},
 	} {
 		expect(t, p, signed(changes), want)
 	}

@@ -82,7 +82,7 @@ func TestPauseCountsForASecondAndGrantsGrace(t *testing.T) {
 	if got := c.Pauses(); got != want {
 		t.Errorf("pauses %+v, want %+v", got, want)
 	}
-	if strings.Count(log.String(), "did not run") != 1 {
+	if strings.Count(log.String(), "was paused") != 1 {
 		t.Errorf("log: %s", log)
 	}
 }

@@ -100,13 +100,13 @@ func (e *Expirer) logOutcome(err error) {
 	waits := errors.Is(err, ErrNoLeader)
 	switch {
 	case waits && !waited:
-		e.log.Info("silent instances stay listed until the cluster has a leader")
+		e.log.Info("instances without heartbeats stay listed until the cluster has a leader")
 	case err == nil && waited:
-		e.log.Info("the cluster has a leader again, and silent instances expire")
+		e.log.Info("the cluster has a leader again, so instances without heartbeats expire again")
 	case err != nil && !waits && (e.failure == nil || waited):
 		e.log.Error("the removal of expired instances could not be stored; trying again", "err", err)
 	case err == nil && e.failure != nil:
-		e.log.Info("the removal of expired instances is stored again")
+		e.log.Info("the removal of expired instances works again")
 	}
 }
 
@@ -153,13 +153,13 @@ func (e *Expirer) logBrake() {
 	for _, n := range notes {
 		log := e.log.With("namespace", n.service.Namespace, "group", n.service.Group, "service", n.service.Name)
 		if n.held {
-			log.Warn("the brake delays the removal of silent instances", "why", n.detail)
+			log.Warn("many instances stopped sending heartbeats at once, so their removal is delayed (expiry.brake)", "why", n.detail)
 		} else {
-			log.Warn("the brake is released: silent instances are removed", "why", n.detail)
+			log.Warn("the removal delay has ended; removing instances that still send no heartbeats (expiry.brake)", "why", n.detail)
 		}
 	}
 	if lost > 0 {
-		e.log.Warn("the brake acted on more services than are logged", "services", lost)
+		e.log.Warn("the removal delay began or ended for more services, which are not logged (expiry.brake)", "services", lost)
 	}
 }
 

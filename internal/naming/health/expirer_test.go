@@ -215,11 +215,11 @@ func TestBrakeIsLoggedAndCounted(t *testing.T) {
 		t.Errorf("counted %+v, want %+v", got, want)
 	}
 	for line, n := range map[string]int{
-		`msg="the brake delays the removal of silent instances"`:          maxBrakeNotes,
-		`msg="the brake is released: silent instances are removed"`:       maxBrakeNotes,
-		`msg="the brake acted on more services than are logged"`:          2,
-		`service=svc-0 why="10 of 10 instances fell silent at once"`:      1,
-		`component=expiry namespace=public group=DEFAULT_GROUP service=s`: 2 * maxBrakeNotes,
+		`msg="many instances stopped sending heartbeats at once, so their removal is delayed (expiry.brake)"`: maxBrakeNotes,
+		`msg="the removal delay has ended; removing instances that still send no heartbeats (expiry.brake)"`:  maxBrakeNotes,
+		`msg="the removal delay began or ended for more services, which are not logged (expiry.brake)"`:       2,
+		`service=svc-0 why="10 of 10 instances fell silent at once"`:                                          1,
+		`component=expiry namespace=public group=DEFAULT_GROUP service=s`:                                     2 * maxBrakeNotes,
 	} {
 		if got := strings.Count(text.String(), line); got != n {
 			// Which services are left out is up to the order of the shards.
@@ -257,7 +257,7 @@ func TestFailedExpiryIsLoggedOnce(t *testing.T) {
 		if n := strings.Count(text.String(), "disk full"); n != 1 {
 			t.Errorf("logged %d times: %s", n, &text)
 		}
-		if n := strings.Count(text.String(), "is stored again"); n != 1 {
+		if n := strings.Count(text.String(), "works again"); n != 1 {
 			t.Errorf("recovery logged %d times: %s", n, &text)
 		}
 		if got := e.Stats().Failures; got != 40 {
@@ -280,7 +280,7 @@ func TestExpiryWithoutLeader(t *testing.T) {
 	for _, outcome = range []error{nil, ErrNoLeader, ErrNoLeader, nil, ErrNoLeader, errors.New("disk full"), ErrNoLeader, nil, nil} {
 		e.tick(t.Context())
 	}
-	const waits, goes = "level=INFO msg=\"silent instances stay listed until the cluster has a leader\"\n", "level=INFO msg=\"the cluster has a leader again, and silent instances expire\"\n"
+	const waits, goes = "level=INFO msg=\"instances without heartbeats stay listed until the cluster has a leader\"\n", "level=INFO msg=\"the cluster has a leader again, so instances without heartbeats expire again\"\n"
 	want := waits + goes + waits + "level=ERROR msg=\"the removal of expired instances could not be stored; trying again\"\n" + waits + goes
 	if text.String() != want {
 		t.Errorf("logged\n%swant\n%s", &text, want)

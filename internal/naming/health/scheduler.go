@@ -155,7 +155,7 @@ func (p *scheduler) reportHealth(t *target, f *runningProbe) {
 	log := p.log.With("namespace", t.service.key.Namespace, "group", t.service.key.Group,
 		"service", t.service.key.Name, "cluster", t.cluster.Name, "instance", f.probe.Address())
 	if err := p.report.Probed(t.service.key, t.key, healthy, verdict(t, f)); err != nil {
-		log.Warn("a probe's result was not taken", "healthy", healthy, "err", err)
+		log.Warn("cannot store the result of a health check", "healthy", healthy, "err", err)
 		return
 	}
 	t.healthy = healthy

@@ -114,7 +114,7 @@ func DecodeCommand(data []byte) (Command, error) {
 	}
 	c := logCommands.New(string(name))
 	if c == nil {
-		return nil, fmt.Errorf("decode command: unknown command %q: a newer version of Rollcall wrote it; start that version with this data", name)
+		return nil, fmt.Errorf("decode command: unknown command %q. A newer version of Rollcall wrote the command, so start that version with this data", name)
 	}
 	if err := json.Unmarshal(body, c); err != nil {
 		return nil, fmt.Errorf("decode command %s: %w", name, err)

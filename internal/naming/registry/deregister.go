@@ -72,7 +72,7 @@ func (s *Store) noteIgnored(sh *shard, r *record, m Meta) {
 	if h == nil || m.Cause.Kind != command.CauseRequest {
 		return
 	}
-	why := phrase.New("deregistration-ignored", "only its gRPC client can deregister it; to stop its calls, use `rollcall drain` or set enabled=false")
+	why := phrase.New("deregistration-ignored", "only the gRPC client that registered the instance can deregister it. To stop its traffic, use `rollcall drain` or set enabled=false")
 	s.emit(sh, Event{Kind: DeregistrationIgnored, At: m.At, Cause: m.Cause.Because(why), Service: r.svc.key, Instance: r.inst, Owner: h.owner()})
 }
 

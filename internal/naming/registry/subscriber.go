@@ -320,5 +320,5 @@ func (s *Subscriber) describe() string {
 
 // OtherAddress returns why a subscriber with another address than its requests gets no packets.
 func OtherAddress() phrase.Phrase {
-	return phrase.New("push-other-address", "its address is not the one it calls from, and push.udp-allow does not name it")
+	return phrase.New("push-other-address", "the push address differs from the client's source address, and is not in push.udp-allow")
 }

@@ -216,7 +216,7 @@ func (s *Switches) flags() map[string]*bool {
 func (s *Switches) setFlag(entry, value string) error {
 	flag := s.flags()[entry]
 	if flag == nil {
-		return command.Refuse(command.UnknownSwitch, entry, value, "%q is no switch", entry)
+		return command.Refuse(command.UnknownSwitch, entry, value, "%q is not a switch", entry)
 	}
 	*flag = strings.EqualFold(value, "true")
 	if entry == "autoChangeHealthCheckEnabled" || entry == "lightBeatEnabled" { // these take yes, on and the like
@@ -362,7 +362,7 @@ func checkStatus(status string) error {
 	case "", StatusStarting, StatusUp, StatusDown, StatusReadOnly, StatusWriteOnly, StatusPaused:
 		return nil
 	}
-	return badSwitch("overriddenServerStatus", status, "%q is no server status; it is one of %s", status,
+	return badSwitch("overriddenServerStatus", status, "%q is not a server status; use one of %s", status,
 		strings.Join([]string{StatusStarting, StatusUp, StatusDown, StatusReadOnly, StatusWriteOnly, StatusPaused, "null"}, ", "))
 }
 

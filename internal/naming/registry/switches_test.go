@@ -86,13 +86,13 @@ func TestSetSwitch(t *testing.T) {
 		{"limitedUrlMap", ":404", nil, "url can not be empty , url: "},
 		{"overriddenServerStatus", "READ_ONLY", set(func(s *Switches) { s.OverriddenServerStatus = new("READ_ONLY") }), ""},
 		{"overriddenServerStatus", "null", set(func(s *Switches) { s.OverriddenServerStatus = new("") }), ""},
-		{"overriddenServerStatus", "up", nil, `"up" is no server status; it is one of STARTING, UP, DOWN, READ_ONLY, WRITE_ONLY, PAUSED, null`},
+		{"overriddenServerStatus", "up", nil, `"up" is not a server status; use one of STARTING, UP, DOWN, READ_ONLY, WRITE_ONLY, PAUSED, null`},
 		{"batch", "zzz", nil, "Param 'batch' is illegal, it is not a JSON object."},
 		{"batch", `{"checkTimes":"x"}`, nil, "Param 'batch' is illegal, checkTimes cannot be a JSON string."},
 		{"batch", `{"checkTimes":1.5}`, nil, "Param 'batch' is illegal, checkTimes cannot be a JSON number 1.5."},
 		{"batch", "null", nil, "Param 'batch' is illegal, it is not a JSON object."},
-		{"zzz", "1", nil, `"zzz" is no switch`},
-		{"", "1", nil, `"" is no switch`},
+		{"zzz", "1", nil, `"zzz" is not a switch`},
+		{"", "1", nil, `"" is not a switch`},
 	} {
 		t.Run(tt.entry+"="+tt.value, func(t *testing.T) {
 			w := newWorld(t)

@@ -355,7 +355,7 @@ func (p *process) kill() {
 		return
 	}
 	p.noticeAt = time.Now().Add(reconnectTime)
-	p.notice = command.Cause{Kind: command.CauseDisconnect, Detail: "the member of the cluster that had the connection does not answer"}
+	p.notice = command.Cause{Kind: command.CauseDisconnect, Detail: "the client was connected to a member that no longer answers"}
 }
 
 // hang lets the process fall silent, as after a loss of power.

@@ -93,7 +93,7 @@ func (r *Request) check() error {
 	_, portErr := netip.ParseAddrPort(r.Host)
 	switch {
 	case r.SilenceScope == opsv1.SilenceScope{}:
-		return invalid("application", phrase.New("silence-without-scope", "name an application, a namespace, a host or a kind; the kind * silences everything"))
+		return invalid("application", phrase.New("silence-without-scope", "specify an application, a namespace, a host or a kind. To silence everything, use the kind *"))
 	case r.Kind != "" && !slices.ContainsFunc(problem.Kinds(), isKind):
 		return invalid("kind", phrase.New("kind-unknown", "%{value}q is not a problem kind; write for example service-down, harmful-version or member-*", r.Kind))
 	case portErr == nil || strings.ContainsAny(r.Host, "/ ,"):
@@ -123,16 +123,14 @@ func (d *Desk) Silence(ctx context.Context, user User, r Request) (opsv1.Silence
 	}
 	open := d.Open()
 	if !maySilence(user.Rights, &s.SilenceScope, filter(open, s.covers)) {
-		return opsv1.Silence{}, auth.Refuse(auth.Forbidden, phrase.New("silence-forbidden",
-			"a silence needs the permission to write all services and configurations that it covers, "+
-				"and only administrators may silence problems of servers and members; limit the silence to your own namespace or application"))
+		return opsv1.Silence{}, refuseSilence(&s.SilenceScope)
 	}
 	if !allowsWhole(user.Rights, auth.Write, &s.SilenceScope) {
 		s.Grants = writeGrants(user.Rights, s.Namespace)
 	}
 	if len(s.Grants) > maxGrants {
 		return opsv1.Silence{}, command.Refusal(command.LimitExceeded, "", "", phrase.New("silence-too-many-grants",
-			"a silence can store at most %{limit}d permissions of its author; ask a user who may write the whole group", maxGrants))
+			"you have more than %{limit}d separate permissions, which is too many to store with a silence; ask a user with write permission for the whole group", maxGrants))
 	}
 	if err := s.prepare(); err != nil {
 		return opsv1.Silence{}, err
@@ -190,7 +188,7 @@ func (d *Desk) EndSilence(ctx context.Context, user User, id int64) error {
 	case i < 0:
 		return ErrNoSilence
 	case !visible[i].MayEnd:
-		return auth.Refuse(auth.Forbidden, phrase.New("silence-end-forbidden", "ending a silence needs the permission to write all that it covers"))
+		return auth.Refuse(auth.Forbidden, phrase.New("silence-end-forbidden", "to end a silence, you need write permission for everything that the silence covers"))
 	}
 	_, err := d.propose(ctx, user, entry{Name: commandEndSilence, ID: id})
 	return err
@@ -247,13 +245,13 @@ func (d *Desk) Resolve(ctx context.Context, user User, target Target, reason str
 // entriesOf returns all entries that a resolution would end, if the user may resolve them.
 func (d *Desk) entriesOf(user User, target Target) ([]*problem.Problem, error) {
 	if target.Name == "" {
-		return nil, invalid("problem", phrase.New("problem-unnamed", "name an application, a configuration or the ID of a problem"))
+		return nil, invalid("problem", phrase.New("problem-unnamed", "specify an application, a configuration or the ID of a problem"))
 	}
 	open := d.Open()
 	named := filter(open, func(p *problem.Problem) bool { return target.names(p) && mayRead(user.Rights, p) })
 	if len(named) == 0 {
 		return nil, auth.Refuse(auth.NotFound, phrase.New("problem-not-found",
-			"%{name}.128q has no open problem in the namespace %s; `rollcall problems` lists them", target.Name, target.Namespace))
+			"%{name}.128q has no open problem in the namespace %s; `rollcall problems` lists the open problems", target.Name, target.Namespace))
 	}
 	incidents := problem.Incidents(slices.DeleteFunc(named, func(p *problem.Problem) bool { return !isResolvable(p) }))
 	if len(incidents) == 0 {
@@ -261,14 +259,14 @@ func (d *Desk) entriesOf(user User, target Target) ([]*problem.Problem, error) {
 	}
 	if len(incidents) > 1 {
 		return nil, invalid("problem", phrase.New("problem-ambiguous",
-			"%{name}.128q has %{n}d problems; name the group, or one of their IDs, such as %{id}s", target.Name, len(incidents), incidents[0].Lead().ID()))
+			"%{name}.128q has %{n}d problems; specify the group or a problem ID, such as %{id}s", target.Name, len(incidents), incidents[0].Lead().ID()))
 	}
 	entries := filter(open, func(p *problem.Problem) bool {
 		return p.Incident == incidents[0].Lead().Incident && isResolvable(p)
 	})
 	if slices.ContainsFunc(entries, func(p *problem.Problem) bool { return !mayWrite(user.Rights, p) }) {
 		return nil, auth.Refuse(auth.Forbidden, phrase.New("resolve-forbidden",
-			"resolving a problem needs the permission to write all its services, and the configuration of a suspected version"))
+			"to resolve a problem, you need write permission for all affected services and for any suspected configuration"))
 	}
 	return entries, nil
 }

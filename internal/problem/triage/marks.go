@@ -88,7 +88,7 @@ func (m *Marks) Apply(data []byte, _ uint64, _ int64) command.Result {
 		d.Detail = "application " + d.Application + " need not run"
 	case len(list) >= maxMarks:
 		return command.Result{Err: command.Refusal(command.LimitExceeded, "", "", phrase.New("too-many-must-run",
-			"%{limit}d applications are marked already; remove some marks", maxMarks))}
+			"the limit of %{limit}d must-run applications is reached; remove some with `rollcall must-run --off`", maxMarks))}
 	default:
 		list = append(list, opsv1.MustRun{ApplicationName: e.App, Since: e.Time, By: e.Cause.Actor})
 		d.Detail = "application " + d.Application + " must run"

@@ -35,14 +35,14 @@ func (d *Desk) SetMustRun(ctx context.Context, user User, app opsv1.ApplicationN
 	}
 	key := keyOf(app)
 	if key.Name == "" || strings.Contains(key.String(), "*") {
-		return invalid("application", phrase.New("must-run-unnamed", "name one application in one namespace and group, without *"))
+		return invalid("application", phrase.New("must-run-unnamed", "specify one application in one namespace and group, without *"))
 	}
 	services := d.Services()[key]
 	if len(services) == 0 {
 		services = []string{key.Name}
 	}
 	if slices.ContainsFunc(services, func(name string) bool { return !allowsService(user.Rights, auth.Write, key, name) }) {
-		return auth.Refuse(auth.Forbidden, phrase.New("must-run-forbidden", "must-run needs the permission to write all services of the application"))
+		return auth.Refuse(auth.Forbidden, phrase.New("must-run-forbidden", "must-run needs write permission for all services of the application"))
 	}
 	e := markEntry{Name: commandUnmark, Time: d.Now().UnixMilli(), Cause: user.Cause, App: app}
 	if mustRun {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/wildcard"
 )
@@ -33,10 +34,15 @@ func mayRead(rights *auth.Rights, p *problem.Problem) bool {
 	return rights.Allow(auth.Read, resourceOf(p))
 }
 
+// isServerWide reports whether a scope can select the problems of the server and of all namespaces.
+func isServerWide(scope *opsv1.SilenceScope) bool {
+	return scope.Namespace+scope.Group+scope.Application == ""
+}
+
 // allowsWhole reports whether rights allow an action on everything that a scope can ever select. The
 // services of an application may have any names.
 func allowsWhole(rights *auth.Rights, action auth.Action, scope *opsv1.SilenceScope) bool {
-	if scope.Namespace+scope.Group+scope.Application == "" {
+	if isServerWide(scope) {
 		return rights.Allow(action, auth.Resource{Kind: auth.KindAdmin})
 	}
 	services := auth.Resource{Namespace: scope.Namespace, Group: scope.Group}
@@ -66,6 +72,16 @@ func maySilence(rights *auth.Rights, scope *opsv1.SilenceScope, selected []*prob
 	// The services of a Dubbo application are known only from its problems.
 	isKnown := scope.Namespace != "" && scope.Application != "" && !strings.Contains(scope.Namespace+scope.Application, "*") && len(selected) > 0
 	return isKnown || allowsWhole(rights, auth.Write, scope) || allowsApplication(rights, auth.Write, scope)
+}
+
+// refuseSilence returns the error for a user who may not make a silence.
+func refuseSilence(scope *opsv1.SilenceScope) error {
+	if isServerWide(scope) {
+		return auth.Refuse(auth.Forbidden, phrase.New("silence-forbidden",
+			"only administrators may silence problems across the whole server. To silence your own services, specify a namespace or an application"))
+	}
+	return auth.Refuse(auth.Forbidden, phrase.New("silence-forbidden",
+		"you need write permission for all services and configurations that this silence covers. Limit the silence to your own namespace or application"))
 }
 
 // writeGrants returns the permissions to write that can concern a namespace, which may be a pattern.

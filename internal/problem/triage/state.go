@@ -169,7 +169,7 @@ func (c *contents) addSilence(s *silence, now int64) ([]Decision, error) {
 	}
 	if len(c.Silences) >= maxSilences || s.By != "" && own >= maxSilencesPerUser {
 		return nil, command.Refusal(command.LimitExceeded, "", "", phrase.New("too-many-silences",
-			"the limit is %{limit}d silences, and %{own}d per user; end some, or use a pattern with *", maxSilences, maxSilencesPerUser))
+			"the limit is %{limit}d silences in total and %{own}d per user; end some silences, or combine several with a * pattern", maxSilences, maxSilencesPerUser))
 	}
 	c.LastID++
 	s.ID = c.LastID

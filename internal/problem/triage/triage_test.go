@@ -175,14 +175,14 @@ func TestDailySilence(t *testing.T) {
 func TestBadRequests(t *testing.T) {
 	prod := scope{Namespace: "prod"}
 	for want, request := range map[string]Request{
-		"name an application":   {For: time.Hour, Reason: "r"},
-		"is not a problem kind": {SilenceScope: scope{Kind: "service-dwon"}, For: time.Hour, Reason: "r"},
-		"without a port":        {SilenceScope: scope{Host: "10.0.0.1:80"}, For: time.Hour, Reason: "r"},
-		"give a reason":         {SilenceScope: prod, For: time.Hour},
-		"one line":              {SilenceScope: prod, For: time.Hour, Reason: "a\nb"},
-		"give a duration":       {SilenceScope: prod, Reason: "r"},
-		"two different times":   {SilenceScope: prod, Daily: "22-6", Zone: "UTC", Reason: "r"},
-		"is not a time zone":    {SilenceScope: prod, Daily: "22:00-24:00", Zone: "../etc", Reason: "r"},
+		"specify an application": {For: time.Hour, Reason: "r"},
+		"is not a problem kind":  {SilenceScope: scope{Kind: "service-dwon"}, For: time.Hour, Reason: "r"},
+		"without a port":         {SilenceScope: scope{Host: "10.0.0.1:80"}, For: time.Hour, Reason: "r"},
+		"give a reason":          {SilenceScope: prod, For: time.Hour},
+		"one line":               {SilenceScope: prod, For: time.Hour, Reason: "a\nb"},
+		"give a duration":        {SilenceScope: prod, Reason: "r"},
+		"not a time range":       {SilenceScope: prod, Daily: "22-6", Zone: "UTC", Reason: "r"},
+		"is not a time zone":     {SilenceScope: prod, Daily: "22:00-24:00", Zone: "../etc", Reason: "r"},
 	} {
 		if _, err := newRig(t).Silence(t.Context(), admin(), request); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
@@ -291,10 +291,10 @@ func TestResolve(t *testing.T) {
 		user       User
 		name, want string
 	}{
-		{user("bob", "prod:*:naming/* rw"), "shop", "needs the permission"},
+		{user("bob", "prod:*:naming/* rw"), "shop", "write permission"},
 		{user("bob", "dev:* rw"), "shop", "has no open problem"},
 		{admin(), "member-down:10.0.0.1:7848", "silence it instead"},
-		{admin(), "", "name an application"},
+		{admin(), "", "specify an application"},
 	} {
 		r := newRig(t, open...)
 		_, err := r.Resolve(t.Context(), tt.user, Target{Name: tt.name, Namespace: "prod"}, "")

@@ -25,7 +25,7 @@ func parseWindow(daily, zone, offset string) (*window, error) {
 	to, toErr := time.Parse("15:04", strings.Replace(second, "24:00", "00:00", 1))
 	if fromErr != nil || toErr != nil || from.Equal(to) {
 		return nil, command.Refusal(command.InvalidArgument, "daily", "",
-			phrase.New("daily-invalid", "daily: %{value}.64q is not two different times such as 22:00-06:00", daily))
+			phrase.New("daily-invalid", "daily: %{value}.64q is not a time range such as 22:00-06:00", daily))
 	}
 	load := func() *time.Location {
 		if location := loadZone(zone); location != nil {

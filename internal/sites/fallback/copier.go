@@ -129,7 +129,7 @@ func (c *Copier) mark(key registry.ServiceKey) {
 // Run watches the other sites and keeps the copies current. When ctx ends, it removes them and returns nil.
 func (c *Copier) Run(ctx context.Context) error {
 	c.core.Open(c.id)
-	defer c.core.Close(command.Cause{Kind: command.CauseDisconnect, Detail: "the server that copied it from another site stops"}, c.id)
+	defer c.core.Close(command.Cause{Kind: command.CauseDisconnect, Detail: "the server that copied this instance from another site is shutting down"}, c.id)
 	defer c.client.Close()
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -249,7 +249,7 @@ func (c *Copier) update(ctx context.Context, key registry.ServiceKey) {
 	switch {
 	case wanted:
 		selected = c.want(key, local)
-		cause.Detail = "no other site that answers has an available instance"
+		cause.Detail = "no reachable fallback site has an available instance"
 		if len(selected.instances) > 0 {
 			cause.Detail = "site " + selected.siteNames() + " serves the service, because this site has no available instance for some callers"
 		}

@@ -68,7 +68,7 @@ func (s *Source) Open(request []byte) (*Stream, error) {
 	case sites.CheckName(req.Site) != nil:
 		return nil, command.Refuse(command.InvalidArgument, "site", "", "site: %v", sites.CheckName(req.Site))
 	case req.Site == s.site():
-		return nil, command.Refuse(command.InvalidArgument, "site", "", "both sites have the name %s; give each its own name with --site", req.Site)
+		return nil, command.Refuse(command.InvalidArgument, "site", "", "both sites have the name %s; give each site its own name with --site", req.Site)
 	case len(req.Services) > MaxServices:
 		return nil, command.Refuse(command.LimitExceeded, "", "", "the request has %d services, and the limit is %d", len(req.Services), MaxServices)
 	}
@@ -86,7 +86,7 @@ func (s *Source) Open(request []byte) (*Stream, error) {
 		streams = slices.Clone(*old)
 	}
 	if len(streams) >= maxStreams {
-		return nil, command.Refuse(command.Unavailable, "", "", "%d servers of other sites watch this one, which is the limit", maxStreams)
+		return nil, command.Refuse(command.Unavailable, "", "", "the limit of %d connected servers from other sites is reached", maxStreams)
 	}
 	s.streams.Store(new(append(streams, stream)))
 	return stream, nil

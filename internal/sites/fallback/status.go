@@ -75,9 +75,9 @@ func (c *Copier) Problems() (list []problem.Problem) {
 	if !c.crowded.IsZero() {
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindSiteFailing, Subject: "fallback-services", Local: true, Severity: problem.Warning,
-			Summary: problem.Textf("Clients ask for more than %d services without an instance, so further ones get no fallback.",
+			Summary: problem.Textf("Clients ask for more than %d services that have no instance. Services beyond that limit get no fallback.",
 				"客户端请求了超过 %d 个没有实例的服务，其余服务不会得到后备实例。", MaxServices),
-			Advice: problem.Textf("Name fewer services in fallback-services.", "请缩小 fallback-services 的范围。"),
+			Advice: problem.Textf("List fewer services in fallback-services.", "请缩小 fallback-services 的范围。"),
 		})
 	}
 	return list

@@ -64,6 +64,6 @@ func (b *addressBook) addresses() []string {
 
 // twins returns the error for two servers that run with the same member ID.
 func twins(a, b peer.Identity) error {
-	return fmt.Errorf("%w: two servers run as member %s, at %s and %s; one of them has a copied data directory: start it with an empty one",
+	return fmt.Errorf("%w: two servers run as member %s, at %s and %s. One server has a copied data directory. Start that server with an empty directory",
 		peer.ErrBanned, a.ID, a.Address, b.Address)
 }

@@ -41,7 +41,7 @@ func (c *cluster) admit(other peer.Identity) error {
 
 // errCopy returns the error for a copy of a running member.
 func errCopy(id, original, twin string) error {
-	return fmt.Errorf("%w: member %s runs at %s, and the server at %s has a copied data directory: start that one with an empty directory",
+	return fmt.Errorf("%w: member %s runs at %s, and the server at %s has a copied data directory. Start the second server with an empty directory",
 		peer.ErrBanned, id, original, twin)
 }
 
@@ -81,7 +81,7 @@ func (c *cluster) checkTwin(recorded Member, other peer.Identity) error {
 	if heard.at.Sub(c.twins.since(other)) > reportTimeout {
 		return errCopy(other.ID, recorded.Address, other.Address)
 	}
-	return fmt.Errorf("member %s was running at %s a moment ago; it is accepted at %s when that server has been silent for %v",
+	return fmt.Errorf("member %s was running at %s a moment ago. Its new address %s is accepted once the old address has been unreachable for %v",
 		other.ID, recorded.Address, other.Address, silentAfter)
 }
 

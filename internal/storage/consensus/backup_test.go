@@ -137,7 +137,7 @@ func TestRestoreInvalidBackupChangesNothing(t *testing.T) {
 		{"empty", nil, "this is not a valid backup"},
 		{"truncated", good[:len(good)-5], "ends before its end mark"},
 		{"changed", flip(len(good) - 20)(bytes.Clone(good)), "damaged at byte"},
-		{"not a Rollcall file", []byte("-- PostgreSQL database dump\n"), "does not begin like a file of Rollcall"},
+		{"not a Rollcall file", []byte("-- PostgreSQL database dump\n"), "does not have a Rollcall file header"},
 		{"another kind of Rollcall file", stream(datadir.Kind{Name: "ephemeral", Version: 1}, 1, ""), `it holds "ephemeral"`},
 		{"newer", stream(datadir.Kind{Name: "backup", Version: 2}, BackupInfo{}, ""), "understands up to 1"},
 		{"undecodable state", stream(backupKind, BackupInfo{}, "\x01"), "cannot be decoded"},

@@ -49,7 +49,7 @@ func (f findings) mark(cfg Config, logger *slog.Logger) error {
 		return err
 	})
 	if err != nil && f.begun {
-		logger.Warn("cannot write the file that records the first start; until a later start writes the file, the loss of the log directory would go unnoticed", "err", err)
+		logger.Warn("cannot write the file that records the first start. Without that file, the server cannot detect a lost log directory. The next start tries again", "err", err)
 		return nil
 	}
 	return err

@@ -65,7 +65,7 @@ func (d *damage) pending(logger *slog.Logger) damagedParts {
 	defer d.mu.Unlock()
 	if d.latest != "" && !d.reported {
 		d.reported = true
-		logger.Error("a file is damaged; replacing it with a snapshot of the data in memory; check the disk", "file", d.latest)
+		logger.Error("a file is damaged, and is being rebuilt from the data in memory. Check the disk", "file", d.latest)
 	}
 	return d.open
 }
@@ -149,8 +149,8 @@ func WithRoleAdvice(err error, dir string) error {
 		return err
 	}
 	advised := *found
-	advised.Advice = fmt.Sprintf("this server is a member of a cluster, so move %s away and start it with --join and the address of another member, "+
-		"which has the same data. Do not put back an older copy of the directory, because the cluster could lose changes. "+
-		"If no other member has the data, see \"Backups\" in docs/cluster.md", filepath.Dir(dir))
+	advised.Advice = fmt.Sprintf("this server is a member of a cluster, so it can copy the data from the other members. "+
+		"Move %s away, and start the server with --join and the address of another member. "+
+		"Do not put back an older copy of the directory, because the cluster could lose changes. If no other member has the data, see \"Backups\" in docs/cluster.md", filepath.Dir(dir))
 	return &advised
 }

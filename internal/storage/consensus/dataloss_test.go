@@ -242,7 +242,7 @@ func TestContradictedMemberStops(t *testing.T) {
 			witness := c.start(rest[0].cfg)
 			until(t, "the others are ready", c.start(outdated).isReady)
 			for range 2 {
-				wantError(t, "start", c.start(leader.cfg).ended(), "committed changes that the leader lacks", "Do not delete")
+				wantError(t, "start", c.start(leader.cfg).ended(), "committed changes that the rest of the cluster has lost", "Do not delete")
 				delete(c.members, leader.cfg.ID)
 			}
 			until(t, "the others know why", func() bool { return symptomOf(witness, leader).Kind == SymptomLog })
@@ -273,7 +273,7 @@ func TestWipedFounderThatStartsFirstStops(t *testing.T) {
 		wantError(t, "its next start", c.start(cfg).ended(), "--join ")
 		delete(c.members, cfg.ID)
 		until(t, "b is ready", b.isReady)
-		if advice := b.cluster.adviseOn(at("a")); !strings.Contains(advice, "keep the data directory of this server") {
+		if advice := b.cluster.adviseOn(at("a")); !strings.Contains(advice, "Keep the data directory of this server") {
 			t.Errorf("a member with data gets the advice %q", advice)
 		}
 		c.start(c.wiped(second))

@@ -160,9 +160,9 @@ func (c *cluster) differs(own digest) bool {
 	}
 	var p Symptom
 	if same <= others {
-		p = Symptom{SymptomDigest, fmt.Sprintf("after entry %d its persistent data differed from that of %d of %d other members; "+
-			"compare `rollcall export` on each member and report this as a bug; then stop the member whose data is wrong, "+
-			"move its data directory away and let it join again", own.Index, others, same+others-1)}
+		p = Symptom{SymptomDigest, fmt.Sprintf("after entry %d its persistent data differed from that of %d of %d other members. "+
+			"Compare the output of `rollcall export` on each member, and report this as a bug. "+
+			"Then stop the member with the wrong data, move its data directory away, and start the member again", own.Index, others, same+others-1)}
 	}
 	c.digests.mu.Lock()
 	defer c.digests.mu.Unlock()

@@ -181,10 +181,10 @@ func (c *cluster) explainWait(present int, survivors []string, faults error) {
 		c.log.Error("no leader answers; this server has not copied its data yet and keeps waiting",
 			"advice", keepSurvivors, "survivors", survivors, "join", own.Join)
 	case faults == nil:
-		c.log.Warn("still waiting: the join list has no running cluster, and too few servers with the same bootstrap-expect",
+		c.log.Warn("still waiting: no server of the join list is in a running cluster, and too few servers have the same bootstrap-expect to form a new cluster",
 			"join", own.Join, "expected", own.Expect, "present", present)
 	default:
-		c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this one", "expected", own.Expect, "present", present, "err", faults)
+		c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this server", "expected", own.Expect, "present", present, "err", faults)
 	}
 }
 
@@ -284,14 +284,15 @@ func (c *cluster) checkJoinList(ctx context.Context) {
 // adviseOn says what to do about a server of another cluster at address.
 func (c *cluster) adviseOn(address string) string {
 	if c.hasMemberAt(address) {
-		return "a member of this cluster had that address, so that server has probably lost its data; keep the data directory of this server. Move the other server's data directory away, and start that server with --join"
+		return "a member of this cluster had that address, so the other server has probably lost its data. Keep the data directory of this server. " +
+			"Move the other server's data directory away, and start that server with --join"
 	}
 	return twoClusters
 }
 
 // twoClusters is the advice for servers of two clusters if it is not known which data is wanted.
-const twoClusters = "each cluster has its own data: compare them with `rollcall export`, " +
-	"then move away the data directories of the cluster that you do not need and start its servers with --join"
+const twoClusters = "each cluster has its own data. Compare the clusters with `rollcall export`, and choose one to keep. " +
+	"On the servers of the other cluster, move the data directories away and restart with --join"
 
 // noteOtherCluster is called when a member of another cluster has connected. If it sends messages of
 // the library, that cluster counts on a member at this address. A server that has started its
@@ -299,9 +300,10 @@ const twoClusters = "each cluster has its own data: compare them with `rollcall 
 // before the others. It stops for good, so that clients do not use two registries.
 func (c *cluster) noteOtherCluster(other peer.Identity, stream string) {
 	if stream == raftStream && c.self.Load().FoundedEmpty && len(c.fsm.members.list()) <= 1 {
-		c.ban(fmt.Sprintf("this server started a new cluster without data, but the member at %s belongs to an existing one that has a member at this address: "+
-			"move %s away and start this server with --join %s; keep the data directories of the other members. "+
-			"The moved directory holds what clients have stored on this server since; `rollcall members recover --voters %s` makes it usable again",
+		c.ban(fmt.Sprintf("this server started a new cluster without data, but the member at %s expects this server in an existing cluster. "+
+			"Move %s away and start this server with --join %s. Keep the data directories of the other members. "+
+			"Anything that clients have stored in the new cluster stays in the moved directory. "+
+			"To use that data, run `rollcall members recover --voters %s` on the moved directory",
 			other.Address, filepath.Dir(c.cfg.Dir), other.Address, c.cfg.ID))
 		return
 	}

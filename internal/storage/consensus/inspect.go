@@ -88,8 +88,9 @@ func checkJournal(dir string) error {
 		return err
 	}
 	path := filepath.Join(dir, logfile.JournalName)
-	return fmt.Errorf("%s is %s, so the newest changes are missing: put the file back; or, if a majority of the other members runs, move %s away "+
-		"and let the server join again; or accept the loss with `rollcall members recover`", path, fault, filepath.Dir(dir))
+	return fmt.Errorf("%s is %s, so the newest changes are missing. Put the file back if you can. "+
+		"If a majority of the other members is running, you can instead move %s away and let the server join again. "+
+		"As a last resort, accept the loss with `rollcall members recover`", path, fault, filepath.Dir(dir))
 }
 
 // complete returns an error if the newest snapshot and the log do not cover all
@@ -121,7 +122,7 @@ func (f findings) setAside(cfg Config, logger *slog.Logger) error {
 		if err := os.Rename(filepath.Join(cfg.Dir, snapshotsName, name.id), aside); err != nil {
 			return datadir.Explain("rename", aside, err)
 		}
-		logger.Warn("a snapshot is damaged; no data is lost, because the previous snapshot and the log contain it", "moved_to", aside)
+		logger.Warn("a snapshot is damaged; no data is lost, because the previous snapshot and the log contain the same data", "moved_to", aside)
 	}
 	// An interrupted first start leaves a term but no list of members, and the library
 	// would never elect a leader. A member of a cluster keeps the file if it may contain
@@ -136,11 +137,11 @@ func (f findings) setAside(cfg Config, logger *slog.Logger) error {
 // lost returns the error for a log directory that is missing although the server has
 // used it.
 func lost(dir string) error {
-	remedy := "start with an empty one and restore a backup"
+	remedy := "start with an empty directory and restore a backup"
 	if checkStandalone(dir) != nil {
-		remedy = "and start this member of a cluster with --join and the address of another member"
+		remedy = "start this member with --join and the address of another member"
 	}
-	return fmt.Errorf("%s is missing, and all persistent data with it: put the directory back, or move %s away, %s", dir, filepath.Dir(dir), remedy)
+	return fmt.Errorf("%s is missing, and it contained all persistent data. Put the directory back if you can. Otherwise move %s away, then %s", dir, filepath.Dir(dir), remedy)
 }
 
 // damaged returns the error for a damaged file or directory.

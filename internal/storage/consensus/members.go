@@ -144,8 +144,8 @@ func (m *members) admits(id string, epoch uint64, run string) error {
 	case known.Removed:
 		return fmt.Errorf("%w: member %s was removed from the cluster; to add the server again, start it with an empty data directory", peer.ErrBanned, id)
 	case epoch < known.Epoch, epoch == known.Epoch && run != known.Run:
-		return fmt.Errorf("%w: member %s started with an old or copied data directory, such as a reverted snapshot; "+
-			"move that directory away and start the member with an empty one. The member then copies the data from the cluster", peer.ErrBanned, id)
+		return fmt.Errorf("%w: member %s started with an old or copied data directory, such as a reverted snapshot. "+
+			"Move that directory away and start the member with an empty directory. The member then copies the data from the cluster", peer.ErrBanned, id)
 	}
 	return nil
 }

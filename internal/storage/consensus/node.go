@@ -212,7 +212,7 @@ func (n *node) join(cfg Config) error {
 		}
 	}
 	if !n.listed && len(voters) > 0 && !isOwnMemberLog(cfg) {
-		return fmt.Errorf("%s belongs to the member %v, not to %s: the data directory's %s was lost or exchanged",
+		return fmt.Errorf("%s belongs to the member %v, not to %s: the data directory's %s was lost or replaced",
 			cfg.Dir, voters, cfg.ID, "format.json")
 	}
 	n.sole = len(voters) == 1 && voters[0] == raft.ServerID(cfg.ID)

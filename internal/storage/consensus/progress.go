@@ -17,7 +17,8 @@ const maxDelayedChecks = 10
 const maxSnapshotChecks = 60
 
 // ErrStalled is the error of a member that does not keep up with the log.
-var ErrStalled = fmt.Errorf("it has not applied changes that were committed more than %v ago; check its disk and its load, and restart it if this lasts",
+var ErrStalled = fmt.Errorf("it has not applied changes that were committed more than %v ago. Check the member's disk and load. "+
+	"If the problem continues, restart the member",
 	maxDelayedChecks*watchEvery)
 
 // stalled returns an error if this member cannot store or apply the log. It then acts like a member
@@ -110,9 +111,10 @@ func (l *Log) IsLate() bool {
 }
 
 // contradiction is the text of [SymptomLog].
-const contradiction = "its log has committed changes that the leader lacks, so the cluster has lost them: other members have started with " +
-	"old copies of their data directories, or were recovered without these changes. Do not delete its data directory, which may be the only copy. " +
-	"To let the server join again, move the directory away; to save the changes, see \"A member contradicts the leader\" in docs/cluster-failures.md"
+const contradiction = "it has committed changes that the rest of the cluster has lost. " +
+	"Either other members started with old copies of their data directories, or they were recovered without these changes. " +
+	"Do not delete this member's data directory, which may be the only copy. " +
+	"To save the changes, see \"A member contradicts the leader\" in docs/cluster-failures.md. To let the server join again, move the directory away"
 
 // stopContradicted stops a member whose log contradicts that of the leader.
 func (c *cluster) stopContradicted() {

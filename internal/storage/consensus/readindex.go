@@ -30,7 +30,7 @@ const (
 	askAllEvery = time.Second
 )
 
-var errUnconfirmed = errors.New("no leader has confirmed a read index")
+var errUnconfirmed = errors.New("no leader has confirmed that this member's data is current")
 
 // readHints saves reads work. Any earlier value of a field would also be correct.
 type readHints struct {

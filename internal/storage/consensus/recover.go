@@ -103,7 +103,7 @@ func (t *transport) allKeptGrant(granted raft.ServerID, args *raft.RequestPreVot
 		var resp raft.RequestPreVoteResponse
 		if err := t.NetworkTransport.RequestPreVote(s.ID, s.Address, args, &resp); err != nil {
 			if _, logged := t.missedKept.LoadOrStore(s.ID, true); !logged {
-				c.log.Warn("the first election after `members recover` needs all kept members; start the missing one, or recover again without it",
+				c.log.Warn("the first election after `members recover` needs all members listed in --voters. Start the missing member, or recover again without that member",
 					"missing", string(s.ID), "err", err)
 			}
 			return false

@@ -79,8 +79,8 @@ func TestNewServerDoesNotJoinATooOldCluster(t *testing.T) {
 		c.startReleased(t, "old", tooOldVersion)
 		c.startReleased(t, "other", tooOldVersion)
 		err := c.start(c.config("a", at("old"), at("other"))).endedSoon(t)
-		wantError(t, "start", err, "upgrade all members to v0.5.0 first")
-		if strings.Count(err.Error(), "upgrade all members") > 1 {
+		wantError(t, "start", err, "Upgrade all members to v0.5.0 first")
+		if strings.Count(err.Error(), "Upgrade all members") > 1 {
 			t.Errorf("the error repeats its advice: %v", err)
 		}
 	})
@@ -92,7 +92,7 @@ func TestMemberDoesNotStartBesideTooOldOnes(t *testing.T) {
 		cfg := c.members["a"].cfg
 		c.halt(c.members["a"], c.members["b"], c.members["c"])
 		c.startReleased(t, "b", tooOldVersion)
-		wantError(t, "start", c.start(cfg).endedSoon(t), "upgrade all members to v0.5.0 first")
+		wantError(t, "start", c.start(cfg).endedSoon(t), "Upgrade all members to v0.5.0 first")
 	})
 }
 

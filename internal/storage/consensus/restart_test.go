@@ -165,7 +165,7 @@ func TestMemberStopsBeforeItDeletesCommittedEntries(t *testing.T) {
 		if err := m.node.logs.DeleteRange(last, last); err == nil {
 			t.Fatal("a committed entry is deleted")
 		}
-		wantError(t, "Run", m.endedSoon(t), "committed changes that the leader lacks")
+		wantError(t, "Run", m.endedSoon(t), "committed changes that the rest of the cluster has lost")
 	})
 }
 

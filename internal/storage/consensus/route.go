@@ -79,11 +79,11 @@ func (w *watcher) checkRoutes() {
 		return
 	}
 	w.detoured = time.Now()
-	w.log.Warn("a member can reach this leader only through another member, so that member takes over as leader; check the network between the two",
+	w.log.Warn("a member cannot reach this leader directly, so the leadership moves to a member that it can reach. Check the network between the members",
 		"member", member, "address", w.addressOf(member), "own_address", w.identity().Address,
 		"new_leader", way.via, "new_leader_address", w.addressOf(way.via))
 	if err := w.raft.Load().LeadershipTransferToServer(next.ID, next.Address).Error(); err != nil {
-		w.log.Warn("the leadership was not handed over", "err", err)
+		w.log.Warn("the leadership transfer failed", "err", err)
 	}
 }
 

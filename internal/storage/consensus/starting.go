@@ -24,15 +24,15 @@ func (c *cluster) awaitsDNS() bool {
 	return err != nil
 }
 
-const awaitsDNSText = "it has just started, and waits for the leader to connect, which takes longer while a DNS cache has its previous address; " +
-	"wait until it is ready before you stop another member"
+const awaitsDNSText = "it has just started, and waits for the leader to connect. A DNS cache with its previous address can delay that. " +
+	"Wait until this member is ready before you stop another member"
 
 // The advice for a server that has joined a cluster without a leader.
 const (
-	keepSurvivors = "keep the data directories of the other members, and start those that are down; " +
-		"if most voters have lost their data, recover the remaining members with `rollcall members recover`"
-	repeatRestore = "no member that answers has the data, so start the members that are down; " +
-		"only if no member has it any more, move the data directories of all members away and restore again"
+	keepSurvivors = "keep the data directories of the other members, and start the members that are down. " +
+		"If a majority has lost its data, run `rollcall members recover` on the remaining members"
+	repeatRestore = "no reachable member has the data, so start the members that are down. " +
+		"If the data is lost on every member, move all data directories away and restore again"
 )
 
 // adviseWithoutData says what to do if this server lacks the data and finds no leader. A restore is

@@ -221,10 +221,10 @@ func dialSymptom(err error) Symptom {
 	_, refused := errors.AsType[*peer.HandshakeError](err)
 	switch {
 	case replaced:
-		return Symptom{SymptomReplaced, err.Error() + "; that server can take the member's place only when a majority of the other voters runs: " +
-			"start them, or use `rollcall members recover` if they are lost for good"}
+		return Symptom{SymptomReplaced, err.Error() + ". That server can replace the member only while a majority of the other voters is running. Start those voters. " +
+			"If they are permanently lost, use `rollcall members recover`"}
 	case errors.Is(err, peer.ErrOtherCluster):
-		return Symptom{SymptomReplaced, err.Error() + "; if that server has lost its data, move its new data directory away and start it with --join"}
+		return Symptom{SymptomReplaced, err.Error() + ". If that server has lost its data, move its new data directory away and start the server with --join"}
 	case errors.Is(err, peer.ErrSecret):
 		return Symptom{SymptomJoin, err.Error() + "; " + checkCredentials}
 	case refused:

@@ -91,6 +91,6 @@ func (u *usedCommands) admits(m Member) error {
 	if len(unknown) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s, whose data needs commands that it does not know (%s): start the version that the other members run, with the same data directory",
+	return fmt.Errorf("%s: it does not support the log commands %s. Start the version that the other members run, with the same data directory",
 		tooOld, strings.Join(unknown, ", "))
 }

@@ -111,7 +111,7 @@ func (w *watcher) checkLeader() {
 	leader := w.contact()
 	known := w.leadership().id
 	if leader == "" && known != "" && time.Since(w.lastLeader) >= leaderlessLog {
-		text := "its reports reach the leader at " + w.addressOf(known) + ", but it gets no changes from there; " + checkLink
+		text := "it can reach the leader at " + w.addressOf(known) + ", but receives no changes from the leader; " + checkLink
 		w.symptoms.note(&w.symptoms.link, Symptom{SymptomLink, text})
 	}
 	switch {
@@ -123,7 +123,7 @@ func (w *watcher) checkLeader() {
 		w.leaderless = false
 	case w.leaderless || time.Since(w.lastLeader) < leaderlessLog || w.awaitsDNS():
 	case known != "":
-		w.log.Warn("this member cannot reach the leader, although others can, and gets no changes from other members; check the network between this member and the leader",
+		w.log.Warn("this member cannot reach the leader, so it gets no changes. Other members can reach the leader. Check the network between this member and the leader",
 			"leader", known, "address", w.addressOf(known), "own_address", w.identity().Address)
 		w.leaderless = true
 	default:

@@ -150,7 +150,7 @@ func refuseUnrelated(path string) error {
 		if name == lockName || name == lostAndFound || strings.HasPrefix(name, ".") {
 			continue
 		}
-		return fmt.Errorf("%s holds %q but no %s, so it is not a Rollcall data directory: choose an empty one, or restore the missing file",
+		return fmt.Errorf("%s holds %q but no %s, so it is not a Rollcall data directory. Choose an empty directory, or restore the missing file",
 			path, name, formatName)
 	}
 	return nil

@@ -75,7 +75,7 @@ func remedy(err error) string {
 	case errors.Is(err, fs.ErrPermission):
 		return "give this user read and write access, or choose another data directory"
 	case errors.Is(err, syscall.EIO):
-		return "the disk reports a fault; check it. If data is lost, restore a backup, or let a member of a cluster join again with an empty directory"
+		return "the disk reports an I/O error, so check the disk. If data is lost, restore a backup. A cluster member can instead join again with an empty directory"
 	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
 		return "raise the limit of open files (ulimit -n)"
 	}

@@ -19,7 +19,7 @@ func TestExplain(t *testing.T) {
 		{syscall.ENOSPC, "write /data: no space left on device: free some space"},
 		{syscall.EROFS, "write /data: read-only file system: the file system is read-only; mount it writable"},
 		{&fs.PathError{Op: "open", Path: "/data", Err: syscall.EACCES}, "write /data: permission denied: give this user read and write access"},
-		{&fs.PathError{Op: "open", Path: "/data/x", Err: syscall.EIO}, "write /data: open /data/x: input/output error: the disk reports a fault"},
+		{&fs.PathError{Op: "open", Path: "/data/x", Err: syscall.EIO}, "write /data: open /data/x: input/output error: the disk reports an I/O error"},
 		{errors.New("odd"), "write /data: odd"},
 	}
 	for _, test := range tests {

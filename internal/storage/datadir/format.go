@@ -119,7 +119,7 @@ func (d *Dir) migrate(have format, steps migrations) error {
 			return err
 		}
 		if err := steps[have.Format-1](d.path); err != nil {
-			return fmt.Errorf("migrate %s from format %d to %d: %w (the data as it was is in %s)",
+			return fmt.Errorf("migrate %s from format %d to %d: %w (the original data is in %s)",
 				d.path, have.Format, have.Format+1, err, saved)
 		}
 		have.Format++

@@ -122,7 +122,7 @@ func newFrameReader(r io.Reader, kind Kind) (*frameReader, error) {
 		return nil, err
 	}
 	if string(b[:len(frameMagic)]) != frameMagic || b[4] != frameLayout || b[5] == 0 || b[5] > maxName {
-		return nil, f.damage("it does not begin like a file of Rollcall")
+		return nil, f.damage("it does not have a Rollcall file header")
 	}
 	b = b[:fixed+int(b[5])+4]
 	if err := f.fill(b[fixed:]); err != nil {

@@ -83,7 +83,8 @@ func (s *source) openCopy(logger *slog.Logger, steps migrations, segmented []str
 		return nil, err
 	}
 	d.source = s
-	d.log.Error("the data directory cannot be written: serving from a temporary copy; persistent changes are refused, and ephemeral instances are not remembered. Make it writable, then restart",
+	d.log.Error("the data directory cannot be written, so the server runs from a temporary copy. Persistent changes are refused, and ephemeral instances are not saved. "+
+		"Make the directory writable, then restart",
 		"err", s.cause, "copy", temp)
 	return d, nil
 }

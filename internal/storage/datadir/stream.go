@@ -54,13 +54,13 @@ func ReadStream(r io.Reader, kind Kind, head any) (body io.Reader, err error) {
 	}
 	first, err := frames.next()
 	if errors.Is(err, io.EOF) {
-		return nil, errors.New("it has no head")
+		return nil, errors.New("it has no header")
 	}
 	if err != nil {
 		return nil, err
 	}
 	if err := json.Unmarshal(first, head); err != nil {
-		return nil, fmt.Errorf("its head: %w", err)
+		return nil, fmt.Errorf("its header: %w", err)
 	}
 	return frames, nil
 }

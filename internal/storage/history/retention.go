@@ -15,7 +15,7 @@ func (w *writer) upkeep() {
 		return
 	}
 	if _, err := os.Stat(w.active.path); errors.Is(err, fs.ErrNotExist) {
-		w.log.Error("a history file has disappeared; a new one is begun", "file", w.active.path)
+		w.log.Error("a history file has disappeared; starting a new file", "file", w.active.path)
 		w.abandonFile()
 	}
 }

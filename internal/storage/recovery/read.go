@@ -87,7 +87,7 @@ func (k *Snapshotter) setAside(damage error) error {
 	if err := os.Rename(k.path, aside); err != nil {
 		return datadir.Explain("rename", k.path, err)
 	}
-	k.log.Error("the snapshot of ephemeral instances is damaged; instances that cannot be recovered from it or from the history return with the next heartbeat or connection of their clients",
+	k.log.Error("the snapshot of ephemeral instances is damaged. Any missing instance returns when its client sends a heartbeat or reconnects",
 		"err", damage, "moved_to", aside)
 	return datadir.SyncDir(filepath.Dir(k.path))
 }

@@ -435,7 +435,7 @@ func TestDamagedSnapshot(t *testing.T) {
 		{"cut", func(b []byte) []byte { return b[:len(b)-8] }, "it ends before its end mark"},
 		{"cut in half", func(b []byte) []byte { return b[:len(b)/2] }, "it ends before its end mark"},
 		{"changed", func(b []byte) []byte { b[len(b)*2/3] ^= 1; return b }, "it is damaged at byte"},
-		{"other text", func([]byte) []byte { return []byte("{}\n{}\n{}\n") }, "it does not begin like a file of Rollcall"},
+		{"other text", func([]byte) []byte { return []byte("{}\n{}\n{}\n") }, "it does not have a Rollcall file header"},
 		{"another file", func([]byte) []byte { return stream(t, "backup", 1) }, "not \\\"ephemeral\\\""},
 		{"no snapshot in it", func([]byte) []byte { return stream(t, "ephemeral", 1, "x\n") }, "part 1"},
 	} {

@@ -16,7 +16,7 @@ func CheckDir(path, raftDir string) (string, error) {
 	case err != nil:
 		return "", consensus.WithRoleAdvice(err, filepath.Join(path, raftDir))
 	case !report.Exists:
-		return fmt.Sprintf("the data directory %s does not exist and can be made", path), nil
+		return fmt.Sprintf("the data directory %s does not exist yet, and can be created", path), nil
 	case report.InUse && !report.Migrates:
 		return fmt.Sprintf("the data directory %s is in use by a running server", path), nil
 	}
@@ -49,7 +49,7 @@ func CheckDir(path, raftDir string) (string, error) {
 	if report.InUse {
 		return "", fmt.Errorf("the data directory %s belongs to a running member: %w; see \"Skip a release\" in docs/operations.md", path, consensus.ErrTooOld)
 	}
-	return description + "\nThe directory is from a release before " + consensus.PreviousRelease + ", so the server starts only while no member runs such a release.", nil
+	return description + "\nThe directory is from a release before " + consensus.PreviousRelease + ". The server will not start while any other member still runs a release that old.", nil
 }
 
 // previousFormat is the data format of [consensus.PreviousRelease].
@@ -71,15 +71,17 @@ func SkipsRelease(path, raftDir string) bool {
 func describeMigration(path string, report datadir.Report, space datadir.Space, isMember bool) (string, error) {
 	const mib = 1 << 20
 	if report.CopySize > space.Free {
-		return "", fmt.Errorf("the data directory %s has format %d and is copied before its migration; the copy needs %d MiB, but only %d MiB are free: make room on the disk",
+		return "", fmt.Errorf("the data directory %s has format %d and must be copied before its migration. The copy needs %d MiB, but only %d MiB are free. "+
+			"Free some disk space",
 			path, report.Format, (report.CopySize+mib-1)/mib, space.Free/mib)
 	}
 	space.Free -= report.CopySize
-	wayBack := fmt.Sprintf("To go back, start the earlier version with the copy %s, which lacks later changes", report.Copy)
+	wayBack := fmt.Sprintf("To go back, start the earlier version with the copy %s. Changes made after the upgrade are not in that copy", report.Copy)
 	if isMember {
-		wayBack = "Once all members are upgraded, the cluster can go back only by a restore, which loses later changes: run `rollcall backup FILE` before the upgrade"
+		wayBack = "Run `rollcall backup FILE` before the upgrade. Once all members are upgraded, the only way back is to restore that backup, which loses later changes"
 	}
-	return fmt.Sprintf("the data directory %s has format %d and will be migrated, after a copy%s.\nEarlier versions cannot open format %d. %s. See \"Go back\" in docs/operations.md.",
+	return fmt.Sprintf("the data directory %s has format %d and will be copied and then migrated%s.\nEarlier versions cannot open format %d. %s. "+
+		"See \"Go back\" in docs/operations.md.",
 		path, report.Format, spaceWarning(space), datadir.CurrentFormat(), wayBack), nil
 }
 
@@ -88,5 +90,5 @@ func spaceWarning(space datadir.Space) string {
 	if !space.Low() {
 		return ""
 	}
-	return fmt.Sprintf(", but only %d bytes are free on its disk: persistent changes will be refused when it is full", space.Free)
+	return fmt.Sprintf(", but only %d bytes are free on its disk: persistent changes will be refused when the disk is full", space.Free)
 }

@@ -42,7 +42,7 @@ func TestCheckNamesTheWayBack(t *testing.T) {
 				_ = dir.Close()
 			}
 			got, err := CheckDir(path, "raft")
-			if err != nil || !strings.Contains(got, "has format 4 and will be migrated") || !strings.Contains(got, test.want) {
+			if err != nil || !strings.Contains(got, "has format 4 and will be copied and then migrated") || !strings.Contains(got, test.want) {
 				t.Errorf("CheckDir = %q, %v; want the migration and %q", got, err, test.want)
 			}
 		})

@@ -57,7 +57,7 @@ func PlanRestore(dir *datadir.Dir, isNew, wanted bool, check func() error, logge
 func RestoreIsDue(path string, isNew, wanted bool) (bool, error) {
 	switch {
 	case !wanted && AwaitsRestore(path):
-		return false, fmt.Errorf("%s was created for a backup that was not loaded; start with --restore again, or with --restore-if-empty if you used that flag, or delete the directory", path)
+		return false, fmt.Errorf("%s was created for a restore that did not finish. Start again with the same --restore or --restore-if-empty flag, or delete the directory", path)
 	case !wanted, hasFile(path, restoredFile):
 		return false, nil
 	case !isNew && !AwaitsRestore(path):

@@ -128,7 +128,7 @@ func (l *Log) Unavailable(err error) error {
 	case ownFault(err) != "":
 		why = phrase.Plain(ownFault(err))
 	case errors.Is(err, consensus.ErrNoLeader) && l.IsClustered():
-		why = phrase.New("no-leader", "the cluster has no leader, because most of its voters do not answer")
+		why = phrase.New("no-leader", "the cluster has no leader, because most of its voting members do not answer")
 	case errors.Is(err, consensus.ErrNoLeader):
 		why = phrase.New("busy", "the server is not ready to store the change, try again")
 	case errors.Is(err, consensus.ErrClosed):
@@ -164,7 +164,7 @@ func (l *Log) WhyBehind() string {
 	if !l.HasLeader() {
 		return "this member has no contact with a leader"
 	}
-	return "the cluster does not confirm in time that this member is current"
+	return "this member could not confirm in time that its data is current"
 }
 
 func (l *Log) checkWritable() error {

@@ -24,7 +24,7 @@ func (l *Log) CheckRoom(size, stateSize int64) error {
 	}
 	l.refusedGrowth.Store(&refusedGrowth{noRoom, time.Now()})
 	return command.Refusal(command.Unavailable, "", "",
-		phrase.New("disk-short", "the server stores nothing new, because %{cause}v; delete configurations, or give it a larger disk", noRoom))
+		phrase.New("disk-short", "the server refuses new data, because %{cause}v. Delete configurations, or give the server a larger disk", noRoom))
 }
 
 // RefusedGrowth returns the latest refusal of [Log.CheckRoom] if it came within a time, or nil.

@@ -43,7 +43,7 @@ type Role struct {
 }
 
 // ErrLoginOff is returned for a Rollcall server that requires no login. It manages no accounts.
-var ErrLoginOff = errors.New("its login is off")
+var ErrLoginOff = errors.New("its authentication is off")
 
 // Accounts returns the users, roles and permissions.
 func (s *Server) Accounts(ctx context.Context) (a Accounts, err error) {

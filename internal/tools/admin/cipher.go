@@ -125,5 +125,5 @@ func (s *Server) cipherTextOf(ctx context.Context, r release, v *Version) (ciphe
 			return cipherText{}, context.Cause(ctx)
 		}
 	}
-	return cipherText{}, fmt.Errorf("its clients do not get the stored version with its data key; publish the configuration again in %s", s.Name)
+	return cipherText{}, fmt.Errorf("the server does not deliver the stored version and its data key to clients; publish the configuration again in %s", s.Name)
 }

@@ -34,6 +34,7 @@ func GenerationWarning(ctx context.Context, source, target *Server) string {
 	if to == 1 {
 		effect = "an update through v1 replaces the registered metadata, and a restart discards operators' changes"
 	}
-	return fmt.Sprintf("%s behaves like Nacos %d.x, but %s has nacos-generation %d, where %s; to keep the behavior, restart the Rollcall servers with --nacos-generation %[2]d",
+	return fmt.Sprintf("%s behaves like Nacos %d.x, but %s has nacos-generation %d. In that generation, %s. "+
+		"To keep the Nacos behavior, restart the Rollcall servers with --nacos-generation %[2]d",
 		source.Name, from, target.Name, to, effect)
 }

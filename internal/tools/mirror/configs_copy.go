@@ -94,7 +94,8 @@ func (m *Configs) copy(ctx context.Context, key admin.Key, e *entry) (side *Conf
 	if !want.Exists() {
 		rest, mass := m.deletionWaits(e)
 		if mass {
-			return &m.from, "it is not deleted, because half of the configurations are missing here; restore them, or delete them on both sides", nil
+			return &m.from, "the mirror does not copy this deletion, because half of the configurations are missing here. " +
+				"Restore the configurations, or delete them on both sides", nil
 		}
 		if rest > 0 {
 			m.queue.addAfter(key, rest)
@@ -111,7 +112,8 @@ func (m *Configs) checkDirection(key admin.Key, e *entry, source, receiver admin
 	if arrived && receiver.Exists() && !receiver.Copied && !framework.Writes(key) {
 		m.obstacles.set(topic{kind: topicDirection}, Obstacle{
 			Registry: m.from.Name,
-			Text:     "another mirror or an import copies configurations in the opposite direction; stop the wrong one, and restart the other",
+			Text: "another mirror or an import copies configurations in the opposite direction. " +
+				"Stop the process that copies in the wrong direction, then restart the remaining mirror",
 		})
 	}
 }
@@ -150,7 +152,7 @@ func (m *Configs) write(ctx context.Context, e *entry, c admin.Change) (side *Co
 		m.agree(c.Key, e, c.Want, now)
 	}
 	m.queue.addAfter(c.Key, retryPause)
-	return &m.to, "it does not show the written " + strings.Join(admin.Differences(c.Want, now), ", "), failure
+	return &m.to, "after the write, the stored configuration still differs in " + strings.Join(admin.Differences(c.Want, now), ", "), failure
 }
 
 func (m *Configs) noteCopied(key admin.Key, to *ConfigSide, now admin.Config) {

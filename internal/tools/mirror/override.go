@@ -93,7 +93,7 @@ func (m *Mirror) updateOutage(ctx context.Context, service rollcall.Service, out
 		if err := target.Admin.Override(ctx, service, out.instance, admin.OutOfService(&out.instance)); err != nil {
 			return true, err
 		}
-		m.log.Info("an instance that is out of service is kept out of service", "service", service.String(), "instance", moved.Addr(), "registry", target.Name)
+		m.log.Info("an out-of-service instance has moved to the other registry, and stays out of service there", "service", service.String(), "instance", moved.Addr(), "registry", target.Name)
 		out.overridden = true
 	}
 	out.arrived = !isCopy

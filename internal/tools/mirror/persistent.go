@@ -123,8 +123,8 @@ func (m *Mirror) leadIfNew(ctx context.Context, service rollcall.Service, r *rec
 func (r *record) describeDifference(m *Mirror) (obstacle string, side int) {
 	for side, s := range r.sides {
 		if s.instance == nil {
-			return "only " + m.sides[1-side].Name + " has this persistent instance, and it may have been removed here while the mirror was not connected; " +
-				"register it here, or deregister it there", side
+			return "only " + m.sides[1-side].Name + " has this persistent instance. It may have been removed here while the mirror was disconnected. " +
+				"Register it here, or deregister it there", side
 		}
 	}
 	difference := admin.DescribeDifference(r.sides[0].instance, r.sides[1].instance)

@@ -94,8 +94,8 @@ func (r *run) users(ctx context.Context, theirs, ours []admin.User) (leftOut map
 		case exists:
 			r.comparePassword(ctx, u, have)
 		case strings.HasPrefix(u.Name, ldapPrefix):
-			r.leaveOut(KindUser, u.Name, "this user is a placeholder for an LDAP account and has a publicly known password, so neither it nor its roles are imported; "+
-				"give the roles to its group with ldap.roles, and later use --accept 'user LDAP_*'")
+			r.leaveOut(KindUser, u.Name, "this user and its roles are not imported: it is a placeholder for an LDAP account, with a publicly known password. "+
+				"Assign the roles to its LDAP group with ldap.roles, then use --accept 'user LDAP_*'")
 			leftOut[u.Name] = true
 		case u.Hash == "":
 			r.leaveOut(KindUser, u.Name, "its password hash is not shown; create the user with `rollcall users add`, and import again")
@@ -122,7 +122,7 @@ func (r *run) comparePassword(ctx context.Context, theirs, ours admin.User) {
 	if ours.External || canCompare && opsv1.PasswordID(theirs.Hash) == ours.PasswordID {
 		return
 	}
-	detail := "has a different password here, or one that was set separately"
+	detail := "has a different password hash here, although the password may be the same"
 	if theirs.Name == r.SourceUser && r.TrySourceLogin != nil {
 		accepted, err := r.TrySourceLogin(ctx)
 		switch {
@@ -194,7 +194,7 @@ func (r *run) roles(ctx context.Context, theirs, ours admin.Accounts, leftOutUse
 	}
 	for _, role := range ours.Roles {
 		if _, shared := findUser(theirs.Users, role.User); shared && !slices.Contains(theirs.Roles, role) {
-			r.needsDecision(KindRole, roleName(role), fmt.Sprintf("only here: the user does not have this role in %s; `%s` takes it away",
+			r.needsDecision(KindRole, roleName(role), fmt.Sprintf("only here: the user does not have this role in %s; `%s` removes the role",
 				r.from.Name, cmdline.Format("roles delete", nil, role.Role, role.User)))
 		}
 	}

@@ -141,7 +141,7 @@ func (r *run) listeners(ctx context.Context, keys []admin.Listed) error {
 		return nil
 	})
 	if errors.Is(err, admin.ErrIncomplete) {
-		r.unknown(kindClient, "configurations", err.Error()+"; run the command again, on a host close to it")
+		r.unknown(kindClient, "configurations", err.Error()+"; run the command again, on a host close to that server")
 		return nil
 	}
 	return r.checked("configurations", err)
@@ -192,7 +192,8 @@ func (r *run) checkAllNodesAsked(ctx context.Context, listed int) error {
 	case load.Answered < load.Nodes:
 		r.unknown(kindClient, r.from.Name, fmt.Sprintf("only %d of its %d nodes report their gRPC connections", load.Answered, load.Nodes))
 	case load.Connections > listed:
-		r.unknown(kindClient, r.from.Name, fmt.Sprintf("its %d nodes have %d gRPC connections, and those in --from list only %d; name all nodes there, with commas",
+		r.unknown(kindClient, r.from.Name, fmt.Sprintf("its %d nodes have %d gRPC connections, but the nodes in --from report only %d. "+
+			"List all nodes in --from, separated by commas",
 			load.Nodes, load.Connections, listed))
 	}
 	return err

@@ -89,7 +89,7 @@ func TestConnectionsOfCluster(t *testing.T) {
 		clients, unknown string
 	}{
 		"all nodes are asked": {nodes: []*admin.Server{idle, used}, clients: "10.0.0.7"},
-		"one is not named":    {nodes: []*admin.Server{idle}, unknown: "name all nodes"},
+		"one is not named":    {nodes: []*admin.Server{idle}, unknown: "List all nodes"},
 		"one does not report": {nodes: []*admin.Server{node(`{}`, `{"memberCount":2,"metricsCount":1}`)}, unknown: "only 1 of its 2 nodes"},
 	} {
 		t.Run(name, func(t *testing.T) {

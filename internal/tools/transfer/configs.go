@@ -92,7 +92,7 @@ func (r *run) extraConfig(ctx context.Context, key admin.Listed) error {
 	switch {
 	case err != nil || !ours.Exists():
 	case ours.Copied && !framework.Writes(key.Key):
-		r.leaveOut(KindConfig, key.String(), fmt.Sprintf("it was imported, but %s no longer has it, so clients that move would see it again; `%s` deletes it",
+		r.leaveOut(KindConfig, key.String(), fmt.Sprintf("it was imported, but %s no longer has it. Clients that move to Rollcall would see it again. `%s` deletes it",
 			r.from.Name, cmdline.Format("config delete", []string{"-n", key.Namespace}, key.Group+"/"+key.DataID)))
 	default:
 		r.extra(KindConfig, key.String())
@@ -132,7 +132,7 @@ func (r *run) config(ctx context.Context, key admin.Listed) (change *admin.Chang
 		if ours.Exists() {
 			what = describe(change) + ", and was edited in "
 		}
-		r.leaveOut(KindConfig, key.String(), what+r.to.Name+"; --overwrite-only configs replaces that")
+		r.leaveOut(KindConfig, key.String(), what+r.to.Name+"; --overwrite-only configs discards that change")
 		return nil, nil //nolint:nilnil // there is no change
 	case r.History && r.Mode == Import && !ours.Exists():
 		// A configuration without its history would count as complete in the next import.

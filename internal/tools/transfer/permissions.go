@@ -144,7 +144,7 @@ func (c *permissionComparison) translate(ctx context.Context, p opsv1.Permission
 // there is nothing.
 func (c *permissionComparison) excess(p opsv1.Permission, glob, original pattern) string {
 	if !c.theirs.allow(p.Role, p.Action, samples(glob.text)...) {
-		return fmt.Sprintf("not imported, because %s has no effect in %s and would have one here", glob.text, c.from.Name)
+		return fmt.Sprintf("not imported, because %s has no effect in %s but would grant access here", glob.text, c.from.Name)
 	}
 	if original.isPlain() {
 		return ""
@@ -176,6 +176,6 @@ func (c *permissionComparison) checkObjects(p opsv1.Permission) {
 	if len(refused) > 1 {
 		more = fmt.Sprintf(" and %d more", len(refused)-1)
 	}
-	c.leaveOut(KindPermission, permissionName(p), fmt.Sprintf("it allows %s%s, which the role cannot access here; `%s` allows that",
+	c.leaveOut(KindPermission, permissionName(p), fmt.Sprintf("it allows %s%s, which the role cannot access here; `%s` grants that access",
 		refused[0], more, cmdline.Format("permissions add", nil, p.Role, p.Action, refused[0])))
 }

@@ -103,7 +103,7 @@ func (r *run) extraInstance(name rollcall.Service, i *rollcall.Instance) {
 		return
 	}
 	deregister := cmdline.Format("deregister", []string{"-n", name.Namespace, "-g", name.Group, "--cluster", i.Cluster}, name.Name, i.Addr())
-	r.leaveOut(KindInstance, instanceName(name, i), fmt.Sprintf("it is a copy, but %s no longer has it, so clients that move would see it again; `%s` removes it", r.from.Name, deregister))
+	r.leaveOut(KindInstance, instanceName(name, i), fmt.Sprintf("it is a copy, but %s no longer has it. Clients that move to Rollcall would see it again. `%s` removes it", r.from.Name, deregister))
 }
 
 // extraServices reports the persistent instances of the services that only the target has. Nacos
@@ -207,7 +207,7 @@ func (r *run) ignoreDrains(ctx context.Context, name rollcall.Service, theirs, o
 	}
 	theirs.Weight = weight
 	if isDrained {
-		r.note(KindInstance, instanceName(name, theirs), fmt.Sprintf("its drain or maintenance in %s is not copied; its weight is taken as %v", r.from.Name, weight))
+		r.note(KindInstance, instanceName(name, theirs), fmt.Sprintf("its drain or maintenance in %s is not copied, so it is imported with weight %v", r.from.Name, weight))
 	}
 	if ours != nil && !ours.Ephemeral {
 		ours.Weight, _, err = r.to.KeptWeight(ctx, name, ours)
@@ -229,7 +229,7 @@ func (r *run) replace(ctx context.Context, name rollcall.Service, want rollcall.
 	case r.overwrites(Services):
 		return r.to.Update(ctx, name, want)
 	default:
-		return &admin.Refusal{Err: fmt.Errorf("an operator has changed it in %s; --overwrite-only services replaces that", r.to.Name)}
+		return &admin.Refusal{Err: fmt.Errorf("an operator has changed it in %s; --overwrite-only services discards that change", r.to.Name)}
 	}
 }
 
@@ -252,7 +252,8 @@ func (r *run) ephemeral(ctx context.Context, name rollcall.Service, item Item, i
 			r.leaveOut(item.Kind, item.Name, item.Detail+"; if an operator has set that weight, set it with `rollcall weight`")
 		}
 	case have == nil:
-		r.needsDecision(item.Kind, item.Name, "it is out of service, which Rollcall can record only for a registered instance; run the mirror, or import again after the client has moved")
+		r.needsDecision(item.Kind, item.Name, "it is out of service, but Rollcall can store that state only for a registered instance. "+
+			"Run the mirror, or import again after the client has moved")
 	case admin.InService(have):
 		return r.mend(item, func() error { return r.to.Override(ctx, name, *i, admin.OutOfService(i)) })
 	}

@@ -115,7 +115,7 @@ func (c *conn) releaseHead() {
 // all bodies, while it is alone.
 func (c *conn) reserveBody(size int64) *requestFault {
 	if r := c.x.route; size > c.server.cfg.MaxBodyMemory && r.MaxFormBytes == 0 && r.MaxBodyBytes == 0 {
-		return refused(503, "the request body needs more memory than all bodies may have (http.max-body-memory)")
+		return refused(503, "the request body exceeds the total memory for request bodies (http.max-body-memory)")
 	}
 	large := size > budget.SmallBytes
 	if c.bodyMemory == nil || large && c.bodyBytes <= budget.SmallBytes {

@@ -68,7 +68,7 @@ func (h *head) scan(b []byte) (complete bool, f *requestFault) {
 		case n == 1:
 			return true, h.validate()
 		case h.lines > maxHeaderLines:
-			f = refused(431, "the request has more headers than the server takes")
+			f = refused(431, "the request has more headers than the server accepts")
 		case h.lines == 1:
 			f = h.requestLine(line[:n-1])
 		default:

@@ -10,7 +10,7 @@ import (
 // another site. Over HTTPS the browser says so in Sec-Fetch-Site. Otherwise it sends only
 // Origin, which must then match Host. Other programs send neither header.
 func (x *Exchange) CheckOrigin() error {
-	const refused = "a web page of another site may not ask for this"
+	const refused = "cross-site requests are not allowed"
 	switch site := x.Header("Sec-Fetch-Site"); site {
 	case "same-origin", "none": // none: the user typed it
 		return nil
@@ -26,6 +26,6 @@ func (x *Exchange) CheckOrigin() error {
 	if page, err := url.Parse(origin); err == nil && strings.EqualFold(page.Host, host) { // "null" has no host
 		return nil
 	}
-	return fmt.Errorf("%s: the page is from %.300q, but the request is for the host %.300q; "+
-		"a proxy must pass on the header Host with its port (nginx: proxy_set_header Host $http_host)", refused, origin, host)
+	return fmt.Errorf("%s: the page is from %.300q, but the request is for the host %.300q. "+
+		"A proxy must forward the Host header with its port (nginx: proxy_set_header Host $http_host)", refused, origin, host)
 }

@@ -83,7 +83,7 @@ func (c *conn) readHead() *requestFault {
 		arrived := buffered(c.reader)
 		complete, f := h.scan(arrived)
 		if h.end > limit || !complete && len(arrived) > limit {
-			return refused(431, "the request line and headers are larger than the server takes; send long parameters, such as a content, in the body")
+			return refused(431, "the request line and headers are larger than the server accepts; send long parameters, such as a content, in the body")
 		}
 		if f != nil {
 			return f
@@ -199,7 +199,7 @@ func (c *conn) bodyTooLarge() *requestFault {
 	if c.x.route.MaxFormBytes > 0 {
 		return refused(413, fmt.Sprintf("the request body has %d bytes or more, and the limit is %d", max(c.x.head.length, c.maxBody()+1), c.maxBody()))
 	}
-	return refused(413, "the request body is larger than the server takes")
+	return refused(413, "the request body is larger than the server accepts")
 }
 
 // readFixed reads a body of known length. Its memory grows with the bytes that arrive,
@@ -278,7 +278,7 @@ func (c *conn) skipTrailer() *requestFault {
 	for total := 0; total <= c.server.cfg.MaxHeaderBytes; {
 		line, err := c.reader.ReadSlice('\n')
 		if errors.Is(err, bufio.ErrBufferFull) {
-			return refused(431, "a trailer line is larger than the server takes")
+			return refused(431, "a trailer line is larger than the server accepts")
 		}
 		if err != nil {
 			return readFault(err)
@@ -288,5 +288,5 @@ func (c *conn) skipTrailer() *requestFault {
 		}
 		total += len(line)
 	}
-	return refused(431, "the trailer is larger than the server takes")
+	return refused(431, "the trailer is larger than the server accepts")
 }

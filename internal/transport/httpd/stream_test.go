@@ -70,7 +70,7 @@ func TestStreamedBody(t *testing.T) {
 		{"no body", request("POST", "/up"), 200, "0 bytes, 0 kept"},
 		{"chunked", chunked(chunks(1, 3000, 1095)), 200, "4096 bytes, 0 kept"},
 		{"too large as announced", request("POST", "/up", "Content-Length: 4097"), 413, ""},
-		{"too large in chunks", chunked(chunks(4096, 1)), 413, "the request body is larger than the server takes"},
+		{"too large in chunks", chunked(chunks(4096, 1)), 413, "the request body is larger than the server accepts"},
 		{"bad chunk", chunked("xyz\r\n"), 400, "the chunked body is malformed"},
 		{"bad expectation", request("POST", "/up", "Content-Length: 1", "Expect: miracles"), 417, ""},
 		{"other routes keep the server's limit", withBody("POST", "/echo", strings.Repeat("b", serverLimit+1)), 413, ""},

@@ -114,7 +114,7 @@ func compatible(self, other *hello) error {
 		return ErrTooOld
 	}
 	if other.Oldest > self.Newest {
-		return fmt.Errorf("no common protocol version: one member speaks %d to %d, the other %d to %d; upgrade one release at a time",
+		return fmt.Errorf("no common protocol version: one member supports versions %d to %d, the other %d to %d; upgrade one release at a time",
 			self.Oldest, self.Newest, other.Oldest, other.Newest)
 	}
 	return nil

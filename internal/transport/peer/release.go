@@ -18,8 +18,7 @@ const (
 )
 
 // ErrTooOld is wrapped by the error for a connection to a member of a release before [PreviousRelease].
-var ErrTooOld = errors.New("it runs a release before " + PreviousRelease + ", which cannot share a cluster with this one: " +
-	"upgrade all members to " + PreviousRelease + " first, or stop all members before you start this version")
+var ErrTooOld = errors.New("it runs a release before " + PreviousRelease + ", which cannot share a cluster with this release. Upgrade all members to " + PreviousRelease + " first, or stop all members before you start this version")
 
 const (
 	// searchTime is how long [FindTooOld] looks. Members connect to a missing one at least every 2 s.

@@ -118,8 +118,8 @@ func makeCertificate() (*tls.Certificate, error) {
 var ErrSecret = errors.New("the other side has a different cluster secret")
 
 // ErrNotMemberPort is returned when the other side speaks another protocol.
-var ErrNotMemberPort = errors.New("this is not a cluster port: join takes the cluster-listen addresses of Rollcall servers " +
-	"(usually port 7848), not the addresses for clients (8848) that the cluster.conf of Nacos lists, and not Nacos servers")
+var ErrNotMemberPort = errors.New("this is not a cluster port. --join needs the cluster-listen addresses of Rollcall servers (usually port 7848). " +
+	"Client addresses (port 8848), as in Nacos's cluster.conf, and Nacos servers do not work")
 
 // secure encrypts a connection and authenticates both sides. It reads no other data
 // from the other side. The caller sets a deadline.
@@ -133,7 +133,7 @@ func (g *guard) secure(raw net.Conn, dialed bool) (net.Conn, error) {
 			return nil, ErrNotMemberPort
 		}
 		if dialed && isInterruption(err) {
-			return nil, fmt.Errorf("TLS handshake: %w; if this lasts, check that the address is the cluster-listen address of a Rollcall server", err)
+			return nil, fmt.Errorf("TLS handshake: %w. If the error continues, check that the address is the cluster-listen address of a Rollcall server", err)
 		}
 		return nil, fmt.Errorf("TLS handshake: %w", err)
 	}

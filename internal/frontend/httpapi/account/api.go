@@ -104,8 +104,8 @@ const hasAdmin = "have admin user cannot use it"
 // Rollcall creates it at the first start, so there always is one.
 func refuseFirstAdmin(answer envelope) httpd.Handler {
 	return func(x *httpd.Exchange) {
-		x.SetHeader(reasonHeader, "the password was not set: the first start has created the administrator; "+
-			"choose its password before that start with ROLLCALL_ADMIN_PASSWORD, or change it with `rollcall users password`")
+		x.SetHeader(reasonHeader, "the password was not set, because the administrator was already created at the first start. "+
+			"Change the password with `rollcall users password`. For a new server, set ROLLCALL_ADMIN_PASSWORD before the first start")
 		opswire.Answer(x, 200, answer)
 	}
 }

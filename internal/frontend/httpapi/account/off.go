@@ -65,7 +65,7 @@ func (a *API) AuthorizeOpen() httpd.AuthorizeFunc {
 		}
 		caller, denied := authorize(x, need)
 		if denied != nil {
-			denied.Reason = "although authentication is off, this needs the login of an administrator, because the server has users and keys: " + denied.Reason
+			denied.Reason = "this server stores users and keys, so the request needs the login of an administrator even with authentication off: " + denied.Reason
 		}
 		return caller, denied
 	}

@@ -114,7 +114,7 @@ func newBrowserLogin(x *httpd.Exchange) (login browserLogin, err error) {
 	if port := param(x, "port"); port != "" {
 		const challengeLength = 43 // SHA-256 in Base64
 		if login.Port, err = strconv.ParseUint(port, 10, 16); err != nil || login.Port == 0 || len(login.Challenge) != challengeLength {
-			return login, auth.Refusal(auth.Invalid, "port and challenge are not those of `rollcall login`")
+			return login, auth.Refusal(auth.Invalid, "port and challenge are not valid; start the login with `rollcall login`")
 		}
 	} else {
 		login.Challenge = ""
@@ -148,7 +148,7 @@ func (a *API) resumeBrowserLogin(x *httpd.Exchange) (login browserLogin, err err
 	}
 	if state == "" || login.State != state {
 		return browserLogin{}, auth.Refusal(auth.BadToken,
-			"the state of this login is unknown: it was started in another browser, or too long ago; start it again at %s/", a.publicURL())
+			"this login was started in another browser or has expired; start it again at %s/", a.publicURL())
 	}
 	a.setOIDCCookie(x, stateCookie(state), "", -time.Second, http.SameSiteLaxMode)
 	return login, nil

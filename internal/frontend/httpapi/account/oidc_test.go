@@ -154,7 +154,7 @@ func TestDeviceLogin(t *testing.T) {
 	r.ask(decode[opsv1.OIDCToken](poll("")).Login.Token, "GET /v2/who").is("user carol")
 	r.ask("", "POST /rollcall/v1/oidc/token?device=invented").want(401)
 
-	for account, text := range map[string]string{"alice": "is a local user", "carol": "logs in through OpenID Connect", "dave": "is no local user"} {
+	for account, text := range map[string]string{"alice": "is a local user", "carol": "logs in through OpenID Connect", "dave": "is not a local user"} {
 		checks := decode[opsv1.ProviderChecks](r.operate("GET /providers?account=" + account)).Checks
 		if len(checks) != 2 || !checks[0].OK || checks[1].OK != (account != "dave") || !strings.Contains(checks[1].Text, text) {
 			t.Errorf("%s: got %+v", account, checks)

@@ -80,7 +80,8 @@ func (a *API) checkProviders(x *httpd.Exchange) {
 	}
 	running.Wait()
 	if roles := a.accounts.UnusedRoles(); len(roles) > 0 {
-		checks = append(checks, opsv1.ProviderCheck{Name: "roles", Text: fmt.Sprintf("groups have the roles %q, which allow nothing; use `rollcall permissions add`", roles)})
+		checks = append(checks, opsv1.ProviderCheck{Name: "roles", Text: fmt.Sprintf("groups are mapped to the roles %q, which have no permissions; "+
+			"use `rollcall permissions add`", roles)})
 	}
 	opswire.Answer(x, 200, opsv1.ProviderChecks{Checks: checks})
 }
@@ -91,21 +92,21 @@ func (a *API) explainAccount(ctx context.Context, account string) (string, error
 	if err != nil {
 		return "", err
 	}
-	const seeHistory = "`rollcall history` has the reasons of refused logins"
+	const seeHistory = "`rollcall history` shows why logins were refused"
 	source := a.accounts.Source(name)
 	known := a.accounts.HasUser(name)
 	switch {
 	case known && source == "":
-		return fmt.Sprintf("%q is a local user: only its local password counts, and no company account can have this name", name), nil
+		return fmt.Sprintf("%q is a local user and logs in with a local password. No company account can have this name", name), nil
 	case source == auth.SourceOIDC:
 		return fmt.Sprintf("%q logs in through OpenID Connect, and has no password here; %s", name, seeHistory), nil
 	case a.providers.LDAP == nil:
-		return "", fmt.Errorf("%q is no local user, and has never logged in through OpenID Connect; %s", name, seeHistory)
+		return "", fmt.Errorf("%q is not a local user, and has never logged in through OpenID Connect; %s", name, seeHistory)
 	}
 	person, err := a.providers.LDAP.Lookup(ctx, name)
 	if err == nil {
 		err = a.accounts.CheckPerson(person)
 	}
-	return fmt.Sprintf("%q is in the groups %q and gets the roles %s; the directory may still refuse its password, or have locked it",
+	return fmt.Sprintf("%q is in the groups %q and gets the roles %s. The LDAP directory may still reject the password or have locked the account",
 		person.Name, person.Groups, strings.Join(person.Roles, ", ")), err
 }

@@ -23,7 +23,7 @@ func (a *API) importArchive(x *httpd.Exchange) (any, error) {
 	options := p.options()
 	policy := strings.ToLower(p.Optional("policy", "abort"))
 	if policy != "abort" && policy != "skip" && policy != "overwrite" {
-		p.fail("policy: %.64q is none of abort, skip and overwrite", policy)
+		p.fail("policy: %.64q must be abort, skip or overwrite", policy)
 	}
 	if p.err != nil || !requireSomeAccess(x, namespace, options.DryRun) {
 		return nil, p.err
@@ -59,7 +59,7 @@ func (a *API) export(x *httpd.Exchange) (any, error) {
 	q, _ := p.query(x.Caller().Rights())
 	q.GrayOnly, q.Deleted = false, false
 	if q.AllNamespaces {
-		p.fail("namespace: an archive holds one namespace")
+		p.fail("namespace: an archive can contain only one namespace")
 	}
 	if p.err != nil || !requireSome(x, auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: q.Namespace}) {
 		return nil, p.err
@@ -77,7 +77,7 @@ func (a *API) exportNamed(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
 	namespace := p.scope()
 	if namespace == "" {
-		p.fail("namespace: an archive holds one namespace")
+		p.fail("namespace: an archive can contain only one namespace")
 	}
 	if p.err != nil || !requireSome(x, auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: namespace}) {
 		return nil, p.err
@@ -103,7 +103,7 @@ func (a *API) exportNamed(x *httpd.Exchange) (any, error) {
 	for _, key := range keys {
 		if missing[key] {
 			return nil, opswire.NewRefusal(404,
-				phrase.New("config-not-found", "there is no configuration %{name}s in group %{group}s of namespace %{namespace}s that you may read", key.DataID, key.Group, namespace))
+				phrase.New("config-not-found", "there is no configuration %{name}s in group %{group}s of namespace %{namespace}s, or you may not read it", key.DataID, key.Group, namespace))
 		}
 	}
 	return nil, sendArchive(x, found)

@@ -46,7 +46,7 @@ func (a *API) list(x *httpd.Exchange) (any, error) {
 	order := p.Optional("order", "name")
 	after := p.text("after")
 	if order != "name" && (order != "changed" || after != "") {
-		p.fail("order: %.64q is not possible; write name, or changed if there is no after", order)
+		p.fail("order: %.64q is not supported here; use order=name, or use order=changed without the parameter after", order)
 	}
 	if p.err != nil {
 		return nil, p.err

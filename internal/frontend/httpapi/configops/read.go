@@ -52,7 +52,7 @@ func numbered(c *catalog.Config, number int64) (*catalog.Version, error) {
 		return v, nil
 	}
 	return nil, opswire.NewRefusal(404,
-		phrase.New("version-not-found", "%s has no version %{version}d; its oldest is %d and its newest %d", c.Key, number, c.Versions[0].Number, c.Versions[len(c.Versions)-1].Number))
+		phrase.New("version-not-found", "%s has no version %{version}d; the oldest version is %d and the newest is %d", c.Key, number, c.Versions[0].Number, c.Versions[len(c.Versions)-1].Number))
 }
 
 // get answers GET /config.

@@ -79,7 +79,7 @@ func (c call) grayRule() (*catalog.Rule, error) {
 	case kind == "tag":
 		return &catalog.Rule{Tag: expression}, nil
 	case kind != labelRuleType:
-		return nil, modern.InvalidParameter(fmt.Sprintf("grayType %.64q is none of beta, tag and tagv2", kind))
+		return nil, modern.InvalidParameter(fmt.Sprintf("grayType %.64q must be beta, tag or tagv2", kind))
 	case !singleLabel.MatchString(expression):
 		return nil, modern.InvalidParameter(fmt.Sprintf("grayRuleExp %.64q is not of the form key=value; publish one release for each label and value", expression))
 	}

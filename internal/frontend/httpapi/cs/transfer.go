@@ -306,10 +306,10 @@ func (c call) clone() error {
 	}
 	changes, dropsTags := cloneChanges(items, ids, found, namespace)
 	if dropsTags {
-		c.x.SetHeader("X-Rollcall-Reason", "as in Nacos, a clone has no tags; the console of Rollcall and `rollcall config export` and `import` copy them")
+		c.x.SetHeader("X-Rollcall-Reason", "as in Nacos, a clone has no tags. To copy tags, use the Rollcall console, or `rollcall config export` and `import`")
 	}
 	if len(changes) == 0 {
-		return c.refuse(noData, "no configuration has one of the IDs")
+		return c.refuse(noData, "none of the IDs matches a configuration")
 	}
 	s, err := c.store(changes, policy, "clone")
 	if err != nil {

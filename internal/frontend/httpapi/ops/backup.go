@@ -19,8 +19,8 @@ import (
 )
 
 // ErrCluster is returned by [Durable].Restore on a member of a cluster.
-var ErrCluster = errors.New("a running cluster cannot restore a backup; to undo changes of configurations, use `rollcall config rollback --to TIME`; " +
-	"otherwise stop all members, move their data directories away, and start them with --restore")
+var ErrCluster = errors.New("a running cluster cannot restore a backup. To undo configuration changes, use `rollcall config rollback --to TIME`. " +
+	"For a full restore, stop all members, move their data directories away, and start the members with --restore")
 
 // InvalidBackupError is returned by [Durable].Restore for a file that is damaged or no backup. Clients see its text.
 type InvalidBackupError struct{ Err error }
@@ -137,12 +137,13 @@ func (a *API) settleGeneration(x *httpd.Exchange, before registry.Generation) (n
 	}
 	given := registry.Generation(a.cfg.GivenGeneration)
 	if given == 0 {
-		return []string{fmt.Sprintf("nacos-generation is now %d as in the backup, and was %d; to go back, restart the server with --nacos-generation %[2]d", restored, before)}
+		return []string{fmt.Sprintf("nacos-generation is now %d, taken from the backup. It was %d before the restore. "+
+			"To go back, restart the server with --nacos-generation %[2]d", restored, before)}
 	}
 	if err := a.cfg.Naming.SetGeneration(context.WithoutCancel(x.Context()), cause(x, "restore"), given); err != nil {
-		a.log.Warn("nacos-generation is that of the backup until the server can store its setting", "err", err)
+		a.log.Warn("cannot store the configured nacos-generation yet; using the value from the backup meanwhile", "err", err)
 	}
-	return []string{fmt.Sprintf("the backup has nacos-generation %d, but the setting of this server keeps %d", restored, given)}
+	return []string{fmt.Sprintf("the backup has nacos-generation %d, but this server keeps its configured value %d", restored, given)}
 }
 
 func (a *API) siteNotes() []string {

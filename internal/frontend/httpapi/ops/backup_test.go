@@ -96,8 +96,8 @@ func TestRestoreRefuses(t *testing.T) {
 		{"a part", backup[:len(backup)-1], "ends before its end mark"},
 		{"damaged", damaged, "damaged at byte "},
 		{"more than a backup", append(bytes.Clone(backup), 'x'), "damaged at byte "},
-		{"an export", []byte(before), "damaged at byte 0: it does not begin like a file of Rollcall"},
-		{"something else", bytes.Repeat([]byte("PK"), 1000), "damaged at byte 0: it does not begin like a file of Rollcall"},
+		{"an export", []byte(before), "damaged at byte 0: it does not have a Rollcall file header"},
+		{"something else", bytes.Repeat([]byte("PK"), 1000), "damaged at byte 0: it does not have a Rollcall file header"},
 	} {
 		if got := r.refusal("POST", "/rollcall/v1/restore", bytes.NewReader(tt.body)); !strings.HasPrefix(got, "400 nothing was restored: ") || !strings.Contains(got, tt.want) {
 			t.Errorf("%s: got %s, want %s", tt.name, got, tt.want)

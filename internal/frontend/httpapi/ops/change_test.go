@@ -151,14 +151,14 @@ func TestServiceSettings(t *testing.T) {
 			[]string{`metadata={"a":null,"b":"2"}`, "disabled=true"},
 			`{"namespace":"public","group":"DEFAULT_GROUP","service":"s","protectThreshold":0.5,"metadata":{"b":"2"},"selector":"","disabled":true,"clusters":[]}`,
 		},
-		{"PATCH", "service?service=s", []string{"protectThreshold=2"}, `400 protectThreshold: "2" is no share from 0 to 1`},
+		{"PATCH", "service?service=s", []string{"protectThreshold=2"}, `400 protectThreshold: "2" is not a number from 0 to 1`},
 		{
 			"PATCH", "cluster?service=s&cluster=c",
 			[]string{"probe=http", "path=/up", "status=204", "port=8081"},
 			`{"namespace":"public","group":"DEFAULT_GROUP","service":"s","protectThreshold":0.5,"metadata":{"b":"2"},"selector":"","disabled":true,` +
 				`"clusters":[{"name":"c","probe":"http","port":8081,"path":"/up","status":204,"metadata":{}}]}`,
 		},
-		{"PATCH", "cluster?service=s&cluster=c", []string{"probe=ping"}, `400 probe: "ping" is none of tcp, http and none`},
+		{"PATCH", "cluster?service=s&cluster=c", []string{"probe=ping"}, `400 probe: "ping" must be tcp, http or none`},
 		{"PATCH", "cluster?service=s", []string{"probe=tcp"}, "400 cluster: the name of the cluster is missing"},
 		{"DELETE", "service?service=s", nil, `{"namespace":"public","group":"DEFAULT_GROUP","service":"s"}`},
 		{"DELETE", "service?service=s", nil, "404 "},
@@ -195,7 +195,7 @@ func TestNamespacesAndSwitches(t *testing.T) {
 		{"PUT", "switches/lightBeatEnabled", []string{"value=1"}, `"lightBeatEnabled":true`},
 		{"PUT", "switches/checkTimes", []string{"value=5"}, `"checkTimes":5`},
 		{"PUT", "switches/pushGoVersion", []string{"value=1.2.3"}, `"pushGoVersion":"1.2.3"`},
-		{"PUT", "switches/nothing", []string{"value=5"}, `404 "nothing" is no switch`},
+		{"PUT", "switches/nothing", []string{"value=5"}, `404 "nothing" is not a switch`},
 		{"PUT", "switches/checkTimes", []string{"value=many"}, "400 "},
 	} {
 		if got := r.send(tt.method, tt.path, tt.form...); !strings.Contains(got, tt.want) {

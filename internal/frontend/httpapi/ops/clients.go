@@ -44,7 +44,7 @@ func clientFilter(p *httpd.Params) (naming.ClientFilter, error) {
 	case "", registry.ProtocolGRPC, naming.ProtocolHTTP, registry.ProtocolUDP:
 		return f, nil
 	default:
-		return f, invalid("protocol: %q is none of grpc, http and udp", f.Protocol)
+		return f, invalid("protocol: %q must be grpc, http or udp", f.Protocol)
 	}
 }
 

@@ -133,7 +133,7 @@ func TestClients(t *testing.T) {
 		}
 	}
 	for query, want := range map[string]string{
-		"protocol=smoke": `400 protocol: "smoke" is none of grpc, http and udp`,
+		"protocol=smoke": `400 protocol: "smoke" must be grpc, http or udp`,
 		"limit=10001":    `400 limit: "10001" is not a whole number from 0 to 10000`,
 	} {
 		if got := r.refusal("GET", "/rollcall/v1/clients?"+query, http.NoBody); got != want {
@@ -252,7 +252,7 @@ func TestRecalledClients(t *testing.T) {
 		t.Errorf("the HTTP client: %+v, before %+v", address, before.Clients[1])
 	}
 	why := ask[opsv1.Explanation](r, "explain", "service=orders", "ip=10.0.0.5")
-	if !strings.Contains(why.Summary, "of a client that has not come back since the restart.") {
+	if !strings.Contains(why.Summary, "of a client that has not reconnected since the server restarted.") {
 		t.Errorf("got %s", why.Summary)
 	}
 	beat()

@@ -138,7 +138,7 @@ func TestRefusedHookOpensAProblem(t *testing.T) {
 			}
 		}
 		isOpen := func() bool {
-			return strings.Contains(r.must("GET", "/rollcall/v1/problems?"+r.admin), "are refused (from")
+			return strings.Contains(r.must("GET", "/rollcall/v1/problems?"+r.admin), "Drain requests are refused")
 		}
 		drain(hook.Token, "prod", http.StatusConflict)
 		drain("rollcall_"+strings.Repeat("A", 26), "prod", http.StatusForbidden)

@@ -33,7 +33,7 @@ func readQuestion(p *httpd.Params, generation registry.Generation) (q inspect.Qu
 	case "v2", "v3", "grpc":
 		q.Query.Policy = registry.PolicyV2
 	default:
-		return q, invalid("api: %q is none of v1, v2, v3 and grpc", api)
+		return q, invalid("api: %q must be v1, v2, v3 or grpc", api)
 	}
 	if q.Query.HealthyOnly, err = opswire.Boolean(p, "healthyOnly"); err != nil {
 		return q, err

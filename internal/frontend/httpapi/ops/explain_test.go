@@ -32,15 +32,15 @@ func TestExplainSummary(t *testing.T) {
 	}{
 		{
 			"nothing of that name", func(*rig) {}, "service=orders",
-			"There is no service DEFAULT_GROUP@@orders in namespace public. The history has no entry about it: it was never registered, or was removed before the history begins.",
+			"There is no service DEFAULT_GROUP@@orders in namespace public. The history has no entry about it. Either it was never registered, or its entries have expired.",
 		},
 		{
 			"the name is elsewhere", func(r *rig) {
 				r.register(and("groupName=g")...)
 				r.register("serviceName=Orders", "ip="+one, "port=80", "namespaceId=dev")
 			}, "service=orders",
-			"There is no service DEFAULT_GROUP@@orders in namespace public. The history has no entry about it: it was never registered, or was removed before the history begins. " +
-				"Its name is elsewhere: DEFAULT_GROUP@@Orders in namespace dev, g@@orders in namespace public.",
+			"There is no service DEFAULT_GROUP@@orders in namespace public. The history has no entry about it. Either it was never registered, or its entries have expired. " +
+				"The same service name exists elsewhere: DEFAULT_GROUP@@Orders in namespace dev, g@@orders in namespace public.",
 		},
 		{
 			"the service was deleted", func(r *rig) {
@@ -82,14 +82,14 @@ func TestExplainSummary(t *testing.T) {
 			"protected", func(r *rig) {
 				r.register(and("healthy=false")...)
 			}, "service=orders healthyOnly=true",
-			"A look-up of DEFAULT_GROUP@@orders gives 1 of 1 instance; 0 are healthy. No instance is healthy, so callers get all of them, shown as healthy: the protect threshold of the service is 0. " +
+			"A look-up of DEFAULT_GROUP@@orders returns 1 of 1 instance; 0 are healthy. No instance is healthy, which triggers the protect threshold of 0. Callers get all instances, shown as healthy. " +
 				"The latest change: 10.0.0.1:80 was registered at TIME (http-v1 register from 127.0.0.1).",
 		},
 		{
 			"not protected in 2.x", func(r *rig) {
 				r.register(and("healthy=false")...)
 			}, "service=orders healthyOnly=true api=v2",
-			"A look-up of DEFAULT_GROUP@@orders gives 0 of 1 instance; 0 are healthy. " +
+			"A look-up of DEFAULT_GROUP@@orders returns 0 of 1 instance; 0 are healthy. " +
 				"The latest change: 10.0.0.1:80 was registered at TIME (http-v1 register from 127.0.0.1).",
 		},
 		{
@@ -97,7 +97,7 @@ func TestExplainSummary(t *testing.T) {
 				r.register(here...)
 				r.register("serviceName=orders", "ip=10.0.0.2", "port=80")
 			}, "service=orders limit=1",
-			"A look-up of DEFAULT_GROUP@@orders gives 1 of the first 1 instance of 2; 2 are healthy. " +
+			"A look-up of DEFAULT_GROUP@@orders returns 1 of the first 1 instance of 2; 2 are healthy. " +
 				"The latest change: 10.0.0.2:80 was registered at TIME (http-v1 register from 127.0.0.1).",
 		},
 		{
@@ -109,11 +109,11 @@ func TestExplainSummary(t *testing.T) {
 		},
 		{
 			"never there", func(r *rig) { r.register(here...) }, "service=orders ip=10.0.0.9",
-			"10.0.0.9 is not in DEFAULT_GROUP@@orders. The history has no entry about it: it was never registered, or was removed before the history begins.",
+			"10.0.0.9 is not in DEFAULT_GROUP@@orders. The history has no entry about it. Either it was never registered, or its entries have expired.",
 		},
 		{
 			"never there in that cluster", func(r *rig) { r.register(here...) }, "service=orders ip=::1 port=80 cluster=b",
-			"[::1]:80 of cluster b is not in DEFAULT_GROUP@@orders. The history has no entry about it: it was never registered, or was removed before the history begins.",
+			"[::1]:80 of cluster b is not in DEFAULT_GROUP@@orders. The history has no entry about it. Either it was never registered, or its entries have expired.",
 		},
 		{
 			"the address is elsewhere", func(r *rig) {
@@ -122,8 +122,8 @@ func TestExplainSummary(t *testing.T) {
 				r.register("serviceName=gone", "ip=10.0.0.2", "port=80")
 				r.v1("DELETE", "/instance", "serviceName=gone", "ip=10.0.0.2", "port=80")
 			}, "service=orders ip=10.0.0.2 port=80",
-			"10.0.0.2:80 is not in DEFAULT_GROUP@@orders. The history has no entry about it: it was never registered, or was removed before the history begins. " +
-				"Its address is elsewhere: DEFAULT_GROUP@@stock in namespace dev.",
+			"10.0.0.2:80 is not in DEFAULT_GROUP@@orders. The history has no entry about it. Either it was never registered, or its entries have expired. " +
+				"The same address is registered elsewhere: DEFAULT_GROUP@@stock in namespace dev.",
 		},
 		{
 			"disabled service", func(r *rig) {
@@ -158,7 +158,7 @@ func TestExplainRefuses(t *testing.T) {
 	r := newRig(t)
 	for query, want := range map[string]string{
 		"":                          "400 service: the name of the service is missing",
-		"service=a&api=v9":          `400 api: "v9" is none of v1, v2, v3 and grpc`,
+		"service=a&api=v9":          `400 api: "v9" must be v1, v2, v3 or grpc`,
 		"service=a&healthyOnly=no!": `400 healthyOnly: "no!" is neither true nor false`,
 		"service=a&port=x":          `400 port: "x" is not a whole number from 0 to 65535`,
 		"service=a&limit=10001":     `400 limit: "10001" is not a whole number from 0 to 10000`,
@@ -209,8 +209,8 @@ func TestExplainSubscribers(t *testing.T) {
 				t.Errorf("the subscriber with the address of another host: %+v", s)
 			}
 			want := "10.0.0.1:80 is not in DEFAULT_GROUP@@orders. It was removed at TIME (http-v1 deregister from 127.0.0.1). " +
-				"1 of 2 subscribers acknowledged it, the slowest after SOON. " +
-				"1 subscriber is never pushed to: its address is not the one it calls from, and push.udp-allow does not name it."
+				"1 of 2 subscribers acknowledged the change, the slowest after SOON. " +
+				"1 subscriber is not receiving pushes: the push address differs from the client's source address, and is not in push.udp-allow."
 			if !kept {
 				want = strings.Replace(want, ", the slowest after SOON", "", 1)
 			}

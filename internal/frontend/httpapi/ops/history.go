@@ -126,7 +126,7 @@ func kinds(p *httpd.Params, known []registry.EventKind) ([]registry.EventKind, e
 	for _, name := range list(p, "kind") {
 		kind := registry.EventKind(strings.ReplaceAll(name, "-", " "))
 		if !slices.Contains(known, kind) {
-			return nil, invalid("kind: %q is none of %s", name, names(known))
+			return nil, invalid("kind: %q is not one of %s", name, names(known))
 		}
 		chosen = append(chosen, kind)
 	}

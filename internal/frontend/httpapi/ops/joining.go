@@ -15,7 +15,7 @@ import (
 const joiningDrain = 20 * time.Millisecond
 
 // errJoining is the body of the refusals. The released Go SDK recognizes it by the words "not ready".
-var errJoining = errors.New("the server is not ready while it loads its data or waits for its cluster; if this lasts, its log has the reason")
+var errJoining = errors.New("the server is not ready: it is loading its data or waiting for its cluster. If this continues, see the server's log")
 
 // ErrWaiting is wrapped by the reason of a server that waits instead of starting empty.
 var ErrWaiting = errors.New("the server is not ready")

@@ -215,7 +215,7 @@ func TestHistory(t *testing.T) {
 	}
 	for query, want := range map[string]string{
 		"kind=gone":    `400 kind: "gone" is none of registered, updated, removed, `,
-		"since=soon":   `400 since: "soon" is no time; write 2006-01-02T15:04:05Z, milliseconds since 1970, or an age such as 15m`,
+		"since=soon":   `400 since: "soon" is not a time; write 2006-01-02T15:04:05Z, milliseconds since 1970, or an age such as 15m`,
 		"order=random": `400 order: "random" is neither newest nor oldest`,
 		"port=65536":   `400 port: "65536" is not a whole number from 0 to 65535`,
 		"cursor=-1":    `400 cursor: "-1" is not a whole number from 0 to 4611686018427387904`,

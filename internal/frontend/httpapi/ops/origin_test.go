@@ -25,7 +25,7 @@ func TestPagesOfOtherSites(t *testing.T) {
 		{"a page of ours in an old browser", []string{"Origin", strings.ToUpper(r.URL())}, false},
 		{"a page of ours behind a proxy", []string{"Origin", "https://proxy.example:8849", "Sec-Fetch-Site", "same-origin"}, false},
 		{"a user", []string{"Sec-Fetch-Site", "none"}, false},
-		{"another site", []string{"Origin", "http://a.example"}, true},
+		{"cross-site", []string{"Origin", "http://a.example"}, true},
 		{"another port", []string{"Origin", "http://127.0.0.1:1"}, true},
 		{"no site", []string{"Origin", "null"}, true},
 		{"no URL", []string{"Origin", "::"}, true},
@@ -51,7 +51,7 @@ func TestPagesOfOtherSites(t *testing.T) {
 			if status != want {
 				t.Errorf("%s: %s %s: %d %s, want %d", tt.who, call.method, call.target, status, body, want)
 			}
-			if tt.who == "another site" && call.method == "POST" && !(strings.Contains(body, "a.example") && strings.Contains(body, "$http_host")) {
+			if tt.who == "cross-site" && call.method == "POST" && !(strings.Contains(body, "a.example") && strings.Contains(body, "$http_host")) {
 				t.Errorf("the refusal does not name the origin and the setting of a proxy: %s", body)
 			}
 		}

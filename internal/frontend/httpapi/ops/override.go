@@ -30,7 +30,7 @@ func (a *API) endOverride(x *httpd.Exchange) (any, error) {
 		return nil, opswire.During("end the override", err)
 	case !ended:
 		address := net.JoinHostPort(target.IP, strconv.Itoa(int(target.Port)))
-		return nil, opswire.Refusef(404, "nothing is overridden of %s in cluster %s of %s, namespace %s", address, target.Cluster, key.Grouped(), key.Namespace)
+		return nil, opswire.Refusef(404, "there is no override for %s in cluster %s of %s, namespace %s", address, target.Cluster, key.Grouped(), key.Namespace)
 	default:
 		return opsv1.OverrideEnded{
 			Service: opsv1.Service{Namespace: key.Namespace, Group: key.Group, Service: key.Name},

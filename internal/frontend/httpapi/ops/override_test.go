@@ -22,8 +22,8 @@ func TestOverride(t *testing.T) {
 	summary := func() string {
 		return ask[opsv1.Explanation](r, "explain", "service=orders", "ip=10.0.0.1", "port=80").Summary
 	}
-	first := "An operator overrides what its client registers: enabled=false, metadata extra=1, no metadata zone; " +
-		"`rollcall reset DEFAULT_GROUP@@orders 10.0.0.1:80` ends that. "
+	first := "An operator has overridden the registered values: enabled=false, metadata extra=1, no metadata zone. " +
+		"`rollcall reset DEFAULT_GROUP@@orders 10.0.0.1:80` removes the override. "
 	if got := summary(); !strings.HasPrefix(got, first) {
 		t.Errorf("summary %q, want the overridden fields first", got)
 	}
@@ -42,7 +42,7 @@ func TestOverride(t *testing.T) {
 		t.Errorf("after the end of the override: %+v", i)
 	}
 	for target, want := range map[string]string{
-		end:                                    "404 nothing is overridden of 10.0.0.1:80 in cluster DEFAULT of DEFAULT_GROUP@@orders, namespace public",
+		end:                                    "404 there is no override for 10.0.0.1:80 in cluster DEFAULT of DEFAULT_GROUP@@orders, namespace public",
 		"/rollcall/v1/override?service=orders": "400 service, ip: the service or the address of the instance is missing",
 		"/rollcall/v1/override?service=orders&ip=10.0.0.1&port=-1": `400 port: "-1" is not a whole number from 0 to 65535`,
 	} {

@@ -112,7 +112,7 @@ func endpoint(p *httpd.Params, name string) (netip.AddrPort, error) {
 func oneOf(p *httpd.Params, name string, values ...string) (string, error) {
 	value := p.Optional(name, values[0])
 	if !slices.Contains(values, value) {
-		return "", invalid("%s: %q is none of %s", name, value, strings.Join(values, ", "))
+		return "", invalid("%s: %q is not one of %s", name, value, strings.Join(values, ", "))
 	}
 	return value, nil
 }

@@ -85,7 +85,7 @@ func TestPast(t *testing.T) {
 		"at=1h":                     "400 at: the history begins at ",
 		"at=2999-01-01T00:00:00Z":   "400 at: 2999-01-01T00:00:00.000Z is in the future",
 		"at=0s&different=maybe":     `400 different: "maybe" is neither true nor false`,
-		"at=yesterday&service=none": `400 at: "yesterday" is no time`,
+		"at=yesterday&service=none": `400 at: "yesterday" is not a time`,
 	} {
 		if got := r.refusal("GET", "/rollcall/v1/past?"+query, http.NoBody); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: got %s, want %s", query, got, want)

@@ -97,7 +97,7 @@ func readServiceChange(p *httpd.Params, metadata registry.Metadata) (change regi
 	if text := p.Optional("protectThreshold", ""); text != "" {
 		share, err := strconv.ParseFloat(text, 32)
 		if err != nil || !(share >= 0 && share <= 1) {
-			return change, invalid("protectThreshold: %q is no share from 0 to 1", text)
+			return change, invalid("protectThreshold: %q is not a number from 0 to 1", text)
 		}
 		change.ProtectThreshold = new(float32(share))
 	}
@@ -168,7 +168,7 @@ func readProbe(p *httpd.Params, checker registry.HealthCheck) (change registry.C
 	switch kind {
 	case "", registry.CheckTCP, registry.CheckHTTP, registry.CheckNone:
 	default:
-		return change, invalid("probe: %q is none of tcp, http and none", strings.ToLower(string(kind)))
+		return change, invalid("probe: %q must be tcp, http or none", strings.ToLower(string(kind)))
 	}
 	port, err := port(p)
 	if err != nil {

@@ -33,9 +33,9 @@ func (q *Quota) Join(caller auth.Caller) (leave func(), err error) {
 	defer q.mu.Unlock()
 	switch own := q.byUser[user]; {
 	case q.total >= maxReaders:
-		return nil, fmt.Errorf("too many readers of the event stream; at most %d are possible", maxReaders)
+		return nil, fmt.Errorf("too many readers of the event stream; the limit is %d", maxReaders)
 	case !admin && own >= maxReaders-adminReaders-q.total:
-		return nil, fmt.Errorf("too many readers of the event stream; user %q has %d, and the rest is kept for others", user, own)
+		return nil, fmt.Errorf("too many readers of the event stream; user %q already has %d, and the remaining slots are reserved for other users", user, own)
 	}
 	if q.byUser == nil {
 		q.byUser = map[string]int{}

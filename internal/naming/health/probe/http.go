@@ -53,7 +53,7 @@ func (p *Prober) request(ctx context.Context, conn net.Conn, req *http.Request, 
 func newRequest(t *Target) (*http.Request, error) {
 	ref, err := url.Parse(t.Check.Path)
 	if err != nil {
-		return nil, errors.New("the path of the health checker is no URL path")
+		return nil, errors.New("the health check path is not a valid URL path")
 	}
 	u := &url.URL{
 		Scheme: "http", Host: t.Address(), Path: ref.Path, RawPath: ref.RawPath,

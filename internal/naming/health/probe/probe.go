@@ -119,7 +119,7 @@ var reserved = []netip.Prefix{
 // translated is where networks with NAT64 reach IPv4 addresses (RFC 6052).
 var translated = netip.MustParsePrefix("64:ff9b::/96")
 
-var errDenied = errors.New("the configuration denies probes of this address")
+var errDenied = errors.New("the server's settings forbid health checks of this address")
 
 // permit returns errDenied for an address:port that must not be connected to.
 func (c *Config) permit(address string) error {

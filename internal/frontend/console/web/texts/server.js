@@ -189,7 +189,7 @@ const zh = {
   'must-run-forbidden': '该标记需要此应用所有服务的写权限。',
   'must-run-unnamed': '请指定某个命名空间和分组中的一个应用，不能使用 *。',
   'too-many-must-run': '已有 {limit} 个应用被标记，请先取消一些标记。',
-  'silence-forbidden': '静默需要对它覆盖的所有服务和配置有写权限，且只有管理员可以静默服务端的问题。请指定命名空间、应用或问题类型来缩小范围。',
+  'silence-forbidden': '静默需要对它覆盖的所有服务和配置有写权限。只有管理员可以静默服务端的问题。请把范围限定为你自己的命名空间或应用。',
   'silence-host-invalid': '“{value}”应为一个不带端口的地址，或 10.0.3.* 这样的模式。',
   'silence-not-found': '该静默规则不存在，可能已经结束。',
   'silence-time-invalid': '请指定不超过一年的时长（例如 2h），或每天的时段。',
