@@ -34,8 +34,8 @@ func TestApplicationsAndAddresses(t *testing.T) {
 		{"enable 10.0.0.2", "enable: 1 changed", exitOK},
 		{"disable 10.0.0.9", "no instance", exitFailed},
 		{"disable shop", `"shop" is not an address`, exitUsage},
-		{"disable --dry-run providers:A:: 10.0.0.1:20880", "dry-run: leave out", exitUsage},
-		{"drain --deregister 10.0.0.1", "deregister: leave out", exitUsage},
+		{"disable --dry-run providers:A:: 10.0.0.1:20880", "omit the service", exitUsage},
+		{"drain --deregister 10.0.0.1", "name a service before the address", exitUsage},
 	} {
 		got := run(t, Process{}, append(strings.Fields(tt.line), "-s", server.URL())...)
 		if text := regexp.MustCompile(` +`).ReplaceAllString(got.stdout+got.stderr, " "); got.code != tt.code || !strings.Contains(text, tt.want) {

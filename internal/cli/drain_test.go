@@ -16,7 +16,7 @@ func TestDrainWhatIsKeptAlive(t *testing.T) {
 	server := servertest.New(t)
 	connect(t, server, "Nacos-Java-Client:v2.4.3")
 	got := run(t, Process{}, "drain", "orders", "10.0.0.5:8080", "--wait", "0s", "--deregister", "-s", server.URL())
-	if got.code != exitFailed || got.stdout != "" || !strings.Contains(got.stderr, "a client keeps it alive") || !strings.Contains(got.stderr, "it stays drained") {
+	if got.code != exitFailed || got.stdout != "" || !strings.Contains(got.stderr, "a client keeps it alive") || !strings.Contains(got.stderr, "The instance stays drained") {
 		t.Errorf("got %+v", got)
 	}
 	all := instancesOf(t, server, "orders")
@@ -46,7 +46,7 @@ func TestMaintenanceCommands(t *testing.T) {
 		step{"instances --json orders", exitOK, `"weight": 0.2`},
 		step{"drain --keep 127.0.0.9", exitOK, "127.0.0.9 is in maintenance"}, // nothing runs there, so nobody is waited for
 
-		step{"drain --keep orders 127.0.0.1:80", exitUsage, "keep: leave out this flag, or leave out the service"},
+		step{"drain --keep orders 127.0.0.1:80", exitUsage, "omit the service"},
 		step{"drain -m disk 127.0.0.1", exitUsage, "add --keep"},
 		step{"drain --for soon 127.0.0.1", exitUsage, "is not a duration"},
 		step{"drain --for 5s orders 127.0.0.1:80", exitFailed, "the wait takes 10s; give a longer --for"},
@@ -160,7 +160,7 @@ func TestMachineWithSeveralNamespaces(t *testing.T) {
 		step{"drain --yes 127.0.0.1:80", exitFailed, "several namespaces (billing, shop)"},
 		step{"drain --dry-run -n * 127.0.0.1:80", exitOK, "2 would change"},
 		step{keep + "-n shop 127.0.0.1", exitOK, "in namespace billing, calls still reach 127.0.0.1:80 of invoices"},
-		step{keep + "-n shop -m cache 127.0.0.1", exitOK, "is in maintenance in namespace shop; to end that: rollcall undrain --namespace shop 127.0.0.1"},
+		step{keep + "-n shop -m cache 127.0.0.1", exitOK, "is in maintenance in namespace shop; to end the maintenance: rollcall undrain --namespace shop 127.0.0.1"},
 		step{keep + "127.0.0.1", exitOK, "is in maintenance;"},
 		step{"undrain 127.0.0.1", exitOK, `note: 127.0.0.1 stays in maintenance in namespace shop ("cache")`},
 		step{"undrain -n shop 127.0.0.1", exitOK, `the maintenance of 127.0.0.1 in namespace shop ("cache") has ended`},

@@ -19,21 +19,21 @@ func TestRestartWaitsForANewConnection(t *testing.T) {
 	environ := []string{"ROLLCALL_SERVER=" + members[1].URL()}
 	const drain = "drain --yes --wait 0s 10.0.0.5:8080"
 	runSteps(t, environ,
-		step{"drain 10.0.0.5:8080 -- echo -n hello", exitFailed, "of orders. To continue anyway, run `rollcall drain --yes 10.0.0.5:8080 -- echo -n hello`; the command was not run; 10.0.0.5:8080 is not drained"},
-		step{drain + " -- no-such-program", exitFailed, "nothing was drained or run"},
+		step{"drain 10.0.0.5:8080 -- echo -n hello", exitFailed, "of orders. To continue anyway, run `rollcall drain --yes 10.0.0.5:8080 -- echo -n hello`. Your command was not run. 10.0.0.5:8080 is not drained"},
+		step{drain + " -- no-such-program", exitFailed, "Nothing was drained or run"},
 		step{drain + " --dry-run -- false", exitOK, "1 would change"},
-		step{drain + " --keep -- true", exitUsage, "maintenance does not end with a command"},
-		step{drain + " --start-timeout 1s", exitUsage, "it needs a command"},
+		step{drain + " --keep -- true", exitUsage, "cannot be combined with -- COMMAND"},
+		step{drain + " --start-timeout 1s", exitUsage, "this flag needs a command"},
 		step{"drain orders 10.0.0.5:8080 -- true", exitUsage, "a command needs only an address"},
 		step{"drain --wait 0s orders -- 10.0.0.5:8080", exitOK, "drained"},
 		step{"undrain 10.0.0.5:8080", exitOK, "1 changed"},
-		step{drain + " -- false", exitFailed, "exit status 1; 10.0.0.5:8080 is still drained; to end the drain: rollcall undrain 10.0.0.5:8080"},
-		step{drain + " --start-timeout 1ms -- true", exitFailed, "over its old connection; 10.0.0.5:8080 is still drained"},
+		step{drain + " -- false", exitFailed, "exit status 1. 10.0.0.5:8080 is still drained; to end the drain: rollcall undrain 10.0.0.5:8080"},
+		step{drain + " --start-timeout 1ms -- true", exitFailed, "over its old connection. 10.0.0.5:8080 is still drained"},
 	)
 	interrupted := startWith(t, environ, strings.Fields("drain --wait 1h 10.0.0.5:8080 -- true")...)
 	interrupted.waitFor("waiting 1h")
 	interrupted.signals <- os.Interrupt
-	interrupted.waitFor("the command was not run; 10.0.0.5:8080 is still drained")
+	interrupted.waitFor("Your command was not run. 10.0.0.5:8080 is still drained")
 
 	restart := startWith(t, environ, strings.Fields(drain+" -- expr 1000 + 234")...)
 	restart.waitFor("1234\n")
@@ -63,7 +63,7 @@ func TestRestartProbesAPersistentInstance(t *testing.T) {
 		got := run(t, Process{Environ: environ}, strings.Fields(drain+" --start-timeout 1ms -- true")...)
 		return got.code == exitFailed && strings.Contains(got.stderr, "successful probe")
 	})
-	runSteps(t, environ, stopExpiry(), step{drain + " -- true", exitOK, "it is unknown whether the program runs"})
+	runSteps(t, environ, stopExpiry(), step{drain + " -- true", exitOK, "cannot tell whether the process is running"})
 }
 
 func TestRestartWarnsOfAnExpiredLimit(t *testing.T) {
@@ -75,6 +75,6 @@ func TestRestartWarnsOfAnExpiredLimit(t *testing.T) {
 	runSteps(t, environ,
 		stopExpiry(),
 		step{"register --persistent db 127.0.0.1:1", exitOK, "registered"},
-		step{"drain --yes --wait 0s --for 10s 127.0.0.1:1 -- sleep 10", exitOK, "has passed during the command"},
+		step{"drain --yes --wait 0s --for 10s 127.0.0.1:1 -- sleep 10", exitOK, "expired while your command was running"},
 	)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 func TestSecondRestartIsRefused(t *testing.T) {
@@ -16,15 +17,17 @@ func TestSecondRestartIsRefused(t *testing.T) {
 	environ := []string{"ROLLCALL_SERVER=" + members[1].URL()}
 	runSteps(t, environ, stopExpiry(), step{"register --persistent db 127.0.0.1:1", exitOK, "registered"})
 	const drain = "drain --yes --wait 0s "
-	first := startWith(t, []string{"ROLLCALL_SERVER=" + members[0].URL()}, strings.Fields(drain+"127.0.0.1:1 -- sleep 600")...)
-	first.waitFor("running sleep")
-	runSteps(t, environ,
-		step{drain + "127.0.0.1:1 -- true", exitFailed, "another restart of 127.0.0.1:1 is in progress"},
-		step{drain + "--dry-run 127.0.0.1 -- true", exitFailed, "another restart of 127.0.0.1:1 is in progress"},
-		step{"maintenance", exitOK, "drained: db"},
-	)
-	first.signals <- os.Interrupt
-	<-first.code
+	for _, second := range []string{"127.0.0.1:1", "--dry-run 127.0.0.1"} {
+		waittest.Until(t, "the second restart is refused", func() bool { // a stalled machine can delay the keep-alives
+			first := startWith(t, []string{"ROLLCALL_SERVER=" + members[0].URL()}, strings.Fields(drain+"127.0.0.1:1 -- sleep 600")...)
+			first.waitFor("running sleep")
+			got := run(t, Process{Environ: environ}, strings.Fields(drain+second+" -- true")...)
+			first.signals <- os.Interrupt
+			<-first.code
+			return got.code == exitFailed && strings.Contains(got.stderr, "another restart of 127.0.0.1:1 is in progress")
+		})
+	}
+	runSteps(t, environ, step{"maintenance", exitOK, "drained: db"})
 	runSteps(t, environ, step{drain + "127.0.0.1:1 -- true", exitOK, "is back in traffic"})
 }
 

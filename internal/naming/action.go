@@ -72,13 +72,13 @@ func (o *Order) check() error {
 	var why phrase.Phrase
 	switch {
 	case o.For != 0 && o.Action != Drain && o.Action != Maintain:
-		why = phrase.New("limit-unused", "for: only a drain and maintenance have a time limit")
+		why = phrase.New("limit-unused", "for: this parameter applies only to drains and maintenance")
 	case o.For != 0 && o.For < time.Second:
-		why = phrase.New("limit-short", "for: %{value}v is below 1s", o.For)
+		why = phrase.New("limit-short", "for: %{value}v is below the minimum of 1s", o.For)
 	case o.Reason != "" && o.Action != Maintain:
-		why = phrase.New("reason-unused", "reason: only maintenance has a reason")
+		why = phrase.New("reason-unused", "reason: this parameter applies only to maintenance")
 	case o.Restart != "" && o.Action != Drain && o.Action != Undrain:
-		why = phrase.Plain("restart: only drain and undrain have this parameter")
+		why = phrase.Plain("restart: this parameter applies only to drain and undrain")
 	case o.Restart != "" && !isRestartID(o.Restart):
 		why = phrase.Plain("restart: write a random ID of 16 to 64 ASCII characters")
 	case utf8.RuneCountInString(o.Reason) > maxReason || !utf8.ValidString(o.Reason):
@@ -155,7 +155,7 @@ func (e *MarkForbiddenError) Error() string { return e.Phrase().Text }
 
 // Phrase returns the text with its code.
 func (e *MarkForbiddenError) Phrase() phrase.Phrase {
-	return phrase.New("mark-forbidden", "maintenance covers whatever registers at the address, so it needs the permission to write all services; name a namespace in which you may write all services, or ask an administrator")
+	return phrase.New("mark-forbidden", "maintenance requires write permission for all services, because any service may register at the address. Specify a namespace in which you may write all services, or ask an administrator")
 }
 
 // PlanAddress plans an order for all instances of a machine or a process.
@@ -215,7 +215,7 @@ func (c *Core) checkMarkAddress(a Address, targets []Target) error {
 	}
 	if _, err := netip.ParseAddr(registry.CanonicalIP(a.IP)); err != nil {
 		return command.Refusal(command.InvalidArgument, "address", "",
-			phrase.New("mark-no-ip", "address: %{address}.64q is no IP address, and no instance is registered with that name", a.IP))
+			phrase.New("mark-no-ip", "address: %{address}.64q is not an IP address, and no instance is registered with that name", a.IP))
 	}
 	_, exists := c.store.NamespaceByID(a.Namespace)
 	if a.Namespace == "" || a.Namespace == registry.DefaultNamespace || exists || slices.Contains(c.store.ServiceNamespaces(), a.Namespace) {
@@ -342,7 +342,7 @@ func (c *Core) checkTakenOut(plan *Plan) error {
 	for _, step := range plan.Steps {
 		if now := c.instance(step.Service, step.Instance.Key()); now != nil && now.IsAvailable() {
 			return command.Refusal(command.Unavailable, "", "", phrase.New("still-available",
-				"%{ip}s, port %{port}d, is still available in %{service}s, because it was registered or changed at the same time; repeat the action", now.IP, now.Port, step.Service.Grouped()))
+				"%{ip}s, port %{port}d, is still available in %{service}s, because the instance was registered or changed during this request; try again", now.IP, now.Port, step.Service.Grouped()))
 		}
 	}
 	return nil

@@ -98,7 +98,7 @@ func checkOneProcess(machine []registry.Ownership, a Address, mayChange Permit) 
 		return nil
 	}
 	return command.Refusal(command.InvalidArgument, "", "", phrase.New("address-ambiguous",
-		"nothing was changed, because %{address}s is registered in several namespaces (%{namespaces}.500s), which may be different processes; name one namespace, or * for all",
+		"nothing was changed, because %{address}s is registered in several namespaces (%{namespaces}.500s). These may be different processes. Specify one namespace, or * for all",
 		a.markKey().Address(), strings.Join(slices.Sorted(maps.Keys(namespaces)), ", ")))
 }
 

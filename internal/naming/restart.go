@@ -51,7 +51,7 @@ func isRestartID(id string) bool {
 
 func restartNeedsUpgrade() error { // remove in v0.7.0
 	return command.Refusal(command.InvalidArgument, "", "",
-		phrase.Plain("a drain with a command needs all members of the cluster to be upgraded; `rollcall members` shows their versions"))
+		phrase.Plain("`drain -- COMMAND` is not available until all members are upgraded; `rollcall members` shows their versions"))
 }
 
 // RestartState describes the instances at an address that a user may change, for the restart with an ID. sinceEnd is the
@@ -78,7 +78,7 @@ func (c *Core) RestartState(ctx context.Context, id string, a Address, mayChange
 		}
 		if source := t.Instance.MirroredFrom(); source != "" && t.Instance.Ephemeral && sinceEnd == 0 {
 			return RestartState{}, command.Refuse(command.InvalidArgument, "", "",
-				"the mirror has copied %s from %.200s, so this server cannot stop its calls or see its restart; drain it there", a.markKey().Address(), source)
+				"%s is mirrored from %.200s; drain it there. This server can neither stop calls to the process nor observe its restart", a.markKey().Address(), source)
 		}
 		signs := SignsOfLife{Target: t}
 		for _, owner := range c.store.ConnectionsOf(t.Service, t.Instance.Key()) {

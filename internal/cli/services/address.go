@@ -37,12 +37,12 @@ func addAddressForm(cmd *cobra.Command) *addressAction {
 	cmd.Args = program.Args(1, 2)
 	cmd.Long += `
 
-Without a service, it changes all instances of a machine (IP) or of a process with all its
-ports (IP:PORT), in all namespaces unless one is given. The history gets one entry.`
+If you omit SERVICE, the command applies to a whole machine (IP), or to a process with all its
+ports (IP:PORT). It covers all namespaces unless you specify one. The history records a single entry.`
 	cmd.Example += "\n  rollcall " + name + " --dry-run 10.0.0.7\n  rollcall " + name + " 10.0.0.7:20880"
-	cmd.Flags().BoolVar(&a.dryRun, "dry-run", false, "Without a service: only list the instances that would change.")
+	cmd.Flags().BoolVar(&a.dryRun, "dry-run", false, "List the affected instances, but change nothing. Cannot be used with SERVICE.")
 	if name == "drain" || name == "disable" {
-		cmd.Flags().BoolVar(&a.yes, "yes", false, "Without a service: continue even if services lose their last available instance.")
+		cmd.Flags().BoolVar(&a.yes, "yes", false, "Continue even if a service loses its last available instance. Cannot be used with SERVICE.")
 	}
 	return a
 }
@@ -50,14 +50,14 @@ ports (IP:PORT), in all namespaces unless one is given. The history gets one ent
 // applies reports whether the arguments have only an address. It refuses the flags of the other form.
 func (a *addressAction) applies(args []string) (bool, error) {
 	others := []string{"dry-run", "yes", "keep"}
-	advice := "leave out the service"
+	advice := "this flag applies only to a whole machine or process; omit the service"
 	if len(args) == 1 {
 		others = []string{"group", "cluster", "deregister", "weight"}
-		advice = "name a service before the address"
+		advice = "this flag applies only to a single instance; name a service before the address"
 	}
 	for _, name := range others {
 		if a.cmd.Flags().Changed(name) {
-			return false, program.Usagef("%s: leave out this flag, or %s", name, advice)
+			return false, program.Usagef("%s: %s", name, advice)
 		}
 	}
 	return len(args) == 1, nil
@@ -123,7 +123,7 @@ func (a *addressAction) run(ctx context.Context, c *remote.Client, action, addre
 		return change, nil
 	}
 	if change.Forbidden > 0 {
-		return change, fmt.Errorf("%d instances at %s were not changed, because you may not change their services", change.Forbidden, a.at)
+		return change, fmt.Errorf("%d of the instances at %s stayed unchanged, because you have no write permission for their services", change.Forbidden, a.at)
 	}
 	return change, nil
 }

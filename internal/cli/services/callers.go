@@ -46,7 +46,7 @@ func (w *callerWait) await(ctx context.Context, c *remote.Client, callers *opsv1
 	err := w.pause(ctx, c, callers)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return fmt.Errorf("%w; it stays drained", err)
+		return fmt.Errorf("%w. The drain stays active", err)
 	case err != nil || w.isFixed && w.fixed == 0:
 		return err
 	}
@@ -84,8 +84,8 @@ func (w *callerWait) predictFailure(c *remote.Client) {
 }
 
 func (w *callerWait) duration(callers *opsv1.Callers) (d time.Duration, why string) {
-	const spring = ", because Spring Cloud callers keep their lists for up to 35s; if they have spring.cloud.loadbalancer.cache.enabled=false, --wait 3s is enough"
-	const others = " for the callers' caches and calls in progress; --wait sets another time"
+	const spring = ", because Spring Cloud callers cache instance lists for up to 35s. If your callers set spring.cloud.loadbalancer.cache.enabled=false, --wait 3s is enough"
+	const others = " for the callers to refresh their caches and finish their calls; --wait overrides this time"
 	switch {
 	case w.isFixed:
 		return w.fixed, ""
@@ -104,13 +104,13 @@ func (w *callerWait) duration(callers *opsv1.Callers) (d time.Duration, why stri
 func noteAcknowledgements(c *remote.Client, callers *opsv1.Callers) {
 	switch {
 	case callers.Pending > 0:
-		fmt.Fprintf(c.Notes, "warning: %d of %d subscriptions have not acknowledged the drain; clients that do not poll may go on calling; `rollcall why SERVICE` names them\n",
+		fmt.Fprintf(c.Notes, "warning: %d of %d subscriptions have not acknowledged the drain, so their clients may keep calling. To list these clients, run `rollcall why SERVICE`\n",
 			callers.Pending, callers.Subscribers)
 	case callers.Subscribers > 0 && len(callers.Unanswered) == 0:
 		fmt.Fprintf(c.Notes, "all subscriptions (%d) have acknowledged the drain\n", callers.Subscribers)
 	}
 	if len(callers.Unanswered) > 0 {
-		fmt.Fprintf(c.Notes, "warning: it is unknown whether the subscribers at %s have received the drain, because these members did not answer or are too old\n",
+		fmt.Fprintf(c.Notes, "warning: some members did not answer (%s), so their subscribers may not know about the drain\n",
 			table.Printable(strings.Join(callers.Unanswered, ", ")))
 	}
 }
@@ -118,18 +118,18 @@ func noteAcknowledgements(c *remote.Client, callers *opsv1.Callers) {
 // noteGaps warns of the calls that a drain or a disable does not stop.
 func noteGaps(c *remote.Client, change *opsv1.AddressChange) {
 	if change.AsWeight {
-		fmt.Fprintln(c.Notes, "warning: until all members are upgraded, a drain only sets the weight to 0, which Dubbo ignores; `rollcall disable` stops its calls")
+		fmt.Fprintln(c.Notes, "warning: until all members are upgraded, a drain only sets the weight to 0, which Dubbo ignores. To stop Dubbo calls, use `rollcall disable`")
 	}
-	if slices.ContainsFunc(change.Instances, func(i opsv1.AddressInstance) bool { return i.Last }) {
-		fmt.Fprintln(c.Notes, "warning: a service has no other available instance, so its calls fail; some clients ignore an empty list, and go on calling")
+	if slices.ContainsFunc(change.Instances, isLast) {
+		fmt.Fprintf(c.Notes, "warning: this leaves %s without an available instance. Most calls will fail, but some clients ignore an empty list and keep calling\n", describeLast(change.Instances))
 	}
 	noteLastOfSubsets(c, change.Instances)
 	noteOtherNamespaces(c, change)
 	if n := slices.IndexFunc(change.Instances, func(i opsv1.AddressInstance) bool { return i.MirroredFrom != "" }); n >= 0 {
-		fmt.Fprintf(c.Notes, "warning: the mirror has copied the instance from %s, whose callers still call it; drain it there, too\n", table.Printable(change.Instances[n].MirroredFrom))
+		fmt.Fprintf(c.Notes, "warning: this instance is mirrored from %s, and clients of that server still call it; drain it there, too\n", table.Printable(change.Instances[n].MirroredFrom))
 	}
 	if len(change.OtherPorts) > 0 {
-		fmt.Fprintf(c.Notes, "warning: its application runs several times on this machine, so it is unknown which HTTP and Dubbo ports belong together; these still get calls: %s\n",
+		fmt.Fprintf(c.Notes, "warning: the application runs several times on this machine, so Rollcall cannot tell which HTTP and Dubbo ports belong together. These ports still receive calls: %s\n",
 			strings.Trim(fmt.Sprint(change.OtherPorts), "[]"))
 	}
 }
@@ -148,7 +148,7 @@ func noteLastOfSubsets(c *remote.Client, instances []opsv1.AddressInstance) {
 			}
 		}
 		if len(last) > 0 {
-			fmt.Fprintf(c.Notes, "warning: no other available instance has the %s of %s, so callers %s have no instance to call\n", subset.name, describeSome(last), subset.callers)
+			fmt.Fprintf(c.Notes, "warning: %s is the last available instance of its %s. Callers %s will fail\n", describeSome(last), subset.name, subset.callers)
 		}
 	}
 }
@@ -163,7 +163,7 @@ func noteOtherNamespaces(c *remote.Client, change *opsv1.AddressChange) {
 		fmt.Fprintf(c.Notes, "warning: in namespace %s, calls still reach %s; -n '*' covers all namespaces\n", table.Printable(namespace), describeSome(byNamespace[namespace]))
 	}
 	if hidden := change.Elsewhere - len(change.ElsewhereInstances); hidden > 0 {
-		fmt.Fprintf(c.Notes, "warning: in other namespaces, calls still reach instances at this address that you may not read (%d)\n", hidden)
+		fmt.Fprintf(c.Notes, "warning: instances at this address (%d) still receive calls in other namespaces. You have no permission to see them\n", hidden)
 	}
 }
 
@@ -182,6 +182,6 @@ func noteSharedConnection(c *remote.Client, at endpoint, instances []opsv1.Addre
 		}
 	}
 	if len(isAtPort) > 0 && len(others) > 0 {
-		fmt.Fprintf(c.Notes, "note: this includes %s, which the same connection has registered; if that is another program, name the service before the address\n", describeSome(others))
+		fmt.Fprintf(c.Notes, "note: this includes %s, because it is registered over the same connection. To change only one instance, name its service before the address\n", describeSome(others))
 	}
 }

@@ -82,15 +82,15 @@ func (b *comeback) hasPorts() bool {
 func (b *comeback) obstacle() string {
 	switch missing := b.missing(); {
 	case len(b.now) == 0:
-		return "nothing is registered there"
+		return "nothing is registered at this address"
 	case len(b.renewed) == 0 && len(b.now[0].Connections) > 0:
-		return "it is still registered over its old connection"
+		return "the process is still registered over its old connection"
 	case len(b.renewed) == 0:
-		return "it has had no new connection, heartbeat or successful probe"
+		return "Rollcall has seen no new connection, heartbeat or successful probe"
 	case len(missing) > 0:
 		return "there is no new registration for " + describeSome(missing)
 	default:
-		return "further instances may register"
+		return "more instances may still register"
 	}
 }
 
@@ -100,7 +100,7 @@ func (b *comeback) warn(notes io.Writer) {
 		fmt.Fprintf(notes, "warning: there is no new registration for %s\n", describeSome(missing))
 	}
 	if unprobed := b.unprobed(); len(unprobed) > 0 {
-		fmt.Fprintf(notes, "warning: %s has no health check, so it is unknown whether the program runs; make your command wait until the program has started\n", describeSome(unprobed))
+		fmt.Fprintf(notes, "warning: %s has no health check, so Rollcall cannot tell whether the process is running. Make your command wait until the process has started\n", describeSome(unprobed))
 	}
 }
 

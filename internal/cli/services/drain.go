@@ -33,21 +33,26 @@ func DrainCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain SERVICE IP:PORT",
 		Short: "Take instances out of traffic, and wait for their callers",
-		Long: `Leave instances out of all look-ups, and wait until their callers have stopped calling. The command
-waits for the callers' acknowledgements, and then 10s for their caches (40s for Spring Cloud). The
-instances stay registered and keep their weights. The drain ends with "rollcall undrain", with
-their deregistration, after 60s of absence, or after --for. A killed process that is back sooner
-stays drained. If the drain has ended during the wait, the exit code is 1.
+		Long: `Exclude instances from all look-ups, and wait until their callers have stopped calling. The
+instances stay registered and keep their weights. Drain first waits for the callers to acknowledge
+the change. It then waits 10s for their caches to expire, or 40s for Spring Cloud. If the drain
+ends during this wait, the exit code is 1.
 
-With an address and -- COMMAND, it restarts a process: it drains, waits, runs the command, waits
-until the process has registered again, and ends its drain. It runs nothing if the drain is
-refused. After a failure, the exit code is 1, and it says whether the process is still drained.
+A drain ends when you run "rollcall undrain", the instance deregisters, or --for expires. It also
+ends when the instance has been absent for 60s. A killed process that returns sooner stays drained.
 
-With --keep, the address is in maintenance: whatever registers there is drained too, also
-after a restart, until "rollcall undrain". "rollcall maintenance" lists all that is out of traffic.
+"drain ADDRESS -- COMMAND" restarts a process. It drains the process, runs COMMAND, waits for the
+process to register again, and ends the drain. COMMAND does not run if the drain is refused, for
+example because another restart is in progress. After a failure, the exit code is 1, and the
+error says whether the process is still drained.
 
-On Nacos, it sets the weight to 0, which Dubbo ignores. An instance of a connected gRPC
-client cannot be deregistered: with --deregister it stays drained, and the exit code is 1.`,
+--keep puts the address into maintenance until you run "rollcall undrain". Instances that
+register there later are also drained. "rollcall maintenance" lists everything out of traffic.
+
+--deregister cannot remove the instance of a connected gRPC client. Such an instance stays
+drained, and the exit code is 1.
+
+On a Nacos server, drain only sets the weight to 0, which Dubbo ignores.`,
 		Example: `  rollcall drain 10.0.0.7:8080 -- systemctl restart orders
   rollcall drain orders 10.0.0.7:8080
   rollcall drain --wait 30s --deregister orders 10.0.0.7:8080
@@ -60,19 +65,19 @@ client cannot be deregistered: with --deregister it stays drained, and the exit 
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		operands, _ := splitCommand(cmd, args)
 		if len(operands) > 2 && cmd.ArgsLenAtDash() > 0 {
-			return errors.New("drain: a command needs only an address before it; write `rollcall drain IP:PORT -- COMMAND`")
+			return errors.New("drain: a command needs only an address, not a service; write `rollcall drain IP:PORT -- COMMAND`")
 		}
 		return program.Args(1, 2)(cmd, operands)
 	}
 	flags := cmd.Flags()
-	flags.DurationVar(&d.startTimeout, "start-timeout", defaultStartTimeout, "With a command: how long the process may take to register again after the command ends.")
+	flags.DurationVar(&d.startTimeout, "start-timeout", defaultStartTimeout, "How long to wait for the process to register again after COMMAND has exited.")
 	flags.Float64Var(&d.weight, "weight", 0, `The earlier form of "rollcall weight".`)
 	flags.Lookup("weight").Hidden = true
 	flags.DurationVar(&d.wait.fixed, "wait", 0, "Wait for this fixed time, instead of waiting for the callers.")
 	flags.BoolVar(&d.deregister, "deregister", false, "Deregister the instance after the wait.")
 	flags.StringVar(&d.limit, "for", "", "End the drain after this `duration`, such as 10m or 2d.")
-	flags.BoolVar(&d.keep, "keep", false, "Without a service: also drain what registers at the address later.")
-	flags.StringVarP(&d.reason, "reason", "m", "", "With --keep: a `text` that says why, which is shown with the address.")
+	flags.BoolVar(&d.keep, "keep", false, "Put the address into maintenance, which also drains instances that register later.")
+	flags.StringVarP(&d.reason, "reason", "m", "", "With --keep: a `text` that explains the maintenance to other operators.")
 	argcheck.Refuse(flags, "for")
 	return remote.SDKCommand(p, cmd, "http", func(ctx context.Context, c *remote.Client, args []string) error {
 		d.wait.isFixed = flags.Changed("wait")
@@ -107,13 +112,13 @@ client cannot be deregistered: with --deregister it stays drained, and the exit 
 func (d *drain) check() error {
 	switch {
 	case d.deregister && d.weight != 0:
-		return program.Usagef("deregister: it requires weight 0")
+		return program.Usagef("deregister: this flag cannot be combined with a --weight above 0")
 	case d.limit != "" && d.weight != 0:
-		return program.Usagef("for: a weight has no time limit")
+		return program.Usagef("for: this flag cannot be combined with a --weight above 0")
 	case d.wait.fixed < 0:
 		return program.Usagef("wait: %v is negative; write 0s or more", d.wait.fixed)
 	case d.reason != "" && !d.keep:
-		return program.Usagef("reason: only maintenance has a reason; add --keep")
+		return program.Usagef("reason: this flag applies only to maintenance; add --keep")
 	case d.limit == "":
 		return checkWeight(d.weight)
 	}
@@ -129,9 +134,9 @@ func (d *drain) check() error {
 func (d *drain) checkCommand(whole *addressAction) error {
 	switch {
 	case whole.command == nil && whole.cmd.Flags().Changed("start-timeout"):
-		return program.Usagef("start-timeout: it needs a command; write `rollcall drain IP:PORT -- COMMAND`")
+		return program.Usagef("start-timeout: this flag needs a command; write `rollcall drain IP:PORT -- COMMAND`")
 	case whole.command != nil && d.keep:
-		return program.Usagef("keep: maintenance does not end with a command; write `rollcall drain --keep ADDRESS && COMMAND`")
+		return program.Usagef("keep: this flag cannot be combined with -- COMMAND; write `rollcall drain --keep ADDRESS && COMMAND`")
 	case d.startTimeout <= 0:
 		return program.Usagef("start-timeout: %v is too short; write a time such as 5m", d.startTimeout)
 	}
@@ -163,12 +168,12 @@ func (d *drain) drainAddress(ctx context.Context, c *remote.Client, whole *addre
 	}
 	if d.keep {
 		mark := &opsv1.Maintenance{IP: whole.at.host, Port: int32(whole.at.number), Namespace: whole.within(c)}
-		fmt.Fprintf(c.Notes, "%s is in maintenance%s; to end that: %s\n", whole.at, table.Printable(detailsOfMark(mark)), undrainHint(c, mark))
+		fmt.Fprintf(c.Notes, "%s is in maintenance%s; to end the maintenance: %s\n", whole.at, table.Printable(detailsOfMark(mark)), undrainHint(c, mark))
 	} else {
 		fmt.Fprintf(c.Notes, "to end the drain: %s\n", c.Hint("undrain", nil, address))
 	}
 	if change.Callers == nil && !d.wait.isFixed {
-		fmt.Fprintf(c.Notes, "warning: %s is too old to support drains, and has set the weight to 0, which Dubbo ignores\n", c.Server())
+		fmt.Fprintf(c.Notes, "warning: %s is too old to support drains. It has only set the weight to 0, which Dubbo ignores\n", c.Server())
 	}
 	if d.wait.isFixed && len(change.Instances) == 0 {
 		return nil
@@ -179,7 +184,7 @@ func (d *drain) drainAddress(ctx context.Context, c *remote.Client, whole *addre
 }
 
 func needsDrains(c *remote.Client) error {
-	return fmt.Errorf("%s supports neither maintenance nor time limits; they need a version of Rollcall after v0.4.0", c.Server())
+	return fmt.Errorf("%s does not support --keep or --for; these flags need Rollcall v0.5.0 or later", c.Server())
 }
 
 func (d *drain) drainInstance(ctx context.Context, c *remote.Client) error {
@@ -210,17 +215,17 @@ func (d *drain) drainInstance(ctx context.Context, c *remote.Client) error {
 	}
 	if isWeight { // the attempt to deregister may have removed the weight
 		if again := setWeight(ctx, c, r); again != nil {
-			return fmt.Errorf("%w; the original weight is restored (%w)", err, again)
+			return fmt.Errorf("%w. The instance may receive calls again, because its weight could not be set back to 0: %w", err, again)
 		}
 	}
-	return fmt.Errorf("%w; it stays drained", err)
+	return fmt.Errorf("%w. The instance stays drained", err)
 }
 
 // noteDrain says what the drain of one instance leaves open.
 func (d *drain) noteDrain(c *remote.Client, answer *opsv1.InstancesDrained) {
 	noteGaps(c, &answer.AddressChange)
 	if answer.Siblings > 0 {
-		fmt.Fprintf(c.Notes, "warning: its process still gets calls through other instances (%d); to drain all: %s\n",
+		fmt.Fprintf(c.Notes, "warning: other instances of this process (%d) still receive calls; to drain the whole process: %s\n",
 			answer.Siblings, c.Hint("drain", nil, d.instance.String()))
 	}
 	if !d.deregister {
@@ -240,7 +245,7 @@ func (d *drain) drainByWeight(ctx context.Context, c *remote.Client) error {
 		product = c.Product(ctx)
 	}
 	if !d.deregister {
-		fmt.Fprintf(c.Notes, "%s may keep the weight 0 when the program is started again; to end the drain: %s\n", product, d.hint(c, "undrain"))
+		fmt.Fprintf(c.Notes, "%s may keep the weight 0 after the process restarts; to end the drain: %s\n", product, d.hint(c, "undrain"))
 	}
 	fmt.Fprintf(c.Notes, "%s of %s now has weight 0, which Dubbo ignores\n", d.instance, d.service)
 	return nil
@@ -261,11 +266,13 @@ func sendDrain(ctx context.Context, c *remote.Client, r *registration, action st
 func UndrainCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "undrain SERVICE IP:PORT",
-		Short: "Let drained instances get requests again",
-		Long: `End a drain, and undo a weight of 0 that an operator has set. Other changes by operators
-stay. To end maintenance, give the same address and namespace as when it began.
+		Short: "Return drained instances to traffic",
+		Long: `End a drain. If an operator has set the weight to 0, undrain also restores the registered weight.
+It does not enable a disabled instance or change metadata.
 
-On Nacos, it sets the weight from 0 to 1.`,
+To end maintenance, specify the address and namespace that you passed to "rollcall drain --keep".
+
+On a Nacos server, undrain changes the weight from 0 to 1.`,
 		Example: `  rollcall undrain orders 10.0.0.7:8080`,
 		Args:    program.Args(2, 2),
 	}
@@ -323,7 +330,7 @@ func undrainInstance(ctx context.Context, c *remote.Client, r *registration) err
 		return errors.New(staysInMaintenance(c, state.Maintenance))
 	case len(answer.Instances) > 0:
 	case state.Weight > 0:
-		fmt.Fprintf(c.Notes, "it is not drained: its weight is %s\n", weight(state.Weight))
+		fmt.Fprintf(c.Notes, "the instance is not drained: its weight is %s\n", weight(state.Weight))
 		noteNoTraffic(c, r)
 		return printDone(c, "unchanged", r)
 	default: // the server knows no drains, or the client has registered the weight 0

@@ -23,7 +23,7 @@ func checkHeld(ctx context.Context, c *remote.Client, find undrained) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case err != nil:
-		fmt.Fprintf(c.Notes, "warning: it is unknown whether the drain is still active: %v\n", err)
+		fmt.Fprintf(c.Notes, "warning: cannot tell whether the drain is still active: %v\n", err)
 		return nil
 	case len(found) == 0:
 		return nil
@@ -37,7 +37,7 @@ func checkHeld(ctx context.Context, c *remote.Client, find undrained) error {
 
 // drainEnded returns the error for instances that are not drained after the wait.
 func drainEnded(c *remote.Client, found []opsv1.ClientInstance) error {
-	return fmt.Errorf("the drain is no longer active for %s: it was ended during the wait, or the program has registered again; `%s` shows which",
+	return fmt.Errorf("the drain is no longer active for %s. Either somebody ended the drain, or the process registered again; see `%s`",
 		describeSome(found), c.Hint("history", []string{"--ip", found[0].IP}))
 }
 

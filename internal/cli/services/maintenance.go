@@ -22,8 +22,10 @@ func MaintenanceCommand(p *program.Process) *cobra.Command {
 		Use:   "maintenance",
 		Short: "List everything that is out of traffic",
 		Long: `List everything that is out of traffic: machines and processes in maintenance, drains, and
-instances that are disabled or have the weight 0. It covers all namespaces unless one is
-given, and prints the command that ends each entry.`,
+instances that are disabled or have the weight 0. The list covers all namespaces unless you
+specify one. For each entry, it shows the command that restores traffic.
+
+"not registered" means that an instance is absent, and will be out of traffic if it returns.`,
 		Example: `  rollcall maintenance`,
 		Args:    program.Args(0, 0),
 	}, listMaintenance)
@@ -36,9 +38,6 @@ func fetchMaintenance(ctx context.Context, c *remote.Client) (all opsv1.Maintena
 
 func listMaintenance(ctx context.Context, c *remote.Client, _ []string) error {
 	all, err := fetchMaintenance(ctx, c)
-	if remote.NotRollcall(err) {
-		return needsDrains(c)
-	}
 	if err != nil {
 		return err
 	}
@@ -54,7 +53,7 @@ func listMaintenance(ctx context.Context, c *remote.Client, _ []string) error {
 		return err
 	}
 	if all.Omitted > 0 {
-		fmt.Fprintf(c.Notes, "warning: %d more instances are out of traffic; name a namespace\n", all.Omitted)
+		fmt.Fprintf(c.Notes, "warning: the list omits %d more instances; narrow it with --namespace\n", all.Omitted)
 	}
 	return nil
 }
@@ -120,7 +119,7 @@ func printTraffic(w io.Writer, rows []trafficRow, isComplete bool) {
 	for _, row := range rows {
 		table.Row(w, row.address, cmp.Or(row.ports, "all"), cmp.Or(row.namespace, "*"), stamp(row.since), stamp(row.until), cmp.Or(row.author, "-"), row.reason)
 	}
-	fmt.Fprintln(w, "\nThe command that ends each entry:")
+	fmt.Fprintln(w, "\nTo restore traffic (one command for each row):")
 	for _, row := range rows {
 		fmt.Fprintln(w, "  "+row.end)
 	}
@@ -159,7 +158,7 @@ func staysInMaintenance(c *remote.Client, m *opsv1.Maintenance) string {
 func describeMark(c *remote.Client, m *opsv1.Maintenance, verb string) string {
 	text := table.Printable(addressOfMark(m) + " " + verb + " in maintenance" + detailsOfMark(m))
 	if m.Namespace == "" && c.Within() != "" {
-		text += ", in all namespaces"
+		text += " in all namespaces"
 	}
 	if m.Forbidden {
 		return text + ". You have no permission to end this maintenance; " + whomToAsk(m)
@@ -175,15 +174,17 @@ func whomToAsk(m *opsv1.Maintenance) string {
 	return "ask a user who may write all services of namespace " + table.Printable(m.Namespace)
 }
 
-// detailsOfMark returns the namespace, the author and the reason of a mark, each with a leading space.
+// detailsOfMark returns the namespace, the author and the reason of a mark, with a leading space.
 func detailsOfMark(m *opsv1.Maintenance) (text string) {
 	if m.Namespace != "" {
 		text += " in namespace " + m.Namespace
 	}
-	if m.Author != "" {
-		text += " by " + m.Author
-	}
-	if m.Reason != "" {
+	switch {
+	case m.Author != "" && m.Reason != "":
+		text += fmt.Sprintf(" (started by %s: %q)", m.Author, m.Reason)
+	case m.Author != "":
+		text += fmt.Sprintf(" (started by %s)", m.Author)
+	case m.Reason != "":
 		text += fmt.Sprintf(" (%q)", m.Reason)
 	}
 	return text
@@ -201,6 +202,6 @@ func undrainHint(c *remote.Client, m *opsv1.Maintenance) string {
 // noteLeaderless warns that an answer comes from a member without a leader.
 func noteLeaderless(c *remote.Client, isLeaderless bool) {
 	if isLeaderless {
-		fmt.Fprintf(c.Notes, "warning: %s has no leader, so this list may lack recent changes; ask another member\n", c.Server())
+		fmt.Fprintf(c.Notes, "warning: %s has no leader, so this list may be outdated; ask another member\n", c.Server())
 	}
 }

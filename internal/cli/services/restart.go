@@ -66,7 +66,7 @@ type restart struct {
 func (r *restart) run(ctx context.Context) error {
 	r.id = rand.Text()
 	if err := r.prepare(ctx); err != nil {
-		return fmt.Errorf("%w; nothing was drained or run", err)
+		return fmt.Errorf("%w. Nothing was drained or run", err)
 	}
 	stop := r.keepAlive(ctx)
 	defer stop()
@@ -85,9 +85,9 @@ func (r *restart) run(ctx context.Context) error {
 		return nil
 	}
 	if !r.hasRun {
-		err = fmt.Errorf("%w; the command was not run", err)
+		err = fmt.Errorf("%w. Your command was not run", err)
 	}
-	return fmt.Errorf("%w; %s", err, r.describeDrain(ctx))
+	return fmt.Errorf("%w. %s", err, r.describeDrain(ctx))
 }
 
 // prepare finds the faults that would otherwise show only after the drain.
@@ -97,7 +97,7 @@ func (r *restart) prepare(ctx context.Context) error {
 	}
 	_, err := r.look(ctx, 0)
 	if remote.NotRollcall(err) {
-		return fmt.Errorf("%s cannot track a restart, which needs a version of Rollcall after v0.5.0", r.client.Server())
+		return fmt.Errorf("%s does not support `drain -- COMMAND`, which needs a version of Rollcall after v0.5.0", r.client.Server())
 	}
 	return err
 }
@@ -118,7 +118,7 @@ func (r *restart) replaceProcess(ctx context.Context, callers *opsv1.Callers) er
 		return err
 	}
 	if limit := r.wait.limit; limit > 0 && time.Since(r.began) > limit {
-		fmt.Fprintf(r.client.Notes, "warning: the time limit of %v (--for) has passed during the command, so the process may have got calls while it stopped\n", limit)
+		fmt.Fprintf(r.client.Notes, "warning: the time limit of %v (--for) expired while your command was running, so the process may have received calls during its shutdown\n", limit)
 	}
 	if err := r.awaitReturn(ctx, newComeback(before.Instances, int32(r.whole.at.number))); err != nil {
 		return err
@@ -200,9 +200,9 @@ func (r *restart) runCommand(ctx context.Context) error {
 	r.hasRun = cmd.Process != nil
 	switch {
 	case ctx.Err() != nil:
-		return fmt.Errorf("%w during the command", context.Cause(ctx))
+		return fmt.Errorf("%w while your command was running", context.Cause(ctx))
 	case err != nil:
-		return fmt.Errorf("the command has failed: %w", err)
+		return fmt.Errorf("your command failed: %w", err)
 	}
 	return nil
 }
@@ -218,7 +218,8 @@ func (r *restart) awaitReturn(ctx context.Context, back *comeback) error {
 		// The server counts from the arrival of the request, so a delay lets it accept no earlier heartbeat.
 		state, err := r.look(ctx, waited)
 		isLate := time.Since(ended) >= r.startTimeout
-		if err == nil {
+		hasAnswer := err == nil
+		if hasAnswer {
 			back.update(state.Instances, waited)
 			if back.isComplete(waited) || isLate && back.hasPorts() {
 				back.warn(notes)
@@ -229,6 +230,8 @@ func (r *restart) awaitReturn(ctx context.Context, back *comeback) error {
 		switch {
 		case isRefusal(err):
 			return err
+		case isLate && !hasAnswer:
+			return fmt.Errorf("cannot tell whether %s is back after %v (--start-timeout): %w", r.whole.at, r.startTimeout, err)
 		case isLate:
 			return fmt.Errorf("%s is not back after %v (--start-timeout): %w", r.whole.at, r.startTimeout, err)
 		case time.Since(reminded) >= reminderPause:
@@ -236,7 +239,7 @@ func (r *restart) awaitReturn(ctx context.Context, back *comeback) error {
 			fmt.Fprintf(notes, "still waiting after %v: %v\n", waited.Round(time.Second), err)
 		}
 	}
-	return fmt.Errorf("%w after the command", context.Cause(ctx))
+	return fmt.Errorf("%w while waiting for the process to register again", context.Cause(ctx))
 }
 
 // endDrain ends the drain of this restart, and says whether the process gets calls.
@@ -260,7 +263,7 @@ func (r *restart) endDrain(ctx context.Context) error {
 		return fmt.Errorf("%s has registered again, but has since disappeared", r.whole.at)
 	}
 	if idle := selectNames(after.Instances, func(i opsv1.RestartInstance) bool { return !i.Available }); len(idle) > 0 {
-		fmt.Fprintf(c.Notes, "warning: the restart is complete, but something else blocks traffic to %s; see `%s`\n", describeSome(idle), c.Hint("maintenance", nil))
+		fmt.Fprintf(c.Notes, "warning: the restart is complete, but %s still gets no calls. The instance is unhealthy, or an operator or a hook has taken it out of traffic; see `%s`\n", describeSome(idle), c.Hint("maintenance", nil))
 		return nil
 	}
 	fmt.Fprintf(c.Notes, "%s is back in traffic\n", r.whole.at)
@@ -274,9 +277,11 @@ func (r *restart) describeDrain(ctx context.Context) string {
 	undrain := r.client.Hint("undrain", nil, r.address)
 	switch state, err := r.look(ctx, 0); {
 	case err != nil:
-		return fmt.Sprintf("it is unknown whether %s is still drained; to end a drain: %s", r.whole.at, undrain)
+		return fmt.Sprintf("%s may still be drained; to end the drain: %s", r.whole.at, undrain)
 	case state.Drained:
 		return fmt.Sprintf("%s is still drained; to end the drain: %s", r.whole.at, undrain)
+	case state.OtherRestart:
+		return fmt.Sprintf("%s is drained by another restart", r.whole.at)
 	case slices.ContainsFunc(state.Instances, func(i opsv1.RestartInstance) bool { return i.Drained }):
 		return fmt.Sprintf("%s is still drained, but not by this command; see `%s`", r.whole.at, r.client.Hint("maintenance", nil))
 	default:

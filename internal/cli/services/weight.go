@@ -18,9 +18,9 @@ func WeightCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "weight SERVICE IP:PORT WEIGHT",
 		Short: "Set the weight of an instance",
-		Long: `Set the weight of an instance, from 0 to 10000: its share of the requests relative to the
-other instances. On Rollcall it overrides the weight that the client registers, until
-"rollcall reset". A weight above 0 ends a drain.
+		Long: `Set the weight of an instance, from 0 to 10000. Callers distribute their requests in proportion
+to the weights. On Rollcall, this value overrides the weight that the client registers.
+"rollcall reset" removes the override. A weight above 0 also ends a drain.
 
 Dubbo ignores this weight. To stop all calls, use "rollcall drain".` + overrideLifetime,
 		Example: `  rollcall weight orders 10.0.0.7:8080 5`,
@@ -56,7 +56,7 @@ func reweigh(ctx context.Context, c *remote.Client, r *registration) error {
 		fmt.Fprintf(c.Notes, "warning: Dubbo ignores this weight; to stop all calls: %s\n", c.Hint("drain", nil, r.instance.String()))
 	}
 	if s := r.state; r.weight == 0 && s != nil && s.KeptWeight != nil && *s.KeptWeight > 0 {
-		fmt.Fprintf(c.Notes, "warning: the instance is drained, and gets its weight of %s back when the drain ends; to block calls after that: %s\n", weight(*s.KeptWeight), r.hint(c, "disable"))
+		fmt.Fprintf(c.Notes, "warning: weight 0 is ignored during a drain, and the instance will return to weight %s. To keep it out of traffic after the drain: %s\n", weight(*s.KeptWeight), r.hint(c, "disable"))
 	}
 	if r.weight > 0 {
 		noteNoTraffic(c, r)
@@ -77,12 +77,12 @@ func setWeight(ctx context.Context, c *remote.Client, r *registration) error {
 func noteNoTraffic(c *remote.Client, r *registration) {
 	switch s := r.state; {
 	case s.Maintenance != nil:
-		fmt.Fprintln(c.Notes, "it gets no requests:", staysInMaintenance(c, s.Maintenance))
+		fmt.Fprintln(c.Notes, "the instance gets no requests:", staysInMaintenance(c, s.Maintenance))
 	case !s.Enabled:
-		fmt.Fprintf(c.Notes, "it is disabled and gets no requests; to enable it: %s\n", r.hint(c, "enable"))
+		fmt.Fprintf(c.Notes, "the instance is disabled and gets no requests; to enable it: %s\n", r.hint(c, "enable"))
 	case s.Drained:
-		fmt.Fprintf(c.Notes, "it is drained and gets no requests; to end the drain: %s\n", r.hint(c, "undrain"))
+		fmt.Fprintf(c.Notes, "the instance is drained and gets no requests; to end the drain: %s\n", r.hint(c, "undrain"))
 	case s.Weight == 0:
-		fmt.Fprintf(c.Notes, "it has weight 0 and gets no requests; to end the drain: %s\n", r.hint(c, "undrain"))
+		fmt.Fprintf(c.Notes, "the instance has weight 0 and gets no requests; to restore its weight: %s\n", r.hint(c, "undrain"))
 	}
 }

@@ -187,7 +187,7 @@ func TestAddressActionsNeedRights(t *testing.T) {
 		t.Fatal(err)
 	}
 	const drain = "/rollcall/v1/address/drain?confirm=true&address=127.0.0.1&"
-	if got := r.refusal("POST", drain+r.billing, http.NoBody); !strings.HasPrefix(got, "404 no instance that you may change") {
+	if got := r.refusal("POST", drain+r.billing, http.NoBody); !strings.HasPrefix(got, "404 no instance is registered") {
 		t.Errorf("a reader gets %s", got)
 	}
 	if got := r.must("POST", drain+"accessToken="+writer.Token); strings.Contains(got, "secret") || !strings.Contains(got, `"forbidden":3`) {

@@ -100,7 +100,7 @@ func (a *API) planAddress(x *httpd.Exchange, order naming.Order, address naming.
 		return plan, nil // the drain of the restart has ended by itself, or the answer names the marks that stay
 	}
 	// The answer is the same if the user may change none, so that it tells nothing about the others.
-	refusal := opswire.NewRefusal(404, phrase.New("nothing-at-address", "no instance that you may change is registered at %{address}.200s", x.Params().Optional("address", "")))
+	refusal := opswire.NewRefusal(404, phrase.New("nothing-at-address", "no instance is registered at %{address}.200s, or you have no write permission for its service", x.Params().Optional("address", "")))
 	if plan.Forbidden+len(plan.Elsewhere) > 0 {
 		noteRefusal(refusal)
 	}
@@ -242,7 +242,7 @@ func permitOf(rights *auth.Rights, order naming.Order) (naming.Permit, error) {
 func readOrder(p *httpd.Params, action naming.Action) (naming.Order, error) {
 	order := naming.Order{Action: action, Reason: strings.TrimSpace(p.Optional("reason", ""))}
 	if !action.IsValid() {
-		return order, invalid("action: %.64q is none of drain, maintain, undrain, disable and enable", action)
+		return order, invalid("action: %.64q is unknown; use drain, maintain, undrain, disable or enable", action)
 	}
 	text := p.Optional("for", "")
 	if text == "" {
@@ -290,7 +290,7 @@ func readWait(p *httpd.Params, action naming.Action) (wait, error) {
 	case text == "":
 		return wait{}, nil
 	case action != naming.Drain && action != naming.Maintain:
-		return wait{}, invalid("wait: only a drain and maintenance can wait for the callers")
+		return wait{}, invalid("wait: this parameter applies only to drains and maintenance")
 	case text == "auto" || text == "push":
 		return wait{forPush: true, forCaches: text == "auto"}, nil
 	}
@@ -314,7 +314,7 @@ func (a *API) awaitCallers(x *httpd.Exchange, plan *naming.Plan, w wait) (*opsv1
 		case <-ctx.Done():
 		}
 	}()
-	interrupted := opswire.NewRefusal(503, phrase.New("wait-interrupted", "the drain is in force, but this server stops before the callers have had their time; repeat the call"))
+	interrupted := opswire.NewRefusal(503, phrase.New("wait-interrupted", "this server is shutting down and cannot finish the wait. The drain stays active; repeat the call"))
 	if err := plan.CheckWait(w.fixed); err != nil {
 		return nil, err
 	}
