@@ -55,7 +55,7 @@ func (c ClusterConfig) Validate() error {
 		errs = append(errs, fmt.Errorf("bootstrap-expect: %d is negative", c.Expect))
 	}
 	if c.Expect > 1 && len(c.Join) == 0 {
-		errs = append(errs, fmt.Errorf("bootstrap-expect: %d servers cannot find each other without join; list their addresses there", c.Expect))
+		errs = append(errs, fmt.Errorf("bootstrap-expect: %d servers cannot find each other without join; list their addresses in --join", c.Expect))
 	}
 	return errors.Join(errs...)
 }

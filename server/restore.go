@@ -40,7 +40,7 @@ func (c Config) validateRestore() error {
 	}
 	for _, id := range c.StartEmpty {
 		if _, err := hex.DecodeString(id); err != nil || len(id) != idLength {
-			errs = append(errs, fmt.Errorf("start-empty: %.64q is not the ID of a cluster; give the %d digits that the waiting server and `rollcall backups` show", id, idLength))
+			errs = append(errs, fmt.Errorf("start-empty: %.64q is not the ID of a cluster; copy the %d-digit ID from the server's log or from `rollcall backups`", id, idLength))
 		}
 	}
 	if err := location.Check(c.Restore); err != nil {
@@ -131,9 +131,9 @@ func (r *firstRestore) open(ctx context.Context) (err error) {
 	case err == nil:
 		return nil
 	case errors.Is(err, backups.ErrNoIdentity):
-		return fmt.Errorf("restore: %w; name the file with its private key in --restore-identity", err)
+		return fmt.Errorf("restore: %w; specify the private key file with --restore-identity", err)
 	case errors.Is(err, backups.ErrSeveralClusters):
-		return fmt.Errorf("restore: %w; compare them with `rollcall backups`, and name one in --restore-cluster", err)
+		return fmt.Errorf("restore: %w; compare them with `rollcall backups`, and choose one with --restore-cluster", err)
 	}
 	return fmt.Errorf("restore: %w", err)
 }
@@ -198,8 +198,8 @@ func (c Config) restoreProblems() []problem.Problem {
 	}
 	return []problem.Problem{{
 		Kind: opsv1.KindRestoreSetting, Subject: setting, Severity: problem.Warning,
-		Summary: problem.Textf("The setting %s still chooses an old backup.", "设置 %s 仍然指向一份旧备份。", setting),
-		Cause:   problem.Textf("After the next loss of the disks, the servers would go back to it and lose the later changes.", "下次磁盘丢失后，服务端会再次回到这份备份，并丢失之后的变更。"),
+		Summary: problem.Textf("The setting %s still selects an old backup.", "设置 %s 仍然指向一份旧备份。", setting),
+		Cause:   problem.Textf("If the disks are lost again, the servers will restore that old backup and lose all later changes.", "下次磁盘丢失后，服务端会再次回到这份备份，并丢失之后的变更。"),
 		Advice:  problem.Textf("Remove the setting and restart the servers. restore-if-empty is safe to leave on.", "请删除该设置并重启服务端。restore-if-empty 可以一直保留。"),
 	}}
 }

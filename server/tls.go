@@ -36,10 +36,11 @@ func (c TLSConfig) ClearText() bool {
 func (c TLSConfig) Validate() error {
 	faults := []error{c.Files.Validate()}
 	if c.Mode == tlsOnly && !c.Enabled() {
-		faults = append(faults, errors.New("tls.mode: the value only requires tls.cert and tls.key"))
+		faults = append(faults, errors.New("tls.mode: \"only\" requires tls.cert and tls.key"))
 	}
 	if c.Mode == tlsBoth && c.Files.ClientCA != "" {
-		faults = append(faults, errors.New("tls.mode: the value both would accept clients without a certificate in clear text, although tls.client-ca requires one; use only, or leave it out"))
+		faults = append(faults, errors.New("tls.mode: \"both\" would let clear-text clients bypass the certificate check of tls.client-ca. "+
+			"Set tls.mode to \"only\", or leave it out"))
 	}
 	if c.MaxHandshakes < 1 {
 		faults = append(faults, fmt.Errorf("tls.max-handshakes: %d: give 1 or more", c.MaxHandshakes))

@@ -178,7 +178,7 @@ func (g *Guard) identify(c Credentials) (Identity, error) {
 		if user, ok := g.dir.userOfCertificate(subject); ok {
 			return Identity{Name: user, method: byCertificate, credential: subject}, nil
 		}
-		return Identity{}, refuse(NoCredentials, "no user is assigned to the client certificate %q: log in, or have an administrator assign one", subject)
+		return Identity{}, refuse(NoCredentials, "no user is assigned to the client certificate %q: log in, or have an administrator assign a user", subject)
 	}
 	return Identity{}, Refuse(NoCredentials, phrase.New("no-credentials", `the request has no credentials: log in with a user and password, or send a token as "Authorization: Bearer TOKEN"`))
 }

@@ -37,7 +37,7 @@ func TestMaintenanceCommands(t *testing.T) {
 		step{"instances orders", exitOK, "drained instances are left out (2)"},
 		step{"instances list orders", exitOK, "in maintenance"},
 		step{"maintenance", exitOK, "disk"},
-		step{"why orders 127.0.0.1:81", exitOK, "`rollcall undrain 127.0.0.1` ends that"},
+		step{"why orders 127.0.0.1:81", exitOK, "`rollcall undrain 127.0.0.1` ends the maintenance"},
 		step{"undrain orders 127.0.0.1:80", exitFailed, `127.0.0.1 stays in maintenance ("disk"); to end the maintenance: rollcall undrain 127.0.0.1`},
 		step{"undrain 127.0.0.1:80", exitFailed, "stays in maintenance"},
 		step{"undrain -n public 127.0.0.1", exitFailed, "rollcall undrain --namespace '*' 127.0.0.1"},
@@ -81,7 +81,7 @@ func testIgnoredDeregistration(t *testing.T, api string) {
 		t.Errorf("the deregistration gets %s", answer.Status)
 	}
 	runSteps(t, environ,
-		step{"why orders 10.0.0.5:8080", exitOK, "A deregistration was answered with ok and ignored"},
+		step{"why orders 10.0.0.5:8080", exitOK, "A deregistration request was ignored"},
 		step{"instances list orders", exitOK, "drained"},
 	)
 	got := run(t, Process{Environ: environ}, "history", "--kind", "deregistration-ignored")

@@ -52,7 +52,7 @@ func (c Config) Validate() error {
 	for i, t := range c.named() {
 		faults := t.faults()
 		if seen[t.Name] {
-			faults = append(faults, fmt.Sprintf("an earlier target has the name %q too", t.Name))
+			faults = append(faults, fmt.Sprintf("the name %q is already used by another target", t.Name))
 		}
 		seen[t.Name] = true
 		for _, fault := range faults {
@@ -106,7 +106,7 @@ func (t *Target) faults() (faults []string) {
 	case t.Secret != "" && t.SecretFile != "":
 		faults = append(faults, "give either secret or secret-file, not both")
 	case known && !f.signs && t.Secret+t.SecretFile != "":
-		faults = append(faults, t.Format+" has no signatures, because its URL is the secret; remove the secret")
+		faults = append(faults, t.Format+" has no signatures, because its URL is the credential; remove the secret setting")
 	}
 	if err := t.check(credentials{url: t.URL, secret: t.Secret}); err != nil {
 		faults = append(faults, err.Error())

@@ -71,7 +71,7 @@ func (c Config) Validate() error {
 	if c.Name != "" {
 		add("site", CheckName(c.Name))
 	} else if len(c.Follow)+len(c.Fallback) > 0 {
-		add("site", errors.New("a name for this site is required with follow and fallback, such as --site west"))
+		add("site", errors.New("--follow and --fallback need a name for this site, such as --site west"))
 	}
 	for _, address := range c.Follow {
 		add("follow", c.checkURL(address))
@@ -114,7 +114,8 @@ func (c Config) checkURL(text string) error {
 	}
 	ip, _ := netip.ParseAddr(u.Hostname()) // a name gives the zero address
 	if u.Scheme == "http" && !c.PlainText && !ip.IsLoopback() && u.Hostname() != "localhost" {
-		return fmt.Errorf("%s would send the token, configurations and accounts unencrypted; use https, or --site-plain-text if the network encrypts the link", text)
+		return fmt.Errorf("%s would send the token, configurations and accounts unencrypted. Use https. "+
+			"If the network already encrypts the link, set --site-plain-text instead", text)
 	}
 	return nil
 }

@@ -41,10 +41,10 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("dns.ttl: %s is not between 0s and 24h", c.TTL))
 	}
 	if c.Enabled() && len(c.Namespaces) == 0 {
-		errs = append(errs, errors.New("dns.namespaces: none is given"))
+		errs = append(errs, errors.New("dns.namespaces: no namespace is given"))
 	}
 	if slices.Contains(c.Namespaces, "") {
-		errs = append(errs, errors.New("dns.namespaces: one is empty; write public"))
+		errs = append(errs, errors.New("dns.namespaces: an entry is empty; write public for the default namespace"))
 	}
 	for _, namespace := range c.Namespaces {
 		if strings.ContainsFunc(namespace, func(r rune) bool { return unicode.IsSpace(r) || r == ';' || r == '；' }) {

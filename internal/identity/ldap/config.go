@@ -48,7 +48,7 @@ func (c Config) userFilter() string { return cmp.Or(c.UserFilter, "("+c.UserAttr
 func (c Config) Validate() error {
 	if !c.Enabled() {
 		if c.Base != "" || c.BindDN != "" || len(c.Roles) > 0 {
-			return errors.New("ldap.url: it is missing, but other settings of ldap are given")
+			return errors.New("ldap.url: required if any other ldap setting is used")
 		}
 		return nil
 	}
@@ -86,7 +86,7 @@ func (c Config) Validate() error {
 		check("cache", fmt.Errorf("%s is not between 1s and 24h", c.Cache))
 	}
 	if c.Timeout <= 0 || c.Timeout > time.Minute {
-		check("timeout", fmt.Errorf("%s is not above 0s and at most 1m", c.Timeout))
+		check("timeout", fmt.Errorf("%s must be greater than 0s and at most 1m", c.Timeout))
 	}
 	return errors.Join(errs...)
 }

@@ -40,7 +40,7 @@ func (c Config) Enabled() bool { return c.Issuer != "" }
 func (c Config) Validate() error {
 	if !c.Enabled() {
 		if c.ClientID != "" || c.RedirectURL != "" || len(c.Roles) > 0 {
-			return errors.New("oidc.issuer: it is missing, but other settings of oidc are given")
+			return errors.New("oidc.issuer: required if any other oidc setting is used")
 		}
 		return nil
 	}
@@ -70,7 +70,7 @@ func (c Config) Validate() error {
 	check("client-secret-file", err)
 	check("roles", auth.RoleMap(c.Roles).Validate())
 	if c.Timeout <= 0 || c.Timeout > time.Minute {
-		check("timeout", fmt.Errorf("%s is not above 0s and at most 1m", c.Timeout))
+		check("timeout", fmt.Errorf("%s must be greater than 0s and at most 1m", c.Timeout))
 	}
 	return errors.Join(errs...)
 }

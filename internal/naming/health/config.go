@@ -46,7 +46,7 @@ func (c Config) Validate() error {
 	}
 	ranges := func(key string, list []netip.Prefix) {
 		for _, p := range list {
-			refuse(!p.IsValid(), "%s: %v is no address range", key, p)
+			refuse(!p.IsValid(), "%s: %v is not an address range", key, p)
 		}
 	}
 	span("pause-grace", c.PauseGrace, 0, 10*time.Minute)

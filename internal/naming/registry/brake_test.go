@@ -76,7 +76,7 @@ func TestBrakeHoldsOnce(t *testing.T) {
 	w.pass(15001 * time.Millisecond)
 	w.expect("marked", "unhealthy:12") // instances are marked unhealthy without delay
 	w.pass(15 * time.Second)
-	if e := w.rec.events[0]; e.Cause.String() != "brake: 12 of 12 instances fell silent at once" || e.Revision != 0 {
+	if e := w.rec.events[0]; e.Cause.String() != "brake: 12 of 12 instances stopped sending heartbeats at once" || e.Revision != 0 {
 		t.Errorf("the brake says %q, revision %d", e.Cause, e.Revision)
 	}
 	w.expect("due", "expiry-held:01")

@@ -160,7 +160,7 @@ func (s *Store) releaseBrakes(sh *shard, at command.Instant) {
 		if sh.services[svc.key] == svc {
 			s.emit(sh, Event{
 				Kind: ExpiryReleased, At: at, Service: svc.key,
-				Cause: command.Cause{Kind: command.CauseBrake, Detail: "held for one delete timeout; instances that are still silent are removed now"},
+				Cause: command.Cause{Kind: command.CauseBrake, Detail: "removal was delayed by one delete timeout; instances that still send no heartbeats are removed now"},
 			})
 		}
 		return true
@@ -252,5 +252,5 @@ func (sh *shard) expiredOverrides(due Due, at command.Instant, memory time.Durat
 }
 
 func brakeDetail(silent, beating int) string {
-	return fmt.Sprintf("%d of %d instances fell silent at once", silent, beating)
+	return fmt.Sprintf("%d of %d instances stopped sending heartbeats at once", silent, beating)
 }

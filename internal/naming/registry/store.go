@@ -40,7 +40,7 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("expiry.brake-min-instances: %d is below 1", c.Brake.MinInstances))
 	}
 	if !(c.Brake.MinShare > 0 && c.Brake.MinShare <= 1) {
-		errs = append(errs, fmt.Errorf("expiry.brake-min-share: %v is not above 0 and at most 1", c.Brake.MinShare))
+		errs = append(errs, fmt.Errorf("expiry.brake-min-share: %v must be greater than 0 and at most 1", c.Brake.MinShare))
 	}
 	return errors.Join(errs...)
 }

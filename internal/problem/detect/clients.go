@@ -27,9 +27,9 @@ func assignToCluster(reported []problem.Problem) {
 	}
 }
 
-// loginProblems returns the problems of clients, each with the causes that all members have reported. While
+// clientProblems returns the problems of clients, each with the causes that all members have reported. While
 // clients may be looking for a member, the open ones stay: the next member needs some requests to notice a client.
-func (m *Monitor) loginProblems(reported []problem.Problem, now int64) (list []problem.Problem) {
+func (m *Monitor) clientProblems(reported []problem.Problem, now int64) (list []problem.Problem) {
 	reported = slices.DeleteFunc(slices.Clone(reported), func(p problem.Problem) bool { return !isOfClients(&p) })
 	slices.SortStableFunc(reported, func(a, b problem.Problem) int { return strings.Compare(a.Cause.EN, b.Cause.EN) })
 	for _, p := range reported {

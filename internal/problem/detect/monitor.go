@@ -214,7 +214,7 @@ func (m *Monitor) List() *List {
 	}
 	ends := m.ends(result.Ends)
 	ofMembers := slices.Concat(m.shared, m.peerProblems(now))
-	m.list = m.newList(slices.Concat(judged, m.loginProblems(ofMembers, now), ofMembers, viewed), now)
+	m.list = m.newList(slices.Concat(judged, m.clientProblems(ofMembers, now), ofMembers, viewed), now)
 	m.list.Ends = ends
 	return m.list
 }

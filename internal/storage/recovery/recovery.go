@@ -129,7 +129,7 @@ func (m *State) Restore(ctx context.Context) error {
 	}
 	counts := k.store.Counts()
 	if sum.Lost+sum.Missing > 0 || sum.Damaged > 0 {
-		k.log.Warn("part of the history since the last snapshot is missing; clients that registered then return with their next heartbeat or connection",
+		k.log.Warn("part of the history since the last snapshot is missing. Any missing instance returns when its client sends a heartbeat or reconnects",
 			"lost", sum.Lost, "missing", sum.Missing, "damaged", sum.Damaged)
 	}
 	if counts.Ephemeral > 0 {

@@ -18,10 +18,10 @@ func (c Config) Enabled() bool { return c.Cert != "" }
 func (c Config) Validate() error {
 	var faults []error
 	if c.Cert != "" && c.Key == "" {
-		faults = append(faults, errors.New("tls.key: the key of tls.cert is missing; name its file"))
+		faults = append(faults, errors.New("tls.key: required with tls.cert; specify the private key file"))
 	}
 	if c.Cert == "" && c.Key != "" {
-		faults = append(faults, errors.New("tls.cert: the certificate of tls.key is missing; name its file"))
+		faults = append(faults, errors.New("tls.cert: required with tls.key; specify the certificate file"))
 	}
 	if c.Cert == "" && c.ClientCA != "" {
 		faults = append(faults, errors.New("tls.client-ca: it needs tls.cert and tls.key too"))

@@ -98,7 +98,7 @@ func instances(p *httpd.Params) ([]registry.InstanceKey, error) {
 		return nil, invalid("instance: the instance is missing, such as 10.0.0.7:8080")
 	}
 	if len(list) > maxTargets { // package httpd drops parameters beyond a slightly higher limit
-		return nil, invalid("instance: a request takes at most %d instances; send the others in further requests", maxTargets)
+		return nil, invalid("instance: the limit is %d instances for one request; split the request", maxTargets)
 	}
 	return list, nil
 }
@@ -129,7 +129,7 @@ func readChange(p *httpd.Params) (change naming.Change, err error) {
 		change.MetadataOp = naming.MergeMetadata
 	}
 	if change.Weight == nil && change.Enabled == nil && len(set)+len(removed) == 0 {
-		return change, invalid("weight, enabled, metadata: nothing to change was sent")
+		return change, invalid("weight, enabled, metadata: specify at least one of these parameters")
 	}
 	return change, nil
 }

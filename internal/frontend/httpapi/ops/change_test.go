@@ -65,7 +65,7 @@ func TestChangeInstances(t *testing.T) {
 		{[]string{"instance=10.0.0.1:80", "weight=much"}, `400 weight: "much" is not a number`},
 		{[]string{"instance=10.0.0.1:80", "enabled=perhaps"}, `400 enabled: "perhaps" is neither true nor false`},
 		{[]string{"instance=10.0.0.1:80", "metadata=[1]"}, `400 metadata: write a JSON object with strings as values, such as {"zone":"a","old":null}`},
-		{[]string{"instance=10.0.0.1:80"}, "400 weight, enabled, metadata: nothing to change was sent"},
+		{[]string{"instance=10.0.0.1:80"}, "400 weight, enabled, metadata: specify at least one of these parameters"},
 		{[]string{"instance=10.0.0.1", "weight=1"}, `400 instance: "10.0.0.1" is not an instance; write 10.0.0.7:8080, or 10.0.0.7:8080/CLUSTER`},
 		{[]string{"weight=1"}, "400 instance: the instance is missing, such as 10.0.0.7:8080"},
 	} {

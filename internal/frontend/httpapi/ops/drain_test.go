@@ -83,7 +83,7 @@ func TestMaintenanceIsListedAndExplained(t *testing.T) {
 		t.Errorf("marks: %+v", marks)
 	}
 	why := ask[opsv1.Explanation](r.rig, "explain", "service=orders", "ip=10.9.9.9", "port=80", r.admin).Summary
-	if !strings.Contains(why, "10.9.9.9 is in maintenance") || !strings.Contains(why, "\"new disk\"; `rollcall undrain 10.9.9.9` ends that") {
+	if !strings.Contains(why, "10.9.9.9 has been in maintenance") || !strings.Contains(why, "\"new disk\". `rollcall undrain 10.9.9.9` ends the maintenance") {
 		t.Errorf("why: %s", why)
 	}
 	if got := r.refusal("POST", "/rollcall/v1/address/undrain?address=10.9.9.9&"+r.billing, http.NoBody); !strings.HasPrefix(got, "404") {

@@ -31,7 +31,7 @@ func TestOverride(t *testing.T) {
 	r.register(with("namespaceId=dev")...)
 	r.v1("PUT", "/instance", with("namespaceId=dev", "enabled=false")...)
 	elsewhere := ask[opsv1.Explanation](r, "explain", "namespace=dev", "service=orders", "ip=10.0.0.1", "port=80").Summary
-	if !strings.Contains(elsewhere, "rollcall reset --namespace dev DEFAULT_GROUP@@orders 10.0.0.1:80` ends that") {
+	if !strings.Contains(elsewhere, "rollcall reset --namespace dev DEFAULT_GROUP@@orders 10.0.0.1:80` removes the override") {
 		t.Errorf("summary %q, want a command with the namespace", elsewhere)
 	}
 
