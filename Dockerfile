@@ -10,8 +10,7 @@ RUN go mod download
 COPY . .
 ENV CGO_ENABLED=0 GOFLAGS="-trimpath -tags=grpcnotrace"
 RUN go build -ldflags '-s -w' -o /image/usr/bin/rollcall ./cmd/rollcall
-# In a workspace, the release program reuses the packages that are already compiled.
-RUN go work init . release && go run ./release licences >THIRD-PARTY-LICENSES.txt
+RUN go -C release build -o /extras . && /extras licences >THIRD-PARTY-LICENSES.txt
 RUN install -D -m 0644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt \
  && install -D -m 0644 -t /image/usr/share/doc/rollcall LICENSE THIRD-PARTY-LICENSES.txt \
  && install -d -m 1777 /image/tmp \
