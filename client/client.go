@@ -249,7 +249,7 @@ func (c *Client) Close() error {
 	case <-c.ended:
 		return nil
 	case <-timer.C:
-		return fmt.Errorf("close: after %v, a function that was passed to the client has not returned, or the disk cache is not written", closeTime)
+		return fmt.Errorf("close: timed out after %v waiting for a callback to return or for the disk cache to be written", closeTime)
 	}
 }
 

@@ -147,7 +147,7 @@ func (c *config) checkServers() {
 			c.fault("WithServers(%q): the path of calls is /%s; leave out /%s, or give it by WithContextPath", entry, strings.Trim(c.contextPath, "/"), path)
 		}
 		if before, ok := seen[s.HTTP()]; ok {
-			c.fault("WithServers(%q): it is the same server as %q; name it once", entry, before)
+			c.fault("WithServers(%q): duplicate of %q; list each server once", entry, before)
 		}
 		seen[s.HTTP()] = entry
 	}

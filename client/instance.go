@@ -148,15 +148,15 @@ func hostFault(host string) string {
 	address, err := netip.ParseAddr(host)
 	switch {
 	case err == nil && (address.IsUnspecified() || address.IsMulticast()):
-		return "clients cannot connect to it; give the address of one host"
+		return "clients cannot connect to this address; use the address of a single host"
 	case err == nil:
 		return ""
 	case host == "":
-		return "it is empty; give an address or a host name"
+		return "the value is empty; use an IP address or a host name"
 	case len(host) > maxHost:
-		return fmt.Sprintf("a host name has at most %d bytes", maxHost)
+		return fmt.Sprintf("a host name must not exceed %d bytes", maxHost)
 	case strings.ContainsAny(host, " ,;/:[]") || hasControl(host):
-		return "it is neither an address nor a host name; the port is a field of its own"
+		return "not an IP address or a host name; set the port separately"
 	}
 	return ""
 }

@@ -30,7 +30,7 @@ func TestNewReportsAllInvalidOptions(t *testing.T) {
 	}
 	for _, want := range []string{
 		`WithServers("a b"): server "a b": invalid host name`, `WithServers("ftp://x")`, `WithServers("host:99999")`, `WithServers("")`,
-		`WithServers("http://10.0.0.1:8848"): it is the same server as "10.0.0.1"`,
+		`WithServers("http://10.0.0.1:8848"): duplicate of "10.0.0.1"`,
 		`WithEndpoint("ftp://x")`, `WithServerSource(nil)`, "option 4 of New is nil",
 		"WithServers and WithEndpoint and WithServerSource: each gives the servers",
 		`WithNamespace("a\nb"): it has control characters`, `WithGroup("g@@h"): it contains @@`, `WithContextPath("/nacos?x"): give a plain path`,
@@ -179,8 +179,8 @@ func TestBadArguments(t *testing.T) {
 				"Service.Name is empty", "Instance.IP", "Instance.Port is 0", "Instance.Weight -1", `Instance.Cluster "a_b"`,
 				"option 1 is nil", "WithHeartbeat(0s, 0s, 0s)",
 			}},
-			{change(func(i *Instance) { i.IP = "a b" }), []string{`Instance.IP "a b": it is neither`}},
-			{change(func(i *Instance) { i.IP = "10.0.0.7:8080" }), []string{`"10.0.0.7:8080": it is neither an address nor a host name; the port is`}},
+			{change(func(i *Instance) { i.IP = "a b" }), []string{`Instance.IP "a b": not an IP address`}},
+			{change(func(i *Instance) { i.IP = "10.0.0.7:8080" }), []string{`"10.0.0.7:8080": not an IP address or a host name; set the port`}},
 			{change(func(i *Instance) { i.IP = "[::1]" }), []string{"neither"}},
 			{change(func(i *Instance) { i.IP = "0.0.0.0" }), []string{"clients cannot connect to it"}},
 			{change(func(i *Instance) { i.IP = strings.Repeat("x", 254) }), []string{"at most 253 bytes"}},

@@ -26,7 +26,7 @@ const (
 	maxPages = 10000
 )
 
-var errEndless = fmt.Errorf("%d pages of services, and no end", maxPages)
+var errEndless = fmt.Errorf("the list of services did not end after %d pages", maxPages)
 
 // Services yields the services of a group. It requests page after page and ends with the first
 // error.

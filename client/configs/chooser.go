@@ -125,7 +125,7 @@ func (c *chooser) Publish(ctx context.Context, key configwire.Key, p configwire.
 	err := c.try(ctx, false, func(t configwire.Transport) error { return t.Publish(ctx, key, p) })
 	if lost != nil && wire.KindOf(err) == wire.Conflict {
 		// The repeated request may have met the content of that attempt.
-		return &wire.Error{Kind: wire.NotConnected, Err: fmt.Errorf("it is unknown whether the content was stored: %w", lost)}
+		return &wire.Error{Kind: wire.NotConnected, Err: fmt.Errorf("the content may or may not have been stored: %w", lost)}
 	}
 	return err
 }

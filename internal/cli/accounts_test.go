@@ -90,7 +90,7 @@ func TestAccountCommands(t *testing.T) {
 	as("nacos", root, 0, "renewed", "keys", "rotate")
 	certificate, _ := certstest.NewAuthority(t).Issue(t, 1, time.Now().Add(time.Hour)).Write(t, dir)
 	as("nacos", root, 0, "CN=a test is assigned to alice", "certificates", "add", certificate, "alice")
-	as("nacos", root, 1, "holds no certificate", "certificates", "add", root, "alice")
+	as("nacos", root, 1, "contains no PEM certificate", "certificates", "add", root, "alice")
 	as("nacos", root, 0, "CN=a test", "certificates")
 	as("nacos", root, 0, "is no longer assigned to a user", "certificates", "delete", "CN=a test")
 	as("nacos", root, 0, "deleted token ci", "tokens", "delete", "ci")

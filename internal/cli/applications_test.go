@@ -27,7 +27,7 @@ func TestApplicationsAndAddresses(t *testing.T) {
 		{"drain 10.0.0.1", "nothing was changed", exitFailed},
 		{"drain --yes --wait 0s 10.0.0.1", "drain: 2 changed", exitOK},
 		{"applications --problems", "1 drained or disabled", exitOK},
-		{"history --kind override-set", "10.0.0.1:20880 and 1 more there", exitOK},
+		{"history --kind override-set", "10.0.0.1:20880 and 1 more at that address", exitOK},
 		{"undrain 10.0.0.1:20880", "undrain: 2 changed", exitOK},
 		{"disable 10.0.0.2:20880", "disable: 1 changed", exitOK},
 		{"applications shop", "10.0.0.2:20880 disabled 0/1", exitOK},

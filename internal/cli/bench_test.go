@@ -69,25 +69,25 @@ func TestBenchMisuse(t *testing.T) {
 		{"another machine", []string{"-s", "192.0.2.7:8848", "--profile", "huge"}, exitUsage, "192.0.2.7:8848 is not on this machine; pass --allow-remote"},
 		{"gRPC of another machine", []string{"--grpc", "192.0.2.7:9848", "--profile", "huge"}, exitUsage, "192.0.2.7:9848 is not on this machine"},
 		{"against another machine", []string{"--against", "x=192.0.2.7:8848", "--profile", "huge"}, exitUsage, "--allow-remote"},
-		{"against nothing", []string{"--against", "x"}, exitUsage, "write NAME=host:port"},
-		{"against itself", []string{"--against", "rollcall=127.0.0.1:1"}, exitUsage, "the name is taken"},
+		{"against nothing", []string{"--against", "x"}, exitUsage, "use the form NAME=host:port"},
+		{"against itself", []string{"--against", "rollcall=127.0.0.1:1"}, exitUsage, "already has this name"},
 		{"against with what is none", []string{"--against", "x=127.0.0.1:1,color=blue"}, exitUsage, `"color" is not one of grpc, pid, member-pid, insecure, user`},
-		{"a path", []string{"-s", "http://127.0.0.1:1/registry"}, exitUsage, "write it without /registry"},
-		{"half a login", []string{"--user", "nacos"}, exitUsage, "user: the password of nacos is missing; write it into a file"},
-		{"gRPC by another scheme", []string{"--grpc", "tcp://127.0.0.1:1"}, exitUsage, "http:// or https:// before it"},
+		{"a path", []string{"-s", "http://127.0.0.1:1/registry"}, exitUsage, "remove the path /registry"},
+		{"half a login", []string{"--user", "nacos"}, exitUsage, "user: the password of nacos is missing; pass a password file"},
+		{"gRPC by another scheme", []string{"--grpc", "tcp://127.0.0.1:1"}, exitUsage, "prefixed with http:// or https://"},
 		{"nobody to log in to", []string{"-s", "127.0.0.1:1", "--user", "nacos", "--password-file", file}, exitFailed, "rollcall does not answer"},
 		{"profile", []string{"--profile", "huge"}, exitUsage, `profile: "huge" is unknown; use one of smoke, laptop, big`},
 		{"only", []string{"--only", "sleep"}, exitUsage, `laptop has no workload "sleep"`},
 		{"a key that is none", []string{"--scenario", file}, exitUsage, "field instanses not found"},
-		{"both", []string{"--scenario", file, "--profile", "smoke"}, exitUsage, "exclude each other"},
+		{"both", []string{"--scenario", file, "--profile", "smoke"}, exitUsage, "cannot be combined"},
 		{"protocol", []string{"--protocol", "smtp"}, exitUsage, "nothing is left to run"},
-		{"connections", []string{"--connections", "-1"}, exitUsage, "connections: -1 is not above 0"},
-		{"rounds", []string{"--rounds", "0"}, exitUsage, "rounds: 0 is not above 0"},
-		{"duration", []string{"--duration", "-3s"}, exitUsage, "duration: -3s is not above 0"},
-		{"interval", []string{"--interval", "0s"}, exitUsage, "interval: 0s is not above 0"},
-		{"count", []string{"--count", "-5"}, exitUsage, "count: -5 is not above 0"},
-		{"a rate for what has its own", []string{"--only", "churn,idle", "--rate", "9"}, exitUsage, "rate: the workloads"},
-		{"one file for two", []string{"--save", "x", "--html", "./x"}, exitUsage, "both would write x"},
+		{"connections", []string{"--connections", "-1"}, exitUsage, "--connections must be greater than 0, got -1"},
+		{"rounds", []string{"--rounds", "0"}, exitUsage, "--rounds must be greater than 0, got 0"},
+		{"duration", []string{"--duration", "-3s"}, exitUsage, "--duration must be greater than 0, got -3s"},
+		{"interval", []string{"--interval", "0s"}, exitUsage, "--interval must be greater than 0, got 0s"},
+		{"count", []string{"--count", "-5"}, exitUsage, "--count must be greater than 0, got -5"},
+		{"a rate for what has its own", []string{"--only", "churn,idle", "--rate", "9"}, exitUsage, "rate: the selected workloads"},
+		{"one file for two", []string{"--save", "x", "--html", "./x"}, exitUsage, "would both write x"},
 		{"restart without a command", []string{"--only", "restart"}, exitUsage, "--restart-command"},
 		{"process of a member", []string{"--against", "x=127.0.0.1:1,member-pid=999999999"}, exitUsage, "process 999999999"},
 		{"process", []string{"--pid", "999999999"}, exitUsage, "process 999999999"},
@@ -144,7 +144,7 @@ func TestBenchTLS(t *testing.T) {
 	beside := "secure=https://" + secure.Addr() + ",grpc=https://" + secure.Addr() + ",user=nacos,password-file=" + password
 	for option, want := range map[string]int{"ca-file=" + caFile: exitOK, "insecure": exitOK, "server-name=localhost": exitFailed} {
 		got = run(t, Process{}, append(args, "-s", plain.Addr(), "--grpc", plain.Addr(), "--against", beside+","+option)...)
-		if got.code != want || strings.Contains(got.stderr, "set ca-file to the certificate of that authority") != (want == exitFailed) {
+		if got.code != want || strings.Contains(got.stderr, "set ca-file to the CA certificate") != (want == exitFailed) {
 			t.Errorf("%s: %+v", option, got)
 		}
 	}

@@ -19,7 +19,7 @@ func TestChangeInstance(t *testing.T) {
 		{"register orders 10.0.0.7:80 --persistent --metadata zone=a --metadata old=1", exitOK, "registered"},
 		{"disable orders 10.0.0.7:80", exitOK, "changed 10.0.0.7:80 in orders"},
 		{"label orders 10.0.0.7:80 zone=b new=x=y old-", exitOK, "changed 10.0.0.7:80 in orders"},
-		{"label orders 10.0.0.7:80 new", exitUsage, `"new" is neither KEY=VALUE nor KEY-`},
+		{"label orders 10.0.0.7:80 new", exitUsage, `"new" is invalid; use KEY=VALUE`},
 		{"label orders 10.0.0.7:80 =x", exitUsage, `"=x" has no key`},
 		{"disable orders 10.0.0.8:80", exitFailed, "there is no instance 10.0.0.8"},
 		{"disable orders 10.0.0.7:80 --cluster b", exitFailed, "there is no instance 10.0.0.7, port 80, in cluster b"},

@@ -80,7 +80,7 @@ func report(w io.Writer, err error) {
 		fmt.Fprintf(w, "rollcall: %s\n", lines[0])
 		lines = lines[1:]
 	} else {
-		fmt.Fprintf(w, "rollcall: %d faults:\n", len(lines))
+		fmt.Fprintf(w, "rollcall: %d errors:\n", len(lines))
 	}
 	for _, line := range lines {
 		fmt.Fprintf(w, "  %s\n", line)
@@ -105,10 +105,10 @@ func Commands() (*cobra.Command, error) {
 func (a *app) rootCommand() (*cobra.Command, error) {
 	root := &cobra.Command{
 		Use:   "rollcall",
-		Short: "A service registry that speaks every generation of the Nacos protocol",
-		Long: `Rollcall is a service registry that speaks every generation of the Nacos protocol.
+		Short: "A Nacos-compatible service registry and configuration server",
+		Long: `Rollcall is a Nacos-compatible service registry and configuration server.
 
-Exit codes: 0 done, 1 failed, 2 usage error (an invalid flag, command or setting), 3 configurations differ.`,
+Exit codes: 0 success, 1 failure, 2 invalid flag, command or setting, 3 configurations differ.`,
 		Example: `  rollcall serve
   rollcall register --beat orders 10.0.0.7:8080
   rollcall instances orders

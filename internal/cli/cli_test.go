@@ -46,7 +46,7 @@ func TestExitCodesAndTexts(t *testing.T) {
 		code           int
 		stdout, stderr string // that the output must contain
 	}{
-		{"no command shows help", nil, exitOK, "Exit codes: 0 done, 1 failed, 2 usage error", ""},
+		{"no command shows help", nil, exitOK, "Exit codes: 0 success, 1 failure, 2 invalid flag", ""},
 		{"help", []string{"help"}, exitOK, "Usage:", ""},
 		{"version", []string{"version"}, exitOK, "rollcall ", ""},
 		{"version by flag", []string{"--version"}, exitOK, "rollcall ", ""},
@@ -55,23 +55,23 @@ func TestExitCodesAndTexts(t *testing.T) {
 		{"unknown flag", []string{"ready", "--bogus"}, exitUsage, "", "rollcall: unknown flag: --bogus"},
 		{"nearly a command", []string{"histroy"}, exitUsage, "", "rollcall: unknown command \"histroy\" for \"rollcall\"; did you mean one of these: history\n"},
 		{"nearly a flag", []string{"list", "--jsn"}, exitUsage, "", "rollcall: unknown flag: --jsn; see `rollcall list --help`\n"},
-		{"empty argument", []string{"roles", "delete", "dev", ""}, exitUsage, "", "roles delete: argument 2 is empty; write `rollcall roles delete ROLE USER`"},
+		{"empty argument", []string{"roles", "delete", "dev", ""}, exitUsage, "", "roles delete: argument 2 is empty; usage: `rollcall roles delete ROLE USER`"},
 		{"empty name", []string{"users", "logout", ""}, exitUsage, "", "users logout: argument 1 is empty"},
 		{"empty value of a switch", []string{"switches", "set", "-s", "127.0.0.1:1", "overriddenServerStatus", ""}, exitFailed, "", "nothing listens"},
-		{"no time", []string{"list", "--timeout", "0s"}, exitUsage, "", "timeout: 0s is not above 0"},
+		{"no time", []string{"list", "--timeout", "0s"}, exitUsage, "", "--timeout must be greater than 0, got 0s"},
 		{"bad server", []string{"ready", "-s", "ftp://x"}, exitUsage, "", `server: "ftp://x" is not a server address`},
 		{"nobody there", []string{"ready", "-s", "127.0.0.1:1"}, exitFailed, "", "nothing listens at http://127.0.0.1:1; start a server with `rollcall serve`"},
 		{"unknown topic of help", []string{"help", "nonsense"}, exitUsage, "", `rollcall: unknown command "nonsense"`},
-		{"topic of help", []string{"help", "drain"}, exitOK, "Leave instances out of all look-ups", ""},
+		{"topic of help", []string{"help", "drain"}, exitOK, "Exclude instances from all look-ups", ""},
 		{"topic of help of the library", []string{"help", "completion"}, exitOK, "autocompletion", ""},
 		{"unknown shell", []string{"completion", "nonsense"}, exitUsage, "", `rollcall: unknown command "nonsense"`},
 		{"completion alone", []string{"completion"}, exitOK, "autocompletion", ""},
-		{"weight", []string{"register", "orders", "10.0.0.7:80", "--weight", "-1"}, exitUsage, "", "rollcall: weight: -1 is not valid; write 0 to 10000\n"},
+		{"weight", []string{"register", "orders", "10.0.0.7:80", "--weight", "-1"}, exitUsage, "", "rollcall: weight: -1 is not valid; use 0 to 10000\n"},
 		{"weight that is no number", []string{"register", "orders", "10.0.0.7:80", "--weight", "NaN", "--persistent"}, exitUsage, "", "rollcall: weight: NaN is not valid"},
 		{"weight to drain to", []string{"drain", "orders", "10.0.0.7:80", "--weight", "10001"}, exitUsage, "", "rollcall: weight: 10001 is not valid"},
 		{"wait", []string{"drain", "orders", "10.0.0.7:80", "--wait", "-1s"}, exitUsage, "", "rollcall: wait: -1s is negative"},
 		{"port 0", []string{"register", "orders", "10.0.0.7:0"}, exitUsage, "", "rollcall: instance: port 0 is not valid"},
-		{"two separators", []string{"register", "g1@@svc@@x", "10.0.0.7:80", "--beat"}, exitUsage, "", "rollcall: service: @@ separates the group from the name"},
+		{"two separators", []string{"register", "g1@@svc@@x", "10.0.0.7:80", "--beat"}, exitUsage, "", "rollcall: service: the separator @@ is not allowed"},
 		{"no password", []string{"list", "--user", "u", "--password-file", os.DevNull}, exitUsage, "", "rollcall: password-file: /dev/null is empty\n"},
 		{"no password for the SDK", []string{"services", "--user", "u", "--password-file", os.DevNull}, exitUsage, "", "rollcall: password-file: /dev/null is empty\n"},
 		{"completion", []string{"completion", "bash"}, exitOK, "bash completion", ""},
@@ -144,7 +144,7 @@ func TestFaultsAreListed(t *testing.T) {
 	t.Parallel()
 	var b bytes.Buffer
 	report(&b, &program.UsageError{Err: errorText("a\nb")})
-	if got, want := b.String(), "rollcall: 2 faults:\n  a\n  b\n"; got != want {
+	if got, want := b.String(), "rollcall: 2 errors:\n  a\n  b\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

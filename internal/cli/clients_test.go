@@ -34,9 +34,9 @@ protocol  grpc
 sdk  java 2.5.1
 agent  Nacos-Java-Client:v2.5.1
 address  ADDRESS
-own address  127.0.0.1
+reported IP  127.0.0.1
 app  orders
-calls itself  shop
+reported app  shop
 module  naming
 namespace  public
 since  TIME

@@ -80,7 +80,7 @@ func commandGroups(serveCommand func(*Process) *cobra.Command) []commandGroup {
 			"notify":   cluster.NotifyCommand,
 			"bench":    func(p *Process) *cobra.Command { return bench.Command(p, versionText()) },
 		}},
-		{"More about the registry", builders{
+		{"Inspect the registry", builders{
 			"service":     services.ServiceCommand,
 			"list":        services.ListCommand,
 			"watch":       services.WatchCommand,
@@ -90,7 +90,7 @@ func commandGroups(serveCommand func(*Process) *cobra.Command) []commandGroup {
 			"maintenance": services.MaintenanceCommand,
 			"namespaces":  namespaces.Command,
 		}},
-		{"More changes of instances", builders{
+		{"Change instances", builders{
 			"register":   services.RegisterCommand,
 			"deregister": services.DeregisterCommand,
 			"weight":     services.WeightCommand,

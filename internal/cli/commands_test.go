@@ -124,7 +124,7 @@ func TestKeepBeating(t *testing.T) {
 		last = *all.Instances[0].SinceBeat
 		return last < before
 	})
-	if got := run(t, Process{}, "deregister", "orders", "10.0.0.7:8080", "-s", server.URL()); got.code != exitOK && !strings.Contains(got.stderr, "is still in") {
+	if got := run(t, Process{}, "deregister", "orders", "10.0.0.7:8080", "-s", server.URL()); got.code != exitOK && !strings.Contains(got.stderr, "is still registered in") {
 		t.Errorf("deregister: %+v", got)
 	}
 	waittest.Until(t, "it is registered again", present)
@@ -342,7 +342,7 @@ func TestBackupBreaksOff(t *testing.T) {
 	path := filepath.Join(dir, "backup")
 	writeFile(t, path, []byte("of yesterday"))
 	got := run(t, Process{}, "backup", path, "-s", server.URL)
-	if got.code != exitFailed || !strings.Contains(got.stderr, "closed the connection after 10 bytes") || !strings.Contains(got.stderr, "the copy is incomplete") {
+	if got.code != exitFailed || !strings.Contains(got.stderr, "closed the connection after 10 bytes") || !strings.Contains(got.stderr, "The copy is incomplete") {
 		t.Errorf("got %+v", got)
 	}
 	if content := readFile(t, path); string(content) != "of yesterday" {
@@ -367,7 +367,7 @@ func TestRestoreBreaksOff(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "backup")
 	writeFile(t, path, make([]byte, 1<<20))
 	got := run(t, Process{}, "restore", path, "--yes", "-s", server.URL)
-	if got.code != exitFailed || !strings.Contains(got.stderr, server.URL+" closed the connection") || !strings.Contains(got.stderr, "`rollcall export` shows whether the backup was restored") {
+	if got.code != exitFailed || !strings.Contains(got.stderr, server.URL+" closed the connection") || !strings.Contains(got.stderr, "whether the backup was restored, run `rollcall export`") {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -40,7 +40,7 @@ func TestConfigCopy(t *testing.T) {
 	}
 
 	w.pipe("old", "config publish SHOP/taken --description old", exitOK)
-	w.run("config copy SHOP/orders taken", exitFailed, "SHOP/taken exists already", "--overwrite")
+	w.run("config copy SHOP/orders taken", exitFailed, "SHOP/taken already exists", "--overwrite")
 	w.run("config copy SHOP/orders taken --overwrite --dry-run", 3, "-old", "+a: 1")
 	w.wantContent("SHOP/taken", "old")
 	w.run("config copy SHOP/orders taken --overwrite", exitOK, "updated SHOP/taken, version 2")
@@ -51,15 +51,15 @@ func TestConfigCopy(t *testing.T) {
 	w.run("config copy orders new", exitFailed, "did you mean", "SHOP/orders")
 	w.run("config copy SHOP/orders --to-namespace stagign", exitFailed, "stagign")
 	w.run("config copy SHOP/orders", exitUsage, "same name")
-	w.run("config copy SHOP/orders ./orders.yaml", exitUsage, "is not a name")
-	w.run("config copy SHOP/orders A/b --to-group C", exitUsage, "contradicts")
+	w.run("config copy SHOP/orders ./orders.yaml", exitUsage, "is not a valid name")
+	w.run("config copy SHOP/orders A/b --to-group C", exitUsage, "conflicts with")
 }
 
 func TestConfigWatchListens(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t)
-	w.run("config watch --listen", exitUsage, "give its NAME")
-	w.run("config watch o.yaml --ip 127.41.0.1", exitUsage, "needs --listen")
+	w.run("config watch --listen", exitUsage, "requires a configuration NAME")
+	w.run("config watch o.yaml --ip 127.41.0.1", exitUsage, "requires --listen")
 	w.run("config watch o.yaml --listen --ip pod-1", exitUsage, "not the address of a host")
 
 	l := startProcess(t, Process{

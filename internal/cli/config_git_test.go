@@ -114,7 +114,7 @@ func TestConfigKeepsDataKeyAndTags(t *testing.T) {
 	w.run("config diff G/cipher-db @in/G/cipher-db", exitOK, "unchanged")
 	w.run("config publish --description orders G/cipher-db @in/G/cipher-db", exitOK, "(other description)")
 	w.pipe("x", "config publish ..", exitOK)
-	w.run("config export @all.zip", exitOK, "left out ..", "exported 2")
+	w.run("config export @all.zip", exitOK, "skipped ..", "exported 2")
 	w.run("config import -n copy @all.zip", exitOK)
 	w.run("config get -n copy --json G/cipher-db", exitOK, `"tags": "pci"`, `"dataKey": "K1"`)
 }

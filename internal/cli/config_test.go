@@ -177,7 +177,7 @@ func TestConfigApply(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w.run("config apply @git", exitOK, "--prune would delete 1 configuration whose file is gone: G/new.yaml")
+	w.run("config apply @git", exitOK, "--prune would delete 1 configuration that the folder no longer contains: G/new.yaml")
 	var done opsv1.ConfigOutcomes
 	if err := json.Unmarshal([]byte(w.run("config apply --prune --json @git", exitOK, "G/theirs, dubbo/a.B:1.0::provider").stdout), &done); err != nil || done.Counts["deleted"] != 1 {
 		t.Errorf("pruning: %+v, %v", done.Counts, err)
@@ -332,5 +332,5 @@ func TestConfigPermissions(t *testing.T) {
 	reviewer.run("config diff @git", exitDiffers, "+2")
 	reviewer.run("config apply @git", exitFailed, `no permission "w" on prod:`)
 	reviewer.with("EDITOR=false").run("config edit G/a", exitFailed, "no permission")
-	reviewer.run("config list -n other", exitOK, "that you may read")
+	reviewer.run("config list -n other", exitOK, "or you may not read them")
 }

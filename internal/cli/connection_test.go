@@ -87,7 +87,7 @@ func TestGRPCPort(t *testing.T) {
 	for _, args := range [][]string{{"-s", plain.URL}, {"-s", secure.URL, "--ca-file", authority}} {
 		for _, command := range []string{"list", "services"} {
 			got := run(t, Process{}, append([]string{command}, args...)...)
-			if got.code != exitFailed || !strings.Contains(got.stderr, "is a gRPC port, and --server takes the port of the HTTP API") {
+			if got.code != exitFailed || !strings.Contains(got.stderr, "is a gRPC port; set --server to the HTTP port") {
 				t.Errorf("%s %v: %+v", command, args, got)
 			}
 		}

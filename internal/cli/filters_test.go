@@ -18,7 +18,7 @@ func TestUnknownApplicationInAFilterIsANote(t *testing.T) {
 		c.Notify.Targets = []server.NotifyTarget{{Format: "webhook", URL: receiver.URL, Applications: []string{"orders", "ordres"}}}
 	})
 	w.run("register orders 127.0.0.1:8080", exitOK)
-	const typo = `In applications, "ordres" matches no known application.`
+	const typo = `In the filter applications, "ordres" matches no known application.`
 	waittest.Until(t, "the note names only the misspelt application", func() bool {
 		notes := w.run("problems --notes --kind notify-failing", exitOK).stdout
 		return strings.Contains(notes, typo) && !strings.Contains(notes, `"orders"`)

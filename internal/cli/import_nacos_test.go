@@ -244,7 +244,7 @@ func TestImportNamesListedButAbsentConfig(t *testing.T) {
 		return r.URL.Query().Get("dataId") == "db.json" // Nacos answers with an empty body
 	}))
 	for _, mode := range []string{" --dry-run", "", " --verify"} {
-		to.want(to.from+mode, exitFailed, "shop/G/db.json", "listed, but not found")
+		to.want(to.from+mode, exitFailed, "shop/G/db.json", "but cannot find it")
 	}
 }
 
@@ -327,8 +327,8 @@ func TestVerifyFindsRevokedAccounts(t *testing.T) {
 
 	shop := `{"username":"shop","password":"` + hash + `"}`
 	changed.Store(&map[string]string{"users": shop})
-	to.want(to.from, exitOK, "note: user shop: has a different password here")
-	to.want(to.from+" --verify", exitFailed, "user shop has a different password here", "1 difference")
+	to.want(to.from, exitOK, "note: user shop: has a different password hash")
+	to.want(to.from+" --verify", exitFailed, "user shop has a different password hash", "1 difference")
 	to.want(to.from+" --overwrite-only passwords", exitOK, "user shop changed: differs in password")
 	to.want(to.from+" --verify", exitOK)
 
@@ -337,7 +337,7 @@ func TestVerifyFindsRevokedAccounts(t *testing.T) {
 
 	changed.Store(&map[string]string{"users": "", "roles": ""})
 	to.want(to.from+" --verify", exitFailed, "`rollcall users delete shop`", "1 difference")
-	to.want(to.from+" --verify --accept user*shop", exitOK, "user shop: accepted: only here")
+	to.want(to.from+" --verify --accept user*shop", exitOK, "user shop: accepted: only in Rollcall")
 }
 
 // The user nacos exists in both servers, so an import does not copy its password.
@@ -349,8 +349,8 @@ func TestVerifyTriesThePasswordOfNacos(t *testing.T) {
 		t.Fatal(err)
 	}
 	to.from += " --from-password-file " + file
-	to.want(to.from, exitOK, "note: user nacos: has a different password here, so its clients cannot log in")
-	to.want(to.from+" --verify", exitFailed, "user nacos has a different password here", "1 difference")
+	to.want(to.from, exitOK, "note: user nacos: has a different password in Rollcall, so its clients cannot log in")
+	to.want(to.from+" --verify", exitFailed, "user nacos has a different password in Rollcall", "1 difference")
 }
 
 func TestVerifyFindsDeletedConfiguration(t *testing.T) {
@@ -362,7 +362,7 @@ func TestVerifyFindsDeletedConfiguration(t *testing.T) {
 	post(t, to, "/nacos/v1/cs/configs", url.Values{"dataId": {"new"}, "group": {"G"}, "content": {"x"}})
 	target.want(target.from, exitOK)
 	source.want("config delete G/old", exitOK)
-	target.want(target.from+" --verify", exitFailed, "public/G/old it was imported", "public/G/new only here", "1 difference")
+	target.want(target.from+" --verify", exitFailed, "public/G/old it was imported", "public/G/new only in Rollcall", "1 difference")
 }
 
 func TestImportMergesDubboMappings(t *testing.T) {
@@ -374,5 +374,5 @@ func TestImportMergesDubboMappings(t *testing.T) {
 	target.want(target.from+" --verify", exitFailed, "com.acme.Svc differs in content")
 	target.want(target.from, exitOK, "imported 1 configuration")
 	target.want("config get mapping/com.acme.Svc", exitOK, "a,b,c")
-	target.want(target.from+" --verify", exitOK, "it can be switched off")
+	target.want(target.from+" --verify", exitOK, "you can switch the source off")
 }

@@ -20,7 +20,7 @@ func TestOthersKeepIt(t *testing.T) {
 	l.waitFor("keeping it alive")
 	got := l.interrupt()
 	if got.code != exitOK || strings.Contains(got.stdout, "deregistered") || !strings.Contains(got.stdout, "left 10.0.0.5:8080 in orders\n") ||
-		!strings.Contains(got.stderr, "is still in orders: another client keeps it alive") {
+		!strings.Contains(got.stderr, "is still registered in orders, because another client keeps it alive") {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -48,7 +48,7 @@ func TestOneActionIsOneLine(t *testing.T) {
 	}
 	w.run("drain --yes --wait 0s 127.0.0.1", exitOK)
 	for _, limit := range []int{1, 4} {
-		got := w.run("history --limit "+strconv.Itoa(limit), exitOK, "and 9 more there").stdout
+		got := w.run("history --limit "+strconv.Itoa(limit), exitOK, "and 9 more at that address").stdout
 		if strings.Count(got, "override set") != 1 || strings.Count(got, "\n") != limit+1 {
 			t.Errorf("limit %d: got\n%s", limit, got)
 		}

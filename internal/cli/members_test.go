@@ -18,7 +18,7 @@ func TestSettingsBeforeTheFirstRecord(t *testing.T) {
 		}))
 		t.Cleanup(member.Close)
 		got := run(t, Process{}, "settings", "--server", member.URL)
-		if got.code != exitOK || strings.Contains(got.stderr, "the leader of a new cluster records them") == isRecorded {
+		if got.code != exitOK || strings.Contains(got.stderr, "no active settings yet") == isRecorded {
 			t.Errorf("recorded %t: exit code %d, notes %q", isRecorded, got.code, got.stderr)
 		}
 	}
@@ -53,8 +53,8 @@ func TestProblemsOfMembersAreNamed(t *testing.T) {
 	t.Parallel()
 	url, _ := troubledMember(t)
 	for command, want := range map[string][]string{
-		"members":           {"degraded", "v2", "17", "member a at a:1: it is full\n  Make room.", "member c at c:1: it is open", "loses its majority if another voter fails"},
-		"doctor --grpc off": {"is not ready: this member cannot write", "loses its majority if another voter fails", "unknown  disk"},
+		"members":           {"degraded", "v2", "17", "member a at a:1: it is full\n  Make room.", "member c at c:1: it is open", "loses its majority if one more voting member fails"},
+		"doctor --grpc off": {"is not ready: this member cannot write", "loses its majority if one more voting member fails", "unknown  disk"},
 	} {
 		got := run(t, Process{}, append(strings.Fields(command), "--server", url)...)
 		for _, text := range want {
@@ -92,7 +92,7 @@ func TestCopyWithoutLeaderWarns(t *testing.T) {
 		t.Cleanup(member.Close)
 		for _, command := range []string{"backup", "export"} {
 			got := run(t, Process{}, command, "--server", member.URL)
-			if got.stdout == "" || strings.Contains(got.stderr, "may lack the latest changes") != warns {
+			if got.stdout == "" || strings.Contains(got.stderr, "may be missing the latest changes") != warns {
 				t.Errorf("%s with the leader %q printed %q and %q", command, leader, got.stdout, got.stderr)
 			}
 		}

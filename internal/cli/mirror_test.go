@@ -61,7 +61,7 @@ func TestOtherRegistryFails(t *testing.T) {
 	to := servertest.New(t)
 	guarded := servertest.New(t, func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, "the-first-password" })
 	for from, want := range map[string]string{
-		guarded.Addr(): "log in there with --from-user and --from-password-file\n",
+		guarded.Addr(): "log in to that server with --from-user and --from-password-file\n",
 		"127.0.0.1:1":  "check --from\n",
 	} {
 		commands := [][]string{{"import"}, {"mirror", "--dry-run"}}
@@ -87,7 +87,7 @@ func TestMirrorOfOneServer(t *testing.T) {
 	}
 	for _, from := range []string{server.Addr(), "nacos://localhost:" + port, "127.0.0.1:1," + server.Addr()} {
 		got := run(t, Process{}, "mirror", "--from", from, "--server", server.URL()+"/nacos")
-		if got.code != exitUsage || !strings.Contains(got.stderr, "both name "+server.Addr()) {
+		if got.code != exitUsage || !strings.Contains(got.stderr, "are both "+server.Addr()) {
 			t.Errorf("--from %s: %+v, want misuse", from, got)
 		}
 	}
@@ -247,9 +247,9 @@ func TestMirrorIsNotReadyWithoutLists(t *testing.T) {
 	}
 	shows(`not mirrored: in \S+: the mirror is starting, and waits for the login`)
 	admitLogins()
-	shows(`(?s) 0 +1 +0s\n.*not mirrored: in \S+: the instances of \S*pg are unknown: .*too busy`)
+	shows(`(?s) 0 +1 +0s\n.*not mirrored: in \S+: cannot read the instances of \S*pg: .*too busy`)
 	answers.Store(true)
-	shows(`(?s) 0 +0 +0s\n.* 0 +0 +0s\n.*on both sides\nno mirror of configurations answers\n$`)
+	shows(`(?s) 0 +0 +0s\n.* 0 +0 +0s\n.*on both sides\nno configuration mirror answers\n$`)
 	m.interrupt()
 }
 

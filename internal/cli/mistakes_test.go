@@ -36,17 +36,17 @@ func TestSlipsChangeNothing(t *testing.T) {
 	before := state()
 	for line, want := range map[string]string{
 		`config delete ""`:                                  "is empty",
-		`config delete`:                                     "0 arguments",
+		`config delete`:                                     "number of arguments (0)",
 		`config delete -s ` + other + ` a.yaml`:             "no configuration",
 		`config publish a.yaml`:                             "content is missing",
 		`config publish a.yaml -`:                           "",
 		`config publish a.yaml @blank`:                      "",
 		`config publish a.yaml ""`:                          "argument 2 is empty",
-		`config publish --gray "" a.yaml @new.yaml`:         "gray: it is empty",
+		`config publish --gray "" a.yaml @new.yaml`:         "--gray is empty",
 		`config publish --gray 5% --gray 50% a.yaml @blank`: "given twice",
 		`config publish --if-version "" a.yaml @new.yaml`:   "if-version",
 		`config rollback a.yaml ""`:                         "argument 2 is empty",
-		`config rollback --to 1h -g ""`:                     "group: it is empty",
+		`config rollback --to 1h -g ""`:                     "--group is empty",
 		`config rollback --to 1h ""`:                        "argument 1 is empty",
 		`config rollback --to 1h`:                           "deletes all",
 		`config apply --prune @empty`:                       "has no configurations",
@@ -57,27 +57,27 @@ func TestSlipsChangeNothing(t *testing.T) {
 		`deregister db :1`:                                  "not an address",
 		`weight db 127.0.0.1:1 ""`:                          "is empty",
 		`services delete db`:                                "",
-		`services delete -n "" unused`:                      "namespace: it is empty",
+		`services delete -n "" unused`:                      "--namespace is empty",
 		`services delete -n prod -n public unused`:          "given twice",
 		`problems silence --for 1h -m x ""`:                 "argument 1 is empty",
-		`problems silence --for 1h -m x -n ""`:              "namespace: it is empty",
-		`members recover --voters a --data-dir ""`:          "data-dir: it is empty",
-		`restore --yes --cluster "" @good`:                  "cluster: it is empty",
-		`backup --recipient "" @good`:                       "recipient: it is empty",
-		`backup @configs.zip`:                               "would replace",
-		`services set db`:                                   "no setting",
+		`problems silence --for 1h -m x -n ""`:              "--namespace is empty",
+		`members recover --voters a --data-dir ""`:          "--data-dir is empty",
+		`restore --yes --cluster "" @good`:                  "--cluster is empty",
+		`backup --recipient "" @good`:                       "--recipient is empty",
+		`backup @configs.zip`:                               "refusing to overwrite",
+		`services set db`:                                   "at least one setting",
 		`namespaces delete ""`:                              "is empty",
 		`members drain ""`:                                  "is empty",
 		`users password --new-password-file - nacos`:        "new-password-file",
 		`restore --yes -`:                                   "",
-		`restore --yes --time "" @good`:                     "time: it is empty",
+		`restore --yes --time "" @good`:                     "--time is empty",
 		`restore --yes @configs.zip`:                        "rollcall config import",
 		`restore @good`:                                     "--yes",
 		`import configs.zip`:                                "rollcall config import",
 		`backup ""`:                                         "argument 1 is empty",
 		`backup @backup.key`:                                "private key",
 		`backup -s 127.0.0.1:1 @good`:                       "",
-		`export @good`:                                      "is a backup",
+		`export @good`:                                      "refusing to overwrite the backup",
 		`export @configs.zip`:                               "rollcall config export",
 	} {
 		words := w.words(line)
@@ -102,8 +102,8 @@ func TestCommandsThatRemoveForGoodRefuseAnEmptyServer(t *testing.T) {
 		"namespaces delete a", "services delete a", "service delete a", "users delete a", "roles delete a b",
 		"permissions delete a r b", "tokens delete a", "keys delete a", "keys rotate", "certificates delete a",
 	} {
-		w.run(line+" --server=", exitUsage, "server: it is empty")
-		w.run(line+" --client-config=", exitUsage, "client-config: it is empty")
+		w.run(line+" --server=", exitUsage, "--server is empty")
+		w.run(line+" --client-config=", exitUsage, "--client-config is empty")
 	}
 }
 

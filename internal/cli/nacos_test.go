@@ -147,7 +147,7 @@ func TestNacos(t *testing.T) {
 				{"instances orders --json", exitOK, `"zone": "a"`},
 				{"deregister orders 10.0.0.7:80", exitOK, "deregistered 10.0.0.7:80 in orders"},
 				{"deregister orders 10.0.0.7:80", exitFailed, "10.0.0.7:80 is not in cluster DEFAULT of orders"},
-				{"register carts 10.0.0.8:80", exitOK, "without heartbeats it expires"},
+				{"register carts 10.0.0.8:80", exitOK, "without heartbeats the instance expires"},
 				{"deregister carts 10.0.0.8:80", exitOK, "deregistered 10.0.0.8:80 in carts"},
 				{"namespaces", exitOK, "public     public"},
 				{"namespaces create dev --name Development", exitOK, "created namespace dev"},
@@ -159,7 +159,7 @@ func TestNacos(t *testing.T) {
 				{"namespaces delete dev", exitFailed, "has no namespace dev"},
 				{"switches pushEnabled false", exitOK, "pushEnabled is false"},
 				{"switches", exitOK, "pushEnabled                               false"},
-				{"switches", exitOK, "false (without effect: the configuration of the server decides)"},
+				{"switches", exitOK, "false (has no effect; the server's settings apply instead)"},
 				{"switches nothing", exitFailed, "has no switch nothing"},
 				{"why orders", exitFailed, fmt.Sprintf(alone, "why")},
 				{"history", exitFailed, fmt.Sprintf(alone, "history")},
@@ -288,7 +288,7 @@ func TestNacosShowsChangesLate(t *testing.T) {
 		{"register orders 10.0.0.7:80 --persistent", "registered"},
 		{"drain orders 10.0.0.7:80 --weight 2", "reweighed 10.0.0.7:80 in orders"},
 		{"instances orders --json", `"weight": 2,`},
-		{"drain orders 10.0.0.7:80 --wait 0s", "Nacos 2.5.1 may keep the weight 0 when the program is started again"},
+		{"drain orders 10.0.0.7:80 --wait 0s", "Nacos 2.5.1 may keep the weight 0 after the process restarts"},
 		{"deregister orders 10.0.0.7:80", "deregistered 10.0.0.7:80 in orders"},
 		{"switches pushEnabled off", "pushEnabled is false"},
 	} {
@@ -344,7 +344,7 @@ func TestNacosClusters(t *testing.T) {
 		step{"register --persistent --cluster a db 127.0.0.1:1", exitOK, "registered"},
 		step{"drain --json --wait 0s db 127.0.0.1:1", exitOK, "Nacos 2.5.1 may keep the weight 0"},
 		step{"undrain db 127.0.0.1:1", exitOK, "now has weight 1"},
-		step{"register --json --persistent --cluster b db 127.0.0.1:1", exitOK, "this one replaces the instance in cluster a"},
+		step{"register --json --persistent --cluster b db 127.0.0.1:1", exitOK, "this registration replaces the instance in cluster a"},
 		step{"status", exitOK, "is ready (Nacos 2.5.1)"},
 	)
 }

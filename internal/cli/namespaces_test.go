@@ -49,7 +49,7 @@ func TestDisplayNames(t *testing.T) {
 	newWorkplace(t).run("import --skip accounts -n 生产环境 --from "+w.server.Addr(), exitOK, "1 namespace", "2 configurations")
 
 	w.run("namespaces add --name 生产环境 second", exitOK)
-	w.run("services -n 生产环境", exitUsage, "write one of their IDs: "+productionID+", second")
+	w.run("services -n 生产环境", exitUsage, "use one of their IDs: "+productionID+", second")
 	w.run("services", exitOK, "other namespaces have matches: "+productionID)
 }
 
@@ -60,7 +60,7 @@ func TestIDsPrecedeDisplayNames(t *testing.T) {
 		step{"namespaces add --name stray a", exitOK, "created"},
 		step{"namespaces add --name a b", exitOK, "created"},
 		step{"services --json -n a", exitOK, `"namespace": "a"`},
-		step{"services -n stray", exitOK, "lost\nnote: stray is taken as an ID"},
+		step{"services -n stray", exitOK, "lost\nnote: using the namespace with the ID stray"},
 	)
 }
 

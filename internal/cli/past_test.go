@@ -44,13 +44,13 @@ func TestPast(t *testing.T) {
 	}{
 		{[]string{"past", "--at", at}, "SERVICE NAMESPACE THEN NOW ADDED REMOVED CHANGED REMARKS\norders public 2 1 0 1 0\n"},
 		{[]string{"past", "orders", "--at", at, "--different"}, "INSTANCE CLUSTER THEN NOW SINCE THEN AT WHY\n127.0.0.1:81 DEFAULT healthy - removed TIME "},
-		{[]string{"past", "--at", "0s", "--different"}, "nothing is different now\n"},
+		{[]string{"past", "--at", "0s", "--different"}, "no differences\n"},
 	} {
 		if got := same(ask(tt.args...).stdout); !strings.HasPrefix(got, "at TIME; the history begins at TIME\n\n"+tt.want) {
 			t.Errorf("%v: got\n%s\nwant\n%s", tt.args, got, tt.want)
 		}
 	}
-	if got := run(t, Process{}, "past", "nothing", "--at", at, "-s", server.URL()); got.code != exitOK || !strings.Contains(got.stdout, "there was nothing then") || !strings.Contains(got.stderr, "there is no service") {
+	if got := run(t, Process{}, "past", "nothing", "--at", at, "-s", server.URL()); got.code != exitOK || !strings.Contains(got.stdout, "nothing was registered at that time") || !strings.Contains(got.stderr, "there is no service") {
 		t.Errorf("an unknown service: %+v", got)
 	}
 	if got := run(t, Process{}, "past", "--at", "1h", "-s", server.URL()); got.code != exitFailed || !strings.Contains(got.stderr, "the history begins at") {

@@ -37,10 +37,10 @@ func TestRefusedListenersFailTheWait(t *testing.T) {
 	w.pipe("a: 1", "config publish o.yaml", exitOK)
 	w.listenAs("prod", rollcall.WithUserPassword("app", "the old password"))
 
-	w.pipe("the new password", "users password app --new-password-file -", exitOK, "connections of app get no updates until they log in again: 1 (shop)")
-	w.pipe("a: 2", "config publish o.yaml --wait-timeout 2s", exitFailed, "1 of 1 listener did not fetch it", "1 of them are refused")
-	w.run("config status o.yaml", exitOK, "Up to date: 0 of 1", "shop", "is refused")
-	w.pipe("a: 3", "config rollout o.yaml -", exitFailed, "nothing was published", "refused")
+	w.pipe("the new password", "users password app --new-password-file -", exitOK, "clients of app get no updates until they log in again", "connections: 1 (shop)")
+	w.pipe("a: 2", "config publish o.yaml --wait-timeout 2s", exitFailed, "1 of 1 listener did not fetch it", "1 of them are denied access")
+	w.run("config status o.yaml", exitOK, "Up to date: 0 of 1", "shop", "access denied")
+	w.pipe("a: 3", "config rollout o.yaml -", exitFailed, "nothing was published", "denies access to 1 of 1")
 
 	poll := url.Values{"Listening-Configs": {"p.yaml\x02DEFAULT_GROUP\x02\x02prod\x01"}}
 	waittest.Until(t, "a poll without credentials is shown", func() bool {
@@ -59,5 +59,5 @@ func TestStatusNamesClientsThatWaitElsewhere(t *testing.T) {
 	w.run("namespaces add --name live prod", exitOK)
 	w.pipe("a: 1", "config publish o.yaml", exitOK)
 	w.listenAs("live")
-	w.run("config status o.yaml", exitOK, "No client listens.", "wait for this data ID in a group or namespace where it does not exist", "shop", "live is the display name of a namespace; its ID is prod")
+	w.run("config status o.yaml", exitOK, "No client listens.", "listen to this data ID in a group or namespace where it does not exist", "shop", "live is the display name of a namespace; its ID is prod")
 }

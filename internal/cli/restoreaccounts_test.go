@@ -42,7 +42,7 @@ func TestRestoreAndAccounts(t *testing.T) {
 	as("nacos", first, 0, "wrote", "backup", backup)
 	as("nacos", first, 0, "deleted", "tokens", "delete", "ci")
 	as("alice", first, 0, "changed", "users", "password", "alice", "--new-password-file", second)
-	as("nacos", first, 0, `revoked after the backup: token "ci"`, "restore", backup, "--yes")
+	as("nacos", first, 0, `not restored: token "ci"`, "restore", backup, "--yes")
 	if out := run(t, Process{Environ: []string{"ROLLCALL_TOKEN=" + token}}, "services", "--server", s.URL()); out.code != exitFailed {
 		t.Errorf("the deleted token works again: %+v", out)
 	}

@@ -61,7 +61,7 @@ func TestRollbackToTime(t *testing.T) {
 
 	w.run("config rollback --to 41", 1, "not a version")
 	w.run("config rollback --to 2999-01-01T08:00", 1, "in the future", "UTC")
-	w.run("config rollback --to=", exitUsage, "it is empty")
+	w.run("config rollback --to=", exitUsage, "--to is empty")
 	w.run("config rollback --to yesterday", exitUsage, "is not a time")
 	w.run("namespaces add empty", exitOK)
 	w.run("config rollback --namespace prdo --to "+good, 1, "there is no namespace prdo")
@@ -118,11 +118,11 @@ func TestTimesWithoutAZone(t *testing.T) {
 		code int
 		want string
 	}{
-		{"config rollback --to 2024-01-02T10:00", exitUsage, "write 2024-01-02T10:00:00-05:00 for the time of this machine, or 2024-01-02T10:00:00Z for UTC"},
-		{"config rollback --to 2024-01-02", exitUsage, "has no zone"},
-		{"config rollback -n public --dry-run --to 2024-01-02", exitOK, "read as 2024-01-02T00:00:00Z"},
+		{"config rollback --to 2024-01-02T10:00", exitUsage, "use 2024-01-02T10:00:00-05:00 for local time, or 2024-01-02T10:00:00Z for UTC"},
+		{"config rollback --to 2024-01-02", exitUsage, "has no time zone"},
+		{"config rollback -n public --dry-run --to 2024-01-02", exitOK, "read as UTC (2024-01-02T00:00:00Z)"},
 		{"config rollback -n public --to 2024-01-02T10:00:00-05:00", exitOK, ""},
-		{"history --since 2024-01-02T10:00", exitOK, "read as 2024-01-02T10:00:00Z, in UTC"},
+		{"history --since 2024-01-02T10:00", exitOK, "read as UTC (2024-01-02T10:00:00Z)"},
 		{"history --since 2024-01-02T10:00:00Z", exitOK, ""},
 		{"history --since 10m", exitOK, ""},
 		{"past --time never", exitUsage, "is not a time"},

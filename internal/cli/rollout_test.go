@@ -88,7 +88,7 @@ func TestConfigWait(t *testing.T) {
 	w.write("git/G/unheard", "x")
 	w.write("git/G/too", "x")
 	w.run("config apply --wait @git", exitOK, "no client listens")
-	w.run("config apply --min-listeners 1 --wait-timeout 100ms @git", exitFailed, "it has only 0 listeners")
+	w.run("config apply --min-listeners 1 --wait-timeout 100ms @git", exitFailed, "has only 0 listeners")
 	w.write("git/DEFAULT_GROUP/o.yaml", "a: 3")
 	w.run("config apply --wait-timeout 100ms @git", exitFailed, "3 unchanged", "stuck", "of 4 listeners did not fetch")
 	w.write("next", "a: 4")
@@ -109,7 +109,7 @@ func TestRollout(t *testing.T) {
 	w.run("config rollout o.yaml @next", exitFailed, "existing configuration")
 	w.pipe("a: 1", "config publish o.yaml", exitOK)
 	w.run("config rollout o.yaml @next", exitFailed, "would test nothing")
-	w.run("config rollout o.yaml @next --steps 50%,10%", exitUsage, "rising")
+	w.run("config rollout o.yaml @next --steps 50%,10%", exitUsage, "ascending")
 	w.startApps(6)
 
 	interrupted := startWith(t, w.environ, w.words("config rollout o.yaml @next --steps 50% --hold 1h")...)
@@ -119,17 +119,17 @@ func TestRollout(t *testing.T) {
 	}
 	w.run("config status o.yaml", exitOK, "50% of the gRPC clients", "run it again", "rollcall config promote o.yaml")
 	w.run("config rollback o.yaml", exitFailed, "unfinished rollout")
-	w.pipe("a: 3", "config rollout o.yaml -", exitFailed, "other content")
+	w.pipe("a: 3", "config rollout o.yaml -", exitFailed, "different content")
 	w.run("config rollout o.yaml @next --steps 10%,90% --hold 0s", exitOK, "continuing the rollout of o.yaml at 50%", "promoted", "6 of 6 listeners")
 	w.wantContent("o.yaml", "a: 2")
 
 	w.write("next", "a: 3")
 	overtaken := startWith(t, w.environ, w.words("config rollout o.yaml @next --steps 50% --hold 1h")...)
 	overtaken.waitFor("watching them")
-	w.pipe("a: hotfix", "config publish o.yaml", exitOK, "gray release for 50% of the gRPC clients stays")
+	w.pipe("a: hotfix", "config publish o.yaml", exitOK, "gray release for 50% of the gRPC clients is still active")
 	overtaken.waitFor("which a promotion would overwrite")
 	w.run("config rollout o.yaml @next --steps 50% --hold 0s", exitFailed, "cannot continue", "would undo version")
-	w.run("config status o.yaml", exitOK, "A promotion would undo version", "config promote --force o.yaml")
+	w.run("config status o.yaml", exitOK, "gray release would undo version", "config promote --force o.yaml")
 	w.run("config promote o.yaml", exitFailed, "rollcall: version", "a promotion would undo that version", "config abort o.yaml")
 	w.wantContent("o.yaml", "a: hotfix")
 	w.run("config search 3", exitOK, "o.yaml (gray release percent):1: a: 3")
@@ -151,7 +151,7 @@ func TestRolloutStopsAndExplains(t *testing.T) {
 
 	instance := regexp.MustCompile(`127\.21\.0\.\d:8080`).FindString(got.stdout)
 	w.run("why orders "+instance, exitFailed, "config fetched", "o.yaml", "by IP address only")
-	w.run("history orders", exitOK, "after its address fetched version", "of o.yaml", "by IP address only")
+	w.run("history orders", exitOK, "after a client at its address fetched version", "of o.yaml", "by IP address only")
 }
 
 func TestOutageIsVisible(t *testing.T) {
@@ -163,7 +163,7 @@ func TestOutageIsVisible(t *testing.T) {
 	caller := startWith(t, w.environ, w.words("watch orders")...)
 	caller.waitFor("127.21.0.3")
 
-	const loss = "3 of 3 clients fetched version 2 of o.yaml and went away"
+	const loss = "3 of 3 clients stopped after fetching version 2 of o.yaml"
 	w.pipe("crash", "config publish o.yaml --wait --observe 1m", exitFailed, loss, "127.21.0.2", "config rollback")
 	w.run("config status o.yaml", exitOK, loss, "to go back")
 	w.run("config status", exitOK, loss)
@@ -172,7 +172,7 @@ func TestOutageIsVisible(t *testing.T) {
 	w.run("doctor", exitFailed, "Service orders (namespace prod) is down")
 	w.run("why orders", exitOK, "is down", "version 2 of o.yaml")
 	w.run("why orders --json", exitOK, `"id": "service-down:prod/DEFAULT_GROUP/orders"`, "调用方获取不到任何实例", `"rollbackTo": 1`)
-	w.run("notify test", exitFailed, "has no targets")
+	w.run("notify test", exitFailed, "has no notification targets")
 }
 
 func TestEndOfAGrayReleaseIsNoDeletion(t *testing.T) {
@@ -181,7 +181,7 @@ func TestEndOfAGrayReleaseIsNoDeletion(t *testing.T) {
 	w.pipe("a: 1\n", "config publish p.yaml", exitOK)
 	w.pipe("a: 2\n", "config publish --gray 10% p.yaml", exitOK)
 	w.run("config promote p.yaml", exitOK)
-	w.run("config diff p.yaml 4", exitOK, "its clients then got version 3", "the contents are equal")
+	w.run("config diff p.yaml 4", exitOK, "whose clients switched to version 3", "the contents are equal")
 	w.wantContent("p.yaml 4", "a: 2\n")
 	w.pipe("a: 3\n", "config publish --gray 10% p.yaml", exitOK)
 	w.run("config abort p.yaml", exitOK)

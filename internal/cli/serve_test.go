@@ -62,7 +62,7 @@ func TestServeRefuses(t *testing.T) {
 			"all faults at once",
 			[]string{"--config", file, "--udp-port", "x", "--data-dir", ""},
 			exitUsage,
-			[]string{"rollcall: 4 faults:", `lissten: "x"`, "did you mean listen?", `log-level: "loud"`, `udp-port: "x" (from --udp-port)`, "data-dir:"},
+			[]string{"rollcall: 4 errors:", `lissten: "x"`, "did you mean listen?", `log-level: "loud"`, `udp-port: "x" (from --udp-port)`, "data-dir:"},
 		},
 		{"missing file", []string{"--config", file + ".no"}, exitUsage, []string{file + ".no"}},
 		{"data directory", []string{"--listen", "127.0.0.1:0", "--data-dir", notADir}, exitFailed, []string{notADir}},

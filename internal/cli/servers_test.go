@@ -36,7 +36,7 @@ func TestSeveralServers(t *testing.T) {
 		{[]string{"services", "-s", up + "/nacos"}, exitOK, "orders"},
 		{[]string{"ready", "-s", up + "/nacos/"}, exitOK, "is ready"},
 		{[]string{"history", "-s", up + "/nacos"}, exitOK, "orders"},
-		{[]string{"list", "-s", "127.0.0.1:99999"}, exitUsage, "99999 is not a port"},
+		{[]string{"list", "-s", "127.0.0.1:99999"}, exitUsage, "99999 is not a valid port"},
 		{[]string{"ready", "-s", starting.URL + "," + up}, exitOK, up + " is ready"},
 		{[]string{"drain", "orders", "10.0.0.7:80", "--weight", "2", "-s", dead + "," + up}, exitOK, "reweighed"},
 		{[]string{"list", "-s", dead + "," + other}, exitFailed, none},
@@ -45,8 +45,8 @@ func TestSeveralServers(t *testing.T) {
 		{[]string{"register", "orders", "10.0.0.7:80", "--beat", "-s", dead + "," + other}, exitFailed, none},
 		{[]string{"ready", "-s", dead + "," + starting.URL}, exitFailed, "503 Service Unavailable: server is STARTING now"},
 		{[]string{"members", "-s", dead + "," + starting.URL}, exitFailed, "none of 2 servers can serve the request:\n  nothing listens"},
-		{[]string{"members", "-s", starting.URL + "," + alsoStarting.URL}, exitFailed, "all 2 servers give the same answer:\n  " + starting.URL + " answered 503"},
-		{[]string{"restore", "-", "-s", dead + "," + up}, exitUsage, "restore takes exactly one server"},
+		{[]string{"members", "-s", starting.URL + "," + alsoStarting.URL}, exitFailed, "all 2 servers returned the same error:\n  " + starting.URL + " answered 503"},
+		{[]string{"restore", "-", "-s", dead + "," + up}, exitUsage, "restore requires a single standalone server"},
 	} {
 		got := run(t, Process{}, tt.args...)
 		if got.code != tt.code || !strings.Contains(got.stdout+got.stderr, tt.want) {
@@ -88,9 +88,9 @@ func TestSilentServer(t *testing.T) {
 	silent := newFakeServer(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	t.Cleanup(silent.Close)
 	for command, want := range map[string]string{
-		"list":         silent.URL + " does not answer in time",
-		"services":     "wait longer with --timeout",
-		"watch orders": "wait longer with --timeout",
+		"list":         silent.URL + " did not respond in time",
+		"services":     "raise --timeout",
+		"watch orders": "raise --timeout",
 	} {
 		t.Run(command, func(t *testing.T) {
 			t.Parallel()

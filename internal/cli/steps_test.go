@@ -118,7 +118,7 @@ func TestRolloutAsksApplications(t *testing.T) {
 	}
 	w.wantContent("o.yaml", "a: 1")
 	w.pipe("a: 2", rollout+" --hold 0s"+bothChecks, exitOK, "the checks have passed", "promoted")
-	w.pipe("a: 3", rollout+" --hold 0s", exitOK, "notices only clients that crash", "promoted")
+	w.pipe("a: 3", rollout+" --hold 0s", exitOK, "detects only clients that crash", "promoted")
 }
 
 func TestRolloutReadsAnswers(t *testing.T) {
@@ -130,11 +130,11 @@ func TestRolloutReadsAnswers(t *testing.T) {
 	const checks = " --check-url http://{ip}:{port}/health --check-url http://{ip}:{port}/wrapped"
 
 	w.pipe("a: 2", rollout+" --check-text hello"+checks, exitUsage, "after the --check-url")
-	w.pipe("a: 2", rollout+checks+" --check-text bye", exitFailed, "nothing was published", `lacks "bye"`)
+	w.pipe("a: 2", rollout+checks+" --check-text bye", exitFailed, "nothing was published", `does not contain "bye"`)
 	w.pipe("a: 2", rollout+" --hold 0s"+checks+" --check-text hello", exitOK, "promoted")
 	w.pipe("a: 3", rollout+" --hold 0s --check-url http://{ip}:{port}/code/500", exitFailed, "nothing was published", `error code "500"`)
 	w.pipe("a: 3", rollout+" --hold 0s --check-url http://{ip}:{port}/code/A01", exitOK, `the code "A01" before the change`, "promoted")
-	w.pipe("a: broken", rollout+" --hold 1h"+checks, exitFailed, `the code in the answer is "500" instead of "200"`, "  orders  ", "rolled back")
+	w.pipe("a: broken", rollout+" --hold 1h"+checks, exitFailed, `the code in the response is "500" instead of "200"`, "  orders  ", "rolled back")
 }
 
 func TestRolloutRunsACommand(t *testing.T) {
@@ -149,7 +149,7 @@ func TestRolloutRunsACommand(t *testing.T) {
 		says    string
 		content string
 	}{
-		{"", exitUsage, "it is empty", "a: 1"},
+		{"", exitUsage, "--check-command is empty", "a: 1"},
 		{"exit 3", exitFailed, "fails before the change: exit status 3", "a: 1"},
 		{`test "$ROLLOUT_PERCENT" != 100`, exitFailed, "rolled back", "a: 1"},
 		{`echo "$ROLLOUT_PERCENT: $ROLLOUT_ADDRESSES"`, exitOK, "100: 127.22.0.1 127.22.0.2", "a: 2"},

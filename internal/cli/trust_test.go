@@ -33,11 +33,11 @@ func TestServeTLS(t *testing.T) {
 		{"https", nil, []string{"-s", secure, "--ca-file", caFile}, exitOK, secure + " is ready"},
 		{"environment", []string{"ROLLCALL_CA_FILE=" + caFile, "ROLLCALL_SERVER=" + secure}, nil, exitOK, "is ready"},
 		{"name", nil, []string{"-s", secure, "--ca-file", caFile, "--server-name", "localhost"}, exitOK, "is ready"},
-		{"unknown authority", nil, []string{"-s", secure}, exitFailed, "pass the certificate of that authority with --ca-file"},
+		{"unknown authority", nil, []string{"-s", secure}, exitFailed, "pass the CA certificate with --ca-file"},
 		{"another name", nil, []string{"-s", secure, "--ca-file", caFile, "--server-name", "registry.test"}, exitFailed, "set it with --server-name"},
 		{"no file", nil, []string{"-s", secure, "--ca-file", caFile + ".no"}, exitUsage, "ca-file: "},
 		{"no certificate", nil, []string{"-s", secure, "--ca-file", keyFile}, exitUsage, "holds no certificate in PEM"},
-		{"half a pair", nil, []string{"-s", secure, "--cert-file", certFile}, exitUsage, "give both or none"},
+		{"half a pair", nil, []string{"-s", secure, "--cert-file", certFile}, exitUsage, "must be used together"},
 		{"bad pair", nil, []string{"-s", secure, "--cert-file", caFile, "--key-file", keyFile}, exitUsage, "cert-file: "},
 	} {
 		got := run(t, Process{Environ: tt.environ}, append([]string{"ready"}, tt.args...)...)

@@ -112,16 +112,16 @@ func TestEarlierForms(t *testing.T) {
 		step{"namespaces --name Dev create dev", exitOK, "created namespace dev\n"},
 		step{"namespaces list", exitOK, "dev        Dev\n"},
 		step{"namespaces delete dev --name ignored", exitOK, "deleted namespace dev\n"},
-		step{"service delete", exitUsage, "write `rollcall service delete SERVICE`"},
+		step{"service delete", exitUsage, "usage: `rollcall service delete SERVICE`"},
 		step{"service create delete", exitOK, "created delete\n"},
 		step{"service --disabled set delete", exitOK, "changed delete\n"},
 		step{"service delete", exitOK, "disabled           true\n"},
-		step{"instances list", exitUsage, "write `rollcall instances list SERVICE`"},
+		step{"instances list", exitUsage, "usage: `rollcall instances list SERVICE`"},
 		step{"register list 127.0.0.1:80", exitOK, "registered"},
 		step{"instances list", exitOK, "KIND       REMARKS  METADATA\n"},
 		step{"list list", exitOK, "OWNER                REMARKS\n"},
 		step{"drain list 127.0.0.1:80 --weight 5", exitOK, "reweighed 127.0.0.1:80 in list\n"},
-		step{"why list --clusters other --healthy-only", exitOK, "gives 0 of 1"},
+		step{"why list --clusters other --healthy-only", exitOK, "returns 0 of 1"},
 		step{"history --service list", exitOK, "weight 1 to 5"},
 		step{"clients --service list", exitOK, "127.0.0.1:80#true"},
 		step{"switches pushEnabled off", exitOK, "pushEnabled is false\n"},
@@ -135,9 +135,9 @@ func TestInstanceCommands(t *testing.T) {
 	runSteps(t, []string{"ROLLCALL_SERVER=" + servertest.New(t, servertest.WithNacosGeneration(1)).URL()}, stopExpiry(),
 		step{"register -n prod -g shop --cluster a --weight 3 --metadata x=1,y=2 orders 127.0.0.1:80", exitOK, `warning: "x" gets the value "1,y=2"`},
 		step{"drain -n prod --json --wait 0s shop@@orders 127.0.0.1:80", exitOK, ": rollcall undrain --namespace prod --cluster a shop@@orders 127.0.0.1:80\n"},
-		step{"enable -n prod shop@@orders 127.0.0.1:80", exitOK, "unchanged 127.0.0.1:80 in shop@@orders\nit is drained"},
+		step{"enable -n prod shop@@orders 127.0.0.1:80", exitOK, "unchanged 127.0.0.1:80 in shop@@orders\nthe instance is drained"},
 		step{"disable -n prod shop@@orders 127.0.0.1:80", exitOK, "changed 127.0.0.1:80"},
-		step{"undrain --namespace prod --cluster a shop@@orders 127.0.0.1:80", exitOK, "it is disabled and gets no requests"},
+		step{"undrain --namespace prod --cluster a shop@@orders 127.0.0.1:80", exitOK, "the instance is disabled and gets no requests"},
 		step{"instances list -n prod -g shop orders", exitOK, "a        healthy  3 "},
 		step{"undrain -n prod shop@@orders 127.0.0.1:80", exitOK, "unchanged"},
 		step{"label -n prod shop@@orders 127.0.0.1:80 x- zone=b", exitOK, "changed"},
@@ -154,7 +154,7 @@ func TestInstanceCommands(t *testing.T) {
 		step{"weight -n prod --cluster b shop@@orders 127.0.0.1:80 two", exitUsage, `"two" is not a number`},
 		step{"weight -n prod --cluster b shop@@orders 127.0.0.1:80 2", exitOK, "reweighed"},
 		step{"instances list -n prod --cluster b shop@@orders", exitOK, "METADATA\n127.0.0.1:80  b        healthy  2 "},
-		step{"instances -n prod -g other shop@@orders", exitUsage, "is not the group"},
+		step{"instances -n prod -g other shop@@orders", exitUsage, "conflicts with the group"},
 
 		step{"services -n prod -g *", exitOK, "SERVICE\nshop@@orders\n"},
 		step{"services list -n *", exitOK, "shop@@orders  prod"},
@@ -181,6 +181,6 @@ func TestWrongNames(t *testing.T) {
 		"label d1 127.0.0.1:80 a=b", "reset d1 127.0.0.1:80", "drain d1 127.0.0.1:80", "undrain d1 127.0.0.1:80",
 		"weight d1 127.0.0.1:80 1", "deregister d1 127.0.0.1:80",
 	} {
-		runSteps(t, environ, step{command, exitFailed, "; there is G@@d1"})
+		runSteps(t, environ, step{command, exitFailed, "; you may mean G@@d1"})
 	}
 }

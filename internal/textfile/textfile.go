@@ -76,7 +76,7 @@ func ReadPEM(path string) ([]byte, error) {
 	// A chain that was joined from several files has the mark of each.
 	text := bytes.ReplaceAll(convert(raw), []byte(byteOrderMark), nil)
 	if !utf8.Valid(text) && !bytes.Contains(text, []byte("-----BEGIN ")) {
-		return nil, readError(path, errors.New("it is binary, not PEM; convert DER and PKCS #12 files with openssl"))
+		return nil, readError(path, errors.New("the file is binary, not PEM; convert DER and PKCS #12 files with openssl"))
 	}
 	var pem []byte
 	for line := range bytes.Lines(text) {
@@ -118,7 +118,7 @@ func readFile(path string, limitMiB int) ([]byte, error) {
 func readAll(r io.Reader, name string, limitMiB int) ([]byte, error) {
 	raw, err := io.ReadAll(io.LimitReader(r, int64(limitMiB)<<20+1))
 	if err == nil && len(raw) > limitMiB<<20 {
-		return nil, readError(name, fmt.Errorf("it is larger than %dMiB, so it is the wrong file", limitMiB))
+		return nil, readError(name, fmt.Errorf("the file is larger than %dMiB; check that the path is correct", limitMiB))
 	}
 	return raw, err
 }
@@ -135,7 +135,7 @@ func decode(raw []byte, name string) ([]byte, error) {
 		case !utf8.Valid(line):
 			return nil, readError(name, fmt.Errorf("line %d has characters in another encoding, such as GBK or Windows-1252; save it as UTF-8", number))
 		case isUTF16(raw) && bytes.ContainsRune(line, utf8.RuneError):
-			return nil, readError(name, fmt.Errorf("it begins as UTF-16, but line %d is not; save it as UTF-8", number))
+			return nil, readError(name, fmt.Errorf("the file begins as UTF-16, but line %d is not valid UTF-16; save the file as UTF-8", number))
 		}
 	}
 	return text, nil

@@ -186,7 +186,7 @@ func (p *Provider) refresh(ctx context.Context) error {
 	if err == nil && token == "" && c.AccessKey == "" && c.Username != "" {
 		token, ttl, err = p.login(ctx, c.Username, c.Password)
 		if err == nil && token == "" {
-			err = errors.New("the answer to the login has no token")
+			err = errors.New("the login response has no token")
 		}
 	}
 	if ctx.Err() != nil && err != nil {

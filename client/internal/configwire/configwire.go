@@ -53,7 +53,7 @@ type Publication struct {
 
 // Conflict returns the error for a publication whose IfMD5 does not match.
 func Conflict(server string) error {
-	return &wire.Error{Kind: wire.Conflict, Server: server, ErrorCode: 409, Message: "the configuration has another content than expected"}
+	return &wire.Error{Kind: wire.Conflict, Server: server, ErrorCode: 409, Message: "the current content of the configuration is not the expected content"}
 }
 
 // Transport sends requests to any of the servers. Its errors are of type [*wire.Error], or those of

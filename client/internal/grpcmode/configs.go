@@ -22,7 +22,7 @@ const (
 	compareEvery = time.Minute
 )
 
-var errReset = errors.New("the server asked the client to use another one")
+var errReset = errors.New("the server redirected the client to another server")
 
 // Configs is the [configwire.Transport] over gRPC. It connects when it is first used, and again
 // after the connection has ended.

@@ -188,8 +188,7 @@ func (c *conn) negotiate(ctx context.Context) ([]string, error) {
 }
 
 // errSpread is the cause if the server does not associate requests with the stream.
-var errSpread = errors.New("requests and the stream reach the server over different connections; " +
-	"HTTP proxies such as nginx with grpc_pass cause this: use a TCP proxy instead")
+var errSpread = errors.New("a proxy splits the gRPC connection, as nginx does with grpc_pass; use a TCP proxy instead")
 
 // awaitRegistered waits until the server knows the connection. Servers register it in the
 // background and send their abilities afterwards. If abilitiesKnown is set, the abilities have

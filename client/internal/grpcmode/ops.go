@@ -10,7 +10,7 @@ import (
 
 var (
 	errNoPersistent = errors.New("the server does not accept persistent instances over gRPC")
-	errOneGroup     = errors.New("over gRPC, servers only list the services of one group; name a group")
+	errOneGroup     = errors.New("gRPC can list the services of only one group; specify a group")
 )
 
 // Subscribe queries a service and subscribes to pushes. Pushes are accepted even if the

@@ -95,7 +95,7 @@ func (s *session) place(ctx context.Context, n int) (*conn, error) {
 	case n > maxExtras:
 		return nil, &wire.Error{
 			Kind: wire.Overloaded, Server: s.info.Server,
-			Err: fmt.Errorf("more than %d instances of a service on a server without batches", maxExtras+1),
+			Err: fmt.Errorf("cannot register more than %d instances of a service, because the server does not support batch registration", maxExtras+1),
 		}
 	}
 	ctx, cancel := s.main.during(ctx)

@@ -117,7 +117,7 @@ func (t *Configs) Listen(ctx context.Context, known map[configwire.Key]string) (
 	}
 	changed, err := readChanged(string(a.body))
 	if err == nil && len(changed) == 0 && time.Since(began) < time.Second {
-		err = errors.New("the server ended a poll at once") // an error, so that the caller pauses
+		err = errors.New("the server ended a long poll immediately") // an error, so that the caller pauses
 	}
 	if err != nil {
 		return nil, &wire.Error{Kind: wire.BadAnswer, Server: a.server.HTTP(), Err: err}
@@ -137,7 +137,7 @@ func readChanged(body string) (changed []configwire.Key, err error) {
 		}
 		dataID, rest, ok := strings.Cut(entry, fieldEnd)
 		if !ok {
-			return nil, errors.New("the answer to a poll is no list of configurations")
+			return nil, errors.New("the response to a long poll is not a list of configurations")
 		}
 		group, tenant, _ := strings.Cut(rest, fieldEnd)
 		changed = append(changed, configwire.Key{Tenant: tenant, Group: group, DataID: dataID})

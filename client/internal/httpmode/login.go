@@ -66,15 +66,15 @@ func readLogin(body []byte) (string, time.Duration, error) {
 		Data        json.RawMessage
 	}
 	if err := json.Unmarshal(body, &a); err != nil {
-		return "", 0, fmt.Errorf("answer to a login: %w", err)
+		return "", 0, fmt.Errorf("read the login response: %w", err)
 	}
 	if a.AccessToken == "" && len(a.Data) > 0 && a.Data[0] == '{' { // 3.x wraps the answer in an envelope
 		if err := json.Unmarshal(a.Data, &a); err != nil {
-			return "", 0, fmt.Errorf("answer to a login: %w", err)
+			return "", 0, fmt.Errorf("read the login response: %w", err)
 		}
 	}
 	if a.AccessToken == "" {
-		return "", 0, &wire.Error{Kind: wire.Unauthorized, ErrorCode: a.Code, Message: message(a.Message), Err: errors.New("the answer to the login has no token")}
+		return "", 0, &wire.Error{Kind: wire.Unauthorized, ErrorCode: a.Code, Message: message(a.Message), Err: errors.New("the login response has no token")}
 	}
 	return a.AccessToken, time.Duration(a.TokenTTL) * time.Second, nil
 }

@@ -102,10 +102,10 @@ func (v1) readBeat(body []byte) (beatAnswer, error) {
 		LightBeatEnabled   bool
 	}
 	if err := json.Unmarshal(body, &a); err != nil {
-		return beatAnswer{}, fmt.Errorf("answer to a beat: %w", err)
+		return beatAnswer{}, fmt.Errorf("read the heartbeat response: %w", err)
 	}
 	if a.Code != nil && *a.Code != beatOK && *a.Code != beatUnknown {
-		return beatAnswer{}, fmt.Errorf("answer to a beat: code %d", *a.Code)
+		return beatAnswer{}, fmt.Errorf("the heartbeat failed with code %d", *a.Code)
 	}
 	return beatAnswer{
 		millis:  a.ClientBeatInterval,

@@ -149,7 +149,7 @@ func (l *List) Refresh(ctx context.Context) error {
 		}
 	}
 	if len(fresh) == 0 {
-		return errors.New("list of servers: it is empty")
+		return errors.New("the list of servers is empty")
 	}
 	l.set(fresh)
 	return nil

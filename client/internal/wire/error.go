@@ -127,7 +127,7 @@ type PartError struct{ Failed map[Key]error }
 
 func (e *PartError) Error() string {
 	for _, err := range e.Failed {
-		return fmt.Sprintf("%d instances failed, one of them: %v", len(e.Failed), err)
+		return fmt.Sprintf("%d instances failed, for example: %v", len(e.Failed), err)
 	}
 	return "no instance failed"
 }

@@ -24,9 +24,9 @@ func CertificatesCommand(p *program.Process) *cobra.Command {
 	add := remote.Command(p, &cobra.Command{
 		Use:   "add CERTIFICATE USER",
 		Short: "Let a client certificate log in as a user",
-		Long: `Let clients with a certificate act as a user, without another login. CERTIFICATE is a PEM
-file, or a subject such as 'CN=billing,O=Example'. All certificates with that subject
-count, so a renewed one needs no change.`,
+		Long: `Let clients log in as a user with a client certificate instead of a password. CERTIFICATE is a PEM
+file, or a subject such as 'CN=billing,O=Example'. The server accepts every trusted certificate with
+that subject, so renewed certificates keep working.`,
 		Example: `  rollcall certificates add billing.pem billing`,
 		Args:    program.Args(2, 2),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
@@ -69,7 +69,7 @@ func certificateSubject(text string) (string, error) {
 	}
 	block, _ := pem.Decode(content)
 	if block == nil || block.Type != "CERTIFICATE" {
-		return "", fmt.Errorf("certificate: %s holds no certificate in PEM", text)
+		return "", fmt.Errorf("certificate: %s contains no PEM certificate", text)
 	}
 	certificate, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {

@@ -33,7 +33,7 @@ func endSessions(ctx context.Context, c *remote.Client, user, method, path strin
 	if connections == listed {
 		connections = clients.Total
 	}
-	fmt.Fprintf(c.Notes, "warning: gRPC connections of %s get no updates until they log in again: %d%s; most SDKs need a restart to log in again\n",
+	fmt.Fprintf(c.Notes, "warning: the gRPC clients of %s get no updates until they log in again. Most SDKs need a restart to log in. Affected connections: %d%s\n",
 		table.Printable(user), connections, nameApplications(own))
 	return nil
 }

@@ -28,7 +28,7 @@ func KeysCommand(p *program.Process) *cobra.Command {
 	remote.Guard(remove)
 	rotate := remote.Command(p, &cobra.Command{
 		Use:   "rotate",
-		Short: "Renew the key that signs sessions",
+		Short: "Rotate the key that signs sessions",
 		Long: `Create a new key for signing the sessions of users. Sessions signed with the previous key
 stay valid until the next rotation.`,
 		Example: `  rollcall keys rotate`,
@@ -39,7 +39,7 @@ stay valid until the next rotation.`,
 	remote.Guard(rotate)
 	return listing(p, &cobra.Command{
 		Use:   "keys",
-		Short: "List, add and delete access keys; renew the signing key",
+		Short: "List, add and delete access keys; rotate the signing key",
 		Example: `  rollcall keys
   rollcall keys add billing`,
 	}, "List the access keys", listKeys, addKeyCommand(p), remove, rotate)
@@ -49,12 +49,12 @@ func addKeyCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add USER",
 		Short: "Create an access key for a user and print it",
-		Long: `Create an access key with which clients sign their requests as a user, and print it. The
-secret is not shown again.`,
+		Long: `Create an access key for a user, and print it. Clients use the key to sign their requests. The
+secret is shown only once.`,
 		Example: `  rollcall keys add billing`,
 		Args:    program.Args(1, 1),
 	}
-	region := cmd.Flags().String("region", "", "The region ID in the configuration of the clients that use the key, if any.")
+	region := cmd.Flags().String("region", "", "The region ID that clients use with this key, if any.")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		var key opsv1.AccessKey
 		if err := c.Submit(ctx, http.MethodPost, "/access-keys", url.Values{"user": {args[0]}, "region": {*region}}, &key); err != nil {

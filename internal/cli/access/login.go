@@ -21,17 +21,17 @@ func LoginCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "login [USER]",
 		Short: "Log in, so that later commands need no password",
-		Long: `Log in and store the session, so that later commands for the same server need no password.
-User and password are asked for on the terminal unless they are given; --password-file -
-reads standard input.
+		Long: `Log in and store the session, so that later commands for the same server need no password. The
+command prompts for a missing user name or password. "--password-file -" reads the password from
+standard input.
 
-With --sso, you log in at the OpenID provider of your company, in a browser. Where there is
-none, or with --device, the command shows a code to confirm on another device. The variable
-BROWSER names the program that opens the page.
+With --sso, you log in to your company's OpenID provider in a browser. Set $BROWSER to choose the
+browser. On a machine without a browser, the command shows a code to confirm on another device.
+--device always uses such a code.
 
-The session is kept in rollcall/sessions.json in your configuration folder, readable only
-by you. The password is not stored. A token or password file in the settings of a command
-takes precedence over the session.`,
+The session is stored in rollcall/sessions.json in your configuration folder, and only you can read
+it. The password is not stored. If you give a command a token or a password file, the command
+ignores the session.`,
 		Example: `  rollcall login
   rollcall login --sso
   rollcall login --server https://registry.example:8848 alice
@@ -42,7 +42,7 @@ takes precedence over the session.`,
 	device := cmd.Flags().Bool("device", false, "Like --sso, but confirm a code on another device.")
 	return remote.Command(p, remote.WithoutLogin(cmd), func(ctx context.Context, c *remote.Client, args []string) error {
 		if (*sso || *device) && len(args) > 0 {
-			return program.Usagef("login: leave out %q; the OpenID provider asks for the user", args[0])
+			return program.Usagef("login: omit the user name %q; the OpenID provider asks for it", args[0])
 		}
 		var self opsv1.Self
 		err := c.Get(ctx, "/self", nil, &self)
@@ -74,7 +74,7 @@ type sessionView struct {
 func logIn(ctx context.Context, p *program.Process, c *remote.Client, user string) (err error) {
 	if user == "" {
 		if user, err = p.Ask("User: "); errors.Is(err, program.ErrNoTerminal) {
-			return program.Usagef("login: the user is missing; write `rollcall login USER`, or `rollcall login --sso`")
+			return program.Usagef("login: the user is missing; run `rollcall login USER`, or `rollcall login --sso`")
 		} else if err != nil {
 			return err
 		}
@@ -109,8 +109,9 @@ func LogoutCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "logout",
 		Short: "Delete the stored session",
-		Long: `Delete the session that "rollcall login" has stored for a server. A copy of it stays valid
-until it expires; "rollcall users logout" ends all sessions of a user on the server.`,
+		Long: `Delete the session that "rollcall login" has stored on this machine. Copies of the session stay
+valid until they expire. To revoke all sessions of a user on the server, run "rollcall users
+logout".`,
 		Example: `  rollcall logout`,
 		Args:    program.Args(0, 0),
 	}

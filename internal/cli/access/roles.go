@@ -29,8 +29,8 @@ func RolesCommand(p *program.Process) *cobra.Command {
 	})
 	remove := remote.Command(p, &cobra.Command{
 		Use:     "delete ROLE USER",
-		Short:   "Take a role from a user",
-		Long:    "Take a role from a user. The role keeps its permissions, even if no user has it.",
+		Short:   "Remove a role from a user",
+		Long:    `Remove a role from a user. The role keeps its permissions, even if no user has it.`,
 		Example: `  rollcall roles delete dev bob`,
 		Args:    program.Args(2, 2),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
@@ -57,8 +57,8 @@ func PermissionsCommand(p *program.Process) *cobra.Command {
 		Use:   "add ROLE r|w|rw RESOURCE",
 		Short: "Give a role a permission",
 		Long: `Give a role a permission. A resource is NAMESPACE:GROUP:naming/SERVICE or
-NAMESPACE:GROUP:config/NAME, with * for any characters. NAMESPACE:*:* covers both kinds.
-NAMESPACE is the ID, not the display name.`,
+NAMESPACE:GROUP:config/NAME, where * is a wildcard. NAMESPACE:*:* covers both services and
+configurations. NAMESPACE is the ID, not the display name.`,
 		Example: `  rollcall permissions add dev rw 'dev:*:*'
   rollcall permissions add billing r public:DEFAULT_GROUP:naming/orders`,
 		Args: program.Args(3, 3),
@@ -67,14 +67,14 @@ NAMESPACE is the ID, not the display name.`,
 			return err
 		}
 		if strings.ContainsAny(args[2], "(|[") {
-			fmt.Fprintln(c.Notes, "warning: this looks like a regular expression of Nacos, but only * is special in Rollcall; add one permission for each name")
+			fmt.Fprintln(c.Notes, "warning: the resource looks like a regular expression, but Rollcall supports only the wildcard *; add one permission for each name")
 		}
 		warnOfUnknownNamespace(ctx, c, args[2])
 		return nil
 	})
 	remove := remote.Command(p, &cobra.Command{
 		Use:     "delete ROLE r|w|rw RESOURCE",
-		Short:   "Take a permission from a role",
+		Short:   "Remove a permission from a role",
 		Example: `  rollcall permissions delete dev rw 'dev:*:*'`,
 		Args:    program.Args(3, 3),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {

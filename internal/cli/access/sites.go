@@ -48,7 +48,7 @@ func noteSites(ctx context.Context, c *remote.Client) {
 	}
 	for _, l := range status.Followers {
 		if lacks(l) {
-			fmt.Fprintf(c.Notes, "warning: site %s may not have the change yet (its link is %s); to lock somebody out there now, delete the user, token or key at that site\n", table.Printable(l.Site), table.Printable(l.State))
+			fmt.Fprintf(c.Notes, "warning: site %s may not have the change yet (link state: %s). To block access immediately, delete the user, token or key at that site too\n", table.Printable(l.Site), table.Printable(l.State))
 		}
 	}
 }

@@ -72,7 +72,7 @@ func browserCommand(p *program.Process) []string {
 func logInWithBrowser(ctx context.Context, p *program.Process, c *remote.Client, browser []string, start string) (*opsv1.Login, error) {
 	page, err := url.Parse(start)
 	if err != nil || page.Scheme != "http" && page.Scheme != "https" { // other URLs may start programs
-		return nil, fmt.Errorf("the server names %q as its login page, which is no web address", start)
+		return nil, fmt.Errorf("the server returned an invalid URL for its login page: %q", start)
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {

@@ -43,8 +43,8 @@ func addTokenCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add NAME",
 		Short: "Create a token and print it",
-		Long: `Create a token with permissions of its own, and print it. It is not shown again. Programs
-send it as accessToken or in the header "Authorization: Bearer TOKEN".`,
+		Long: `Create a token with its own permissions, and print it. The token is shown only once. Programs send
+it in the parameter accessToken or in the header "Authorization: Bearer TOKEN".`,
 		Example: `  rollcall tokens add --allow 'r public:*:*' --ttl 720h ci > token`,
 		Args:    program.Args(1, 1),
 	}
@@ -75,7 +75,7 @@ func warnOfReadableFile(c *remote.Client, output io.Writer) {
 		return
 	}
 	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o004 != 0 {
-		fmt.Fprintln(c.Notes, "warning: all users of this machine can read the file with the token; protect it with chmod 600")
+		fmt.Fprintln(c.Notes, "warning: all users of this machine can read the token file; protect it with chmod 600")
 	}
 }
 
@@ -85,7 +85,7 @@ func listTokens(ctx context.Context, c *remote.Client) error {
 		return err
 	}
 	return c.Show(list, func(w io.Writer) {
-		table.Row(w, "TOKEN", "EXPIRES", "MAY")
+		table.Row(w, "TOKEN", "EXPIRES", "PERMISSIONS")
 		for _, t := range list.Tokens {
 			expires := "never"
 			if t.Expires != 0 {

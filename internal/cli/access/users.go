@@ -25,8 +25,8 @@ func UsersCommand(p *program.Process) *cobra.Command {
 	add := passwordCommand(p, &cobra.Command{
 		Use:   "add NAME",
 		Short: "Add a user",
-		Long: `Add a user. The password is asked for on the terminal, or read from --new-password-file.
-A new user has no permissions; see "rollcall roles add".`,
+		Long: `Add a user. The command prompts for the password, or reads it from --new-password-file. A new user
+has no permissions; see "rollcall roles add".`,
 		Example: `  rollcall users add alice
   rollcall users add --new-password-file secret billing`,
 		Args: program.Args(1, 1),
@@ -36,11 +36,13 @@ A new user has no permissions; see "rollcall roles add".`,
 	password := passwordCommand(p, &cobra.Command{
 		Use:   "password NAME",
 		Short: "Change the password of a user",
-		Long: `Change the password of a user. The new one is asked for on the terminal, or read from
---new-password-file. The user's sessions end, and its clients get no changes until they log in
-again. For applications, add a second user, switch the applications to that user, and then
-delete the old user. Users other than administrators can change only their own password, and
-need the current one.`,
+		Long: `Change the password of a user. The command prompts for the new password, or reads it from
+--new-password-file. Administrators can change any password. Other users can change only their own,
+and must enter their current password.
+
+The change logs the user out everywhere. The user's clients get no updates until they log in again.
+To rotate the credentials of applications without an interruption, add a second user, switch the
+applications to that user, and then delete the old user.`,
 		Example: `  rollcall users password alice`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, name, password string) error {
@@ -99,7 +101,7 @@ func passwordCommand(p *program.Process, cmd *cobra.Command, set func(ctx contex
 				return err
 			}
 			if again != password {
-				return errors.New("the two passwords differ")
+				return errors.New("the passwords do not match")
 			}
 		}
 		return set(ctx, c, args[0], password)

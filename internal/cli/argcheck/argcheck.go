@@ -82,7 +82,7 @@ func checkValue(notes io.Writer, f *pflag.Flag) error {
 	isRepeated := text != nil && text.replaced != nil
 	switch {
 	case refuses && isRepeated:
-		return fmt.Errorf("%s: it is given twice, as %q and as %q; leave one of them out", f.Name, *text.replaced, text.String())
+		return fmt.Errorf("--%s is given twice, as %q and as %q; remove one of them", f.Name, *text.replaced, text.String())
 	case refuses && IsEmpty(f):
 		return EmptyError(f.Name)
 	case isRepeated:
@@ -104,7 +104,7 @@ func IsEmpty(f *pflag.Flag) bool {
 
 // EmptyError returns the refusal of an empty flag.
 func EmptyError(name string) error {
-	return program.Usagef("%s: it is empty, perhaps because a variable is not set; give a value, or leave out --%[1]s", name)
+	return program.Usagef("--%s is empty, perhaps because a variable is not set; give a value, or omit the flag", name)
 }
 
 // textValue is the value of a flag that takes one text. It remembers a value that a later one has replaced.

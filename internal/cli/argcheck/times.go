@@ -43,8 +43,8 @@ func checkTime(p *program.Process, cmd *cobra.Command, f *pflag.Flag) error {
 	asLocal := local.Format(time.RFC3339Nano)
 	isDryRun, _ := cmd.Flags().GetBool("dry-run") // false for a command without this flag
 	if isMarked(f, zoneKey) && !isDryRun {
-		return fmt.Errorf("%s: %q has no zone; write %s for the time of this machine, or %s for UTC", f.Name, text, asLocal, asUTC)
+		return fmt.Errorf("--%s: %q has no time zone; use %s for local time, or %s for UTC", f.Name, text, asLocal, asUTC)
 	}
-	fmt.Fprintf(p.Stderr, "note: --%s has no zone and is read as %s, in UTC; write %s for the time of this machine\n", f.Name, asUTC, asLocal)
+	fmt.Fprintf(p.Stderr, "note: --%s has no time zone, so it is read as UTC (%s); for local time, use %s\n", f.Name, asUTC, asLocal)
 	return nil
 }

@@ -26,28 +26,29 @@ const stdio = "-"
 func BackupCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup [FILE|-]",
-		Short: "Write one backup of a running server to a file, now",
-		Long: `Copy the durable data of a running server into a file, or to standard output:
-persistent instances, service and cluster settings, configurations, namespaces,
-switches, operators' changes and accounts. Checksums let restore detect a damaged
-copy. An existing FILE is replaced once the copy is complete.
+		Short: "Back up a running server to a file",
+		Long: `Back up a running server to a file or to standard output. The backup contains persistent instances,
+service and cluster settings, configurations, namespaces, switches, operators' changes to instances,
+and accounts. Checksums let "rollcall restore" detect a damaged backup. An existing FILE is replaced
+only when the new backup is complete.
 
-Keep the file secret: it has the signing keys, the secrets of access keys and the hashes
-of passwords. Whoever reads it can act as an administrator. --recipient encrypts it. For
-automatic backups, start the server with --backup-to.`,
+Keep the file secret, or encrypt it with --recipient. It contains signing keys, access key secrets
+and password hashes, so anybody who reads it can act as an administrator.
+
+For scheduled backups, start the server with --backup-to.`,
 		Example: `  rollcall backup registry.backup
   rollcall backup --recipient age1... registry.backup.age`,
 		Args: program.NonEmptyArgs(0, 1),
 	}
-	keys := cmd.Flags().StringSlice("recipient", nil, "Encrypt the backup for this age public `key`. It may be repeated.")
+	keys := cmd.Flags().StringSlice("recipient", nil, "Encrypt the backup with this public `key`, created by age-keygen. May be repeated.")
 	argcheck.Refuse(cmd.Flags(), "recipient")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		target := fileOf(args)
 		if target == stdio && isTerminal(c.Out) {
-			return program.Usagef("file: a backup is binary data; name a file or write to a pipe")
+			return program.Usagef("cannot write a binary backup to a terminal; specify a file or use a pipe")
 		}
 		if len(*keys) == 0 && strings.HasSuffix(target, ".age") {
-			fmt.Fprintf(c.Notes, "warning: %s is not encrypted, although its name says so; add --recipient\n", target)
+			fmt.Fprintf(c.Notes, "warning: %s is not encrypted, despite its file extension; to encrypt it, add --recipient\n", target)
 		}
 		recipients, err := backups.ParseRecipients(*keys)
 		if err != nil {
@@ -63,10 +64,10 @@ automatic backups, start the server with --backup-to.`,
 func ExportCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export [FILE|-]",
-		Short: "Write the durable data of a running server as JSON, one object a line",
-		Long: `Write the durable data of a running server as JSON, one object a line, into a
-file or to standard output. Other programs can read it; to put data back, use
-backup and restore.`,
+		Short: "Export the persistent data of a running server as JSON Lines",
+		Long: `Export the persistent data of a running server to a file or to standard output, with one JSON object
+per line. The output is for other programs, and cannot be restored. For backups, use "rollcall
+backup".`,
 		Example: "  rollcall export | jq .instance",
 		Args:    program.NonEmptyArgs(0, 1),
 	}
@@ -118,7 +119,7 @@ func download(ctx context.Context, c *remote.Client, path, target string, recipi
 	case whole.err != nil && ctx.Err() != nil:
 		return context.Cause(ctx)
 	case whole.err != nil:
-		return fmt.Errorf("%s closed the connection after %d bytes: %w; the copy is incomplete, see the log of the server", c.Server(), whole.n, whole.err)
+		return fmt.Errorf("%s closed the connection after %d bytes: %w. The copy is incomplete; check the server's log", c.Server(), whole.n, whole.err)
 	case err != nil:
 		return err
 	}
@@ -137,7 +138,7 @@ func download(ctx context.Context, c *remote.Client, path, target string, recipi
 func warnIfBehind(ctx context.Context, c *remote.Client) {
 	var all opsv1.Members
 	if c.Get(ctx, "/members", nil, &all) == nil && all.Leader == "" && len(all.Members) > 1 {
-		fmt.Fprintf(c.Notes, "warning: %s has no leader, so this copy may lack the latest changes; repeat the command when the cluster has one\n", c.Server())
+		fmt.Fprintf(c.Notes, "warning: %s has no leader, so this copy may be missing the latest changes; run the command again after a leader is elected\n", c.Server())
 	}
 }
 

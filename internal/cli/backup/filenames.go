@@ -19,11 +19,11 @@ func checkOutput(notes io.Writer, file string, written argcheck.FileKind) error 
 	existing := argcheck.KindOf(file)
 	switch {
 	case existing == argcheck.KeyFile:
-		return program.Usagef("file: %q has a private key, which the command would replace; name another file", file)
+		return program.Usagef("refusing to overwrite %q, which contains a private key; choose another file", file)
 	case existing == argcheck.BackupFile && written != argcheck.BackupFile:
-		return program.Usagef("file: %q is a backup, and this command would overwrite it with a file that cannot be restored; name another file, or run `rollcall backup`", file)
+		return program.Usagef("refusing to overwrite the backup %q with an export, which cannot be restored; choose another file, or run `rollcall backup`", file)
 	case existing == argcheck.OtherFile && isForConfigs(file):
-		return program.Usagef("file: %q looks like a ZIP file or dump, which the command would replace; name another file, or run `rollcall config export FILE.zip`", file)
+		return program.Usagef("refusing to overwrite %q, which looks like a ZIP file or dump; choose another file, or run `rollcall config export FILE.zip`", file)
 	}
 	if advice := otherCommand(file); advice != "" {
 		fmt.Fprintf(notes, "note: %s\n", advice)
@@ -33,19 +33,19 @@ func checkOutput(notes io.Writer, file string, written argcheck.FileKind) error 
 
 // otherCommand names the command that a user may have meant with the name of a file, or returns "".
 func otherCommand(file string) string {
-	isFile := file + " is taken as the name of a file; "
+	isFile := file + " is treated as a file name; "
 	switch file {
 	case "list", "ls", "show", "status", "verify", "check":
 		return isFile + "`rollcall backups` lists and checks the scheduled backups"
 	case "restore", "load", "import":
-		return isFile + "`rollcall restore FILE` puts a backup back"
+		return isFile + "`rollcall restore FILE` restores a backup"
 	case "config", "configs":
-		return isFile + "`rollcall config export DIR` writes the configurations"
+		return isFile + "`rollcall config export DIR` exports the configurations"
 	case "help", "add", "create", "now", "run", "save", "all", "delete", "remove":
 		return isFile + "this command has no subcommands"
 	}
 	if isForConfigs(file) {
-		return "this command writes neither ZIP nor SQL; `rollcall config export FILE.zip` writes a file for `rollcall config import`"
+		return "this command does not write ZIP or SQL files; to export configurations, run `rollcall config export FILE.zip`"
 	}
 	return ""
 }
@@ -53,7 +53,7 @@ func otherCommand(file string) string {
 // checkInput names the right command for a ZIP file or dump that is given to restore.
 func checkInput(file string) error {
 	if isForConfigs(file) && argcheck.KindOf(file) == argcheck.OtherFile {
-		return program.Usagef("restore: %q is not a backup; `%s` reads it", file, program.CommandLine("config import", nil, file))
+		return program.Usagef("restore: %q is not a backup; to import the file, run `%s`", file, program.CommandLine("config import", nil, file))
 	}
 	return nil
 }

@@ -25,24 +25,25 @@ func ListCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backups [FOLDER|URL]",
 		Short: "List the scheduled backups that the server has written",
-		Long: `List the scheduled backups in a folder or in s3://BUCKET/PREFIX. That needs no running
-server and no private key. Without an argument, the server lists the backups in the
-location of its --backup-to. INSTANCES counts the persistent instances.
+		Long: `List the scheduled backups in a folder or in s3://BUCKET/PREFIX. This needs no running server and no
+private key. Without an argument, the command asks the server for the backups in its --backup-to
+location. The INSTANCES column shows the number of persistent instances.
 
---verify reads every backup and compares it with its checksum. With --identity, the command
-also decrypts them. The exit code is then 1 if a backup is damaged, or if there is none.
-Backups encrypted for an earlier key do not fail the check if your key decrypts a later
-backup.`,
+--verify reads every backup and checks its checksum. The exit code is 1 if a backup is damaged or no
+backup exists.
+
+Add --identity to test decryption too. After a key rotation, your key cannot decrypt the older
+backups. They pass the check as long as your key decrypts a newer backup.`,
 		Example: `  rollcall backups
   rollcall backups 's3://backups/rollcall?endpoint=https://minio.example:9000'
   rollcall backups --verify --identity backup.key /mnt/backups/rollcall`,
 		Args: program.Args(0, 1),
 	}
-	verify := cmd.Flags().Bool("verify", false, "Read every backup and compare it with its checksum.")
-	identity := cmd.Flags().String("identity", "", "The `file` with the age private key, to verify that it decrypts the backups.")
+	verify := cmd.Flags().Bool("verify", false, "Read every backup and verify its checksum.")
+	identity := cmd.Flags().String("identity", "", "With --verify, test decryption with the private key in this `file`.")
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("identity") && (*identity == "" || !*verify || len(args) == 0) {
-			return program.Usagef("identity: name a file, and also give --verify and the folder or bucket; the key is never sent to a server")
+			return program.Usagef("--identity requires a key file, --verify, and a folder or bucket as the argument. The key is never sent to a server")
 		}
 		if *verify && !cmd.Flags().Changed("timeout") {
 			return cmd.Flags().Set("timeout", restoreTime)
@@ -63,7 +64,7 @@ backup.`,
 			return err
 		}
 		if count := countEarlierKeys(list); count > 0 {
-			fmt.Fprintf(c.Notes, "note: %d of %d backups are for an earlier key, and were not decrypted; keep that key for as long as they exist\n", count, len(list.Backups))
+			fmt.Fprintf(c.Notes, "note: %d of %d backups are encrypted with an earlier key, and were not decrypted; keep that key for as long as they exist\n", count, len(list.Backups))
 		}
 		return judge(list)
 	})
@@ -85,7 +86,7 @@ func judge(list opsv1.StoredBackups) error {
 	case len(list.Backups) == 0:
 		return errors.New("there is no backup to verify")
 	case len(bad) > 0:
-		return fmt.Errorf("%d of %d backups failed the check; the column REMARKS says why", len(bad), len(list.Backups))
+		return fmt.Errorf("%d of %d backups failed the check; see the REMARKS column", len(bad), len(list.Backups))
 	}
 	return nil
 }
@@ -93,7 +94,7 @@ func judge(list opsv1.StoredBackups) error {
 func listOfServer(ctx context.Context, c *remote.Client, verify bool) (list opsv1.StoredBackups, err error) {
 	err = c.Get(ctx, "/backups", remote.Query("verify", strconv.FormatBool(verify)), &list)
 	if err == nil && list.Location == "" {
-		return list, fmt.Errorf("%s makes no scheduled backups; start it with --backup-to, or name a folder or bucket", c.Server())
+		return list, fmt.Errorf("scheduled backups are off on %s; start the server with --backup-to, or specify a folder or bucket to list", c.Server())
 	}
 	if err == nil && verify && !list.Verified {
 		return list, remote.ErrTooOld
@@ -131,7 +132,7 @@ func printBackups(w io.Writer, list opsv1.StoredBackups) {
 		case b.Error != "":
 			remarks = append(remarks, b.Error)
 		case b.EarlierKey:
-			remarks = append(remarks, "checksum verified, for an earlier key")
+			remarks = append(remarks, "checksum verified, encrypted with an earlier key")
 		case list.Verified:
 			remarks = append(remarks, "verified")
 		}

@@ -30,27 +30,29 @@ const restoreTime = "15m"
 func RestoreCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE|FOLDER|URL|-",
-		Short: "Replace the durable data of a running server with a backup",
-		Long: `Replace the durable data of a running server with a backup. The server first checks
-the whole backup and changes nothing if it is damaged. Ephemeral instances are not
-affected. Passwords, tokens and keys that this server has revoked since the backup
-stay revoked. If the server has durable data other than switches and its first
-administrator, --yes is required.
+		Short: "Replace the persistent data of a running server with a backup",
+		Long: `Replace the persistent data of a running server with a backup. The server first checks the whole
+backup, and changes nothing if the backup is damaged. Ephemeral instances are not affected.
+Passwords, tokens and keys that this server revoked after the backup was made stay revoked.
 
-From a folder or s3://BUCKET/PREFIX, the newest scheduled backup is restored. This
-command reads and decrypts it, so the private key does not reach the server. To restore
-a cluster, start its members with --restore instead.`,
+--yes is required if the server already has persistent data. Switches and the initial administrator
+do not count as such data.
+
+If the argument is a folder or s3://BUCKET/PREFIX, the newest scheduled backup is restored. The
+command decrypts the backup locally, so the private key never reaches the server.
+
+To restore a cluster, start its members with --restore instead.`,
 		Example: `  rollcall restore --yes registry.backup
   rollcall restore --yes --time 2h --identity backup.key s3://backups/rollcall`,
 		Args: program.Args(1, 1),
 	}
 	source := backups.Source{Getenv: p.Getenv}
-	yes := cmd.Flags().Bool("yes", false, "Replace existing durable data.")
-	until := cmd.Flags().String("time", "", "Restore the last backup from this `time` or before, such as 2026-01-02T15:04:05Z or the age 2h. A time without a zone is in UTC.")
+	yes := cmd.Flags().Bool("yes", false, "Replace existing persistent data.")
+	until := cmd.Flags().String("time", "", "Restore the newest backup made at or before this `time`, such as 2026-01-02T15:04:05Z, or 2h for two hours ago. The default time zone is UTC.")
 	program.AcceptAs(cmd.Flags(), "at", "time")
 	argcheck.Time(cmd.Flags(), "time")
-	cmd.Flags().StringVar(&source.Cluster, "cluster", "", "The `ID` of the cluster whose backup is restored, if there are backups of several.")
-	cmd.Flags().StringVar(&source.IdentityFile, "identity", "", "The `file` with the age private key that decrypts the backup.")
+	cmd.Flags().StringVar(&source.Cluster, "cluster", "", "The `ID` of the cluster to restore, if the location has backups of several clusters.")
+	cmd.Flags().StringVar(&source.IdentityFile, "identity", "", "The `file` with the private key (from age-keygen) that decrypts the backup.")
 	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) (err error) {
 		source.Location = args[0]
 		if err := checkInput(source.Location); err != nil {
@@ -73,7 +75,7 @@ a cluster, start its members with --restore instead.`,
 // replace is set.
 func restore(ctx context.Context, c *remote.Client, source backups.Source, replace bool) error {
 	if len(c.Servers) > 1 {
-		return program.Usagef("server: restore takes exactly one server, a standalone one; to restore a cluster, start its members with empty directories and --restore")
+		return program.Usagef("--server: restore requires a single standalone server; to restore a cluster, start its members with empty data directories and --restore")
 	}
 	backup, err := openBackup(ctx, c, source)
 	if err != nil {
@@ -99,7 +101,7 @@ func restore(ctx context.Context, c *remote.Client, source backups.Source, repla
 		return fmt.Errorf("nothing was restored: %s: %w", backup.Name, *failure)
 	}
 	if remote.ConnectionLost(err) {
-		return fmt.Errorf("%w; `rollcall export` shows whether the backup was restored", err)
+		return fmt.Errorf("%w; to check whether the backup was restored, run `rollcall export`", err)
 	}
 	if err != nil {
 		return err
@@ -121,7 +123,7 @@ func printRestored(w io.Writer, answer *opsv1.Restored) {
 		if section == "configs" {
 			section = "configurations"
 		}
-		fmt.Fprintf(w, "the backup is from a server that had no %s, so the current ones were kept\n", table.Printable(section))
+		fmt.Fprintf(w, "the backup has no section for %s, so the server kept that part of its current data\n", table.Printable(section))
 	}
 	for _, note := range answer.Notes {
 		fmt.Fprintln(w, table.Printable(note))
@@ -152,9 +154,9 @@ func openBackup(ctx context.Context, c *remote.Client, source backups.Source) (b
 	}
 	switch {
 	case errors.Is(err, backups.ErrNoIdentity):
-		return nil, fmt.Errorf("%w; name the file with its private key in --identity", err)
+		return nil, fmt.Errorf("%w; pass the private key file with --identity", err)
 	case errors.Is(err, backups.ErrSeveralClusters):
-		return nil, fmt.Errorf("%w; compare them with `rollcall backups`, and name one in --cluster", err)
+		return nil, fmt.Errorf("%w; list the backups with `rollcall backups`, and choose a cluster with --cluster", err)
 	}
 	return backup, err
 }
@@ -179,7 +181,7 @@ func checkEmpty(ctx context.Context, c *remote.Client) error {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case err != nil:
-			return fmt.Errorf("read what %s holds: %w", c.Server(), err)
+			return fmt.Errorf("check %s for existing data: %w", c.Server(), err)
 		}
 		for kind := range record {
 			records[kind]++
@@ -193,7 +195,8 @@ func checkNoAccounts(ctx context.Context, c *remote.Client) error {
 	var n opsv1.AccountCounts
 	err := c.Get(ctx, "/accounts", nil, &n)
 	if credentials := n.Tokens + n.AccessKeys + n.Certificates; err == nil && (n.Users > 1 || n.Permissions+credentials > 0) {
-		return fmt.Errorf("%s has accounts (users: %d, permissions: %d, tokens, keys and certificates: %d), and a restore replaces them; back them up first, then repeat with --yes",
+		return fmt.Errorf("a restore would replace the accounts on %s (users: %d, permissions: %d, tokens, keys and certificates: %d); "+
+			"back them up first, then repeat with --yes",
 			c.Server(), n.Users, n.Permissions, credentials)
 	}
 	return err
@@ -209,6 +212,6 @@ func checkNoRecords(c *remote.Client, records map[string]int) error {
 	if total == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s holds %d records of durable data, %d services and %d persistent instances among them, and a restore replaces them; back them up first, then repeat with --yes",
+	return fmt.Errorf("a restore would replace the data on %s (records: %d, services: %d, persistent instances: %d); back it up first, then repeat with --yes",
 		c.Server(), total, records["service"], records["instance"])
 }

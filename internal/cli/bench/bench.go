@@ -23,14 +23,13 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/target"
 )
 
-const benchHelp = `Measure a running server that speaks the protocols of Nacos: Rollcall or another.
+const benchHelp = `Benchmark a running Rollcall, Nacos or other Nacos-compatible server.
 
-Each workload prepares the server, puts load on it, and then checks that the server has the
-data that it acknowledged. If data is missing, the result is invalid. The workload's
-instances and configurations are removed at the end. docs/bench.md describes the workloads
-and the method.
+Each workload prepares the server, puts load on it, and then checks that the server has the data
+that it acknowledged. If data is missing, the result is invalid. The workload's instances and
+configurations are removed at the end. docs/bench.md describes the workloads and the method.
 
-Do not point it at a registry that is in use.`
+Do not run this command against a registry that is in use.`
 
 const benchExample = `  rollcall bench --profile smoke
   rollcall bench --only query,beat --rate 5000 --html report.html
@@ -86,29 +85,29 @@ func Command(p *program.Process, version string) *cobra.Command {
 func (b *benchCommand) addFlags() {
 	f := b.flags
 	f.SortFlags = false // keep related flags together
-	f.StringVarP(&b.server, remote.FlagServer, "s", "", remote.DescribeSetting(remote.FlagServer, "The server to measure, as `host:port` or URL of its HTTP API; with https:// both APIs speak TLS (default "+remote.DefaultServer+")."))
-	f.StringVar(&b.grpc, optionGRPC, "", "Its gRPC address as `host:port`, by default the HTTP port plus 1000. Prefix it with http:// or https:// if it uses TLS differently from HTTP.")
+	f.StringVarP(&b.server, remote.FlagServer, "s", "", remote.DescribeSetting(remote.FlagServer, "The server to measure, as `host:port` or the URL of its HTTP API. With https://, gRPC uses TLS too (default "+remote.DefaultServer+")."))
+	f.StringVar(&b.grpc, optionGRPC, "", "The server's gRPC address, as `host:port` (default: the HTTP port plus 1000). Add http:// or https:// to turn TLS off or on for gRPC.")
 	f.StringVar(&b.name, "name", "rollcall", "Name of the server in reports.")
-	f.IntVar(&b.pid, optionPID, 0, "Process ID of the server, to measure memory and CPU time; by default the process that listens at the address.")
-	f.IntSliceVar(&b.memberPIDs, optionMemberPID, nil, "Process `ID` of another member of its cluster, whose CPU time is added; may be repeated.")
+	f.IntVar(&b.pid, optionPID, 0, "Process ID of the server, for measuring memory and CPU time (default: the process that listens at the address).")
+	f.IntSliceVar(&b.memberPIDs, optionMemberPID, nil, "Process `ID` of another cluster member, to include its CPU time. May be repeated.")
 	remote.AddAccessFlags(f)
 	f.BoolVar(&b.insecure, optionInsecure, false, "Do not check the server's certificate.")
-	f.StringArrayVar(&b.against, "against", nil, "Another running server to compare with, as `NAME=host:port`[,grpc=host:port][,pid=N]; may be repeated. "+
-		"More options after commas: member-pid, user, password-file, token-file, ca-file, cert-file, key-file and server-name, each with a value, and insecure.")
+	f.StringArrayVar(&b.against, "against", nil, "Another running server to compare with, as `NAME=host:port`[,OPTION=VALUE...]. May be repeated. "+
+		"The options are grpc, pid, member-pid, user, password-file, token-file, ca-file, cert-file, key-file, server-name and insecure (which has no value).")
 	f.StringVar(&b.profile, "profile", "laptop", "What to run: "+strings.Join(plan.Profiles(), ", ")+".")
 	f.StringVar(&b.scenario, "scenario", "", "YAML `file` with your own workloads, instead of a profile.")
 	f.StringSliceVar(&b.only, "only", nil, "Run only these workloads of the profile or scenario.")
 	f.StringVar(&b.protocol, "protocol", "", "Run only the workloads of this protocol: `http` or grpc.")
-	f.IntVar(&b.connections, "connections", 0, "Number of connections of each workload.")
-	f.Float64Var(&b.rate, "rate", 0, "Calls per second (open loop) for workloads that otherwise run in a closed loop.")
-	f.IntVar(&b.count, "count", 0, "Maximum number of units of each workload.")
+	f.IntVar(&b.connections, "connections", 0, "Number of connections per workload.")
+	f.Float64Var(&b.rate, "rate", 0, "Send this many calls per second (open loop), instead of waiting for each response (closed loop).")
+	f.IntVar(&b.count, "count", 0, "Maximum number of operations per workload.")
 	f.DurationVar(&b.duration, "duration", 0, "How long each workload is measured.")
 	f.DurationVar(&b.warmup, "warmup", 0, "How long each workload runs before the measurement.")
-	f.IntVar(&b.rounds, "rounds", 0, "How often each workload is run on each server, in turn.")
-	f.Uint64Var(&b.seed, "seed", plan.DefaultSeed, "Seed for names, orders and mixes; the same seed produces the same load.")
-	f.DurationVar(&b.interval, "interval", 0, "Time between two samples, by default a twentieth of the duration.")
-	f.StringVar(&b.restart, "restart-command", "", "Shell `command` that restarts the server, for the workload restart.")
-	f.BoolVar(&b.json, "json", false, "Print JSON for programs, and for \"rollcall bench compare\".")
+	f.IntVar(&b.rounds, "rounds", 0, "How many times to run each workload on each server.")
+	f.Uint64Var(&b.seed, "seed", plan.DefaultSeed, "Random seed. The same seed produces the same load.")
+	f.DurationVar(&b.interval, "interval", 0, "Time between samples (default: 1/20 of the duration).")
+	f.StringVar(&b.restart, "restart-command", "", "Shell `command` that restarts the server, for the restart workload.")
+	f.BoolVar(&b.json, "json", false, `Print the results as JSON, which "rollcall bench compare" can read.`)
 	f.StringVar(&b.save, "save", "", "Also write the JSON to a `file`.")
 	f.StringVar(&b.html, "html", "", "Write an HTML report with charts to a `file`.")
 	f.BoolVar(&b.allowRemote, "allow-remote", false, "Allow load on a server on another machine.")
@@ -155,11 +154,11 @@ func (b *benchCommand) check() error {
 		"rounds": b.rounds > 0, "interval": b.interval > 0,
 	} {
 		if b.flags.Changed(name) && !above {
-			errs = append(errs, fmt.Errorf("%s: %v is not above 0", name, b.flags.Lookup(name).Value))
+			errs = append(errs, fmt.Errorf("--%s must be greater than 0, got %v", name, b.flags.Lookup(name).Value))
 		}
 	}
 	if b.save != "" && filepath.Clean(b.save) == filepath.Clean(b.html) {
-		errs = append(errs, fmt.Errorf("save and html: both would write %s", b.save))
+		errs = append(errs, fmt.Errorf("--save and --html would both write %s; use different files", b.save))
 	}
 	return errors.Join(errs...)
 }
@@ -180,7 +179,7 @@ func (b *benchCommand) plan() (*plan.Plan, error) {
 	var err error
 	if b.scenario != "" {
 		if b.flags.Changed("profile") {
-			return nil, errors.New("profile and scenario exclude each other")
+			return nil, errors.New("--profile cannot be combined with --scenario")
 		}
 		p, err = readScenario(b.scenario)
 	} else {

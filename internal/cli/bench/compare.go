@@ -62,9 +62,8 @@ func benchWorkloadsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "workloads",
 		Short: "List the workloads that profiles and scenarios can use",
-		Long: `List the workloads that profiles and scenarios can use, with the default values of
-their settings in the syntax of scenarios. A workload has no other settings. Each runs
-over http and grpc.`,
+		Long: `List the workloads that profiles and scenarios can use. The table shows all settings of each
+workload with their defaults, in scenario syntax. Every workload can run over http and grpc.`,
 		Example: "  rollcall bench workloads",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -61,7 +61,7 @@ func (b *benchCommand) targets() ([]*target.Target, error) {
 			return nil, fmt.Errorf("against: %q: %w", text, err)
 		}
 		if slices.ContainsFunc(list, func(have *target.Target) bool { return have.Name == t.Name }) {
-			return nil, fmt.Errorf("against: %q: the name is taken; see --name", text)
+			return nil, fmt.Errorf("--against: %q: another server already has this name; see --name", text)
 		}
 		list = append(list, t)
 	}
@@ -74,7 +74,7 @@ func (b *benchCommand) other(text string) (*target.Target, error) {
 	name, rest, ok := strings.Cut(text, "=")
 	address, options, _ := strings.Cut(rest, ",")
 	if !ok || name == "" || address == "" {
-		return nil, errors.New("write NAME=host:port")
+		return nil, errors.New("use the form NAME=host:port")
 	}
 	s := &benchServer{name: name, http: address}
 	access := pflag.NewFlagSet("against", pflag.ContinueOnError)
@@ -115,7 +115,7 @@ func (b *benchCommand) target(s *benchServer) (*target.Target, error) {
 		return nil, err
 	}
 	if path := strings.TrimSuffix(server.Path, "/"); path != "" {
-		return nil, fmt.Errorf("server: %q: write it without %s; only servers under /nacos can be measured", s.http, path)
+		return nil, fmt.Errorf("server: %q: remove the path %s; bench supports only the context path /nacos", s.http, path)
 	}
 	options, grpc, err := s.options(server)
 	if err != nil {
@@ -126,7 +126,7 @@ func (b *benchCommand) target(s *benchServer) (*target.Target, error) {
 		return nil, err
 	}
 	if host := t.Remote(); host != "" && !b.allowRemote {
-		return nil, fmt.Errorf("%s is not on this machine; pass --allow-remote if you are allowed to load it", host)
+		return nil, fmt.Errorf("%s is not on this machine; pass --allow-remote if you are allowed to put load on it", host)
 	}
 	if _, err := process.ReadAll(s.memberPIDs); err != nil {
 		return nil, err
@@ -150,7 +150,7 @@ func (s *benchServer) options(server *url.URL) (options []target.Option, grpc st
 	grpc = s.grpc
 	if scheme, address, ok := strings.Cut(grpc, "://"); ok {
 		if scheme != "http" && scheme != "https" {
-			return nil, "", fmt.Errorf("grpc: %q: write host:port, or http:// or https:// before it", grpc)
+			return nil, "", fmt.Errorf("grpc: %q is invalid; use host:port, optionally prefixed with http:// or https://", grpc)
 		}
 		overGRPC = scheme
 		grpc = address

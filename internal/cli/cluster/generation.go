@@ -9,7 +9,7 @@ import (
 
 // describeGeneration explains a value of nacos-generation.
 func describeGeneration(generation int) string {
-	return fmt.Sprintf("%d, for scripts written for Nacos %[1]d.x", generation)
+	return fmt.Sprintf("%d (compatible with scripts for Nacos %[1]d.x)", generation)
 }
 
 // checkGeneration shows nacos-generation. It has no finding for a server without that setting.

@@ -28,10 +28,11 @@ import (
 func MembersCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "members",
-		Short: "List the servers of a cluster, remove or drain one",
-		Long: `List the servers of a cluster as one of them sees it: the role of each member, how many
-log entries it has yet to apply, and its problems. A voter is a member that takes part
-in elections and counts toward the majority.`,
+		Short: "List, remove or drain the members of a cluster",
+		Long: `List the members of a cluster with their roles and problems, as seen by the server that you ask. LAG
+is the number of log entries that a member has not applied yet. A voter is a full member: it takes
+part in leader elections and counts toward the majority. The console shows voters as Leader or
+Follower.`,
 		Example: `  rollcall members
   rollcall members drain 3f2a91
   rollcall members remove 3f2a91`,
@@ -39,8 +40,8 @@ in elections and counts toward the majority.`,
 	remove := remote.Command(p, &cobra.Command{
 		Use:   "remove ID",
 		Short: "Remove a member from the cluster permanently",
-		Long: `Remove a member from the cluster permanently: it cannot come back with its data. The
-beginning of its ID is enough. The call is refused when the other members would have no
+		Long: `Remove a member from the cluster permanently. The member cannot rejoin with its old data. You may
+shorten the ID to its first characters. The command fails if the remaining members would have no
 majority.`,
 		Example: "  rollcall members remove 3f2a91",
 		Args:    program.Args(1, 1),
@@ -51,16 +52,18 @@ majority.`,
 	drain := remote.Command(p, &cobra.Command{
 		Use:   "drain [ID]",
 		Short: "Move clients and leadership away from a member before a restart",
-		Long: `Ask the gRPC clients of a member to connect to others, close the connections of those
-that do not, and let another member lead. The command ends when the clients have gone, and
-fails if some came back. The beginning of the ID is enough. Without an ID, it drains the
-server that is asked.`,
+		Long: `Prepare a member for a restart. The member hands over its leadership, and redirects its gRPC clients
+to other members. Clients that ignore the redirect are disconnected. The command waits until the
+clients have left, and fails if any of them reconnect to the member.
+
+You may shorten the ID to its first characters. Without an ID, the command drains the member at
+--server.`,
 		Example: "  rollcall members drain --server 10.0.0.1:8848",
 		Args:    program.Args(0, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
 		return changeMember(ctx, c, args, http.MethodPost, "/drain", "drained")
 	})
-	return remote.ListCommand(p, cmd, "List the servers of a cluster", listMembers, remove, drain, recoverCommand(p))
+	return remote.ListCommand(p, cmd, "List the members of a cluster", listMembers, remove, drain, recoverCommand(p))
 }
 
 // recoverCommand works on the data directory of a stopped server.
@@ -68,28 +71,30 @@ func recoverCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover --data-dir DIRECTORY --voters ID,...",
 		Short: "Recover a cluster that has permanently lost its majority",
-		Long: `Recover a cluster with the surviving members after most voting members are permanently
-lost. Stop all servers, run this for the data directory of each surviving member, with
-the same list, and start them again.
+		Long: `Recover a cluster that has permanently lost its majority:
 
-Changes that only the lost members had are gone. Never start a lost member with its old
-data again: it could form a second cluster with other lost ones.`,
+  1. Stop all servers.
+  2. Run this command on the data directory of each surviving member, with the same --voters.
+  3. Start the surviving members.
+
+Changes that were stored only on the lost members cannot be recovered. Never start a lost member
+with its old data again, because the lost members could form a second cluster.`,
 		Example: `  rollcall members recover --data-dir rollcall-data --voters 3f2a...,91c0...`,
 		Args:    program.Args(0, 0),
 	}
 	dir := cmd.Flags().String("data-dir", server.DefaultConfig().DataDir, "The data directory of the stopped server.")
 	argcheck.Refuse(cmd.Flags(), "data-dir")
-	voters := cmd.Flags().StringSlice("voters", nil, "The full IDs of all surviving members. `rollcall members` and the log name them.")
+	voters := cmd.Flags().StringSlice("voters", nil, "The full `IDs` of all surviving members, as shown by \"rollcall members\" and in the log.")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		if len(*voters) == 0 {
-			return program.Usagef("members recover: --voters lists no member")
+			return program.Usagef("members recover: --voters is required; list the IDs of the surviving members")
 		}
 		cfg := server.DefaultConfig()
 		cfg.DataDir = *dir
 		if err := server.RecoverMembers(cfg, *voters, slog.New(slog.NewTextHandler(p.Stderr, nil))); err != nil {
 			return err
 		}
-		_, err := fmt.Fprintf(p.Stdout, "%s: the voters are now %s; start the servers after you have run this command for each of them\n", *dir, strings.Join(*voters, ", "))
+		_, err := fmt.Fprintf(p.Stdout, "%s: the voters are now %s; run this command for every surviving member before you start the servers\n", *dir, strings.Join(*voters, ", "))
 		return err
 	}
 	return cmd
@@ -172,11 +177,11 @@ func nameOf(m *opsv1.Member) string {
 func tolerance(all *opsv1.Members) string {
 	switch all.Tolerates {
 	case 0:
-		return "the cluster loses its majority if another voter fails"
+		return "the cluster loses its majority if one more voting member fails"
 	case 1:
-		return "the cluster tolerates the failure of 1 voter"
+		return "the cluster tolerates the failure of 1 voting member"
 	}
-	return fmt.Sprintf("the cluster tolerates the failure of %d voters", all.Tolerates)
+	return fmt.Sprintf("the cluster tolerates the failure of %d voting members", all.Tolerates)
 }
 
 // findMember returns the whole ID of the member whose ID begins with text, or that of the asked
@@ -227,8 +232,8 @@ func changeMember(ctx context.Context, c *remote.Client, args []string, method, 
 		fmt.Fprintln(w)
 	})
 	if err == nil && drained.Remaining > 0 {
-		err = fmt.Errorf("%s still connected to member %.8s. Clients of Nacos only connect to the servers in their own settings, "+
-			"so give them the addresses of all members, or a load balancer that checks /readyz", countClients(drained.Remaining, "is", "are"), id)
+		err = fmt.Errorf("%s still connected to member %.8s. Nacos clients connect only to the servers in their own settings. "+
+			"Configure the clients with the addresses of all members, or with a load balancer that checks /readyz", countClients(drained.Remaining, "is", "are"), id)
 	}
 	return err
 }

@@ -26,26 +26,28 @@ func MustRunCommand(p *program.Process) *cobra.Command {
 	var f mustRunFlags
 	cmd := remote.Command(p, &cobra.Command{
 		Use:   "must-run [APPLICATION]",
-		Short: "Mark an application that is needed even without callers, such as a gateway",
-		Long: `Mark an application as one that must run. A problem then opens whenever the application has no available
-process. If the last process was lost, the problem is critical after 10 s. After an orderly stop, it is a
-warning after 1 minute and critical after 5.
+		Short: "Turn on outage alerts for an application without callers, such as a gateway",
+		Long: `Mark an application as must-run. Rollcall then reports a problem whenever the application has no
+available process, even if nothing calls it. If the last process crashed or became unreachable, the
+problem is critical after 10 s. After a graceful shutdown, the problem is a warning after 1 minute
+and critical after 5 minutes.
 
-You need the permission to write its services. Without an APPLICATION, list the marked applications.`,
+You need write permission for the application's services. Without APPLICATION, the command lists the
+must-run applications.`,
 		Example: `  rollcall must-run --namespace prod gateway
   rollcall must-run --off gateway
   rollcall must-run`,
 		Args: program.NonEmptyArgs(0, 1),
 	}, f.run)
 	cmd.Flags().StringVarP(&f.group, "group", "g", remote.DefaultGroup, "The `group` of the application.")
-	cmd.Flags().BoolVar(&f.off, "off", false, "Remove the mark.")
+	cmd.Flags().BoolVar(&f.off, "off", false, "Turn must-run off for the application.")
 	return cmd
 }
 
 func (f *mustRunFlags) run(ctx context.Context, c *remote.Client, args []string) error {
 	switch {
 	case len(args) == 0 && f.off:
-		return program.Usagef("off: it needs the name of an application")
+		return program.Usagef("--off requires an application name")
 	case len(args) == 0:
 		return listMustRun(ctx, c)
 	}
@@ -81,7 +83,7 @@ func listMustRun(ctx context.Context, c *remote.Client) error {
 	}
 	return c.Show(list, func(w io.Writer) {
 		if len(list.Marks) == 0 {
-			fmt.Fprintln(w, "no application is marked")
+			fmt.Fprintln(w, "no application is marked as must-run")
 			return
 		}
 		table.Row(w, "APPLICATION", "NAMESPACE", "GROUP", "SINCE", "BY")

@@ -22,18 +22,20 @@ import (
 func NotifyCommand(p *program.Process) *cobra.Command {
 	test := remote.Command(p, &cobra.Command{
 		Use:   "test [TARGET]",
-		Short: "Send a test message and show the answer",
-		Long: `Make the server send a test message to each target of its setting notify.targets, or to the named
-one, and show what the target answers. The leader sends it, as it does real messages. Only
-administrators may do this. The exit code is 1 unless all messages were delivered.`,
+		Short: "Send a test notification and show the response",
+		Long: `Send a test message to each target in the server setting notify.targets, and show the responses.
+Give a target's name to test only that target. The leader sends the message, as it does for real
+notifications. Only administrators may run this command. The exit code is 1 if any message was not
+delivered.`,
 		Example: `  rollcall notify test
   rollcall notify test dingtalk`,
 		Args: program.Args(0, 1),
 	}, testTargets)
 	return program.Subcommands(&cobra.Command{
-		Use:     "notify",
-		Short:   "Test the notifications to chats and webhooks",
-		Long:    `Test the chats and webhooks that are told of problems and changes. The setting notify.targets names them.`,
+		Use:   "notify",
+		Short: "Test the notifications to chats and webhooks",
+		Long: `Test the chats and webhooks that receive notifications of problems and changes. They are configured
+in the server setting notify.targets.`,
 		Example: `  rollcall notify test`,
 	}, test)
 }
@@ -49,7 +51,7 @@ func testTargets(ctx context.Context, c *remote.Client, args []string) error {
 		return err
 	}
 	if len(answer.Results) == 0 {
-		return errors.New("the server has no targets; add notify.targets to its settings file, and restart it with --config FILE")
+		return errors.New("the server has no notification targets; add notify.targets to its settings file, and restart it with --config FILE")
 	}
 	err = c.Show(answer, func(w io.Writer) {
 		table.Row(w, "TARGET", "FORMAT", "STATUS", "RESULT", "ANSWER")

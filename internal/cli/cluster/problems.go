@@ -28,9 +28,9 @@ func ProblemsCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "problems",
 		Short: "List what is failing now, with causes; silence or resolve a problem",
-		Long: `List the open problems of all namespaces with their causes, the most urgent first. The services
-of one application are one problem. --namespace leaves out other namespaces, but still shows the
-server's own problems.`,
+		Long: `List the open problems of all namespaces with their causes, the most urgent first. Failing services
+of the same application are grouped into one problem. With --namespace, the list has only the
+problems of that namespace and of the server itself.`,
 		Example: `  rollcall problems
   rollcall problems silence orders --for 2h -m 'moving to new hosts'
   rollcall problems resolve orders -m 'retired'`,
@@ -39,7 +39,7 @@ server's own problems.`,
 		return listProblems(ctx, c, remote.Query("namespace", givenNamespace(c), "kind", strings.Join(kinds, ",")), notes)
 	}
 	addFlags := func(listing *cobra.Command) {
-		listing.Flags().BoolVar(&notes, "notes", false, "Also print the notes: states that may be intended.")
+		listing.Flags().BoolVar(&notes, "notes", false, "Also print notes, which describe unusual states that may be intentional.")
 		listing.Flags().StringSliceVar(&kinds, "kind", nil, "Only problems of this `kind`, such as service-down. May be repeated.")
 	}
 	addFlags(cmd)
@@ -61,7 +61,7 @@ func givenNamespace(c *remote.Client) string {
 func listProblems(ctx context.Context, c *remote.Client, query url.Values, withNotes bool) error {
 	for kind := range strings.SplitSeq(query.Get("kind"), ",") {
 		if kind != "" && !slices.ContainsFunc(problem.Kinds(), func(k problem.Kind) bool { return k.Name == kind }) {
-			return fmt.Errorf("--kind: %q is not a problem kind; write for example service-down or harmful-version", kind)
+			return fmt.Errorf("--kind: %q is not a problem kind; use a value such as service-down or harmful-version", kind)
 		}
 	}
 	list, err := queryProblems(ctx, c, query)

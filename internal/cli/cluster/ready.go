@@ -16,7 +16,7 @@ import (
 func ReadyCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "ready",
-		Short:   "Report through the exit code whether the server accepts traffic; for probes and scripts",
+		Short:   "Check whether the server accepts traffic (for probes and scripts)",
 		Long:    "Check whether the server is ready for traffic, for example as the health check of a container.\nIt needs no login.",
 		Example: "  rollcall ready --server 10.0.0.1:8848",
 		Args:    cobra.NoArgs,

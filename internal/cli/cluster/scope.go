@@ -38,7 +38,7 @@ func doubtAbout(ctx context.Context, c *remote.Client, scope opsv1.SilenceScope)
 	if isNamespaceKnown && scope.Application+scope.Group == "" || !lacksApplications(ctx, c, scope) {
 		return ""
 	}
-	return fmt.Sprintf("no application that you may read matches %s; `rollcall applications --namespace '*'` lists them", describeScope(&scope))
+	return fmt.Sprintf("found no application for this scope (%s); `rollcall applications --namespace '*'` lists the applications that you may read", describeScope(&scope))
 }
 
 // lacksApplications reports whether the user may read no application in a scope. It is false if that is unknown.

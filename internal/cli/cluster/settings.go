@@ -22,36 +22,42 @@ import (
 func SettingsCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "settings",
-		Short: "Show Rollcall's settings in force for backups, sites and notifications",
-		Long: `Show the settings that every leader of the cluster acts on, and the values with which the
-member at --server was started. A new value comes into force when all voters have it.`,
+		Short: "Show the active settings for backups, sites and notifications",
+		Long: `Show the cluster-wide settings. ACTIVE is the value that the cluster uses. THIS SERVER is the value
+that the member at --server was started with. A new value becomes active when all voting members
+have that value.`,
 		Example: `  rollcall settings
   rollcall settings apply 3f2a91`,
 	}
 	apply := &cobra.Command{
 		Use:   "apply [ID]",
-		Short: "Put the settings of one member into force, or confirm the current data",
-		Long: `Put the settings of one member into force without waiting for the others, for example
-while a voter is down. The beginning of its ID is enough. Without an ID, the command takes
-the settings of the server that is asked.
+		Short: "Activate one member's settings, or resolve a conflict with the backups",
+		Long: `Activate one member's settings for the whole cluster, without waiting for the other members. This is
+useful while a member is down. You may shorten the ID to its first characters. Without an ID, the
+command uses the member at --server.
 
-A forgotten flag looks like a change, so --yes is required to turn off backups, to remove
-a recipient or a target, and to change a setting of sites. It also confirms backups
-without encryption, and that backups or notifications were turned off.
+A forgotten flag could cause the following changes, so they require --yes:
+  - turning off backups, their encryption, or notifications
+  - removing a backup recipient or a notification target
+  - changing a site setting
 
-The command also explains conflicts between the data and its backups: newer backups, a
-clone that writes backups, a folder that is no longer mounted, or backups that block
-restore-if-empty. Read that preview first: it names the configurations that running
-applications would lose. --yes keeps this server's data, and writes its backups under a
-new ID. No backup is removed.`,
+The command also reports these conflicts between the server's data and its backups:
+  - The backups are newer than the data.
+  - A clone of the server also writes backups.
+  - The backup folder is no longer mounted.
+  - The backups would block --restore-if-empty.
+
+Run the command without --yes first, to see which configurations running applications would lose.
+With --yes, the server keeps its own data, and writes future backups under a new cluster ID. No
+backup is deleted.`,
 		Example: "  rollcall settings apply\n  rollcall settings apply --yes",
 		Args:    program.Args(0, 1),
 	}
-	yes := apply.Flags().Bool("yes", false, "Confirm risky changes of settings, and keep this server's data if it conflicts with the backups.")
+	yes := apply.Flags().Bool("yes", false, "Confirm risky changes. In a conflict with the backups, keep this server's data.")
 	remote.Command(p, apply, func(ctx context.Context, c *remote.Client, args []string) error {
 		return applySettings(ctx, c, args, *yes)
 	})
-	return remote.ListCommand(p, cmd, "Show the settings in force", listSettings, remote.Guard(apply))
+	return remote.ListCommand(p, cmd, "Show the active settings", listSettings, remote.Guard(apply))
 }
 
 func listSettings(ctx context.Context, c *remote.Client) error {
@@ -60,7 +66,7 @@ func listSettings(ctx context.Context, c *remote.Client) error {
 		return err
 	}
 	return c.Show(all, func(w io.Writer) {
-		table.Row(w, "SETTING", "IN FORCE", "THIS SERVER")
+		table.Row(w, "SETTING", "ACTIVE", "THIS SERVER")
 		for _, s := range all.Settings {
 			own := "the same"
 			if s.Differs || s.Own != s.InForce { // nacos-generation may be unset without being a difference
@@ -69,8 +75,8 @@ func listSettings(ctx context.Context, c *remote.Client) error {
 			table.Row(w, s.Name, s.InForce, own)
 		}
 		if !all.Recorded {
-			fmt.Fprintln(c.Notes, "no settings are recorded yet, so the table has the values of this server; "+
-				"the leader of a new cluster records them when all members have answered, or after 10 s")
+			fmt.Fprintln(c.Notes, "the cluster has no active settings yet, so the table shows this server's values. "+
+				"A new cluster activates its settings when all members have responded, or after 10 s")
 		}
 	})
 }
@@ -110,9 +116,9 @@ func applySettings(ctx context.Context, c *remote.Client, args []string, confirm
 			fmt.Fprintln(w, "to keep this server's data, run the command again with --yes")
 		case len(changed.Settings) > 0:
 		case confirmed:
-			fmt.Fprintln(w, "confirmed the settings in force; no value has changed")
+			fmt.Fprintln(w, "confirmed the active settings; no value has changed")
 		default:
-			fmt.Fprintln(w, "these settings are in force already")
+			fmt.Fprintln(w, "these settings are already active")
 		}
 	})
 }
@@ -121,13 +127,14 @@ func applySettings(ctx context.Context, c *remote.Client, args []string, confirm
 func describeNotInForce(m *opsv1.Member) string {
 	var parts []string
 	for _, s := range m.NotInForce {
-		part := fmt.Sprintf("%s is %s, but %s is in force", s.Name, s.Own, s.InForce)
+		part := fmt.Sprintf("%s is %s, but the active value is %s", s.Name, s.Own, s.InForce)
 		parts = append(parts, table.Printable(part))
 	}
 	return strings.Join(parts, "; ")
 }
 
-const notInForceAdvice = "A new value comes into force when all voters have it, or with `rollcall settings apply`. Otherwise give this member the value in force."
+const notInForceAdvice = "To activate the new value, set it on all voting members or run `rollcall settings apply`. " +
+	"To keep the active value, correct this member's settings."
 
 // awaitsOthers reports whether a member has values that are not in force, but no problem about its
 // settings yet.

@@ -31,11 +31,12 @@ func silenceCommand(p *program.Process) *cobra.Command {
 		Use:   "silence [APPLICATION] {--for DURATION | --daily FROM-TO} -m REASON",
 		Short: "Mute notifications of problems, once or daily",
 		Long: `Mute notifications for an application, a namespace, a host or a kind of problem. The problems are
-still listed. If a problem is still open when the silence ends, its notification is sent then. In
-all names, * matches any text.
+still listed. When the silence ends, notifications are sent for the problems that are still open.
+You can use the wildcard * in all names.
 
-Without an APPLICATION and --namespace, the silence covers all namespaces and the server, which only
-administrators may do. Otherwise you need the permission to write all that it covers.`,
+You need write permission for everything that the silence covers. If you specify neither APPLICATION
+nor --namespace, the silence covers all namespaces and the server itself. Only administrators may
+create such a silence.`,
 		Example: `  rollcall problems silence orders --for 2h -m 'moving to new hosts'
   rollcall problems silence --namespace test --daily 22:00-06:00 -m 'stopped at night'
   rollcall problems silence --host 10.0.3.7 --for 30m -m 'kernel update'`,
@@ -43,10 +44,10 @@ administrators may do. Otherwise you need the permission to write all that it co
 	}, f.run)
 	flags := cmd.Flags()
 	flags.StringVarP(&f.group, "group", "g", "", "Only problems in this `group`.")
-	flags.StringVar(&f.host, "host", "", "Only problems whose lost instances were all at this `address`, and problems of a cluster member at that address.")
+	flags.StringVar(&f.host, "host", "", "Only problems that are limited to the instances or the cluster member at this `address`.")
 	flags.StringVar(&f.kind, "kind", "", "Only problems of this `kind`, such as service-degraded or member-*.")
 	flags.StringVar(&f.duration, "for", "", "How long the silence lasts: a `duration` such as 30m or 2d.")
-	flags.StringVar(&f.daily, "daily", "", "Silence only at this `time` of each day, such as 22:00-06:00. Without --for, it lasts until it is ended.")
+	flags.StringVar(&f.daily, "daily", "", "Silence only during this `time` of each day, such as 22:00-06:00. Without --for, the silence never expires.")
 	flags.StringVar(&f.zone, "zone", "", "The time `zone` of --daily, such as Asia/Shanghai or +08:00 (default: this machine's zone).")
 	flags.StringVarP(&f.message, "message", "m", "", "The `reason`, which is shown with each silenced problem.")
 	return remote.Guard(cmd, remote.FlagNamespace, "group") // an empty value would silence more
@@ -54,7 +55,7 @@ administrators may do. Otherwise you need the permission to write all that it co
 
 func (f *silenceFlags) run(ctx context.Context, c *remote.Client, args []string) error {
 	if f.message == "" {
-		return errors.New("say why with -m; the reason is shown with each silenced problem")
+		return errors.New("a reason is required; add -m REASON")
 	}
 	form := remote.Query("namespace", givenNamespace(c), "group", f.group, "host", f.host, "kind", f.kind, "for", f.duration, "reason", f.message)
 	if len(args) > 0 {
@@ -75,7 +76,7 @@ func (f *silenceFlags) run(ctx context.Context, c *remote.Client, args []string)
 	return c.Show(s, func(w io.Writer) {
 		fmt.Fprintf(w, "silence %d: %s, %s\n", s.ID, table.Printable(describeScope(&s.SilenceScope)), describeTime(&s))
 		fmt.Fprintf(w, "open problems that the silence covers: %d\n", s.Covers)
-		fmt.Fprintf(w, "to end it: %s\n", c.Hint("problems unsilence", nil, strconv.FormatInt(s.ID, 10)))
+		fmt.Fprintf(w, "to end the silence: %s\n", c.Hint("problems unsilence", nil, strconv.FormatInt(s.ID, 10)))
 	})
 }
 
@@ -149,7 +150,7 @@ func silencesCommand(p *program.Process) *cobra.Command {
 				s := &list.Silences[i]
 				covers := strconv.Itoa(s.Covers)
 				if !s.Active {
-					covers = "not now"
+					covers = "inactive"
 				}
 				table.Row(w, strconv.FormatInt(s.ID, 10), describeScope(&s.SilenceScope), describeTime(s), covers, s.By, s.Reason)
 			}
@@ -180,13 +181,13 @@ func resolveCommand(p *program.Process) *cobra.Command {
 	var group, message string
 	cmd := remote.Command(p, &cobra.Command{
 		Use:   "resolve NAME",
-		Short: "End a problem because the state is intended",
-		Long: `Confirm that the state of an application or a configuration version is intended. The problem ends,
-missing processes are no longer expected back, and the version is no longer suspected. A later loss
-opens a new problem.
+		Short: "Close a problem because the state is intentional",
+		Long: `Close a problem because the state is intentional, for example after you have scaled an application
+down. Rollcall stops expecting the missing processes to return. For a configuration, Rollcall stops
+suspecting the version of causing failures. A later failure opens a new problem.
 
-NAME is an application, one of its services, a configuration, or the ID of a problem. You need the
-permission to write all services of the problem, and the configuration of a suspected version.`,
+NAME is an application, a service, a configuration or a problem ID. You need write permission for
+the affected services and the suspected configuration.`,
 		Example: `  rollcall problems resolve orders -m 'scaled down to 2'
   rollcall problems resolve --namespace prod orders.yaml`,
 		Args: program.Args(1, 1),
@@ -206,6 +207,6 @@ permission to write all services of the problem, and the configuration of a susp
 		})
 	})
 	cmd.Flags().StringVarP(&group, "group", "g", "", "The `group`, if several groups have a problem with this name.")
-	cmd.Flags().StringVarP(&message, "message", "m", "", "A `text` for the history that says why.")
+	cmd.Flags().StringVarP(&message, "message", "m", "", "The `reason`, which is recorded in the history.")
 	return cmd
 }

@@ -21,11 +21,10 @@ import (
 func StatusCommand(p *program.Process) *cobra.Command {
 	return remote.Command(p, &cobra.Command{
 		Use:   "status",
-		Short: "Show an overview: the server, your login, members, counts and the first problems",
-		Long: `Show which server the commands ask and as whom, the members of its cluster, how many
-services and instances it has, and the open problems. Users who may not read everything
-get the counts of one namespace. The exit code is 1 if the server is not ready or refuses
-the login; "rollcall doctor" examines more.`,
+		Short: "Show an overview of the server, its cluster and the open problems",
+		Long: `Show the server, your login, the cluster members, the numbers of services and instances, and the
+open problems. If you may not read all namespaces, the numbers cover only one namespace. The exit
+code is 1 if the server is not ready or rejects the login. For more checks, run "rollcall doctor".`,
 		Example: `  rollcall status
   rollcall status --json`,
 		Args: program.Args(0, 0),

@@ -36,8 +36,8 @@ func SwitchesCommand(p *program.Process) *cobra.Command {
 	return program.Subcommands(command(&cobra.Command{
 		Use:   "switches [NAME [VALUE]]",
 		Short: "List and set the run-time switches of Nacos, such as pushEnabled",
-		Long: `List and set the switches of a running server. This works with Rollcall and Nacos.
-The words list and set may be left out.`,
+		Long: `List and set the switches of a running server. This works with Rollcall and Nacos. The subcommands
+"list" and "set" are optional.`,
 		Example: `  rollcall switches
   rollcall switches set pushEnabled off`,
 		Args: program.Args(0, 2),
@@ -110,7 +110,7 @@ func setSwitch(ctx context.Context, c *remote.Client, name, value string) error 
 		return err
 	}
 	if !taken {
-		return fmt.Errorf("%s keeps %s at %s%s", c.Server(), name, table.Plain(now), whyKept(name))
+		return fmt.Errorf("%s did not change %s, which is still %s%s", c.Server(), name, table.Plain(now), whyKept(name))
 	}
 	return c.Show(map[string]json.RawMessage{name: now}, func(w io.Writer) {
 		fmt.Fprintf(w, "%s is %s\n", name, shownSwitch(name, now))
@@ -124,7 +124,7 @@ func whyKept(name string) string {
 	case "enableStandalone", "pushCSharpVersion", "healthCheckWhiteList", "name", "checksum":
 		return ": " + name + " is read-only"
 	case "httpHealthParams", "tcpHealthParams", "mysqlHealthParams", "adWeightMap", "incrementalList":
-		return ": it can be set only together with all other switches, by PUT " + admin.SwitchesV1 + "?entry=batch"
+		return ": this switch can be set only together with all other switches, with PUT " + admin.SwitchesV1 + "?entry=batch"
 	default:
 		return ""
 	}
@@ -182,7 +182,7 @@ func showSwitches(ctx context.Context, c *remote.Client, only []string) error {
 // for old clients but do not use it.
 func shownSwitch(name string, value json.RawMessage) string {
 	if name == "enableAuthentication" {
-		return table.Plain(value) + " (without effect: the configuration of the server decides)"
+		return table.Plain(value) + " (has no effect; the server's settings apply instead)"
 	}
 	return table.Plain(value)
 }

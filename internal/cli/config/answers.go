@@ -24,9 +24,9 @@ func (c *checkTexts) Type() string   { return "stringArray" }
 func (c *checkTexts) Set(text string) error {
 	switch {
 	case len(*c.urls) == 0:
-		return errors.New("write this flag after the --check-url whose answer must have the text")
+		return errors.New("put this flag after the --check-url that it applies to")
 	case text == "":
-		return errors.New("it is empty; give a text, or leave the flag out")
+		return errors.New("the text is empty; give a text, or omit the flag")
 	}
 	template := (*c.urls)[len(*c.urls)-1]
 	c.byURL[template] = append(c.byURL[template], text)
@@ -40,7 +40,7 @@ func (c *checkTexts) Set(text string) error {
 func (t *checkTarget) checkBody(body []byte) error {
 	for _, text := range t.texts {
 		if !bytes.Contains(body, []byte(text)) {
-			return fmt.Errorf("the answer lacks %q", text)
+			return fmt.Errorf("the response does not contain %q", text)
 		}
 	}
 	if len(t.texts) > 0 {
@@ -52,9 +52,9 @@ func (t *checkTarget) checkBody(body []byte) error {
 	case code == "0" || code == "200":
 		t.goodCode = code
 	case code != "" && t.goodCode != "":
-		return fmt.Errorf("the code in the answer is %.20q instead of %q", code, t.goodCode)
+		return fmt.Errorf("the code in the response is %.20q instead of %q", code, t.goodCode)
 	case isErrorStatus(code):
-		return fmt.Errorf("the answer has the error code %.20q; if the answer is healthy, give the expected text with --check-text", code)
+		return fmt.Errorf("the response has the error code %.20q; if this response is healthy, specify the expected text with --check-text", code)
 	default:
 		t.unclearCode = code
 	}

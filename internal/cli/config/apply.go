@@ -20,20 +20,21 @@ func applyCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "apply DIR",
 		Short: "Publish the files of a folder, in one atomic change",
-		Long: `Publish all files DIR/GROUP/DATAID in one atomic change. "config export" writes such a folder. With
---group, the files may also be directly in DIR, as in a mounted ConfigMap. Unchanged files create no
-version. Hidden files and editor backups are left out. Data that Dubbo writes at run time is never
-overwritten, unless --framework-data is given.
+		Long: `Publish all files DIR/GROUP/DATAID in one atomic change. "config export" writes a folder in this
+layout. With --group, the files may also be directly in DIR, as in a mounted ConfigMap. Unchanged
+files create no version. Hidden files and editor backups are skipped. Dubbo's run-time metadata is
+overwritten only with --framework-data.
 
-The folder owns the configurations that it creates, and takes over configurations from other folders if
-it has their files. With --adopt, it also takes over those that were published in another way. --prune
-deletes the configurations that the folder owns and no longer has.
+The server records which folder owns each configuration. If you remove a file, --prune deletes its
+configuration only if the folder owns it. Applying a file makes the folder the owner if the
+configuration is new or belongs to another folder. To also take over configurations that were
+published by hand or by an SDK, add --adopt.
 
-With --steps, the changed contents first go to a growing share of the clients, as with "config rollout".
-If the clients of any configuration fail, all changes are rolled back, and nothing is applied. New and
-deleted files take effect at the end.
+With --steps, changed files are rolled out gradually, as with "config rollout". If the clients of
+any configuration fail, all changes are rolled back. New and deleted files take effect after the
+last step.
 
---dry-run needs only the permission to read.`,
+--dry-run needs only read permission.`,
 		Example: `  rollcall config apply -n prod --adopt ./prod               # once, after an export
   rollcall config apply -n prod --dry-run --prune ./prod
   rollcall config apply -n prod --prune --wait -m "$(git log -1 --format='%h %s')" ./prod
@@ -43,7 +44,7 @@ deleted files take effect at the end.
 	}
 	f := addChangeFlags(cmd).addForce(cmd)
 	options := addFolderFlags(cmd)
-	cmd.Flags().BoolVar(&options.prune, "prune", false, "Delete the configurations that the folder owns, if their files are gone.")
+	cmd.Flags().BoolVar(&options.prune, "prune", false, "Delete configurations whose files were removed. Applies only to configurations that the folder owns.")
 	steps := addStepFlags(cmd, "")
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) (err error) {
 		if cmd.Flags().Changed("steps") {
@@ -69,9 +70,9 @@ type folderFlags struct {
 // addFolderFlags adds the flags that apply and diff share.
 func addFolderFlags(cmd *cobra.Command) *folderFlags {
 	f := new(folderFlags)
-	cmd.Flags().StringVar(&f.source, "source", "", "The `label` that identifies the folder for --prune. By default, its git repository and its path there.")
+	cmd.Flags().StringVar(&f.source, "source", "", "The `label` that identifies the folder for --prune (default: the git repository and the folder's path in it).")
 	argcheck.Target(cmd.Flags(), "source")
-	cmd.Flags().BoolVar(&f.adopt, "adopt", false, "Make the folder the owner of all configurations that it contains, so that pruning covers them.")
+	cmd.Flags().BoolVar(&f.adopt, "adopt", false, "Make the folder the owner of all configurations that it contains, so that --prune can delete them later.")
 	cmd.Flags().BoolVar(&f.frameworkData, "framework-data", false, "Also overwrite the data that Dubbo writes at run time.")
 	return f
 }
@@ -91,7 +92,7 @@ func (s *session) applyFolder(ctx context.Context, dir string, options *folderFl
 		return err
 	}
 	if s.nacos && !f.dryRun {
-		return fmt.Errorf("%s is Nacos, which has no atomic changes; `%s` publishes the files one by one", s.Server(), s.Hint("config import", []string{"--overwrite"}, dir))
+		return fmt.Errorf("%s is Nacos, which does not support atomic changes; to publish the files one by one, run `%s`", s.Server(), s.Hint("config import", []string{"--overwrite"}, dir))
 	}
 	if len(current) == 0 {
 		if err := s.checkNamespace(ctx, s.Namespace); err != nil {
@@ -186,13 +187,13 @@ func (b *batch) ownerless(current snapshot) (found []*opsv1.Config) {
 func (s *session) noteOwnership(b *batch, current snapshot, r *opsv1.ConfigApply) {
 	own, others := b.missing(current, r.Source)
 	if len(own) > 0 && !r.Prune {
-		s.note("note: --prune would delete %s whose file is gone: %s", count(len(own), "configuration"), s.names(own))
+		s.note("note: --prune would delete %s that the folder no longer contains: %s", count(len(own), "configuration"), s.names(own))
 	}
 	if len(others) > 0 {
-		s.note("note: the server also has %s that the folder does not own, and that --prune keeps: %s", count(len(others), "configuration"), s.names(others))
+		s.note("note: the server also has %s that the folder does not own: %s. --prune does not delete them", count(len(others), "configuration"), s.names(others))
 	}
 	if ownerless := b.ownerless(current); len(ownerless) > 0 && !r.Adopt && !s.nacos {
-		s.note("note: the folder does not own %s that it contains, so removing their files will not delete them: %s. To change that, apply it once with --adopt",
+		s.note("note: the folder contains but does not own %s: %s. To let --prune delete them when their files are removed, apply once with --adopt",
 			count(len(ownerless), "configuration"), s.names(ownerless))
 	}
 }

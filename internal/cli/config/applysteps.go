@@ -64,7 +64,7 @@ func (st *stepper) addChanged(ctx context.Context, trial opsv1.ConfigApply, b *b
 		}
 	}
 	if len(untested) > 0 {
-		st.note("note: the rollout does not test %s (new, deleted, without gRPC listeners, or with the same content): %s", count(len(untested), "configuration"), st.names(untested))
+		st.note("note: the rollout does not test %s: %s. A rollout tests only content changes to existing configurations with gRPC listeners", count(len(untested), "configuration"), st.names(untested))
 	}
 	return nil
 }

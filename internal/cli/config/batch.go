@@ -45,7 +45,7 @@ func (s *session) currentByKey(ctx context.Context, content bool) (snapshot, err
 		if c := &found[i]; c.Gray == nil {
 			all[c.ConfigKey] = c
 		} else {
-			s.note("note: %s has only a gray release, which is left out", s.name(c.ConfigKey))
+			s.note("note: skipped %s, which exists only as a gray release", s.name(c.ConfigKey))
 		}
 	}
 	return all, err
@@ -78,14 +78,14 @@ func (s *session) finishReading(b *batch, path string) error {
 		}
 	}
 	if len(b.drafts) == 0 {
-		return fmt.Errorf("%s has no configurations; they are files such as %s/orders.yaml", fileName(path), cmp.Or(s.group, remote.DefaultGroup))
+		return fmt.Errorf("%s has no configurations; expected files such as %s/orders.yaml", fileName(path), cmp.Or(s.group, remote.DefaultGroup))
 	}
 	return nil
 }
 
 func (s *session) readFolder(ctx context.Context, dir string) (*batch, error) {
 	if isFile(dir) {
-		return nil, program.Usagef("%s is a file, not a folder; `rollcall config publish` takes one file, and `rollcall config import` an archive", fileName(dir))
+		return nil, program.Usagef("%s is a file, not a folder; use `rollcall config publish` for a single file, or `rollcall config import` for an archive", fileName(dir))
 	}
 	found, err := folder.Read(ctx, dir, s.group, s.progress("read %d files"))
 	if err != nil {

@@ -39,32 +39,32 @@ func addChangeFlags(cmd *cobra.Command) *changeFlags {
 	f := addMessageFlag(cmd)
 	flags := cmd.Flags()
 	flags.BoolVar(&f.dryRun, "dry-run", false, "Show the difference and change nothing. The exit code is 3 if something would change.")
-	flags.BoolVar(&f.diff, "diff", false, "Show the difference. Contents may have secrets, so they are not printed by default.")
-	flags.BoolVarP(&f.wait, "wait", "w", false, "Wait until all listening clients and follower sites have the change. On a timeout, list the ones that lack it, and fail.")
+	flags.BoolVar(&f.diff, "diff", false, "Show the difference. It is hidden by default, because configurations may contain secrets.")
+	flags.BoolVarP(&f.wait, "wait", "w", false, "Wait until all listening clients and follower sites have the change. Fail on a timeout.")
 	return f
 }
 
 // addMessageFlag adds --message, and the flags that say how to wait for clients.
 func addMessageFlag(cmd *cobra.Command) *changeFlags {
 	f := new(changeFlags)
-	cmd.Flags().StringVarP(&f.message, "message", "m", "", "A `text` for the history that says why.")
+	cmd.Flags().StringVarP(&f.message, "message", "m", "", "The `reason` for the change, which is recorded in the history.")
 	cmd.Flags().DurationVar(&f.waitTimeout, "wait-timeout", time.Minute, "How long to wait for clients.")
 	cmd.Flags().DurationVar(&f.observe, "observe", 3*time.Second, "How long --wait watches for client failures after the delivery.")
 	cmd.Flags().IntVar(&f.minListeners, "min-listeners", 0, "Wait for at least this `number` of listeners, and fail if there are fewer.")
-	cmd.Flags().BoolVar(&f.ignoreUnanswered, "ignore-unanswered", false, "Do not wait for members that do not answer, although they may have clients.")
-	cmd.Flags().BoolVar(&f.skipSites, "skip-sites", false, "Do not wait for the sites that follow this one.")
+	cmd.Flags().BoolVar(&f.ignoreUnanswered, "ignore-unanswered", false, "Do not wait for unreachable cluster members. Their clients are not checked.")
+	cmd.Flags().BoolVar(&f.skipSites, "skip-sites", false, "Do not wait for follower sites.")
 	cmd.PreRunE = func(_ *cobra.Command, args []string) error {
 		warnOfWaitValue(cmd, args)
 		f.wait = f.wait || cmd.Flags().Changed("wait-timeout") || f.minListeners > 0
 		switch {
 		case f.minListeners < 0:
-			return program.Usagef("min-listeners: %d is negative; write a number such as 1", f.minListeners)
+			return program.Usagef("--min-listeners: %d is negative; use a number such as 1", f.minListeners)
 		case f.observe < 0:
-			return program.Usagef("observe: %v is negative; write a duration such as 30s", f.observe)
+			return program.Usagef("--observe: %v is negative; use a duration such as 30s", f.observe)
 		case f.waitTimeout <= 0:
-			return program.Usagef("wait-timeout: %v is not above 0; write a duration such as 30s", f.waitTimeout)
+			return program.Usagef("--wait-timeout must be greater than 0, got %v; use a duration such as 30s", f.waitTimeout)
 		case !utf8.ValidString(f.message):
-			return program.Usagef("message: it is not valid UTF-8; check the encoding of the terminal")
+			return program.Usagef("--message is not valid UTF-8; check the encoding of the terminal")
 		}
 		return nil
 	}
@@ -78,7 +78,7 @@ func warnOfWaitValue(cmd *cobra.Command, args []string) {
 	}
 	for _, arg := range args {
 		if d, err := time.ParseDuration(arg); err == nil && d > 0 {
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s is taken as a name, because --wait has no value; to limit the wait, write --wait-timeout %[1]s\n", arg)
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s is treated as a name, because --wait takes no value; to limit the wait, use --wait-timeout %[1]s\n", arg)
 		}
 	}
 }
@@ -114,7 +114,7 @@ func (s *session) write(ctx context.Context, r *opsv1.ConfigApply, drafts ...*dr
 	i := slices.IndexFunc(drafts, func(d *draft) bool { return problem.Key != nil && d.ConfigKey == *problem.Key })
 	switch v := problem.Current; {
 	case status == http.StatusConflict && v != nil:
-		err = fmt.Errorf("%w (version %d is by %s, at %s)", err, v.Version, table.Printable(formatAuthor(v.Author)), table.Stamp(v.Time))
+		err = fmt.Errorf("%w (version %d was published by %s at %s)", err, v.Version, table.Printable(formatAuthor(v.Author)), table.Stamp(v.Time))
 	case problem.Syntax && i >= 0:
 		err = fmt.Errorf("%s: %w; %w", drafts[i].file, err, errSyntax)
 	}

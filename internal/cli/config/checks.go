@@ -71,7 +71,7 @@ func (s *session) newChecks(f *stepFlags, commandTimeout time.Duration) (*checks
 	for _, template := range f.checkURLs {
 		u, err := url.Parse(expandURL(template, netip.MustParseAddrPort("[::1]:80")))
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || !strings.Contains(template, "{ip}") {
-			return nil, program.Usagef("check-url: %q is not an HTTP URL with {ip}; write for example 'http://{ip}:{port}/actuator/health'", template)
+			return nil, program.Usagef("--check-url: %q must be an HTTP URL that contains {ip}, such as 'http://{ip}:{port}/actuator/health'", template)
 		}
 	}
 	return &checks{
@@ -100,7 +100,7 @@ func (c *checks) close() { c.client.CloseIdleConnections() }
 // prepare tries the checks before the first step, so that a wrong check blames no content.
 func (c *checks) prepare(ctx context.Context, rollouts []*rollout) error {
 	if c.isEmpty() {
-		c.note("note: the rollout notices only clients that crash or stop; --check-url or --check-command also notices those that keep running and fail")
+		c.note("note: the rollout detects only clients that crash or stop; to detect errors in running clients, add --check-url or --check-command")
 		return nil
 	}
 	testers := listenersOf(rollouts, isTester)
@@ -140,15 +140,15 @@ func (c *checks) checkTemplate(template string, targets []*checkTarget) error {
 	bad := slices.DeleteFunc(slices.Clone(targets), func(t *checkTarget) bool { return t.counts })
 	switch {
 	case len(targets) == 0:
-		return fmt.Errorf("%s applies to no client: none has an IP address and, for {port}, an instance that you may read", template)
+		return fmt.Errorf("%s applies to no client. {ip} requires a client with an IP address, and {port} requires a registered instance that you may read", template)
 	case len(bad) == len(targets):
 		return fmt.Errorf("fails before the change: %s: %w", bad[0].url, bad[0].err)
 	case len(bad) > 0:
 		c.note("warning: %d of %s fail before the change, and are ignored until they pass; for example %s: %v", len(bad), count(len(targets), "URL"), bad[0].url, bad[0].err)
 	}
 	if i := slices.IndexFunc(targets, func(t *checkTarget) bool { return t.unclearCode != "" }); i >= 0 {
-		c.note("warning: %s answers with the code %.20q before the change. That may be an error, but the check accepts it. "+
-			"Give the text of a healthy answer with --check-text", targets[i].url, targets[i].unclearCode)
+		c.note("warning: %s returns the code %.20q before the change. The check accepts this code, although it may indicate an error. "+
+			"Use --check-text to specify the text of a healthy response", targets[i].url, targets[i].unclearCode)
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func (c *checks) newTargets(ctx context.Context, l opsv1.ConfigListener, ip neti
 	}
 	services, err := c.instancesOf(ctx, l.Namespace, ip)
 	if status, _ := remote.ConfigProblem(err); err != nil && status != http.StatusForbidden {
-		return nil, fmt.Errorf("check-url: find the instances of %s: %w", ip, err)
+		return nil, fmt.Errorf("--check-url: find the instances of %s: %w", ip, err)
 	}
 	instances := slices.SortedFunc(maps.Keys(services), netip.AddrPort.Compare)
 	for _, template := range c.templates {
@@ -288,7 +288,7 @@ func (c *checks) askURL(ctx context.Context, t *checkTarget) error {
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
 	if err != nil && len(t.texts) > 0 {
-		return fmt.Errorf("read the answer: %w", err)
+		return fmt.Errorf("read the response: %w", err)
 	}
 	return t.checkBody(body)
 }
@@ -375,7 +375,7 @@ func (c *checks) runCommand(ctx context.Context, listeners []opsv1.ConfigListene
 	cmd.WaitDelay = time.Second // a child of the shell may keep the output open
 	err := cmd.Run()
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("it did not end within %v; --wait-timeout sets a longer limit", c.commandTimeout)
+		return fmt.Errorf("timed out after %v; raise --wait-timeout to allow more time", c.commandTimeout)
 	}
 	return err
 }

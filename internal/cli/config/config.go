@@ -30,15 +30,16 @@ func Command(p *program.Process) *cobra.Command {
 		Use:     "config",
 		Aliases: []string{"configs"},
 		Short:   "Read, change, roll out and roll back configurations",
-		Long: `Read and change the configurations of applications. NAME is a data ID, or GROUP/DATAID outside
-DEFAULT_GROUP. Without a command, the configurations of the namespace are listed.
+		Long: `Read and change the configurations of applications. NAME is DATAID or GROUP/DATAID. The default
+group is DEFAULT_GROUP. Without a subcommand, "config" lists the configurations of the namespace.
 
-list, get, search, watch, publish, edit, copy, delete, export, import and diff also work with Nacos.`,
-		Example: `  rollcall config export -n prod ./prod                      # move a namespace into a folder
+These subcommands also work with Nacos: list, get, search, watch, publish, edit, copy, delete,
+export, import and diff.`,
+		Example: `  rollcall config export -n prod ./prod                      # export a namespace to a folder
   rollcall config apply -n prod --dry-run ./prod             # see what the folder would change
-  rollcall config publish --wait orders.yaml ./orders.yaml   # change one, until all clients have it
-  rollcall config rollout orders.yaml ./orders.yaml          # or step by step
-  rollcall config rollback orders.yaml                       # go back`,
+  rollcall config publish --wait orders.yaml ./orders.yaml   # publish, and wait for the clients
+  rollcall config rollout orders.yaml ./orders.yaml          # publish step by step
+  rollcall config rollback orders.yaml                       # restore the previous version`,
 	}
 	command(p, cmd, func(ctx context.Context, s *session, _ []string) error { return s.showList(ctx, filter{}) })
 	for _, group := range []struct {
@@ -74,7 +75,7 @@ type session struct {
 
 // command completes cmd with the flags that all commands for configurations have.
 func command(p *program.Process, cmd *cobra.Command, run func(ctx context.Context, s *session, args []string) error) *cobra.Command {
-	group := cmd.Flags().StringP("group", "g", "", "The `group`. A NAME without one is in DEFAULT_GROUP; lists have all groups.")
+	group := cmd.Flags().StringP("group", "g", "", "The `group` (default: DEFAULT_GROUP, or all groups in lists).")
 	argcheck.Target(cmd.Flags(), "group")
 	p.CompleteFlag(cmd, "group", completeGroups(p))
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
@@ -110,13 +111,13 @@ func (s *session) key(ctx context.Context, name string) (key opsv1.ConfigKey, er
 	}
 	switch {
 	case len(parts) > 3 || strings.HasPrefix(name, "/") || isRelative && isFile(name):
-		return key, program.Usagef("%q is a path; write the name of the configuration, DATAID or GROUP/DATAID, before any file", name)
+		return key, program.Usagef("%q is a file path; the first argument must be the configuration name, as DATAID or GROUP/DATAID", name)
 	case len(parts) == 3 && s.Within() != "" && s.Namespace != parts[0]:
 		return key, program.Usagef("%q is in namespace %q, but the command is for namespace %s", name, parts[0], s.Namespace)
 	case len(parts) < 3 && s.Namespace == remote.AllNamespaces:
 		return key, s.RefuseAllNamespaces()
 	case len(parts) > 1 && s.group != "" && s.group != parts[len(parts)-2]:
-		return key, program.Usagef("group: %q is not the group of %q; leave out --group", s.group, name)
+		return key, program.Usagef("--group %q conflicts with the group in %q; omit --group", s.group, name)
 	default:
 		copied := []*string{&key.Namespace, &key.Group, &key.DataID}[3-len(parts):]
 		for i, part := range parts {

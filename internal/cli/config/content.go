@@ -45,7 +45,7 @@ func isDir(path string) bool {
 func (s *session) readFile(ctx context.Context, file string, limit int64) ([]byte, error) {
 	data, err := readInput(ctx, s, file, func(in io.Reader) ([]byte, error) { return io.ReadAll(io.LimitReader(in, limit+1)) })
 	if int64(len(data)) > limit {
-		return nil, fmt.Errorf("%s has more than %d MiB, which no server accepts", fileName(file), limit>>20)
+		return nil, fmt.Errorf("%s exceeds the maximum size of %d MiB", fileName(file), limit>>20)
 	}
 	return data, err
 }
@@ -99,11 +99,11 @@ func (s *session) readDraft(ctx context.Context, key opsv1.ConfigKey, operands [
 	if len(operands) > 0 {
 		file = operands[0]
 	} else if s.inputIsTerminal() {
-		return nil, program.Usagef("the content is missing; name a file after %s, or write - to type it", s.name(key))
+		return nil, program.Usagef("the content is missing; specify a file after %s, or - to read standard input", s.name(key))
 	}
 	content, err := s.readFile(ctx, file, configs.MaxWriteSize)
 	if err == nil && len(content) == 0 && len(operands) == 0 {
-		return nil, program.Usagef("the content is missing; name a file after %s, or pipe it in", s.name(key))
+		return nil, program.Usagef("the content is missing; specify a file after %s, or pipe the content to the command", s.name(key))
 	}
 	return &draft{ConfigChange: opsv1.ConfigChange{ConfigKey: key, Content: string(content)}, file: fileName(file)}, err
 }

@@ -21,9 +21,9 @@ func copyCommand(p *program.Process) *cobra.Command {
 		Use:     "copy NAME [NEWNAME]",
 		Aliases: []string{"clone", "cp"},
 		Short:   "Copy a configuration to another name, group or namespace",
-		Long: `Copy the content and all attributes of a configuration. Gray releases and old versions are not copied.
-NEWNAME is DATAID, GROUP/DATAID or NAMESPACE/GROUP/DATAID. The copy keeps each part of the name that
-you do not give. If the new name exists, the command fails unless you add --overwrite.`,
+		Long: `Copy the content and all attributes of a configuration. Gray releases and old versions are not
+copied. NEWNAME is DATAID, GROUP/DATAID or NAMESPACE/GROUP/DATAID. Omitted parts default to those of
+the original. If the new name exists, the command fails unless you add --overwrite.`,
 		Example: `  rollcall config copy orders.yaml refunds.yaml
   rollcall config copy orders.yaml --to-group SHOP
   rollcall config copy -n test orders.yaml --to-namespace prod --overwrite --dry-run`,
@@ -31,10 +31,10 @@ you do not give. If the new name exists, the command fails unless you add --over
 	}
 	f := addChangeFlags(cmd).addForce(cmd)
 	var to opsv1.ConfigKey
-	cmd.Flags().StringVar(&to.Namespace, "to-namespace", "", "The `ID` or display name of the namespace that gets the copy.")
+	cmd.Flags().StringVar(&to.Namespace, "to-namespace", "", "The `ID` or display name of the target namespace.")
 	cmd.Flags().StringVar(&to.Group, "to-group", "", "The `group` of the copy.")
 	argcheck.Target(cmd.Flags(), "to-namespace", "to-group")
-	overwrite := cmd.Flags().Bool("overwrite", false, "Replace the configuration with the new name if it exists.")
+	overwrite := cmd.Flags().Bool("overwrite", false, "Overwrite the target configuration if it exists.")
 	return keyCommand(p, cmd, func(ctx context.Context, s *session, from opsv1.ConfigKey, rest []string) error {
 		target, err := s.copyTarget(ctx, from, to, rest)
 		if err != nil {
@@ -56,7 +56,7 @@ func (s *session) copyTarget(ctx context.Context, from, flags opsv1.ConfigKey, o
 		parts := strings.Split(strings.Replace(name, "@@", "/", 1), "/")
 		fields := []*string{&target.Namespace, &target.Group, &target.DataID}
 		if len(parts) > len(fields) || parts[0] == "" || parts[0] == "." || parts[0] == ".." {
-			return target, program.Usagef("%q is not a name; write DATAID, GROUP/DATAID or NAMESPACE/GROUP/DATAID", name)
+			return target, program.Usagef("%q is not a valid name; use DATAID, GROUP/DATAID or NAMESPACE/GROUP/DATAID", name)
 		}
 		for i, field := range fields[len(fields)-len(parts):] {
 			*field = parts[i]
@@ -67,7 +67,7 @@ func (s *session) copyTarget(ctx context.Context, from, flags opsv1.ConfigKey, o
 			}
 		}
 		if flags.Namespace != "" && flags.Namespace != target.Namespace || flags.Group != "" && flags.Group != target.Group {
-			return target, program.Usagef("%q contradicts --to-namespace or --to-group; give each part of the new name once", name)
+			return target, program.Usagef("%q conflicts with --to-namespace or --to-group; specify the target namespace and group only once", name)
 		}
 	}
 	if target == from {
@@ -86,7 +86,7 @@ func (s *session) copyConfig(ctx context.Context, f *changeFlags, from, target o
 		return s.withNamesakes(ctx, err)
 	}
 	if original.MD5 == "" {
-		return fmt.Errorf("%s was deleted; `%s` brings it back", s.name(from), s.hint("rollback", from, nil))
+		return fmt.Errorf("%s was deleted; to restore it, run `%s`", s.name(from), s.hint("rollback", from, nil))
 	}
 	if original.DataKey != "" && !isEncrypted(target.DataID, "") {
 		return fmt.Errorf("%s is encrypted, and clients decrypt only data IDs that begin with cipher-; keep that prefix in the new name", s.name(from))
@@ -97,7 +97,7 @@ func (s *session) copyConfig(ctx context.Context, f *changeFlags, from, target o
 	}
 	exists := current.MD5 != ""
 	if exists && !overwrite {
-		return fmt.Errorf("%s exists already; --overwrite replaces it, and --overwrite --dry-run shows the difference", s.name(target))
+		return fmt.Errorf("%s already exists; add --overwrite to replace it, or --overwrite --dry-run to see the difference", s.name(target))
 	}
 	if !exists {
 		if err := s.checkNamespace(ctx, target.Namespace); err != nil {

@@ -12,9 +12,10 @@ import (
 
 func deleteCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "delete NAME",
-		Short:   "Delete a configuration",
-		Long:    `Delete a configuration and end its gray releases. On Rollcall, "config rollback" brings it back.`,
+		Use:   "delete NAME",
+		Short: "Delete a configuration",
+		Long: `Delete a configuration and end its gray releases. On Rollcall, "config rollback" can restore the
+configuration.`,
 		Example: `  rollcall config delete -m "the service is gone" orders.yaml`,
 		Args:    program.Args(1, 1),
 	}

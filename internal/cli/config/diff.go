@@ -25,7 +25,7 @@ func diffCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "diff [NAME [VERSION [VERSION] | FILE] | DIR]",
 		Short: "Compare versions, a file, a folder, namespaces or servers",
-		Long: `Show differences. This needs only the permission to read.
+		Long: `Show differences. This needs only read permission.
 
   diff NAME [VERSION]              what the current version, or VERSION, changed
   diff NAME VERSION VERSION        from the first version to the second
@@ -34,7 +34,8 @@ func diffCommand(p *program.Process) *cobra.Command {
   diff [NAME] --from-namespace ID  what copying from that namespace would change
   diff [NAME] --from SERVER        what copying from that Rollcall or Nacos server would change
 
-Except between versions, the exit code is 3 if something differs. It is 1 if a file does not parse.`,
+The exit code is 3 if there are differences, and 1 if a file has a syntax error. Differences between
+versions do not affect the exit code.`,
 		Example: `  rollcall config diff orders.yaml
   rollcall config diff -n prod ./prod
   rollcall config diff -n prod --from-namespace staging
@@ -43,11 +44,11 @@ Except between versions, the exit code is 3 if something differs. It is 1 if a f
 		ValidArgsFunction: completeName(p, true),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&other.namespace, "from-namespace", "", "Compare with the namespace with this `ID` or display name.")
-	flags.StringVar(&other.server, "from", "", "Compare with this `server`. It gets the login below, or its own stored session.")
-	flags.StringVar(&other.user, "from-user", "", "The `name` to log in with at that server.")
-	flags.StringVar(&other.passwordFile, "from-password-file", "", "The `file` with that password.")
-	flags.StringVar(&other.tokenFile, "from-token-file", "", "The `file` with a token for that server.")
+	flags.StringVar(&other.namespace, "from-namespace", "", "Compare with another namespace, given by its `ID` or display name.")
+	flags.StringVar(&other.server, "from", "", "Compare with this `server`. Log in to it with --from-user, --from-token-file or \"rollcall login\".")
+	flags.StringVar(&other.user, "from-user", "", "The user `name` for the --from server.")
+	flags.StringVar(&other.passwordFile, "from-password-file", "", "The `file` with the password of --from-user.")
+	flags.StringVar(&other.tokenFile, "from-token-file", "", "The `file` with a token for the --from server.")
 	folderFlags := addFolderFlags(cmd)
 	p.CompleteFlag(cmd, "from-namespace", program.Completer(p, remote.CompleteNamespaces))
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
@@ -55,7 +56,7 @@ Except between versions, the exit code is 3 if something differs. It is 1 if a f
 		case other != otherSide{}:
 			return s.diffOther(ctx, &other, args)
 		case len(args) == 0:
-			return program.Usagef("config diff: name a configuration, a folder, --from-namespace or --from; see `rollcall config diff --help`")
+			return program.Usagef("config diff: specify a configuration, a folder, --from-namespace or --from; see `rollcall config diff --help`")
 		case len(args) == 1 && isDir(args[0]):
 			folderFlags.prune = true
 			return withoutForceAdvice(s.applyFolder(ctx, args[0], folderFlags, &changeFlags{dryRun: true}))
@@ -130,7 +131,7 @@ func (o *otherSide) open(ctx context.Context, s *session) (*session, error) {
 	hasLogin := o.user != "" || o.passwordFile != "" || o.tokenFile != ""
 	isHalfLogin := (o.user == "") != (o.passwordFile == "")
 	if hasLogin && o.server == "" || isHalfLogin {
-		return nil, program.Usagef("a login for the other server needs --from, and --from-user with --from-password-file, or --from-token-file")
+		return nil, program.Usagef("to log in to the other server, combine --from with either --from-token-file or both --from-user and --from-password-file")
 	}
 	if o.server != "" {
 		servers, err := remote.ParseServers(strings.TrimPrefix(o.server, "nacos://"))
@@ -159,7 +160,7 @@ func (o *otherSide) open(ctx context.Context, s *session) (*session, error) {
 // diffOther compares the namespace, or one configuration of it, with another namespace or server.
 func (s *session) diffOther(ctx context.Context, o *otherSide, args []string) error {
 	if len(args) > 1 {
-		return program.Usagef("config diff: --from and --from-namespace take at most a NAME")
+		return program.Usagef("config diff: with --from or --from-namespace, the only allowed argument is NAME")
 	}
 	var key opsv1.ConfigKey
 	if len(args) == 1 {

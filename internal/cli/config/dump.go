@@ -49,7 +49,7 @@ func (s *session) readImport(ctx context.Context, file string, o sqldump.Options
 func explainDump(file string, err error) error {
 	text := fmt.Sprintf("%s: %s; nothing was imported", fileName(file), table.Printable(err.Error()))
 	if _, ok := errors.AsType[*sqldump.IncompleteError](err); ok {
-		text += ". Dump the database again; --force imports the incomplete dump"
+		text += ". Dump the database again, or add --force to import the incomplete dump"
 	}
 	if twins, ok := errors.AsType[*sqldump.TwinsError](err); ok {
 		lines := []string{text + ". Choose the rows with --prefer empty or --prefer public:"}
@@ -133,7 +133,7 @@ func (s *session) createNamespaces(ctx context.Context, namespaces []sqldump.Nam
 		case answered && refused.Status == http.StatusForbidden:
 			s.note("note: the namespace %s was not created: %v; an administrator can run `%s`", n.ID, err, program.CommandLine("namespaces add", []string{"--name", n.Name}, n.ID))
 		default:
-			s.note("note: the configurations of %s are served, but the namespace is not listed: %v", n.ID, err)
+			s.note("note: clients can read the configurations of %s, but the namespace is not listed: %v", n.ID, err)
 		}
 	}
 }

@@ -23,8 +23,9 @@ func editCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "edit NAME",
 		Short: "Change a configuration in an editor",
-		Long: `Open a configuration in $VISUAL or $EDITOR, and publish it when the editor ends. If it does not parse,
-or someone else has changed it meanwhile, nothing is published and your text is kept in a file.`,
+		Long: `Open a configuration in $VISUAL or $EDITOR, and publish it when you close the editor. Nothing is
+published if your text has a syntax error, or if someone else has changed the configuration in the
+meantime. In both cases, your text is saved to a file.`,
 		Example: `  rollcall config edit -m "raise the timeout" orders.yaml
   EDITOR="code --wait" rollcall config edit orders.yaml`,
 		Args: program.Args(1, 1),

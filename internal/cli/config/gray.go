@@ -18,15 +18,17 @@ func promoteCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "promote NAME",
 		Short: "Publish the content of a rollout or gray release to all clients",
-		Long: `Make the content of a gray release, such as an unfinished rollout, the version for all clients, and end
-the release. The server refuses if somebody has changed the normal content since the release began,
-because the promotion would undo that change.`,
+		Long: `Publish the content of a gray release or unfinished rollout to all clients, and end the gray
+release.
+
+If somebody has published a new version since the gray release began, a promotion would undo that
+change. The server refuses such a promotion unless you add --force.`,
 		Example: `  rollcall config promote --wait orders.yaml`,
 		Args:    program.Args(1, 1),
 	}
 	f := addChangeFlags(cmd)
 	gray := addGrayFlag(cmd)
-	force := cmd.Flags().Bool("force", false, "Promote even if that undoes a change which was published after the release began.")
+	force := cmd.Flags().Bool("force", false, "Promote even if this overwrites a version that was published during the gray release.")
 	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, _ []string) error {
 		done, err := s.change(ctx, http.MethodPost, "/config/promote", key, f, "gray", *gray)
 		if newer := overtaking(err); newer != nil && *force {
@@ -59,7 +61,7 @@ func (s *session) overtakenAdvice(key opsv1.ConfigKey, version int64, gray strin
 	if gray != "" {
 		flags = []string{"--gray", gray}
 	}
-	return fmt.Sprintf("  To see that change: %s\n  To keep it:         %s, and release a content that includes it\n  To undo it:         %s",
+	return fmt.Sprintf("  To see that change: %s\n  To keep it:         %s, then merge the change into your file and release again\n  To undo it:         %s",
 		s.hint("diff", key, nil, number(version)), s.hint("abort", key, flags), s.hint("promote", key, append(flags, "--force")))
 }
 
@@ -83,7 +85,7 @@ func abortCommand(p *program.Process) *cobra.Command {
 }
 
 func addGrayFlag(cmd *cobra.Command) *string {
-	gray := cmd.Flags().String("gray", "", "The `name` of the gray release, if there are several; a rollout is named percent.")
+	gray := cmd.Flags().String("gray", "", "The `name` of the gray release, if there are several. Rollouts use the name \"percent\".")
 	argcheck.Target(cmd.Flags(), "gray")
 	return gray
 }

@@ -35,10 +35,10 @@ type listenFlags struct {
 
 func addListenFlags(cmd *cobra.Command) *listenFlags {
 	f := new(listenFlags)
-	cmd.Flags().BoolVar(&f.enabled, "listen", false, "Listen over gRPC like an application, so that --wait, status and rollout count this command.")
-	cmd.Flags().StringSliceVar(&f.addresses, "ip", nil, "With --listen, run one client for each of these `addresses`, separated by commas. They need not exist.")
+	cmd.Flags().BoolVar(&f.enabled, "listen", false, "Listen over gRPC like an application, so that --wait, status and rollout see this command as a client.")
+	cmd.Flags().StringSliceVar(&f.addresses, "ip", nil, "With --listen, run one client for each of these comma-separated `addresses`. The addresses need not exist.")
 	cmd.Flags().StringVar(&f.app, "app", "config-watch", "With --listen, the application `name` that the clients report.")
-	cmd.Flags().StringVar(&f.failOn, "fail-on", "", "With --listen, a client stops when it gets a content with this `text`, like an application that crashes.")
+	cmd.Flags().StringVar(&f.failOn, "fail-on", "", "With --listen, simulate a crash when a client receives content that contains this `text`.")
 	return f
 }
 
@@ -47,23 +47,23 @@ func (f *listenFlags) check(cmd *cobra.Command, operands []string) error {
 	if !f.enabled {
 		for _, name := range []string{"ip", "app", "fail-on"} {
 			if cmd.Flags().Changed(name) {
-				return program.Usagef("%s: this flag needs --listen", name)
+				return program.Usagef("--%s requires --listen", name)
 			}
 		}
 		return nil
 	}
 	if len(operands) == 0 {
-		return program.Usagef("listen: a client listens to one configuration; give its NAME")
+		return program.Usagef("--listen requires a configuration NAME")
 	}
 	if len(f.addresses) > maxListeners {
-		return program.Usagef("ip: %d addresses are too many; give up to %d", len(f.addresses), maxListeners)
+		return program.Usagef("--ip: too many addresses (%d); the maximum is %d", len(f.addresses), maxListeners)
 	}
 	for i, address := range f.addresses {
 		if ip, err := netip.ParseAddr(address); err != nil || ip.IsUnspecified() || ip.IsMulticast() {
-			return program.Usagef("ip: %q is not the address of a host; write for example 10.0.0.1,10.0.0.2", address)
+			return program.Usagef("--ip: %q is not the address of a host; use a value such as 10.0.0.1,10.0.0.2", address)
 		}
 		if slices.Contains(f.addresses[:i], address) {
-			return program.Usagef("ip: %s is given twice", address)
+			return program.Usagef("--ip: %s is given twice", address)
 		}
 	}
 	return nil

@@ -77,7 +77,7 @@ func (s *session) nacosGet(ctx context.Context, key opsv1.ConfigKey) (*opsv1.Con
 // nacosList returns the configurations that f selects.
 func (s *session) nacosList(ctx context.Context, f filter) ([]opsv1.Config, error) {
 	if f.gray || f.deleted || s.Namespace == "*" {
-		return nil, fmt.Errorf("%s is Nacos, which lists one namespace at a time, and cannot list gray or deleted configurations", s.Server())
+		return nil, fmt.Errorf("%s is Nacos; -n '*', --gray and --deleted require a Rollcall server", s.Server())
 	}
 	pattern := opsv1.ConfigKey{Namespace: s.NamespaceID(), Group: f.group, DataID: f.dataID}
 	all, err := s.Nacos().SearchConfigs(ctx, admin.Search{Key: pattern, App: f.app, Tag: f.tag})
@@ -195,7 +195,7 @@ func (s *session) nacosPublishAll(ctx context.Context, f *changeFlags, drafts []
 	for i, d := range drafts {
 		o, err := s.nacosPublish(ctx, f, d, current.of(d.ConfigKey))
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w; the previous %d were imported, since Nacos has no atomic changes", d.file, err, i)
+			return nil, fmt.Errorf("%s: %w. Configurations imported before this error: %d (imports into Nacos are not atomic)", d.file, err, i)
 		}
 		outcomes = append(outcomes, *o)
 		progress(i + 1)
@@ -223,7 +223,7 @@ func (s *session) nacosDelete(ctx context.Context, key opsv1.ConfigKey, f *chang
 
 func (w *watcher) nacosWatch(ctx context.Context) error {
 	if w.key.DataID == "" {
-		return fmt.Errorf("%s is Nacos, where only one configuration can be watched; give its NAME", w.Server())
+		return fmt.Errorf("%s is Nacos, which cannot watch a whole namespace; specify a configuration NAME", w.Server())
 	}
 	var watch *sdk.Watch[sdk.Config]
 	err := w.withSDK(ctx, func(ctx context.Context, client *sdk.Client) (err error) {

@@ -29,9 +29,9 @@ func (s *session) checkNamespace(ctx context.Context, id string) error {
 		return fmt.Errorf("%s; nothing was changed", why)
 	}
 	if created, _ := s.Namespaces(ctx); len(created) > 1 { // the first is public
-		return fmt.Errorf("there is no namespace %s; `rollcall namespaces` lists them, and `%s` creates it", table.Printable(id), create)
+		return fmt.Errorf("there is no namespace %s; see `rollcall namespaces`, or create the namespace with `%s`", table.Printable(id), create)
 	}
-	s.note("note: namespace %s has not been created; `%s` creates it", id, create)
+	s.note("note: namespace %s has not been created; to create it, run `%s`", id, create)
 	return nil
 }
 

@@ -23,9 +23,11 @@ func publishCommand(p *program.Process) *cobra.Command {
 		Use:     "publish NAME [FILE]",
 		Aliases: []string{"add", "create", "set", "put"},
 		Short:   "Create or change a configuration from a file",
-		Long: `Create or change a configuration. The content comes from FILE or standard input and is stored byte
-for byte; it must be UTF-8. YAML, JSON, TOML, XML and properties must parse. A new configuration gets
-its type from the extension of NAME, or else of FILE. Attributes that are not given are unchanged.`,
+		Long: `Create or change a configuration. The content is read from FILE or standard input, and is stored
+byte for byte. It must be UTF-8. The syntax of YAML, JSON, TOML, XML and properties is checked.
+
+A new configuration gets its type from the extension of NAME, with the extension of FILE as a
+fallback. Attributes that you do not specify keep their values.`,
 		Example: `  rollcall config publish --dry-run orders.yaml ./orders.yaml
   rollcall config publish --wait -m "raise the timeout" orders.yaml ./orders.yaml
   rollcall config publish --gray addresses=10.0.0.7 SHOP/flags.json < flags.json`,
@@ -37,8 +39,8 @@ its type from the extension of NAME, or else of FILE. Attributes that are not gi
 	flags.String("app", "", "The `name` of the application.")
 	flags.String("description", "", "The `text` that describes the configuration.")
 	flags.String("tags", "", "Up to five `tags` for searches, separated by commas.")
-	ifVersion := flags.Int64("if-version", 0, "Fail unless this `version` is the current one; 0 means that the configuration must not exist.")
-	gray := flags.String("gray", "", "Publish only for the clients of a `rule`: 10%, addresses=IP,IP, tag=TAG or label=KEY=VALUE.")
+	ifVersion := flags.Int64("if-version", 0, "Publish only if this is the current `version`. With 0, publish only if the configuration does not exist.")
+	gray := flags.String("gray", "", "Publish only to the clients that match this `rule`: 10%, addresses=IP,IP, tag=TAG or label=KEY=VALUE.")
 	argcheck.Refuse(flags, "gray") // without a rule, all clients would get the content
 	p.CompleteFlag(cmd, "type",
 		cobra.FixedCompletions([]cobra.Completion{"text", "json", "xml", "yaml", "html", "properties", "toml"}, cobra.ShellCompDirectiveNoFileComp))
@@ -86,7 +88,7 @@ its type from the extension of NAME, or else of FILE. Attributes that are not gi
 // noteOwner warns that a folder will overwrite a change by hand.
 func (s *session) noteOwner(c *opsv1.Config) {
 	if c.Source != "" && c.Source != opsv1.ImportSource {
-		s.note("warning: the folder %s owns %s, so its next `config apply` undoes this change; change the file too", table.Printable(c.Source), s.name(c.ConfigKey))
+		s.note("warning: the folder %s owns %s, so the next `config apply` will undo this change; update the file in that folder too", table.Printable(c.Source), s.name(c.ConfigKey))
 	}
 }
 
@@ -96,14 +98,14 @@ func (d *draft) setAttributes(cmd *cobra.Command) error {
 		if flag := cmd.Flags().Lookup(name); flag.Changed {
 			*attribute = new(flag.Value.String())
 			if !utf8.ValidString(**attribute) {
-				return program.Usagef("%s: it is not valid UTF-8; check the encoding of the terminal", name)
+				return program.Usagef("--%s is not valid UTF-8; check the encoding of the terminal", name)
 			}
 		}
 	}
 	if d.Type != nil {
 		*d.Type = strings.Replace(strings.ToLower(*d.Type), "yml", "yaml", 1)
 		if !configs.IsType(*d.Type) {
-			return program.Usagef("type: %q is not a type; write text, json, xml, yaml, html, properties or toml", *d.Type)
+			return program.Usagef("--type: %q is not a valid type; use text, json, xml, yaml, html, properties or toml", *d.Type)
 		}
 	}
 	return nil
@@ -129,7 +131,7 @@ func (s *session) publish(ctx context.Context, f *changeFlags, d *draft, current
 		return nil, err
 	}
 	if len(done.Outcomes) != 1 {
-		return nil, s.ReadError(ctx, errors.New("it has no outcome"))
+		return nil, s.ReadError(ctx, errors.New("the response contains no result"))
 	}
 	return &done.Outcomes[0], nil
 }
@@ -149,7 +151,7 @@ func parseRule(text string) (*opsv1.GrayRule, error) {
 	if percent, ok := parsePercent(text); ok {
 		return &opsv1.GrayRule{Percent: percent}, nil
 	}
-	return nil, program.Usagef("gray: %q is not a rule; write a share from 1%% to 100%%, addresses=IP,IP, tag=TAG or label=KEY=VALUE", text)
+	return nil, program.Usagef("--gray: %q is not a valid rule; use a percentage from 1%% to 100%%, addresses=IP,IP, tag=TAG or label=KEY=VALUE", text)
 }
 
 func parsePercent(text string) (int, bool) {

@@ -42,9 +42,9 @@ func (s *session) list(ctx context.Context, f filter) ([]opsv1.Config, error) {
 		case err != nil:
 			return nil, err
 		case page.Stale && f.current:
-			return nil, fmt.Errorf("%s: %s", s.Server(), cmp.Or(page.StaleReason, "its configurations may be outdated; `rollcall status` says why"))
+			return nil, fmt.Errorf("%s: %s", s.Server(), cmp.Or(page.StaleReason, "its configurations may be outdated; see `rollcall status`"))
 		case page.Stale && len(all) == 0:
-			s.note("note: %s may lack recent changes; `rollcall status` says why", s.Server())
+			s.note("note: %s may be missing recent changes; see `rollcall status`", s.Server())
 		}
 		all = append(all, page.Configs...)
 		if page.Next == "" {
@@ -64,7 +64,7 @@ func (s *session) get(ctx context.Context, key opsv1.ConfigKey) (*opsv1.Config, 
 	case err != nil:
 		return nil, err
 	case c.Gray != nil:
-		return nil, fmt.Errorf("%w %s for all clients, only the gray release %s", errNotFound, s.name(key), table.Printable(c.Gray.Name))
+		return nil, fmt.Errorf("%w %s for ordinary clients; it exists only as the gray release %s", errNotFound, s.name(key), table.Printable(c.Gray.Name))
 	}
 	return &c, nil
 }
@@ -89,8 +89,8 @@ func listCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list [PATTERN]",
 		Short: "List configurations",
-		Long: `List the configurations of a namespace, or with -n '*' of all. PATTERN is a part of a data ID or
-group, or a whole NAME in which * stands for any text.`,
+		Long: `List the configurations of a namespace. Use -n '*' for all namespaces. PATTERN matches any part of a
+data ID or group. A PATTERN with the wildcard * must match the whole NAME.`,
 		Example: `  rollcall config list -n prod
   rollcall config list orders
   rollcall config list 'SHOP/*.yaml'`,
@@ -99,7 +99,7 @@ group, or a whole NAME in which * stands for any text.`,
 	}
 	addFilterFlags(cmd, &f)
 	cmd.Flags().BoolVar(&f.gray, "gray", false, "Only configurations with a gray release, such as an unfinished rollout.")
-	cmd.Flags().BoolVar(&f.deleted, "deleted", false, "Also deleted configurations that a rollback can bring back.")
+	cmd.Flags().BoolVar(&f.deleted, "deleted", false, "Include deleted configurations that a rollback can restore.")
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		pattern := strings.Join(args, "")
 		if group, dataID, ok := strings.Cut(pattern, "/"); ok {
@@ -156,7 +156,7 @@ func (s *session) noteNoMatch(ctx context.Context, f filter) {
 	if s.Login == nil {
 		s.note("no configurations match in namespace %s", s.NamespaceID())
 	} else {
-		s.note("no configurations that you may read match in namespace %s", s.NamespaceID())
+		s.note("no configurations match in namespace %s, or you may not read them", s.NamespaceID())
 	}
 	s.NoteMatchesElsewhere(ctx, func(everywhere *remote.Client) (ids []string) {
 		other := *s
@@ -173,8 +173,8 @@ func getCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get NAME [VERSION]",
 		Short: "Print a configuration",
-		Long: `Print the content of a configuration, or of an earlier version. A file or pipe gets it byte for byte.
-On a terminal, control characters are spelled out. --json adds the attributes.`,
+		Long: `Print the content of a configuration, or of an earlier version. Output to a file or pipe is exact,
+byte for byte. On a terminal, control characters are escaped. --json adds the attributes.`,
 		Example: `  rollcall config get orders.yaml
   rollcall config get -n prod SHOP/orders.yaml 41 > orders.yaml`,
 		Args: program.Args(1, 2),
@@ -184,7 +184,7 @@ On a terminal, control characters are spelled out. --json adds the attributes.`,
 		c := new(opsv1.Config)
 		switch {
 		case len(rest) > 0 && *gray != "":
-			return program.Usagef("gray: it cannot be combined with a version; leave one of them out")
+			return program.Usagef("--gray cannot be combined with a version")
 		case len(rest) > 0:
 			var version int64
 			if version, err = parseVersion(rest[0]); err == nil {
@@ -207,7 +207,7 @@ On a terminal, control characters are spelled out. --json adds the attributes.`,
 		case s.JSON:
 			return s.Show(c, nil)
 		case c.Change == opsv1.ConfigDeleted && c.Gray != nil:
-			return fmt.Errorf("version %d of %s ends a gray release and has no content", c.Version, s.name(key))
+			return fmt.Errorf("version %d of %s has no content, because it records the end of a gray release", c.Version, s.name(key))
 		case c.Change == opsv1.ConfigDeleted:
 			return fmt.Errorf("version %d of %s is a deletion and has no content", c.Version, s.name(key))
 		case p.OnTerminal():
@@ -221,7 +221,7 @@ On a terminal, control characters are spelled out. --json adds the attributes.`,
 // noteEnd says what the clients of a gray release get after v, if v is its end.
 func (s *session) noteEnd(v *opsv1.ConfigVersion) {
 	if v.Successor != 0 && v.Gray != nil {
-		s.note("note: version %d ends the gray release %s; its clients then got version %d", v.Version, v.Gray.Name, v.Successor)
+		s.note("note: version %d records the end of the gray release %s, whose clients switched to version %d", v.Version, v.Gray.Name, v.Successor)
 	}
 }
 
@@ -230,8 +230,8 @@ func searchCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "search TEXT",
 		Short: "Find configurations that contain a text",
-		Long: `Find the configurations of a namespace, or with -n '*' of all, that contain a text in upper or lower
-case. Gray releases are searched too. The first three lines with the text are shown for each content.`,
+		Long: `Search the configurations of a namespace for a text, ignoring case. Use -n '*' for all namespaces.
+Gray releases are searched too. The output shows up to three matching lines per configuration.`,
 		Example:           `  rollcall config search -n '*' db-1.internal`,
 		Args:              program.Args(1, 1),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -276,8 +276,8 @@ func historyCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history NAME",
 		Short: "List the versions of a configuration",
-		Long: `List the versions of a configuration with their authors and messages, oldest first. A star marks
-those that clients get now. "config diff NAME VERSION" shows what a version changed.`,
+		Long: `List the versions of a configuration with their authors and messages, oldest first. A star marks the
+versions that clients currently receive. "config diff NAME VERSION" shows what a version changed.`,
 		Example: `  rollcall config history orders.yaml`,
 		Args:    program.Args(1, 1),
 	}

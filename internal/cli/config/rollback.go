@@ -17,16 +17,21 @@ import (
 func rollbackCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [NAME [VERSION]]",
-		Short: "Go back to an earlier version, or to an earlier time",
-		Long: `Publish the content of an earlier version as a new one. By default this is the last content that
-differs from the current one, so a second rollback undoes the first. A deleted configuration comes back.
-An unfinished rollout is ended with "config abort" instead.
+		Short: "Roll back to an earlier version or time",
+		Long: `Publish the content of an earlier version as a new version. The default is the most recent version
+with different content, so a second rollback undoes the first. A rollback can also restore a deleted
+configuration. To roll back an unfinished rollout, use "config abort" instead.
 
-With --to, undo all changes in the namespace since a time, in one atomic change: changed and deleted
-configurations and gray releases come back, and newer ones are deleted. --group or NAME limits that.
-Configurations that frameworks write stay as they are. Configurations whose history is too short also
-stay; they are listed, and the exit code is 1. The command asks before it deletes all configurations of
-the namespace, or any that clients listen to.`,
+With --to, the command returns the whole namespace to an earlier time, in one atomic change. Use
+--group or NAME to roll back only a part of the namespace.
+  - Changed and deleted configurations and gray releases are restored.
+  - Configurations created after that time are deleted.
+  - Metadata written by frameworks such as Dubbo is skipped.
+  - A configuration is skipped if its history does not go back far enough. The command lists these
+    configurations and exits with 1.
+
+The command asks for confirmation before it empties the namespace or deletes a configuration that
+has listeners.`,
 		Example: `  rollcall config rollback --dry-run orders.yaml
   rollcall config rollback --wait orders.yaml 41
   rollcall config rollback --namespace prod --to 1h --dry-run`,
@@ -34,10 +39,10 @@ the namespace, or any that clients listen to.`,
 		ValidArgsFunction: completeName(p, false),
 	}
 	f := addChangeFlags(cmd)
-	to := cmd.Flags().String("to", "", "Go back to this `time`, such as 2026-01-02T15:04:05Z or the age 1h. Include the time zone, unless this machine uses UTC.")
+	to := cmd.Flags().String("to", "", "Roll back to this `time`, such as 2026-01-02T15:04:05Z, or 1h for one hour ago. Include the time zone unless this machine uses UTC.")
 	program.AcceptAs(cmd.Flags(), "at", "to")
 	argcheck.ZonedTime(cmd.Flags(), "to")
-	yes := cmd.Flags().Bool("yes", false, "With --to, do not ask before deleting all configurations, or some that have listeners.")
+	yes := cmd.Flags().Bool("yes", false, "With --to, delete configurations without asking for confirmation.")
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		switch toTime := cmd.Flags().Changed("to"); {
 		case toTime && argcheck.IsEmpty(cmd.Flags().Lookup("to")):
@@ -45,11 +50,11 @@ the namespace, or any that clients listen to.`,
 		case toTime && len(args) == 0 && argcheck.IsEmpty(cmd.Flags().Lookup("group")): // all groups would go back
 			return argcheck.EmptyError("group")
 		case toTime && len(args) == 2:
-			return program.Usagef("to: give a time or a version, not both")
+			return program.Usagef("--to cannot be combined with a version")
 		case toTime:
 			return s.rollbackToTime(ctx, f, *to, *yes, args)
 		case len(args) == 0:
-			return program.Usagef("config rollback: name a configuration, or give --to TIME for the whole namespace")
+			return program.Usagef("config rollback: specify a configuration, or give --to TIME for the whole namespace")
 		}
 		key, err := s.key(ctx, args[0])
 		if err != nil {
@@ -68,7 +73,7 @@ the namespace, or any that clients listen to.`,
 		c := cmp.Or(status.Config, new(opsv1.Config))
 		if g := liveVersion(c, rolloutRelease); g != nil && target == 0 {
 			// A rollback would take the clients that are well to older content, and leave the others.
-			return fmt.Errorf("%s has an unfinished rollout to %s. To abort the rollout, run `%s`; to change the version of the other clients, name a version",
+			return fmt.Errorf("%s has an unfinished rollout to %s. To abort the rollout, run `%s`. To roll back the clients outside the rollout, specify a version",
 				s.name(key), formatRule(g.Gray), s.hint("abort", key, []string{"--gray", rolloutRelease}))
 		}
 		// With the condition, a request that is repeated at another member does not go back twice.
@@ -103,6 +108,6 @@ func liveVersion(c *opsv1.Config, gray string) *opsv1.ConfigVersion {
 func (s *session) noteReleases(c *opsv1.Config) {
 	for i := range c.Releases {
 		g := c.Releases[i].Gray
-		s.note("note: the gray release for %s stays; to end it: %s", formatRule(g), s.hint("abort", c.ConfigKey, []string{"--gray", g.Name}))
+		s.note("note: the gray release for %s is still active; to end it: %s", formatRule(g), s.hint("abort", c.ConfigKey, []string{"--gray", g.Name}))
 	}
 }

@@ -28,23 +28,26 @@ const rolloutRelease = "percent"
 func rolloutCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollout NAME FILE",
-		Short: "Publish to a growing share of the clients, and stop if they fail",
-		Long: `Publish FILE to a growing share of the gRPC clients. Each step waits until they have fetched it, and
-then watches them for the time of --hold. After the last step, all clients get it. A share is rounded
-down to whole addresses, but has at least one: 10% of ten clients, or of four, is one.
+		Short: "Publish to the clients in steps, and roll back if they fail",
+		Long: `Publish FILE to a growing percentage of the gRPC clients. Each step waits until the selected clients
+have fetched the content, and then watches them for the --hold time. After the last step, all
+clients get the content. The number of selected IP addresses is rounded down, with a minimum of one.
 
-The rollout stops and rolls back if, in any one application, at least half of the clients that fetched
-it stop listening or lose their instances. If fewer fail, it continues only after they are replaced.
-Clients are matched to instances by IP address. Each step also reaches about its share of the clients
-of follower sites, and stops if those fail.
+A client fails if it stops listening or loses its instance. Clients are matched to instances by IP
+address. The command rolls back if at least half of the updated clients of any application fail. If
+fewer clients fail, the rollout continues only after new clients have replaced them. Each step also
+updates and watches about the same percentage of clients at follower sites.
 
-An application can also keep running and fail every request. To notice that, give --check-url or
---check-command. Both are tried before the first step. A URL must answer with a status of 2xx and with
-the texts of --check-text. Three failures in a row stop the rollout. Without a text, a JSON "code"
-that was 0 or 200 must not change to another value. The command gets the addresses of the selected
-clients in $ROLLOUT_ADDRESSES, and the share in $ROLLOUT_PERCENT.
+An application can also keep running but fail every request. To detect such failures, add a check.
+Each check is also tried before the first step.
+  - --check-url must return a 2xx status. Three failures in a row stop the rollout.
+  - --check-text specifies a text that the response must contain. Without this flag, the "code"
+    field of a JSON response is checked. A code from 400 to 599 fails, and so does a change from 0
+    or 200 to another code.
+  - --check-command must exit with 0. It receives the addresses of the selected clients in
+    $ROLLOUT_ADDRESSES, and the percentage in $ROLLOUT_PERCENT.
 
-This command drives the steps. If it is interrupted, the share stays as it is: run it again to
+If you interrupt this command, the rollout stays at its current step. Run the command again to
 continue, or finish with "config promote" or "config abort".`,
 		Example: `  rollcall config rollout --steps 10%,50% --hold 2m -m "new pool size" orders.yaml ./orders.yaml
   rollcall config rollout --check-url 'http://{ip}:{port}/orders/1' --check-text '"code":200' orders.yaml ./orders.yaml`,
@@ -120,7 +123,8 @@ func (r *rollout) runAlone(ctx context.Context, st *stepper) error {
 	key := r.draft.ConfigKey
 	switch err := r.prepare(ctx); {
 	case errors.Is(err, errNoTesters):
-		return fmt.Errorf("no gRPC client listens to the normal version of %s (mirrors do not count), so a rollout would test nothing; use `%s`, with --gray addresses=IP for some clients",
+		return fmt.Errorf("no gRPC client listens to %s, so a rollout would test nothing. "+
+			"Mirrors and clients of other gray releases are not counted. Use `%s` instead, and add --gray addresses=IP to select clients",
 			r.name(key), r.hint("publish", key, []string{"--wait"}, "FILE"))
 	case err != nil:
 		return err
@@ -156,7 +160,7 @@ func (r *rollout) prepare(ctx context.Context) error {
 	gray := liveVersion(c, rolloutRelease)
 	if normal == nil {
 		_, err := r.get(ctx, key)
-		return fmt.Errorf("%w; a rollout changes an existing configuration", r.withNamesakes(ctx, cmp.Or(err, errors.New("it was created just now"))))
+		return fmt.Errorf("%w; a rollout requires an existing configuration", r.withNamesakes(ctx, cmp.Or(err, errors.New("the configuration was created while this command was starting"))))
 	}
 	if err := r.draft.check(c, r.flags.force); err != nil {
 		return err
@@ -164,7 +168,7 @@ func (r *rollout) prepare(ctx context.Context) error {
 	r.base = normal.Version
 	switch {
 	case gray != nil && gray.MD5 != sum:
-		return fmt.Errorf("%s has an unfinished rollout of other content; see `%s`", r.name(key), r.hint("status", key, nil))
+		return fmt.Errorf("%s has an unfinished rollout with different content; see `%s`", r.name(key), r.hint("status", key, nil))
 	case gray != nil && gray.OvertakenBy != 0:
 		return fmt.Errorf("the rollout of %s cannot continue, because its promotion would undo version %d, by %s:\n%s",
 			r.name(key), normal.Version, table.Printable(formatAuthor(normal.Author)), r.overtakenAdvice(key, normal.Version, rolloutRelease))
@@ -180,7 +184,7 @@ func (r *rollout) prepare(ctx context.Context) error {
 	case r.status.Total < r.flags.minListeners:
 		return fmt.Errorf("nothing was published, because %s has only %s, and --min-listeners is %d", r.name(key), count(r.status.Total, "listener"), r.flags.minListeners)
 	case countRefused(r.status.Listeners) > 0:
-		return fmt.Errorf("nothing was published, because %d of %s are refused and would not get the change; see `%s`",
+		return fmt.Errorf("nothing was published, because the server denies access to %d of %s; see `%s`",
 			countRefused(r.status.Listeners), count(r.status.Total, "listener"), r.hint("status", key, nil))
 	case !slices.ContainsFunc(r.status.Listeners, canTest):
 		return errNoTesters
@@ -212,7 +216,7 @@ func (r *rollout) checkJudges(ctx context.Context) error {
 			return nil
 		}
 		if try == tries || !sleep.For(ctx, maxPause/2) {
-			return fmt.Errorf("nothing was published, because the member %s cannot tell whether its clients fail: %s; --ignore-unanswered skips that member",
+			return fmt.Errorf("nothing was published, because the member %s cannot tell whether its clients fail: %s; to skip that member, add --ignore-unanswered",
 				silent[0].Server, silent[0].Problem)
 		}
 	}
@@ -239,7 +243,7 @@ func (r *rollout) awaitMembers(ctx context.Context) error {
 		}
 		r.NoteUnanswered(r.status.Unanswered)
 		if time.Now().After(deadline) {
-			return fmt.Errorf("nothing was published, because the listeners of %s cannot be checked; --ignore-unanswered skips them", count(len(r.status.Unanswered), "member"))
+			return fmt.Errorf("nothing was published, because the listeners of %s cannot be checked; to skip these listeners, add --ignore-unanswered", count(len(r.status.Unanswered), "member"))
 		}
 		if !sleep.For(ctx, maxPause) {
 			return context.Cause(ctx)
@@ -340,10 +344,10 @@ func (r *rollout) explainWait(unanswered []opsv1.Unanswered) error {
 	n := r.status.Releases[rolloutRelease]
 	switch {
 	case len(unanswered) == 0 && r.result.undecided:
-		return fmt.Errorf("%d of %s that fetched the content have failed or keep disconnecting, and were not replaced",
+		return fmt.Errorf("%d of %s that fetched the content have failed or keep disconnecting. No new clients have replaced them",
 			max(r.result.Failed, 1), count(r.result.Fetched, "client"))
 	case len(unanswered) == 0 && n.Current == n.Total:
-		return errors.New("a follower site has not stored the step, or has not said whether its clients fail; see `rollcall sites`, or skip the sites with --skip-sites")
+		return errors.New("a follower site has not confirmed that this step succeeded; see `rollcall sites`, or add --skip-sites")
 	}
 	late := slices.DeleteFunc(behind(&r.status), func(l opsv1.ConfigListener) bool { return l.Gray != rolloutRelease })
 	r.result.delivery = delivery{Listeners: &n, Behind: late[:min(len(late), maxBehind)], Unanswered: unanswered}

@@ -55,7 +55,7 @@ func (s *session) awaitSites(ctx context.Context, outcomes []opsv1.ConfigOutcome
 			}
 			return nil
 		case late:
-			return fmt.Errorf("the change is stored, but not at all sites: %s; see `rollcall sites`, or skip them with --skip-sites", strings.Join(lacking, ", "))
+			return fmt.Errorf("the change is stored, but has not reached these sites: %s; see `rollcall sites`, or add --skip-sites", strings.Join(lacking, ", "))
 		}
 		if !sleep.For(ctx, pause) {
 			return fmt.Errorf("the change is stored, but the wait for other sites was %w", context.Cause(ctx))
@@ -70,9 +70,9 @@ func (s *session) noteCopied(site opsv1.ConfigSite, outcomes []opsv1.ConfigOutco
 	case left == 0:
 		s.note("site %s is up to date", name)
 	case site.State == opsv1.SiteExcluded:
-		s.note("site %s does not copy the change", name)
+		s.note("site %s does not replicate this change", name)
 	default:
-		s.note("site %s is up to date, except for %s that it does not copy", name, count(left, "configuration"))
+		s.note("site %s is up to date, except for %s that it does not replicate", name, count(left, "configuration"))
 	}
 }
 
@@ -109,11 +109,11 @@ func describeSite(site opsv1.ConfigSite) string {
 	case opsv1.LinkCurrent:
 		return name + " has the newest version"
 	case opsv1.SiteExcluded:
-		return name + " does not copy this configuration, because of its follow-except"
+		return name + " excludes this configuration with its follow-except setting"
 	case opsv1.LinkBehind:
 		return fmt.Sprintf("%s is behind (last contact %s)", name, table.Stamp(site.LastContact))
 	}
-	return name + " has not reported"
+	return name + " has not reported its state"
 }
 
 // describeSites says which follower sites have the newest version of a configuration.
@@ -131,7 +131,7 @@ func (s *session) describeSites(w io.Writer, status *opsv1.ConfigStatus) {
 		}
 		fmt.Fprintln(w, s.paint(colour, "Site "+describeSite(site)+"."))
 		if v := site.Failing; v != nil {
-			fmt.Fprintln(w, s.paint(red, fmt.Sprintf("%d of %s there fetched version %d and went away.", v.Failed, count(v.Fetched, "client"), v.Version)))
+			fmt.Fprintln(w, s.paint(red, fmt.Sprintf("%d of %s at that site stopped after fetching version %d.", v.Failed, count(v.Fetched, "client"), v.Version)))
 		}
 	}
 }
@@ -157,7 +157,8 @@ func (r *rollout) checkSites() error {
 		case site.State == opsv1.LinkUnknown:
 			return fmt.Errorf("nothing was published, because site %s; see `rollcall sites`, or skip the site with --skip-sites", describeSite(site))
 		case site.Judged == 0:
-			r.note("warning: site %s or its primary runs an earlier release: a step may reach more of its clients, and the rollout does not watch them", table.Printable(site.Site))
+			r.note("warning: the rollout cannot watch the clients of site %s, because that site or its primary runs an older release. "+
+				"A step may reach more clients there than requested", table.Printable(site.Site))
 		}
 	}
 	return nil

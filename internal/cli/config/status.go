@@ -22,10 +22,12 @@ func statusCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status [NAME]",
 		Short: "Show which client has which version",
-		Long: `Show the version that each listening client has and when it was fetched, on all members, and any
-unfinished rollout. Without NAME, show the listeners of the whole namespace. Clients that are behind
-come first. The server knows what a client has fetched, not whether its application has applied it.
-For a client that does not name its application, the service at its address is shown in parentheses.`,
+		Long: `Show which version each listening client has, and when the client fetched it. The output covers all
+cluster members, and includes any unfinished rollout. Outdated clients are listed first. Without
+NAME, the command shows the listeners of the whole namespace.
+
+The server cannot tell whether an application has applied the version that it fetched. If a client
+reports no application name, the service at its address is shown in parentheses.`,
 		Example: `  rollcall config status orders.yaml
   rollcall config status -n prod --ip 10.0.0.7`,
 		Args:              program.Args(0, 1),
@@ -50,7 +52,7 @@ For a client that does not name its application, the service at its address is s
 			q = keyQuery(key, "namesakes", "true")
 			title = s.name(key)
 		} else if s.group != "" {
-			return program.Usagef("group: it needs a NAME; the listeners of a namespace are shown for all groups")
+			return program.Usagef("--group requires a configuration NAME")
 		}
 		maps.Copy(q, remote.Query("address", *address, "limit", strconv.Itoa(min(*limit, maxPage))))
 		var status opsv1.ConfigStatus
@@ -89,7 +91,7 @@ func (s *session) describeVersions(w io.Writer, key opsv1.ConfigKey, status *ops
 	case c.Change == opsv1.ConfigDeleted:
 		fmt.Fprintf(w, "%s was deleted with %s\n", name, describe(&c.ConfigVersion))
 	default:
-		fmt.Fprintf(w, "%s has no version for all clients\n", name)
+		fmt.Fprintf(w, "%s has no normal (non-gray) version\n", name)
 	}
 	for i := range c.Releases {
 		v := &c.Releases[i]
@@ -101,9 +103,9 @@ func (s *session) describeVersions(w io.Writer, key opsv1.ConfigKey, status *ops
 			flags = []string{"--gray", gray}
 		}
 		fmt.Fprintf(w, "\n%s for %s: %s\n", s.paint(yellow, "Gray release "+table.Printable(v.Gray.Name)), table.Printable(formatRule(v.Gray)), describe(v))
-		fmt.Fprintf(w, "  It selects %d of %s, of which %d fetched it.\n", n.Total, count(status.Total, "listener"), n.Current)
+		fmt.Fprintf(w, "  It selects %d of %s. Selected listeners that are up to date: %d.\n", n.Total, count(status.Total, "listener"), n.Current)
 		if v.OvertakenBy != 0 {
-			warning := fmt.Sprintf("A promotion would undo version %d, which the clients of the gray release do not get.", v.OvertakenBy)
+			warning := fmt.Sprintf("Promoting this gray release would undo version %d, which was published after the release began.", v.OvertakenBy)
 			fmt.Fprintf(w, "  %s\n%s\n", s.paint(red, warning), s.overtakenAdvice(key, v.OvertakenBy, gray))
 			continue
 		}
@@ -119,7 +121,7 @@ func (s *session) describeVersions(w io.Writer, key opsv1.ConfigKey, status *ops
 
 func (s *session) describeListeners(w io.Writer, status *opsv1.ConfigStatus, withKeys bool) {
 	if status.Total == 0 && len(status.Unanswered) > 0 {
-		fmt.Fprintf(w, "It is unknown whether a client listens: the listeners of %s could not be checked.\n", count(len(status.Unanswered), "member"))
+		fmt.Fprintf(w, "No listeners were found, but %s could not be checked.\n", count(len(status.Unanswered), "member"))
 		return
 	}
 	if status.Total == 0 {
@@ -159,7 +161,7 @@ func describeNamesakes(w io.Writer, namesakes []opsv1.ConfigListener, why string
 	if len(namesakes) == 0 {
 		return
 	}
-	fmt.Fprint(w, "\nOther clients wait for this data ID in a group or namespace where it does not exist:\n\n")
+	fmt.Fprint(w, "\nOther clients listen to this data ID in a group or namespace where it does not exist:\n\n")
 	table.Row(w, "NAMESPACE", "GROUP", "APP", "ADDRESS")
 	for i := range min(len(namesakes), maxNamesakes) {
 		l := &namesakes[i]
@@ -185,12 +187,12 @@ func (s *session) listenerRows(w io.Writer, listeners []opsv1.ConfigListener, wi
 		app := cmp.Or(l.Application, l.App, "-")
 		var remarks []string
 		if l.Refused {
-			remarks = append(remarks, "is refused; check its login and its permission")
+			remarks = append(remarks, "access denied; check the client's credentials and permissions")
 		} else if !l.Current {
 			remarks = append(remarks, "has not fetched "+cmp.Or(strings.TrimSuffix("version "+number(l.Wanted), "version "), "the deletion"))
 		}
 		if l.Looping {
-			remarks = append(remarks, "fetches again and again; check its encoding")
+			remarks = append(remarks, "fetches in a loop; check the client's character encoding")
 		}
 		if l.Gray != "" {
 			remarks = append(remarks, "gray release "+l.Gray)

@@ -29,13 +29,13 @@ type stepFlags struct {
 func addStepFlags(cmd *cobra.Command, shares string) *stepFlags {
 	f := new(stepFlags)
 	flags := cmd.Flags()
-	flags.StringVar(&f.shares, "steps", shares, "The `shares` of the clients, in rising order, such as 10%,50%.")
+	flags.StringVar(&f.shares, "steps", shares, "The `percentages` of clients to update, in ascending order, such as 10%,50%.")
 	flags.DurationVar(&f.hold, "hold", 2*time.Minute, "How long to watch each step.")
 	flags.BoolVar(&f.keep, "keep", false, "If clients fail, do not roll back, so that you can examine them.")
-	flags.StringArrayVar(&f.checkURLs, "check-url", nil, "Check each selected client at this `URL`, in which {ip} and {port} stand for its instance. May be repeated.")
+	flags.StringArrayVar(&f.checkURLs, "check-url", nil, "Check each selected client at this `URL`. {ip} and {port} are replaced with the address of the client's instance. May be repeated.")
 	f.checkTexts = checkTexts{urls: &f.checkURLs, byURL: map[string][]string{}}
-	flags.Var(&f.checkTexts, "check-text", "The answer of the --check-url before this flag must contain this `text`. May be repeated.")
-	flags.StringVar(&f.checkCommand, "check-command", "", "Run this shell `command` at the end of each step, and stop unless its exit code is 0.")
+	flags.Var(&f.checkTexts, "check-text", "Require this `text` in the response of the preceding --check-url. May be repeated.")
+	flags.StringVar(&f.checkCommand, "check-command", "", "Run this shell `command` at the end of each step. A non-zero exit code stops the rollout.")
 	return f
 }
 
@@ -43,7 +43,7 @@ func parseSteps(text string) (steps []int, err error) {
 	for word := range strings.SplitSeq(text, ",") {
 		percent, ok := parsePercent(word)
 		if !ok || len(steps) > 0 && percent <= steps[len(steps)-1] {
-			return nil, program.Usagef("steps: %q is not a list of rising shares from 1%% to 100%%; write for example 10%%,50%%", text)
+			return nil, program.Usagef("--steps: %q must be ascending percentages from 1%% to 100%%, such as 10%%,50%%", text)
 		}
 		steps = append(steps, percent)
 	}
@@ -68,10 +68,10 @@ func (s *session) newStepper(cmd *cobra.Command, f *changeFlags, options *stepFl
 		return nil, err
 	}
 	if options.hold < 0 {
-		return nil, program.Usagef("hold: %v is negative; write a duration such as 2m", options.hold)
+		return nil, program.Usagef("--hold: %v is negative; use a duration such as 2m", options.hold)
 	}
 	if cmd.Flags().Changed("check-command") && strings.TrimSpace(options.checkCommand) == "" {
-		return nil, program.Usagef("check-command: it is empty; give a command, or leave the flag out")
+		return nil, program.Usagef("--check-command is empty; give a command, or omit the flag")
 	}
 	st.checks, err = s.newChecks(options, f.waitTimeout)
 	return st, err
@@ -136,7 +136,7 @@ func (st *stepper) runSteps(ctx context.Context) error {
 		if !hasGrown {
 			// With few clients, a larger share may select no further client. The selected clients may
 			// also have left.
-			st.say("%d%%: no further client is selected", st.percent)
+			st.say("%d%%: this step selects no additional clients", st.percent)
 			continue
 		}
 		if err := st.watchStep(ctx); err != nil {

@@ -27,12 +27,12 @@ func exportCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export DIR|FILE.zip",
 		Short: "Write the configurations of a namespace to a folder or a ZIP file",
-		Long: `Write the current configurations of a namespace as files DIR/GROUP/DATAID, or as a ZIP file in the
-format of Nacos. Their attributes go to .metadata.yml. Old versions and gray releases are not written;
-"rollcall backup" saves everything. Contents are written in the clear, including passwords.
+		Long: `Export the current configurations of a namespace as files DIR/GROUP/DATAID, or as a ZIP file in the
+format of Nacos. Attributes are written to .metadata.yml. The files are not encrypted, and may
+contain passwords. Old versions and gray releases are not exported. To save everything, use
+"rollcall backup".
 
-Data that Dubbo writes at run time is left out, because an import or apply would later overwrite newer
-data.`,
+Dubbo's run-time metadata is skipped, because importing it later would overwrite newer metadata.`,
 		Example: `  rollcall config export -n prod ./prod
   rollcall config export -s nacos.internal:8848 -g SHOP shop.zip`,
 		Args: program.Args(1, 1),
@@ -42,7 +42,7 @@ data.`,
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		path := args[0]
 		if path == "-" {
-			return program.Usagef("config export: name a folder or a ZIP file; `rollcall config get` prints one configuration")
+			return program.Usagef("config export: specify a folder or a ZIP file; `rollcall config get` prints one configuration")
 		}
 		current, err := s.currentByKey(ctx, true)
 		if err != nil {
@@ -100,12 +100,12 @@ func (s *session) exportFolder(ctx context.Context, dir string, list []*opsv1.Co
 			files[i].Type = &c.Type
 		}
 		if err := configs.CheckKey(catalog.Key(c.ConfigKey)); err != nil {
-			return fmt.Errorf("%s cannot be a file: %w", s.name(c.ConfigKey), err)
+			return fmt.Errorf("cannot export %s as a file: %w", s.name(c.ConfigKey), err)
 		}
 	}
 	others, err := folder.Write(ctx, dir, files, overwrite, s.progress("wrote %d files"))
 	if errors.Is(err, folder.ErrDiffers) {
-		return fmt.Errorf("nothing was exported; `config diff` shows the differences, and --overwrite replaces these files:\n%w", err)
+		return fmt.Errorf("nothing was exported, because these files have different content. Compare them with `config diff`, or replace them with --overwrite:\n%w", err)
 	}
 	var names []string
 	for _, name := range others {
@@ -114,7 +114,7 @@ func (s *session) exportFolder(ctx context.Context, dir string, list []*opsv1.Co
 		}
 	}
 	if len(names) > 0 {
-		s.note("note: %s also has %s that the server lacks: %s", dir, count(len(names), "configuration"), someOf(names))
+		s.note("note: %s also has %s that the server does not have: %s", dir, count(len(names), "configuration"), someOf(names))
 	}
 	return err
 }
@@ -123,14 +123,14 @@ func (s *session) exportFolder(ctx context.Context, dir string, list []*opsv1.Co
 func (s *session) withoutDotNames(list []*opsv1.Config) []*opsv1.Config {
 	isUnfit := func(c *opsv1.Config) bool { return !archive.CanHave(c.Group, c.DataID) }
 	if unfit := selected(list, isUnfit); len(unfit) > 0 {
-		s.note("note: left out %s, because . and .. cannot be names in a ZIP file; a folder keeps them", s.names(unfit))
+		s.note(`note: skipped %s, because a ZIP file cannot contain the names "." and ".."; export to a folder instead`, s.names(unfit))
 	}
 	return slices.DeleteFunc(list, isUnfit)
 }
 
 func (s *session) exportArchive(file string, list []*opsv1.Config, overwrite bool) error {
 	if isFile(file) && !overwrite {
-		return fmt.Errorf("%s exists; --overwrite replaces it", fileName(file))
+		return fmt.Errorf("%s exists; add --overwrite to replace it", fileName(file))
 	}
 	entries := make([]archive.Config, len(list))
 	for i, c := range list {
@@ -141,7 +141,7 @@ func (s *session) exportArchive(file string, list []*opsv1.Config, overwrite boo
 		return err
 	}
 	if more := selected(list, func(c *opsv1.Config) bool { return c.Use+c.Effect+c.Schema != "" }); len(more) > 0 {
-		s.note("note: a ZIP file cannot store the attributes use, effect and schema of %s; a folder keeps them", s.names(more))
+		s.note(`note: a ZIP file cannot store the attributes "use", "effect" and "schema" of %s; to keep them, export to a folder`, s.names(more))
 	}
 	return program.ReplaceFile(file, &b)
 }
@@ -149,16 +149,17 @@ func (s *session) exportArchive(file string, list []*opsv1.Config, overwrite boo
 func importCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import DIR|FILE.zip|FILE.sql",
-		Short: "Publish the configurations of a folder, or of a ZIP file or MySQL dump of Nacos",
-		Long: `Publish the configurations of a folder, or of a ZIP file that Nacos or "config export" wrote. If a
-configuration exists with different content, nothing is imported without --overwrite or
---skip-existing. On Rollcall the import is one atomic change. Unlike "config apply", it does not make
-the folder the owner of what it creates. With --group, the files may also be directly in DIR, as in a
-mounted ConfigMap.
+		Short: "Import configurations from a folder, a ZIP file or a MySQL dump of Nacos",
+		Long: `Import configurations from a folder, or from a ZIP file written by Nacos or "config export". If a
+configuration already exists with different content, you must choose --overwrite or --skip-existing.
+On Rollcall, the import is atomic. Unlike "config apply", an import does not make the folder the
+owner of the configurations. With --group, the files may also be directly in DIR, as in a mounted
+ConfigMap.
 
-A dump of Nacos's MySQL database, also in gzip or ZIP, is imported with all its namespaces. With
---namespace, only that namespace is imported; a dump with a single namespace is imported into it. A
-dump that is visibly truncated is refused.`,
+The command also reads a dump of Nacos's MySQL database, which may be compressed with gzip or ZIP.
+By default, all namespaces are imported, and --namespace selects one of them. If the dump has only
+one namespace, --namespace sets the target namespace instead. A dump that appears truncated is
+rejected.`,
 		Example: `  rollcall config import nacos_config.sql
   rollcall config import -n prod --dry-run nacos_config_export.zip
   rollcall config import -n staging --overwrite ./prod`,
@@ -167,11 +168,11 @@ dump that is visibly truncated is refused.`,
 	f := &importFlags{changeFlags: addChangeFlags(cmd).addForce(cmd)}
 	cmd.Flags().BoolVar(&f.overwrite, "overwrite", false, "Update configurations that exist.")
 	cmd.Flags().BoolVar(&f.skipExisting, "skip-existing", false, "Keep configurations that exist.")
-	cmd.Flags().StringVar(&f.prefer, "prefer", "", "If a dump has two contents for a name, take the row with this `tenant_id`: empty or public.")
+	cmd.Flags().StringVar(&f.prefer, "prefer", "", "If a dump has two conflicting rows for a configuration, use the row with this `tenant_id`: \"empty\" or \"public\".")
 	cmd.Flags().Lookup("force").Usage = "Store content that has syntax errors, and accept a truncated dump."
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		if f.overwrite && f.skipExisting {
-			return program.Usagef("overwrite: it cannot be combined with --skip-existing; leave one of them out")
+			return program.Usagef("--overwrite cannot be combined with --skip-existing")
 		}
 		b, err := s.readSource(ctx, args[0], f)
 		if err != nil {
@@ -191,13 +192,13 @@ type importFlags struct {
 func (s *session) readSource(ctx context.Context, path string, f *importFlags) (*batch, error) {
 	side := sqldump.Side(f.prefer)
 	if side != "" && side != sqldump.EmptySide && side != sqldump.PublicSide {
-		return nil, program.Usagef("prefer: %q is neither empty nor public", side)
+		return nil, program.Usagef(`--prefer must be "empty" or "public", got %q`, side)
 	}
 	if isDir(path) {
 		return s.readFolder(ctx, path)
 	}
 	if argcheck.KindOf(path) == argcheck.BackupFile {
-		return nil, program.Usagef("config import: %q is a backup of a whole server; `%s` reads it", path, program.CommandLine("restore", nil, path))
+		return nil, program.Usagef("config import: %q is a backup of a whole server; to restore it, run `%s`", path, program.CommandLine("restore", nil, path))
 	}
 	return s.readImport(ctx, path, sqldump.Options{Namespace: s.Namespace, Group: s.group, Prefer: side, AcceptIncomplete: f.force})
 }
@@ -217,7 +218,7 @@ func (s *session) protectExisting(drafts []*draft, current snapshot) error {
 		}
 	}
 	if len(conflicts) > 0 {
-		return fmt.Errorf("nothing was imported, because the server has different content for %s; choose --overwrite or --skip-existing, and see the effect with --dry-run", s.names(conflicts))
+		return fmt.Errorf("nothing was imported, because the server has different content for %s. Choose --overwrite or --skip-existing. Add --dry-run for a preview", s.names(conflicts))
 	}
 	return nil
 }
@@ -260,7 +261,8 @@ func (s *session) importBatch(ctx context.Context, b *batch, f *importFlags) err
 // archiveBatch returns the configurations of a ZIP file.
 func (s *session) archiveBatch(data []byte, file string) (*batch, error) {
 	if bytes.HasPrefix(data, []byte(`{"`)) {
-		return nil, fmt.Errorf("%s looks like JSON from `rollcall export`, which cannot be imported; `rollcall config export` writes files for this command, and `rollcall config publish` takes a single file", fileName(file))
+		return nil, fmt.Errorf("%s looks like JSON from `rollcall export`, which cannot be imported. Create an importable file with `rollcall config export`. "+
+			"To publish this file as one configuration, use `rollcall config publish`", fileName(file))
 	}
 	found, err := archive.Read(data, archive.Limits{Content: configs.MaxWriteSize})
 	if err != nil {

@@ -61,7 +61,7 @@ func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string,
 		return err
 	}
 	if len(done.Unknown) > 0 {
-		return fmt.Errorf("the history of %s is too short; a backup has the earlier contents", count(len(done.Unknown), "configuration"))
+		return fmt.Errorf("the history of %s does not go back far enough; get the earlier content from a backup", count(len(done.Unknown), "configuration"))
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (s *session) confirmRollback(plan *opsv1.ConfigRollback, names []string) er
 	fmt.Fprint(s.Notes, s.formatRollback(plan))
 	danger := table.Printable(plan.Danger)
 	if !s.inputIsTerminal() {
-		return fmt.Errorf("nothing was changed, because %s; to do that, run `%s`", danger, s.rollbackHint(plan.To, names, "--yes"))
+		return fmt.Errorf("nothing was changed, because %s; to continue anyway, run `%s`", danger, s.rollbackHint(plan.To, names, "--yes"))
 	}
 	s.note("warning: %s", danger)
 	answer, err := s.process.Ask("Type yes to continue: ")
@@ -92,10 +92,10 @@ func (s *session) formatRollback(done *opsv1.ConfigRollback) string {
 		text.WriteString(s.formatOutcome(&done.Outcomes[i], done.DryRun))
 	}
 	for _, key := range done.Unknown {
-		fmt.Fprintf(&text, "not rolled back: %s, whose history does not reach back so far\n", s.name(key))
+		fmt.Fprintf(&text, "not rolled back: %s, whose history does not go back far enough\n", s.name(key))
 	}
 	if n := len(done.Frameworks); n > 0 {
-		fmt.Fprintf(&text, "skipped %s that frameworks write, such as %s\n", count(n, "configuration"), s.name(done.Frameworks[0]))
+		fmt.Fprintf(&text, "skipped %s with framework metadata, such as %s\n", count(n, "configuration"), s.name(done.Frameworks[0]))
 	}
 	if done.Horizon != 0 {
 		fmt.Fprintf(&text, "configurations that were deleted before %s are no longer in the history, and are not restored\n", s.Time(done.Horizon))

@@ -69,7 +69,7 @@ func worstVerdict(verdicts []opsv1.VersionVerdict, outcomes []opsv1.ConfigOutcom
 
 // describeMissing says how many clients of a version were lost with their member.
 func (s *session) describeMissing(v *opsv1.VersionVerdict) string {
-	return fmt.Sprintf("%d of %s of version %d of %s did not reconnect after their cluster member was lost", v.Missing, count(v.Fetched, "client"), v.Version, s.name(v.ConfigKey))
+	return fmt.Sprintf("%d of %s with version %d of %s did not reconnect after their cluster member became unreachable", v.Missing, count(v.Fetched, "client"), v.Version, s.name(v.ConfigKey))
 }
 
 // checkMissing returns an error if it is unknown what became of some clients of a version. v may be nil.
@@ -81,7 +81,7 @@ func (s *session) checkMissing(v *opsv1.VersionVerdict, f *changeFlags) error {
 		s.note("note: %s", s.describeMissing(v))
 		return nil
 	}
-	return fmt.Errorf("the change is stored, but its effect is unknown: %s; check that the clients still run; %s", s.describeMissing(v), s.wayBack(v))
+	return fmt.Errorf("the change is stored, but its effect is unknown: %s. Check that the clients still run; %s", s.describeMissing(v), s.wayBack(v))
 }
 
 // describeLoss says how many clients of a version went away.
@@ -89,12 +89,12 @@ func (s *session) describeLoss(v *opsv1.VersionVerdict) string {
 	if v.Fetched == 0 {
 		return fmt.Sprintf("instances fail after starting with version %d of %s", v.Version, s.name(v.ConfigKey))
 	}
-	text := fmt.Sprintf("%d of %s fetched version %d of %s and went away", v.Failed, count(v.Fetched, "client"), v.Version, s.name(v.ConfigKey))
+	text := fmt.Sprintf("%d of %s stopped after fetching version %d of %s", v.Failed, count(v.Fetched, "client"), v.Version, s.name(v.ConfigKey))
 	// A shared configuration may have harmed only some applications.
 	var harmed []string
 	for _, app := range v.Applications {
 		if app.Failing && app.Name != "" && 2*v.Failed < v.Fetched {
-			harmed = append(harmed, fmt.Sprintf("%d of %d of %s", app.Failed, app.Fetched, table.Printable(app.Name)))
+			harmed = append(harmed, fmt.Sprintf("%d of %d in %s", app.Failed, app.Fetched, table.Printable(app.Name)))
 		}
 	}
 	if len(harmed) > 0 {
@@ -130,12 +130,12 @@ func (s *session) describeVerdicts(w io.Writer, verdicts []opsv1.VersionVerdict)
 	for i := range verdicts {
 		v := &verdicts[i]
 		if v.Missing > 0 {
-			fmt.Fprintf(w, "%s; whether they still run is unknown.\n", s.paint(yellow, s.describeMissing(v)))
+			fmt.Fprintf(w, "%s. Check that these clients still run.\n", s.paint(yellow, s.describeMissing(v)))
 		}
 		switch {
 		case v.Failed == 0 && !v.IsFailing():
 		case !v.IsFailing():
-			fmt.Fprintf(w, "%s; it now has %s.\n", s.describeLoss(v), count(v.Listening, "listener"))
+			fmt.Fprintf(w, "%s. The version now has %s.\n", s.describeLoss(v), count(v.Listening, "listener"))
 		default:
 			fmt.Fprintf(w, "\n%s\n", s.paint(red, s.describeLoss(v)+":"))
 			if len(v.Failures) > 0 {

@@ -95,7 +95,7 @@ func (known stragglers) update(list *listenerList) (lost int) {
 func (s *session) warnTruncated() {
 	if !s.warnedTruncated {
 		s.warnedTruncated = true
-		s.note("warning: there are more than 10,000 listeners, so clients that stop listening are not noticed")
+		s.note("warning: with more than 10,000 listeners, this command cannot detect clients that stop listening")
 	}
 }
 
@@ -169,13 +169,13 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 		case replaced:
 			return err
 		case err != nil && (isFinal(err) || late):
-			return fmt.Errorf("the change is stored, but its delivery is unknown: %w", err)
+			return fmt.Errorf("the change is stored, but its delivery could not be checked: %w", err)
 		case err != nil: // another member may answer, or this one later
 		case suspect.isPending():
 			pause = pollBackoff.First
 		case isDelivered(status) && status.Total < f.minListeners:
 			if late {
-				return fmt.Errorf("the change is stored, but it has only %s, and --min-listeners is %d; check the namespace, the group and the name", count(status.Total, "listener"), f.minListeners)
+				return fmt.Errorf("the change is stored, but the configuration has only %s, and --min-listeners is %d; check the namespace, the group and the name", count(status.Total, "listener"), f.minListeners)
 			}
 		case isDelivered(status) && status.Total == 0 && d.Verdict == nil:
 			s.note("no client listens")
@@ -194,7 +194,7 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 		}
 		s.NoteUnanswered(d.Unanswered)
 		if !sleep.For(ctx, pause) {
-			return fmt.Errorf("the change is stored, but the wait for it was %w", context.Cause(ctx))
+			return fmt.Errorf("the change is stored, but the wait for the clients was %w", context.Cause(ctx))
 		}
 	}
 }
@@ -211,7 +211,7 @@ func (s *session) observeClients(ctx context.Context, outcomes []opsv1.ConfigOut
 			pause = maxPause / 4
 		}
 		if !sleep.For(ctx, pause) {
-			return fmt.Errorf("the change is delivered, but watching its clients was %w", context.Cause(ctx))
+			return fmt.Errorf("the change is delivered, but the check for client failures was %w", context.Cause(ctx))
 		}
 		list, err := s.listenersOf(ctx, outcomes, f)
 		if _, replaced := errors.AsType[replacedError](err); replaced {
@@ -246,7 +246,7 @@ func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcom
 		}
 	}
 	all := new(listenerList)
-	progress := s.progress("asked for the listeners of %d configurations")
+	progress := s.progress("checked the listeners of %d configurations")
 	for i := 0; i < len(outcomes) && len(all.Unanswered) == 0; i++ {
 		var status opsv1.ConfigStatus
 		if err := s.ask(ctx, "/config/status", keyQuery(outcomes[i].ConfigKey, "limit", strconv.Itoa(maxPage)), &status); err != nil {
@@ -321,7 +321,7 @@ func (s *session) explainDelay(d *delivery, timeout time.Duration) error {
 	s.NoteUnanswered(d.Unanswered)
 	n := d.Listeners
 	if n.Current == n.Total {
-		return errors.New("the listeners of " + count(len(d.Unanswered), "member") + " could not be checked; --ignore-unanswered skips them")
+		return errors.New("the listeners of " + count(len(d.Unanswered), "member") + " could not be checked; to skip these listeners, add --ignore-unanswered")
 	}
 	severalKeys := slices.ContainsFunc(d.Behind, func(l opsv1.ConfigListener) bool { return l.ConfigKey != d.Behind[0].ConfigKey })
 	_ = (&table.Layout{Width: s.Width}).Print(s.Notes, func(w io.Writer) { s.listenerRows(w, d.Behind, severalKeys) }) // the error below matters more
@@ -330,7 +330,7 @@ func (s *session) explainDelay(d *delivery, timeout time.Duration) error {
 		err = fmt.Errorf("%w; %d of them stopped listening", err, d.Lost)
 	}
 	if refused := countRefused(d.Behind); refused > 0 {
-		err = fmt.Errorf("%w; %d of them are refused, and need valid credentials and the permission to read it", err, refused)
+		err = fmt.Errorf("%w; %d of them are denied access, so check their credentials and read permission", err, refused)
 	}
 	return err
 }

@@ -121,7 +121,7 @@ func TestWaitLosesAMember(t *testing.T) {
 		"before the first look":  {0, 2, unknown, false, "2 of 4 clients"},
 		"it had all listeners":   {0, 0, unknown, false, "2 of 4 clients"},
 		"it is ignored":          {time.Second, 2, unknown, true, ""},
-		"other clients fail too": {time.Second, 1, opsv1.VersionVerdict{State: opsv1.VerdictSuspect, Fetched: 4, Failed: 3, Missing: 2}, false, "went away"},
+		"other clients fail too": {time.Second, 1, opsv1.VersionVerdict{State: opsv1.VerdictSuspect, Fetched: 4, Failed: 3, Missing: 2}, false, "stopped after fetching"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
@@ -154,7 +154,7 @@ func TestWaitLosesAMember(t *testing.T) {
 func TestListenersAreUnknownWhileMembersDoNotAnswer(t *testing.T) {
 	s, printed := fakeServer(nil).session()
 	s.describeListeners(printed, &opsv1.ConfigStatus{Unanswered: []opsv1.Unanswered{{Server: "b:8848"}}}, false)
-	if want := "It is unknown whether a client listens: the listeners of 1 member could not be checked.\n"; printed.String() != want {
+	if want := "No listeners were found, but 1 member could not be checked.\n"; printed.String() != want {
 		t.Errorf("got %q, want %q", printed, want)
 	}
 }

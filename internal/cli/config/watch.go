@@ -20,13 +20,16 @@ func watchCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch [NAME]",
 		Short: "Follow new versions as they are published",
-		Long: `Print a line for each new version of a configuration, or of all in the namespace, until interrupted.
-After a lost connection, any missed versions are printed. With Nacos, NAME is required.
+		Long: `Print a line for each new version of a configuration, until interrupted. Without NAME, the command
+watches the whole namespace (not with Nacos). After a reconnection, it prints the versions that it
+missed.
 
-With --listen, the command is a real gRPC client of NAME, and prints each content that it fetches. Use
-this to try "publish --wait", "status" and "rollout" without an application. Rollouts and gray releases
-tell clients apart by their addresses, so give several with --ip. Do not leave such clients running in
-production: they accept any content, and a rollout would take that for a successful test.`,
+With --listen, the command acts as a real gRPC client, and prints the content that it fetches. Use
+this to try "publish --wait", "status" and "rollout" without an application. Rollouts and gray
+releases select clients by IP address, so specify several addresses with --ip.
+
+Do not leave these clients running in production. They accept any content, so they could make a bad
+rollout look successful.`,
 		Example: `  rollcall config watch -n prod
   rollcall config watch --diff orders.yaml
   rollcall config watch --listen --ip 10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4 orders.yaml`,
@@ -88,7 +91,7 @@ func (w *watcher) run(ctx context.Context) error {
 		case w.connected:
 			w.note("%s lost the connection, trying again: %v", table.Now(), err)
 		case isFinal(err) && !refused:
-			w.note("%s refused, trying again: %v", table.Now(), err)
+			w.note("%s request refused, trying again: %v", table.Now(), err)
 		}
 		refused = isFinal(err)
 		// The next attempt starts with another server, since this one may answer without a leader.

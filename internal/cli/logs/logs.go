@@ -29,7 +29,7 @@ func DefaultConfig() Config {
 func ParseLevel(word string) (slog.Level, error) {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(word)); err != nil {
-		return 0, fmt.Errorf("log-level: %q is not a level; write debug, info, warn or error", word)
+		return 0, fmt.Errorf("log-level: %q is not a valid level; use debug, info, warn or error", word)
 	}
 	return level, nil
 }

@@ -21,17 +21,17 @@ func allCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "all --from SERVER",
 		Short: "Mirror services and configurations in one process",
-		Long: `Mirror the services in both directions, and the configurations from --from to --server,
-until interrupted. With --back, configurations are copied from --server to --from. All
-namespaces are mirrored, including new ones.
+		Long: `Mirror services in both directions, and configurations from --from to --server, until interrupted.
+With --back, configurations are copied from --server to --from. All namespaces are mirrored,
+including new ones.
 
-The copies of instances outlast a restart of the mirror that takes less than --grace.
-docs/moving.md describes a whole move.`,
+If you restart the mirror within the --grace time, the mirrored instances stay registered.
+docs/moving.md describes the whole migration.`,
 		Example: `  rollcall mirror all --from nacos://10.0.0.1:8848
   rollcall mirror all --from nacos://10.0.0.1:8848 --back`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 || f.from == "" {
-				return errors.New("mirror all: name the other registry with --from")
+				return errors.New("mirror all: specify the other registry with --from")
 			}
 			return nil
 		},
@@ -40,7 +40,7 @@ docs/moving.md describes a whole move.`,
 	f.add(flags, "all")
 	flags.BoolVar(&back, "back", false, "Copy configurations from --server to --from.")
 	flags.StringVar(&f.status, "status-listen", mirrorStatus, "The `address` of the status endpoint: /status for \"rollcall mirror status\", /metrics for Prometheus.")
-	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long removals are delayed after a registry was unreachable, or after the mirror has stopped.")
+	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long to delay removals after a registry outage, or after the mirror stops.")
 	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runAll(ctx, c, f, back) })
 }
 

@@ -34,19 +34,21 @@ func configsCommand(p *program.Process) *cobra.Command {
 	f := &configsFlags{}
 	cmd := &cobra.Command{
 		Use:   "configs --from SERVER",
-		Short: "Copy the changes of configurations in one direction",
-		Long: `Copy each change of a configuration from --from to --server, until interrupted. With
---back the direction is reversed. Only one direction may run at a time.
+		Short: "Mirror configuration changes in one direction",
+		Long: `Copy each configuration change from --from to --server, until interrupted. --back reverses the
+direction. Only one direction may run at a time.
 
-A configuration that somebody edits on the receiving side is not overwritten; the log
-and "rollcall mirror status" report the conflict, and "rollcall mirror resolve" ends it.
-What Dubbo writes at run time is merged on both sides. Nothing is deleted because a
-server is unreachable or lists nothing for a moment.`,
+If somebody edits a configuration on the receiving side, the mirror does not overwrite the edit. It
+reports a conflict in its log and in "rollcall mirror status". Use "rollcall mirror resolve" to
+choose a side.
+
+Dubbo's run-time metadata is merged on both sides. The mirror deletes nothing when a server is
+unreachable or briefly returns an empty list.`,
 		Example: `  rollcall mirror configs --from nacos://10.0.0.1:8848
   rollcall mirror configs --from nacos://10.0.0.1:8848 --back`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 || f.from == "" {
-				return errors.New("mirror configs: name the other registry with --from")
+				return errors.New("mirror configs: specify the other registry with --from")
 			}
 			return nil
 		},
@@ -55,7 +57,7 @@ server is unreachable or lists nothing for a moment.`,
 	f.add(flags, "all")
 	flags.BoolVar(&f.back, "back", false, "Copy from --server to --from.")
 	flags.StringVar(&f.status, "status-listen", configsStatus, "The `address` of the status endpoint: /status for \"rollcall mirror status\", /metrics for Prometheus.")
-	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long deletions are delayed after the start, and after the source was unreachable.")
+	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long to delay deletions after the mirror starts, or after an outage of the source.")
 	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runConfigs(ctx, c, f) })
 }
 

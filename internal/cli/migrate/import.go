@@ -37,32 +37,34 @@ func ImportCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import --from SERVER",
 		Short: "Copy the stored data of another registry, or check that nothing is missing",
-		Long: `Copy what another registry stores: namespaces, services, the probes of clusters,
-persistent instances, configurations with their gray releases, users, roles,
-permissions and switches. Instances of running clients come with "rollcall mirror".
+		Long: `Copy the stored data of another registry: namespaces, services, health check settings, persistent
+instances, configurations with their gray releases, users, roles, permissions and switches. To copy
+the ephemeral instances of running clients, use "rollcall mirror".
 
-An import can be interrupted and repeated. It deletes nothing, and keeps the
-configurations, settings and switches that were edited in Rollcall. It lists what it
-creates or changes. It also names whatever it leaves out, and then exits with 1.
-Permissions with regular expressions are translated to * wildcards.
+The command lists what it creates or changes. If it cannot import an item, it reports the item and
+exits with 1. Regular expressions in permissions are translated to * wildcards.
 
-A repeated import recreates the users, roles, permissions, namespaces, services and
-persistent instances that were deleted in Rollcall. "--skip accounts" keeps the accounts
-as they are.
+You can interrupt and repeat an import. An import deletes nothing, and keeps the configurations,
+settings and switches that you edited in Rollcall. However, it recreates the users, roles,
+permissions, namespaces, services and persistent instances that you deleted in Rollcall. To leave
+the accounts unchanged, add "--skip accounts".
 
---verify changes nothing. It lists the differences, including rights that only Rollcall
-grants, and the clients that still use the other registry. It exits with 0 only if there
-are none and every check was completed. --accept names a difference that you intend.
-docs/moving.md describes a whole move.`,
+--verify checks whether you can switch off the other registry, and changes nothing. It lists the
+clients that still use that registry. It also lists the differences, including permissions that only
+Rollcall grants. The exit code is 0 only if all checks complete and find nothing. Use --accept to
+ignore an intentional difference.
+
+docs/moving.md describes the whole migration.`,
 		Example: `  rollcall import --from nacos://10.0.0.1:8848 --dry-run
   rollcall import --from nacos://10.0.0.1:8848 --from-user nacos --from-password-file old-password --history
   rollcall import --from nacos://10.0.0.1:8848 --verify`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return errors.New("import: this command copies from the running registry at --from; `rollcall config import` reads a ZIP file, dump or folder, and `rollcall restore` a backup")
+				return errors.New("import: this command copies from the running registry at --from. " +
+					"For a ZIP file, dump or folder, use `rollcall config import`. For a backup, use `rollcall restore`")
 			}
 			if f.from == "" {
-				return errors.New("import: name the other registry with --from")
+				return errors.New("import: specify the other registry with --from")
 			}
 			return f.check()
 		},
@@ -74,9 +76,9 @@ docs/moving.md describes a whole move.`,
 	flags.BoolVar(&f.options.History, "history", false, "Also import the old versions of configurations that are new to Rollcall.")
 	flags.BoolVar(&f.options.Overwrite, "overwrite", false, "Replace configurations, instances, settings and switches that were edited in Rollcall.")
 	flags.StringSliceVar(&f.options.OverwriteOnly, "overwrite-only", nil,
-		"Like --overwrite, for these `parts`, with commas: namespaces, services, configs, switches, passwords.")
-	flags.StringArrayVar(&f.options.Accept, "accept", nil, "A `difference` that is intended, as 'KIND NAME' with * for any text. It may be repeated.")
-	flags.StringSliceVar(&f.options.Skip, "skip", nil, "The `parts` to leave out, with commas: services, configs, accounts, switches.")
+		"Like --overwrite, but only for these comma-separated `parts`: namespaces, services, configs, switches, passwords.")
+	flags.StringArrayVar(&f.options.Accept, "accept", nil, "Ignore an intentional `difference`, given as 'KIND NAME' with * as a wildcard. May be repeated.")
+	flags.StringSliceVar(&f.options.Skip, "skip", nil, "Skip these comma-separated `parts`: services, configs, accounts, switches.")
 	argcheck.Target(flags, "skip")
 	return remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runImport(ctx, c, f) })
 }
@@ -84,17 +86,17 @@ docs/moving.md describes a whole move.`,
 func (f *importFlags) check() error {
 	for _, part := range f.options.Skip {
 		if !slices.Contains([]string{transfer.Services, transfer.Configs, transfer.Accounts, transfer.Switches}, part) {
-			return fmt.Errorf("skip: %q is none of services, configs, accounts and switches", part)
+			return fmt.Errorf("--skip: %q is invalid; use services, configs, accounts or switches", part)
 		}
 	}
 	for _, part := range f.options.OverwriteOnly {
 		if !slices.Contains([]string{transfer.Namespaces, transfer.Services, transfer.Configs, transfer.Switches, transfer.Passwords}, part) {
-			return fmt.Errorf("overwrite-only: %q is none of namespaces, services, configs, switches and passwords", part)
+			return fmt.Errorf("--overwrite-only: %q is invalid; use namespaces, services, configs, switches or passwords", part)
 		}
 	}
 	switch {
 	case f.verify && (f.dryRun || f.options.Overwrite || len(f.options.OverwriteOnly) > 0):
-		return errors.New("verify: it changes nothing, so it takes neither --dry-run nor --overwrite")
+		return errors.New("--verify cannot be combined with --dry-run or --overwrite")
 	case f.verify:
 		f.options.Mode = transfer.Verify
 	case f.dryRun:
@@ -149,7 +151,7 @@ func runImport(ctx context.Context, c *remote.Client, f *importFlags) error {
 	}
 	switch {
 	case failure != nil:
-		return fmt.Errorf("not finished; run the command again to complete it: %w", failure)
+		return fmt.Errorf("the import is not finished; run the command again to complete it: %w", failure)
 	case f.verify:
 		return f.verdict(c.Notes, &report, from.Name, to.Name)
 	case len(report.LeftOut) > 0:
@@ -181,20 +183,20 @@ func acceptsLogin(ctx context.Context, c *remote.Client, login *remote.Login) (b
 func (f *importFlags) verdict(w io.Writer, report *transfer.Report, from, to string) error {
 	differences := len(report.Changes) + len(report.LeftOut)
 	if differences+len(report.Clients)+len(report.Unknown) > 0 {
-		reasons := counted(differences, "difference") + ", and " + counted(len(report.Clients), "client host")
+		reasons := counted(differences, "difference") + ", and " + counted(len(report.Clients), "client host") + " still using it"
 		if len(report.Unknown) > 0 {
 			reasons += "; " + counted(len(report.Unknown), "check") + " got no answer"
 		}
 		return fmt.Errorf("do not switch %s off yet: %s", from, reasons)
 	}
-	scope := "; it can be switched off"
+	scope := "; you can switch the source off"
 	switch {
 	case f.options.Namespaces != nil || len(f.options.Skip) > 0:
-		scope = ", in the parts that were compared"
+		scope = " (skipped parts were not compared)"
 	case report.PasswordsUnchecked:
-		scope = "; passwords were not compared, because one side is a Rollcall server that does not reveal them"
+		scope = ". Passwords were not compared, because a Rollcall server does not reveal them"
 	}
-	fmt.Fprintf(w, "%s has no data that is missing from %s, and lists no clients%s\n", from, to, scope)
+	fmt.Fprintf(w, "all data of %s is in %s, and the source lists no clients%s\n", from, to, scope)
 	return nil
 }
 

@@ -40,16 +40,16 @@ func MirrorCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "mirror --from SERVER",
 		Short: "Keep the services of two registries in sync",
-		Long: `Keep the services of another registry and of the one at --server in sync, while clients
-move from one to the other, until interrupted. Instances of --from are registered at
---server, and with --both-ways the other way round too. Both speak a Nacos protocol.
-docs/moving.md describes a whole move.
+		Long: `Keep the services of two Nacos-compatible registries in sync while you migrate clients. The mirror
+registers the instances of --from at --server, and runs until interrupted. With --both-ways, it also
+copies instances in the opposite direction.
 
-A copy is removed with its original, but not when the other registry is unreachable or
-restarts. A persistent instance is the same on both sides: changing or removing it on
-one side reaches the other. "rollcall mirror configs" copies configurations, "rollcall
-mirror all" does both in one process, and "rollcall mirror status" shows the progress of
-running mirrors.`,
+When an instance deregisters, the mirror removes its copy. Copies stay registered while the other
+registry is unreachable or restarting. If you change or remove a persistent instance on one side,
+the mirror repeats the change on the other side.
+
+To mirror configurations, use "rollcall mirror configs" or "rollcall mirror all". docs/moving.md
+describes the whole migration.`,
 		Example: `  rollcall mirror --from nacos://10.0.0.1:8848 --dry-run
   rollcall mirror --from nacos://10.0.0.1:8848 --both-ways --namespaces '*'
   rollcall mirror status`,
@@ -57,17 +57,17 @@ running mirrors.`,
 			if len(args) == 0 && f.from != "" {
 				return nil
 			}
-			return errors.New("mirror: name the other registry with --from, or write `rollcall mirror status`")
+			return errors.New("mirror: specify the other registry with --from, or run `rollcall mirror status`")
 		},
 	}
 	flags := cmd.Flags()
 	f.add(flags, remote.PublicNamespace)
 	flags.BoolVar(&f.bothWays, "both-ways", false, "Also copy instances to the other registry.")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "Show what would be copied, and change nothing.")
-	flags.StringSliceVar(&f.groups, "groups", []string{"*"}, "The groups to mirror, with commas; * stands for any text.")
+	flags.StringSliceVar(&f.groups, "groups", []string{"*"}, "Comma-separated groups to mirror, with * as a wildcard.")
 	argcheck.Target(flags, "groups")
-	flags.StringVar(&f.status, "status-listen", mirrorStatus, "Address of the status endpoint: /status for `rollcall mirror status`, /metrics for Prometheus.")
-	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long clients may take to register again after a registry was unreachable. Copies are kept for this time, also after the mirror has stopped.")
+	flags.StringVar(&f.status, "status-listen", mirrorStatus, "The `address` of the status endpoint: /status for \"rollcall mirror status\", /metrics for Prometheus.")
+	flags.DurationVar(&f.grace, "grace", 30*time.Second, "How long to keep mirrored instances after a registry outage, or after the mirror stops. This gives clients time to register again.")
 	remote.SDKCommand(p, cmd, "auto", func(ctx context.Context, c *remote.Client, _ []string) error { return runMirror(ctx, c, f) })
 	status := &cobra.Command{
 		Use:   "status",
@@ -77,7 +77,7 @@ if no mirror answers, or if a mirror cannot reach one of its registries.`,
 		Example: `  rollcall mirror status`,
 		Args:    program.Args(0, 0),
 	}
-	status.Flags().StringVar(&f.status, "status-listen", mirrorStatus, "Address of the mirror's status endpoint. By default, the mirror of configurations is asked as well.")
+	status.Flags().StringVar(&f.status, "status-listen", mirrorStatus, "Address of the mirror's status endpoint. By default, both the service mirror and the configuration mirror are queried.")
 	remote.Command(p, remote.WithoutLogin(status), func(ctx context.Context, c *remote.Client, _ []string) error {
 		if status.Flags().Changed("status-listen") || cmd.Flags().Changed("status-listen") {
 			return showMirrors(ctx, c, f.status)
@@ -93,8 +93,8 @@ func finishCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "finish",
 		Short: "Remove the mirror's metadata entry from persistent instances",
-		Long: `Remove the metadata entry rollcall.mirrored-from from the persistent instances at
---server. Run it once, after the mirror has stopped for good.`,
+		Long: `Remove the metadata entry rollcall.mirrored-from from the persistent instances at --server. Run this
+command once, at the end of the migration, after you have stopped the mirror.`,
 		Example: `  rollcall mirror finish`,
 		Args:    program.Args(0, 0),
 	}
@@ -249,7 +249,7 @@ func (f *mirrorFlags) showDifferences(ctx context.Context, c *remote.Client, ser
 				note = "stays out of service"
 			}
 			if d.Undecided {
-				note = "is not copied, because that could undo a change"
+				note = "skipped, because copying could undo a change"
 			}
 			table.Row(w, d.Service, d.Instance, d.Cluster, d.To, note)
 		}

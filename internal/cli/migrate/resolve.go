@@ -28,21 +28,21 @@ func resolveCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "resolve NAMESPACE/GROUP/DATAID --from SERVER",
 		Short: "Resolve a configuration conflict by keeping one side",
-		Long: `Resolve a configuration conflict. The side that --keep names stays as it is, and the other
-side gets its content, attributes and gray releases. If the kept side does not have the
-configuration, it is deleted. A running mirror then mirrors the configuration again.
+		Long: `Resolve a configuration conflict. --keep selects the side to keep. Its content, attributes and gray
+releases are copied to the other side. If the configuration does not exist on the kept side, it is
+deleted on the other side. A running mirror then resumes mirroring the configuration.
 
-Without --keep, the command shows who has changed each side, and changes nothing.`,
+Without --keep, the command only shows who changed each side.`,
 		Example: `  rollcall mirror resolve public/DEFAULT_GROUP/app.yaml --from nacos://10.0.0.1:8848
   rollcall mirror resolve public/DEFAULT_GROUP/app.yaml --from nacos://10.0.0.1:8848 --keep nacos`,
 		Args: func(_ *cobra.Command, args []string) error {
 			switch {
 			case len(args) != 1 || strings.Count(args[0], "/") < 2:
-				return errors.New("mirror resolve: name one configuration as `rollcall mirror status` does, such as public/DEFAULT_GROUP/app.yaml")
+				return errors.New("mirror resolve: specify one configuration as NAMESPACE/GROUP/DATAID, such as public/DEFAULT_GROUP/app.yaml")
 			case f.from == "":
-				return errors.New("mirror resolve: name the other registry with --from")
+				return errors.New("mirror resolve: specify the other registry with --from")
 			case keep != "" && !slices.Contains(sideNames(), keep):
-				return fmt.Errorf("keep: %q is neither nacos nor rollcall", keep)
+				return fmt.Errorf(`--keep must be "nacos" or "rollcall", got %q`, keep)
 			default:
 				return nil
 			}

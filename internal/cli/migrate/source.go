@@ -31,7 +31,7 @@ type sourceFlags struct {
 // add adds the flags. byDefault describes the default of --namespaces.
 func (f *sourceFlags) add(flags *pflag.FlagSet, byDefault string) {
 	f.addLogin(flags)
-	flags.StringSliceVar(&f.namespaces, "namespaces", nil, "The `IDs` or display names of the namespaces, with commas, or * for all (default "+byDefault+").")
+	flags.StringSliceVar(&f.namespaces, "namespaces", nil, "Comma-separated namespace `IDs` or display names, or * for all (default "+byDefault+").")
 	argcheck.Target(flags, "namespaces")
 }
 
@@ -40,7 +40,7 @@ func (f *sourceFlags) addLogin(flags *pflag.FlagSet) {
 	f.flags = flags
 	flags.StringVar(&f.from, "from", "", "The other `registry`, such as nacos://10.0.0.1:8848.")
 	flags.StringVar(&f.user, "from-user", "", "The user name for the other registry.")
-	flags.StringVar(&f.passwordFile, "from-password-file", "", "The `file` with that user's password.")
+	flags.StringVar(&f.passwordFile, "from-password-file", "", "The `file` with the password of --from-user.")
 }
 
 // connect returns the client for the other registry, with a login of its own.
@@ -50,10 +50,10 @@ func (f *sourceFlags) connect(ctx context.Context, c *remote.Client) (*remote.Cl
 		return nil, program.Usagef("from: %w", err)
 	}
 	if address := commonServer(ctx, servers, c.Servers); address != "" {
-		return nil, program.Usagef("from: --from and --server both name %s; the command needs two registries", address)
+		return nil, program.Usagef("--from and --server are both %s; specify two different registries", address)
 	}
 	if (f.user == "") != (f.passwordFile == "") {
-		return nil, program.Usagef("from-user: a login needs both --from-user and --from-password-file")
+		return nil, program.Usagef("a login needs both --from-user and --from-password-file")
 	}
 	if f.user == "" {
 		return c.Source(servers, nil), nil
@@ -82,7 +82,7 @@ func (f *sourceFlags) chosenNamespaces(configured string, byDefault []string) ([
 	chosen := f.namespaces
 	switch {
 	case one.Changed && len(chosen) > 0:
-		return nil, program.Usagef("namespace: use either --namespace or --namespaces")
+		return nil, program.Usagef("--namespace cannot be combined with --namespaces")
 	case one.Changed:
 		chosen = []string{one.Value.String()}
 	case len(chosen) > 0:

@@ -31,7 +31,7 @@ type status struct {
 func serveStatus(address string, current func() status) (at net.Addr, stop func(), err error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		return nil, nil, fmt.Errorf("status-listen: %w; another mirror may still run", err)
+		return nil, nil, fmt.Errorf("--status-listen: %w; another mirror may still be running", err)
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {
@@ -130,13 +130,13 @@ func (s *status) print(w io.Writer) {
 	if s.Status != nil {
 		printServices(w, s.Status)
 	} else if s.Starting == nil {
-		fmt.Fprintln(w, "no mirror of services answers")
+		fmt.Fprintln(w, "no service mirror answers")
 	}
 	if k := s.Configs; k != nil {
 		fmt.Fprintf(w, "%s from %s to %s: %d waiting, %s copied\n", counted(k.Configs, "configuration"), k.From, k.To, k.Waiting, counted(k.Copied, "change"))
 		printObstacles(w, k.Obstacles)
 	} else if s.Starting == nil {
-		fmt.Fprintln(w, "no mirror of configurations answers")
+		fmt.Fprintln(w, "no configuration mirror answers")
 	}
 }
 
@@ -167,7 +167,7 @@ func readStatus(ctx context.Context, c *remote.Client, address string, s *status
 	}
 	resp, err := c.HTTP.Do(req)
 	if err != nil {
-		return fmt.Errorf("no mirror answers at %s; --status-listen names another address: %w", address, errors.Unwrap(err))
+		return fmt.Errorf("no mirror answers at %s: %w; to query another address, use --status-listen", address, errors.Unwrap(err))
 	}
 	defer resp.Body.Close()
 	if err := json.NewDecoder(resp.Body).Decode(s); err != nil {

@@ -26,7 +26,7 @@ func Command(p *program.Process) *cobra.Command {
 	add := remote.Command(p, &cobra.Command{
 		Use:     "add ID",
 		Short:   "Create a namespace",
-		Long:    `Create a namespace. Clients and permissions use its ID. --namespace also takes its display name.`,
+		Long:    `Create a namespace. Clients and permissions use its ID. --namespace also accepts its display name.`,
 		Example: `  rollcall namespaces add --name Development dev`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
@@ -107,7 +107,7 @@ func Create(ctx context.Context, c *remote.Client, id, name, description string)
 		return err
 	}
 	if there {
-		return fmt.Errorf("%s has a namespace %s already", c.Server(), id)
+		return fmt.Errorf("%s already has a namespace %s", c.Server(), id)
 	}
 	if err := c.Nacos().CreateNamespace(ctx, admin.Namespace{ID: id, Name: name, Description: description}); err != nil {
 		return err
@@ -140,7 +140,7 @@ func deleteNamespace(ctx context.Context, c *remote.Client, id string) error {
 func deleteAsInNacos(ctx context.Context, c *remote.Client, id string) error {
 	list, err := c.Namespaces(ctx)
 	if i := slices.IndexFunc(list, func(n remote.Namespace) bool { return n.ID == id }); i >= 0 && list[i].Configs > 0 {
-		return fmt.Errorf("namespace %s has configurations (%d); delete them first, or keep it; `%s` shows them",
+		return fmt.Errorf("namespace %s still has configurations (%d); delete them first. To list them, run `%s`",
 			id, list[i].Configs, program.CommandLine("config list", []string{"-n", id}))
 	}
 	if err != nil {
@@ -192,7 +192,7 @@ func showDone(c *remote.Client, done, id string) error {
 // case.
 func renameNamespace(ctx context.Context, c *remote.Client, id, name, description string) error {
 	if name == "" {
-		return program.Usagef("name: give the new name with --name")
+		return program.Usagef("specify the new name with --name")
 	}
 	namespace, err := findNamespace(ctx, c, id)
 	if err != nil {

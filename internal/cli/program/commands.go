@@ -26,7 +26,7 @@ func NonEmptyArgs(least, most int) cobra.PositionalArgs {
 
 func refuseEmpty(cmd *cobra.Command, args []string) error {
 	if at := slices.Index(args, ""); at >= 0 {
-		return fmt.Errorf("%s: argument %d is empty; write `%s`", Name(cmd), at+1, usage(cmd))
+		return fmt.Errorf("%s: argument %d is empty; usage: `%s`", Name(cmd), at+1, usage(cmd))
 	}
 	return nil
 }
@@ -35,7 +35,7 @@ func refuseEmpty(cmd *cobra.Command, args []string) error {
 func ArgCount(least, most int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) < least || len(args) > most {
-			return fmt.Errorf("%s: %d arguments given; write `%s`", Name(cmd), len(args), usage(cmd))
+			return fmt.Errorf("%s: wrong number of arguments (%d); usage: `%s`", Name(cmd), len(args), usage(cmd))
 		}
 		return nil
 	}
@@ -78,7 +78,7 @@ func refuseUnknownSubcommand(cmd *cobra.Command, args []string) error {
 			names = append(names, sub.Name())
 		}
 	}
-	return fmt.Errorf("%s: unknown command %q; write one of %s", Name(cmd), args[0], strings.Join(names, ", "))
+	return fmt.Errorf("%s: unknown command %q; use one of %s", Name(cmd), args[0], strings.Join(names, ", "))
 }
 
 // ShareFlags makes each subcommand of parent accept and ignore the flags of the others, and

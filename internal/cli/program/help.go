@@ -60,7 +60,7 @@ func Usage(cmd *cobra.Command) error {
 	}
 	writeFlags(&b, cmd.Flags())
 	if cmd.HasAvailableSubCommands() {
-		fmt.Fprintf(&b, "\nRun \"%s COMMAND --help\" for the help of a command.\n", cmd.CommandPath())
+		fmt.Fprintf(&b, "\nRun \"%s COMMAND --help\" for more information about a command.\n", cmd.CommandPath())
 	}
 	_, err := io.WriteString(cmd.OutOrStderr(), b.String())
 	return err

@@ -79,7 +79,7 @@ func Usagef(format string, args ...any) error { return &UsageError{fmt.Errorf(fo
 // CheckLimit returns a [UsageError] if the value of the flag --limit is not positive.
 func CheckLimit(limit int) error {
 	if limit < 1 {
-		return Usagef("limit: %d is too small; write 1 or more", limit)
+		return Usagef("--limit must be at least 1, got %d", limit)
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ const (
 func Command(p *program.Process, cmd *cobra.Command, run func(ctx context.Context, c *Client, args []string) error) *cobra.Command {
 	flags := cmd.Flags()
 	addSettingFlags(flags)
-	flags.Bool("json", false, "Print JSON for programs.")
+	flags.Bool("json", false, "Print the output as JSON.")
 	flags.Bool("wide", false, "Do not shorten long values to fit the width of the terminal.")
 	completeSettings(p, cmd)
 
@@ -139,7 +139,7 @@ func newClient(p *program.Process, cmd *cobra.Command) (*Client, error) {
 		return nil, err
 	}
 	if timeout <= 0 {
-		return nil, fmt.Errorf("timeout: %v is not above 0; write a duration such as 3s", timeout)
+		return nil, fmt.Errorf("--timeout must be greater than 0, got %v; use a duration such as 3s", timeout)
 	}
 	attempt := cmp.Or(p.SDKTimeout, defaultSDKTimeout)
 	if flags.Changed("timeout") {

@@ -34,9 +34,9 @@ func (s *Settings) Login() (*Login, error) {
 	case user == "" && file == "":
 		return nil, nil //nolint:nilnil // nobody is not an error
 	case file == "":
-		return nil, fmt.Errorf("%s: the password of %s is missing; write it into a file, and name that with --%s, or run `rollcall login`", FlagUser, user, FlagPassword)
+		return nil, fmt.Errorf("--%s: the password of %s is missing; pass a password file with --%s, or run `rollcall login`", FlagUser, user, FlagPassword)
 	case user == "":
-		return nil, fmt.Errorf("%s: the user is missing; name it with --%s", FlagPassword, FlagUser)
+		return nil, fmt.Errorf("--%s: the user is missing; specify it with --%s", FlagPassword, FlagUser)
 	}
 	password, err := readSecret(FlagPassword, file)
 	if err != nil {
@@ -87,7 +87,7 @@ func (c *Client) Authenticate(ctx context.Context) error {
 func (c *Client) loginAdvice() string {
 	switch {
 	case c.Login == nil && c.source:
-		return "log in there with --from-user and --from-password-file"
+		return "log in to that server with --from-user and --from-password-file"
 	case c.Login == nil:
 		return "log in with --" + FlagUser + " and --" + FlagPassword + ", or with --" + FlagToken + ", or run `" + c.loginCommand() + "`"
 	case c.Login.user() == "":

@@ -48,7 +48,7 @@ func (c *Client) directory(ctx context.Context) *directory {
 		created, err = c.Namespaces(ctx)
 	}
 	if slow, ok := errors.AsType[net.Error](err); ok && slow.Timeout() && ctx.Err() == nil {
-		fmt.Fprintf(c.Notes, "note: %s has not listed its namespaces in time, so only their IDs work\n", c.Server())
+		fmt.Fprintf(c.Notes, "note: listing the namespaces of %s timed out, so use namespace IDs instead of display names\n", c.Server())
 	}
 	c.namespaces = &directory{created: created, inUse: map[string]bool{}}
 	return c.namespaces
@@ -63,10 +63,10 @@ func (c *Client) ResolveNamespace(ctx context.Context, text string) (string, err
 	case len(ids) == 0:
 		return text, nil
 	case c.isInUse(ctx, text):
-		fmt.Fprintln(c.Notes, table.Printable(fmt.Sprintf("note: %s is taken as an ID, because a namespace with this ID is in use; it is also the display name of %s", text, strings.Join(ids, ", "))))
+		fmt.Fprintln(c.Notes, table.Printable(fmt.Sprintf("note: using the namespace with the ID %s, not the namespace with that display name (ID %s)", text, strings.Join(ids, ", "))))
 		return text, nil
 	case len(ids) > 1:
-		return "", program.Usagef("namespace: %q is the display name of %d namespaces; write one of their IDs: %s", text, len(ids), table.Printable(strings.Join(ids, ", ")))
+		return "", program.Usagef("namespace: %q is the display name of %d namespaces; use one of their IDs: %s", text, len(ids), table.Printable(strings.Join(ids, ", ")))
 	}
 	return ids[0], nil
 }
@@ -170,7 +170,7 @@ func (c *Client) RefuseAllNamespaces() error {
 	if c.Namespace != AllNamespaces {
 		return nil
 	}
-	return program.Usagef("namespace: this command needs a single namespace, not *; name one that `rollcall namespaces` lists")
+	return program.Usagef("namespace: this command needs a single namespace, not *; see `rollcall namespaces`")
 }
 
 // Within returns the namespace to which an answer about clients is limited; empty for all.

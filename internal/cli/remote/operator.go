@@ -52,7 +52,7 @@ func (c *Client) NoteUnanswered(members []opsv1.Unanswered) {
 			continue
 		}
 		c.unanswered = append(c.unanswered, m.ID)
-		fmt.Fprintln(c.Notes, table.Printable("member "+m.Server+" is missing from this answer: "+m.Problem))
+		fmt.Fprintln(c.Notes, table.Printable("member "+m.Server+" is missing from this result: "+m.Problem))
 	}
 }
 

@@ -56,7 +56,7 @@ func (c *Client) ExplainHTTPError(ctx context.Context, server *url.URL, err erro
 	if reason := explainTLSError(err); reason != "" {
 		err = fmt.Errorf("%s (%w)", reason, err)
 	}
-	return fmt.Errorf("ask %s through the proxy %s: %w; %s", server, proxy, err, bypassAdvice(server))
+	return fmt.Errorf("request to %s through the proxy %s failed: %w; %s", server, proxy, err, bypassAdvice(server))
 }
 
 // ProxyRefusal returns an error if the status of an answer may be a proxy's own, and otherwise nil. body is the
@@ -79,5 +79,5 @@ func (e *StatusError) proxyText() string {
 		return ""
 	}
 	answer := strings.TrimSuffix(e.statusText()+": "+shorten(text, shownText), ": ")
-	return fmt.Sprintf("ask %s through the proxy %s: %s; %s", e.server, e.proxy, answer, e.bypass)
+	return fmt.Sprintf("request to %s through the proxy %s failed: %s; %s", e.server, e.proxy, answer, e.bypass)
 }

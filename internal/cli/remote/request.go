@@ -70,7 +70,7 @@ func (c *Client) ReadError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return fmt.Errorf("read the answer of %s: %w", c.Server(), err)
+	return fmt.Errorf("read the response of %s: %w", c.Server(), err)
 }
 
 // tryServers tries one server after another until one answers, and prefers that server from then
@@ -118,7 +118,7 @@ func (e *unreachableError) Error() string {
 	case answered == 0:
 		return fmt.Sprintf("none of %d servers can be reached:\n%v", len(e.failures), errors.Join(e.failures...))
 	case answered == len(e.failures) && len(answers) == 1:
-		return fmt.Sprintf("all %d servers give the same answer:\n%v", answered, e.failures[0])
+		return fmt.Sprintf("all %d servers returned the same error:\n%v", answered, e.failures[0])
 	}
 	return fmt.Sprintf("none of %d servers can serve the request:\n%v", len(e.failures), errors.Join(e.failures...))
 }
@@ -166,7 +166,7 @@ func (c *Client) exchange(server *url.URL, req *http.Request, path string) (io.R
 	if err != nil {
 		unanswered := strings.Contains(err.Error(), "awaiting response headers") // net/http has no type for it
 		if err = c.ExplainHTTPError(req.Context(), server, err); unanswered && req.Method != http.MethodGet && strings.HasPrefix(path, OperatorAPI) {
-			err = fmt.Errorf("%w; a change may still take effect", err)
+			err = fmt.Errorf("%w. The server may still apply the change", err)
 		}
 		return nil, err
 	}
@@ -206,7 +206,7 @@ func (c *Client) ExplainNetError(ctx context.Context, server *url.URL, err error
 		if c.source {
 			return fmt.Errorf("nothing listens at %s; check --from", server)
 		}
-		return fmt.Errorf("nothing listens at %s; start a server with `rollcall serve`, or name another with --server", server)
+		return fmt.Errorf("nothing listens at %s; start a server with `rollcall serve`, or specify another address with --server", server)
 	}
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		err = failed.Err
@@ -218,19 +218,19 @@ func (c *Client) ExplainNetError(ctx context.Context, server *url.URL, err error
 		return fmt.Errorf("%s: %s (%w)", server, reason, err)
 	}
 	if isNoHTTP1(err) && c.SpeaksHTTP2(ctx, server) {
-		return fmt.Errorf("%s is a gRPC port, and --server takes the port of the HTTP API, which is usually 1000 lower", server.Host)
+		return fmt.Errorf("%s is a gRPC port; set --server to the HTTP port, which is usually the gRPC port minus 1000", server.Host)
 	}
 	if ConnectionLost(err) {
-		return fmt.Errorf("%s closed the connection (%w); its log may say why", server, err)
+		return fmt.Errorf("%s closed the connection (%w); check the server's log", server, err)
 	}
 	if unknown, ok := errors.AsType[*net.DNSError](err); ok && unknown.IsNotFound {
-		return fmt.Errorf("there is no host %s", unknown.Name)
+		return fmt.Errorf("cannot resolve the host name %s", unknown.Name)
 	}
 	var slow net.Error
 	if errors.As(err, &slow) && slow.Timeout() {
-		return fmt.Errorf("%s does not answer in time (%w); wait longer with --timeout, or look at the server", server, err)
+		return fmt.Errorf("%s did not respond in time (%w); check the server, or raise --timeout", server, err)
 	}
-	return fmt.Errorf("ask %s: %w; check --server, or wait longer with --timeout", server, err)
+	return fmt.Errorf("request to %s failed: %w; check --server, or raise --timeout", server, err)
 }
 
 // isNoHTTP1 reports whether an error is typical of a port that does not support HTTP/1.1.

@@ -25,7 +25,7 @@ func (s *Settings) via() (rollcall.Protocol, error) {
 	text := s.Get(FlagVia)
 	p, ok := protocols[text]
 	if !ok {
-		return p, fmt.Errorf("%s: %q is not a protocol; write auto, grpc or http", FlagVia, text)
+		return p, fmt.Errorf("%s: %q is not a valid protocol; use auto, grpc or http", FlagVia, text)
 	}
 	return p, nil
 }

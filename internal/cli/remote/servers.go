@@ -31,12 +31,12 @@ func ParseServers(text string) ([]*url.URL, error) {
 			return nil, err
 		}
 		if first := servers; len(first) > 0 && (u.Scheme != first[0].Scheme || u.Path != first[0].Path) {
-			return nil, fmt.Errorf("server: %s and %s cannot be in one list: they may differ only in host and port", first[0], u)
+			return nil, fmt.Errorf("server: cannot combine %s and %s; all servers must have the same scheme and path", first[0], u)
 		}
 		servers = append(servers, u)
 	}
 	if len(servers) == 0 {
-		return nil, fmt.Errorf("server: %q is empty; write host:port, or several separated by commas", text)
+		return nil, fmt.Errorf("server: %q is empty; use host:port, or several separated by commas", text)
 	}
 	return servers, nil
 }
@@ -59,13 +59,13 @@ func ServerURL(text string) (*url.URL, error) {
 	}
 	u, err := url.Parse(escapeZone(whole))
 	if err != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") || u.User != nil || u.RawQuery != "" {
-		return nil, fmt.Errorf("server: %q is not a server address; write host:port, or a URL with http:// or https://", text)
+		return nil, fmt.Errorf("server: %q is not a server address; use host:port, or a URL with http:// or https://", text)
 	}
 	if u.Port() == "" {
 		u.Host = net.JoinHostPort(u.Hostname(), cmp.Or(port, map[string]string{"http": "80", "https": "443"}[u.Scheme]))
 	}
 	if n, err := strconv.ParseUint(u.Port(), 10, 16); err != nil || n == 0 {
-		return nil, fmt.Errorf("server: %q: %s is not a port; write a number from 1 to 65535", text, u.Port())
+		return nil, fmt.Errorf("server: %q: %s is not a valid port; use a number from 1 to 65535", text, u.Port())
 	}
 	u.Path = strings.TrimSuffix(strings.TrimSuffix(u.Path, "/"), nacosPath)
 	return u, nil

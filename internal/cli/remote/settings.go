@@ -67,12 +67,12 @@ const connectionSection = "Connection flags"
 
 // addSettingFlags adds the flags of the settings.
 func addSettingFlags(flags *pflag.FlagSet) {
-	flags.StringSliceP(FlagServer, "s", nil, DescribeSetting(FlagServer, "The server as `host:port` or URL, or several with commas (default "+DefaultServer+")."))
+	flags.StringSliceP(FlagServer, "s", nil, DescribeSetting(FlagServer, "The server, as `host:port` or URL. Separate several servers with commas (default "+DefaultServer+")."))
 	flags.StringP(FlagNamespace, "n", "", DescribeSetting(FlagNamespace, "The `ID` or display name of the namespace (default public)."))
 	AddAccessFlags(flags)
-	flags.String(flagFile, "", DescribeSetting(flagFile, "YAML `file` with these settings."))
+	flags.String(flagFile, "", DescribeSetting(flagFile, "YAML `file` with the connection settings."))
 	argcheck.Target(flags, flagFile)
-	flags.Duration("timeout", defaultTimeout, "How long to wait for the answer of each server.")
+	flags.Duration("timeout", defaultTimeout, "How long to wait for each server to respond.")
 	program.SetSection(flags, connectionSection, FlagServer, FlagNamespace, FlagVia, flagFile, "timeout")
 }
 
@@ -82,13 +82,13 @@ func DescribeSetting(flag, usage string) string { return usage + " [$" + setting
 // AddAccessFlags adds the flags for login and TLS.
 func AddAccessFlags(flags *pflag.FlagSet) {
 	for _, f := range [][2]string{
-		{FlagUser, "The `name` to log in with."},
+		{FlagUser, "The user `name` to log in with."},
 		{FlagPassword, "The `file` with the password."},
 		{FlagToken, "The `file` with a token; or set $" + tokenVariable + "."},
 		{FlagCA, "PEM `file` with the certificate authorities to trust."},
 		{FlagCert, "PEM `file` with a client certificate."},
-		{FlagKey, "PEM `file` with its private key."},
-		{FlagServerName, "The `name` in the server's certificate."},
+		{FlagKey, "PEM `file` with the private key of the client certificate."},
+		{FlagServerName, "The host `name` to expect in the server's certificate."},
 	} {
 		flags.String(f[0], "", DescribeSetting(f[0], f[1]))
 		program.SetSection(flags, connectionSection, f[0])

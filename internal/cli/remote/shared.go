@@ -133,7 +133,7 @@ func (s *shared) dropToken(c *Client) bool {
 // sendWhole sends a request to the first server that answers, and returns the whole answer.
 func (c *Client) sendWhole(ctx context.Context, r *admin.Request) ([]byte, error) {
 	limit := 4 * c.timeout // c.timeout is for the beginning of the answer
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%s did not finish its answer within %v; wait longer with --timeout", c.Server(), limit))
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%s did not finish its response within %v; raise --timeout", c.Server(), limit))
 	defer cancel()
 	body, err := c.tryServers(ctx, func(server *url.URL) (io.ReadCloser, error) {
 		u := server.JoinPath(r.Path)

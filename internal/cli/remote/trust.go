@@ -29,7 +29,7 @@ func (s *Settings) TLS() (*tls.Config, error) {
 		return trust, nil
 	}
 	if certFile == "" || keyFile == "" {
-		return nil, fmt.Errorf("%s and %s: give both or none", FlagCert, FlagKey)
+		return nil, fmt.Errorf("--%s and --%s must be used together", FlagCert, FlagKey)
 	}
 	pair, err := certs.ReadPair(certFile, keyFile)
 	if err != nil {
@@ -48,13 +48,13 @@ func explainTLSError(err error) string {
 	var notTLS tls.RecordHeaderError
 	switch {
 	case errors.As(err, &unknown):
-		return "its certificate is signed by an unknown authority; pass the certificate of that authority with --" + FlagCA
+		return "the server's certificate is signed by an unknown authority; pass the CA certificate with --" + FlagCA
 	case errors.As(err, &name):
-		return "its certificate is for another name; use that name in the address, or set it with --" + FlagServerName
+		return "the server's certificate is for another host name; use that name in the address, or set it with --" + FlagServerName
 	case errors.As(err, &notTLS), errors.Is(err, http.ErrSchemeMismatch):
-		return "it does not speak TLS; use http://"
+		return "the server does not use TLS; use http://"
 	case errors.As(err, &alert) && alert.Op == "remote error": // crypto/tls reports alerts of the peer this way
-		return "it refuses the handshake; it may ask for a certificate, see --" + FlagCert
+		return "the server rejected the TLS handshake, and may require a client certificate; see --" + FlagCert
 	default:
 		return ""
 	}

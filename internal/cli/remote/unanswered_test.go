@@ -16,7 +16,7 @@ func TestUnansweredChangeMayTakeEffect(t *testing.T) {
 	c := &Client{HTTP: &http.Client{Transport: &http.Transport{ResponseHeaderTimeout: time.Millisecond}}}
 	for method, changes := range map[string]bool{http.MethodPost: true, http.MethodGet: false} {
 		_, err := c.Send(t.Context(), server, method, OperatorAPI+"/config/promote", nil, http.NoBody, 0)
-		if err == nil || strings.Contains(err.Error(), "may still take effect") != changes {
+		if err == nil || strings.Contains(err.Error(), "may still apply the change") != changes {
 			t.Errorf("%s: got %v", method, err)
 		}
 	}

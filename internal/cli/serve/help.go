@@ -11,13 +11,13 @@ import (
 
 const description = `Run a registry server until SIGTERM or SIGINT.
 
-Each setting has a flag, an environment variable and a key in the YAML file of --config, in
-this order of precedence: --data-dir, ROLLCALL_DATA_DIR, data-dir. --help-all lists all
-settings, including limits and tuning. SIGHUP reloads the file and the certificate.
+You can give each setting as a flag (--data-dir), an environment variable (ROLLCALL_DATA_DIR) or a
+key in the --config file (data-dir), in that order of precedence. --help-all lists all settings,
+including limits and tuning. SIGHUP reloads the file and the TLS certificate.
 
-When the server is ready, it writes a line that begins with "ready" to standard error, with
-its addresses and the URL of the console. After SIGTERM it stops within 20 s and writes all
-data to disk. A second signal ends it at once.`
+When the server is ready, it prints a "ready" line with its addresses and console URL to standard
+error. After SIGTERM, the server writes all data to disk and stops within 20 s. A second signal
+stops it immediately.`
 
 const examples = `  # On this machine only, without a login
   rollcall serve

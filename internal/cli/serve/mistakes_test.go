@@ -167,7 +167,7 @@ func TestRepeatedFlags(t *testing.T) {
 	for args, want := range map[string]string{
 		"--backup-to=a --backup-to=a": "",
 		"--backup-to=a --backup-to=b": "",
-		"--backup-to=a --backup-to=":  "would turn off",
+		"--backup-to=a --backup-to=":  "would override",
 		"--backup-to=a --backup-recipient=" + key + " --backup-recipient=" + key: "",
 		"--backup-to=a --backup-recipient=" + key + " --backup-recipient=":       "is empty",
 		"--backup-to=a --backup-recipient=,":                                     "is empty",

@@ -153,7 +153,7 @@ func (s *serve) warn(loaded *settings.Loaded[serveSettings]) {
 		s.log.Warn("unknown environment variables are ignored", "names", loaded.UnknownEnv)
 	}
 	if len(loaded.KubernetesEnv) > 0 {
-		s.log.Warn("environment variables that Kubernetes set for a Service are ignored; enableServiceLinks: false in the pod turns them off",
+		s.log.Warn("ignoring environment variables that Kubernetes set for a Service; to remove them, set enableServiceLinks: false in the pod spec",
 			"names", loaded.KubernetesEnv)
 	}
 	for _, hint := range loaded.NacosEnv {
@@ -228,7 +228,7 @@ func (s *serve) check(ctx context.Context, loaded *settings.Loaded[serveSettings
 		return err
 	}
 	// The verdict comes last, because the table is longer than a screen.
-	_, err = fmt.Fprintf(out, "\nat a start: %s\nthe settings are valid; %s\n", table.Printable(decision), found)
+	_, err = fmt.Fprintf(out, "\non startup: %s\nthe settings are valid; %s\n", table.Printable(decision), found)
 	return err
 }
 
@@ -282,7 +282,7 @@ func (s *serve) pprof() (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	s.log.Info("profiles are served", "url", "http://"+addr.String()+"/debug/pprof/")
+	s.log.Info("serving pprof profiles", "url", "http://"+addr.String()+"/debug/pprof/")
 	return func() {
 		if err := end(); err != nil {
 			s.log.Warn("the pprof listener failed", "err", err)
@@ -360,6 +360,6 @@ func (s *serve) reload(srv *server.Server) {
 	srv.Reload(s.running.Server)
 	s.log.Info("settings reloaded", "changed", changed)
 	if len(restart) > 0 {
-		s.log.Warn("settings changed that need a restart", "keys", restart)
+		s.log.Warn("some changed settings need a restart", "keys", restart)
 	}
 }

@@ -59,7 +59,7 @@ func (s serveSettings) Validate() error {
 
 func checkPprof(address string) error {
 	if address != "" && !textvalue.IsLoopback(address) {
-		return fmt.Errorf("pprof-listen: %q is not a loopback address; write one such as 127.0.0.1:6060", address)
+		return fmt.Errorf("pprof-listen: %q is not a loopback address; use an address such as 127.0.0.1:6060", address)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (s *supervision) wait(parent context.Context) error {
 			ready = nil
 			s.onReady()
 		case <-overdue:
-			return fmt.Errorf("the server did not stop within %v; something may not have been flushed", stopGrace)
+			return fmt.Errorf("the server did not stop within %v; some data may not have been flushed to disk", stopGrace)
 		case sig := <-s.signals:
 			switch {
 			case sig == syscall.SIGHUP && overdue == nil:
@@ -60,7 +60,7 @@ func (s *supervision) wait(parent context.Context) error {
 			case sig == syscall.SIGHUP: // the server is stopping
 			case overdue != nil && time.Since(asked) < sameSignal:
 			case overdue != nil:
-				return errors.New("a second signal ended the server before everything was flushed")
+				return errors.New("a second signal stopped the server before all data was flushed to disk")
 			default:
 				s.onStop(sig)
 				stop(fmt.Errorf("signal %v", sig))

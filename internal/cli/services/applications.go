@@ -3,7 +3,6 @@ package services
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/url"
@@ -32,12 +31,12 @@ func ApplicationsCommand(p *program.Process) *cobra.Command {
 		Use:     "applications [APPLICATION]",
 		Aliases: []string{"apps"},
 		Short:   "List applications, or show one with its processes, callers and configurations",
-		Long: `List the applications of a namespace, those with problems first. With a name, show the
-problems, processes, callers, callees, configurations and latest changes of one.
+		Long: `List the applications of a namespace. Applications with problems come first. With a name, show that
+application's problems, processes, callers, callees, configurations and latest changes.
 
-An application is the metadata "application" of its instances, or else the name of their
-service. It is counted in processes, however many services and ports each of them has.
-Processes that are lost and not replaced are shown as missing.`,
+An application's name comes from the "application" metadata of its instances, and defaults to the
+service name. A process is counted once, even if it has several services or ports. A process that
+has failed and has not been replaced is shown as missing.`,
 		Example: `  rollcall applications
   rollcall applications --namespace '*' --problems
   rollcall applications orders`,
@@ -46,7 +45,7 @@ Processes that are lost and not replaced are shown as missing.`,
 	var f applicationFlags
 	flags := cmd.Flags()
 	flags.StringVarP(&f.group, "group", "g", "", "Only this group.")
-	flags.StringVar(&f.search, "search", "", "Only applications with this text in their name, a service or an address.")
+	flags.StringVar(&f.search, "search", "", "Only applications whose name, services or addresses contain this text.")
 	flags.BoolVar(&f.problems, "problems", false, "Only applications with a problem, or with processes that get no traffic.")
 	flags.BoolVar(&f.services, "services", false, "Also list the services of the application.")
 	flags.IntVar(&f.limit, "limit", 200, "Maximum number of lines in each list.")
@@ -56,22 +55,14 @@ Processes that are lost and not replaced are shown as missing.`,
 		}
 		switch {
 		case len(args) == 0 && f.services:
-			return program.Usagef("services: it needs the name of an application")
+			return program.Usagef("--services requires an application name")
 		case len(args) == 0:
 			return listApplications(ctx, c, &f)
 		case f.search != "" || f.problems:
-			return program.Usagef("search, problems: these flags filter the list; leave out the flag or %q", args[0])
+			return program.Usagef("--search and --problems cannot be combined with an application name (%q)", args[0])
 		}
 		return showApplication(ctx, c, args[0], &f)
 	})
-}
-
-// tooOld explains the error of a server that does not know applications and addresses.
-func tooOld(ctx context.Context, c *remote.Client, err error) error {
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.UnknownPath() && c.IsRollcall(ctx) {
-		return fmt.Errorf("%s is too old for this command; upgrade it, or name a service", c.Server())
-	}
-	return err
 }
 
 func listApplications(ctx context.Context, c *remote.Client, f *applicationFlags) error {
@@ -179,7 +170,7 @@ func applicationState(a *opsv1.ApplicationSummary) string {
 
 func showApplication(ctx context.Context, c *remote.Client, name string, f *applicationFlags) error {
 	if err := c.RefuseAllNamespaces(); err != nil {
-		return fmt.Errorf("%w; `%s` finds the application", err, c.Hint("applications", []string{"--search", name}))
+		return fmt.Errorf("%w; to find the application, run `%s`", err, c.Hint("applications", []string{"--search", name}))
 	}
 	group := f.group
 	if before, after, ok := strings.Cut(name, groupSeparator); ok {
@@ -211,7 +202,7 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 		n := s.Processes
 		fmt.Fprintf(w, "%s: %s; %d of %d processes available; services: %d\n", table.Printable(applicationName(s)), applicationState(s), n.Available, n.Total, s.Services)
 		if s.MustRun {
-			fmt.Fprintln(w, "it is marked as must-run")
+			fmt.Fprintln(w, "the application is marked as must-run")
 		}
 		for i := range a.Problems {
 			fmt.Fprintln(w)
@@ -224,7 +215,7 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 		neighbourRows(w, a)
 		configRows(w, a.Configs)
 		if a.UnlinkedListeners > 0 {
-			fmt.Fprintf(w, "\nlisteners at its addresses that belong to no application: %d; start Java with -Dproject.name=NAME to link them\n", a.UnlinkedListeners)
+			fmt.Fprintf(w, "\nunidentified configuration listeners at these addresses: %d; to identify them, start Java with -Dproject.name=NAME\n", a.UnlinkedListeners)
 		}
 		changeRows(w, latest.Changes)
 	})
@@ -281,7 +272,7 @@ func neighbourRows(w io.Writer, a *opsv1.Application) {
 		applicationRows(w, "CALLER", a.Callers, a.Summary.Callers, a.Summary.Namespace)
 	}
 	if indirect := a.Affected - a.Summary.Callers; indirect > 0 {
-		fmt.Fprintf(w, "applications that call it indirectly: %d\n", indirect)
+		fmt.Fprintf(w, "indirect callers: %d\n", indirect)
 	}
 	if a.HiddenCallers > 0 {
 		fmt.Fprintf(w, "callers that you may not read: %d\n", a.HiddenCallers)
@@ -319,16 +310,16 @@ func describeListeners(c *opsv1.ApplicationConfig) string {
 	for _, h := range c.Listeners {
 		switch {
 		case h.Refused:
-			others = append(others, h.IP+" is refused")
+			others = append(others, h.IP+" is denied access")
 		case !h.Current && h.Version == 0:
-			others = append(others, h.IP+" has other content")
+			others = append(others, h.IP+" has different content")
 		case !h.Current:
-			others = append(others, fmt.Sprintf("%s still has %d", h.IP, h.Version))
+			others = append(others, fmt.Sprintf("%s still has version %d", h.IP, h.Version))
 		case h.Gray != "":
-			others = append(others, fmt.Sprintf("%s has %d (gray)", h.IP, h.Version))
+			others = append(others, fmt.Sprintf("%s has version %d (gray)", h.IP, h.Version))
 		}
 	}
-	text := strings.Join(append([]string{fmt.Sprintf("%d of %d have it", len(c.Listeners)-len(others), len(c.Listeners))}, others...), ", ")
+	text := strings.Join(append([]string{fmt.Sprintf("%d of %d up to date", len(c.Listeners)-len(others), len(c.Listeners))}, others...), ", ")
 	switch {
 	case len(c.Listeners) == 0:
 		return "none now"
@@ -343,7 +334,7 @@ func changeRows(w io.Writer, list []opsv1.ApplicationChange) {
 		return
 	}
 	fmt.Fprintln(w)
-	table.Row(w, "TIME", "CHANGE", "OF", "CAUSE")
+	table.Row(w, "TIME", "CHANGE", "SUBJECT", "CAUSE")
 	for i := range slices.Backward(list) {
 		e := &list[i]
 		subject := ""

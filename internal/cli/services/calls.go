@@ -19,12 +19,11 @@ func CallsCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "calls [SERVICE]",
 		Short: "Show which applications subscribe to which services",
-		Long: `Show which applications subscribe to a service and to which services it subscribes
-itself. They probably call each other. Without a service, list those with the most
-subscribers.
+		Long: `Show the callers of a service, and the services that it calls. Rollcall infers calls from
+subscriptions. Without a service, the command lists the services with the most subscribers.
 
-An application has the name of the service that it provides. If it provides none, it has
-the name that its clients send, or else their address.`,
+A caller is shown under the name of the service that it provides. Other callers are shown by the
+application name that they report, or by their address.`,
 		Example: `  rollcall calls
   rollcall calls orders`,
 		Args:              program.Args(0, 1),

@@ -19,18 +19,20 @@ import (
 // overrideLifetime ends the help of the commands that set an override.
 const overrideLifetime = `
 
-The change outlasts a restart of the instance. It ends when the instance has been absent for
-60 s (expiry.override-memory). With nacos-generation 1 it also ends when the instance
-deregisters; "rollcall status" shows the generation.`
+The change survives a restart of the instance. It is discarded once the instance has been absent for
+60 s (setting expiry.override-memory). With nacos-generation 1, the change is also discarded when
+the instance deregisters. "rollcall status" shows the generation.`
 
 // EnableCommand returns `rollcall enable`.
 func EnableCommand(p *program.Process) *cobra.Command {
 	return changeCommand(p, &cobra.Command{
 		Use:   "enable SERVICE IP:PORT",
 		Short: "Enable a disabled instance, so that look-ups return it",
-		Long: `Enable an instance that "rollcall disable" or its client has disabled. This does not end a
-drain; see "rollcall undrain". A process that registers as disabled is disabled again
-after it has deregistered.`,
+		Long: `Enable an instance that was disabled by "rollcall disable" or by its client. To end a drain, use
+"rollcall undrain" instead.
+
+If the client registers the instance as disabled, this change lasts only until the instance
+deregisters.`,
 		Example: `  rollcall enable orders 10.0.0.7:8080`,
 		Args:    program.Args(2, 2),
 	}, "enabled", func([]string) (string, error) { return "true", nil })
@@ -40,9 +42,10 @@ after it has deregistered.`,
 func DisableCommand(p *program.Process) *cobra.Command {
 	return changeCommand(p, &cobra.Command{
 		Use:   "disable SERVICE IP:PORT",
-		Short: "Leave an instance out of look-ups",
-		Long: `Leave an instance out of look-ups, whatever its client registers. It stays registered.
-"rollcall enable" or "rollcall reset" undoes this. For a longer repair, use "rollcall drain --keep".` + overrideLifetime,
+		Short: "Hide an instance from look-ups",
+		Long: `Hide an instance from look-ups, even if its client registers it as enabled. The instance stays
+registered. To undo this, run "rollcall enable" or "rollcall reset". For longer maintenance, use
+"rollcall drain --keep".` + overrideLifetime,
 		Example: `  rollcall disable orders 10.0.0.7:8080`,
 		Args:    program.Args(2, 2),
 	}, "enabled", func([]string) (string, error) { return "false", nil })
@@ -53,9 +56,8 @@ func LabelCommand(p *program.Process) *cobra.Command {
 	return changeCommand(p, &cobra.Command{
 		Use:   "label SERVICE IP:PORT KEY=VALUE|KEY-...",
 		Short: "Change the metadata of an instance",
-		Long: `Set entries of the metadata of an instance, or remove them with a hyphen after the key.
-The other entries keep the values that the client registered. "rollcall reset" undoes
-this.` + overrideLifetime,
+		Long: `Set a metadata entry of an instance with KEY=VALUE, or remove an entry with KEY-. Other entries keep
+the values that the client registered. To undo the changes, run "rollcall reset".` + overrideLifetime,
 		Example: `  rollcall label orders 10.0.0.7:8080 zone=a canary-`,
 		Args:    program.Args(3, 1000),
 	}, "metadata", readLabels)
@@ -70,7 +72,7 @@ func readLabels(words []string) (string, error) {
 		if !set {
 			key, set = strings.CutSuffix(word, "-")
 			if !set {
-				return "", fmt.Errorf("%q is neither KEY=VALUE nor KEY-", word)
+				return "", fmt.Errorf("%q is invalid; use KEY=VALUE to set an entry, or KEY- to remove it", word)
 			}
 			entries[key] = nil
 		} else {
@@ -90,7 +92,7 @@ func warnOfCommas(c *remote.Client, pairs []string) {
 	for _, pair := range pairs {
 		key, value, _ := strings.Cut(pair, "=")
 		if _, rest, _ := strings.Cut(value, ","); strings.Contains(rest, "=") && !strings.ContainsAny(value, "{[?\"") {
-			fmt.Fprintf(c.Notes, "warning: %q gets the value %q; commas do not separate entries, so give each on its own\n", key, value)
+			fmt.Fprintf(c.Notes, "warning: %q gets the value %q; commas do not separate entries, so pass each entry separately\n", key, value)
 		}
 	}
 }
@@ -168,10 +170,10 @@ func patchInstance(ctx context.Context, c *remote.Client, r *registration, field
 	return nil
 }
 
-var errGone = errors.New("the instance was changed and is gone now")
+var errGone = errors.New("the instance was changed, but is no longer registered")
 
 // printAbsent prints the result of a change whose instance is not registered now.
 func printAbsent(c *remote.Client, action string, r *registration) error {
-	fmt.Fprintln(c.Notes, "it is not registered now; the change applies if it returns within expiry.override-memory, by default 60 s")
+	fmt.Fprintln(c.Notes, "the instance is not registered now; the change applies if it registers again within expiry.override-memory (default 60 s)")
 	return printDone(c, action, r)
 }

@@ -30,15 +30,18 @@ func ClientsCommand(p *program.Process) *cobra.Command {
 	return program.Subcommands(
 		clientsCommand(p, &cobra.Command{
 			Use:   "clients [SERVICE|IP[:PORT]|ID]",
-			Short: "List the clients, or show the instances and subscriptions of one",
-			Long: `List the clients of all protocols: gRPC connections, HTTP clients that send heartbeats,
-and receivers of UDP pushes. The list shows the client library, the number of registered
-instances and of subscribed services, when the client was last seen, and how long after
-the change it acknowledged the latest push.
+			Short: "List clients, or show one client's instances and subscriptions",
+			Long: `List the clients of all protocols and cluster members: gRPC connections, HTTP clients that send
+heartbeats, and receivers of UDP pushes. By default, the list covers all namespaces.
 
-Without --namespace and a service, the clients of all namespaces are listed. With an ID,
-the instances and subscriptions of that client are shown; the exit code is 1 if there is
-no such client. In a cluster, the clients of all members are listed.` + machineHelp,
+  SDK   the client library
+  INST  the number of registered instances
+  SUBS  the number of subscribed services
+  SEEN  the time since the last contact
+  LAG   the time from the latest change until the client acknowledged it
+
+With an ID, the command shows that client's instances and subscriptions. The exit code is 1 if the
+client does not exist.` + machineHelp,
 			Example: `  rollcall clients --sdk java --version 1.4
   rollcall clients --protocol grpc orders
   rollcall clients 10.0.0.7
@@ -47,7 +50,7 @@ no such client. In a cluster, the clients of all members are listed.` + machineH
 		}, showClientOrList),
 		clientsCommand(p, &cobra.Command{
 			Use:     "list [SERVICE]",
-			Short:   "List the clients, or those of one service",
+			Short:   "List all clients, or the clients of one service",
 			Example: `  rollcall clients list --protocol grpc orders`,
 			Args:    program.Args(0, 1),
 		}, listClientsOf))
@@ -58,13 +61,13 @@ func clientsCommand(p *program.Process, cmd *cobra.Command, withArgument func(co
 	var f clientFlags
 	cmd.ValidArgsFunction = program.Completer(p, completeService)
 	flags := cmd.Flags()
-	flags.StringVar(&f.service, "service", "", "Only clients with an instance of, or a subscription to, this service; also as group@@service.")
+	flags.StringVar(&f.service, "service", "", "Only clients that provide or subscribe to this service. Accepts group@@service.")
 	flags.Lookup("service").Hidden = true
 	flags.StringVarP(&f.group, "group", "g", "", "Only clients of services in this group.")
 	flags.StringVar(&f.sdk, "sdk", "", "Only clients with this library: java, go, rollcall-go, python, node, rust, csharp, c, cpp or other.")
 	flags.StringVar(&f.version, "version", "", "Only clients with this version of the library; 2.5 matches every 2.5.x.")
 	flags.StringVar(&f.protocol, "protocol", "", "Only clients of this protocol: grpc, http or udp.")
-	flags.IntVar(&f.limit, "limit", remote.PageSize, "Maximum number of clients to list or, with an ID, of instances and of subscriptions.")
+	flags.IntVar(&f.limit, "limit", remote.PageSize, "Maximum number of rows in each list.")
 	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		if err := program.CheckLimit(f.limit); err != nil {
 			return err
@@ -81,7 +84,7 @@ func clientsCommand(p *program.Process, cmd *cobra.Command, withArgument func(co
 // listClientsOf lists the clients of a service or a machine.
 func listClientsOf(ctx context.Context, c *remote.Client, f *clientFlags, service string) error {
 	if f.service != "" {
-		return program.Usagef("clients: %q is also given by a flag; leave out --service", service)
+		return program.Usagef("clients: the argument %q cannot be combined with --service", service)
 	}
 	if m, ok := asMachine(ctx, c, service, f.group); ok {
 		return m.listClients(ctx, c, f)
@@ -113,7 +116,7 @@ func showClientOrList(ctx context.Context, c *remote.Client, f *clientFlags, nam
 		return fmt.Errorf("there is no client or service %s%s", table.Printable(name), namesakeHint(ctx, c, s))
 	}
 	if f.chooses() {
-		return program.Usagef("an ID selects one client; leave out the filters")
+		return program.Usagef("a client ID cannot be combined with filters")
 	}
 	return showClient(ctx, c, name, f.limit)
 }
@@ -263,7 +266,7 @@ func clientRemarks(v *opsv1.Client) string {
 		words = append(words, "module "+v.Module)
 	}
 	if p := &v.Pushes; p.Refused != "" {
-		words = append(words, "not pushed to: "+p.Refused)
+		words = append(words, "gets no pushes: "+p.Refused)
 	}
 	if waiting := unacknowledged(&v.Pushes); waiting != "" {
 		words = append(words, waiting)
@@ -316,10 +319,10 @@ func facts(w io.Writer, v *opsv1.Client) {
 		fact("agent", v.Agent)
 	}
 	fact("address", v.Address)
-	fact("own address", v.IP)
+	fact("reported IP", v.IP)
 	fact("app", cmp.Or(v.Application, v.App))
 	if v.Application != "" && v.Application != v.App {
-		fact("calls itself", v.App)
+		fact("reported app", v.App)
 	}
 	fact("module", v.Module)
 	fact("namespace", v.Namespace)
@@ -363,7 +366,7 @@ func subscribed(w io.Writer, v *opsv1.Client) {
 func subscriptionRemarks(s *opsv1.ClientSubscription) string {
 	switch {
 	case s.Refused != "":
-		return "not pushed to: " + s.Refused
+		return "gets no pushes: " + s.Refused
 	case s.Waiting && s.WaitingFor > 0:
 		return "unacknowledged for " + table.Took(s.WaitingFor)
 	case s.Waiting:

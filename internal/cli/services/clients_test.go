@@ -15,7 +15,7 @@ func TestClientRemarks(t *testing.T) {
 		{opsv1.Client{Module: "naming"}, ""},
 		{opsv1.Client{Module: "config"}, "module config"},
 		{opsv1.Client{Recalled: true}, "has not reconnected"},
-		{opsv1.Client{Pushes: opsv1.ClientPushes{Refused: "not its own"}}, "not pushed to: not its own"},
+		{opsv1.Client{Pushes: opsv1.ClientPushes{Refused: "not its own"}}, "gets no pushes: not its own"},
 		{opsv1.Client{Pushes: opsv1.ClientPushes{Unacknowledged: 2}}, "2 unacknowledged"},
 		{opsv1.Client{Pushes: opsv1.ClientPushes{Unacknowledged: 1, WaitingFor: 1500, Failed: 3}}, "1 unacknowledged for 1.5s, 3 missed the latest push"},
 	} {
@@ -28,7 +28,7 @@ func TestClientRemarks(t *testing.T) {
 		want string
 	}{
 		{opsv1.ClientSubscription{}, ""},
-		{opsv1.ClientSubscription{Refused: "not its own", Waiting: true}, "not pushed to: not its own"},
+		{opsv1.ClientSubscription{Refused: "not its own", Waiting: true}, "gets no pushes: not its own"},
 		{opsv1.ClientSubscription{Waiting: true}, "unacknowledged"},
 		{opsv1.ClientSubscription{Waiting: true, WaitingFor: 20}, "unacknowledged for 20ms"},
 		{opsv1.ClientSubscription{Failed: 7, Acknowledged: 6, Problem: "too large"}, "too large"},

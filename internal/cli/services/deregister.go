@@ -106,7 +106,7 @@ type keptError struct {
 }
 
 func (e *keptError) Error() string {
-	return fmt.Sprintf("%s is still in %s: a client keeps it alive; see `%s`", e.r.instance, e.r.service, e.hint)
+	return fmt.Sprintf("%s is still registered in %s, because a client keeps it alive; see `%s`", e.r.instance, e.r.service, e.hint)
 }
 
 // removeInstance deregisters an instance of one kind, and reports whether it is gone.

@@ -298,7 +298,7 @@ func (e *entry) words() (kind string, service opsv1.Service, about, why string) 
 		about = table.HostPort(v.Instance.IP, v.Instance.Port)
 	}
 	if v.Others > 0 {
-		about += " and " + strconv.Itoa(v.Others) + " more there"
+		about += " and " + strconv.Itoa(v.Others) + " more at that address"
 	}
 	why = plainCause(v.Cause.Text)
 	byOperator := strings.HasPrefix(v.Kind, "override")

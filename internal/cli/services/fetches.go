@@ -65,7 +65,7 @@ func (e *entry) afterFetch() string {
 	if e.fetch == nil {
 		return ""
 	}
-	return fmt.Sprintf("%s after its address fetched version %d of %s", table.Age(new(e.time-e.fetch.Time)), e.fetch.Config.Version, configName(e.fetch.Config))
+	return fmt.Sprintf("%s after a client at its address fetched version %d of %s", table.Age(new(e.time-e.fetch.Time)), e.fetch.Config.Version, configName(e.fetch.Config))
 }
 
 // configName returns the name of a configuration as `rollcall config` takes it.
@@ -91,6 +91,6 @@ func configWords(v *opsv1.Event) (about, why string) {
 func noteLink(w io.Writer, entries []entry) {
 	fetches := slices.ContainsFunc(entries, func(e entry) bool { return e.fetch != nil || e.event != nil && e.event.Kind == kindFetched })
 	if fetches && slices.ContainsFunc(entries, func(e entry) bool { return isFailure(e.event) }) {
-		fmt.Fprintln(w, "\nFetches are matched to instances by IP address only, which several applications may share.")
+		fmt.Fprintln(w, "\nConfiguration fetches are matched to instances by IP address only. Another application on the same host may have made the fetch.")
 	}
 }

@@ -34,15 +34,15 @@ func HistoryCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history [SERVICE [IP[:PORT]]]",
 		Short: "List the changes one by one, with their time and cause",
-		Long: `Show the latest changes of the registry with their time and cause, in order of time. Without a
-service and --namespace, the changes in all namespaces are shown. In a cluster, the histories
-of all members are shown, with the member that recorded each change.
+		Long: `Show the latest changes to the registry in chronological order, with their causes. By default, the
+list covers all namespaces. In a cluster, it covers all members, and shows which member recorded
+each change.
 
-New versions of configurations are changes too. An instance that fails within ten minutes after
-its address has fetched a version is shown with that version.
+The list includes new configuration versions. If an instance fails within ten minutes after its host
+fetched a version, that version is shown with the failure.
 
---since and --until take an age such as 15m, a time such as
-2006-01-02T15:04:05Z, or milliseconds since 1970.`,
+--since and --until accept a duration such as 15m (15 minutes ago), a time such as
+2006-01-02T15:04:05Z, or a Unix time in milliseconds.`,
 		Example: `  rollcall history --since 1h orders
   rollcall history --kind registered,removed orders 10.0.0.7:8080
   rollcall history --ip 10.0.0.7
@@ -51,13 +51,13 @@ its address has fetched a version is shown with that version.
 		ValidArgsFunction: program.Completer(p, completeInstance),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.service, "service", "", "Only events of this service; also as group@@service.")
+	flags.StringVar(&f.service, "service", "", "Only events of this service. Accepts group@@service.")
 	flags.Lookup("service").Hidden = true
 	flags.StringVarP(&f.group, "group", "g", "", "Only events of this group.")
 	flags.StringVar(&f.cluster, "cluster", "", "Only events of instances in this cluster.")
 	flags.StringVar(&f.ip, "ip", "", "Only events of instances with this address, as IP or IP:PORT.")
 	flags.StringVar(&f.port, "port", "", "Only events of instances with this port.")
-	flags.StringVar(&f.actor, "actor", "", "Only actions and refused requests of this `user`, or token:NAME.")
+	flags.StringVar(&f.actor, "actor", "", "Only actions and refused requests of this `user`. For a token, use token:NAME.")
 	flags.StringVar(&f.config, "config", "", "Only changes and fetches of the configuration with this `name`.")
 	flags.StringSliceVar(&f.kinds, "kind", nil, "Only events of these kinds, such as registered,removed,unhealthy.")
 	flags.StringVar(&f.since, "since", "", "Only events since this time.")
@@ -65,7 +65,7 @@ its address has fetched a version is shown with that version.
 	argcheck.Time(flags, "since", "until")
 	flags.IntVar(&f.limit, "limit", 50, "Maximum number of events to show.")
 	flags.BoolVar(&f.pushes, "pushes", false, "Also show when each subscriber acknowledged each change.")
-	flags.BoolVarP(&f.follow, "follow", "f", false, "Continue with new events until interrupted.")
+	flags.BoolVarP(&f.follow, "follow", "f", false, "Keep printing new events until interrupted.")
 	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		if err := f.read(args); err != nil {
 			return err
@@ -101,7 +101,7 @@ func completeHistory(p *program.Process, cmd *cobra.Command) {
 func (f *historyFlags) read(args []string) error {
 	for i, filter := range []*string{&f.service, &f.ip}[:len(args)] {
 		if *filter != "" {
-			return program.Usagef("history: %q is also given by a flag; leave out --service and --ip", args[i])
+			return program.Usagef("history: the argument %q conflicts with a flag; omit --service and --ip", args[i])
 		}
 		*filter = args[i]
 	}
@@ -117,7 +117,7 @@ func (f *historyFlags) read(args []string) error {
 		return err
 	}
 	if at.port != "" && f.port != "" && at.port != f.port {
-		return program.Usagef("port: %s is not the port of %s; leave out --port", f.port, f.ip)
+		return program.Usagef("--port %s conflicts with the port in %s; omit --port", f.port, f.ip)
 	}
 	f.ip = at.host
 	f.port = cmp.Or(at.port, f.port)
@@ -138,11 +138,11 @@ func (f *historyFlags) check() error {
 	}
 	switch {
 	case f.config != "" && (f.service != "" || f.pushes):
-		return errors.New("config: it cannot be combined with a service or --pushes; leave one of them out")
+		return errors.New("--config cannot be combined with a service or --pushes")
 	case f.follow && f.until != "":
-		return errors.New("until: it cannot be combined with --follow; leave one of them out")
+		return errors.New("--until cannot be combined with --follow")
 	case f.pushes && (f.ip != "" || f.port != "" || f.cluster != "" || f.actor != "" || len(f.kinds) > 0):
-		return errors.New("pushes: a push has no instance and no event kind; leave out --ip, --port, --cluster, --actor and --kind")
+		return errors.New("--pushes cannot be combined with --ip, --port, --cluster, --actor or --kind")
 	}
 	return nil
 }
@@ -220,8 +220,8 @@ func (f *historyFlags) noteHiddenRefusals(ctx context.Context, c *remote.Client)
 	}
 	var self opsv1.Self
 	if err := c.Get(ctx, "/self", nil, &self); err == nil && self.Auth && !self.Admin {
-		fmt.Fprintln(c.Notes, "note: only administrators see all refusals, such as wrong passwords. "+
-			"You see missing permissions in the namespaces where you may read everything.")
+		fmt.Fprintln(c.Notes, "note: only administrators see all refused requests, such as failed logins. "+
+			"You see only permission errors in namespaces where you have full read access.")
 	}
 }
 

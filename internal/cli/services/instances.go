@@ -25,8 +25,9 @@ func InstancesCommand(p *program.Process) *cobra.Command {
 		Short: "List the instances of a service, or of a machine",
 		Long: `List the instances of a service. This works with Rollcall and Nacos.
 
-On a terminal this is "instances list". In a pipe, and with --json or --via, it prints what
-a client gets from a look-up: no disabled or drained instances, owners or heartbeats.` + machineHelp,
+On a terminal, the output is the same as for "instances list". In a pipe, or with --json or --via,
+the command prints only what clients see. That view omits disabled and drained instances, owners and
+heartbeats.` + machineHelp,
 		Example: `  rollcall instances orders
   rollcall instances 10.0.0.7
   rollcall instances --healthy --json orders
@@ -81,8 +82,9 @@ func listInstancesCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list SERVICE",
 		Short: "List all instances with their owners and last heartbeats",
-		Long: `List all instances of a service, also disabled and drained ones, with their owners and last
-heartbeats. Nacos gives only what clients see.`,
+		Long: `List all instances of a service, including disabled and drained instances. The table shows who
+registered each instance (OWNER), and its last heartbeat. With Nacos, the list shows only what
+clients see.`,
 		Example: `  rollcall instances list --cluster east orders`,
 		Args:    program.Args(0, 1),
 	}

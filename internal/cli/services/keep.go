@@ -38,7 +38,7 @@ func keepAlive(ctx context.Context, c *remote.Client, sdk *rollcall.Client, r *r
 	}
 	if stillThere(leaving, sdk, r) {
 		if !c.JSON {
-			fmt.Fprintf(c.Notes, "%s is still in %s: another client keeps it alive; see `%s`\n", r.instance, r.service, r.listHint(c))
+			fmt.Fprintf(c.Notes, "%s is still registered in %s, because another client keeps it alive; see `%s`\n", r.instance, r.service, r.listHint(c))
 		}
 		return printDone(c, "left", r)
 	}

@@ -130,7 +130,7 @@ func namespacesOf[E any](list []E, namespace func(E) string) (ids []string) {
 // held returns a remark if the expiry brake is active for a service.
 func held(held bool) string {
 	if held {
-		return "expiry held"
+		return "removal delayed"
 	}
 	return ""
 }
@@ -148,7 +148,7 @@ func listInstances(ctx context.Context, c *remote.Client, s serviceName, filter 
 	if kept := slices.DeleteFunc(all.Instances, filter.drops); len(kept) < len(all.Instances) {
 		all.Instances = kept
 		all.Total = len(kept)
-		empty = "has no such instances"
+		empty = "has no matching instances"
 	}
 	return c.Show(all, func(w io.Writer) {
 		if len(all.Instances) == 0 {

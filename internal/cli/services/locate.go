@@ -26,7 +26,7 @@ import (
 // SERVICE IP:PORT.
 func (r *registration) addTargetFlags(p *program.Process, cmd *cobra.Command) {
 	cmd.ValidArgsFunction = program.Completer(p, completeInstance)
-	cmd.Flags().StringVar(&r.cluster, "cluster", "", "The cluster of the instance, if several have its address.")
+	cmd.Flags().StringVar(&r.cluster, "cluster", "", "The cluster of the instance. Needed only if its address is in several clusters.")
 	argcheck.Target(cmd.Flags(), "cluster")
 	r.group = addGroupFlag(cmd)
 }

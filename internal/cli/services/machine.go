@@ -25,8 +25,8 @@ type machine struct {
 // machineHelp ends the help of the commands that take a machine.
 const machineHelp = `
 
-With IP in place of a service, it answers for a machine, and with IP:PORT for a process with all
-its ports, in all namespaces unless one is given.`
+Instead of a service, you can specify a machine (IP) or a process with all its ports (IP:PORT).
+These forms cover all namespaces by default.`
 
 // asMachine returns the machine that an argument names. ok is false if the argument is a service. A service may
 // be named like an address, and then takes precedence.
@@ -166,7 +166,7 @@ func (m *machine) services(ctx context.Context, c *remote.Client, covers func(ip
 func (m *machine) nothingRegistered(c *remote.Client) string {
 	text := "nothing is registered at " + m.String()
 	if c.Login != nil {
-		text = "nothing that you may read is registered at " + m.String()
+		text = "no instances that you may read are registered at " + m.String()
 	}
 	if m.namespace != remote.AllNamespaces {
 		text += " in namespace " + table.Printable(m.namespace)
@@ -193,7 +193,7 @@ func (m *machine) showInstances(ctx context.Context, c *remote.Client, filter *i
 	if err != nil {
 		return err
 	}
-	empty := m.String() + " has no such instances"
+	empty := m.String() + " has no matching instances"
 	if len(all) == 0 {
 		empty = m.nothingRegistered(c)
 		m.noteElsewhere(ctx, c)

@@ -26,7 +26,7 @@ func parseService(text string) (serviceName, error) {
 		s = serviceName{group, name}
 	}
 	if s.group == "" || s.name == "" {
-		return s, program.Usagef("service: %q is not a service name; write orders or group@@orders", text)
+		return s, program.Usagef("service: %q is not a valid service name; use orders or group@@orders", text)
 	}
 	return s, nil
 }
@@ -37,7 +37,7 @@ type groupFlag struct{ group string }
 // addGroupFlag adds --group to a command whose first argument is a service.
 func addGroupFlag(cmd *cobra.Command) *groupFlag {
 	g := &groupFlag{}
-	cmd.Flags().StringVarP(&g.group, "group", "g", "", "The group of the service (default DEFAULT_GROUP); or write group@@service.")
+	cmd.Flags().StringVarP(&g.group, "group", "g", "", "The group of the service (default DEFAULT_GROUP). You can also use group@@service.")
 	argcheck.Target(cmd.Flags(), "group")
 	return g
 }
@@ -52,7 +52,7 @@ func (g *groupFlag) service(args []string) (s serviceName, err error) {
 		return s, err
 	}
 	if strings.Contains(args[0], groupSeparator) && s.group != g.group {
-		return s, program.Usagef("group: %q is not the group of %q; leave out --group", g.group, args[0])
+		return s, program.Usagef("--group %q conflicts with the group in %q; omit --group", g.group, args[0])
 	}
 	s.group = g.group
 	return s, nil
@@ -80,11 +80,11 @@ type endpoint struct {
 func parseEndpoint(text string) (endpoint, error) {
 	host, port, err := net.SplitHostPort(text)
 	if err != nil || host == "" {
-		return endpoint{}, program.Usagef("instance: %q is not an address with a port; write 10.0.0.7:8080 or [::1]:8080", text)
+		return endpoint{}, program.Usagef("instance: %q is not an address with a port; use 10.0.0.7:8080 or [::1]:8080", text)
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil {
-		return endpoint{}, program.Usagef("instance: %q is not a port; write a number from 0 to 65535", port)
+		return endpoint{}, program.Usagef("instance: %q is not a valid port; use a number from 0 to 65535", port)
 	}
 	return endpoint{host, port, uint16(number)}, nil
 }

@@ -21,7 +21,7 @@ const maxNamesakes = 20
 func namesakeHint(ctx context.Context, c *remote.Client, s serviceName) string {
 	hint := ""
 	if names := namesakes(ctx, c, s); len(names) > 0 {
-		hint = "; there is " + strings.Join(names, " and ")
+		hint = "; you may mean " + strings.Join(names, " or ")
 	}
 	if why, _ := c.WhyNoNamespace(ctx, c.Namespace); why != "" {
 		hint += "; " + why

@@ -19,23 +19,23 @@ import (
 func PastCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "past [SERVICE]",
-		Short: "Compare the registry at one past time with now; history lists each change",
-		Long: `Compare the registry at a past time with the current one. With a service, compare its
-instances: which ones were added, removed or changed since, and by whom.
+		Short: "Compare the registry at a past time with its current state",
+		Long: `Compare the registry at a past time with its current state. With a service, the command shows which
+instances were added, removed or changed, and by whom. To list each change, use "rollcall history".
 
---at takes an age such as 15m, a time such as 2006-01-02T15:04:05Z, or milliseconds since
-1970. The history reaches back a week by default. The error for an earlier time names the
-earliest possible one.`,
+--at accepts a duration such as 15m (15 minutes ago), a time such as 2006-01-02T15:04:05Z, or a Unix
+time in milliseconds. The history is kept for a week by default. If --at is too early, the error
+shows the earliest available time.`,
 		Example: `  rollcall past --at 1h --different
   rollcall past --at 2026-01-02T15:04:05Z orders`,
 		Args:              program.Args(0, 1),
 		ValidArgsFunction: program.Completer(p, completeService),
 	}
 	flags := cmd.Flags()
-	at := flags.String("at", "1h", "The time, or how long ago.")
+	at := flags.String("at", "1h", "The time to compare with, such as 2026-01-02T15:04:05Z, or 15m for 15 minutes ago.")
 	program.AcceptAs(flags, "time", "at")
 	argcheck.Time(flags, "at")
-	different := flags.Bool("different", false, "Leave out what has not changed.")
+	different := flags.Bool("different", false, "Show only what has changed.")
 	group := addGroupFlag(cmd)
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		s, err := group.service(args)
@@ -76,7 +76,7 @@ func showPast(ctx context.Context, c *remote.Client, s serviceName, q map[string
 	err := c.Show(all, func(w io.Writer) {
 		fmt.Fprintf(w, "at %s; the history begins at %s\n", c.Time(all.At), c.Time(all.From))
 		if all.Lost > 0 {
-			fmt.Fprintf(w, "%d changes since then are not in the history, so this may be incomplete\n", all.Lost)
+			fmt.Fprintf(w, "%d later changes are missing from the history, so this comparison may be incomplete\n", all.Lost)
 		}
 		fmt.Fprintln(w)
 		switch {
@@ -85,9 +85,9 @@ func showPast(ctx context.Context, c *remote.Client, s serviceName, q map[string
 		case q["service"] == nil && len(all.Services) > 0:
 			pastServices(w, all.Services)
 		case q["different"] != nil:
-			fmt.Fprintln(w, "nothing is different now")
+			fmt.Fprintln(w, "no differences")
 		default:
-			fmt.Fprintln(w, "there was nothing then, and there is nothing now")
+			fmt.Fprintln(w, "nothing was registered at that time, and nothing is registered now")
 		}
 	})
 	if err != nil || len(all.Services)+len(all.Instances) > 0 || q["different"] != nil {

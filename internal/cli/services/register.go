@@ -38,16 +38,16 @@ func RegisterCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "register SERVICE IP:PORT",
 		Short: "Register an instance",
-		Long: `Register an instance.
+		Long: `Register an instance. By default the instance is ephemeral, so it needs heartbeats or a gRPC
+connection. A persistent instance stays until you deregister it.
 
-By default the instance is ephemeral: it needs heartbeats or a gRPC connection. With
---beat this command keeps the instance alive until it is interrupted, and then
-deregisters it. It uses gRPC if the server supports it, and HTTP heartbeats otherwise. If
-the server fails, it registers the instance at the next one of --server.
+With --beat, the command keeps the instance alive, and deregisters it when you interrupt the
+command. The command prefers gRPC, and falls back to HTTP heartbeats. If the server fails, the
+command switches to the next address in --server.
 
-Without --beat the command registers the instance once, over HTTP, and ends. Without
-heartbeats from another program the instance is unhealthy after 15 s and removed after
-30 s by default. A persistent instance stays until it is deregistered.`,
+Without --beat, the command registers the instance over HTTP and exits. Another program must then
+send the heartbeats. By default, an instance without heartbeats is unhealthy after 15 s and removed
+after 30 s.`,
 		Example: `  rollcall register --beat --metadata zone=a orders 10.0.0.7:8080
   rollcall register --persistent billing@@orders '[2001:db8::7]:8080'`,
 		Args:              program.Args(2, 2),
@@ -60,7 +60,7 @@ heartbeats from another program the instance is unhealthy after 15 s and removed
 	flags.Float64Var(&r.weight, "weight", 1, "The relative share of requests, from 0 to 10000.")
 	pairs := flags.StringArray("metadata", nil, "Metadata as `key=value`. Repeat the flag for each entry.")
 	flags.BoolVar(&r.persistent, "persistent", false, "Register a persistent instance: it needs no heartbeats, and the server probes its health.")
-	flags.BoolVar(&r.disabled, "disabled", false, "Register the instance disabled: callers do not receive it.")
+	flags.BoolVar(&r.disabled, "disabled", false, "Register the instance as disabled, which hides it from callers.")
 	beat := flags.Bool("beat", false, "Keep the instance alive until interrupted, then deregister it.")
 	remote.SDKCommand(p, cmd, "", func(ctx context.Context, c *remote.Client, args []string) error {
 		if err := r.read(c, args, *pairs); err != nil {
@@ -92,7 +92,7 @@ func (r *registration) read(c *remote.Client, args, pairs []string) (err error) 
 	for _, pair := range pairs {
 		key, value, found := strings.Cut(pair, "=")
 		if !found || key == "" {
-			return program.Usagef("metadata: %q is not of the form key=value", pair)
+			return program.Usagef("--metadata: %q is not of the form key=value", pair)
 		}
 		r.metadata[key] = value
 	}
@@ -112,7 +112,7 @@ const maxWeight = 10_000
 
 func checkWeight(w float64) error {
 	if !(w >= 0 && w <= maxWeight) { // also true for NaN
-		return program.Usagef("weight: %v is not valid; write 0 to %d", w, maxWeight)
+		return program.Usagef("weight: %v is not valid; use 0 to %d", w, maxWeight)
 	}
 	return nil
 }
@@ -121,9 +121,9 @@ func checkWeight(w float64) error {
 func (r *registration) check() error {
 	switch {
 	case strings.Contains(r.service.name, groupSeparator):
-		return program.Usagef("service: %s separates the group from the name, so neither may contain it; leave it out of %q", groupSeparator, r.service.name)
+		return program.Usagef("service: the separator %s is not allowed inside a group or service name; remove it from %q", groupSeparator, r.service.name)
 	case r.instance.number == 0:
-		return program.Usagef("instance: port 0 is not valid; write 1 to 65535")
+		return program.Usagef("instance: port 0 is not valid; use 1 to 65535")
 	}
 	return checkWeight(r.weight)
 }
@@ -132,19 +132,20 @@ func (r *registration) check() error {
 func register(ctx context.Context, c *remote.Client, r *registration, keep bool) error {
 	switch {
 	case keep && r.persistent:
-		return program.Usagef("beat: a persistent instance needs no heartbeats; leave out --beat or --persistent")
+		return program.Usagef("--beat cannot be combined with --persistent, because a persistent instance needs no heartbeats")
 	case keep:
 		c.NoteNamespace(ctx)
 		return c.WithFailoverSDK(ctx, func(sdk *rollcall.Client) error { return keepAlive(ctx, c, sdk, r) })
 	case c.Via == rollcall.GRPC && !r.persistent:
-		return program.Usagef("%s: over gRPC the instance would be removed when this command exits; use http, or add --beat to keep it registered", remote.FlagVia)
+		return program.Usagef("--%s: over gRPC the instance would be removed when this command exits; use http, or add --beat to keep it registered", remote.FlagVia)
 	}
 	replaced := replacedCluster(ctx, c, r)
 	if err := registerOnce(ctx, c, r); err != nil {
 		return err
 	}
 	if replaced != "" {
-		fmt.Fprintf(c.Notes, "warning: Nacos 2.x and 3.x, and Rollcall with nacos-generation 2, keep one persistent instance for an address in a service; this one replaces the instance in cluster %s\n", table.Printable(replaced))
+		fmt.Fprintf(c.Notes, "warning: this registration replaces the instance in cluster %s. "+
+			"A service can have only one persistent instance per address (Nacos 2.x and 3.x, or nacos-generation 2)\n", table.Printable(replaced))
 	}
 	c.NoteNamespace(ctx)
 	if err := printDone(c, "registered", r); err != nil || c.JSON {
@@ -152,11 +153,11 @@ func register(ctx context.Context, c *remote.Client, r *registration, keep bool)
 	}
 	if r.persistent {
 		if isUnhealthy(ctx, c, r) {
-			fmt.Fprintln(c.Notes, "it was registered before and stays unhealthy until a probe of the server succeeds")
+			fmt.Fprintln(c.Notes, "the instance was already registered, and stays unhealthy until it passes a health check")
 		}
 		return nil
 	}
-	fmt.Fprintln(c.Notes, "without heartbeats it expires (by default it is unhealthy after 15 s and removed after 30 s); --beat keeps it alive")
+	fmt.Fprintln(c.Notes, "without heartbeats the instance expires (by default, unhealthy after 15 s and removed after 30 s); add --beat to keep it alive")
 	return nil
 }
 

@@ -17,9 +17,9 @@ func ResetCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reset SERVICE IP:PORT",
 		Short: "Undo operators' changes to an instance",
-		Long: `Remove the changes that operators made to an instance, so that it has the weight,
-metadata and enabled state that its client registers. ` + "`rollcall why SERVICE IP:PORT`" + `
-shows these changes. The instance need not be registered.`,
+		Long: `Undo the changes that operators made to an instance. The instance gets back the weight, metadata and
+enabled state that its client registered. This also works while the instance is not registered. To
+see the changes first, run "rollcall why SERVICE IP:PORT".`,
 		Example: `  rollcall reset orders 10.0.0.7:8080`,
 		Args:    program.Args(2, 2),
 	}

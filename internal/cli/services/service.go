@@ -33,7 +33,7 @@ func ServiceCommand(p *program.Process) *cobra.Command {
 		for _, sub := range subs {
 			sub.Flags().VisitAll(func(f *pflag.Flag) {
 				if given := cmd.Flags().Lookup(f.Name); given != nil && given.Hidden && given.Changed {
-					err = fmt.Errorf("%s: write `rollcall services %s SERVICE` to change it", f.Name, sub.Name())
+					err = fmt.Errorf("--%s: to change this setting, run `rollcall services %s SERVICE`", f.Name, sub.Name())
 				}
 			})
 		}
@@ -79,7 +79,7 @@ func fetchSettings(ctx context.Context, c *remote.Client, s serviceName) (settin
 func addServiceCommand(p *program.Process, verb string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     verb + " SERVICE",
-		Short:   "Create a service that stays when it has no instances",
+		Short:   "Create a service that is kept even without instances",
 		Example: `  rollcall services add --protect-threshold 0.5 orders`,
 		Args:    program.Args(1, 1),
 	}
@@ -91,7 +91,7 @@ func setServiceCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "set SERVICE",
 		Short:   "Change the settings of a service",
-		Long:    `Change the settings of a service. Settings without a flag stay as they are.`,
+		Long:    `Change the settings of a service. Settings that you do not specify keep their values.`,
 		Example: `  rollcall services set --protect-threshold 0.5 --metadata team=a orders`,
 		Args:    program.Args(1, 1),
 	}
@@ -112,12 +112,12 @@ func deleteServiceCommand(p *program.Process) *cobra.Command {
 func probeCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "probe SERVICE",
-		Short:   "Set how the server checks the persistent instances of a service",
+		Short:   "Configure the health check for a service's persistent instances",
 		Example: `  rollcall services probe --kind http --path /healthz orders`,
 		Args:    program.Args(1, 1),
 	}
 	flags := cmd.Flags()
-	flags.String("cluster", rollcall.DefaultCluster, "The cluster of the service whose probe to set.")
+	flags.String("cluster", rollcall.DefaultCluster, "The service cluster to configure.")
 	flags.String("kind", "", "Probe with tcp, http or none.")
 	flags.Int("port", 0, "Port to probe; 0 uses each instance's own port.")
 	flags.String("path", "", "Path to request with http.")
@@ -128,9 +128,9 @@ func probeCommand(p *program.Process) *cobra.Command {
 
 func addSettingFlags(flags *pflag.FlagSet) {
 	flags.Float64("protect-threshold", 0, "If the share of healthy instances falls to this value (0 to 1), look-ups return all instances.")
-	flags.String("selector", "", "Label expression, which is stored for compatibility and filters nothing; empty for none.")
-	flags.Bool("disabled", false, "Refuse look-ups by clients of 0.9 and 1.x.")
-	flags.StringArray("metadata", nil, "Entry `KEY=VALUE` to set, or KEY- to remove. May be repeated.")
+	flags.String("selector", "", "Label selector. It is stored for compatibility with Nacos, but has no effect. An empty value removes it.")
+	flags.Bool("disabled", false, "Refuse look-ups from Nacos 0.9 and 1.x clients.")
+	flags.StringArray("metadata", nil, "Set a metadata entry with `KEY=VALUE`, or remove an entry with KEY-. May be repeated.")
 }
 
 // serviceChangeCommand completes a command that calls the operator API for a service. The flags
@@ -157,7 +157,7 @@ func serviceChangeCommand(p *program.Process, cmd *cobra.Command, method, path, 
 			return err
 		}
 		if method == http.MethodPatch && given == 0 {
-			return program.Usagef("%s: no setting is given; see `%s --help`", program.Name(cmd), cmd.CommandPath())
+			return program.Usagef("%s: specify at least one setting; see `%s --help`", program.Name(cmd), cmd.CommandPath())
 		}
 		answer, err := c.Read(ctx, method, remote.OperatorAPI+path, q)
 		if err != nil {
@@ -203,7 +203,7 @@ func settingRows(w io.Writer, s *opsv1.ServiceSettings) {
 	table.Row(w, "CLUSTER", "PROBE", "PORT", "PATH", "STATUS")
 	for i := range s.Clusters {
 		c := &s.Clusters[i]
-		port := "of the instance"
+		port := "instance port"
 		status := ""
 		if c.Port != 0 {
 			port = strconv.Itoa(int(c.Port))

@@ -20,12 +20,12 @@ import (
 func ServicesCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "services",
-		Short: "List services; show, add, change and delete one",
-		Long: `List services; show, add, change and delete one.
+		Short: "List, show, add, change and delete services",
+		Long: `List, show, add, change and delete services.
 
-Without a command this is "services list" on a terminal. In a pipe, and with --json or
---via, it prints only the names in one group, as clients see them. With -n '*' it is always
-"services list".`,
+On a terminal, "services" is the same as "services list". In a pipe, or with --json or --via, it
+prints only the service names of one group, as clients see them. With -n '*', it always prints the
+full list.`,
 		Example: `  rollcall services
   rollcall services list --namespace '*'
   rollcall services show orders`,
@@ -58,8 +58,8 @@ func listServicesCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List services with their numbers of instances and subscribers",
-		Long: `List the services of a namespace with their numbers of instances and subscribers. Nacos
-gives only the names in one group.`,
+		Long: `List the services of a namespace with their numbers of instances and subscribers. With Nacos, the
+list has only the service names of one group.`,
 		Example: `  rollcall services list
   rollcall services list --namespace '*' --group billing`,
 		Args: program.Args(0, 0),

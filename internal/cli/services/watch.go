@@ -19,13 +19,15 @@ func WatchCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch [SERVICE]",
 		Short: "Follow the changes of a service, or of the list of services",
-		Long: `Show the instances of a service and then each change, as clients receive them, until
-interrupted. + marks an added instance, - a removed one, and ~ a changed one with its
-previous values. Without SERVICE, follow the list of services in a group, in which *
-matches any text. This works with Rollcall and Nacos.
+		Long: `Show the instances of a service, and then print each change as clients receive it, until
+interrupted. + marks an added instance, - a removed instance, and ~ a changed instance. This works
+with Rollcall and Nacos.
 
-After a lost connection, the changes in the meantime are shown. With --json, each change
-is one object per line; the first contains the complete list.`,
+Without SERVICE, the command watches the list of services in a group. The group may contain the
+wildcard *.
+
+After a reconnection, the command prints the changes that it missed. With --json, it prints one
+object per line. The first object contains the complete list.`,
 		Example: `  rollcall watch orders
   rollcall watch --group billing --json`,
 		Args:              program.Args(0, 1),

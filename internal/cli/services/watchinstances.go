@@ -54,7 +54,7 @@ func (v *viewer) instances(ctx context.Context, s serviceName, filters []rollcal
 		protected = u.Snapshot.Protected()
 		if !v.begun && u.Snapshot.Len() == 0 && !v.client.JSON {
 			if hint := namesakeHint(ctx, v.client, s); hint != "" {
-				fmt.Fprintf(v.client.Notes, "%s is not there%s\n", s, hint)
+				fmt.Fprintf(v.client.Notes, "%s was not found%s\n", s, hint)
 			}
 		}
 		if err := v.update(&u, s); err != nil {

@@ -23,10 +23,13 @@ func WhyCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "why SERVICE [IP[:PORT]]",
 		Short: "Explain why an instance is listed or missing, or what runs on a machine",
-		Long: `Explain for each instance of a service whether a look-up returns it, and by which rule.
-For one instance, also explain why it is registered or who removed it and when, and which
-subscribers have received that change, and which configurations its address fetched before it
-failed. The exit code is 1 if the service or the given instance does not exist.` + machineHelp + " It then shows the processes, their problems\nand the latest changes.",
+		Long: `Explain why a look-up returns or omits each instance of a service. For a single instance, the
+command also shows:
+  - who registered or removed the instance, and when
+  - which subscribers have received that change
+  - which configurations its host fetched before a failure
+
+The exit code is 1 if the service or the instance does not exist.` + machineHelp + " They show the processes, their problems\nand the latest changes.",
 		Example: `  rollcall why orders
   rollcall why 10.0.0.7
   rollcall why --healthy orders 10.0.0.7:8080
@@ -39,7 +42,7 @@ failed. The exit code is 1 if the service or the given instance does not exist.`
 	filter := addInstanceFilter(cmd)
 	program.AliasFlag(flags, "cluster", "clusters")
 	program.AliasFlag(flags, "healthy", "healthy-only")
-	api := flags.String("api", "v1", "Explain a look-up over this API: v1, v2, v3 or grpc. Their rules differ.")
+	api := flags.String("api", "v1", "The API whose look-up rules to apply: v1, v2, v3 or grpc.")
 	remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		if m, ok := asMachine(ctx, c, args[0], group.group); ok && len(args) == 1 {
 			return m.explain(ctx, c)

@@ -152,7 +152,7 @@ func words(allowed []string) scalar {
 					return nil
 				}
 			}
-			return fmt.Errorf("is not an allowed value; write %s", strings.Join(allowed, " or "))
+			return fmt.Errorf("is not an allowed value; use %s", strings.Join(allowed, " or "))
 		},
 		format: reflect.Value.String,
 	}
@@ -186,7 +186,7 @@ func integers() scalar {
 		parse: func(v reflect.Value, text string) error {
 			n, err := parseWhole(text)
 			if err != nil || v.OverflowInt(n) {
-				return errors.New("is not a whole number; write digits only, such as 8848")
+				return errors.New("is not a whole number; use digits only, such as 8848")
 			}
 			v.SetInt(n)
 			return nil
@@ -210,7 +210,7 @@ func floats() scalar {
 		parse: func(v reflect.Value, text string) error {
 			f, err := strconv.ParseFloat(text, 64)
 			if err != nil || math.IsNaN(f) || math.IsInf(f, 0) {
-				return errors.New("is not a number; write one such as 0.5")
+				return errors.New("is not a number; use a value such as 0.5")
 			}
 			v.SetFloat(f)
 			return nil
@@ -253,7 +253,7 @@ func prefixes() scalar {
 			if err != nil {
 				addr, err := netip.ParseAddr(text)
 				if err != nil || addr.Zone() != "" {
-					return errors.New("is not an address range; write one such as 10.0.0.0/8, 10.1.2.3 or fd00::/8")
+					return errors.New("is not an address range; use a value such as 10.0.0.0/8, 10.1.2.3 or fd00::/8")
 				}
 				prefix = netip.PrefixFrom(addr, addr.BitLen())
 			}

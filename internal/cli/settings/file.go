@@ -56,7 +56,7 @@ func parse(content []byte) ([]Entry, error) {
 		return nil, err
 	}
 	if root.Kind != yaml.MappingNode {
-		return nil, fmt.Errorf("line %d is not a setting; write `key: value`, with a space after the colon", root.Line)
+		return nil, fmt.Errorf("line %d is not a setting; use `key: value`, with a space after the colon", root.Line)
 	}
 	// The library finds repeated keys, and aliases that expand without end.
 	if err := root.Decode(new(map[string]any)); err != nil {
@@ -87,7 +87,7 @@ func onlyDocument(content []byte) (*yaml.Node, error) {
 		case first == nil:
 			first = root
 		default:
-			return nil, fmt.Errorf("line %d belongs to a second YAML document, which would be ignored; remove the line --- before it", root.Line)
+			return nil, fmt.Errorf(`line %d belongs to a second YAML document, which would be ignored; remove the "---" separator before that line`, root.Line)
 		}
 	}
 }
@@ -216,7 +216,7 @@ func likelyCause(text string) string {
 		content, _, _ = strings.Cut(content, " #")
 		for _, r := range indent + content {
 			if r != ' ' && r > unicode.MaxASCII && isBlank(r) {
-				return fmt.Sprintf("line %d has a special space (U+%04X) that looks like a plain one; type it again", number, r)
+				return fmt.Sprintf("line %d has an unusual space character (U+%04X); replace it with a normal space", number, r)
 			}
 		}
 	}

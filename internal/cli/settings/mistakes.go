@@ -16,9 +16,9 @@ const (
 func (n *Setting) checkEmpty(v given) error {
 	switch {
 	case n.empty == emptyRefuse && slices.ContainsFunc(v.texts, n.isEmpty):
-		return errors.New("is empty, perhaps because a command has failed; give a value, or leave the setting out")
+		return errors.New("is empty, perhaps because a shell command has failed; give a value, or omit the setting")
 	case n.empty == emptyProtects && !n.hasValue(v.texts) && n.hasValue(v.replaced):
-		return errors.New("is empty, and would turn off the value that is set elsewhere; remove one of the two")
+		return errors.New("is empty, and would override a non-empty value from another flag, variable or file; remove one of the two values")
 	}
 	return nil
 }

@@ -20,18 +20,18 @@ type nacosSetting struct {
 // nacosSettings lists them; the first match counts. Sources: application.properties of Nacos,
 // and the README of nacos-group/nacos-docker.
 var nacosSettings = []nacosSetting{
-	{[]string{"MODE=cluster"}, "cluster-listen", "without cluster-listen, cluster-secret-file and join this server is standalone"},
+	{[]string{"MODE=cluster"}, "cluster-listen", "to run a cluster, set cluster-listen, cluster-secret-file and join; otherwise the server is standalone"},
 	{
 		[]string{"NACOS_SERVERS", "nacos.member.list", "nacos.core.member.lookup.type"},
-		"join", "list the cluster-listen addresses of the members in join, not their ports for clients",
+		"join", "set --join to the --cluster-listen addresses of the members, not to their client ports",
 	},
-	{[]string{"NACOS_SERVER_IP", "nacos.inetutils.*"}, "cluster-advertise", "cluster-advertise is the address under which other members reach this one"},
-	{[]string{"NACOS_APPLICATION_PORT", "NACOS_SERVER_PORT", "server.port", "nacos.server.main.port"}, "listen", "put the port into listen"},
+	{[]string{"NACOS_SERVER_IP", "nacos.inetutils.*"}, "cluster-advertise", "use cluster-advertise for the address at which other members reach this server"},
+	{[]string{"NACOS_APPLICATION_PORT", "NACOS_SERVER_PORT", "server.port", "nacos.server.main.port"}, "listen", "set the port with --listen"},
 	{
 		[]string{"SERVER_SERVLET_CONTEXTPATH", "server.servlet.contextPath", "server.servlet.context-path", "nacos.server.contextPath"},
 		"http.context-path", "use http.context-path",
 	},
-	{[]string{"NACOS_CONSOLE_PORT", "nacos.console.port"}, "", "the console is on the port of listen"},
+	{[]string{"NACOS_CONSOLE_PORT", "nacos.console.port"}, "", "the console uses the HTTP port, which you set with --listen"},
 	{[]string{"NACOS_AUTH_ENABLE", "nacos.core.auth.enabled"}, "auth", "set auth to on or off; by default it is on if other machines can reach the server"},
 	{
 		[]string{"NACOS_AUTH_TOKEN_EXPIRE_SECONDS", "nacos.core.auth.plugin.nacos.token.expire.seconds", "nacos.core.auth.default.token.expire.seconds"},
@@ -115,9 +115,9 @@ func explainProperties(text string) error {
 	}
 	switch {
 	case ofNacos:
-		return errors.New("this file has settings of Nacos; Rollcall reads YAML with keys of its own, which rollcall serve --help lists" + strings.Join(advice, ""))
+		return errors.New("this file has Nacos settings, but Rollcall uses its own YAML keys; see `rollcall serve --help`" + strings.Join(advice, ""))
 	case first > 0:
-		return fmt.Errorf("line %d has the form key=value; write `key: value`", first)
+		return fmt.Errorf("line %d has the form key=value; use `key: value`", first)
 	}
 	return nil
 }

@@ -20,9 +20,9 @@ func FindPath(path, dir string, getenv func(string) string) (string, error) {
 		home := cmp.Or(getenv("HOME"), getenv("USERPROFILE"))
 		switch {
 		case rest != "" && !os.IsPathSeparator(rest[0]):
-			return "", errors.New("begins with the home directory of another user; write the full path")
+			return "", errors.New("begins with the home directory of another user; use the full path")
 		case home == "":
-			return "", errors.New("begins with ~, but HOME is not set; write the full path")
+			return "", errors.New("begins with ~, but HOME is not set; use the full path")
 		}
 		return filepath.Join(home, rest), nil
 	}
@@ -32,9 +32,9 @@ func FindPath(path, dir string, getenv func(string) string) (string, error) {
 	// A new data directory would otherwise be created under such a name.
 	switch first, _ := utf8.DecodeRuneInString(path); first {
 	case '$', '%':
-		return "", errors.New("begins with a variable, which is not replaced here; write the full path, or ~ for the home directory")
+		return "", errors.New("begins with a variable, which is not expanded here; use the full path, or ~ for the home directory")
 	case '“', '”', '„', '‘', '’':
-		return "", errors.New("begins with a typographic quotation mark; remove the marks, or use plain ones")
+		return "", errors.New("begins with a typographic quotation mark; remove the quotes, or use ASCII quotes")
 	}
 	return path, nil
 }

@@ -35,7 +35,7 @@ func sizes() scalar {
 		parse: func(v reflect.Value, text string) error {
 			n, ok := parseSize(text)
 			if !ok || v.OverflowInt(n) {
-				return errors.New("is not a size; write a whole number with its unit, such as 64KiB, 8MiB or 1GiB")
+				return errors.New("is not a valid size; use a whole number with its unit, such as 64KiB, 8MiB or 1GiB")
 			}
 			v.SetInt(n)
 			return nil

@@ -75,15 +75,15 @@ func TestAdviceForFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for yaml, want := range map[string]string{
 		"data-dir: ~/rollcall":              "HOME is not set",
-		"data-dir: ~bob/rollcall":           "write the full path",
+		"data-dir: ~bob/rollcall":           "use the full path",
 		"data-dir: $HOME/rollcall":          "begins with a variable",
 		"data-dir: '%APPDATA%/rollcall'":    "begins with a variable",
 		"data-dir: “/var/lib/rollcall”":     "typographic quotation mark",
 		"auth: on\n# \xc3\xdc\xc2\xeb\n":    "line 2 has characters in another encoding, such as GBK",
 		"# x\nauth=on\n":                    "line 2 has the form key=value",
-		"server:\n  port: 8848\n":           "it belongs to Nacos: put the port into listen",
-		"nacos.istio.mcp.server.enabled=no": "this file has settings of Nacos",
-		"# a\nserver.port=8848\n#db.num=1\n\n# b\nnacos.core.auth.enabled = true\n": "line 2, server.port: put the port into listen\n  line 6, nacos.core.auth.enabled: set auth",
+		"server:\n  port: 8848\n":           "it is a Nacos setting: set the port with --listen",
+		"nacos.istio.mcp.server.enabled=no": "this file has Nacos settings",
+		"# a\nserver.port=8848\n#db.num=1\n\n# b\nnacos.core.auth.enabled = true\n": "line 2, server.port: set the port with --listen\n  line 6, nacos.core.auth.enabled: set auth",
 	} {
 		if _, err := loadSpelled(t, yaml); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want a text with %q", yaml, err, want)

@@ -9,10 +9,10 @@ import (
 // advice says what to write instead of a key that no setting has.
 func (s *Schema[T]) advice(key string) string {
 	if strings.ContainsFunc(key, isBlank) {
-		return "the key has a space in it, maybe one that looks like a plain space; type the line again"
+		return "the key contains a space, possibly an unusual Unicode space; type the line again"
 	}
 	if n := nacosSettingOf(key); n != nil {
-		return "it belongs to Nacos: " + n.advice
+		return "it is a Nacos setting: " + n.advice
 	}
 	var within []string
 	best := ""
@@ -32,7 +32,7 @@ func (s *Schema[T]) advice(key string) string {
 	case best != "":
 		return "did you mean " + best + "?"
 	default:
-		return "rollcall serve --help lists all keys"
+		return "`rollcall serve --help-all` lists all keys"
 	}
 }
 

@@ -31,16 +31,19 @@ func promoteCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "promote",
 		Short: "Make this follower the primary site",
-		Long: `Make the server's site a primary, which accepts changes. The site stops following permanently,
-even if it is started with --follow again. The command refuses in three cases: the primary is
-reachable and has different data, this site had stopped copying before it lost the primary, or
-this site has no copy yet. Configurations that exist only at this site are kept.`,
+		Long: `Promote this site to primary, so that it accepts changes. The site permanently stops following, even
+if you restart it with --follow. Configurations that exist only at this site are kept.
+
+The command requires --force in these cases:
+  - The current primary is reachable and has different data.
+  - Replication had already stopped before the primary became unreachable.
+  - This site has not copied the primary's data yet.`,
 		Example: `  rollcall sites promote --dry-run
   rollcall sites promote`,
 		Args: program.Args(0, 0),
 	}
 	dryRun := cmd.Flags().Bool("dry-run", false, "Show how this site differs from the primary, and change nothing.")
-	force := cmd.Flags().Bool("force", false, "Promote this site although it may lack changes of the primary.")
+	force := cmd.Flags().Bool("force", false, "Promote this site even if it may be missing changes from the primary.")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
 		var plan opsv1.SitePlan
 		form := remote.Query("dryRun", strconv.FormatBool(*dryRun), "force", strconv.FormatBool(*force))
@@ -51,7 +54,7 @@ this site has no copy yet. Configurations that exist only at this site are kept.
 			return err
 		}
 		if plan.Refusal != "" && !*force {
-			return fmt.Errorf("site %s is not promoted without --force, because %s", plan.Site, table.Printable(plan.Refusal))
+			return fmt.Errorf("site %s was not promoted, because %s; to promote it anyway, add --force", plan.Site, table.Printable(plan.Refusal))
 		}
 		return nil
 	})
@@ -72,10 +75,10 @@ func writePromotion(w io.Writer, plan *opsv1.SitePlan, force bool) {
 	writeOwn(w, plan)
 	switch {
 	case plan.Done:
-		fmt.Fprintf(w, "Site %s is now the primary. Start site %s and all other sites with --follow and the address of site %s.\n", plan.Site, primary, plan.Site)
-		fmt.Fprintln(w, "With authentication on, those sites also need --site-token-file. The token that this site has used is valid here too, if it copied accounts.")
+		fmt.Fprintf(w, "Site %s is now the primary. Start site %s and all other sites with --follow set to the address of site %s.\n", plan.Site, primary, plan.Site)
+		fmt.Fprintln(w, "If authentication is on, those sites also need --site-token-file. If this site replicated the accounts, they can reuse its token.")
 		if plan.Unknown == "" {
-			fmt.Fprintf(w, "Until then site %s accepts changes too, and site %s does not get them.\n", primary, plan.Site)
+			fmt.Fprintf(w, "Until you do, site %s also accepts changes, which site %s does not receive.\n", primary, plan.Site)
 		}
 	case plan.Refusal == "" || force:
 		fmt.Fprintf(w, "Dry run: site %s would become the primary.\n", plan.Site)
@@ -86,14 +89,14 @@ func writePromotion(w io.Writer, plan *opsv1.SitePlan, force bool) {
 func writeLack(w io.Writer, plan *opsv1.SitePlan) {
 	switch {
 	case plan.CurrentAt == 0 && plan.Refusal != "":
-		fmt.Fprintf(w, "Site %s may never have copied that site, so any change made there may be missing.\n", plan.Site)
+		fmt.Fprintf(w, "Site %s may never have replicated from the primary, so any of the primary's changes may be missing.\n", plan.Site)
 	case plan.Stopped != "":
-		fmt.Fprintf(w, "Site %s was last up to date %s, and lacks any later changes.\n", plan.Site, ago(plan.CurrentAt))
+		fmt.Fprintf(w, "Site %s was last up to date %s, and is missing any later changes.\n", plan.Site, ago(plan.CurrentAt))
 	default:
-		fmt.Fprintf(w, "The last contact was %s. Site %s lacks any later changes.\n", ago(cmp.Or(plan.CurrentAt, plan.LastContact)), plan.Site)
+		fmt.Fprintf(w, "The last contact was %s. Site %s is missing any later changes.\n", ago(cmp.Or(plan.CurrentAt, plan.LastContact)), plan.Site)
 	}
 	if plan.Stopped != "" {
-		fmt.Fprintf(w, "It had stopped copying while that site was still reachable: %s\n", table.Printable(plan.Stopped))
+		fmt.Fprintf(w, "Replication had stopped while the primary was still reachable: %s\n", table.Printable(plan.Stopped))
 	}
 }
 
@@ -104,9 +107,9 @@ func writeOwn(w io.Writer, plan *opsv1.SitePlan) {
 		return
 	}
 	if own.Stay {
-		fmt.Fprintf(w, "Site %s keeps %s for itself:\n", plan.Site, count(own.Count, "configuration"))
+		fmt.Fprintf(w, "Site %s keeps %s local:\n", plan.Site, count(own.Count, "configuration"))
 	} else {
-		fmt.Fprintf(w, "As the primary, site %s gives its followers %s that only it has:\n", plan.Site, count(own.Count, "configuration"))
+		fmt.Fprintf(w, "As the primary, site %s will also replicate %s that no other site has:\n", plan.Site, count(own.Count, "configuration"))
 	}
 	for _, name := range own.Names {
 		fmt.Fprintln(w, "  "+table.Printable(name))
@@ -125,12 +128,12 @@ func writeRevoked(w io.Writer, plan *opsv1.SitePlan) {
 		"user": "users delete", "password": "users password", "sessions": "users logout", "role": "roles delete", "permission": "permissions delete",
 		"access key": "keys delete", "token": "tokens delete", "certificate": "certificates delete",
 	}
-	fmt.Fprintf(w, "\nSite %s still accepts what site %s has revoked:\n", plan.Primary, plan.Site)
+	fmt.Fprintf(w, "\nSite %s still accepts these credentials and permissions, which site %s has revoked:\n", plan.Primary, plan.Site)
 	table.Row(w, "KIND", "NAME", "AT "+strings.ToUpper(plan.Site), "TO REVOKE IT AT "+strings.ToUpper(plan.Primary))
 	for _, r := range plan.Revoked {
 		here := "stays revoked"
 		if !r.Lasts {
-			here = "comes back"
+			here = "becomes valid again"
 		}
 		table.Row(w, r.Kind, strings.Join(r.Names, " "), here, program.CommandLine(commands[r.Kind], []string{"--server", plan.URL}, r.Names...))
 	}
@@ -139,12 +142,17 @@ func writeRevoked(w io.Writer, plan *opsv1.SitePlan) {
 func followCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "follow",
-		Short: "Show what following the primary would change here, and confirm it",
-		Long: `Show what a copy from the primary site (--follow) would change, and confirm it. A site waits for
-this command if it was a primary, if it or its primary was restored, if another site has become the
-primary, or if the first copy or a changed setting would replace its data. The command compares all
-contents, so --dry-run also shows that two sites agree. Configurations that the copy replaces or
-deletes stay as earlier versions.`,
+		Short: "Preview and confirm replication from the primary site",
+		Long: `Show what replication from the primary site (--follow) would change at this site, and ask for
+confirmation. Replaced and deleted configurations stay available in the history.
+
+A site pauses replication until you run this command in these cases:
+  - The site used to be a primary.
+  - The site or its primary was restored from a backup.
+  - Another site has become the primary.
+  - The initial copy or a changed setting would replace the site's data.
+
+The command compares all content, so you can also use --dry-run to check that two sites are in sync.`,
 		Example: `  rollcall sites follow --dry-run
   rollcall sites follow --yes`,
 		Args: program.Args(0, 0),
@@ -179,7 +187,7 @@ deletes stay as earlier versions.`,
 			return err
 		}
 		if err := awaitCopy(ctx, c); err != nil {
-			return fmt.Errorf("site %s follows site %s, but its copy is not complete: %w", plan.Site, plan.Primary, err)
+			return fmt.Errorf("site %s follows site %s, but has not copied all data yet: %w", plan.Site, plan.Primary, err)
 		}
 		plan.Done = true
 		return c.Show(plan, func(w io.Writer) {
@@ -238,10 +246,10 @@ func writeFollowing(w io.Writer, plan *opsv1.SitePlan) {
 		fmt.Fprintf(w, "Following site %s changes nothing at site %s.\n", plan.Primary, plan.Site)
 		return
 	}
-	fmt.Fprintf(w, "Following site %s changes this at site %s:\n", plan.Primary, plan.Site)
+	fmt.Fprintf(w, "Following site %s makes these changes at site %s:\n", plan.Primary, plan.Site)
 	writeDifferences(w, plan)
 	if plan.OnlyHere > 0 {
-		fmt.Fprintf(w, "Contents that only site %s has stay there as earlier versions; see `rollcall config history`.\n", plan.Site)
+		fmt.Fprintf(w, "Content that exists only at site %s is kept in that site's history; see `rollcall config history`.\n", plan.Site)
 	}
 }
 

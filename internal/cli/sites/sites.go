@@ -25,9 +25,9 @@ func Command(p *program.Process) *cobra.Command {
 		Use:     "forget SITE",
 		Aliases: []string{"remove"},
 		Short:   "Remove a follower that no longer exists from the primary's list",
-		Long: `Remove a follower that no longer exists from the primary's list, so that --wait does not wait
-for it and it is no longer reported as a problem. A follower that still runs adds itself
-again; delete its token to lock it out.`,
+		Long: `Remove a follower that no longer exists from the primary's list. The follower then no longer delays
+--wait or causes a problem report. A follower that is still running adds itself to the list again.
+To prevent that, delete its token.`,
 		Example: `  rollcall sites forget west`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
@@ -40,7 +40,7 @@ again; delete its token to lock it out.`,
 	remote.Guard(forget)
 	return program.ShareFlags(remote.ListCommand(p, &cobra.Command{
 		Use:   "sites",
-		Short: "Show the links to other sites, promote a follower, or confirm following",
+		Short: "Show and manage replication between sites (data centres)",
 		Long: `Show the role of the server's site, and its links to the primary, to followers and to fallback
 sites. LAG is the time since a follower was last up to date.`,
 		Example: `  rollcall sites
@@ -80,7 +80,7 @@ func list(ctx context.Context, c *remote.Client) error {
 			details = append(details, "warning: "+status.Warning)
 		}
 		if status.Primary != nil && (status.Primary.State == opsv1.LinkWaiting || status.Warning != "") {
-			details = append(details, "See what would change with: "+c.Hint("sites follow", []string{"--dry-run"}))
+			details = append(details, "To see what would change, run: "+c.Hint("sites follow", []string{"--dry-run"}))
 		}
 		for i, text := range details {
 			if i == 0 {

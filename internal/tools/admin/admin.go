@@ -177,7 +177,7 @@ func (s *Server) call(ctx context.Context, r Request, v any) error {
 		return nil
 	}
 	if err := json.Unmarshal(answer, v); err != nil {
-		return refuse("read the answer of %s to %s: %w", s.Name, r.Path, err)
+		return refuse("read the response of %s to %s: %w", s.Name, r.Path, err)
 	}
 	return nil
 }
@@ -233,7 +233,7 @@ func list[T any, K comparable](ctx context.Context, s *Server, path string, quer
 			}
 			count := cmp.Or(p.TotalCount, p.Count)
 			if count == nil {
-				return nil, refuse("the answer of %s to %s is not a list", s.Name, path)
+				return nil, refuse("the response of %s to %s is not a list", s.Name, path)
 			}
 			if number == 1 {
 				total = *count
@@ -259,7 +259,7 @@ func list[T any, K comparable](ctx context.Context, s *Server, path string, quer
 			return all, nil
 		}
 	}
-	return nil, refuse("%s reports %d entries in %s, but its pages contained %d in the last of %d attempts", s.Name, total, path, len(all), attempts)
+	return nil, refuse("%s reports %d entries for %s, but returned %d (after %d attempts)", s.Name, total, path, len(all), attempts)
 }
 
 func itself[T any](v T) T { return v }

@@ -66,10 +66,10 @@ func (s *Server) restoreCipherTexts(ctx context.Context, key Key, c Config) erro
 		}
 		stored, err := s.cipherTextOf(ctx, release{key, name}, &v)
 		if err != nil {
-			return refuse("it is encrypted, and %s gives its cipher text only over gRPC: %w", s.Name, err)
+			return refuse("the configuration is encrypted, and %s returns the cipher text only over gRPC: %w", s.Name, err)
 		}
 		if name != "" && checksum(stored.content) == normal.MD5() {
-			return refuse("it is encrypted, and %s does not give the cipher text of the gray release %s", s.Name, name)
+			return refuse("the configuration is encrypted, and %s does not return the cipher text of the gray release %s", s.Name, name)
 		}
 		v.clearText = v.Content
 		v.Content = stored.content

@@ -194,7 +194,7 @@ func (s *Server) detail(ctx context.Context, d dialect, key Key, tenant string) 
 		err = s.get(ctx, configsV1, with(keyV1(key, tenant), "show", "all"), &r)
 	}
 	if err == nil && r != nil && r.DataID == "" {
-		return nil, refuse("the answer of %s is not a configuration", s.Name)
+		return nil, refuse("the response of %s is not a configuration", s.Name)
 	}
 	return r, err
 }
@@ -255,7 +255,7 @@ func (s *Server) readBeta(ctx context.Context, d dialect, key Key, tenant string
 	case err != nil && !absent(err):
 		return err
 	case answer.Code != http.StatusOK:
-		return refuse("%s cannot read its beta release (code %d); promote or stop that release there", s.Name, answer.Code)
+		return refuse("%s cannot read the beta release (code %d); promote or stop the release on that server", s.Name, answer.Code)
 	case answer.Data != nil:
 		r := answer.Data
 		var rule struct{ Expr string }
@@ -421,7 +421,7 @@ func (s *Server) nacosPublish(ctx context.Context, d dialect, key url.Values, na
 	case d != rnacos && v.Gray.Tag != "":
 		form.Set("tag", v.Gray.Tag)
 	default:
-		return refuse("%s has no gray releases such as %s", s.Name, name)
+		return refuse("%s does not support this type of gray release (%s)", s.Name, name)
 	}
 	r := formRequest(http.MethodPost, configsV1, form)
 	maps.Copy(r.Header, header)
@@ -432,10 +432,10 @@ func (s *Server) nacosPublish(ctx context.Context, d dialect, key url.Values, na
 	err := s.call(ctx, r, nil)
 	switch {
 	case Refused(err) && len(r.Body) > maxForm:
-		return refuse("the request has %d bytes, and Nacos reads at most %d unless server.tomcat.max-http-form-post-size is raised: %w", len(r.Body), maxForm, err)
+		return refuse("the request has %d bytes, but the default limit of Nacos is %d; raise server.tomcat.max-http-form-post-size in Nacos: %w", len(r.Body), maxForm, err)
 	case d == nacos3 && key.Get("tenant") == Public && hasStatus(err, http.StatusInternalServerError):
-		return refuse(`%w; Nacos 3 refuses a conditional write if its rows for the namespace "public" and for the empty one differ; `+
-			"publish the configuration once in the console of Nacos", err)
+		return refuse(`%w. Nacos 3 may have conflicting rows for this configuration in the "public" and the empty
+namespace. To fix them, publish the configuration once in the Nacos console`, err)
 	default:
 		return err
 	}

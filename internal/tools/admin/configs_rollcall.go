@@ -31,7 +31,7 @@ func (s *Server) rollcallConfigs(ctx context.Context, namespace string) (all []L
 		case err != nil:
 			return nil, err
 		case answer.Stale:
-			return nil, fmt.Errorf("%s: %s", s.Name, cmp.Or(answer.StaleReason, "its configurations may be outdated; `rollcall status` says why"))
+			return nil, fmt.Errorf("%s: %s", s.Name, cmp.Or(answer.StaleReason, "its configurations may be outdated; see `rollcall status`"))
 		}
 		for i := range answer.Configs {
 			all = append(all, Listed{Key: answer.Configs[i].ConfigKey, Stamp: answer.Configs[i].MD5})

@@ -43,7 +43,7 @@ func (s *Server) first(ctx context.Context, what string, requests ...Request) ([
 			return answer, err
 		}
 	}
-	return nil, fmt.Errorf("%s has no %s in either the Nacos 1.x or the 3.x API; the server is %s", s.Name, what, s.Product(ctx))
+	return nil, fmt.Errorf("%s does not support %s through the Nacos 1.x or 3.x API; the server is %s", s.Name, what, s.Product(ctx))
 }
 
 // firstInto is like first, and decodes the answer into v.
@@ -57,7 +57,7 @@ func (s *Server) firstInto(ctx context.Context, what string, v any, requests ...
 
 func (s *Server) decode(answer []byte, v any) error {
 	if err := json.Unmarshal(answer, v); err != nil {
-		return fmt.Errorf("read the answer of %s: %w", s.Name, err)
+		return fmt.Errorf("read the response of %s: %w", s.Name, err)
 	}
 	return nil
 }

@@ -30,9 +30,9 @@ func GenerationWarning(ctx context.Context, source, target *Server) string {
 	if from == 0 || to == 0 || from == to {
 		return ""
 	}
-	effect := "an instance that a script has set offline stays offline after its restart, and an address is in only one cluster of a service"
+	effect := "an instance that a script has set offline stays offline after a restart. Also, an address can be in only one cluster of a service"
 	if to == 1 {
-		effect = "an update through v1 replaces the registered metadata, and a restart discards operators' changes"
+		effect = "an update through the v1 API replaces the registered metadata. Also, restarting an instance discards operators' changes"
 	}
 	return fmt.Sprintf("%s behaves like Nacos %d.x, but %s has nacos-generation %d. In that generation, %s. "+
 		"To keep the Nacos behavior, restart the Rollcall servers with --nacos-generation %[2]d",

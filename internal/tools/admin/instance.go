@@ -63,7 +63,7 @@ func (s *Server) PostInstance(ctx context.Context, t Target, v Values) error {
 
 // PutInstance changes an instance as an operator does.
 func (s *Server) PutInstance(ctx context.Context, t Target, v Values) error {
-	_, err := s.first(ctx, "changes of instances", t.requests(http.MethodPut, instanceAdminV3, v.query())...)
+	_, err := s.first(ctx, "changing instances", t.requests(http.MethodPut, instanceAdminV3, v.query())...)
 	return err
 }
 
@@ -79,7 +79,7 @@ func (s *Server) DeleteInstance(ctx context.Context, t Target) error {
 func (s *Server) GroupsOf(ctx context.Context, namespace, name string, limit int) (groups []string, err error) {
 	query := with(nonEmpty("namespaceId", namespace), "serviceNameParam", name, "groupNameParam", "", "pageNo", "1", "pageSize", strconv.Itoa(limit))
 	var found page[struct{ Name, GroupName string }]
-	err = s.firstInto(ctx, "list of services", &found,
+	err = s.firstInto(ctx, "listing services", &found,
 		request(http.MethodGet, "/nacos/v1/ns/catalog/services", query),
 		request(http.MethodGet, "/nacos/v3/admin/ns/service/list", query))
 	for _, service := range found.items() {

@@ -70,7 +70,7 @@ func (r *Runner) Run(ctx context.Context) ([]report.Result, error) {
 		for i, t := range r.Targets {
 			of[i] = newGathered(t, &r.Work[w])
 			if err := unreached[t][r.Work[w].Protocol]; err != nil {
-				of[i].result.Fault = fmt.Sprintf("via %s nothing is answered: %v", r.Work[w].Protocol, err)
+				of[i].result.Fault = fmt.Sprintf("no response over %s: %v", r.Work[w].Protocol, err)
 			}
 		}
 		for round := range rounds {

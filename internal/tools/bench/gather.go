@@ -112,13 +112,13 @@ func (g *gathered) fail(ctx context.Context, stage string, err error) error {
 func (g *gathered) nothing(ctx context.Context, out *load.Outcome) error {
 	switch {
 	case out.Missed == 0 && out.Fault == nil && g.config.Rate > 0:
-		return g.fail(ctx, "run", fmt.Errorf("%w: at %v units per second, none was due within the measured %v", errNothing, g.config.Rate, g.config.Duration))
+		return g.fail(ctx, "run", fmt.Errorf("%w: at %v operations per second, no operation was scheduled within the %v of measurement", errNothing, g.config.Rate, g.config.Duration))
 	case out.Missed == 0 || out.Fault != nil:
 		return g.fail(ctx, "run", errors.Join(errNothing, out.Fault))
 	}
 	g.result.Behind = true
-	return g.fail(ctx, "run", fmt.Errorf("at %.0f units per second over %d connections, the units of the warm-up took the whole recorded time: "+
-		"ask for a lower rate, more connections or a shorter warm-up",
+	return g.fail(ctx, "run", fmt.Errorf("at %.0f operations per second over %d connections, the warm-up backlog lasted for the whole measurement; "+
+		"use a lower rate, more connections or a shorter warm-up",
 		g.config.Rate, max(g.config.Connections, 1)))
 }
 

@@ -39,7 +39,7 @@ type Token struct {
 }
 
 // ErrNoToken is returned if the response to a login has no token.
-var ErrNoToken = errors.New("the server gave no token")
+var ErrNoToken = errors.New("the server returned no token")
 
 // Read parses the response to a successful login. In 3.x the token may be within "data".
 func Read(body []byte) (Token, error) {
@@ -52,7 +52,7 @@ func Read(body []byte) (Token, error) {
 		Data token `json:"data"`
 	}
 	if err := json.Unmarshal(body, &answer); err != nil {
-		return Token{}, fmt.Errorf("read the answer to a login: %w", err)
+		return Token{}, fmt.Errorf("read the login response: %w", err)
 	}
 	got := answer.token
 	if got.Text == "" {

@@ -244,13 +244,13 @@ func describeConflict(key admin.Key, want, have admin.Config) string {
 	advice := "; choose a side with `" + cmdline.Format("mirror resolve", nil, key.String()) + "`"
 	switch {
 	case !have.Exists():
-		return "conflict: it was deleted here" + advice
+		return "conflict: the configuration was deleted in this registry" + advice
 	case !want.Exists() && have.Copied:
-		return "conflict: it was imported, and the source has no record of it" + advice
+		return "conflict: the configuration was imported, but the source has no record of it" + advice
 	case !want.Exists():
-		return "conflict: it was created or edited here, and the source does not have it" + advice
+		return "conflict: the configuration was created or edited in this registry, but does not exist in the source" + advice
 	default:
-		return "conflict: it was edited here, and differs in " + strings.Join(admin.Differences(want, have), ", ") + advice
+		return "conflict: the configuration was edited in this registry, and differs in " + strings.Join(admin.Differences(want, have), ", ") + advice
 	}
 }
 

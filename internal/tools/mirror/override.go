@@ -46,7 +46,7 @@ func (m *Mirror) updateOutages(ctx context.Context, p *pair, lists [2]listing) (
 	for a, out := range outages {
 		keep, err := m.updateOutage(ctx, p.service, &out, lists[0][a], lists[1][a])
 		if err != nil {
-			obstacles = append(obstacles, Obstacle{p.service.String(), out.instance.Addr(), m.sides[1].Name, "cannot change its override: " + err.Error()})
+			obstacles = append(obstacles, Obstacle{p.service.String(), out.instance.Addr(), m.sides[1].Name, "cannot copy an operator's change to this instance: " + err.Error()})
 		}
 		if keep {
 			outages[a] = out
@@ -145,10 +145,10 @@ func (m *Mirror) carryOverrides(ctx context.Context, p *pair, old []rollcall.Ins
 		}
 		e := before[a]
 		if err := m.compareEcho(ctx, p.service, &e, c, listed[a]); err != nil {
-			obstacles = append(obstacles, Obstacle{p.service.String(), c.instance.Addr(), m.sides[1].Name, "cannot change its override: " + err.Error()})
+			obstacles = append(obstacles, Obstacle{p.service.String(), c.instance.Addr(), m.sides[1].Name, "cannot copy an operator's change to this instance: " + err.Error()})
 			m.reads.addAfter(p.service, hiddenPeriod)
 		} else if i := listed[a]; i != nil && e.listed == i && admin.InService(i) && !admin.InService(&c.instance) {
-			obstacles = append(obstacles, Obstacle{p.service.String(), i.Addr(), m.sides[0].Name, "it is out of service only in " + m.sides[1].Name + "; take it out of service here, too"})
+			obstacles = append(obstacles, Obstacle{p.service.String(), i.Addr(), m.sides[0].Name, "the instance is out of service only in " + m.sides[1].Name + "; take it out of service in both registries"})
 			m.reads.addAfter(p.service, hiddenPeriod)
 		}
 		echoes[a] = e
@@ -195,7 +195,7 @@ func (m *Mirror) compareEcho(ctx context.Context, service rollcall.Service, e *e
 		if err := target.Admin.Override(ctx, service, *listed, o); err != nil {
 			return err
 		}
-		m.log.Info("copied an override", "service", service.String(), "instance", listed.Addr(), "values", o.String(), "registry", target.Name)
+		m.log.Info("copied an operator's change to an instance", "service", service.String(), "instance", listed.Addr(), "values", o.String(), "registry", target.Name)
 	}
 	e.listed = listed
 	return nil

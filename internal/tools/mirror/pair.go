@@ -264,7 +264,7 @@ func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]ro
 		} else {
 			err := c.registration.Update(ended(), valuesOf(&instance))
 			if err != nil && !errors.Is(err, context.Canceled) && ctx.Err() == nil {
-				m.log.Warn("cannot update a copy", "service", p.service.String(), "instance", instance.Addr(), "registry", target.Name, "err", err)
+				m.log.Warn("cannot update a mirrored instance", "service", p.service.String(), "instance", instance.Addr(), "registry", target.Name, "err", err)
 			}
 		}
 		p.mu.Lock()

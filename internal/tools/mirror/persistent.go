@@ -91,7 +91,7 @@ func (m *Mirror) advance(ctx context.Context, service rollcall.Service, r *recor
 	case w != nil && w.err != nil:
 		return w.err.Error(), w.side
 	case w != nil && w.repeats >= 2 && next.wait > 0: // neither a registration nor an override has helped
-		return "the registry accepts the change of this persistent instance, but does not list it", w.side
+		return "the registry accepted a change to this persistent instance, but does not show the change", w.side
 	default:
 		return "", 0
 	}

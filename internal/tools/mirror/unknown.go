@@ -67,6 +67,6 @@ func (m *Mirror) overdueLists(side int, pairs []*pair) []Obstacle {
 	if len(overdue) > 1 {
 		what += fmt.Sprintf(" and %d more", len(overdue)-1)
 	}
-	text := fmt.Sprintf("%s are unknown: %v; if the registry is slow to log in or to answer, raise --timeout", what, cmp.Or(first.err, errNoAnswer))
+	text := fmt.Sprintf("cannot read %s: %v; if the registry is slow, raise --timeout", what, cmp.Or(first.err, errNoAnswer))
 	return []Obstacle{{Registry: m.sides[side].Name, Text: text}}
 }

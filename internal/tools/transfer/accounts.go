@@ -98,7 +98,7 @@ func (r *run) users(ctx context.Context, theirs, ours []admin.User) (leftOut map
 				"Assign the roles to its LDAP group with ldap.roles, then use --accept 'user LDAP_*'")
 			leftOut[u.Name] = true
 		case u.Hash == "":
-			r.leaveOut(KindUser, u.Name, "its password hash is not shown; create the user with `rollcall users add`, and import again")
+			r.leaveOut(KindUser, u.Name, "the source does not reveal the password hash; create the user with `rollcall users add`, and import again")
 			leftOut[u.Name] = true
 		default:
 			if err := r.mend(Item{KindUser, u.Name, missing}, func() error { return r.to.AddUser(ctx, u) }); err != nil {
@@ -108,7 +108,7 @@ func (r *run) users(ctx context.Context, theirs, ours []admin.User) (leftOut map
 	}
 	for _, u := range ours {
 		if _, exists := findUser(theirs, u.Name); !exists && !u.External && u.Name != firstAdmin {
-			r.needsDecision(KindUser, u.Name, fmt.Sprintf("only here: %s does not have this user; `%s` deletes it", r.from.Name, cmdline.Format("users delete", nil, u.Name)))
+			r.needsDecision(KindUser, u.Name, fmt.Sprintf("only in Rollcall: %s does not have this user; to delete the user, run `%s`", r.from.Name, cmdline.Format("users delete", nil, u.Name)))
 		}
 	}
 	return leftOut, nil
@@ -122,24 +122,24 @@ func (r *run) comparePassword(ctx context.Context, theirs, ours admin.User) {
 	if ours.External || canCompare && opsv1.PasswordID(theirs.Hash) == ours.PasswordID {
 		return
 	}
-	detail := "has a different password hash here, although the password may be the same"
+	detail := "has a different password hash in Rollcall, although the password may be the same"
 	if theirs.Name == r.SourceUser && r.TrySourceLogin != nil {
 		accepted, err := r.TrySourceLogin(ctx)
 		switch {
 		case accepted:
 			return
 		case err != nil:
-			r.unknown(KindUser, theirs.Name, "cannot try its password: "+err.Error())
+			r.unknown(KindUser, theirs.Name, "cannot test the password: "+err.Error())
 			return
 		}
-		detail = "has a different password here, so its clients cannot log in"
+		detail = "has a different password in Rollcall, so its clients cannot log in"
 	} else if !canCompare {
 		r.report.PasswordsUnchecked = true
 		return
 	}
 	switch {
 	case !canCompare:
-		r.needsDecision(KindUser, theirs.Name, detail+"; `"+cmdline.Format("users password", nil, theirs.Name)+"` sets it")
+		r.needsDecision(KindUser, theirs.Name, detail+"; `"+cmdline.Format("users password", nil, theirs.Name)+"` sets the password")
 	case slices.Contains(r.OverwriteOnly, Passwords):
 		r.newPasswords = append(r.newPasswords, theirs)
 	default:
@@ -179,7 +179,7 @@ func (r *run) roles(ctx context.Context, theirs, ours admin.Accounts, leftOutUse
 		switch {
 		case leftOutUsers[role.User] && strings.HasPrefix(role.User, ldapPrefix): // the line of the user names its roles
 		case leftOutUsers[role.User]:
-			r.leaveOut(KindRole, roleName(role), "its user is left out")
+			r.leaveOut(KindRole, roleName(role), "the user of this role was not imported")
 			leftOut[role.Role] = true
 		case !slices.Contains(ours.Roles, role):
 			if err := r.mend(Item{KindRole, roleName(role), missing}, func() error { return r.to.AddRole(ctx, role) }); err != nil {
@@ -194,7 +194,7 @@ func (r *run) roles(ctx context.Context, theirs, ours admin.Accounts, leftOutUse
 	}
 	for _, role := range ours.Roles {
 		if _, shared := findUser(theirs.Users, role.User); shared && !slices.Contains(theirs.Roles, role) {
-			r.needsDecision(KindRole, roleName(role), fmt.Sprintf("only here: the user does not have this role in %s; `%s` removes the role",
+			r.needsDecision(KindRole, roleName(role), fmt.Sprintf("only in Rollcall: the user does not have this role in %s; `%s` removes the role",
 				r.from.Name, cmdline.Format("roles delete", nil, role.Role, role.User)))
 		}
 	}
@@ -216,7 +216,7 @@ func (r *run) credentials(ctx context.Context, targetHasLogin bool) error {
 	}
 	for _, c := range theirs {
 		if !slices.Contains(ours, c) {
-			r.leaveOut(c.Kind, c.Name, "an import does not copy it; replace it with `rollcall "+c.Command+"`, and delete it in "+r.from.Name)
+			r.leaveOut(c.Kind, c.Name, "cannot be imported; create a replacement with `rollcall "+c.Command+"`, and delete the original in "+r.from.Name)
 		}
 	}
 	return nil

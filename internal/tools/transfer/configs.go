@@ -111,13 +111,13 @@ func (r *run) config(ctx context.Context, key admin.Listed) (change *admin.Chang
 		return nil, err
 	}
 	if !theirs.Exists() {
-		r.leaveOut(KindConfig, key.String(), "it is listed, but not found under that name; if it was just deleted, run the command again")
+		r.leaveOut(KindConfig, key.String(), "the source lists this configuration, but cannot find it; if it was just deleted, run the command again")
 		return nil, nil //nolint:nilnil // there is no change
 	}
 	r.count(KindConfig, 1)
 	if theirs.Hidden {
-		r.leaveOut(KindConfig, key.String(), `there are two configurations with different contents; the one in the empty namespace is imported, `+
-			`and the one in the namespace "public" is not. Delete one of them, or make them equal`)
+		r.leaveOut(KindConfig, key.String(), `the source has different content for this configuration in the empty namespace and in "public". Only
+the content in the empty namespace is imported. Delete one of the two, or make them equal`)
 	}
 	change = &admin.Change{Key: key.Key, Have: ours, Want: theirs}
 	merged := framework.Writes(key.Key) && ours.Exists()
@@ -140,7 +140,7 @@ func (r *run) config(ctx context.Context, key admin.Listed) (change *admin.Chang
 			return nil, err
 		}
 		if slices.ContainsFunc(change.Past, func(v admin.Version) bool { return v.Decrypted() }) {
-			r.note(KindConfig, key.String(), "its old versions are left out, because it is encrypted and "+r.from.Name+" shows them only as clear text")
+			r.note(KindConfig, key.String(), "old versions are not imported, because the configuration is encrypted and "+r.from.Name+" shows them only as clear text")
 			change.Past = nil
 		}
 	}

@@ -70,13 +70,13 @@ func (r *run) permissions(ctx context.Context, namespaces []string, theirs, ours
 	}
 	for _, p := range ours {
 		if !c.theirs.allow(p.Role, p.Action, samples(p.Resource)...) {
-			r.needsDecision(KindPermission, permissionName(p), fmt.Sprintf("only here: %s does not allow this; `%s` revokes it",
+			r.needsDecision(KindPermission, permissionName(p), fmt.Sprintf("only in Rollcall: %s does not grant this permission; to revoke it, run `%s`",
 				r.from.Name, cmdline.Format("permissions delete", nil, p.Role, p.Action, p.Resource)))
 		}
 	}
 	for _, p := range theirs {
 		if leftOutRoles[p.Role] {
-			r.leaveOut(KindPermission, permissionName(p), "all users of its role are left out")
+			r.leaveOut(KindPermission, permissionName(p), "no user with this role was imported")
 		} else if err := c.translate(ctx, p); err != nil {
 			return err
 		}
@@ -118,9 +118,9 @@ func (c *permissionComparison) translate(ctx context.Context, p opsv1.Permission
 	globs, ok := original.globs()
 	switch {
 	case original.regexp == nil:
-		c.leaveOut(KindPermission, permissionName(p), "its regular expression cannot be read; give the role what it needs with `rollcall permissions add`")
+		c.leaveOut(KindPermission, permissionName(p), "the regular expression cannot be parsed; grant the permissions with `rollcall permissions add`")
 	case !ok:
-		c.note(KindPermission, permissionName(p), "it cannot be expressed with * wildcards, so it is not imported; give the role what it needs with `rollcall permissions add`")
+		c.note(KindPermission, permissionName(p), "not imported, because the pattern cannot be expressed with * wildcards; grant the permissions with `rollcall permissions add`")
 	}
 	for _, glob := range globs {
 		added := grant{newPattern(glob, rollcallSyntax()), p.Action}
@@ -144,7 +144,7 @@ func (c *permissionComparison) translate(ctx context.Context, p opsv1.Permission
 // there is nothing.
 func (c *permissionComparison) excess(p opsv1.Permission, glob, original pattern) string {
 	if !c.theirs.allow(p.Role, p.Action, samples(glob.text)...) {
-		return fmt.Sprintf("not imported, because %s has no effect in %s but would grant access here", glob.text, c.from.Name)
+		return fmt.Sprintf("not imported, because %s has no effect in %s but would grant access in Rollcall", glob.text, c.from.Name)
 	}
 	if original.isPlain() {
 		return ""
@@ -176,6 +176,6 @@ func (c *permissionComparison) checkObjects(p opsv1.Permission) {
 	if len(refused) > 1 {
 		more = fmt.Sprintf(" and %d more", len(refused)-1)
 	}
-	c.leaveOut(KindPermission, permissionName(p), fmt.Sprintf("it allows %s%s, which the role cannot access here; `%s` grants that access",
+	c.leaveOut(KindPermission, permissionName(p), fmt.Sprintf("it allows %s%s, which the role cannot access in Rollcall; `%s` grants that access",
 		refused[0], more, cmdline.Format("permissions add", nil, p.Role, p.Action, refused[0])))
 }

@@ -63,7 +63,7 @@ func TestPermissionsAreComparedByEffect(t *testing.T) {
 	}{
 		"alternatives":                 {theirs: "(dev|test):*:*", added: "dev:*:* test:*:*"},
 		"translated before":            {theirs: "(dev|test):*:*", ours: "dev:*:* test:*:*"},
-		"imported as text before":      {theirs: "(dev|test):*:*", ours: "(dev|test):*:*", added: "dev:*:* test:*:*", note: "only here"},
+		"imported as text before":      {theirs: "(dev|test):*:*", ours: "(dev|test):*:*", added: "dev:*:* test:*:*", note: "only in Rollcall"},
 		"public has no effect":         {theirs: "public:*:*", note: "has no effect"},
 		"public before 2.3":            {version: "1.4.8", theirs: "public:*:*", added: "public:*:*"},
 		"public was imported":          {theirs: ":*:*", ours: "public:*:*"},

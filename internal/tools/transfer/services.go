@@ -47,7 +47,7 @@ func (r *run) services(ctx context.Context, namespaces []string) error {
 func (r *run) service(ctx context.Context, name rollcall.Service, instances int) error {
 	theirs, err := r.from.Service(ctx, name)
 	if theirs == nil && err == nil && instances > 0 {
-		r.leaveOut(KindService, name.String(), "it is listed with instances, but not found under that name; its real name may contain @@")
+		r.leaveOut(KindService, name.String(), "the source lists this service with instances, but cannot find it by name; the real name may contain @@")
 	}
 	if theirs == nil { // Nacos removes empty services at any time
 		return err

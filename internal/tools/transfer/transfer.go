@@ -159,7 +159,7 @@ func (r *run) all(ctx context.Context) error {
 		return err
 	}
 	if ok, err := r.to.IsRollcall(ctx); err != nil || !ok {
-		return cmp.Or(err, fmt.Errorf("%s is not Rollcall, and an import needs its operator API", r.to.Name))
+		return cmp.Or(err, fmt.Errorf("%s is not Rollcall; the target of an import must be a Rollcall server", r.to.Name))
 	}
 	namespaces, err := r.namespaces(ctx)
 	if err != nil {
@@ -247,7 +247,7 @@ func (r *run) unknown(kind, name, reason string) {
 }
 
 func (r *run) extra(kind, name string) {
-	r.add(&r.report.Extra, Item{kind, name, "only here, which is harmless"})
+	r.add(&r.report.Extra, Item{kind, name, "only in Rollcall (harmless)"})
 }
 
 // needsDecision records a difference that is normal during a move, but must be settled before its

@@ -53,7 +53,7 @@ func Dial(ctx context.Context, address string, timeout time.Duration, secure *tl
 // an error the connection cannot be used again.
 func (c *Conn) Do(request []byte) (status int, body []byte, err error) {
 	if c.answer.last {
-		return 0, nil, fmt.Errorf("the server keeps no connection open: %w", net.ErrClosed)
+		return 0, nil, fmt.Errorf("the server does not keep connections alive: %w", net.ErrClosed)
 	}
 	now := time.Now()
 	idle := now.Sub(c.used) >= staleAfter

@@ -93,10 +93,10 @@ func (c *Change) used(work []workload.Config) error {
 		})
 	}
 	if c.Connections != 0 && !takes(connects) {
-		return errors.New("connections: the workloads have a fixed number of connections; leave it out")
+		return errors.New("connections: the selected workloads have a fixed number of connections; omit this setting")
 	}
 	if c.Rate != 0 && !takes(paced) {
-		return errors.New("rate: the workloads have a rate of their own, which only a scenario can change")
+		return errors.New("rate: the selected workloads have a fixed rate; to change it, use a scenario file")
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func restarts(w workload.Config) bool {
 	return err == nil && k.Restarts
 }
 
-var errNoCommand = errors.New("command: say how to restart the server, with --restart-command or in the scenario")
+var errNoCommand = errors.New("command: a restart command is required; set it with --restart-command or in the scenario")
 
 // change applies the changes to one workload, as far as its kind supports them.
 func (c *Change) change(w *workload.Config) error {

@@ -79,7 +79,7 @@ func take[T int | float64 | time.Duration](to *T, value *T, key string) error {
 	case value == nil:
 		return nil
 	case *value == 0:
-		return fmt.Errorf("%s: 0 is too small; give a value above 0, or leave it out for the default", key)
+		return fmt.Errorf("%s: 0 is too small; give a value above 0, or omit the setting for the default", key)
 	}
 	*to = *value
 	return nil
@@ -113,7 +113,7 @@ func Parse(text []byte) (*Plan, error) {
 		return nil, fmt.Errorf("scenario: %w", err)
 	}
 	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return nil, errors.New("scenario: there is more than one document")
+		return nil, errors.New("scenario: the file has more than one YAML document")
 	}
 	p := &Plan{Name: f.Name, Seed: DefaultSeed, Rounds: 1}
 	if p.Name == "" {
@@ -129,7 +129,7 @@ func Parse(text []byte) (*Plan, error) {
 		return nil, err
 	}
 	if len(f.Workloads) == 0 || len(f.Workloads) > maxWork {
-		return nil, fmt.Errorf("workloads: there are %d, not between 1 and %d", len(f.Workloads), maxWork)
+		return nil, fmt.Errorf("workloads: found %d, but the number must be between 1 and %d", len(f.Workloads), maxWork)
 	}
 	for n, e := range f.Workloads {
 		list, err := e.configs(&f.Defaults)
@@ -151,7 +151,7 @@ func (e *entry) configs(d *common) ([]workload.Config, error) {
 		over = protocols{target.HTTP}
 	}
 	if len(over) == 0 || len(over) > 2 {
-		return nil, errors.New("protocol: name http, grpc or both")
+		return nil, errors.New("protocol: specify http, grpc or both")
 	}
 	c := workload.Config{Workload: e.Workload, Distinct: e.Distinct, Mix: e.Mix, Command: e.Command}
 	warmup, err := e.fill(&c, d)

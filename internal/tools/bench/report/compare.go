@@ -87,8 +87,8 @@ const (
 )
 
 var (
-	errFewSets = errors.New("two runs or servers are needed to compare")
-	errNoMatch = errors.New("no workload succeeded with the same settings in all of them")
+	errFewSets = errors.New("a comparison needs at least two runs or servers")
+	errNoMatch = errors.New("no workload succeeded with the same settings in all runs")
 )
 
 // Compare compares the workloads that all sets contain with the same settings. It

@@ -141,8 +141,8 @@ func (s *section) draw(several bool) {
 	}
 	for _, c := range []*Chart{
 		percentiles(curves),
-		timeline("Units per second", "Units completed in each interval. A dip is a pause of the server, of the load generator or of the machine.", rate, 1, thousands),
-		timeline("99th percentile of units", "The 99th percentile of each interval. It shows short slow phases that hardly affect the percentiles of the whole run.", p99, 1, axisTime),
+		timeline("Operations per second", "Operations completed in each interval. A dip is a pause of the server, of the load generator or of the machine.", rate, 1, thousands),
+		timeline("99th percentile of latency", "The 99th percentile of each interval. It shows short slow phases that hardly affect the percentiles of the whole run.", p99, 1, axisTime),
 		timeline("Memory of the server", "Resident memory of its process.", memory, 1<<20, func(v float64) string { return thousands(v/(1<<20)) + " MiB" }),
 	} {
 		if len(c.Lines) > 0 {

@@ -48,7 +48,7 @@ func TestHTML(t *testing.T) {
 		"query of 10", "&lt;theirs&gt;", "&lt;b&gt;no&lt;/b&gt;", "it holds nothing", "lost final states: 2", "5.0 MiB",
 		"rollcall bench --only &lt;query&gt;", "Incomplete: stopped by interrupt. Not run: beat via grpc.", "rollcall v1; reports version 1.4.8",
 		"1 of 3 results failed", "incomplete: 1 of 3 rounds", "64 connections", `href="#w2"`, `id="w2"`,
-		"Latency by percentile", "Units per second", "<polyline", "99.9 %", "0.5",
+		"Latency by percentile", "Operations per second", "<polyline", "99.9 %", "0.5",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing", want)
@@ -111,7 +111,7 @@ func TestTable(t *testing.T) {
 	if err := full().Table(&b); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"FAILED", "12.5 µs", "30.0 MiB", "3 of 103 units failed", "lost final states: 2", "incomplete, stopped by interrupt; not run: beat via grpc"} {
+	for _, want := range []string{"FAILED", "12.5 µs", "30.0 MiB", "3 of 103 operations failed", "lost final states: 2", "incomplete, stopped by interrupt; not run: beat via grpc"} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("%q is missing in\n%s", want, b.String())
 		}
@@ -144,7 +144,7 @@ func TestGeneratorIsTheLimit(t *testing.T) {
 	if err := errors.Join(run.Table(&text), run.HTML(&html)); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"BEHIND: verify: the beats came too late", "used 97 % of a core", "at least 2.00 ms late; the times include this delay", "10 units per second were due and 4 were completed"} {
+	for _, want := range []string{"BEHIND: verify: the beats came too late", "used 97 % of a core", "at least 2.00 ms late; the times include this delay", "10 operations per second were scheduled, but only 4 were completed"} {
 		if strings.Count(text.String(), want) != 1 {
 			t.Errorf("want %q once in\n%s", want, text.String())
 		}

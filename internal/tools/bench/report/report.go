@@ -231,12 +231,12 @@ func settings(c *workload.Config) string {
 		say("%s", many(c.Connections, "connection"))
 	}
 	if c.Rate > 0 {
-		say("%s units per second, sent without waiting for earlier answers (open loop)", rate(c.Rate))
+		say("%s operations per second, sent without waiting for earlier answers (open loop)", rate(c.Rate))
 	} else if c.Connections > 0 {
-		say("each connection waits for the answer before it sends the next unit (closed loop)")
+		say("each connection waits for the response before it starts the next operation (closed loop)")
 	}
 	if c.Count > 0 {
-		say("at most %s", many(c.Count, "unit"))
+		say("at most %s", many(c.Count, "operation"))
 	}
 	if c.Warmup > 0 {
 		say("warm-up %v", c.Warmup)

@@ -146,18 +146,18 @@ func (r *Result) Remarks() []string {
 		say("incomplete: %s", r.Incomplete)
 	}
 	if r.FirstError != "" && r.Failed == 0 {
-		say("units failed before the measurement began; first error: %s", r.FirstError)
+		say("operations failed before the measurement began; first error: %s", r.FirstError)
 	} else if r.FirstError != "" {
-		say("%s of %s units failed; first error: %s", thousands(float64(r.Failed)), thousands(float64(r.Failed+r.Done)), r.FirstError)
+		say("%s of %s operations failed; first error: %s", thousands(float64(r.Failed)), thousands(float64(r.Failed+r.Done)), r.FirstError)
 	}
 	if r.Missed > 0 {
-		say("%s units were due but never sent, because the server was too slow", thousands(float64(r.Missed)))
+		say("%s operations were scheduled but never sent, because the server was too slow", thousands(float64(r.Missed)))
 	}
 	if asked := r.Config.Rate; r.Fault == "" && asked > 0 && r.PerSecond() < reached*asked {
-		say("%s units per second were due and %s were completed; the times include the wait in the queue, which grows with the duration", rate(asked), rate(r.PerSecond()))
+		say("%s operations per second were scheduled, but only %s were completed. The latencies include queueing time, which grows during the run", rate(asked), rate(r.PerSecond()))
 	}
 	if r.Generator.late(r) {
-		say("the load generator began 1 %% of the units at least %s late; the times include this delay", micros(r.Generator.LateP99))
+		say("the load generator began 1 %% of the operations at least %s late; the times include this delay", micros(r.Generator.LateP99))
 	}
 	if r.Behind && r.Seconds > 0 {
 		say("the load generator used %.0f %% of a core", 100*r.Generator.CPUSeconds/r.Seconds)

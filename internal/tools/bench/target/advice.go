@@ -38,25 +38,25 @@ func adviceFor(err error) string {
 	var status *rpc.StatusError
 	switch {
 	case errors.Is(err, errDenied):
-		return "the server requires a login: set user and password-file for a user who can read and write, or token-file"
+		return "the server requires a login: set token-file, or set user and password-file. The account needs read and write permission"
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "nothing listens there: start the server, or correct its address (server, grpc)"
+		return "nothing listens at this address: start the server, or correct --server and --grpc"
 	case errors.Is(err, syscall.EMFILE):
 		return "too many open files: raise the limit (ulimit -n), or use fewer connections"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return "no local port is free: use fewer connections, or wait a minute until the ports of closed connections are free"
 	case errors.As(err, &unknown):
-		return "its certificate is signed by an unknown authority: set ca-file to the certificate of that authority"
+		return "the server's certificate is signed by an unknown authority: set ca-file to the CA certificate"
 	case errors.As(err, &name):
-		return "its certificate is for another name: set server-name to that name"
+		return "the server's certificate is for another host name: set server-name to that name"
 	case errors.As(err, &notTLS):
-		return "the server does not use TLS at this address: write http:// before it"
+		return "the server does not use TLS at this address: prefix the address with http://"
 	case errors.As(err, &alert) && alert.Op == remoteAlert && strings.Contains(alert.Error(), "application protocol"):
 		return "the server does not support HTTP/2 at this address (ALPN h2): use its gRPC address"
 	case errors.As(err, &alert) && alert.Op == remoteAlert:
 		return "the server refused the TLS handshake: it may require a client certificate, see cert-file"
 	case errors.As(err, &status) && status.Code == unimplemented:
-		return "the server does not have this gRPC method: use its address for clients"
+		return "the server does not have this gRPC method: use the gRPC port for clients"
 	default:
 		return ""
 	}

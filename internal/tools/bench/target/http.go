@@ -19,7 +19,7 @@ var (
 	// ErrUnknown is returned if the server does not know the instance of a heartbeat.
 	ErrUnknown = errors.New("the server does not know the instance")
 
-	errDenied  = errors.New("the server denied it")
+	errDenied  = errors.New("the server denied access")
 	errRefused = errors.New("the server refused")
 	errAnswer  = errors.New("the server sent an unexpected answer")
 )

@@ -182,10 +182,10 @@ func TestLoginRefused(t *testing.T) {
 	empty := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{}`) }))
 	defer empty.Close()
 	for _, tt := range []struct{ name, address, password, want string }{
-		{"password", web, "guess", "log in to x as bench: the server denied it with 403"},
+		{"password", web, "guess", "log in to x as bench: the server denied access with 403"},
 		{"envelope", v3.Listener.Addr().String(), "", ""},
-		{"no token", empty.Listener.Addr().String(), "", "gave no token"},
-		{"nobody", "127.0.0.1:1", "", "nothing listens there"},
+		{"no token", empty.Listener.Addr().String(), "", "returned no token"},
+		{"nobody", "127.0.0.1:1", "", "nothing listens at this address"},
 	} {
 		s, err := New("x", tt.address, "", WithLogin("bench", tt.password))
 		if err != nil {

@@ -62,7 +62,7 @@ const DefaultTimeout = 10 * time.Second
 func New(name, http, grpc string, options ...Option) (*Target, error) {
 	host, port, err := net.SplitHostPort(http)
 	if err != nil {
-		return nil, fmt.Errorf("server %q: %w; write host:port", http, err)
+		return nil, fmt.Errorf("server %q: %w; use host:port", http, err)
 	}
 	if grpc == "" {
 		n, err := strconv.ParseUint(port, 10, 16)
@@ -71,7 +71,7 @@ func New(name, http, grpc string, options ...Option) (*Target, error) {
 		}
 		grpc = net.JoinHostPort(host, strconv.FormatUint(n+grpcOffset, 10))
 	} else if _, _, err := net.SplitHostPort(grpc); err != nil {
-		return nil, fmt.Errorf("grpc %q: %w; write host:port", grpc, err)
+		return nil, fmt.Errorf("grpc %q: %w; use host:port", grpc, err)
 	}
 	t := &Target{Name: name, HTTP: http, GRPC: grpc, Timeout: DefaultTimeout}
 	for _, option := range options {

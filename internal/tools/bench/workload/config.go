@@ -52,7 +52,7 @@ const (
 // socket.
 func (c *Config) boundClients() error {
 	if n := c.Services * c.Instances; n > maxConnections {
-		return fmt.Errorf("services times instances: %d is above %d, since each instance has a connection of its own", n, maxConnections)
+		return fmt.Errorf("services times instances: %d exceeds the limit of %d connections (each instance needs its own connection)", n, maxConnections)
 	}
 	return nil
 }
@@ -116,14 +116,14 @@ func (c *Config) uses(k *Kind) error {
 		{"drain", int(c.Drain), int(d.Drain)},
 	} {
 		if n.have != 0 && n.usual == 0 {
-			errs = append(errs, fmt.Errorf("%s: this workload does not use it", n.key))
+			errs = append(errs, fmt.Errorf("%s: this workload does not use this setting", n.key))
 		}
 	}
 	if c.Distinct && !k.Distincts {
-		errs = append(errs, errors.New("distinct: this workload does not use it"))
+		errs = append(errs, errors.New("distinct: this workload does not use this setting"))
 	}
 	if c.Command != "" && !k.Restarts {
-		errs = append(errs, errors.New("command: this workload does not use it"))
+		errs = append(errs, errors.New("command: this workload does not use this setting"))
 	}
 	return errors.Join(errs...)
 }
@@ -148,7 +148,7 @@ func (c *Config) bounds() error {
 		errs = append(errs, fmt.Errorf("rate: %v is not between 0 and %d", c.Rate, maxRate))
 	}
 	if c.Duration <= 0 || c.Duration > maxDuration || c.Warmup < 0 || c.Warmup > maxDuration {
-		errs = append(errs, fmt.Errorf("duration %v and warmup %v: they must be above 0 and at most %v", c.Duration, c.Warmup, maxDuration))
+		errs = append(errs, fmt.Errorf("duration %v and warmup %v must be greater than 0 and at most %v", c.Duration, c.Warmup, maxDuration))
 	}
 	return errors.Join(errs...)
 }

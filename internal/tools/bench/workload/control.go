@@ -100,8 +100,7 @@ func (c *control) await(ctx context.Context, list func(fleet.Service) ([]fleet.H
 		case healthy <= 0:
 			return nil
 		case c.after >= controlLimit:
-			return fmt.Errorf("%d of %d instances without heartbeats are still healthy after %v, although they requested a timeout of %v: "+
-				"the server ignores heartbeats", healthy, controls, c.after.Round(time.Second), controlTimeout)
+			return fmt.Errorf("the server ignores heartbeats: %d of %d instances without heartbeats are still healthy after %v, despite a timeout of %v", healthy, controls, c.after.Round(time.Second), controlTimeout)
 		}
 		if !sleep.For(ctx, controlEvery) {
 			return ctx.Err()

@@ -13,7 +13,7 @@ import (
 func idleKinds() []Kind {
 	return []Kind{
 		{
-			Name: "fill", Summary: "keep many instances registered with heartbeats: memory and processor time at rest",
+			Name: "fill", Summary: "measure idle memory and CPU time with many instances that send heartbeats",
 			Defaults: Config{Services: 10_000, Instances: 10, Connections: 100, Duration: 30 * time.Second},
 			Check:    beatRate, Distincts: true, OwnPace: true, New: func(e *Env) Workload { return &fill{Env: e} },
 		},
@@ -31,7 +31,7 @@ func idleKinds() []Kind {
 func beatRate(c *Config) error {
 	c.Connections = min(c.Connections, c.Services)
 	if c.Instances > c.Connections && c.Protocol == target.GRPC {
-		return fmt.Errorf("instances: at most as many as connections, since a connection holds one of a service")
+		return fmt.Errorf("instances: must not exceed connections, because a connection can register only one instance per service")
 	}
 	if c.Rate != 0 {
 		return nil
@@ -188,7 +188,7 @@ func (f *fill) Close(ctx context.Context) {
 func calmRate(c *Config) error {
 	calm := float64(c.Subscribers) / renewEvery(c.Protocol).Seconds()
 	if c.Rate != 0 && c.Rate != calm {
-		return fmt.Errorf("rate: cannot be set; %d real subscribers send %v units per second", c.Subscribers, calm)
+		return fmt.Errorf("rate: cannot be set; %d real subscribers send %v requests per second", c.Subscribers, calm)
 	}
 	c.Rate = calm
 	c.Connections = min(c.Connections, c.Subscribers)

@@ -91,6 +91,6 @@ func (p *pulse) blameSender(err error) error {
 	if float64(gap) < narrow*float64(p.limit) {
 		return err
 	}
-	return fmt.Errorf("%w: one was sent %v after the previous one, but a server may expire an instance after %v (%w); "+
+	return fmt.Errorf("%w: two heartbeats were %v apart, but a server may expire an instance after %v (%w); "+
 		"use fewer instances or a lower rate, or reserve a CPU core for the load generator", ErrBehind, gap.Round(100*time.Millisecond), p.limit, err)
 }

@@ -46,7 +46,7 @@ func TestPulse(t *testing.T) {
 			if again := p.blameSender(err); tt.behind && again.Error() != err.Error() {
 				t.Errorf("wrapped twice: %v", again)
 			}
-			if tt.behind && !strings.Contains(err.Error(), "was sent 16s after the previous one, but a server may expire an instance after 15s") {
+			if tt.behind && !strings.Contains(err.Error(), "were 16s apart, but a server may expire an instance after 15s") {
 				t.Errorf("got %v", err)
 			}
 		})

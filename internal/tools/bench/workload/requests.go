@@ -63,7 +63,7 @@ const silentTime = 12 * time.Second
 
 func checkSilent(c *Config) error {
 	if c.Protocol == target.HTTP && c.Warmup+c.Duration > silentTime {
-		return fmt.Errorf("warmup and duration: together at most %v, since the instances send no heartbeats", silentTime)
+		return fmt.Errorf("warmup and duration: their sum must not exceed %v, because the instances send no heartbeats", silentTime)
 	}
 	return checkOwners(c)
 }
@@ -71,7 +71,7 @@ func checkSilent(c *Config) error {
 // checkOwners checks workloads in which each connection owns some of the instances.
 func checkOwners(c *Config) error {
 	if c.Protocol == target.GRPC && c.Instances > c.Connections {
-		return fmt.Errorf("instances: at most as many as connections, since a connection holds one of a service")
+		return fmt.Errorf("instances: must not exceed connections, because a connection can register only one instance per service")
 	}
 	return nil
 }
@@ -300,7 +300,7 @@ const (
 func checkBeat(c *Config) error {
 	least := float64(c.Services*c.Instances) / beatAtLeast.Seconds()
 	if c.Protocol == target.HTTP && c.Rate > 0 && c.Rate < least {
-		return fmt.Errorf("rate: at least %.0f per second, so that each of %d instances gets a heartbeat every %v", least, c.Services*c.Instances, beatAtLeast)
+		return fmt.Errorf("rate: must be at least %.0f per second, so that each of %d instances gets a heartbeat every %v", least, c.Services*c.Instances, beatAtLeast)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ type restart struct {
 }
 
 // errNotRestarted is returned if the command had no effect on the server.
-var errNotRestarted = errors.New("the command ended, but the server was not restarted: no query failed meanwhile, and its process is the same")
+var errNotRestarted = errors.New("the restart command finished, but the server was not restarted: its process is unchanged, and no query failed")
 
 // lookups records the results of queries by clients without a subscription.
 type lookups struct {
@@ -177,7 +177,7 @@ func runShell(ctx context.Context, command string) error {
 	err := cmd.Run()
 	switch {
 	case running.Err() != nil && ctx.Err() == nil:
-		return fmt.Errorf("restart command: it did not return within %v: %.200q", restartTime, out.Bytes())
+		return fmt.Errorf("restart command: timed out after %v: %.200q", restartTime, out.Bytes())
 	case err != nil && !errors.Is(err, exec.ErrWaitDelay):
 		return fmt.Errorf("restart command: %w: %.200q", err, out.Bytes())
 	}

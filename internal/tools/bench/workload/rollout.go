@@ -13,7 +13,7 @@ import (
 // oneRollout sets the defaults: deploy every service once, all at the same time.
 func oneRollout(c *Config) error {
 	if c.Instances < 2 {
-		return errors.New("instances: at least 2, so that one can be deployed while another serves")
+		return errors.New("instances: must be at least 2, so that one instance serves while another is deployed")
 	}
 	if c.Count == 0 {
 		c.Count = c.Services * c.Instances

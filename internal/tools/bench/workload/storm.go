@@ -24,7 +24,7 @@ func upheavalKinds() []Kind {
 			Check:    (*Config).boundClients, Restarts: true, New: func(e *Env) Workload { return &restart{Env: e} },
 		},
 		{
-			Name: "rollout", Summary: "services are deployed: each instance is drained, stopped and started anew",
+			Name: "rollout", Summary: "services are deployed: each instance is drained, stopped and started again",
 			Defaults: Config{Services: 20, Instances: 5, Subscribers: 200, Duration: time.Minute, Drain: 500 * time.Millisecond},
 			Check:    oneRollout, Workers: func(c *Config) int { return c.Services }, New: func(e *Env) Workload { return &rollout{Env: e} },
 		},
