@@ -103,6 +103,13 @@ func (a Agent) GroupedNames() bool {
 	return a.Kind == JavaAgent && !a.Version.Less(groupedSince)
 }
 
+// RegistersWithPUT reports whether a PUT of an instance by this client is a registration.
+// That is true of Java clients before 1.0.0, which have no call to update an instance, and of
+// nacos-naming 1.x for Node, which reports itself as Java client 0.1.0.
+func (a Agent) RegistersWithPUT() bool {
+	return a.Kind == JavaAgent && a.Version.Major == 0 && a.Version != Version{}
+}
+
 // PushVersions are the lowest client versions that receive UDP pushes. The operator
 // can change all of them except CSharp. The switch for DNS is pushPythonVersion.
 type PushVersions struct {

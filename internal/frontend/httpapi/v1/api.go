@@ -80,6 +80,8 @@ type API struct {
 	generation  func() registry.Generation
 	// older answers below /v1/ns/api, where generation 1 always applies.
 	older *API
+	// subscriberForm is the [registry.Subscriber.Form] of the clients that subscribe through this API.
+	subscriberForm string
 
 	core    *naming.Core
 	encoder *naming.Encoder
@@ -104,6 +106,7 @@ func New(p Deps) *API {
 	}
 	a.older = new(*a)
 	a.older.generation = func() registry.Generation { return registry.Generation1 }
+	a.older.subscriberForm = "1.4"
 	return a
 }
 

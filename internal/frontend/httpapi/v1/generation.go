@@ -61,7 +61,12 @@ func (a *API) deregisterAddress(x *httpd.Exchange) {
 }
 
 // overlay answers PUT /instance. The service must exist, but the instance need not.
+// Unlike Nacos 2.5.1, it also accepts the registrations of the earliest SDKs.
 func (a *API) overlay(x *httpd.Exchange) {
+	if x.Agent().RegistersWithPUT() {
+		a.register(x)
+		return
+	}
 	p := x.Params()
 	r, err := a.registration(p)
 	if err == nil {

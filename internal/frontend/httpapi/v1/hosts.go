@@ -17,6 +17,7 @@ type form struct {
 	// modern applies the rules of generation 2: the protect threshold of 2.x, names with their group, and each cluster once.
 	modern bool
 	// packet leaves out the fields of 2.x, because some clients read UDP packets into a small buffer.
+	// It also applies to the look-ups of subscribers: the Node.js SDK treats a host with different fields as changed.
 	packet bool
 	// grouped adds the group to hosts[].serviceName, see [httpd.Agent.GroupedNames].
 	grouped     bool
@@ -80,12 +81,8 @@ func (f *form) key() string {
 
 func (f *form) kind() string {
 	switch {
-	case f.packet && f.modern:
-		return "v1 packet modern"
-	case f.packet && f.grouped:
-		return "v1 packet grouped"
 	case f.packet:
-		return "v1 packet"
+		return f.packetKind()
 	case f.modern && f.healthyOnly:
 		return "v1 list modern healthy"
 	case f.modern:
@@ -98,6 +95,23 @@ func (f *form) kind() string {
 		return "v1 list healthy"
 	default:
 		return "v1 list"
+	}
+}
+
+func (f *form) packetKind() string {
+	switch {
+	case f.modern && f.healthyOnly:
+		return "v1 packet modern healthy"
+	case f.modern:
+		return "v1 packet modern"
+	case f.grouped && f.healthyOnly:
+		return "v1 packet grouped healthy"
+	case f.grouped:
+		return "v1 packet grouped"
+	case f.healthyOnly:
+		return "v1 packet healthy"
+	default:
+		return "v1 packet"
 	}
 }
 

@@ -42,7 +42,7 @@ func (a *API) list(x *httpd.Exchange) {
 }
 
 func (a *API) answer(x *httpd.Exchange, view *registry.View, q *values.Lookup, cacheMillis int64) {
-	f := form{modern: a.isModern(), grouped: x.Agent().GroupedNames(), healthyOnly: q.HealthyOnly}
+	f := form{packet: q.UDPPort > 0, modern: a.isModern(), grouped: x.Agent().GroupedNames(), healthyOnly: q.HealthyOnly}
 	f.inClusters(view, q.Clusters)
 	l := listing{
 		view: view, hosts: a.hostsOf(view, f), grouped: f.grouped,
@@ -64,7 +64,7 @@ func (a *API) answer(x *httpd.Exchange, view *registry.View, q *values.Lookup, c
 // cacheMillis subscribes a client that wants UDP pushes, and returns how long the
 // client may use the answer before it polls again: longer if it receives pushes.
 func (a *API) cacheMillis(x *httpd.Exchange, q *values.Lookup) (int64, error) {
-	outcome, err := q.Subscribe(x, a.core, a.admit, "", cause(x, "subscribe"))
+	outcome, err := q.Subscribe(x, a.core, a.admit, a.subscriberForm, cause(x, "subscribe"))
 	if err != nil {
 		return 0, err
 	}

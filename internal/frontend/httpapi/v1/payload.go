@@ -12,7 +12,7 @@ type listing struct {
 	view        *registry.View
 	hosts       encodedHosts
 	grouped     bool // whether dom includes the group
-	packet      bool // see [form]
+	packet      bool // whether the listing is for a UDP packet, which omits the fields of 2.x
 	cacheMillis int64
 	clusters    string // as in the request: clients use it as a cache key
 	env         string
@@ -113,7 +113,8 @@ func (a *API) Payload(view *registry.View, key registry.ServiceKey, sub *registr
 	case view.Info.Disabled:
 		return appendDisabled(nil, view, cacheMillis)
 	}
-	f := form{packet: true, modern: a.isModern(), grouped: httpd.ParseAgent(sub.Agent, "").GroupedNames()}
+	modern := a.isModern() && sub.Form != a.older.subscriberForm
+	f := form{packet: true, modern: modern, grouped: httpd.ParseAgent(sub.Agent, "").GroupedNames()}
 	f.inClusters(view, sub.Clusters)
 	l := listing{
 		view: view, hosts: a.hostsOf(view, f), grouped: f.grouped, packet: true,
