@@ -50,6 +50,15 @@ type driver struct {
 	labels bool
 	// unsignedPolls: the SDK does not sign its long polls, so it cannot listen with an access key.
 	unsignedPolls bool
+	// updateRegisters: the SDK updates an instance by registering it again, which replaces all metadata.
+	updateRegisters bool
+	// loopsOnRefusal: the SDK repeats a forbidden read of a configuration without a pause.
+	loopsOnRefusal bool
+	// staysAfter503: the configuration client does not try another server after status 503.
+	staysAfter503 bool
+	// stallsInRedo: the SDK does not try another server if its server stops between a reconnection
+	// and the renewal of its subscriptions.
+	stallsInRedo bool
 }
 
 // drivers returns all drivers, each with the version of its SDK.
@@ -66,7 +75,7 @@ func drivers() []*driver {
 		},
 		{
 			// Subscribes to the cluster DEFAULT if none is given.
-			name: "node-2.6", tools: []string{"node", "npm"}, prepare: prepareNode("nacos@2.6.3"),
+			name: "node-2.6", tools: []string{"node", "npm"}, prepare: prepareNode("nacos@2.6.3"), loopsOnRefusal: true,
 			groups: true, namespaces: true, pushed: true, keepsLast: true, noClusters: true, configures: true, logsIn: true, signs: true,
 		},
 		{
@@ -81,7 +90,7 @@ func drivers() []*driver {
 			groups: true, namespaces: true, updates: true, cluster: "None", configures: true, logsIn: true, signs: true, renewsOnly: true,
 		},
 		{
-			name: "java-0.9", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("0.9.0", "v09"),
+			name: "java-0.9", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("0.9.0", "v09"), staysAfter503: true,
 			namespaces: true, pushed: true, keepsLast: true, configures: true,
 		},
 		{
@@ -93,25 +102,25 @@ func drivers() []*driver {
 			groups: true, namespaces: true, updates: true, pushed: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
 		},
 		{
-			name: "go-v2", tools: []string{"go"}, prepare: prepareGo("go-v2"), labels: true, keepsLast: true,
+			name: "go-v2", tools: []string{"go"}, prepare: prepareGo("go-v2"), updateRegisters: true, labels: true, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
 		},
 		{
 			// Does not notice the end of its stream. Its gRPC library reconnects by itself, and the
 			// second health check after that, 5 to 10 s later, tells the SDK that it is not
 			// registered. It checks every 30 s what it must register again.
-			name: "python-2.0", tools: []string{"python3"}, prepare: preparePython("2.0.11", "driver2.py"), labels: true, keepsLast: true,
+			name: "python-2.0", tools: []string{"python3"}, prepare: preparePython("2.0.11", "driver2.py"), updateRegisters: true, labels: true, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
 			redo: 45 * time.Second,
 		},
 		{
 			// Checks every 30 s what it must register again.
-			name: "python-3.2", tools: []string{"python3"}, prepare: preparePython("3.2.0", "driver2.py"), labels: true, keepsLast: true,
+			name: "python-3.2", tools: []string{"python3"}, prepare: preparePython("3.2.0", "driver2.py"), updateRegisters: true, labels: true, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
 			redo: 40 * time.Second,
 		},
 		{
-			name: "java-2.1", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.1.2", "v2"),
+			name: "java-2.1", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.1.2", "v2"), renewsOnly: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{
@@ -131,7 +140,7 @@ func drivers() []*driver {
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{
-			name: "rust-0.8", tools: []string{"cargo"}, prepare: prepareRust, keepsLast: true,
+			name: "rust-0.8", tools: []string{"cargo"}, prepare: prepareRust, updateRegisters: true, stallsInRedo: true, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true,
 			redo: 30 * time.Second,
 		},

@@ -135,6 +135,11 @@ func (n known) failover(t *testing.T, b *bench) {
 		if !stranded {
 			killed.start()
 		}
+		if b.driver.stallsInRedo {
+			eventually(t, pollWait, "the renewed subscription", func() bool {
+				return slices.ContainsFunc(cluster, func(s *server) bool { return len(s.explain(p).Subscribers) > 0 })
+			})
+		}
 	}
 	for _, c := range sub.since(p.service, time.Time{}) {
 		if _, ok := find(c.hosts, stable.addr()); !ok {

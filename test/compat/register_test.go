@@ -193,7 +193,7 @@ func checkShown(t *testing.T, hosts []Instance, want Instance) {
 }
 
 // update changes weight and metadata with the SDK. The change must stay, although heartbeats still
-// contain the registered values.
+// contain the registered values. As in Nacos 2.x, an update keeps the other registered metadata keys.
 func update(t *testing.T, b *bench) {
 	s := serve(t, b.bin)
 	p := b.driver.place("update")
@@ -203,6 +203,10 @@ func update(t *testing.T, b *bench) {
 	inst.Weight = 3.5
 	inst.Metadata = map[string]string{"zone": "b"}
 	c.do("update", inst)
+	if !b.driver.updateRegisters {
+		inst.Metadata = b.driver.fullInstance(p, 8080).Metadata
+		inst.Metadata["zone"] = "b"
+	}
 	right := func() bool {
 		got, ok := s.candidate(p, inst.addr())
 		return ok && got.Weight == inst.Weight && maps.Equal(got.Metadata, inst.Metadata)

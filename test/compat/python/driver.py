@@ -91,6 +91,9 @@ class Driver:
 
         listener = SubscribeListener(fn=told, listener_name=o["service"])
         self.client.subscribe(listener, POLL_SECONDS, o["service"], **self.group(o))
+        # By default, the SDK stops polling after the first poll that fails.
+        for timer in self.client.subscribe_timer_manager.all_timers().values():
+            timer.set_ignore_ex(True)
         return {}
 
     def status(self, _):
