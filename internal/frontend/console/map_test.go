@@ -73,6 +73,21 @@ func testDenseMap(t *testing.T, chromium context.Context) {
 	p.until(`document.querySelectorAll('.lines-harm path').length === 1 && document.querySelector('.box.affected').ariaCurrent`)
 }
 
+// testCommonPrefix checks which words the map drops from long names.
+func testCommonPrefix(t *testing.T, chromium context.Context) {
+	p := newTab(t, chromium, servertest.New(t).URL())
+	for names, want := range map[string]string{
+		"acme-shop-orders":                          "",
+		"acme-shop-orders gateway acme-shop-offers": "acme-shop-",
+		"a-orders a-offers b-users c-stock gateway": "",
+	} {
+		got := evaluate[string](p, fmt.Sprintf(`(async () => %s.commonPrefix(%q.split(' ')))()`, module("applications/picture.js"), names))
+		if got != want {
+			t.Errorf("the common prefix of %s is %q, want %q", names, got, want)
+		}
+	}
+}
+
 // holdAnswers lets a test hold or fail the page's requests for applications, by setting window.answers.
 const holdAnswers = `const plainFetch = window.fetch
 	window.fetch = async (url, options) => {

@@ -85,6 +85,8 @@ func TestConsole(t *testing.T) {
 		"rules":                     testRules,
 		"find secrets":              testFindSecrets,
 		"masks":                     testMasks,
+		"masks in the editor":       testEditorMasks,
+		"common prefix":             testCommonPrefix,
 		"patches":                   testPatches,
 		"sites":                     testSites,
 		"silences":                  testSilences,

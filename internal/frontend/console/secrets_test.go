@@ -93,6 +93,34 @@ func testMasks(t *testing.T, chromium context.Context) {
 	expectContent(t, s, "namespace=prod&dataId=db.yaml", current)
 }
 
+// testEditorMasks checks the badge of a broken content, the search keys, a return from another site, and a pasted mask.
+func testEditorMasks(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	put(t, s, "db.json", `{"password": hush}`, "force=true")
+	p := newTab(t, chromium, s.URL()+"/#/configs")
+	p.see(".marks .badge", "Syntax warning")
+	for _, width := range []int64{390, 1280} {
+		p.size(width, 900, "light")
+		p.until(`[...document.querySelectorAll('.marks')].every((e) => e.scrollWidth <= e.clientWidth)`)
+	}
+
+	p.open("#/config/public/DEFAULT_GROUP/db.json")
+	p.seeMasked(".editor")
+	const editor = `document.querySelector('.editor .code').shadowRoot`
+	p.script(`for (const key of [{ key: 'End', shiftKey: true }, { key: 'F3' }]) %s.querySelector('.cm-content').dispatchEvent(new KeyboardEvent('keydown', key))`, editor)
+	p.until(`%s.querySelector('.cm-search input')`, editor)
+	p.seeMasked(".editor")
+
+	p.click("main button", "Show secrets")
+	p.seeCode(".editor", "hush")
+	p.script(`dispatchEvent(new PageTransitionEvent('pagehide', { persisted: true }))`)
+	p.seeMasked(".editor")
+
+	p.edit("hush", `"`+mask+`"`)
+	p.review()
+	p.see("dialog form:invalid .banner", "pasted a mask")
+}
+
 // testPatches checks that a preview rebuilds random contents from the server's patches.
 func testPatches(t *testing.T, chromium context.Context) {
 	const seed = 1

@@ -185,6 +185,12 @@ async function start() {
   // lit-html needs its own nodes in root, which are there after an error.
   for (const node of placeholder) node.remove()
   addEventListener('hashchange', navigate)
+  // The browser may keep the page as it is, and show it again when the user comes back from another site.
+  addEventListener('pagehide', () => {
+    cancelDialogs()
+    concealSecrets(update)
+    draw()
+  })
   addEventListener('keydown', finderShortcut)
   window.history.scrollRestoration = 'manual'
   navigate()

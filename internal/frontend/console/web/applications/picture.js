@@ -31,18 +31,36 @@ function measure(text, font) {
 }
 
 /**
- * Cuts the middle out of a text that is too wide.
+ * Shortens a text that is too wide. It first drops the prefix, and then cuts out the middle.
  * @param {string} text
  * @param {string} font
  * @param {number} width
+ * @param {string} [prefix]
  */
-function fit(text, font, width) {
-  const letters = [...text]
-  let shown = text
+function fit(text, font, width, prefix) {
+  if (measure(text, font) <= width) return text
+  let shown = prefix && text.startsWith(prefix) ? `…${text.slice(prefix.length)}` : text
+  const letters = [...shown]
   for (let kept = Math.min(letters.length - 1, 40); kept > 1 && measure(shown, font) > width; kept--) {
     shown = `${letters.slice(0, Math.ceil(kept / 2)).join('')}…${letters.slice(-Math.floor(kept / 2)).join('')}`
   }
   return shown
+}
+
+/**
+ * Returns the first words that most names share, such as the name of the company.
+ * @param {string[]} names
+ */
+export function commonPrefix(names) {
+  const sorted = names.toSorted()
+  const half = Math.max(Math.floor(sorted.length / 2), 1)
+  let prefix = ''
+  for (const [n, last] of sorted.slice(half).entries()) {
+    const words = sorted[n].match(/[^-_.:]*[-_.:]/g) ?? []
+    while (!last.startsWith(words.join(''))) words.pop()
+    if (words.join('').length > prefix.length) prefix = words.join('')
+  }
+  return prefix
 }
 
 /** Keeps the layout of a map while its applications and calls stay the same. */
@@ -97,6 +115,7 @@ export class Picture {
       harm: calls.filter((call) => applications[call.to].down),
     }
     const isMixed = !!layout.bends && applications.some((a) => a.namespace !== applications[0].namespace)
+    const prefix = commonPrefix(applications.map((a) => plain(a.application)))
     const order = [...applications.keys()]
     if (layout.bends) order.sort((a, b) => layout.centres[a].x - layout.centres[b].x || layout.centres[a].y - layout.centres[b].y)
     return html`<div class="map"><svg role="group" aria-label=${t('map')} viewBox="0 0 ${layout.width} ${layout.height}"
@@ -106,7 +125,7 @@ export class Picture {
       ${layout.headings.map(({ heading, x, y }) => svg`<text class="heading" x=${x} y=${y}>${heading === apart ? t('map.apart') : namespaceName(heading)}</text>`)}
       ${order.map((i) => {
         const a = applications[i]
-        return svg`<a class="box ${stateOf(a).tone} ${a.distance === 1 ? 'affected' : ''}" href=${linkOf(a)}><title>${describe(a)}</title>${box(a, layout, i, isMixed)}</a>`
+        return svg`<a class="box ${stateOf(a).tone} ${a.distance === 1 ? 'affected' : ''}" href=${linkOf(a)}><title>${describe(a)}</title>${box(a, layout, i, isMixed, prefix)}</a>`
       })}</svg></div>
       ${!layout.bends && calls.length ? html`<p class="muted">${t('map.dense')}</p>` : nothing}`
   }
@@ -156,17 +175,18 @@ export function noteOf(a, isAffected, otherwise) {
  * @param {Layout} layout
  * @param {number} i
  * @param {boolean} withNamespace
+ * @param {string} prefix is left out of a name that is too wide
  */
-function box(a, { centres, widths, boxHeight }, i, withNamespace) {
+function box(a, { centres, widths, boxHeight }, i, withNamespace, prefix) {
   const width = widths[i]
   const title = plain(a.application)
   const note = noteOf(a, a.distance === 1, withNamespace ? namespaceName(a.namespace) : '')
   const content = boxHeight === tallBox
-    ? svg`<text class="name" x=${padding} y="19">${fit(title, nameFont, width - 2 * padding + 1)}</text>
+    ? svg`<text class="name" x=${padding} y="19">${fit(title, nameFont, width - 2 * padding + 1, prefix)}</text>
       <circle cx=${padding + 4} cy="33" r="3.5"></circle>
       <text class="note" x=${padding + 13} y="37">${fit(note, noteFont, width - padding - 17)}</text>`
     : svg`<circle cx=${padding + 1} cy="13" r="3.5"></circle>
-      <text class="name flat" x=${padding + 11} y="17">${fit(title, flatFont, width - 2 * padding - 9)}</text>`
+      <text class="name flat" x=${padding + 11} y="17">${fit(title, flatFont, width - 2 * padding - 9, prefix)}</text>`
   return svg`<g transform="translate(${centres[i].x - width / 2} ${centres[i].y - boxHeight / 2})"><rect width=${width} height=${boxHeight} rx="7"></rect>${content}</g>`
 }
 
@@ -181,7 +201,7 @@ export function outages({ applications, affected }, linkOf) {
   const direct = applications.filter((a) => a.distance === 1).length
   const names = down.slice(0, mostNamed).map((a, i) => html`${i ? ', ' : ''}<a href=${linkOf(a)}>${name(a.application)}</a>${place(a) === nothing ? nothing : html` ${place(a)}`}`)
   return html`<span class="outages">${mark('bad', html`<span>${t('map.down')} ${names}${down.length > mostNamed ? ` ${t('and.more', { n: down.length - mostNamed })}` : nothing}</span>`)}
-    ${direct ? t(affected > direct ? 'map.outage.both' : 'map.outage', { n: direct, indirect: affected - direct }) : nothing}</span>`
+    ${direct ? html`<span class="impact">${t(affected > direct ? 'map.outage.both' : 'map.outage', { n: direct, indirect: affected - direct })}</span>` : nothing}</span>`
 }
 
 /** Draws what the colours and arrows mean. */

@@ -111,6 +111,8 @@ export class Editor {
         editorSecrets, this.#masks.of(this.#isRevealed ? [] : editorMasks),
         cm.keymap.of([
           { key: 'Mod-f', run: () => { this.search(); return true } },
+          // These keys find the next or previous match, and open the search panel if there is no query yet.
+          ...['F3', 'Mod-g'].map((key) => ({ key, run: () => this.#beforeSearch('to'), shift: () => this.#beforeSearch('from') })),
           { key: 'Mod-s', run: () => { onSave(); return true } }, { key: 'Tab', run: cm.indentMore, shift: cm.indentLess },
           ...cm.defaultKeymap, ...cm.searchKeymap, ...cm.historyKeymap,
         ]),
@@ -184,8 +186,17 @@ export class Editor {
     return doc.line(Math.min(Math.max(n, 1), doc.lines))
   }
 
+  /**
+   * Keeps secrets out of the search panel. It returns false, so that CodeMirror also runs its own command for a key.
+   * @param {'from' | 'to'} end
+   */
+  #beforeSearch(end) {
+    if (!this.#isRevealed) deselectSecrets(this.#view, end)
+    return false
+  }
+
   search() {
-    if (!this.#isRevealed) deselectSecrets(this.#view)
+    this.#beforeSearch('from')
     cm.openSearchPanel(this.#view)
   }
 

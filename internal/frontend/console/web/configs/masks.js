@@ -65,11 +65,12 @@ export const editorMasks = [
 /**
  * Ends a selection that contains a secret, because the search panel would show the selected text.
  * @param {cm.EditorView} view
+ * @param {'from' | 'to'} end where the cursor stays
  */
-export function deselectSecrets(view) {
+export function deselectSecrets(view, end) {
   const { from, to } = view.state.selection.main
   const next = view.state.field(editorSecrets).masks.iter(from)
-  if (next.value && next.from < to) view.dispatch({ selection: { anchor: from } })
+  if (next.value && next.from < to) view.dispatch({ selection: { anchor: view.state.selection.main[end] } })
 }
 
 /**

@@ -12,6 +12,7 @@ import { textOf } from '../widgets.js'
 import { AddressChooser, splitAddresses } from './audience.js'
 import { authorOf, configLink, messageField, placeOf, ruleKinds, sourceNotice, versionLabel } from './common.js'
 import { Difference } from './difference.js'
+import { mask } from './secrets.js'
 
 const examples = { addresses: '10.0.0.7, 10.0.0.8', percent: '10', label: 'zone=hangzhou-a', tag: 'canary' }
 
@@ -22,6 +23,16 @@ const examples = { addresses: '10.0.0.7, 10.0.0.8', percent: '10', label: 'zone=
 function releaseName(rule) {
   if (rule.addresses) return 'beta'
   return rule.percent ? 'percent' : rule.tag ? `tag_${rule.tag}` : `label_${rule.label}`
+}
+
+/**
+ * Draws a warning that must be confirmed if an edit adds a mask as text, for example one copied from a search result.
+ * @param {string} before
+ * @param {string} after
+ */
+function pastedMask(before, after) {
+  if (after.split(mask).length <= before.split(mask).length) return nothing
+  return html`<p class="banner bad">${t('secrets.pasted', { mask })}</p><label class="check"><input type="checkbox" required>${t('secrets.pasted.force')}</label>`
 }
 
 /**
@@ -62,6 +73,7 @@ export function publish(edit, shown) {
       <div class="fields"><div class="double" @input=${(/** @type {FieldEvent} */ event) => { edit.draft.message = event.target.value }}>${messageField(edit.draft.message)}</div>
         ${before ? audience() : nothing}</div>
       ${kind === 'addresses' ? chooser.listeners(draw) : nothing}
+      ${pastedMask(before?.content ?? '', text)}
       ${edit.problem ? html`<p class="banner bad">${edit.problem.message}</p><label class="check"><input type="checkbox" name="force" required>${t('publish.force')}</label>` : nothing}`,
     /** @param {FormData} form */
     async run(form) {

@@ -663,6 +663,8 @@ export default {
   "secrets.show": "Show secrets",
   "secrets.hide": "Hide secrets",
   "secrets.masked": "This secret is masked",
+  "secrets.pasted": "Your text contains the characters {mask}. You may have pasted a mask instead of the secret. Applications would receive these dots.",
+  "secrets.pasted.force": "Publish the dots as text",
   "secrets.changed": "changed",
   "difference": "Difference",
   "difference.none": "There is no difference.",

@@ -663,6 +663,8 @@ export default {
   "secrets.show": "显示敏感信息",
   "secrets.hide": "隐藏敏感信息",
   "secrets.masked": "敏感信息已隐藏",
+  "secrets.pasted": "内容中含有字符 {mask}。您粘贴的可能是掩码，而不是真实的值。应用将收到这些圆点。",
+  "secrets.pasted.force": "将这些圆点作为文本发布",
   "secrets.changed": "已更改",
   "difference": "内容对比",
   "difference.none": "没有差异。",
