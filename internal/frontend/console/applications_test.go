@@ -215,7 +215,7 @@ func followOutage(p *tab) {
 	p.see("#processes", "the process crashed")
 	p.see("#app-configs", "payment-center.yaml")
 	p.click("#must-run", "Mark as must run")
-	p.click("#must-run", "Remove the mark")
+	p.click("#must-run", "Remove “must run”")
 	p.see("#must-run", "Mark as must run")
 	p.see("#app-changes", "v2")
 	p.click(".over-time summary", "now 0")

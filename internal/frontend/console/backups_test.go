@@ -17,5 +17,5 @@ func testBackups(t *testing.T, chromium context.Context) {
 	p.open("#/members")
 	p.see("section.backups", "The last good backup was made")
 	p.see("section.backups", folder)
-	p.see("section.backups", "on the file system of the data directory")
+	p.see("section.backups", "share a file system")
 }

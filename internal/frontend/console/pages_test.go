@@ -276,7 +276,7 @@ func testPast(t *testing.T, chromium context.Context) {
 	p.click("#past a", "orders")
 	p.see("main", "2 instances then, 1 now")
 	p.see("#past tbody tr", "from 127.0.0.1")
-	p.click(".filters label", "Show what is unchanged, too")
+	p.click(".filters label", "Include unchanged entries")
 	p.see("#past tbody tr", "Unchanged")
 	p.click("#past a", "10.0.0.2:80")
 	p.see(".answer", "is not in")
