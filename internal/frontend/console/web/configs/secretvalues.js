@@ -83,7 +83,7 @@ const valueElement = /<(?:[\w-]*value|string)(?:\s[^<>]*)?(?<!\/)>\s*(?:<!\[CDAT
  * @param {Key} key
  */
 function elementValues(text, key) {
-  const tag = read(text, key.from, /(?<=(?=(<(?:"[^"]{0,10000}"|[^<>"]){0,1000}>))<[^<]{0,1000})/dy)
+  const tag = read(text, key.from, /(?<=(?=(<(?:"[^"]{0,10000}"?|[^<>"]){0,1000}>?))<[^<]{0,1000})/dy)
   if (!tag || tag.to < key.to) return []
   const attributes = readAll(text, tag, valueAttribute)
   if (text[tag.to - 2] === '/') return attributes
@@ -99,13 +99,14 @@ function elementValues(text, key) {
 }
 
 /**
- * Returns the values of a pair such as <name>password</name><value>text</value>.
+ * Returns the values of a pair such as <name>password</name><value>text</value>, in either order.
  * @param {string} text
  * @param {Key} key
  */
 function siblingElements(text, key) {
-  const rest = read(text, key.to, /\s*<\/([^]{0,10000}?)(?:<[\w-]*(?:name|key)>|<\/[\w-]+>\s*<\/|$)/diy)
-  return rest ? readAll(text, rest, valueElement) : []
+  const rest = read(text, key.to, /\s*(?=<\/)([^]{0,10000}?)(?:<[\w-]*(?:name|key)>|<\/[\w-]+>\s*<\/|$)/diy)
+  const following = rest ? readAll(text, rest, valueElement) : []
+  return following.length ? following : listOf(read(text, key.from, /(?<=<value>([^<]*)<\/value>\s*<[\w-]+>\s*)/diy))
 }
 
 /**
