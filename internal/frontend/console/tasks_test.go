@@ -212,7 +212,7 @@ func testFindAndRead(t *testing.T, chromium context.Context) {
 		render(%s.deliverySummary({ status }), box)
 		return box.textContent
 	})()`, module("lit/lit-html.js"), module("configs/delivery.js")))
-	if !strings.Contains(delivery, "The effect of v7 is unknown: 2 clients") {
+	if !strings.Contains(delivery, "The effect of v7 is unknown: a cluster member failed, and 2 of its clients") {
 		t.Errorf("the delivery to clients of a lost member is shown as %q", delivery)
 	}
 }
