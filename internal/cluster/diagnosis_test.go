@@ -89,7 +89,7 @@ func TestDiagnosis(t *testing.T) {
 			lost(c, errors.New("refused"))
 			c.noticed = consensus.Symptom{Kind: consensus.SymptomReplaced, Text: "another server"}
 		}, "c:replaced", "another server", 0, true, ""},
-		{"port closed", func(_, _, c *poll) { c.err = context.DeadlineExceeded }, "c:unreachable", "reports", 1, true, ""},
+		{"port closed", func(_, _, c *poll) { c.err = context.DeadlineExceeded }, "c:unreachable", "can reach the leader", 1, true, ""},
 		{"port closed for the leader", func(_, _, c *poll) {
 			c.err = context.DeadlineExceeded
 			c.noticed = consensus.Symptom{Kind: consensus.SymptomLink, Text: "firewall"}
@@ -120,7 +120,7 @@ func TestDiagnosis(t *testing.T) {
 		{"other data", func(a, _, _ *poll) {
 			a.Symptom = consensus.Symptom{Kind: consensus.SymptomDigest, Text: "differs"}
 		}, "a:digest", "differs", 1, true, "persistent data that differs"},
-		{"authentication off on one", func(_, b, _ *poll) { b.Auth = false }, "b:auth", "anybody", 1, true, ""},
+		{"authentication off on one", func(_, b, _ *poll) { b.Auth = false }, "b:auth", "Anyone", 1, true, ""},
 		{"authentication off on all", func(a, b, c *poll) { a.Auth, b.Auth, c.Auth = false, false, false }, "", "", 1, true, ""},
 		{"cluster time ahead", func(a, b, c *poll) {
 			a.Offset = 4 * time.Hour
@@ -146,7 +146,7 @@ func TestDiagnosis(t *testing.T) {
 		{"forgotten flag", func(_, _, c *poll) {
 			c.NotInForce = []opsv1.Setting{{Name: "site", Own: "main", InForce: "west"}}
 			c.Lasted = rollingRestart
-		}, "c:settings", "site is main, but west is in force", 1, true, ""},
+		}, "c:settings", "site is main, but the cluster uses west", 1, true, ""},
 		{"old version that is down", func(_, _, c *poll) {
 			lost(c, syscall.ECONNREFUSED)
 			c.unknown = []string{"publish"}

@@ -30,7 +30,7 @@ func TestFullNamespaceDoesNotStopSmallOnes(t *testing.T) {
 	cfg.MaxTotal = 1000
 	store, _ := configstest.Start(t, cfg, configs.Options{})
 	wantWrite(t, store, publishIn("dev", "a", 1000), "")
-	wantWrite(t, store, publishIn("dev", "b", 1), "namespace dev has 1000 of them")
+	wantWrite(t, store, publishIn("dev", "b", 1), "namespace dev uses 1000 bytes")
 	wantWrite(t, store, publishIn("prod", "a", 50), "")
 	wantWrite(t, store, publishIn("prod", "b", 1), "configs.max-total")
 	wantWrite(t, store, publishIn("test", "a", 50), "")

@@ -11,7 +11,7 @@ func TestUnknownCommandsStopTheServer(t *testing.T) {
 	r := newRig(t)
 	machine := NewStateMachine(r.store, r.clock)
 	unknown := machine.Apply([]byte(`{"op":"teleport-service","body":{}}`), 1, 0)
-	if err := unknown.MustStop(); err == nil || !strings.Contains(err.Error(), `"teleport-service": a newer version`) {
+	if err := unknown.MustStop(); err == nil || !strings.Contains(err.Error(), `"teleport-service". A newer version`) {
 		t.Errorf("MustStop returned %v, want an error that names the command and the solution", err)
 	}
 	data, err := registry.EncodeCommand(&registry.DeleteNamespace{ID: "nobody"})

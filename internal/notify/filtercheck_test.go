@@ -55,7 +55,7 @@ func TestContradictions(t *testing.T) {
 		"severities=note except-kinds=service-*,backup-*,member-*,notify-f*g": "No message can pass all filters of this target.",
 	} {
 		hook := withFilters(filters)
-		if got := strings.TrimPrefix(problem.Join(hook.contradictions()...).EN, "In "); got != want {
+		if got := strings.TrimPrefix(problem.Join(hook.contradictions()...).EN, "In the filter "); got != want {
 			t.Errorf("%s: got %q, want %q", filters, got, want)
 		}
 	}
@@ -65,14 +65,14 @@ func TestFilterThatMatchesNothingIsReported(t *testing.T) {
 	for filters, want := range map[string]string{
 		"namespaces=7f3a,pub*,(server) except-namespaces=dev": "",
 		"applications=sh* except-applications=pay":            "",
-		"namespaces=prod":                    `warning: In namespaces, "prod" is the display name of a namespace; write its ID, 7f3a.`,
-		"namespaces=public,prdo":             `warning: In namespaces, "prdo" does not match any namespace ID.`,
-		"except-namespaces=pro*":             `warning: In except-namespaces, "pro*" is the display name of a namespace; write its ID, 7f3a.`,
-		"namespaces=prdo applications=shop":  `warning: In namespaces, "prdo" does not match any namespace ID.`,
-		"namespaces=a,b,c,d,e,f,g":           `warning: In namespaces, "a" … "e" does not match any namespace ID. Other entries that match nothing: 2.`,
-		"kinds=service-down severities=note": `warning: In kinds, "service-down" can match no message, because it conflicts with the filter severities.`,
-		"applications=shop,sohp":             `note: In applications, "sohp" matches no known application.`,
-		"applications=shop namespaces=pub*":  `note: In applications, "shop" matches only applications that the other filters exclude…`,
+		"namespaces=prod":                    `warning: In the filter namespaces, "prod" is the display name of a namespace; write its ID, 7f3a.`,
+		"namespaces=public,prdo":             `warning: In the filter namespaces, "prdo" does not match any namespace ID.`,
+		"except-namespaces=pro*":             `warning: In the filter except-namespaces, "pro*" is the display name of a namespace; write its ID, 7f3a.`,
+		"namespaces=prdo applications=shop":  `warning: In the filter namespaces, "prdo" does not match any namespace ID.`,
+		"namespaces=a,b,c,d,e,f,g":           `warning: In the filter namespaces, "a" … "e" does not match any namespace ID. Other entries that match nothing: 2.`,
+		"kinds=service-down severities=note": `warning: In the filter kinds, "service-down" can match no message, because it conflicts with the filter severities.`,
+		"applications=shop,sohp":             `note: In the filter applications, "sohp" matches no known application.`,
+		"applications=shop namespaces=pub*":  `note: In the filter applications, "shop" matches only applications that the other filters exclude…`,
 	} {
 		simulate(t, func(r *rig) {
 			r.adjust = func(d *Deps) {

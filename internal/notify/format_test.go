@@ -161,7 +161,7 @@ func TestValidate(t *testing.T) {
 		"use except-namespaces":                {{Format: "slack", URL: address, Namespaces: []string{"!dev"}}},
 		"a key in base64":                      {{Format: "webhook", URL: address, Secret: "whsec_"}},
 		"variables are not":                    {{Format: "dingtalk", URL: address, Secret: "${TOKEN}"}},
-		"target 2: an earlier targ":            {{Format: "slack", URL: address}, {Name: "slack", Format: "wecom", URL: address}},
+		"target 2: the name ":                  {{Format: "slack", URL: address}, {Name: "slack", Format: "wecom", URL: address}},
 	} {
 		if err := (Config{Targets: targets}).Validate(); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "TOKEN") {
 			t.Errorf("got %v, want %q without secrets", err, want)

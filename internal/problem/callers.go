@@ -52,7 +52,7 @@ func (c Callers) Text() Text {
 	if c.Total() == 0 {
 		return Text{}
 	}
-	direct := Textf("%d that you have no permission to see", "%d 个（你无权查看）", c.Hidden)
+	direct := Textf("%d that you have no permission to see", "%d 个（您无权查看）", c.Hidden)
 	if len(c.Direct) > 0 {
 		direct = Enumerate(c.names(), c.Total())
 	}

@@ -59,7 +59,7 @@ func table() []row {
 		}},
 		{"has data", "the server is standalone", Serve, "", []facts{
 			{disk: data, backups: having(a, b), settings: plain},
-			{disk: data, backups: unreadable, settings: plain, says: "unknown"},
+			{disk: data, backups: unreadable, settings: plain, says: "cannot check"},
 			{disk: Disk{HasData: true, Line: "a"}, backups: having(later), settings: plain},
 			{disk: data, settings: Settings{Restore: true}},
 		}},

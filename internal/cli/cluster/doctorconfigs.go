@@ -48,7 +48,11 @@ func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
 		if i == maxNamed-1 && h.LoopingTotal > maxNamed {
 			more = fmt.Sprintf(" (other affected listeners: %d)", h.LoopingTotal-maxNamed)
 		}
-		found = append(found, note("", "the client %q of the application %q fetches %s again and again%s", l.Address, l.App, l.ConfigKey, more))
+		client := fmt.Sprintf("the client %q", l.Address)
+		if l.App != "" {
+			client += fmt.Sprintf(" of the application %q", l.App)
+		}
+		found = append(found, note("", "%s fetches %s again and again%s", client, l.ConfigKey, more))
 	}
 	for _, r := range h.Refused[:min(len(h.Refused), maxNamed)] {
 		if now.Sub(time.UnixMilli(r.Time)) < recentRefusal {

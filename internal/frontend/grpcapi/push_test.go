@@ -414,7 +414,7 @@ func TestTooLargeForTheClient(t *testing.T) {
 		if got := s.take(); len(got) != 2 {
 			t.Errorf("%d pushes, want those of two services", len(got))
 		}
-		if n, last := r.history.count(registry.PushFailed); n == 0 || !strings.Contains(last.Detail, "larger") {
+		if n, last := r.history.count(registry.PushFailed); n == 0 || !strings.Contains(last.Detail, "size limit") {
 			t.Errorf("the history has %d failures, %v", n, last.Detail)
 		}
 	})

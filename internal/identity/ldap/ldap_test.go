@@ -142,7 +142,7 @@ func TestFaults(t *testing.T) {
 func TestValidate(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*ldap.Config){
-		"ldap.url: required":  func(c *ldap.Config) { c.URLs = nil },
+		"ldap.url: required":       func(c *ldap.Config) { c.URLs = nil },
 		"ldap.url: \"directory\"":  func(c *ldap.Config) { c.URLs = []string{"directory"} },
 		"ldap.base":                func(c *ldap.Config) { c.Base = "example.com" },
 		"ldap.bind-dn":             func(c *ldap.Config) { c.BindDN = "cn=x" },

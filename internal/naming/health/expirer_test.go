@@ -218,7 +218,7 @@ func TestBrakeIsLoggedAndCounted(t *testing.T) {
 		`msg="many instances stopped sending heartbeats at once, so their removal is delayed (expiry.brake)"`: maxBrakeNotes,
 		`msg="the removal delay has ended; removing instances that still send no heartbeats (expiry.brake)"`:  maxBrakeNotes,
 		`msg="the removal delay began or ended for more services, which are not logged (expiry.brake)"`:       2,
-		`service=svc-0 why="10 of 10 instances stopped sending heartbeats at once"`:                                          1,
+		`service=svc-0 why="10 of 10 instances stopped sending heartbeats at once"`:                           1,
 		`component=expiry namespace=public group=DEFAULT_GROUP service=s`:                                     2 * maxBrakeNotes,
 	} {
 		if got := strings.Count(text.String(), line); got != n {

@@ -66,7 +66,7 @@ func TestNamedGrayReleases(t *testing.T) {
 		"&grayName=west":                             "grayRuleExp",
 		"&grayName=a+b&grayRuleExp=a%3Db":            "is not valid",
 		"&grayName=west&grayRuleExp=a%3Db,c":         "key=value",
-		"&grayName=west&grayRuleExp=a&grayType=x":    "none of",
+		"&grayName=west&grayRuleExp=a&grayType=x":    "must be beta",
 		"&grayName=west&grayRuleExp=region%3Dhz":     "has this rule already",
 		"&grayName=east&grayRuleExp=region%3Dothers": "another rule",
 	} {

@@ -129,7 +129,7 @@ func TestEventsRefuse(t *testing.T) {
 	for query, want := range map[string]string{
 		"after=x":   `400 after: "x" is not a whole number from 0 to 4611686018427387904`,
 		"port=x":    `400 port: "x" is not a whole number from 0 to 65535`,
-		"kind=fell": `400 kind: "fell" is none of registered`,
+		"kind=fell": `400 kind: "fell" is not one of registered`,
 	} {
 		if got := r.refusal("GET", "/rollcall/v1/events?"+query, http.NoBody); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: got %s, want %s", query, got, want)

@@ -49,7 +49,7 @@ func TestServices(t *testing.T) {
 		"limit=10001": `400 limit: "10001" is not a whole number from 0 to 10000`,
 		"offset=-1":   `400 offset: "-1" is not a whole number from 0 to 2147483647`,
 		"limit=many":  `400 limit: "many" is not a whole number from 0 to 10000`,
-		"order=age":   `400 order: "age" is none of name, instances, problems, subscribers, changed`,
+		"order=age":   `400 order: "age" is not one of name, instances, problems, subscribers, changed`,
 	} {
 		if got := r.refusal("GET", "/rollcall/v1/services?"+query, http.NoBody); got != want {
 			t.Errorf("%s: got %s, want %s", query, got, want)
@@ -214,7 +214,7 @@ func TestHistory(t *testing.T) {
 		}
 	}
 	for query, want := range map[string]string{
-		"kind=gone":    `400 kind: "gone" is none of registered, updated, removed, `,
+		"kind=gone":    `400 kind: "gone" is not one of registered, updated, removed, `,
 		"since=soon":   `400 since: "soon" is not a time; write 2006-01-02T15:04:05Z, milliseconds since 1970, or an age such as 15m`,
 		"order=random": `400 order: "random" is neither newest nor oldest`,
 		"port=65536":   `400 port: "65536" is not a whole number from 0 to 65535`,
@@ -323,7 +323,7 @@ func TestPushes(t *testing.T) {
 	}
 	for query, want := range map[string]string{
 		"subscriber=me": `400 subscriber: "me" is not an address with a port; write 10.0.0.7:4444 or [::1]:4444`,
-		"kind=removed":  `400 kind: "removed" is none of acknowledged, push failed, history lost`,
+		"kind=removed":  `400 kind: "removed" is not one of acknowledged, push failed, history lost`,
 	} {
 		if got := r.refusal("GET", "/rollcall/v1/pushes?"+query, http.NoBody); got != want {
 			t.Errorf("%s: got %s, want %s", query, got, want)

@@ -150,7 +150,7 @@ func TestRanges(t *testing.T) {
 	}
 	for _, kind := range []registry.CheckType{registry.CheckHTTP, registry.CheckMySQL} {
 		p := New(Config{Timeout: time.Minute, AnswerTimeout: time.Minute, Deny: []netip.Prefix{loopback}})
-		want(t, p.Probe(t.Context(), at(addr, registry.HealthCheck{Type: kind})), Denied, "denies")
+		want(t, p.Probe(t.Context(), at(addr, registry.HealthCheck{Type: kind})), Denied, "forbid")
 	}
 }
 
