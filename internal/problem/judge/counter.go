@@ -198,11 +198,7 @@ func (n *counter) claim(l *Listen, name string) (first *instance) {
 		if d == nil || d.Unconfirmed || n.claimed[inst] || !wasThere(inst, l) || inst.app.Key.Name != name {
 			continue
 		}
-		window := n.window
-		if d.How == TimedOut {
-			window += noticeTime
-		}
-		if d.At-l.Since <= window && (first == nil || d.At < first.Left.At) {
+		if d.At-l.Since <= n.window && (first == nil || d.At < first.Left.At) {
 			first = inst
 		}
 	}
