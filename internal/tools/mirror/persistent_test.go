@@ -96,7 +96,7 @@ func TestPersistentInstance(t *testing.T) {
 		"a registry restarts empty":      {script: imported + "new! =original,-", obstacle: "may have been removed"},
 		"and gets its data back":         {script: imported + "old! =-,copy old+ =original,copy"},
 		"removed while no mirror ran":    {script: imported + "old- restart =-,copy", obstacle: "may have been removed"},
-		"the registry drops the copy":    {script: "old-drops new+ =-,original", obstacle: "does not list"},
+		"the registry drops the copy":    {script: "old-drops new+ =-,original", obstacle: "does not show the change"},
 		"the registry refuses the copy":  {script: "new-refuses old+ =original,-", obstacle: "too long"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -69,7 +69,7 @@ func TestPermissionsAreComparedByEffect(t *testing.T) {
 		"public was imported":          {theirs: ":*:*", ours: "public:*:*"},
 		"no translation":               {theirs: `dev:G:config/app-\d+`, leftOut: "it allows dev:G:config/app-1,", note: "with * wildcards"},
 		"replaced by hand":             {theirs: `dev:G:config/app-\d+`, ours: "dev:G:config/app-1", note: "with * wildcards"},
-		"only Java reads it":           {theirs: "(?!prod)*:*:*", leftOut: "cannot be read"},
+		"only Java reads it":           {theirs: "(?!prod)*:*:*", leftOut: "cannot be parsed"},
 		"a dot matches more":           {theirs: "dev:G:config/app.1", added: "dev:G:config/app.1", leftOut: "it allows dev:G:config/app-1,"},
 		"a wildcard would allow extra": {theirs: "dev:G:config/app-1.*", note: "would also allow dev:G:config/app-1"},
 	} {
