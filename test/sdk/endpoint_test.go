@@ -24,7 +24,7 @@ func TestEndpointFailsForAWhile(t *testing.T) {
 		want   string
 	}{
 		{func(w http.ResponseWriter) { w.WriteHeader(http.StatusInternalServerError) }, "endpoint answered 500"},
-		{func(http.ResponseWriter) {}, "it is empty"},
+		{func(http.ResponseWriter) {}, "the list of servers is empty"},
 		{func(w http.ResponseWriter) { fmt.Fprintln(w, "<html>") }, "invalid host name or address"},
 		{func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, "EOF"},
 	}
