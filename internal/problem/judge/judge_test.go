@@ -272,6 +272,24 @@ func TestInstanceKeepsItsNewestConnections(t *testing.T) {
 	}
 }
 
+// Dubbo registers the ports of two protocols over one connection, and then one of the ports over another.
+func TestPortsOfAnEarlierConnectionAreOneProcess(t *testing.T) {
+	w := newWorld()
+	for _, port := range []int32{20882, 20883} {
+		id := w.put("prices", registry.Instance{IP: "1", Port: port, Healthy: true, Enabled: true, Weight: 1}, request)
+		if c := w.registered[id]; port == 20883 {
+			c.Client = "second"
+			w.Apply(&c)
+		}
+	}
+	for id := range w.registered {
+		w.remove(id, crash)
+	}
+	if missing := w.Census()[0].Missing; len(missing) != 1 {
+		t.Errorf("got the missing processes %+v, want one", missing)
+	}
+}
+
 func FuzzLoad(f *testing.F) {
 	w := newWorld()
 	w.start("stock", "1")

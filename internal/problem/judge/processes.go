@@ -7,11 +7,11 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// part describes an instance, with its newest connection.
-func (j *Judge) part(inst *instance) application.Part {
+// part describes an instance, with one of its connections or nil.
+func (j *Judge) part(inst *instance, c *connection) application.Part {
 	p := application.Part{App: inst.app.Key, IP: inst.IP, Port: inst.Port, IsDubbo: inst.IsDubbo}
-	if inst.Clients != nil {
-		p.Connection = inst.Clients.Hash
+	if c != nil {
+		p.Connection = c.Hash
 		p.IsRelayed = j.relays[p.Connection]
 	}
 	return p
@@ -24,16 +24,19 @@ func (j *Judge) processes(instances []*instance) (processes [][]*instance) {
 	for i, inst := range instances {
 		if i > 0 && instances[i-1].IP == inst.IP || i+1 < len(instances) && instances[i+1].IP == inst.IP {
 			sharing = append(sharing, inst)
-			parts = append(parts, j.part(inst))
+			parts = append(parts, j.part(inst, inst.Clients))
 		} else {
 			processes = append(processes, instances[i:i+1])
 		}
 	}
-	if len(sharing) == 0 {
-		return processes
+	// An earlier connection may be the only one that two ports have in common.
+	for _, inst := range sharing {
+		for c := inst.Clients; c != nil && c.Earlier != nil; c = c.Earlier {
+			parts = append(parts, j.part(inst, c.Earlier))
+		}
 	}
 	index := make([]int, len(sharing))
-	for i, first := range application.Group(parts) {
+	for i, first := range application.Group(parts)[:len(sharing)] {
 		if i == first {
 			index[i] = len(processes)
 			processes = append(processes, nil)
@@ -69,14 +72,14 @@ func (j *Judge) overrules(other *instance, part *application.Part, service strin
 		return false
 	}
 	own := j.apps[part.App]
-	return (own == nil || !own.isNamed()) && part.HasSameClient(new(j.part(other)))
+	return (own == nil || !own.isNamed()) && part.HasSameClient(new(j.part(other, other.Clients)))
 }
 
 // adoptSiblings moves the earlier registrations of a client to the application of inst, if its name takes precedence.
 func (j *Judge) adoptSiblings(inst *instance, c *Change) {
 	var siblings []*instance
 	for _, other := range j.hosts.at(inst.IP) {
-		if other.registrations > 0 && !other.app.isNamed() && j.overrules(inst, new(j.part(other)), other.app.Key.Name) {
+		if other.registrations > 0 && !other.app.isNamed() && j.overrules(inst, new(j.part(other, other.Clients)), other.app.Key.Name) {
 			siblings = append(siblings, other)
 		}
 	}
