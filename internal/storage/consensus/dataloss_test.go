@@ -269,7 +269,7 @@ func TestWipedFounderThatStartsFirstStops(t *testing.T) {
 		second.propose(t, "meanwhile")
 		b = c.start(b.cfg)
 		c.start(third.cfg)
-		wantError(t, "the second cluster", second.ended(), "move "+filepath.Dir(cfg.Dir)+" away", "--join ")
+		wantError(t, "the second cluster", second.ended(), "Move "+filepath.Dir(cfg.Dir)+" away", "--join ")
 		wantError(t, "its next start", c.start(cfg).ended(), "--join ")
 		delete(c.members, cfg.ID)
 		until(t, "b is ready", b.isReady)

@@ -323,7 +323,7 @@ func TestTooOldServerIsRefused(t *testing.T) {
 			until(t, "the first member is ready again", first.isReady)
 		}
 		cfg := c.config("b", at("a"))
-		if err := c.start(knowing(cfg, "old")).ended(); err == nil || !strings.Contains(err.Error(), "too old") || !strings.Contains(err.Error(), "(new)") {
+		if err := c.start(knowing(cfg, "old")).ended(); err == nil || !strings.Contains(err.Error(), "too old") || !strings.Contains(err.Error(), "log commands new.") {
 			t.Errorf("the old server ends with %v, want a refusal that names the command", err)
 		}
 		if members := first.Members(); len(members) != 1 {
