@@ -90,7 +90,7 @@ func (s *Server) storeFirstGeneration(ctx context.Context, c *components, isNew 
 	case isRestored && given != 0 && given != stored.Value:
 		s.logger.Warn("nacos-generation overrides the value in the backup", "value", given, "before", stored.Value)
 	case isRestored:
-		s.logger.Info("nacos-generation is taken from the backup", "value", stored.Value)
+		s.logger.Info("using the nacos-generation setting from the backup", "value", stored.Value)
 	}
 	switch {
 	case isNew && !isRestored && c.store.Counts().Services > 0:

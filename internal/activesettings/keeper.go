@@ -193,7 +193,7 @@ func (k *Keeper) lead(ctx context.Context, elected time.Time) findings {
 	if len(changes) > 0 {
 		cause := command.Cause{Kind: command.CauseStart, Op: "settings"}
 		if err := k.propose(ctx, r.with(changes), cause); err != nil && ctx.Err() == nil && !errors.Is(err, errConflict) {
-			k.log.Debug("the settings in force were not changed", "err", err) // the next round tries again
+			k.log.Debug("cannot update the active settings", "err", err) // the next round tries again
 		}
 		r = k.deps.State.record.Load()
 	}

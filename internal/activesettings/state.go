@@ -96,7 +96,7 @@ func (s *State) install(r *record) {
 func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
 	var c replacement
 	if err := json.Unmarshal(data, &c); err != nil {
-		return command.Result{Err: fmt.Errorf("read the settings in force: %w", err), Unreadable: true}
+		return command.Result{Err: fmt.Errorf("read the active settings: %w", err), Unreadable: true}
 	}
 	if c.Name == commandLine {
 		return command.Result{Err: s.replaceLine(&c)}
@@ -146,10 +146,10 @@ func (s *State) AdaptBackup(io.Reader) func(io.Writer) error { return s.Snapshot
 func (s *State) Restore(r io.Reader) (install func(), err error) {
 	var read record
 	if err := json.NewDecoder(r).Decode(&read); err != nil {
-		return nil, fmt.Errorf("read the settings in force: %w", err)
+		return nil, fmt.Errorf("read the active settings: %w", err)
 	}
 	if read.Revision == 0 {
-		return nil, errors.New("read the settings in force: the revision is missing")
+		return nil, errors.New("read the active settings: the revision is missing")
 	}
 	return func() { s.install(&read) }, nil
 }

@@ -267,7 +267,7 @@ func (s *Scheduler) hold(ctx context.Context, p *place, later *start.Backup) err
 	next := p.Line
 	next.Later = later
 	if err := s.replaceLine(ctx, p, next, ownCause(), "the server is on hold, because its data is older than its backups"); err != nil {
-		s.log.Debug("the log does not store that the cluster holds; the members learn it from the leader", "err", err)
+		s.log.Debug("cannot record in the log that the cluster is on hold; the leader informs the members directly", "err", err)
 	}
 	return errHolding
 }

@@ -27,7 +27,7 @@ func TestConfigsMoveToGit(t *testing.T) {
 	w.run("config export --framework-data @git", exitOK, "exported 3")
 	w.pipe("shop,web", "config publish "+mapping, exitOK)
 
-	w.run("config apply --prune @git", exitOK, "does not own 2 configurations", "--adopt", "left out 1 configuration that Dubbo writes", "prod: 2 unchanged")
+	w.run("config apply --prune @git", exitOK, "2 configurations that it does not own", "--adopt", "left out 1 configuration that Dubbo writes", "prod: 2 unchanged")
 	w.run("config apply --adopt @git", exitOK, "updated b.yaml, version 2 (adopted)")
 	w.wantContent(mapping, "shop,web")
 	w.run("config apply --framework-data @git", exitOK, "updated "+mapping)

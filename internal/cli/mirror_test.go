@@ -106,7 +106,7 @@ func TestMirrorCommand(t *testing.T) {
 		got := run(t, Process{}, "instances", "orders", "--server", to.Addr(), "--via", "http")
 		return strings.Contains(got.stdout, "rollcall.mirrored-from="+from.Addr())
 	})
-	_, rest, _ := strings.Cut(m.stderr.String(), "status` asks ")
+	_, rest, _ := strings.Cut(m.stderr.String(), "status` connects to ")
 	address, _, _ := strings.Cut(rest, " ")
 	if got := run(t, Process{}, "mirror", "status", "--status-listen", address); !strings.Contains(got.stdout, to.Addr()) {
 		t.Errorf("status: %+v", got)
@@ -122,8 +122,8 @@ func TestMirrorCommand(t *testing.T) {
 // statusAddress returns where a mirror that has started serves its state.
 func statusAddress(t *testing.T, output func() string) string {
 	t.Helper()
-	waittest.Until(t, "the mirror has started", func() bool { return strings.Contains(output(), "for the progress") })
-	_, rest, _ := strings.Cut(output(), "status` asks ")
+	waittest.Until(t, "the mirror has started", func() bool { return strings.Contains(output(), "to show the progress") })
+	_, rest, _ := strings.Cut(output(), "status` connects to ")
 	address, _, _ := strings.Cut(rest, " ")
 	return address
 }

@@ -24,7 +24,7 @@ func TestRestartWaitsForANewConnection(t *testing.T) {
 		step{drain + " --dry-run -- false", exitOK, "1 would change"},
 		step{drain + " --keep -- true", exitUsage, "cannot be combined with -- COMMAND"},
 		step{drain + " --start-timeout 1s", exitUsage, "this flag needs a command"},
-		step{"drain orders 10.0.0.5:8080 -- true", exitUsage, "a command needs only an address"},
+		step{"drain orders 10.0.0.5:8080 -- true", exitUsage, "cannot be combined with a service name"},
 		step{"drain --wait 0s orders -- 10.0.0.5:8080", exitOK, "drained"},
 		step{"undrain 10.0.0.5:8080", exitOK, "1 changed"},
 		step{drain + " -- false", exitFailed, "exit status 1. 10.0.0.5:8080 is still drained; to end the drain: rollcall undrain 10.0.0.5:8080"},

@@ -43,7 +43,7 @@ func TestSession(t *testing.T) {
 		step{"services --user bob", exitUsage, "the password of bob is missing"},
 		step{"users add bob --new-password-file " + right, exitOK, "added"},
 		step{"roles add dev bob", exitOK, "gave"},
-		step{"permissions add dev rw prod:*:*", exitOK, `warning: no namespace with the ID "prod"`},
+		step{"permissions add dev rw prod:*:*", exitOK, `warning: there is no namespace with the ID "prod"`},
 	)
 	path := filepath.Join(home, ".config", "rollcall", "sessions.json")
 	text, err := os.ReadFile(path)

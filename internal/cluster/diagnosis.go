@@ -256,7 +256,7 @@ func (d *diagnosis) readiness(self string, symptom consensus.Symptom, behind, dr
 	case symptom.Kind == consensus.SymptomDisk:
 		return !replaceable, "this member cannot write to its disk" + stale
 	case symptom.Kind == consensus.SymptomApply:
-		return !replaceable, "this member does not apply the log" + stale
+		return !replaceable, "this member is not applying replicated changes" + stale
 	case symptom.Kind == consensus.SymptomCopying:
 		return !replaceable, "this member is behind, and is copying the missing changes"
 	case d.leader == "":

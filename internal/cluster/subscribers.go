@@ -55,7 +55,7 @@ func (n *Node) handOverSubscribers(ctx context.Context) {
 			if err == nil {
 				break
 			}
-			n.logger.Debug("a member did not take over UDP subscribers", "member", m.ID, "err", err)
+			n.logger.Debug("cannot transfer UDP subscribers to another member", "member", m.ID, "err", err)
 		}
 	}
 }

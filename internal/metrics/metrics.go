@@ -58,7 +58,7 @@ func New() *Metrics {
 		}, []string{"route"}),
 		answered: counters("requests_total", "Requests answered, by route and status.", "route", "code"),
 		failed:   counters("failed_requests_total", "Requests that were answered with a code from 500 to 599, by protocol.", "protocol"),
-		events:   counters("events_total", "Changes of the registry, by kind and class of cause.", "kind", "cause"),
+		events:   counters("events_total", "Registry changes, by event kind and cause category.", "kind", "cause"),
 		pushes:   counters("pushes_total", "Pushes to subscribers, by protocol and outcome.", "protocol", "outcome"),
 		sent:     counters("pushes_sent_total", "Pushes that were handed to the network, by protocol.", "protocol"),
 		pushLatency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
@@ -81,7 +81,7 @@ func New() *Metrics {
 			Help: "Time that the first of the merged changes waited before it was handed out.",
 		}),
 		empty: prometheus.NewCounter(prometheus.CounterOpts{
-			Namespace: namespace, Name: "empty_pushes_total", Help: "Pushes of services without an instance.",
+			Namespace: namespace, Name: "empty_pushes_total", Help: "Pushes with an empty instance list.",
 		}),
 		ignored: counters("udp_ignored_total", "Datagrams that acknowledged nothing, by reason.", "reason"),
 	}

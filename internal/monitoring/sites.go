@@ -35,7 +35,7 @@ func (s *Sources) registerSites(m *metrics.Metrics) {
 		func(l opsv1.SiteLink) (float64, bool) {
 			return max(time.Since(time.UnixMilli(l.LastContact)).Seconds(), 0), l.LastContact != 0
 		})
-	m.Gauges("site_fallback_services", "Services that this server serves with the instances of another site.", []string{"site"}, func() (samples []metrics.Sample) {
+	m.Gauges("site_fallback_services", "Services for which this server returns instances from a fallback site.", []string{"site"}, func() (samples []metrics.Sample) {
 		for _, f := range s.Site.KnownStatus().Fallback {
 			// Several addresses may belong to one site.
 			at := slices.IndexFunc(samples, func(other metrics.Sample) bool { return other.Labels[0] == f.Site })

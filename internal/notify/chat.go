@@ -258,7 +258,7 @@ func label(e *event, by string, l language) string {
 	case e.Data.Reason == problem.Deleted:
 		return l.format("Closed after %v, deleted%s: ", "已删除（持续 %v%s）：", lasted, who)
 	case e.Data.Reason == problem.Resolved:
-		return l.format("Closed after %v, resolved as intended%s: ", "已标记为符合预期（持续 %v%s）：", lasted, who)
+		return l.format("Closed after %v, marked as intentional%s: ", "已标记为符合预期（持续 %v%s）：", lasted, who)
 	case e.Data.Reason == problem.Replaced && e.Data.Service == nil:
 		return l.format("Closed after %v, replaced by another version: ", "已被其他版本取代（持续 %v）：", lasted)
 	case e.Data.Reason == problem.Replaced:

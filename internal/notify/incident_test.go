@@ -80,7 +80,7 @@ func TestMessagesNameTheCallers(t *testing.T) {
 
 func TestOnlyARecoveryIsGoodNews(t *testing.T) {
 	for reason, want := range map[problem.EndReason]string{
-		problem.Deleted: "deleted by alice", problem.Resolved: "resolved as intended by alice", problem.Forgotten: "not recovered",
+		problem.Deleted: "deleted by alice", problem.Resolved: "marked as intentional by alice", problem.Forgotten: "not recovered",
 		problem.Replaced: "replaced by", "": "not recovered",
 	} {
 		simulate(t, func(r *rig) {

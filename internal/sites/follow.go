@@ -259,11 +259,11 @@ func (c *comparison) changesRecord(answer *reply, settings Settings) bool {
 func (c *comparison) checkClashes(isUnconfirmed bool) error {
 	if count := c.plan.Replaced + c.plan.Removed; c.have.Epoch == "" && count > 0 {
 		first := c.plan.Differences[0]
-		return &waitingError{fmt.Sprintf("the first copy from site %s would replace or remove data of this site, such as the %s %s (%d in all)", c.plan.Primary, first.Kind, first.Name, count)}
+		return &waitingError{fmt.Sprintf("the initial copy from site %s would replace or remove local data, such as the %s %s (%d in all)", c.plan.Primary, first.Kind, first.Name, count)}
 	}
 	if isUnconfirmed && c.ownLosses > 0 {
 		return &waitingError{fmt.Sprintf("follow-except, follow-accounts or the administrator's name has changed. "+
-			"Replicating with the new value would replace or remove data of this site, such as the %s (%d in all)", c.firstOwnLoss, c.ownLosses)}
+			"Replicating with the new value would replace or remove local data, such as the %s (%d in all)", c.firstOwnLoss, c.ownLosses)}
 	}
 	return nil
 }

@@ -164,7 +164,7 @@ func (s *Site) Follow(ctx context.Context, user, epoch string) (opsv1.SitePlan, 
 	if err != nil {
 		return opsv1.SitePlan{}, err
 	}
-	s.log.Warn("following the primary site was confirmed", "user", user, "site", primary.Site, "url", primary.url)
+	s.log.Warn("an administrator confirmed replication from the primary site", "user", user, "site", primary.Site, "url", primary.url)
 	return opsv1.SitePlan{Site: s.Name(), Primary: primary.Site, URL: primary.url, Epoch: epoch, Differences: []opsv1.SiteDifference{}, Done: true}, nil
 }
 

@@ -95,7 +95,7 @@ func (s *State) Emit(e *registry.Event) {
 }
 
 // errOvertaken refuses a change that rests on an earlier record.
-var errOvertaken = errors.New("the site was changed at the same time")
+var errOvertaken = errors.New("another request changed the site at the same time")
 
 // Apply executes a committed command.
 func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {

@@ -153,7 +153,7 @@ func (s *Site) contactLink(r *record, name string, c contact) opsv1.SiteLink {
 	switch {
 	case c.At.IsZero():
 		status.State = opsv1.LinkUnknown
-		setDetail(&status, phrase.New("site-not-asked", "it has not fetched changes since the members of this site started"))
+		setDetail(&status, phrase.New("site-not-asked", "the follower has not fetched changes since this site was started"))
 	case s.deps.Now().Sub(c.At) > requestGap:
 		status.State = opsv1.LinkSilent
 		setDetail(&status, phrase.New("site-silent", "the follower is down, cannot reach this site, or has not stored the last changes yet. Run `rollcall sites` at the follower"))

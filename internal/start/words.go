@@ -114,7 +114,7 @@ func (r Reason) clause() problem.Text {
 		return problem.Textf("another member keeps the cluster from starting", "另一个节点阻止了集群启动")
 	case BackupsExist:
 	}
-	return problem.Textf("backup-to has backups that it could restore", "已有备份存在")
+	return problem.Textf("backups exist in the backup-to location", "已有备份存在")
 }
 
 // maxNamed limits the backups that a text describes.

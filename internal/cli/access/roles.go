@@ -101,7 +101,7 @@ func warnOfUnknownNamespace(ctx context.Context, c *remote.Client, resource stri
 		return // * or follow
 	}
 	if why, unknown := c.WhyNoNamespace(ctx, id); unknown {
-		fmt.Fprintln(c.Notes, "warning: "+cmp.Or(why, fmt.Sprintf("no namespace with the ID %q was created; see `rollcall namespaces`", id)))
+		fmt.Fprintln(c.Notes, "warning: "+cmp.Or(why, fmt.Sprintf("there is no namespace with the ID %q; see `rollcall namespaces`", id)))
 	}
 }
 

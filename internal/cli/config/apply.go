@@ -193,7 +193,7 @@ func (s *session) noteOwnership(b *batch, current snapshot, r *opsv1.ConfigApply
 		s.note("note: the server also has %s that the folder does not own: %s. --prune does not delete them", count(len(others), "configuration"), s.names(others))
 	}
 	if ownerless := b.ownerless(current); len(ownerless) > 0 && !r.Adopt && !s.nacos {
-		s.note("note: the folder contains but does not own %s: %s. To let --prune delete them when their files are removed, apply once with --adopt",
+		s.note("note: the folder has files for %s that it does not own: %s. If you remove these files, --prune will not delete the configurations. To take ownership, apply once with --adopt",
 			count(len(ownerless), "configuration"), s.names(ownerless))
 	}
 }

@@ -275,7 +275,7 @@ func neighbourRows(w io.Writer, a *opsv1.Application) {
 		fmt.Fprintf(w, "indirect callers: %d\n", indirect)
 	}
 	if a.HiddenCallers > 0 {
-		fmt.Fprintf(w, "callers that you may not read: %d\n", a.HiddenCallers)
+		fmt.Fprintf(w, "callers that you have no permission to see: %d\n", a.HiddenCallers)
 	}
 	if len(a.Callees)+a.HiddenCallees > 0 {
 		fmt.Fprintln(w)
@@ -284,7 +284,7 @@ func neighbourRows(w io.Writer, a *opsv1.Application) {
 		applicationRows(w, "CALLEE", a.Callees, a.Summary.Callees, a.Summary.Namespace)
 	}
 	if a.HiddenCallees > 0 {
-		fmt.Fprintf(w, "callees that you may not read: %d\n", a.HiddenCallees)
+		fmt.Fprintf(w, "callees that you have no permission to see: %d\n", a.HiddenCallees)
 	}
 }
 

@@ -139,7 +139,7 @@ func noteLastOfSubsets(c *remote.Client, instances []opsv1.AddressInstance) {
 	for _, subset := range []struct{ name, callers string }{
 		{"cluster", "that use only this cluster"},
 		{"protocol", "that use only this protocol"},
-		{"revision", "of an interface that only this revision has"},
+		{"revision", "that need an interface unique to this revision"},
 	} {
 		var last []opsv1.ClientInstance
 		for _, i := range instances {

@@ -65,7 +65,7 @@ On a Nacos server, drain only sets the weight to 0, which Dubbo ignores.`,
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		operands, _ := splitCommand(cmd, args)
 		if len(operands) > 2 && cmd.ArgsLenAtDash() > 0 {
-			return errors.New("drain: a command needs only an address, not a service; write `rollcall drain IP:PORT -- COMMAND`")
+			return errors.New("drain: -- COMMAND cannot be combined with a service name; write `rollcall drain IP:PORT -- COMMAND`")
 		}
 		return program.Args(1, 2)(cmd, operands)
 	}

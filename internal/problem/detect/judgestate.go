@@ -85,7 +85,7 @@ func (m *Monitor) load() (*judge.Judge, int64) {
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			m.log.Warn("the problems from before the start cannot be read", "err", err)
+			m.log.Warn("cannot read the problems that were saved before the restart", "err", err)
 		}
 		return judge.New(), 0
 	}

@@ -80,7 +80,7 @@ func (j *Judge) savedListens(yield func(*Listen) bool) {
 	}
 }
 
-var errDamaged = errors.New("its parts do not fit together")
+var errDamaged = errors.New("the saved state is inconsistent")
 
 // Load returns a judge with a saved state. Call [Judge.Sync] next.
 func Load(data []byte) (*Judge, error) {

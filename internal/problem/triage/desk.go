@@ -97,7 +97,7 @@ func (r *Request) check() error {
 	case r.Kind != "" && !slices.ContainsFunc(problem.Kinds(), isKind):
 		return invalid("kind", phrase.New("kind-unknown", "%{value}q is not a problem kind; write for example service-down, harmful-version or member-*", r.Kind))
 	case portErr == nil || strings.ContainsAny(r.Host, "/ ,"):
-		return invalid("host", phrase.New("silence-host-invalid", "%{value}q is not one address without a port, or a pattern such as 10.0.3.*", r.Host))
+		return invalid("host", phrase.New("silence-host-invalid", "%{value}q is not a valid host; use a single address without a port, or a pattern such as 10.0.3.*", r.Host))
 	case strings.TrimSpace(r.Reason) == "":
 		return invalid("reason", phrase.New("silence-without-reason", "give a reason for the silence"))
 	case r.For < 0 || r.For > maxDuration || r.For == 0 && r.Daily == "":

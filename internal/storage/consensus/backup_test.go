@@ -135,7 +135,7 @@ func TestRestoreInvalidBackupChangesNothing(t *testing.T) {
 		says string
 	}{
 		{"empty", nil, "this is not a valid backup"},
-		{"truncated", good[:len(good)-5], "ends before its end mark"},
+		{"truncated", good[:len(good)-5], "the end marker is missing"},
 		{"changed", flip(len(good) - 20)(bytes.Clone(good)), "damaged at byte"},
 		{"not a Rollcall file", []byte("-- PostgreSQL database dump\n"), "does not have a Rollcall file header"},
 		{"another kind of Rollcall file", stream(datadir.Kind{Name: "ephemeral", Version: 1}, 1, ""), `it holds "ephemeral"`},

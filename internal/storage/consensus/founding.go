@@ -181,7 +181,7 @@ func (c *cluster) explainWait(present int, survivors []string, faults error) {
 		c.log.Error("no leader answers; this server has not copied its data yet and keeps waiting",
 			"advice", keepSurvivors, "survivors", survivors, "join", own.Join)
 	case faults == nil:
-		c.log.Warn("still waiting: no server of the join list is in a running cluster, and too few servers have the same bootstrap-expect to form a new cluster",
+		c.log.Warn("still waiting: no server of the join list is in a running cluster. A new cluster needs more servers with the same bootstrap-expect",
 			"join", own.Join, "expected", own.Expect, "present", present)
 	default:
 		c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this server", "expected", own.Expect, "present", present, "err", faults)

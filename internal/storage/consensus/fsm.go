@@ -52,7 +52,7 @@ type raftFSM struct {
 
 // errBehind is returned while a snapshot would contain entries after the index that
 // the library records for it.
-var errBehind = errors.New("the state holds entries that the library has not applied yet")
+var errBehind = errors.New("cannot take a snapshot until Raft has caught up with the replayed log")
 
 // replay applies an entry before the library does. The library passes the entry to
 // Apply again later, which then ignores it. If a leader was quicker and the library has

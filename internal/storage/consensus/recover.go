@@ -76,7 +76,7 @@ func recoverLog(cfg Config, m *raftFSM, logs *logStore, keep []string, conf *raf
 		return err
 	}
 	if !slices.Contains(keep, cfg.ID) {
-		return fmt.Errorf("%s belongs to member %s, which is not in the list of members to keep", cfg.Dir, cfg.ID)
+		return fmt.Errorf("%s belongs to member %s, which is not listed in --voters", cfg.Dir, cfg.ID)
 	}
 	if err := raft.RecoverCluster(conf, m, logs, logs, m.snaps, transport, raft.Configuration{Servers: next}); err != nil {
 		if m.stopped != nil {
@@ -127,7 +127,7 @@ func reduce(present []raft.Server, keep []string) ([]raft.Server, error) {
 		}
 	}
 	if len(next) == 0 || len(next) != len(keep) {
-		return nil, fmt.Errorf("the members to keep are %s, but the members of the cluster are %s", strings.Join(keep, ", "), strings.Join(known, ", "))
+		return nil, fmt.Errorf("--voters lists %s, but the members of the cluster are %s", strings.Join(keep, ", "), strings.Join(known, ", "))
 	}
 	return next, nil
 }

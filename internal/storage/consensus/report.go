@@ -228,7 +228,7 @@ func (c *cluster) reportTo(ctx context.Context, address string, r report) (answe
 	}
 	if err != nil {
 		c.noteRefusal(err)
-		c.log.Debug("a report to a member failed", "to", address, "err", err)
+		c.log.Debug("cannot send this member's status to another member", "to", address, "err", err)
 		return answer, err
 	}
 	if err := json.Unmarshal(text, &answer); err != nil {

@@ -32,7 +32,7 @@ const (
 )
 
 // errUnfinished is the error for a truncated stream.
-var errUnfinished = errors.New("it ends before its end mark")
+var errUnfinished = errors.New("it is truncated: the end marker is missing")
 
 // damageError is the error for a corrupted stream.
 type damageError struct {
@@ -191,7 +191,7 @@ func (f *frameReader) frame() ([]byte, error) {
 	crc := castagnoli(f.crc, head[:4])
 	switch {
 	case crc != binary.LittleEndian.Uint32(head[4:]):
-		return nil, f.damage("the checksum of a frame's head is wrong")
+		return nil, f.damage("a frame header has a wrong checksum")
 	case n == endMark:
 		return nil, f.end()
 	case n > maxFrame:

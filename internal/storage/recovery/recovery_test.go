@@ -431,9 +431,9 @@ func TestDamagedSnapshot(t *testing.T) {
 		damage func(file []byte) []byte
 		why    string
 	}{
-		{"empty", func([]byte) []byte { return nil }, "it ends before its end mark"},
-		{"cut", func(b []byte) []byte { return b[:len(b)-8] }, "it ends before its end mark"},
-		{"cut in half", func(b []byte) []byte { return b[:len(b)/2] }, "it ends before its end mark"},
+		{"empty", func([]byte) []byte { return nil }, "it is truncated: the end marker is missing"},
+		{"cut", func(b []byte) []byte { return b[:len(b)-8] }, "it is truncated: the end marker is missing"},
+		{"cut in half", func(b []byte) []byte { return b[:len(b)/2] }, "it is truncated: the end marker is missing"},
 		{"changed", func(b []byte) []byte { b[len(b)*2/3] ^= 1; return b }, "it is damaged at byte"},
 		{"other text", func([]byte) []byte { return []byte("{}\n{}\n{}\n") }, "it does not have a Rollcall file header"},
 		{"another file", func([]byte) []byte { return stream(t, "backup", 1) }, "not \\\"ephemeral\\\""},

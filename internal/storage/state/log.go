@@ -117,7 +117,7 @@ func (l *Log) Unavailable(err error) error {
 	var why phrase.Phrase
 	switch {
 	case errors.Is(err, consensus.ErrUncertain):
-		l.logger.Error("a durable change was not confirmed", "err", err)
+		l.logger.Error("a change to persistent data was not confirmed, and may still take effect", "err", err)
 		refusal := command.Refusal(command.Unavailable, "", "",
 			phrase.New("outcome-unknown", "the outcome of the change is unknown: it was not confirmed in time, and may still take effect"))
 		refusal.Uncertain = true

@@ -94,7 +94,7 @@ func (m *Configs) copy(ctx context.Context, key admin.Key, e *entry) (side *Conf
 	if !want.Exists() {
 		rest, mass := m.deletionWaits(e)
 		if mass {
-			return &m.from, "the mirror does not copy this deletion, because half of the configurations are missing here. " +
+			return &m.from, "this deletion is not mirrored, because the source may have lost data: at least half of its configurations are missing. " +
 				"Restore the configurations, or delete them on both sides", nil
 		}
 		if rest > 0 {

@@ -144,7 +144,7 @@ func (c *permissionComparison) translate(ctx context.Context, p opsv1.Permission
 // there is nothing.
 func (c *permissionComparison) excess(p opsv1.Permission, glob, original pattern) string {
 	if !c.theirs.allow(p.Role, p.Action, samples(glob.text)...) {
-		return fmt.Sprintf("not imported, because %s has no effect in %s but would grant access in Rollcall", glob.text, c.from.Name)
+		return fmt.Sprintf("not imported, because the permission %s has no effect in %s. In Rollcall, it would grant extra access", glob.text, c.from.Name)
 	}
 	if original.isPlain() {
 		return ""

@@ -93,7 +93,7 @@ func TestRestoreRefuses(t *testing.T) {
 		want string
 	}{
 		{"nothing", nil, "the body is empty; send a backup from GET /rollcall/v1/backup"},
-		{"a part", backup[:len(backup)-1], "ends before its end mark"},
+		{"a part", backup[:len(backup)-1], "the end marker is missing"},
 		{"damaged", damaged, "damaged at byte "},
 		{"more than a backup", append(bytes.Clone(backup), 'x'), "damaged at byte "},
 		{"an export", []byte(before), "damaged at byte 0: it does not have a Rollcall file header"},

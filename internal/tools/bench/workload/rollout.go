@@ -147,7 +147,7 @@ func (r *rollout) Verify(ctx context.Context) (Checked, error) {
 func (r *rollout) Figures() []Figure {
 	return []Figure{
 		{"stopped while a subscriber still saw it", float64(r.undrained.Load()), ""},
-		{"lists with more than one missing", float64(r.short.Load()), ""},
+		{"lists missing two or more instances", float64(r.short.Load()), ""},
 		{"empty lists", float64(r.empty.Load()), ""},
 	}
 }
