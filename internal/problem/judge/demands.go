@@ -49,7 +49,7 @@ type demand struct {
 	At       int64  `json:"at"`
 	Caller   Caller `json:"caller,omitzero"`
 	// Waited is the time for which the list has been empty while it had callers, up to WaitedAt. It begins anew when
-	// the subscribers have gone, or the list has been served for sumTime.
+	// the subscribers from before the stop have gone, or the list has been served for sumTime.
 	Waited   int64 `json:"waited,omitempty"`
 	WaitedAt int64 `json:"waitedAt,omitempty"`
 }
@@ -79,7 +79,7 @@ func (d *demand) waited(now int64, last *Departure) int64 {
 // advance records a later demand. last is the departure that has emptied the list, or nil if it is served.
 func (d *demand) advance(next *Demand, last *Departure) {
 	arrived := cmp.Or(next.Caller.Since, next.At)
-	if d.lookupEnd(last) < d.At && !d.hasCallers(arrived, last) {
+	if d.lookupEnd(last) == 0 && !d.hasCallers(arrived, last) {
 		d.Waited = 0
 	}
 	if last != nil && next.At >= last.At {
