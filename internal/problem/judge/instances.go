@@ -22,7 +22,7 @@ type app struct {
 	// LastGoodStart is the latest start of an instance that has outlived its youth, or else the first
 	// start.
 	LastGoodStart int64 `json:"wellStarted"`
-	// FailedStart is the latest start of a process that ended while it was young, or before it registered.
+	// FailedStart is the latest start of a process that ended while it was young, or before it registered. Scaling down is exempt.
 	FailedStart int64 `json:"failedStart,omitempty"`
 	// Last is the departure that has left it without a process, or nil.
 	Last *Departure `json:"last,omitempty"`
@@ -118,7 +118,7 @@ func (j *Judge) depart(inst *instance, d *Departure) {
 	a.needsRound = true
 	inst.Up = false
 	inst.Left = d
-	if d.How != Stopped && !d.Unconfirmed && inst.uptime(d.At) < youngTime {
+	if (d.IsLoss() || d.How != Stopped && a.up == 0) && !d.Unconfirmed && inst.uptime(d.At) < youngTime {
 		a.FailedStart = max(a.FailedStart, inst.Started)
 	}
 	if a.up == 0 {
