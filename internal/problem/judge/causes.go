@@ -52,12 +52,14 @@ func (j *Judge) judgeVersions() map[*app][]*Suspect {
 	return found
 }
 
-// updateSuspicion records that a version is suspected, so that advice does not name it as the one to go
+// updateSuspicion records whether a version is suspected, so that advice does not name it as the one to go
 // back to. Clients that have stopped in order raise no suspicion.
 func (j *Judge) updateSuspicion(t *Tally) {
 	isAbrupt := func(f Failure) bool { return f.Departure == nil || f.Departure.IsLoss() }
 	if slices.ContainsFunc(t.Groups, func(g *Group) bool { return g.Failing && slices.ContainsFunc(g.Failures, isAbrupt) }) {
 		j.RecordSuspicion(t.Version.Publication, j.Now)
+	} else { // an incident that suspects the version adds it again
+		j.suspicions = slices.DeleteFunc(j.suspicions, func(s Suspicion) bool { return s.Publication == t.Version.Publication })
 	}
 }
 
@@ -102,9 +104,9 @@ func (j *Judge) isAlarming(t *Tally, g *Group) bool {
 	return isDue || j.alarms[t.Version.Publication] != nil
 }
 
-// suspectsOf returns the versions with strong evidence against them. fetched has those that running instances of the
-// application have failed with.
-func (j *Judge) suspectsOf(a *app, fetched []*Suspect) []*Suspect {
+// suspectsOf returns the versions with strong evidence against them. It appends to suspects, which has the versions that
+// running instances of the application have failed with.
+func (j *Judge) suspectsOf(a *app, suspects []*Suspect) []*Suspect {
 	if a.runsWell(j.Now, youngTime) {
 		return nil
 	}
@@ -112,7 +114,6 @@ func (j *Judge) suspectsOf(a *app, fetched []*Suspect) []*Suspect {
 	if a.Incident != nil {
 		former = a.Incident.Suspects
 	}
-	suspects := fetched
 	for _, u := range a.Configs {
 		version, hasChanged := j.changeBetween(u.Config, a.LastGoodStart, math.MaxInt64)
 		i := slices.IndexFunc(former, func(s *Suspect) bool { return s.Version == version })

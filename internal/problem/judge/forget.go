@@ -17,6 +17,8 @@ const (
 	emptyRetention = 7 * day
 	// unknownRetention is how long a service without instances is noted after its last subscriber.
 	unknownRetention = 75 * second
+	// suspicionRetention is how long a suspected version is no target for a rollback.
+	suspicionRetention = 7 * day
 )
 
 // Limits of memory. What is registered is limited by the registry.
@@ -61,6 +63,7 @@ func (j *Judge) sweep() {
 	}
 	maps.DeleteFunc(j.unknown, func(_ registry.ServiceKey, asked int64) bool { return j.Now-asked > unknownRetention })
 	maps.DeleteFunc(j.answeredAt, func(_ string, at int64) bool { return j.Now-at > day })
+	j.suspicions = slices.DeleteFunc(j.suspicions, func(s Suspicion) bool { return j.Now-s.At > suspicionRetention })
 	j.ends = slices.DeleteFunc(j.ends, func(end End) bool { return j.Now-end.At > endRetention })
 	j.sweepWatches()
 }

@@ -116,13 +116,8 @@ func (j *Judge) RecordSuspicion(publication Publication, at int64) {
 	j.suspicions = append(j.suspicions[max(len(j.suspicions)+1-maxSuspicions, 0):], Suspicion{publication, at})
 }
 
-// wasSuspected reports whether a publication was still suspected at about a time.
-func (j *Judge) wasSuspected(publication Publication, at int64) bool {
-	return slices.ContainsFunc(j.suspicions, func(s Suspicion) bool { return s.Publication == publication && s.At >= at-noticeTime })
-}
-
 // rollbackTarget returns the number of the version to go back to from v, a live version of c. That is
-// the last normal version with other content that was neither replaced while suspected nor rolled back.
+// the last normal version with other content that was neither suspected nor rolled back.
 // It returns 0 if there is none or v is gray.
 func (j *Judge) rollbackTarget(c *catalog.Config, v *catalog.Version) int64 {
 	if v.Gray != nil {
@@ -133,7 +128,7 @@ func (j *Judge) rollbackTarget(c *catalog.Config, v *catalog.Version) int64 {
 	for i, old := range slices.Backward(normal) {
 		switch {
 		case old.Number > v.Number || old.Op == catalog.Deleted || rejected[old.MD5]:
-		case j.wasSuspected(publicationOf(c, old), normal[i+1].StoredAt()):
+		case slices.ContainsFunc(j.suspicions, func(s Suspicion) bool { return s.Publication.Key == c.Key && s.Publication == publicationOf(c, old) }):
 			rejected[old.MD5] = true
 		default:
 			return old.Number
