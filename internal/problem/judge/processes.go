@@ -47,10 +47,13 @@ func (j *Judge) processes(instances []*instance) (processes [][]*instance) {
 }
 
 // providerOf returns the link between a service and the application of a registration, or nil if there are too many
-// applications.
-func (j *Judge) providerOf(part *application.Part, svc *service, at int64) *providedService {
+// applications. old is the instance that has the registration so far, or nil.
+func (j *Judge) providerOf(part *application.Part, svc *service, old *instance, at int64) *providedService {
 	if part.App.Name != svc.Key.Name {
 		return j.provide(part.App, svc, at)
+	}
+	if old != nil && old.app.Key != part.App {
+		return j.provide(old.app.Key, svc, at) // a client that reconnects has not yet repeated its other registrations
 	}
 	for _, other := range j.hosts.at(part.IP) {
 		if j.overrules(other, part, svc.Key.Name) {

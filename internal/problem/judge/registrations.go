@@ -55,7 +55,7 @@ func (j *Judge) register(r registration, c *Change) {
 	inst, wasAvailable := r.instance()
 	part := application.PartOf(c.Service, c.Instance, c.Client)
 	part.IsRelayed = part.IsRelayed || j.isRelay(&part)
-	p := j.providerOf(&part, r.service, c.At)
+	p := j.providerOf(&part, r.service, inst, c.At)
 	if p == nil {
 		return
 	}
