@@ -200,7 +200,7 @@ func TestMirrorConfigsCommand(t *testing.T) {
 		publish(source, content)
 		arrives(1-source, content)
 		publish(1-source, "edited "+content)
-		_, rest, _ := strings.Cut(m.stderr.String(), "status` connects to ")
+		_, rest, _ := strings.Cut(m.stderr.String(), "status` asks ")
 		address, _, _ := strings.Cut(rest, " ")
 		waittest.Until(t, "the conflict is reported", func() bool {
 			return strings.Contains(run(t, Process{}, "mirror", "status", "--status-listen", address).stdout, "dev/G/app in "+servers[1-source].Addr()+": conflict")

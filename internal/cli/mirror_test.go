@@ -106,7 +106,7 @@ func TestMirrorCommand(t *testing.T) {
 		got := run(t, Process{}, "instances", "orders", "--server", to.Addr(), "--via", "http")
 		return strings.Contains(got.stdout, "rollcall.mirrored-from="+from.Addr())
 	})
-	_, rest, _ := strings.Cut(m.stderr.String(), "status` connects to ")
+	_, rest, _ := strings.Cut(m.stderr.String(), "status` asks ")
 	address, _, _ := strings.Cut(rest, " ")
 	if got := run(t, Process{}, "mirror", "status", "--status-listen", address); !strings.Contains(got.stdout, to.Addr()) {
 		t.Errorf("status: %+v", got)
@@ -123,7 +123,7 @@ func TestMirrorCommand(t *testing.T) {
 func statusAddress(t *testing.T, output func() string) string {
 	t.Helper()
 	waittest.Until(t, "the mirror has started", func() bool { return strings.Contains(output(), "to show the progress") })
-	_, rest, _ := strings.Cut(output(), "status` connects to ")
+	_, rest, _ := strings.Cut(output(), "status` asks ")
 	address, _, _ := strings.Cut(rest, " ")
 	return address
 }

@@ -71,7 +71,7 @@ func runAll(ctx context.Context, c *remote.Client, f *mirrorFlags, back bool) er
 	services := mirror.New(sides[0], sides[1], cfg, logger)
 	servers.startup.finish(func() status { return status{Status: new(services.Status()), Configs: new(configs.Status())} })
 	direction := configs.Status()
-	fmt.Fprintf(c.Notes, "mirroring services both ways, and configurations from %s to %s; `rollcall mirror status` connects to %s to show the progress\n",
+	fmt.Fprintf(c.Notes, "mirroring services both ways, and configurations from %s to %s; `rollcall mirror status` asks %s for the progress\n",
 		direction.From, direction.To, address)
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup

@@ -82,7 +82,7 @@ func runConfigs(ctx context.Context, c *remote.Client, f *configsFlags) error {
 	}
 	servers.startup.finish(func() status { return status{Configs: new(m.Status())} })
 	direction := m.Status()
-	fmt.Fprintf(c.Notes, "mirroring configurations from %s to %s; `rollcall mirror status` connects to %s to show the progress\n", direction.From, direction.To, address)
+	fmt.Fprintf(c.Notes, "mirroring configurations from %s to %s; `rollcall mirror status` asks %s for the progress\n", direction.From, direction.To, address)
 	m.Run(ctx)
 	return nil
 }

@@ -134,7 +134,7 @@ func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {
 	if f.bothWays {
 		direction = "services both ways between " + sides[0].Name + " and " + sides[1].Name
 	}
-	fmt.Fprintf(c.Notes, "mirroring %s; `rollcall mirror status` connects to %s to show the progress\n", direction, address)
+	fmt.Fprintf(c.Notes, "mirroring %s; `rollcall mirror status` asks %s for the progress\n", direction, address)
 	return runServices(ctx, m, stop)
 }
 
