@@ -23,7 +23,8 @@ func mountTmpfs(t *testing.T, size string) string {
 		t.Skipf("cannot mount a file system here: %v", err)
 	}
 	t.Cleanup(func() {
-		if err := syscall.Unmount(mount, 0); err != nil {
+		// A process that a parallel test forks holds the open files until it calls exec.
+		if err := syscall.Unmount(mount, syscall.MNT_DETACH); err != nil {
 			t.Errorf("unmount: %v", err)
 		}
 	})

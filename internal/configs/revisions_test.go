@@ -82,6 +82,7 @@ func (r *revisionRig) name(numbers ...int) {
 func (r *revisionRig) after(d time.Duration, want ...int) {
 	r.t.Helper()
 	time.Sleep(d)
+	synctest.Wait() // a round may be due at the same instant
 	var got []int
 	for n := range 20 {
 		if r.Peek(revisionKey(n)).Exists() {
