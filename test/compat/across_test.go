@@ -180,9 +180,10 @@ func (g *allSDKs) override(t *testing.T) {
 		start := time.Now()
 		changed := m.inst
 		changed.Weight = 42
-		changed.Metadata = map[string]string{"by": "hand"}
+		// Some SDKs have registered the key round with their update. Overriding it gives all SDKs the same result.
+		changed.Metadata = map[string]string{"by": "hand", "round": "3"}
 		g.call(http.MethodPut, "/nacos/v1/ns/instance", g.instanceParams(g.place, changed))
-		maps.Copy(changed.Metadata, m.inst.Metadata) // the registered keys stay
+		changed.Metadata["sdk"] = m.name // the registered key stays
 		g.show(changed)
 		g.seen(t, start, pushWithin, "the instance of "+m.name+" was changed over HTTP")
 	}

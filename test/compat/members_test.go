@@ -137,7 +137,7 @@ func (n known) failover(t *testing.T, b *bench) {
 		}
 		if b.driver.stallsInRedo {
 			eventually(t, pollWait, "the renewed subscription", func() bool {
-				return slices.ContainsFunc(cluster, func(s *server) bool { return len(s.explain(p).Subscribers) > 0 })
+				return slices.ContainsFunc(other.explain(p).Subscribers, func(s opsv1.Subscriber) bool { return !s.Gone })
 			})
 		}
 	}
