@@ -88,7 +88,7 @@ func (s *Server) storeFirstGeneration(ctx context.Context, c *components, isNew 
 	stored, isStored := c.store.StoredGeneration()
 	switch {
 	case isRestored && given != 0 && given != stored.Value:
-		s.logger.Warn("nacos-generation overrides the value in the backup", "value", given, "before", stored.Value)
+		s.logger.Warn("the configured nacos-generation overrides the value in the backup", "value", given, "before", stored.Value)
 	case isRestored:
 		s.logger.Info("using the nacos-generation setting from the backup", "value", stored.Value)
 	}

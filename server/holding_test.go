@@ -72,7 +72,7 @@ func TestOldCopyOfDiskHolds(t *testing.T) {
 		t.Errorf("a client with a newer version is told of %v, %v", changed, err)
 	}
 
-	if got := m.call(0, http.MethodPost, "/rollcall/v1/settings/apply"); !strings.Contains(got, "public/G/a1 goes back to version 1 for 1 client") || !isHolding(m.members[0]) {
+	if got := m.call(0, http.MethodPost, "/rollcall/v1/settings/apply"); !strings.Contains(got, "public/G/a1 would revert to version 1 for 1 client") || !isHolding(m.members[0]) {
 		t.Errorf("without a confirmation, got %s", got)
 	}
 	m.call(0, http.MethodPost, "/rollcall/v1/settings/apply?confirm=true")

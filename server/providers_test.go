@@ -138,7 +138,7 @@ func TestCompanyLoginInCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.expect("", "POST", "/rollcall/v1/oidc/token?verifier=guess&"+result.RawQuery, 401, "belongs to another login")
+	c.expect("", "POST", "/rollcall/v1/oidc/token?verifier=guess&"+result.RawQuery, 401, "issued for a different login")
 
 	// The device flow.
 	var device opsv1.DeviceLogin

@@ -119,7 +119,7 @@ func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
 		s.local.Noted(c.At, c.Cause, fmt.Sprintf("%s is now %s, and was %s", d.Name, d.Own, d.InForce))
 	}
 	if c.Next.AllowPlain && !before.AllowPlain {
-		s.local.Noted(c.At, c.Cause, "backups without encryption are confirmed")
+		s.local.Noted(c.At, c.Cause, "turning off backup encryption was confirmed")
 	}
 	return command.Result{}
 }

@@ -299,7 +299,7 @@ func (g *Guard) admitted(a Admission) (User, bool) {
 func (g *Guard) StartSession(a Admission) (Login, error) {
 	user, ok := g.admitted(a)
 	if !ok {
-		return Login{}, refuse(BadToken, "the sessions of user %q were ended during the login: log in again", a.User)
+		return Login{}, refuse(BadToken, "the sessions of user %q were revoked during the login: log in again", a.User)
 	}
 	return g.loginAs(user)
 }

@@ -86,7 +86,7 @@ func (g *Guard) verifySignature(s Signature, service string, now time.Time) (Acc
 		return AccessKey{}, refuse(TokenExpired, "the request was signed %s ago by the client's clock: synchronize the clocks of client and server", age.Round(time.Second))
 	}
 	if signed != "" && service != "" && signed != service && !strings.HasSuffix(signed, "@@"+service) {
-		return AccessKey{}, refuse(BadCredentials, "the signature is for service %q", signed)
+		return AccessKey{}, refuse(BadCredentials, "the request was signed for a different service, %q", signed)
 	}
 	return key, nil
 }

@@ -75,7 +75,7 @@ func (r Recipients) CheckIdentity(identityFile string) error {
 	_, err := decrypt(bufio.NewReader(&sample), identityFile)
 	switch {
 	case errors.Is(err, ErrNoIdentity):
-		return errors.New("it is not set, but backups are encrypted")
+		return errors.New("this setting is required, because the backups are encrypted")
 	case errors.Is(err, errOtherKey):
 		return fmt.Errorf("no key in %s matches a backup-recipient", identityFile)
 	}

@@ -267,7 +267,7 @@ func (s *Scheduler) hold(ctx context.Context, p *place, later *start.Backup) err
 	next := p.Line
 	next.Later = later
 	if err := s.replaceLine(ctx, p, next, ownCause(), "the server is on hold, because its data is older than its backups"); err != nil {
-		s.log.Debug("cannot record in the log that the cluster is on hold; the leader informs the members directly", "err", err)
+		s.log.Debug("cannot write the on-hold state to the replicated log; the leader notifies the members directly instead", "err", err)
 	}
 	return errHolding
 }

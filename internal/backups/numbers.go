@@ -90,6 +90,6 @@ func (s *Scheduler) retireNumberFile() {
 
 func (s *Scheduler) removeNumberFile() {
 	if err := os.Remove(filepath.Join(s.deps.DataDir, lastNumberFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
-		s.log.Warn("cannot remove the number of the last backup", "err", err)
+		s.log.Warn("cannot delete the file that stores the sequence number of the last backup", "err", err)
 	}
 }

@@ -346,7 +346,7 @@ func (s *Scheduler) findLast(ctx context.Context, p *place, l listing, digest st
 	cluster := s.lineID(p)
 	lines, err := readLineage(ctx, p.store, l)
 	if err != nil { // the files of other clusters must not stop the backups of this one
-		s.log.Debug("a manifest cannot be read", "err", err)
+		s.log.Debug("cannot read a backup manifest", "err", err)
 	} else {
 		s.update(func(state *progress) { state.Clone = lines.cloneOf(l, cluster) })
 	}
@@ -442,7 +442,7 @@ func (s *Scheduler) succeed(p *place) {
 func (s *Scheduler) noteRemoval(ctx context.Context, err error) {
 	var failure phrase.Phrase
 	if err != nil && ctx.Err() == nil {
-		s.log.Warn("old backups were not removed", "err", err)
+		s.log.Warn("cannot delete old backups", "err", err)
 		failure = phrase.Of(err)
 	}
 	s.update(func(p *progress) {

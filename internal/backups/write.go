@@ -147,7 +147,7 @@ func (s *Scheduler) removeOld(ctx context.Context, store location.Store, before 
 	}
 	// Not every store can list unfinished uploads, and not every key may.
 	if err := store.RemoveUnfinished(ctx, isLeftover); err != nil && !errors.Is(err, context.Canceled) {
-		s.log.Debug("unfinished backups were not removed", "err", err)
+		s.log.Debug("cannot delete unfinished backups", "err", err)
 	}
 	return nil
 }

@@ -108,7 +108,7 @@ func (b *Budget) end(t *Transfer) {
 // change replaces the memory of t, or refuses.
 func (b *Budget) change(t *Transfer, own int64, parts []part) error {
 	if t.ended {
-		return unavailable(phrase.New("busy", "the client was too slow while the server was short of memory"))
+		return unavailable(phrase.New("busy", "the server is short of memory, and cancelled this transfer because the client was too slow"))
 	}
 	exceeded, ok := b.try(t, own, parts, fullShare)
 	if ok {

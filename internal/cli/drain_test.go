@@ -49,7 +49,7 @@ func TestMaintenanceCommands(t *testing.T) {
 		step{"drain --keep orders 127.0.0.1:80", exitUsage, "omit the service"},
 		step{"drain -m disk 127.0.0.1", exitUsage, "add --keep"},
 		step{"drain --for soon 127.0.0.1", exitUsage, "is not a duration"},
-		step{"drain --for 5s orders 127.0.0.1:80", exitFailed, "the wait takes 10s; give a longer --for"},
+		step{"drain --for 5s orders 127.0.0.1:80", exitFailed, "waiting for the callers takes 10s; give a longer --for"},
 		step{"weight orders 127.0.0.1:80 0", exitOK, "Dubbo ignores this weight"},
 	)
 }

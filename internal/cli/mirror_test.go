@@ -192,7 +192,7 @@ func TestRestartedMirrorUndoesNothing(t *testing.T) {
 	here("deregister", "pg", "127.0.0.1:36")
 	here("register", "pg", "127.0.0.1:37", "--persistent", "--weight", "7", "--metadata", "role=replica", "--via", "http")
 	run(t, Process{}, "deregister", "pg", "127.0.0.1:38", "-s", from.Addr())
-	if got := here("import", "--verify", "--from", from.Addr()); !strings.Contains(got, "it is a copy, but") {
+	if got := here("import", "--verify", "--from", from.Addr()); !strings.Contains(got, "the instance was copied earlier, but") {
 		t.Errorf("the check does not name the copy that has lost its original: %s", got)
 	}
 

@@ -66,7 +66,7 @@ func (n *Node) balanceClients(ctx context.Context) {
 		for range balanceRounds {
 			for id, servers := range planMoves(n.Loads(ctx)) {
 				if err := n.shedAt(ctx, id, servers); err != nil {
-					n.logger.Warn("a member did not move its clients to other members", "member", id, "err", err)
+					n.logger.Warn("cannot rebalance clients: a member failed to redirect its clients", "member", id, "err", err)
 				}
 			}
 			if !sleep.For(ctx, settleTime) {

@@ -158,7 +158,7 @@ func settingsProblem(differences []problem.Text) opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemSettings,
 		problem.Textf("its settings differ from those of other members: %s", "该节点的设置与其他节点不同：%s。", joinClauses(differences)),
 		problem.Textf("Give all members the same values. "+
-			"Until then, each member enforces its own limits, and the leader's values decide when old versions and dead instances are removed. "+
+			"Until then, each member enforces its own limits. The leader's values determine when old versions and dead instances are removed. "+
 			"`rollcall settings` shows the active values for backups, sites and notifications.",
 			"请在所有节点上使用相同的值。变更按接收它的节点的限额检查，而历史版本和没有心跳的实例由 Leader 统一清理。`rollcall settings` 显示备份、站点和通知目标的生效值。"))
 }

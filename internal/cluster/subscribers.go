@@ -68,7 +68,7 @@ func (n *Node) takeOverSubscribers(ctx context.Context, body []byte) ([]byte, er
 		return nil, err
 	}
 	for _, s := range list {
-		cause := command.Cause{Kind: command.CauseRequest, API: "cluster", Op: "subscribe", From: s.Address.Addr(), Detail: "the subscriber's member is shutting down"}
+		cause := command.Cause{Kind: command.CauseRequest, API: "cluster", Op: "subscribe", From: s.Address.Addr(), Detail: "the subscription was transferred from a member that is shutting down"}
 		err := n.core.Subscribe(ctx, cause, &registry.Subscriber{
 			SubscriberKey: registry.SubscriberKey{Addr: s.Address, Agent: s.Agent, Clusters: s.Clusters},
 			Service:       s.Service, Protocol: registry.ProtocolUDP, App: s.App, Form: s.Form,

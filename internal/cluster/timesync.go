@@ -314,7 +314,7 @@ func (s *TimeSync) ask(ctx context.Context, id, path string, timeout time.Durati
 // answerClusterTime handles [callTime].
 func (s *TimeSync) answerClusterTime(context.Context, []byte) ([]byte, error) {
 	if !s.started.Load() || !s.synced.Load() {
-		return nil, errors.New("this member has not set its clock yet")
+		return nil, errors.New("this member has not synchronized with cluster time yet")
 	}
 	now := s.Clock.Now()
 	return fmt.Appendf(nil, "%d %d", now.RevisionTime(), now.Ahead), nil

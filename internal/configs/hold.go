@@ -75,9 +75,9 @@ func (e listenerEffect) describe(clients int) string {
 		who = "1 client"
 	}
 	if e.version == 0 {
-		return fmt.Sprintf("%s is deleted for %s.", e.key, who)
+		return fmt.Sprintf("%s would be deleted for %s.", e.key, who)
 	}
-	return fmt.Sprintf("%s goes back to version %d for %s.", e.key, e.version, who)
+	return fmt.Sprintf("%s would revert to version %d for %s.", e.key, e.version, who)
 }
 
 // DescribeEndOfHold returns sentences that say what the listeners at all members would get if the hold ended
@@ -107,7 +107,7 @@ func (s *Store) DescribeEndOfHold(ctx context.Context) (sentences []string) {
 		sentences = append(sentences, fmt.Sprintf("Other affected listeners: %d.", unlisted))
 	}
 	for _, member := range report.Missing {
-		sentences = append(sentences, fmt.Sprintf("The listeners at the member %s are unknown: %v.", member.Server, member.Err))
+		sentences = append(sentences, fmt.Sprintf("Cannot list the listeners of member %s: %v.", member.Server, member.Err))
 	}
 	if len(sentences) == 0 {
 		return []string{fmt.Sprintf("All connected listeners already have the same content as this server (listeners: %d).", report.Total)}

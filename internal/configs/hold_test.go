@@ -48,5 +48,5 @@ func TestEndOfHoldNamesWhatListenersLose(t *testing.T) {
 	members[0].connect(catalog.Client{}).listen(held(key("changed"), "friday"))
 	members[1].connect(catalog.Client{}).listen(slices.Concat(held(key("changed"), "friday"), held(key("new"), "friday")))
 	all.Add("c", "c:8848") // it does not answer
-	expect("public/G/new is deleted for 1 client.", "public/G/changed goes back to version 1 for 2 clients.", "The listeners at the member c:8848 are unknown")
+	expect("public/G/new would be deleted for 1 client.", "public/G/changed would revert to version 1 for 2 clients.", "Cannot list the listeners of member c:8848")
 }

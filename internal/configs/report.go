@@ -49,7 +49,7 @@ type Report struct {
 	Stopped []members.Reply `json:"-"`
 }
 
-var errReportBehind = errors.New("it is behind, so it may not know the newest version")
+var errReportBehind = errors.New("it has replication lag, so it may not have the newest version")
 
 // Report syncs and returns the listens on all members. q.Limit is at most [MaxReported].
 func (s *Store) Report(ctx context.Context, q ListenQuery) Report {

@@ -39,7 +39,7 @@ type Scope struct {
 type ForbiddenError struct{ Key catalog.Key }
 
 // Error names the key.
-func (e *ForbiddenError) Error() string { return "there is no permission to change " + e.Key.String() }
+func (e *ForbiddenError) Error() string { return "you have no permission to change " + e.Key.String() }
 
 // ErrPruneForbidden is the error for a prune of a configuration whose name the author may not see.
 var ErrPruneForbidden = errors.New("prune would delete a configuration that you may neither read nor write; apply without prune, or log in as another user")
@@ -151,7 +151,7 @@ func Prunable(key catalog.Key, owner, writer, source string) bool {
 func (s *Store) pruneDeletions(ctx context.Context, sub *Submission) ([]catalog.Change, error) {
 	source := sub.Author.Source
 	if source == "" {
-		return nil, command.Refuse(command.InvalidArgument, "source", "", "prune needs a source, because it deletes only what belongs to that source")
+		return nil, command.Refuse(command.InvalidArgument, "source", "", "prune needs a source (the label of the applied folder), because it deletes only configurations that this source owns")
 	}
 	kept := make(map[catalog.Key]bool, len(sub.Changes))
 	for i := range sub.Changes {

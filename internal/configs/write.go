@@ -293,7 +293,7 @@ func (s *Store) maintain(ctx context.Context) {
 		}
 		for _, c := range due {
 			if _, err := s.propose(ctx, c); err != nil && ctx.Err() == nil {
-				s.opts.Logger.Warn("old versions and incomplete uploads were not removed; trying again later", "err", err)
+				s.opts.Logger.Warn("cannot delete old versions and incomplete uploads; trying again later", "err", err)
 			}
 		}
 	}

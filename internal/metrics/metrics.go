@@ -54,36 +54,36 @@ func New() *Metrics {
 		registry: prometheus.NewRegistry(),
 		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Namespace: namespace, Name: "request_duration_seconds", Buckets: latencyBuckets(),
-			Help: "Time from a complete request to its answer, by route.",
+			Help: "Request processing time, by route. It excludes receiving the request.",
 		}, []string{"route"}),
 		answered: counters("requests_total", "Requests answered, by route and status.", "route", "code"),
 		failed:   counters("failed_requests_total", "Requests that were answered with a code from 500 to 599, by protocol.", "protocol"),
 		events:   counters("events_total", "Registry changes, by event kind and cause category.", "kind", "cause"),
 		pushes:   counters("pushes_total", "Pushes to subscribers, by protocol and outcome.", "protocol", "outcome"),
-		sent:     counters("pushes_sent_total", "Pushes that were handed to the network, by protocol.", "protocol"),
+		sent:     counters("pushes_sent_total", "Pushes sent, by protocol.", "protocol"),
 		pushLatency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Namespace: namespace, Name: "push_ack_seconds", Buckets: latencyBuckets(),
-			Help: "Time from a change to the acknowledgement of its push, by protocol.",
+			Help: "Time from a change until a subscriber acknowledges the push, by protocol.",
 		}, []string{"protocol"}),
 		sendLatency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Namespace: namespace, Name: "push_send_seconds", Buckets: latencyBuckets(),
-			Help: "Time from a change to the sending of its push, by protocol.",
+			Help: "Time from a change until the push is sent, by protocol.",
 		}, []string{"protocol"}),
 		logWrite: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Namespace: namespace, Name: "durable_write_seconds", Buckets: latencyBuckets(),
-			Help: "Time of one write to the durable log, the sync included.",
+			Help: "Duration of a write to the durable log, including fsync.",
 		}),
 		changes: prometheus.NewCounter(prometheus.CounterOpts{
-			Namespace: namespace, Name: "pushed_changes_total", Help: "Changes of services that were pushed, merged ones counted each.",
+			Namespace: namespace, Name: "pushed_changes_total", Help: "Service changes pushed. One push can include several changes.",
 		}),
 		merged: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Namespace: namespace, Name: "push_wait_seconds", Buckets: latencyBuckets(),
-			Help: "Time that the first of the merged changes waited before it was handed out.",
+			Help: "Time that a push was delayed to batch changes, measured from the first change.",
 		}),
 		empty: prometheus.NewCounter(prometheus.CounterOpts{
 			Namespace: namespace, Name: "empty_pushes_total", Help: "Pushes with an empty instance list.",
 		}),
-		ignored: counters("udp_ignored_total", "Datagrams that acknowledged nothing, by reason.", "reason"),
+		ignored: counters("udp_ignored_total", "Received UDP packets that were not valid push acknowledgements, by reason.", "reason"),
 	}
 	m.requests = newMemo(func(k requestKey) request {
 		r := request{

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-const legacyName, legacyHelp = "nacos_monitor", "Figures under the names of Nacos."
+const legacyName, legacyHelp = "nacos_monitor", "Nacos-compatible server statistics."
 
 // Legacy adds a gauge under the name that dashboards for Nacos use. module is naming, config
 // or core.
@@ -21,7 +21,7 @@ func (m *Metrics) Legacy(module, name string, read func() float64) {
 	}, read))
 }
 
-const exceptionName, exceptionHelp = "nacos_exception_total", "Invalid and failed requests, under the names of Nacos."
+const exceptionName, exceptionHelp = "nacos_exception_total", "Invalid and failed requests (Nacos-compatible metric)."
 
 // LegacyException adds a counter of failures under the name that dashboards for Nacos use.
 func (m *Metrics) LegacyException(module, name string, read func() float64) {
@@ -38,7 +38,7 @@ func (m *Metrics) System(load func() Load) {
 		"system_load_average_1m": func(l Load) float64 { return l.Average },
 	} {
 		m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: name, Help: "Load of the machine, under the name that Nacos has for it.",
+			Name: name, Help: "Machine load (Nacos-compatible metric).",
 		}, func() float64 { return read(load()) }))
 	}
 }
@@ -109,10 +109,10 @@ func (n *nacosTimers) Collect(out chan<- prometheus.Metric) {
 		if key.protocol == "grpc" {
 			values = key.grpcValues()
 		}
-		desc := prometheus.NewDesc(times.name, "Times of requests, under the names of Nacos.", times.labels, nil)
+		desc := prometheus.NewDesc(times.name, "Request duration (Nacos-compatible metric).", times.labels, nil)
 		seconds := time.Duration(r.times.nanos.Load()).Seconds()
 		out <- prometheus.MustNewConstSummary(desc, r.times.count.Load(), seconds, nil, values...)
-		desc = prometheus.NewDesc(times.name+"_max", "Longest time of a recent request, under the names of Nacos.", times.labels, nil)
+		desc = prometheus.NewDesc(times.name+"_max", "Maximum duration of recent requests (Nacos-compatible metric).", times.labels, nil)
 		peak := time.Duration(max(longest[key], n.before[key])).Seconds()
 		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, peak, values...)
 		if clearNow {

@@ -17,7 +17,7 @@ func (s *Sources) registerBackups(m *metrics.Metrics) {
 			return []metrics.Sample{{Value: value(status)}}
 		})
 	}
-	ofLast("backup_age_seconds", "Age of the last good backup. It also grows while nothing changes.",
+	ofLast("backup_age_seconds", "Age of the last good backup. A high value is normal if no data has changed.",
 		func(status opsv1.BackupStatus) float64 { return float64(status.AgeMillis) / 1000 })
 	ofLast("backup_bytes", "Size of the last good backup.",
 		func(status opsv1.BackupStatus) float64 { return float64(status.Last.Bytes) })
@@ -28,6 +28,6 @@ func (s *Sources) registerBackups(m *metrics.Metrics) {
 		}
 		return []metrics.Sample{{Value: float64(status.WaitingMillis) / 1000}}
 	})
-	m.Counter("backup_failures_total", "Failed attempts of this server to write a scheduled backup, or to list its location.",
+	m.Counter("backup_failures_total", "Failed attempts by this server to write or list scheduled backups.",
 		func() float64 { return float64(s.Backups.Failures()) })
 }

@@ -21,14 +21,14 @@ type Capacity struct {
 
 // Register registers the metrics of the budget.
 func (c Capacity) Register(m *metrics.Metrics) {
-	m.Gauge("stored_memory_bytes", "Memory of the stored data and the connections, after the latest garbage collection.",
+	m.Gauge("stored_memory_bytes", "Memory used by stored data and connections, as of the latest garbage collection.",
 		func() float64 { return float64(c.Budget.Stored()) })
 	for _, first := range c.Budget.Usage() {
 		usage := func() budget.Usage { return c.Budget.Usage()[first.Kind] }
 		kind := label("kind", first.Kind.String())
-		m.Gauge("request_memory_bytes", "Memory that large requests, answers and pushes have reserved.", func() float64 { return float64(usage().Used) }, kind)
-		m.Gauge("requests_waiting", "Requests and pushes that wait for memory or a processor.", func() float64 { return float64(usage().Waiting) }, kind)
-		m.Counter("requests_overloaded_total", "Requests that were refused, and stalled transfers that were ended, for lack of memory or a processor.",
+		m.Gauge("request_memory_bytes", "Memory reserved for large requests, responses and pushes.", func() float64 { return float64(usage().Used) }, kind)
+		m.Gauge("requests_waiting", "Requests and pushes waiting for memory or CPU.", func() float64 { return float64(usage().Waiting) }, kind)
+		m.Counter("requests_overloaded_total", "Requests refused and stalled transfers cancelled because of a memory or CPU shortage.",
 			func() float64 { return float64(usage().Refused) }, kind)
 	}
 }

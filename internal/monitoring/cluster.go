@@ -18,7 +18,7 @@ func (s *Sources) registerCluster(m *metrics.Metrics) {
 	}
 	registerMembership(m, s.Log, true)
 	m.Gauge("cluster_leads", "1 if this member is the leader, otherwise 0.", func() float64 { return oneIf(s.Log.IsLeader()) })
-	m.Gauge("cluster_lag", "Entries of the log that another member has applied and this one has not.", func() float64 {
+	m.Gauge("cluster_lag", "Replication lag of this member, in log entries.", func() float64 {
 		applied := s.Log.Stats().Applied
 		most := uint64(0)
 		for _, member := range s.Log.Members() {
@@ -28,15 +28,15 @@ func (s *Sources) registerCluster(m *metrics.Metrics) {
 	})
 	m.Counter("cluster_forwarded_changes_total", "Changes that this member has sent to the leader.",
 		func() float64 { return float64(s.Log.Stats().Forwarded) })
-	m.Counter("cluster_digest_mismatches_total", "Comparisons in which the persistent data of this member differed from that of the others.",
+	m.Counter("cluster_digest_mismatches_total", "Consistency checks that found different persistent data on this member than on other members.",
 		func() float64 { return float64(s.Log.Stats().DigestMismatches) })
 	m.Counter("cluster_refused_connections_total", "Connections to the cluster port that were refused, for example for a wrong secret.",
 		func() float64 { return float64(s.Log.Stats().Refused) })
 	m.Counter("cluster_interrupted_handshakes_total", "Handshakes on the cluster port that timed out or broke off, for example because of packet loss.",
 		func() float64 { return float64(s.Log.Stats().Interrupted) })
-	m.Gauge("cluster_clock_offset_seconds", "How far the time of the cluster is ahead of this machine's clock.",
+	m.Gauge("cluster_clock_offset_seconds", "Cluster time minus this machine's time.",
 		func() float64 { return s.Clock.Offset().Seconds() })
-	const help = "Overdue instances whose heartbeats this leader looked up on other members, by outcome: received or silent."
+	const help = "Checks by this leader whether another member has received an instance's overdue heartbeat, by outcome: received or silent (no heartbeat)."
 	m.Counter("cluster_heartbeat_questions_total", help, func() float64 {
 		_, renewed := s.Node.Tasks.Questions()
 		return float64(renewed)
@@ -45,7 +45,7 @@ func (s *Sources) registerCluster(m *metrics.Metrics) {
 		asked, renewed := s.Node.Tasks.Questions()
 		return float64(asked - renewed)
 	}, label("outcome", "silent"))
-	m.Gauge("cluster_members_up", "Members that report to the leader or answer this one, including this one.", func() float64 {
+	m.Gauge("cluster_members_up", "Members in contact with the leader or with this member. The count includes this member.", func() float64 {
 		up := 0
 		for _, member := range s.Node.Known().Members {
 			if member.State == "up" {
@@ -54,9 +54,9 @@ func (s *Sources) registerCluster(m *metrics.Metrics) {
 		}
 		return float64(up)
 	})
-	m.Gauge("cluster_tolerated_failures", "Further voters that may fail before the cluster loses its majority.",
+	m.Gauge("cluster_tolerated_failures", "Number of additional voter failures that the cluster can tolerate.",
 		func() float64 { return float64(s.Node.Known().Tolerates) })
-	m.Gauges("cluster_member_problem", "1 for each problem that this member knows of, by the member that has it and its kind.",
+	m.Gauges("cluster_member_problem", "1 for each known member problem, by affected member and kind.",
 		[]string{"member", "kind"}, s.memberProblems)
 	m.Gauge("cluster_members", "Members of the cluster.", func() float64 { return float64(len(s.Log.Members())) })
 	m.Gauge("cluster_provisional_changes", "Changes on this member that are not committed to the log yet.",
@@ -109,7 +109,7 @@ func registerMembership(m *metrics.Metrics, log *state.Log, ready bool) {
 
 // registerWaiting registers the metric that says why a server waits. waits returns "" if it does not.
 func registerWaiting(m *metrics.Metrics, waits func() start.Reason) {
-	const help = "1 while this server has no data and waits instead of starting empty, by reason; otherwise 0."
+	const help = "1 while this server is waiting for data at startup, otherwise 0. The label gives the reason."
 	m.Gauges("server_waiting", help, []string{"reason"}, func() (samples []metrics.Sample) {
 		current := waits()
 		for _, reason := range start.Reasons() {

@@ -15,7 +15,7 @@ func (s *Sources) registerConnections(m *metrics.Metrics) {
 		served, _ := s.GRPCConns.Connections()
 		return float64(served)
 	}, label("protocol", protocolGRPC))
-	m.Gauges("grpc_clients", "Connected clients, by SDK and the first two numbers of its version.", []string{"sdk", "version"}, s.clientsBySDK)
+	m.Gauges("grpc_clients", "Connected clients, by SDK and major.minor version.", []string{"sdk", "version"}, s.clientsBySDK)
 	registerRefused(m, protocolHTTP, s.HTTP.Refused)
 	registerRefused(m, protocolGRPC, s.GRPCConns.Refused)
 	registerRefusal(m, "unknown", "pending", s.PendingRefused)
@@ -49,7 +49,7 @@ func (s *Sources) registerAccess(m *metrics.Metrics) {
 		func() float64 { return float64(guard.Logins()) }, label("outcome", "accepted"))
 	m.Counter("logins_total", "Logins with a user and password, by outcome.",
 		func() float64 { return float64(guard.FailedLogins()) }, label("outcome", "refused"))
-	const name, help = "access_refused_total", "Refused requests, by reason. Logins are not among them."
+	const name, help = "access_refused_total", "Refused requests other than logins, by reason."
 	for _, reason := range []auth.Reason{auth.NoCredentials, auth.BadCredentials, auth.BadToken, auth.TokenExpired, auth.Forbidden, auth.Throttled} {
 		m.Counter(name, help, func() float64 { return float64(guard.Refused(reason)) }, label("reason", reason.String()))
 	}

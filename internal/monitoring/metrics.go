@@ -120,7 +120,7 @@ func (s *Sources) Register(m *metrics.Metrics) {
 	m.Gauge("udp_unacked", "UDP pushes that have not been acknowledged yet.", func() float64 { return float64(s.UDP.Unacked()) })
 	m.Counter("udp_refused_total", "UDP subscriptions refused because the push address is not the client's own.",
 		func() float64 { return float64(s.UDP.Admission().Refusals()) })
-	m.Counter("pauses_total", "Pauses of the server process of more than a second.",
+	m.Counter("pauses_total", "Server process pauses longer than one second.",
 		func() float64 { return float64(s.Clock.Pauses().Count) })
 	m.Gauge("disk_free_bytes", "Free disk space of the data directory; 0 if unknown.", func() float64 {
 		space, _ := s.Dir.LastSpace() // zero if it is unknown
@@ -143,7 +143,7 @@ func (s *Sources) registerTLS(m *metrics.Metrics) {
 	if s.TLS == nil {
 		return
 	}
-	const name, help = "tls_handshakes_total", "Connections by outcome of the TLS handshake. The outcome none means clear text, which tls.mode may refuse."
+	const name, help = "tls_handshakes_total", "Connections, by TLS handshake outcome. Clear-text connections have the outcome none, even if tls.mode refuses them."
 
 	m.Counter(name, help, func() float64 { done, _, _ := s.TLS.Counts(); return float64(done) }, label("outcome", "done"))
 	m.Counter(name, help, func() float64 { _, failed, _ := s.TLS.Counts(); return float64(failed) }, label("outcome", "failed"))
@@ -158,7 +158,7 @@ func (s *Sources) registerStorage(m *metrics.Metrics) {
 	m.Counter("history_lost_total", "History entries lost because the disk could not be written.", func() float64 { return float64(s.History.Stats().Lost) })
 	m.Counter("history_write_errors_total", "Failed writes of the history.", func() float64 { return float64(s.History.Stats().WriteErrors) })
 	if s.Pushes != nil {
-		m.Gauge("push_history_disk_bytes", "Size of the files of the history of pushes.", func() float64 { return float64(s.Pushes.Stats().DiskBytes) })
+		m.Gauge("push_history_disk_bytes", "Size of the push history files.", func() float64 { return float64(s.Pushes.Stats().DiskBytes) })
 		m.Counter("push_history_lost_total", "Entries of the push history lost because the disk could not be written.", func() float64 { return float64(s.Pushes.Stats().Lost) })
 	}
 	m.LegacyException("naming", "leaderSendBeatFailed", func() float64 { return float64(s.Log.Stats().FailedHeartbeats) })
@@ -169,7 +169,7 @@ func (s *Sources) registerStorage(m *metrics.Metrics) {
 	m.Gauge("durable_healthy", "1 if durable data can be written to disk, else 0.", func() float64 {
 		return oneIf(s.Log.Health() == nil && s.Dir.ReadOnly() == nil)
 	})
-	m.Gauge("ephemeral_snapshot_seconds", "When the snapshot of ephemeral instances was last written or found up to date, in seconds since the epoch; 0 before the first.",
+	m.Gauge("ephemeral_snapshot_seconds", "Unix time at which the snapshot of ephemeral instances was last known to be current; 0 before the first snapshot.",
 		func() float64 { return float64(s.Snapshotter.SavedAt()) / 1000 })
 }
 

@@ -7,7 +7,7 @@ import (
 
 // RegisterNotifications registers the metric of the notifications that this member sends.
 func RegisterNotifications(m *metrics.Metrics, notifier *notify.Notifier) {
-	const help = "Messages that were sent to a target or failed, and events that were dropped."
+	const help = "Notifications that were sent, failed or were dropped, by target."
 	for i, stats := range notifier.Stats() {
 		count := func(outcome string, of func(notify.Stats) int64) {
 			read := func() float64 { return float64(of(notifier.Stats()[i])) }

@@ -29,7 +29,7 @@ func (s *Sources) registerSites(m *metrics.Metrics) {
 			return samples
 		})
 	}
-	ofLinks("site_lag_seconds", "0 while a follower is current, otherwise the time since it last was. The labels describe the other site.",
+	ofLinks("site_lag_seconds", "Time since the follower site was last in sync; 0 while in sync. The labels identify the remote site.",
 		func(l opsv1.SiteLink) (float64, bool) { return float64(l.LagMillis) / 1000, true })
 	ofLinks("site_last_contact_seconds", "Time since the last contact with the primary or a follower.",
 		func(l opsv1.SiteLink) (float64, bool) {

@@ -112,7 +112,7 @@ func (p *Plan) CheckWait(wait time.Duration) error {
 		return nil
 	}
 	return command.Refusal(command.InvalidArgument, "", "", phrase.New("limit-within-wait",
-		"for: the drain ends after %{limit}v, but the wait takes %{wait}v; give a longer time limit", p.order.For, wait.Round(time.Second)))
+		"for: the drain would expire after %{limit}v, but waiting for the callers takes %{wait}v; give a longer time limit", p.order.For, wait.Round(time.Second)))
 }
 
 // CountUndrained counts the instances of a drain that was carried out which are registered and no longer drained.
@@ -185,7 +185,7 @@ func (c *Core) countOwnCallers(services []drainedService) (callers Callers) {
 func (c *Core) answerAcknowledgements(_ context.Context, question []byte) ([]byte, error) {
 	var services []drainedService
 	if err := json.Unmarshal(question, &services); err != nil {
-		return nil, fmt.Errorf("the question cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot decode the query from another member: %w", err)
 	}
 	return json.Marshal(c.countOwnCallers(services))
 }

@@ -55,7 +55,7 @@ func (c *Core) PublishCopies(ctx context.Context, cause command.Cause, sites []s
 	counts := c.store.Counts()
 	added := len(s.Instances) - len(c.store.InstancesOf(s.Client, s.Service))
 	if limit := c.cfg.InstanceLimit; limit > 0 && added > 0 && int(counts.Ephemeral+counts.Persistent)+added > limit-limit/10 {
-		return command.Refuse(command.LimitExceeded, "", "", "the last tenth of limits.instances is reserved for local instances")
+		return command.Refuse(command.LimitExceeded, "", "", "fallback instances are refused above 90%% of limits.instances; the rest is reserved for local instances")
 	}
 	cmd := &registry.Publish{Meta: c.meta(cause), Service: s.Service, Client: s.Client, Instances: s.Instances, Kind: registry.KindAny}
 	var err error

@@ -177,7 +177,7 @@ func (r *ReplicaState) endProvisional(p *provisionalChange) {
 	case isCommitted != (p.wanted != nil): // the instance comes or goes, and the request is not the cause of that
 		m.At.Wall = r.clock.Now().Wall
 		m.Cause = command.Cause{Kind: command.CauseOverruled}.Because(
-			phrase.New("overruled", "the cluster's data replaced a change that only this member had applied"))
+			phrase.New("overruled", "an unreplicated change on this member was overwritten by the cluster's data"))
 	}
 	m.Provisional = true // other members do not make this change
 	r.overlay(p.key.Ref(), m)

@@ -179,7 +179,7 @@ func (c *Core) age(lease time.Duration) time.Duration {
 func (c *Core) answerHeartbeats(_ context.Context, question []byte) ([]byte, error) {
 	var q heartbeatQuestion
 	if err := json.Unmarshal(question, &q); err != nil {
-		return nil, fmt.Errorf("the question cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot decode the query from another member: %w", err)
 	}
 	return json.Marshal(c.ownHeartbeats(q))
 }

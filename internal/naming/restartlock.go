@@ -175,7 +175,7 @@ func (k *keepAlives) report(q keepAliveQuestion) (report keepAliveReport) {
 func (c *Core) answerKeepAlives(_ context.Context, question []byte) ([]byte, error) {
 	var q keepAliveQuestion
 	if err := json.Unmarshal(question, &q); err != nil {
-		return nil, fmt.Errorf("the question cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot decode the query from another member: %w", err)
 	}
 	return json.Marshal(c.keepAlives.report(q))
 }

@@ -47,7 +47,7 @@ func (c *Core) Subscribers(ctx context.Context, q SubscriberQuery, aggregate boo
 		}
 		var remote []remoteSubscriber
 		if err := json.Unmarshal(reply.Answer, &remote); err != nil {
-			c.log.Warn("a member sent subscribers that cannot be read", "member", reply.ID, "err", err)
+			c.log.Warn("cannot decode the subscriber list from another member", "member", reply.ID, "err", err)
 			continue
 		}
 		list := make([]*registry.Subscriber, len(remote))
@@ -74,11 +74,11 @@ const maxRemoteSubscribers = 30_000
 func (c *Core) answerSubscribers(_ context.Context, question []byte) ([]byte, error) {
 	var q SubscriberQuery
 	if err := json.Unmarshal(question, &q); err != nil {
-		return nil, fmt.Errorf("the question cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot decode the query from another member: %w", err)
 	}
 	list := c.ownSubscribers(&q)
 	if len(list) > maxRemoteSubscribers {
-		c.log.Warn("another member asks for more subscribers than fit into an answer", "subscribers", len(list), "sent", maxRemoteSubscribers)
+		c.log.Warn("the subscriber list requested by another member is too long, and was truncated", "subscribers", len(list), "sent", maxRemoteSubscribers)
 		list = list[:maxRemoteSubscribers]
 	}
 	remote := make([]remoteSubscriber, len(list))

@@ -90,7 +90,7 @@ func (t *Target) unmatchedApplications(known []application.Key) (texts []problem
 		switch {
 		case slices.ContainsFunc(known, isWanted):
 		case slices.ContainsFunc(known, fits):
-			texts = append(texts, problem.Textf("In the filter applications, %q matches only applications that the other filters exclude, for example by their namespace.",
+			texts = append(texts, problem.Textf("In the filter applications, %q has no effect: other filters, such as namespaces, exclude every application that it matches.",
 				"applications 中的 %q 只匹配被其他过滤条件（例如命名空间）排除的应用。", pattern))
 		default:
 			texts = append(texts, problem.Textf("In the filter applications, %q matches no known application.", "applications 中的 %q 不匹配任何已知的应用。", pattern))

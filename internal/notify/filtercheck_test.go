@@ -49,7 +49,7 @@ func TestContradictions(t *testing.T) {
 		"kinds=service-down,member-* namespaces=prod":                         `kinds, "member-*" can match no message, because it conflicts with the filter namespaces.`,
 		"kinds=service-down,config-loop applications=shop":                    `kinds, "config-loop" can match no message, because it conflicts with the filter applications.`,
 		"kinds=service-down,login severities=critical namespaces=prod":        `kinds, "login" can match no message, because it conflicts with the other filters.`,
-		"kinds=service-shr*":                                                  `kinds, "service-shr*" can match no message, because it matches only notes, and the filter severities does not include note.`,
+		"kinds=service-shr*":                                                  `kinds, "service-shr*" can match no message, because it matches only problems with the severity note, which the severities filter excludes.`,
 		"except-kinds=*":                                                      "No message can pass all filters of this target.",
 		"except-namespaces=*,(server)":                                        "No message can pass all filters of this target.",
 		"severities=note except-kinds=service-*,backup-*,member-*,notify-f*g": "No message can pass all filters of this target.",
@@ -72,7 +72,7 @@ func TestFilterThatMatchesNothingIsReported(t *testing.T) {
 		"namespaces=a,b,c,d,e,f,g":           `warning: In the filter namespaces, "a" … "e" does not match any namespace ID. Other entries that match nothing: 2.`,
 		"kinds=service-down severities=note": `warning: In the filter kinds, "service-down" can match no message, because it conflicts with the filter severities.`,
 		"applications=shop,sohp":             `note: In the filter applications, "sohp" matches no known application.`,
-		"applications=shop namespaces=pub*":  `note: In the filter applications, "shop" matches only applications that the other filters exclude…`,
+		"applications=shop namespaces=pub*":  `note: In the filter applications, "shop" has no effect: other filters, such as namespaces, exclude…`,
 	} {
 		simulate(t, func(r *rig) {
 			r.adjust = func(d *Deps) {

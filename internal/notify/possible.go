@@ -75,7 +75,7 @@ func (t *Target) obstacle(own string, canMatch func(*Target) bool) problem.Text 
 	withNotes := *t
 	withNotes.Severities = []string{string(problem.Note)}
 	if canMatch(&withNotes) {
-		return problem.Textf("it matches only notes, and the filter severities does not include note", "它只匹配提示，而 severities 没有列出 note")
+		return problem.Textf("it matches only problems with the severity note, which the severities filter excludes", "它只匹配提示，而 severities 没有列出 note")
 	}
 	return problem.Textf("it conflicts with the other filters", "它与其他过滤条件冲突")
 }

@@ -218,7 +218,7 @@ func (l *Lines) Next(v any) error {
 	case l.source.N <= 0:
 		return fmt.Errorf("an entry in the answer of the other site has more than %d bytes", l.limit)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return &SilentError{"the other site has closed the response"}
+		return &SilentError{"the other site has closed the response stream"}
 	}
 	return fmt.Errorf("the answer is not from a Rollcall site: %w", err)
 }

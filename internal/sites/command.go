@@ -102,7 +102,7 @@ func decode(data []byte) (cmd any, payload []byte, err error) {
 		c = (*change)(legacy)
 	}
 	if c != nil && c.Next == nil {
-		return nil, nil, errors.New("the change has no record")
+		return nil, nil, errors.New("the log entry does not contain the new site state")
 	}
 	return cmd, payload, nil
 }

@@ -152,7 +152,7 @@ func (s *Site) Follow(ctx context.Context, user, epoch string) (opsv1.SitePlan, 
 		return opsv1.SitePlan{}, invalid("site %s cannot follow: %v", s.Name(), err)
 	}
 	if primary.Position.Epoch != epoch {
-		return opsv1.SitePlan{}, invalid("epoch: %s is not at the epoch %.64q that you confirmed; run `rollcall sites follow --dry-run` again", primary.Site, epoch)
+		return opsv1.SitePlan{}, invalid("epoch: %s was restored, promoted or recreated since the preview (you confirmed epoch %.64q); run `rollcall sites follow --dry-run` again", primary.Site, epoch)
 	}
 	err = s.update(ctx, func(next *record) (changed bool, data *bundle, _ error) {
 		if next.Role != follower {

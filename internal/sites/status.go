@@ -80,7 +80,7 @@ func (s *Site) rivalry(r *record, known report) phrase.Phrase {
 	if followsAgain || s.deps.Now().Sub(other.At) > SilentAfter {
 		return phrase.Phrase{}
 	}
-	return phrase.New("site-promoted", "site %{site}s was promoted and is a primary too, and both accept changes", other.Site)
+	return phrase.New("site-promoted", "site %{site}s was promoted and is a primary too, so two sites accept changes independently", other.Site)
 }
 
 // primaryLink describes the link of a follower to its primary.

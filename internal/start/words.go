@@ -111,7 +111,7 @@ func (r Reason) clause() problem.Text {
 	case WrongKey:
 		return problem.Textf("restore-identity does not decrypt the newest backup", "无法用 restore-identity 解密最新的备份")
 	case OtherMember:
-		return problem.Textf("another member keeps the cluster from starting", "另一个节点阻止了集群启动")
+		return problem.Textf("another member is blocking the start of the cluster", "另一个节点阻止了集群启动")
 	case BackupsExist:
 	}
 	return problem.Textf("backups exist in the backup-to location", "已有备份存在")

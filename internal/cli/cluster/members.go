@@ -160,7 +160,7 @@ func printMemberNotes(w io.Writer, all *opsv1.Members) {
 		fmt.Fprintln(w, tolerance(all))
 	}
 	if all.Provisional > 0 {
-		fmt.Fprintf(w, "%d changes are on this member only, and are being resent to the cluster\n", all.Provisional)
+		fmt.Fprintf(w, "%d changes are not replicated yet; this member is resending them to the cluster\n", all.Provisional)
 	}
 }
 

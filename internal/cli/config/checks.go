@@ -140,11 +140,11 @@ func (c *checks) checkTemplate(template string, targets []*checkTarget) error {
 	bad := slices.DeleteFunc(slices.Clone(targets), func(t *checkTarget) bool { return t.counts })
 	switch {
 	case len(targets) == 0:
-		return fmt.Errorf("%s applies to no client. {ip} requires a client with an IP address, and {port} requires a registered instance that you may read", template)
+		return fmt.Errorf("%s cannot be used for any client. {ip} requires a client with an IP address, and {port} requires a registered instance that you may read", template)
 	case len(bad) == len(targets):
 		return fmt.Errorf("fails before the change: %s: %w", bad[0].url, bad[0].err)
 	case len(bad) > 0:
-		c.note("warning: %d of %s fail before the change, and are ignored until they pass; for example %s: %v", len(bad), count(len(targets), "URL"), bad[0].url, bad[0].err)
+		c.note("warning: %d of %s already fail before the change. The rollout ignores them until they pass. Example: %s: %v", len(bad), count(len(targets), "URL"), bad[0].url, bad[0].err)
 	}
 	if i := slices.IndexFunc(targets, func(t *checkTarget) bool { return t.unclearCode != "" }); i >= 0 {
 		c.note("warning: %s returns the code %.20q before the change. The check accepts this code, although it may indicate an error. "+

@@ -73,7 +73,7 @@ has listeners.`,
 		c := cmp.Or(status.Config, new(opsv1.Config))
 		if g := liveVersion(c, rolloutRelease); g != nil && target == 0 {
 			// A rollback would take the clients that are well to older content, and leave the others.
-			return fmt.Errorf("%s has an unfinished rollout to %s. To abort the rollout, run `%s`. To roll back the clients outside the rollout, specify a version",
+			return fmt.Errorf("%s has an unfinished rollout to %s. To abort the rollout, run `%s`. To roll back the configuration that all other clients receive, specify a version",
 				s.name(key), formatRule(g.Gray), s.hint("abort", key, []string{"--gray", rolloutRelease}))
 		}
 		// With the condition, a request that is repeated at another member does not go back twice.

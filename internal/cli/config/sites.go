@@ -150,7 +150,7 @@ func isBehind(site opsv1.ConfigSite) bool { return site.State != opsv1.LinkCurre
 // whose clients the rollout does not watch.
 func (r *rollout) checkSites() error {
 	if r.flags.skipSites && len(r.status.Sites) > 0 {
-		r.note("warning: each step also applies at %s, whose clients this rollout does not watch", count(len(r.status.Sites), "follower site"))
+		r.note("warning: each step also updates clients at %s, but this rollout does not watch them for failures", count(len(r.status.Sites), "follower site"))
 	}
 	for _, site := range r.watchedSites() {
 		switch {

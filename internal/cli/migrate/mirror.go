@@ -249,7 +249,7 @@ func (f *mirrorFlags) showDifferences(ctx context.Context, c *remote.Client, ser
 				note = "stays out of service"
 			}
 			if d.Undecided {
-				note = "skipped, because copying could undo a change"
+				note = "skipped, because the mirror cannot tell which side is newer"
 			}
 			table.Row(w, d.Service, d.Instance, d.Cluster, d.To, note)
 		}

@@ -147,7 +147,7 @@ func (s *serve) run(ctx context.Context) error {
 // warn logs likely mistakes, and which environment variables and files were ignored.
 func (s *serve) warn(loaded *settings.Loaded[serveSettings]) {
 	for _, mistake := range loaded.Warnings {
-		s.log.Warn("a setting may be a mistake", "err", mistake.Error())
+		s.log.Warn("a setting looks wrong", "err", mistake.Error())
 	}
 	if len(loaded.UnknownEnv) > 0 {
 		s.log.Warn("unknown environment variables are ignored", "names", loaded.UnknownEnv)

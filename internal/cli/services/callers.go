@@ -60,7 +60,7 @@ func (w *callerWait) pause(ctx context.Context, c *remote.Client, callers *opsv1
 	}
 	d, why := w.duration(callers)
 	if w.limit != 0 && w.limit <= d {
-		return fmt.Errorf("the drain ends after %v, but the wait takes %v; give a longer --for", w.limit, d)
+		return fmt.Errorf("the drain would expire after %v, but waiting for the callers takes %v; give a longer --for", w.limit, d)
 	}
 	if d == 0 {
 		return nil
@@ -139,7 +139,7 @@ func noteLastOfSubsets(c *remote.Client, instances []opsv1.AddressInstance) {
 	for _, subset := range []struct{ name, callers string }{
 		{"cluster", "that use only this cluster"},
 		{"protocol", "that use only this protocol"},
-		{"revision", "that need an interface unique to this revision"},
+		{"revision", "that need an interface which only this Dubbo revision provides"},
 	} {
 		var last []opsv1.ClientInstance
 		for _, i := range instances {

@@ -71,7 +71,7 @@ On a Nacos server, drain only sets the weight to 0, which Dubbo ignores.`,
 	}
 	flags := cmd.Flags()
 	flags.DurationVar(&d.startTimeout, "start-timeout", defaultStartTimeout, "How long to wait for the process to register again after COMMAND has exited.")
-	flags.Float64Var(&d.weight, "weight", 0, `The earlier form of "rollcall weight".`)
+	flags.Float64Var(&d.weight, "weight", 0, `Set this weight instead of draining. Prefer "rollcall weight".`)
 	flags.Lookup("weight").Hidden = true
 	flags.DurationVar(&d.wait.fixed, "wait", 0, "Wait for this fixed time, instead of waiting for the callers.")
 	flags.BoolVar(&d.deregister, "deregister", false, "Deregister the instance after the wait.")

@@ -140,7 +140,7 @@ func (r *restart) checkHeld(state *opsv1.Restart) error {
 	return nil
 }
 
-var errTakenOver = errors.New("another restart has taken over the process")
+var errTakenOver = errors.New("another `rollcall drain` command is now restarting this process")
 
 // look returns the state of the process. sinceEnd is the time since the command ended; 0 asks for no signs of life.
 func (r *restart) look(ctx context.Context, sinceEnd time.Duration) (state opsv1.Restart, err error) {

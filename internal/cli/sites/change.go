@@ -78,7 +78,7 @@ func writePromotion(w io.Writer, plan *opsv1.SitePlan, force bool) {
 		fmt.Fprintf(w, "Site %s is now the primary. Start site %s and all other sites with --follow set to the address of site %s.\n", plan.Site, primary, plan.Site)
 		fmt.Fprintln(w, "If authentication is on, those sites also need --site-token-file. If this site replicated the accounts, they can reuse its token.")
 		if plan.Unknown == "" {
-			fmt.Fprintf(w, "Until you do, site %s also accepts changes, which site %s does not receive.\n", primary, plan.Site)
+			fmt.Fprintf(w, "Until it is restarted with --follow, site %s still accepts changes. Site %s does not receive them.\n", primary, plan.Site)
 		}
 	case plan.Refusal == "" || force:
 		fmt.Fprintf(w, "Dry run: site %s would become the primary.\n", plan.Site)

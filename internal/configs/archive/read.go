@@ -188,7 +188,7 @@ func (r *reader) list(ctx context.Context, data []byte) ([]entry, error) {
 			why := phrase.New("entry-of-system", "the operating system added it")
 			r.Skipped = append(r.Skipped, Skipped{Name: name, Reason: why.Text, ReasonCode: why.Code, Harmless: true})
 		case parts[0] == "" || slices.Contains(parts, ".."):
-			r.skip(name, phrase.New("entry-outside", "its path leads out of the archive"))
+			r.skip(name, phrase.New("entry-outside", "its path points outside the archive"))
 		case !f.Mode().IsRegular():
 			r.skip(name, phrase.New("entry-not-file", "it is not a regular file"))
 		default:

@@ -152,7 +152,7 @@ func decode(pieces ...[]byte) (Command, error) {
 	r := pieceReader(slices.Clone(pieces))
 	line, ok := r.line()
 	if !ok {
-		return nil, errors.New("the header has no end")
+		return nil, errors.New("the command header is truncated")
 	}
 	left := 0
 	for _, piece := range r {
@@ -182,12 +182,12 @@ func decode(pieces ...[]byte) (Command, error) {
 		return c, nil
 	}
 	if len(contents) != len(sizes) {
-		return nil, fmt.Errorf("%d sizes for %d contents", len(sizes), len(contents))
+		return nil, fmt.Errorf("the header lists %d content sizes, but the command has %d contents", len(sizes), len(contents))
 	}
 	for i, size := range sizes {
 		left -= size
 		if size < 0 || left < 0 {
-			return nil, errors.New("a content is cut short")
+			return nil, errors.New("the content of a configuration is truncated")
 		}
 		*contents[i] = r.text(size)
 	}

@@ -112,7 +112,7 @@ func (c *Catalog) ApplyCopy(cp *Copy) Applied {
 	for _, k := range cp.Keys {
 		key := k.Key.Canonical()
 		if seen[key] {
-			return Applied{Err: fmt.Errorf("the copy has %s twice", key)}
+			return Applied{Err: fmt.Errorf("the data from the primary site contains %s twice", key)}
 		}
 		seen[key] = true
 		old := c.Get(key)

@@ -170,7 +170,7 @@ func readState(d *json.Decoder) (state, error) {
 		var r record
 		switch err := d.Decode(&r); {
 		case errors.Is(err, io.EOF) && len(s.slots) != first.Catalog.Keys:
-			return s, fmt.Errorf("there are %d keys instead of %d", len(s.slots), first.Catalog.Keys)
+			return s, fmt.Errorf("found %d configurations, but the header lists %d", len(s.slots), first.Catalog.Keys)
 		case errors.Is(err, io.EOF):
 			s.sortSlots()
 			return s, nil
@@ -185,7 +185,7 @@ func readState(d *json.Decoder) (state, error) {
 			}
 			s.put(config)
 		default:
-			return s, errors.New("a line is neither a configuration nor a part")
+			return s, errors.New("a line contains an unknown type of record")
 		}
 	}
 }

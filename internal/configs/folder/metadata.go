@@ -82,7 +82,7 @@ func (r *reader) addMetadata() {
 		byName[name] = e
 		if r.paths[name] == "" {
 			entry := fmt.Sprintf("the entry for %q in %s", name, r.shown(MetadataFile))
-			r.LeftOut = append(r.LeftOut, opsv1.LeftOut{Name: entry, Reason: "it has no file, so you can remove the entry"})
+			r.LeftOut = append(r.LeftOut, opsv1.LeftOut{Name: entry, Reason: "the configuration's file does not exist, so you can remove the entry"})
 		}
 	}
 	for i := range r.Files {

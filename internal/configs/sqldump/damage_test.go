@@ -36,9 +36,9 @@ func TestSignsOfAnIncompleteDump(t *testing.T) {
 	const heading = "-- MySQL dump 10.13  Distrib 9.6.0\n"
 	const row = insert + "('a','G','x');\n"
 	for sql, sign := range map[string]string{
-		heading + row: "line 1 is the heading",
-		heading + row + heading + "-- Dump completed":         "line 1 is the heading",
-		heading + insert + "('a','G','\n-- Dump completed');": "line 1 is the heading",
+		heading + row: "line 1 is a mysqldump header",
+		heading + row + heading + "-- Dump completed":         "line 1 is a mysqldump header",
+		heading + insert + "('a','G','\n-- Dump completed');": "line 1 is a mysqldump header",
 		"LOCK TABLES config_info WRITE;\n" + row:              "line 1 locks",
 		"BEGIN;\n" + row:                                      "no COMMIT",
 		"START TRANSACTION;\n" + row:                          "no COMMIT",

@@ -26,7 +26,7 @@ const (
 // signOf describes a bracket that begins in a line and does not end.
 func signOf(b bracket, line int) string {
 	return fmt.Sprintf([bracketCount]string{
-		toolOutput:    `line %d is the heading of mysqldump, but its closing line "-- Dump completed" is missing`,
+		toolOutput:    `line %d is a mysqldump header, but the closing line "-- Dump completed" is missing`,
 		tableLock:     "line %d locks a table, and no UNLOCK TABLES follows",
 		transaction:   "line %d begins a transaction, and no COMMIT follows",
 		savedTimeZone: "line %d saves the time zone as mysqldump does, but the closing statement that restores it is missing",

@@ -135,5 +135,5 @@ func checkFormat(start []byte) error {
 const (
 	otherWays         = "only dumps of MySQL can be read. Copy from the running Nacos with `rollcall import`, or import a ZIP file exported from the Nacos console"
 	fromPostgreSQL    = "this is a dump of PostgreSQL; " + otherWays
-	fromOtherDatabase = "its names are quoted as in a dump of PostgreSQL, Oracle or SQL Server; " + otherWays
+	fromOtherDatabase = "its quoted identifiers suggest a dump of PostgreSQL, Oracle or SQL Server; " + otherWays
 )

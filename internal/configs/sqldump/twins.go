@@ -25,7 +25,7 @@ type TwinsError struct {
 }
 
 func (e *TwinsError) Error() string {
-	return fmt.Sprintf(`the rows with the tenant_id "" and "public" have different contents for some names (%d), and Rollcall has one namespace for both`, len(e.Pairs))
+	return fmt.Sprintf(`some configurations (%d) have conflicting rows with tenant_id "" and "public". Rollcall treats both as the same namespace`, len(e.Pairs))
 }
 
 // withoutTwins returns one row for each configuration.

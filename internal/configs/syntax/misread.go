@@ -104,7 +104,7 @@ func (m *misreadings) checkSwallowedItem(n *yaml.Node) {
 		return
 	}
 	if line := m.line(n.Line); strings.HasSuffix(line, before) && !strings.HasSuffix(line, n.Value) {
-		m.warn(n, phrase.New("yaml-swallowed-item", "the next line is read as a part of this text, and not as an item of a list; check its indentation"))
+		m.warn(n, phrase.New("yaml-swallowed-item", "the next line is read as a continuation of this string, not as a list item; check its indentation"))
 	}
 }
 

@@ -123,7 +123,7 @@ var (
 // checkMeantKey warns of a text at the beginning of a line that looks like a key with its value.
 func (w *yamlWalk) checkMeantKey(n *yaml.Node) {
 	if isPlain(n) && meantKey.MatchString(n.Value) && !address.MatchString(n.Value) {
-		w.warn(n, phrase.New("yaml-meant-key", `this is read as one text and not as a key with a value; a key ends with an ASCII colon and a space`))
+		w.warn(n, phrase.New("yaml-meant-key", `this is read as a single string, not as a key and a value; put an ASCII colon and a space after the key`))
 	}
 }
 

@@ -122,7 +122,7 @@ func (s *Server) serve(w dns.ResponseWriter, query *dns.Msg) {
 	}
 	_, overTCP := w.RemoteAddr().(*net.TCPAddr)
 	if err := w.WriteMsg(s.answers.to(query, client{hostOf(w.RemoteAddr()), overTCP})); err != nil {
-		s.log.Debug("an answer was not sent", "client", w.RemoteAddr().String(), "err", err)
+		s.log.Debug("cannot send a DNS response", "client", w.RemoteAddr().String(), "err", err)
 	}
 }
 

@@ -56,7 +56,7 @@ func (a *API) recheckAccess() {
 			a.later(sub, 0, command.Instant{})
 		}
 		if len(suspended) > 0 {
-			a.log.Warn("subscriptions are suspended until the client has the permission again, or has logged in again",
+			a.log.Warn("a client has lost read access, so its subscriptions are suspended. Restore the permission, or make the client log in again",
 				"client_id", c.id, "count", len(suspended), "first", serviceResource(suspended[0].Service).String())
 		}
 		if len(resumed) > 0 {

@@ -124,7 +124,7 @@ func askOthers[A any](ctx context.Context, in *Inspector, q *question, except ..
 func (in *Inspector) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	var q question
 	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, fmt.Errorf("the question cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot decode the query from another member: %w", err)
 	}
 	in, err := in.Local().forReader(q.Reader)
 	if err != nil {

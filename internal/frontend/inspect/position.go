@@ -53,14 +53,14 @@ func ParsePosition(text string) (p Position, err error) {
 	}
 	fields := strings.Split(strings.TrimSuffix(text, ","), ",")
 	if p.Time, err = strconv.ParseInt(fields[0], 10, 64); err != nil || len(fields) > maxPositions {
-		return Position{}, fmt.Errorf("%q is not a position from an earlier response", text)
+		return Position{}, fmt.Errorf("%q is not a valid cursor; use the value from an earlier response", text)
 	}
 	p.Seqs = map[string]uint64{}
 	for _, field := range fields[1:] {
 		id, digits, _ := strings.Cut(field, ".")
 		seq, err := strconv.ParseUint(digits, 10, 64)
 		if err != nil || id == "" {
-			return Position{}, fmt.Errorf("%q is not a position from an earlier response", text)
+			return Position{}, fmt.Errorf("%q is not a valid cursor; use the value from an earlier response", text)
 		}
 		p.Seqs[id] = seq
 	}

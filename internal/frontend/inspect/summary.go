@@ -72,7 +72,7 @@ func (s *sentences) removal(e *opsv1.Explanation) {
 			s.add("The history does not show how it was removed.")
 		}
 	case e.HistoryPartial:
-		s.add("Only a part of the history was searched, and that part has no entry about it.")
+		s.add("No entry about it was found, but only part of the history was searched.")
 	default:
 		s.add("The history has no entry about it. Either it was never registered, or its entries have expired.")
 	}

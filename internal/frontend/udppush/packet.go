@@ -112,11 +112,11 @@ func (p *packet) text() (string, error) {
 	}
 	r, err := gzip.NewReader(bytes.NewReader(p.bytes))
 	if err != nil {
-		return "", fmt.Errorf("read back packet %d: %w", p.number, err)
+		return "", fmt.Errorf("decompress UDP push packet %d: %w", p.number, err)
 	}
 	text, err := io.ReadAll(r)
 	if err != nil {
-		return "", fmt.Errorf("read back packet %d: %w", p.number, err)
+		return "", fmt.Errorf("decompress UDP push packet %d: %w", p.number, err)
 	}
 	return string(text), nil
 }

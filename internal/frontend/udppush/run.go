@@ -259,12 +259,12 @@ func (s *Sender) maintain(ctx context.Context) {
 		s.deps.Store.ExpireSubscribers(s.deps.Clock.Now(), leasePeriods*poll)
 		if n%refreshSweeps == 0 {
 			if err := s.hosts.refresh(); err != nil {
-				s.log.Warn("the addresses of this machine may be out of date", "err", err)
+				s.log.Warn("cannot refresh the list of this machine's IP addresses; using the previous list", "err", err)
 			}
 		}
 		if n%reportSweeps == 0 {
 			if count := s.invalidAcks.Swap(0); count > 0 {
-				s.log.Info("received datagrams that are not acknowledgements of pushes", "count", count)
+				s.log.Info("ignored UDP packets that are not push acknowledgements", "count", count)
 			}
 		}
 	}

@@ -32,7 +32,7 @@ func (s *Sender) State(texts int) State {
 	for _, p := range s.acks.some(texts) {
 		text, err := p.text()
 		if err != nil {
-			s.log.Error("cannot read back a packet", "err", err)
+			s.log.Error("cannot decompress an unacknowledged UDP push packet", "err", err)
 			continue
 		}
 		st.Unacked = append(st.Unacked, text)

@@ -108,7 +108,7 @@ func checkDN(text string) error {
 
 func checkFilter(filter string, namesUser bool) error {
 	if !namesUser {
-		return fmt.Errorf("%q would find the same entries for everybody; put {user} into it", filter)
+		return fmt.Errorf("%q matches the same entries for every user; add the placeholder {user}", filter)
 	}
 	if _, err := goldap.CompileFilter(fill(filter, "name", "cn=name")); err != nil {
 		return fmt.Errorf("%q is not a filter such as (uid={user}): %w", filter, err)

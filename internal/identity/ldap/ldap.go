@@ -119,7 +119,7 @@ func (d *Directory) Verify(ctx context.Context, name, password string) (person a
 }
 
 func errBusy() error {
-	return auth.Refuse(auth.Unavailable, phrase.New("ldap-unavailable", "too many logins wait for the LDAP directory: try again"))
+	return auth.Refuse(auth.Unavailable, phrase.New("ldap-unavailable", "too many logins are waiting for the LDAP directory: try again"))
 }
 
 // Lookup returns a person without checking a password. Its errors are for administrators.

@@ -142,15 +142,15 @@ func TestFaults(t *testing.T) {
 func TestValidate(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*ldap.Config){
-		"ldap.url: required":       func(c *ldap.Config) { c.URLs = nil },
-		"ldap.url: \"directory\"":  func(c *ldap.Config) { c.URLs = []string{"directory"} },
-		"ldap.base":                func(c *ldap.Config) { c.Base = "example.com" },
-		"ldap.bind-dn":             func(c *ldap.Config) { c.BindDN = "cn=x" },
-		"put {user} into it":       func(c *ldap.Config) { c.UserFilter = "(uid={0})" },
-		"ldap.group-filter":        func(c *ldap.Config) { c.GroupFilter = "member={dn}" },
-		"by semicolons":            func(c *ldap.Config) { c.Roles = []string{"a=b,c=d"} },
-		"nobody could log in":      func(c *ldap.Config) { c.Roles = nil },
-		"not of the form GROUP=RO": func(c *ldap.Config) { c.Roles = []string{"developers"} },
+		"ldap.url: required":         func(c *ldap.Config) { c.URLs = nil },
+		"ldap.url: \"directory\"":    func(c *ldap.Config) { c.URLs = []string{"directory"} },
+		"ldap.base":                  func(c *ldap.Config) { c.Base = "example.com" },
+		"ldap.bind-dn":               func(c *ldap.Config) { c.BindDN = "cn=x" },
+		"add the placeholder {user}": func(c *ldap.Config) { c.UserFilter = "(uid={0})" },
+		"ldap.group-filter":          func(c *ldap.Config) { c.GroupFilter = "member={dn}" },
+		"by semicolons":              func(c *ldap.Config) { c.Roles = []string{"a=b,c=d"} },
+		"nobody could log in":        func(c *ldap.Config) { c.Roles = nil },
+		"not of the form GROUP=RO":   func(c *ldap.Config) { c.Roles = []string{"developers"} },
 	} {
 		cfg := ldap.DefaultConfig()
 		cfg.URLs = []string{"ldaps://127.0.0.1"}

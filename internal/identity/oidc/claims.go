@@ -81,7 +81,7 @@ func (s *session) verify(ctx context.Context, token *oauth2.Token, nonce string)
 	case party != "" && party != s.cfg.ClientID:
 		return nil, nil, errors.New("it was issued to another client")
 	case party == "" && slices.ContainsFunc(id.Audience, func(audience string) bool { return audience != s.cfg.ClientID }):
-		return nil, nil, fmt.Errorf("it has the audiences %q, and no claim azp that names this client", id.Audience)
+		return nil, nil, fmt.Errorf("it has the audiences %q, but its azp claim does not identify this client", id.Audience)
 	case id.Subject == "":
 		return nil, nil, errors.New("it has no subject")
 	}

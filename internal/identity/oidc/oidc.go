@@ -293,7 +293,7 @@ func explain(err error) error {
 	case !answered:
 		return unavailable(err)
 	case refusal.ErrorCode == "invalid_client", refusal.Response.StatusCode == http.StatusUnauthorized:
-		return unavailable(errors.New("it does not accept oidc.client-id with oidc.client-secret-file"))
+		return unavailable(errors.New("it rejects the client credentials; check oidc.client-id and oidc.client-secret-file"))
 	case refusal.ErrorCode == "", refusal.Response.StatusCode >= http.StatusInternalServerError:
 		return unavailable(fmt.Errorf("it answers %s", refusal.Response.Status))
 	}

@@ -153,7 +153,7 @@ func TestIDTokens(t *testing.T) {
 		"issued by a different":         {"iss": "http://127.0.0.1/other"},
 		`expected audience "rollcall"`:  {"aud": "other"},
 		"issued to another client":      {"aud": []string{"rollcall", "other"}, "azp": "other"},
-		"no claim azp":                  {"aud": []string{"rollcall", "other"}},
+		"its azp claim":                 {"aud": []string{"rollcall", "other"}},
 		"ice [dev]":                     {"aud": []string{"rollcall", "other"}, "azp": "rollcall"},
 		"more than 200 groups":          {"groups": nil, "_claim_names": map[string]any{"groups": "src1"}, "_claim_sources": map[string]any{"src1": map[string]any{"endpoint": f.URL}}},
 		"nonce belongs to another":      {"nonce": "m"},

@@ -104,9 +104,9 @@ func (e *Expirer) logOutcome(err error) {
 	case err == nil && waited:
 		e.log.Info("the cluster has a leader again, so instances without heartbeats expire again")
 	case err != nil && !waits && (e.failure == nil || waited):
-		e.log.Error("the removal of expired instances could not be stored; trying again", "err", err)
+		e.log.Error("cannot store the removal of expired instances; trying again", "err", err)
 	case err == nil && e.failure != nil:
-		e.log.Info("the removal of expired instances works again")
+		e.log.Info("expired instances are being removed again")
 	}
 }
 
@@ -159,7 +159,7 @@ func (e *Expirer) logBrake() {
 		}
 	}
 	if lost > 0 {
-		e.log.Warn("the removal delay began or ended for more services, which are not logged (expiry.brake)", "services", lost)
+		e.log.Warn("some expiry.brake messages were not logged, because too many services were affected at once", "services", lost)
 	}
 }
 

@@ -217,7 +217,7 @@ func TestBrakeIsLoggedAndCounted(t *testing.T) {
 	for line, n := range map[string]int{
 		`msg="many instances stopped sending heartbeats at once, so their removal is delayed (expiry.brake)"`: maxBrakeNotes,
 		`msg="the removal delay has ended; removing instances that still send no heartbeats (expiry.brake)"`:  maxBrakeNotes,
-		`msg="the removal delay began or ended for more services, which are not logged (expiry.brake)"`:       2,
+		`msg="some expiry.brake messages were not logged, because too many services were affected at once"`:   2,
 		`service=svc-0 why="10 of 10 instances stopped sending heartbeats at once"`:                           1,
 		`component=expiry namespace=public group=DEFAULT_GROUP service=s`:                                     2 * maxBrakeNotes,
 	} {
@@ -257,7 +257,7 @@ func TestFailedExpiryIsLoggedOnce(t *testing.T) {
 		if n := strings.Count(text.String(), "disk full"); n != 1 {
 			t.Errorf("logged %d times: %s", n, &text)
 		}
-		if n := strings.Count(text.String(), "works again"); n != 1 {
+		if n := strings.Count(text.String(), "being removed again"); n != 1 {
 			t.Errorf("recovery logged %d times: %s", n, &text)
 		}
 		if got := e.Stats().Failures; got != 40 {
@@ -281,7 +281,7 @@ func TestExpiryWithoutLeader(t *testing.T) {
 		e.tick(t.Context())
 	}
 	const waits, goes = "level=INFO msg=\"instances without heartbeats stay listed until the cluster has a leader\"\n", "level=INFO msg=\"the cluster has a leader again, so instances without heartbeats expire again\"\n"
-	want := waits + goes + waits + "level=ERROR msg=\"the removal of expired instances could not be stored; trying again\"\n" + waits + goes
+	want := waits + goes + waits + "level=ERROR msg=\"cannot store the removal of expired instances; trying again\"\n" + waits + goes
 	if text.String() != want {
 		t.Errorf("logged\n%swant\n%s", &text, want)
 	}

@@ -161,7 +161,7 @@ func (p *scheduler) reportHealth(t *target, f *runningProbe) {
 	t.healthy = healthy
 	t.streak = 0
 	p.flips.Add(1)
-	log.Info("a persistent instance changed its health", "healthy", healthy, "why", f.result.Detail.Text)
+	log.Info("the health status of a persistent instance has changed", "healthy", healthy, "why", f.result.Detail.Text)
 }
 
 // verdict returns the reason that the history gives for a change of health.

@@ -204,7 +204,7 @@ func (p *Pusher) drain() {
 	remaining := p.abandonWindows()
 	for i, s := range remaining {
 		if time.Now().After(deadline) {
-			p.log.Warn("stopped before every change was pushed", "services", len(remaining)-i)
+			p.log.Warn("the server is stopping before all changes were pushed to subscribers", "services", len(remaining)-i)
 			return
 		}
 		p.push(s)

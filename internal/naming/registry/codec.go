@@ -110,7 +110,7 @@ func DecodeCommand(data []byte) (Command, error) {
 	name, rest, named := bytes.Cut(rest, []byte(behindName))
 	body, ends := bytes.CutSuffix(rest, []byte("}"))
 	if !begins || !named || !ends {
-		return nil, errors.New("decode command: it is no command")
+		return nil, errors.New("decode command: the data is not a valid command")
 	}
 	c := logCommands.New(string(name))
 	if c == nil {

@@ -110,7 +110,7 @@ func (s *Store) remove(sh *shard, r *record, m Meta, owner Owner) {
 	svc := r.svc
 	i, ok := svc.index(r.key())
 	if !ok || svc.records[i] != r {
-		panic("registry: a record is not where its service sorts it")
+		panic("registry: an instance record is missing from its service's sorted list")
 	}
 	svc.records = slices.Delete(svc.records, i, i+1)
 	svc.used.Store(len(svc.records) > 0)

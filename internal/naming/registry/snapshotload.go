@@ -40,15 +40,15 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 func (e *entry) check() error {
 	switch {
 	case e.Service != nil && (e.Service.Info == nil || slices.Contains(e.Service.Clusters, nil)):
-		return errors.New("a service or cluster without its settings")
+		return errors.New("a service or cluster entry has no settings")
 	case e.Instance != nil && e.Instance.Instance == nil:
-		return errors.New("an owner without its instance")
+		return errors.New("an instance entry has no instance data")
 	case e.Switches != nil && e.Switches.Generation != nil && !e.Switches.Generation.Value.IsValid():
 		return fmt.Errorf("the unknown Nacos generation %d", e.Switches.Generation.Value)
 	case e.Switches != nil, e.Namespace != nil, e.Service != nil, e.Instance != nil, e.Override != nil, e.Mark != nil, e.Unhealthy != nil, e.Shown != nil, e.Detached != nil, e.Left != nil:
 		return nil
 	}
-	return errors.New("an entry of no known kind; it is from a newer version")
+	return errors.New("the entry type is unknown; a newer version of Rollcall wrote it")
 }
 
 // Install replaces the durable state by the snapshot's. Ephemeral instances stay.

@@ -101,7 +101,7 @@ func (r *Request) check() error {
 	case strings.TrimSpace(r.Reason) == "":
 		return invalid("reason", phrase.New("silence-without-reason", "give a reason for the silence"))
 	case r.For < 0 || r.For > maxDuration || r.For == 0 && r.Daily == "":
-		return invalid("for", phrase.New("silence-time-invalid", "give a duration of up to a year, such as 2h, or a daily time"))
+		return invalid("for", phrase.New("silence-time-invalid", "give a duration of up to a year, such as 2h, or a daily time range"))
 	case r.Daily == "" && r.Zone != "":
 		return invalid("zone", phrase.New("zone-without-daily", "it applies only to a daily silence"))
 	}

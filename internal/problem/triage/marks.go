@@ -128,7 +128,7 @@ func (m *Marks) AdaptBackup(section io.Reader) func(io.Writer) error {
 func (m *Marks) Restore(r io.Reader) (install func(), err error) {
 	var list []opsv1.MustRun
 	if err := json.NewDecoder(r).Decode(&list); err != nil {
-		return nil, fmt.Errorf("read the applications that must run: %w", err)
+		return nil, fmt.Errorf("read the list of must-run applications: %w", err)
 	}
 	set := newMarkSet(list)
 	return func() { m.current.Store(set) }, nil

@@ -115,7 +115,7 @@ func (s *State) Covering(p *problem.Problem, now time.Time) (found *problem.Sile
 func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
 	var e entry
 	if err := json.Unmarshal(data, &e); err != nil {
-		return command.Result{Err: fmt.Errorf("read a decision about problems: %w", err), Unreadable: true}
+		return command.Result{Err: fmt.Errorf("decode a log entry that silences or resolves a problem: %w", err), Unreadable: true}
 	}
 	next := s.read().at(e.Time)
 	var result command.Result
@@ -238,7 +238,7 @@ func (s *State) Restore(r io.Reader) (install func(), err error) {
 	}
 	for _, one := range c.Silences {
 		if one == nil {
-			return nil, errors.New("read the silences: one is null")
+			return nil, errors.New("read the silences: an entry is null")
 		}
 		if err := one.prepare(); err != nil {
 			return nil, fmt.Errorf("read silence %d: %w", one.ID, err)

@@ -251,7 +251,7 @@ func (c *Copier) update(ctx context.Context, key registry.ServiceKey) {
 		selected = c.want(key, local)
 		cause.Detail = "no reachable fallback site has an available instance"
 		if len(selected.instances) > 0 {
-			cause.Detail = "site " + selected.siteNames() + " serves the service, because this site has no available instance for some callers"
+			cause.Detail = "site " + selected.siteNames() + " provides fallback instances, because this site has no available instance for some callers"
 		}
 	case len(demands) > 0:
 		cause.Detail = "a local instance is available"

@@ -74,7 +74,7 @@ func readBatch(data []byte) (h batchHead, commands [][]byte, err error) {
 		commands = append(commands, r.Bytes())
 	}
 	if r.Failed {
-		return h, nil, fmt.Errorf("%w: it ends inside a field", errBatch)
+		return h, nil, fmt.Errorf("%w: a field is truncated", errBatch)
 	}
 	return h, commands, nil
 }

@@ -17,7 +17,7 @@ import (
 var (
 	// ErrNoLeader is returned when there is no leader: the log is not ready yet, or no
 	// majority of the members is reachable. Nothing was stored.
-	ErrNoLeader = errors.New("the registry has no leader for persistent data")
+	ErrNoLeader = errors.New("there is no leader to store persistent changes")
 	// ErrUncertain is returned when a proposal was sent and its outcome is not known.
 	// It may take effect now, after a restart, or never.
 	ErrUncertain = errors.New("it is not known whether the change was stored")
@@ -26,7 +26,7 @@ var (
 
 	errStandalone = errors.New("this server is not a member of a cluster")
 	// ErrTooLarge is returned for a command larger than [MaxCommand].
-	ErrTooLarge = fmt.Errorf("a command holds at most %d bytes", MaxCommand)
+	ErrTooLarge = fmt.Errorf("a log command is limited to %d bytes", MaxCommand)
 )
 
 // MaxCommand is the maximum size of a command, in bytes. The library recommends less

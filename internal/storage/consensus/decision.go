@@ -9,7 +9,7 @@ import (
 )
 
 // ErrDeposed is returned for a decision of a leader whose term has ended. Nothing was stored.
-var ErrDeposed = fmt.Errorf("%w: this member has lost the leadership since it made the decision", ErrNoLeader)
+var ErrDeposed = fmt.Errorf("%w: this member lost the leadership before its change was stored", ErrNoLeader)
 
 // senderLeader is the sender of the batches that hold decisions. No member has this ID.
 const senderLeader = "/leader"

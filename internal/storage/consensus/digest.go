@@ -114,7 +114,7 @@ func (c *cluster) hash(ctx context.Context, state capturedState) digest {
 	table := crc64.MakeTable(crc64.ECMA)
 	sum := crc64.New(table)
 	if err := state.write(cancellableWriter{sum, ctx.Err}); err != nil {
-		c.log.Debug("no digest of the state", "err", err)
+		c.log.Debug("cannot compute the checksum for the consistency check between members", "err", err)
 		return digest{}
 	}
 	format := fmt.Append(nil, c.cfg.Cluster.Commands.Names)

@@ -45,7 +45,7 @@ func TestHungDiskOfLeader(t *testing.T) {
 				t.Errorf("a change took %v, want at most %v", took, maxDelay)
 			}
 		}
-		if err := old.Health(); err == nil || !strings.Contains(err.Error(), "has not answered a write") {
+		if err := old.Health(); err == nil || !strings.Contains(err.Error(), "disk write has been stuck") {
 			t.Errorf("Health of the member with the hung disk = %v", err)
 		}
 		time.Sleep(time.Minute)

@@ -38,7 +38,7 @@ func (c *cluster) replaceCrashedLeader(ctx context.Context, n *node) {
 		if leader == "" || time.Since(n.raft.LastContact()) < heartbeat+c.candidateDelay() || !c.refuses(ctx, n.raft, leader) {
 			continue
 		}
-		c.log.Info("the process of the leader has ended", "member", leader)
+		c.log.Info("the leader's process has stopped; starting an election", "member", leader)
 		if err := n.campaign(); err != nil {
 			c.log.Warn("cannot start an election", "err", err)
 		}

@@ -178,13 +178,13 @@ func (c *cluster) explainWait(present int, survivors []string, faults error) {
 	own := c.cfg.Cluster
 	switch {
 	case len(survivors) > 0:
-		c.log.Error("no leader answers; this server has not copied its data yet and keeps waiting",
+		c.log.Error("still waiting for a leader from which this server can copy the cluster's data",
 			"advice", keepSurvivors, "survivors", survivors, "join", own.Join)
 	case faults == nil:
-		c.log.Warn("still waiting: no server of the join list is in a running cluster. A new cluster needs more servers with the same bootstrap-expect",
+		c.log.Warn("still waiting: no running cluster was found in the join list. To form a new cluster, start more servers with the same bootstrap-expect",
 			"join", own.Join, "expected", own.Expect, "present", present)
 	default:
-		c.log.Warn("still waiting: servers of the join list cannot be reached or refuse this server", "expected", own.Expect, "present", present, "err", faults)
+		c.log.Warn("still waiting: some servers in the join list cannot be reached or refuse this server", "expected", own.Expect, "present", present, "err", faults)
 	}
 }
 
@@ -284,7 +284,7 @@ func (c *cluster) checkJoinList(ctx context.Context) {
 // adviseOn says what to do about a server of another cluster at address.
 func (c *cluster) adviseOn(address string) string {
 	if c.hasMemberAt(address) {
-		return "a member of this cluster had that address, so the other server has probably lost its data. Keep the data directory of this server. " +
+		return "the other server uses the address of a member of this cluster, so it is probably a member that has lost its data. Keep the data directory of this server. " +
 			"Move the other server's data directory away, and start that server with --join"
 	}
 	return twoClusters

@@ -84,7 +84,7 @@ func (d *diskHealth) get() error {
 }
 
 // ErrDiskHangs is wrapped by the error of a write that takes too long.
-var ErrDiskHangs = errors.New("the disk has not answered a write")
+var ErrDiskHangs = errors.New("a disk write has been stuck")
 
 // hung returns an error if the current write has taken longer than hungAfter.
 func (d *diskHealth) hung() error {

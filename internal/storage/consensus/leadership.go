@@ -88,7 +88,7 @@ func (l *Log) HandOver() {
 func (c *cluster) handOver() {
 	if c.leads() {
 		if err := c.raft.Load().LeadershipTransfer().Error(); err != nil {
-			c.log.Debug("the leadership was not handed over", "err", err)
+			c.log.Debug("cannot transfer the leadership", "err", err)
 		}
 	}
 }

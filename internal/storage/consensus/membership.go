@@ -65,7 +65,7 @@ func (c *cluster) place(m Member) error {
 	if _, ok := serverOf(servers, m.ID); ok {
 		return nil
 	}
-	c.log.Info("a server joins the cluster", "member", m.ID, "address", m.Address)
+	c.log.Info("a server is joining the cluster", "member", m.ID, "address", m.Address)
 	return c.raft.Load().AddNonvoter(raft.ServerID(m.ID), raft.ServerAddress(m.ID), 0, raftTimeout).Error()
 }
 

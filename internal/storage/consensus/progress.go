@@ -56,7 +56,7 @@ func (c *cluster) explainNoLeader(err error) error {
 		return err
 	}
 	if cause := c.stalled(); cause != nil {
-		return fmt.Errorf("%w: this member cannot follow the log: %w", err, cause)
+		return fmt.Errorf("%w: replication to this member has stalled: %w", err, cause)
 	}
 	return err
 }

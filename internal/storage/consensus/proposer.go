@@ -452,7 +452,7 @@ func (p *proposer) resolve(seq uint64, results []any) {
 func (p *proposer) skipped(seq uint64) {
 	p.end(seq, func(b *openBatch) {
 		for _, w := range b.proposals {
-			w.done <- proposed{err: fmt.Errorf("%w: this member was behind and installed a snapshot", ErrUncertain)}
+			w.done <- proposed{err: fmt.Errorf("%w: this member caught up from a snapshot, which does not record the results of individual changes", ErrUncertain)}
 		}
 	})
 }

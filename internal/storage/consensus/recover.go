@@ -35,7 +35,7 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 		return fmt.Errorf("%s holds no data: start the server with --join instead", cfg.Dir)
 	}
 	if found.journalErr != nil {
-		logger.Warn("recovering without the newest changes of this member", "err", found.journalErr)
+		logger.Warn("this member's newest changes cannot be read; recovering without them", "err", found.journalErr)
 	}
 	if checkStandalone(cfg.Dir) == nil {
 		return fmt.Errorf("%s belongs to a standalone server, which has no members to recover", cfg.Dir)

@@ -261,7 +261,7 @@ func (c *cluster) handleReport(ctx context.Context, from peer.Identity, body []b
 		return nil, err
 	}
 	if !r.Relayed && r.ID != from.ID {
-		return nil, fmt.Errorf("member %s reports as %s", from.ID, r.ID)
+		return nil, fmt.Errorf("member %s sent a status report with a different member ID, %s", from.ID, r.ID)
 	}
 	var answer reportAnswer
 	var err error

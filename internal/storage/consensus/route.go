@@ -79,7 +79,7 @@ func (w *watcher) checkRoutes() {
 		return
 	}
 	w.detoured = time.Now()
-	w.log.Warn("a member cannot reach this leader directly, so the leadership moves to a member that it can reach. Check the network between the members",
+	w.log.Warn("a member cannot reach this leader directly; transferring the leadership to a reachable member. Check the network between the members",
 		"member", member, "address", w.addressOf(member), "own_address", w.identity().Address,
 		"new_leader", way.via, "new_leader_address", w.addressOf(way.via))
 	if err := w.raft.Load().LeadershipTransferToServer(next.ID, next.Address).Error(); err != nil {

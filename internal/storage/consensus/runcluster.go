@@ -189,7 +189,7 @@ func (l *Log) complete(ctx context.Context, c *cluster) error {
 			return nil
 		case leaderless && !warned:
 			warned = true
-			l.log.Error("no leader answers; this server has not copied its data yet and keeps waiting",
+			l.log.Error("still waiting for a leader from which this server can copy the cluster's data",
 				"advice", c.adviseWithoutData(ctx), "join", l.cfg.Cluster.Join)
 		}
 	}

@@ -115,7 +115,7 @@ func testStalledMember(t *testing.T, c *trio, fault string, role Role) {
 			t.Fatalf("the member says that %q leads", m.Leader())
 		}
 	}
-	if _, err := m.Propose(t.Context(), []byte("refused")); !errors.Is(err, ErrNoLeader) || !strings.Contains(err.Error(), "cannot follow the log") {
+	if _, err := m.Propose(t.Context(), []byte("refused")); !errors.Is(err, ErrNoLeader) || !strings.Contains(err.Error(), "replication to this member has stalled") {
 		t.Errorf("Propose = %v, want ErrNoLeader with the cause", err)
 	}
 	if err := m.Sync(t.Context()); !errors.Is(err, ErrNoLeader) {

@@ -69,7 +69,7 @@ func (w *watcher) checkDisk() {
 	err := w.disk.get()
 	switch {
 	case err != nil && !w.failed:
-		w.log.Error("the disk does not accept writes; the other members continue without this one", "err", err)
+		w.log.Error("the disk does not accept writes; the cluster continues without this member", "err", err)
 	case err == nil && w.failed:
 		w.log.Info("the disk accepts writes again")
 	}
@@ -166,7 +166,7 @@ func (w *watcher) checkSymptoms() {
 		case SymptomCopying:
 			w.log.Info("a member is copying data", "member", m.ID, "address", m.Address, "progress", p.Text)
 		case "":
-			w.log.Info("the problem of a member has ended", "member", m.ID, "address", m.Address, "kind", was)
+			w.log.Info("a member has recovered from a problem", "member", m.ID, "address", m.Address, "kind", was)
 		default:
 			w.log.Error("a member has a problem", "member", m.ID, "address", m.Address, "kind", p.Kind, "err", p.Text)
 		}

@@ -57,7 +57,7 @@ func TestLostMemberIsLoggedOnce(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		want := []string{
 			`level=WARN msg="a member does not answer"`, `level=INFO msg="a member answers again"`,
-			`level=ERROR msg="the disk does not accept writes; the other members continue without this one"`, `level=INFO msg="the disk accepts writes again"`,
+			`level=ERROR msg="the disk does not accept writes; the cluster continues without this member"`, `level=INFO msg="the disk accepts writes again"`,
 		}
 		text := out.take()
 		for line := range strings.Lines(text) {

@@ -58,7 +58,7 @@ type frameWriter struct {
 // newFrameWriter returns a writer after writing the header.
 func newFrameWriter(w io.Writer, kind Kind) (*frameWriter, error) {
 	if kind.Name == "" || len(kind.Name) > maxName {
-		return nil, fmt.Errorf("the name of a stream has 1 to %d bytes, not %d", maxName, len(kind.Name))
+		return nil, fmt.Errorf("a stream name must have 1 to %d bytes, but has %d", maxName, len(kind.Name))
 	}
 	b := append([]byte(frameMagic), frameLayout, byte(len(kind.Name)))
 	b = binary.LittleEndian.AppendUint16(b, kind.Version)
@@ -138,7 +138,7 @@ func newFrameReader(r io.Reader, kind Kind) (*frameReader, error) {
 	version := binary.LittleEndian.Uint16(b[6:])
 	switch {
 	case name != kind.Name:
-		return nil, fmt.Errorf("it holds %q, not %q", name, kind.Name)
+		return nil, fmt.Errorf("its file type is %q, but %q was expected", name, kind.Name)
 	case version > kind.Version:
 		return nil, &newerStreamError{name, version, kind.Version}
 	}
@@ -224,12 +224,12 @@ func (f *frameReader) fill(p []byte) error {
 	return err
 }
 
-// end returns [io.EOF] if no data follows the end mark.
+// end returns [io.EOF] if no data follows the end marker.
 func (f *frameReader) end() error {
 	f.offset += 8
 	_, err := f.r.ReadByte()
 	if err == nil {
-		return f.damage("data follows the end mark")
+		return f.damage("there is unexpected data after the end marker")
 	}
 	return err
 }

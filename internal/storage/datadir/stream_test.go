@@ -58,7 +58,7 @@ func TestTruncatedStream(t *testing.T) {
 		}
 	}
 	_, err := readAll(append(raw, 0))
-	if damage := new(damageError); !errors.As(err, &damage) || !strings.Contains(err.Error(), "data follows") {
+	if damage := new(damageError); !errors.As(err, &damage) || !strings.Contains(err.Error(), "unexpected data") {
 		t.Errorf("a byte too many: %v", err)
 	}
 }
@@ -109,7 +109,7 @@ func TestStreamOfAnotherKind(t *testing.T) {
 		kind Kind
 		says string
 	}{
-		{Kind{"other", 3}, `it holds "test", not "other"`},
+		{Kind{"other", 3}, `its file type is "test", but "other" was expected`},
 		{Kind{"test", 2}, `"test" has version 3 and this version of Rollcall understands up to 2`},
 	} {
 		if _, err := newFrameReader(bytes.NewReader(raw), test.kind); err == nil || err.Error() != test.says {

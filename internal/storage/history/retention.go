@@ -66,7 +66,7 @@ func (w *writer) logPinned(s *segment) {
 		return
 	}
 	w.pinLoggedAt = time.Now()
-	w.log.Warn("old history is kept for recovery until there is a snapshot", "file", s.path)
+	w.log.Warn("an old history file cannot be deleted yet: crash recovery needs it until the next snapshot", "file", s.path)
 }
 
 // forget removes s from the list.

@@ -97,7 +97,7 @@ func TestTotalSize(t *testing.T) {
 		t.Errorf("segments that recovery needs were deleted: %+v", s)
 	}
 	<-h.SnapshotWanted()
-	if n := h.logs.count("kept for recovery"); n != 1 {
+	if n := h.logs.count("crash recovery needs it"); n != 1 {
 		t.Errorf("logged %d times, want 1", n)
 	}
 

@@ -223,7 +223,7 @@ func (w *writer) write(p piece) error {
 	}
 	w.markWritten(p)
 	if p.lost > 0 {
-		w.log.Error("records of the history are lost: the disk did not keep up", "records", p.lost)
+		w.log.Error("history entries were dropped, because they could not be written to disk in time", "records", p.lost)
 		signal(w.wanted)
 	}
 	w.unsynced += len(p.data)

@@ -116,7 +116,7 @@ func inspectLog(path string, snapshot uint64) (Findings, error) {
 		valuesBucket:  f.noteTerm,
 	})
 	if err == nil && f.Term < f.lastTerm {
-		err = fmt.Errorf("it is in term %d and its last entry is of term %d", f.Term, f.lastTerm)
+		err = fmt.Errorf("its stored Raft term (%d) is lower than the term of its last entry (%d)", f.Term, f.lastTerm)
 	}
 	if err != nil {
 		return f, damaged(path, err)

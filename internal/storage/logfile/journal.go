@@ -171,7 +171,7 @@ func readFrame(content []byte) (f frame, err error) {
 		f.entries = append(f.entries, e)
 	}
 	if r.Failed {
-		return f, errors.New("a frame ends inside an entry")
+		return f, errors.New("a journal frame contains a truncated entry")
 	}
 	return f, nil
 }

@@ -102,7 +102,7 @@ func (l *Log) RestoreAtStart(backup io.Reader, storedAs string, encrypted bool) 
 
 // SkipRestore is for a member that has got its data from its cluster instead of the backup.
 func (l *Log) SkipRestore() error {
-	l.logger.Info("this member has got its data from the cluster, so it does not read the backup")
+	l.logger.Info("this member has copied its data from the cluster, so it does not read the backup")
 	return l.markRestored()
 }
 

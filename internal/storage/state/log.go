@@ -123,7 +123,7 @@ func (l *Log) Unavailable(err error) error {
 		refusal.Uncertain = true
 		return refusal
 	case errors.As(err, &unknown):
-		l.logger.Warn("a change was not proposed", "err", unknown)
+		l.logger.Warn("a change was refused, because a member's version does not support it", "err", unknown)
 		return command.Refuse(command.Unavailable, "", "", "%v", unknown)
 	case ownFault(err) != "":
 		why = phrase.Plain(ownFault(err))
@@ -138,7 +138,7 @@ func (l *Log) Unavailable(err error) error {
 	default:
 		return err
 	}
-	l.logger.Error("a durable change was not stored", "err", err)
+	l.logger.Error("cannot store a change to persistent data", "err", err)
 	return refuse(why)
 }
 
@@ -151,7 +151,7 @@ func ownFault(err error) string {
 	case errors.Is(err, consensus.ErrDiskHangs):
 		return "the server's disk does not answer"
 	case errors.Is(err, consensus.ErrStalled):
-		return "the server does not keep up with the changes of the cluster"
+		return "the server is not keeping up with replication"
 	}
 	return ""
 }

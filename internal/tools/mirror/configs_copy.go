@@ -246,7 +246,7 @@ func describeConflict(key admin.Key, want, have admin.Config) string {
 	case !have.Exists():
 		return "conflict: the configuration was deleted in this registry" + advice
 	case !want.Exists() && have.Copied:
-		return "conflict: the configuration was imported, but the source has no record of it" + advice
+		return "conflict: the configuration was imported earlier, but no longer exists in the source" + advice
 	case !want.Exists():
 		return "conflict: the configuration was created or edited in this registry, but does not exist in the source" + advice
 	default:

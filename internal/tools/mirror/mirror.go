@@ -267,7 +267,7 @@ func (m *Mirror) compareAll() {
 // lost. areNew is false if the services may have been there before the mirror looked.
 func (m *Mirror) follow(ctx context.Context, side int, u rollcall.ServicesUpdate, areNew bool) {
 	if u.Err != nil {
-		m.log.Warn("the list of services is out of date", "registry", m.sides[side].Name, "err", u.Err)
+		m.log.Warn("cannot refresh the list of services", "registry", m.sides[side].Name, "err", u.Err)
 	}
 	for _, service := range u.Added {
 		m.mu.Lock()

@@ -92,7 +92,7 @@ func (r *run) extraConfig(ctx context.Context, key admin.Listed) error {
 	switch {
 	case err != nil || !ours.Exists():
 	case ours.Copied && !framework.Writes(key.Key):
-		r.leaveOut(KindConfig, key.String(), fmt.Sprintf("it was imported, but %s no longer has it. Clients that move to Rollcall would see it again. `%s` deletes it",
+		r.leaveOut(KindConfig, key.String(), fmt.Sprintf("the configuration was imported, but %s no longer has it. Clients that move to Rollcall would still see the copy. `%s` deletes it",
 			r.from.Name, cmdline.Format("config delete", []string{"-n", key.Namespace}, key.Group+"/"+key.DataID)))
 	default:
 		r.extra(KindConfig, key.String())

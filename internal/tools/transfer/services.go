@@ -103,7 +103,7 @@ func (r *run) extraInstance(name rollcall.Service, i *rollcall.Instance) {
 		return
 	}
 	deregister := cmdline.Format("deregister", []string{"-n", name.Namespace, "-g", name.Group, "--cluster", i.Cluster}, name.Name, i.Addr())
-	r.leaveOut(KindInstance, instanceName(name, i), fmt.Sprintf("it is a copy, but %s no longer has it. Clients that move to Rollcall would see it again. `%s` removes it", r.from.Name, deregister))
+	r.leaveOut(KindInstance, instanceName(name, i), fmt.Sprintf("the instance was copied earlier, but %s no longer has it. Clients that move to Rollcall would still see the copy. `%s` removes it", r.from.Name, deregister))
 }
 
 // extraServices reports the persistent instances of the services that only the target has. Nacos

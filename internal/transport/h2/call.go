@@ -60,7 +60,7 @@ func (h *head) refusalFor(known bool, deadline time.Time, validTime bool) *refus
 	case h.authorities == 0 && h.hosts != 1 || h.hosts > 1:
 		return refuse(400, internal, "there must be one :authority or host")
 	case h.method != "POST":
-		return refuse(405, internal, "the method of HTTP must be POST")
+		return refuse(405, internal, "the HTTP method must be POST")
 	case !deadline.IsZero() && !deadline.After(time.Now()):
 		return &refusal{httpStatus: 200, status: errDeadline}
 	case !known:
@@ -214,7 +214,7 @@ func (c *conn) halfClose(st *stream) {
 		// A client that sends no more does not answer pushes either.
 		c.fail(st, grpcconn.Status{})
 	case !st.asked:
-		c.fail(st, grpcconn.Status{Code: internal, Message: "no message for a method that takes one"})
+		c.fail(st, grpcconn.Status{Code: internal, Message: "the unary call has no request message"})
 	case !st.deadline.IsZero() && !st.deadline.After(time.Now()):
 		c.fail(st, errDeadline)
 	case st.method == unaryCall:

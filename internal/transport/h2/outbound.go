@@ -18,7 +18,7 @@ func (c *conn) disconnect() {
 	if c.stalled.Swap(true) {
 		return
 	}
-	c.server.log.Info("connection closed", "reason", "the client is stalled, and its memory is needed", "client_id", c.peer)
+	c.server.log.Info("connection closed", "reason", "the client has stalled, and the server needs to free its buffers", "client_id", c.peer)
 	_ = c.nc.Close()
 }
 

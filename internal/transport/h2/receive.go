@@ -97,7 +97,7 @@ func (c *conn) resize(window int64) error {
 	for _, st := range c.streams {
 		st.window += change
 		if st.window > maxWindow {
-			return &connError{http2.ErrCodeFlowControl, "a window is too large"}
+			return &connError{http2.ErrCodeFlowControl, "a flow-control window is too large"}
 		}
 		c.unblock(st)
 	}
@@ -122,7 +122,7 @@ func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 		blocked := c.window <= 0
 		c.window += n
 		if c.window > maxWindow {
-			return &connError{http2.ErrCodeFlowControl, "the window is too large"}
+			return &connError{http2.ErrCodeFlowControl, "the flow-control window is too large"}
 		}
 		for i := 0; blocked && i < len(c.streams); i++ {
 			c.unblock(c.streams[i])
@@ -240,7 +240,7 @@ func (c *conn) field(f hpack.HeaderField) {
 // of one.
 func (c *conn) headers(h *head) error {
 	if h.id%2 == 0 {
-		return violation("a client's streams have odd IDs")
+		return violation("client stream IDs must be odd")
 	}
 	if h.id > c.lastID {
 		c.lastID = h.id
@@ -272,7 +272,7 @@ func (c *conn) onData(f *http2.DataFrame) error {
 	n := int(f.Length)
 	c.unacked += n
 	if c.unacked > recvWindow {
-		return &connError{http2.ErrCodeFlowControl, "more DATA than the window has room for"}
+		return &connError{http2.ErrCodeFlowControl, "DATA exceeds the flow-control window"}
 	}
 	st := c.stream(f.StreamID)
 	if st == nil && f.StreamID > c.lastID {
@@ -355,7 +355,7 @@ func (c *conn) messages(st *stream, p []byte) {
 			c.deliver(st, m)
 			st.release()
 		case st.asked:
-			c.fail(st, grpcconn.Status{Code: internal, Message: "more than one message for a method that takes one"})
+			c.fail(st, grpcconn.Status{Code: internal, Message: "the unary call has more than one request message"})
 		default:
 			st.request = m
 			st.asked = true

@@ -231,11 +231,11 @@ func (c *conn) fault() (why string) {
 	switch {
 	case c.closed:
 	case partial != 0 && since(partial) >= t.partial:
-		return "a frame or the handshake takes too long"
+		return "timed out waiting for the handshake or the rest of a frame"
 	case c.since != 0 && since(c.since) >= t.write, c.unread(now):
-		return "the client does not read"
+		return "the client has stopped reading responses"
 	case c.reserved > 0 && since(c.loading) >= t.message:
-		return "a message takes too long"
+		return "timed out receiving a message"
 	case c.pinged != 0 && heard >= c.pinged:
 		c.pinged = 0
 	case c.pinged != 0 && since(c.pinged) >= t.answer:

@@ -160,7 +160,7 @@ func (x *Exchange) errorPage(status int, message string, code phrase.Code) {
 		ErrorCode: json.RawMessage(code),
 	})
 	if err != nil {
-		panic("httpapi: an error page of plain strings must encode: " + err.Error())
+		panic("httpapi: cannot encode an error page: " + err.Error())
 	}
 	x.answer.set(status, typeJSON, bytes.TrimSuffix(buf.Bytes(), []byte{'\n'}))
 }

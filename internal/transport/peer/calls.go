@@ -134,7 +134,7 @@ func (c *calls) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	h := c.handlers[strings.TrimPrefix(r.URL.Path, "/")]
 	if h == nil {
-		http.Error(w, "unknown call "+r.URL.Path+"; the caller may be of a newer version", http.StatusNotFound)
+		http.Error(w, "unknown call "+r.URL.Path+"; the calling member may run a newer version", http.StatusNotFound)
 		return
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxBody))

@@ -42,7 +42,7 @@ type hello struct {
 
 // ErrBanned is wrapped by the errors of [Config].Admit for a server that must not run
 // as a member in its current state, for example with a copied data directory.
-var ErrBanned = errors.New("this server must not be a member")
+var ErrBanned = errors.New("this server is not allowed to join the cluster")
 
 // ErrOtherCluster is wrapped by the error for a member of another cluster.
 var ErrOtherCluster = errors.New("members of different clusters")
@@ -64,7 +64,7 @@ type WrongMemberError struct{ Want, Got string }
 
 // Error implements error.
 func (e *WrongMemberError) Error() string {
-	return fmt.Sprintf("the server there has the ID %s, not %s", e.Got, e.Want)
+	return fmt.Sprintf("the server at that address has the member ID %s, not %s", e.Got, e.Want)
 }
 
 // maxHello is the maximum size of a hello, in bytes.
@@ -97,10 +97,10 @@ func readHello(r io.Reader) (*hello, error) {
 	}
 	h := &hello{}
 	if err := json.Unmarshal(text, h); err != nil {
-		return nil, fmt.Errorf("the hello of another member cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot decode the handshake message of another member: %w", err)
 	}
 	if h.ID == "" {
-		return nil, errors.New("the hello of another member has no ID")
+		return nil, errors.New("the handshake message of another member has no member ID")
 	}
 	return h, nil
 }

@@ -23,7 +23,7 @@ const (
 	frameSize = 8 + 1 + 8
 )
 
-var errTooManyQuestions = errors.New("the member has not answered the earlier queries")
+var errTooManyQuestions = errors.New("too many queries to this member are still unanswered")
 
 // Message is the content of a question or an answer. The user of the node defines its meaning.
 type Message struct {

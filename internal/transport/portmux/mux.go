@@ -150,7 +150,7 @@ func (m *Mux) serve(ctx context.Context, nc net.Conn) {
 		if m.cfg.Overflow != nil {
 			m.cfg.Overflow()
 		}
-		m.log.Debug("connection closed", "reason", "too many have sent nothing yet", "client_id", nc.RemoteAddr())
+		m.log.Debug("connection closed", "reason", "too many new connections have not sent any data yet", "client_id", nc.RemoteAddr())
 		_ = nc.Close()
 		return
 	}

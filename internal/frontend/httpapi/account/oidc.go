@@ -253,7 +253,7 @@ func (a *API) redeem(x *httpd.Exchange) (auth.Admission, error) {
 		var t ticket
 		err := a.guard.Unseal(forTicket, sealed, &t)
 		if err == nil && oauth2.S256ChallengeFromVerifier(param(x, "verifier")) != t.Challenge {
-			err = auth.Refusal(auth.BadToken, "the ticket belongs to another login")
+			err = auth.Refusal(auth.BadToken, "the login ticket was issued for a different login attempt")
 		}
 		return t.Admission, err
 	}

@@ -134,7 +134,7 @@ func TestCommandLogin(t *testing.T) {
 	to := r.ask("", callback, cookie...).location()
 	wantEqual(t, to.Host, "127.0.0.1:8000")
 	redeem := "POST /rollcall/v1/oidc/token?ticket=" + url.QueryEscape(to.Query().Get("ticket"))
-	r.ask("", redeem+"&verifier=another").want(401, "another login")
+	r.ask("", redeem+"&verifier=another").want(401, "different login")
 	r.ask(decode[opsv1.OIDCToken](r.ask("", redeem+"&verifier="+verifier)).Login.Token, "GET /v2/who").is("user carol")
 }
 

@@ -46,7 +46,7 @@ func (a *API) list(x *httpd.Exchange) (any, error) {
 	order := p.Optional("order", "name")
 	after := p.text("after")
 	if order != "name" && (order != "changed" || after != "") {
-		p.fail("order: %.64q is not supported here; use order=name, or use order=changed without the parameter after", order)
+		p.fail("order: %.64q is not supported here; use name or changed. order=changed cannot be combined with the 'after' parameter", order)
 	}
 	if p.err != nil {
 		return nil, p.err

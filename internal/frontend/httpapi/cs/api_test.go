@@ -130,7 +130,7 @@ func TestImportOfRepackedExports(t *testing.T) {
 		}
 	}
 	got := r.upload(200, "POST /v1/cs/configs?import=true", pack("G/a", "1", "../x", "1", "G/zeros", string(make([]byte, 11<<20))))
-	for _, want := range []string{`"succCount":1`, "../x (its path leads out", "G/zeros (it has 11534336 bytes"} {
+	for _, want := range []string{`"succCount":1`, "../x (its path points outside", "G/zeros (it has 11534336 bytes"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got %s, want %q in it", got, want)
 		}

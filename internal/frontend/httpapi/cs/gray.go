@@ -102,7 +102,7 @@ func (c call) publishGray() error {
 	previous := releaseNamed(config, name)
 	switch sameRule := config.Live(rule.Name()); {
 	case sameRule != nil && sameRule != previous:
-		return modern.InvalidParameter(fmt.Sprintf("the gray release %.200q has this rule already; update or delete that release", sameRule.GrayName()))
+		return modern.InvalidParameter(fmt.Sprintf("the gray release %.200q already uses this rule; update or delete that release", sameRule.GrayName()))
 	case previous != nil && sameRule == nil:
 		return modern.InvalidParameter(fmt.Sprintf("the gray release %.128q is for %.200s; delete it before you give it another rule", name, previous.Gray))
 	}

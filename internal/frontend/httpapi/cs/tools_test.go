@@ -67,7 +67,7 @@ func TestNamedGrayReleases(t *testing.T) {
 		"&grayName=a+b&grayRuleExp=a%3Db":            "is not valid",
 		"&grayName=west&grayRuleExp=a%3Db,c":         "key=value",
 		"&grayName=west&grayRuleExp=a&grayType=x":    "must be beta",
-		"&grayName=west&grayRuleExp=region%3Dhz":     "has this rule already",
+		"&grayName=west&grayRuleExp=region%3Dhz":     "already uses this rule",
 		"&grayName=east&grayRuleExp=region%3Dothers": "another rule",
 	} {
 		r.expect(400, "POST "+path, key+"&content=x"+form, want)

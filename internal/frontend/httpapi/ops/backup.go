@@ -201,12 +201,12 @@ func (a *API) keepRevoked(x *httpd.Exchange) (notes []string) {
 	}
 	notes, err := a.cfg.KeepRevoked(context.WithoutCancel(x.Context()), cause(x, "restore"))
 	if err != nil {
-		a.log.Error("credentials that were revoked after the backup are valid again", "err", err)
+		a.log.Error("the restore has reactivated credentials that were revoked after the backup was made", "err", err)
 		why := httpd.InternalErrorText
 		if refusal := opswire.RefusalOf(err); refusal != nil {
 			why = refusal.Error()
 		}
-		return []string{"credentials that were revoked after the backup are valid again; revoke them once more: " + why}
+		return []string{"the restore has reactivated credentials that were revoked after the backup was made; revoke them once more: " + why}
 	}
 	return notes
 }

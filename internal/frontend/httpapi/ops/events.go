@@ -24,7 +24,7 @@ const (
 )
 
 // errRevoked ends a stream whose reader has lost the permission.
-var errRevoked = errors.New("the permission to follow the events was revoked")
+var errRevoked = errors.New("the permission to read the event stream was revoked")
 
 // events answers GET /rollcall/v1/events: a stream of server-sent events with the changes
 // of the registry; see [opsv1.EventsReady]. Parameters: namespace, group, service,

@@ -39,7 +39,7 @@ func NewJoiningServer(cfg httpd.Config, why func() error, writeMetrics func(io.W
 // [API.StatusRoutes].
 func NewStatusServer(cfg httpd.Config, api Config) (*httpd.Server, error) {
 	return newStatusServer(cfg, api, func(x *httpd.Exchange) {
-		x.Text(404, "this is the port of status-listen, which serves only /livez, /readyz and /metrics")
+		x.Text(404, "this port (status-listen) serves only /livez, /readyz and /metrics")
 	})
 }
 

@@ -51,7 +51,7 @@ func Limit(p *httpd.Params, usual int) (int, error) {
 func Answer(x *httpd.Exchange, status int, v any) {
 	body, err := json.Marshal(v)
 	if err != nil {
-		panic("opswire: the types of the API must encode: " + err.Error())
+		panic("opswire: cannot encode an API response: " + err.Error())
 	}
 	x.JSON(status, body)
 }

@@ -13,7 +13,7 @@ const KeepAlive = ":\n\n"
 func AppendEvent(b []byte, id, name string, data any) []byte {
 	text, err := json.Marshal(data)
 	if err != nil {
-		panic("streams: the types of the API must encode: " + err.Error())
+		panic("streams: cannot encode an API event: " + err.Error())
 	}
 	if id != "" {
 		b = fmt.Appendf(b, "id: %s\n", id)

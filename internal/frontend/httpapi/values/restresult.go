@@ -10,7 +10,7 @@ import (
 func Answer(x *httpd.Exchange, status int, v any) {
 	body, err := javajson.Append(x.Scratch[:0], v)
 	if err != nil {
-		panic("values: the types of answers must encode: " + err.Error())
+		panic("values: cannot encode a response: " + err.Error())
 	}
 	x.Scratch = body
 	x.JSON(status, body)

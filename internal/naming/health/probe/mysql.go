@@ -73,7 +73,7 @@ func (p *Prober) mySQLConfig(t *Target) *mysql.Config {
 func query(ctx context.Context, conn driver.Conn, command string) (string, error) {
 	queryer, ok := conn.(driver.QueryerContext)
 	if !ok {
-		return "", errors.New("the MySQL driver runs no plain queries")
+		return "", errors.New("the MySQL driver does not support unprepared queries")
 	}
 	rows, err := queryer.QueryContext(ctx, command, nil)
 	if err != nil {

@@ -116,7 +116,7 @@ func rarity(percent float64) float64 {
 
 // percentiles returns a chart of latency by percentile.
 func percentiles(curves []curve) *Chart {
-	c := newChart("Latency by percentile", "The maximum latency of the fastest 50 %, 90 %, 99 % and so on. Both axes are logarithmic; lower is better.")
+	c := newChart("Latency by percentile", "Latency at each percentile (p50, p90, p99 and so on). Both axes are logarithmic; lower is better.")
 	c.Across = "percentile"
 	low := math.Inf(1)
 	high := 0.0

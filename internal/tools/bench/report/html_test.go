@@ -144,7 +144,7 @@ func TestGeneratorIsTheLimit(t *testing.T) {
 	if err := errors.Join(run.Table(&text), run.HTML(&html)); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"BEHIND: verify: the beats came too late", "used 97 % of a core", "at least 2.00 ms late; the times include this delay", "10 operations per second were scheduled, but only 4 were completed"} {
+	for _, want := range []string{"BEHIND: verify: the beats came too late", "used 97 % of a core", "late (p99: 2.00 ms); the latencies include this delay", "10 operations per second were scheduled, but only 4 were completed"} {
 		if strings.Count(text.String(), want) != 1 {
 			t.Errorf("want %q once in\n%s", want, text.String())
 		}

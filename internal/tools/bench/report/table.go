@@ -157,7 +157,7 @@ func (r *Result) Remarks() []string {
 		say("%s operations per second were scheduled, but only %s were completed. The latencies include queueing time, which grows during the run", rate(asked), rate(r.PerSecond()))
 	}
 	if r.Generator.late(r) {
-		say("the load generator began 1 %% of the operations at least %s late; the times include this delay", micros(r.Generator.LateP99))
+		say("the load generator started operations late (p99: %s); the latencies include this delay", micros(r.Generator.LateP99))
 	}
 	if r.Behind && r.Seconds > 0 {
 		say("the load generator used %.0f %% of a core", 100*r.Generator.CPUSeconds/r.Seconds)
