@@ -141,8 +141,10 @@ func FuzzDecodeCommand(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		// JSON turns an invalid byte into an escaped U+FFFD, but does not escape that character itself.
+		text := func(c Command) string { return strings.ReplaceAll(marshal(t, c), `\ufffd`, "\ufffd") }
 		back, err := DecodeCommand(again)
-		if err != nil || marshal(t, back) != marshal(t, c) {
+		if err != nil || text(back) != text(c) {
 			t.Errorf("%s was decoded as %s, %v", marshal(t, c), marshal(t, back), err)
 		}
 		w := busyWorld(t)
