@@ -233,12 +233,13 @@ func seeds() (list [][]byte) {
 func FuzzMessages(f *testing.F) {
 	f.Add([]byte{0, 0, 0, 0, 2, 'a', 'b', 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 'c'}, byte(1))
 	f.Add([]byte{1, 0, 0, 0, 0}, byte(3))
+	f.Add(append([]byte{0, 0, 3, 0, 0}, make([]byte, typeWithin)...), byte(3)) // only a large call may have this size
 	f.Add(append([]byte{0, 0, 0, 255, 255}, make([]byte, 1<<16)...), byte(200))
 	f.Fuzz(func(t *testing.T, said []byte, piece byte) {
 		cfg := DefaultConfig()
 		cfg.MaxMessageBytes = 1 << 17
 		collect := func(piece int) (got [][]byte, failed bool) {
-			c := newConn(newServer(cfg, nil, slog.New(slog.DiscardHandler)), &end{}, nil)
+			c := newConn(newServer(cfg, &callCounter{}, slog.New(slog.DiscardHandler)), &end{}, nil)
 			st := &stream{conn: c}
 			defer func() {
 				st.release()
