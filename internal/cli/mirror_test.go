@@ -122,7 +122,7 @@ func TestMirrorCommand(t *testing.T) {
 // statusAddress returns where a mirror that has started serves its state.
 func statusAddress(t *testing.T, output func() string) string {
 	t.Helper()
-	waittest.Until(t, "the mirror has started", func() bool { return strings.Contains(output(), "to show the progress") })
+	waittest.Until(t, "the mirror has started", func() bool { return strings.Contains(output(), "for the progress") })
 	_, rest, _ := strings.Cut(output(), "status` asks ")
 	address, _, _ := strings.Cut(rest, " ")
 	return address

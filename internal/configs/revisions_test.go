@@ -83,6 +83,12 @@ func (r *revisionRig) after(d time.Duration, want ...int) {
 	r.t.Helper()
 	time.Sleep(d)
 	synctest.Wait() // a round may be due at the same instant
+	r.expect(want...)
+}
+
+// expect checks which revisions exist.
+func (r *revisionRig) expect(want ...int) {
+	r.t.Helper()
 	var got []int
 	for n := range 20 {
 		if r.Peek(revisionKey(n)).Exists() {

@@ -78,7 +78,7 @@ func TestRevisionStaysWhileAnyMemberMayHaveAListener(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		r.after(0, want...)
+		r.expect(want...)
 	}
 	r.provide(1, 2, 3)
 	rig{Store: other, t: t}.connect(catalog.Client{}).listen(held(revisionKey(2), ""))
