@@ -39,7 +39,7 @@ func (s *Server) newNotifier(c *cores, monitor *detect.Monitor) (*notify.Notifie
 // namesInUse returns the names that filters can match. After a restart, the monitor remembers the applications that
 // have not registered again yet, and so their namespaces.
 func (c *cores) namesInUse(monitor *detect.Monitor) notify.Names {
-	applications := monitor.Applications()
+	applications := slices.Collect(maps.Keys(monitor.Services()))
 	names := map[string]string{registry.DefaultNamespace: registry.DefaultNamespace}
 	for _, app := range applications {
 		names[app.Namespace] = app.Namespace

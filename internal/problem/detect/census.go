@@ -27,14 +27,6 @@ func (m *Monitor) Census() []Remembered {
 	return m.judge.Census()
 }
 
-// Applications is like [Monitor.Census], but returns only the keys.
-func (m *Monitor) Applications() []application.Key {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.catchUp()
-	return m.judge.Applications()
-}
-
 // Services returns the names of the services that each application provides or has provided.
 func (m *Monitor) Services() map[application.Key][]string {
 	services := map[application.Key][]string{}

@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
@@ -71,11 +70,6 @@ func (j *Judge) Census() []Remembered {
 		list = append(list, r)
 	}
 	return list
-}
-
-// Applications returns the keys of all applications, in no order.
-func (j *Judge) Applications() []application.Key {
-	return slices.AppendSeq(make([]application.Key, 0, len(j.apps)), maps.Keys(j.apps))
 }
 
 // MissingByService counts the missing instances of each service that has any. A process has one in each of its services.
