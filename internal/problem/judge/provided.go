@@ -43,12 +43,8 @@ func (j *Judge) provide(key application.Key, svc *service, at int64) *providedSe
 
 // provided returns the link to a service, or nil.
 func (a *app) provided(svc *service) *providedService {
-	shorter := a.Provides
-	if len(svc.providers) < len(shorter) {
-		shorter = svc.providers
-	}
-	for _, p := range shorter {
-		if p.app == a && p.service == svc {
+	for _, p := range svc.providers {
+		if p.app == a {
 			return p
 		}
 	}
