@@ -270,6 +270,9 @@ func (j *Judge) resolve(r *problem.Resolution) {
 		a.Last = nil // a later mark opens a problem that begins after the resolution
 	}
 	a.Mark = nil
+	for _, p := range a.Provides {
+		p.service.Demands = nil // the next outage counts from zero
+	}
 	j.endEntries(a, func(*Entry) *problem.End { return &problem.End{Reason: problem.Resolved, By: r.By} })
 }
 
