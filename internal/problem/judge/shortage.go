@@ -15,8 +15,7 @@ type shortage struct {
 	// Since is the time of the first loss, and ChangedAt that of the last loss or start.
 	Since     int64 `json:"since"`
 	ChangedAt int64 `json:"changed"`
-	// Usual is the size before the first loss, or 0 if the application did not run then. Lost counts the losses,
-	// less the new instances.
+	// Usual is the size before the first loss, or 0. Lost counts the losses, less the new instances.
 	Usual int `json:"usual,omitempty"`
 	Lost  int `json:"lost,omitempty"`
 	// IsHalf is true while half of the processes are missing. HalfSince is when that began.
@@ -55,7 +54,7 @@ func (j *Judge) missingProcesses(a *app) (missing [][]*instance) {
 		return nil
 	}
 	if s.Usual == 0 {
-		before := s.Since - usualTime
+		before := s.Since - min(usualTime, a.LongestUptime/2)
 		wasUp := func(inst *instance) bool { return inst.Started <= before && before <= inst.Started+inst.uptime(j.Now) }
 		s.Usual = len(a.Instances.where(wasUp))
 	}
