@@ -102,6 +102,8 @@ func (d *demand) precision(last *Departure) int64 {
 		return renewTime
 	case d.At < last.At:
 		return 1
+	case d.Waited >= criticalTime:
+		return 20 * second
 	}
 	return 2 * second
 }
