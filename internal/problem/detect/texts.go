@@ -170,6 +170,8 @@ func summaryOf(subject problem.Text, e *judge.Entry, lost, size int) problem.Tex
 		return problem.Textf("%s is down: it is marked as must-run, and has no available process.", "%s 不可用：它被标记为必须运行，但没有可用进程。", subject)
 	case !e.HasCallers:
 		return problem.Textf("%s is down%s: it has no available instance, and no callers at present.", "%s %s不可用：没有可用实例，目前也没有调用方。", subject, where)
+	case e.State == judge.EmptyAfterStop && e.IsIdle:
+		return problem.Textf("%s is down%s: it has no available instance, but had a caller in the last 2 minutes.", "%s %s不可用：没有可用实例，但最近 2 分钟内有过调用方。", subject, where)
 	case e.State == judge.EmptyAfterStop:
 		return problem.Textf("%s is down%s: it has no available instance, but still has callers.", "%s %s不可用：没有可用实例，但仍有调用方。", subject, where)
 	case e.IsPartial:

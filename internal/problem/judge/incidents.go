@@ -65,6 +65,8 @@ type Entry struct {
 	// HasCallers is true if the list still has callers. IsMarked is true if the mark "must run" stands in for them.
 	HasCallers bool `json:"callers,omitempty"`
 	IsMarked   bool `json:"marked,omitempty"`
+	// IsIdle is true if the last request is so old that its sender may have left.
+	IsIdle bool `json:"-"`
 	// HasProcess is true if the application has an available process, although the list is empty.
 	HasProcess bool `json:"process,omitempty"`
 	// LastBad is the last round in which the service had the state.
