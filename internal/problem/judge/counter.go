@@ -214,7 +214,7 @@ func (g *Group) fail(f Failure) {
 }
 
 // conclude decides for each application whether it is failing. The content is cleared if a client has
-// started well with it, if the other clients have survived it, or if an operator has resolved it.
+// started well with it, if some clients were only stopped and the others have survived, or if an operator has resolved it.
 func (n *counter) conclude(isResolved bool) {
 	t := n.tally
 	for _, g := range n.groups {
@@ -225,7 +225,8 @@ func (n *counter) conclude(isResolved bool) {
 		slices.SortStableFunc(g.Failures, func(a, b Failure) int { return cmp.Compare(a.At, b.At) })
 		last := g.Failures[len(g.Failures)-1]
 		hasStartedWell := last.app != nil && t.Version.Gray == "" && last.app.LastGoodStart > t.Version.Published
-		haveSurvived := g.Fetched > g.Failed+g.Missing && n.Now-last.At >= surviveTime
+		isStop := last.Departure != nil && !last.Departure.IsLoss()
+		haveSurvived := isStop && g.Fetched > g.Failed+g.Missing && n.Now-last.At >= blameWindow
 		isCleared := g.isProven || hasStartedWell || haveSurvived || isResolved
 		g.Failing = 2*g.Failed >= g.Fetched && !isCleared
 		t.Groups = append(t.Groups, g)

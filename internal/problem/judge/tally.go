@@ -15,8 +15,6 @@ const (
 	noticeTime = 30 * second
 	// returnTime is how long a client may need to connect again.
 	returnTime = 10 * second
-	// surviveTime is how long the other clients must keep running with a content to end the suspicion.
-	surviveTime = 5 * minute
 	// clockSlack is how far the times of two members may differ.
 	clockSlack = second
 	// MaxFailures limits the failed clients that a [Tally] names.
