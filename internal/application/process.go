@@ -60,6 +60,9 @@ func (p *Part) HasSameClient(other *Part) bool {
 //   - they are the only Dubbo side and the only other side of an application there. Spring and Dubbo each
 //     have a connection of their own.
 func Group(parts []Part) []int {
+	if len(parts) == 0 {
+		return nil
+	}
 	g := grouping{parts: parts, first: make([]int, len(parts)), spread: spreadConnections(parts)}
 	byHost := map[string][]int{}
 	for i := range parts {
