@@ -26,7 +26,7 @@ func (k *Keeper) Problems() (list []problem.Problem) {
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindTargetMissing, Subject: Targets, Severity: problem.Critical,
 			Summary: problem.Textf("No notifications are sent to %s.", "没有通知发送到 %s。", strings.Join(missing, ", ")),
-			Cause: problem.Textf("These targets are not configured on the leader. No member with all targets is available to become the leader.",
+			Cause: problem.Textf("Notifications are sent by the leader, but these targets are not configured there. Leadership could not be moved to a member that has all targets.",
 				"Leader 没有这些通知目标，也没有配置了全部目标的节点可以接替。"),
 			Advice:  problem.Textf("Give all members the same notify.targets.", "请为所有节点配置相同的 notify.targets。"),
 			Command: "rollcall members",

@@ -46,7 +46,7 @@ func TestPast(t *testing.T) {
 		{[]string{"past", "orders", "--at", at, "--different"}, "INSTANCE CLUSTER THEN NOW SINCE THEN AT WHY\n127.0.0.1:81 DEFAULT healthy - removed TIME "},
 		{[]string{"past", "--at", "0s", "--different"}, "no differences\n"},
 	} {
-		if got := same(ask(tt.args...).stdout); !strings.HasPrefix(got, "at TIME; the history begins at TIME\n\n"+tt.want) {
+		if got := same(ask(tt.args...).stdout); !strings.HasPrefix(got, "showing the state at TIME; the history begins at TIME\n\n"+tt.want) {
 			t.Errorf("%v: got\n%s\nwant\n%s", tt.args, got, tt.want)
 		}
 	}

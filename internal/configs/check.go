@@ -240,7 +240,7 @@ func checkRule(r *catalog.Rule) error {
 		return checkTexts(text{"label", &r.Label, maxLabel})
 	case catalog.Rule{Percent: r.Percent, Cutoff: r.Cutoff}:
 		if r.Cutoff < 0 || r.Cutoff > catalog.MaxCutoff {
-			return invalid("cutoff", strconv.Itoa(r.Cutoff), phrase.New("gray-cutoff-invalid", "the cutoff is %{n}d; give a number from 1 to %{most}d, or omit the cutoff", r.Cutoff, catalog.MaxCutoff))
+			return invalid("cutoff", strconv.Itoa(r.Cutoff), phrase.New("gray-cutoff-invalid", "the percentage rule has an invalid cutoff (%{n}d); give a number from 1 to %{most}d, or omit the cutoff", r.Cutoff, catalog.MaxCutoff))
 		}
 		if r.Percent < 1 || r.Percent > 100 {
 			return invalid("percent", strconv.Itoa(r.Percent), phrase.New("gray-percent-invalid", "the percentage is %{n}d; give a number from 1 to 100", r.Percent))

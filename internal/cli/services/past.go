@@ -74,7 +74,7 @@ func showPast(ctx context.Context, c *remote.Client, s serviceName, q map[string
 		q["at"] = []string{strconv.FormatInt(all.At, 10)}
 	}
 	err := c.Show(all, func(w io.Writer) {
-		fmt.Fprintf(w, "at %s; the history begins at %s\n", c.Time(all.At), c.Time(all.From))
+		fmt.Fprintf(w, "showing the state at %s; the history begins at %s\n", c.Time(all.At), c.Time(all.From))
 		if all.Lost > 0 {
 			fmt.Fprintf(w, "%d later changes are missing from the history, so this comparison may be incomplete\n", all.Lost)
 		}

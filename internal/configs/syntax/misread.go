@@ -115,7 +115,7 @@ func (m *misreadings) checkCutSecret(n, key *yaml.Node) {
 		return
 	}
 	if n.Value != "" && strings.HasSuffix(m.line(n.Line), n.Value+" "+n.LineComment) {
-		m.warn(n, phrase.New("yaml-cut-value", "# after a space begins a comment, so the value ends there. Put the whole value in quotes. If you mean a comment, add a space after the #"))
+		m.warn(n, phrase.New("yaml-cut-value", "# after a space begins a comment, so the value ends there. Put the whole value in quotes. If the comment is intended, add a space after the # to silence this warning"))
 	}
 }
 

@@ -41,7 +41,7 @@ func (c *cluster) admit(other peer.Identity) error {
 
 // errCopy returns the error for a copy of a running member.
 func errCopy(id, original, twin string) error {
-	return fmt.Errorf("%w: member %s runs at %s, and the server at %s has a copied data directory. Start the second server with an empty directory",
+	return fmt.Errorf("%w: member %s is already running at %s, and the server at %s has a copied data directory. Start the server at %[4]s with an empty directory",
 		peer.ErrBanned, id, original, twin)
 }
 

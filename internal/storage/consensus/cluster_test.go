@@ -479,7 +479,7 @@ func TestCopyOfRunningMemberIsRefused(t *testing.T) {
 		twin.Dir = filepath.Join(backup, "raft")
 		twin.Cluster = &ClusterConfig{Listen: at("twin"), Network: c.net.Host(at("twin")), Join: []string{at("a"), at("b")}}
 		for range 2 {
-			if err := c.start(twin).ended(); err == nil || !strings.Contains(err.Error(), "copied data directory. Start the second server with an empty directory") {
+			if err := c.start(twin).ended(); err == nil || !strings.Contains(err.Error(), "copied data directory. Start the server at twin:1 with an empty directory") {
 				t.Errorf("start with a copied directory = %v, want a refusal", err)
 			}
 		}

@@ -104,7 +104,7 @@ func (c call) publishGray() error {
 	case sameRule != nil && sameRule != previous:
 		return modern.InvalidParameter(fmt.Sprintf("the gray release %.200q already uses this rule; update or delete that release", sameRule.GrayName()))
 	case previous != nil && sameRule == nil:
-		return modern.InvalidParameter(fmt.Sprintf("the gray release %.128q is for %.200s; delete it before you give it another rule", name, previous.Gray))
+		return modern.InvalidParameter(fmt.Sprintf("the gray release %.128q already selects %.200s; to use another rule, delete the gray release and create it again", name, previous.Gray))
 	}
 	change := c.publishOf(key)
 	change.Gray = rule
