@@ -124,7 +124,7 @@ func TestCompanyLoginInCluster(t *testing.T) {
 	for range c.members {
 		c.check(browser.Visit(t, c.api+"/self", ""), 200, `"user":"root","admin":true`)
 	}
-	for user, want := range map[string]string{"nacos": "belongs to a local user", "carol": `only in ["sales"]`, "dave": "is in no group"} {
+	for user, want := range map[string]string{"nacos": "belongs to a local user", "carol": `groups are ["sales"]`, "dave": "is in no group"} {
 		c.check(identitytest.NewBrowser().Visit(t, c.api+"/oidc/start", user), 403, want)
 	}
 	c.check(identitytest.NewBrowser().Visit(t, c.api+"/oidc/start", "nobody"), 401, "no such user (access_denied)")

@@ -362,7 +362,7 @@ func TestVerifyFindsDeletedConfiguration(t *testing.T) {
 	post(t, to, "/nacos/v1/cs/configs", url.Values{"dataId": {"new"}, "group": {"G"}, "content": {"x"}})
 	target.want(target.from, exitOK)
 	source.want("config delete G/old", exitOK)
-	target.want(target.from+" --verify", exitFailed, "public/G/old it was imported", "public/G/new only in Rollcall", "1 difference")
+	target.want(target.from+" --verify", exitFailed, "public/G/old the configuration was imported", "public/G/new only in Rollcall", "1 difference")
 }
 
 func TestImportMergesDubboMappings(t *testing.T) {

@@ -58,7 +58,7 @@ func TestLoginThroughOIDC(t *testing.T) {
 		}
 	}
 	runSteps(t, environ,
-		step{"login --sso alice", exitUsage, "leave out"},
+		step{"login --sso alice", exitUsage, "omit the user name"},
 		step{"status", exitOK, "root, administrator"},
 		step{"users", exitOK, "oidc"},
 		step{"history", exitOK, `user "dave" is in no group`},
@@ -78,7 +78,7 @@ func TestLoginThroughLDAP(t *testing.T) {
 	const doctor = "doctor --grpc off --account "
 	runSteps(t, environ,
 		step{"login --sso", exitFailed, "has no OpenID provider"},
-		step{"login carol" + password, exitFailed, `only in ["sales"]`},
+		step{"login carol" + password, exitFailed, `groups are ["sales"]`},
 		step{"login root" + password, exitOK, "as root until"},
 		step{"permissions add dev r public:*:*", exitOK, ""},
 		step{"services --user alice" + password, exitOK, "no services"},

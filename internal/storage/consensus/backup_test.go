@@ -138,7 +138,7 @@ func TestRestoreInvalidBackupChangesNothing(t *testing.T) {
 		{"truncated", good[:len(good)-5], "the end marker is missing"},
 		{"changed", flip(len(good) - 20)(bytes.Clone(good)), "damaged at byte"},
 		{"not a Rollcall file", []byte("-- PostgreSQL database dump\n"), "does not have a Rollcall file header"},
-		{"another kind of Rollcall file", stream(datadir.Kind{Name: "ephemeral", Version: 1}, 1, ""), `it holds "ephemeral"`},
+		{"another kind of Rollcall file", stream(datadir.Kind{Name: "ephemeral", Version: 1}, 1, ""), `file type is "ephemeral"`},
 		{"newer", stream(datadir.Kind{Name: "backup", Version: 2}, BackupInfo{}, ""), "understands up to 1"},
 		{"undecodable state", stream(backupKind, BackupInfo{}, "\x01"), "cannot be decoded"},
 	}

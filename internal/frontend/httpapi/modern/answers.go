@@ -131,7 +131,8 @@ func FaultOf(e *command.Error) Fault {
 		return Fault{400, ParameterInvalid, e.Msg}
 	case command.ServiceDisabled, command.InvalidSwitch, command.UnknownSwitch, command.MalformedSwitch, command.Unavailable:
 		return Fault{500, ServerError, e.Msg}
-	case command.HealthChecked, command.NamespaceNotEmpty, command.RegistrationDisabled, command.ClientClosed, command.LimitExceeded:
+	case command.HealthChecked, command.NamespaceNotEmpty, command.RegistrationDisabled, command.ClientClosed, command.LimitExceeded,
+		command.RestartInProgress:
 		return Fault{400, ServerError, e.Msg}
 	case command.RefusedName, command.MetadataTooLarge, command.InvalidMetadata: // have no envelope
 	}
