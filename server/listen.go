@@ -102,7 +102,7 @@ func (s *Server) listenGRPC(ctx context.Context, first net.Addr) (net.Listener, 
 		}
 		ln, err := open(ctx, "grpc-listen", net.JoinHostPort(host, strconv.Itoa(bound+grpcOffset)))
 		if err != nil && port == "0" {
-			s.logger.Info("the additional port for gRPC is not available", "err", err)
+			s.logger.Info("cannot listen on the HTTP port plus 1000, where Nacos 2.x and 3.x SDKs connect; gRPC is served only on the HTTP port", "err", err)
 			return nil, nil
 		}
 		return ln, err

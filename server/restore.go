@@ -180,7 +180,7 @@ func (s *Server) noteRestore(c *components) {
 	c.problems.NoteRestore()
 	note := c.siteState.RestoreNote()
 	if note != "" {
-		s.logger.Warn("the restored site is a follower", "why", note)
+		s.logger.Warn("the restored site is a follower, so it copies its configurations from the primary site", "why", note)
 	}
 }
 

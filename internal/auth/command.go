@@ -223,7 +223,7 @@ func (c *DropRole) apply(d *Directory) error {
 	case !d.hasRole(c.Role):
 		return roleNotFound(c.Role)
 	case c.Role == AdminRole:
-		return &Error{Reason: Invalid, Field: "role", Text: "the role " + AdminRole + " cannot be removed; specify the user who should lose the role"}
+		return &Error{Reason: Invalid, Field: "role", Text: "the role " + AdminRole + " is built in and cannot be deleted; to remove the role from a user, specify that user"}
 	default:
 		users := slices.Collect(maps.Keys(d.roles[c.Role]))
 		delete(d.roles, c.Role)

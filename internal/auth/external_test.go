@@ -206,8 +206,8 @@ func TestSeal(t *testing.T) {
 		if err := NewGuard(DefaultConfig(), c.dir, time.Now).Unseal("a", text, &got); err != nil || got != "secret" {
 			t.Errorf("at another member: got %q, %v", got, err)
 		}
-		c.expect(c.Unseal("b", text, &got), "not started here")
-		c.expect(newCompany(t).Unseal("a", text, &got), "not started here")
+		c.expect(c.Unseal("b", text, &got), "cannot verify the login attempt")
+		c.expect(newCompany(t).Unseal("a", text, &got), "cannot verify the login attempt")
 		time.Sleep(time.Minute)
 		c.expect(c.Unseal("a", text, &got), "too long")
 	})

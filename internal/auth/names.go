@@ -85,7 +85,7 @@ func (d *Directory) checkNameFree(name string) error {
 		return exists("user", name)
 	case owner.Source != "":
 		refusal := exists("user", owner.Name)
-		refusal.Text += ": it logs in through " + owner.Source + ", and its name is reserved regardless of case"
+		refusal.Text += ": that user logs in through " + owner.Source + ", and its name is reserved regardless of case"
 		return refusal
 	}
 	return nil

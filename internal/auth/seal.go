@@ -37,7 +37,7 @@ func (g *Guard) Seal(purpose string, value any, ttl time.Duration) (string, erro
 
 // Unseal decodes a text that was sealed for the same purpose into the pointer value.
 func (g *Guard) Unseal(purpose, text string, value any) error {
-	notOurs := refuse(BadToken, "this login was not started here: start it again")
+	notOurs := refuse(BadToken, "this server cannot verify the login attempt: log in again")
 	id, encoded, _ := strings.Cut(text, ".")
 	key, ok := g.dir.signingKey(id)
 	data, err := base64.RawURLEncoding.DecodeString(encoded)

@@ -79,7 +79,7 @@ func checkContinues(ctx context.Context, store location.Reader, l listing, named
 		}
 		origin := m.RestoredFrom
 		if last, _ := l.newest(origin.Cluster); !origin.Made.IsZero() && origin.Made.Before(last.time) {
-			return fmt.Errorf("%s: choose between two clusters. Cluster %s was restored from an older backup of cluster %s, made at %s. To restore the newest backup of %[3]s, also give the time %[5]s. "+
+			return fmt.Errorf("%s: choose between two clusters. Cluster %s was restored from an older backup of cluster %s, made at %s. To restore the newest backup of %[3]s, specify its ID and the time %[5]s. "+
 				"To restore cluster %[2]s instead, specify its ID",
 				store, chosen, origin.Cluster, origin.Made.UTC().Format(timeFormat), last.time.Format(timeFormat))
 		}

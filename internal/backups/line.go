@@ -124,7 +124,7 @@ func (s *Scheduler) announceHold() {
 	later := s.laterLocked()
 	switch {
 	case later != nil && !s.holds:
-		s.log.Error("this server is on hold: configurations are read-only", "why", s.holdStep(later).Words().String())
+		s.log.Error("this server is on hold: configurations are read-only, because the server's data is older than its backups", "why", s.holdStep(later).Words().String())
 	case later == nil && s.holds:
 		s.log.Info("this server is no longer on hold")
 	}

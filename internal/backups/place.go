@@ -101,7 +101,7 @@ func (s *Scheduler) rememberFolder(p *place) {
 	s.usedFolder = used
 	text, _ := json.Marshal(used) // it has only strings
 	if err := location.WriteFile(filepath.Join(s.deps.DataDir, usedFolderFile), text); err != nil {
-		s.log.Warn("cannot record the mount point of the backup folder; after a restart, a missing share would go unnoticed", "err", err)
+		s.log.Warn("cannot record the mount point of the backup folder; after a restart, the server cannot detect that the folder is no longer mounted", "err", err)
 	}
 }
 
@@ -109,7 +109,7 @@ func (s *Scheduler) rememberFolder(p *place) {
 type lostFolderError struct{ what string }
 
 func (e *lostFolderError) Error() string {
-	return fmt.Sprintf("%s; mount the share. To use the folder as it is now, run `%s --yes`", e.what, start.ConfirmCommand)
+	return fmt.Sprintf("%s; mount the share. To write backups to this path without the share, run `%s --yes`", e.what, start.ConfirmCommand)
 }
 
 // visit lists the place. It fails if a folder that has had backups is gone, or has lost both its mount point

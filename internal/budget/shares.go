@@ -119,7 +119,7 @@ func (b *Budget) change(t *Transfer, own int64, parts []part) error {
 	case oneAddress:
 		return unavailable(phrase.New("busy", "%v. The client %s has reached its memory quota", err, t.client.Address))
 	case allStrangers, oneStranger:
-		return unavailable(phrase.New("busy", "%v. Anonymous clients have only a small memory quota, so send the credentials in a header or in the query", err))
+		return unavailable(phrase.New("busy", "%v. Requests get only a small memory quota until they are authenticated. Send the credentials in a header or in the query, not in the body", err))
 	default:
 		return err
 	}

@@ -74,7 +74,7 @@ func TestConfigImportDoubtfulDump(t *testing.T) {
 	w.write("twins", insert+"('b', 'G', '', '1'), ('b', 'G', 'public', '2');")
 
 	w.run("config import @cut.sql", exitFailed, "is incomplete", "Dump completed", "--force")
-	forced := w.run("config import --force @cut.sql", exitOK, "warning: the dump is incomplete", "1 created", "can read the configurations of dev.1")
+	forced := w.run("config import --force @cut.sql", exitOK, "warning: the dump is incomplete", "1 created", "the namespace dev.1 could not be added")
 	if strings.Contains(forced.stderr, "namespaces add") {
 		t.Errorf("the advice is a command that fails: %s", forced.stderr)
 	}

@@ -107,7 +107,7 @@ func TestConfigMistypedNamespace(t *testing.T) {
 func TestConfigKeepsDataKeyAndTags(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t)
-	w.pipe("password", "config publish cipher-plain", exitOK, "warning", "no data key")
+	w.pipe("password", "config publish cipher-plain", exitOK, "warning", "no encryptedDataKey")
 	w.write("in/G/cipher-db", "Q0lQSEVS")
 	w.write("in/.metadata.yml", "metadata:\n- {group: G, dataId: cipher-db, configTags: pci, encryptedDataKey: K1}\n")
 	w.run("config import @in", exitOK)

@@ -288,7 +288,7 @@ func TestNacosShowsChangesLate(t *testing.T) {
 		{"register orders 10.0.0.7:80 --persistent", "registered"},
 		{"drain orders 10.0.0.7:80 --weight 2", "reweighed 10.0.0.7:80 in orders"},
 		{"instances orders --json", `"weight": 2,`},
-		{"drain orders 10.0.0.7:80 --wait 0s", "Nacos 2.5.1 may keep the weight 0 after the process restarts"},
+		{"drain orders 10.0.0.7:80 --wait 0s", "Nacos 2.5.1 may keep the instance at weight 0 even after the application restarts"},
 		{"deregister orders 10.0.0.7:80", "deregistered 10.0.0.7:80 in orders"},
 		{"switches pushEnabled off", "pushEnabled is false"},
 	} {
@@ -342,7 +342,7 @@ func TestNacosClusters(t *testing.T) {
 	t.Parallel()
 	runSteps(t, []string{"ROLLCALL_SERVER=" + nacos(t, &generations[1])},
 		step{"register --persistent --cluster a db 127.0.0.1:1", exitOK, "registered"},
-		step{"drain --json --wait 0s db 127.0.0.1:1", exitOK, "Nacos 2.5.1 may keep the weight 0"},
+		step{"drain --json --wait 0s db 127.0.0.1:1", exitOK, "Nacos 2.5.1 may keep the instance at weight 0"},
 		step{"undrain db 127.0.0.1:1", exitOK, "now has weight 1"},
 		step{"register --json --persistent --cluster b db 127.0.0.1:1", exitOK, "this registration replaces the instance in cluster a"},
 		step{"status", exitOK, "is ready (Nacos 2.5.1)"},

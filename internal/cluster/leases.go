@@ -150,7 +150,7 @@ func (t *LeaderTasks) noteAnswer(m Member, err error) {
 	switch {
 	case err == nil:
 		if failed && since.IsZero() {
-			t.log.Info("the leader can query a member for client heartbeats again", "member", id)
+			t.log.Info("the leader can reach a member again to check client heartbeats", "member", id)
 		}
 		delete(t.gaps.unanswered, id)
 	case time.Since(m.Seen) >= detachAfter: // the log has reported it as silent

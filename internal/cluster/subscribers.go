@@ -55,7 +55,7 @@ func (n *Node) handOverSubscribers(ctx context.Context) {
 			if err == nil {
 				break
 			}
-			n.logger.Debug("cannot transfer UDP subscribers to another member", "member", m.ID, "err", err)
+			n.logger.Debug("cannot transfer UDP subscribers to another member; they may miss pushes until their next poll", "member", m.ID, "err", err)
 		}
 	}
 }

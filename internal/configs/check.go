@@ -143,11 +143,11 @@ func (s *Store) checkValues(c *catalog.Change) error {
 	switch c.Action {
 	case catalog.Publish:
 		if c.GrayName != "" {
-			return command.Refuse(command.InvalidArgument, "gray", "", "to publish a gray version, specify the gray rule instead of the release name")
+			return command.Refuse(command.InvalidArgument, "gray", "", "to publish a gray version, specify which clients get it (addresses, a tag, a label or a percentage) instead of a release name")
 		}
 	case catalog.Rollback:
 		if c.GrayName != "" || c.Gray != nil {
-			return command.Refuse(command.InvalidArgument, "gray", "", "a rollback applies only to the normal version, so do not specify a gray release")
+			return command.Refuse(command.InvalidArgument, "gray", "", "a gray release cannot be rolled back; abort the gray release, or omit it to roll back the configuration itself")
 		}
 		return nil
 	case catalog.Delete, catalog.Promote:
@@ -240,7 +240,7 @@ func checkRule(r *catalog.Rule) error {
 		return checkTexts(text{"label", &r.Label, maxLabel})
 	case catalog.Rule{Percent: r.Percent, Cutoff: r.Cutoff}:
 		if r.Cutoff < 0 || r.Cutoff > catalog.MaxCutoff {
-			return invalid("cutoff", strconv.Itoa(r.Cutoff), phrase.New("gray-cutoff-invalid", "the percentage rule has an invalid cutoff (%{n}d); give a number from 1 to %{most}d, or omit the cutoff", r.Cutoff, catalog.MaxCutoff))
+			return invalid("cutoff", strconv.Itoa(r.Cutoff), phrase.New("gray-cutoff-invalid", "the optional field cutoff, which fine-tunes the percentage of a gray release, is %{n}d; give a number from 1 to %{most}d, or omit the field", r.Cutoff, catalog.MaxCutoff))
 		}
 		if r.Percent < 1 || r.Percent > 100 {
 			return invalid("percent", strconv.Itoa(r.Percent), phrase.New("gray-percent-invalid", "the percentage is %{n}d; give a number from 1 to 100", r.Percent))

@@ -67,7 +67,7 @@ func (s *Store) RemoveUnusedRevisions(ctx context.Context, inUse func() (revisio
 			err = s.AgeRevisions(ctx, slices.Collect(maps.Keys(named)), 0)
 		}
 		if err != nil && !hasFailed && ctx.Err() == nil {
-			s.opts.Logger.Warn("cannot record which Dubbo revisions are in use; trying again later", "err", err)
+			s.opts.Logger.Warn("cannot run the cleanup of unused Dubbo metadata revisions; trying again later", "err", err)
 		}
 		hasFailed = err != nil
 	}

@@ -47,7 +47,7 @@ func (c Capacity) Problems() (found []problem.Problem) {
 		found = append(found, problem.Problem{
 			Kind: opsv1.KindStorageFull, Subject: "disk", Local: true, Severity: problem.Warning,
 			Summary: problem.Textf("A new or large configuration was refused, because the disk is too small.", "磁盘空间不足，新的或较大的配置已被拒绝。"),
-			Cause: problem.Textf("The disk has %d MiB left, and needs %d MiB for the next snapshots.", "磁盘剩余 %d MiB，而后续快照需要 %d MiB。",
+			Cause: problem.Textf("The disk has %d MiB left, but the server needs %d MiB to write snapshots of its data.", "磁盘剩余 %d MiB，而后续快照需要 %d MiB。",
 				noRoom.Available>>20, noRoom.Needed>>20),
 			Advice: problem.Textf("Delete configurations, lower configs.history-size, or give the server a larger disk.",
 				"请删除配置、调低 configs.history-size，或为服务端分配更大的磁盘。"),

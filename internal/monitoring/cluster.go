@@ -36,7 +36,7 @@ func (s *Sources) registerCluster(m *metrics.Metrics) {
 		func() float64 { return float64(s.Log.Stats().Interrupted) })
 	m.Gauge("cluster_clock_offset_seconds", "Cluster time minus this machine's time.",
 		func() float64 { return s.Clock.Offset().Seconds() })
-	const help = "Checks by this leader whether another member has received an instance's overdue heartbeat, by outcome: received or silent (no heartbeat)."
+	const help = "Overdue heartbeats that the leader asked other members about. The outcome is received if a member had the heartbeat, otherwise silent."
 	m.Counter("cluster_heartbeat_questions_total", help, func() float64 {
 		_, renewed := s.Node.Tasks.Questions()
 		return float64(renewed)

@@ -126,7 +126,7 @@ func (c *course) advance(s *standing, now time.Time) (hasChanged bool) {
 func (c *course) remark(s *standing) problem.Text {
 	switch {
 	case c.hasRelapsed:
-		return problem.Textf("It had recovered, and has failed again.", "此前曾恢复正常，现在再次发生故障。")
+		return problem.Textf("The problem has returned after a recovery.", "此前曾恢复正常，现在再次发生故障。")
 	case s.heard.severity == problem.Note:
 	case s.heard.down && !s.found.down:
 		return problem.Textf("It is no longer down.", "已不再是完全不可用。")

@@ -130,7 +130,7 @@ func TestLossAfterAMinuteOfHealthIsSent(t *testing.T) {
 			r.crash()
 			texts = append(texts, r.texts(30*time.Second)...)
 		}
-		if len(texts) != 5 || !strings.Contains(texts[0], "Critical: Application shop is down. It had recovered, and has failed again.") {
+		if len(texts) != 5 || !strings.Contains(texts[0], "Critical: Application shop is down. The problem has returned after a recovery.") {
 			t.Errorf("got %q, want a new loss with each digest", texts)
 		}
 	})
@@ -154,7 +154,7 @@ func TestRecoveryThatStallsIsNoNewLoss(t *testing.T) {
 		r.wantSilence(time.Hour)
 		stall(4)
 		r.change(func(p *problem.Problem) { p.Processes = 2 })
-		r.wantText(time.Minute, "is degraded. It had recovered, and has failed again.")
+		r.wantText(time.Minute, "is degraded. The problem has returned after a recovery.")
 	})
 }
 

@@ -84,7 +84,7 @@ func (c Config) Validate() error {
 	_, err = ParsePatterns(c.FallbackServices)
 	add("fallback-services", err)
 	if (len(c.Fallback) == 0) != (len(c.FallbackServices) == 0) {
-		add("fallback, fallback-services", errors.New("set both or neither; the pattern * selects all services"))
+		add("fallback, fallback-services", errors.New("set both or neither. To use fallback for all services, set fallback-services to *"))
 	}
 	if (c.Cert == "") != (c.Key == "") {
 		add("site-cert, site-key", errors.New("set both or neither"))

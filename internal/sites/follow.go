@@ -296,7 +296,7 @@ func (s *Site) storeRevisions(ctx context.Context, revisions []catalog.Change) {
 	for changes := range slices.Chunk(revisions, batch) {
 		req := configs.Request{Changes: changes, Author: catalog.Author{API: "site"}, Message: "from the primary site", Syntax: configs.SyntaxAccept}
 		if _, err := s.deps.Configs.Write(ctx, req); err != nil && ctx.Err() == nil {
-			s.log.Warn("Dubbo revisions of the primary site were not stored, so consumers may not be able to use its instances", "first", changes[0].Key.String(), "err", err)
+			s.log.Warn("cannot store Dubbo metadata from the primary site; consumers at this site may be unable to call the primary site's providers", "first", changes[0].Key.String(), "err", err)
 		}
 	}
 }

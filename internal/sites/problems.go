@@ -53,7 +53,7 @@ func (s *Site) Problems() (list []problem.Problem) {
 		list = append(list, s.twoPrimariesProblem(rivalry))
 	case own.Detail != "":
 		p := s.failingProblem(own)
-		p.Advice = problem.Textf("--follow points to a follower of this site, so this site stays the primary. Restart this site without --follow.",
+		p.Advice = problem.Textf("--follow points to a site that already follows this site. Two sites cannot follow each other, so this site stays the primary. Restart this site without --follow.",
 			"本站点被要求跟随自己的跟随站点，因此仍是主站点。请去掉 --follow 后启动。")
 		list = append(list, p)
 	}

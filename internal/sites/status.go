@@ -159,7 +159,7 @@ func (s *Site) contactLink(r *record, name string, c contact) opsv1.SiteLink {
 		setDetail(&status, phrase.New("site-silent", "the follower is down, cannot reach this site, or has not stored the last changes yet. Run `rollcall sites` at the follower"))
 	case c.Position.Epoch != "" && c.Position.Epoch != r.Epoch:
 		status.State = opsv1.LinkWaiting
-		setDetail(&status, phrase.New("site-other-history", "its history has diverged; run `rollcall sites follow` at the follower"))
+		setDetail(&status, phrase.New("site-other-history", "replication is paused, because one of the two sites was restored, promoted or recreated; run `rollcall sites follow` at the follower"))
 	case current:
 		status.State = opsv1.LinkCurrent
 	default:

@@ -88,7 +88,7 @@ func table() []row {
 			{backups: having(west), settings: Settings{Site: "east", Follows: true, RestoreIfEmpty: true}},
 		}},
 		{"is empty", "all backups are from another `--site`", Wait, OtherSite, []facts{
-			{backups: having(west), settings: plain, says: "its own --backup-to"},
+			{backups: having(west), settings: plain, says: "a separate --backup-to"},
 			{backups: having(west), settings: automatic},
 		}},
 		{"is empty", "`--restore-if-empty` is not set", Wait, BackupsExist, []facts{

@@ -44,7 +44,7 @@ func Rehearse(line, site string, members []Prediction) *Obstacle {
 		return nil
 	}
 	return &Obstacle{
-		Cause: problem.Textf("All members would wait to join an existing cluster, and none would load the backup.", "所有节点都会等待加入集群，没有节点会加载备份。"),
+		Cause: problem.Textf("With empty disks, all members would wait to join an existing cluster, and none would load the backup.", "所有节点都会等待加入集群，没有节点会加载备份。"),
 		Advice: problem.Textf("Give all members the same --join list, and --bootstrap-expect %d.",
 			"请为所有节点配置相同的 --join 列表和 --bootstrap-expect %d。", len(members)),
 	}

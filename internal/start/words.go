@@ -172,7 +172,7 @@ func (s Step) waitAdvice() problem.Text {
 		return problem.Textf("Give all members the same backup-to, site and restore settings, and follow the advice in that member's log.",
 			"请为所有节点配置相同的 backup-to、site 和恢复参数，并按该节点日志中的建议处理。")
 	case OtherSite:
-		return problem.Join(problem.Textf("A new site needs --follow or its own --backup-to. If the backups belong to this site, check --site.",
+		return problem.Join(problem.Textf("If this is a new site, start it with --follow, or give it a separate --backup-to location. If the backups belong to this site, check --site.",
 			"新站点需要 --follow 或自己的 --backup-to。如果备份属于本站点，请检查 --site。"), restore, begin)
 	case NeedsCluster:
 		return problem.Join(problem.Textf("If the server should be a cluster member, add --cluster-listen and --join.", "如果它是集群节点，请加上 --cluster-listen 和 --join。"), restore, begin)

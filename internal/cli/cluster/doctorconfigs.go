@@ -41,7 +41,7 @@ func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
 		}
 		found = append(found, action("Only SDKs encrypt configurations. "+
 			"Publish this configuration with an SDK that has an encryption plug-in, or remove cipher- from its name.",
-			"%s has no data key, so it is probably stored in the clear%s", key, more))
+			"%s is named cipher-* but has no encryptedDataKey, so it is probably stored in the clear%s", key, more))
 	}
 	for i, l := range h.Looping[:min(len(h.Looping), maxNamed)] {
 		more := ""

@@ -21,7 +21,7 @@ func TestConfigFindings(t *testing.T) {
 			opsv1.ConfigHealth{LostRollbacks: &opsv1.LostRollbacks{Count: 2, Last: key, Time: 1e9}},
 			"action: configs.history-size is too small: dev/G/a can no longer be rolled back (configurations that have lost their previous version: 2)",
 		},
-		{opsv1.ConfigHealth{Unencrypted: []opsv1.ConfigKey{key}, UnencryptedTotal: 1}, "action: dev/G/a has no data key, so it is probably stored in the clear"},
+		{opsv1.ConfigHealth{Unencrypted: []opsv1.ConfigKey{key}, UnencryptedTotal: 1}, "action: dev/G/a is named cipher-* but has no encryptedDataKey, so it is probably stored in the clear"},
 		{opsv1.ConfigHealth{Configs: 7, Bytes: 79, MaxBytes: 100, MaxConfigs: 10, Refused: []opsv1.RefusedRead{{Time: 1}}}, "ok: 7 configurations use 79% of configs.max-total"},
 		{
 			opsv1.ConfigHealth{Looping: []opsv1.ConfigListener{{ConfigKey: key, Address: "10.0.0.1", App: "\x1b[2J"}}},

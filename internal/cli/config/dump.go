@@ -133,7 +133,7 @@ func (s *session) createNamespaces(ctx context.Context, namespaces []sqldump.Nam
 		case answered && refused.Status == http.StatusForbidden:
 			s.note("note: the namespace %s was not created: %v; an administrator can run `%s`", n.ID, err, program.CommandLine("namespaces add", []string{"--name", n.Name}, n.ID))
 		default:
-			s.note("note: clients can read the configurations of %s, but the namespace is not listed: %v", n.ID, err)
+			s.note("note: the namespace %s could not be added to the namespace list: %v. Clients can still read its configurations", n.ID, err)
 		}
 	}
 }

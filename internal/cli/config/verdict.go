@@ -107,7 +107,7 @@ func (s *session) describeLoss(v *opsv1.VersionVerdict) string {
 func (s *session) wayBack(v *opsv1.VersionVerdict) string {
 	switch {
 	case v.Primary != "":
-		return "the configuration can be changed only at the primary site, " + table.Printable(v.Primary) + ", where the version numbers differ"
+		return "the configuration can be changed only at the primary site, " + table.Printable(v.Primary) + ", which has its own version numbers"
 	case v.Gray != "":
 		return "to abort the gray release: " + s.hint("abort", v.ConfigKey, []string{"--gray", v.Gray})
 	case v.RollbackTo != 0:

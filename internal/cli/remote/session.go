@@ -48,7 +48,7 @@ func readSessions(p *program.Process) (sessions, error) {
 func (all sessions) write(p *program.Process) error {
 	path := userFile(p, sessionsFile)
 	if path == "" {
-		return errors.New("there is no folder for the session; set HOME or XDG_CONFIG_HOME")
+		return errors.New("cannot save the login, because your home directory is unknown; set HOME or XDG_CONFIG_HOME")
 	}
 	text, err := json.MarshalIndent(all, "", "  ")
 	if err != nil {

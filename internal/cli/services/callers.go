@@ -182,6 +182,6 @@ func noteSharedConnection(c *remote.Client, at endpoint, instances []opsv1.Addre
 		}
 	}
 	if len(isAtPort) > 0 && len(others) > 0 {
-		fmt.Fprintf(c.Notes, "note: this includes %s, because it is registered over the same connection. To change only one instance, name its service before the address\n", describeSome(others))
+		fmt.Fprintf(c.Notes, "note: the command also applies to %s, which the same client has registered. To change only one instance, name its service before the address\n", describeSome(others))
 	}
 }

@@ -245,7 +245,7 @@ func (d *drain) drainByWeight(ctx context.Context, c *remote.Client) error {
 		product = c.Product(ctx)
 	}
 	if !d.deregister {
-		fmt.Fprintf(c.Notes, "%s may keep the weight 0 after the process restarts; to end the drain: %s\n", product, d.hint(c, "undrain"))
+		fmt.Fprintf(c.Notes, "%s may keep the instance at weight 0 even after the application restarts; to end the drain: %s\n", product, d.hint(c, "undrain"))
 	}
 	fmt.Fprintf(c.Notes, "%s of %s now has weight 0, which Dubbo ignores\n", d.instance, d.service)
 	return nil

@@ -186,7 +186,7 @@ func (p *plan) checkPromotion(c *Config, change *Change, current *Version) error
 		return nil
 	case c.firstOfRelease(current) == nil:
 		return command.Refuse(command.ConfigConflict, "", c.Key.String(),
-			"a promotion might undo version %d of %s. The history no longer shows whether that version is newer than the gray release", newer.Number, c.Key)
+			"a promotion might undo version %d of %s, which may have been published after the gray release began. The history is too short to tell", newer.Number, c.Key)
 	}
 	return command.Refusal(command.ConfigConflict, "", c.Key.String(),
 		phrase.New("promotion-undoes", "version %{version}d of %s was published after the gray release began, and a promotion would undo that version", newer.Number, c.Key))

@@ -158,7 +158,7 @@ func TestReadRefuses(t *testing.T) {
 	for want, files := range map[string]map[string]string{
 		"within the folder (path escapes": {"in/g/a": "->../../secret", "secret": "x"},
 		"within the folder (no such":      {"in/g/a": "->nothing"},
-		"a group cannot have folders":     {"in/prod/g/a": "x"},
+		"cannot contain subfolders":       {"in/prod/g/a": "x"},
 		"a+/a+":                           {"in/g/a+": "->."},
 		`rename "A" to %41`:               {"in/g/A": "x", "in/g/a": "y"},
 		"the same configuration":          {"in/g/a": "x", "in/g/%61": "y"},

@@ -185,7 +185,7 @@ func (r *reader) isMisplaced(entry string, info fs.FileInfo, inGroup bool) bool 
 	case !inGroup && !isDir && info != nil:
 		r.leaveOut(entry, "it is not in a group folder, such as DEFAULT_GROUP. To read files without group folders, use -g GROUP", false)
 	case inGroup && atTop && isDir:
-		r.leaveOut(entry, "it is the folder of another group", false)
+		r.leaveOut(entry, "it is the folder of a group that you did not select", false)
 	default:
 		return false
 	}
@@ -200,7 +200,7 @@ func (r *reader) readEntry(ctx context.Context, entry string, info fs.FileInfo, 
 	case !info.IsDir():
 		r.refuse(entry, "it is not a regular file")
 	case inGroup && !more || strings.Count(entry, "/") > maxDepth:
-		r.refuse(entry, "a group cannot have folders. Specify the folder of one namespace, which contains files as GROUP/DATAID")
+		r.refuse(entry, "a group's folder cannot contain subfolders. Specify the folder of one namespace, which contains files as GROUP/DATAID")
 	default:
 		return r.walk(ctx, entry, inGroup || !more)
 	}

@@ -175,7 +175,7 @@ func (p *parser) statement() {
 	case p.accept("drop"):
 		p.drop()
 	case p.at("source", "\\"):
-		p.refuse("it includes another file, or is a command of a database client; join the files, or remove the line")
+		p.refuse("mysql client commands such as SOURCE are not supported; remove the line, or replace it with the SQL that it includes")
 	case p.at("lock"):
 		p.noteBracket()
 		p.skipStatement()

@@ -56,7 +56,7 @@ func (d *Dump) noteReadings(rows []*row) {
 	if confirmed == 0 {
 		return
 	}
-	d.Notes = append(d.Notes, fmt.Sprintf("the dump does not escape backslashes. Backslashes were read literally in rows where the result matches the md5 column (configurations: %d)", confirmed))
+	d.Notes = append(d.Notes, fmt.Sprintf("the dump does not escape backslashes. They were kept as written wherever the row's md5 column confirms the content (configurations: %d)", confirmed))
 	for _, r := range rows {
 		if r.reading == unchecked {
 			d.Notes = append(d.Notes, r.name()+" may have lost backslashes, because its md5 is missing or out of date; check its content")

@@ -84,7 +84,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 		"DELETE FROM config_info WHERE data_id='b' OR 1":              "end of the statement",
 		"LOAD DATA INFILE 'rows' INTO TABLE config_info":              "not supported",
 		"ALTER TABLE config_info DROP COLUMN effect":                  "renames or removes",
-		"SOURCE more.sql":                                             "another file",
+		"SOURCE more.sql":                                             "such as SOURCE",
 		"SET standard_conforming_strings = on":                        "PostgreSQL",
 		"USE other;" + insert + "('a','G','x');":                      "both have configurations",
 		"/* secret":                                                   "comment does not end",

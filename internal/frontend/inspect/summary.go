@@ -118,7 +118,7 @@ func (s *sentences) ignoredDeregistration(e *opsv1.Explanation) {
 		case string(registry.InstanceRegistered):
 			return
 		case string(registry.DeregistrationIgnored):
-			s.add("A deregistration request was ignored at %s, although the response was ok (%s).", stamp(event.Time), event.Cause.Text)
+			s.add("A deregistration request was ignored at %s, although its sender got a success response (%s).", stamp(event.Time), event.Cause.Text)
 			return
 		}
 	}

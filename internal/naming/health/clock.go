@@ -153,7 +153,7 @@ func (c *Clock) tick() {
 	c.pauses.Add(1)
 	c.paused.Add(int64(pause))
 	c.latest.Store(int64(pause))
-	c.log.Warn("the server process was paused; no instance expires during the grace period", "pause", pause, "grace", c.grace)
+	c.log.Warn("the server process was paused; instance expiry is suspended for health.pause-grace, so that clients have time to send heartbeats", "pause", pause, "grace", c.grace)
 }
 
 // note stores the next mark and returns the time since the previous one. If detect is set

@@ -228,7 +228,7 @@ func (m *Monitor) fetchJudge(ctx context.Context, source string, reports []membe
 			}
 		}
 		if ctx.Err() == nil {
-			m.log.Warn("the problem state cannot be copied; this member may list fewer problems than the others", "member", r.Server, "err", err)
+			m.log.Warn("cannot copy the open problems from another member; this member may list fewer problems than the others", "member", r.Server, "err", err)
 		}
 	}
 	return nil

@@ -72,7 +72,7 @@ type peer struct {
 func (m *Monitor) answer(_ context.Context, body []byte) ([]byte, error) {
 	var q question
 	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, fmt.Errorf("the question cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot decode another member's request for the problem list: %w", err)
 	}
 	r, err := m.report(&q)
 	if err != nil {

@@ -186,7 +186,7 @@ func (m *Monitor) causeOf(app application.Key, e *judge.Entry) problem.Text {
 	switch {
 	case e.State == judge.InterfaceDropped:
 		return problem.Textf("The newer processes of %s do not register the interface, but consumers have subscribed to it. "+
-			"A Dubbo consumer subscribes even if it never calls the interface.",
+			"This may be harmless, because Dubbo consumers also subscribe to interfaces that they never call.",
 			"应用 %s 的新进程没有注册该接口，但有消费者订阅过它。Dubbo 消费者即使从不调用也会订阅。", app.Name)
 	case d.How == judge.Absent:
 		return problem.Textf("No process has registered, or all processes are unavailable.", "没有进程注册，或所有进程都不可用。")
@@ -273,10 +273,10 @@ func (m *Monitor) pendingNote(note *judge.Incident, e *judge.Entry) problem.Prob
 	if e.State != judge.InterfaceDropped {
 		p.AppSummary = summaryOfApplication(note.App, e, note.Lost, note.Size)
 	}
-	p.Cause = problem.Textf("This note becomes a warning unless a new process starts within a minute.", "如果一分钟内没有新进程加入，将升级为警告。")
+	p.Cause = problem.Textf("The severity rises from note to warning unless a new process starts within a minute.", "如果一分钟内没有新进程加入，将升级为警告。")
 	if e.State != judge.Degraded {
 		p.Cause = problem.Join(m.causeOf(note.App, e),
-			problem.Textf("This note becomes a warning after a minute.", "持续一分钟将升级为警告。"))
+			problem.Textf("The severity rises from note to warning if the problem lasts for a minute.", "持续一分钟将升级为警告。"))
 	}
 	return p
 }

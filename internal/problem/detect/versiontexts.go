@@ -129,7 +129,7 @@ func (m *Monitor) undoAdvice(v *judge.Version) (ref *problem.Config, advice prob
 	var where problem.Text
 	if url != "" {
 		atPrimary = append([]string{"--server", url}, flags...)
-		where = problem.Textf("The configuration can be changed only at the primary site %s. That site has its own version numbers.",
+		where = problem.Textf("The configuration can be changed only at the primary site %s. Look up the version there, because version numbers differ between sites.",
 			"该配置只能在主站点 %s 修改，那里的版本号与本站点不同。", site)
 		ref.RollbackTo = 0 // this site refuses a rollback
 	}

@@ -103,7 +103,7 @@ func (r *Request) check() error {
 	case r.For < 0 || r.For > maxDuration || r.For == 0 && r.Daily == "":
 		return invalid("for", phrase.New("silence-time-invalid", "give a duration of up to a year, such as 2h, or a daily time range"))
 	case r.Daily == "" && r.Zone != "":
-		return invalid("zone", phrase.New("zone-without-daily", "it applies only to a daily silence"))
+		return invalid("zone", phrase.New("zone-without-daily", "a time zone applies only to a daily silence"))
 	}
 	return nil
 }

@@ -262,7 +262,7 @@ func (c *Copier) update(ctx context.Context, key registry.ServiceKey) {
 	if next.digest != before.digest || before.err != nil || wanted && local.ownCopies != len(selected.instances) {
 		next.err = c.publish(ctx, cause, key, selected)
 		if next.err != nil && before.err == nil && ctx.Err() == nil {
-			c.log.Warn("instances of another site cannot be registered", "namespace", key.Namespace, "service", key.Grouped(), "err", next.err)
+			c.log.Warn("cannot register fallback instances from another site, so local callers do not get them", "namespace", key.Namespace, "service", key.Grouped(), "err", next.err)
 		}
 	}
 

@@ -136,7 +136,7 @@ func (n *node) replaceDamaged(parts damagedParts) error {
 		return nil
 	}
 	if last := n.snaps.last.Load(); last.index <= parts.entry {
-		return fmt.Errorf("the new snapshot ends at entry %d, so it cannot replace the damaged log entry yet", last.index)
+		return fmt.Errorf("the damaged log entry cannot be discarded until a snapshot covers it, and the newest snapshot ends at entry %d", last.index)
 	}
 	return n.logs.file.Trim(parts.entry)
 }

@@ -116,7 +116,7 @@ func (c *cluster) changeIdentity(change func(*identity)) error {
 // and stores the reason, so that later starts fail as well.
 func (c *cluster) ban(reason string) {
 	if err := c.changeIdentity(func(id *identity) { id.Banned = cmp.Or(id.Banned, reason) }); err != nil {
-		c.log.Warn("cannot record that the cluster refused this data directory", "err", err)
+		c.log.Warn("the cluster refused this data directory, and the server cannot mark the directory as unusable. Do not start the server with it again", "err", err)
 	}
 	c.stop(errors.New(reason))
 }

@@ -370,7 +370,7 @@ func (c *cluster) mayJoin(id string) error {
 	if _, known := serverOf(servers, id); known || len(servers) > 1 || c.isOpen() {
 		return nil
 	}
-	return errors.New("the first member is still starting; try again")
+	return errors.New("the member that creates the cluster is still starting; try again")
 }
 
 // hear stores a report.

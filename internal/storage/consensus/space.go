@@ -36,7 +36,7 @@ type NoRoomError struct{ Available, Needed int64 }
 
 // Error returns both sizes.
 func (e *NoRoomError) Error() string {
-	return fmt.Sprintf("the disk has %d MiB left, and needs %d MiB for the next snapshots", e.Available>>20, e.Needed>>20)
+	return fmt.Sprintf("the disk has %d MiB left, but the server needs %d MiB to write snapshots of its data", e.Available>>20, e.Needed>>20)
 }
 
 // CheckRoom returns a [*NoRoomError] if the disk could not take further snapshots after a command of

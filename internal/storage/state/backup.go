@@ -99,7 +99,7 @@ func (l *Log) removeOldReplaced() {
 	})
 	for _, path := range files[:max(len(files)-keptReplaced, 0)] {
 		if err := os.Remove(path); err != nil {
-			l.logger.Warn("cannot remove the safety backup of an earlier restore", "err", err)
+			l.logger.Warn("cannot delete an old backup that the server made automatically before a restore", "err", err)
 		}
 	}
 }

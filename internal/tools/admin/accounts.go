@@ -57,7 +57,7 @@ func (s *Server) Accounts(ctx context.Context) (a Accounts, err error) {
 	case rollcall:
 		return s.rollcallAccounts(ctx)
 	case rnacos:
-		return a, refuse("r-nacos does not show its users on this port; create them with `rollcall users add`")
+		return a, refuse("r-nacos does not list its users through the Nacos API; create them with `rollcall users add`")
 	case nacos3:
 		prefix = "/nacos/v3/auth/"
 		suffix = "/list"

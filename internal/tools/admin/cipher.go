@@ -125,5 +125,5 @@ func (s *Server) cipherTextOf(ctx context.Context, r release, v *Version) (ciphe
 			return cipherText{}, context.Cause(ctx)
 		}
 	}
-	return cipherText{}, fmt.Errorf("the server does not deliver the stored version and its data key to clients; publish the configuration again in %s", s.Name)
+	return cipherText{}, fmt.Errorf("cannot copy the encrypted configuration, because the server does not return its current cipher text and data key; publish the configuration again in %s", s.Name)
 }

@@ -108,7 +108,7 @@ func (s *Server) Listeners(ctx context.Context, key Listed) (addresses []string,
 	queries := []url.Values{keyV1(key.Key, tenantOf(key.Key))}
 	switch {
 	case d == rnacos:
-		return nil, refuse("r-nacos does not show listeners on this port")
+		return nil, refuse("r-nacos does not list listeners through the Nacos API")
 	case d == nacos3:
 		path = "/nacos/v3/admin/cs/config/listener"
 		queries[0] = keyV3(key.Key)

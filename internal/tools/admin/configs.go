@@ -247,7 +247,7 @@ func (s *Server) History(ctx context.Context, key Key) ([]Version, error) {
 	case d == rollcall:
 		return s.rollcallHistory(ctx, key)
 	case d == rnacos:
-		return nil, refuse("r-nacos does not show histories on this port")
+		return nil, refuse("r-nacos does not provide configuration history through the Nacos API")
 	default:
 		return s.nacosHistory(ctx, d, key)
 	}

@@ -127,7 +127,7 @@ func (a *clusterAnswer) cluster() Cluster {
 // Service returns a service, or nil if it does not exist.
 func (s *Server) Service(ctx context.Context, name sdk.Service) (*Service, error) {
 	if strings.HasSuffix(name.Group, "@") || strings.Contains(name.Group+" "+name.Name, "@@") {
-		return nil, refuse("the name cannot be used in requests, because it conflicts with the group separator @@")
+		return nil, refuse("the service name cannot be used in requests, because it conflicts with the group separator @@")
 	}
 	d, err := s.dialect(ctx)
 	if err != nil {

@@ -42,7 +42,7 @@ func (m *Mirror) HandOver(ctx context.Context) {
 			group.Go(func() error { return m.handOverService(running, p, side) })
 		}
 		if err := group.Wait(); err != nil {
-			m.log.Warn("some mirrored instances will be removed when the mirror stops", "registry", s.Name, "err", err)
+			m.log.Warn("cannot keep all mirrored instances registered for the --grace time; some will be removed as soon as the mirror stops", "registry", s.Name, "err", err)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func (m *Mirror) handOverService(ctx context.Context, p *pair, side int) error {
 			err = register(ctx, p.service, plain)
 		}
 		if admin.Refused(err) {
-			m.log.Warn("a mirrored instance will be removed when the mirror stops", "service", p.service.String(), "instance", plain.Addr(), "registry", s.Name, "err", err)
+			m.log.Warn("cannot keep a mirrored instance registered for the --grace time; it will be removed as soon as the mirror stops", "service", p.service.String(), "instance", plain.Addr(), "registry", s.Name, "err", err)
 		} else if err != nil {
 			return err
 		}

@@ -179,7 +179,7 @@ func (r *run) roles(ctx context.Context, theirs, ours admin.Accounts, leftOutUse
 		switch {
 		case leftOutUsers[role.User] && strings.HasPrefix(role.User, ldapPrefix): // the line of the user names its roles
 		case leftOutUsers[role.User]:
-			r.leaveOut(KindRole, roleName(role), "the user of this role was not imported")
+			r.leaveOut(KindRole, roleName(role), "the role is not assigned, because its user was not imported")
 			leftOut[role.Role] = true
 		case !slices.Contains(ours.Roles, role):
 			if err := r.mend(Item{KindRole, roleName(role), missing}, func() error { return r.to.AddRole(ctx, role) }); err != nil {

@@ -249,7 +249,7 @@ func (r *run) ephemeral(ctx context.Context, name rollcall.Service, item Item, i
 			return r.mend(item, nil)
 		}
 		if have != nil && !admin.IsCopy(have) && admin.InService(have) && have.Weight != i.Weight {
-			r.leaveOut(item.Kind, item.Name, item.Detail+"; if an operator has set that weight, set it with `rollcall weight`")
+			r.leaveOut(item.Kind, item.Name, item.Detail+"; to use the source's weight in Rollcall too, run `rollcall weight`")
 		}
 	case have == nil:
 		r.needsDecision(item.Kind, item.Name, "it is out of service, but Rollcall can store that state only for a registered instance. "+

@@ -65,7 +65,7 @@ func (a *API) AuthorizeOpen() httpd.AuthorizeFunc {
 		}
 		caller, denied := authorize(x, need)
 		if denied != nil {
-			denied.Reason = "this server stores users and keys, so the request needs the login of an administrator even with authentication off: " + denied.Reason
+			denied.Reason = "authentication is off, but this request needs the login of an administrator to protect the stored users and keys: " + denied.Reason
 		}
 		return caller, denied
 	}

@@ -23,7 +23,7 @@ func TestAuthenticationIsOff(t *testing.T) {
 	r.addAccounts() // they are valid again when authentication is on, so they stay protected
 	r.ask("", "GET /v2/secret").want(200)
 	for _, request := range []string{"GET " + countPath, "GET /follow"} {
-		r.ask("", request).want(403, "even with authentication off")
+		r.ask("", request).want(403, "to protect the stored users and keys")
 		r.ask(r.alice, request).want(403)
 		r.ask(r.admin, request).want(200)
 	}

@@ -114,7 +114,7 @@ func newBrowserLogin(x *httpd.Exchange) (login browserLogin, err error) {
 	if port := param(x, "port"); port != "" {
 		const challengeLength = 43 // SHA-256 in Base64
 		if login.Port, err = strconv.ParseUint(port, 10, 16); err != nil || login.Port == 0 || len(login.Challenge) != challengeLength {
-			return login, auth.Refusal(auth.Invalid, "port and challenge are not valid; start the login with `rollcall login`")
+			return login, auth.Refusal(auth.Invalid, "the login URL has an invalid port or challenge parameter; start the login with `rollcall login`")
 		}
 	} else {
 		login.Challenge = ""

@@ -200,7 +200,7 @@ func (a *API) giveRole(x *httpd.Exchange) (any, error) {
 // its permissions. An empty one is more likely an unset variable of a script.
 func (a *API) takeRole(x *httpd.Exchange) (any, error) {
 	if _, sent := x.Params().Get("user"); sent && param(x, "user") == "" {
-		return nil, &auth.Error{Reason: auth.Invalid, Field: "user", Text: "user is empty; to delete the role with its permissions, leave the parameter out"}
+		return nil, &auth.Error{Reason: auth.Invalid, Field: "user", Text: "the parameter user is empty. Specify the user who should lose the role, or omit the parameter to delete the whole role"}
 	}
 	return opsv1.Done{}, a.accounts.DropRole(x.Context(), cause(x, "delete role"), param(x, "role"), param(x, "user"))
 }

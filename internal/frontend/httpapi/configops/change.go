@@ -134,7 +134,7 @@ func (a *API) withContent(x *httpd.Exchange, use func(*params, catalog.Change) (
 func (a *API) publish(x *httpd.Exchange) (any, error) {
 	return a.withContent(x, func(p *params, change catalog.Change) (any, error) {
 		if p.rule() != (catalog.Rule{}) {
-			p.fail("this call publishes for all clients; send a gray rule to /config/gray")
+			p.fail("PUT /config publishes for all clients and accepts no gray rule; for a gray release, use /config/gray")
 		}
 		return a.writeOne(x, p, change)
 	})
@@ -169,7 +169,7 @@ func (a *API) publishGray(x *httpd.Exchange) (any, error) {
 func (a *API) delete(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
 	if p.text("gray") != "" {
-		p.fail("this call deletes the configuration; end a gray release with DELETE /config/gray")
+		p.fail("DELETE /config deletes the whole configuration and accepts no gray parameter; end a gray release with DELETE /config/gray")
 	}
 	outcome, err := a.writeOne(x, p, catalog.Change{Action: catalog.Delete})
 	if err == nil && outcome.Change == opsv1.ConfigUnchanged {

@@ -90,7 +90,7 @@ func wireEvent(e *catalog.Event) opsv1.ConfigEvent {
 // unencryptedWarning takes the place of a syntax warning, which such a content never has.
 func unencryptedWarning() phrase.Phrase {
 	return phrase.New("not-encrypted",
-		"the content is stored as it was sent: the name begins with cipher-, but there is no data key. Only SDKs encrypt configurations")
+		"the content is stored as it was sent: the name begins with cipher-, but the request has no encryptedDataKey. Only SDKs encrypt configurations")
 }
 
 func wireOutcome(o *catalog.Outcome, reach Reach) opsv1.ConfigOutcome {

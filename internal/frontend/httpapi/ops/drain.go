@@ -146,7 +146,7 @@ func (a *API) keepRestartAlive(x *httpd.Exchange) (any, error) {
 	}
 	id := restartID(x.Params())
 	if id == "" {
-		return nil, invalid("restart: the ID of the restart is missing")
+		return nil, invalid("restart: this parameter is required; send the same restart ID as in the drain request")
 	}
 	a.cfg.Naming.KeepRestartAlive(id, isLast)
 	return struct{}{}, nil

@@ -35,7 +35,7 @@ func (q *Quota) Join(caller auth.Caller) (leave func(), err error) {
 	case q.total >= maxReaders:
 		return nil, fmt.Errorf("too many readers of the event stream; the limit is %d", maxReaders)
 	case !admin && own >= maxReaders-adminReaders-q.total:
-		return nil, fmt.Errorf("too many readers of the event stream; user %q already has %d, and the remaining slots are reserved for other users", user, own)
+		return nil, fmt.Errorf("too many readers of the event stream; user %q already has %d, and the remaining connections are reserved for other users", user, own)
 	}
 	if q.byUser == nil {
 		q.byUser = map[string]int{}

@@ -103,7 +103,7 @@ func TestParseRefuses(t *testing.T) {
 		"workloads:\n  - workload: nap":                      `"nap" is unknown`,
 		"workloads:\n  - {workload: mixed, mix: {sleep: 1}}": "mix",
 		"workloads:\n  - {workload: mixed, mix: {query: 0}}": "mix",
-		"workloads:\n  - {workload: register, duration: 1m}": "send no heartbeats",
+		"workloads:\n  - {workload: register, duration: 1m}": "sends no heartbeats",
 		"workloads:\n  - {workload: register, protocol: grpc, instances: 100}":           "must not exceed connections",
 		"workloads:\n  - {workload: beat, rate: 1}":                                      "at least",
 		"workloads:\n  - {workload: rollout, instances: 1}":                              "at least 2",

@@ -239,7 +239,7 @@ func timeline(title, says string, tracks []track, unit float64, text func(float6
 		}
 	}
 	if len(c.Seams) > 0 {
-		c.Across = "seconds of all rounds; dashed lines mark new rounds"
+		c.Across = "elapsed seconds; dashed lines mark new rounds"
 	}
 	return c
 }

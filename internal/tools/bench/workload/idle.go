@@ -188,7 +188,7 @@ func (f *fill) Close(ctx context.Context) {
 func calmRate(c *Config) error {
 	calm := float64(c.Subscribers) / renewEvery(c.Protocol).Seconds()
 	if c.Rate != 0 && c.Rate != calm {
-		return fmt.Errorf("rate: cannot be set; %d real subscribers send %v requests per second", c.Subscribers, calm)
+		return fmt.Errorf("rate: cannot be set, because this workload uses the rate of real SDKs: %d subscribers send %v requests per second", c.Subscribers, calm)
 	}
 	c.Rate = calm
 	c.Connections = min(c.Connections, c.Subscribers)

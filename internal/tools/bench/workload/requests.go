@@ -63,7 +63,7 @@ const silentTime = 12 * time.Second
 
 func checkSilent(c *Config) error {
 	if c.Protocol == target.HTTP && c.Warmup+c.Duration > silentTime {
-		return fmt.Errorf("warmup and duration: their sum must not exceed %v, because the instances send no heartbeats", silentTime)
+		return fmt.Errorf("warmup and duration: their sum must not exceed %v, because this workload sends no heartbeats and its instances would expire", silentTime)
 	}
 	return checkOwners(c)
 }
