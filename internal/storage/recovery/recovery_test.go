@@ -436,7 +436,7 @@ func TestDamagedSnapshot(t *testing.T) {
 		{"cut in half", func(b []byte) []byte { return b[:len(b)/2] }, "it is truncated: the end marker is missing"},
 		{"changed", func(b []byte) []byte { b[len(b)*2/3] ^= 1; return b }, "it is damaged at byte"},
 		{"other text", func([]byte) []byte { return []byte("{}\n{}\n{}\n") }, "it does not have a Rollcall file header"},
-		{"another file", func([]byte) []byte { return stream(t, "backup", 1) }, "not \\\"ephemeral\\\""},
+		{"another file", func([]byte) []byte { return stream(t, "backup", 1) }, `\"ephemeral\" was expected`},
 		{"no snapshot in it", func([]byte) []byte { return stream(t, "ephemeral", 1, "x\n") }, "part 1"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
