@@ -63,7 +63,7 @@ func (c AuthConfig) guardConfig() (cfg auth.Config, err error) {
 		return cfg, nil
 	}
 	if cfg.NacosKeyUntil, err = time.Parse(time.RFC3339, c.NacosKeyUntil); err != nil {
-		return cfg, fmt.Errorf("login.nacos-key-until: %q is not a time such as 2030-01-31T18:00:00+08:00; login.nacos-key-file needs one", c.NacosKeyUntil)
+		return cfg, fmt.Errorf("login.nacos-key-until: %q is not a time such as 2030-01-31T18:00:00+08:00; this setting is required when login.nacos-key-file is set", c.NacosKeyUntil)
 	}
 	if c.NacosKeyFile == "" {
 		return cfg, errors.New("login.nacos-key-until: it needs login.nacos-key-file")

@@ -106,7 +106,7 @@ func (t *Target) faults() (faults []string) {
 	case t.Secret != "" && t.SecretFile != "":
 		faults = append(faults, "give either secret or secret-file, not both")
 	case known && !f.signs && t.Secret+t.SecretFile != "":
-		faults = append(faults, t.Format+" has no signatures, because its URL is the credential; remove the secret setting")
+		faults = append(faults, t.Format+` messages are not signed, because the URL contains the credential; remove "secret" or "secret-file"`)
 	}
 	if err := t.check(credentials{url: t.URL, secret: t.Secret}); err != nil {
 		faults = append(faults, err.Error())

@@ -152,7 +152,7 @@ func TestValidate(t *testing.T) {
 		"format must be":                       {{URL: address}},
 		"either url or url-file":               {{Format: "slack"}},
 		"must begin with http":                 {{Format: "slack", URL: "chat.example/TOKEN"}},
-		"wecom has no signatures":              {{Format: "wecom", URL: address, Secret: "TOKEN"}},
+		"wecom messages are not signed":        {{Format: "wecom", URL: address, Secret: "TOKEN"}},
 		"whsec_ and a key":                     {{Format: "webhook", URL: address, Secret: "TOKEN!"}},
 		`"servce-down" is not a problem kind`:  {{Format: "slack", URL: address, Kinds: []string{"servce-down"}}},
 		`"service-dwon" is not a problem kind`: {{Format: "slack", URL: address, Kinds: []string{"service-dwon"}}},

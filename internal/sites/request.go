@@ -84,7 +84,7 @@ func ParseRequest(param func(name string) string) (*Request, error) {
 		return nil, invalid("mode: %.40q is not pull, preview or probe", r.Mode)
 	}
 	if p := r.Position; max(len(p.Epoch), len(p.Namespaces), len(p.Accounts), len(r.Cluster)) > 64 {
-		return nil, invalid("an epoch, a digest or the ID of the cluster is longer than 64 bytes")
+		return nil, invalid("the parameters epoch, namespacesDigest, accountsDigest and cluster must each be at most 64 bytes")
 	}
 	if text := param("except"); text != "" {
 		if len(text) > maxExcept || json.Unmarshal([]byte(text), &r.Except) != nil {

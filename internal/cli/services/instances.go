@@ -26,8 +26,8 @@ func InstancesCommand(p *program.Process) *cobra.Command {
 		Long: `List the instances of a service. This works with Rollcall and Nacos.
 
 On a terminal, the output is the same as for "instances list". In a pipe, or with --json or --via,
-the command prints only what clients see. That view omits disabled and drained instances, owners and
-heartbeats.` + machineHelp,
+the command prints only what clients see. That view omits disabled and drained instances.
+It shows no owners or heartbeats.` + machineHelp,
 		Example: `  rollcall instances orders
   rollcall instances 10.0.0.7
   rollcall instances --healthy --json orders

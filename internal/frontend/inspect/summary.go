@@ -165,8 +165,8 @@ func (s *sentences) service(q *Question, e *opsv1.Explanation) {
 	case e.Disabled:
 		s.add("%s is disabled and answers no look-ups.", q.Service.Grouped())
 	case e.Omitted > 0:
-		s.add("A look-up of %s returns %d of the first %s. The service has %d in total, and %s healthy.",
-			q.Service.Grouped(), kept, plural(len(e.Candidates), "instance"), e.Total, plural(e.Healthy, "is", "are"))
+		s.add("This report covers only %s of %s, of which a look-up returns %d. The service has %d in total, and %s healthy.",
+			plural(len(e.Candidates), "instance"), q.Service.Grouped(), kept, e.Total, plural(e.Healthy, "is", "are"))
 	default:
 		s.add("A look-up of %s returns %d of %s; %s healthy.", q.Service.Grouped(), kept, plural(e.Total, "instance"), plural(e.Healthy, "is", "are"))
 	}

@@ -176,6 +176,6 @@ func (c *permissionComparison) checkObjects(p opsv1.Permission) {
 	if len(refused) > 1 {
 		more = fmt.Sprintf(" and %d more", len(refused)-1)
 	}
-	c.leaveOut(KindPermission, permissionName(p), fmt.Sprintf("in the source, this permission also allows %s%s, which the role cannot access in Rollcall; `%s` grants that access",
+	c.leaveOut(KindPermission, permissionName(p), fmt.Sprintf("in the source, this permission also allows %s%s. In Rollcall, the role lacks that access. To grant %[1]s, run `%[3]s`",
 		refused[0], more, cmdline.Format("permissions add", nil, p.Role, p.Action, refused[0])))
 }

@@ -97,7 +97,7 @@ func TestExplainSummary(t *testing.T) {
 				r.register(here...)
 				r.register("serviceName=orders", "ip=10.0.0.2", "port=80")
 			}, "service=orders limit=1",
-			"A look-up of DEFAULT_GROUP@@orders returns 1 of the first 1 instance. The service has 2 in total, and 2 are healthy. " +
+			"This report covers only 1 instance of DEFAULT_GROUP@@orders, of which a look-up returns 1. The service has 2 in total, and 2 are healthy. " +
 				"The latest change: 10.0.0.2:80 was registered at TIME (http-v1 register from 127.0.0.1).",
 		},
 		{
