@@ -194,7 +194,7 @@ func TestRestoreToWrongTimeCanBeUndone(t *testing.T) {
 		mistaken := newMember(t, dir, "mistaken")
 		mistaken.origin = Origin{Cluster: "lost", Time: time.Now(), Made: monday}
 		mistaken.start(t).stop()
-		expectRestored(t, Source{Location: dir, Cluster: "lost"}, "error: also give the time 2000-01-01T00:05:00.000Z")
+		expectRestored(t, Source{Location: dir, Cluster: "lost"}, "error: specify its ID and the time 2000-01-01T00:05:00.000Z")
 		expectRestored(t, Source{Location: dir, Cluster: "lost", Until: friday}, "friday")
 		expectRestored(t, Source{Location: dir, Cluster: "mistaken"}, "first")
 	})

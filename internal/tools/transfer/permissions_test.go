@@ -67,10 +67,10 @@ func TestPermissionsAreComparedByEffect(t *testing.T) {
 		"public has no effect":         {theirs: "public:*:*", note: "has no effect"},
 		"public before 2.3":            {version: "1.4.8", theirs: "public:*:*", added: "public:*:*"},
 		"public was imported":          {theirs: ":*:*", ours: "public:*:*"},
-		"no translation":               {theirs: `dev:G:config/app-\d+`, leftOut: "in the source, this permission also allows dev:G:config/app-1,", note: "with * wildcards"},
+		"no translation":               {theirs: `dev:G:config/app-\d+`, leftOut: "in the source, this permission also allows dev:G:config/app-1.", note: "with * wildcards"},
 		"replaced by hand":             {theirs: `dev:G:config/app-\d+`, ours: "dev:G:config/app-1", note: "with * wildcards"},
 		"only Java reads it":           {theirs: "(?!prod)*:*:*", leftOut: "cannot be parsed"},
-		"a dot matches more":           {theirs: "dev:G:config/app.1", added: "dev:G:config/app.1", leftOut: "in the source, this permission also allows dev:G:config/app-1,"},
+		"a dot matches more":           {theirs: "dev:G:config/app.1", added: "dev:G:config/app.1", leftOut: "in the source, this permission also allows dev:G:config/app-1."},
 		"a wildcard would allow extra": {theirs: "dev:G:config/app-1.*", note: "would also allow dev:G:config/app-1"},
 	} {
 		t.Run(name, func(t *testing.T) {
