@@ -33,6 +33,32 @@ func testFindSecrets(t *testing.T, chromium context.Context) {
 			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
 	}
+	checkSecretsOfSides(t, p)
+}
+
+// checkSecretsOfSides checks the masks on the two sides of a difference, in both directions.
+func checkSecretsOfSides(t *testing.T, p *tab) {
+	unmark := strings.NewReplacer("«", "", "»", "").Replace
+	for _, sides := range [][2]string{
+		{"secret: |\n  «Zq03x»", "# secret: |\n  «Zq03x»"},
+		{"secret: |\n  «Zq03x»\n  «a: b c»", "  «Zq03x»\n  «a: b c»"},
+		{"pwd: «x»\nsecret: |\n  «x»", "pwd: «x»\n  «x»"},
+		{"# secret: |\n«#   Zq03x»", "#   «Zq03x»"},
+		{"password: «a b» # c", "other: «a b» # c"},
+		{`{"token": "«a b»"}`, `{"other": "«a b»"}`},
+		{"<pwd>«a b»</pwd>", "<p>«a b»</p>"},
+		{"user: root\npwd: «root»", "user: root\npwd: «new»"},
+		{"user: root\npwd: «root»", "user: app\npwd: «root»"},
+	} {
+		for n, want := range sides {
+			got := evaluate[string](p, fmt.Sprintf(`(async (a, b) => %s.findSecretsOfSides(a, b)[0].reduceRight(
+				(s, { from, to }) => s.slice(0, from) + '«' + s.slice(from, to) + '»' + s.slice(to), a))(%q, %q)`,
+				module("configs/secretsides.js"), unmark(want), unmark(sides[1-n])))
+			if got != want {
+				t.Errorf("beside %q: got %q, want %q", sides[1-n], got, want)
+			}
+		}
+	}
 }
 
 // seeMasked waits for a mask below a selector, and checks that no part of the page contains "hush".

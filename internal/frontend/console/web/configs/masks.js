@@ -6,6 +6,7 @@
 import * as cm from '../codemirror/codemirror.js'
 import { t } from '../i18n.js'
 import { findSecrets, mask } from './secrets.js'
+import { findSecretsOfSides } from './secretsides.js'
 
 class Mask extends cm.WidgetType {
   #isChanged
@@ -80,7 +81,7 @@ export function deselectSecrets(view, end) {
  * @param {Parameters<typeof cm.Chunk.build>[2]} diffConfig
  */
 export function differenceMasks(a, b, diffConfig) {
-  const [before, after] = [a, b].map((doc) => findSecrets(doc.toString()))
+  const [before, after] = findSecretsOfSides(a.toString(), b.toString())
   if (!before.length && !after.length) return undefined
   const changed = cm.Chunk.build(a, b, diffConfig).flatMap((chunk) => {
     const old = before.filter((s) => s.from >= chunk.fromA && s.from < chunk.toA).map((s) => a.sliceString(s.from, s.to))

@@ -3,9 +3,10 @@
 // The scanner does not parse a format. Secrets also stand in comments, in contents with syntax errors or a wrong type, and in one
 // format within another. So it looks for keys, and takes the extent of each value from the punctuation around the key.
 
+/** @import { Kind } from './secretnames.js' */
 import { keysOf } from './secretkeys.js'
 import { classify, isSecretValue } from './secretnames.js'
-import { groupOf, readAll, valuesOf } from './secretvalues.js'
+import { anchoredValue, groupOf, readAll, valuesOf } from './secretvalues.js'
 
 /** @typedef {{ from: number, to: number }} Range */
 
@@ -64,13 +65,38 @@ function* namedSecrets(text) {
   // The last value of each kind. Keys within it are skipped, which keeps the time linear.
   /** @type {Record<string, Range | undefined>} */
   const last = {}
+  /** @type {Map<Kind, Set<string>>} */
+  const aliases = new Map()
   for (const key of keysOf(text)) {
     const kind = contains(last.secret, key) ? 'plain' : classify(key.path)
     if (kind === 'plain' || contains(last[kind], key)) continue
     for (const value of valuesOf(text, key)) {
       last[kind] = value
-      if (isSecretValue(kind, text.slice(value.from, value.to).trim())) yield value
+      const written = text.slice(value.from, value.to).trim()
+      if (isSecretValue(kind, written)) yield value
+      for (const [, name] of written.matchAll(/(?<![^\s,])\*([^\s,[\]{}]+)/g)) aliases.set(kind, (aliases.get(kind) ?? new Set()).add(name))
     }
+  }
+  for (const [kind, names] of aliases) yield* anchoredSecrets(text, kind, names)
+}
+
+/**
+ * Yields the values of YAML anchors that are secrets because of the keys that refer to them.
+ * @param {string} text
+ * @param {Kind} kind of those keys
+ * @param {Set<string>} names of the anchors
+ * @returns {Generator<Range>}
+ */
+function* anchoredSecrets(text, kind, names) {
+  let end = 0 // of the last value and its comment. Anchors within them are skipped, which keeps the time linear.
+  for (const match of text.matchAll(/(?<=[\s[,])&([^\s,[\]{}]+)[ \t]*/g)) {
+    if (match.index < end || !names.has(match[1])) continue
+    const value = anchoredValue(text, { from: match.index, to: match.index + match[0].length })
+    if (!value) continue
+    const comment = /(?:#.*)?/y
+    comment.lastIndex = value.to
+    end = value.to + (comment.exec(text)?.[0].length ?? 0)
+    if (isSecretValue(kind, text.slice(value.from, value.to).trim())) yield value
   }
 }
 
@@ -164,7 +190,7 @@ function withoutPlaceholders(text, range) {
  * Sorts ranges, and joins those that touch.
  * @param {Range[]} ranges
  */
-function joined(ranges) {
+export function joined(ranges) {
   /** @type {Range[]} */
   const result = []
   for (const range of ranges.toSorted((a, b) => a.from - b.from)) {

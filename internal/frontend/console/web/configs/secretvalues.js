@@ -23,7 +23,7 @@ export function valuesOf(text, key) {
   if (follows(/(?<=\S\/)/y) && key.column === undefined && text[key.to] === ':') return [] // a host or an image, as in http://token:80
 
   // The key is itself the value of a field such as "name". Colons separate the parts of a key in .NET.
-  if (follows(/(?<=(?:name|key|<bean id) ?= ?["'](?:[\w:]{1,200}:)?)[^\s:="']+["']/iy)) return elementValues(text, key)
+  if (follows(/(?<=(?:name|key|\ssource|<bean id) ?= ?["'](?:[\w:]{1,200}:)?)[^\s:="']+["']/iy)) return elementValues(text, key)
   const separator = read(text, key.to, /((?:\\?["'”])?[ \t]*[:=：][ \t]*)/dy)
   if (separator) return listOf(assignedValue(text, key, separator))
   if (follows(/(?<=<[\w-]*(?:name|key)>\s*)/iy)) return siblingElements(text, key)
@@ -153,6 +153,20 @@ function assignedValue(text, key, separator) {
   return isPartOfName ? undefined : read(text, start, /((?:\$\{[^}\n]{0,200}\}|[^,}\n]){0,10000})/dy)
 }
 
+/**
+ * Returns the value after an anchor of YAML.
+ * @param {string} text
+ * @param {Range} anchor with the spaces that follow it
+ */
+export function anchoredValue(text, anchor) {
+  const before = text.slice(Math.max(anchor.from - reach, 0), anchor.from)
+  const line = before.slice(before.lastIndexOf('\n') + 1)
+  // The value belongs to the key of the line, or else to the last dash of a list.
+  const owner = line.search(/[^\s#-]|- +$|.$/)
+  const column = /(?:^|\s)[[{]|,\s*$/.test(line) ? undefined : Math.max(owner, 0)
+  return assignedValue(text, { ...anchor, path: '', column, isComment: /^\s*#/.test(line) }, { from: anchor.to, to: anchor.to })
+}
+
 /** @param {RegExp} separator ends a parameter, as does the end of the enclosing string, element or line */
 const parameterUntil = (separator) => new RegExp(String.raw`((?:\{[^}"\n]{0,200}\})?.*?)(?:${separator.source}|(?<!\\)"|</|\]\]>|$)`, 'dmy')
 const urlParameter = parameterUntil(/\s|[&;](?:amp;)?[\w.-]+=/)
@@ -203,7 +217,9 @@ function indentedValue(text, start, { column = 0, isComment }) {
     const indentation = content.search(mayBeList ? /[^\s-]/ : /\S/)
     if (indentation < 0 || !header && content[indentation] === '#') continue
     const isKey = /^[^\s:]+ *:(?:\s|$)/.test(content.slice(indentation))
-    const isProse = isComment && !(mayBeList && /^\s*- /.test(content))
+    // In a comment, a single word or a string below a key without a value is that value.
+    const isScalar = value.from === value.to && /^(?:[!-~]+|".*"|'.*')(?:\s+#|\s*$)/.test(written.slice(indentation))
+    const isProse = isComment && !isScalar && !(mayBeList && /^\s*- /.test(content))
     if (indentation <= column || !header && (isKey || isProse)) break
     if (value.from === value.to) value.from = line.from
     value.to = line.to
