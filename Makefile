@@ -85,7 +85,7 @@ compat: ## drive the program with the official SDKs (SDK=go-v1,java-1.4)
 	$(TRIAL) -parallel 12 ./test/compat -sdk $(or $(SDK),all)
 
 compat-config: ## let all SDKs use configurations for ten minutes (SDK)
-	$(TRIAL) -parallel 40 ./test/compat -sdk $(or $(SDK),all) -run 'TestSDKs/each/.*/config' -config-for 10m
+	$(TRIAL) -parallel 40 ./test/compat -sdk $(or $(SDK),all) -run 'TestSDKs/each/.*/^config$$' -config-for 10m
 
 FAULT_SDKS := go-v2,java-2.5,go-v1,java-1.4
 test-faults: ## run real SDKs during random faults of a cluster (DURATION, SEED, BINARY, FAULTS, SDK; Linux)
