@@ -129,7 +129,8 @@ func TestCompanyLoginInCluster(t *testing.T) {
 	}
 	c.check(identitytest.NewBrowser().Visit(t, c.api+"/oidc/start", "nobody"), 401, "no such user (access_denied)")
 	for _, query := range []string{"return=http://127.0.0.1:1/", "return=//127.0.0.1:1", "return=/../x", "port=80@127.0.0.1", "port=80"} {
-		c.check(identitytest.NewBrowser().Visit(t, c.api+"/oidc/start?"+query, "root"), 400, "not")
+		parameter, _, _ := strings.Cut(query, "=")
+		c.check(identitytest.NewBrowser().Visit(t, c.api+"/oidc/start?"+query, "root"), 400, parameter)
 	}
 
 	// A ticket is of no use without the verifier of the command.
