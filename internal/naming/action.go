@@ -246,9 +246,6 @@ func (c *Core) newPlan(ctx context.Context, order Order) (*Plan, error) {
 	if err := c.syncBefore(ctx, comparing); err != nil {
 		return nil, err
 	}
-	if order.Restart != "" && c.hasOldMember() {
-		return nil, restartNeedsUpgrade()
-	}
 	now, err := c.wallTime(ctx)
 	return &Plan{order: order, at: now}, err
 }

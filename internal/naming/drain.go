@@ -18,12 +18,6 @@ func (c *Core) MarkOf(key registry.ServiceKey, i *registry.Instance) *registry.M
 // OutOfTraffic is [registry.Store.OutOfTraffic].
 func (c *Core) OutOfTraffic() []registry.Excluded { return c.store.OutOfTraffic() }
 
-// hasOldMember reports whether a member of v0.5.0 is in the cluster; remove it in v0.7.0. Drains then have the rules
-// of that release.
-func (c *Core) hasOldMember() bool {
-	return c.checkCommand != nil && c.checkCommand(registry.TakeOutName) != nil
-}
-
 // limitAfter returns the time limit of a drain or mark that lasts for d; 0 if d is 0.
 func limitAfter(since int64, d time.Duration) int64 {
 	if d == 0 {

@@ -3,14 +3,12 @@ package naming
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/members/memberstest"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -181,18 +179,4 @@ func TestSignsOfLife(t *testing.T) {
 	r.must(err)
 	isUp, isProbed = true, true
 	expect("after the start", "true true false")
-}
-
-func TestDrainBesideAMemberOfTheLastRelease(t *testing.T) {
-	r := newRig(t)
-	r.register(registration(web))
-	log := &interferingLog{Log: r.durable}
-	r.durable = log
-	r.checkCommand = func(string) error { return errors.New("unknown") }
-	_, err := r.PlanAddress(t.Context(), Order{Action: Drain, Restart: firstRestart}, machine, anyService)
-	r.refused("a restart", err, command.InvalidArgument)
-	r.order(Order{Action: Drain}, machine)
-	if got := strings.Join(log.names, " "); got != "change-instances" {
-		t.Errorf("entries: %s", got)
-	}
 }

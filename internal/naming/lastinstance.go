@@ -47,9 +47,6 @@ func (c *Core) proposeGuarded(ctx context.Context, cmd *registry.ChangeInstances
 	if emptied := c.store.Emptied(cmd, guarded); len(emptied) > 0 {
 		return &LastInstancesError{Services: emptied}
 	}
-	if c.hasOldMember() {
-		return c.propose(ctx, cmd)
-	}
 	result, err := c.proposeForResult(ctx, takeOut)
 	if err != nil || !result.Outdated {
 		return err

@@ -11,7 +11,6 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // A process that was killed and started again looks like one that has reconnected, so it inherits its drain. Only
@@ -49,17 +48,9 @@ func isRestartID(id string) bool {
 	return len(id) >= 16 && len(id) <= 64 && !strings.ContainsFunc(id, func(r rune) bool { return r > unicode.MaxASCII })
 }
 
-func restartNeedsUpgrade() error { // remove in v0.7.0
-	return command.Refusal(command.InvalidArgument, "", "",
-		phrase.Plain("`drain -- COMMAND` is not available until all members are upgraded; `rollcall members` shows their versions"))
-}
-
 // RestartState describes the instances at an address that a user may change, for the restart with an ID. sinceEnd is the
 // time since the restart command ended. If it is 0, neither heartbeats nor probes are considered.
 func (c *Core) RestartState(ctx context.Context, id string, a Address, mayChange Permit, sinceEnd time.Duration, probe ProbeFunc) (RestartState, error) {
-	if c.hasOldMember() {
-		return RestartState{}, restartNeedsUpgrade()
-	}
 	if err := c.Sync(ctx); err != nil {
 		return RestartState{}, err
 	}

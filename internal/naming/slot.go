@@ -38,7 +38,7 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 		Meta: c.meta(cause), Service: s.Service, Client: s.Client, Instances: s.Instances, Kind: registry.KindEphemeral,
 	}
 	if c.replica != nil {
-		released, err = c.replica.publish(ctx, cmd, !c.hasOldMember())
+		released, err = c.replica.publish(ctx, cmd, true)
 	} else {
 		released, err = c.publishStandalone(ctx, cmd)
 	}

@@ -53,7 +53,6 @@ type planner struct {
 // problemEvents records the problems that have become due or have ended, and returns the events about
 // them.
 func (p *planner) problemEvents(view View) (events []event) {
-	view.Open = p.progress.withFormerIDs(view.Open)
 	isOpen := make(map[string]bool, len(view.Open))
 	var soonDue, hasWaited bool
 	for i := range view.Open {

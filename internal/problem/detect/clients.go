@@ -15,18 +15,6 @@ func isOfClients(p *problem.Problem) bool {
 	return !p.Local && (p.Kind == opsv1.KindLogin || p.Kind == opsv1.KindConfigLoop)
 }
 
-// assignToCluster turns the client problems that a member of v0.5.0 has reported into problems of the cluster.
-// Remove in v0.7.0.
-func assignToCluster(reported []problem.Problem) {
-	for i := range reported {
-		p := &reported[i]
-		if subject, ok := problem.ClusterSubject(p.Kind, p.Subject); ok {
-			p.Subject = subject
-			p.Local = false
-		}
-	}
-}
-
 // clientProblems returns the problems of clients, each with the causes that all members have reported. While
 // clients may be looking for a member, the open ones stay: the next member needs some requests to notice a client.
 func (m *Monitor) clientProblems(reported []problem.Problem, now int64) (list []problem.Problem) {

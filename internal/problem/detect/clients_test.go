@@ -8,23 +8,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-func TestClientProblemsOfEarlierMembers(t *testing.T) {
-	simulate(t, 3, func(r *rig) {
-		r.locked(func() {
-			r.members[1].own = []problem.Problem{
-				{Kind: opsv1.KindLogin, Subject: "clients-get-no", Local: true},
-				{Kind: opsv1.KindLogin, Subject: "whoever-knows-the", Local: true},
-			}
-			r.members[2].own = []problem.Problem{{Kind: opsv1.KindLogin, Subject: "clients-get-no"}}
-		})
-		r.pass(time.Minute)
-		got := r.members[0].problems()
-		if len(got) != 2 || got[0].Local == got[1].Local {
-			t.Errorf("got %+v, want one problem of the clients and one of the member", got)
-		}
-	})
-}
-
 func TestClientMovesToAnotherMember(t *testing.T) {
 	for _, kind := range []string{opsv1.KindLogin, opsv1.KindConfigLoop} {
 		t.Run(kind, func(t *testing.T) { testClientMoves(t, kind) })

@@ -226,7 +226,6 @@ func (m *Monitor) applyReport(p *peer, r *report) {
 	}
 	p.answeredAt = now
 	p.failure = ""
-	assignToCluster(r.Problems)
 	p.problems = r.Problems
 	p.since = r.Since
 	m.judge.RecordAnswer(r.Run, now)
