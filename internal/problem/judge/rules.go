@@ -91,7 +91,7 @@ func (ev *evaluation) judgeService(p *providedService) (worst Entry, ok bool) {
 		e := Entry{Service: p.Service, Clusters: d.Clusters, IsPartial: p.service.list("").served, Site: l.site, Last: l.last, HasCallers: d.hasCallers(ev.Now, l.last)}
 		e.IsIdle = ev.Now-d.At > noticeTime
 		e.HasProcess = ev.app.up > 0
-		isDropped := ev.hasDropped(p, l.last)
+		isDropped := ev.hasDropped(p, &e)
 		ev.judgeList(&e, d, l.last.IsLoss() && !isDropped)
 		if isDropped && e.State == EmptyAfterStop {
 			e.State = InterfaceDropped
@@ -150,11 +150,17 @@ func (ev *evaluation) openEntry(e *Entry) *Entry {
 	return before
 }
 
-// hasDropped reports whether the application has gone on without a service of Dubbo, which last has emptied.
-func (ev *evaluation) hasDropped(p *providedService, last *Departure) bool {
-	a := ev.app
-	hasGoneOn := a.up > 0 || a.Last != nil && a.Last.At-last.At > waitTime
-	return p.IsDubbo && hasGoneOn && !p.service.hasRegistrations()
+// hasDropped reports whether the application has gone on without the service of Dubbo whose list e describes. While a
+// process starts or stops, only a part of it is registered. So an outage turns into a dropped interface only after a
+// process has run without the interface for a minute.
+func (ev *evaluation) hasDropped(p *providedService, e *Entry) bool {
+	if !p.IsDubbo || ev.app.up == 0 || p.service.hasRegistrations() {
+		return false
+	}
+	if before := ev.openEntry(e); before == nil || !before.State.IsDown() {
+		return true
+	}
+	return ev.Now-e.Last.At >= youngTime && ev.app.runsWell(ev.Now, youngTime)
 }
 
 // judgeMark returns the entries of an application that must run and has no process. The mark is like a caller that
