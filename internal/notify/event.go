@@ -34,8 +34,6 @@ type event struct {
 	done func(*progress)
 	// remark follows the summary in a chat.
 	remark problem.Text
-	// isRepeat is true for a follow-up that is no more severe than the last message.
-	isRepeat bool
 }
 
 // afterDone adds a step to e.done.

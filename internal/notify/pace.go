@@ -154,7 +154,7 @@ type queue struct {
 // queueOf returns the queue of an item about a problem.
 func queueOf(it item) queue {
 	e := &it.events[0]
-	if e.Type == typeOpened && e.about.Severity == problem.Critical && !e.isRepeat {
+	if e.Type == typeOpened && e.about.Severity == problem.Critical {
 		return queue{e.about.Namespace(), urgentPause}
 	}
 	return queue{e.about.Namespace(), digestPause}
@@ -212,14 +212,13 @@ func (p *planner) recordAsWell(e *event) {
 	})
 }
 
-// followUp returns the events of a follow-up. Escalations cannot flood a chat, because the downgrades between them
-// wait for a digest.
+// followUp returns the events of a follow-up. Critical ones cannot flood a chat: a relapse needs a minute of health,
+// and the downgrade between two escalations waits for a digest.
 func (pc *pacer) followUp(plan *planner, key string, s *standing) []event {
 	c := pc.courses[key]
 	events := plan.restate(s)
 	for i := range events {
 		events[i].remark = c.remark(s)
-		events[i].isRepeat = s.found.severity.Rank() >= s.heard.severity.Rank()
 	}
 	events[0].afterDone(func() { *c = course{checked: c.checked} })
 	return events

@@ -130,8 +130,8 @@ func TestLossAfterAMinuteOfHealthIsSent(t *testing.T) {
 			r.crash()
 			texts = append(texts, r.texts(30*time.Second)...)
 		}
-		if len(texts) != 5 || !strings.Contains(texts[0], "Critical: Application shop is down. The problem has returned after a recovery.") {
-			t.Errorf("got %q, want a new loss with each digest", texts)
+		if len(texts) != 15 || !strings.Contains(texts[0], "Critical: Application shop is down. The problem has returned after a recovery.") {
+			t.Errorf("got %q, want each new loss without a wait for the digest", texts)
 		}
 	})
 }
