@@ -51,6 +51,7 @@ func (s Step) Words() Words {
 func (s Step) holdAdvice() problem.Text {
 	return problem.Join(
 		problem.Textf("Configurations are read-only, listeners are not notified, and no backups are written.", "配置为只读，不通知监听者，也不写入备份。"),
+		problem.Textf("Applications that start or read now get the old versions.", "此时启动或读取配置的应用会得到旧版本。"),
 		s.Backups[0].RestoreAdvice(s.Clustered),
 		problem.Textf("If a clone wrote that backup, or you want the older data, run `%s` instead. That command shows which configurations running applications would lose.",
 			"如果该备份由克隆机写入，或者需要较旧的数据，请改为运行 `%s`，它会显示运行中的应用将失去哪些配置。", ConfirmCommand))
