@@ -75,6 +75,10 @@ func (m *Monitor) appendIncident(list []problem.Problem, in *judge.Incident, ent
 		markIncident(&p, in, hosts)
 		p.Severity = in.Severity
 		p.Recovering = in.Recovering
+		if p.Recovering {
+			p.Advice = problem.Text{}
+			p.Command = ""
+		}
 		list = append(list, p)
 	}
 	link := m.linkVersions(in)

@@ -206,6 +206,8 @@ func (link *versionLink) addTo(p *problem.Problem) {
 	}
 	p.Config = &link.suspects[0]
 	p.OtherConfigs = slices.Concat(link.suspects[1:], link.changed)
-	p.Command = link.command
-	p.Advice = link.advice
+	if !p.Recovering {
+		p.Command = link.command
+		p.Advice = link.advice
+	}
 }
