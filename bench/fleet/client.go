@@ -29,8 +29,8 @@ const (
 	receiveWindow  = 1 << 20 // of grpc-java at its start
 )
 
-// listBuffer is the size of the read buffer of a connection that gets lists. It saves system calls.
-const listBuffer = 64 << 10
+// listBuffer is the size of the read buffer of a connection that gets lists. The largest frame fits into it.
+const listBuffer = 16 << 10
 
 // A client keeps one connection for naming or for configurations, as RpcClient does in Java.
 type client struct {
@@ -206,7 +206,7 @@ func (c *client) receive(conn *rpc.Conn, message []byte, acked chan<- struct{}, 
 		}
 	}
 	answer := fmt.Appendf(nil, `{"resultCode":200,"errorCode":0,"requestId":"%s","success":true}`, jsonValue(body, "requestId"))
-	_ = conn.Send(encodePayload(strings.TrimSuffix(kind, "Request")+"Response", c.process.address, answer)) // watch notices a failure
+	conn.Reply(encodePayload(strings.TrimSuffix(kind, "Request")+"Response", c.process.address, answer))
 }
 
 // watch returns when the connection must be replaced, with the server that was advised, if any.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"net"
+	"os"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -38,6 +39,7 @@ type fleet struct {
 	admin   *client // publishes
 	lastID  int32
 	nextHot int // the provider that is redeployed next
+	suspect int // the process that was last found incomplete, where the next search begins
 
 	unzipper *unzipper // nil if the clients do not accept gzip
 
@@ -54,7 +56,7 @@ func newFleet(o options) *fleet {
 	f := &fleet{options: o, random: rand.New(rand.NewPCG(o.seed, 0))}
 	f.current.Store(new(stats))
 	if o.gzip {
-		f.unzipper = new(unzipper)
+		f.unzipper = newUnzipper()
 	}
 	scaled := func(n int) int { return max(1, int(math.Round(float64(n)*o.scale))) }
 	half := scaled(fullProcesses / 2)
@@ -116,6 +118,9 @@ func sample[T comparable](random *rand.Rand, from []T, n int) []T {
 	return chosen
 }
 
+// ipOf returns the address of the process with an ID.
+func ipOf(id int32) net.IP { return net.IPv4(127, 64+byte(id/250>>8), byte(id/250), 1+byte(id%250)) }
+
 func (f *fleet) newProcess(r *role) *process {
 	f.lastID++
 	if f.lastID == maxProcesses {
@@ -123,7 +128,7 @@ func (f *fleet) newProcess(r *role) *process {
 	}
 	id := f.lastID
 	p := &process{
-		role: r, fleet: f, id: id, ip: net.IPv4(127, 64+byte(id/250>>8), byte(id/250), 1+byte(id%250)), started: time.Now(),
+		role: r, fleet: f, id: id, ip: ipOf(id), started: time.Now(),
 		subscriptions: map[string]*subscription{}, changed: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	p.address = p.ip.String()
@@ -154,8 +159,11 @@ func (f *fleet) launch(i int, delay time.Duration) {
 // incomplete counts the processes that are not complete, up to limit.
 func (f *fleet) incomplete(limit int) int {
 	n := 0
-	for _, p := range f.running {
-		if p != nil && !p.complete() {
+	first := f.suspect
+	for i := range f.running {
+		at := (first + i) % len(f.running)
+		if p := f.running[at]; p != nil && p.lack() != nil {
+			f.suspect = at
 			n++
 			if n == limit {
 				break
@@ -163,6 +171,17 @@ func (f *fleet) incomplete(limit int) int {
 		}
 	}
 	return n
+}
+
+// printIncomplete says what the first few incomplete processes lack.
+func (f *fleet) printIncomplete(phase string) {
+	left := 10
+	for _, p := range f.running {
+		if lack := p.lack(); lack != nil && left > 0 {
+			left--
+			fmt.Fprintf(os.Stderr, "%s: %s at %s is incomplete: %v\n", phase, p.app, p.address, lack)
+		}
+	}
 }
 
 // prepare publishes all configurations. The client that does so stays connected until ctx ends.

@@ -34,6 +34,7 @@ func TestSmallFleet(t *testing.T) {
 			for _, p := range []phase{{"start", f.start}, {"redeploy", f.redeploy}, {"publish", f.publishCommon}} {
 				if p.run() == never {
 					f.stats().printErrors(p.name)
+					f.printIncomplete(p.name)
 					t.Fatalf("%s: %d processes stayed incomplete", p.name, f.incomplete(len(f.running)))
 				}
 			}
@@ -46,5 +47,23 @@ func TestSmallFleet(t *testing.T) {
 				t.Errorf("%d bytes were sent for %d bytes of lists", wire, lists)
 			}
 		})
+	}
+}
+
+// A connection that was given up may deliver a list after its successor has delivered a newer one.
+func TestOlderListIsIgnored(t *testing.T) {
+	f := newFleet(options{servers: make([]netip.AddrPort, 1), scale: 0.004})
+	first, second := f.newProcess(&role{}), f.newProcess(&role{})
+	s := &subscription{process: first, service: &service{name: "orders"}}
+	s.service.change(second, true)
+	s.receive([]byte(`{"hosts":["~1"],"lastRefTime":7}`))
+	const want = "its list of orders with lastRefTime 7: missing [127.64.0.3], surplus [127.64.0.2], unhealthy false"
+	if got := s.difference().Error(); s.complete() || got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	s.receive([]byte(`{"hosts":["~2"],"lastRefTime":9}`))
+	s.receive([]byte(`{"hosts":[],"lastRefTime":8}`))
+	if !s.complete() {
+		t.Error(s.difference())
 	}
 }

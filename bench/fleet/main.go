@@ -149,6 +149,7 @@ func measure(f *fleet, p phase, meters []*meter) (r result, ok bool) {
 	add("phase", "%s", p.name)
 	add("elapsed_s", "%.1f", elapsed.Seconds())
 	if took == never {
+		f.printIncomplete(p.name)
 		add("complete_s", "never(%d)", f.incomplete(len(f.running)))
 	} else {
 		add("complete_s", "%.1f", took.Seconds())
@@ -171,6 +172,7 @@ func measure(f *fleet, p phase, meters []*meter) (r result, ok bool) {
 	add("empty_lists", "%d", s.emptyLists.Load())
 	add("false_removals", "%d", s.falseRemovals.Load())
 	add("unhealthy_lists", "%d", s.unhealthyLists.Load())
+	add("older_lists", "%d", s.olderLists.Load())
 	add("reconnects", "%d", s.reconnects.Load())
 	add("failed_connects", "%d", s.failedConnects.Load())
 	add("errors", "%d", s.errors.Load())

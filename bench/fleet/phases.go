@@ -15,6 +15,7 @@ const (
 	stalledShare = 0.02
 	drainTime    = 2 * time.Second // without a push, after each phase
 	pollPeriod   = 100 * time.Millisecond
+	watchPeriod  = 500 * time.Millisecond // longer, because a complete fleet takes long to check
 	never        = time.Duration(-1)
 )
 
@@ -153,7 +154,7 @@ func (f *fleet) survive(command string) time.Duration {
 		select {
 		case <-done:
 			watching = false
-		case <-time.After(pollPeriod):
+		case <-time.After(watchPeriod):
 		}
 		if f.incomplete(1) > 0 {
 			lastBad = now()

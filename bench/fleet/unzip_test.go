@@ -24,10 +24,10 @@ func TestUnzip(t *testing.T) {
 	if err := writer.Close(); err != nil {
 		t.Fatal(err)
 	}
-	damaged := shared("third")
+	damaged := bytes.Clone(ordinary.Bytes())
 	damaged[len(damaged)-8]++
 
-	var u unzipper
+	u := newUnzipper()
 	for _, c := range []struct {
 		name   string
 		stream []byte
@@ -45,7 +45,13 @@ func TestUnzip(t *testing.T) {
 			t.Errorf("%s: got %d bytes and error %v, want %d bytes", c.name, plain.Len(), err, len(c.want))
 		}
 	}
-	if text := u.text(append(bytes.Clone(part.Blocks()), "\x01\x00\x00\xff\xff"...)); string(text) != list {
-		t.Errorf("the shared blocks alone have %d bytes, want %d", len(text), len(list))
+}
+
+func TestCondense(t *testing.T) {
+	list := `"hosts":[` + strings.Repeat(`{"healthy":false,"pod":"~12"},`, 100) + `{}],"lastRefTime":77}}`
+	short := condense([]byte(list))
+	ids := appendMarked(nil, short)
+	if len(ids) != 100 || ids[99] != 12 || !hasUnhealthy(short) || string(jsonValue(short, "lastRefTime")) != "77" || fullSize(short) != len(list) {
+		t.Errorf("got %s for a list of %d bytes", short, len(list))
 	}
 }

@@ -83,7 +83,7 @@ func (d *Dialer) connect(ctx context.Context) (net.Conn, error) {
 
 // Handler receives the messages of the stream. Its functions are called by the
 // goroutine of the connection. They must not call any method of [Conn] except
-// [Conn.Send]. Each may be nil.
+// [Conn.Send] and [Conn.Reply]. Each may be nil.
 type Handler struct {
 	// Message is called with each message, which is valid only during the call.
 	Message func(c *Conn, message []byte)
@@ -155,10 +155,10 @@ func (d *Dialer) Dial(ctx context.Context, h Handler) (*Conn, error) {
 	}
 	c := &Conn{
 		nc: nc, blocks: &d.blocks, timeout: d.Timeout, handler: h, unzip: d.unzip, ownWindow: int64(d.Window),
-		in:     bufio.NewReaderSize(nc, d.ReadBuffer),
 		window: defaultWindow, streamWindow: defaultWindow, initialWindow: defaultWindow, maxFrame: defaultFrame,
 		nextID: firstCall, answered: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
+	c.in = bufio.NewReaderSize(replyingReader{c}, d.ReadBuffer)
 	c.room.L = &c.mu
 	c.timer = time.NewTimer(time.Hour)
 	c.timer.Stop()
@@ -214,7 +214,8 @@ type Conn struct {
 
 	// The fields below are used only by the reading goroutine.
 	in             *bufio.Reader
-	frame          []byte
+	frame          []byte        // for frames that exceed the buffer of in
+	replies        []byte        // framed messages of [Conn.Reply]
 	message        *bytes.Buffer // incomplete message of the stream; nil if there is none
 	headers        *hpack.Decoder
 	heard          headersHeard

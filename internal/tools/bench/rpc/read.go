@@ -88,17 +88,28 @@ func (c *Conn) readFrames() error {
 		if c.handler.Received != nil {
 			c.handler.Received(frameHeader + int(h.Length))
 		}
-		if cap(c.frame) < int(h.Length) {
-			c.frame = make([]byte, h.Length)
-		}
-		payload := c.frame[:h.Length]
-		if _, err := io.ReadFull(c.in, payload); err != nil {
+		payload, err := c.readPayload(int(h.Length))
+		if err != nil {
 			return err
 		}
 		if err := c.handle(h, payload); err != nil {
 			return err
 		}
 	}
+}
+
+// readPayload returns the next bytes of the connection, which are valid until the next read.
+func (c *Conn) readPayload(size int) ([]byte, error) {
+	if size <= c.in.Size() {
+		payload, err := c.in.Peek(size)
+		_, _ = c.in.Discard(len(payload)) // cannot fail for buffered bytes
+		return payload, err
+	}
+	if cap(c.frame) < size {
+		c.frame = make([]byte, size)
+	}
+	_, err := io.ReadFull(c.in, c.frame[:size])
+	return c.frame[:size], err
 }
 
 func (c *Conn) handle(h http2.FrameHeader, payload []byte) error {

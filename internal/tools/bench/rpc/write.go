@@ -213,6 +213,36 @@ func (c *Conn) Send(message []byte) error {
 	return c.sendBacklog()
 }
 
+// Reply is like [Conn.Send], but only a [Handler] may call it. The replies to all messages that have
+// arrived together share one system call. A failure ends the connection.
+func (c *Conn) Reply(message []byte) {
+	c.replies = append(appendMessageHeader(c.replies, len(message)), message...)
+}
+
+// replyingReader sends the replies of a connection before each read of its socket.
+type replyingReader struct{ conn *Conn }
+
+func (r replyingReader) Read(p []byte) (int, error) {
+	if err := r.conn.sendReplies(); err != nil {
+		return 0, err
+	}
+	return r.conn.nc.Read(p)
+}
+
+func (c *Conn) sendReplies() error {
+	if len(c.replies) == 0 {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.backlog)+len(c.replies) > maxBacklog {
+		return errBacklog
+	}
+	c.backlog = append(c.backlog, c.replies...)
+	c.replies = c.replies[:0]
+	return c.sendBacklog()
+}
+
 // sendBacklog sends the part of the backlog that fits into the windows. The caller
 // holds mu.
 func (c *Conn) sendBacklog() error {
