@@ -78,9 +78,8 @@ func (s *Server) storeFirstGeneration(ctx context.Context, c *components, isNew 
 	if err := c.core.Sync(ctx); err != nil {
 		return err
 	}
-	hasOldMember := c.log.CheckCommand(registry.SetGenerationName) != nil // members of v0.5.0; remove in v0.7.0
-	if c.inForce.IsRecorded() || hasOldMember {
-		return nil //nolint:nilerr // the data has been in use, so one new member does not decide
+	if c.inForce.IsRecorded() {
+		return nil // the data has been in use, so one new member does not decide
 	}
 	cause := command.Cause{Kind: command.CauseStart, Op: "settings"}
 	isRestored := !c.log.FirstRestore().Time.IsZero()

@@ -25,9 +25,6 @@ const (
 	callSyncClock = "sync"
 )
 
-// withAhead is the body without which members of v0.5.0 leave Ahead out of their answer. Remove in v0.7.0.
-const withAhead = "ahead"
-
 const (
 	// syncEvery is how often members compare their clocks. After a change of the leader or a failed
 	// attempt, and while the leader's machine disagrees, they compare them again within syncRetry.
@@ -301,7 +298,7 @@ func (s *TimeSync) until(wall int64) time.Duration {
 func (s *TimeSync) ask(ctx context.Context, id, path string, timeout time.Duration) (command.Instant, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	text, err := s.Peers.Call(ctx, id, path, []byte(withAhead))
+	text, err := s.Peers.Call(ctx, id, path, nil)
 	if err != nil {
 		return command.Instant{}, err
 	}

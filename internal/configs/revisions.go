@@ -80,10 +80,6 @@ func (s *Store) AgeRevisions(ctx context.Context, named []string, period time.Du
 	if len(stored) == 0 {
 		return nil
 	}
-	// Members of v0.5.0 do not know the command; remove that check in v0.7.0.
-	if err := s.log.CheckCommand(catalog.AgeRevisionsName); err != nil {
-		return err
-	}
 	isNamed := setOf(named)
 	inUse := slices.DeleteFunc(stored, func(revision string) bool { return !isNamed[revision] })
 	slices.Sort(inUse)

@@ -149,7 +149,7 @@ func TestRevisionsAgeOnlyWhileInstancesAreWatched(t *testing.T) {
 	withRevisions(t, func(r *revisionRig) {
 		r.provide(1, 2)
 		r.name(1)
-		for _, obstacle := range []func(bool){r.log.Cut.Store, r.log.OldMember.Store, func(is bool) {
+		for _, obstacle := range []func(bool){r.log.Cut.Store, func(is bool) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.unknown = is

@@ -286,7 +286,7 @@ func (s *Store) maintain(ctx context.Context) {
 		}
 		prune := &catalog.Prune{
 			At: now.UnixMilli(), Before: now.Add(-s.cfg.HistoryAge).UnixMilli(), Versions: s.cfg.HistoryVersions, Bytes: s.historyLimit(),
-			Strict: s.log.CheckCommand(catalog.StrictPrune) == nil,
+			Strict: true,
 		}
 		if s.catalog.NeedsPruning(prune) {
 			due = append(due, prune)

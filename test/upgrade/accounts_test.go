@@ -119,6 +119,7 @@ func forEachRelease(t *testing.T, folder string, test func(*testing.T, release))
 		{archive(t, "released-2-accounts.zip", folder), 2},
 		recorded(t, 3, strings.Replace(folder, "standalone", "primary", 1)),
 		recorded(t, 4, strings.Replace(folder, "standalone", "primary", 1)),
+		recorded(t, 5, strings.Replace(folder, "standalone", "primary", 1)),
 	} {
 		t.Run("format "+strconv.Itoa(files.format), func(t *testing.T) {
 			t.Parallel()

@@ -28,4 +28,6 @@
 //
 // testdata/released-4.zip has the same from v0.5.0, which wrote format 4, and also a machine in maintenance
 // and an application that must run.
+//
+// testdata/released-5.zip has the same from v0.6.0, which wrote format 5. Its scheduled backups have nacos-generation 2.
 package upgrade

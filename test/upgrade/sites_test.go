@@ -28,14 +28,14 @@ const configPath = "/nacos/v1/cs/configs?group=DEFAULT_GROUP&dataId="
 // recorded returns a folder of the archive that record.sh has written for a format.
 func recorded(t *testing.T, format int, folder string) release {
 	t.Helper()
-	names := map[int]string{2: "released-2-sites.zip", 3: "released-3.zip", 4: "released-4.zip"}
+	names := map[int]string{2: "released-2-sites.zip", 3: "released-3.zip", 4: "released-4.zip", 5: "released-5.zip"}
 	return release{archive(t, names[format], folder), format}
 }
 
 // forEachRecording runs a test for each format that record.sh has recorded, in parallel.
 func forEachRecording(t *testing.T, test func(t *testing.T, format int)) {
 	t.Parallel()
-	for _, format := range []int{2, 3, 4} {
+	for _, format := range []int{2, 3, 4, 5} {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
 			t.Parallel()
 			test(t, format)
@@ -127,7 +127,7 @@ func startFromBackups(t *testing.T, format int) {
 // follow them, and they must stay.
 func TestReleasedBackupsContinue(t *testing.T) {
 	t.Parallel()
-	for _, format := range []int{3, 4} {
+	for _, format := range []int{3, 4, 5} {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) { continueBackups(t, format) })
 	}
 }
@@ -140,6 +140,10 @@ func continueBackups(t *testing.T, format int) {
 		c.Backups.To = folder
 		c.Backups.Interval = 5 * time.Second
 	})
+	state := get(t, s.URL()+"/nacos/v1/console/server/state")
+	if isGeneration1 := strings.Contains(state, `"version":"1.4.8"`); isGeneration1 != (format < 5) {
+		t.Errorf("the data must keep the nacos-generation that it began with: %s", state)
+	}
 	form := login(t, s.URL(), "nacos", adminPassword)
 	form.Set("content", "told: later")
 	post(t, s.URL()+configPath+"told.yaml", form)

@@ -20,7 +20,7 @@ const RevisedWrite = "config/write-2"
 // SetBackWrite is the name of a [Write] that has SetBack set.
 const SetBackWrite = "config/write-3"
 
-// The names of the commands that members of v0.5.0 do not know. Remove the checks for them in v0.7.0.
+// The names of the commands that delete old data.
 const (
 	// AgeRevisionsName is the name of [AgeRevisions].
 	AgeRevisionsName = "config/age-revisions-2"

@@ -19,7 +19,7 @@ type Log struct {
 	Clustered, Cut atomic.Bool
 	// SyncFails makes only sync fail.
 	SyncFails atomic.Bool
-	// OldMember makes the log report a member of v0.5.0. Remove in v0.7.0.
+	// OldMember makes the log report a member of v0.6.0. Remove in v0.8.0.
 	OldMember atomic.Bool
 
 	mu    sync.Mutex
@@ -72,8 +72,8 @@ func (l *Log) IsLeader() bool { return !l.Cut.Load() }
 func (l *Log) IsClustered() bool { return l.Clustered.Load() }
 
 // CheckCommand implements [configs.Log].
-func (l *Log) CheckCommand(name string) error {
-	if l.OldMember.Load() && (name == catalog.StrictPrune || name == catalog.AgeRevisionsName) {
+func (l *Log) CheckCommand(string) error {
+	if l.OldMember.Load() {
 		return errors.New("a member is old")
 	}
 	return nil

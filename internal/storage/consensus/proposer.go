@@ -186,8 +186,7 @@ func (p *proposer) hasPendingUpTo(number uint64) bool {
 	return len(p.waiting) > 0 && p.waiting[0].number <= number
 }
 
-// sync blocks until this member has applied a batch that is made after the call, and may be empty. It replaces
-// the read index beside members of v0.5.0. Remove in v0.7.0, with the fields syncs and synced.
+// sync blocks until this member has applied a batch that is made after the call, and may be empty.
 func (p *proposer) sync(ctx context.Context) error {
 	p.mu.Lock()
 	p.syncs++

@@ -19,7 +19,6 @@ const (
 	tellTerm        = 't' // the value is the sender's term
 	tellIndex       = 'i' // the value is a read index
 	tellUnconfirmed = 'u'
-	tellNoQuestions = 'o' // the sender has met [peer.ErrNoQuestions]; remove in v0.7.0
 )
 
 const (
@@ -139,12 +138,9 @@ func (c *cluster) askMajority(claim indexClaim, interrupted <-chan struct{}) err
 			c.askForTerms(spare, answers)
 			spare = nil
 		case answer := <-answers:
-			switch {
-			case errors.Is(answer.Err, peer.ErrNoQuestions): // remove in v0.7.0
-				return answer.Err
-			case answer.Kind == tellTerm && answer.Value == claim.term:
+			if answer.Kind == tellTerm && answer.Value == claim.term {
 				confirmed = append(confirmed, answer.Member)
-			default:
+			} else {
 				possible--
 				impatient.Reset(0)
 			}
@@ -208,8 +204,6 @@ func (c *cluster) askForIndex(leader leadership, interrupted <-chan struct{}) (u
 			return 0, answer.Err
 		case answer.Kind == tellIndex:
 			return answer.Value, nil
-		case answer.Kind == tellNoQuestions:
-			return 0, peer.ErrNoQuestions
 		}
 	}
 	return 0, errUnconfirmed
@@ -236,11 +230,8 @@ func (c *cluster) handleQuestion(from peer.Identity, question peer.Message, repl
 
 // indexAnswer returns the answer to askIndex for the outcome of [cluster.confirm].
 func indexAnswer(index uint64, err error) peer.Message {
-	switch {
-	case err == nil:
-		return peer.Message{Kind: tellIndex, Value: index}
-	case errors.Is(err, peer.ErrNoQuestions):
-		return peer.Message{Kind: tellNoQuestions}
+	if err != nil {
+		return peer.Message{Kind: tellUnconfirmed}
 	}
-	return peer.Message{Kind: tellUnconfirmed}
+	return peer.Message{Kind: tellIndex, Value: index}
 }

@@ -79,7 +79,7 @@ func TestNewServerDoesNotJoinATooOldCluster(t *testing.T) {
 		c.startReleased(t, "old", tooOldVersion)
 		c.startReleased(t, "other", tooOldVersion)
 		err := c.start(c.config("a", at("old"), at("other"))).endedSoon(t)
-		wantError(t, "start", err, "Upgrade all members to v0.5.0 first")
+		wantError(t, "start", err, "Upgrade all members to "+PreviousRelease+" first")
 		if strings.Count(err.Error(), "Upgrade all members") > 1 {
 			t.Errorf("the error repeats its advice: %v", err)
 		}
@@ -92,7 +92,7 @@ func TestMemberDoesNotStartBesideTooOldOnes(t *testing.T) {
 		cfg := c.members["a"].cfg
 		c.halt(c.members["a"], c.members["b"], c.members["c"])
 		c.startReleased(t, "b", tooOldVersion)
-		wantError(t, "start", c.start(cfg).endedSoon(t), "Upgrade all members to v0.5.0 first")
+		wantError(t, "start", c.start(cfg).endedSoon(t), "Upgrade all members to "+PreviousRelease+" first")
 	})
 }
 
@@ -110,7 +110,7 @@ func TestMemberThatStaysTooOld(t *testing.T) {
 		until(t, "the upgraded members are ready", func() bool { return a.isReady() && b.isReady() })
 		until(t, "the stopped member holds back no command", func() bool { return a.CheckCommand("required") == nil })
 
-		wantError(t, "start of the old member", c.start(old.cfg).endedSoon(t), "v0.5.0 or later")
+		wantError(t, "start of the old member", c.start(old.cfg).endedSoon(t), PreviousRelease+" or later")
 		delete(c.members, "c")
 		a.propose(t, "required")
 		until(t, "its directory joins with this version", c.start(requiring(old.cfg)).isReady)

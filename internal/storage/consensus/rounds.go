@@ -1,11 +1,8 @@
 package consensus
 
 import (
-	"errors"
 	"sync"
 	"time"
-
-	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 // overlapAfter is how long a round delays the next one at most. Without overlap, a read on a slow link
@@ -76,7 +73,7 @@ func (s *rounds) run(r, previous *round) {
 	s.mu.Unlock()
 
 	index, err := s.confirm(interrupted)
-	if err != nil && !errors.Is(err, peer.ErrNoQuestions) {
+	if err != nil {
 		select { // the readers try again as soon as the round ends
 		case <-time.After(retryLeader):
 		case <-interrupted:

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 // SyncRead blocks until this member has applied every change that was acknowledged, by any member,
@@ -58,8 +56,6 @@ func (r *reader) catchUp(ctx context.Context) error {
 			return r.awaitApplied(ctx, round.index)
 		case errors.Is(round.err, ErrClosed):
 			return round.err
-		case errors.Is(round.err, peer.ErrNoQuestions): // remove in v0.7.0
-			return r.own.sync(ctx)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func TestCheckNamesTheWayBack(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer dir.Close()
-			files := map[string]string{"format.json": `{"format":4,"id":"a"}`}
+			files := map[string]string{"format.json": `{"format":5,"id":"a"}`}
 			if test.member {
 				files["raft.member"] = "{}"
 			}
@@ -42,7 +42,7 @@ func TestCheckNamesTheWayBack(t *testing.T) {
 				_ = dir.Close()
 			}
 			got, err := CheckDir(path, "raft")
-			if err != nil || !strings.Contains(got, "has format 4 and will be copied and then migrated") || !strings.Contains(got, test.want) {
+			if err != nil || !strings.Contains(got, "has format 5 and will be copied and then migrated") || !strings.Contains(got, test.want) {
 				t.Errorf("CheckDir = %q, %v; want the migration and %q", got, err, test.want)
 			}
 		})
@@ -81,7 +81,7 @@ func TestCheckOfAMemberThatSkipsARelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer dir.Close()
-	for name, content := range map[string]string{"format.json": `{"format":3,"id":"a"}`, "raft.member": "{}"} {
+	for name, content := range map[string]string{"format.json": `{"format":4,"id":"a"}`, "raft.member": "{}"} {
 		if err := os.WriteFile(filepath.Join(path, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -135,7 +135,6 @@ func (n *Node) greet(conn net.Conn, address, member, stream string) (*hello, err
 	if err := compatible(own, other); err != nil {
 		return nil, err
 	}
-	n.noteVersion(address, other)
 	if other.Refused != "" {
 		return nil, &RefusedError{Address: address, Member: other.ID, Reason: other.Refused, Banned: other.Banned}
 	}

@@ -57,8 +57,6 @@ type Node struct {
 	slots   chan struct{} // holds one token for each handshake in progress
 
 	refused, interrupted atomic.Uint64 // see FailedHandshakes
-	// withoutQuestions holds the addresses of members of v0.5.0. Remove in v0.7.0.
-	withoutQuestions sync.Map
 
 	mu     sync.Mutex
 	conns  map[net.Conn]struct{} // open accepted connections

@@ -80,9 +80,6 @@ func (n *Node) Ask(address, member string, question Message, answers chan<- Answ
 }
 
 func (n *Node) ask(to route, question Message, answers chan<- Answer) error {
-	if _, found := n.withoutQuestions.Load(to.address); found {
-		return ErrNoQuestions
-	}
 	a, err := n.askerOf(to)
 	if err != nil {
 		return err
@@ -242,19 +239,5 @@ func writeFrames(conn net.Conn, frames []byte) {
 	_ = conn.SetWriteDeadline(time.Now().Add(answerTime)) // an error also fails the write
 	if _, err := conn.Write(frames); err != nil {
 		_ = conn.Close()
-	}
-}
-
-// ErrNoQuestions is the error of [Node.Ask] for a member of v0.5.0. Remove in v0.7.0.
-var ErrNoQuestions = errors.New("the member runs a release that does not support queries")
-
-// noteVersion records whether the server at address answers questions. A member of v0.5.0 would log and count
-// each attempt as a refused connection. Remove in v0.7.0.
-func (n *Node) noteVersion(address string, other *hello) {
-	const firstWithQuestions = 3
-	if other.Newest < firstWithQuestions {
-		n.withoutQuestions.Store(address, true)
-	} else {
-		n.withoutQuestions.Delete(address)
 	}
 }

@@ -77,21 +77,6 @@ func TestQuestionReachesOnlyTheWantedMember(t *testing.T) {
 	}
 }
 
-// Remove in v0.7.0.
-func TestPreviousReleaseGetsNoQuestionsUntilItsUpgrade(t *testing.T) {
-	a, b, questions := questioned(t)
-	a.noteVersion(b.Addr().String(), &hello{Newest: 2})
-	if answer := <-ask(a, b, "b", 0); !errors.Is(answer.Err, ErrNoQuestions) {
-		t.Errorf("answer = %+v, want ErrNoQuestions", answer)
-	}
-	_, _ = a.Call(t.Context(), b.Addr().String(), "any", nil)
-	select {
-	case <-questions:
-	case answer := <-ask(a, b, "b", 0):
-		t.Errorf("after a handshake with this release, the answer is %+v", answer)
-	}
-}
-
 func FuzzFrame(f *testing.F) {
 	f.Add(appendFrame(nil, 1<<63, Message{Kind: 'i', Value: 7}))
 	f.Add([]byte{1})
