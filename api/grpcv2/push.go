@@ -31,6 +31,18 @@ func AppendSetupAck(b []byte, abilities ...string) []byte {
 	return append(b, `}}`...)
 }
 
+// AppendUnsupported adds abilities with the value false to the output of [AppendSetupAck] at the end of b.
+func AppendUnsupported(b []byte, abilities ...string) []byte {
+	b = b[:len(b)-len(`}}`)]
+	for _, ability := range abilities {
+		if b[len(b)-1] != '{' {
+			b = append(b, ',')
+		}
+		b = append(appendString(b, ability), `:false`...)
+	}
+	return append(b, `}}`...)
+}
+
 // AppendServers adds the members of a cluster, as host:port for HTTP, to the SetupAckRequest at
 // the end of b. Only the Go SDK of Rollcall reads them.
 func AppendServers(b []byte, servers []string) []byte {

@@ -11,6 +11,8 @@ import (
 type Connection struct {
 	ID   registry.ClientID
 	Peer netip.AddrPort // where the connection comes from
+	// LocalPort is the port of the server to which the client has connected.
+	LocalPort uint16
 	// IP, Version, App and Module are sent by the client. Many clients may share one peer
 	// address.
 	IP, Version, App, Module string

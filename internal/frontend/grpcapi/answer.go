@@ -63,7 +63,7 @@ func (x *call) dispatch() (kind string) {
 		x.answer.Buf = grpcv2.AppendServerCheck(x.answer.Buf, string(x.client.id))
 		return grpcv2.ServerCheck
 	}
-	x.route = x.find()
+	x.route = routeOf(x.Type)
 	if x.route == nil {
 		x.fail(grpcv2.ResultFailure, grpcv2.CodeNoHandler, noHandlerText(x.Type))
 		return other
@@ -99,15 +99,6 @@ func (x *call) refuseUnregistered() {
 		code = grpcv2.CodeDisconnected
 	}
 	x.fail(grpcv2.ResultFailure, code, "Connection is unregistered.")
-}
-
-// find returns the route of the call, nil if the type is not served. Fuzzy watches are served
-// only for clients with abilities of 3.x; for others the server behaves like 2.x.
-func (x *call) find() *route {
-	if (x.Type == grpcv2.FuzzyWatch || x.Type == grpcv2.ConfigFuzzyWatch) && (x.who == nil || !x.who.newer) {
-		return nil
-	}
-	return routeOf(x.Type)
 }
 
 // fail answers with an ErrorResponse and drops what was written before.

@@ -271,11 +271,14 @@ func (c *client) nextNotice() (key catalog.Key, found bool) {
 }
 
 // writeNotice writes a ConfigChangeNotifyRequest.
-func (c *client) writeNotice(m *grpcconn.Message, key catalog.Key) {
+func (s *clientStream) writeNotice(m *grpcconn.Message, key catalog.Key) {
+	c := s.client
+	id := c.api.requests.Add(1)
 	m.Type = grpcv2.ConfigNotify
 	m.ClientIP = c.local
 	named := wireKey(key)
-	m.Buf = grpcv2.AppendConfigNotify(m.Buf, c.api.requests.Add(1), &named)
+	m.Buf = grpcv2.AppendConfigNotify(m.Buf, id, &named)
+	s.unanswered.add(m.Type, id)
 }
 
 // close ends all listens. moves says that the client was asked to go to another server. The caller

@@ -86,7 +86,7 @@ func (a *API) Connection(id registry.ClientID) (conn naming.Connection, ok bool)
 
 func (c *client) describe(who *identity, now command.Instant) naming.Connection {
 	conn := naming.Connection{
-		ID: c.id, Peer: c.peer, IP: who.ip, Version: who.version, App: who.app, Module: who.module, Tenant: who.tenant,
+		ID: c.id, Peer: c.peer, LocalPort: c.conn.Local().Port(), IP: who.ip, Version: who.version, App: who.app, Module: who.module, Tenant: who.tenant,
 		Labels: make(map[string]string, len(who.labels)), Since: c.since.Wall,
 		LastActive: now.Wall - c.silence(now).Milliseconds(),
 	}

@@ -272,13 +272,14 @@ func TestReconnectOverlaps(t *testing.T) {
 }
 
 func TestSetup(t *testing.T) {
+	const all = `{"supportPersistentInstanceByGrpc":true,"fuzzyWatch":true,"lock":false,"mcp":false,"agent":false}`
 	for name, tt := range map[string]struct{ setup, abilities string }{
 		"without a table": {`{"clientVersion":"v","labels":{"module":"naming"}}`, ""},
-		"empty table":     {`{"labels":{"module":"naming"},"abilityTable":{}}`, `{"supportPersistentInstanceByGrpc":true}`},
-		"3.x":             {`{"labels":{"module":"naming"},"abilityTable":{"fuzzyWatch":true}}`, `{"supportPersistentInstanceByGrpc":true,"fuzzyWatch":true}`},
-		"3.x, Python":     {`{"labels":{"module":"naming"},"abilityTable":{"mcp":true,"agent":true}}`, `{"supportPersistentInstanceByGrpc":true,"fuzzyWatch":true}`},
-		"3.x, config":     {`{"labels":{"module":"config"},"abilityTable":{"fuzzyWatch":true}}`, `{"supportPersistentInstanceByGrpc":true,"fuzzyWatch":true}`},
-		"no labels":       {`{"abilityTable":{}}`, `{"supportPersistentInstanceByGrpc":true}`},
+		"empty table":     {`{"labels":{"module":"naming"},"abilityTable":{}}`, all},
+		"3.x":             {`{"labels":{"module":"naming"},"abilityTable":{"fuzzyWatch":true}}`, all},
+		"3.x, Python":     {`{"labels":{"module":"naming"},"abilityTable":{"mcp":true,"agent":true}}`, all},
+		"3.x, config":     {`{"labels":{"module":"config"},"abilityTable":{"fuzzyWatch":true}}`, all},
+		"no labels":       {`{"abilityTable":{}}`, all},
 		"nothing":         {`{}`, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

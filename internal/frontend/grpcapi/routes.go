@@ -6,6 +6,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/frontend/nacostext"
 )
 
 // route defines how requests of one type are answered, and which permission they need.
@@ -30,8 +31,7 @@ type route struct {
 	anySize bool
 }
 
-// routes has every request type that is served. Other types are answered with an error;
-// clients send lock, AI and MCP requests only to servers that announce these abilities.
+// routes has every request type that is served. Other types are answered with an error.
 var routes = []*route{
 	{request: grpcv2.HealthCheck, response: grpcv2.HealthCheckResponse, serve: (*call).health, refuse: grpcv2.AppendFailure},
 	{
@@ -105,12 +105,15 @@ func forMembers(requestType string) bool {
 }
 
 // noHandlerText returns the message for an unknown request. It begins as in Nacos, and names the missing feature
-// for requests of the AI registry, which SDKs send although the server does not announce it.
+// for requests of the AI registry and of locks.
 func noHandlerText(requestType string) string {
 	const text = "RequestHandler Not Found"
+	if strings.HasPrefix(requestType, "Lock") {
+		return text + ": " + nacostext.NoLocks
+	}
 	for _, subject := range []string{"Mcp", "Agent", "Prompt", "Skill"} {
 		if strings.Contains(requestType, subject) {
-			return text + ": this server is Rollcall, which has no AI registry (MCP servers, agents, prompts and skills)"
+			return text + ": " + nacostext.NoAIRegistry
 		}
 	}
 	return text

@@ -159,11 +159,9 @@ func (c *client) ackSetup(m *grpcconn.Message) {
 	m.Type = grpcv2.SetupAck
 	m.ClientIP = c.local
 	who := c.identity.Load()
-	if who != nil && who.newer {
-		m.Buf = grpcv2.AppendSetupAck(m.Buf, grpcv2.AbilityPersistent, grpcv2.AbilityFuzzyWatch)
-	} else {
-		m.Buf = grpcv2.AppendSetupAck(m.Buf, grpcv2.AbilityPersistent)
-	}
+	m.Buf = grpcv2.AppendSetupAck(m.Buf, grpcv2.AbilityPersistent, grpcv2.AbilityFuzzyWatch)
+	// The Java SDK reports an ability that the table omits as a network fault.
+	m.Buf = grpcv2.AppendUnsupported(m.Buf, "lock", "mcp", "agent")
 	if c.api.servers != nil && who != nil && strings.HasPrefix(who.version, ownSDK) {
 		m.Buf = grpcv2.AppendServers(m.Buf, c.api.servers())
 	}

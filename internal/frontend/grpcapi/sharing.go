@@ -31,8 +31,9 @@ func (c *client) clientFor(who *identity) *client {
 		have := c.identity.Load()
 		if have == nil || have.matches(who) {
 			if have != nil && c.hasStream() && !c.warned.Swap(true) {
-				c.api.log.Warn("several clients share a proxy connection and cannot be distinguished, so their instances replace each other. "+
-					"Configure the proxy for TCP passthrough, or give the clients different application names", "client_id", c.id, "ip", who.ip, "app", who.app)
+				c.api.log.Warn("several clients share a connection and cannot be distinguished, so their instances of one service replace each other. "+
+					"Use one client per process. If there is a proxy, configure it for TCP passthrough",
+					"client_id", c.id, "ip", who.ip, "app", who.app)
 			}
 			return c
 		}
@@ -54,8 +55,10 @@ func (c *client) clientFor(who *identity) *client {
 	other := c.api.newClient(c.conn)
 	other.shared.Store(shared)
 	shared.clients = append(shared.clients, other)
-	c.api.log.Warn("several clients share a connection through a proxy; they are distinguished by IP address and application",
-		"client_id", other.id, "first", c.id, "clients", len(shared.clients))
+	if first := c.identity.Load(); first != nil && first.ip != who.ip { // the clients of one Node.js process share theirs too
+		c.api.log.Warn("several clients share a connection through a proxy; they are distinguished by IP address and application",
+			"client_id", other.id, "first", c.id, "clients", len(shared.clients))
+	}
 	return other
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // clientStream is the server's end of one stream. Its client's mutex guards all but
-// stream.
+// stream and unanswered.
 //
 // A client usually has one stream. The oldest one with a setup is its main stream: it
 // gets requests and pushes. The others get a copy of each push, because behind a proxy
@@ -23,6 +23,8 @@ type clientStream struct {
 	// copies and notices wait to be sent on a stream other than the main one.
 	copies  []*watch
 	notices keySet
+
+	unanswered unanswered
 }
 
 // Open implements grpcconn.Session.
@@ -50,14 +52,15 @@ func (s *clientStream) Received(p *grpcv2.Payload) {
 	case p.Type == grpcv2.ConnectionSetup:
 		s.setUp(p)
 	case strings.HasSuffix(p.Type, "Response"):
-		s.client.response(p)
+		s.response(p)
 	default:
 		s.client.api.log.Debug("frame ignored", "client_id", s.client.id, "type", shorten(p.Type))
 	}
 }
 
 // response handles a client's answer to a request of the server.
-func (c *client) response(p *grpcv2.Payload) {
+func (s *clientStream) response(p *grpcv2.Payload) {
+	c := s.client
 	if c.identity.Load() == nil {
 		return
 	}
@@ -67,8 +70,10 @@ func (c *client) response(p *grpcv2.Payload) {
 		c.api.log.Debug("frame ignored", "client_id", c.id, "type", shorten(p.Type), "err", err)
 		return
 	}
-	// The answer to SetupAckRequest has no ID.
-	if id, err := strconv.ParseUint(answer.RequestID, 10, 64); err == nil {
+	if answer.RequestID == "" {
+		c.answered(s.unanswered.takeOldest(p.Type), answer.OK(), p.Body)
+	} else if id, err := strconv.ParseUint(answer.RequestID, 10, 64); err == nil {
+		s.unanswered.remove(id)
 		c.answered(id, answer.OK(), p.Body)
 	}
 }
@@ -92,7 +97,7 @@ func (s *clientStream) Next(m *grpcconn.Message) bool {
 	}
 	if key, found := s.notices.take(); found {
 		c.mu.Unlock()
-		c.writeNotice(m, key)
+		s.writeNotice(m, key)
 		return true
 	}
 	if !s.isMain() {
@@ -108,11 +113,12 @@ func (s *clientStream) Next(m *grpcconn.Message) bool {
 		m.Type = r.kind
 		m.ClientIP = c.local
 		m.Buf = r.write(m.Buf, id)
+		s.unanswered.add(m.Type, id)
 		return true
 	}
 	if key, found := c.nextNotice(); found {
 		c.mu.Unlock()
-		c.writeNotice(m, key)
+		s.writeNotice(m, key)
 		return true
 	}
 	if m.NoBulk {
@@ -127,6 +133,9 @@ func (s *clientStream) Next(m *grpcconn.Message) bool {
 		c.mu.Lock()
 		d, found = c.nextPush(m, now)
 		c.mu.Unlock()
+	}
+	if found {
+		s.unanswered.add(m.Type, d.id)
 	}
 	return found
 }
@@ -156,6 +165,7 @@ func (s *clientStream) nextCopy(m *grpcconn.Message) bool {
 		written := d.write(m)
 		c.mu.Lock()
 		if written {
+			s.unanswered.add(m.Type, d.id)
 			return true
 		}
 	}

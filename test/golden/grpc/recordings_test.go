@@ -6,7 +6,6 @@ package grpc
 
 import (
 	"encoding/json"
-	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -44,7 +43,10 @@ func TestRecordings(t *testing.T) {
 			for _, script := range scripts {
 				if strings.HasSuffix(dir, "3.0.3") {
 					announce(script)
+				} else {
+					withoutCallsOf3x(script)
 				}
+				withOwnAbilities(script)
 				withoutCJKNames(script)
 				if !except[script.ID] && !script.Disturbs() {
 					playing.Go(func() { play(t, player, script) })
@@ -101,20 +103,32 @@ func play(t *testing.T, player Player, script *Transcript) {
 	})
 }
 
-// announce changes a recording so that the client announces the abilities of 3.x, and removes the
-// abilities of the server that Rollcall does not have.
+// announce changes a recording so that the client announces an ability of 3.x.
 func announce(script *Transcript) {
+	replaceAbilities(script, grpcv2.ConnectionSetup, map[string]any{grpcv2.AbilityFuzzyWatch: true})
+}
+
+// withOwnAbilities expects the abilities that Rollcall announces to all clients.
+func withOwnAbilities(script *Transcript) {
+	own := map[string]any{grpcv2.AbilityPersistent: true, grpcv2.AbilityFuzzyWatch: true, "lock": false, "mcp": false, "agent": false}
+	replaceAbilities(script, grpcv2.SetupAck, own)
+}
+
+func replaceAbilities(script *Transcript, messageType string, table map[string]any) {
 	for _, m := range script.Messages {
 		body, _ := m.Body.(map[string]any)
-		table, ok := body["abilityTable"].(map[string]any)
-		switch {
-		case !ok:
-		case m.Type == grpcv2.ConnectionSetup:
-			body["abilityTable"] = map[string]any{grpcv2.AbilityFuzzyWatch: true}
-		case m.Type == grpcv2.SetupAck:
-			maps.DeleteFunc(table, func(name string, _ any) bool {
-				return name != grpcv2.AbilityPersistent && name != grpcv2.AbilityFuzzyWatch
-			})
+		if _, hasTable := body["abilityTable"].(map[string]any); hasTable && m.Type == messageType {
+			body["abilityTable"] = table
+		}
+	}
+}
+
+// withoutCallsOf3x removes the fuzzy watches and locks, which are unknown requests for 2.5.1.
+func withoutCallsOf3x(script *Transcript) {
+	types := []string{grpcv2.FuzzyWatch, grpcv2.ConfigFuzzyWatch, "LockOperationRequest"}
+	for n, m := range slices.Backward(script.Messages) {
+		if slices.Contains(types, m.Type) {
+			script.Messages = slices.Delete(script.Messages, n, n+2)
 		}
 	}
 }

@@ -22,6 +22,7 @@ type connectionInfo struct {
 	ClientIP   string            `json:"clientIp"`
 	RemoteIP   string            `json:"remoteIp"`
 	RemotePort uint16            `json:"remotePort"`
+	LocalPort  uint16            `json:"localPort"`
 	Version    string            `json:"version"`
 	ID         registry.ClientID `json:"connectionId"`
 	Created    string            `json:"createTime"`
@@ -37,7 +38,7 @@ func (a *API) ConnectionsByID() map[registry.ClientID]ConnectionJSON {
 	for _, c := range a.Connections.Connections() {
 		labels := registry.NewMetadata(c.Labels)
 		all[c.ID] = ConnectionJSON{Connected: true, Labels: labels, Info: connectionInfo{
-			Type: "GRPC", ID: c.ID, ClientIP: c.IP, RemoteIP: c.Peer.Addr().String(), RemotePort: c.Peer.Port(),
+			Type: "GRPC", ID: c.ID, ClientIP: c.IP, RemoteIP: c.Peer.Addr().String(), RemotePort: c.Peer.Port(), LocalPort: c.LocalPort,
 			Created: time.UnixMilli(c.Since).UTC().Format("2006-01-02T15:04:05.000+00:00"), LastActive: c.LastActive,
 			Version: c.Version, App: c.App, Tenant: c.Tenant, Labels: labels,
 		}}
