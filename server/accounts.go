@@ -35,13 +35,13 @@ func (s *Server) newAccounts(d domains, log *state.Log, members *cluster.Members
 	}
 	providers := auth.Providers{CacheTime: cfg.LDAP.Cache, Roles: slices.Concat(cfg.LDAP.Roles, cfg.OIDC.Roles)}
 	if cfg.LDAP.Enabled() {
-		if a.providers.LDAP, err = ldap.New(cfg.LDAP, s.logger); err != nil {
+		if a.providers.LDAP, err = ldap.New(cfg.LDAP, s.certs, s.logger); err != nil {
 			return a, err
 		}
 		providers.Passwords = a.providers.LDAP
 	}
 	if cfg.OIDC.Enabled() {
-		if a.providers.OIDC, err = oidc.New(cfg.OIDC); err != nil {
+		if a.providers.OIDC, err = oidc.New(cfg.OIDC, s.certs); err != nil {
 			return a, err
 		}
 	}

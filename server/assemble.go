@@ -105,7 +105,8 @@ func (s *Server) newHost() (h host, err error) {
 	})
 	h.observer = monitoring.Observer{Metrics: metrics.New(), Activity: &inspect.Activity{}}
 	h.pendingRefused = &atomic.Uint64{}
-	h.certs, h.tls, err = s.cfg.TLS.load(s.logger)
+	h.certs = s.certs
+	h.tls, err = s.cfg.TLS.load(s.certs)
 	return h, err
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
 // Check reports whether a server with cfg could read its certificates and secrets and use its data
@@ -106,11 +107,12 @@ func (c Config) checkRestoreKey() error {
 // It makes no connection.
 func (c Config) checkFiles() error {
 	silent := slog.New(slog.DiscardHandler)
-	_, _, tlsErr := c.TLS.load(silent)
-	_, sitesErr := sites.NewClient(c.Sites, nil)
+	certificates := certs.NewSet(silent)
+	_, tlsErr := c.TLS.load(certificates)
+	_, sitesErr := sites.NewClient(c.Sites, certificates, nil)
 	faults := []error{tlsErr, sitesErr, c.Notify.CheckFiles()}
 	if c.Cluster.Enabled() {
-		_, err := c.Cluster.security()
+		_, err := c.Cluster.security(certificates)
 		faults = append(faults, err)
 	}
 	if c.Auth.Enabled {
@@ -118,11 +120,11 @@ func (c Config) checkFiles() error {
 		faults = append(faults, err)
 	}
 	if c.Auth.LDAP.Enabled() {
-		_, err := ldap.New(c.Auth.LDAP, silent)
+		_, err := ldap.New(c.Auth.LDAP, certificates, silent)
 		faults = append(faults, err)
 	}
 	if c.Auth.OIDC.Enabled() {
-		_, err := oidc.New(c.Auth.OIDC)
+		_, err := oidc.New(c.Auth.OIDC, certificates)
 		faults = append(faults, err)
 	}
 	return errors.Join(faults...)

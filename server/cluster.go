@@ -61,7 +61,7 @@ func (c ClusterConfig) Validate() error {
 }
 
 // security reads the files with which members authenticate each other.
-func (c ClusterConfig) security() (*peer.Security, error) {
+func (c ClusterConfig) security(certificates *certs.Set) (*peer.Security, error) {
 	s := &peer.Security{}
 	if c.Secret != "" {
 		key, raw, err := textfile.ReadKey(c.Secret)
@@ -74,18 +74,20 @@ func (c ClusterConfig) security() (*peer.Security, error) {
 			s.Secret = key
 		}
 	}
+	files, err := certificates.Load(certs.Source{
+		Cert:     certs.File{Setting: "cluster-cert", Path: c.Cert},
+		Key:      certs.File{Setting: "cluster-key", Path: c.Key},
+		CA:       certs.File{Setting: "cluster-ca", Path: c.CA},
+		SharedCA: true,
+	})
+	if err != nil {
+		return nil, err
+	}
 	if c.Cert != "" {
-		certificate, err := certs.ReadPair(c.Cert, c.Key)
-		if err != nil {
-			return nil, fmt.Errorf("cluster-cert, cluster-key: %w", err)
-		}
-		s.Certificate = &certificate
+		s.Certificate = files.Certificate
 	}
 	if c.CA != "" {
-		var err error
-		if s.Roots, err = certs.ReadAuthorities(c.CA); err != nil {
-			return nil, fmt.Errorf("cluster-ca: %w", err)
-		}
+		s.Roots = files.Roots
 	}
 	if err := s.Validate(); err != nil {
 		return nil, fmt.Errorf("%s: %w", strings.Join(slices.DeleteFunc([]string{c.Secret, c.CA}, func(p string) bool { return p == "" }), ", "), err)
@@ -101,7 +103,7 @@ func (s *Server) clusterConfig() (*consensus.ClusterConfig, error) {
 		return cfg, nil
 	}
 	var err error
-	cfg.Security, err = c.security()
+	cfg.Security, err = c.security(s.certs)
 	return cfg, err
 }
 

@@ -43,12 +43,12 @@ type base struct {
 	storage
 }
 
-// host has the clock, the budget of requests, the certificate and the measurements of this process.
+// host has the clock, the budget of requests, the certificates and the measurements of this process.
 type host struct {
 	clock    *health.Clock
 	budget   *budget.Budget
-	certs    *certs.Files // nil without TLS, like tls
-	tls      *portmux.TLS
+	certs    *certs.Set
+	tls      *portmux.TLS // nil without TLS
 	hostLoad *metrics.HostLoad
 	observer monitoring.Observer
 	// pendingRefused counts connections that were closed before their protocol was known.

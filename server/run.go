@@ -63,6 +63,7 @@ func (s *Server) start(ctx context.Context, group *taskGroup, c *components, fir
 		return err
 	}
 	group.start(statusPort...)
+	group.start(task{"certificates", c.certs.Run}) // a member may need a renewed certificate to join
 	stopJoinStatus := s.platform.startJoinStatus(ctx, c)
 	defer stopJoinStatus()
 
@@ -169,7 +170,6 @@ func servingTasks(c *components, clients []task) (tasks []task) {
 		return nil
 	})
 	add(always, memoryWatchTask, c.budget.Run)
-	add(c.certs != nil, "certificate", c.certs.Run)
 	add(always, "history", c.history.Run)
 	add(clustered, "release of history records", c.history.ReleaseRecords) // the log has the ephemeral instances
 	add(!clustered, "snapshots of ephemeral instances", c.snapshotter.Run)

@@ -1,10 +1,12 @@
 package server
 
 import (
+	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/textfile/textfiletest"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
 // All forms of a secret file give the same secret. The bytes of the file are the secret if only
@@ -14,7 +16,7 @@ func TestFormsOfClusterSecret(t *testing.T) {
 	for _, text := range []string{strings.Repeat("s", 64) + "\nsecond-line", strings.Repeat("s", 30)} {
 		for name, content := range textfiletest.Forms(text + "\n") {
 			raw := strings.TrimSpace(content)
-			s, err := ClusterConfig{Secret: textfiletest.Save(t, content)}.security()
+			s, err := ClusterConfig{Secret: textfiletest.Save(t, content)}.security(certs.NewSet(slog.New(slog.DiscardHandler)))
 			switch {
 			case len(raw) < 32:
 				if err == nil {

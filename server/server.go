@@ -11,6 +11,7 @@ import (
 
 	v1 "github.com/rollcall-registry/rollcall/internal/frontend/httpapi/v1"
 	"github.com/rollcall-registry/rollcall/internal/sites"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
@@ -18,6 +19,7 @@ import (
 type Server struct {
 	cfg    Config
 	logger *slog.Logger
+	certs  *certs.Set
 	ready  chan struct{}
 	addrs  atomic.Pointer[Addrs]
 	// state is the reason why the server is not ready; it points to nil if it is.
@@ -73,7 +75,7 @@ func New(cfg Config, logger *slog.Logger, options ...Option) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, logger: logger, ready: make(chan struct{}), version: "unknown", getenv: os.Getenv}
+	s := &Server{cfg: cfg, logger: logger, certs: certs.NewSet(logger), ready: make(chan struct{}), version: "unknown", getenv: os.Getenv}
 	s.platform = machine{s}
 	s.setState(errStarting)
 	for _, option := range options {
@@ -106,8 +108,9 @@ func (s *Server) readiness() error {
 
 // Reload applies the settings of cfg that can change while the server runs: the
 // addresses that UDP pushes may go to, and the connection limits. It also reads the
-// certificate again. The caller has validated cfg.
+// certificates again. The caller has validated cfg.
 func (s *Server) Reload(cfg Config) {
+	s.certs.Reload()
 	c := s.components.Load()
 	if c == nil {
 		return
@@ -116,7 +119,4 @@ func (s *Server) Reload(cfg Config) {
 	c.rate.Limit(cfg.ClientRate)
 	c.http.Limit(cfg.HTTP.MaxConns, cfg.HTTP.MaxConnsPerIP)
 	c.conns.Limit(cfg.GRPCConn.MaxConns, cfg.GRPCConn.MaxConnsPerIP)
-	if c.certs != nil {
-		c.certs.Reload()
-	}
 }

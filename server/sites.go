@@ -16,7 +16,7 @@ var (
 )
 
 func (s *Server) addSiteLinks(below *alerting) (*siteLinks, error) {
-	client, err := sites.NewClient(s.cfg.Sites, s.dialSite)
+	client, err := sites.NewClient(s.cfg.Sites, s.certs, s.dialSite)
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 
 	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
@@ -49,13 +48,13 @@ func (c TLSConfig) Validate() error {
 }
 
 // load reads the certificate. It returns nil if TLS is off.
-func (c TLSConfig) load(logger *slog.Logger) (*certs.Files, *portmux.TLS, error) {
+func (c TLSConfig) load(certificates *certs.Set) (*portmux.TLS, error) {
 	if !c.Enabled() {
-		return nil, nil, nil
+		return nil, nil
 	}
-	files, err := certs.Load(c.Files, logger)
+	files, err := certificates.Load(c.Files.Source())
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return files, portmux.NewTLS(portmux.TLSConfig{Settings: files.TLS(), Only: !c.ClearText(), MaxHandshakes: c.MaxHandshakes}), nil
+	return portmux.NewTLS(portmux.TLSConfig{Settings: files.ServerTLS(), Only: !c.ClearText(), MaxHandshakes: c.MaxHandshakes}), nil
 }

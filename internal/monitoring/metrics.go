@@ -64,8 +64,8 @@ type Sources struct {
 	GRPCConns *h2.Server
 	UDP       *udppush.Sender
 	Rate      *admission.Rate
-	TLS       *portmux.TLS // nil without TLS, like Certs
-	Certs     *certs.Files
+	TLS       *portmux.TLS // nil without TLS
+	Certs     *certs.Set
 	// PendingRefused counts the connections that were closed before their protocol was known.
 	PendingRefused func() uint64
 }
@@ -138,8 +138,12 @@ func (s *Sources) Register(m *metrics.Metrics) {
 	s.registerTLS(m)
 }
 
-// registerTLS registers the metrics of TLS, if it is enabled.
+// registerTLS registers the metrics of certificates and of TLS for clients, if the server has them.
 func (s *Sources) registerTLS(m *metrics.Metrics) {
+	if len(s.Certs.Expiries()) > 0 {
+		m.Gauge("tls_certificate_end_seconds", "Earliest expiry of the server's certificates and authorities, in seconds since the epoch.",
+			func() float64 { return float64(s.Certs.Expiries()[0].At.Unix()) })
+	}
 	if s.TLS == nil {
 		return
 	}
@@ -148,8 +152,6 @@ func (s *Sources) registerTLS(m *metrics.Metrics) {
 	m.Counter(name, help, func() float64 { done, _, _ := s.TLS.Counts(); return float64(done) }, label("outcome", "done"))
 	m.Counter(name, help, func() float64 { _, failed, _ := s.TLS.Counts(); return float64(failed) }, label("outcome", "failed"))
 	m.Counter(name, help, func() float64 { _, _, clearText := s.TLS.Counts(); return float64(clearText) }, label("outcome", "none"))
-	m.Gauge("tls_certificate_end_seconds", "Expiry of the certificate, in seconds since the epoch.",
-		func() float64 { return float64(s.Certs.NotAfter().Unix()) })
 }
 
 func (s *Sources) registerStorage(m *metrics.Metrics) {

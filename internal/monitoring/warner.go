@@ -27,11 +27,11 @@ type Warner struct {
 	Configs    *configs.Store
 	Node       *cluster.Node // nil on a standalone server
 	Restarts   *Restarts
-	Certs      *certs.Files     // nil without TLS
+	Certs      *certs.Set
 	Authorizer *auth.Authorizer // nil if clients need not log in
 }
 
-// Problems returns the problems of this server's storage, configurations, certificate and logins. It is
+// Problems returns the problems of this server's storage, configurations, certificates and logins. It is
 // a [problem.Source].
 func (w Warner) Problems() []problem.Problem {
 	return slices.Concat(w.storageProblems(), w.configProblems(), w.certificateProblems(), w.Authorizer.Problems())
@@ -66,26 +66,31 @@ func (w Warner) storageProblems() (list []problem.Problem) {
 	return list
 }
 
-func (w Warner) certificateProblems() []problem.Problem {
-	if w.Certs == nil {
-		return nil
+func (w Warner) certificateProblems() (list []problem.Problem) {
+	for _, expiry := range w.Certs.Expiries() {
+		if time.Until(expiry.At) < certificateNotice {
+			list = append(list, certificateProblem(expiry))
+		}
 	}
-	end := w.Certs.NotAfter()
-	if time.Until(end) >= certificateNotice {
-		return nil
-	}
-	date := end.UTC().Format(time.RFC3339)
+	return list
+}
+
+func certificateProblem(e certs.Expiry) problem.Problem {
+	date := e.At.UTC().Format(time.RFC3339)
 	p := problem.Problem{
-		Kind: opsv1.KindCertificate, Subject: "tls.cert", Local: true, Severity: problem.Warning,
-		Summary: problem.Textf("The certificate of the server expires at %s.", "服务端证书将于 %s 过期。", date),
+		Kind: opsv1.KindCertificate, Subject: e.Setting, Local: true, Severity: problem.Warning,
+		Summary: problem.Textf("A certificate in %s expires at %s.", "%s 中的证书将于 %s 过期。", e.Setting, date),
 		Advice:  problem.Textf("Renew the certificate. The server reloads the files automatically.", "请更新证书，服务端会自动读取新文件。"),
-		Brief:   problem.Brief{Text: "the certificate of the server is valid until " + date, Time: end.UnixMilli()},
+		Brief:   problem.Brief{Text: "a certificate in " + e.Setting + " is valid until " + date, Time: e.At.UnixMilli()},
 	}
-	if time.Now().After(end) {
+	if e.Fault != "" {
+		p.Cause = problem.Textf("The changed files cannot be used: %s.", "修改后的文件无法使用：%s。", e.Fault)
+	}
+	if time.Now().After(e.At) {
 		p.Severity = problem.Critical
-		p.Summary = problem.Textf("The certificate of the server expired at %s.", "服务端证书已于 %s 过期。", date)
+		p.Summary = problem.Textf("A certificate in %s expired at %s.", "%s 中的证书已于 %s 过期。", e.Setting, date)
 	}
-	return []problem.Problem{p}
+	return p
 }
 
 func (w Warner) configProblems() (list []problem.Problem) {

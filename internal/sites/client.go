@@ -34,31 +34,38 @@ type Client struct {
 
 // NewClient returns a client with the credentials of cfg. It reads their files, so that a mistake
 // stops the start of the server. dial may be nil.
-func NewClient(cfg Config, dial DialFunc) (*Client, error) {
-	security := &tls.Config{MinVersion: tls.VersionTLS12}
-	if cfg.CA != "" {
-		var err error
-		if security.RootCAs, err = certs.ReadAuthorities(cfg.CA); err != nil {
-			return nil, fmt.Errorf("site-ca: %w", err)
-		}
+func NewClient(cfg Config, certificates *certs.Set, dial DialFunc) (*Client, error) {
+	files, err := certificates.Load(certs.Source{
+		Cert: certs.File{Setting: "site-cert", Path: cfg.Cert},
+		Key:  certs.File{Setting: "site-key", Path: cfg.Key},
+		CA:   certs.File{Setting: "site-ca", Path: cfg.CA},
+	})
+	if err != nil {
+		return nil, err
 	}
-	if cfg.Cert != "" {
-		if _, err := certs.ReadPair(cfg.Cert, cfg.Key); err != nil {
-			return nil, fmt.Errorf("site-cert, site-key: %w", err)
-		}
-		security.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			pair, err := certs.ReadPair(cfg.Cert, cfg.Key) // the files may have been renewed
-			return &pair, err
-		}
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
 	}
 	c := &Client{tokenFile: cfg.TokenFile, http: &http.Client{
-		Transport:     &http.Transport{DialContext: dial, TLSClientConfig: security, IdleConnTimeout: time.Minute},
+		Transport:     &http.Transport{DialContext: dial, DialTLSContext: withTLS(dial, files), IdleConnTimeout: time.Minute},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	if _, err := c.token(); err != nil {
 		return nil, err
 	}
 	return c, nil
+}
+
+// withTLS returns a function that dials with the current certificates. The HTTP transport does the handshake.
+func withTLS(dial DialFunc, files *certs.Files) DialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		host, _, _ := net.SplitHostPort(address) // dial has accepted the address
+		return tls.Client(conn, files.ClientTLS(host)), nil
+	}
 }
 
 // Close closes the connections that are not in use.

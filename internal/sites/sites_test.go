@@ -3,6 +3,7 @@ package sites
 import (
 	"bytes"
 	"errors"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
 func TestValidate(t *testing.T) {
@@ -86,7 +88,7 @@ func TestClientExplainsAnswers(t *testing.T) {
 	defer server.Close()
 	secure := httptest.NewTLSServer(http.NotFoundHandler())
 	defer secure.Close()
-	client, err := NewClient(Config{}, nil)
+	client, err := NewClient(Config{}, certs.NewSet(slog.New(slog.DiscardHandler)), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

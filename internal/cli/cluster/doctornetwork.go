@@ -22,7 +22,7 @@ func (d *doctor) checkCertificate(context.Context) finding {
 	if time.Until(end) < expiresSoon {
 		return summary(action("Renew the certificate. The server reloads the files automatically.", "the certificate expires on %s", end.Format(time.DateOnly)))
 	}
-	return fine("the certificate is valid until %s", end.Format(time.DateOnly))
+	return fine("the certificate for clients is valid until %s", end.Format(time.DateOnly))
 }
 
 // probeGRPC asks the port that SDKs of 2.x and 3.x compute. The address is empty if that port is off.

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -40,7 +39,7 @@ const (
 type Directory struct {
 	cfg     Config
 	servers []*url.URL
-	roots   *x509.CertPool // nil for the system's certificate authorities
+	trust   *certs.Files
 	log     *slog.Logger
 
 	logins      atomic.Int32
@@ -50,7 +49,7 @@ type Directory struct {
 }
 
 // New returns a client for valid settings. It does not connect.
-func New(cfg Config, logger *slog.Logger) (d *Directory, err error) {
+func New(cfg Config, certificates *certs.Set, logger *slog.Logger) (d *Directory, err error) {
 	d = &Directory{cfg: cfg, log: logger.With("component", "auth"), connections: make(chan struct{}, maxConnections)}
 	for _, text := range cfg.URLs {
 		server, err := parseURL(text)
@@ -59,10 +58,8 @@ func New(cfg Config, logger *slog.Logger) (d *Directory, err error) {
 		}
 		d.servers = append(d.servers, server)
 	}
-	if cfg.CA != "" {
-		if d.roots, err = certs.ReadAuthorities(cfg.CA); err != nil {
-			return nil, fmt.Errorf("ldap.ca: %w", err)
-		}
+	if d.trust, err = certificates.Load(certs.Source{CA: certs.File{Setting: "ldap.ca", Path: cfg.CA}}); err != nil {
+		return nil, err
 	}
 	return d, nil
 }
@@ -193,7 +190,7 @@ func (d *Directory) use(ctx context.Context, server *url.URL, f func(*goldap.Con
 		return false, err
 	}
 	context.AfterFunc(ctx, func() { _ = raw.Close() }) // the library takes no context
-	settings := &tls.Config{ServerName: server.Hostname(), RootCAs: d.roots, MinVersion: tls.VersionTLS12}
+	settings := d.trust.ClientTLS(server.Hostname())
 	const tlsFailed = "start TLS (check the scheme and port of ldap.url, and ldap.ca): %w"
 	stream := raw
 	if secure {

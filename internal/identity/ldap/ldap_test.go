@@ -12,11 +12,12 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/identity/identitytest"
 	"github.com/rollcall-registry/rollcall/internal/identity/ldap"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
 func open(t *testing.T, cfg ldap.Config) *ldap.Directory {
 	t.Helper()
-	d, err := ldap.New(cfg, slog.New(slog.DiscardHandler))
+	d, err := ldap.New(cfg, certs.NewSet(slog.New(slog.DiscardHandler)), slog.New(slog.DiscardHandler))
 	if err = errors.Join(cfg.Validate(), err); err != nil {
 		t.Fatal(err)
 	}

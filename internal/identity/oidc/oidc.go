@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -52,22 +51,18 @@ type discovery struct {
 }
 
 // New returns a client for valid settings. It does not connect.
-func New(cfg Config) (p *Provider, err error) {
-	settings := &tls.Config{MinVersion: tls.VersionTLS12}
-	if cfg.CA != "" {
-		if settings.RootCAs, err = certs.ReadAuthorities(cfg.CA); err != nil {
-			return nil, fmt.Errorf("oidc.ca: %w", err)
-		}
+func New(cfg Config, certificates *certs.Set) (*Provider, error) {
+	trust, err := certificates.Load(certs.Source{CA: certs.File{Setting: "oidc.ca", Path: cfg.CA}})
+	if err != nil {
+		return nil, err
 	}
-	// Logins are rare, so no connection is kept.
-	next := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: settings, DisableKeepAlives: true}
-	return &Provider{cfg: cfg, client: &http.Client{Transport: &limitedTransport{next: next, timeout: cfg.Timeout}}}, nil
+	return &Provider{cfg: cfg, client: &http.Client{Transport: &limitedTransport{trust: trust, timeout: cfg.Timeout}}}, nil
 }
 
 // limitedTransport refuses clear text, and limits the time of requests and the size of answers.
 // It reads and closes each body, because package oauth2 does not close all.
 type limitedTransport struct {
-	next    http.RoundTripper
+	trust   *certs.Files
 	timeout time.Duration
 }
 
@@ -77,7 +72,9 @@ func (t *limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	ctx, cancel := context.WithTimeoutCause(r.Context(), t.timeout, fmt.Errorf("no answer within %s (oidc.timeout)", t.timeout))
 	defer cancel()
-	resp, err := t.next.RoundTrip(r.WithContext(ctx))
+	// Logins are rare, so no connection is kept. The transport fills in the host, which may be that of a proxy.
+	next := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: t.trust.ClientTLS(""), DisableKeepAlives: true}
+	resp, err := next.RoundTrip(r.WithContext(ctx))
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -20,6 +21,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
 // faultyProvider sends the answers that a real provider would not. It returns the code as the ID
@@ -122,7 +124,7 @@ func (f *faultyProvider) token(t *testing.T, method jwt.SigningMethod, key any, 
 
 func open(t *testing.T, cfg Config) *Provider {
 	t.Helper()
-	p, err := New(cfg)
+	p, err := New(cfg, certs.NewSet(slog.New(slog.DiscardHandler)))
 	if err = errors.Join(cfg.Validate(), err); err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/sites"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
 // This file runs sites in memory and in virtual time.
@@ -76,7 +77,7 @@ func startSite(t *testing.T, name string, others ...*testSite) *testSite {
 	for _, other := range others {
 		cfg.Fallback = append(cfg.Fallback, "http://"+other.name)
 	}
-	client, err := sites.NewClient(cfg, func(ctx context.Context, _, address string) (net.Conn, error) {
+	client, err := sites.NewClient(cfg, certs.NewSet(slog.New(slog.DiscardHandler)), func(ctx context.Context, _, address string) (net.Conn, error) {
 		at := slices.IndexFunc(others, func(other *testSite) bool { return other.name+":80" == address })
 		return others[at].dial(ctx)
 	})

@@ -39,6 +39,7 @@ func TestValidate(t *testing.T) {
 // rig is a Files with its certificate files and log output.
 type rig struct {
 	*Files
+	*Set
 	authority *certstest.Authority
 	dir       string
 	log       bytes.Buffer // belongs to the one goroutine that reloads
@@ -58,11 +59,18 @@ func newRig(t *testing.T) *rig {
 	t.Helper()
 	r := &rig{authority: certstest.NewAuthority(t), dir: t.TempDir()}
 	r.write(t, 1, soon())
+	r.open(t, r.config().Source())
+	return r
+}
+
+// open loads source into a new set.
+func (r *rig) open(t *testing.T, source Source) {
+	t.Helper()
+	r.Set = NewSet(slog.New(slog.NewTextHandler(&r.log, nil)))
 	var err error
-	if r.Files, err = Load(r.config(), slog.New(slog.NewTextHandler(&r.log, nil))); err != nil {
+	if r.Files, err = r.Load(source); err != nil {
 		t.Fatal(err)
 	}
-	return r
 }
 
 func soon() time.Time { return time.Now().Add(time.Hour) }
@@ -70,7 +78,7 @@ func soon() time.Time { return time.Now().Add(time.Hour) }
 // served returns the serial number of the certificate for new handshakes.
 func (r *rig) served(t *testing.T) int64 {
 	t.Helper()
-	present, err := r.TLS().GetConfigForClient(nil)
+	present, err := r.ServerTLS().GetConfigForClient(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,7 +160,7 @@ func TestLoadFails(t *testing.T) {
 		"not a key": {Cert: good.Cert, Key: good.Cert},
 		"client CA": {Cert: good.Cert, Key: good.Key, ClientCA: good.Key},
 	} {
-		if _, err := Load(cfg, slog.New(slog.DiscardHandler)); err == nil || !strings.HasPrefix(err.Error(), "tls.") {
+		if _, err := NewSet(slog.New(slog.DiscardHandler)).Load(cfg.Source()); err == nil || !strings.HasPrefix(err.Error(), "tls.") {
 			t.Errorf("%s: got %v, want a fault of a setting", name, err)
 		}
 	}
@@ -162,13 +170,10 @@ func TestLoadFails(t *testing.T) {
 func TestExpiredAtTheStart(t *testing.T) {
 	r := newRig(t)
 	r.write(t, 2, time.Now().Add(-time.Minute))
-	f, err := Load(r.config(), slog.New(slog.NewTextHandler(&r.log, nil)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	r.open(t, r.config().Source())
 	r.logged(t, 1, "level=WARN msg=\"certificate has expired\"")
-	if f.NotAfter().After(time.Now()) {
-		t.Errorf("it ends on %v", f.NotAfter())
+	if end := r.Expiries()[0].At; end.After(time.Now()) {
+		t.Errorf("it ends on %v", end)
 	}
 }
 
@@ -188,10 +193,7 @@ func TestRun(t *testing.T) {
 		if err := os.Symlink(folders[0], link); err != nil {
 			t.Fatal(err)
 		}
-		var err error
-		if r.Files, err = Load(Config{Cert: filepath.Join(link, "cert.pem"), Key: filepath.Join(link, "key.pem")}, slog.New(slog.DiscardHandler)); err != nil {
-			t.Fatal(err)
-		}
+		r.open(t, Config{Cert: filepath.Join(link, "cert.pem"), Key: filepath.Join(link, "key.pem")}.Source())
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() { done <- r.Run(ctx) }()
@@ -251,11 +253,8 @@ func TestClientCertificates(t *testing.T) {
 	others := certstest.NewAuthority(t)
 	cfg := r.config()
 	cfg.ClientCA = certstest.WriteFile(t, filepath.Join(r.dir, "ca.pem"), ours.PEM())
-	f, err := Load(cfg, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := f.TLS()
+	r.open(t, cfg.Source())
+	server := r.ServerTLS()
 	client := func(a *certstest.Authority) *tls.Config {
 		c := &tls.Config{RootCAs: r.authority.Pool(), ServerName: "localhost", ClientSessionCache: tls.NewLRUClientSessionCache(1)}
 		if a != nil {
@@ -275,7 +274,7 @@ func TestClientCertificates(t *testing.T) {
 		}
 	}
 	certstest.WriteFile(t, cfg.ClientCA, others.PEM())
-	f.Reload()
+	r.Reload()
 	if _, err := handshake(t, server, mine); err == nil {
 		t.Error("a client of the former authority was accepted")
 	}
@@ -287,12 +286,57 @@ func TestClientCertificates(t *testing.T) {
 func TestOldTLS(t *testing.T) {
 	r := newRig(t)
 	client := &tls.Config{RootCAs: r.authority.Pool(), ServerName: "localhost", MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11}
-	if _, err := handshake(t, r.TLS(), client); err == nil {
+	if _, err := handshake(t, r.ServerTLS(), client); err == nil {
 		t.Error("TLS 1.1 was accepted")
 	}
 	client.MinVersion = tls.VersionTLS12
 	client.MaxVersion = tls.VersionTLS12
-	if _, err := handshake(t, r.TLS(), client); err != nil {
+	if _, err := handshake(t, r.ServerTLS(), client); err != nil {
 		t.Errorf("TLS 1.2: %v", err)
 	}
+}
+
+func TestClientFollowsItsFiles(t *testing.T) {
+	server, client := newRig(t), newRig(t)
+	ca := certstest.WriteFile(t, filepath.Join(client.dir, "ca.pem"), client.authority.PEM())
+	client.open(t, Source{CA: File{"site-ca", ca}})
+	if _, err := handshake(t, server.ServerTLS(), client.ClientTLS("127.0.0.1")); err == nil {
+		t.Error("a server of another authority was accepted")
+	}
+	certstest.WriteFile(t, ca, server.authority.PEM())
+	client.Reload()
+	if _, err := handshake(t, server.ServerTLS(), client.ClientTLS("127.0.0.1")); err != nil {
+		t.Errorf("a server of the new authority: %v", err)
+	}
+	if _, err := handshake(t, server.ServerTLS(), client.ClientTLS("127.0.0.2")); err == nil {
+		t.Error("a certificate for another host was accepted")
+	}
+}
+
+func TestChangeOfASharedAuthority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		old, oldEnd := r.authority, soon()
+		source := r.config().Source()
+		source.CA = File{"cluster-ca", certstest.WriteFile(t, filepath.Join(r.dir, "ca.pem"), old.PEM())}
+		source.SharedCA = true
+		r.write(t, 1, oldEnd.Add(time.Hour))
+		r.open(t, source)
+		expect := func(step string, serial int64, end time.Time, faulty bool) {
+			t.Helper()
+			r.Reload()
+			first := r.Expiries()[0]
+			if r.served(t) != serial || first.Setting != "cluster-ca" || !first.At.Equal(end) || (first.Fault != "") != faulty {
+				t.Errorf("%s: certificate %d and %+v, want %d until %v, faulty: %v", step, r.served(t), first, serial, end, faulty)
+			}
+		}
+		time.Sleep(time.Minute)
+		r.authority = certstest.NewAuthority(t)
+		certstest.WriteFile(t, source.CA.Path, r.authority.PEM())
+		expect("only the new authority", 1, oldEnd, true)
+		certstest.WriteFile(t, source.CA.Path, append(old.PEM(), r.authority.PEM()...))
+		expect("both authorities", 1, oldEnd, false)
+		r.write(t, 2, oldEnd.Add(time.Hour))
+		expect("the new certificate", 2, soon(), false)
+	})
 }

@@ -14,6 +14,11 @@ type Config struct {
 // Enabled reports whether the server uses TLS.
 func (c Config) Enabled() bool { return c.Cert != "" }
 
+// Source returns the files for [Set.Load].
+func (c Config) Source() Source {
+	return Source{Cert: File{"tls.cert", c.Cert}, Key: File{"tls.key", c.Key}, CA: File{"tls.client-ca", c.ClientCA}}
+}
+
 // Validate reports all faults at once. It reads no file.
 func (c Config) Validate() error {
 	var faults []error

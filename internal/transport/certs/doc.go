@@ -1,4 +1,4 @@
-// Package certs loads a server's certificate and reloads it when its files change. If the new
-// files are not usable, the old certificate stays in use. A [Files] is safe for concurrent
-// use.
+// Package certs loads all certificates and authorities of a server, reloads them when their files change, and
+// tells when they expire. If new files are not usable, the old content stays in use. A [Set] and its [Files] are
+// safe for concurrent use.
 package certs

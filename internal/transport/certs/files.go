@@ -1,177 +1,120 @@
 package certs
 
 import (
-	"context"
-	"crypto/sha256"
+	"cmp"
 	"crypto/tls"
-	"fmt"
+	"crypto/x509"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/rollcall-registry/rollcall/internal/textfile"
 )
 
-// interval is how often the files are checked. Their content is read, because a modification
-// time does not show that a link to their directory was replaced.
-const interval = 30 * time.Second
+// File is a PEM file and the setting that names it. Path is empty if the setting is not set.
+type File struct{ Setting, Path string }
 
-// Files is a certificate that is reloaded from its files. Create it with [Load].
+// Source names files that are loaded together: a certificate with its key, the authorities that verify the other side, or both.
+type Source struct {
+	Cert, Key, CA File
+	// SharedCA is set if the other side verifies Cert with the same authorities. A reload then refuses files that would lock this side out.
+	SharedCA bool
+}
+
+// Files has the current content of a [Source]. Create it with [Set.Load].
 type Files struct {
-	cfg     Config
+	source  Source
 	log     *slog.Logger
 	current atomic.Pointer[material]
+	fault   atomic.Pointer[string] // see [Expiry]; never nil
 
-	mu sync.Mutex
-	// tried is the checksum of the files that were read last, or the error of reading them. It
-	// prevents that the same error is logged repeatedly.
-	tried string
+	reloading sync.Mutex
 }
 
-// material is the parsed content of the files.
-type material struct {
-	sum      string // of the files
-	tls      *tls.Config
-	names    []string
-	notAfter time.Time
-}
-
-// Load reads the files that cfg names. cfg must be valid and enabled. Load accepts an expired
-// certificate and logs a warning, so that the server starts and can reload a new one.
-func Load(cfg Config, logger *slog.Logger) (*Files, error) {
-	f := &Files{cfg: cfg, log: logger.With("component", "certs")}
-	content, err := f.read()
+func load(source Source, logger *slog.Logger) (*Files, error) {
+	content, err := source.read()
 	if err != nil {
 		return nil, err
 	}
-	m, err := content.parse()
+	m, err := source.parse(content)
 	if err != nil {
 		return nil, err
 	}
-	f.tried = m.sum
+	f := &Files{source: source, log: logger}
 	f.current.Store(m)
-	if m.expired(time.Now()) {
-		f.log.Warn("certificate has expired", "names", m.names, "not_after", m.notAfter)
+	f.fault.Store(new(""))
+	for _, e := range f.expiries() {
+		if time.Now().After(e.At) {
+			logger.Warn("certificate has expired", "setting", e.Setting, "not_after", e.At)
+		}
 	}
 	return f, nil
 }
 
-// TLS returns settings that use the current certificate for each handshake. The caller may
-// change all of them but GetConfigForClient.
-func (f *Files) TLS() *tls.Config {
+// Certificate returns the current certificate, or nil if the source has none.
+func (f *Files) Certificate() *tls.Certificate { return f.current.Load().pair }
+
+// Roots returns the current authorities, or nil if the source has none.
+func (f *Files) Roots() *x509.CertPool { return f.current.Load().roots }
+
+// ServerTLS returns settings that use the current certificate for each handshake. With authorities, clients need a
+// certificate too. The caller may change all settings but GetConfigForClient.
+func (f *Files) ServerTLS() *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS12,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return f.current.Load().tls, nil },
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return f.current.Load().server, nil },
 	}
 }
 
-// NotAfter returns when the current certificate expires.
-func (f *Files) NotAfter() time.Time { return f.current.Load().notAfter }
-
-// Reload reads the files now. New handshakes use the new certificate; open connections are
-// not affected. If a file is faulty or the certificate has expired, the old one stays in use
-// and the log says why.
-func (f *Files) Reload() { f.reloadIfChanged(true) }
-
-// Run checks the files every 30 seconds and reloads them if they have changed, until ctx
-// ends. Then it returns nil. It logs each fault once.
-func (f *Files) Run(ctx context.Context) error {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
-			f.reloadIfChanged(false)
-		}
+// ClientTLS returns the settings for one connection to host. Without authorities, they trust those of the system.
+func (f *Files) ClientTLS(host string) *tls.Config {
+	m := f.current.Load()
+	settings := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: host, RootCAs: m.roots}
+	if m.pair != nil {
+		settings.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return m.pair, nil }
 	}
+	return settings
 }
 
-// reloadIfChanged reloads the files if they have changed. If again is set, it also retries
-// unchanged files that were faulty.
+func (f *Files) expiries() (list []Expiry) {
+	m := f.current.Load()
+	fault := *f.fault.Load()
+	if m.pair != nil {
+		list = append(list, Expiry{f.source.Cert.Setting, m.chainEnd, fault})
+	}
+	if m.roots != nil {
+		list = append(list, Expiry{f.source.CA.Setting, m.rootsEnd, fault})
+	}
+	return list
+}
+
+// reloadIfChanged reloads the files if they differ from the content in use. It logs a fault if that is new, or if again is set.
 func (f *Files) reloadIfChanged(again bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	content, err := f.read()
-	found := content.sum()
-	if err != nil {
-		found = err.Error()
-	}
-	known := found == f.tried && !again || found == f.current.Load().sum
-	f.tried = found
-	if known {
-		return
-	}
-	var next *material
+	f.reloading.Lock()
+	defer f.reloading.Unlock()
+	err := f.reload()
 	if err == nil {
-		next, err = content.parse()
-	}
-	if err == nil && next.expired(time.Now()) {
-		err = fmt.Errorf("%s: the certificate has expired on %s", f.cfg.Cert, next.notAfter.Format(time.RFC3339))
-	}
-	if err != nil {
-		f.log.Error("certificate not reloaded, the old one is still in use", "err", err)
+		f.fault.Store(new(""))
 		return
+	}
+	previous := f.fault.Swap(new(err.Error()))
+	if again || *previous != err.Error() {
+		f.log.Error("certificate not reloaded, the old one is still in use", "err", err)
+	}
+}
+
+func (f *Files) reload() error {
+	content, err := f.source.read()
+	if err != nil || content.equal(f.current.Load().content) {
+		return err
+	}
+	next, err := f.source.parse(content)
+	if err != nil {
+		return err
+	}
+	if err := f.source.checkRenewal(next); err != nil {
+		return err
 	}
 	f.current.Store(next)
-	f.log.Info("certificate reloaded", "names", next.names, "not_after", next.notAfter)
+	f.log.Info("certificate reloaded", "path", cmp.Or(f.source.Cert.Path, f.source.CA.Path), "not_after", cmp.Or(next.chainEnd, next.rootsEnd))
+	return nil
 }
-
-// content is the unparsed content of the files.
-type content struct {
-	cfg           Config
-	cert, key, ca []byte
-}
-
-func (f *Files) read() (c content, err error) {
-	c.cfg = f.cfg
-	if c.cert, err = textfile.ReadPEM(f.cfg.Cert); err != nil {
-		return c, fmt.Errorf("tls.cert: %w", err)
-	}
-	if c.key, err = textfile.ReadPEM(f.cfg.Key); err != nil {
-		return c, fmt.Errorf("tls.key: %w", err)
-	}
-	if f.cfg.ClientCA == "" {
-		return c, nil
-	}
-	if c.ca, err = textfile.ReadPEM(f.cfg.ClientCA); err != nil {
-		return c, fmt.Errorf("tls.client-ca: %w", err)
-	}
-	return c, nil
-}
-
-// sum returns a checksum of all files.
-func (c *content) sum() string {
-	h := sha256.New()
-	for _, part := range [][]byte{c.cert, c.key, c.ca} {
-		one := sha256.Sum256(part)
-		h.Write(one[:])
-	}
-	return string(h.Sum(nil))
-}
-
-func (c *content) parse() (*material, error) {
-	pair, err := parsePair(c.cfg.Cert, c.cfg.Key, c.cert, c.key)
-	if err != nil {
-		return nil, fmt.Errorf("tls.cert: %w", err)
-	}
-	m := &material{
-		sum: c.sum(), names: pair.Leaf.DNSNames, notAfter: pair.Leaf.NotAfter,
-		tls: &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}},
-	}
-	for _, ip := range pair.Leaf.IPAddresses {
-		m.names = append(m.names, ip.String())
-	}
-	if c.cfg.ClientCA == "" {
-		return m, nil
-	}
-	m.tls.ClientAuth = tls.RequireAndVerifyClientCert
-	if m.tls.ClientCAs, err = parseAuthorities(c.cfg.ClientCA, c.ca); err != nil {
-		return nil, fmt.Errorf("tls.client-ca: %w", err)
-	}
-	return m, nil
-}
-
-func (m *material) expired(now time.Time) bool { return now.After(m.notAfter) }

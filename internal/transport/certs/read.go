@@ -3,6 +3,7 @@ package certs
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 
 	"github.com/rollcall-registry/rollcall/internal/textfile"
@@ -23,11 +24,15 @@ func ReadPair(certFile, keyFile string) (tls.Certificate, error) {
 
 // ReadAuthorities reads the certificates of authorities from a PEM file.
 func ReadAuthorities(file string) (*x509.CertPool, error) {
-	pem, err := textfile.ReadPEM(file)
+	text, err := textfile.ReadPEM(file)
 	if err != nil {
 		return nil, err
 	}
-	return parseAuthorities(file, pem)
+	authorities, err := parseAuthorities(file, text)
+	if err != nil {
+		return nil, err
+	}
+	return poolOf(authorities), nil
 }
 
 func parsePair(certFile, keyFile string, cert, key []byte) (tls.Certificate, error) {
@@ -38,10 +43,28 @@ func parsePair(certFile, keyFile string, cert, key []byte) (tls.Certificate, err
 	return pair, nil
 }
 
-func parseAuthorities(file string, pem []byte) (*x509.CertPool, error) {
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(pem) {
+func parseAuthorities(file string, text []byte) ([]*x509.Certificate, error) {
+	authorities := parseCertificates(text)
+	if len(authorities) == 0 {
 		return nil, fmt.Errorf("%s holds no certificate in PEM", file)
 	}
-	return pool, nil
+	return authorities, nil
+}
+
+// parseCertificates returns the certificates in a PEM text. Like [x509.CertPool.AppendCertsFromPEM], it skips all other blocks.
+func parseCertificates(text []byte) (list []*x509.Certificate) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if certificate, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
+			list = append(list, certificate)
+		}
+	}
+	return list
+}
+
+func poolOf(certificates []*x509.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, certificate := range certificates {
+		pool.AddCert(certificate)
+	}
+	return pool
 }

@@ -204,12 +204,12 @@ func TestReflectedProof(t *testing.T) {
 func TestPrivateCA(t *testing.T) {
 	ca, roots := authority(t)
 	_, others := authority(t)
-	a := member(t, Identity{ID: "a"}, &Security{Certificate: ca(), Roots: roots})
-	b := member(t, Identity{ID: "b"}, &Security{Certificate: ca(), Roots: roots})
+	a := member(t, Identity{ID: "a"}, &Security{Certificate: fixed(ca()), Roots: fixed(roots)})
+	b := member(t, Identity{ID: "b"}, &Security{Certificate: fixed(ca()), Roots: fixed(roots)})
 	if _, err := b.Call(t.Context(), a.Addr().String(), "echo", nil); err != nil {
 		t.Errorf("Call with a certificate of the CA: %v", err)
 	}
-	c := member(t, Identity{ID: "c"}, &Security{Certificate: ca(), Roots: others})
+	c := member(t, Identity{ID: "c"}, &Security{Certificate: fixed(ca()), Roots: fixed(others)})
 	if _, err := c.Call(t.Context(), a.Addr().String(), "echo", nil); err == nil {
 		t.Error("a certificate of another CA was accepted")
 	}
@@ -217,7 +217,7 @@ func TestPrivateCA(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := member(t, Identity{ID: "d"}, &Security{Certificate: own, Roots: roots})
+	d := member(t, Identity{ID: "d"}, &Security{Certificate: fixed(own), Roots: fixed(roots)})
 	if _, err := d.Call(t.Context(), a.Addr().String(), "echo", nil); err == nil {
 		t.Error("a self-signed certificate was accepted")
 	}
@@ -262,7 +262,7 @@ func authority(t *testing.T) (issue func() *tls.Certificate, roots *x509.CertPoo
 }
 
 func TestSecurityFaults(t *testing.T) {
-	for _, s := range []Security{{}, {Secret: []byte("short")}, {Roots: x509.NewCertPool()}} {
+	for _, s := range []Security{{}, {Secret: []byte("short")}, {Roots: fixed(x509.NewCertPool())}} {
 		if s.Validate() == nil {
 			t.Errorf("Validate accepted %+v", s)
 		}

@@ -26,13 +26,13 @@ const MinSecret = 32
 type Security struct {
 	// Secret is shared by all members of the cluster and must be known to nobody else.
 	Secret []byte
-	// Certificate is the certificate of this member. If nil, the member creates one
+	// Certificate returns the current certificate of this member. If nil, the member creates one
 	// for encryption only, and the secret authenticates it.
-	Certificate *tls.Certificate
-	// Roots holds the CAs that sign the members' certificates. Anyone with a
+	Certificate func() *tls.Certificate
+	// Roots returns the current CAs that sign the members' certificates. Anyone with a
 	// certificate of these CAs can connect as a member, so use a CA for this cluster
 	// only.
-	Roots *x509.CertPool
+	Roots func() *x509.CertPool
 }
 
 // Validate returns an error that lists everything wrong with the settings.
@@ -62,14 +62,16 @@ func newGuard(s *Security) (*guard, error) {
 	}
 	certificate := s.Certificate
 	if certificate == nil {
-		var err error
-		if certificate, err = makeCertificate(); err != nil {
+		own, err := makeCertificate()
+		if err != nil {
 			return nil, err
 		}
+		certificate = func() *tls.Certificate { return own }
 	}
 	config := &tls.Config{
 		MinVersion:             tls.VersionTLS13,
-		Certificates:           []tls.Certificate{*certificate},
+		GetCertificate:         func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return certificate(), nil },
+		GetClientCertificate:   func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return certificate(), nil },
 		SessionTicketsDisabled: true,
 		// Members are authenticated by the secret or the CA and not by host names,
 		// which may change. VerifyConnection checks the CA. Without a CA, the proof of
@@ -79,7 +81,7 @@ func newGuard(s *Security) (*guard, error) {
 	}
 	if s.Roots != nil {
 		config.ClientAuth = tls.RequireAnyClientCert
-		config.VerifyConnection = func(state tls.ConnectionState) error { return verify(state, s.Roots) }
+		config.VerifyConnection = func(state tls.ConnectionState) error { return verify(state, s.Roots()) }
 	}
 	return &guard{secret: s.Secret, config: config}, nil
 }

@@ -20,14 +20,14 @@ func TestShortSecretIsRefused(t *testing.T) {
 func TestSecretAndCertificateAreBothChecked(t *testing.T) {
 	issue, roots := authority(t)
 	foreign, _ := authority(t)
-	a := member(t, Identity{ID: "a"}, &Security{Secret: secret, Certificate: issue(), Roots: roots})
+	a := member(t, Identity{ID: "a"}, &Security{Secret: secret, Certificate: fixed(issue()), Roots: fixed(roots)})
 	for name, tt := range map[string]struct {
 		other    Security
 		accepted bool
 	}{
-		"both":            {Security{Secret: secret, Certificate: issue(), Roots: roots}, true},
-		"another secret":  {Security{Secret: bytes.Repeat([]byte("o"), MinSecret), Certificate: issue(), Roots: roots}, false},
-		"another CA":      {Security{Secret: secret, Certificate: foreign(), Roots: roots}, false},
+		"both":            {Security{Secret: secret, Certificate: fixed(issue()), Roots: fixed(roots)}, true},
+		"another secret":  {Security{Secret: bytes.Repeat([]byte("o"), MinSecret), Certificate: fixed(issue()), Roots: fixed(roots)}, false},
+		"another CA":      {Security{Secret: secret, Certificate: fixed(foreign()), Roots: fixed(roots)}, false},
 		"only the secret": {Security{Secret: secret}, false},
 	} {
 		b := member(t, Identity{ID: "b"}, &tt.other)
@@ -71,3 +71,5 @@ func TestProofIsBoundToItsSession(t *testing.T) {
 		t.Errorf("the proof is %x, want the HMAC of the role and the session", sent)
 	}
 }
+
+func fixed[T any](value T) func() T { return func() T { return value } }

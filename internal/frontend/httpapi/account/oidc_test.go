@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/identity/oidc"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
 const publicURL = "https://rollcall.example.com/prefix"
@@ -70,7 +72,7 @@ func newOIDCRig(t *testing.T) (r *rig, deviceError *atomic.Value) {
 	cfg.Roles = []string{"developers=dev"}
 	cfg.Timeout = time.Minute
 	cfg.RedirectURL = publicURL + opsv1.OIDCCallback
-	client, err := oidc.New(cfg)
+	client, err := oidc.New(cfg, certs.NewSet(slog.New(slog.DiscardHandler)))
 	if err != nil {
 		t.Fatal(err)
 	}

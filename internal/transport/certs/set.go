@@ -1,0 +1,88 @@
+package certs
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+)
+
+// interval is how often the files are checked. Their content is read, because a modification
+// time does not show that a link to their directory was replaced.
+const interval = 30 * time.Second
+
+// Set has the certificates of one server.
+type Set struct {
+	log *slog.Logger
+
+	mu     sync.Mutex // guards loaded, and is not held during I/O
+	loaded []*Files
+}
+
+// NewSet returns an empty set.
+func NewSet(logger *slog.Logger) *Set { return &Set{log: logger.With("component", "certs")} }
+
+// Load reads the files of source and adds them to the set, unless the set already has them. It accepts an expired
+// certificate and logs a warning, so that the server starts and can reload a new one.
+func (s *Set) Load(source Source) (*Files, error) {
+	for _, f := range s.all() {
+		if f.source == source {
+			return f, nil
+		}
+	}
+	f, err := load(source, s.log)
+	if err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.loaded = append(s.loaded, f)
+	return f, nil
+}
+
+func (s *Set) all() []*Files {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.loaded)
+}
+
+// Reload reads all files now, and logs each fault. New handshakes use the new content; open connections are not affected.
+func (s *Set) Reload() {
+	for _, f := range s.all() {
+		f.reloadIfChanged(true)
+	}
+}
+
+// Run reloads changed files every 30 seconds until ctx ends. Then it returns nil. It logs each fault once.
+func (s *Set) Run(ctx context.Context) error {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticker.C:
+		}
+		for _, f := range s.all() {
+			f.reloadIfChanged(false)
+		}
+	}
+}
+
+// Expiry says until when the content that was loaded from a file is valid.
+type Expiry struct {
+	Setting string
+	At      time.Time
+	// Fault says why the changed files are not in use. It is empty if the last reload has succeeded.
+	Fault string
+}
+
+// Expiries returns an entry for each file with certificates, the earliest first. It does no I/O.
+func (s *Set) Expiries() (list []Expiry) {
+	for _, f := range s.all() {
+		list = append(list, f.expiries()...)
+	}
+	slices.SortStableFunc(list, func(a, b Expiry) int { return a.At.Compare(b.At) })
+	return list
+}
