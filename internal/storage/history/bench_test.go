@@ -56,6 +56,7 @@ func filled(b *testing.B, n int) Config {
 	cfg.BacklogBytes = maxBacklog
 	h := newTestLog(b, cfg, 0).run(b)
 	h.emit(n)
+	h.awaitCompression(b)
 	if err := h.stop(); err != nil {
 		b.Fatal(err)
 	}
@@ -85,6 +86,20 @@ func BenchmarkQuery(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// BenchmarkCompress compresses and indexes a frame of registrations.
+func BenchmarkCompress(b *testing.B) {
+	_, lines := written(b, 700)
+	encoder, err := newFrameEncoder()
+	b.SetBytes(int64(len(lines)))
+	b.ReportAllocs()
+	for err == nil && b.Loop() {
+		_, err = encoder.encode(lines)
+	}
+	if err != nil {
+		b.Fatal(err)
 	}
 }
 

@@ -14,7 +14,7 @@ type Config struct {
 
 	MemoryBytes   int           `config:"history.memory" scope:"member" unit:"bytes" help:"Amount of recent history to keep in memory."`
 	BacklogBytes  int           `config:"history.backlog" scope:"member" unit:"bytes" help:"Maximum memory for buffering history while the disk is slow or full. On overflow, the server drops the oldest entries and logs the loss."`
-	SegmentBytes  int64         `config:"history.segment" scope:"member" unit:"bytes" help:"Size of one history file."`
+	SegmentBytes  int64         `config:"history.segment" scope:"member" unit:"bytes" help:"Size at which a history file is full and gets compressed."`
 	TotalBytes    int64         `config:"history.total" scope:"member" unit:"bytes" help:"Maximum size of all history files. The oldest files are deleted first. Files needed for recovery after a restart are kept."`
 	MaxAge        time.Duration `config:"history.max-age" scope:"member" help:"Age at which history files are deleted. Individual entries may be kept up to 12.5 % longer."`
 	FlushInterval time.Duration `config:"history.flush-interval" scope:"member" help:"How long an entry may wait in memory before it is written to disk. If the process is killed, waiting entries are lost."`
@@ -39,7 +39,7 @@ func DefaultConfig(dir string) Config {
 		Dir:           dir,
 		MemoryBytes:   1 << 20,
 		BacklogBytes:  64 << 20,
-		SegmentBytes:  16 << 20,
+		SegmentBytes:  8 << 20,
 		TotalBytes:    256 << 20,
 		MaxAge:        7 * 24 * time.Hour,
 		FlushInterval: 100 * time.Millisecond,

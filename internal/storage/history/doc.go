@@ -24,6 +24,9 @@
 // a line can be verified and filtered without being parsed. Readers ignore
 // members they do not know. The names of the members are in record.go.
 //
+// A full segment is replaced by history-<first sequence number>.indexed.ndjson.gz. It consists of frames
+// (frame.go), whose indexes let a query skip most of them.
+//
 // When the history is opened, an incomplete last line is removed. Damaged lines elsewhere
 // are skipped, counted and logged.
 //

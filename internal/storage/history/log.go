@@ -31,6 +31,8 @@ type Log struct {
 	wanted chan struct{} // signals that a snapshot is needed; capacity 1
 	slots  chan struct{} // held by running queries
 
+	compressible chan struct{} // signals that a segment may wait for its compression; capacity 1
+
 	// mu guards the following fields. It is held only for short operations in memory, never
 	// during I/O. No other lock is taken while it is held.
 	mu        sync.Mutex
@@ -73,6 +75,8 @@ func New(cfg Config, log *slog.Logger) (*Log, error) {
 		wanted: make(chan struct{}, 1),
 		slots:  make(chan struct{}, querySlots),
 		mem:    memory{chunkBytes: cfg.chunkBytes(), keep: cfg.MemoryBytes, limit: cfg.BacklogBytes},
+
+		compressible: make(chan struct{}, 1),
 	}, nil
 }
 

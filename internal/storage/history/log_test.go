@@ -471,7 +471,7 @@ func TestDeletedSegment(t *testing.T) {
 		h := newTestLog(t, quick(dir), 0).run(t)
 		h.emit(5)
 		time.Sleep(time.Second)
-		if err := os.Remove(h.newestSegment().path); err != nil {
+		if err := os.Remove(h.openSegment().path); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(upkeepInterval)

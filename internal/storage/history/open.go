@@ -85,6 +85,9 @@ func (l *Log) openSegments() (ending, error) {
 // repairEnd reads the newest segment, removes an incomplete last line, and sets the
 // segment's sequence numbers, times and number of damaged lines.
 func (l *Log) repairEnd(s *segment) (ending, error) {
+	if s.isCompressed { // the file after it was lost
+		return compressedEnd(s)
+	}
 	f, err := os.OpenFile(s.path, os.O_RDWR, 0)
 	if err != nil {
 		return ending{}, datadir.Explain("open", s.path, err)
@@ -123,6 +126,21 @@ func (l *Log) repairEnd(s *segment) (ending, error) {
 		l.log.Warn("damaged lines of the history are skipped", "file", s.path, "lines", s.damaged)
 	}
 	return end, nil
+}
+
+// compressedEnd finds and sets the last sequence number of a compressed segment.
+func compressedEnd(s *segment) (ending, error) {
+	file, err := os.Open(s.path)
+	if err != nil {
+		return ending{}, datadir.Explain("open", s.path, err)
+	}
+	defer file.Close()
+	frames, _, err := new(frameReader).list(file, nil)
+	s.last = s.first
+	for _, f := range frames {
+		s.last = max(s.last, f.last)
+	}
+	return ending{seq: s.last}, datadir.Explain("read", s.path, err)
 }
 
 // repairTail handles the text after the last newline. If it is a complete line, it appends

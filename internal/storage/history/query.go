@@ -16,7 +16,7 @@ import (
 const (
 	DefaultLimit = 100
 	MaxLimit     = 10_000
-	// queryBudget is the number of segment bytes that one query reads before it returns its
+	// queryBudget is the number of uncompressed bytes that one query reads before it returns its
 	// results and a cursor. Reading them takes a few tens of milliseconds.
 	queryBudget = 32 << 20
 )
@@ -81,7 +81,7 @@ func (l *Log) Query(ctx context.Context, f Filter) (Page, error) {
 	m := newMatcher(&f)
 	var page Page
 	room := cmp.Or(f.MaxBytes, math.MaxInt)
-	s := scan{after: f.After, before: f.Before, backwards: !f.OldestFirst, budget: queryBudget}
+	s := scan{after: f.After, before: f.Before, backwards: !f.OldestFirst, budget: queryBudget, wants: f.indexTest()}
 	s.since, s.until = f.window()
 	if s.before == 0 {
 		s.before = math.MaxUint64
@@ -170,7 +170,7 @@ type matcher struct {
 }
 
 func newMatcher(f *Filter) *matcher {
-	m := &matcher{ip: registry.CanonicalIP(f.IP), configs: f.Configs && (f.Service == "" || f.IP != ""), onlyConfigs: f.DataID != ""}
+	m := &matcher{ip: registry.CanonicalIP(f.IP), configs: len(f.configKinds()) > 0, onlyConfigs: f.DataID != ""}
 	if ip, err := netip.ParseAddr(f.IP); err == nil {
 		m.configNeedle = appendAddr([]byte(`"`+fieldFrom+`":`), ip.Unmap())
 	} else {
@@ -231,19 +231,14 @@ func (m *matcher) maybe(line []byte, h head) bool {
 }
 
 func (m *matcher) maybeService(line []byte) bool {
-	_, rest, _ := bytes.Cut(line, []byte(`,"`+fieldService+`":"`))
-	name, _, _ := bytes.Cut(rest, []byte{'"'})
+	name, _ := cutText(line, `,"`+fieldService+`":"`)
 	return m.services[string(name)]
 }
 
 // maybeIP finds the address in line and compares it in canonical form. No earlier member of
 // a record is an object, so the first match is the member of the record.
 func (m *matcher) maybeIP(line []byte) bool {
-	_, rest, ok := bytes.Cut(line, []byte(`,"`+fieldIP+`":"`))
-	if !ok {
-		return false
-	}
-	ip, _, _ := bytes.Cut(rest, []byte{'"'})
+	ip, _ := cutText(line, `,"`+fieldIP+`":"`)
 	if string(ip) == m.ip {
 		return true
 	}

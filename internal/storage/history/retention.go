@@ -11,6 +11,7 @@ import (
 // upkeep deletes expired segments and detects if the current file was deleted.
 func (w *writer) upkeep() {
 	w.prune(time.Now())
+	w.retryCompressions()
 	if w.active == nil || w.file == nil {
 		return
 	}

@@ -36,8 +36,9 @@ func TestRotation(t *testing.T) {
 		t.Errorf("%d segments", len(sizes))
 	}
 	var total int64
-	for i, size := range sizes {
-		total += size
+	for i, text := range texts(t, cfg.Dir) {
+		total += sizes[i]
+		size := int64(len(text))
 		if size > cfg.SegmentBytes || i < len(sizes)-1 && size < cfg.SegmentBytes/2 {
 			t.Errorf("segment %d has %d bytes, the limit is %d", i, size, cfg.SegmentBytes)
 		}
@@ -87,13 +88,13 @@ func TestHugeRecord(t *testing.T) {
 func TestTotalSize(t *testing.T) {
 	cfg := quick(t.TempDir())
 	cfg.BacklogBytes = 16 << 20
-	cfg.TotalBytes = 4 * cfg.SegmentBytes
+	cfg.TotalBytes = cfg.SegmentBytes
 	h := newTestLog(t, cfg, 0).run(t)
 
 	// Without a snapshot, no segment is deleted.
 	h.emit(500)
 	h.waitFor(t, "first half", func(s Stats) bool { return s.Unwritten == 0 })
-	if s := h.Stats(); s.DiskBytes < 2*cfg.TotalBytes {
+	if s := h.Stats(); s.DiskBytes <= cfg.TotalBytes || h.all(t)[0].Seq != 1 {
 		t.Errorf("segments that recovery needs were deleted: %+v", s)
 	}
 	<-h.SnapshotWanted()
@@ -114,7 +115,7 @@ func TestTotalSize(t *testing.T) {
 		t.Errorf("oldest record %d, the recovery floor is %d", oldest, floor)
 	}
 
-	h.SetRecoveryFloor(551)
+	h.SetRecoveryFloor(1000)
 	h.emit(100)
 	if err := h.stop(); err != nil {
 		t.Fatal(err)

@@ -3,7 +3,9 @@ package history
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
+	"iter"
 	"os"
 	"slices"
 
@@ -18,8 +20,11 @@ type scan struct {
 	budget        int64  // bytes of segments after which to stop
 	// visit returns false to stop. line is valid during the call.
 	visit func(line []byte, h head) bool
+	// wants, if set, returns false for the index of a frame that need not be read.
+	wants func(*index) bool
 
 	splitter lineSplitter
+	frames   frameReader
 }
 
 // scanned is the result of a scan.
@@ -39,6 +44,8 @@ type part struct {
 	first   uint64
 	last    uint64
 	times   span
+
+	isCompressed bool
 }
 
 // scan visits the records in memory and in segments. It does not visit records that are
@@ -53,7 +60,7 @@ func (l *Log) scan(ctx context.Context, s scan) (scanned, error) {
 	var end scanned
 	for i := range parts {
 		p := &parts[i]
-		if p.last <= s.after || p.first >= s.before || !p.times.overlaps(s.since, s.until) {
+		if !s.covers(p.first, p.last) || !p.times.overlaps(s.since, s.until) {
 			continue
 		}
 		if err := l.scanPart(ctx, &s, p, &end); err != nil {
@@ -65,6 +72,9 @@ func (l *Log) scan(ctx context.Context, s scan) (scanned, error) {
 	}
 	return end, nil
 }
+
+// covers reports whether the scan includes one of the sequence numbers from first to last.
+func (s *scan) covers(first, last uint64) bool { return last > s.after && first < s.before }
 
 // capture returns the parts of the history, oldest first, and the chunks that it holds for
 // them. Records that are also in memory are left out of the segments.
@@ -80,7 +90,7 @@ func (l *Log) capture() (parts []part, retained []*chunk) {
 			break
 		}
 		parts = append(parts, part{
-			segment: s, path: s.path, size: s.size,
+			segment: s, path: s.path, size: s.size, isCompressed: s.isCompressed,
 			first: s.first, last: min(s.last, oldest-1), times: s.times,
 		})
 	}
@@ -104,6 +114,11 @@ func (l *Log) scanPart(ctx context.Context, s *scan, p *part, end *scanned) erro
 		return ctx.Err()
 	}
 	f, err := os.Open(p.path)
+	if errors.Is(err, fs.ErrNotExist) && !p.isCompressed { // compressed in the meantime
+		p.path = compressedPath(l.cfg.Dir, p.first)
+		p.isCompressed = true
+		f, err = os.Open(p.path)
+	}
 	if errors.Is(err, fs.ErrNotExist) { // deleted by prune in the meantime
 		return nil
 	}
@@ -113,7 +128,11 @@ func (l *Log) scanPart(ctx context.Context, s *scan, p *part, end *scanned) erro
 	defer f.Close()
 	var seen lineStats
 	complete := true
-	for block, err := range blocks(f, p.size, blockBytes, s.backwards) {
+	content := blocks(f, p.size, blockBytes, s.backwards)
+	if p.isCompressed {
+		content = s.wantedFrames(f, p, &seen, end)
+	}
+	for block, err := range content {
 		if err != nil {
 			return datadir.Explain("read", p.path, err)
 		}
@@ -134,6 +153,53 @@ func (l *Log) scanPart(ctx context.Context, s *scan, p *part, end *scanned) erro
 	end.damaged += seen.damaged
 	l.saveLineStats(p.segment, seen, complete)
 	return nil
+}
+
+// wantedFrames yields the lines of the frames that may have records for the scan.
+func (s *scan) wantedFrames(file io.ReaderAt, p *part, seen *lineStats, end *scanned) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		frames, damaged, err := s.frames.list(file, s.wants)
+		if err != nil {
+			yield(nil, err)
+			return
+		}
+		seen.damaged += damaged
+		if s.backwards {
+			slices.Reverse(frames)
+		}
+		for i := range frames {
+			f := &frames[i]
+			if f.times.known { // a frame without records is read to count its damage
+				seen.times.add(f.times.min)
+				seen.times.add(f.times.max)
+				if s.skip(f, p, end) {
+					continue
+				}
+			}
+			lines, isWhole, err := s.frames.lines(file, f)
+			if !isWhole {
+				seen.damaged++
+			}
+			if !yield(lines, err) {
+				return
+			}
+		}
+	}
+}
+
+// skip reports whether a frame has no records for the scan, and then moves the cursor past it.
+func (s *scan) skip(f *frame, p *part, end *scanned) bool {
+	last := min(f.last, p.last) // later records are read from memory
+	switch {
+	case f.first > last || !s.covers(f.first, last):
+	case f.isWanted && f.times.overlaps(s.since, s.until):
+		return false
+	case s.backwards:
+		end.last = max(f.first, s.after+1)
+	default:
+		end.last = min(last, s.before-1)
+	}
+	return true
 }
 
 // block visits the lines of a block. done reports that the rest of the part need not be
@@ -168,10 +234,11 @@ func (l *Log) saveLineStats(s *segment, seen lineStats, complete bool) {
 	if complete && !s.times.known {
 		s.times = seen.times
 	}
+	path := s.path
 	worse := seen.damaged > s.damaged
 	s.damaged = max(s.damaged, seen.damaged)
 	l.mu.Unlock()
 	if worse {
-		l.log.Warn("damaged lines of the history are skipped", "file", s.path, "lines", seen.damaged)
+		l.log.Warn("damaged lines of the history are skipped", "file", path, "lines", seen.damaged)
 	}
 }

@@ -19,6 +19,8 @@ import (
 const (
 	segmentPrefix = "history-"
 	segmentSuffix = ".ndjson"
+	// compressedSuffix differs from what gzip appends, so that the archives of an operator are left alone.
+	compressedSuffix = ".indexed.ndjson.gz"
 )
 
 // formatVersion is in the header of every segment. Segments with a higher version are
@@ -29,15 +31,18 @@ const formatVersion = 1
 const blockBytes = 256 << 10
 
 // segment describes one file of the history. Only the newest segment of a history grows; the
-// others do not change until they are deleted.
+// others are compressed once, and later deleted.
 type segment struct {
 	path      string
 	first     uint64 // lower bound of the sequence numbers, from the file name
 	last      uint64 // upper bound of the sequence numbers
-	size      int64  // bytes that are complete lines
+	size      int64  // bytes that are complete lines or frames
 	begun     time.Time
 	touched   time.Time
 	lineStats // zero until the segment was written or read by this process
+
+	isCompressed      bool
+	compressionFailed bool // only the writer uses it
 }
 
 // lineStats holds the time range of the intact records and the number of damaged lines.
@@ -63,8 +68,12 @@ func segmentPath(dir string, first uint64) string {
 	return filepath.Join(dir, fmt.Sprintf("%s%020d%s", segmentPrefix, first, segmentSuffix))
 }
 
+func compressedPath(dir string, first uint64) string {
+	return strings.TrimSuffix(segmentPath(dir, first), segmentSuffix) + compressedSuffix
+}
+
 // listSegments returns the segments of dir, oldest first. It derives last from the name of
-// the next segment, and leaves it 0 for the newest one.
+// the next segment, and leaves it 0 for the newest one. It removes the result of an interrupted compression.
 func listSegments(dir string) ([]*segment, error) {
 	entries, err := os.ReadDir(dir) // sorted, and so are the numbers in the names
 	if err != nil {
@@ -73,9 +82,10 @@ func listSegments(dir string) ([]*segment, error) {
 	var found []*segment
 	for _, entry := range entries {
 		digits, isSegment := strings.CutPrefix(entry.Name(), segmentPrefix)
-		digits, hasSuffix := strings.CutSuffix(digits, segmentSuffix)
+		digits, isCompressed := strings.CutSuffix(digits, compressedSuffix)
+		digits, isPlain := strings.CutSuffix(digits, segmentSuffix)
 		first, err := strconv.ParseUint(digits, 10, 64)
-		if !isSegment || !hasSuffix || err != nil {
+		if !isSegment || isPlain == isCompressed || err != nil {
 			continue
 		}
 		info, err := os.Stat(filepath.Join(dir, entry.Name())) // it may be a link, see datadir.Open
@@ -85,11 +95,17 @@ func listSegments(dir string) ([]*segment, error) {
 		if !info.Mode().IsRegular() {
 			continue
 		}
+		if n := len(found); n > 0 && found[n-1].first == first && found[n-1].isCompressed { // that name sorts before its original
+			if err := os.Remove(found[n-1].path); err != nil {
+				return nil, datadir.Explain("remove", found[n-1].path, err)
+			}
+			found = found[:n-1]
+		}
 		if n := len(found); n > 0 {
 			found[n-1].last = first - 1
 		}
 		found = append(found, &segment{
-			path: filepath.Join(dir, entry.Name()), first: first, size: info.Size(),
+			path: filepath.Join(dir, entry.Name()), first: first, size: info.Size(), isCompressed: isCompressed,
 			begun: anchored(info.ModTime()), touched: anchored(info.ModTime()),
 		})
 	}
@@ -116,6 +132,9 @@ func header(begun time.Time) []byte {
 // than this program knows, but not if the header is damaged: each line has its own
 // checksum, and the header counts as one damaged line.
 func (s *segment) readHeader() error {
+	if s.isCompressed {
+		return nil // its format was checked before the compression
+	}
 	f, err := os.Open(s.path)
 	if err != nil {
 		return datadir.Explain("open", s.path, err)

@@ -68,7 +68,8 @@ func (l *Log) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	w := &writer{Log: l, active: l.newestSegment()}
+	w := &writer{Log: l, active: l.openSegment()}
+	signal(l.compressible)
 	upkeep := time.NewTicker(upkeepInterval)
 	defer upkeep.Stop()
 	wake := l.wake
@@ -79,6 +80,9 @@ func (l *Log) Run(ctx context.Context) error {
 			return w.finish()
 		case <-upkeep.C:
 			w.upkeep()
+			continue
+		case <-l.compressible:
+			w.compressNext()
 			continue
 		case <-wake:
 			w.waitForBatch(ctx)
@@ -305,6 +309,7 @@ func (w *writer) beginSegment(first uint64) error {
 	w.segments = append(w.segments, s)
 	w.mu.Unlock()
 	w.prune(now)
+	signal(w.compressible)
 	return nil
 }
 
@@ -341,10 +346,11 @@ func (w *writer) abandonFile() {
 	w.unsynced = 0
 }
 
-func (l *Log) newestSegment() *segment {
+// openSegment returns the segment to which records can be appended, or nil.
+func (l *Log) openSegment() *segment {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.segments) == 0 {
+	if len(l.segments) == 0 || l.segments[len(l.segments)-1].isCompressed {
 		return nil
 	}
 	return l.segments[len(l.segments)-1]

@@ -1,0 +1,115 @@
+package history
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
+)
+
+// A segment is cut into at least minFrames frames, so that damage costs a small part of it. Frames below
+// minFrameBytes would hardly shrink.
+const (
+	minFrames     = 32
+	minFrameBytes = 16 << 10
+)
+
+// compressNext compresses one full segment, so that waiting records are written between two of them.
+// After an error the segment stays as it is, and the next upkeep tries again.
+func (w *writer) compressNext() {
+	s := w.nextUncompressed()
+	if s == nil {
+		return
+	}
+	path := compressedPath(w.cfg.Dir, s.first)
+	size, err := compressFile(s.path, path, s.size)
+	s.compressionFailed = err != nil
+	signal(w.compressible)
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // an operator has deleted the file
+		w.forget(s)
+	case err != nil:
+		w.log.Warn("a history file cannot be compressed, so the history may not reach as far back", "file", s.path, "err", err)
+	default:
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		s.path = path
+		s.size = size
+		s.isCompressed = true
+	}
+}
+
+// nextUncompressed returns the oldest full segment that waits for its compression, or nil.
+func (w *writer) nextUncompressed() *segment {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, s := range w.segments[:max(len(w.segments)-1, 0)] {
+		if !s.isCompressed && !s.compressionFailed {
+			return s
+		}
+	}
+	return nil
+}
+
+// retryCompressions lets the segments whose compression has failed wait for another one.
+func (w *writer) retryCompressions() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, s := range w.segments {
+		s.compressionFailed = false
+	}
+	signal(w.compressible)
+}
+
+// compressFile replaces a file by the frames of its first bytes. The original is deleted last, so it is
+// the one that counts if a crash leaves both.
+func compressFile(original, path string, length int64) (size int64, err error) {
+	info, err := os.Stat(original)
+	if err != nil {
+		return 0, err
+	}
+	err = datadir.WriteFile(path, func(out io.Writer) (err error) {
+		size, err = writeFrames(out, original, min(length, info.Size()))
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	err = os.Chtimes(path, time.Time{}, info.ModTime()) // the age of the segment
+	if err == nil {
+		err = os.Remove(original)
+	}
+	if err != nil {
+		return 0, errors.Join(err, os.Remove(path))
+	}
+	return size, nil
+}
+
+func writeFrames(out io.Writer, original string, length int64) (size int64, err error) {
+	in, err := os.Open(original)
+	if err != nil {
+		return 0, err
+	}
+	defer in.Close()
+	encoder, err := newFrameEncoder()
+	if err != nil {
+		return 0, err
+	}
+	for lines, err := range blocks(in, length, min(max(length/minFrames, minFrameBytes), blockBytes), false) {
+		if err != nil {
+			return 0, err
+		}
+		encoded, err := encoder.encode(lines)
+		if err != nil {
+			return 0, err
+		}
+		if _, err := out.Write(encoded); err != nil {
+			return 0, err
+		}
+		size += int64(len(encoded))
+	}
+	return size, nil
+}

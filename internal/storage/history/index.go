@@ -1,0 +1,123 @@
+package history
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// index is a Bloom filter of the kinds, addresses, services, users and data IDs in a frame. With 1,000
+// different terms, it wrongly reports 2 % of all others. Its size, terms and hash are part of the file format.
+type index [1024]byte
+
+// term is the hash of a value as it is written in a line, up to its first quote.
+type term uint64
+
+const bitsPerTerm = 4
+
+func termOf(value []byte) term { return term(xxhash.Sum64(value)) }
+
+// termOfText returns the term of a value that is not encoded yet.
+func termOfText(text string) term {
+	value, _, _ := bytes.Cut(registry.AppendJSONString(nil, text)[1:], []byte{'"'})
+	return termOf(value)
+}
+
+// bit returns the place of the term's bit number n.
+func (t term) bit(n int) (at int, mask byte) {
+	bit := uint16(t >> (16 * n))
+	return int(bit/8) % len(index{}), 1 << (bit % 8)
+}
+
+func (x *index) add(t term) {
+	for n := range bitsPerTerm {
+		at, mask := t.bit(n)
+		x[at] |= mask
+	}
+}
+
+func (x *index) has(t term) bool {
+	for n := range bitsPerTerm {
+		if at, mask := t.bit(n); x[at]&mask == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// hasAny reports whether the index has one of the terms. An empty list stands for all terms.
+func (x *index) hasAny(terms []term) bool {
+	return len(terms) == 0 || slices.ContainsFunc(terms, x.has)
+}
+
+// addRecord adds the terms of a line.
+func (x *index) addRecord(line []byte, h head) {
+	x.add(termOf(h.kind))
+	nameKey, addressKey := `,"`+fieldService+`":"`, `,"`+fieldIP+`":"`
+	if IsAboutConfig(Kind(h.kind)) {
+		nameKey, addressKey = `,"`+fieldConfigID+`":"`, `,"`+fieldFrom+`":"`
+	}
+	name, _ := cutText(line, nameKey)
+	x.add(termOf(name))
+	address, _ := cutText(line, addressKey)
+	if bytes.IndexByte(address, ':') >= 0 {
+		address = []byte(registry.CanonicalIP(string(address)))
+	}
+	x.add(termOf(address))
+	for rest := line; len(rest) > 0; { // metadata comes first, and may have the same key
+		var actor []byte
+		actor, rest = cutText(rest, fieldActor+`":"`)
+		x.add(termOf(actor))
+	}
+}
+
+// cutText returns the text between the first key and the next quote, and the rest of the line.
+func cutText(line []byte, key string) (text, rest []byte) {
+	_, rest, _ = bytes.Cut(line, []byte(key))
+	text, rest, _ = bytes.Cut(rest, []byte{'"'})
+	return text, rest
+}
+
+// termsOf returns the terms of the texts that are not empty.
+func termsOf[T ~string](texts ...T) (terms []term) {
+	for _, text := range texts {
+		if text != "" {
+			terms = append(terms, termOfText(string(text)))
+		}
+	}
+	return terms
+}
+
+// configKinds returns the kinds of records about configurations that may match f.
+func (f *Filter) configKinds() []Kind {
+	if !f.Configs || f.Service != "" && f.IP == "" {
+		return nil
+	}
+	return slices.DeleteFunc([]Kind{ConfigChanged, ConfigFetched}, func(k Kind) bool { return len(f.Kinds) > 0 && !slices.Contains(f.Kinds, k) })
+}
+
+// indexTest returns a function that is false only for frames in which no record matches f.
+func (f *Filter) indexTest() func(*index) bool {
+	lost := termOfText(string(Lost))
+	aboutConfigs := termsOf(f.configKinds()...)
+	kinds := termsOf(f.Kinds...)
+	actor := termsOf(f.Actor)
+	address := termsOf(registry.CanonicalIP(f.IP))
+	dataID := termsOf(f.DataID)
+	service := termsOf(f.Service)
+	services := termsOf(f.Services...)
+	return func(x *index) bool {
+		switch {
+		case len(kinds) == 0 && x.has(lost):
+			return true
+		case !x.hasAny(kinds), !x.hasAny(actor), !x.hasAny(address), !x.hasAny(dataID):
+			return false
+		case slices.ContainsFunc(aboutConfigs, x.has):
+			return true
+		}
+		return x.hasAny(service) && x.hasAny(services)
+	}
+}
