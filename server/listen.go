@@ -225,8 +225,10 @@ func (s *Server) openSockets(ctx context.Context, group *taskGroup, c *component
 		return addrs, nil, err
 	}
 	addrs.UDP = c.udp.Addr()
+	portSettings := portConfig(s.cfg, c.host)
+	portSettings.ClearTextRefused = recordClearText(c.users.authorizer)
 	clients = []task{{"clients", func(ctx context.Context) error {
-		return ports.serve(ctx, portConfig(s.cfg, c.host), portmux.Backends{HTTP: c.http.ServeConn, GRPC: c.conns.ServeConn}, s.logger)
+		return ports.serve(ctx, portSettings, portmux.Backends{HTTP: c.http.ServeConn, GRPC: c.conns.ServeConn}, s.logger)
 	}}}
 	if c.dns != nil {
 		if err := c.dns.Listen(ctx); err != nil {

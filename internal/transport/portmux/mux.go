@@ -38,6 +38,9 @@ type Config struct {
 	// TLS, if set, serves clients that begin with a TLS handshake. Without it such a
 	// connection goes to the HTTP/1.1 backend, which refuses it.
 	TLS *TLS
+	// ClearTextRefused, if set, is called for each connection that is refused for lack of TLS,
+	// concurrently. path is that of an HTTP/1.1 request, or empty.
+	ClearTextRefused func(from netip.Addr, path string)
 }
 
 // Backends serve the protocols of a port. A nil backend means that its protocol is not
@@ -212,7 +215,7 @@ func (m *Mux) protocol(ctx context.Context, nc net.Conn, first *sniffer) (inner 
 	if err == nil && m.tls != nil {
 		m.cfg.TLS.counts.clear.Add(1)
 		if m.cfg.TLS.cfg.Only {
-			refuse(first.Conn, name, first.read)
+			m.report(nc.RemoteAddr(), refuse(first.Conn, name, first.read))
 			err = errClearText
 		}
 	}

@@ -1,12 +1,14 @@
 package portmux
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -21,30 +23,50 @@ const (
 	// can lose the refusal.
 	lingerTime  = time.Second
 	lingerBytes = 64 << 10
+	// maxRequestLine is how much of a refused request is searched for its path.
+	maxRequestLine = 512
 	// unavailable is the gRPC status after which SDKs try another server.
 	unavailable = 14
 )
 
 var errClearText = errors.New("clear text on a port that accepts only TLS")
 
-// refuse answers in the client's protocol that the port accepts only TLS.
-func refuse(nc net.Conn, protocol string, prefix []byte) {
+// refuse answers in the client's protocol that the port accepts only TLS. It returns the path of an
+// HTTP/1.1 request.
+func refuse(nc net.Conn, protocol string, prefix []byte) (path string) {
 	if nc.SetDeadline(time.Now().Add(lingerTime)) != nil {
-		return
+		return ""
 	}
-	answer := refuseHTTP1
+	var err error
 	if protocol == protocolHTTP2 {
-		answer = refuseHTTP2
+		err = refuseHTTP2(nc, prefix)
+	} else {
+		err = refuseHTTP1(nc)
+		path = requestPath(io.MultiReader(bytes.NewReader(prefix), nc))
 	}
-	if answer(nc, prefix) != nil {
-		return
-	}
-	if half, ok := nc.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+	if half, ok := nc.(interface{ CloseWrite() error }); err == nil && ok && half.CloseWrite() == nil {
 		_, _ = io.CopyN(io.Discard, nc, lingerBytes)
+	}
+	return path
+}
+
+// requestPath returns the path in the first line of a request, without the query, which may have a password.
+func requestPath(request io.Reader) string {
+	line, _ := bufio.NewReaderSize(request, maxRequestLine).ReadSlice('\n') // the beginning of the line is enough
+	_, target, _ := strings.Cut(string(line), " ")
+	target, _, _ = strings.Cut(target, " ")
+	path, _, _ := strings.Cut(target, "?")
+	return path
+}
+
+// report passes a refused connection to [Config.ClearTextRefused].
+func (m *Mux) report(client net.Addr, path string) {
+	if tcp, ok := client.(*net.TCPAddr); ok && m.cfg.ClearTextRefused != nil {
+		m.cfg.ClearTextRefused(tcp.AddrPort().Addr().Unmap(), path)
 	}
 }
 
-func refuseHTTP1(nc net.Conn, _ []byte) error {
+func refuseHTTP1(nc net.Conn) error {
 	_, err := fmt.Fprintf(nc, "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\n"+
 		"Content-Length: %d\r\nConnection: close\r\n\r\n%s\n", len(refusal)+1, refusal)
 	return err
