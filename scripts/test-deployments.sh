@@ -11,7 +11,5 @@ steps=$(echo "$*" | tr ' ,' '|')
 mvn --batch-mode --quiet --file examples/shop package
 mkdir -p bin/deployments
 
-# Each machine of the applications is a network namespace. No process outlives the outer namespace.
-isolated='unshare --user --map-root-user --net --pid --fork --mount-proc --kill-child'
-exec go test -count=1 -v -timeout 60m -exec "$isolated" ./test/deployments \
+exec go test -count=1 -v -timeout 60m -exec "'$PWD/scripts/isolate.sh'" ./test/deployments \
   -run "^TestDeployments\$/^(${steps:-.*})\$" -rollcall "$binary" -logs "$PWD/bin/deployments"

@@ -37,9 +37,9 @@ func newCluster(t *testing.T, binary string, addresses []string, webhook string)
 	if err := os.Symlink(binary, filepath.Join(c.dir, "rollcall")); err != nil {
 		t.Fatal(err)
 	}
-	c.write(t, "password", password)
-	secret := c.write(t, "secret", strings.Repeat("0123456789abcdef", 4))
-	settings := c.write(t, "rollcall.yaml", fmt.Sprintf("notify: {targets: [{format: webhook, url: %q}]}", webhook))
+	writeFile(t, c.dir, "password", password)
+	secret := writeFile(t, c.dir, "secret", strings.Repeat("0123456789abcdef", 4))
+	settings := writeFile(t, c.dir, "rollcall.yaml", fmt.Sprintf("notify: {targets: [{format: webhook, url: %q}]}", webhook))
 	for n, address := range addresses {
 		member := processtest.New(t, "--config", settings, "--auth", "on", "--data-dir", t.TempDir(),
 			"--listen", address+":8848", "--cluster-listen", address+":7848", "--cluster-secret-file", secret)
@@ -59,9 +59,9 @@ func newCluster(t *testing.T, binary string, addresses []string, webhook string)
 	return c
 }
 
-func (c *cluster) write(t *testing.T, name, content string) (path string) {
+func writeFile(t *testing.T, dir, name, content string) (path string) {
 	t.Helper()
-	path = filepath.Join(c.dir, name)
+	path = filepath.Join(dir, name)
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}

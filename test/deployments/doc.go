@@ -1,4 +1,7 @@
 // Package deployments follows docs/deploy.md with real Spring Cloud and Dubbo applications under load,
 // and counts failed calls. It also causes outages and reads the messages about them. The applications
 // are in examples/shop. Run it with `make test-deployments`.
+//
+// TestProduction connects the same applications to the cluster of the guide "In production" in
+// docs/cluster.md. It is part of `make check`.
 package deployments

@@ -30,22 +30,31 @@ var (
 	springSetting = regexp.MustCompile(`spring\.cloud\.[\w.]+=\w+`)
 )
 
-func readGuide(t *testing.T, path string) guide {
+func readFile(t *testing.T, path string) string {
 	t.Helper()
-	page, err := os.ReadFile(path)
+	content, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	block := func(part string) string {
-		t.Helper()
-		for _, match := range codeBlock.FindAllStringSubmatch(string(page), -1) {
-			if strings.Contains(match[1], part) {
-				return strings.TrimSpace(comment.ReplaceAllString(match[1], ""))
-			}
+	return string(content)
+}
+
+// blockWith returns the first code block of a page that contains a text, without its comments.
+func blockWith(t *testing.T, page, part string) string {
+	t.Helper()
+	for _, match := range codeBlock.FindAllStringSubmatch(page, -1) {
+		if strings.Contains(match[1], part) {
+			return strings.TrimSpace(comment.ReplaceAllString(match[1], ""))
 		}
-		t.Fatalf("%s has no code block with %q", path, part)
-		return ""
 	}
+	t.Fatalf("the page has no code block with %q", part)
+	return ""
+}
+
+func readGuide(t *testing.T, path string) guide {
+	t.Helper()
+	page := readFile(t, path)
+	block := func(part string) string { return blockWith(t, page, part) }
 	var pod struct {
 		Spec struct {
 			Grace      int `yaml:"terminationGracePeriodSeconds"`
@@ -63,7 +72,7 @@ func readGuide(t *testing.T, path string) guide {
 		restart:       block("systemctl restart"),
 		reboot:        block("systemctl reboot"),
 		undrain:       block("rollcall undrain"),
-		callerSetting: springSetting.FindString(string(page)),
+		callerSetting: springSetting.FindString(page),
 		token:         block("rollcall tokens add"),
 		preStop:       pod.Spec.Containers[0].Lifecycle.PreStop.Exec.Command,
 		gracePeriod:   time.Duration(pod.Spec.Grace) * time.Second,

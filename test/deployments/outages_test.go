@@ -101,9 +101,9 @@ func (s *shop) testGatewayLost(t *testing.T) {
 // newer configuration, which does no harm.
 func (s *shop) testBadConfig(t *testing.T) {
 	s.settle(t)
-	s.rollcall(t, "config", "publish", "orders.yaml", s.write(t, "orders.yaml", "quantity: two\n"))
+	s.rollcall(t, "config", "publish", "orders.yaml", writeFile(t, s.dir, "orders.yaml", "quantity: two\n"))
 	defer s.publish(t, "orders")
-	s.rollcall(t, "config", "publish", "--wait", "stock.yaml", s.write(t, "stock.yaml", "available: 100 # counted\n"))
+	s.rollcall(t, "config", "publish", "--wait", "stock.yaml", writeFile(t, s.dir, "stock.yaml", "available: 100 # counted\n"))
 	stopped := s.stopAll(t, "orders", syscall.SIGTERM)
 	for _, p := range s.named("orders") {
 		if err := s.start(t, p); !errors.Is(err, errEnded) {
@@ -122,7 +122,7 @@ func (s *shop) testBadConfig(t *testing.T) {
 // testCrash kills a Dubbo provider just after its neighbour on both machines has got a new configuration.
 func (s *shop) testCrash(t *testing.T) {
 	s.settle(t)
-	s.rollcall(t, "config", "publish", "--wait", "orders.yaml", s.write(t, "orders.yaml", "quantity: 2 # packets\n"))
+	s.rollcall(t, "config", "publish", "--wait", "orders.yaml", writeFile(t, s.dir, "orders.yaml", "quantity: 2 # packets\n"))
 	m := s.webhook.awaitCritical(t, s.stopAll(t, "prices", syscall.SIGKILL), "prices")
 	if strings.Contains(m.text, "rollback") || strings.Contains(m.text, "orders.yaml") {
 		t.Error("the message blames a configuration")

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strconv"
 	"syscall"
+	"testing"
 	"time"
 )
 
@@ -26,6 +27,21 @@ type application struct {
 	operations []string
 }
 
+// applications returns the parts of the shop, each provider before its callers.
+func applications() []*application {
+	return []*application{
+		{name: "stock", module: "services", port: 20881, operations: []string{"item", "available"}},
+		{name: "prices", module: "services", port: 20882, operations: []string{"price", "discount"}},
+		{name: "orders", module: "services", port: 8080, operations: []string{"order"}},
+		{name: "gateway", module: "gateway", port: 8000},
+	}
+}
+
+// configFile returns the path of an application's configuration.
+func configFile(name string) string {
+	return filepath.Join("..", "..", "examples", "shop", "configs", name+".yaml")
+}
+
 // program is an application on one machine. It can be stopped and started again. Only one goroutine
 // at a time may use it.
 type program struct {
@@ -37,6 +53,21 @@ type program struct {
 	cmd     *exec.Cmd
 	exited  chan struct{}
 	outages []period // the times in which no call may reach it
+}
+
+// newProgram returns a program that does not run yet, and is killed at the end of the test. Its output goes to the folder logs.
+func newProgram(t *testing.T, a *application, m *machine, env []string, logs string) *program {
+	t.Helper()
+	p := &program{application: a, machine: m, env: env, log: filepath.Join(logs, a.name+"-"+m.ip+".log")}
+	if err := os.RemoveAll(p.log); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := p.stop(syscall.SIGKILL); err != nil {
+			t.Error(err)
+		}
+	})
+	return p
 }
 
 // period is a span of time.

@@ -3,11 +3,8 @@
 package deployments
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -43,18 +40,12 @@ func newShop(t *testing.T, binary, logs string) *shop {
 	s.addUser(t, "shop", "rw prod:*:naming/*", "r prod:*:config/*", "rw prod:mapping:config/*", "rw prod:dubbo:config/*")
 	s.addUser(t, "deployer", "rw prod:*:naming/*")
 
-	gateway := &application{name: "gateway", module: "gateway", port: 8000}
-	orders := &application{name: "orders", module: "services", port: 8080, operations: []string{"order"}}
-	stock := &application{name: "stock", module: "services", port: 20881, operations: []string{"item", "available"}}
-	prices := &application{name: "prices", module: "services", port: 20882, operations: []string{"price", "discount"}}
-	for _, a := range []*application{gateway, orders, stock, prices} {
-		s.publish(t, a.name)
-	}
 	front := newMachine(t, "10.0.0.11")
-	s.add(t, logs, stock, s.shared, s.pod)
-	s.add(t, logs, prices, front, s.shared)
-	s.add(t, logs, orders, front, s.shared)
-	s.add(t, logs, gateway, front)
+	machines := map[string][]*machine{"stock": {s.shared, s.pod}, "prices": {front, s.shared}, "orders": {front, s.shared}, "gateway": {front}}
+	for _, a := range applications() {
+		s.publish(t, a.name)
+		s.add(t, logs, a, machines[a.name]...)
+	}
 	s.gateway = s.named("gateway")[0]
 	if err := s.programs[0].archiveClasses(); err != nil {
 		t.Fatal(err)
@@ -65,24 +56,13 @@ func newShop(t *testing.T, binary, logs string) *shop {
 // publish publishes the configuration that examples/shop has for an application.
 func (s *shop) publish(t *testing.T, name string) {
 	t.Helper()
-	s.rollcall(t, "config", "publish", name+".yaml", filepath.Join("..", "..", "examples", "shop", "configs", name+".yaml"))
+	s.rollcall(t, "config", "publish", name+".yaml", configFile(name))
 }
 
 func (s *shop) add(t *testing.T, logs string, a *application, machines ...*machine) {
 	t.Helper()
 	for _, m := range machines {
-		p := &program{
-			application: a, machine: m, log: filepath.Join(logs, a.name+"-"+m.ip+".log"),
-			env: append(s.env("shop"), "ROLLCALL_PASSWORD="+password),
-		}
-		if err := os.RemoveAll(p.log); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			if err := p.stop(syscall.SIGKILL); err != nil {
-				t.Error(err)
-			}
-		})
+		p := newProgram(t, a, m, append(s.env("shop"), "ROLLCALL_PASSWORD="+password), logs)
 		s.programs = append(s.programs, p)
 	}
 }

@@ -1,0 +1,204 @@
+//go:build linux
+
+package deployments
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/test/processtest"
+	"github.com/rollcall-registry/rollcall/test/tooltest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
+)
+
+var productionPage = flag.String("production", "../../docs/cluster.md", "the `page` with the guide \"In production\"")
+
+// productionGuide has the code blocks of the guide "In production".
+type productionGuide struct {
+	secrets, settings, check, accessKey string
+	javaOptions, spring, dubbo          string
+}
+
+func readProductionGuide(t *testing.T, path string, local *strings.Replacer) productionGuide {
+	t.Helper()
+	page := readFile(t, path)
+	block := func(part string) string { return local.Replace(blockWith(t, page, part)) }
+	return productionGuide{
+		secrets:     block("mkdir -m 700 secrets"),
+		settings:    block("listen: 10.0.0.1:8848"),
+		check:       block("export ROLLCALL_CA_FILE"),
+		accessKey:   block("rollcall keys add"),
+		javaOptions: block("-Dnacos."),
+		spring:      block("discovery.namespace="),
+		dubbo:       block("dubbo.registry.address="),
+	}
+}
+
+func TestProductionGuideInChinese(t *testing.T) {
+	english := readProductionGuide(t, "../../docs/cluster.md", strings.NewReplacer())
+	chinese := readProductionGuide(t, "../../docs/zh-CN/cluster.md", strings.NewReplacer())
+	if english != chinese {
+		t.Errorf("the commands differ:\n%v\n%v", english, chinese)
+	}
+}
+
+// TestProduction runs the shop against three members, all set up as the guide "In production" says.
+func TestProduction(t *testing.T) {
+	if *binary == "" {
+		t.Skip("make check STAGES=clients runs this test")
+	}
+	site := newProduction(t)
+	site.paste(t, site.guide.accessKey)
+	for _, a := range applications() {
+		site.publish(t, a.name, readFile(t, configFile(a.name)))
+	}
+
+	site.members[0].Stop(syscall.SIGKILL)
+	site.awaitWrites(t)
+	host := newMachine(t, "10.0.0.11")
+	programs := map[string]*program{}
+	for _, a := range applications() {
+		programs[a.name] = site.start(t, a, host)
+	}
+	gateway := programs["gateway"]
+	for path, want := range pages() {
+		awaitPage(t, gateway, path, want)
+	}
+
+	const route = "  - {id: offer, uri: 'lb://stock', predicates: [Path=/offer], filters: [SetPath=/stock/item]}\n"
+	site.publish(t, gateway.name, readFile(t, configFile(gateway.name))+route)
+	awaitPage(t, gateway, "/offer", "tea")
+
+	listed := site.paste(t, "rollcall applications -n prod")
+	_, secret, _ := strings.Cut(readFile(t, filepath.Join(site.home, "secrets", "shop.key")), "secretKey=")
+	for name, p := range programs {
+		if !strings.Contains(listed, name) {
+			t.Errorf("%s is not among the applications:\n%s", name, listed)
+		}
+		if strings.Contains(string(p.output()), strings.TrimSpace(secret)) {
+			t.Errorf("%s has the secret key", p.log)
+		}
+	}
+	if refusals := site.paste(t, "rollcall history --kind access-refused -n prod"); strings.Contains(refusals, host.ip) {
+		t.Errorf("requests of the applications were refused:\n%s", refusals)
+	}
+}
+
+// production is the cluster of the guide, and the shell of its operator. Only folders, the target
+// for alerts and the key for backups differ from the guide.
+type production struct {
+	guide   productionGuide
+	home    string
+	exports string // the lines of the guide that set variables
+	members []*processtest.Process
+}
+
+func newProduction(t *testing.T) *production {
+	t.Helper()
+	for _, tool := range []string{"ip", "java", "openssl", "age-keygen"} {
+		tooltest.Path(t, tool)
+	}
+	addresses := []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
+	newNetwork(t, addresses)
+	site := &production{home: t.TempDir()}
+	if err := os.Symlink(*binary, filepath.Join(site.home, "rollcall")); err != nil {
+		t.Fatal(err)
+	}
+	secrets := filepath.Join(site.home, "secrets")
+	site.guide = readProductionGuide(t, *productionPage, strings.NewReplacer(
+		"/etc/rollcall", secrets, "/etc/shop", secrets, "/mnt/backups/rollcall", t.TempDir(), "https://alerts.example.com", newWebhook(t).url,
+	))
+	site.paste(t, site.guide.secrets)
+	publicKey := strings.TrimSpace(site.paste(t, "chmod 400 secrets/*; age-keygen -y backup.key"))
+	for _, address := range addresses {
+		own := strings.NewReplacer("listen: "+addresses[0], "listen: "+address, "/var/lib/rollcall", t.TempDir(), "age1...", publicKey)
+		member := processtest.New(t, "--config", writeFile(t, site.home, address+".yaml", own.Replace(site.guide.settings)))
+		member.Binary = *binary
+		member.Start()
+		site.members = append(site.members, member)
+	}
+	for _, member := range site.members {
+		member.Await()
+	}
+
+	// The package examples tests the other commands of the check.
+	for line := range strings.Lines(site.guide.check) {
+		if strings.HasPrefix(line, "export ") {
+			site.exports += line
+		}
+	}
+	site.repeat(t, "rollcall login --password-file secrets/admin-password nacos")
+	site.repeat(t, `[ "$(rollcall members | grep -cE '(leader|voter) +up')" = 3 ]`)
+	return site
+}
+
+func (site *production) shell(script string) *exec.Cmd {
+	cmd := exec.Command("sh", "-ec", site.exports+script)
+	cmd.Dir = site.home
+	cmd.Env = []string{"PATH=" + site.home + ":" + os.Getenv("PATH"), "HOME=" + site.home}
+	return cmd
+}
+
+// paste runs commands of the operator, and returns their output.
+func (site *production) paste(t *testing.T, script string) string {
+	t.Helper()
+	out, err := site.shell(script).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+	return string(out)
+}
+
+// repeat runs commands of the operator until they succeed, which they may not during an election.
+func (site *production) repeat(t *testing.T, script string) {
+	t.Helper()
+	if !waittest.Becomes(func() bool { return site.shell(script).Run() == nil }) {
+		site.paste(t, script)
+	}
+}
+
+func (site *production) publish(t *testing.T, application, content string) {
+	t.Helper()
+	dataID := application + ".yaml"
+	site.repeat(t, "rollcall config publish -n prod "+dataID+" "+writeFile(t, site.home, dataID, content))
+}
+
+// awaitWrites waits until the remaining members have a leader.
+func (site *production) awaitWrites(t *testing.T) {
+	t.Helper()
+	site.publish(t, "probe", "written: true\n")
+}
+
+// slowMachine raises timeouts of 1 to 3 s, which a JVM on a busy machine spends on loading classes.
+const slowMachine = `-Dnacos.remote.client.grpc.timeout=60000 -Dnacos.remote.client.grpc.server.check.timeout=60000
+	-Dnacos.remote.client.grpc.health.timeout=60000 -Dnacos.remote.client.grpc.channel.capability.negotiation.timeout=60000
+	-Dspring.cloud.nacos.config.timeout=60000 -Ddubbo.consumer.timeout=60000 -Ddubbo.consumer.parameters.connect.timeout=60000`
+
+// start starts an application. All that it knows about the cluster comes from the guide.
+func (site *production) start(t *testing.T, a *application, host *machine) *program {
+	t.Helper()
+	properties := writeFile(t, site.home, "guide.properties", site.guide.spring+"\n"+site.guide.dubbo)
+	a.settings = []string{"--spring.config.additional-location=file:" + properties}
+	p := newProgram(t, a, host, nil, *logs)
+	began := time.Now()
+	if err := p.start(strings.Fields(site.guide.javaOptions + " " + slowMachine)...); err != nil {
+		output := p.output()
+		t.Fatalf("%v\n%s", err, output[max(0, len(output)-16<<10):])
+	}
+	t.Logf("started %s in %v", p, time.Since(began).Round(time.Second))
+	return p
+}
+
+func awaitPage(t *testing.T, gateway *program, path, want string) {
+	t.Helper()
+	waittest.Within(t, patience, "the page "+path+" is "+want, func() bool {
+		_, body, _ := get("http://" + gateway.address() + path) // an error has no body
+		return body == want
+	})
+}
