@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -20,6 +21,9 @@ func (r *release) writeNotes() error {
 	return r.write("RELEASE-NOTES.md", fmt.Appendf(nil, "# Rollcall %s\n\n%s\n", r.version, changes))
 }
 
+// noChanges is the text of a build right after a release. scripts/publish.sh requires a section of a final version.
+const noChanges = "No changes are listed since the last release."
+
 // changesOf returns the section of a version, whose heading may have a date after it. If there
 // is none, the version is about to be released, and its changes are still under Unreleased.
 func changesOf(changelog, version string) (string, error) {
@@ -30,12 +34,12 @@ func changesOf(changelog, version string) (string, error) {
 			sections[name[0]] = strings.TrimSpace(text)
 		}
 	}
-	for _, name := range []string{version, "Unreleased"} {
-		if text, ok := sections[name]; ok && text != "" {
-			return text, nil
-		} else if ok {
-			break
-		}
+	changes, ok := sections[version]
+	if !ok {
+		return cmp.Or(sections["Unreleased"], noChanges), nil
 	}
-	return "", fmt.Errorf("CHANGELOG.md says nothing about %s: add a section, or lines under Unreleased", version)
+	if changes == "" {
+		return "", fmt.Errorf("the section %s of CHANGELOG.md is empty: list the changes there", version)
+	}
+	return changes, nil
 }

@@ -12,6 +12,9 @@ func TestChangesOf(t *testing.T) {
 			t.Errorf("%s: got %q, %v, want %q", version, got, err, want)
 		}
 	}
+	if got, err := changesOf(strings.Replace(changelog, "- new", "", 1), "v0.3.0"); got != noChanges || err != nil {
+		t.Errorf("right after a release: got %q, %v, want %q", got, err, noChanges)
+	}
 	if got, err := changesOf(changelog, "v0.1.0"); err == nil || !strings.Contains(err.Error(), "v0.1.0") {
 		t.Errorf("nothing to say: got %q, %v, want an error that names the version", got, err)
 	}

@@ -13,6 +13,11 @@ registry=${REGISTRY:-ghcr.io}
 image=$registry/${GH_REPO,,} # registries accept only lower case
 number=${version#v}
 
+if [[ $version != *-* ]] && ! grep -qE "^## $version( |\$)" CHANGELOG.md; then
+  echo "CHANGELOG.md has no section for $version: follow \"Make a release\" in CONTRIBUTING.md" >&2
+  exit 1
+fi
+
 make release VERSION="$version" IMAGE_REPOSITORY="$image"
 
 # Both programs keep the login in this file.
