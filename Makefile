@@ -34,7 +34,7 @@ test: bin/gotestsum ## run the short tests; needs only Go
 	@echo "Long tests and integration tests are skipped; make check runs them."
 	bin/gotestsum --format-hide-empty-pkg --hide-summary skipped -- -short -vet=off -timeout 30m -p $(JOBS) -parallel 8 ./server ./test/... ./...
 
-check: bin/gotestsum bin/all.work ## run what CI runs (STAGES="lint race full integration")
+check: bin/gotestsum bin/all.work ## run what CI runs (STAGES="lint race full integration clients")
 	@scripts/check.sh $(STAGES)
 
 tools: ## install the programs that `make check` needs (Debian, Ubuntu)
@@ -73,7 +73,7 @@ console-libraries: ## update the JavaScript libraries
 screenshots: ## write docs/images (needs Chromium, Inter and a Chinese font)
 	ROLLCALL_SCREENSHOTS=$(CURDIR)/docs/images $(TRIAL) -run '^TestScreenshots$$' ./internal/frontend/console
 
-## Long checks, which CI leaves out
+## Long checks, most of which run every night
 
 test-long: bin/gotestsum bin/all.work ## run all tests with the race detector, and more seeds of the simulations
 	@scripts/check.sh long
