@@ -108,6 +108,7 @@ func testOldFigures(t *testing.T, chromium context.Context) {
 	p.see(".problems", "app-00 (namespace Workshop)")
 	p.see(".outdated .age", "Figures are")
 	p.see(".state", "Figures are")
+	p.until(`document.querySelector('p.age').getBoundingClientRect().bottom <= document.querySelector('.head').getBoundingClientRect().top`)
 	p.see(".tiles", "10/10")
 
 	p.script(`window.answers = 'fail'`)
