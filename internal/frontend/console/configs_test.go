@@ -220,6 +220,30 @@ func testRelease(t *testing.T, chromium context.Context) {
 	expectContent(t, s, "namespace=test&dataId=flags.json", `{"on": true}`)
 }
 
+// testCompareWith compares configurations that differ in namespace, group and data ID.
+func testCompareWith(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	post(t, s, "POST", "/rollcall/v1/namespaces", "id=prod")
+	put(t, s, "orders-dev.yaml", "pool: 1\npassword: hush-dev\n")
+	put(t, s, "billing-prod.yaml", "pool: 7\n", "namespace=prod")
+	put(t, s, "orders-prod.yaml", "pool: 50\npassword: hush-prod\n", "namespace=prod", "group=SHOP")
+	p := newTab(t, chromium, s.URL()+"/#/config/public/DEFAULT_GROUP/orders-dev.yaml")
+	p.click(".head button", "Compare")
+	const first = "dialog [name=other] option:nth-child(2)"
+	p.see(first, "orders-prod.yaml")
+	p.fill("dialog [name=other]", `["prod","SHOP","orders-prod.yaml"]`)
+	p.seeCode("dialog", "pool: 50")
+	p.seeMasked("dialog")
+
+	p.fill("dialog [name=search]", "billing")
+	p.see(first, "billing-prod.yaml")
+	p.script(`document.querySelector('dialog form').requestSubmit()`)
+	p.seeCode("dialog", "pool: 7")
+	p.fill("dialog [name=namespace]", "public")
+	p.see("dialog [name=other]", "No configuration matches")
+	p.until(`!document.querySelector('dialog .difference')`)
+}
+
 // testLargeContent edits the end of a content of nearly 10 MiB that has a line of 1 MB.
 func testLargeContent(t *testing.T, chromium context.Context) {
 	content := strings.Repeat("x", 1_000_000) + "\r\n" + strings.Repeat(strings.Repeat("y", 998)+"\r\n", 9_400) + "last"

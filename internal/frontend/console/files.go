@@ -73,7 +73,7 @@ func readFiles() (files map[string]file, version string, err error) {
 // loadedLater reports whether a script is no module that the first page needs.
 func loadedLater(name string) bool {
 	folder := path.Dir(name)
-	return name == "theme.js" || name == "configs/editor.js" || name == "configs/masks.js" ||
+	return name == "theme.js" || name == "configs/editor.js" || name == "configs/masks.js" || name == "configs/maskedits.js" ||
 		folder == "uplot" || folder == "codemirror" || folder == "dagre"
 }
 

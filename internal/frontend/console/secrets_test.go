@@ -65,9 +65,15 @@ func checkSecretsOfSides(t *testing.T, p *tab) {
 func (p *tab) seeMasked(selector string) {
 	p.t.Helper()
 	p.seeCode(selector, mask)
+	p.expectNoSecret(selector)
+}
+
+// expectNoSecret checks that no part of the page contains "hush".
+func (p *tab) expectNoSecret(view string) {
+	p.t.Helper()
 	markup := evaluate[string](p, `document.body.innerHTML + [...document.querySelectorAll('.code')].map((e) => e.shadowRoot?.innerHTML)`)
 	if found := regexp.MustCompile(`.{0,80}hush.{0,20}`).FindString(markup); found != "" {
-		p.t.Errorf("%s shows a secret: %s", selector, found)
+		p.t.Errorf("%s shows a secret: %s", view, found)
 	}
 }
 
@@ -109,6 +115,7 @@ func testMasks(t *testing.T, chromium context.Context) {
 	const green = `[...document.querySelector('dialog .code').shadowRoot.querySelectorAll('.cm-merge-b .cm-changedLine')].map((e) => e.textContent).join()`
 	const arriving = "pool: 2,  " + mask + " changed"
 	p.until(`%s === %q`, green, arriving)
+	p.until(`document.querySelector('dialog .code').shadowRoot.querySelectorAll('.cm-editor').length === 1`)
 	p.confirm("Close")
 
 	p.click("#compare tbody input", "")
@@ -127,7 +134,10 @@ func testEditorMasks(t *testing.T, chromium context.Context) {
 	p.see(".marks .badge", "Syntax warning")
 	for _, width := range []int64{390, 1280} {
 		p.size(width, 900, "light")
-		p.until(`[...document.querySelectorAll('.marks')].every((e) => e.scrollWidth <= e.clientWidth)`)
+		for _, font := range []string{"monospace", "serif", "sans-serif", ""} {
+			p.script(`document.body.style.fontFamily = %q`, font)
+			p.until(`[...document.querySelectorAll('.marks')].every((e) => e.scrollWidth <= e.clientWidth && e.scrollHeight <= e.clientHeight)`)
+		}
 	}
 
 	p.open("#/config/public/DEFAULT_GROUP/db.json")
@@ -145,6 +155,43 @@ func testEditorMasks(t *testing.T, chromium context.Context) {
 	p.edit("hush", `"`+mask+`"`)
 	p.review()
 	p.see("dialog form:invalid .banner", "pasted a mask")
+}
+
+// testNamedSecrets checks the secrets that only a data ID or a key of metadata identifies.
+func testNamedSecrets(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	put(t, s, "store.db.password", "hush-old")
+	put(t, s, "store.db.password", "hush-new")
+	register(t, s, "orders", "10.0.0.1:80", `metadata={"user.name":"admin","user.password":"hush"}`)
+	p := newTab(t, chromium, s.URL()+"/#/config/public/DEFAULT_GROUP/store.db.password")
+	p.seeMasked(".editor")
+	p.click(".tabs a", "Versions")
+	p.seeMasked(".versions")
+	p.open("#/configs?contents=true&search=new")
+	p.see("#configs .data", "1: "+mask)
+	for _, harmless := range [][2]string{{"store.db.user", "root"}, {"secrets.yaml", "a: 1"}, {"user-token", "a: 1\nb: 2"}, {"db.password", "${PASSWORD}"}} {
+		if n := evaluate[int](p, fmt.Sprintf(`(async () => %s.findSecrets(%q, [%q]).length)()`, module("configs/secrets.js"), harmless[1], harmless[0])); n > 0 {
+			t.Errorf("%q has %d masks, want none", harmless, n)
+		}
+	}
+
+	p.open("#/service/public/DEFAULT_GROUP/orders")
+	p.see("#instances", "user.password="+mask)
+	p.expectNoSecret("the service")
+	p.click("#instances tbody input", "")
+	p.click(".toolbar button", "Metadata")
+	p.fill("dialog textarea", "user.password="+mask+"x")
+	p.click("dialog footer button:last-child", "")
+	p.see("dialog .fault", "user.password")
+	p.expectNoSecret("the dialog")
+	p.fill("dialog textarea", "user.name=root\nuser.password="+mask)
+	p.confirm("")
+	p.see("#instances", "user.name=root")
+	p.click("#instances a.address", "")
+	p.see("table.metadata", mask)
+	p.expectNoSecret("the instance")
+	p.click("main button", "Show secrets")
+	p.see("table.metadata", "hush")
 }
 
 // testPatches checks that a preview rebuilds random contents from the server's patches.

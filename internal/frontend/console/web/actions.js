@@ -5,6 +5,7 @@ import { html } from './lit/lit-html.js'
 import { get, ofService, send } from './api.js'
 import { metadataWords, ofInstances } from './commands.js'
 import { t } from './i18n.js'
+import { revealMetadata, shownValue, unmasked } from './metadata.js'
 import { drainedMessage } from './instance.js'
 import { lifetime } from './lifetime.js'
 import { remaining } from './remaining.js'
@@ -160,7 +161,7 @@ function parse(text) {
 
 export function lines(metadata) {
   const quote = (part, special) => special.test(part) ? JSON.stringify(part) : part
-  return Object.entries(metadata ?? {}).sort().map(([key, value]) => `${quote(key, /^$|["=\s]/)}=${quote(value, /^"|[\r\n]/)}`).join('\n')
+  return Object.entries(metadata ?? {}).sort().map(([key, value]) => `${quote(key, /^$|["=\s]/)}=${quote(shownValue(key, value), /^"|[\r\n]/)}`).join('\n')
 }
 
 // difference returns the entries of to that differ from those of from, and null for each key that
@@ -173,7 +174,7 @@ export function difference(from, to) {
 }
 
 export function readMetadata(text, from = {}) {
-  return difference(from, parse(text))
+  return difference(from, unmasked(parse(text), from))
 }
 
 export function label(s, instances) {
@@ -184,8 +185,8 @@ export function label(s, instances) {
   ask({
     title: t('metadata.title', { what: about(instances) }),
     action: t('metadata.set'),
-    body: () => html`<p>${t(single ? 'metadata.why' : 'metadata.why.many')}</p>${lifetime()}${single ? '' : list(instances)}
-      <label>${t('metadata')}<textarea name="metadata" rows="8" spellcheck="false" .defaultValue=${text}></textarea></label>`,
+    body: (draw) => html`<p>${t(single ? 'metadata.why' : 'metadata.why.many')}</p>${lifetime()}${single ? '' : list(instances)}
+      <label>${t('metadata')}<textarea name="metadata" rows="8" spellcheck="false" .defaultValue=${lines(from)}></textarea></label>${revealMetadata([from], draw)}`,
     command(form) {
       try {
         const pairs = metadataWords(changes(form))

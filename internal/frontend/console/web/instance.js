@@ -2,6 +2,7 @@
 
 import { html, nothing } from './lit/lit-html.js'
 import { lasting, t, when } from './i18n.js'
+import { shownValue } from './metadata.js'
 import { siteBadge } from './sites.js'
 import { endpoint, mark, plain } from './ui.js'
 
@@ -80,5 +81,5 @@ export function keeper(i) {
 // preserved.heart.beat.timeout, come last.
 export function pairs(metadata) {
   const own = ([key]) => key.startsWith('preserved.')
-  return Object.entries(metadata ?? {}).sort((a, b) => own(a) - own(b) || (a[0] < b[0] ? -1 : 1)).map(([key, value]) => `${key}=${value}`)
+  return Object.entries(metadata ?? {}).sort((a, b) => own(a) - own(b) || (a[0] < b[0] ? -1 : 1)).map(([key, value]) => `${key}=${shownValue(key, value)}`)
 }

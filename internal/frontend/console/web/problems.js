@@ -144,7 +144,7 @@ function item(p, now, withDetails, done) {
       ${withDetails ? changedBefore(p) : nothing}
       ${withDetails && advice ? html`<p class="muted">${sentence(advice)}</p>` : nothing}
       ${servicesOf(p)}</div>
-    <div class="actions">${p.config ? wayBack(p.config, done) : nothing}${decisions(p, withNames(summary))}
+    <div class="actions">${p.config && !p.recovering ? wayBack(p.config, done) : nothing}${decisions(p, withNames(summary))}
       ${page && !location.hash.startsWith(page) ? html`<a class="button" href=${page}>${t('look')}</a>` : nothing}
       <small>${manualLink('problems', t('manual'), sectionOf(p))}</small></div></li>`
 }
@@ -216,7 +216,7 @@ async function rollBack(c, done) {
   const key = keyOf(c)
   const [current, earlier] = await Promise.all([get('config', { ...key, version: c.version }), get('config', { ...key, version: c.rollbackTo })])
   askAboutDifference({
-    title: t('rollback.title', { name: plain(c.dataId), version: c.rollbackTo }), place: placeOf(c), action: t('rollback'), type: earlier.type,
+    title: t('rollback.title', { name: plain(c.dataId), version: c.rollbackTo }), place: placeOf(c), action: t('rollback'), dataId: c.dataId, type: earlier.type,
     before: { label: versionLabel(current), content: current.content }, after: { label: versionLabel(earlier), content: earlier.content },
     more: html`<p class="muted">${t('rollback.why')}</p>${messageField()}`,
     async run(form) {

@@ -6,6 +6,7 @@ import { keyOf } from './actions.js'
 import { get, ofService } from './api.js'
 import { exact, lasting, number, t } from './i18n.js'
 import { Refresher } from './live.js'
+import { shownValue } from './metadata.js'
 import { mark, name, plain } from './ui.js'
 
 const young = 2 * 60e3 // ms for which an instance is marked as new
@@ -71,7 +72,7 @@ export class Rollout {
   /** @param {(search: string) => void} find shows the instances with a key=value */
   render(find) {
     if (!this.#counts?.keys.length) return nothing
-    const { key, keys, values } = this.#counts
+    const { key = '', keys, values } = this.#counts
     const top = values.slice(0, shown).sort((a, b) => a.value.localeCompare(b.value, 'en', { numeric: true }))
     const total = values.reduce((sum, v) => sum + v.instances, 0)
     /** @param {FieldEvent} event */
@@ -83,7 +84,7 @@ export class Rollout {
       <label>${t('rollout.by')}<select @change=${choose}>${key ? nothing : html`<option value="">–</option>`}
         ${[...new Set(key ? [key, ...keys] : keys)].sort().map((k) => html`<option value=${k} .selected=${k === key}>${plain(k)}</option>`)}</select></label>
       <div class="shares" aria-hidden="true">${top.map((v, n) => html`<span class=${colours[n]} .style=${`width: ${100 * v.instances / total}%`}></span>`)}</div>
-      <ul class="legend">${top.map((v, n) => html`<li class=${colours[n]}><button class="link" ?disabled=${!v.value} @click=${() => find(`${key}=${v.value}`)}>${v.value ? name(v.value) : t('none')}</button>
+      <ul class="legend">${top.map((v, n) => html`<li class=${colours[n]}><button class="link" ?disabled=${!v.value || shownValue(key, v.value) !== v.value} @click=${() => find(`${key}=${v.value}`)}>${v.value ? name(shownValue(key, v.value)) : t('none')}</button>
         × ${number(v.instances)} ${v.problems ? mark('warn', t('rollout.problems', { n: v.problems })) : nothing}</li>`)}</ul>
       ${values.length > shown ? html`<small>${t('and.more', { n: values.length - shown })}</small>` : nothing}
     </section>`

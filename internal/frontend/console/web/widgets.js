@@ -5,6 +5,7 @@ import { html, nothing } from './lit/lit-html.js'
 import { about, namespaceName } from './about.js'
 import { number, t } from './i18n.js'
 import { icon } from './icons.js'
+import { revealMetadata, shownValue } from './metadata.js'
 import { name } from './ui.js'
 
 /**
@@ -52,7 +53,8 @@ export function metadataTable(metadata) {
   const entries = Object.entries(metadata ?? {}).sort(([a], [b]) => a < b ? -1 : 1)
   if (!entries.length) return html`<p class="card muted">${t('none')}</p>`
   return html`<table class="plain metadata"><thead><tr><th>${t('metadata.key')}</th><th>${t('value')}</th></tr></thead>
-    <tbody>${entries.map(([key, value]) => html`<tr><td class="data">${name(key)}</td><td class="data">${value.split('\n').map((line) => html`<p>${name(line)}</p>`)}</td></tr>`)}</tbody></table>`
+    <tbody>${entries.map(([key, value]) => html`<tr><td class="data">${name(key)}</td><td class="data">${shownValue(key, value).split('\n').map((line) => html`<p>${name(line)}</p>`)}</td></tr>`)}</tbody></table>
+    ${revealMetadata([metadata])}`
 }
 
 /**

@@ -1,2 +1,2 @@
 export * from '../../_tools/codemirror.js'
-export type { Extension } from '../../_tools/node_modules/@codemirror/state'
+export type { Extension, Transaction } from '../../_tools/node_modules/@codemirror/state'

@@ -47,7 +47,7 @@ async function look({ key, from, to }) {
     : { label: t('none') }))
   before.label = `${t('compare.to')}: ${before.label}`
   after.label = `${t('compare.from')}: ${after.label}`
-  askAboutDifference({ title: plain(key.dataId), place: from && t('compare.colours'), type: key.type, before, after })
+  askAboutDifference({ title: plain(key.dataId), place: from && t('compare.colours'), dataId: key.dataId, type: key.type, before, after })
 }
 
 /**

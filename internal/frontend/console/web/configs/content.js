@@ -150,7 +150,7 @@ function conflict(edit) {
   const { latest, draft: { base } } = edit
   if (!latest) return html`<p class="banner warn" role="alert">${t('conflict.deleted')}</p>`
   const look = () => askAboutDifference({
-    title: t('conflict.look'), type: latest.type,
+    title: t('conflict.look'), dataId: edit.key.dataId, type: latest.type,
     before: { label: base.version ? `v${base.version}` : t('none'), content: base.content }, after: { label: versionLabel(latest), content: latest.content },
   })
   const combine = async () => {

@@ -136,7 +136,7 @@ async function promote(shown, release) {
   const { normal } = shown
   askAboutDifference({
     title: t('gray.promote.title', { name: plain(shown.key.dataId), version: release.version }), place: placeOf(shown.key),
-    action: t('gray.promote'), type: release.type,
+    action: t('gray.promote'), dataId: shown.key.dataId, type: release.type,
     before: { label: normal ? versionLabel(normal) : t('none'), content: normal?.content }, after: { label: versionLabel(release), content },
     more: html`${release.overtakenBy ? html`<p class="banner warn">${t('gray.older', { version: release.overtakenBy })}</p>
       <label class="check"><input type="checkbox" name="overwrite" value=${release.overtakenBy} required>${t('gray.overwrite', { version: release.overtakenBy })}</label>` : nothing}${messageField(release.message)}`,

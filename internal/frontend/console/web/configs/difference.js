@@ -15,6 +15,12 @@ export class Difference {
   #view
   /** @type {unknown} */
   #error
+  #dataIds
+
+  /** @param {string[]} dataIds of the sides. A data ID can tell that the whole content is a secret. */
+  constructor(...dataIds) {
+    this.#dataIds = dataIds
+  }
 
   /**
    * @param {Side} before
@@ -30,7 +36,7 @@ export class Difference {
       import('./editor.js').then(({ showDifference }) => {
         if (shown !== this.#shown) return
         this.#view?.destroy()
-        this.#view = showDifference(this.#host, a, b, type ?? '', isRevealed)
+        this.#view = showDifference(this.#host, a, b, { type: type ?? '', dataIds: this.#dataIds, isRevealed })
       }).catch((error) => { this.#error = error }).then(draw)
     }
     return html`<div class="difference"><div class="sides"><span>${before.label}</span><span>${after.label}${this.#view?.hasSecrets ? revealButton(draw) : nothing}</span></div>
@@ -46,10 +52,10 @@ export class Difference {
 
 /**
  * Shows a dialog with a difference. Without an action, it only informs.
- * @param {{ title: string, place?: string, before: Side, after: Side, type?: string, more?: unknown, action?: string, danger?: boolean, run?: (form: FormData) => Promise<unknown> }} spec
+ * @param {{ title: string, place?: string, dataId: string, before: Side, after: Side, type?: string, more?: unknown, action?: string, danger?: boolean, run?: (form: FormData) => Promise<unknown> }} spec
  */
 export function askAboutDifference(spec) {
-  const difference = new Difference()
+  const difference = new Difference(spec.dataId)
   ask({
     ...spec, wide: true, closed: () => difference.stop(),
     body: (/** @type {() => void} */ draw) => html`${difference.render(spec.before, spec.after, spec.type, draw)}${spec.more ?? nothing}`,

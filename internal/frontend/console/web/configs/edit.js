@@ -54,7 +54,7 @@ export class Edit {
   async open(readOnly, onSave) {
     const { Editor } = await import('./editor.js')
     if (this.#stopped) return
-    this.editor = new Editor(this.host, { readOnly, onSave, onChange: () => { this.#typed = true; this.#changed() } })
+    this.editor = new Editor(this.host, { readOnly, dataId: () => this.key.dataId, onSave, onChange: () => { this.#typed = true; this.#changed() } })
     this.editor.setType(this.attributes.type)
     this.editor.load(this.draft.text)
     if (!readOnly) this.#check()

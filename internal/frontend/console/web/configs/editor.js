@@ -5,7 +5,8 @@
 
 import * as cm from '../codemirror/codemirror.js'
 import { t } from '../i18n.js'
-import { deselectSecrets, differenceMasks, editorMasks, editorSecrets } from './masks.js'
+import { deselectSecrets, editorMasks } from './maskedits.js'
+import { differenceMasks, editorSecrets, scan } from './masks.js'
 
 const bom = '\ufeff'
 const largestHighlighted = 2 << 20 // characters
@@ -88,7 +89,7 @@ export class Editor {
 
   /**
    * @param {HTMLElement} host
-   * @param {{ readOnly: boolean, onChange: () => void, onSave: () => void }} options
+   * @param {{ readOnly: boolean, dataId: () => string, onChange: () => void, onSave: () => void }} options
    */
   constructor(host, options) {
     const root = host.attachShadow({ mode: 'open' })
@@ -101,14 +102,14 @@ export class Editor {
    * @param {string} text
    */
   load(text) {
-    const { readOnly, onChange, onSave } = this.#options
+    const { readOnly, dataId, onChange, onSave } = this.#options
     const state = cm.EditorState.create({
       doc: withoutBOM(text),
       extensions: [
         basics(t('content')), this.#language.of(highlighting(this.#type, text.length)), cm.EditorState.readOnly.of(readOnly),
         cm.history(), cm.drawSelection(), cm.bracketMatching(), cm.highlightActiveLine(), cm.highlightActiveLineGutter(),
         cm.search({ top: true }), cm.highlightSelectionMatches(), cm.lintGutter(),
-        editorSecrets, this.#masks.of(this.#isRevealed ? [] : editorMasks),
+        editorSecrets.init(({ doc }) => scan(doc, dataId)), this.#masks.of(this.#isRevealed ? [] : editorMasks),
         cm.keymap.of([
           { key: 'Mod-f', run: () => { this.search(); return true } },
           // These keys find the next or previous match, and open the search panel if there is no query yet.
@@ -210,22 +211,23 @@ export class Editor {
  * @param {HTMLElement} host
  * @param {string} before
  * @param {string} after
- * @param {string} type
- * @param {boolean} isRevealed
+ * @param {{ type: string, dataIds: string[], isRevealed: boolean }} options
  * @returns {{ equal: boolean, hasSecrets: boolean, destroy: () => void }} equal is set if at most line ends or the BOM differ
  */
-export function showDifference(host, before, after, type, isRevealed) {
+export function showDifference(host, before, after, { type, dataIds, isRevealed }) {
   const root = host.shadowRoot ?? host.attachShadow({ mode: 'open' })
   const [a, b] = [before, after].map((text) => cm.Text.of(withoutBOM(text).split(/\r\n?|\n/)))
   const equal = a.eq(b)
   const extensions = [basics(t('difference')), highlighting(type, Math.max(a.length, b.length)), cm.EditorState.readOnly.of(true), cm.EditorView.lineWrapping]
   const options = { diffConfig, collapseUnchanged: equal ? undefined : { margin: 5, minSize: 6 } }
-  const masks = differenceMasks(a, b, diffConfig)
-  const [masksA, masksB] = masks && !isRevealed ? masks : [[], []]
-  // The unified view draws deleted lines without decorations, so it would show their secrets.
-  const isUnified = equal || !masks && matchMedia('(max-width: 800px)').matches
+  const masks = differenceMasks(a, b, dataIds, diffConfig)
+  const hidden = isRevealed ? undefined : masks
+  const isUnified = equal || matchMedia('(max-width: 800px)').matches
+  const maskedTexts = isUnified && !equal ? hidden?.texts() : undefined
+  const [original, doc] = maskedTexts ?? [a, b]
+  const [masksA, masksB] = hidden && !maskedTexts ? hidden.decorations : [[], []]
   const view = isUnified
-    ? new cm.EditorView({ parent: root, root, doc: b, extensions: [extensions, masksB, cm.unifiedMergeView({ ...options, original: a, mergeControls: false })] })
+    ? new cm.EditorView({ parent: root, root, doc, extensions: [extensions, masksB, cm.unifiedMergeView({ ...options, original, mergeControls: false })] })
     : new cm.MergeView({ ...options, parent: root, root, a: { doc: a, extensions: [extensions, masksA] }, b: { doc: b, extensions: [extensions, masksB] } })
   return { equal, hasSecrets: !!masks, destroy: () => view.destroy() }
 }

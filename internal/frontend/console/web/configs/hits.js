@@ -37,7 +37,7 @@ export class Hits {
       if (this.#excerpts.size >= mostKept) this.#excerpts.clear()
       this.#excerpts.set(id, hidden)
       get('config', { ...ofConfig(config), gray: match.gray }).then(({ content = '' }) => {
-        this.#excerpts.set(id, maskedMatch(content, match))
+        this.#excerpts.set(id, maskedMatch(config.dataId, content, match))
         this.#update()
       }, () => {}) // the row still has the number of the line, and its link
     }
@@ -46,13 +46,14 @@ export class Hits {
 }
 
 /**
+ * @param {string} dataId
  * @param {string} content
  * @param {Match} match
  */
-function maskedMatch(content, match) {
+function maskedMatch(dataId, content, match) {
   const lines = content.split(/\r?\n/)
   const column = lines[match.line - 1]?.indexOf(match.text) ?? -1
   if (column < 0) return hidden // the content has changed since the search
   const from = lines.slice(0, match.line - 1).reduce((sum, line) => sum + line.length + 1, column)
-  return maskedPart(lines.join('\n').replaceAll('\r', '\n'), { from, to: from + match.text.length })
+  return maskedPart(lines.join('\n').replaceAll('\r', '\n'), { from, to: from + match.text.length }, [dataId])
 }

@@ -10,6 +10,7 @@ import { defaultGroup, may } from '../rights.js'
 import { link } from '../route.js'
 import { fault, name, place, plain } from '../ui.js'
 import { configLink } from './common.js'
+import { compareWith } from './comparewith.js'
 import content from './content.js'
 import { failingVersions, listeners, releases } from './delivery.js'
 import sample from './sample.js'
@@ -157,7 +158,7 @@ function openCopy({ outcomes: [copied] }) {
 /** @param {Shown} shown */
 function actions({ key, normal, writable, status, reload }) {
   if (!normal) return nothing
-  return html`<div class="actions"><a class="button" href=${link('compare', [], { from: key.namespace, search: key.dataId })}>${t('compare')}</a>
+  return html`<div class="actions"><button @click=${() => compareWith(normal)}>${t('compare')}</button>
     ${may('w', 'config') ? html`<button @click=${() => copy([key], undefined, openCopy)}>${t('copy.to')}</button>` : nothing}
     ${writable ? html`<button class="danger" @click=${() => remove([normal], reload, status?.total)}>${t('delete')}</button>` : nothing}</div>`
 }

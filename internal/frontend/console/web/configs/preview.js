@@ -66,7 +66,7 @@ export class Preview {
   async #unfold(o) {
     if (this.#unfolded.has(o)) return
     /** @type {Unfolded} */
-    const entry = { difference: new Difference() }
+    const entry = { difference: new Difference(o.dataId) }
     this.#unfolded.set(o, entry)
     try {
       const { content = '' } = o.change === 'created' ? {} : await get('config', { ...ofConfig(o), version: o.before })

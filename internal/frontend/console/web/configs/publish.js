@@ -41,7 +41,7 @@ function pastedMask(before, after) {
  */
 export function publish(edit, shown) {
   const { key, text } = edit
-  const difference = new Difference()
+  const difference = new Difference(key.dataId)
   const editedRule = edit.latest?.gray
   let kind = editedRule && ruleKinds.find((k) => editedRule[k])
   let before = edit.latest // the dialog replaces only the version that it shows

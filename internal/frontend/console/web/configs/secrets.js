@@ -38,10 +38,25 @@ const secretShapes = [
 /**
  * Returns the secrets of a text in their order. No range overlaps another or contains a line end.
  * @param {string} text with \n as its only line end
+ * @param {string[]} [names] the data IDs or metadata keys under which the text is stored
  * @returns {Range[]}
  */
-export function findSecrets(text) {
-  return joined(secretsOf(text, 0))
+export function findSecrets(text, names = []) {
+  const lines = names.some((name) => isSecretOf(name, text.trim())) ? linesOf(text, { from: 0, to: text.length }) : []
+  return joined(secretsOf(text, 0).concat(lines.flatMap((line) => withoutPlaceholders(text, line))))
+}
+
+/**
+ * Reports whether a whole text is a secret because of its name, such as store.db.password. A file of settings is not,
+ * because its own keys tell its secrets.
+ * @param {string} name
+ * @param {string} text
+ */
+function isSecretOf(name, text) {
+  const kind = classify(name.replace(/\.txt$/i, ''))
+  if (kind === 'plain' || /\.(?:ya?ml|properties|json|toml|xml|html)$/i.test(name)) return false
+  const hasSettings = text.includes('\n') && /^[ \t]*(?:[<{]|[\w.-]+ ?(?::\s|= ?[^=\s]))/m.test(text)
+  return !hasSettings && isSecretValue(kind, text)
 }
 
 /**
@@ -147,11 +162,12 @@ function unescaped(sequence) {
  * Returns a part of a text with masks in place of its secrets.
  * @param {string} text as for findSecrets
  * @param {Range} part
+ * @param {string[]} [names] as for findSecrets
  */
-export function maskedPart(text, { from, to }) {
+export function maskedPart(text, { from, to }, names) {
   let result = ''
   let copied = from
-  for (const secret of findSecrets(text)) {
+  for (const secret of findSecrets(text, names)) {
     if (secret.to <= from || secret.from >= to) continue
     result += text.slice(copied, secret.from) + mask
     copied = secret.to

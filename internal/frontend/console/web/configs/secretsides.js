@@ -22,10 +22,11 @@ const valuePlaces = [
  * Returns the secrets of two texts, including the values that only the other text identifies as secrets.
  * @param {string} before as for findSecrets
  * @param {string} after
+ * @param {string[]} [names] as for findSecrets
  * @returns {Range[][]}
  */
-export function findSecretsOfSides(before, after) {
-  const [a, b] = [before, after].map((text) => ({ text, secrets: findSecrets(text) }))
+export function findSecretsOfSides(before, after, names) {
+  const [a, b] = [before, after].map((text) => ({ text, secrets: findSecrets(text, names) }))
   return [joined(a.secrets.concat(exposedValues(a, b))), joined(b.secrets.concat(exposedValues(b, a)))]
 }
 

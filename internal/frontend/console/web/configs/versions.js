@@ -22,7 +22,7 @@ const page = 50 // versions
  * @returns {Tab}
  */
 export default function versions(shown, query, update) {
-  const difference = new Difference()
+  const difference = new Difference(shown.key.dataId)
   /** @type {{ versions: Version[], total: number }} */
   let list = { versions: [], total: 0 }
   let limit = page
@@ -91,7 +91,7 @@ function badges(v) {
  */
 function rollBack({ key, normal, reload }, v) {
   askAboutDifference({
-    title: t('rollback.title', { name: plain(key.dataId), version: v.version }), place: placeOf(key), action: t('rollback'), type: v.type,
+    title: t('rollback.title', { name: plain(key.dataId), version: v.version }), place: placeOf(key), action: t('rollback'), dataId: key.dataId, type: v.type,
     before: { label: normal ? versionLabel(normal) : t('none'), content: normal?.content }, after: { label: versionLabel(v), content: v.content },
     more: html`<p class="muted">${t('rollback.why')}</p>${messageField()}`,
     async run(form) {

@@ -5,6 +5,7 @@ import { cause, time } from '../event.js'
 import { ago, number, t } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { keeper, pairs, standing } from '../instance.js'
+import { revealMetadata } from '../metadata.js'
 import { mayChange } from '../rights.js'
 import { Rollout } from '../rollout.js'
 import { instanceLink, rewrite, serviceLink } from '../route.js'
@@ -73,6 +74,7 @@ export default function instances(s, to, update, summarize) {
         ${rows.answer?.clusters.length > 1 ? html`<select name="cluster" aria-label=${t('cluster')} @change=${(event) => set({ cluster: event.target.value })}>
           <option value="">${t('clusters.all')}</option>${rows.answer.clusters.map((c) => html`<option ?selected=${c === query.cluster}>${c}</option>`)}</select>` : nothing}
         <label class="check"><input type="checkbox" name="problems" .checked=${query.problems === 'true'} @change=${(event) => set({ problems: event.target.checked ? 'true' : '' })}>${t('instances.problems')}</label>
+        <span class="wider">${revealMetadata(rows.answer?.items.map((i) => i.metadata) ?? [])}</span>
         <output>${rows.total === undefined ? '' : t('count.instances', { n: rows.total })}</output>
       </form>
       ${picked.size ? html`<div class="actions" role="toolbar" aria-label=${t('actions')}><span>${t('picked', { n: picked.size })}</span>${buttons(s, [...picked.values()])}

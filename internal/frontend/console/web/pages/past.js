@@ -5,6 +5,7 @@ import { ofService as command, rollcall } from '../commands.js'
 import { cause, time } from '../event.js'
 import { number, t, when } from '../i18n.js'
 import { Refresher } from '../live.js'
+import { shownValue } from '../metadata.js'
 import { instanceLink, link, rewrite, serviceLink } from '../route.js'
 import { scope } from '../session.js'
 import { command as shown, endpoint, fault, mark, name, place, plain, search } from '../ui.js'
@@ -138,5 +139,5 @@ function state(i, other) {
   if (i.weight === 0) parts.push(mark('off', t('drained')))
   else if (i.weight !== undefined && i.weight !== 1) parts.push(t('state.weight', { weight: i.weight }))
   const own = Object.entries(i.metadata ?? {}).filter(([key, value]) => other && other.weight !== undefined && other.metadata?.[key] !== value)
-  return html`${i.healthy ? mark('ok', t('healthy')) : mark('bad', t('unhealthy'))} ${parts} ${own.map(([key, value]) => html`<small class="data"><bdi>${plain(`${key}=${value}`)}</bdi></small> `)}`
+  return html`${i.healthy ? mark('ok', t('healthy')) : mark('bad', t('unhealthy'))} ${parts} ${own.map(([key, value]) => html`<small class="data"><bdi>${plain(`${key}=${shownValue(key, value)}`)}</bdi></small> `)}`
 }

@@ -3,6 +3,7 @@ import { lines, readMetadata } from '../actions.js'
 import { get, ofService, send } from '../api.js'
 import { metadataWords, ofService as serviceCommand } from '../commands.js'
 import { t } from '../i18n.js'
+import { revealMetadata } from '../metadata.js'
 import { mayChange } from '../rights.js'
 import { link } from '../route.js'
 import { ask, command, fault, name, plain, say } from '../ui.js'
@@ -51,7 +52,7 @@ export default function settings(s, _, update) {
         ${command(equivalent)}
         ${fault(problem)}
         ${mayChange(s) ? html`<footer><button type="button" class="danger" @click=${() => remove(s)}>${t('service.delete')}</button><button class="primary">${t('save')}</button></footer>` : nothing}
-      </fieldset></form>
+      </fieldset>${revealMetadata([now.metadata])}</form>
       ${now.clusters.length ? html`<section><h2>${t('clusters')}</h2><table class="plain">
         <thead><tr><th>${t('cluster')}</th><th>${t('probe')}</th><td></td></tr></thead>
         <tbody>${now.clusters.map((c) => html`<tr><td>${name(c.name)}</td><td>${probe(c)}</td>
