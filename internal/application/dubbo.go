@@ -15,9 +15,11 @@ const (
 	migrationSuffix = ".migration"
 )
 
-// IsDubbo reports whether Dubbo has registered an instance.
+// IsDubbo reports whether Dubbo has registered an instance, or one of its entries.
 func IsDubbo(service registry.ServiceKey, instance *registry.Instance) bool {
-	return IsInterface(service) || strings.Contains(string(instance.Metadata), dubboInstanceKey)
+	return IsInterface(service) || instance.AnyEntry(func(entry *registry.Instance) bool {
+		return strings.Contains(string(entry.Metadata), dubboInstanceKey)
+	})
 }
 
 // IsDubboService reports whether the name or the first instance of a service shows that Dubbo provides it. view may be nil.

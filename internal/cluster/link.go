@@ -118,6 +118,7 @@ func (l *Link) propose(ctx context.Context, commands []registry.Command, send fu
 		return allPending()
 	}
 	encoded := make([][]byte, len(commands))
+	hasOldMember := l.log.CheckCommand(registry.EntriesName) != nil // a member of v0.6.0. Remove in v0.8.0.
 	for i, c := range commands {
 		registry.LimitTime(c, now)
 		if encoded[i], err = registry.EncodeReplicated(c); err != nil {
@@ -125,6 +126,9 @@ func (l *Link) propose(ctx context.Context, commands []registry.Command, send fu
 			results := allPending()
 			results[i] = command.Result{Err: err} // final: it will never be applied
 			return results
+		}
+		if hasOldMember {
+			encoded[i] = registry.WithoutEntries(encoded[i])
 		}
 	}
 	return send(ctx, encoded...)

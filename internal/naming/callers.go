@@ -131,8 +131,10 @@ func (c *Core) CountUndrained(ctx context.Context, plan *Plan) (count int, err e
 
 // isOfSpringCloud reports whether Spring Cloud Alibaba has registered an instance.
 func isOfSpringCloud(i *registry.Instance) bool {
-	source, _ := i.Metadata.Get("preserved.register.source")
-	return source == "SPRING_CLOUD"
+	return i.AnyEntry(func(entry *registry.Instance) bool {
+		source, _ := entry.Metadata.Get("preserved.register.source")
+		return source == "SPRING_CLOUD"
+	})
 }
 
 // countCallers counts the subscribers of services on all members.

@@ -49,6 +49,9 @@ func (c *Core) PublishCopies(ctx context.Context, cause command.Cause, sites []s
 		}
 		s.Instances[n].Metadata = s.Instances[n].Metadata.With(registry.NewMetadata(map[string]string{registry.SiteKey: sites[n]}))
 	}
+	if err := groupEntries(&s); err != nil {
+		return err
+	}
 	if err := c.admitSlot(&s); err != nil {
 		return err
 	}

@@ -72,8 +72,6 @@ type Core struct {
 	unavailable func(error) error
 	others      members.Cluster
 
-	checkCommand func(name string) error
-
 	// takingOut makes the check for the last instance and the commit one step on a standalone server.
 	takingOut sync.Mutex
 
@@ -98,7 +96,9 @@ func NewClustered(cfg Config, store *registry.Store, durable Log, clock Clock, h
 	c.syncLog = member.Sync
 	c.unavailable = member.Unavailable
 	c.others = member.Others
-	c.checkCommand = member.CheckCommand
+	if c.replica != nil {
+		c.replica.checkCommand = member.CheckCommand
+	}
 	c.others.Handle(callSubscribers, c.answerSubscribers)
 	c.others.Handle(callAcknowledgements, c.answerAcknowledgements)
 	c.others.Handle(callHeartbeats, c.answerHeartbeats)

@@ -45,16 +45,25 @@ func (c *Core) deregisterPersistent(ctx context.Context, cmd *registry.Deregiste
 // In a cluster, a deregistration and the end of its override are one entry of the log. They are two steps on a
 // standalone server, whose log has no ephemeral instances.
 func (c *Core) deregisterEphemeral(ctx context.Context, commands ...*registry.Deregister) (last registry.Result, err error) {
+	if c.replica == nil || len(commands) == 0 {
+		return c.deregisterStandalone(ctx, commands)
+	}
+	changes := make([]registrationChange, len(commands))
+	for i, cmd := range commands {
+		changes[i] = cmd
+	}
+	return c.replica.change(ctx, changes...)
+}
+
+func (c *Core) deregisterStandalone(ctx context.Context, commands []*registry.Deregister) (last registry.Result, err error) {
 	var overrides []*registry.Deregister
 	for _, cmd := range commands {
-		if cmd.EndsOverride && c.replica == nil {
-			cmd.EndsOverride = false
+		endsOverride := cmd.EndsOverride
+		cmd.EndsOverride = false
+		last, _ = c.store.Apply(cmd) // never fails
+		if endsOverride && !last.KeepsOverride {
 			overrides = append(overrides, cmd)
 		}
-	}
-	last, err = c.applyDeregistrations(ctx, commands)
-	if err != nil || last.Ignored {
-		return last, err
 	}
 	for _, cmd := range overrides {
 		if _, err := c.endOverride(ctx, cmd.DropOverride()); err != nil {
@@ -62,20 +71,6 @@ func (c *Core) deregisterEphemeral(ctx context.Context, commands ...*registry.De
 		}
 	}
 	return last, nil
-}
-
-func (c *Core) applyDeregistrations(ctx context.Context, commands []*registry.Deregister) (last registry.Result, err error) {
-	if c.replica == nil || len(commands) == 0 {
-		for _, cmd := range commands {
-			last, _ = c.store.Apply(cmd) // never fails
-		}
-		return last, nil
-	}
-	changes := make([]registrationChange, len(commands))
-	for i, cmd := range commands {
-		changes[i] = cmd
-	}
-	return c.replica.change(ctx, changes...)
 }
 
 // DeregisterAddress is [Core.Deregister] for 2.x and later, where an address identifies an

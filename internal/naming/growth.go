@@ -20,10 +20,16 @@ func (c *Core) admitReplacement(service registry.ServiceKey, i *registry.Instanc
 	if full == nil {
 		return nil
 	}
-	if view := c.store.View(service); view != nil {
-		if existing := view.Find(i.Key()); existing != nil && len(i.Metadata) <= len(existing.Metadata) {
-			return nil
-		}
+	if existing := c.instance(service, i.Key()); existing != nil && metadataSize(i) <= metadataSize(existing) {
+		return nil
 	}
 	return full
+}
+
+// metadataSize returns the bytes of metadata in all entries of an instance.
+func metadataSize(i *registry.Instance) (size int) {
+	for entry := range i.Entries() {
+		size += len(entry.Metadata)
+	}
+	return size
 }

@@ -84,9 +84,12 @@ func (c *Core) markLastInstances(plan *Plan) {
 			continue
 		}
 		isLastWith := func(value func(*registry.Instance) string) bool {
-			own := value(step.Instance)
-			return !slices.ContainsFunc(view.Instances, func(i *registry.Instance) bool {
-				return i.IsAvailable() && !taken[targetID{step.Service, i.Key()}] && value(i) == own
+			return step.Instance.AnyEntry(func(own *registry.Instance) bool {
+				want := value(own)
+				replaces := func(entry *registry.Instance) bool { return entry.IsAvailable() && value(entry) == want }
+				return own.IsAvailable() && !slices.ContainsFunc(view.Instances, func(i *registry.Instance) bool {
+					return !taken[targetID{step.Service, i.Key()}] && i.AnyEntry(replaces)
+				})
 			})
 		}
 		switch {

@@ -8,8 +8,8 @@ import (
 )
 
 // overrideChange returns the change of an instance's override that results from an
-// operator's change. A field is overridden if its new value differs from the client's
-// registration; otherwise its override ends. If the instance does not exist, every field
+// operator's change. A field is overridden if its new value differs from any entry that
+// clients have registered; otherwise its override ends. If the instance does not exist, every field
 // counts as different. So does taking a copy of `rollcall mirror` out of service, which is meant
 // for the client that will replace the copy.
 func (c *Core) overrideChange(key registry.ServiceKey, target registry.InstanceKey, change *Change) (registry.OverrideChange, error) {
@@ -23,7 +23,8 @@ func (c *Core) overrideChange(key registry.ServiceKey, target registry.InstanceK
 	// A drained instance shows the weight 0, and tools write back what they have read.
 	isDrained := earlier.Drain != nil || there && c.store.MarkOf(key, base) != nil
 	if w := change.Weight; w != nil && (*w > 0 || !isDrained) {
-		setField(&e, registry.FieldWeight, &e.Set.Weight, w, earlier.Weight, there && *w == base.Weight && (*w > 0 || !base.IsCopy()))
+		differs := base.AnyEntry(func(entry *registry.Instance) bool { return entry.Weight != *w })
+		setField(&e, registry.FieldWeight, &e.Set.Weight, w, earlier.Weight, there && !differs && (*w > 0 || !base.IsCopy()))
 	}
 	if change.Drain != nil && (earlier.Drain == nil || *earlier.Drain.Extend(change.Drain) != *earlier.Drain) {
 		e.Set.Drain = change.Drain
@@ -35,7 +36,8 @@ func (c *Core) overrideChange(key registry.ServiceKey, target registry.InstanceK
 	if on := change.Enabled; on != nil {
 		// An early "online" takes back the "offline". As an override, it would keep the next process from disabling itself.
 		takesBack := !there && *on && earlier.Enabled != nil && !*earlier.Enabled
-		setField(&e, registry.FieldEnabled, &e.Set.Enabled, on, earlier.Enabled, takesBack || there && *on == base.Enabled && (*on || !base.IsCopy()))
+		differs := base.AnyEntry(func(entry *registry.Instance) bool { return entry.Enabled != *on })
+		setField(&e, registry.FieldEnabled, &e.Set.Enabled, on, earlier.Enabled, takesBack || there && !differs && (*on || !base.IsCopy()))
 	}
 	if app := change.App; app != nil {
 		setField(&e, registry.FieldApp, &e.Set.App, app, earlier.App, there && *app == base.App)
@@ -43,12 +45,53 @@ func (c *Core) overrideChange(key registry.ServiceKey, target registry.InstanceK
 	if change.MetadataOp == KeepMetadata {
 		return e, nil
 	}
-	next := changedMetadata(base.Metadata, &earlier, change)
-	if err := c.admitMetadata(base.Metadata, next); err != nil {
-		return e, err
+	for _, entry := range editedEntries(base, &earlier, change) {
+		next := changedMetadata(entry.Metadata, &earlier, change)
+		if err := c.admitMetadata(entry.Metadata, next); err != nil {
+			return e, err
+		}
+		setMetadata(&e, entry.Metadata, next, &earlier, change)
 	}
-	setMetadata(&e, base.Metadata, next, &earlier, change)
 	return e, nil
+}
+
+// editedEntries returns the entries with which a change of metadata is compared. A change of single keys is meant for
+// all entries. But tools read the metadata of one entry, edit it and send all of it back. Only that edit must become
+// an override, or each entry would get the protocol of the edited one.
+func editedEntries(base *registry.Instance, earlier *registry.Override, change *Change) []*registry.Instance {
+	entries := slices.Collect(base.Entries())
+	if len(entries) == 1 {
+		return entries
+	}
+	sent := change.Metadata.Map()
+	distance := func(entry *registry.Instance) int {
+		return min(countDifferences(entry.Metadata, sent), countDifferences(earlier.Apply(entry.Metadata), sent))
+	}
+	closest := slices.MinFunc(entries, func(a, b *registry.Instance) int { return distance(a) - distance(b) })
+	hasWholeEntry := distance(closest) == 0 || closest.Metadata.With(change.Metadata) == change.Metadata
+	if change.setsAllKeys(earlier) || change.MetadataOp == MergeMetadata && closest.Metadata != "" && hasWholeEntry {
+		return []*registry.Instance{closest}
+	}
+	return entries
+}
+
+// countDifferences returns the number of keys that only one map has, or that have different values.
+func countDifferences(m registry.Metadata, other map[string]string) int {
+	count := len(other)
+	for key, value := range m.All() {
+		switch have, ok := other[key]; {
+		case !ok:
+			count++
+		case have == value:
+			count--
+		}
+	}
+	return count
+}
+
+// setsAllKeys reports whether a change of metadata replaces the earlier override of the metadata.
+func (c *Change) setsAllKeys(earlier *registry.Override) bool {
+	return c.MetadataOp == ReplaceMetadata || c.MetadataOp == OverlayMetadata || earlier.Metadata != nil
 }
 
 // setField overrides a field with value, or ends its override when the client
@@ -95,7 +138,7 @@ func changedMetadata(base registry.Metadata, earlier *registry.Override, change 
 // operators who change different keys at the same time both succeed. An override of
 // the whole map, which released versions stored, becomes one of its entries.
 func setMetadata(e *registry.OverrideChange, base, next registry.Metadata, earlier *registry.Override, change *Change) {
-	whole := change.MetadataOp == ReplaceMetadata || change.MetadataOp == OverlayMetadata || earlier.Metadata != nil
+	whole := change.setsAllKeys(earlier)
 	keys := append(slices.Collect(change.Metadata.Keys()), change.RemoveKeys...)
 	if whole {
 		if earlier.ChangesMetadata() {
@@ -105,6 +148,9 @@ func setMetadata(e *registry.OverrideChange, base, next registry.Metadata, earli
 		keys = slices.Sorted(maps.Keys(all))
 	}
 	extra := map[string]string{}
+	if e.Set.Extra != nil { // from another entry
+		extra = e.Set.Extra.Map()
+	}
 	for _, key := range keys {
 		have, registered := base.Get(key)
 		want, kept := next.Get(key)
@@ -117,6 +163,7 @@ func setMetadata(e *registry.OverrideChange, base, next registry.Metadata, earli
 			e.EndKeys = append(e.EndKeys, key)
 		}
 	}
+	e.Set.Hidden = slices.Compact(slices.Sorted(slices.Values(e.Set.Hidden)))
 	if len(extra) > 0 {
 		e.Set.Extra = new(registry.NewMetadata(extra))
 	}

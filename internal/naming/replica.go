@@ -92,6 +92,8 @@ type Replica struct {
 	log   ClusterLog
 	probe Prober // the argument of Run, whose goroutine alone uses it
 
+	checkCommand func(name string) error // see [MemberDeps]; for members of v0.6.0. Remove in v0.8.0.
+
 	beatsElsewhere atomic.Bool // see SendBeatsElsewhere
 }
 

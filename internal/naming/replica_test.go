@@ -132,6 +132,9 @@ func (m *testMember) encode(c registry.Command) []byte {
 	if err != nil {
 		m.cluster.t.Fatal(err)
 	}
+	if m.replica.hasMemberWithoutEntries() {
+		return registry.WithoutEntries(data)
+	}
 	return data
 }
 
@@ -155,6 +158,7 @@ func (m *testMember) work() {
 	}
 	m.catchUp()
 	m.replica.closeOverdue()
+	m.replica.proposeWithheld()
 	next := m.replica.nextProposal(0)
 	m.replica.sendProbes(next.unconfirmed)
 	m.replica.finishProposal(next, m.ProposeAll(m.cluster.t.Context(), next.commands))
@@ -350,14 +354,15 @@ func (c *testCluster) settle() {
 	}
 }
 
-// generation returns the metadata "generation" of an instance at a member, with a
+// generation returns the metadata "generation" of the last entry of an instance at a member, with a
 // minus if it is unhealthy; 0 if the instance is not listed.
 func (m *testMember) generation(k registry.InstanceKey) int {
 	i := m.instance(orders, k)
 	if i == nil {
 		return 0
 	}
-	text, _ := i.Metadata.Get("generation")
+	entries := slices.Collect(i.Entries())
+	text, _ := entries[len(entries)-1].Metadata.Get("generation")
 	n, err := strconv.Atoi(text)
 	if err != nil {
 		m.cluster.t.Fatal(err)

@@ -84,7 +84,9 @@ func (r *ReplicaState) followRegister(c *registry.Register, at int64) {
 	if key.Kind == registry.OwnerHTTP {
 		c.At.Lease = max(c.At.Lease-r.logAge(at), 0) // a member that catches up has not heard from the client
 	}
-	r.supersede(key, registeredLater, at-c.Age)
+	if len(r.provisional.of(key.Ref())) > 0 { // the log takes committed orphans over by itself
+		r.supersede(key, registeredLater, at-c.Age, r.bystanders(c))
+	}
 	r.stopKeeping(key, c.Meta)
 	m := c.Meta
 	isWithdrawn := r.isClosed(c.Owner)
@@ -112,7 +114,8 @@ func (r *ReplicaState) followRegister(c *registry.Register, at int64) {
 
 func (r *ReplicaState) followDeregister(c *registry.Deregister, result registry.Result, at int64) {
 	key := c.RegistrationKey()
-	endsOverride := c.EndsOverride && !result.Ignored
+	endsOverride := c.EndsOverride && !result.KeepsOverride
+	bystanders := r.bystanders(c)
 	c.EndsOverride = false
 	switch p := r.provisional.find(key); {
 	case key.Kind == registry.OwnerHTTP && !result.Outdated && c.Age < registry.TombstoneTTL.Milliseconds():
@@ -129,7 +132,7 @@ func (r *ReplicaState) followDeregister(c *registry.Deregister, result registry.
 	if result.Unknown && c.Age > 0 { // the committed state has a new revision
 		r.store.Announce(key.Ref(), c.Meta)
 	}
-	r.supersede(key, deregisteredLater, at-c.Age)
+	r.supersede(key, deregisteredLater, at-c.Age, bystanders)
 	if endsOverride {
 		_, _ = r.store.Apply(c.DropOverride()) // never fails
 	}

@@ -30,6 +30,8 @@ type connection struct {
 	// isKnownElsewhere is true if other members may have the connection although the committed state lacks it. A
 	// snapshot leaves out the connections that have deregistered all their instances.
 	isKnownElsewhere bool
+	// withheld waits for the members of v0.6.0 to go. Remove in v0.8.0.
+	withheld map[registry.ServiceKey]withheldBatch
 }
 
 func (c *connection) isDetached() bool { return c.state != inUse }

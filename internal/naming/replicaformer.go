@@ -2,6 +2,7 @@ package naming
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -10,24 +11,62 @@ import (
 
 // A client that reconnects after a server has stopped leaves orphans under its former connection. If it
 // deregisters an instance with the new connection, these must end, too. The protocol does not link the
-// two connections, so a deregistration ends all orphans of the instance.
+// two connections, so the metadata decides which orphans are the client's.
 
-// orphanDeregistrations returns the commands that deregister the orphans of instances, apart from those of the
-// connection that asks. It may ask other members whether their connections have a client.
-func (c *Core) orphanDeregistrations(ctx context.Context, cause command.Cause, service registry.ServiceKey, asking registry.ClientID, instances []registry.InstanceKey) (commands []*registry.Deregister) {
-	cause.Detail = "the client reconnected and deregistered the instance"
-	isUsed := map[registry.ClientID]bool{asking: true}
-	for _, instance := range instances {
-		for _, owner := range c.store.ConnectionsOf(service, instance) {
-			if _, asked := isUsed[owner.Client]; !asked {
-				isUsed[owner.Client] = c.hasClient(ctx, owner)
-			}
-			if !isUsed[owner.Client] {
-				commands = append(commands, &registry.Deregister{Meta: c.meta(cause), Service: service, Owner: owner, Instance: instance})
-			}
+// orphans collects the deregistrations of the orphans that one request ends.
+type orphans struct {
+	core     *Core
+	cause    command.Cause
+	service  registry.ServiceKey
+	asking   registry.ClientID
+	isUsed   map[registry.ClientID]bool // the answers of [Core.hasClient]
+	commands []*registry.Deregister
+}
+
+// add deregisters an instance for another connection, unless that has a client. It may ask another member.
+func (o *orphans) add(ctx context.Context, owner registry.Owner, instance registry.InstanceKey, detail string) {
+	if owner.Kind != registry.OwnerConnection || owner.Client == o.asking {
+		return
+	}
+	if o.isUsed == nil {
+		o.isUsed = map[registry.ClientID]bool{}
+	}
+	if _, asked := o.isUsed[owner.Client]; !asked {
+		o.isUsed[owner.Client] = o.core.hasClient(ctx, owner)
+	}
+	if !o.isUsed[owner.Client] {
+		o.cause.Detail = detail
+		o.commands = append(o.commands, &registry.Deregister{Meta: o.core.meta(o.cause), Service: o.service, Owner: owner, Instance: instance})
+	}
+}
+
+// addDeregistered adds the orphans that share an entry with a deregistered instance. If the connection has not
+// registered the instance and no entry matches, the request is about the whole address. spared reports whether
+// another connection has only other entries.
+func (o *orphans) addDeregistered(ctx context.Context, i *registry.Instance, wasRegistered bool) (spared bool) {
+	key := i.Key().Identity()
+	all := o.core.store.Registrations(registry.InstanceRef{Service: o.service, Instance: key})
+	matches := func(r registry.Registration) bool { return r.Owner.Client != "" && i.SharesEntry(&r.Instance) }
+	namesEntry := wasRegistered || slices.ContainsFunc(all, matches)
+	for _, r := range all {
+		if !namesEntry || matches(r) {
+			o.add(ctx, r.Owner, key, "the client reconnected and deregistered the instance")
+		} else if r.Owner.Client != "" && !r.Instance.IsCopy() {
+			spared = true
 		}
 	}
-	return commands
+	return spared
+}
+
+// addReplaced adds the orphans that a registration takes over, but that the log still takes for connected. A client
+// reconnects seconds before the leader gives up on its member. Its former metadata would stay as a second entry.
+func (o *orphans) addReplaced(ctx context.Context, i *registry.Instance) {
+	rivals, shared := o.core.store.Rivals(o.service, i, o.asking)
+	for _, rival := range rivals {
+		if !shared && !i.IsCopy() && !o.core.store.IsDetached(rival.Client) && o.core.replica.log.HasLeader() {
+			o.add(ctx, rival, i.Key().Identity(), "the client reconnected and registered the instance again")
+		}
+	}
 }
 
 // hasClient reports whether a client still uses a connection.

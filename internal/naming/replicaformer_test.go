@@ -29,7 +29,7 @@ func TestDeregistrationAfterReconnect(t *testing.T) {
 					if again {
 						m.connectWith(t, "after", i)
 					}
-					if err := m.Leave(t.Context(), testCause, orders, "after", i.Key()); err != nil {
+					if err := m.Leave(t.Context(), testCause, orders, "after", i); err != nil {
 						t.Fatal(err)
 					}
 					if m.generation(i.Key()) != 0 {
@@ -56,7 +56,7 @@ func TestDeregistrationSparesOtherClients(t *testing.T) {
 			successor.connectWith(t, "new", registration(k, generation(2)).Instance)
 			c.settle()
 			successor.linked = reachable
-			if err := old.Leave(t.Context(), testCause, orders, "old", k); err != nil {
+			if err := old.Leave(t.Context(), testCause, orders, "old", registration(k).Instance); err != nil {
 				t.Fatal(err)
 			}
 			if got := old.generation(k); reachable && got != 2 {
@@ -169,7 +169,7 @@ func testReturningMember(t *testing.T, provisional bool, connection string, bySn
 		isolated.Detach(testCause, "before")
 	}
 	other.connectWith(t, "after", i)
-	if err := other.Leave(t.Context(), testCause, orders, "after", i.Key()); err != nil {
+	if err := other.Leave(t.Context(), testCause, orders, "after", i); err != nil {
 		t.Fatal(err)
 	}
 
@@ -201,7 +201,7 @@ func TestDeregistrationSparesAnotherConnectionToTheSameMember(t *testing.T) {
 	withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
 		m.connectWith(t, "old", registration(k, generation(1)).Instance)
 		m.connectWith(t, "new", registration(k, generation(2)).Instance)
-		if err := m.Leave(t.Context(), testCause, orders, "old", k); err != nil {
+		if err := m.Leave(t.Context(), testCause, orders, "old", registration(k).Instance); err != nil {
 			t.Fatal(err)
 		}
 		other.catchUp()

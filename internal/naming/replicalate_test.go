@@ -69,7 +69,7 @@ func (s *moving) drain(m *testMember) {
 
 // leave deregisters the instance with a connection.
 func (s *moving) leave(m *testMember, id registry.ClientID) {
-	if err := m.Leave(s.t.Context(), testCause, orders, id, s.instance.Key()); err != nil {
+	if err := m.Leave(s.t.Context(), testCause, orders, id, s.instance); err != nil {
 		s.t.Fatal(err)
 	}
 }

@@ -1,6 +1,7 @@
 package naming
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -44,14 +45,30 @@ const (
 	deregisteredLater
 )
 
+// bystanders returns the connections of the other clients that share the instance of a request, which supersedes none
+// of their registrations. The listed state must not have the request yet.
+func (r *ReplicaState) bystanders(c registrationChange) []registry.Owner {
+	key := c.RegistrationKey()
+	if key.Kind != registry.OwnerConnection {
+		return nil
+	}
+	requested, isKnown := r.store.Registration(key)
+	if register, ok := c.(*registry.Register); ok {
+		requested.Instance = register.Instance
+	} else if !isKnown {
+		return nil
+	}
+	if rivals, shared := r.store.Rivals(key.Service, &requested.Instance, key.Client); shared {
+		return rivals
+	}
+	return nil
+}
+
 // supersede records a committed request in the registrations of the same instance by this member's connections,
 // if their clients have shown no sign of life since. at is the time of the request on the log's clock.
-func (r *ReplicaState) supersede(by registry.RegistrationKey, request laterRequest, at int64) {
+func (r *ReplicaState) supersede(by registry.RegistrationKey, request laterRequest, at int64, bystanders []registry.Owner) {
 	if by.Client == "" || IsCopier(registry.Owner{Client: by.Client}) {
 		return
-	}
-	if request == registeredLater && len(r.provisional.of(by.Ref())) == 0 {
-		return // the log takes committed orphans over by itself
 	}
 	requestedAt := time.Now().Add(-r.logAge(at))
 	for _, owner := range r.store.ConnectionsOf(by.Service, by.Instance) {
@@ -59,7 +76,7 @@ func (r *ReplicaState) supersede(by registry.RegistrationKey, request laterReque
 		key.Client = owner.Client
 		p := r.provisional.find(key)
 		conn := r.connections[owner.Client]
-		if conn == nil || key == by || requestedAt.Before(conn.confirmedAt) {
+		if conn == nil || key == by || requestedAt.Before(conn.confirmedAt) || slices.Contains(bystanders, owner) {
 			continue
 		}
 		if p != nil {
@@ -81,12 +98,15 @@ func (r *ReplicaState) isAbandoned(conn *connection) bool {
 // supersedeLocally drops the changes of ended connections that the log cannot know, when a request for the same
 // instance has become the provisional change by. Otherwise they would fill the memory while clients go from member
 // to member.
-func (r *ReplicaState) supersedeLocally(by *provisionalChange) {
+func (r *ReplicaState) supersedeLocally(by *provisionalChange, bystanders []registry.Owner) {
 	if !r.hasClient(by.key.Client) {
 		return
 	}
 	for _, p := range r.provisional.of(by.key.Ref()) {
 		if p.key.Kind != registry.OwnerConnection || p.kept || p.mayBeInLog || r.hasClient(p.key.Client) {
+			continue
+		}
+		if p.wanted != nil && slices.Contains(bystanders, p.wanted.Owner) {
 			continue
 		}
 		r.discard(p)

@@ -54,7 +54,7 @@ func (c *testClient) stop(t *testing.T, m *testMember) {
 		m.deregisterHTTP(c.k)
 		return
 	}
-	if err := m.Leave(t.Context(), testCause, orders, c.id, c.k); err != nil {
+	if err := m.Leave(t.Context(), testCause, orders, c.id, registration(c.k).Instance); err != nil {
 		t.Fatal(err)
 	}
 	m.Close(testCause, c.id)

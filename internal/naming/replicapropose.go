@@ -33,6 +33,7 @@ func (r *Replica) Run(ctx context.Context, probe Prober) error {
 		case <-r.wake:
 		case <-ticker.C:
 			r.closeOverdue()
+			r.proposeWithheld()
 		}
 		for r.log.HasLeader() && ctx.Err() == nil {
 			next := r.nextProposal(last.commitLatency())

@@ -89,11 +89,12 @@ func (r *Replica) applyProvisionally(changes []registrationChange, requestedAt t
 			return command.Refusal(command.Unavailable, "", "",
 				phrase.New("no-leader", "the cluster has no leader, and this member cannot buffer any more changes"))
 		}
+		bystanders := r.bystanders(c)
 		if err := r.list(c, p); err != nil {
 			return err
 		}
 		r.addProvisional(p)
-		r.supersedeLocally(p)
+		r.supersedeLocally(p, bystanders)
 	}
 	return nil
 }
@@ -122,7 +123,7 @@ func (r *ReplicaState) list(c registrationChange, p *provisionalChange) error {
 		local.EndsOverride = false         // overrides are durable, so only the log changes them
 		result, _ := r.store.Apply(&local) // never fails
 		p.meta = c.Meta
-		p.endsOverride = c.EndsOverride && !result.Ignored
+		p.endsOverride = c.EndsOverride && !result.KeepsOverride
 		p.keepsValues = c.KeepsValues
 	}
 	return nil

@@ -103,6 +103,8 @@ func (r *Replica) publish(ctx context.Context, c *registry.Publish, endsDrains b
 	if err := r.noteRequest(c.Client); err != nil {
 		return nil, err
 	}
+	r.setWithheld(c, nil)
+	withheld := r.withholdEntries(c)
 	owner := r.connectionOwner(c.Client)
 	changes := make([]registrationChange, 0, len(c.Instances))
 	listed := make(map[registry.InstanceKey]bool, len(c.Instances))
@@ -128,5 +130,8 @@ func (r *Replica) publish(ctx context.Context, c *registry.Publish, endsDrains b
 		return nil, nil
 	}
 	_, err = r.change(ctx, changes...)
+	if err == nil && withheld != nil {
+		r.setWithheld(c, withheld)
+	}
 	return released, err
 }

@@ -12,7 +12,7 @@ import (
 type Slot struct {
 	Service   registry.ServiceKey
 	Client    registry.ClientID
-	Instances []registry.Instance
+	Instances []registry.Instance // an address occurs once for each of its entries
 }
 
 // Publish replaces the instances that a connection registers of a service; without any,
@@ -28,6 +28,9 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 			return nil, err
 		}
 	}
+	if err := groupEntries(&s); err != nil {
+		return nil, err
+	}
 	if err := c.admitSlot(&s); err != nil {
 		return nil, err
 	}
@@ -37,27 +40,48 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 	cmd := &registry.Publish{
 		Meta: c.meta(cause), Service: s.Service, Client: s.Client, Instances: s.Instances, Kind: registry.KindEphemeral,
 	}
+	former := orphans{core: c, cause: cause, service: s.Service, asking: s.Client}
 	if c.replica != nil {
+		for n := range s.Instances {
+			former.addReplaced(ctx, &s.Instances[n])
+		}
 		released, err = c.replica.publish(ctx, cmd, true)
 	} else {
 		released, err = c.publishStandalone(ctx, cmd)
 	}
-	if err != nil || len(released) == 0 {
+	if err != nil {
 		return released, err
 	}
-	keys := make([]registry.InstanceKey, 0, 1)
 	for _, i := range released {
-		keys = append(keys, i.Key())
+		former.addDeregistered(ctx, i, true)
 	}
-	_, err = c.deregisterEphemeral(ctx, c.orphanDeregistrations(ctx, cause, s.Service, s.Client, keys)...)
+	_, err = c.deregisterEphemeral(ctx, former.commands...)
 	return released, err
+}
+
+// maxEntriesSize limits the entries of one address in a batch, in bytes of an answer. They must fit into one
+// command of the log, and limits.instances counts them as one.
+const maxEntriesSize = 384 << 10
+
+// groupEntries leaves one instance for each address in a slot.
+func groupEntries(s *Slot) error {
+	s.Instances = registry.GroupEntries(s.Instances)
+	for n := range s.Instances {
+		i := &s.Instances[n]
+		if i.HasSeveralEntries() && registry.EncodedSize(slices.Collect(i.Entries()), "") > maxEntriesSize {
+			return command.Refuse(command.LimitExceeded, "instances", "",
+				"the batch has more than %d KiB of registrations for port %d of %s; register the port less often or with less metadata",
+				maxEntriesSize>>10, i.Port, i.IP)
+		}
+	}
+	return nil
 }
 
 // publishStandalone is the counterpart of [Replica.publish] on a standalone server.
 func (c *Core) publishStandalone(ctx context.Context, cmd *registry.Publish) (released []*registry.Instance, err error) {
 	result, err := c.store.Apply(cmd)
 	for _, i := range result.Released {
-		if err == nil && !i.IsCopy() {
+		if err == nil && !i.IsCopy() && !c.store.HasOtherEntry(cmd.Service, i) {
 			_, err = c.endOverride(ctx, &registry.DropOverride{Meta: cmd.Meta, Service: cmd.Service, Target: i.Key(), KeepsValues: true})
 		}
 	}
@@ -112,28 +136,35 @@ func (c *Core) admitBatch(s *Slot) error {
 
 // Leave deregisters all instances of a connection in a service; for their overrides see [Core.keepsValues]. named
 // are instances that the client may have registered with a former connection.
-func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.ServiceKey, client registry.ClientID, named ...registry.InstanceKey) error {
+func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.ServiceKey, client registry.ClientID, named ...registry.Instance) error {
 	if err := c.noteRequest(client); err != nil {
 		return err
 	}
+	former := orphans{core: c, cause: cause, service: key, asking: client}
+	var own []*registry.Deregister
+	leave := func(i *registry.Instance, isRegistered bool) {
+		before := len(former.commands)
+		if spared := former.addDeregistered(ctx, i, isRegistered); spared && !isRegistered {
+			return // other members would take the command for the end of the whole instance
+		}
+		owner := registry.Owner{Kind: registry.OwnerConnection, Client: client}
+		cmd := &registry.Deregister{Meta: c.meta(cause), Service: key, Owner: owner, Instance: i.Key().Identity()}
+		cmd.EndsOverride = c.endsOverride(cmd, len(former.commands)-before)
+		cmd.KeepsValues = c.keepsValues(key, cmd.Instance)
+		own = append(own, cmd)
+	}
 	instances := c.store.InstancesOf(client, key)
-	for _, instance := range named {
-		if !slices.Contains(instances, instance.Identity()) {
-			instances = append(instances, instance.Identity())
+	for _, instance := range instances {
+		if have, ok := c.store.Registration(registry.RegistrationKey{Service: key, Instance: instance, Kind: registry.OwnerConnection, Client: client}); ok {
+			leave(&have.Instance, true)
 		}
 	}
-	commands := c.orphanDeregistrations(ctx, cause, key, client, instances)
-	orphans := map[registry.InstanceKey]int{}
-	for _, cmd := range commands {
-		orphans[cmd.Instance]++
+	for n := range named {
+		if !slices.Contains(instances, named[n].Key().Identity()) {
+			leave(&named[n], false)
+		}
 	}
-	for _, instance := range instances {
-		cmd := &registry.Deregister{Meta: c.meta(cause), Service: key, Owner: registry.Owner{Kind: registry.OwnerConnection, Client: client}, Instance: instance}
-		cmd.EndsOverride = c.endsOverride(cmd, orphans[instance])
-		cmd.KeepsValues = c.keepsValues(key, instance)
-		commands = append(commands, cmd)
-	}
-	_, err := c.deregisterEphemeral(ctx, commands...)
+	_, err := c.deregisterEphemeral(ctx, append(former.commands, own...)...)
 	return err
 }
 

@@ -39,9 +39,11 @@ func (s *Site) RevisionsInUse() (revisions []string, known bool) {
 func (s *Site) ownRevisions() []string {
 	named := map[string]bool{}
 	s.deps.State.domains.Registry.EachOwnership(func(o registry.Ownership) {
-		revision, _ := o.Instance.Metadata.Get(catalog.RevisionMetadata)
-		if (catalog.Key{Group: revision}).IsRevision() {
-			named[revision] = true
+		for entry := range o.Instance.Entries() {
+			revision, _ := entry.Metadata.Get(catalog.RevisionMetadata)
+			if (catalog.Key{Group: revision}).IsRevision() {
+				named[revision] = true
+			}
 		}
 	})
 	return slices.Collect(maps.Keys(named))

@@ -146,7 +146,7 @@ func (a *answers) instances(name labels) (list []*registry.Instance, exists bool
 	if !found {
 		return nil, parent
 	}
-	view, sel, err := a.registry.Lookup(key, registry.Query{HealthyOnly: true, Policy: registry.PolicyV1})
+	view, sel, err := a.registry.Lookup(key, registry.Query{HealthyOnly: true, PerAddress: true, Policy: registry.PolicyV1})
 	if view == nil || err != nil {
 		return nil, false
 	}

@@ -22,7 +22,8 @@ func (x *call) instance() error {
 		if i == nil {
 			return x.client.api.core.Leave(x.ctx, x.cause("deregister"), key, x.client.id)
 		}
-		named := registry.InstanceKey{IP: i.IP, Port: i.Port, Cluster: cmp.Or(trimBlank(i.Cluster.Value), registry.DefaultCluster)}
+		named := registry.Instance{IP: i.IP, Port: i.Port, Cluster: cmp.Or(trimBlank(i.Cluster.Value), registry.DefaultCluster)}
+		named.Metadata, _ = registry.ParseMetadata(text(i.Metadata)) // invalid metadata names no entry
 		return x.client.api.core.Leave(x.ctx, x.cause("deregister"), key, x.client.id, named)
 	})
 }

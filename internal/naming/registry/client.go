@@ -92,24 +92,6 @@ func (s *Store) IsDetached(id ClientID) bool {
 	return c != nil && c.detached.Load()
 }
 
-// replaceDetached removes the detached connections from the owners of an instance. The
-// caller holds the shard's lock.
-func (s *Store) replaceDetached(sh *shard, r *record, m Meta) {
-	var detached []Owner
-	note := func(h ownership) {
-		if h.client != nil && h.client.detached.Load() {
-			detached = append(detached, h.owner())
-		}
-	}
-	note(r.top)
-	for _, h := range r.below() {
-		note(h)
-	}
-	for _, owner := range detached {
-		s.release(sh, r, m, owner)
-	}
-}
-
 func clientClosed(id ClientID) *command.Error {
 	return command.Refuse(command.ClientClosed, "", string(id), "connection %s is closed", id)
 }

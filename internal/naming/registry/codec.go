@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 )
@@ -50,11 +51,13 @@ var logCommands = command.Table[Command]{
 }
 
 // CommandNames returns the names of all commands that [DecodeCommand] knows.
-func CommandNames() []string { return logCommands.Names() }
+func CommandNames() []string { return append(logCommands.Names(), EntriesName) }
 
 // CommandName returns the name of an encoded command, or "" if data is none.
 func CommandName(data []byte) string {
 	switch {
+	case len(data) > 0 && data[0] == entriesPrefix:
+		return EntriesName
 	case len(data) > 0 && data[0] == compactRegister:
 		return "register"
 	case len(data) > 0 && data[0] == compactDeregister:
@@ -83,9 +86,10 @@ const (
 	behindName = `","body":`
 )
 
-// EncodeCommand returns the stored form of a durable command: one JSON object. It fails
+// EncodeCommand returns the stored form of a durable command: one JSON object, after a byte for [EntriesName]. It fails
 // for local commands.
 func EncodeCommand(c Command) ([]byte, error) {
+	prefix := appendPrefix(nil, c)
 	if d, ok := c.(*Deregister); ok && d.EndsOverride {
 		c = &finalDeregister{*d}
 	}
@@ -97,12 +101,21 @@ func EncodeCommand(c Command) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode command %s: %w", name, err)
 	}
-	return data, nil
+	return slices.Insert(data, 0, prefix...), nil
 }
 
 // DecodeCommand decodes the results of [EncodeCommand] and [EncodeReplicated], including those
 // of earlier versions.
 func DecodeCommand(data []byte) (Command, error) {
+	data, withEntries := bytes.CutPrefix(data, []byte{entriesPrefix})
+	c, err := decodeCommand(data)
+	if err == nil && !withEntries && concernsEntries(c) {
+		metaOf(c).withoutEntries = true
+	}
+	return c, err
+}
+
+func decodeCommand(data []byte) (Command, error) {
 	if c, ok, err := decodeCompact(data); ok {
 		return c, err
 	}

@@ -28,10 +28,11 @@ const (
 // instances, otherwise like [EncodeCommand]. It omits the time on the lease clock; see
 // [Restamp].
 func EncodeReplicated(c Command) ([]byte, error) {
-	w := compactWriter{b: make([]byte, 0, 320)}
+	w := compactWriter{b: appendPrefix(make([]byte, 0, 320), c)}
+	prefix := len(w.b)
 	switch c := c.(type) {
 	case *Register:
-		if c.Owner.Kind.ephemeral() {
+		if c.Owner.Kind.ephemeral() && !c.Instance.HasSeveralEntries() {
 			w.register(c)
 		}
 	case *Deregister:
@@ -39,7 +40,7 @@ func EncodeReplicated(c Command) ([]byte, error) {
 			w.deregister(c)
 		}
 	}
-	if len(w.b) == 0 || w.invalid {
+	if len(w.b) == prefix || w.invalid {
 		return EncodeCommand(c)
 	}
 	return w.b, nil

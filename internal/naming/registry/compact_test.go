@@ -39,7 +39,7 @@ func TestReplicatedRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if data[0] != compactRegister && data[0] != compactDeregister {
+		if first := WithoutEntries(data)[0]; first != compactRegister && first != compactDeregister {
 			t.Errorf("%+v was encoded as %s", c, data)
 		}
 		metaOf(c).At.Lease = 0
@@ -61,7 +61,7 @@ func TestReplicatedRoundTrip(t *testing.T) {
 func TestReplicatedAsJSON(t *testing.T) {
 	for _, c := range append(durableCommands(), &Register{Instance: Instance{IP: "10.0.0.1", App: "\xff"}}) {
 		data, err := EncodeReplicated(c)
-		if err != nil || data[0] != '{' {
+		if err != nil || WithoutEntries(data)[0] != '{' {
 			t.Errorf("%+v was encoded as %q, %v", c, data, err)
 		}
 	}

@@ -19,7 +19,7 @@ type Deregister struct {
 	Instance InstanceKey `json:"instance"`
 	// Age is the time since the command was proposed to the cluster, in milliseconds.
 	Age int64 `json:"age,omitempty"`
-	// EndsOverride also ends the override of the instance, unless the result is Ignored. Overrides are durable, so
+	// EndsOverride also ends the override of the instance, unless the result has KeepsOverride. Overrides are durable, so
 	// only a command of the log may set it. The log has such a command under another name, which v0.4.0 does not know.
 	EndsOverride bool `json:"-"`
 	// KeepsValues limits EndsOverride as in [DropOverride].
@@ -52,10 +52,14 @@ func (c *Deregister) apply(s *Store) (Result, error) {
 	}
 	switch {
 	case h != nil:
+		isShared := h.client != nil && len(r.below()) > 0 && !c.withoutEntries && r.hasOtherEntry(h.base)
 		s.release(sh, r, c.Meta, h.owner())
+		if isShared {
+			return Result{KeepsOverride: true}, nil
+		}
 	case r != nil && c.Owner.Kind == OwnerHTTP:
 		s.noteIgnored(sh, r, c.Meta)
-		return Result{Unknown: true, Ignored: true}, nil
+		return Result{Unknown: true, KeepsOverride: true}, nil
 	case svc != nil && c.Owner.Kind == OwnerHTTP:
 		s.emitAbsent(sh, InstanceRenewed, svc.key, c.Instance.clone(), c.Meta)
 	}

@@ -33,25 +33,10 @@ func (c *DetachClient) apply(s *Store) (Result, error) {
 	cl.mu.Unlock()
 	owner := Owner{Kind: OwnerConnection, Client: c.Client}
 	for batch := range slices.Chunk(records, closeBatch) {
-		s.eachRecord(batch, func(sh *shard, r *record) {
-			// The client may have registered elsewhere before it left here.
-			if r.hasSuccessor(owner) {
-				s.release(sh, r, c.Meta, owner)
-			}
-		})
+		s.eachRecord(batch, func(sh *shard, r *record) { s.yieldToSuccessors(sh, r, c.Meta, owner) })
 	}
 	s.EndSubscriptions(c.Client, c.Meta)
 	return Result{}, nil
-}
-
-// hasSuccessor reports whether both owner and another one have a registration.
-// A detached connection is no successor. Neither is an older one, which may be that of a process that has vanished.
-func (r *record) hasSuccessor(owner Owner) bool {
-	isSuccessor := func(h ownership) bool {
-		isDetached := h.client != nil && h.client.detached.Load()
-		return !h.of(owner) && !isDetached && !h.owner().Client.isOlderThan(owner.Client)
-	}
-	return r.ownershipOf(owner) != nil && slices.ContainsFunc(r.ownerships(), isSuccessor)
 }
 
 // EndSubscriptions ends the subscriptions of a connection.

@@ -35,7 +35,7 @@ func (s *Store) SetRegistrations(ref InstanceRef, list []Registration, m Meta) {
 	isReplaced := !r.top.of(owners[0].owner())
 	r.top = owners[0]
 	r.rare.below = owners[1:]
-	if isReplaced {
+	if isReplaced || !sameEntries(r.inst, r.shown(s.effectiveOverride(sh, r))) {
 		s.refresh(sh, r, m, InstanceUpdated, r.top.owner())
 	}
 }

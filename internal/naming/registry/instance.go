@@ -45,6 +45,8 @@ type Instance struct {
 type Rare struct {
 	// ID is the instance ID that the client chose; empty when it is computed.
 	ID string `json:"id,omitempty"`
+	// Entries is nil unless the instance has several; see [Instance.Entries]. A pointer keeps the struct small and comparable.
+	Entries *[]Instance `json:"entries,omitempty"`
 	// Beat, Generator and Site are the timeouts, the ID generator and the [SiteKey] in the metadata.
 	// The store derives them, so that readers need not search the metadata.
 	Beat      BeatTimes `json:"-"`
@@ -52,9 +54,9 @@ type Rare struct {
 	Site      string    `json:"-"`
 }
 
-// IsZero reports whether nothing needs to be stored. All fields but ID are derived from the
+// IsZero reports whether nothing needs to be stored. All fields but ID and Entries are derived from the
 // metadata.
-func (r *Rare) IsZero() bool { return r == nil || r.ID == "" }
+func (r *Rare) IsZero() bool { return r == nil || r.ID == "" && r.Entries == nil }
 
 // rareOf returns the rare fields of an instance, nil when all are empty. It returns known, which may be nil, if that is equal.
 func rareOf(id string, m Metadata, known *Rare) *Rare {
@@ -180,6 +182,11 @@ func (i *Instance) ID(grouped string) string { return string(i.AppendID(nil, gro
 
 // sameRegistration reports whether a and b differ at most in their health.
 func sameRegistration(a, b *Instance) bool {
+	return sameFields(a, b) && (a.Rare == b.Rare || sameEntries(a, b))
+}
+
+// sameFields is sameRegistration for two entries.
+func sameFields(a, b *Instance) bool {
 	return a.IP == b.IP && a.Port == b.Port && a.Cluster == b.Cluster &&
 		a.App == b.App && a.Metadata == b.Metadata && a.Weight == b.Weight &&
 		a.Enabled == b.Enabled && a.Ephemeral == b.Ephemeral &&

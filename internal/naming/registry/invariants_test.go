@@ -151,7 +151,7 @@ func checkService(t reporter, s *Store, sh *shard, key ServiceKey, svc *service)
 		if findCluster(svc.clusters, r.inst.Cluster) == nil {
 			t.Errorf("%s: %v is in no cluster", key, r.key())
 		}
-		if r.inst.Ephemeral != r.top.kind.ephemeral() || r.inst.Healthy != r.healthy() {
+		if r.inst.Ephemeral != (r.top.kind.ephemeral() || r.inst.HasSeveralEntries()) || r.inst.Healthy != r.healthy() {
 			t.Errorf("%s: %v does not match its owners", key, r.key())
 		}
 		if o := sh.overlay(key, r.key()); o != nil && o.goneAt != present {

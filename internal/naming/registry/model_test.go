@@ -21,6 +21,7 @@ type model struct {
 	services  map[ServiceKey]*modelService
 	overrides map[ServiceKey]map[InstanceKey]*modelOverride
 	open      map[ClientID]bool
+	detached  map[ClientID]bool
 	subs      map[ServiceKey]map[SubscriberKey]*modelSubscriber
 	checks    bool
 }
@@ -65,7 +66,7 @@ type modelInstance struct {
 type modelOwner struct {
 	owner   Owner
 	healthy bool
-	base    Instance
+	entries []Instance // more than one only for a connection
 }
 
 type modelOverride struct {
@@ -83,7 +84,7 @@ type modelSubscriber struct {
 func newModel(cfg Config) *model {
 	return &model{
 		cfg: cfg, services: map[ServiceKey]*modelService{}, overrides: map[ServiceKey]map[InstanceKey]*modelOverride{},
-		open: map[ClientID]bool{}, subs: map[ServiceKey]map[SubscriberKey]*modelSubscriber{}, checks: true,
+		open: map[ClientID]bool{}, subs: map[ServiceKey]map[SubscriberKey]*modelSubscriber{}, checks: true, detached: map[ClientID]bool{},
 	}
 }
 
@@ -141,9 +142,8 @@ func (i *modelInstance) take(o Owner) (mine *modelOwner) {
 	return nil
 }
 
-// shown returns an instance as it appears in views.
-func (m *model) shown(key ServiceKey, i *modelInstance) Instance {
-	s := i.owners[0].base
+// shownEntry returns an entry as it appears in views.
+func (m *model) shownEntry(key ServiceKey, i *modelInstance, s Instance) Instance {
 	s.Serial = i.serial
 	s.Healthy = false
 	for _, o := range i.owners {
@@ -170,7 +170,7 @@ func (m *model) shown(key ServiceKey, i *modelInstance) Instance {
 	return s
 }
 
-func (m *model) register(c *Register, now time.Duration) command.Code {
+func (m *model) register(c *Register, batch []Instance, now time.Duration) command.Code {
 	svc := m.services[c.Service]
 	if svc != nil && c.Kind != KindAny && svc.info.Kind != KindAny && svc.info.Kind != c.Kind {
 		return command.KindMismatch
@@ -197,8 +197,6 @@ func (m *model) register(c *Register, now time.Duration) command.Code {
 		d.clusters[c.Instance.Cluster] = true
 	}
 	svc.clusters[c.Instance.Cluster] = true
-	base := c.Instance
-	base.Ephemeral = c.Owner.Kind != OwnerDurable
 	i := svc.find(c.Instance.Key())
 	if i == nil {
 		i = &modelInstance{key: modelKey(c.Instance.Key()), serial: svc.serial(c)}
@@ -207,13 +205,17 @@ func (m *model) register(c *Register, now time.Duration) command.Code {
 			o.there = true
 		}
 	}
-	owner := modelOwner{owner: c.Owner, healthy: c.Instance.Healthy, base: base}
+	owner := modelOwner{owner: c.Owner, healthy: c.Instance.Healthy, entries: i.entriesOfBatch(c.Owner, batch)}
+	wasShared := i.isShared()
 	if before := i.take(c.Owner); before != nil && !c.TakeHealth {
 		owner.healthy = before.healthy
 	}
 	i.owners = slices.Insert(i.owners, 0, owner)
 	if c.Owner.Kind == OwnerHTTP {
 		i.beat = now
+	}
+	if c.Owner.Client != "" && !m.detached[c.Owner.Client] {
+		i.handOver(func(o Owner) bool { return m.detached[o.Client] }, owner.entries, wasShared)
 	}
 	return 0
 }
@@ -279,7 +281,7 @@ func (m *model) beat(key ServiceKey, k InstanceKey, now time.Duration) (known bo
 	}
 	if o := i.ownerOf(OwnerHTTP); o != nil {
 		i.beat = now
-		o.healthy = o.healthy || !i.owners[0].base.Marked
+		o.healthy = o.healthy || !m.shown(key, i).Marked
 	}
 	return true
 }
@@ -348,11 +350,16 @@ func (m *model) closeClient(id ClientID, now time.Duration) {
 		return
 	}
 	delete(m.open, id)
+	delete(m.detached, id)
 	for key, svc := range m.services {
 		for _, i := range slices.Clone(svc.instances) {
 			m.release(key, i.key, Owner{Kind: OwnerConnection, Client: id}, now)
 		}
 	}
+	m.unsubscribeClient(id)
+}
+
+func (m *model) unsubscribeClient(id ClientID) {
 	for key, subs := range m.subs {
 		for k := range subs {
 			if k.Client == id {
@@ -461,6 +468,7 @@ func (m *model) expireService(key ServiceKey, svc *modelService, now time.Durati
 func (m *model) restart() {
 	m.subs = map[ServiceKey]map[SubscriberKey]*modelSubscriber{}
 	m.open = map[ClientID]bool{}
+	m.detached = map[ClientID]bool{}
 	for key, svc := range m.services {
 		clusters := map[string]bool{}
 		for _, i := range svc.instances {
@@ -516,6 +524,9 @@ func (m *model) state(now time.Duration) string {
 				since = now - i.beat
 			}
 			b.WriteString(stateLine(&s, owners, since))
+			for _, entry := range m.shownEntries(key, i) {
+				b.WriteString("  entry" + stateLine(&entry, nil, 0))
+			}
 			n.Healthy += int64(boolInt(s.Healthy))
 			n.Ephemeral += int64(boolInt(s.Ephemeral))
 			n.Persistent += int64(boolInt(!s.Ephemeral))

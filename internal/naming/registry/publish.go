@@ -13,7 +13,7 @@ type Publish struct {
 	Meta
 	Service   ServiceKey
 	Client    ClientID
-	Instances []Instance
+	Instances []Instance // one for each address; see [GroupEntries]
 	// Kind is what the asking API declares the service to be; see [Register].
 	Kind Kind
 }

@@ -67,7 +67,7 @@ func drawStep(t *rapid.T) step {
 		Do: rapid.SampledFrom([]string{
 			"pass", "pass", "pass", "register", "register", "register", "register", "register", "beat", "beat",
 			"deregister", "health", "override", "drop-override", "open", "close", "subscribe", "unsubscribe",
-			"expire-subscribers", "create", "update", "delete", "cluster", "check", "restart",
+			"expire-subscribers", "create", "update", "delete", "cluster", "check", "restart", "share", "share", "share", "detach",
 		}).Draw(t, "do"),
 		Service: below(3, "service"), IP: below(3, "ip"), Port: below(3, "port"), Cluster: below(5, "cluster") / 4, By: below(6, "by"),
 		Metadata: below(len(metadataChoices()), "metadata"), Weight: below(3, "weight"),
@@ -112,7 +112,7 @@ func (s step) key() InstanceKey {
 	}
 }
 
-func (s step) client() ClientID { return []ClientID{"c1", "c2"}[s.By%2] }
+func (s step) client() ClientID { return []ClientID{"c1", "c2", "c3"}[s.By%3] }
 
 func (s step) owner() Owner {
 	switch s.By {
@@ -195,7 +195,11 @@ func (p *pair) step(s step) {
 		if c.Owner == durableOwner {
 			p.store.Prepare(c)
 		}
-		p.apply(c, func() command.Code { return p.model.register(c, now) })
+		p.apply(c, func() command.Code { return p.model.register(c, []Instance{c.Instance}, now) })
+	case "share":
+		p.share(s, m)
+	case "detach":
+		p.apply(&DetachClient{Meta: m, Client: s.client()}, func() command.Code { p.model.detach(s.client()); return 0 })
 	case "deregister":
 		c := &Deregister{Meta: m, Service: s.service(), Owner: s.owner(), Instance: s.key()}
 		p.apply(c, func() command.Code { p.model.release(c.Service, c.Instance, c.Owner, now); return 0 })
@@ -217,6 +221,23 @@ func (p *pair) step(s step) {
 	default:
 		p.settingStep(s, m, now)
 	}
+}
+
+// share lets a connection register one address up to three times.
+func (p *pair) share(s step, m Meta) {
+	size := 1 + s.Port
+	s.Service, s.IP, s.Port, s.Cluster = 0, 0, 0, 0
+	var batch []Instance
+	for range size {
+		s.Metadata = (s.Metadata + s.Weight) % 3
+		s.Weight = (s.Weight + 1) % 3
+		batch = append(batch, s.instance())
+		s.Enabled = s.Enabled != s.Flag
+	}
+	p.store.OpenClient(s.client())
+	p.model.open[s.client()] = true
+	c := &Register{Meta: m, Service: s.service(), Owner: connection(s.client()), Instance: GroupEntries(batch)[0], TakeHealth: true}
+	p.apply(c, func() command.Code { return p.model.register(c, batch, m.At.Lease) })
 }
 
 func (p *pair) settingStep(s step, m Meta, now time.Duration) {
@@ -399,6 +420,9 @@ func storeState(s *Store, now command.Instant) string {
 				key, v.Info.Kind, v.Info.Set, v.Info.ProtectThreshold, clusters, s.Held(key))
 			for _, st := range s.InstanceStatuses(key, now) {
 				b.WriteString(stateLine(st.Instance, st.Owners, st.SinceBeat))
+				for entry := range st.Instance.Entries() {
+					b.WriteString("  entry" + stateLine(entry, nil, 0))
+				}
 			}
 		}
 	}

@@ -204,11 +204,21 @@ func (r *record) silence(now time.Duration) time.Duration {
 	return now - time.Duration(r.lastBeat.Load())
 }
 
-// shown returns what readers see: the registration that [record.seen] returns, with the fields
+// shown returns what readers see: the entries, or else the registration that [record.seen] returns, with the fields
 // of the override and the health of the instance.
 func (r *record) shown(o *Override) *Instance {
 	healthy := r.healthy()
 	base := r.seen().base
+	if entries := r.entries(); entries != nil {
+		for n := range entries {
+			entries[n].Healthy = healthy
+			entries[n].Serial = base.Serial
+			if o != nil {
+				o.apply(&entries[n])
+			}
+		}
+		return new(instanceOf(entries))
+	}
 	if o == nil && base.Healthy == healthy {
 		return base
 	}

@@ -39,6 +39,8 @@ type Register struct {
 	remembered bool
 	// stored is the instance as another store has it, or nil. Stores share it if they can, to save memory.
 	stored *Instance
+	// wasShared is [record.isShared] before the command. If stored is set, that store has decided it.
+	wasShared bool
 }
 
 // Register applies a registration without allocating the command: it is the most frequent
@@ -155,6 +157,9 @@ func (c *Register) register(s *Store, sh *shard) error {
 	if h.kind == OwnerDurable {
 		s.addDurable(svc, c, known && svc.records[i].ownershipOfKind(OwnerDurable) != nil)
 	}
+	if c.stored == nil {
+		c.wasShared = known && !c.withoutEntries && svc.records[i].isShared()
+	}
 	if known {
 		s.renew(sh, svc.records[i], key, h, c)
 	} else {
@@ -171,7 +176,7 @@ func (c *Register) register(s *Store, sh *shard) error {
 		h.client.detached.Store(false) // the client is connected after all
 	}
 	if !h.client.detached.Load() {
-		s.replaceDetached(sh, svc.records[i], c.Meta)
+		s.replaceDetached(sh, svc.records[i], c.Meta, c.wasShared)
 	}
 	return nil
 }
@@ -252,16 +257,36 @@ func (svc *service) countOwner(kind OwnerKind, n int32) {
 // registered returns a copy of the instance that c registers. It reuses known, or parts of
 // it, if they are equal; known may be nil.
 func (s *Store) registered(sh *shard, svc *service, c *Register, known *Instance, serial int32) *Instance {
-	i := c.Instance
-	i.Ephemeral = c.Owner.Kind.ephemeral()
-	i.Cluster = s.useCluster(svc, i.Cluster)
-	i.Serial = serial
-	if stored := c.stored; stored != nil && stored.Healthy == i.Healthy && stored.Serial == serial {
+	if stored := c.stored; stored != nil && stored.Healthy == c.Instance.Healthy && stored.Serial == serial {
 		known = stored
 	}
+	if !c.Instance.HasSeveralEntries() || c.Owner.Kind != OwnerConnection {
+		return s.registeredEntry(sh, svc, c, c.Instance, known, serial)
+	}
+	var entries []Instance
+	for _, entry := range distinctEntries(c.Instance.several()) {
+		entries = append(entries, *s.registeredEntry(sh, svc, c, entry, nil, serial))
+	}
+	if known != nil && !c.remembered {
+		changedLast(entries, known)
+	}
+	whole := new(instanceOf(entries))
+	if known != nil && sameRegistration(known, whole) {
+		return known
+	}
+	return whole
+}
+
+// registeredEntry is [Store.registered] for one entry.
+func (s *Store) registeredEntry(sh *shard, svc *service, c *Register, i Instance, known *Instance, serial int32) *Instance {
+	i.Ephemeral = c.Owner.Kind.ephemeral()
+	i.Healthy = c.Instance.Healthy
+	i.Cluster = s.useCluster(svc, c.Instance.Cluster)
+	i.Port = c.Instance.Port
+	i.Serial = serial
 	var old Instance
 	if known != nil {
-		if sameRegistration(known, &i) {
+		if sameFields(known, &i) && !known.HasSeveralEntries() {
 			return known
 		}
 		old = *known
@@ -275,7 +300,7 @@ func (s *Store) registered(sh *shard, svc *service, c *Register, known *Instance
 	if i.Metadata != old.Metadata && len(svc.records) > 0 {
 		old = *svc.records[0].inst // most instances of a service have the same metadata
 	}
-	if i.Metadata == old.Metadata && id == old.OwnID() {
+	if i.Metadata == old.Metadata && id == old.OwnID() && !old.HasSeveralEntries() {
 		i.Metadata = old.Metadata
 		i.Rare = old.Rare
 	} else {
@@ -382,7 +407,7 @@ func (s *Store) refresh(sh *shard, r *record, m Meta, kind EventKind, owner Owne
 	over := s.effectiveOverride(sh, r)
 	e := Event{Kind: kind, At: m.At, Cause: m.Cause, Service: r.svc.key, Owner: owner}
 	if kind == InstanceUpdated || kind == OwnerAdded {
-		e.Base = r.top.base
+		e.Base = r.ownershipOf(owner).base
 	}
 	was := r.inst
 	now := r.shown(over)

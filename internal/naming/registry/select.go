@@ -28,7 +28,9 @@ type Query struct {
 	HealthyOnly bool
 	// WithDisabled keeps disabled instances, as 0.9 does. Drained ones are never kept.
 	WithDisabled bool
-	Policy       Policy
+	// PerAddress selects instances instead of their entries.
+	PerAddress bool
+	Policy     Policy
 	// ConsumerIP is the address of the caller, for label selectors. Empty disables them.
 	ConsumerIP string
 	// Labels returns the labels of an address; nil when there are none. The metadata of
@@ -38,7 +40,7 @@ type Query struct {
 
 // Selection is the result of a look-up.
 type Selection struct {
-	// Instances are the selected ones. The slice may share memory with the view.
+	// Instances are the selected entries. The slice may share memory with the view.
 	Instances []*Instance
 	// Protected: the protect threshold is reached, so that all instances are shown as
 	// healthy. See [Selection.Healthy].
@@ -118,7 +120,19 @@ func choose(v *View, q Query, verdicts map[*Instance]Verdict) Selection {
 			sel.Instances = append(sel.Instances, i)
 		}
 	}
+	if !q.PerAddress {
+		sel.Instances = servedEntries(sel.Instances, q)
+	}
 	return sel
+}
+
+// servedEntries returns the entries of selected instances, without the disabled ones. The other rules apply to whole instances.
+func servedEntries(list []*Instance, q Query) []*Instance {
+	entries := EntriesOf(list)
+	if len(entries) == len(list) || q.WithDisabled {
+		return entries
+	}
+	return slices.DeleteFunc(entries, func(entry *Instance) bool { return !entry.Enabled })
 }
 
 // undrained returns list without the drained instances. They are removed before the other rules apply, so they
@@ -181,7 +195,7 @@ func matching(v *View, list []*Instance, q Query, note func(*Instance, Verdict))
 	consumer := q.Labels(q.ConsumerIP)
 	var out []*Instance
 	for _, i := range list {
-		if labelsMatch(labels, consumer, i, q.Labels) {
+		if i.AnyEntry(func(entry *Instance) bool { return labelsMatch(labels, consumer, entry, q.Labels) }) {
 			out = append(out, i)
 		}
 	}

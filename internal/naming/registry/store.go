@@ -164,6 +164,8 @@ type Meta struct {
 	// increases the revision of the service by one and not to the present time. Otherwise clients
 	// that change to another member would ignore its list, although that has later changes.
 	Provisional bool `json:"-"`
+	// withoutEntries is set for a command in the form of v0.6.0; see [EntriesName].
+	withoutEntries bool
 }
 
 // Command changes the state. The exported command types of this package implement it.
@@ -176,9 +178,11 @@ type Result struct {
 	// Released are the instances that a connection no longer registers after a [Publish],
 	// as it had registered them.
 	Released []*Instance
-	// Unknown is true if a [Deregister] has found no registration of its owner. Ignored is true as well if that owner
-	// is an HTTP client and the instance has another one: the request then leaves the override alone, too.
-	Unknown, Ignored bool
+	// Unknown is true if a [Deregister] has found no registration of its owner.
+	Unknown bool
+	// KeepsOverride is true if a [Deregister] leaves the override to another client: an HTTP client has named an
+	// instance that it does not own, or another connection has an entry of its own.
+	KeepsOverride bool
 	// Outdated is true if [Committed] has a later change of the same registration or override, and keeps it.
 	// It is also true if the guard of a [TakeOut] no longer holds.
 	Outdated bool

@@ -102,7 +102,7 @@ func (s *Store) excludedRegistered() (list []Excluded) {
 			if stored := s.shard(svc.key).overlay(svc.key, r.key()); stored != nil {
 				o = stored.Override
 			}
-			list = append(list, Excluded{Service: svc.key, Instance: r.inst.Key(), Reasons: o.exclusions(r.seen().base)})
+			list = append(list, Excluded{Service: svc.key, Instance: r.inst.Key(), Reasons: o.exclusions(r.registered())})
 		}
 	})
 	return list

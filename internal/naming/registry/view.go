@@ -33,7 +33,7 @@ type View struct {
 func (v *View) ListSize() int64 {
 	size := v.listSize.Load()
 	if size == 0 {
-		size = int64(len(v.Info.Metadata)) + EncodedSize(v.Instances, v.Grouped)
+		size = int64(len(v.Info.Metadata)) + EncodedSize(EntriesOf(v.Instances), v.Grouped)
 		v.listSize.Store(size)
 	}
 	return size
@@ -184,6 +184,7 @@ type OwnerStatus struct {
 type InstanceStatus struct {
 	Instance *Instance
 	Owners   []OwnerStatus // latest first
+	Entries  []EntryStatus // nil unless there are several
 	// SinceBeat is the age of the last beat; negative when no HTTP client owns
 	// the instance.
 	SinceBeat time.Duration
@@ -217,7 +218,8 @@ func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []Instance
 			st.Override = &over
 		}
 		st.Mark = s.MarkOf(key, r.inst)
-		st.RegisteredWeight = r.seen().base.Weight
+		st.RegisteredWeight = r.registered().Weight
+		st.Entries = r.entryStatuses()
 		out[i] = st
 	}
 	return out
@@ -273,7 +275,7 @@ func (s *Store) Registered(key ServiceKey, instance InstanceKey) *Instance {
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
 	if r := sh.services[key].find(instance.identity()); r != nil {
-		return r.seen().base
+		return r.registered()
 	}
 	return nil
 }

@@ -219,6 +219,7 @@ type selection struct {
 	instances []registry.Instance
 	sites     []string // of each instance
 	from      map[*remote]int
+	addresses int // fewer than instances if an address has several entries
 }
 
 func (s selection) digest() string {
@@ -259,7 +260,7 @@ func (c *Copier) update(ctx context.Context, key registry.ServiceKey) {
 		cause.Detail = "no client of this server asks for the service"
 	}
 	next := copies{from: selected.from, digest: selected.digest()}
-	if next.digest != before.digest || before.err != nil || wanted && local.ownCopies != len(selected.instances) {
+	if next.digest != before.digest || before.err != nil || wanted && local.ownCopies != selected.addresses {
 		next.err = c.publish(ctx, cause, key, selected)
 		if next.err != nil && before.err == nil && ctx.Err() == nil {
 			c.log.Warn("cannot register fallback instances from another site, so local callers do not get them", "namespace", key.Namespace, "service", key.Grouped(), "err", next.err)
@@ -309,13 +310,18 @@ func (c *Copier) want(key registry.ServiceKey, local localInstances) (s selectio
 	for _, d := range local.unserved {
 		for _, r := range remotes {
 			offered := r.offer(key, d, local.addresses)
+			added := map[registry.InstanceKey]bool{}
 			for _, i := range offered {
-				if !copied[i.Key()] {
-					copied[i.Key()] = true
+				if key := i.Key().Identity(); !copied[key] {
+					added[key] = true
 					s.instances = append(s.instances, i)
 					s.sites = append(s.sites, r.site)
-					s.from[r]++
 				}
+			}
+			if len(added) > 0 {
+				maps.Copy(copied, added)
+				s.from[r] += len(added)
+				s.addresses += len(added)
 			}
 			if len(offered) > 0 {
 				break

@@ -178,14 +178,17 @@ func (st *Stream) sendService(encoder *json.Encoder, key registry.ServiceKey) er
 	return encoder.Encode(line{Service: &service{Key: key, Digest: digest, Instances: instances}})
 }
 
-// available returns the instances of a service that are registered at this site and get traffic.
+// available returns the entries of a service that are registered at this site and get traffic.
 func (s *Source) available(key registry.ServiceKey) (instances []registry.Instance) {
 	if view := s.core.Service(key); view == nil || view.Info.Disabled {
 		return nil
 	}
 	for _, status := range s.core.InstanceStatuses(key, s.core.Now()) {
-		if _, available := localState(&status); available {
-			instances = append(instances, *status.Instance)
+		_, available := localState(&status)
+		for entry := range status.Instance.Entries() {
+			if available && entry.IsAvailable() {
+				instances = append(instances, *entry)
+			}
 		}
 	}
 	return instances

@@ -32,7 +32,7 @@ type service struct {
 	Key registry.ServiceKey `json:"key"`
 	// Digest identifies Instances. It is empty if there are none.
 	Digest string `json:"digest,omitempty"`
-	// Instances are the available ones. A request leaves them out.
+	// Instances are the available entries, so an address may occur several times. A request leaves them out.
 	Instances []registry.Instance `json:"instances,omitempty"`
 }
 

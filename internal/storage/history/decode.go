@@ -2,6 +2,7 @@ package history
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"math"
 	"net/netip"
@@ -45,6 +46,8 @@ func parseRecord(line []byte) (Record, error) {
 			parseInstance(e.Instance, f)
 		case fieldBase:
 			e.Base = parseBase(e.Instance, f)
+		case fieldWholeBase:
+			e.Base = parseWholeBase(f)
 		case fieldOwner:
 			e.Owner.Kind = parseOwner(f.text)
 		case fieldClient:
@@ -135,6 +138,13 @@ func parseBase(i *registry.Instance, f field) *registry.Instance {
 		parseInstance(&base, inner)
 	}
 	return &base
+}
+
+func parseWholeBase(f field) (base *registry.Instance) {
+	if json.Unmarshal([]byte(f.raw), &base) != nil {
+		return nil
+	}
+	return base
 }
 
 func parseSubscriber(s *registry.Subscriber, f field) {

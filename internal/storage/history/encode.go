@@ -1,6 +1,7 @@
 package history
 
 import (
+	"encoding/json"
 	"math"
 	"net/netip"
 	"strconv"
@@ -96,6 +97,9 @@ func appendBase(b []byte, i, base *registry.Instance) []byte {
 	switch {
 	case base == nil:
 		return b
+	case i.HasSeveralEntries() || base.HasSeveralEntries():
+		whole, _ := json.Marshal(base) // fails only for weights that the registry does not accept
+		return append(append(b, `,"`+fieldWholeBase+`":`...), whole...)
 	case base == i || base.Weight == i.Weight && base.Enabled == i.Enabled && base.App == i.App && base.Metadata == i.Metadata:
 		return append(b, `,"`+fieldBase+`":1`...)
 	default:

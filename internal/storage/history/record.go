@@ -70,6 +70,9 @@ const (
 	fieldBase = "b" // what the owner registered: 1 for the same as above, or an object of those
 	// of fieldWeight, fieldEnabled, fieldApp and fieldMetadata that an override may change
 
+	// fieldWholeBase replaces fieldBase if the instance has several entries. It is an instance as in snapshots.
+	fieldWholeBase = "bw"
+
 	fieldOwner    = "o" // http, connection or durable, present with an instance
 	fieldClient   = "cl"
 	fieldRevision = "rv"

@@ -100,14 +100,14 @@ func (a *API) Service(key registry.ServiceKey) (*registry.View, error) {
 // UsedCluster is a cluster with at least one instance.
 type UsedCluster struct {
 	*registry.Cluster
-	Instances []*registry.Instance
+	Instances []*registry.Instance // with one element for each entry
 }
 
 // UsedClusters returns the clusters that have instances. Nacos does not show others, even
 // if they have settings.
 func UsedClusters(view *registry.View) []UsedCluster {
 	in := make(map[string][]*registry.Instance, len(view.Clusters))
-	for _, i := range view.Instances {
+	for _, i := range registry.EntriesOf(view.Instances) {
 		in[i.Cluster] = append(in[i.Cluster], i)
 	}
 	used := make([]UsedCluster, 0, len(in))

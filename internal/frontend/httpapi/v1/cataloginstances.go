@@ -97,16 +97,17 @@ func appendRows(rows []catalogRow, s registry.InstanceStatus, view *registry.Vie
 			ephemeralHealth = ephemeralHealth || h.Healthy
 		}
 	}
-	if !durable || !ephemeral {
-		row.ephemeral = ephemeral
-		row.healthy = s.Instance.Healthy
-		return append(rows, row)
+	row.healthy = s.Instance.Healthy
+	if durable && ephemeral {
+		row.healthy = durableHealth
+		rows = append(rows, row)
+		row.healthy = ephemeralHealth
 	}
-	row.healthy = durableHealth
-	rows = append(rows, row)
-	row.ephemeral = true
-	row.healthy = ephemeralHealth
-	return append(rows, row)
+	row.ephemeral = ephemeral
+	for row.Instance = range s.Instance.Entries() {
+		rows = append(rows, row)
+	}
+	return rows
 }
 
 // defaultBeatInterval is shown for instances that do not set an interval. Source: Nacos

@@ -267,7 +267,7 @@ func appendDetails(b []byte, views []*registry.View) []byte {
 
 func appendDetailedHosts(b []byte, view *registry.View, cluster string) []byte {
 	first := true
-	for _, i := range view.Instances {
+	for _, i := range registry.EntriesOf(view.Instances) {
 		if i.Cluster != cluster {
 			continue
 		}

@@ -234,7 +234,7 @@ func appendChecksum(b []byte, view *registry.View) []byte {
 		line = append(append(line, ' '), c.Metadata...)
 		h.Write(line)
 	}
-	for _, i := range view.Instances {
+	for _, i := range registry.EntriesOf(view.Instances) {
 		line = append(append(line[:0], '\n'), i.IP...)
 		line = strconv.AppendInt(append(line, ':'), int64(i.Port), 10)
 		line = javajson.AppendDouble(append(line, '_'), i.Weight)

@@ -80,7 +80,7 @@ func (f *metadataFilter) passes(view *registry.View) bool {
 	if !f.inInstances {
 		return f.in(view.Info.Metadata)
 	}
-	for _, i := range view.Instances {
+	for _, i := range registry.EntriesOf(view.Instances) {
 		if f.in(i.Metadata) {
 			return true
 		}

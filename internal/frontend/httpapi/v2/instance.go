@@ -191,12 +191,13 @@ func (a *API) catalog(x *httpd.Exchange) {
 		return
 	}
 	var list []*registry.Instance
-	for _, i := range view.Instances {
+	entries := registry.EntriesOf(view.Instances)
+	for _, i := range entries {
 		if healthy.is(i.Healthy) && enabled.is(i.Enabled) {
 			list = append(list, i)
 		}
 	}
-	from, to := paging.Numbered(page, size, len(view.Instances))
+	from, to := paging.Numbered(page, size, len(entries))
 	if len(list) > from && to > len(list) {
 		// 2.5.1 computes the page from all instances, applies it to the remaining ones, and fails
 		// (recorded: v2-catalog).

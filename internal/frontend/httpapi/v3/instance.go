@@ -152,7 +152,7 @@ func (a *API) inCluster(l listForm) (*registry.View, []*registry.Instance, error
 	}
 	var list []*registry.Instance
 	found := false
-	for _, i := range view.Instances {
+	for _, i := range registry.EntriesOf(view.Instances) {
 		if i.Cluster != l.clusters {
 			continue
 		}
