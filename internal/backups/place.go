@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -112,9 +113,20 @@ func (e *lostFolderError) Error() string {
 	return fmt.Sprintf("%s; mount the share. To write backups to this path without the share, run `%s --yes`", e.what, start.ConfirmCommand)
 }
 
-// visit lists the place. It fails if a folder that has had backups is gone, or has lost both its mount point
-// and the newest backup.
+// checkShareMounted returns an error if the machine lacks a share that should contain folder. root is the root of the file system.
+func checkShareMounted(root fs.FS, folder string) error {
+	if mount := location.MissingMount(root, folder); mount != "" {
+		return fmt.Errorf("/etc/fstab lists a file system for %s, but that file system is not mounted; mount it, or remove its line", mount)
+	}
+	return nil
+}
+
+// visit lists the place. It fails if the share is away, or if a folder that has had backups is gone or has lost both its
+// mount point and the newest backup.
 func (s *Scheduler) visit(ctx context.Context, p *place) (listing, error) {
+	if err := checkShareMounted(s.root, p.To); err != nil {
+		return listing{}, err
+	}
 	s.checkDisk(p)
 	used := s.usedFolder.Path == p.To && s.usedFolder.Line == p.Line.ID
 	l, err := readListing(ctx, p.store)

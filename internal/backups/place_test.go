@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 	"time"
 
@@ -65,6 +66,23 @@ func TestUncoveredMountPointGetsNoBackups(t *testing.T) {
 		}
 		m.confirm(t, "no longer mounted")
 		m.expect(t, opsv1.BackupsOK)
+	})
+}
+
+// This member has never seen the share, so only fstab can tell that it is away.
+func TestShareThatIsAwayGetsNoFolderOnTheLocalDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		share, err := filepath.EvalSymlinks(t.TempDir())
+		must(t, err)
+		m := newMember(t, filepath.Join(share, "rollcall"), "a")
+		m.scheduler.root = fstest.MapFS{
+			"etc/fstab":           {Data: []byte("nas:/backups " + share + " nfs nofail\n")},
+			"proc/self/mountinfo": {Data: []byte("20 1 8:0 / / rw\n")},
+		}
+		m.start(t).expect(t, opsv1.BackupsFailing, opsv1.KindBackupFailing)
+		if entries, err := os.ReadDir(share); err != nil || len(entries) > 0 {
+			t.Errorf("the mount point has %v, %v", entries, err)
+		}
 	})
 }
 

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"log/slog"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -106,6 +108,7 @@ type Deps struct {
 type Scheduler struct {
 	deps      Deps
 	open      func(to string) (location.Store, error)
+	root      fs.FS            // has the tables of mounts
 	now       func() time.Time // gives backups their time
 	log       *slog.Logger
 	comparing chan struct{} // has an element while a request compares the state with the last backup
@@ -140,7 +143,7 @@ type Scheduler struct {
 // NewScheduler returns a scheduler. It does no I/O.
 func NewScheduler(deps Deps) *Scheduler {
 	s := &Scheduler{
-		deps: deps, now: time.Now, log: deps.Logger.With("component", "backups"),
+		deps: deps, root: os.DirFS("/"), now: time.Now, log: deps.Logger.With("component", "backups"),
 		open:      func(to string) (location.Store, error) { return location.Open(to, deps.Getenv) },
 		comparing: make(chan struct{}, 1), wake: make(chan struct{}, 1),
 	}

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -35,8 +34,8 @@ func (s Starter) Survey(ctx context.Context) start.Survey {
 }
 
 func (s Starter) readNewest(ctx context.Context) (newest []start.Backup, err error) {
-	if mount := location.MissingMount(os.DirFS("/"), s.To); mount != "" {
-		return nil, fmt.Errorf("/etc/fstab lists a file system for %s, but that file system is not mounted", mount)
+	if err := checkShareMounted(os.DirFS("/"), s.To); err != nil {
+		return nil, err
 	}
 	store, err := location.Open(s.To, s.Getenv)
 	if err != nil {

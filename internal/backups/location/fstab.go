@@ -12,11 +12,11 @@ import (
 // the file system.
 func MissingMount(root fs.FS, folder string) string {
 	path, _, ok := nearest(folder)
-	mounted := mountPoints(root, "proc/self/mounts")
+	mounted := mountedPoints(root)
 	if !ok || len(mounted) == 0 {
 		return ""
 	}
-	wanted := mountPoints(root, "etc/fstab")
+	wanted := wantedPoints(root)
 	for i, point := range wanted {
 		if resolved, err := filepath.EvalSymlinks(point); err == nil {
 			wanted[i] = resolved
@@ -30,18 +30,52 @@ func MissingMount(root fs.FS, folder string) string {
 	return ""
 }
 
-// mountPoints returns the second column of a table in the format of fstab, or nil if it cannot be read.
-func mountPoints(root fs.FS, table string) (points []string) {
+// wantedPoints returns the mount points in fstab.
+func wantedPoints(root fs.FS) (points []string) {
+	for _, row := range readTable(root, "etc/fstab", 2) {
+		if filepath.IsAbs(row[1]) {
+			points = append(points, filepath.Clean(row[1]))
+		}
+	}
+	return points
+}
+
+// mount is a row of mountinfo; see proc_pid_mountinfo(5). It shows the folder source of a device at point.
+type mount struct{ parent, device, source, point string }
+
+// mountedPoints returns the mount points of this process. It leaves out folders that are only mounted on themselves:
+// systemd does that for ReadWritePaths, also while the share is away.
+func mountedPoints(root fs.FS) (points []string) {
+	mounts := map[string]mount{}
+	for _, row := range readTable(root, "proc/self/mountinfo", 5) {
+		mounts[row[0]] = mount{parent: row[1], device: row[2], source: row[3], point: row[4]}
+	}
+	for _, m := range mounts {
+		parent := mounts[m.parent]
+		covered := filepath.Join(parent.source, strings.TrimPrefix(m.point, parent.point))
+		if m.point == "/" || m.device != parent.device || m.source != covered {
+			points = append(points, m.point)
+		}
+	}
+	return points
+}
+
+// readTable returns the rows with enough columns of a table in the format of fstab, or nil if it cannot be read.
+func readTable(root fs.FS, table string, columns int) (rows [][]string) {
 	text, err := fs.ReadFile(root, table)
 	if err != nil {
 		return nil
 	}
 	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
-	for row := range strings.Lines(string(text)) {
-		fields := strings.Fields(row)
-		if len(fields) >= 2 && !strings.HasPrefix(fields[0], "#") && filepath.IsAbs(fields[1]) {
-			points = append(points, filepath.Clean(unescape.Replace(fields[1])))
+	for line := range strings.Lines(string(text)) {
+		fields := strings.Fields(line)
+		if len(fields) < columns || strings.HasPrefix(fields[0], "#") {
+			continue
 		}
+		for i := range fields {
+			fields[i] = unescape.Replace(fields[i])
+		}
+		rows = append(rows, fields)
 	}
-	return points
+	return rows
 }
