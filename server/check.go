@@ -54,8 +54,18 @@ func CheckStart(ctx context.Context, cfg Config, options ...Option) (string, err
 	if err != nil {
 		return "", err
 	}
-	text := start.Decide(disk, survey, start.Peers{}, starter.Settings).Words().String()
-	if cfg.Cluster.Enabled() && !disk.HasData {
+	founds, err := cfg.foundsWithData()
+	if err != nil {
+		return "", err
+	}
+	step := start.Decide(disk, survey, start.Peers{}, starter.Settings)
+	text := step.Words().String()
+	switch {
+	case founds && step.Action == start.Join:
+		text = cfg.describeFounding()
+	case founds:
+		text = cfg.describeFounding() + " " + text
+	case cfg.Cluster.Enabled() && !disk.HasData:
 		text += " If the servers in --join already form a cluster, this server joins that cluster."
 	}
 	return text, nil

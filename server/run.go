@@ -28,6 +28,9 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err := s.checkSkippedRelease(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
+	if err := s.checkSecondCluster(ctx); err != nil || ctx.Err() != nil {
+		return err
+	}
 	dir, err := datadir.Open(s.cfg.DataDir, s.logger, historyDir, pushesDir)
 	if err != nil {
 		return consensus.WithRoleAdvice(err, filepath.Join(s.cfg.DataDir, raftDir))

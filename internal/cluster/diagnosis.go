@@ -268,7 +268,7 @@ func (d *diagnosis) readiness(self string, symptom consensus.Symptom, behind, dr
 	case symptom.Kind == consensus.SymptomDigest:
 		return true, "this member has persistent data that differs from the other members"
 	case symptom.Kind == consensus.SymptomOtherCluster:
-		return true, "this member gets connections from servers of another cluster"
+		return true, "this member is in contact with servers of another cluster"
 	}
 	return true, ""
 }

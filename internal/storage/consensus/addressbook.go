@@ -57,7 +57,9 @@ func (b *addressBook) addresses() []string {
 	defer b.mu.RUnlock()
 	list := make([]string, 0, len(b.byID))
 	for _, m := range b.byID {
-		list = append(list, m.Address)
+		if m.Address != "" { // a [peer.Visitor] has none
+			list = append(list, m.Address)
+		}
 	}
 	return list
 }

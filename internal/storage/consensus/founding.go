@@ -268,19 +268,6 @@ func (c *cluster) meetOne(ctx context.Context, address string) (m meeting, err e
 	return m, err
 }
 
-// checkJoinList logs an error for each server of the join list that is in another cluster. Either
-// that server has lost its data, or several servers that already had data got the same list.
-func (c *cluster) checkJoinList(ctx context.Context) {
-	for _, address := range c.peers.Resolve(ctx, c.cfg.Cluster.Join) {
-		limited, cancel := context.WithTimeout(ctx, reportTimeout)
-		_, err := c.meetOne(limited, address)
-		cancel()
-		if errors.Is(err, peer.ErrOtherCluster) {
-			c.log.Error("a server of the join list belongs to another cluster", "address", address, "advice", c.adviseOn(address), "err", err)
-		}
-	}
-}
-
 // adviseOn says what to do about a server of another cluster at address.
 func (c *cluster) adviseOn(address string) string {
 	if c.hasMemberAt(address) {

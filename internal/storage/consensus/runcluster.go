@@ -101,7 +101,7 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	background.Go(func() { c.replaceCrashedLeader(work, n) })
 	background.Go(func() { c.keepReporting(work) })
 	background.Go(func() { c.tend(work) })
-	background.Go(func() { c.checkJoinList(work) })
+	background.Go(func() { c.watchJoinList(work) })
 	background.Go(func() { c.watch(work) })
 	background.Go(func() { c.compareDigests(work) })
 	background.Go(func() { n.compact(work, l.cfg.SnapshotEvery, l.log) })

@@ -30,7 +30,7 @@ const (
 	// SymptomJoin means that the member and the others refuse each other, for example because
 	// of another secret. A member that reaches nobody does not have this symptom.
 	SymptomJoin SymptomKind = "join"
-	// SymptomOtherCluster means that servers of another cluster keep connecting to the member.
+	// SymptomOtherCluster means that servers of another cluster are in the join list of the member, or keep connecting to it.
 	SymptomOtherCluster SymptomKind = "other-cluster"
 	// SymptomLink means that the member reaches the leader, but the leader does not reach it.
 	SymptomLink SymptomKind = "link"
@@ -76,7 +76,7 @@ func (c *cluster) symptom() Symptom {
 		copying = c.copyingSymptom()
 	}
 	_, differs := c.digests.get()
-	return cmp.Or(c.joinSymptom(), differs, link, copying, c.symptoms.lasting(&c.symptoms.visitor))
+	return cmp.Or(c.joinSymptom(), differs, link, copying, c.symptoms.lasting(&c.symptoms.listed), c.symptoms.lasting(&c.symptoms.visitor))
 }
 
 // symptomOf returns the symptom of any member. What a member reports about itself comes first, unless
@@ -115,6 +115,7 @@ type symptoms struct {
 	mu       sync.Mutex // guards the fields below
 	refusal  failures   // of this member's calls to others
 	visitor  failures   // connections of another cluster
+	listed   failures   // answers of another cluster in the join list
 	link     failures
 	dials    map[string]failures // of the library's connections, by member
 	leader   map[string]Symptom  // what the leader has noticed, by member

@@ -1,0 +1,132 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/sleep"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+// A server with data never joins another cluster. If its join list names one, clients probably use both. So a standalone
+// server checks the list before it founds a cluster, and a member watches the list for as long as it runs.
+
+// joinListEvery is the pause between two looks at the join list. Together with the timeouts of a look, it is below recurWithin.
+const joinListEvery = lastingAfter
+
+// listed is the answer of a server in the join list. Identity is zero if the server is down or refuses the connection.
+type listed struct {
+	peer.Identity
+	address string
+	refusal error
+}
+
+// askJoinList asks the servers of a join list in parallel, except for the addresses to skip.
+func askJoinList(ctx context.Context, visitor *peer.Visitor, join []string, skip func(address string) bool) []listed {
+	resolving, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	addresses := slices.DeleteFunc(slices.Clone(visitor.Resolve(resolving, join)), skip)
+	asking, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	answers := make([]listed, len(addresses))
+	var running sync.WaitGroup
+	for i, address := range addresses {
+		running.Go(func() {
+			identity, err := visitor.Identify(asking, address)
+			answers[i] = listed{Identity: identity, address: address}
+			if _, refused := errors.AsType[*peer.HandshakeError](err); refused {
+				answers[i].refusal = err
+			}
+		})
+	}
+	running.Wait()
+	return answers
+}
+
+// FindCluster returns the address of a server in cfg.Join that belongs to a cluster, or "" if no such server answers.
+// It returns an error if that is unknown, because a server refuses the connection.
+func FindCluster(ctx context.Context, cfg *ClusterConfig) (address string, err error) {
+	visitor, err := peer.NewVisitor(cfg.network(), cfg.Security)
+	if err != nil {
+		return "", err
+	}
+	for _, other := range askJoinList(ctx, visitor, cfg.Join, func(string) bool { return false }) {
+		if other.Cluster != "" {
+			return other.address, nil
+		}
+		if other.refusal != nil {
+			err = other.refusal
+		}
+	}
+	return "", err
+}
+
+// watchJoinList gives this member the symptom [SymptomOtherCluster] while its join list has a server of another cluster.
+func (c *cluster) watchJoinList(ctx context.Context) {
+	own := c.cfg.Cluster
+	if len(own.Join) == 0 {
+		return
+	}
+	visitor, err := peer.NewVisitor(own.network(), own.Security)
+	if err != nil {
+		c.stop(err)
+		return
+	}
+	runs := map[string]string{} // of the servers that have answered, by address
+	isFellow := func(address string) bool { return c.isRunningMember(address, runs[address]) }
+	var loggedAt time.Time
+	for more := true; more; more = sleep.For(ctx, joinListEvery) {
+		answers := askJoinList(ctx, visitor, own.Join, isFellow)
+		for _, other := range answers {
+			runs[other.address] = other.Run
+			text := c.describeStranger(other)
+			if text == "" {
+				continue
+			}
+			c.symptoms.note(&c.symptoms.listed, Symptom{SymptomOtherCluster, text})
+			if time.Since(loggedAt) >= explainEvery {
+				c.log.Error("a server of the join list is not in this cluster", "address", other.address, "why", text)
+				loggedAt = time.Now()
+			}
+			c.showTo(ctx, other)
+		}
+	}
+}
+
+// isRunningMember reports whether a member with this address or this run is in contact with the cluster.
+func (c *cluster) isRunningMember(address, run string) bool {
+	return slices.ContainsFunc(c.fsm.members.list(), func(m Member) bool {
+		_, recent := c.reachable(m.ID)
+		return (recent || m.ID == c.cfg.ID) && (m.Address == address || run != "" && m.Run == run)
+	})
+}
+
+// describeStranger says why a listed server seems to be in another cluster, or returns "".
+func (c *cluster) describeStranger(other listed) string {
+	self := c.identity()
+	servers, _ := c.configuration() // none after an error
+	isAlone := len(servers) == 1 && c.leads()
+	switch {
+	case other.Cluster != "" && other.Cluster != self.Cluster:
+		return fmt.Sprintf("the server at %s in the join list belongs to another cluster; %s", other.address, c.adviseOn(other.address))
+	case isAlone && other.ID == self.ID && other.Run != self.Run:
+		return fmt.Sprintf("the server at %s in the join list runs another cluster on a copy of this data directory; %s", other.address, twoClusters)
+	case isAlone && other.refusal != nil:
+		return fmt.Sprintf("it is the only member, and a server in the join list may belong to another cluster: %v; %s", other.refusal, checkCredentials)
+	}
+	return ""
+}
+
+// showTo calls a server of another cluster as a member, so that its operators see the problem too. Its own join list may lack this server.
+func (c *cluster) showTo(ctx context.Context, other listed) {
+	if other.Cluster == "" || other.Cluster == c.identity().Cluster {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout/2)
+	defer cancel()
+	_, _ = c.meetOne(ctx, other.address) // it refuses the call
+}
