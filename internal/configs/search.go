@@ -23,7 +23,7 @@ type Query struct {
 	Wildcards              bool
 	// App and Source must equal the attribute and [catalog.Config.Source].
 	App, Source string
-	// Tags and Types match if any of their entries does.
+	// Tags and Types match if any of their entries does. Wildcards also applies to Tags.
 	Tags, Types []string
 	// GrayOnly adds the keys that have a gray release but no normal version. Deleted adds the keys that
 	// have only a history. [catalog.Config.LastWithContent] is matched.
@@ -47,6 +47,9 @@ type Found struct {
 // bytes. The time of a search may grow with it.
 const MaxSearchText = 1024
 
+// maxTagPatterns limits the tags with wildcards in a query, because each is compared with all stored tags.
+const maxTagPatterns = 32
+
 // Search returns all configurations that match. Its time does not depend on the length of the
 // query. The error has the code InvalidArgument for a text beyond [MaxSearchText], and Unavailable
 // if the server is overloaded, or if nothing matches and the member is behind. It may be that of ctx.
@@ -55,6 +58,9 @@ func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
 	if m.content.compiled.LongestSearch() > MaxSearchText {
 		return Found{}, command.Refusal(command.InvalidArgument, "content", "",
 			phrase.New("search-too-long", "the text to search for has more than %{limit}d bytes; search for a part of it", MaxSearchText))
+	}
+	if len(m.tagPatterns) > maxTagPatterns {
+		return Found{}, command.Refuse(command.InvalidArgument, "tags", "", "more than %d tags have a wildcard; search for fewer", maxTagPatterns)
 	}
 	current, err := s.syncForRead(ctx)
 	if err != nil {
@@ -112,13 +118,23 @@ type matcher struct {
 	*Query
 	group, dataID, content pattern
 	tags, types            map[string]bool
+	tagPatterns            []pattern // the tags that have wildcards
 }
 
 func newMatcher(q *Query) *matcher {
-	return &matcher{
+	m := &matcher{
 		Query: q, tags: setOf(q.Tags), types: setOf(q.Types),
 		group: newPattern(q.Group, q.Wildcards), dataID: newPattern(q.DataID, q.Wildcards), content: newPattern(q.Content, q.Wildcards),
 	}
+	for tag := range m.tags {
+		if p := newPattern(tag, q.Wildcards); p.wild {
+			m.tagPatterns = append(m.tagPatterns, p)
+		}
+		if len(m.tagPatterns) > maxTagPatterns {
+			break
+		}
+	}
+	return m
 }
 
 func setOf(list []string) map[string]bool {
@@ -146,7 +162,7 @@ func (m *matcher) matches(c *catalog.Config) bool {
 
 func (m *matcher) matchesTags(tags string) bool {
 	for tag := range strings.SplitSeq(tags, ",") {
-		if m.tags[tag] {
+		if m.tags[tag] || tag != "" && slices.ContainsFunc(m.tagPatterns, func(p pattern) bool { return p.matches(tag) }) {
 			return true
 		}
 	}

@@ -80,6 +80,7 @@ func Replay(t *testing.T, baseURL string, root fs.FS, opts Options) {
 		for i := range c.Steps {
 			c.Steps[i].added = opts.Added
 		}
+		expectMends(&c)
 		if opts.Prepare != nil {
 			opts.Prepare(&c)
 		}

@@ -12,6 +12,7 @@ import (
 	"archive/zip"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -82,15 +83,14 @@ func CanHave(group, dataID string) bool {
 	return group != "." && group != ".." && dataID != "." && dataID != ".."
 }
 
-// FromConfigs returns the entries for the normal versions of configurations. If it leaves some out,
+// FromConfigs returns the entries for the normal versions of configurations. If [Write] will leave some out,
 // note says which and why.
 func FromConfigs(found []*catalog.Config) (list []Config, note string) {
 	var leftOut []catalog.Key
 	list = make([]Config, 0, len(found))
 	for _, c := range found {
-		if CanHave(c.Key.Group, c.Key.DataID) {
-			list = append(list, FromVersion(c.Key, c.Current))
-		} else {
+		list = append(list, FromVersion(c.Key, c.Current))
+		if !CanHave(c.Key.Group, c.Key.DataID) {
 			leftOut = append(leftOut, c.Key)
 		}
 	}
@@ -112,12 +112,19 @@ func WriteMemory(list []*catalog.Config) int64 {
 	return size
 }
 
-// Write writes an archive. Its entries get the time modified. It writes nothing if [CanHave] is
-// false for one of them.
-func Write(w io.Writer, format Format, list []Config, modified time.Time) error {
-	for _, c := range list {
-		if !CanHave(c.Group, c.DataID) {
-			return fmt.Errorf("%q cannot be a path in a ZIP file", c.entryName())
+// leftOutName is the entry that lists what an archive cannot have. An import reports it as not recognized.
+const leftOutName = "MISSING-CONFIGURATIONS.txt"
+
+// Write writes an archive. Its entries get the time modified. A configuration for which [CanHave] is false is only
+// named, in a text file.
+func Write(w io.Writer, format Format, all []Config, modified time.Time) error {
+	list := make([]Config, 0, len(all))
+	var leftOut []string
+	for _, c := range all {
+		if CanHave(c.Group, c.DataID) {
+			list = append(list, c)
+		} else {
+			leftOut = append(leftOut, c.entryName())
 		}
 	}
 	z := zip.NewWriter(w)
@@ -136,6 +143,12 @@ func Write(w io.Writer, format Format, list []Config, modified time.Time) error 
 	}
 	for _, c := range list {
 		if err := add(c.entryName(), c.Content, c.DataKey); err != nil {
+			return err
+		}
+	}
+	if len(leftOut) > 0 {
+		text := "These configurations are missing, because . and .. cannot be names in a ZIP file:\n" + strings.Join(leftOut, "\n") + "\n"
+		if err := add(leftOutName, text, ""); err != nil {
 			return err
 		}
 	}

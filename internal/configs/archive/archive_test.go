@@ -130,8 +130,12 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)
 		}
 	}
-	if Write(new(bytes.Buffer), Current, []Config{{Group: "..", DataID: "x"}}, time.Time{}) == nil {
-		t.Error("an entry ../x was written")
+	var written bytes.Buffer
+	if err := Write(&written, Current, []Config{{Group: "..", DataID: "x"}}, time.Time{}); err != nil {
+		t.Fatal(err)
+	}
+	if z, err := zip.NewReader(bytes.NewReader(written.Bytes()), int64(written.Len())); err != nil || z.File[0].Name != leftOutName {
+		t.Errorf("the archive of ../x does not begin with the list of what it lacks: %v", err)
 	}
 }
 

@@ -43,6 +43,7 @@ func TestRecordings(t *testing.T) {
 			for _, script := range scripts {
 				if strings.HasSuffix(dir, "3.0.3") {
 					announce(script)
+					withSchema(script)
 				} else {
 					withoutCallsOf3x(script)
 				}
@@ -106,6 +107,16 @@ func play(t *testing.T, player Player, script *Transcript) {
 // announce changes a recording so that the client announces an ability of 3.x.
 func announce(script *Transcript) {
 	replaceAbilities(script, grpcv2.ConnectionSetup, map[string]any{grpcv2.AbilityFuzzyWatch: true})
+}
+
+// withSchema expects the published schema in the details of a configuration, as Nacos shows it after 3.0.3.
+func withSchema(script *Transcript) {
+	for _, m := range script.Messages {
+		if script.ID == "cfgrpc-publish-additions" && m.Path == "/nacos/v3/admin/cs/config" {
+			details := m.Expect.JSON.(map[string]any)["data"].(map[string]any)
+			details["schema"] = "s"
+		}
+	}
 }
 
 // withOwnAbilities expects the abilities that Rollcall announces to all clients.

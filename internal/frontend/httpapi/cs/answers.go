@@ -123,11 +123,7 @@ func (c call) fail(err error) {
 	if e, ok := errors.AsType[*command.Error](err); ok {
 		c.x.SetHeader("X-Rollcall-Reason", httpd.ErrorText(e.Msg))
 		if text := nacostext.IllegalName(e); text != "" {
-			contentType := ""
-			if c.version == 1 {
-				contentType = typeJSON
-			}
-			c.x.AnswerString(400, contentType, text+"\r\n")
+			c.refuseName(text)
 			return
 		}
 		fault = c.faultOf(e)
@@ -143,6 +139,23 @@ func (c call) fail(err error) {
 		c.x.AnswerString(fault.Status, typeText, "caused: "+httpd.ErrorText(fault.Data)+";")
 		return
 	}
+	c.sendFault(fault)
+}
+
+// refuseName answers that a name is not valid.
+func (c call) refuseName(text string) {
+	switch c.version {
+	case 1:
+		c.x.AnswerString(400, typeJSON, text+"\r\n")
+	case 2:
+		c.x.AnswerString(400, "", text+"\r\n")
+	default:
+		c.sendFault(&modern.Fault{Status: 400, Code: modern.ParameterInvalid, Data: text})
+	}
+}
+
+// sendFault answers with a fault in the envelope.
+func (c call) sendFault(fault *modern.Fault) {
 	body, _ := json.Marshal(envelope{int(fault.Code), new(fault.Code.Message()), httpd.ErrorText(fault.Data)})
 	c.x.JSON(fault.Status, body)
 }

@@ -29,7 +29,7 @@ func (c call) details() error {
 	}
 	a := newAttributes(config)
 	if c.version == 3 {
-		return c.answer(detail{newBasic(config, v), c.x.LongText(v.Content), a.Desc, v.DataKey, a.User, &a.Address, a.Tags})
+		return c.answer(detail{newBasic(config, v), c.x.LongText(v.Content), a.Desc, v.DataKey, a.User, &a.Address, a.Tags, a.Schema})
 	}
 	return c.answer(struct {
 		item
@@ -75,7 +75,7 @@ func (c call) beta() error {
 
 // answerRelease answers with the current version of a gray release, as v3 does.
 func (c call) answerRelease(config *catalog.Config, v *catalog.Version, name string) error {
-	shown := detail{basic: newBasic(config, v), Content: c.x.LongText(v.Content), DataKey: v.DataKey}
+	shown := detail{basic: newBasic(config, v), Content: c.x.LongText(v.Content), DataKey: v.DataKey, User: orNull(userOf(v))}
 	shown.Type = nil
 	if c.console && config.Current != nil { // its editor needs the type
 		shown.Type = orNull(config.Current.Attributes().Type)
@@ -118,7 +118,8 @@ func (c call) search() error {
 	}
 	return sendPage(c, found.Configs, math.MaxInt32, func(config *catalog.Config) any {
 		if c.version == 3 {
-			return newBasic(config, config.Current)
+			a := config.Current.Attributes()
+			return searchResult{newBasic(config, config.Current), a.Description, a.Tags}
 		}
 		return c.newItem(config, config.Current)
 	})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
@@ -20,6 +21,8 @@ const chosenNamePrefix = "gray release "
 
 // labelRuleType is Nacos's name for a rule that selects clients by their labels.
 const labelRuleType = "tagv2"
+
+const priorityIgnored = "grayPriority was ignored: addresses take precedence over tags, tags over labels, and labels apply in alphabetical order"
 
 var (
 	grayNamePattern = regexp.MustCompile(`^[\w.:-]{1,128}$`)
@@ -111,6 +114,14 @@ func (c call) publishGray() error {
 	request := configs.Request{Changes: []catalog.Change{change}, Author: c.author(), Message: chosenNamePrefix + name}
 	if _, err := c.Store.Write(c.x.Context(), request); err != nil {
 		return err
+	}
+	if c.param("grayPriority") == "" {
+		return c.answer(true)
+	}
+	c.x.SetHeader("X-Rollcall-Reason", priorityIgnored)
+	hasRivals := config != nil && slices.ContainsFunc(config.Gray, func(v *catalog.Version) bool { return v != previous })
+	if hasRivals {
+		return c.send(envelope{0, new("success, but " + priorityIgnored), true})
 	}
 	return c.answer(true)
 }

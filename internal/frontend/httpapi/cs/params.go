@@ -169,7 +169,8 @@ func (c call) readable() func(*catalog.Config) bool {
 
 // byIDs returns the configurations with a normal version among ids. It requires the permission
 // for each. A refusal names only the namespace, so that IDs do not reveal names.
-func (c call) byIDs(action auth.Action, ids []int64) (found []*catalog.Config, err error) {
+// Unless source is empty, IDs outside that namespace count as missing.
+func (c call) byIDs(action auth.Action, source string, ids []int64) (found []*catalog.Config, err error) {
 	all, err := c.Store.ByIDs(c.x.Context(), ids)
 	if err != nil {
 		return nil, err
@@ -177,6 +178,9 @@ func (c call) byIDs(action auth.Action, ids []int64) (found []*catalog.Config, e
 	rights := c.x.Caller().Rights()
 	seen := map[int64]bool{}
 	for _, config := range all {
+		if source != "" && !c.isIn(config.Key, source) {
+			continue
+		}
 		if !rights.Allow(action, resource(config.Key)) {
 			if err := c.permit(action, catalog.Key{Namespace: config.Key.Namespace}); err != nil {
 				return nil, err
@@ -189,6 +193,15 @@ func (c call) byIDs(action auth.Action, ids []int64) (found []*catalog.Config, e
 	}
 	return found, nil
 }
+
+// isIn reports whether a key is in a namespace as the request spells it.
+func (c call) isIn(key catalog.Key, namespace string) bool {
+	named := catalog.Key{Namespace: namespace, Group: key.Group, DataID: key.DataID}
+	return c.resolveNull(named.Canonical()) == key
+}
+
+// source returns the namespace that an export or a deletion by IDs names, or "". The consoles also send namespaceId to v1.
+func (c call) source() string { return cmp.Or(c.param(c.namespace), c.param("namespaceId")) }
 
 // author returns who makes a change.
 func (c call) author() catalog.Author {

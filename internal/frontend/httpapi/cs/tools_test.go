@@ -1,6 +1,9 @@
 package cs
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func (r rig) forms() rig { return r.with("Content-Type", "application/x-www-form-urlencoded") }
 
@@ -78,5 +81,40 @@ func TestNamedGrayReleases(t *testing.T) {
 	r.expect(200, "DELETE "+path+key+"&grayName=tag_canary", "", "true")
 	if config := r.store.Peek(keyOf("public/G/a")); len(config.Gray) > 0 || config.Current.Content != "normal" {
 		t.Errorf("after the deletions there are %d releases and the content %q", len(config.Gray), config.Current.Content)
+	}
+}
+
+func TestAttributesInV3(t *testing.T) {
+	r := newRig(t, false)
+	const key = "?groupName=g&dataId=a"
+	r.publish("public/g/untagged", "x")
+	r.ask(200, "POST /v3/admin/cs/config"+key+"&content=x&desc=pay&configTags=eu,team-pay&schema=s", "")
+	r.with("betaIps", "10.0.0.1").ask(200, "POST /v3/admin/cs/config"+key+"&content=y&srcUser=alice", "")
+	for query, want := range map[string]string{
+		key:                                      `"schema":"s"`,
+		"/beta" + key:                            `"createUser":"alice"`,
+		"/list?search=blur&configTags=team*":     `"desc":"pay","configTags":"eu,team-pay"`,
+		"/list?search=blur&configTags=*":         `"totalCount":1`,
+		"/list?search=accurate&configTags=team*": `"totalCount":0`,
+	} {
+		r.expect(200, "GET /v3/admin/cs/config"+query, "", want)
+	}
+}
+
+func TestIgnoredPriorityIsReported(t *testing.T) {
+	r := newRig(t, false)
+	const publish = "POST /v3/admin/cs/config/gray?groupName=g&dataId=a&content=x"
+	r.expect(200, publish+"&grayName=hz&grayRuleExp=region%3Dhz&grayPriority=1", "", `"message":"success"`)
+	r.expect(200, publish+"&grayName=a&grayRuleExp=zone%3Da&grayPriority=100", "", priorityIgnored)
+}
+
+func TestExportNamesWhatItLeavesOut(t *testing.T) {
+	r := newRig(t, false)
+	r.publish("public/g/..", "x")
+	r.publish("public/g/a", "x")
+	exported := r.ask(200, "GET /v3/admin/cs/config/export", "")
+	imported := r.upload(200, "POST /v3/admin/cs/config/import?namespaceId=dev", []byte(exported))
+	if !strings.Contains(imported, `"succCount":1`) || !strings.Contains(imported, "MISSING-CONFIGURATIONS.txt") {
+		t.Errorf("the import of the export answers %s", imported)
 	}
 }

@@ -61,7 +61,7 @@ func (c call) exported() ([]*catalog.Config, error) {
 	if err := cmp.Or(c.sync(), c.Store.CheckHold()); err != nil { // an export is a backup, and must not be stale
 		return nil, err
 	} else if len(ids) > 0 {
-		return c.byIDs(auth.Read, ids)
+		return c.byIDs(auth.Read, c.source(), ids)
 	}
 	namespace, err := c.namespaceIn(c.namespace, true)
 	if err != nil {
@@ -300,7 +300,7 @@ func (c call) clone() error {
 	if err := c.sync(); err != nil {
 		return err
 	}
-	found, err := c.byIDs(auth.Read, ids)
+	found, err := c.byIDs(auth.Read, c.cloneSource(), ids)
 	if err != nil {
 		return err
 	}
@@ -309,13 +309,22 @@ func (c call) clone() error {
 		c.x.SetHeader("X-Rollcall-Reason", "as in Nacos, a clone has no tags. To copy tags, use the Rollcall console, or `rollcall config export` and `import`")
 	}
 	if len(changes) == 0 {
-		return c.refuse(noData, "none of the IDs matches a configuration")
+		return c.refuse(noData, "none of the IDs matches a configuration of the source namespace")
 	}
 	s, err := c.store(changes, policy, "clone")
 	if err != nil {
 		return err
 	}
 	return c.answerRest("Clone Completed Successfully", s)
+}
+
+// cloneSource returns the namespace that a clone names as its source, or "".
+func (c call) cloneSource() string {
+	own := c.param("namespaceId")
+	if !c.console && own == c.param(c.namespace) {
+		own = "" // it names the target
+	}
+	return cmp.Or(c.param("sourceNamespaceId"), own)
 }
 
 // cloneTarget returns the namespace that a clone writes to. The three routes have three names for it, and a

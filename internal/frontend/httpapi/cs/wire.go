@@ -83,6 +83,13 @@ func newBasic(config *catalog.Config, v *catalog.Version) basic {
 	return basic{config.ID, key.Namespace, key.Group, key.DataID, new(v.MD5.String()), orNull(a.Type), a.App, config.Created, v.At}
 }
 
+// searchResult is a configuration that a search of v3 has found.
+type searchResult struct {
+	basic
+	Desc string `json:"desc,omitempty"`
+	Tags string `json:"configTags,omitempty"`
+}
+
 // detail is one configuration in v3.
 type detail struct {
 	basic
@@ -92,6 +99,7 @@ type detail struct {
 	User    *string `json:"createUser"`
 	Address *string `json:"createIp"`
 	Tags    *string `json:"configTags"`
+	Schema  *string `json:"schema,omitempty"`
 }
 
 // nacosRule is the rule of a gray version as Nacos stores it. The history has its priority as a

@@ -109,7 +109,7 @@ func (c call) deleteIDs() error {
 	if err != nil {
 		return err
 	}
-	found, err := c.byIDs(auth.Write, ids)
+	found, err := c.byIDs(auth.Write, c.source(), ids)
 	if err != nil {
 		return err
 	}

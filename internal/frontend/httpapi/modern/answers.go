@@ -13,11 +13,14 @@ import (
 
 // Answers writes the answers that the APIs of 2.x and 3.x have in common.
 type Answers struct {
+	// NameErrorsAsJSON gives the errors of a [Check] the envelope, as Nacos 3 does after 3.0.3.
+	NameErrorsAsJSON bool
+
 	log *slog.Logger
 }
 
 // NewAnswers returns answers that log unexpected errors to logger.
-func NewAnswers(logger *slog.Logger) Answers { return Answers{logger} }
+func NewAnswers(logger *slog.Logger) Answers { return Answers{log: logger} }
 
 var doneAnswer = []byte(`{"code":0,"message":"success","data":"ok"}`)
 
@@ -83,9 +86,9 @@ func (a *Answers) Fail(x *httpd.Exchange, err error) {
 func (a *Answers) refusal(x *httpd.Exchange, e *command.Error) {
 	switch e.Code {
 	case command.RefusedName:
-		refuseCheck(x, e.Msg)
+		a.refuseCheck(x, e.Msg)
 	case command.MetadataTooLarge:
-		refuseCheck(x, "Param 'Metadata' is illegal, the param length should not exceed "+e.Value+".")
+		a.refuseCheck(x, "Param 'Metadata' is illegal, the param length should not exceed "+e.Value+".")
 	case command.InvalidMetadata: // Nacos finds it in the check of names, outside of the handler
 		x.ErrorPage(500, "ErrCode:400, ErrMsg:"+httpd.ErrorText(e.Msg))
 	default:
@@ -139,9 +142,14 @@ func FaultOf(e *command.Error) Fault {
 	return Fault{500, ServerError, e.Msg}
 }
 
-// refuseCheck answers with an error of the check of names: a line of text without a
+// refuseCheck answers with an error of the check of names. In 2.x, that is a line of text without a
 // content type (recorded: v2-register-port-high).
-func refuseCheck(x *httpd.Exchange, text string) {
+func (a *Answers) refuseCheck(x *httpd.Exchange, text string) {
+	if a.NameErrorsAsJSON {
+		x.Scratch = appendFailure(x.Scratch[:0], ParameterInvalid, "", new(httpd.ErrorText(text)))
+		x.JSON(400, x.Scratch)
+		return
+	}
 	x.Scratch = append(append(x.Scratch[:0], httpd.ErrorText(text)...), "\r\n"...)
 	x.Answer(400, "", x.Scratch)
 }

@@ -31,7 +31,7 @@ func (s State) AppendOpen(b []byte) []byte {
 		{"auth_enabled", strconv.FormatBool(s.Auth)},
 		{"auth_system_type", "nacos"},
 		{"auth_admin_request", "false"},
-		{"login_page_enabled", strconv.FormatBool(s.Auth && s.Console)},
+		{"login_page_enabled", strconv.FormatBool(s.Auth)},
 		{"console_ui_enabled", strconv.FormatBool(s.Console)},
 		{"config_retention_days", "30"},
 		{"datasource_platform", ""},

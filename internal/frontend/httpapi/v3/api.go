@@ -5,6 +5,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lists"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
+	"github.com/rollcall-registry/rollcall/internal/frontend/nacostext"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -15,13 +16,24 @@ const Version = "3.0.3"
 type API struct{ *modern.API }
 
 // New returns an API over p.
-func New(p modern.Deps) *API { return &API{modern.New(p, "http-v3")} }
+func New(p modern.Deps) *API {
+	api := modern.New(p, "http-v3")
+	api.NameErrorsAsJSON = true
+	return &API{api}
+}
 
 // Groups returns how paths below /v3 behave, including those of the console, which has no
 // port of its own here.
 func (a *API) Groups() []httpd.Group {
-	return []httpd.Group{{Prefix: "/v3", NoRoute: noRoute, WrongMethod: wrongMethod}}
+	groups := []httpd.Group{{Prefix: "/v3", NoRoute: noRoute, WrongMethod: wrongMethod}}
+	for _, prefix := range []string{"/v3/admin/ai", "/v3/client/ai", "/v3/console/ai"} {
+		groups = append(groups, httpd.Group{Prefix: prefix, NoRoute: a.noAIRegistry, WrongMethod: a.noAIRegistry})
+	}
+	return groups
 }
+
+// noAIRegistry answers with 501, because SDKs take 404 for an MCP server or agent that does not exist.
+func (a *API) noAIRegistry(x *httpd.Exchange) { a.FailText(x, 501, nacostext.NoAIRegistry) }
 
 func noRoute(x *httpd.Exchange) {
 	x.ErrorPage(404, "No endpoint "+x.Method()+" "+x.Path()+".")
@@ -107,8 +119,8 @@ func (a *API) clientViewRoutes() []httpd.Route {
 		httpd.Get(base, resourceClients, a.ShowClient(describeClient)),
 		lists.AllClients.Mark(httpd.Get(base+"/publish/list", resourceClients, a.ListPublished(describePublished))),
 		lists.AllClients.Mark(httpd.Get(base+"/subscribe/list", resourceClients, a.ListSubscribed(describeSubscribed))),
-		lists.AllClients.Mark(httpd.Get(base+"/service/publisher/list", resourceClients, a.Named(a.ListPublishers(clientsOf, describePublisher)))),
-		lists.AllClients.Mark(httpd.Get(base+"/service/subscriber/list", resourceClients, a.Named(a.ListSubscribers(clientsOf, describeSubscriber)))),
+		lists.AllClients.Mark(httpd.Get(base+"/service/publisher/list", httpd.Naming, a.Named(a.ListPublishers(clientsOf, describePublisher)))),
+		lists.AllClients.Mark(httpd.Get(base+"/service/subscriber/list", httpd.Naming, a.Named(a.ListSubscribers(clientsOf, describeSubscriber)))),
 		httpd.Get(base+"/distro", resourceClients, a.responsible),
 	}
 }
@@ -167,10 +179,11 @@ func (a *API) consoleRoutes() []httpd.Route {
 
 		lists.OneService.Mark(listed),
 		httpd.Change("PUT", instance, httpd.Naming, a.Named(a.UpdatePersistent)),
+		httpd.Change("DELETE", instance, httpd.Naming, a.Named(a.deregisterPersistent)),
 
 		httpd.Get(namespace, resourceNamespaces, named(a.Namespace(style))),
-		httpd.Get(namespace+"/list", resourceNamespaces, a.NamespaceList(style)),
-		httpd.Get(namespace+"/exist", resourceNamespaces, named(a.namespaceExists)),
+		httpd.Get(namespace+"/list", httpd.LoggedIn, a.NamespaceList(style)),
+		httpd.Get(namespace+"/exist", httpd.LoggedIn, named(a.namespaceExists)),
 		httpd.Change("POST", namespace, resourceNamespaces, named(a.CreateNamespaceConsole)),
 		httpd.Change("PUT", namespace, resourceNamespaces, named(a.UpdateNamespace)),
 		httpd.Change("DELETE", namespace, resourceNamespaces, named(a.DeleteNamespace)),

@@ -52,6 +52,19 @@ func (a *API) patch(x *httpd.Exchange) {
 	a.Done(x, a.Patch(x, r.Service, r.Instance.Key(), modern.SentFields(x, &r.Instance)))
 }
 
+// deregisterPersistent answers DELETE /console/ns/instance, which is only for persistent instances.
+func (a *API) deregisterPersistent(x *httpd.Exchange) {
+	r, err := modern.InstanceForm(x, false)
+	switch {
+	case err != nil:
+	case r.Instance.Ephemeral:
+		err = modern.InvalidParameter("this route removes only persistent instances; for ephemeral=true, use /v3/admin/ns/instance")
+	default:
+		err = a.Core.DeregisterAddress(x.Context(), a.Cause(x, "deregister"), r.Service, r.Instance.IP, r.Instance.Port, false)
+	}
+	a.Done(x, err)
+}
+
 // instance answers GET /admin/ns/instance. It shows the real health, whatever lists show
 // under the protect threshold.
 func (a *API) instance(x *httpd.Exchange) {
@@ -71,7 +84,7 @@ func (a *API) instance(x *httpd.Exchange) {
 // listForm is a decoded list of instances.
 type listForm struct {
 	key         registry.ServiceKey
-	clusters    string
+	clusters    string // empty for all
 	healthyOnly bool
 }
 
@@ -79,7 +92,7 @@ func readList(x *httpd.Exchange) (listForm, error) {
 	f := modern.NewForm(x)
 	l := listForm{
 		healthyOnly: f.Bool("healthyOnly", false),
-		clusters:    f.Text("clusterName", registry.DefaultCluster),
+		clusters:    f.Text("clusterName", ""),
 		key:         modern.ParseService(f),
 	}
 	return l, f.Err()
@@ -104,7 +117,7 @@ func (a *API) list(x *httpd.Exchange) {
 	a.DataWithList(x, b, len(b), view, list)
 }
 
-// adminList answers GET /admin/ns/instance/list: all instances of one cluster.
+// adminList answers GET /admin/ns/instance/list: all instances of one cluster, or of all clusters.
 func (a *API) adminList(x *httpd.Exchange) {
 	l, err := readList(x)
 	if err != nil {
@@ -143,7 +156,7 @@ func (a *API) consoleList(x *httpd.Exchange) {
 	a.Value(x, p.with(json.RawMessage(hosts.AppendAll(nil, list[from:to], view.Grouped)), len(list)))
 }
 
-// inCluster returns the instances of the cluster in the request. A cluster without
+// inCluster returns the instances of the cluster that the request names, if any. A cluster without
 // instances does not exist for these calls.
 func (a *API) inCluster(l listForm) (*registry.View, []*registry.Instance, error) {
 	view := a.Core.Service(l.key)
@@ -151,9 +164,9 @@ func (a *API) inCluster(l listForm) (*registry.View, []*registry.Instance, error
 		return nil, nil, missingService(l.key)
 	}
 	var list []*registry.Instance
-	found := false
+	found := l.clusters == ""
 	for _, i := range registry.EntriesOf(view.Instances) {
-		if i.Cluster != l.clusters {
+		if l.clusters != "" && i.Cluster != l.clusters {
 			continue
 		}
 		found = true

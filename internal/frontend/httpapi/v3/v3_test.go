@@ -155,3 +155,40 @@ func TestListShowsProtection(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestLookUpWithoutClusterListsAll(t *testing.T) {
+	s := moderntest.New(t, newAPI).Start(t)
+	s.Call(t, "POST", "/v3/client/ns/instance", "serviceName=web&ip=10.0.0.1&port=1&clusterName=east")
+	s.Call(t, "POST", "/v3/client/ns/instance", "serviceName=web&ip=10.0.0.2&port=1")
+	for _, api := range []string{"client", "admin", "console"} {
+		for filter, want := range map[string]int{"": 2, "&clusterName=": 2, "&clusterName=DEFAULT": 1, "&clusterName=east": 1} {
+			if got := s.Call(t, "GET", "/v3/"+api+"/ns/instance/list", "serviceName=web"+filter); strings.Count(got.Body, `"ip"`) != want {
+				t.Errorf("%s API, %q: got %s, want %d instances", api, filter, got.Body, want)
+			}
+		}
+	}
+}
+
+func TestConsoleRemovesPersistentInstances(t *testing.T) {
+	s := moderntest.New(t, newAPI).Start(t)
+	const instance = "serviceName=db&ip=10.0.0.1&port=1"
+	s.Call(t, "POST", "/v3/admin/ns/instance", instance+"&ephemeral=false")
+	got := []int{
+		s.Call(t, "DELETE", "/v3/console/ns/instance", instance+"&ephemeral=true").Status,
+		s.Call(t, "GET", "/v3/admin/ns/instance", instance).Status,
+		s.Call(t, "DELETE", "/v3/console/ns/instance", instance).Status,
+		s.Call(t, "GET", "/v3/admin/ns/instance", instance).Status,
+	}
+	if want := []int{400, 200, 200, 404}; !slices.Equal(got, want) {
+		t.Errorf("got the statuses %v, want %v", got, want)
+	}
+}
+
+func TestAICallsAreExplained(t *testing.T) {
+	s := moderntest.New(t, newAPI).Start(t)
+	for _, path := range []string{"/v3/admin/ai/mcp/list", "/v3/console/ai/a2a", "/v3/client/ai/prompt"} {
+		if got := s.Call(t, "GET", path, ""); got.Status != 501 || !strings.Contains(got.Body, "AI registry") {
+			t.Errorf("%s: got %d %s", path, got.Status, got.Body)
+		}
+	}
+}
