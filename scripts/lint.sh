@@ -23,6 +23,13 @@ lint_go() {
   linter=$(golangci) && GOWORK=$PWD/bin/all.work "$linter" run ./... ./bench/... ./release/...
 }
 
+# lint_width lists the Go lines of more than 160 characters that the last release does not have. The tags of settings cannot wrap.
+lint_width() {
+  local long='^.{161}' released
+  released=$(LC_ALL=C.UTF-8 git grep -hP "$long" "$(cat test/released/commit)" -- '*.go') || return
+  ! LC_ALL=C.UTF-8 git grep --untracked -nP "$long" -- '*.go' | grep -vF -e '`config:"' -f <(sed 's/^[[:space:]]*//' <<<"$released")
+}
+
 lint_format() {
   "$(golangci)" fmt
 }
@@ -56,7 +63,7 @@ lint_workflows() {
   actionlint
 }
 
-[ $# -gt 0 ] || set -- modules javascript python shell workflows go
+[ $# -gt 0 ] || set -- modules width javascript python shell workflows go
 for name; do
   echo "== lint: $name"
   "lint_$name" || failed+=" $name"
