@@ -67,7 +67,12 @@ func Group(parts []Part) []int {
 	byHost := map[string][]int{}
 	for i := range parts {
 		g.first[i] = i
-		byHost[parts[i].IP] = append(byHost[parts[i].IP], i)
+		host := byHost[parts[i].IP]
+		if n := len(host); n > 0 && parts[host[n-1]] == parts[i] { // as are most interfaces of a Dubbo process
+			g.first[i] = host[n-1]
+			continue
+		}
+		byHost[parts[i].IP] = append(host, i)
 	}
 	for _, host := range byHost {
 		if len(host) > 1 {
@@ -90,10 +95,11 @@ func spreadConnections(parts []Part) map[uint64]bool {
 		if p.Connection == 0 {
 			continue
 		}
-		if ip, isKnown := addresses[p.Connection]; isKnown && ip != p.IP {
+		if ip, isKnown := addresses[p.Connection]; !isKnown {
+			addresses[p.Connection] = p.IP
+		} else if ip != p.IP {
 			spread[p.Connection] = true
 		}
-		addresses[p.Connection] = p.IP
 	}
 	return spread
 }
@@ -185,6 +191,8 @@ type Registration struct {
 	App      Key
 	Service  registry.ServiceKey
 	Instance *registry.Instance
+	// IsRenamed is true if App comes from another instance.
+	IsRenamed bool
 }
 
 // Processes groups instances by process. all is what [registry.Store.EachOwnership] gives, in its order. It should
@@ -201,16 +209,23 @@ func Processes(all []registry.Ownership) []Process {
 	}
 	var processes []Process
 	index := make([]int, len(parts)) // into processes, by the first part
-	for i, first := range Group(parts) {
+	firsts := Group(parts)
+	sizes := make([]int, len(parts)) // by the first part
+	for _, first := range firsts {
+		sizes[first]++
+	}
+	for i, first := range firsts {
 		if i == first {
 			index[i] = len(processes)
-			processes = append(processes, Process{IP: parts[i].IP})
+			processes = append(processes, Process{IP: parts[i].IP, Registrations: make([]Registration, 0, sizes[i])})
 		}
 		if i > 0 && owned[i].Instance == owned[i-1].Instance {
 			continue // a further owner
 		}
 		p := &processes[index[first]]
-		p.Ports = append(p.Ports, parts[i].Port)
+		if n := len(p.Ports); n == 0 || p.Ports[n-1] != parts[i].Port {
+			p.Ports = append(p.Ports, parts[i].Port)
+		}
 		p.Registrations = append(p.Registrations, Registration{App: parts[i].App, Service: owned[i].Service, Instance: owned[i].Instance})
 	}
 	for i := range processes {
@@ -253,6 +268,7 @@ func (p *Process) chooseNames() {
 		winner := slices.IndexFunc(named, func(n Registration) bool { return Overrules(n.App, r.App, r.Service.Name) })
 		if winner >= 0 {
 			r.App = named[winner].App
+			r.IsRenamed = true
 		}
 	}
 }

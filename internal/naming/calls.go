@@ -8,7 +8,6 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
 // Application is a group of clients that provide the same services, or that provide none and
@@ -21,15 +20,18 @@ type Application struct {
 
 // ID returns a text that identifies the application: what it provides or, if that is nothing,
 // its name.
-func (a *Application) ID() string {
+func (a *Application) ID() string { return string(a.appendID(nil)) }
+
+func (a *Application) appendID(id []byte) []byte {
 	if len(a.Services) == 0 {
-		return a.Name
+		return append(id, a.Name...)
 	}
-	var all strings.Builder
 	for _, s := range a.Services {
-		all.WriteString(s.String() + "\n") // no name has a line break
+		for _, name := range [...]string{s.Namespace, s.Group, s.Name} {
+			id = append(append(id, name...), '\n') // no name has a line break
+		}
 	}
-	return all.String()
+	return id
 }
 
 // Call says that an application subscribes to a service, and therefore probably calls it.
@@ -46,26 +48,23 @@ func (r *Roster) Calls(ctx context.Context) ([]Call, error) {
 		return nil, err
 	}
 	defer r.end()
-	subscribers := slices.DeleteFunc(r.core.store.FindSubscribers(everywhere), func(sub *registry.Subscriber) bool { return sub.App == problem.MirrorApp })
+	audiences := r.Audiences()
 	p := providers{clients: map[clientKey]*provider{}, hosts: map[string][]*provider{}}
-	for _, sub := range subscribers {
-		key := subscriberKey(sub)
-		if _, ok := p.clients[key]; !ok {
-			p.clients[key] = nil
-			p.hosts[r.host(key, sub).ip] = nil
-		}
+	for _, c := range audiences.Clients {
+		p.clients[c.key] = nil
+		p.hosts[c.host.ip] = nil
 	}
-	if len(subscribers) > 0 {
+	if len(audiences.Clients) > 0 {
 		r.core.store.EachOwnership(p.add)
 	}
-	return r.count(&p, subscribers), nil
+	return r.count(&p, audiences), nil
 }
 
 // provider is what one client registered.
 type provider struct {
 	usesDubbo    bool
 	services     []registry.ServiceKey
-	applications []string // one for each service
+	applications []string
 }
 
 // providers finds what subscribers provide. The keys of its maps are the subscribers and their
@@ -90,7 +89,7 @@ func (p *providers) add(h registry.Ownership) {
 		p.clients[key] = c
 		p.hosts[host] = append(p.hosts[host], c)
 	}
-	if !slices.Contains(c.services, h.Service) {
+	if n := len(c.services); n == 0 || c.services[n-1] != h.Service { // the instances of a service come together
 		c.services = append(c.services, h.Service)
 		c.usesDubbo = c.usesDubbo || application.IsDubbo(h.Service, h.Instance)
 		c.applications = append(c.applications, application.OfInstance(h.Service, h.Instance).Name)
@@ -111,30 +110,37 @@ func (p *providers) of(key clientKey, h host) *provider {
 }
 
 // count counts the clients for each application and service.
-func (r *Roster) count(p *providers, subscribers []*registry.Subscriber) []Call {
-	type edge struct {
-		caller  string
-		service registry.ServiceKey
+func (r *Roster) count(p *providers, audiences *Audiences) []Call {
+	type caller struct {
+		*Application
+		latest int // the index of its latest call, or -1
 	}
-	edges := map[edge]int{}
-	applications := map[string]*Application{}
-	known := map[clientKey]string{} // the identity of each client's application
-	for _, sub := range subscribers {
-		key := subscriberKey(sub)
-		id, ok := known[key]
-		if !ok {
-			var a *Application
-			a, id = r.application(p, key, sub)
-			known[key] = id
-			if applications[id] == nil {
-				applications[id] = a
-			}
+	byID := map[string]*caller{}
+	byClient := make([]*caller, len(audiences.Clients))
+	var id []byte
+	for i := range audiences.Clients {
+		a := r.application(p, &audiences.Clients[i])
+		id = a.appendID(id[:0])
+		if byID[string(id)] == nil {
+			byID[string(id)] = &caller{a, -1}
 		}
-		edges[edge{id, sub.Service}]++
+		byClient[i] = byID[string(id)]
 	}
-	calls := make([]Call, 0, len(edges))
-	for e, clients := range edges {
-		calls = append(calls, Call{applications[e.caller], e.service, clients})
+	most := 0
+	for _, audience := range audiences.Services {
+		most += min(len(audience.Clients), len(byID))
+	}
+	calls := make([]Call, 0, most)
+	for _, audience := range audiences.Services {
+		first := len(calls)
+		for _, client := range audience.Clients {
+			c := byClient[client]
+			if c.latest < first {
+				c.latest = len(calls)
+				calls = append(calls, Call{Caller: c.Application, Service: audience.Service})
+			}
+			calls[c.latest].Clients++
+		}
 	}
 	return calls
 }
@@ -157,20 +163,22 @@ func (r *Roster) host(key clientKey, sub *registry.Subscriber) host {
 	return h
 }
 
-// application returns the application of a subscriber, and a text that identifies it.
-func (r *Roster) application(p *providers, key clientKey, sub *registry.Subscriber) (a *Application, id string) {
-	h := r.host(key, sub)
-	provided := p.of(key, h)
-	isMereNeighbor := provided != nil && !provided.usesDubbo && p.clients[key] == nil
-	if provided == nil || isMereNeighbor && application.IsDubboService(sub.Service, r.core.store.View(sub.Service)) {
-		a = &Application{Name: cmp.Or(h.application, h.ip)}
-		return a, a.ID()
+// application returns the application of a subscriber.
+func (r *Roster) application(p *providers, c *SubscribingClient) *Application {
+	provided := p.of(c.key, c.host)
+	isMereNeighbor := provided != nil && !provided.usesDubbo && p.clients[c.key] == nil
+	if provided == nil || isMereNeighbor && application.IsDubboService(c.first.Service, r.core.store.View(c.first.Service)) {
+		return &Application{Name: cmp.Or(c.host.application, c.host.ip)}
 	}
-	a = &Application{Services: slices.Clone(provided.services)}
-	a.Name, _ = application.OfClient(application.Client{Registered: provided.applications, Named: h.application})
-	slices.SortFunc(a.Services, func(a, b registry.ServiceKey) int { return strings.Compare(a.String(), b.String()) })
-	if a.Name == "" {
-		a.Name = a.Services[0].Name
+	slices.SortFunc(provided.services, compareAsText)
+	name, _ := application.OfClient(application.Client{Registered: provided.applications, Named: c.host.application})
+	return &Application{Name: cmp.Or(name, provided.services[0].Name), Services: provided.services}
+}
+
+// compareAsText orders services like their [registry.ServiceKey.String].
+func compareAsText(a, b registry.ServiceKey) int {
+	if a.Namespace == b.Namespace && a.Group == b.Group {
+		return strings.Compare(a.Name, b.Name)
 	}
-	return a, a.ID()
+	return strings.Compare(a.String(), b.String())
 }

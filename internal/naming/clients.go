@@ -83,10 +83,8 @@ func (c *Core) AddressClients() []string {
 			ids[addressID(h.Instance.IP, h.Instance.Port, h.Owner.Kind == registry.OwnerHTTP)] = true
 		}
 	})
-	for _, s := range c.store.FindSubscribers(everywhere) {
-		if s.Protocol == registry.ProtocolUDP {
-			ids[SubscriberClient(s)] = true
-		}
+	for _, s := range c.store.UDPSubscribers() {
+		ids[SubscriberClient(s)] = true
 	}
 	return slices.Sorted(maps.Keys(ids))
 }
@@ -110,7 +108,7 @@ func (c *Core) AddressClient(id string) (a AddressClient, ok bool) {
 			seen(wall(now, h))
 		}
 	})
-	for _, s := range c.subscriptions(a.subscribed) {
+	for _, s := range c.Subscriptions(id) {
 		seen(now.Wall - (now.Lease - s.LastSeen()).Milliseconds())
 	}
 	return a, found
@@ -183,20 +181,11 @@ func SubscriberClient(s *registry.Subscriber) string {
 }
 
 // Subscriptions returns one subscription of a client for each service, whatever its
-// clusters. It scans all subscribers.
+// clusters.
 func (c *Core) Subscriptions(id string) []*registry.Subscriber {
+	list := c.store.ClientSubscriptions(registry.ClientID(id))
 	if a, ok := ParseAddressClient(id); ok {
-		return c.subscriptions(a.subscribed)
-	}
-	return c.subscriptions(func(s *registry.Subscriber) bool { return string(s.Client) == id })
-}
-
-func (c *Core) subscriptions(of func(*registry.Subscriber) bool) []*registry.Subscriber {
-	var list []*registry.Subscriber
-	for _, s := range c.store.FindSubscribers(everywhere) {
-		if of(s) {
-			list = append(list, s)
-		}
+		list = slices.DeleteFunc(c.store.UDPSubscribers(), func(s *registry.Subscriber) bool { return !a.subscribed(s) })
 	}
 	return slices.CompactFunc(list, func(a, b *registry.Subscriber) bool { return a.Service == b.Service })
 }

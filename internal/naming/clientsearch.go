@@ -129,7 +129,7 @@ func (s *candidate) client(now command.Instant) Client {
 type search struct {
 	roster *Roster
 	filter ClientFilter
-	only   func(clientKey) bool
+	only   map[clientKey]bool // nil for all clients
 	found  map[clientKey]*candidate
 }
 
@@ -143,11 +143,17 @@ func (g *search) run() []*candidate {
 		}
 	}
 	store.EachBeating(g.beating)
-	for _, sub := range store.FindSubscribers(everywhere) {
+	for _, sub := range store.UDPSubscribers() {
 		g.subscriber(sub)
 	}
-	for _, c := range g.roster.connected.Connections() {
-		g.connection(&c)
+	if !g.filter.coversIdle("") { // otherwise every connection fits
+		for _, sub := range store.FindSubscribers(g.filter.covers) {
+			g.subscriber(sub)
+		}
+	}
+	connections := g.connections()
+	for i := range connections {
+		g.connection(&connections[i])
 	}
 	var list []*candidate
 	for _, s := range g.found {
@@ -156,6 +162,19 @@ func (g *search) run() []*candidate {
 		}
 	}
 	slices.SortFunc(list, func(a, b *candidate) int { return a.key.compare(b.key) })
+	return list
+}
+
+// connections returns the open connections that are searched for.
+func (g *search) connections() (list []Connection) {
+	if g.only == nil {
+		return g.roster.connected.Connections()
+	}
+	for key := range g.only {
+		if c, ok := g.roster.connected.Connection(key.connection); ok {
+			list = append(list, c)
+		}
+	}
 	return list
 }
 
@@ -172,7 +191,7 @@ func (g *search) registrants() []registry.ClientID {
 // candidate returns the candidate for a client, nil when it is not searched for.
 func (g *search) candidate(k clientKey) *candidate {
 	s := g.found[k]
-	if s == nil && g.only(k) {
+	if s == nil && (g.only == nil || g.only[k]) {
 		s = &candidate{key: k}
 		g.found[k] = s
 	}

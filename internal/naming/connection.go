@@ -2,7 +2,6 @@ package naming
 
 import (
 	"net/netip"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -24,8 +23,4 @@ type Connection struct {
 	User string
 	// Since and LastActive are in milliseconds since the epoch.
 	Since, LastActive int64
-	// Untold is the number of services whose newest revision the client has not acknowledged.
-	// Lag is the age of the oldest unacknowledged change, or 0.
-	Untold int
-	Lag    time.Duration
 }

@@ -1,6 +1,7 @@
 package naming
 
 import (
+	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -67,6 +68,14 @@ func (c *Core) Subscriber(key registry.ServiceKey, subscriber registry.Subscribe
 
 // CountSubscribers returns the number of subscribers of a service on this server.
 func (c *Core) CountSubscribers(key registry.ServiceKey) int { return c.store.CountSubscribers(key) }
+
+// OwnershipsAround returns what [application.ProcessesAt] needs for an IP address; see [registry.Store.OwnershipsAround].
+func (c *Core) OwnershipsAround(ip string) []registry.Ownership {
+	return c.store.OwnershipsAround(ip, application.Provides)
+}
+
+// Changes returns a number that grows with each change; see [registry.Store.Changes].
+func (c *Core) Changes() uint64 { return c.store.Changes() }
 
 // FindSubscribers returns the subscribers on this server whose services match.
 func (c *Core) FindSubscribers(match func(registry.ServiceKey) bool) []*registry.Subscriber {

@@ -149,14 +149,14 @@ func (f *ClientFilter) coversAgent(agent string) bool {
 
 // List returns a page of the matching clients and the number on all pages. Each client
 // has at most perClient publications and as many subscriptions. List scans the services with HTTP
-// clients and all subscribers twice. It runs for one caller at a time; others wait, or return
+// clients and the UDP subscribers twice. It runs for one caller at a time; others wait, or return
 // when their context ends.
 func (r *Roster) List(ctx context.Context, f ClientFilter, offset, limit, perClient int) (page []Client, total int, err error) {
 	if err := r.begin(ctx); err != nil {
 		return nil, 0, err
 	}
 	defer r.end()
-	g := search{roster: r, filter: f, only: func(clientKey) bool { return true }}
+	g := search{roster: r, filter: f}
 	found := g.run()
 	total = len(found)
 	found = paging.Slice(found, offset, limit)
@@ -169,7 +169,7 @@ func (r *Roster) IDs(ctx context.Context, f ClientFilter) ([]string, error) {
 		return nil, err
 	}
 	defer r.end()
-	g := search{roster: r, filter: f, only: func(clientKey) bool { return true }}
+	g := search{roster: r, filter: f}
 	found := g.run()
 	ids := make([]string, len(found))
 	for n, s := range found {
@@ -179,7 +179,7 @@ func (r *Roster) IDs(ctx context.Context, f ClientFilter) ([]string, error) {
 }
 
 // Find returns the named clients that this member has, each with at most perClient
-// publications and as many subscriptions. It takes as long as [Roster.List].
+// publications and as many subscriptions.
 func (r *Roster) Find(ctx context.Context, ids []string, perClient int) ([]Client, error) {
 	wanted := make(map[clientKey]bool, len(ids))
 	for _, id := range ids {
@@ -191,7 +191,7 @@ func (r *Roster) Find(ctx context.Context, ids []string, perClient int) ([]Clien
 		return nil, err
 	}
 	defer r.end()
-	g := search{roster: r, only: func(k clientKey) bool { return wanted[k] }}
+	g := search{roster: r, only: wanted}
 	return r.details(g.run(), 0, perClient), nil
 }
 
@@ -217,7 +217,7 @@ func MergeClientIDs(lists ...[]string) []string {
 }
 
 // Client returns the client with an ID, with a page of its publications and one of its
-// subscriptions. ok is false when there is none. It takes as long as [Roster.List].
+// subscriptions. ok is false when there is none.
 func (r *Roster) Client(ctx context.Context, id string, offset, limit int) (c Client, ok bool, err error) {
 	key, ok := parseClientKey(id)
 	if !ok {
@@ -227,7 +227,7 @@ func (r *Roster) Client(ctx context.Context, id string, offset, limit int) (c Cl
 		return Client{}, false, err
 	}
 	defer r.end()
-	g := search{roster: r, only: func(k clientKey) bool { return k == key }}
+	g := search{roster: r, only: map[clientKey]bool{key: true}}
 	found := g.run()
 	if len(found) == 0 {
 		return Client{}, false, nil
@@ -267,11 +267,12 @@ func (r *Roster) details(found []*candidate, offset, limit int) []Client {
 	for n, s := range found {
 		clients[n] = s.client(now)
 		index[s.key] = &clients[n]
+		clients[n].addSubscriptions(r.core.store.ClientSubscriptions(s.key.connection)...)
 	}
 	r.collectInstances(index, offset, limit)
-	for _, sub := range r.core.store.FindSubscribers(everywhere) { // sorted by service
+	for _, sub := range r.core.store.UDPSubscribers() { // sorted by service
 		if c := index[subscriberKey(sub)]; c != nil {
-			c.Subscriptions = append(c.Subscriptions, Subscription{Subscriber: sub, Receipt: sub.Receipt()})
+			c.addSubscriptions(sub)
 		}
 	}
 	for n := range clients {
@@ -280,6 +281,13 @@ func (r *Roster) details(found []*candidate, offset, limit int) []Client {
 		c.Subscriptions = paging.Slice(c.Subscriptions, offset, limit)
 	}
 	return clients
+}
+
+func (c *Client) addSubscriptions(subs ...*registry.Subscriber) {
+	c.Subscriptions = slices.Grow(c.Subscriptions, len(subs))
+	for _, sub := range subs {
+		c.Subscriptions = append(c.Subscriptions, Subscription{Subscriber: sub, Receipt: sub.Receipt()})
+	}
 }
 
 // collectInstances adds a page of their instances to the clients in index, and the number

@@ -67,7 +67,8 @@ type machineProcess struct {
 func (m *machine) survey(ctx context.Context, c *remote.Client) (processes []machineProcess, problems []opsv1.Incident, now int64, err error) {
 	var candidates opsv1.Applications
 	limit := strconv.Itoa(longestPage)
-	if err := c.Get(ctx, "/applications", remote.Query("namespace", m.namespace, "search", m.search(), "limit", limit), &candidates); err != nil {
+	// Servers before v0.7.0 ignore the parameter machine, and need the search.
+	if err := c.Get(ctx, "/applications", remote.Query("namespace", m.namespace, "machine", m.host, "search", m.search(), "limit", limit), &candidates); err != nil {
 		return nil, nil, 0, err
 	}
 	if slices.ContainsFunc(candidates.Applications, omitsProcesses) {
@@ -77,7 +78,8 @@ func (m *machine) survey(ctx context.Context, c *remote.Client) (processes []mac
 	for i := range candidates.Applications {
 		name := candidates.Applications[i].ApplicationName
 		var a opsv1.Application
-		err := c.Get(ctx, "/application", remote.Query("namespace", name.Namespace, "group", name.Group, "application", name.Application, "limit", limit), &a)
+		q := remote.Query("namespace", name.Namespace, "group", name.Group, "application", name.Application, "machine", m.host, "limit", limit)
+		err := c.Get(ctx, "/application", q, &a)
 		if err != nil && !isNotFound(err) { // it may have left meanwhile
 			return nil, nil, 0, err
 		}

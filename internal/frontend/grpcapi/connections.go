@@ -12,14 +12,15 @@ import (
 
 // Connections returns the registered clients, sorted by ID.
 func (a *API) Connections() []naming.Connection {
-	var list []naming.Connection
+	clients := a.snapshot()
+	slices.SortFunc(clients, func(a, b *client) int { return strings.Compare(string(a.id), string(b.id)) })
+	list := slices.Grow([]naming.Connection(nil), len(clients))
 	now := a.core.Now()
-	for _, c := range a.snapshot() {
+	for _, c := range clients {
 		if who := c.identity.Load(); who != nil {
 			list = append(list, c.describe(who, now))
 		}
 	}
-	slices.SortFunc(list, func(a, b naming.Connection) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	return list
 }
 
@@ -94,25 +95,7 @@ func (c *client) describe(who *identity, now command.Instant) naming.Connection 
 		conn.Labels[l.name] = l.value
 	}
 	conn.User, _ = c.User()
-	conn.Untold, conn.Lag = c.lag(now)
 	return conn
-}
-
-// lag returns how many services have a push that the client has not acknowledged, and how
-// long the oldest of their changes has been waiting.
-func (c *client) lag(now command.Instant) (untold int, oldest time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, w := range c.services.watches {
-		since, waiting := w.waiting()
-		if waiting {
-			untold++
-		}
-		if since.Wall != 0 {
-			oldest = max(oldest, now.Lease-since.Lease)
-		}
-	}
-	return untold, oldest
 }
 
 // waiting reports whether the newest state of the service has not been acknowledged, and

@@ -363,7 +363,7 @@ func TestConnections(t *testing.T) {
 		}
 		g := got[0]
 		if g.ID != c.id() || g.Peer != c.peer || g.IP != "192.168.0.7" || g.App != "shop" || g.Module != "naming" ||
-			g.Labels["source"] != "sdk" || g.LastActive-g.Since != 3000 || g.Untold != 0 {
+			g.Labels["source"] != "sdk" || g.LastActive-g.Since != 3000 {
 			t.Errorf("got %+v", g)
 		}
 		if !strings.HasPrefix(string(g.ID), "94") || !strings.HasSuffix(string(g.ID), "_10.0.0.7_50001") {
@@ -372,9 +372,6 @@ func TestConnections(t *testing.T) {
 		s.stick(true)
 		c.register(2)
 		time.Sleep(2 * time.Second)
-		if g, _ := r.Connection(c.id()); g.Untold != 1 || g.Lag < time.Second || g.Lag > 2*time.Second {
-			t.Errorf("untold %d, lag %v", g.Untold, g.Lag)
-		}
 		sub := r.store.FindSubscribers(func(registry.ServiceKey) bool { return true })[0]
 		since, waiting := r.Waiting(sub)
 		if lag := r.core.Now().Lease - since.Lease; !waiting || lag < time.Second || lag > 2*time.Second {

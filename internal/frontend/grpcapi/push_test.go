@@ -93,9 +93,6 @@ func TestAcknowledgementAfterOtherClusters(t *testing.T) {
 			c.subscribe(true, "")
 			s.ackAs(push, result)
 			waitForPushes()
-			if conn, _ := r.Connection(c.id()); conn.Untold != 0 {
-				t.Errorf("result %d: %d services are shown as unacknowledged, want 0", result, conn.Untold)
-			}
 			if _, waiting := r.Waiting(r.store.Subscribers(orders)[0]); waiting {
 				t.Errorf("result %d: the new subscription is shown as waiting", result)
 			}

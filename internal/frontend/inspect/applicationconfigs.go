@@ -17,17 +17,17 @@ import (
 
 // hostsOf returns the addresses that the listeners of an application may state, each with the IP address of its
 // instance. It adds the addresses that connections state to the survey; see [ClientNames].
-func (in *Inspector) hostsOf(s *survey, a *surveyedApp) map[string]string {
+func (s *survey) hostsOf(a *surveyedApp) map[string]string {
 	hosts := map[string]string{}
 	for client, apps := range s.byClient {
-		stated := in.cfg.Roster.StatedIP(client)
+		stated := s.registrants[client].statedIP
 		if stated == "" {
 			continue
 		}
 		for _, other := range apps {
 			s.addToHost(stated, other)
 			if other == a {
-				hosts[stated] = s.registeredAt[client]
+				hosts[stated] = s.registrants[client].ip
 			}
 		}
 	}
@@ -48,10 +48,10 @@ type usedConfigs struct {
 // configsOf returns the configurations of an application, with the listeners at all members.
 func (in *Inspector) configsOf(ctx context.Context, s *survey, a *surveyedApp) (used usedConfigs) {
 	used.configs = []opsv1.ApplicationConfig{}
-	if in.cfg.Configs == nil {
+	if in.cfg.Configs == nil || in.machine != "" {
 		return used
 	}
-	hosts := in.hostsOf(s, a)
+	hosts := s.hostsOf(a)
 	report := in.cfg.Configs.Report(ctx, configs.ListenQuery{Of: &configs.Clients{App: a.key.Name, Addresses: slices.Sorted(maps.Keys(hosts))}})
 	found := map[catalog.Key]opsv1.ApplicationConfig{}
 	if a.remembered != nil {

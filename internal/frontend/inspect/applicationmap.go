@@ -5,10 +5,10 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"sync"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/application"
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // callGraph has the calls that the subscribers of one member make. Each call has two indexes of Apps: the
@@ -21,13 +21,7 @@ type callGraph struct {
 }
 
 // ownCalls returns the calls of the subscribers of this member.
-func (in *Inspector) ownCalls(s *survey) callGraph {
-	type clientIn struct {
-		registry.SubscriberKey
-		namespace string
-		isDubbo   bool
-	}
-	var graph callGraph
+func (s *survey) ownCalls() (graph callGraph) {
 	index := map[*surveyedApp]int{}
 	indexOf := func(a *surveyedApp) int {
 		i, ok := index[a]
@@ -38,35 +32,25 @@ func (in *Inspector) ownCalls(s *survey) callGraph {
 		}
 		return i
 	}
-	callers := map[clientIn]*surveyedApp{}
-	seenVisible := map[[2]*surveyedApp]bool{}
-	seenHidden := map[[2]*surveyedApp]bool{}
-	for key, svc := range s.services {
-		calls, seen := &graph.Calls, seenVisible
+	type target struct {
+		callee    *surveyedApp
+		isVisible bool
+	}
+	known := map[target]map[*surveyedApp]bool{}
+	for svc, callers := range s.callersByService() {
+		calls := &graph.Calls
 		if !svc.isVisible {
-			calls, seen = &graph.Hidden, seenHidden
+			calls = &graph.Hidden
 		}
-		for _, sub := range in.cfg.Naming.Audience(key) {
-			if sub.App == opsv1.MirrorApp {
-				continue
+		for _, callee := range svc.providers {
+			seen := known[target{callee, svc.isVisible}]
+			if seen == nil {
+				seen = map[*surveyedApp]bool{}
+				known[target{callee, svc.isVisible}] = seen
 			}
-			client := clientIn{sub.SubscriberKey, key.Namespace, svc.isDubbo}
-			caller, isKnown := callers[client]
-			if !isKnown {
-				ip, named := in.cfg.Roster.Stated(sub)
-				caller = s.appOfClient(sub.Client, ip, named, key.Namespace, svc)
-				callers[client] = caller
-			}
-			// Providers subscribe to their own services.
-			if slices.Contains(svc.providers, caller) {
-				continue
-			}
-			if !svc.isVisible && !caller.isVisible {
-				continue
-			}
-			for _, callee := range svc.providers {
-				if call := [2]*surveyedApp{caller, callee}; !seen[call] {
-					seen[call] = true
+			for _, caller := range callers {
+				if !seen[caller] && (svc.isVisible || caller.isVisible) {
+					seen[caller] = true
 					*calls = append(*calls, [2]int{indexOf(caller), indexOf(callee)})
 				}
 			}
@@ -75,25 +59,70 @@ func (in *Inspector) ownCalls(s *survey) callGraph {
 	return graph
 }
 
+// callersByService yields each provided service with the application of each subscriber at this member. The slice is reused.
+func (s *survey) callersByService() iter.Seq2[*surveyedService, []*surveyedApp] {
+	type resolved struct {
+		app       *surveyedApp
+		namespace string
+	}
+	return func(yield func(*surveyedService, []*surveyedApp) bool) {
+		all := s.audiences()
+		// A client may count as another application in each namespace, and for the services of Dubbo.
+		clients := make([][2]resolved, len(all.Clients))
+		var callers []*surveyedApp
+		for _, audience := range all.Services {
+			svc := s.services[audience.Service]
+			if svc == nil {
+				continue
+			}
+			callers = callers[:0]
+			for _, i := range audience.Clients {
+				client := &clients[i][btoi(svc.isDubbo)]
+				if namespace := audience.Service.Namespace; client.app == nil || client.namespace != namespace {
+					connection, ip, named := all.Clients[i].Stated()
+					*client = resolved{s.appOfClient(connection, ip, named, namespace, svc), namespace}
+				}
+				if !slices.Contains(svc.providers, client.app) { // providers subscribe to their own services
+					callers = append(callers, client.app)
+				}
+			}
+			if !yield(svc, callers) {
+				return
+			}
+		}
+	}
+}
+
 // callsForPeer answers the question of another member's [Inspector.surveyWithCalls].
 func (in *Inspector) callsForPeer(ctx context.Context) (callGraph, error) {
 	s, err := in.survey(ctx)
 	if err != nil {
 		return callGraph{}, err
 	}
-	return in.ownCalls(s), nil
+	return s.ownCalls(), nil
 }
 
 // surveyWithCalls returns a survey with the problems, and with the calls that all members know.
 func (in *Inspector) surveyWithCalls(ctx context.Context) (*survey, []opsv1.Unanswered, error) {
+	var answers []memberAnswer[callGraph]
+	var missing []opsv1.Unanswered
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	if in.machine == "" {
+		asking.Go(func() { answers, missing = askOthers[callGraph](ctx, in, &question{ApplicationCalls: true}) })
+	}
 	s, err := in.survey(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	in.addProblems(s)
-	seen := map[[2]*surveyedApp]bool{}
-	s.link(in.ownCalls(s), seen)
-	answers, missing := askOthers[callGraph](ctx, in, &question{ApplicationCalls: true})
+	if in.machine != "" {
+		return s, nil, nil
+	}
+	own := s.ownCalls()
+	seen := make(map[[2]*surveyedApp]bool, len(own.Calls))
+	s.link(own, seen)
+	asking.Wait()
 	for _, member := range answers {
 		s.link(member.answer, seen)
 	}

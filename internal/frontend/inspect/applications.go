@@ -40,7 +40,8 @@ func (in *Inspector) Applications(ctx context.Context, q ApplicationQuery) (opsv
 			continue
 		}
 		summary := a.summary()
-		if q.Problems && summary.Severity == "" && summary.Available == summary.Instances {
+		isElsewhere := in.machine != "" && summary.Instances == 0
+		if isElsewhere || q.Problems && summary.Severity == "" && summary.Available == summary.Instances {
 			continue
 		}
 		list = append(list, summary)

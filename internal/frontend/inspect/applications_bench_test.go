@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"reflect"
+	"runtime"
 	"sync"
 	"syscall"
 	"testing"
@@ -35,7 +37,7 @@ func (nameless) Connection(id registry.ClientID) (naming.Connection, bool) {
 
 // newFleet returns an inspector of 2,000 processes of 100 applications. They have 20,000 instances in 1,000
 // services, and 60,000 subscriptions.
-func newFleet(b *testing.B) *Inspector {
+func newFleet(b testing.TB, changes History, events registry.Sink) *Inspector {
 	const apps, copies, interfaces, subscriptions = 100, 20, 10, 30
 	must := func(err error) {
 		if err != nil {
@@ -43,13 +45,7 @@ func newFleet(b *testing.B) *Inspector {
 		}
 	}
 	log := slog.New(slog.DiscardHandler)
-	changes, err := history.New(history.DefaultConfig(b.TempDir()), log)
-	must(err)
-	must(changes.Open(0))
-	var writer sync.WaitGroup
-	writer.Go(func() { _ = changes.Run(b.Context()) })
-	b.Cleanup(writer.Wait)
-	store := registry.NewStore(registry.DefaultConfig(), changes)
+	store := registry.NewStore(registry.DefaultConfig(), events)
 	core := naming.New(naming.DefaultConfig(), store, commandtest.Log(naming.NewStateMachine(store, wallClock{}).Apply), wallClock{}, naming.NoHooks{}, log)
 	service := func(app, n int) registry.ServiceKey {
 		name := fmt.Sprintf("providers:com.example.shop.app%d.api.Facade%dService:1.0.0:", app%apps, n%interfaces)
@@ -78,7 +74,8 @@ func newFleet(b *testing.B) *Inspector {
 	if counts := core.Counts(); counts.Ephemeral != 20_000 || counts.Subscribers != 60_000 {
 		b.Fatalf("the fleet has %+v", counts)
 	}
-	return New(Config{Naming: core, Roster: naming.NewRoster(core, nameless{}, nil), Changes: changes})
+	idle := func(*registry.Subscriber) (command.Instant, bool) { return command.Instant{}, false }
+	return New(Config{Naming: core, Roster: naming.NewRoster(core, nameless{}, idle), Changes: changes})
 }
 
 func processorTime(b *testing.B) time.Duration {
@@ -89,30 +86,90 @@ func processorTime(b *testing.B) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// BenchmarkApplications measures the answers about applications with their JSON. Other programs on the machine
+// fleetQuestion is a question about [newFleet]. budget is what its answer may allocate, in KiB.
+type fleetQuestion struct {
+	name   string
+	budget uint64
+	answer func(*Inspector) (any, error)
+}
+
+func fleetQuestions(ctx context.Context) []fleetQuestion {
+	one := application.Key{Namespace: registry.DefaultNamespace, Name: "app7"}
+	return []fleetQuestion{
+		{"list", 13_500, func(in *Inspector) (any, error) { return in.Applications(ctx, ApplicationQuery{Limit: 100}) }},
+		{"map", 13_500, func(in *Inspector) (any, error) { return in.Map(ctx, MapQuery{Limit: 40}) }},
+		{"one", 13_500, func(in *Inspector) (any, error) { return mustExist(in.Application(ctx, one, 500)) }},
+		{"machine", 100, func(in *Inspector) (any, error) { return mustExist(in.At("10.0.0.7").Application(ctx, one, 500)) }},
+		{"calls", 12_000, func(in *Inspector) (any, error) { return in.Calls(ctx, &CallsQuery{Limit: 100}) }},
+		{"clients", 3500, func(in *Inspector) (any, error) { return in.Clients(ctx, naming.ClientFilter{}, 0, 100) }},
+	}
+}
+
+func TestLargeFleet(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it registers 20,000 instances")
+	}
+	in := newFleet(t, fixedHistory{}, &naming.EventRelay{})
+	for _, q := range fleetQuestions(t.Context()) {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := q.answer(New(in.cfg))
+		runtime.ReadMemStats(&after)
+		if got := (after.TotalAlloc - before.TotalAlloc) >> 10; err != nil || got > q.budget {
+			t.Errorf("%s: allocated %d KiB with error %v, want at most %d", q.name, got, err, q.budget)
+		}
+	}
+
+	machine, _ := in.At("10.0.0.7").Applications(t.Context(), ApplicationQuery{Limit: 100})
+	if machine.Total != 1 || machine.Applications[0].Application != "app7" || machine.Processes.Total != 1 {
+		t.Errorf("the machine has %+v, want one process of app7", machine)
+	}
+
+	// Another member gets the same calls as a table and, as from v0.6.0, as a list.
+	own, _ := in.ownServiceCalls(t.Context())
+	all := &CallsQuery{Limit: 1000}
+	for _, asTable := range []bool{true, false} {
+		answer, _ := in.answer(t.Context(), &question{Calls: true, AsTable: asTable})
+		text, _ := json.Marshal(answer)
+		var got callList
+		if err := json.Unmarshal(text, &got); err != nil || !reflect.DeepEqual(summarizeCalls(got, all), summarizeCalls(own, all)) {
+			t.Errorf("table %t: got other calls, error %v", asTable, err)
+		}
+		if isSmall := len(text) < maxAnswer/10; isSmall != asTable {
+			t.Errorf("table %t: the answer has %d bytes", asTable, len(text))
+		}
+	}
+}
+
+// BenchmarkApplications measures the answers with their JSON, without shared readings. Other programs on the machine
 // do not distort cpu-ms/op.
 func BenchmarkApplications(b *testing.B) {
-	in := newFleet(b)
+	ctx := b.Context()
+	changes, err := history.New(history.DefaultConfig(b.TempDir()), slog.New(slog.DiscardHandler))
+	if err != nil {
+		b.Fatal(err)
+	}
+	if err := changes.Open(0); err != nil {
+		b.Fatal(err)
+	}
+	var writer sync.WaitGroup
+	writer.Go(func() { _ = changes.Run(ctx) })
+	b.Cleanup(writer.Wait)
+	in := newFleet(b, changes, changes)
 	one := application.Key{Namespace: registry.DefaultNamespace, Name: "app7"}
 	hourAgo := time.Now().Add(-time.Hour)
-	for _, bench := range []struct {
-		name   string
-		answer func(context.Context) (any, error)
-	}{
-		{"list", func(ctx context.Context) (any, error) { return in.Applications(ctx, ApplicationQuery{Limit: 100}) }},
-		{"map", func(ctx context.Context) (any, error) { return in.Map(ctx, MapQuery{Limit: 40}) }},
-		{"one", func(ctx context.Context) (any, error) { return mustExist(in.Application(ctx, one, 500)) }},
-		{"changes", func(ctx context.Context) (any, error) { return mustExist(in.LatestChanges(ctx, application.Key{}, 6)) }},
-		{"changes of one", func(ctx context.Context) (any, error) { return mustExist(in.LatestChanges(ctx, one, 8)) }},
-		{"timeline", func(ctx context.Context) (any, error) { return mustExist(in.Timeline(ctx, application.Key{}, hourAgo)) }},
-		{"timeline of one", func(ctx context.Context) (any, error) { return mustExist(in.Timeline(ctx, one, hourAgo)) }},
-	} {
+	for _, bench := range append(fleetQuestions(ctx), []fleetQuestion{
+		{name: "changes", answer: func(in *Inspector) (any, error) { return mustExist(in.LatestChanges(ctx, application.Key{}, 6)) }},
+		{name: "changes of one", answer: func(in *Inspector) (any, error) { return mustExist(in.LatestChanges(ctx, one, 8)) }},
+		{name: "timeline", answer: func(in *Inspector) (any, error) { return mustExist(in.Timeline(ctx, application.Key{}, hourAgo)) }},
+		{name: "timeline of one", answer: func(in *Inspector) (any, error) { return mustExist(in.Timeline(ctx, one, hourAgo)) }},
+	}...) {
 		b.Run(bench.name, func(b *testing.B) {
 			b.ReportAllocs()
 			before := processorTime(b)
 			var text []byte
 			for b.Loop() {
-				answer, err := bench.answer(b.Context())
+				answer, err := bench.answer(New(in.cfg))
 				if err != nil {
 					b.Fatal(err)
 				}

@@ -26,11 +26,11 @@ type CallsQuery struct {
 // Calls returns which applications subscribe to which services, at all members of a cluster:
 // for one service its callers and callees, otherwise the services that have any.
 func (in *Inspector) Calls(ctx context.Context, q *CallsQuery) (opsv1.Calls, error) {
-	calls, err := in.cfg.Roster.Calls(ctx)
+	calls, err := in.ownServiceCalls(ctx)
 	if err != nil {
 		return opsv1.Calls{}, err
 	}
-	answers, missing := askOthers[[]naming.Call](ctx, in, &question{Calls: true})
+	answers, missing := askOthers[callList](ctx, in, &question{Calls: true, AsTable: true})
 	if len(answers) > 0 {
 		calls = addCalls(calls, answers)
 	}
@@ -45,34 +45,29 @@ func (in *Inspector) Calls(ctx context.Context, q *CallsQuery) (opsv1.Calls, err
 	return out, nil
 }
 
+// ownServiceCalls returns the calls that this member knows. They are shared and must not be changed.
+func (in *Inspector) ownServiceCalls(ctx context.Context) ([]naming.Call, error) {
+	calls, err := in.calls.get(ctx, in.cfg.Naming.Changes, func() (*[]naming.Call, error) {
+		calls, err := in.cfg.Roster.Calls(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return &calls, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return *calls, nil
+}
+
 // addCalls adds the calls that other members know. Clients of one application may be connected
 // to several members.
-func addCalls(calls []naming.Call, answers []memberAnswer[[]naming.Call]) []naming.Call {
-	type edge struct {
-		caller  string
-		service registry.ServiceKey
-	}
-	known := map[edge]int{}
-	var all []naming.Call
-	add := func(list []naming.Call) {
-		for _, c := range list {
-			if c.Caller == nil {
-				continue
-			}
-			e := edge{c.Caller.ID(), c.Service}
-			if n, ok := known[e]; ok {
-				all[n].Clients += c.Clients
-				continue
-			}
-			known[e] = len(all)
-			all = append(all, c)
-		}
-	}
-	add(calls)
+func addCalls(calls []naming.Call, answers []memberAnswer[callList]) []naming.Call {
+	lists := []callList{calls}
 	for _, p := range answers {
-		add(p.answer)
+		lists = append(lists, p.answer)
 	}
-	return all
+	return newCallTable(lists...).list()
 }
 
 // neighbours returns the callers and the callees of a service.
@@ -113,15 +108,21 @@ func (in *Inspector) neighbours(calls []naming.Call, q *CallsQuery) opsv1.Calls 
 func summarizeCalls(calls []naming.Call, q *CallsQuery) opsv1.Calls {
 	found := map[registry.ServiceKey]*opsv1.CallsSummary{}
 	count := func(key registry.ServiceKey) *opsv1.CallsSummary {
-		if found[key] == nil {
-			found[key] = &opsv1.CallsSummary{Service: wireService(key)}
+		summary := found[key]
+		if summary == nil {
+			summary = &opsv1.CallsSummary{Service: wireService(key)}
+			found[key] = summary
 		}
-		return found[key]
+		return summary
 	}
+	callees := map[*naming.Application]int{}
 	for _, c := range calls {
 		count(c.Service).Callers++
-		for _, s := range c.Caller.Services {
-			count(s).Callees++
+		callees[c.Caller]++
+	}
+	for caller, n := range callees {
+		for _, s := range caller.Services {
+			count(s).Callees += n
 		}
 	}
 	list := []opsv1.CallsSummary{}

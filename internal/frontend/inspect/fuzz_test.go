@@ -123,6 +123,7 @@ func registerOne(t *testing.T, in *Inspector, service registry.ServiceKey) regis
 func FuzzAnswer(f *testing.F) {
 	memberstest.Seed(f,
 		[]string{"client", ""}, []int{-1, 1}, []opsv1.Client{{ID: "client"}}, []naming.Call{{}}, []opsv1.InstanceState{{}},
+		newCallTable(callList{{Caller: &naming.Application{}}}), callTable{Callers: []tableCaller{{Calls: []int{1}}}},
 		opsv1.Client{ID: "client"}, opsv1.Subscribers{Subscribers: []opsv1.Subscriber{{}}}, callGraph{}, historyPage[opsv1.Event]{},
 	)
 	f.Fuzz(func(t *testing.T, message []byte) {

@@ -5,8 +5,8 @@
 //
 // It only reads. The rules that it explains are applied by [registry.Explain].
 //
-// Each answer about applications groups the registry anew, with the user's permissions. An index would make
-// every registration pay for pages that are seldom open.
+// Answers about applications share one reading of the registry until it changes, and each applies its user's permissions
+// to that. An index would make every registration pay for pages that are seldom open.
 //
 // A timeline replays the history backwards, because periodic samples would need a second store and would miss
 // short crashes. It counts by health, because the history lacks earlier weights.
@@ -73,15 +73,17 @@ type Config struct {
 type Inspector struct {
 	cfg Config
 	// rights and within limit the answers; see [Inspector.For] and [Inspector.Within].
-	rights func() *auth.Rights
-	within string
-	// surveying holds a token while the instances are grouped by application.
-	surveying chan struct{}
+	rights  func() *auth.Rights
+	within  string
+	machine string // see [Inspector.At]
+
+	inventories *reading[inventory]
+	calls       *reading[[]naming.Call]
 }
 
 // New returns an inspector.
 func New(cfg Config) *Inspector {
-	in := &Inspector{cfg: cfg, surveying: make(chan struct{}, 1)}
+	in := &Inspector{cfg: cfg, inventories: newReading[inventory](), calls: newReading[[]naming.Call]()}
 	if cfg.Others != nil {
 		cfg.Others.Handle(callInspect, in.Answer)
 	}

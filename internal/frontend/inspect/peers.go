@@ -40,6 +40,9 @@ type question struct {
 	Overview    bool                  `json:"overview,omitempty"`
 	Client      *clientQuestion       `json:"client,omitempty"`
 
+	// AsTable asks for Calls as a [callTable]. Members of v0.6.0 do not set it. Remove in v0.8.0.
+	AsTable bool `json:"asTable,omitempty"`
+
 	ApplicationCalls bool `json:"applicationCalls,omitempty"`
 	// SubscribersOf asks for the calls, and for the applications that subscribe to each of these services.
 	SubscribersOf []registry.ServiceKey `json:"subscribersOf,omitempty"`
@@ -162,7 +165,11 @@ func (in *Inspector) answer(ctx context.Context, q *question) (any, error) {
 	case q.Clients != nil:
 		return in.clientsByID(ctx, q.Clients)
 	case q.Calls:
-		return in.cfg.Roster.Calls(ctx)
+		calls, err := in.ownServiceCalls(ctx)
+		if !q.AsTable {
+			return calls, err
+		}
+		return newCallTable(calls), err
 	case q.SubscribersOf != nil:
 		return in.subscribersForPeer(ctx, q.SubscribersOf)
 	case q.ApplicationCalls:

@@ -19,7 +19,7 @@ type subscribedCalls struct {
 }
 
 func (in *Inspector) ownSubscribers(s *survey, services []registry.ServiceKey) subscribedCalls {
-	calls := subscribedCalls{callGraph: in.ownCalls(s)}
+	calls := subscribedCalls{callGraph: s.ownCalls()}
 	for _, key := range services {
 		apps := map[application.Key]bool{}
 		svc := cmp.Or(s.services[key], &surveyedService{})

@@ -12,23 +12,19 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
+	"github.com/rollcall-registry/rollcall/internal/problem/judge"
 )
 
 // survey is the registry at one moment, grouped by application. It is made for one answer. It has the
 // applications that the user may not read too, because their clients must not be taken for others.
 type survey struct {
+	*inventory
 	apps     map[application.Key]*surveyedApp
 	services map[registry.ServiceKey]*surveyedService
 	byClient map[registry.ClientID][]*surveyedApp
 	byHost   map[string][]*surveyedApp // by canonical IP address
 	ranAt    map[string][]string       // the names of the applications that have left an IP address lately
-	// renamed has the instances that belong to the application of another instance of their process.
-	renamed map[*registry.Instance]application.Key
-	// registeredAt has the IP address of an instance of each connection.
-	registeredAt map[registry.ClientID]string
-	// consumers has the names with which Dubbo's consumers have registered themselves.
-	consumers map[registry.ClientID]string
-	visible   visibility
+	visible  visibility
 }
 
 type surveyedService struct {
@@ -99,31 +95,42 @@ func (p *process) state() string {
 	return opsv1.InstanceDrained
 }
 
-// survey reads all instances. One survey runs at a time, so that many readers cannot take all processors.
+// survey groups the inventory by application, with the rights of the user.
 func (in *Inspector) survey(ctx context.Context) (*survey, error) {
-	select {
-	case in.surveying <- struct{}{}:
-		defer func() { <-in.surveying }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	all, err := in.inventory(ctx)
+	if err != nil {
+		return nil, err
 	}
 	s := &survey{
-		apps: map[application.Key]*surveyedApp{}, services: map[registry.ServiceKey]*surveyedService{}, visible: in.visibility(),
-		byClient: map[registry.ClientID][]*surveyedApp{}, byHost: map[string][]*surveyedApp{}, consumers: map[registry.ClientID]string{},
-		registeredAt: map[registry.ClientID]string{}, ranAt: map[string][]string{}, renamed: map[*registry.Instance]application.Key{},
+		inventory: all, apps: map[application.Key]*surveyedApp{}, services: map[registry.ServiceKey]*surveyedService{}, visible: in.visibility(),
+		byClient: make(map[registry.ClientID][]*surveyedApp, len(all.registrants)), byHost: make(map[string][]*surveyedApp, len(all.running)),
+		ranAt: map[string][]string{},
 	}
-	var owned []registry.Ownership
-	in.cfg.Naming.EachOwnership(func(o registry.Ownership) { owned = append(owned, o) })
-	for _, p := range application.Processes(owned) {
-		s.addProcess(&p)
+	for i := range all.running {
+		s.addProcess(&all.running[i])
 	}
-	for i := range owned {
-		s.addClient(&owned[i])
+	for id, r := range all.registrants {
+		for _, key := range r.apps {
+			s.byClient[id] = append(s.byClient[id], s.app(key))
+		}
 	}
 	if in.cfg.Monitor != nil {
 		s.remember(in.cfg.Monitor.Census())
 	}
+	if in.machine != "" {
+		s.forgetLossesExcept(in.machine)
+	}
 	return s, nil
+}
+
+// forgetLossesExcept leaves only the missing processes at a canonical IP address.
+func (s *survey) forgetLossesExcept(ip string) {
+	isElsewhere := func(losses []judge.Departure) bool { return registry.CanonicalIP(losses[0].IP) != ip }
+	for _, a := range s.apps {
+		if a.remembered != nil {
+			a.remembered.Missing = slices.DeleteFunc(a.remembered.Missing, isElsewhere)
+		}
+	}
 }
 
 func (s *survey) app(key application.Key) *surveyedApp {
@@ -156,53 +163,33 @@ func (s *survey) provide(a *surveyedApp, key registry.ServiceKey) bool {
 // addProcess adds a process to each application that it has registered.
 func (s *survey) addProcess(p *application.Process) {
 	counted := map[*surveyedApp]*process{}
-	for _, r := range p.Registrations {
-		a := s.app(r.App)
-		a.isListed = true
-		if r.App.Name != r.Service.Name && r.App != application.OfInstance(r.Service, r.Instance) {
-			s.renamed[r.Instance] = r.App
+	// Most registrations have the application and the port of the one before.
+	var a *surveyedApp
+	var whole, atPort *process
+	for i := range p.Registrations {
+		r := &p.Registrations[i]
+		if a == nil || a.key != r.App {
+			a = s.app(r.App)
+			a.isListed = true
+			s.addToHost(p.IP, a)
+			whole = counted[a]
+			atPort = nil
 		}
-		s.addToHost(p.IP, a)
 		if !s.provide(a, r.Service) {
 			continue
 		}
-		if counted[a] == nil {
-			counted[a] = &process{}
-			a.processes = append(a.processes, counted[a])
+		if whole == nil {
+			whole = &process{}
+			counted[a] = whole
+			a.processes = append(a.processes, whole)
 		}
-		counted[a].add(r.Instance)
-		at := hostAndPort{p.IP, r.Instance.Port}
-		if a.addresses[at] == nil {
-			a.addresses[at] = &process{}
+		if atPort == nil || atPort.first.Port != r.Instance.Port {
+			at := hostAndPort{p.IP, r.Instance.Port}
+			atPort = cmp.Or(a.addresses[at], &process{})
+			a.addresses[at] = atPort
 		}
-		a.addresses[at].add(r.Instance)
-	}
-}
-
-// appOfInstance returns the application of an instance that is registered.
-func (s *survey) appOfInstance(service registry.ServiceKey, i *registry.Instance) application.Key {
-	if key, ok := s.renamed[i]; ok {
-		return key
-	}
-	return application.OfInstance(service, i)
-}
-
-// addClient records what a connection has registered.
-func (s *survey) addClient(o *registry.Ownership) {
-	client := o.Owner.Client
-	if client == "" {
-		return
-	}
-	key := s.appOfInstance(o.Service, o.Instance)
-	if !application.Provides(o.Service, o.Instance) {
-		if application.IsConsumers(o.Service) && key.Name != o.Service.Name {
-			s.consumers[client] = key.Name
-		}
-		return
-	}
-	if a := s.app(key); !slices.Contains(s.byClient[client], a) {
-		s.byClient[client] = append(s.byClient[client], a)
-		s.registeredAt[client] = o.Instance.IP
+		whole.add(r.Instance)
+		atPort.add(r.Instance)
 	}
 }
 

@@ -165,21 +165,32 @@ func (v visibility) visibleCalls(calls []naming.Call) []naming.Call {
 	if v.all() {
 		return calls
 	}
-	calls = slices.DeleteFunc(calls, func(c naming.Call) bool { return !v(c.Service) })
-	for i, c := range calls {
-		caller := *c.Caller
-		caller.Services = slices.DeleteFunc(slices.Clone(caller.Services), func(s registry.ServiceKey) bool { return !v(s) })
-		switch {
-		case len(caller.Services) == len(c.Caller.Services):
+	var visible []naming.Call
+	callers := map[*naming.Application]*naming.Application{}
+	for _, c := range calls {
+		if !v(c.Service) {
 			continue
-		case len(caller.Services) == 0:
-			caller.Name = hiddenCaller
-		case slices.ContainsFunc(c.Caller.Services, func(s registry.ServiceKey) bool { return s.Name == caller.Name }):
-			caller.Name = caller.Services[0].Name
 		}
-		calls[i].Caller = &caller
+		if callers[c.Caller] == nil {
+			callers[c.Caller] = v.visibleCaller(c.Caller)
+		}
+		c.Caller = callers[c.Caller]
+		visible = append(visible, c)
 	}
-	return calls
+	return visible
+}
+
+func (v visibility) visibleCaller(whole *naming.Application) *naming.Application {
+	caller := *whole
+	caller.Services = slices.DeleteFunc(slices.Clone(caller.Services), func(s registry.ServiceKey) bool { return !v(s) })
+	switch {
+	case len(caller.Services) == len(whole.Services):
+	case len(caller.Services) == 0:
+		caller.Name = hiddenCaller
+	case slices.ContainsFunc(whole.Services, func(s registry.ServiceKey) bool { return s.Name == caller.Name }):
+		caller.Name = caller.Services[0].Name
+	}
+	return &caller
 }
 
 // partialOverview is the overview for a user who may not read all services. It has the totals of

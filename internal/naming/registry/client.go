@@ -36,7 +36,7 @@ type client struct {
 	// namespace; elsewhere counts the others by their namespaces.
 	first     *service
 	elsewhere map[string]int
-	subs      map[*Subscriber]struct{}
+	subs      []*Subscriber // in no order
 }
 
 // at returns where the connection ends; zero on a standalone server.
@@ -295,18 +295,24 @@ func (cs *clients) watch(sub, old *Subscriber) bool {
 		return false
 	}
 	defer c.mu.Unlock()
-	if c.subs == nil {
-		c.subs = map[*Subscriber]struct{}{}
+	if old != nil {
+		c.removeSubscription(old)
 	}
-	delete(c.subs, old)
-	c.subs[sub] = struct{}{}
+	c.subs = append(c.subs, sub)
 	return true
 }
 
 // unwatch removes a subscription from its connection.
 func (cs *clients) unwatch(sub *Subscriber) {
 	if c := cs.lockOpen(sub.Client); c != nil {
-		delete(c.subs, sub)
+		c.removeSubscription(sub)
 		c.mu.Unlock()
+	}
+}
+
+// removeSubscription is called with the lock of the connection held.
+func (c *client) removeSubscription(sub *Subscriber) {
+	if i := slices.Index(c.subs, sub); i >= 0 {
+		c.subs = slices.Delete(c.subs, i, i+1)
 	}
 }

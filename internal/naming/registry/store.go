@@ -114,6 +114,7 @@ type shard struct {
 	udpSubs                int // the number of UDP subscribers in subs
 	// audiences counts the calls of [Store.Audience]. It needs no lock.
 	audiences atomic.Uint32
+	changes   atomic.Uint64 // see [Store.Changes]
 }
 
 // service is one service with its instances. Its shard's lock guards it, except used and view.
@@ -235,8 +236,17 @@ func (s *Store) AbsentRevision(now command.Instant) int64 {
 	return s.floor.Load()
 }
 
+// Changes returns a number that grows with each change of a service, an instance, an owner or a subscription.
+func (s *Store) Changes() (n uint64) {
+	for i := range s.shards {
+		n += s.shards[i].changes.Load()
+	}
+	return n
+}
+
 // emit sends an event to the sink. The caller holds the shard's lock.
 func (s *Store) emit(sh *shard, e Event) {
+	sh.changes.Add(1)
 	sh.event = e
 	s.sink.Emit(&sh.event)
 }

@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -189,13 +188,26 @@ func (s *Store) unsubscribed(sh *shard, sub *Subscriber, m Meta) {
 
 // unsubscribeClient ends all subscriptions of a connection, in the order of their services.
 func (s *Store) unsubscribeClient(c *client, m Meta) {
-	c.mu.Lock()
-	subs := slices.Collect(maps.Keys(c.subs))
-	c.mu.Unlock()
-	SortSubscribers(subs)
-	for _, sub := range subs {
+	for _, sub := range c.subscriptions() {
 		_, _ = s.Apply(&Unsubscribe{Meta: m, Service: sub.Service, Subscriber: sub.SubscriberKey}) // never fails
 	}
+}
+
+// subscriptions returns the subscriptions of a connection, sorted by service.
+func (c *client) subscriptions() []*Subscriber {
+	c.mu.Lock()
+	subs := slices.Clone(c.subs)
+	c.mu.Unlock()
+	SortSubscribers(subs)
+	return subs
+}
+
+// ClientSubscriptions returns the subscriptions of an open connection, sorted by service.
+func (s *Store) ClientSubscriptions(id ClientID) []*Subscriber {
+	if c := s.clients.get(id); c != nil {
+		return c.subscriptions()
+	}
+	return nil
 }
 
 // ExpireSubscribers ends the UDP subscriptions that were not renewed for ttl. It scans
@@ -268,22 +280,37 @@ func (s *Store) HasSubscribers(key ServiceKey) bool {
 	return len(sh.subs[key]) > 0
 }
 
-// FindSubscribers returns the subscribers of all services that match, in a stable order.
-// It scans all services with subscribers.
-func (s *Store) FindSubscribers(match func(ServiceKey) bool) []*Subscriber {
-	var list []*Subscriber
+// SubscribedServices returns the services with subscribers that match, sorted.
+func (s *Store) SubscribedServices(match func(ServiceKey) bool) []ServiceKey {
+	var keys []ServiceKey
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.RLock()
-		for key, subs := range sh.subs {
+		for key := range sh.subs {
 			if match(key) {
-				list = append(list, subs...)
+				keys = append(keys, key)
 			}
 		}
 		sh.mu.RUnlock()
 	}
-	SortSubscribers(list)
-	return list
+	slices.SortFunc(keys, ServiceKey.compare)
+	return keys
+}
+
+// FindSubscribers returns the subscribers of all services that match, in the order of [SortSubscribers].
+func (s *Store) FindSubscribers(match func(ServiceKey) bool) []*Subscriber {
+	var lists [][]*Subscriber
+	for _, key := range s.SubscribedServices(match) {
+		lists = append(lists, s.Subscribers(key))
+	}
+	return slices.Concat(lists...)
+}
+
+// UDPSubscribers returns the subscribers that get UDP packets, in the order of [SortSubscribers]. It skips the
+// shards that have none.
+func (s *Store) UDPSubscribers() []*Subscriber {
+	candidates := s.FindSubscribers(func(key ServiceKey) bool { return s.shard(key).udpSubs > 0 }) // runs under that shard's lock
+	return slices.DeleteFunc(candidates, func(sub *Subscriber) bool { return sub.Protocol != ProtocolUDP })
 }
 
 // Subscriber returns a subscription, nil when there is none.

@@ -63,7 +63,7 @@ func found(key application.Key, answer any, ok bool, err error) (any, error) {
 }
 
 // applications answers GET /rollcall/v1/applications. Parameters: namespace (* for all), group, search,
-// problems, offset, limit.
+// machine, problems, offset, limit.
 func applications(x *httpd.Exchange, in *inspect.Inspector) (any, error) {
 	p := x.Params()
 	q := inspect.ApplicationQuery{Namespace: listedNamespace(p), Group: p.Optional("group", ""), Search: p.Optional("search", "")}
@@ -74,10 +74,10 @@ func applications(x *httpd.Exchange, in *inspect.Inspector) (any, error) {
 	if q.Problems, err = opswire.Boolean(p, "problems"); err != nil {
 		return nil, err
 	}
-	return in.Applications(x.Context(), q)
+	return in.At(p.Optional("machine", "")).Applications(x.Context(), q)
 }
 
-// oneApplication answers GET /rollcall/v1/application. Parameters: application, group, namespace, limit.
+// oneApplication answers GET /rollcall/v1/application. Parameters: application, group, namespace, machine, limit.
 func oneApplication(x *httpd.Exchange, in *inspect.Inspector) (any, error) {
 	key := applicationKey(x.Params())
 	if key.Name == "" {
@@ -87,7 +87,7 @@ func oneApplication(x *httpd.Exchange, in *inspect.Inspector) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, ok, err := in.Application(x.Context(), key, limit)
+	answer, ok, err := in.At(x.Params().Optional("machine", "")).Application(x.Context(), key, limit)
 	return found(key, answer, ok, err)
 }
 
