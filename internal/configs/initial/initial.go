@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -127,6 +128,9 @@ func (s *set) read(ctx context.Context, source string) error {
 	}
 	if len(changes) == 0 {
 		return errors.New("it has no configurations; expected files such as DEFAULT_GROUP/orders.yaml")
+	}
+	if slices.ContainsFunc(changes, func(c catalog.Change) bool { return configs.IsAIGroup(c.Key.Group) }) {
+		s.log.Warn("the initial configurations have a warning", "source", path, "note", configs.AIWarning)
 	}
 	if cmp.Or(namespace, catalog.DefaultNamespace) != catalog.DefaultNamespace {
 		s.namespaces = append(s.namespaces, Namespace{ID: namespace, Name: namespace})

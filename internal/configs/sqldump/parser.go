@@ -113,6 +113,7 @@ func (p *parser) table(database, name string) *table {
 // the table.
 func (p *parser) tableName() (t *table, name string) {
 	database := p.database
+	inPublicSchema := p.at("public") && database != "public"
 	name = p.name()
 	if p.accept(".") {
 		database = name
@@ -121,7 +122,11 @@ func (p *parser) tableName() (t *table, name string) {
 	if len(p.tables) >= maxTables {
 		p.refuse("the dump has too many databases")
 	}
-	return p.table(database, name), name
+	t = p.table(database, name)
+	if t != nil {
+		t.inPublicSchema = inPublicSchema
+	}
+	return t, name
 }
 
 // parse reads all statements.

@@ -41,6 +41,14 @@ func (p *parser) confirmContent(t *table, r *row) {
 	}
 	if hasBackslash {
 		r.reading = unchecked
+		p.checkEscapes(t, written)
+	}
+}
+
+// checkEscapes refuses a text with backslashes in a statement for PostgreSQL, where they are no escapes.
+func (p *parser) checkEscapes(t *table, written string) {
+	if t.inPublicSchema && strings.Contains(written, `\`) {
+		p.refuse("the name public.%s suggests a dump of PostgreSQL, whose backslashes would be misread; %s", t.name, otherWays)
 	}
 }
 

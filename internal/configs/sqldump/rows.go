@@ -68,7 +68,9 @@ func (p *parser) assignments() (list []assignment) {
 func (p *parser) assign(t *table, s *scope, list []assignment) {
 	for _, a := range list {
 		if p.spend(workPerRow) {
-			p.store(t, s.row, a.column, a.value(s))
+			v := a.value(s)
+			p.checkEscapes(t, v.written)
+			p.store(t, s.row, a.column, v)
 		}
 	}
 }
@@ -165,6 +167,8 @@ func (p *parser) values(t *table, r *row, columns []string) (count int) {
 			p.store(t, r, columns[count], v)
 			if columns[count] == "content" {
 				r.written = v.written
+			} else if t.keeps(columns[count]) {
+				p.checkEscapes(t, v.written)
 			}
 		}
 		count++

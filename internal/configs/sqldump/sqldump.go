@@ -95,20 +95,30 @@ func (p *parser) dump(o Options) (*Dump, error) {
 	if err != nil {
 		return nil, err
 	}
-	tags := map[catalog.Key][]string{}
+	usedByNacos3 := slices.ContainsFunc(p.table(database, configsTable).rows, (*row).isCopy)
+	tagRows := map[catalog.Key][]*row{}
 	for _, r := range p.table(database, tagsTable).rows {
-		tags[r.key()] = append(tags[r.key()], r.values["tag_name"])
+		tagRows[r.key()] = append(tagRows[r.key()], r)
 	}
 	rows, err := d.selectRows(p.table(database, configsTable).rows, o)
 	if err != nil {
 		return nil, err
+	}
+	if usedByNacos3 {
+		rows = d.withoutDeadRows(rows, o.Prefer)
 	}
 	rows, err = d.withoutTwins(rows, o.Prefer)
 	if err != nil {
 		return nil, err
 	}
 	for _, r := range rows {
-		d.addConfig(r, tags[r.key()])
+		var tags []string
+		for _, tag := range tagRows[r.key()] {
+			if !usedByNacos3 || tag.side() == r.side() {
+				tags = append(tags, tag.values["tag_name"])
+			}
+		}
+		d.addConfig(r, tags)
 	}
 	d.noteReadings(rows)
 	d.addNamespaces(p.table(database, namespacesTable).rows)

@@ -32,7 +32,7 @@ func schemaOf(table string) (s schema, followed bool) {
 		return schema{
 			columns: list("id data_id group_id content md5 gmt_create gmt_modified src_user src_ip app_name tenant_id c_desc c_use effect type c_schema encrypted_data_key"),
 			kept:    list("data_id group_id content app_name tenant_id c_desc c_use effect type c_schema encrypted_data_key"),
-			hints:   list("md5 gmt_modified"),
+			hints:   list("md5 gmt_modified src_user"),
 			unique:  list("data_id group_id tenant_id"),
 		}, true
 	case tagsTable:
@@ -58,6 +58,8 @@ func whyPassedOver(table string) string {
 		return "gray releases are not imported from a dump; `rollcall import` copies them from a running Nacos"
 	case "his_config_info":
 		return "old versions are not imported from a dump; `rollcall import` copies them from a running Nacos"
+	case "ai_resource":
+		return "Rollcall has no AI registry, and will not serve these MCP servers, agents, prompts and skills"
 	case "users":
 		return "accounts are not imported from a dump; `rollcall import` copies them from a running Nacos"
 	}
@@ -70,8 +72,10 @@ type table struct {
 	database, name string
 	// declared is set once CREATE TABLE has given the columns.
 	declared bool
-	rows     []*row
-	byKey    map[string]*row
+	// inPublicSchema is set if the statement calls the table public.NAME, as tools for PostgreSQL do.
+	inPublicSchema bool
+	rows           []*row
+	byKey          map[string]*row
 }
 
 // row has the values of the kept columns, and the ID and the hints if the dump states them. NULL is the empty text.

@@ -1,0 +1,59 @@
+package sqldump
+
+import (
+	"errors"
+	"strings"
+	"testing"
+)
+
+func TestRowsOfNacos3(t *testing.T) {
+	const (
+		start = "INSERT INTO config_info (data_id,group_id,tenant_id,content,src_user,gmt_modified) VALUES " +
+			"('other','H','public','x','nacos_namespace_migrate',NULL)"
+		served = ",('a','G','public','served',NULL,'2026-03-01 10:00:00')"
+		copied = ",('a','G','','copy','nacos_namespace_migrate','2026-03-01 10:00:01')"
+		equal  = ",('a','G','','served','nacos_namespace_migrate',NULL)"
+		older  = ",('a','G','','older','bob','2026-3-1 9:00:00')"
+		newer  = ",('a','G','','newer','bob','2026-03-01 10:00:00.5')"
+	)
+	for rows, want := range map[string][3]string{ // without a choice, and with public and empty
+		copied + served: {"served skipped", "served skipped", "copy skipped warned"},
+		served + equal:  {"served skipped", "served skipped", "served skipped"},
+		served + older:  {"served skipped", "served skipped", "older skipped warned"},
+		newer + served:  {"asks", "served skipped", "newer skipped warned"},
+		copied:          {" skipped", " skipped", " skipped"},
+		older:           {"older warned", " skipped", "older warned"},
+	} {
+		for n, prefer := range []Side{"", PublicSide, EmptySide} {
+			d, err := Read(strings.NewReader(start+rows+";"), Options{Group: "G", Prefer: prefer})
+			if _, asks := errors.AsType[*TwinsError](err); asks && want[n] == "asks" {
+				continue
+			}
+			if err != nil {
+				t.Fatalf("%s, prefer %q: %v", rows, prefer, err)
+			}
+			got := ""
+			for _, c := range d.Configs {
+				got += c.Content
+			}
+			got += strings.Repeat(" skipped", len(d.Skipped)) + strings.Repeat(" warned", len(d.Notes))
+			if got != want[n] {
+				t.Errorf("%s, prefer %q: got %q, want %q", rows, prefer, got, want[n])
+			}
+		}
+	}
+}
+
+func TestBareStatementsOfPostgreSQL(t *testing.T) {
+	const into = "INSERT INTO public.config_info (data_id,group_id,content) VALUES "
+	for sql, want := range map[string]string{
+		into + `('a','G','x');`:       "public/a=x",
+		into + `('a','G','C:\temp');`: "PostgreSQL",
+		into + `('a','G','x'); UPDATE public.config_info SET content='\t';`: "PostgreSQL",
+		"USE public;" + into + `('a','G','x\ty');`:                          "public/a=x\ty",
+	} {
+		if got := describe(strings.NewReader(sql)); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", sql, got, want)
+		}
+	}
+}
