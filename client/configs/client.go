@@ -33,6 +33,9 @@ type Config struct {
 	// DataKey is the encryptedDataKey of a configuration that an encryption plugin of Nacos has
 	// encrypted. Content is then the cipher text. It is read only over gRPC.
 	DataKey string
+	// Tagged is true if the content is that of a gray release for the client's tag, which is its label
+	// Vipserver-Tag. It is read only over gRPC.
+	Tagged bool
 	// FromDisk is true if no server answered and the content is from the disk cache.
 	FromDisk bool
 }
@@ -108,7 +111,8 @@ func (c *Client) read(ctx context.Context, k configwire.Key) (Config, error) {
 		return Config{}, err
 	}
 	c.cache.store(k, content)
-	return Config{Content: content.Text, Type: content.Type, MD5: content.MD5, DataKey: content.DataKey}, nil
+	tag, _ := content.Tag.(string)
+	return Config{Content: content.Text, Type: content.Type, MD5: content.MD5, DataKey: content.DataKey, Tagged: tag != ""}, nil
 }
 
 // readOrLoad is read, but uses the disk cache unless a server has refused the request.

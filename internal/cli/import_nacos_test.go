@@ -41,7 +41,7 @@ func recordedNacos(t *testing.T, version string, fault func(http.ResponseWriter,
 		"/nacos/v3/admin/ns/client/list":      `{"code":0,"data":[]}`,
 		"/nacos/v3/admin/core/loader/cluster": `{"code":0,"data":` + oneNode + `}`,
 	}
-	s := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if fault != nil && fault(w, r) {
 			return
 		}
@@ -58,9 +58,21 @@ func recordedNacos(t *testing.T, version string, fault func(http.ResponseWriter,
 			w.WriteHeader(http.StatusGone)
 			return
 		}
+		if r.URL.Path == namedGrayPath || strings.Contains(r.URL.Path, "/admin/ai/") || r.URL.Query().Get("groupName") == "mcp-server-versions" {
+			http.NotFound(w, r)
+			return
+		}
 		t.Errorf("no recorded answer to %s %s", r.Method, r.URL)
 		http.NotFound(w, r)
-	}))
+	})
+	if version == "3.0.3" { // it shows its tagged release only over gRPC
+		backend := servertest.New(t)
+		post(t, backend, "/nacos/v1/cs/configs", url.Values{
+			"tenant": {"shop"}, "group": {"DEFAULT_GROUP"}, "dataId": {"app.yaml"}, "tag": {"blue"}, "content": {"a: tagged"},
+		})
+		return frontWithGRPC(t, backend, handler)
+	}
+	s := newFakeServer(t, handler)
 	t.Cleanup(s.Close)
 	return s.Listener.Addr().String()
 }

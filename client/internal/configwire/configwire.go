@@ -34,6 +34,8 @@ type Content struct {
 	Type    string `json:"contentType"`
 	MD5     string `json:"md5"`
 	DataKey string `json:"encryptedDataKey,omitempty"`
+	// Tag is the tag of a gray release. Other SDKs expect a boolean, so a server may send one.
+	Tag any `json:"tag,omitempty"`
 }
 
 // MD5 returns the checksum by which the protocols identify a content.

@@ -69,6 +69,7 @@ func runAll(ctx context.Context, c *remote.Client, f *mirrorFlags, back bool) er
 		return err
 	}
 	services := mirror.New(sides[0], sides[1], cfg, logger)
+	servers.checkWrites(ctx, namespaces, append(configWrites(back), f.serviceWrites()...))
 	servers.startup.finish(func() status { return status{Status: new(services.Status()), Configs: new(configs.Status())} })
 	direction := configs.Status()
 	fmt.Fprintf(c.Notes, "mirroring services both ways, and configurations from %s to %s; `rollcall mirror status` asks %s for the progress\n",

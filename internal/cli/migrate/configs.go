@@ -80,6 +80,7 @@ func runConfigs(ctx context.Context, c *remote.Client, f *configsFlags) error {
 	if err != nil {
 		return err
 	}
+	servers.checkWrites(ctx, namespaces, configWrites(f.back))
 	servers.startup.finish(func() status { return status{Configs: new(m.Status())} })
 	direction := m.Status()
 	fmt.Fprintf(c.Notes, "mirroring configurations from %s to %s; `rollcall mirror status` asks %s for the progress\n", direction.From, direction.To, address)
@@ -136,7 +137,8 @@ func (r *registries) configMirror(ctx context.Context, namespaces []string, back
 
 // checkConfigs finds a wrong address or login of one side, and the context path for the SDK.
 func (r *registries) checkConfigs(ctx context.Context, side int, namespaces []string) error {
-	if _, err := r.clients[side].Namespaces(ctx); err != nil {
+	// Nacos 3 lists its namespaces only to administrators.
+	if _, err := r.clients[side].Namespaces(ctx); err != nil && (namespaces == nil || !admin.Denied(err)) {
 		return err
 	}
 	probe := remote.PublicNamespace

@@ -73,7 +73,7 @@ describes the whole migration.`,
 		Use:   "status",
 		Short: "Show the progress of a running mirror",
 		Long: `Show the progress of a running mirror, and what it cannot copy. The command exits with 1
-if no mirror answers, or if a mirror cannot reach one of its registries.`,
+if no mirror answers, or if a mirror cannot reach one of its registries or write to it.`,
 		Example: `  rollcall mirror status`,
 		Args:    program.Args(0, 0),
 	}
@@ -129,6 +129,7 @@ func runMirror(ctx context.Context, c *remote.Client, f *mirrorFlags) error {
 		return err
 	}
 	m := mirror.New(sides[0], sides[1], cfg, slog.New(slog.NewTextHandler(c.Notes, nil)))
+	servers.checkWrites(ctx, namespaces, f.serviceWrites())
 	servers.startup.finish(func() status { return status{Status: new(m.Status())} })
 	direction := sides[0].Name + " to " + sides[1].Name
 	if f.bothWays {

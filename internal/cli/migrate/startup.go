@@ -5,6 +5,8 @@ import (
 	"io"
 	"sync"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/tools/mirror"
 )
 
 // slowAnswer is how long a starting mirror waits for a registry before it says so.
@@ -21,8 +23,9 @@ type startup struct {
 	notes io.Writer
 
 	mu      sync.Mutex
-	waiting awaited       // the latest request of the start
-	running func() status // nil until the mirror runs
+	waiting awaited           // the latest request of the start
+	running func() status     // nil until the mirror runs
+	refused []mirror.Obstacle // see [registries.checkWrites]
 }
 
 // await runs a request of the start, and prints a note if the registry is slow. what names the answer.
@@ -42,13 +45,22 @@ func (s *startup) finish(current func() status) {
 	s.running = current
 }
 
+func (s *startup) setRefusedWrites(refused []mirror.Obstacle) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.refused = refused
+}
+
 func (s *startup) status() status {
 	s.mu.Lock()
 	running := s.running
 	waiting := s.waiting
+	refused := s.refused
 	s.mu.Unlock()
 	if running == nil {
 		return status{Starting: &waiting}
 	}
-	return running()
+	current := running()
+	current.RefusedWrites = refused
+	return current
 }

@@ -25,6 +25,8 @@ type status struct {
 	Configs *mirror.ConfigStatus `json:"configs,omitempty"`
 	// Starting is set while a mirror has not begun to copy.
 	Starting *awaited `json:"starting,omitempty"`
+	// RefusedWrites are the kinds of changes that a registry would refuse.
+	RefusedWrites []mirror.Obstacle `json:"refusedWrites,omitempty"`
 }
 
 // serveStatus serves the state of a mirror until stop is called, and returns where.
@@ -57,7 +59,7 @@ func serveStatus(address string, current func() status) (at net.Addr, stop func(
 
 // writeMetrics writes the state in the text form of Prometheus.
 func writeMetrics(w io.Writer, s status) {
-	obstacles := 0
+	obstacles := len(s.RefusedWrites)
 	if s.Starting != nil {
 		obstacles++
 	}
@@ -109,7 +111,10 @@ func showMirrors(ctx context.Context, c *remote.Client, addresses ...string) err
 	var s status
 	var failure error
 	for _, address := range addresses {
+		earlier := s.RefusedWrites
+		s.RefusedWrites = nil
 		failure = cmp.Or(failure, readStatus(ctx, c, address, &s))
+		s.RefusedWrites = append(earlier, s.RefusedWrites...)
 	}
 	if s.Status == nil && s.Configs == nil && s.Starting == nil {
 		return cmp.Or(failure, fmt.Errorf("%s is not the status address of a mirror", addresses[0]))
@@ -119,6 +124,9 @@ func showMirrors(ctx context.Context, c *remote.Client, addresses ...string) err
 	}
 	if name := s.away(); name != "" {
 		return fmt.Errorf("the mirror cannot reach %s", table.Printable(name))
+	}
+	if len(s.RefusedWrites) > 0 {
+		return fmt.Errorf("the mirror cannot write to %s", table.Printable(s.RefusedWrites[0].Registry))
 	}
 	return nil
 }
@@ -138,6 +146,7 @@ func (s *status) print(w io.Writer) {
 	} else if s.Starting == nil {
 		fmt.Fprintln(w, "no configuration mirror answers")
 	}
+	printObstacles(w, s.RefusedWrites)
 }
 
 // away returns a registry that a mirror cannot reach, or "".

@@ -34,6 +34,8 @@ type shared struct {
 	client   Client    // the servers in their current order, and the current token
 	loggedIn time.Time // the last attempt
 	answered bool      // a request has succeeded, so the address and the password are right
+
+	idleReaders []reader // guarded by mu; the one that was used last is at the end
 }
 
 // Admin returns the servers of c for concurrent use; the caller calls done at the end. It logs in
@@ -50,7 +52,10 @@ func (c *Client) Admin(patience time.Duration) (server *admin.Server, done func(
 	s.client.HTTP = &http.Client{Transport: s.client.paths}
 	server = admin.New(c.Server().Host, s.call)
 	server.ReadAsClient = s.readAsClient
-	return server, transport.CloseIdleConnections
+	return server, func() {
+		s.trimReaders(0)
+		transport.CloseIdleConnections()
+	}
 }
 
 // clone returns a client that does not share its login with c.

@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // Public is the ID of the default namespace.
@@ -41,6 +42,8 @@ type Refusal struct {
 	// UnknownPath is true if the server does not have the call.
 	UnknownPath bool
 	Err         error
+
+	code int // in the envelope of a v3 answer with status 200
 }
 
 func (e *Refusal) Error() string { return e.Err.Error() }
@@ -90,7 +93,7 @@ type dialect int
 
 const (
 	nacos1   dialect = iota + 1 // Nacos 1.x and 2.x
-	nacos3                      // answers 410 to most calls of nacos1
+	nacos3                      // may have none of the calls of nacos1
 	rnacos                      // has a part of the calls of nacos1
 	rollcall                    // has those of nacos1, and the operator API
 )
@@ -99,9 +102,12 @@ const (
 type Server struct {
 	// Name is how messages call the server.
 	Name string
-	// ReadAsClient is needed for the configurations that Nacos encrypts. It may be nil.
+	// ReadAsClient is needed for the configurations that Nacos encrypts, and for the tagged releases of
+	// Nacos 3.0 and 3.1. It may be nil.
 	ReadAsClient ClientReader
 	send         Caller
+	// lacksNamedReleases is true if the server did not know the path grayV3 when it was last asked.
+	lacksNamedReleases atomic.Bool
 
 	mu          sync.Mutex
 	found       dialect

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/client/configs"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
@@ -24,15 +25,17 @@ type Audience struct {
 	IP string
 	// Tag selects a tagged release.
 	Tag string
+	// Label is key=value, and selects a release by label.
+	Label string
 }
 
 // ordinaryIP is reported to get the normal version. It is reserved for documentation, so no beta
 // release lists it.
 const ordinaryIP = "192.0.2.1"
 
-// ClientReader reads a configuration over gRPC, as a client of the audience does. It must be safe
-// for concurrent use.
-type ClientReader func(ctx context.Context, key Key, as Audience) (content, dataKey string, err error)
+// ClientReader reads a configuration over gRPC, as a client of the audience does. It returns the zero
+// value for a missing configuration, and must be safe for concurrent use.
+type ClientReader func(ctx context.Context, key Key, as Audience) (configs.Config, error)
 
 // cipherText is the stored form of an encrypted version.
 type cipherText struct {
@@ -103,19 +106,19 @@ func (s *Server) cipherTextOf(ctx context.Context, r release, v *Version) (ciphe
 	if s.ReadAsClient == nil {
 		return cipherText{}, errors.ErrUnsupported
 	}
-	as := Audience{IP: ordinaryIP, Tag: v.Gray.Tag}
+	as := Audience{IP: ordinaryIP, Tag: v.Gray.Tag, Label: v.Gray.Label}
 	if v.Gray.Addresses != "" {
 		as.IP, _, _ = strings.Cut(sortedList(v.Gray.Addresses), ",")
 	}
 	for range attempts {
-		content, dataKey, err := s.ReadAsClient(ctx, r.Key, as)
+		served, err := s.ReadAsClient(ctx, r.Key, as)
 		if err != nil {
 			return cipherText{}, err
 		}
-		isCurrent := content != "" && (v.storedSum == "" || checksum(content) == v.storedSum)
-		lacksKey := dataKey == "" && v.DataKey != "" // Nacos 2.5.1 with Derby serves none after a restart
+		isCurrent := served.Content != "" && (v.storedSum == "" || checksum(served.Content) == v.storedSum)
+		lacksKey := served.DataKey == "" && v.DataKey != "" // Nacos 2.5.1 with Derby serves none after a restart
 		if isCurrent && !lacksKey {
-			stored := cipherText{content, dataKey, v.Content}
+			stored := cipherText{served.Content, served.DataKey, v.Content}
 			s.mu.Lock()
 			s.cipherTexts[r] = stored
 			s.mu.Unlock()

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/rollcall-registry/rollcall/client/configs"
 )
 
 // decryptingNacos has an encrypted configuration with a beta release, a tagged one and an old
@@ -37,14 +39,14 @@ func decryptingNacos(changes *[]Request) *Server {
 		}
 	})
 	s.found = nacos1
-	s.ReadAsClient = func(_ context.Context, _ Key, as Audience) (string, string, error) {
+	s.ReadAsClient = func(_ context.Context, _ Key, as Audience) (configs.Config, error) {
 		switch {
 		case as.Tag != "":
-			return "encrypted " + as.Tag, "key", nil
+			return configs.Config{Content: "encrypted " + as.Tag, DataKey: "key"}, nil
 		case as.IP != ordinaryIP:
-			return "encrypted " + as.IP, "key", nil
+			return configs.Config{Content: "encrypted " + as.IP, DataKey: "key"}, nil
 		default:
-			return "encrypted normal", "key", nil
+			return configs.Config{Content: "encrypted normal", DataKey: "key"}, nil
 		}
 	}
 	return s
@@ -84,14 +86,20 @@ func TestEncryptedConfigIsCopiedAsStored(t *testing.T) {
 
 func TestClearTextIsNeverCopied(t *testing.T) {
 	for name, read := range map[string]ClientReader{
-		"no gRPC":         func(context.Context, Key, Audience) (string, string, error) { return "", "", errors.New("refused") },
-		"no data key":     func(context.Context, Key, Audience) (string, string, error) { return "encrypted normal", "", nil },
-		"another version": func(context.Context, Key, Audience) (string, string, error) { return "stale", "key", nil },
+		"no gRPC": func(context.Context, Key, Audience) (configs.Config, error) {
+			return configs.Config{}, errors.New("refused")
+		},
+		"no data key": func(context.Context, Key, Audience) (configs.Config, error) {
+			return configs.Config{Content: "encrypted normal", DataKey: ""}, nil
+		},
+		"another version": func(context.Context, Key, Audience) (configs.Config, error) {
+			return configs.Config{Content: "stale", DataKey: "key"}, nil
+		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := decryptingNacos(nil)
 			others := s.ReadAsClient
-			s.ReadAsClient = func(ctx context.Context, key Key, as Audience) (string, string, error) {
+			s.ReadAsClient = func(ctx context.Context, key Key, as Audience) (configs.Config, error) {
 				if as == (Audience{IP: ordinaryIP}) {
 					return read(ctx, key, as)
 				}

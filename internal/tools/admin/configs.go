@@ -29,6 +29,9 @@ type Config struct {
 	Hidden bool
 	// Revision changes with each write, even if a later write restores the content.
 	Revision int64
+
+	leftOut   map[string]string // the gray releases that are not in Versions, with the reasons
+	reordered string            // see describeReordering
 }
 
 // Version is a version of a configuration, or of one of its gray releases.
@@ -43,7 +46,8 @@ type Version struct {
 	// Deleted is set for deletions in a history.
 	Deleted bool
 
-	number int64 // in Rollcall
+	number   int64 // in Rollcall
+	priority int   // of a gray release in Nacos
 	// storedSum is the checksum of the cipher text if Content is the decrypted text.
 	storedSum string
 	// clearText is the decrypted text if Content is a cipher text of Nacos.
@@ -177,7 +181,7 @@ func (s *Server) CountConfigs(ctx context.Context, namespace string) (int, error
 	return answer.TotalCount, err
 }
 
-// Config returns a configuration. Nacos does not list tagged releases, so Config looks for the releases
+// Config returns a configuration. Nacos does not list gray releases, so Config looks for the releases
 // that the history or hint names.
 func (s *Server) Config(ctx context.Context, key Listed, hint Config) (Config, error) {
 	d, err := s.dialect(ctx)
@@ -229,12 +233,13 @@ func (s *Server) Write(ctx context.Context, changes ...Change) error {
 	return nil
 }
 
-// Changed returns the names of the versions that differ between two configurations.
+// Changed returns the names of the versions that differ between two configurations. A release that
+// could not be read does not count, so that nobody takes it for ended; see [Config.Losses].
 func Changed(a, b Config) []string {
 	return slices.DeleteFunc(releases(a, b), func(name string) bool {
 		x, inA := a.Versions[name]
 		y, inB := b.Versions[name]
-		return inA == inB && x.equal(&y)
+		return inA == inB && x.equal(&y) || a.leftOut[name] != "" || b.leftOut[name] != ""
 	})
 }
 

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"strconv"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
@@ -80,17 +78,4 @@ func (s *Server) SearchConfigs(ctx context.Context, search Search) (map[Key]*ops
 			return all, nil
 		}
 	}
-}
-
-// PublishConfig publishes the normal version of a configuration with all its attributes.
-func (s *Server) PublishConfig(ctx context.Context, key Key, v *Version) error {
-	form := nonEmpty("tenant", tenantOf(key), "group", key.Group, "dataId", key.DataID, "content", v.Content, "encryptedDataKey", v.DataKey)
-	maps.Copy(form, nonEmpty(attributeFields(&v.ConfigAttributes)...))
-	r := formRequest(http.MethodPost, configsV1, form)
-	r.Header.Set("Content-Type", utf8Form)
-	answer, err := s.send(ctx, r)
-	if err == nil && strings.TrimSpace(string(answer)) != "true" {
-		return fmt.Errorf("%s answered %.200q, so %s was not published", s.Name, answer, key)
-	}
-	return err
 }

@@ -5,13 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
-	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
@@ -22,8 +20,6 @@ const (
 	// maxHistory limits the versions of one configuration that are read. It is the largest page
 	// of Nacos.
 	maxHistory = 500
-	tagPrefix  = "tag_"
-	utf8Form   = "application/x-www-form-urlencoded; charset=UTF-8"
 )
 
 // tenantsOf returns the tenants under which Nacos may store the configurations of a namespace, the
@@ -77,11 +73,6 @@ func (r *row) version(d dialect) Version {
 
 func (r *row) attributes() opsv1.ConfigAttributes {
 	return opsv1.ConfigAttributes{Type: r.Type, App: r.AppName, Description: r.Desc, Tags: r.ConfigTags, Use: r.Use, Effect: r.Effect, Schema: r.Schema}
-}
-
-// attributeFields returns the names and values with which a publish sends attributes.
-func attributeFields(a *opsv1.ConfigAttributes) []string {
-	return []string{"type", a.Type, "appName", a.App, "desc", a.Description, "config_tags", a.Tags, "use", a.Use, "effect", a.Effect, "schema", a.Schema}
 }
 
 // knownType returns the type as a publish would store it. Imports into Nacos store any text.
@@ -155,11 +146,14 @@ func (s *Server) nacosConfigs(ctx context.Context, d dialect, namespace string) 
 			return nil, err
 		}
 		for _, e := range entries {
+			if d == nacos3 && tenant == "*" && e.NamespaceID == "" {
+				continue // 3.x serves no row of the empty tenant, and may have stopped updating them
+			}
 			key := Key{Namespace: cmp.Or(e.Tenant, e.NamespaceID, Public), Group: cmp.Or(e.Group, e.GroupName), DataID: e.DataID}
 			listed, again := found[key]
 			listed.Key = key
 			listed.Stamp += cmp.Or(e.MD5, string(e.Content))
-			if d == nacos1 { // 3.x keeps both rows equal
+			if d == nacos1 {
 				listed.Twice = again
 				listed.underPublic = listed.underPublic || e.Tenant == Public
 			}
@@ -230,7 +224,7 @@ func (s *Server) nacosConfig(ctx context.Context, d dialect, key Listed, hint Co
 	if err := s.readBeta(ctx, d, key.Key, tenant, c); err != nil {
 		return Config{}, err
 	}
-	if err := s.readTagged(ctx, d, key.Key, tenant, c, hint); err != nil {
+	if err := s.readReleases(ctx, d, key.Key, tenant, &c, hint); err != nil {
 		return Config{}, err
 	}
 	if err := s.restoreCipherTexts(ctx, key.Key, c); err != nil {
@@ -238,69 +232,6 @@ func (s *Server) nacosConfig(ctx context.Context, d dialect, key Listed, hint Co
 	}
 	c.Copied = c.Copied && len(releases(c, hint)) == 1 // Nacos does not say who began or ended a gray release
 	return c, nil
-}
-
-// readBeta adds the beta release to c, if there is one.
-func (s *Server) readBeta(ctx context.Context, d dialect, key Key, tenant string, c Config) (err error) {
-	answer := struct {
-		Code int
-		Data *row
-	}{Code: http.StatusOK}
-	if d == nacos3 {
-		err = s.get(ctx, configsV3+"/beta", keyV3(key), &answer.Data)
-	} else {
-		err = s.get(ctx, configsV1, with(keyV1(key, tenant), "beta", "true"), &answer)
-	}
-	switch {
-	case err != nil && !absent(err):
-		return err
-	case answer.Code != http.StatusOK:
-		return refuse("%s cannot read the beta release (code %d); promote or stop the release on that server", s.Name, answer.Code)
-	case answer.Data != nil:
-		r := answer.Data
-		var rule struct{ Expr string }
-		_ = json.Unmarshal([]byte(r.GrayRule), &rule) // only 3.x has it
-		c.Versions["beta"] = Version{
-			Content: r.Content, DataKey: r.EncryptedDataKey, Original: r.original(), Gray: opsv1.GrayRule{Addresses: cmp.Or(r.BetaIps, rule.Expr)},
-			storedSum: r.decryptedSum(),
-		}
-	}
-	return nil
-}
-
-// readTagged adds the tagged releases to c that its history or hint names.
-func (s *Server) readTagged(ctx context.Context, d dialect, key Key, tenant string, c, hint Config) error {
-	rows, err := s.historyRows(ctx, d, key, tenant)
-	if err != nil {
-		return err
-	}
-	names := slices.Collect(maps.Keys(hint.Versions))
-	for _, r := range rows {
-		if r.PublishType == "gray" && r.GrayName == "" { // 3.x has the name only in the details
-			if r, err = s.historyRow(ctx, d, key, tenant, r.ID); err != nil {
-				return err
-			}
-		}
-		names = append(names, r.GrayName)
-	}
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
-		tag, tagged := strings.CutPrefix(name, tagPrefix)
-		if !tagged {
-			continue
-		}
-		content, err := s.send(ctx, Request{Method: http.MethodGet, Path: configsV1, Query: with(keyV1(key, tenant), "tag", tag)})
-		switch {
-		case absent(err):
-		case err != nil:
-			return err
-		case !utf8.Valid(content):
-			return refuse("the gray release %s is not UTF-8", name)
-		default:
-			c.Versions[name] = Version{Content: string(content), Gray: opsv1.GrayRule{Tag: tag}}
-		}
-	}
-	return nil
 }
 
 // historyRows returns the history without contents, newest first.
@@ -369,89 +300,4 @@ func (s *Server) nacosHistory(ctx context.Context, d dialect, key Key) (past []V
 		}
 	}
 	return past, nil
-}
-
-func (s *Server) nacosWrite(ctx context.Context, d dialect, c *Change) error {
-	_, tenant, err := s.locate(ctx, d, c.Key)
-	if err != nil {
-		return err
-	}
-	key := keyV1(c.Key, tenant)
-	names := Changed(c.Have, c.Want)
-	if !c.Want.Exists() {
-		slices.Reverse(names) // gray releases outlive the normal version
-	}
-	for _, name := range names {
-		s.forgetCipherText(release{c.Key, name})
-		have, had := c.Have.Versions[name]
-		want, wanted := c.Want.Versions[name]
-		switch {
-		case wanted:
-			condition := "0" // no content has this checksum
-			if had {
-				condition = have.MD5()
-			}
-			err = s.nacosPublish(ctx, d, with(key, "src_user", c.label()), name, &want, condition)
-		case name == "":
-			err = s.submit(ctx, http.MethodDelete, configsV1, key)
-		case have.Gray.Tag != "": // since 2.5 the parameter is the name of the release
-			err = cmp.Or(s.submit(ctx, http.MethodDelete, configsV1, with(key, "tag", name)),
-				s.submit(ctx, http.MethodDelete, configsV1, with(key, "tag", have.Gray.Tag)))
-		case d == nacos3:
-			err = s.submit(ctx, http.MethodDelete, configsV3+"/beta", keyV3(c.Key))
-		default:
-			err = s.submit(ctx, http.MethodDelete, configsV1, with(key, "beta", "true"))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (s *Server) nacosPublish(ctx context.Context, d dialect, key url.Values, name string, v *Version, condition string) error {
-	form := with(key, "content", v.Content, "encryptedDataKey", v.DataKey)
-	header := http.Header{}
-	switch {
-	case name == "":
-		form = with(form, attributeFields(&v.ConfigAttributes)...)
-		header.Set("casMd5", condition)
-	case d != rnacos && v.Gray.Addresses != "":
-		header.Set("betaIps", sortedList(v.Gray.Addresses))
-	case d != rnacos && v.Gray.Tag != "":
-		form.Set("tag", v.Gray.Tag)
-	default:
-		return refuse("%s does not support this type of gray release (%s)", s.Name, name)
-	}
-	r := formRequest(http.MethodPost, configsV1, form)
-	maps.Copy(r.Header, header)
-	if len(r.Body) > maxForm {
-		r.Body = compactForm(form)
-		r.Header.Set("Content-Type", utf8Form)
-	}
-	err := s.call(ctx, r, nil)
-	switch {
-	case Refused(err) && len(r.Body) > maxForm:
-		return refuse("the request has %d bytes, but the default limit of Nacos is %d; raise server.tomcat.max-http-form-post-size in Nacos: %w", len(r.Body), maxForm, err)
-	case d == nacos3 && key.Get("tenant") == Public && hasStatus(err, http.StatusInternalServerError):
-		return refuse(`%w. Nacos 3 may have conflicting rows for this configuration in the "public" and the empty
-namespace. To fix them, publish the configuration once in the Nacos console`, err)
-	default:
-		return err
-	}
-}
-
-// maxForm is the default limit of Nacos for the body of a request, in bytes. Nacos ignores all
-// parameters of a larger one.
-const maxForm = 2 << 20
-
-// compactForm encodes a form, but escapes only the characters that have a meaning in it. Chinese
-// text then takes a third of the usual space.
-func compactForm(form url.Values) []byte {
-	escape := strings.NewReplacer("%", "%25", "&", "%26", "+", "%2B", "=", "%3D", ";", "%3B")
-	var fields []string
-	for _, name := range slices.Sorted(maps.Keys(form)) {
-		fields = append(fields, name+"="+escape.Replace(form.Get(name)))
-	}
-	return []byte(strings.Join(fields, "&"))
 }

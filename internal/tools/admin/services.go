@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"net/http"
 	"net/url"
@@ -258,11 +259,32 @@ func (s *Server) Deregister(ctx context.Context, name sdk.Service, i sdk.Instanc
 // Beat sends a heartbeat for an ephemeral instance. If the server does not have the instance, it
 // registers it as enabled.
 func (s *Server) Beat(ctx context.Context, name sdk.Service, i sdk.Instance) error {
+	d, err := s.dialect(ctx)
+	if err != nil {
+		return err
+	}
+	if d == nacos3 {
+		return s.beatV3(ctx, name, i)
+	}
 	grouped := name.Group + "@@" + name.Name
 	beat := map[string]any{"serviceName": grouped, "ip": i.IP, "port": i.Port, "cluster": i.Cluster, "weight": i.Weight, "metadata": i.Metadata}
 	r := formRequest(http.MethodPut, "/nacos/v1/ns/instance/beat", values("beat", asJSON(beat)))
 	r.Query = with(nameOf(name), "serviceName", grouped)
 	return s.call(ctx, r, nil)
+}
+
+// beatV3 is [Server.Beat] for the v3 API, whose heartbeats register nothing.
+func (s *Server) beatV3(ctx context.Context, name sdk.Service, i sdk.Instance) error {
+	const instanceNotFound = 21003
+	form := with(nameOf(name), "ip", i.IP, "port", strconv.Itoa(int(i.Port)), "clusterName", i.Cluster, "heartBeat", "true")
+	err := s.submit(ctx, http.MethodPost, instanceClientV3, form)
+	if refusal, ok := errors.AsType[*Refusal](err); !ok || refusal.code != instanceNotFound {
+		return err
+	}
+	i.Ephemeral = true
+	i.Enabled = true
+	i.Healthy = true
+	return s.Register(ctx, name, i)
 }
 
 func (s *Server) changeInstance(ctx context.Context, method string, name sdk.Service, i sdk.Instance) error {

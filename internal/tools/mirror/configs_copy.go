@@ -80,7 +80,10 @@ func (m *Configs) copy(ctx context.Context, key admin.Key, e *entry) (side *Conf
 	if equal(want, have) {
 		m.checkDirection(key, e, want, have)
 		m.agree(key, e, want, have)
-		return nil, "", nil
+		if losses := want.Losses(); losses != "" {
+			return &m.from, losses, nil
+		}
+		return &m.to, have.Losses(), nil
 	}
 	edited, side, err := m.isEdited(ctx, key, e, want, have)
 	switch {
@@ -145,7 +148,7 @@ func (m *Configs) write(ctx context.Context, e *entry, c admin.Change) (side *Co
 	if equal(now, c.Want) {
 		m.noteCopied(c.Key, &m.to, now)
 		m.agree(c.Key, e, c.Want, now)
-		return nil, "", nil
+		return &m.from, c.Want.Losses(), nil
 	}
 	unchanged := equal(now, c.Have)
 	if !unchanged && isBetween(now, c.Have, c.Want) { // a part was written, which is no edit of the receiver

@@ -115,6 +115,9 @@ func (r *run) config(ctx context.Context, key admin.Listed) (change *admin.Chang
 		return nil, nil //nolint:nilnil // there is no change
 	}
 	r.count(KindConfig, 1)
+	if losses := theirs.Losses(); losses != "" {
+		r.leaveOut(KindGray, key.String(), losses)
+	}
 	if theirs.Hidden {
 		r.leaveOut(KindConfig, key.String(), `the source has different content for this configuration in the empty namespace and in "public". Only
 the content in the empty namespace is imported. Delete one of the two, or make them equal`)

@@ -119,6 +119,10 @@ func (c *permissionComparison) translate(ctx context.Context, p opsv1.Permission
 	switch {
 	case original.regexp == nil:
 		c.leaveOut(KindPermission, permissionName(p), "the regular expression cannot be parsed; grant the permissions with `rollcall permissions add`")
+	case !ok && strings.Contains(p.Resource, ":ai/"):
+		c.note(KindPermission, permissionName(p), "not imported, because Rollcall has no AI registry")
+	case !ok && strings.Contains(p.Resource, ":lock/"):
+		c.note(KindPermission, permissionName(p), "not imported, because Rollcall has no locks")
 	case !ok:
 		c.note(KindPermission, permissionName(p), "not imported, because the pattern cannot be expressed with * wildcards; grant the permissions with `rollcall permissions add`")
 	}

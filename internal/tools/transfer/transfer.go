@@ -80,6 +80,9 @@ const (
 	KindRole       = "role"
 	KindPermission = "permission"
 	KindSwitch     = "switch"
+	// KindGray is for the gray releases of a configuration, and KindAI for entries of the AI registry.
+	KindGray = "gray"
+	KindAI   = "ai"
 )
 
 // missing is the detail of an object that the target does not have.
@@ -179,6 +182,9 @@ func (r *run) all(ctx context.Context) error {
 		} else if err != nil {
 			return err
 		}
+	}
+	if err := r.aiRegistry(ctx, namespaces); err != nil {
+		return err
 	}
 	if r.Mode == Verify {
 		return r.connections(ctx)

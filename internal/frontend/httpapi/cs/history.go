@@ -3,6 +3,7 @@ package cs
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -110,7 +111,7 @@ func (c call) showRow(r row, whole bool) any {
 	if v.Gray != nil {
 		change.PublishType = "gray"
 	}
-	state := stateFields{GrayName: v.GrayName(), ExtInfo: extInfo(r.shown)}
+	state := stateFields{GrayName: r.grayName(), ExtInfo: extInfo(r.shown)}
 	var sum *string
 	if whole {
 		state.Content = new(c.x.LongText(r.shown.Content))
@@ -144,6 +145,18 @@ func (c call) showRow(r row, whole bool) any {
 		Created  string `json:"createdTime"`
 		Modified string `json:"lastModifiedTime"`
 	}{v.ID, -1, key.DataID, key.Group, tenant(key), app, sum, change, state, isoTime(r.shown.At), isoTime(v.At)}
+}
+
+// grayName returns the name of the row's gray release: the one that its publisher chose, or else Rollcall's.
+func (r row) grayName() string {
+	v := r.change
+	if v.Op == catalog.Deleted {
+		v = r.shown
+	}
+	if chosen, ok := strings.CutPrefix(v.Message, chosenNamePrefix); ok && v.Gray != nil && grayNamePattern.MatchString(chosen) {
+		return chosen
+	}
+	return r.change.GrayName()
 }
 
 func isoTime(millis int64) string {
