@@ -12,30 +12,14 @@ import (
 
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
-
-// mountTmpfs mounts a file system of the given size for the test. It skips the test if the
-// user may not mount.
-func mountTmpfs(t *testing.T, size string) string {
-	t.Helper()
-	mount := t.TempDir()
-	if err := syscall.Mount("tmpfs", mount, "tmpfs", 0, "size="+size); err != nil {
-		t.Skipf("cannot mount a file system here: %v", err)
-	}
-	t.Cleanup(func() {
-		// A process that a parallel test forks holds the open files until it calls exec.
-		if err := syscall.Unmount(mount, syscall.MNT_DETACH); err != nil {
-			t.Errorf("unmount: %v", err)
-		}
-	})
-	return mount
-}
 
 // TestReadOnlyDisk starts a server with a read-only data directory. It must answer look-ups
 // from the data and accept ephemeral instances, and refuse persistent changes.
 func TestReadOnlyDisk(t *testing.T) {
 	t.Parallel()
-	mount := mountTmpfs(t, "64m")
+	mount := tooltest.Disk(t, "64m", 0)
 	dir := filepath.Join(mount, "data")
 	before := servertest.New(t, servertest.WithDataDir(dir))
 	c := newCaller(t, before)
@@ -82,7 +66,7 @@ func TestReadOnlyDisk(t *testing.T) {
 // with authentication, and refuses changes of accounts, which it would lose.
 func TestReadOnlyDiskRefusesAccounts(t *testing.T) {
 	t.Parallel()
-	mount := mountTmpfs(t, "64m")
+	mount := tooltest.Disk(t, "64m", 0)
 	dir := filepath.Join(mount, "data")
 	servertest.New(t, servertest.WithDataDir(dir)).Stop(t)
 	if err := syscall.Mount("", mount, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""); err != nil {
@@ -101,7 +85,7 @@ func TestReadOnlyDiskRefusesAccounts(t *testing.T) {
 func TestCheckWarnsOfASmallDisk(t *testing.T) {
 	t.Parallel()
 	for size, warns := range map[string]bool{"8m": true, "1g": false} {
-		mount := mountTmpfs(t, size)
+		mount := tooltest.Disk(t, size, 0)
 		cfg := local(t)
 		cfg.DataDir = filepath.Join(mount, "data")
 		servertest.New(t, servertest.WithDataDir(cfg.DataDir)).Stop(t)

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 // prepareJoin returns a server that starts a cluster and one that joins it. Neither runs yet.
@@ -142,7 +144,7 @@ func TestFullDisk(t *testing.T) {
 	members := prepareMembers(t, 3)
 	for _, m := range members {
 		if err := syscall.Mount("tmpfs", m.Dir, "tmpfs", 0, "size=96m"); err != nil {
-			t.Skipf("cannot mount a file system here: %v", err)
+			tooltest.Missing(t, "the permission to mount a file system: "+err.Error())
 		}
 		t.Cleanup(func() { _ = syscall.Unmount(m.Dir, syscall.MNT_DETACH) })
 	}

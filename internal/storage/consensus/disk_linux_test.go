@@ -14,23 +14,8 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/logfile"
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
-
-// mountTmpfs mounts a file system of the given size for the test. If the user lacks
-// the permission, the test is skipped.
-func mountTmpfs(t *testing.T, size string, flags uintptr) string {
-	t.Helper()
-	path := t.TempDir()
-	if err := syscall.Mount("tmpfs", path, "tmpfs", flags, "size="+size); err != nil {
-		t.Skipf("cannot mount a file system here: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(path, 0); err != nil {
-			t.Errorf("unmount: %v", err)
-		}
-	})
-	return path
-}
 
 // fillDisk fills the disk with a file and returns its path.
 func fillDisk(t *testing.T, mount string) string {
@@ -74,7 +59,7 @@ func proposeUntilFull(t *testing.T, r *running, prefix string) (acked []string, 
 
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
-	mount := mountTmpfs(t, "4m", 0)
+	mount := tooltest.Disk(t, "4m", 0)
 	cfg := DefaultConfig(filepath.Join(mount, "raft"), "member-1")
 	r := start(t, cfg)
 	r.propose(t, "first")
@@ -162,7 +147,7 @@ func recovered(t *testing.T, r *running) {
 }
 
 func TestReadOnlyDisk(t *testing.T) {
-	mount := mountTmpfs(t, "4m", 0)
+	mount := tooltest.Disk(t, "4m", 0)
 	cfg := DefaultConfig(filepath.Join(mount, "raft"), "member-1")
 	r := start(t, cfg)
 	r.propose(t, "a")
@@ -186,7 +171,7 @@ func TestReadOnlyDisk(t *testing.T) {
 // there is space.
 func TestStartOnFullDisk(t *testing.T) {
 	t.Parallel()
-	mount := mountTmpfs(t, "4m", 0)
+	mount := tooltest.Disk(t, "4m", 0)
 	cfg := DefaultConfig(filepath.Join(mount, "raft"), "member-1")
 	r := start(t, cfg)
 	r.propose(t, "before the snapshot")

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 // TestProposalsShareWrites proposes concurrently on one processor with a very fast
@@ -12,7 +14,7 @@ import (
 func TestProposalsShareWrites(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	const callers, rounds = 64, 10
-	r := start(t, DefaultConfig(filepath.Join(mountTmpfs(t, "32m", 0), "raft"), "member-1"))
+	r := start(t, DefaultConfig(filepath.Join(tooltest.Disk(t, "32m", 0), "raft"), "member-1"))
 	before := r.Stats().Writes
 	for range rounds {
 		var group sync.WaitGroup

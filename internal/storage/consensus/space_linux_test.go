@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 // TestFullStoreKeepsWorking grows a state for as long as CheckRoom allows, and then goes on with
@@ -16,7 +18,7 @@ func TestFullStoreKeepsWorking(t *testing.T) {
 	}
 	t.Parallel()
 	const size = 256 << 10
-	mount := mountTmpfs(t, "48m", 0)
+	mount := tooltest.Disk(t, "48m", 0)
 	cfg := DefaultConfig(filepath.Join(mount, "raft"), "member-1")
 	r := start(t, cfg)
 	command := func(n int) string { return fmt.Sprint(n, strings.Repeat(".", size)) }

@@ -10,26 +10,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
-// mountTmpfs mounts a file system of the given size for the test. It skips the test if this
-// user may not mount.
-func mountTmpfs(t *testing.T, size string, flags uintptr) string {
-	t.Helper()
-	path := t.TempDir()
-	if err := syscall.Mount("tmpfs", path, "tmpfs", flags, "size="+size); err != nil {
-		t.Skipf("cannot mount a file system here: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(path, 0); err != nil {
-			t.Errorf("unmount: %v", err)
-		}
-	})
-	return path
-}
-
 func TestReadOnlyDirectoryIsNamed(t *testing.T) {
-	mount := mountTmpfs(t, "1m", syscall.MS_RDONLY)
+	mount := tooltest.Disk(t, "1m", syscall.MS_RDONLY)
 	for _, path := range []string{mount, filepath.Join(mount, "data")} {
 		for name, open := range map[string]func() error{
 			"Open":  func() error { _, err := Open(path, quiet()); return err },
@@ -47,7 +33,7 @@ func TestReadOnlyDirectoryIsNamed(t *testing.T) {
 // TestReadOnlyDataIsServedFromACopy remounts a data directory read-only.
 func TestReadOnlyDataIsServedFromACopy(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	mount := mountTmpfs(t, "1m", 0)
+	mount := tooltest.Disk(t, "1m", 0)
 	path := filepath.Join(mount, "data")
 	first := mustOpen(t, path, nil)
 	for _, name := range []string{"raft/log", "history/1", "history/2", "history/3", "before-restore-x"} {
@@ -94,7 +80,7 @@ func TestReadOnlyDataIsServedFromACopy(t *testing.T) {
 }
 
 func TestFullDiskKeepsTheOldFile(t *testing.T) {
-	path := filepath.Join(mountTmpfs(t, "256k", 0), "mark")
+	path := filepath.Join(tooltest.Disk(t, "256k", 0), "mark")
 	fill := func(n int) error {
 		return WriteFile(path, func(w io.Writer) error {
 			_, err := w.Write(bytes.Repeat([]byte("x"), n))
