@@ -12,7 +12,7 @@ import (
 // first, the instance is deregistered in the background and the error matches [ErrMayRemain].
 //
 // A client cannot learn when its callers have stopped calling, so wait must cover their caches:
-// 10 s for Dubbo and for clients that poll, and 40 s for Spring Cloud.
+// 10 s for Dubbo, and 40 s for Spring Cloud and for gateways that poll.
 //
 // An operator may have set values that override those of the program. Drain then overrides
 // them as well. A Nacos server would keep that override for the next program that

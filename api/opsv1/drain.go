@@ -102,6 +102,8 @@ type Callers struct {
 	CacheMillis int64  `json:"cacheMillis"`
 	// RemainingMillis is how much longer calls may arrive.
 	RemainingMillis int64 `json:"remainingMillis"`
+	// Shortened is true if the time does not cover callers that poll, because the drain has a time limit below 2 minutes.
+	Shortened bool `json:"shortened,omitempty"`
 }
 
 // InstancesDrained is the answer of POST /rollcall/v1/instances/drain and /instances/undrain.

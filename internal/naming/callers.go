@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
@@ -18,17 +19,19 @@ import (
 // the framework above the SDK replaces the list in its own cache, which the server cannot see.
 
 const (
-	// acknowledgementLimit is the longest wait for acknowledgements. Clients that get no pushes poll every 10 s,
+	// acknowledgementLimit is the longest wait for acknowledgements. SDKs that get no pushes poll every 10 s,
 	// so they have the new list by then.
 	acknowledgementLimit = 10 * time.Second
 	// acknowledgementPoll is the pause between two counts of acknowledgements.
 	acknowledgementPoll = 200 * time.Millisecond
-	// defaultCacheTime covers Dubbo, which delays a new list by up to 5 s, clients that poll without a
-	// subscription, and calls in progress.
-	defaultCacheTime = 10 * time.Second
-	// springCacheTime covers the cache of Spring Cloud LoadBalancer (35 s by default) or Ribbon (30 s), and calls
-	// in progress.
-	springCacheTime = 40 * time.Second
+	// shortCacheTime covers Dubbo, which delays a new list by up to 5 s, and calls in progress.
+	shortCacheTime = 10 * time.Second
+	// longCacheTime covers the cache of Spring Cloud LoadBalancer (35 s by default) or Ribbon (30 s), gateways that poll
+	// without a subscription (APISIX: 30 s), and calls in progress.
+	longCacheTime = 40 * time.Second
+	// hookLimit is the time limit of the manual's preStop hook. Scripts with a shorter limit may rely on the short wait
+	// of v0.6.0, and their drain would expire before the process has stopped.
+	hookLimit = 2 * time.Minute
 
 	// callAcknowledgements is the path of the call that asks another member for its acknowledgements.
 	callAcknowledgements = "acknowledgements"
@@ -43,16 +46,26 @@ type Callers struct {
 	MayBeSpring bool `json:"mayBeSpring"`
 	// Unanswered has the addresses of the members whose subscribers are unknown.
 	Unanswered []string `json:"-"`
-	// Remaining is how much longer callers may use their caches.
+	// CacheTime is how long callers may use a list after they have acknowledged a newer one. Remaining is what is left of it.
+	CacheTime time.Duration `json:"-"`
 	Remaining time.Duration `json:"-"`
+	// IsShortened is true if the time limit of the drain leaves no time for callers that poll.
+	IsShortened bool `json:"-"`
 }
 
-// CacheTime returns how long callers may use a list after they have acknowledged a newer one.
-func (c *Callers) CacheTime() time.Duration {
-	if c.MayBeSpring {
-		return springCacheTime
+// chooseCacheTime sets CacheTime and IsShortened for a drain with a time limit, which is 0 for none.
+func (c *Callers) chooseCacheTime(isOnlyDubbo bool, limit time.Duration) {
+	switch {
+	case c.MayBeSpring:
+		c.CacheTime = longCacheTime
+	case isOnlyDubbo:
+		c.CacheTime = shortCacheTime
+	case limit > 0 && limit < hookLimit:
+		c.CacheTime = shortCacheTime
+		c.IsShortened = true
+	default:
+		c.CacheTime = longCacheTime
 	}
-	return defaultCacheTime
 }
 
 // drainedService is a service in which instances were drained.
@@ -71,6 +84,7 @@ func (c *Core) AwaitCallers(ctx context.Context, plan *Plan) (Callers, error) {
 	var services []drainedService
 	var latest int64
 	isSpring := false
+	isOnlyDubbo := true
 	ahead := c.clock.Now().Ahead
 	index := map[registry.ServiceKey]int{}
 	for _, t := range plan.Targets() {
@@ -88,6 +102,7 @@ func (c *Core) AwaitCallers(ctx context.Context, plan *Plan) (Callers, error) {
 		service.Revision = service.Since + ahead
 		latest = max(latest, since)
 		isSpring = isSpring || isOfSpringCloud(t.Instance)
+		isOnlyDubbo = isOnlyDubbo && !t.Instance.AnyEntry(func(entry *registry.Instance) bool { return !application.IsDubbo(t.Service, entry) })
 	}
 	age := time.Duration(max(plan.at-latest, 0)) * time.Millisecond
 	deadline := time.Now().Add(acknowledgementLimit - min(age, time.Hour))
@@ -96,7 +111,8 @@ func (c *Core) AwaitCallers(ctx context.Context, plan *Plan) (Callers, error) {
 		callers.MayBeSpring = callers.MayBeSpring || isSpring
 		left := time.Until(deadline)
 		if callers.Pending == 0 && len(callers.Unanswered) == 0 || left <= 0 {
-			callers.Remaining = max(callers.CacheTime()+min(left, 0), 0)
+			callers.chooseCacheTime(isOnlyDubbo, plan.order.For)
+			callers.Remaining = max(callers.CacheTime+min(left, 0), 0)
 			return callers, ctx.Err()
 		}
 		if !sleep.For(ctx, min(acknowledgementPoll, left)) {

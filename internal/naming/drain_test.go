@@ -304,8 +304,8 @@ func TestAwaitCallers(t *testing.T) {
 		acknowledges    time.Duration
 		want            string
 	}{
-		{"", golang, 900 * time.Millisecond, "waited 1s, pending 0, remaining 10s"},
-		{"", golang, never, "waited 10s, pending 1, remaining 10s"},
+		{"", golang, 900 * time.Millisecond, "waited 1s, pending 0, remaining 40s"},
+		{"", golang, never, "waited 10s, pending 1, remaining 40s"},
 		{spring, golang, 100 * time.Millisecond, "waited 200ms, pending 0, remaining 40s"},
 		{"", java, 100 * time.Millisecond, "waited 200ms, pending 0, remaining 40s"},
 		{dubbo, java, 100 * time.Millisecond, "waited 200ms, pending 0, remaining 10s"},
@@ -336,6 +336,26 @@ func TestAwaitCallers(t *testing.T) {
 	}
 }
 
+func TestShortTimeLimitKeepsTheShortWait(t *testing.T) {
+	for _, tt := range []struct {
+		metadata string
+		limit    time.Duration
+		want     string
+	}{
+		{"", hookLimit, "40s false"},
+		{"", hookLimit - time.Second, "10s true"},
+		{`{"preserved.register.source":"SPRING_CLOUD"}`, time.Minute, "40s false"},
+		{`{"dubbo.metadata.storage-type":"local"}`, time.Minute, "10s false"},
+	} {
+		r := newRig(t)
+		r.register(registration(web, described(tt.metadata)))
+		callers, err := r.AwaitCallers(t.Context(), r.order(Order{Action: Drain, For: tt.limit}, machine))
+		if got := fmt.Sprint(callers.CacheTime, callers.IsShortened); got != tt.want || err != nil {
+			t.Errorf("%+v: got %s, %v", tt, got, err)
+		}
+	}
+}
+
 func TestRepeatedMaintenanceWaitsForANewPort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -347,8 +367,8 @@ func TestRepeatedMaintenanceWaitsForANewPort(t *testing.T) {
 		r.register(Registration{Service: orders, Instance: registration(web).Instance, Client: "c1"})
 		r.register(Registration{Service: stock, Instance: registration(key(web.IP, 20880, "DEFAULT")).Instance, Client: "c1"})
 		callers, err := r.AwaitCallers(t.Context(), r.order(Order{Action: Maintain}, process))
-		if callers.Remaining != defaultCacheTime || err != nil {
-			t.Errorf("got %v, %v; want %v", callers.Remaining, err, defaultCacheTime)
+		if callers.Remaining != longCacheTime || err != nil {
+			t.Errorf("got %v, %v; want %v", callers.Remaining, err, longCacheTime)
 		}
 	})
 }

@@ -15,11 +15,13 @@ import (
 )
 
 const (
-	// pollingWait is long enough for clients that poll every 10 s. It is also the longest time for which the
+	// pollingWait is long enough for SDKs that poll every 10 s, and for Dubbo. It is also the longest time for which the
 	// server waits for acknowledgements.
 	pollingWait = 10 * time.Second
-	// springWait adds the cache of Spring Cloud LoadBalancer, for a server that does not know the callers.
-	springWait = pollingWait + 35*time.Second
+	// springWait adds the cache of Spring Cloud LoadBalancer, and gatewayWait covers a gateway that polls every 30 s.
+	// Both are for a server that does not know the callers.
+	springWait  = pollingWait + 35*time.Second
+	gatewayWait = 40 * time.Second
 )
 
 // callerWait is the wait of a drain. The server waits for the acknowledgements. The command waits for the caches,
@@ -62,6 +64,9 @@ func (w *callerWait) pause(ctx context.Context, c *remote.Client, callers *opsv1
 	if w.limit != 0 && w.limit <= d {
 		return fmt.Errorf("the drain would expire after %v, but waiting for the callers takes %v; give a longer --for", w.limit, d)
 	}
+	if callers != nil && callers.Shortened {
+		fmt.Fprintln(c.Notes, "warning: with this time limit, the wait is too short for callers that poll, such as APISIX. To wait for them, give --for 2m or more")
+	}
 	if d == 0 {
 		return nil
 	}
@@ -84,15 +89,17 @@ func (w *callerWait) predictFailure(c *remote.Client) {
 }
 
 func (w *callerWait) duration(callers *opsv1.Callers) (d time.Duration, why string) {
-	const spring = ", because Spring Cloud callers cache instance lists for up to 35s. If your callers set spring.cloud.loadbalancer.cache.enabled=false, --wait 3s is enough"
+	const spring = ", because Spring Cloud callers cache instance lists for up to 35s. If all your callers set spring.cloud.loadbalancer.cache.enabled=false, --wait 3s is enough"
 	const others = " for the callers to refresh their caches and finish their calls; --wait overrides this time"
 	switch {
 	case w.isFixed:
 		return w.fixed, ""
 	case callers == nil && (w.metadata == nil || w.metadata["preserved.register.source"] == "SPRING_CLOUD"):
 		return springWait, spring
-	case callers == nil:
+	case callers == nil && (w.metadata["dubbo"] != "" || w.metadata["dubbo.metadata.storage-type"] != ""):
 		return pollingWait, others
+	case callers == nil:
+		return gatewayWait, others
 	}
 	remaining := (time.Duration(callers.RemainingMillis) * time.Millisecond).Round(time.Second)
 	if callers.Cache == opsv1.CacheSpringCloud {

@@ -35,7 +35,7 @@ func DrainCommand(p *program.Process) *cobra.Command {
 		Short: "Take instances out of traffic, and wait for their callers",
 		Long: `Exclude instances from all look-ups, and wait until their callers have stopped calling. The
 instances stay registered and keep their weights. Drain first waits for the callers to acknowledge
-the change. It then waits 10s for their caches to expire, or 40s for Spring Cloud. If the drain
+the change. It then waits 40s for their caches to expire, or 10s for Dubbo. If the drain
 ends during this wait, the exit code is 1.
 
 A drain ends when you run "rollcall undrain", the instance deregisters, or --for expires. It also

@@ -345,7 +345,7 @@ func (a *API) awaitCallers(x *httpd.Exchange, plan *naming.Plan, w wait) (*opsv1
 	}
 	out := &opsv1.Callers{
 		Subscribers: callers.Subscribers, Pending: callers.Pending, Unanswered: callers.Unanswered,
-		Cache: opsv1.CacheDefault, CacheMillis: callers.CacheTime().Milliseconds(),
+		Cache: opsv1.CacheDefault, CacheMillis: callers.CacheTime.Milliseconds(), Shortened: callers.IsShortened,
 	}
 	if callers.MayBeSpring {
 		out.Cache = opsv1.CacheSpringCloud

@@ -21,7 +21,7 @@ func TestDrainedInstancesAreInNoLookUp(t *testing.T) {
 		r.register("serviceName=orders", "ip=10.0.0.1", "port=80", "ephemeral=false", "clusterName=east")
 		r.register("serviceName=orders", "ip=10.0.0.2", "port=80", "ephemeral=false")
 		r.must("PATCH", "/rollcall/v1/service?service=orders&protectThreshold=1")
-		if got := r.must("POST", "/rollcall/v1/"+action+"&wait=push"); !strings.Contains(got, `"remainingMillis":10000`) {
+		if got := r.must("POST", "/rollcall/v1/"+action+"&wait=push"); !strings.Contains(got, `"remainingMillis":40000`) {
 			t.Errorf("%s: %s", action, got)
 		}
 		for _, path := range []string{
