@@ -188,7 +188,7 @@ func (c *base) capacity() monitoring.Capacity {
 // openEvents connects the domains to the receivers of their events. Until then events are dropped,
 // because a starting server replays old changes.
 func (c *components) openEvents(more ...registry.Sink) {
-	sinks := []registry.Sink{c.history, c.pusher, c.grpc, c.expirer, c.checker, c.observer, c.observer.Activity, c.feed, c.problems}
+	sinks := []registry.Sink{c.history, c.pusher, c.grpc, c.expirer, c.checker, c.observer, c.observer.Activity, c.feed, c.problems, c.core}
 	sinks = append(sinks, c.siteSinks()...)
 	if c.dns != nil {
 		sinks = append(sinks, c.dns)

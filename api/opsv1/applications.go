@@ -245,6 +245,8 @@ type AddressChange struct {
 	// namespace. ElsewhereInstances lists those of them that the user may read.
 	Elsewhere          int              `json:"elsewhere,omitempty"`
 	ElsewhereInstances []ClientInstance `json:"elsewhereInstances,omitempty"`
+	// OthersDrained is the largest number of other drained instances in a service that loses its last available one.
+	OthersDrained int `json:"othersDrained,omitempty"`
 	// Callers is set if the request had wait=auto or wait=push.
 	Callers *Callers `json:"callers,omitempty"`
 }

@@ -64,8 +64,15 @@ type Restart struct {
 	Instances []RestartInstance `json:"instances"`
 	// Drained is true if the drain of the restart is in force, or is remembered for the return of an instance.
 	Drained bool `json:"drained"`
-	// OtherRestart is true if another restart holds the drain of an instance.
+	// OtherRestart is true if another restart holds the drain of an instance, or runs while this one holds none.
 	OtherRestart bool `json:"otherRestart,omitempty"`
+	// Vacant is true if nothing is registered at the address, in any namespace.
+	Vacant bool `json:"vacant,omitempty"`
+	// Stopped is true if an instance has left since the restart began. It is false with the parameter ended.
+	Stopped bool `json:"stopped,omitempty"`
+	// LastOf has the services that need the process, because no other instance has been available ever since the restart
+	// began. It is empty with the parameter ended, and v0.6.0 does not send it.
+	LastOf []Service `json:"lastOf"`
 }
 
 // RestartInstance is a registered instance with its signs of life.

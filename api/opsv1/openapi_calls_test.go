@@ -56,7 +56,7 @@ var sections = []struct {
 		{id: "undrainInstances", route: "POST /instances/undrain", summary: "End the drain of instances", params: oneService + "instance!", answer: "InstancesDrained"},
 		{id: "listMaintenance", route: "GET /maintenance", summary: "List all that is out of traffic: maintenance, drains, and instances that are disabled or have the weight 0", params: "namespace.all", answer: "MaintenanceList"},
 		{id: "getRestart", route: "GET /restart", summary: "Show the signs of life of a machine or a process that is being restarted", params: "address.whole! namespace.address restart.id ended.restart", answer: "Restart"},
-		{id: "keepRestartAlive", route: "POST /restart/keep-alive", summary: "Report that a restart is still running. After 3 s without this call, another restart may take over its drain", params: "restart.id! last.restart", answer: "Done"},
+		{id: "keepRestartAlive", route: "POST /restart/keep-alive", summary: "Report that a restart is still running. After 3 s without this call, another restart may take over its drain", params: "restart.id! last.restart address.whole namespace.address", answer: "Done"},
 		{id: "deleteOverride", route: "DELETE /override", summary: "Return an instance to the values of its client", params: oneService + "ip! port! cluster", answer: "OverrideEnded"},
 		{id: "explain", route: "GET /explain", summary: "Explain why a query does or does not return an instance", params: oneService + "ip port cluster.filter clusters healthyOnly api limit local", answer: "Explanation"},
 	}},

@@ -78,3 +78,27 @@ func TestRestartWarnsOfAnExpiredLimit(t *testing.T) {
 		step{"drain --yes --wait 0s --for 10s 127.0.0.1:1 -- sleep 10", exitOK, "expired while your command was running"},
 	)
 }
+
+func TestRestartSparesTheLastProcess(t *testing.T) {
+	t.Parallel()
+	environ := []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()}
+	runSteps(t, environ, stopExpiry(),
+		step{"register --persistent db 127.0.0.1:1", exitOK, "registered"},
+		step{"register --persistent db 127.0.0.2:1", exitOK, "registered"},
+		step{"drain --wait 0s 127.0.0.1:1 -- false", exitFailed, "is still drained"},
+		step{"drain --wait 0s 127.0.0.2:1 -- true", exitFailed, "1 other instance is drained; see `rollcall maintenance`. Nothing was changed"},
+		step{"disable --yes 127.0.0.2:1", exitOK, "1 changed"},
+		step{"drain --wait 0s 127.0.0.1:1 -- true", exitFailed, "see `rollcall history`. Your command was not run. 127.0.0.1:1 is not drained"},
+	)
+}
+
+func TestRestartOfAProcessThatIsDown(t *testing.T) {
+	t.Parallel()
+	environ := []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()}
+	runSteps(t, environ, stopExpiry(),
+		step{"drain 127.0.0.1:1 -- true", exitFailed, "run `rollcall drain --yes 127.0.0.1:1 -- true`. Your command was not run"},
+		step{"drain --yes --wait 1h --start-timeout 1ms 127.0.0.1:1 -- true", exitFailed, "is not back after 1ms"},
+		step{"register --persistent db 127.0.0.1:1", exitOK, "registered"},
+		step{"drain --yes -n dev 127.0.0.1:1 -- true", exitFailed, "Your command was not run"},
+	)
+}

@@ -68,6 +68,8 @@ func (o *Order) DrainLimit() time.Duration {
 	return o.For
 }
 
+func (o *Order) beginsRestart() bool { return o.Restart != "" && o.Action == Drain }
+
 func (o *Order) check() error {
 	var why phrase.Phrase
 	switch {
@@ -105,8 +107,13 @@ type Plan struct {
 	// Elsewhere are the available instances at the address that stay in traffic, because they are in other namespaces.
 	// The user may not be allowed to read them.
 	Elsewhere []Target
+	// IsVacant is true if the plan begins a restart at an address that has no instance in any namespace.
+	IsVacant bool
+	// OthersDrained is the largest number of other drained instances in a service that loses its last available one.
+	OthersDrained int
 
 	order   Order
+	address Address
 	restart registry.Restart
 	at      int64 // the time of the command
 	command registry.ChangeInstances
@@ -160,7 +167,7 @@ func (e *MarkForbiddenError) Phrase() phrase.Phrase {
 
 // PlanAddress plans an order for all instances of a machine or a process.
 func (c *Core) PlanAddress(ctx context.Context, order Order, a Address, mayChange Permit) (*Plan, error) {
-	if order.Restart != "" && order.Action == Drain {
+	if order.beginsRestart() {
 		return c.planRestart(ctx, order, a, mayChange)
 	}
 	return c.planAddress(ctx, order, a, mayChange)
@@ -174,6 +181,7 @@ func (c *Core) planAddress(ctx context.Context, order Order, a Address, mayChang
 	if err != nil {
 		return nil, err
 	}
+	plan.address = a
 	plan.command.SkipMissing = true
 	if order.Restart != "" {
 		plan.restart = registry.Restart{ID: order.Restart, Address: a.markKey().Address()}
@@ -184,6 +192,7 @@ func (c *Core) planAddress(ctx context.Context, order Order, a Address, mayChang
 	}
 	machine := c.ownershipsAround(a.IP)
 	targets := instancesAt(machine, a)
+	plan.IsVacant = order.beginsRestart() && isVacant(machine, a)
 	if order.Action.TakesOut() {
 		if err := checkOneProcess(machine, a, mayChange); err != nil {
 			return nil, err
@@ -326,6 +335,9 @@ func (c *Core) Carry(ctx context.Context, cause command.Cause, plan *Plan, confi
 	}
 	if err := c.commit(ctx, &cmd, guarded...); err != nil {
 		return err
+	}
+	if plan.order.beginsRestart() {
+		c.rememberRestart(plan.order.Restart, registry.AuthorOf(cause), plan.address, plan.Targets())
 	}
 	return c.checkTakenOut(plan)
 }

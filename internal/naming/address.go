@@ -73,6 +73,14 @@ func instancesAt(machine []registry.Ownership, a Address) []Target {
 	return targets
 }
 
+// maxHostName is the length of the longest name in DNS.
+const maxHostName = 253
+
+// isVacant reports whether an address is possible, and has no instance in any namespace.
+func isVacant(machine []registry.Ownership, a Address) bool {
+	return max(len(a.IP), len(a.Namespace)) <= maxHostName && len(application.ProcessesAt(machine, a.IP, a.Port)) == 0
+}
+
 // checkOneProcess refuses IP:PORT without a namespace if it is registered in several, unless one connection has
 // registered it in all of them. Environments that share a server often have the same private addresses.
 func checkOneProcess(machine []registry.Ownership, a Address, mayChange Permit) error {

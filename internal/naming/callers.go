@@ -2,8 +2,6 @@ package naming
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"strings"
 	"time"
 
@@ -156,22 +154,9 @@ func isOfSpringCloud(i *registry.Instance) bool {
 // countCallers counts the subscribers of services on all members.
 func (c *Core) countCallers(ctx context.Context, services []drainedService) Callers {
 	total := c.countOwnCallers(services)
-	if c.others == nil {
-		return total
-	}
-	question, err := json.Marshal(services)
-	if err != nil {
-		panic("naming: strings must encode: " + err.Error())
-	}
-	for _, reply := range c.others.Ask(ctx, callAcknowledgements, question) {
-		var theirs Callers
-		if reply.Stopped {
-			continue
-		}
-		if reply.Err != nil || json.Unmarshal(reply.Answer, &theirs) != nil {
-			total.Unanswered = append(total.Unanswered, reply.Server)
-			continue
-		}
+	answers, unanswered := askOthers[Callers](ctx, c.others, callAcknowledgements, services)
+	total.Unanswered = unanswered
+	for _, theirs := range answers {
 		total.Subscribers += theirs.Subscribers
 		total.Pending += theirs.Pending
 		total.MayBeSpring = total.MayBeSpring || theirs.MayBeSpring
@@ -197,13 +182,4 @@ func (c *Core) countOwnCallers(services []drainedService) (callers Callers) {
 		}
 	}
 	return callers
-}
-
-// answerAcknowledgements answers a question of another member with the subscribers of this one.
-func (c *Core) answerAcknowledgements(_ context.Context, question []byte) ([]byte, error) {
-	var services []drainedService
-	if err := json.Unmarshal(question, &services); err != nil {
-		return nil, fmt.Errorf("cannot decode the query from another member: %w", err)
-	}
-	return json.Marshal(c.countOwnCallers(services))
 }

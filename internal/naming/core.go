@@ -75,7 +75,7 @@ type Core struct {
 	// takingOut makes the check for the last instance and the commit one step on a standalone server.
 	takingOut sync.Mutex
 
-	keepAlives keepAlives // of restarts
+	restarts restartTable
 
 	lookups *recentLookups
 	drains  registry.DrainTimer // used only by Expire
@@ -100,9 +100,10 @@ func NewClustered(cfg Config, store *registry.Store, durable Log, clock Clock, h
 		c.replica.checkCommand = member.CheckCommand
 	}
 	c.others.Handle(callSubscribers, c.answerSubscribers)
-	c.others.Handle(callAcknowledgements, c.answerAcknowledgements)
-	c.others.Handle(callHeartbeats, c.answerHeartbeats)
-	c.others.Handle(callKeepAlives, c.answerKeepAlives)
+	c.others.Handle(callAcknowledgements, answerWith(c.countOwnCallers))
+	c.others.Handle(callHeartbeats, answerWith(c.ownHeartbeats))
+	c.others.Handle(callKeepAlives, answerWith(c.restarts.keepAlives))
+	c.others.Handle(callRestarts, answerWith(c.restarts.within))
 	return c
 }
 

@@ -314,7 +314,7 @@ func TestAwaitCallers(t *testing.T) {
 			var all memberstest.Cluster
 			r, second := newRig(t), newRig(t) // the subscriber is at the second member
 			r.others = all.Add("a", "a:8848")
-			all.Add("b", "b:8848").Handle(callAcknowledgements, second.answerAcknowledgements)
+			all.Add("b", "b:8848").Handle(callAcknowledgements, answerWith(second.countOwnCallers))
 			k := registry.SubscriberKey{Addr: netip.MustParseAddrPort("10.0.0.9:9"), Agent: tt.agent}
 			second.must(second.Subscribe(t.Context(), testCause, &registry.Subscriber{SubscriberKey: k, Service: orders, Protocol: registry.ProtocolUDP}))
 			r.register(registration(web, described(tt.metadata)))

@@ -147,7 +147,7 @@ func TestSignsOfLife(t *testing.T) {
 	var all memberstest.Cluster
 	r, second := newRig(t), newRig(t)
 	r.others = all.Add("a", "a:8848")
-	all.Add("b", "b:8848").Handle(callHeartbeats, second.answerHeartbeats)
+	all.Add("b", "b:8848").Handle(callHeartbeats, answerWith(second.ownHeartbeats))
 	isUp, isProbed := false, true
 	probe := func(context.Context, registry.ServiceKey, *registry.Instance) (bool, bool) { return isUp, isProbed }
 	expect := func(step, want string) {

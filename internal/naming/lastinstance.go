@@ -95,6 +95,7 @@ func (c *Core) markLastInstances(plan *Plan) {
 		switch {
 		case isLastWith(func(*registry.Instance) string { return "" }):
 			step.IsLast = true
+			plan.OthersDrained = max(plan.OthersDrained, countDrained(view))
 		case application.IsInterface(step.Service) && isLastWith(metadataValue("protocol")):
 			step.LastOf = SubsetProtocol
 		case step.isDubbo() && !hasInterfaces && isLastWith(metadataValue("dubbo.metadata.revision")):
@@ -103,6 +104,15 @@ func (c *Core) markLastInstances(plan *Plan) {
 			step.LastOf = SubsetCluster
 		}
 	}
+}
+
+func countDrained(view *registry.View) (count int) {
+	for _, i := range view.Instances {
+		if i.Drained {
+			count++
+		}
+	}
+	return count
 }
 
 // metadataValue returns a function that reads one key of an instance's metadata.

@@ -22,6 +22,8 @@ func FuzzQuestions(f *testing.F) {
 		other.Tell(t, callAcknowledgements, message)
 		other.Tell(t, callHeartbeats, message)
 		other.Tell(t, callKeepAlives, message)
+		other.Tell(t, callRestarts, message)
+		core.restartsWithin(t.Context(), restartScope{IP: "10.0.0.1"})
 		core.recentKeepAlives(t.Context(), keepAliveQuestion{IDs: []string{firstRestart}})
 		core.recentHeartbeats(t.Context(), heartbeatQuestion{Leases: []registry.Lease{{Service: orders}}})
 		if list := core.Subscribers(t.Context(), SubscriberQuery{Service: orders}, true); len(list) == 0 {

@@ -1,9 +1,8 @@
 package naming
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -25,8 +24,14 @@ type RestartState struct {
 	Instances []SignsOfLife
 	// Drained is true if the drain of the restart is in force, or is remembered for the return of an instance.
 	Drained bool
-	// HasOtherRestart is true if another restart holds the drain of an instance.
+	// HasOtherRestart is true if another restart holds the drain of an instance, or runs while this one holds none.
 	HasOtherRestart bool
+	// IsVacant is true if nothing is registered at the address, in any namespace.
+	IsVacant bool
+	// HasStopped is true if an instance has left since the restart began. LastOf has the services that need the process,
+	// because no other instance has been available since then. Both are set only if sinceEnd is 0.
+	HasStopped bool
+	LastOf     []registry.ServiceKey
 }
 
 // SignsOfLife says what is known of the program behind an instance.
@@ -54,8 +59,9 @@ func (c *Core) RestartState(ctx context.Context, id string, a Address, mayChange
 	if err := c.Sync(ctx); err != nil {
 		return RestartState{}, err
 	}
-	var state RestartState
-	registered := instancesAt(c.ownershipsAround(a.IP), a)
+	machine := c.ownershipsAround(a.IP)
+	state := RestartState{IsVacant: isVacant(machine, a)}
+	registered := slices.DeleteFunc(instancesAt(machine, a), func(t Target) bool { return !mayChange(t.Service) })
 	for _, d := range c.restartDrainsAt(a, registered, mayChange) {
 		if d.drain.RestartID() == id {
 			state.Drained = true
@@ -64,9 +70,6 @@ func (c *Core) RestartState(ctx context.Context, id string, a Address, mayChange
 		}
 	}
 	for _, t := range registered {
-		if !mayChange(t.Service) {
-			continue
-		}
 		if source := t.Instance.MirroredFrom(); source != "" && t.Instance.Ephemeral && sinceEnd == 0 {
 			return RestartState{}, command.Refuse(command.InvalidArgument, "", "",
 				"%s is mirrored from %.200s; drain it there. This server can neither stop calls to the process nor observe its restart", a.markKey().Address(), source)
@@ -81,8 +84,42 @@ func (c *Core) RestartState(ctx context.Context, id string, a Address, mayChange
 	}
 	if sinceEnd > 0 {
 		c.addResponses(ctx, state.Instances, sinceEnd, probe)
+		return state, nil
 	}
+	restarts := c.restartsWithin(ctx, scopeOf(a, registered))
+	for otherID, other := range restarts {
+		if otherID != id && other.isRunning() && !state.Drained && (len(registered) > 0 || state.IsVacant) {
+			state.HasOtherRestart = true
+		}
+	}
+	state.HasStopped = restarts[id].HasStopped
+	state.LastOf = c.servicesThatNeed(registered, restarts[id].Unsteady)
 	return state, nil
+}
+
+// servicesThatNeed returns the services in which a process would get calls without its restart, and which have no other
+// available instance or are unsteady.
+func (c *Core) servicesThatNeed(process []Target, unsteady []registry.ServiceKey) (services []registry.ServiceKey) {
+	present := watchServices(c.store, process)
+	for _, t := range process {
+		isAlone := !present[t.Service].hasSteadyInstance() || slices.Contains(unsteady, t.Service)
+		if isAlone && c.isAvailableButForRestart(t) {
+			services = append(services, t.Service)
+		}
+	}
+	return slices.Compact(services)
+}
+
+// isAvailableButForRestart reports whether only the drain of a restart keeps calls from an instance.
+func (c *Core) isAvailableButForRestart(t Target) bool {
+	o, _ := c.store.Override(t.Service, t.Instance.Key())
+	registered := c.store.Registered(t.Service, t.Instance.Key())
+	if registered == nil || o.Drain.RestartID() == "" || o.Drain.Plain != nil || c.store.MarkOf(t.Service, t.Instance) != nil {
+		return false
+	}
+	undrained := *t.Instance
+	undrained.Weight = *cmp.Or(o.Weight, &registered.Weight)
+	return undrained.IsAvailable()
 }
 
 // restartProbeTime limits the probes of one call of [Core.RestartState].
@@ -124,20 +161,11 @@ type heartbeatQuestion struct {
 // recentHeartbeats answers a question with the heartbeats at all members that reply.
 func (c *Core) recentHeartbeats(ctx context.Context, q heartbeatQuestion) []registry.Lease {
 	renewed := c.ownHeartbeats(q)
-	if c.others == nil || len(renewed) == len(q.Leases) {
+	if len(renewed) == len(q.Leases) {
 		return renewed
 	}
-	question, err := json.Marshal(q)
-	if err != nil {
-		panic("naming: strings must encode: " + err.Error())
-	}
-	for _, reply := range c.others.Ask(ctx, callHeartbeats, question) {
-		var theirs []registry.Lease
-		if reply.Err == nil && json.Unmarshal(reply.Answer, &theirs) == nil {
-			renewed = append(renewed, theirs...)
-		}
-	}
-	return renewed
+	answers, _ := askOthers[[]registry.Lease](ctx, c.others, callHeartbeats, q)
+	return append(renewed, slices.Concat(answers...)...)
 }
 
 // ownHeartbeats answers a question with the heartbeats at this server. The lease that an instance gets when the
@@ -164,15 +192,6 @@ func (c *Core) age(lease time.Duration) time.Duration {
 		return clock.Age(lease)
 	}
 	return c.clock.Now().Lease - lease
-}
-
-// answerHeartbeats answers a [heartbeatQuestion] of another member.
-func (c *Core) answerHeartbeats(_ context.Context, question []byte) ([]byte, error) {
-	var q heartbeatQuestion
-	if err := json.Unmarshal(question, &q); err != nil {
-		return nil, fmt.Errorf("cannot decode the query from another member: %w", err)
-	}
-	return json.Marshal(c.ownHeartbeats(q))
 }
 
 // restartDrain is an instance that a restart has drained. The target is that of [targetOfKey].

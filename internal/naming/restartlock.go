@@ -2,23 +2,21 @@ package naming
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
-	"sync"
+	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
-// The drain of a restart is also a lock: an instance has at most one such drain. Otherwise one restart could return a
-// process to traffic just before another restart stops it.
+// A process has at most one restart. Otherwise one restart could return the process to traffic just before another stops it.
 //
-// The drain must outlive a restart program that fails or is killed, but the lock must not. So the program sends
-// keep-alives to any member, and a new restart takes over the drain when they have stopped. The log decides who holds the
-// drain. Keep-alives stay in memory, so they need no leader.
+// The lock lasts as long as the restart program sends keep-alives to any member. They stay in memory, so they need no
+// leader. The drain has another lifetime: it ends when the old process deregisters, and it outlives a program that fails. A
+// new restart then takes it over. Of two restarts that begin at once, the log gives the drain to one.
 
 const (
 	// keepAliveTimeout is how long a new restart waits for a keep-alive of the restart that holds the drain.
@@ -27,50 +25,111 @@ const (
 	keepAlivePoll = 250 * time.Millisecond
 	// callKeepAlives is the path of the call that asks another member for its keep-alives.
 	callKeepAlives = "restart-keep-alives"
+	// callRestarts is the path of the call that asks another member for the restarts within a scope.
+	callRestarts = "restarts"
+	// restartsTimeout limits that call, so that a member that hangs does not make the requests of a restart time out.
+	restartsTimeout = 2 * time.Second
 )
 
-// keepAlives has the latest keep-alive of each restart at this server. The zero value is ready for use.
-type keepAlives struct {
-	mu   sync.Mutex
-	byID map[string]keepAlive
+// Emit implements [registry.Sink]. Restarts need the events to know which instances have stayed available.
+func (c *Core) Emit(e *registry.Event) { c.restarts.Emit(e) }
+
+// KeepAlive reports that a restart is still running or, with IsLast, that it has exited.
+type KeepAlive struct {
+	ID     string
+	IsLast bool
+	// Address is zero until the restart has the lock. With it, a server learns of a restart whose drain has ended.
+	Address Address
 }
 
-type keepAlive struct {
-	at     time.Time
-	isLast bool
+// KeepRestartAlive records a keep-alive. It ignores an unknown restart that holds no drain, unless the user could begin that restart.
+func (c *Core) KeepRestartAlive(cause command.Cause, k KeepAlive, mayChange Permit) {
+	if !isRestartID(k.ID) || c.restarts.keepAlive(k.ID, k.IsLast) {
+		return
+	}
+	if drains := c.drainsOf(k.ID); len(drains) > 0 {
+		c.rememberHolder(drains)
+	} else if k.Address.IP != "" {
+		machine := c.ownershipsAround(k.Address.IP)
+		targets := slices.DeleteFunc(instancesAt(machine, k.Address), func(t Target) bool { return !mayChange(t.Service) })
+		if len(targets) > 0 || isVacant(machine, k.Address) {
+			c.rememberRestart(k.ID, registry.AuthorOf(cause), k.Address, targets)
+		}
+	}
+	c.restarts.keepAlive(k.ID, k.IsLast)
 }
 
-// KeepRestartAlive records that a restart is still running or, with isLast, that it has exited. It ignores a restart that
-// holds no drain. id must not be request memory.
-func (c *Core) KeepRestartAlive(id string, isLast bool) {
-	holdsDrain := map[string]bool{}
-	c.store.EachOverride(func(_ registry.ServiceKey, _ registry.InstanceKey, o *registry.Override) {
-		if holder := o.Drain.RestartID(); holder != "" {
-			holdsDrain[holder] = true
+// drainsOf returns the drains that a restart holds.
+func (c *Core) drainsOf(id string) (drains []restartDrain) {
+	c.store.EachOverride(func(service registry.ServiceKey, key registry.InstanceKey, o *registry.Override) {
+		if o.Drain.RestartID() == id {
+			drains = append(drains, restartDrain{targetOfKey(service, key), o.Drain})
 		}
 	})
-	k := &c.keepAlives
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.byID == nil {
-		k.byID = map[string]keepAlive{}
+	return drains
+}
+
+// rememberHolder remembers the restart that holds some drains.
+func (c *Core) rememberHolder(drains []restartDrain) {
+	held := drains[0].drain
+	a := Address{IP: drains[0].Instance.IP}
+	isMachine := a.markKey().Address() == held.Restart.Address
+	var targets []Target
+	for _, d := range drains {
+		targets = append(targets, d.Target)
+		if !isMachine && a.markKey().Address() != held.Restart.Address {
+			a.Port = d.Instance.Port
+		}
 	}
-	k.byID[id] = keepAlive{at: time.Now(), isLast: isLast || k.byID[id].isLast}
-	maps.DeleteFunc(k.byID, func(id string, _ keepAlive) bool { return !holdsDrain[id] })
+	c.rememberRestart(held.Restart.ID, held.Author, a, targets)
+}
+
+// rememberRestart locks an address for a restart, and begins to watch the services of its instances.
+func (c *Core) rememberRestart(id, author string, a Address, targets []Target) {
+	c.restarts.add(&knownRestart{
+		Restart:  registry.Restart{ID: strings.Clone(id), Address: strings.Clone(a.markKey().Address())},
+		author:   strings.Clone(author),
+		scope:    scopeOf(a, targets),
+		services: watchServices(c.store, targets),
+	})
+}
+
+// restartsWithin returns by ID what the members that reply know of the restarts that overlap a scope.
+func (c *Core) restartsWithin(ctx context.Context, scope restartScope) map[string]restartReport {
+	ctx, cancel := context.WithTimeout(ctx, restartsTimeout)
+	defer cancel()
+	answers, _ := askOthers[[]restartReport](ctx, c.others, callRestarts, scope)
+	byID := map[string]restartReport{}
+	for _, report := range append(slices.Concat(answers...), c.restarts.within(scope)...) {
+		if other, isKnown := byID[report.ID]; isKnown {
+			report = report.merge(other)
+		}
+		byID[report.ID] = report
+	}
+	return byID
 }
 
 // planRestart plans the drain of a restart. It takes over the drains of abandoned restarts, which can take
 // [keepAliveTimeout]. It refuses with [registry.RestartInProgress] if another restart is still running.
 func (c *Core) planRestart(ctx context.Context, order Order, a Address, mayChange Permit) (*Plan, error) {
 	plan, err := c.planAddress(ctx, order, a, mayChange)
-	if err != nil {
-		return nil, err
+	if err != nil || plan.IsEmpty() && !plan.IsVacant {
+		return plan, err
 	}
 	others := slices.DeleteFunc(c.restartDrainsAt(a, plan.Targets(), mayChange), func(d restartDrain) bool { return d.drain.RestartID() == order.Restart })
-	if len(others) == 0 {
+	rivals := map[string]*registry.Drain{}
+	for id, report := range c.restartsWithin(ctx, scopeOf(a, plan.Targets())) {
+		if id != order.Restart && report.isRunning() {
+			rivals[id] = &registry.Drain{Restart: report.Restart, Author: report.Author}
+		}
+	}
+	for _, d := range others {
+		rivals[d.drain.RestartID()] = d.drain
+	}
+	if len(rivals) == 0 {
 		return plan, nil
 	}
-	if err := c.awaitAbandoned(ctx, others); err != nil {
+	if err := c.awaitAbandoned(ctx, rivals); err != nil {
 		return nil, err
 	}
 	plan, err = c.planAddress(ctx, order, a, mayChange) // the instances may have changed during the wait
@@ -99,13 +158,9 @@ func (c *Core) addTakeover(plan *Plan, abandoned restartDrain) {
 	}
 }
 
-// awaitAbandoned waits until the restarts that hold some drains have exited or timed out. It returns an error as soon
-// as one of these restarts sends a keep-alive.
-func (c *Core) awaitAbandoned(ctx context.Context, drains []restartDrain) error {
-	pending := map[string]*registry.Drain{}
-	for _, d := range drains {
-		pending[d.drain.RestartID()] = d.drain
-	}
+// awaitAbandoned waits until some restarts have exited or timed out. It returns an error as soon as one of them sends a
+// keep-alive. It changes pending, which has their drains by ID.
+func (c *Core) awaitAbandoned(ctx context.Context, pending map[string]*registry.Drain) error {
 	began := time.Now()
 	for len(pending) > 0 {
 		waited := time.Since(began)
@@ -139,43 +194,11 @@ type keepAliveReport struct {
 
 // recentKeepAlives answers a question with the keep-alives at all members that reply.
 func (c *Core) recentKeepAlives(ctx context.Context, q keepAliveQuestion) keepAliveReport {
-	report := c.keepAlives.report(q)
-	if c.others == nil {
-		return report
-	}
-	question, err := json.Marshal(q)
-	if err != nil {
-		panic("naming: strings must encode: " + err.Error())
-	}
-	for _, reply := range c.others.Ask(ctx, callKeepAlives, question) {
-		var theirs keepAliveReport
-		if reply.Err == nil && json.Unmarshal(reply.Answer, &theirs) == nil {
-			report.Running = append(report.Running, theirs.Running...)
-			report.Exited = append(report.Exited, theirs.Exited...)
-		}
+	report := c.restarts.keepAlives(q)
+	answers, _ := askOthers[keepAliveReport](ctx, c.others, callKeepAlives, q)
+	for _, theirs := range answers {
+		report.Running = append(report.Running, theirs.Running...)
+		report.Exited = append(report.Exited, theirs.Exited...)
 	}
 	return report
-}
-
-func (k *keepAlives) report(q keepAliveQuestion) (report keepAliveReport) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, id := range q.IDs {
-		switch latest, isKnown := k.byID[id]; {
-		case latest.isLast:
-			report.Exited = append(report.Exited, id)
-		case isKnown && time.Since(latest.at) < q.Within:
-			report.Running = append(report.Running, id)
-		}
-	}
-	return report
-}
-
-// answerKeepAlives answers a [keepAliveQuestion] of another member.
-func (c *Core) answerKeepAlives(_ context.Context, question []byte) ([]byte, error) {
-	var q keepAliveQuestion
-	if err := json.Unmarshal(question, &q); err != nil {
-		return nil, fmt.Errorf("cannot decode the query from another member: %w", err)
-	}
-	return json.Marshal(c.keepAlives.report(q))
 }

@@ -11,6 +11,80 @@ import (
 
 const firstRestart, secondRestart = "the-first-restart", "the-second-restart"
 
+func (r *rig) keepAlive(id string, isLast bool) {
+	r.KeepRestartAlive(testCause, KeepAlive{ID: id, IsLast: isLast}, anyService)
+}
+
+func TestLockOutlastsTheDrain(t *testing.T) {
+	process := Address{IP: web.IP, Port: web.Port}
+	for _, hasServerRestarted := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			r.register(registration(web))
+			r.order(Order{Action: Drain, Restart: firstRestart}, process)
+			r.must(r.Deregister(t.Context(), testCause, orders, web, true))
+			if hasServerRestarted {
+				r = newRig(t)
+				r.KeepRestartAlive(testCause, KeepAlive{ID: firstRestart, Address: process}, anyService)
+			}
+			second := Order{Action: Drain, Restart: secondRestart}
+			for _, step := range []string{"while the process is down", "after its start"} {
+				time.AfterFunc(time.Second, func() { r.keepAlive(firstRestart, false) })
+				_, err := r.PlanAddress(t.Context(), second, machine, anyService)
+				r.refused(step, err, command.RestartInProgress)
+				r.register(registration(web))
+			}
+			r.serves("during the first restart", "10.0.0.1:80")
+			r.order(second, machine) // the keep-alives have stopped
+		})
+	}
+}
+
+func TestKeepAliveLocksNoProcessOfOthers(t *testing.T) {
+	r := newRig(t)
+	r.register(registration(web))
+	r.KeepRestartAlive(testCause, KeepAlive{ID: firstRestart, Address: machine}, func(registry.ServiceKey) bool { return false })
+	if len(r.restarts.byID) > 0 {
+		t.Errorf("got the restarts %v, want none", r.restarts.byID)
+	}
+}
+
+func TestRestartNeedsASteadyInstance(t *testing.T) {
+	leave := func(r *rig) { r.must(r.Deregister(t.Context(), testCause, orders, other, true)) }
+	register := func(k registry.InstanceKey) func(*rig) { return func(r *rig) { r.register(registration(k)) } }
+	order := func(action Action, ip string) func(*rig) {
+		return func(r *rig) { r.order(Order{Action: action}, Address{IP: ip}) }
+	}
+	type steps []func(*rig)
+	for name, tt := range map[string]struct {
+		steps  steps
+		isLast bool
+	}{
+		"the other stays":                {nil, false},
+		"it leaves":                      {steps{leave}, true},
+		"it returns":                     {steps{leave, register(other)}, true},
+		"a new one replaces it":          {steps{register(key("10.0.0.3", 80, "DEFAULT")), leave}, true},
+		"it is disabled for a while":     {steps{order(Disable, other.IP), order(Enable, other.IP)}, true},
+		"it registers once more":         {steps{register(other)}, false},
+		"it keeps starting":              {steps{register(other), register(other)}, true},
+		"all repeat their registrations": {steps{register(other), register(web), register(other)}, false},
+		"the process is in maintenance":  {steps{order(Maintain, web.IP), leave}, false},
+		"an operator has drained it":     {steps{order(Drain, web.IP), leave}, false},
+	} {
+		r := newRig(t)
+		r.register(registration(web))
+		r.register(registration(other))
+		r.order(Order{Action: Drain, Restart: firstRestart}, machine)
+		for _, step := range tt.steps {
+			step(r)
+		}
+		state, err := r.RestartState(t.Context(), firstRestart, machine, anyService, 0, nil)
+		if isLast := len(state.LastOf) > 0; isLast != tt.isLast || err != nil {
+			t.Errorf("%s: got %v, %v; want the last instance: %t", name, state.LastOf, err, tt.isLast)
+		}
+	}
+}
+
 func TestRunningRestartKeepsItsDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -18,7 +92,7 @@ func TestRunningRestartKeepsItsDrain(t *testing.T) {
 		r.register(registration(key(web.IP, 81, "DEFAULT")))
 		r.order(Order{Action: Drain, Restart: firstRestart}, Address{IP: web.IP, Port: 80})
 		second := Order{Action: Drain, Restart: secondRestart}
-		time.AfterFunc(keepAliveTimeout-time.Millisecond, func() { r.KeepRestartAlive(firstRestart, false) })
+		time.AfterFunc(keepAliveTimeout-time.Millisecond, func() { r.keepAlive(firstRestart, false) })
 		_, err := r.PlanAddress(t.Context(), second, machine, anyService)
 		r.refused("a restart of the whole machine", err, command.RestartInProgress)
 
@@ -38,7 +112,7 @@ func TestAbandonedRestartIsTakenOver(t *testing.T) {
 			r.publish(Slot{Service: orders, Client: "c1", Instances: []registry.Instance{registration(absent).Instance}})
 			r.order(Order{Action: Drain, Restart: firstRestart}, machine)
 			r.Close(testCause, "c1")
-			r.KeepRestartAlive(firstRestart, hasExited)
+			r.keepAlive(firstRestart, hasExited)
 
 			began := time.Now()
 			r.order(Order{Action: Drain, Restart: secondRestart}, machine)
@@ -54,9 +128,11 @@ func TestAbandonedRestartIsTakenOver(t *testing.T) {
 			r.order(Order{Action: Undrain, Restart: secondRestart}, machine)
 			r.serves("the second restart has ended", "10.0.0.1:80")
 			r.overridden("the absent instance", absent, false)
-			r.KeepRestartAlive(secondRestart, true)
-			if len(r.keepAlives.byID) > 0 {
-				t.Errorf("keep-alives without a drain are kept: %v", r.keepAlives.byID)
+			r.keepAlive(secondRestart, true)
+			time.Sleep(restartMemory + time.Second)
+			r.register(registration(other))
+			if r.restarts.isInUse.Load() {
+				t.Errorf("old restarts are kept: %v", r.restarts.byID)
 			}
 		})
 	}

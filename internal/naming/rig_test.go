@@ -31,8 +31,10 @@ type rig struct {
 
 func newRig(t testing.TB) *rig {
 	clock := &handClock{command.Instant{Wall: 1795996800000}} // 2026-11-30T00:00:00Z
-	store := registry.NewStore(registry.DefaultConfig(), noEvents{})
+	var events EventRelay
+	store := registry.NewStore(registry.DefaultConfig(), &events)
 	core := New(DefaultConfig(), store, commandtest.Log(NewStateMachine(store, clock).Apply), clock, NoHooks{}, slog.New(slog.DiscardHandler))
+	events.Open(core)
 	return &rig{Core: core, t: t, store: store, clock: clock}
 }
 

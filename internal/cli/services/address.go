@@ -112,7 +112,7 @@ func (a *addressAction) run(ctx context.Context, c *remote.Client, action, addre
 		return change, err
 	}
 	if needsConsent {
-		return change, a.askForConsent(c, address, change.Instances)
+		return change, a.askForConsent(c, address, &change)
 	}
 	if action != "undrain" && action != "enable" {
 		noteGaps(c, &change)
@@ -160,12 +160,25 @@ func (a *addressAction) predictRefusal(c *remote.Client, change *opsv1.AddressCh
 }
 
 // askForConsent returns the error for an action that would take the last available instance from services.
-func (a *addressAction) askForConsent(c *remote.Client, address string, instances []opsv1.AddressInstance) error {
-	line := c.Hint(a.cmd.Name(), a.flagsWithConsent(), address)
-	if a.command != nil {
-		line = c.Hint(a.cmd.Name(), slices.Concat(a.flagsWithConsent(), []string{address, "--"}, a.command))
+func (a *addressAction) askForConsent(c *remote.Client, address string, change *opsv1.AddressChange) error {
+	refusal := fmt.Sprintf("was changed, because %s is the last available instance of %s. To continue anyway, run `%s`",
+		a.at, describeLast(change.Instances), a.lineWithConsent(c, address))
+	switch change.OthersDrained {
+	case 0:
+		return errors.New("nothing " + refusal)
+	case 1:
+		return fmt.Errorf("1 other instance is drained; see `%s`. Nothing %s", c.Hint("maintenance", nil), refusal)
+	default:
+		return fmt.Errorf("%d other instances are drained; see `%s`. Nothing %s", change.OthersDrained, c.Hint("maintenance", nil), refusal)
 	}
-	return fmt.Errorf("nothing was changed, because %s is the last available instance of %s. To continue anyway, run `%s`", a.at, describeLast(instances), line)
+}
+
+// lineWithConsent returns the command line with --yes.
+func (a *addressAction) lineWithConsent(c *remote.Client, address string) string {
+	if a.command != nil {
+		return c.Hint(a.cmd.Name(), slices.Concat(a.flagsWithConsent(), []string{address, "--"}, a.command))
+	}
+	return c.Hint(a.cmd.Name(), a.flagsWithConsent(), address)
 }
 
 // flagsWithConsent returns --yes and the given flags that affect the action.

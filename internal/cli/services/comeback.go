@@ -37,7 +37,8 @@ func newComeback(before []opsv1.RestartInstance, port int32) *comeback {
 // update records the instances that are registered at a time.
 func (b *comeback) update(instances []opsv1.RestartInstance, at time.Duration) {
 	renewed := selectNames(instances, func(i opsv1.RestartInstance) bool {
-		return i.Responded || slices.ContainsFunc(i.Connections, func(id string) bool { return !b.oldConnections[id] })
+		isFirst := i.Unprobed && len(b.before) == 0 // its registration is its only sign of life
+		return isFirst || i.Responded || slices.ContainsFunc(i.Connections, func(id string) bool { return !b.oldConnections[id] })
 	})
 	if !slices.Equal(renewed, b.renewed) {
 		b.changedAt = at

@@ -42,9 +42,10 @@ A drain ends when you run "rollcall undrain", the instance deregisters, or --for
 ends when the instance has been absent for 60s. A killed process that returns sooner stays drained.
 
 "drain ADDRESS -- COMMAND" restarts a process. It drains the process, runs COMMAND, waits for the
-process to register again, and ends the drain. COMMAND does not run if the drain is refused, for
-example because another restart is in progress. After a failure, the exit code is 1, and the
-error says whether the process is still drained.
+process to register again, and ends the drain. COMMAND does not run if another restart is in
+progress. Without --yes, it also does not run if the process is not registered, or if no other
+instance stays available during the wait. After a failure, the exit code is 1, and the error says
+whether the process is still drained.
 
 --keep puts the address into maintenance until you run "rollcall undrain". Instances that
 register there later are also drained. "rollcall maintenance" lists everything out of traffic.

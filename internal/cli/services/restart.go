@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -60,6 +61,8 @@ type restart struct {
 	id      string    // identifies this run at the server
 	began   time.Time // just before the drain
 	hasRun  bool      // the command was started
+	// hasLock is true once the server has accepted the drain.
+	hasLock atomic.Bool
 }
 
 // run drains, runs the command, waits for the new process and ends the drain. An error says what state it leaves.
@@ -74,12 +77,16 @@ func (r *restart) run(ctx context.Context) error {
 	options.Set("restart", r.id)
 	r.began = time.Now()
 	change, err := r.whole.run(ctx, r.client, "drain", r.address, options)
+	if isNotFound(err) {
+		err = r.explainAbsence(ctx, err)
+	}
 	if r.whole.dryRun {
 		r.wait.predictFailure(r.client)
 		return err
 	}
 	if err == nil {
-		err = r.replaceProcess(ctx, change.Callers)
+		r.hasLock.Store(true)
+		err = r.replaceProcess(ctx, &change)
 	}
 	if err == nil {
 		return nil
@@ -102,9 +109,20 @@ func (r *restart) prepare(ctx context.Context) error {
 	return err
 }
 
+// explainAbsence names the way to start a process that is not registered, if that is the cause of a refusal.
+func (r *restart) explainAbsence(ctx context.Context, refusal error) error {
+	if state, err := r.look(ctx, 0); err != nil || !state.Vacant || r.whole.yes {
+		return refusal
+	}
+	return fmt.Errorf("no instance is registered at %s. Check the address. To start a process that is down, run `%s`",
+		r.whole.at, r.whole.lineWithConsent(r.client, r.address))
+}
+
 // replaceProcess does the steps that follow the drain.
-func (r *restart) replaceProcess(ctx context.Context, callers *opsv1.Callers) error {
-	if err := r.wait.pause(ctx, r.client, callers); err != nil {
+func (r *restart) replaceProcess(ctx context.Context, change *opsv1.AddressChange) error {
+	if len(change.Instances)+change.Unchanged == 0 {
+		fmt.Fprintf(r.client.Notes, "no instance is registered at %s, so there is nothing to drain\n", r.whole.at)
+	} else if err := r.wait.pause(ctx, r.client, change.Callers); err != nil {
 		return err
 	}
 	before, err := r.lookPatiently(ctx)
@@ -112,6 +130,9 @@ func (r *restart) replaceProcess(ctx context.Context, callers *opsv1.Callers) er
 		return err
 	}
 	if err := r.checkHeld(&before); err != nil {
+		return err
+	}
+	if err := r.checkNotLast(ctx, &before); err != nil {
 		return err
 	}
 	if err := r.runCommand(ctx); err != nil {
@@ -126,18 +147,36 @@ func (r *restart) replaceProcess(ctx context.Context, callers *opsv1.Callers) er
 	return r.endDrain(ctx)
 }
 
-// checkHeld returns an error unless this restart still holds the drain of the whole process.
+// checkHeld returns an error unless this restart still holds the drain of the whole process. A process that keeps
+// stopping cannot stay drained, so --yes does without its drain.
 func (r *restart) checkHeld(state *opsv1.Restart) error {
 	undrained := selectNames(state.Instances, func(i opsv1.RestartInstance) bool { return !i.Drained })
 	switch {
 	case state.OtherRestart:
 		return errTakenOver
+	case r.whole.yes && state.Vacant:
+	case r.whole.yes && state.Stopped:
+		fmt.Fprintf(r.client.Notes, "warning: %s stopped and registered again during the wait, so it may receive calls\n", r.whole.at)
 	case len(undrained) > 0:
 		return drainEnded(r.client, undrained)
 	case !state.Drained:
 		return errors.New("the drain ended during the wait, because the process stopped or somebody undrained it")
 	}
 	return nil
+}
+
+// checkNotLast ends the drain and returns an error if a service has come to need the process during the wait.
+func (r *restart) checkNotLast(ctx context.Context, state *opsv1.Restart) error {
+	if state.LastOf == nil && !r.whole.yes {
+		fmt.Fprintf(r.client.Notes, "warning: %s is too old to tell whether the other instances stayed available during the wait\n", r.client.Server())
+	}
+	if len(state.LastOf) == 0 || r.whole.yes {
+		return nil
+	}
+	services := table.Printable(nameOf(state.LastOf[0])) + andMore(len(state.LastOf)-1)
+	refusal := fmt.Errorf("no other instance of %s stayed available during the wait, so callers need %s; see `%s`",
+		services, r.whole.at, r.client.Hint("history", nil))
+	return errors.Join(refusal, r.undrain(ctx))
 }
 
 var errTakenOver = errors.New("another `rollcall drain` command is now restarting this process")
@@ -242,14 +281,18 @@ func (r *restart) awaitReturn(ctx context.Context, back *comeback) error {
 	return fmt.Errorf("%w while waiting for the process to register again", context.Cause(ctx))
 }
 
+// undrain ends the drain of this restart.
+func (r *restart) undrain(ctx context.Context) error {
+	form := remote.Query("address", r.address, "namespace", r.whole.namespace(r.client), "restart", r.id)
+	return r.repeat(ctx, func() error {
+		return r.client.Submit(ctx, http.MethodPost, "/address/undrain", form, new(opsv1.AddressChange))
+	})
+}
+
 // endDrain ends the drain of this restart, and says whether the process gets calls.
 func (r *restart) endDrain(ctx context.Context) error {
 	c := r.client
-	form := remote.Query("address", r.address, "namespace", r.whole.namespace(c), "restart", r.id)
-	err := r.repeat(ctx, func() error {
-		return c.Submit(ctx, http.MethodPost, "/address/undrain", form, new(opsv1.AddressChange))
-	})
-	if err != nil {
+	if err := r.undrain(ctx); err != nil {
 		return err
 	}
 	after, err := r.lookPatiently(ctx)
@@ -281,7 +324,7 @@ func (r *restart) describeDrain(ctx context.Context) string {
 	case state.Drained:
 		return fmt.Sprintf("%s is still drained; to end the drain: %s", r.whole.at, undrain)
 	case state.OtherRestart:
-		return fmt.Sprintf("%s is drained by another restart", r.whole.at)
+		return fmt.Sprintf("%s is held by another restart", r.whole.at)
 	case slices.ContainsFunc(state.Instances, func(i opsv1.RestartInstance) bool { return i.Drained }):
 		return fmt.Sprintf("%s is still drained, but not by this command; see `%s`", r.whole.at, r.client.Hint("maintenance", nil))
 	default:

@@ -44,5 +44,9 @@ func (r *restart) sendKeepAlive(ctx context.Context, c *remote.Client, isLast bo
 	ctx, cancel := context.WithTimeout(ctx, keepAliveTimeout)
 	defer cancel()
 	form := remote.Query("restart", r.id, "last", strconv.FormatBool(isLast))
+	if r.hasLock.Load() {
+		form.Set("address", r.address)
+		form.Set("namespace", r.whole.namespace(r.client))
+	}
 	_ = c.Submit(ctx, http.MethodPost, "/restart/keep-alive", form, new(struct{})) // the restart checks that it still holds its drain
 }

@@ -1,6 +1,10 @@
 package registry
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+)
 
 // TakeOutName is the name of [TakeOut] in the log.
 const TakeOutName = "take-out"
@@ -51,12 +55,17 @@ func (c *ChangeInstances) TakesOut() bool {
 	return c.SetMark != nil || slices.ContainsFunc(c.Changes, func(e InstanceChange) bool { return e.Set.TakesOut() })
 }
 
+// AuthorOf returns the user of a cause, or else its address.
+func AuthorOf(cause command.Cause) string {
+	if cause.Actor == "" && cause.From.IsValid() {
+		return cause.From.String()
+	}
+	return cause.Actor
+}
+
 // NewTakeOut returns a command that makes the changes of c, and records their author and time.
 func NewTakeOut(c *ChangeInstances, guarded []ServiceKey) *TakeOut {
-	origin := &Origin{Author: c.Cause.Actor, Since: c.At.Wall}
-	if origin.Author == "" && c.Cause.From.IsValid() {
-		origin.Author = c.Cause.From.String()
-	}
+	origin := &Origin{Author: AuthorOf(c.Cause), Since: c.At.Wall}
 	cmd := &TakeOut{ChangeInstances: *c, Guarded: guarded}
 	cmd.Changes = slices.Clone(c.Changes)
 	for i := range cmd.Changes {

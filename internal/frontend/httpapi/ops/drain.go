@@ -52,7 +52,7 @@ func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 		return nil, err
 	}
 	order.Restart = restartID(p)
-	plan, err := a.planAddress(x, order, address, dryRun)
+	plan, err := a.planAddress(x, order, address, dryRun, confirmed)
 	if err != nil {
 		return nil, err
 	}
@@ -78,8 +78,9 @@ func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	return answer, nil
 }
 
-// planAddress plans an order within the caller's permissions. It refuses an order that finds nothing.
-func (a *API) planAddress(x *httpd.Exchange, order naming.Order, address naming.Address, dryRun bool) (*naming.Plan, error) {
+// planAddress plans an order within the caller's permissions. It refuses an order that finds nothing, except a confirmed
+// restart of a process that is not registered.
+func (a *API) planAddress(x *httpd.Exchange, order naming.Order, address naming.Address, dryRun, confirmed bool) (*naming.Plan, error) {
 	noteRefusal := func(why error) {
 		if order.Action == naming.Drain && !dryRun {
 			x.Caller().NoteRefusedDrain(x.Client(), why)
@@ -94,6 +95,9 @@ func (a *API) planAddress(x *httpd.Exchange, order naming.Order, address naming.
 	if err != nil || !plan.IsEmpty() {
 		return plan, err
 	}
+	if plan.IsVacant && confirmed && mayRestartAt(x, address) {
+		return plan, nil
+	}
 	mayEnd := func(m *registry.Mark) bool { return mayChange(registry.ServiceKey{Namespace: m.Namespace}) }
 	if order.Action == naming.Undrain && (order.Restart != "" || slices.ContainsFunc(a.cfg.Naming.MarksAt(address), mayEnd)) {
 		plan.Forbidden = 0
@@ -105,6 +109,11 @@ func (a *API) planAddress(x *httpd.Exchange, order naming.Order, address naming.
 		noteRefusal(refusal)
 	}
 	return nil, refusal
+}
+
+// mayRestartAt reports whether the caller may change a service that could register at an address.
+func mayRestartAt(x *httpd.Exchange, address naming.Address) bool {
+	return x.Caller().Rights().AllowSome(auth.Write, auth.Resource{Namespace: address.Namespace})
 }
 
 // restart answers GET /rollcall/v1/restart. Parameters: address, namespace, restart, ended.
@@ -123,7 +132,17 @@ func (a *API) restart(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer := opsv1.Restart{Instances: []opsv1.RestartInstance{}, Drained: state.Drained, OtherRestart: state.HasOtherRestart}
+	answer := opsv1.Restart{Instances: []opsv1.RestartInstance{}, LastOf: []opsv1.Service{}}
+	if !mayRestartAt(x, address) {
+		return answer, nil
+	}
+	answer.Drained = state.Drained
+	answer.OtherRestart = state.HasOtherRestart
+	answer.Vacant = state.IsVacant
+	answer.Stopped = state.HasStopped
+	for _, key := range state.LastOf {
+		answer.LastOf = append(answer.LastOf, opsv1.Service{Namespace: key.Namespace, Group: key.Group, Service: key.Name})
+	}
 	for _, signs := range state.Instances {
 		i := opsv1.RestartInstance{
 			ClientInstance: inspect.WireAddress(signs.Service, signs.Instance.Key()),
@@ -137,8 +156,8 @@ func (a *API) restart(x *httpd.Exchange) (any, error) {
 	return answer, nil
 }
 
-// keepRestartAlive answers POST /rollcall/v1/restart/keep-alive. Parameters: restart, last. It checks no permission,
-// because only the program that runs a restart knows its ID.
+// keepRestartAlive answers POST /rollcall/v1/restart/keep-alive. Parameters: restart, last, address, namespace. Only the address
+// needs a permission, because only the program that runs a restart knows its ID.
 func (a *API) keepRestartAlive(x *httpd.Exchange) (any, error) {
 	isLast, err := opswire.Boolean(x.Params(), "last")
 	if err != nil {
@@ -148,7 +167,18 @@ func (a *API) keepRestartAlive(x *httpd.Exchange) (any, error) {
 	if id == "" {
 		return nil, invalid("restart: this parameter is required; send the same restart ID as in the drain request")
 	}
-	a.cfg.Naming.KeepRestartAlive(id, isLast)
+	keepAlive := naming.KeepAlive{ID: id, IsLast: isLast}
+	mayChange, permitErr := permitOf(x.Caller().Rights(), naming.Order{Action: naming.Undrain})
+	if x.Params().Optional("address", "") != "" {
+		address, addressErr := readAddress(x.Params())
+		if err := cmp.Or(addressErr, permitErr); err != nil {
+			return nil, err
+		}
+		if mayRestartAt(x, address) {
+			keepAlive.Address = address
+		}
+	}
+	a.cfg.Naming.KeepRestartAlive(cause(x, "restart"), keepAlive, mayChange)
 	return struct{}{}, nil
 }
 
@@ -367,6 +397,7 @@ func (a *API) checkHeld(x *httpd.Exchange, plan *naming.Plan) error {
 
 func wirePlan(plan *naming.Plan) opsv1.AddressChange {
 	out := opsv1.AddressChange{Instances: []opsv1.AddressInstance{}, Unchanged: len(plan.Unchanged), Forbidden: plan.Forbidden, OtherPorts: plan.OtherPorts}
+	out.OthersDrained = plan.OthersDrained
 	for _, step := range plan.Steps {
 		i := step.Instance
 		out.Instances = append(out.Instances, opsv1.AddressInstance{

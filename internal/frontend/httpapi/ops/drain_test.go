@@ -168,3 +168,27 @@ func TestListHasOnlyWhatTheUserMayRead(t *testing.T) {
 		t.Errorf("a reader follows a restart: %+v", got)
 	}
 }
+
+func TestRestartWithoutADrainNeedsAPermission(t *testing.T) {
+	t.Parallel()
+	r := newGuardedRig(t)
+	var writer opsv1.Login
+	if err := json.Unmarshal([]byte(r.must("POST", "/rollcall/v1/tokens?"+query(r.admin, "name=mail", "grant=w prod:*:naming/mail"))), &writer); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		name, address, user string
+		want                int
+	}{
+		{"a reader", "10.9.9.9:80", r.billing, http.StatusNotFound},
+		{"the process of another service", "127.0.0.1", "accessToken=" + writer.Token, http.StatusNotFound},
+		{"a writer", "10.9.9.9:80", "accessToken=" + writer.Token, http.StatusOK},
+	} {
+		params := query(tt.user, "restart=0123456789abcdef", "address="+tt.address)
+		status, text := r.do("POST", "/rollcall/v1/address/drain?confirm=true&"+params, http.NoBody)
+		isVacant := strings.Contains(r.must("GET", "/rollcall/v1/restart?"+params), "vacant")
+		if status != tt.want || isVacant != (tt.want == http.StatusOK) {
+			t.Errorf("%s: got %d %s, vacant %t; want %d", tt.name, status, text, isVacant, tt.want)
+		}
+	}
+}
