@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: test-deployments.sh ABSOLUTE_PATH_OF_ROLLCALL [STEP...]
-# Follows docs/deploy.md with Spring Cloud and Dubbo under load, in about 17 minutes.
+# Follows docs/deploy.md with Spring Cloud and Dubbo under load, in about 21 minutes.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

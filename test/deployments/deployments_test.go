@@ -62,6 +62,7 @@ func TestDeployments(t *testing.T) {
 	t.Run("gateway-lost", s.testGatewayLost)
 	t.Run("bad-config", s.testBadConfig)
 	t.Run("crash", s.testCrash)
+	t.Run("loops", func(t *testing.T) { s.testLoops(t, g) })
 }
 
 // countCalls runs a deployment under load. No call may fail or reach a drained process, nobody may be
@@ -134,12 +135,17 @@ func shell(t *testing.T, m *machine, env []string, line ...string) error {
 
 // paste runs a block of the guide on a machine, as the deployer. The command systemctl calls the given function.
 func (s *shop) paste(t *testing.T, m *machine, block string, systemctl func() error) error {
+	return s.pasteWith(t, m, block, "systemctl", func([]string) error { return systemctl() })
+}
+
+// pasteWith is like paste, with a stand-in for any command.
+func (s *shop) pasteWith(t *testing.T, m *machine, block, command string, standIn func(args []string) error) error {
 	listener, err := net.Listen("tcp", "10.0.0.1:0")
 	if err != nil {
 		return err
 	}
-	server := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if err := systemctl(); err != nil {
+	server := http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := standIn(strings.Fields(r.FormValue("args"))); err != nil {
 			t.Error(err)
 			w.WriteHeader(http.StatusInternalServerError)
 		}
@@ -147,7 +153,8 @@ func (s *shop) paste(t *testing.T, m *machine, block string, systemctl func() er
 	go func() { _ = server.Serve(listener) }() // it ends with Close
 	defer server.Close()
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\nexec curl -fsS http://"+listener.Addr().String()), 0o700); err != nil {
+	script := "#!/bin/sh\nexec curl -fsS --data-urlencode \"args=$*\" http://" + listener.Addr().String()
+	if err := os.WriteFile(filepath.Join(dir, command), []byte(script), 0o700); err != nil {
 		return err
 	}
 	path := "PATH=" + dir + ":" + s.dir + ":" + os.Getenv("PATH")

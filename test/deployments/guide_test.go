@@ -18,6 +18,7 @@ import (
 // guide has the commands of the page "Deploy without failed calls".
 type guide struct {
 	restart, reboot, undrain string
+	rollout, rollback        string // the loops over hosts
 	token                    string // the commands that store the token of the hook
 	callerSetting            string // lets Spring Cloud do without a drain
 	preStop                  []string
@@ -70,6 +71,8 @@ func readGuide(t *testing.T, path string) guide {
 	}
 	return guide{
 		restart:       block("systemctl restart"),
+		rollout:       block("deploy-orders " + newRelease),
+		rollback:      block("deploy-orders " + oldRelease),
 		reboot:        block("systemctl reboot"),
 		undrain:       block("rollcall undrain"),
 		callerSetting: springSetting.FindString(page),
@@ -94,7 +97,7 @@ func TestGuide(t *testing.T) {
 func TestRecipesStopAtARefusal(t *testing.T) {
 	const standIns = "rollcall() { return 1; }; systemctl() { echo ran; }; kubectl() { echo ran; }\n"
 	g := readGuide(t, "../../docs/deploy.md")
-	for _, recipe := range []string{g.restart, g.reboot, g.token} {
+	for _, recipe := range []string{g.restart, g.rollout, "echo 10.0.0.7 > updated\n" + g.rollback, g.reboot, g.token} {
 		cmd := exec.Command("sh", "-c", standIns+recipe)
 		cmd.Dir = t.TempDir()
 		if out, err := cmd.CombinedOutput(); err == nil || len(out) > 0 {
