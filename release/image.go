@@ -69,6 +69,8 @@ func (r *release) writeImage() error {
 	if len(forDocker) == 0 {
 		return fmt.Errorf("%s has no program for Linux", dist)
 	}
+	// The containerd store knows only this name. The classic store has one platform for each name.
+	forDocker[0].RepoTags = slices.Insert(forDocker[0].RepoTags, 0, "rollcall:"+r.version)
 	folder := layout.Path(filepath.Join(r.work, "image"))
 	if _, err := layout.Write(string(folder), empty.Index); err != nil {
 		return err
