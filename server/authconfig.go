@@ -84,3 +84,18 @@ func (c AuthConfig) admin() (admin auth.Admin, err error) {
 	}
 	return admin, nil
 }
+
+// checkNewAdmin returns an error if a start could not give the administrator the chosen password.
+func (c AuthConfig) checkNewAdmin() error {
+	if !c.Enabled {
+		return nil
+	}
+	admin, err := c.admin()
+	if err != nil || admin.Password == "" {
+		return err
+	}
+	if err := auth.CheckPasswordLength(admin.Password, c.Guard.MinPasswordLength); err != nil {
+		return fmt.Errorf("the administrator %s: %w", admin.Name, err)
+	}
+	return nil
+}

@@ -59,6 +59,11 @@ func CheckStart(ctx context.Context, cfg Config, options ...Option) (string, err
 		return "", err
 	}
 	step := start.Decide(disk, survey, start.Peers{}, starter.Settings)
+	if step.Action == start.Found || cfg.Auth.ResetAdmin {
+		if err := cfg.Auth.checkNewAdmin(); err != nil {
+			return "", err
+		}
+	}
 	text := step.Words().String()
 	switch {
 	case founds && step.Action == start.Join:

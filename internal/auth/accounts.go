@@ -29,6 +29,8 @@ type Accounts struct {
 	log        Log
 	now        func() time.Time
 	mapped     []string // the roles of external users; see [New]
+
+	minPasswordLength int // see [Config]
 }
 
 // NewAccounts returns the operations on a directory whose changes go through log.
@@ -86,7 +88,7 @@ func (a *Accounts) Initialize(ctx context.Context, admin, password string) (crea
 	if a.hasAdmin() {
 		return false, nil
 	}
-	hash, err := HashPassword(password)
+	hash, err := a.hashNewPassword(password)
 	if err != nil {
 		return false, err
 	}
@@ -125,7 +127,7 @@ func (a *Accounts) CreateUser(ctx context.Context, cause command.Cause, name, pa
 	if err := a.checkNameFree(name); err != nil {
 		return "", err
 	}
-	hash, err := HashPassword(password)
+	hash, err := a.hashNewPassword(password)
 	if err != nil {
 		return "", err
 	}
@@ -149,7 +151,7 @@ func (a *Accounts) SetPassword(ctx context.Context, cause command.Cause, name, p
 	if name, err = a.known(name); err != nil {
 		return "", err
 	}
-	hash, err := HashPassword(password)
+	hash, err := a.hashNewPassword(password)
 	if err != nil {
 		return "", err
 	}

@@ -20,7 +20,7 @@ type Admin struct {
 func (a *Accounts) EnsureAdmin(ctx context.Context, admin Admin, log *slog.Logger) (random string, err error) {
 	user, password := admin.Name, admin.Password
 	if password == "" {
-		random = NewSecret()
+		random = a.randomPassword()
 		password = random
 	}
 	created, err := a.Initialize(ctx, user, password)

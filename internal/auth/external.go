@@ -91,6 +91,7 @@ type Providers struct {
 func New(cfg Config, dir *Directory, log Log, p Providers, now func() time.Time) (*Guard, *Accounts) {
 	g := NewGuard(cfg, dir, now)
 	g.accounts = NewAccounts(dir, log, now)
+	g.accounts.minPasswordLength = cfg.MinPasswordLength
 	g.accounts.mapped = p.Roles.Roles(func(string) bool { return true })
 	if p.Passwords != nil {
 		g.remote = newRemotePasswords(p.Passwords, p.CacheTime)

@@ -19,7 +19,8 @@ import (
 
 // Config has the settings of a [Guard].
 type Config struct {
-	TokenTTL time.Duration `config:"login.token-ttl" scope:"cluster" help:"How long a login is valid. Clients renew it automatically."`
+	TokenTTL          time.Duration `config:"login.token-ttl" scope:"cluster" help:"How long a login is valid. Clients renew it automatically."`
+	MinPasswordLength int           `config:"login.min-password-length" scope:"cluster" help:"Minimum number of characters in a new password, or 0 for no minimum."`
 	// NacosKey, if set, is the signing key of a Nacos server. Its tokens are accepted before
 	// NacosKeyUntil.
 	NacosKey      string    `config:"-"`
@@ -31,10 +32,14 @@ func DefaultConfig() Config { return Config{TokenTTL: 5 * time.Hour} }
 
 // Validate returns an error if a setting is invalid.
 func (c Config) Validate() error {
+	var faults []error
 	if c.TokenTTL < time.Second || c.TokenTTL > 365*24*time.Hour {
-		return fmt.Errorf("login.token-ttl: %s is not between 1s and 8760h", c.TokenTTL)
+		faults = append(faults, fmt.Errorf("login.token-ttl: %s is not between 1s and 8760h", c.TokenTTL))
 	}
-	return nil
+	if c.MinPasswordLength < 0 || c.MinPasswordLength > maxPassword {
+		faults = append(faults, fmt.Errorf("login.min-password-length: %d is not between 0 and %d", c.MinPasswordLength, maxPassword))
+	}
+	return errors.Join(faults...)
 }
 
 const cachedTokens = 20_000 // a token takes about 300 bytes

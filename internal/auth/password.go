@@ -67,6 +67,32 @@ func HashPassword(password string) (string, error) {
 	return string(hash), nil
 }
 
+// CheckPasswordLength returns an error if a new password has fewer characters than minimum.
+func CheckPasswordLength(password string, minimum int) error {
+	if utf8.RuneCountInString(trimPassword(password)) >= minimum {
+		return nil
+	}
+	why := phrase.New("password-too-short", "the password needs at least %{limit}d characters (login.min-password-length)", minimum)
+	return RefuseField(Invalid, "password", why)
+}
+
+// hashNewPassword is [HashPassword] for a password that must have the minimum length.
+func (a *Accounts) hashNewPassword(password string) (string, error) {
+	if err := CheckPasswordLength(password, a.minPasswordLength); err != nil {
+		return "", err
+	}
+	return HashPassword(password)
+}
+
+// randomPassword returns a password that has the minimum length.
+func (a *Accounts) randomPassword() string {
+	password := NewSecret()
+	for len(password) < a.minPasswordLength {
+		password += NewSecret()
+	}
+	return password[:min(len(password), maxPassword)]
+}
+
 // checkHash returns an error unless text is a bcrypt hash that logins can be checked against.
 func checkHash(text string) error {
 	const hashLength = 60

@@ -44,10 +44,12 @@ func (a *Authorizer) Problems() (list []problem.Problem) {
 func unknownKeyProblem(from problem.Text) problem.Problem {
 	return problem.Problem{
 		Subject: "clients-are-refused",
-		Summary: problem.Textf("Clients are refused because another server, such as Nacos, has signed their tokens.", "有客户端被拒绝，因为它们的令牌由 Nacos 等其他服务端签发。"),
-		Cause:   describeOrigin(from),
-		Advice: problem.Textf("Restart the clients, or set login.nacos-key-file and login.nacos-key-until. Otherwise the clients cannot connect until their tokens expire.",
-			"请重启这些客户端，或设置 login.nacos-key-file 和 login.nacos-key-until。否则它们要等到令牌过期才能连上。"),
+		Summary: problem.Textf("Clients are refused because their tokens are older than two key rotations, or from another server, such as Nacos.",
+			"有客户端被拒绝，因为它们的令牌签发于两次密钥轮换之前，或由 Nacos 等其他服务端签发。"),
+		Cause: describeOrigin(from),
+		Advice: problem.Textf("Restart the clients. Otherwise they cannot connect until their tokens expire. "+
+			"To accept tokens of Nacos, set login.nacos-key-file and login.nacos-key-until.",
+			"请重启这些客户端，否则它们要等到令牌过期才能连上。要接受 Nacos 的令牌，请设置 login.nacos-key-file 和 login.nacos-key-until。"),
 	}
 }
 

@@ -28,7 +28,7 @@ func (a *Authorizer) Record(cause command.Cause, refusal *Error) {
 	}
 	a.audit(cause, refusal.namespace, refusal.Phrase())
 	if refusal.unknownKey && a.unknownKeys.note(cause.From, "", now) {
-		a.log.Warn("a client is refused because its token is from another server, such as Nacos; see `rollcall problems`", "client", cause.From.String())
+		a.log.Warn("a client is refused because its token was signed with an unknown or retired key; see `rollcall problems`", "client", cause.From.String())
 	}
 }
 
