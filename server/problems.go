@@ -19,6 +19,7 @@ func (s *Server) problemSources(c *components) []problem.Source {
 	ofRestore := s.cfg.restoreProblems()
 	sources := []problem.Source{
 		c.keeper.Problems, c.backups.Problems, func() []problem.Problem { return slices.Clone(ofRestore) },
+		func() []problem.Problem { return s.aloneProblems(c.workers) },
 		c.memberWarner.Problems, c.notifier.Problems, c.site.Problems, c.capacity().Problems,
 	}
 	if c.copier != nil {

@@ -32,6 +32,7 @@ type Server struct {
 	showPassword func(user, password string)
 	version      string              // see [WithVersion]
 	getenv       func(string) string // see [WithEnvironment]
+	nacosCluster []string            // see [WithNacosClusterVariables]
 	// network connects members within one process, for simulations; nil for TCP.
 	network peer.Network
 	// platform is a [machine], except in simulations.

@@ -82,3 +82,12 @@ func TestV1ReadsMultipartForms(t *testing.T) {
 		expectAnswer(t, req, 200, want)
 	}
 }
+
+func TestInitScriptGetsOneAnswerWithAndWithoutALogin(t *testing.T) {
+	t.Parallel()
+	for _, s := range []*servertest.Server{servertest.New(t), servertest.New(t, withAuth)} {
+		for _, path := range []string{"/nacos/v1/auth/users/admin", "/nacos/v3/auth/user/admin"} {
+			expectAnswer(t, httptest.NewRequest(http.MethodPost, s.URL()+path+"?password=nacos", nil), 200, `"code":409`)
+		}
+	}
+}

@@ -26,6 +26,7 @@ const (
 	KindTargetMissing   = "notify-target-missing" // the leader lacks a target that is in force
 	KindSettingsPending = "settings-pending"      // the end of encryption or of the site's name waits for a confirmation
 	KindSettingsEnded   = "settings-ended"        // backups or notifications have ended
+	KindSettingsIgnored = "settings-ignored"      // the server runs alone with Nacos's variables for a cluster
 	KindRestoreSetting  = "restore-setting"       // the next restore would go back to an old backup
 	KindServerWaiting   = "server-waiting"        // a server without data serves no clients, because backups may have data
 	KindServerHolding   = "server-holding"        // the data is older than its backups

@@ -73,6 +73,7 @@ var kinds = []Kind{
 	{Name: opsv1.KindTargetMissing, Severities: onlyCritical, Alert: anyProblem},
 	{Name: opsv1.KindSettingsPending, Severities: onlyWarning, Alert: anyProblem},
 	{Name: opsv1.KindSettingsEnded, Severities: onlyWarning, Alert: anyProblem},
+	{Name: opsv1.KindSettingsIgnored, Severities: onlyWarning, Alert: anyProblem},
 	{Name: opsv1.KindRestoreSetting, Severities: onlyWarning, Alert: anyProblem},
 	{Name: opsv1.KindServerWaiting, Severities: onlyCritical},
 	{Name: opsv1.KindServerHolding, Severities: onlyCritical, Alert: "RollcallDataInDoubt"},

@@ -118,7 +118,7 @@ func newClient(p *program.Process, cmd *cobra.Command) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	servers, err := ParseServers(cmp.Or(settings.Get(FlagServer), DefaultServer))
+	servers, err := ParseServers(cmp.Or(settings.Get(FlagServer), localServer(p.Getenv)))
 	if err != nil {
 		return nil, err
 	}

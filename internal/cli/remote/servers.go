@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -16,6 +17,25 @@ const (
 	// defaultPort is the port for servers that are given without a scheme and a port.
 	defaultPort = "8848"
 )
+
+// localServer returns the address of a server that has the environment of this command, as in a container.
+func localServer(getenv func(name string) string) string {
+	var addresses []string
+	for entry := range strings.SplitSeq(getenv("ROLLCALL_LISTEN"), ",") {
+		host, port, err := net.SplitHostPort(strings.TrimSpace(entry))
+		if err != nil || port == "0" {
+			continue
+		}
+		if host == "" || host == "localhost" || net.ParseIP(host).IsUnspecified() {
+			host = "127.0.0.1"
+		}
+		addresses = append(addresses, "http://"+net.JoinHostPort(host, port))
+	}
+	if len(addresses) == 0 || slices.Contains(addresses, DefaultServer) {
+		return DefaultServer
+	}
+	return addresses[0]
+}
 
 // ParseServers parses a comma-separated list of servers. They may differ only in host and
 // port.

@@ -123,7 +123,8 @@ func (s *serve) run(ctx context.Context) error {
 	defer stopPprof()
 	s.warnIfOpen()
 	srv, err := server.New(s.running.Server, s.log, server.WithLevel(&s.level), server.WithAdminPassword(s.showPassword),
-		server.WithVersion(rollcall.Version()), server.WithEnvironment(s.process.Getenv))
+		server.WithVersion(rollcall.Version()), server.WithEnvironment(s.process.Getenv),
+		server.WithNacosClusterVariables(settings.NacosClusterVariables(s.process.Getenv)))
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -20,18 +21,25 @@ type nacosSetting struct {
 // nacosSettings lists them; the first match counts. Sources: application.properties of Nacos,
 // and the README of nacos-group/nacos-docker.
 var nacosSettings = []nacosSetting{
-	{[]string{"MODE=cluster"}, "cluster-listen", "to run a cluster, set cluster-listen, cluster-secret-file and join; otherwise the server is standalone"},
+	{
+		[]string{"MODE=cluster", "NACOS_REPLICAS"},
+		"cluster-listen", "to run a cluster, set cluster-listen, cluster-secret-file and join; otherwise the server is standalone",
+	},
 	{
 		[]string{"NACOS_SERVERS", "nacos.member.list", "nacos.core.member.lookup.type"},
 		"join", "set --join to the --cluster-listen addresses of the members, not to their client ports",
 	},
-	{[]string{"NACOS_SERVER_IP", "nacos.inetutils.*"}, "cluster-advertise", "use cluster-advertise for the address at which other members reach this server"},
-	{[]string{"NACOS_APPLICATION_PORT", "NACOS_SERVER_PORT", "server.port", "nacos.server.main.port"}, "listen", "set the port with --listen"},
+	{
+		[]string{"NACOS_SERVER_IP", "PREFER_HOST_MODE", "PREFERRED_NETWORKS", "IGNORED_INTERFACES", "USE_ONLY_SITE_INTERFACES", "nacos.inetutils.*"},
+		"advertise", "use advertise for the address at which clients reach this server, and cluster-advertise for other members",
+	},
+	{[]string{"nacos.server.grpc.port.offset"}, "grpc-listen", "set the gRPC port with --grpc-listen"},
+	{[]string{"NACOS_APPLICATION_PORT", "NACOS_SERVER_PORT", "SERVER_PORT", "server.port", "nacos.server.main.port"}, "listen", "set the port with --listen"},
 	{
 		[]string{"SERVER_SERVLET_CONTEXTPATH", "server.servlet.contextPath", "server.servlet.context-path", "nacos.server.contextPath"},
 		"http.context-path", "use http.context-path",
 	},
-	{[]string{"NACOS_CONSOLE_PORT", "nacos.console.port"}, "", "the console uses the HTTP port, which you set with --listen"},
+	{[]string{"NACOS_CONSOLE_PORT", "NACOS_CONSOLE_CONTEXTPATH", "nacos.console.port"}, "", "the console uses the HTTP port, which you set with --listen"},
 	{[]string{"NACOS_AUTH_ENABLE", "nacos.core.auth.enabled"}, "auth", "set auth to on or off; by default it is on if other machines can reach the server"},
 	{
 		[]string{"NACOS_AUTH_TOKEN_EXPIRE_SECONDS", "nacos.core.auth.plugin.nacos.token.expire.seconds", "nacos.core.auth.default.token.expire.seconds"},
@@ -79,12 +87,41 @@ func nacosEnv(environ []string, values map[string]given) (hints []Hint) {
 		if name == "MODE" { // other programs use the name too
 			name += "=" + strings.ToLower(strings.TrimSpace(value))
 		}
-		if n := nacosSettingOf(name); n != nil && value != "" && values[n.key].source == "" {
+		if n := nacosSettingOf(name); n != nil && value != "" && !n.isReplaced(value, values[n.key]) {
 			hints = append(hints, Hint{name, n.advice})
 		}
 	}
 	slices.SortFunc(hints, func(a, b Hint) int { return strings.Compare(a.Name, b.Name) })
 	return hints
+}
+
+// isReplaced reports whether own, the value of Rollcall's setting, replaces a value of Nacos. The container image
+// always sets listen, so that setting must have the same port.
+func (n *nacosSetting) isReplaced(value string, own given) bool {
+	if n.key != "listen" {
+		return own.source != ""
+	}
+	addresses := strings.Split(strings.Join(own.texts, ","), ",")
+	return slices.ContainsFunc(addresses, func(address string) bool {
+		return strings.HasSuffix(strings.TrimSpace(address), ":"+strings.TrimSpace(value))
+	})
+}
+
+// NacosClusterVariables returns the names of the variables with which Nacos's image would run a cluster.
+func NacosClusterVariables(getenv func(name string) string) (names []string) {
+	switch strings.ToLower(strings.TrimSpace(getenv("MODE"))) {
+	case "standalone":
+		return nil
+	case "cluster":
+		names = append(names, "MODE")
+	}
+	if replicas, _ := strconv.Atoi(strings.TrimSpace(getenv("NACOS_REPLICAS"))); replicas > 1 {
+		names = append(names, "NACOS_REPLICAS")
+	}
+	if strings.TrimSpace(getenv("NACOS_SERVERS")) != "" {
+		names = append(names, "NACOS_SERVERS")
+	}
+	return names
 }
 
 // property matches a line of a Java properties file.

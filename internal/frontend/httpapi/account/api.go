@@ -47,9 +47,9 @@ func (a *API) Routes() []httpd.Route {
 			httpd.Change("POST", "/v1/auth/login", httpd.Open, old.login),
 			httpd.Change("POST", "/v1/auth/users/login", httpd.Open, old.login),
 			httpd.Change("POST", "/v3/auth/user/login", httpd.Open, modern.login),
-			httpd.Change("POST", "/v1/auth/users/admin", httpd.Open, refuseFirstAdmin(envelope{Code: 409, Message: hasAdmin, Data: hasAdmin})),
-			httpd.Change("POST", "/v3/auth/user/admin", httpd.Open, refuseFirstAdmin(envelope{Code: 409, Message: hasAdmin + "."})),
 		},
+		firstAdminRoutes("the administrator was already created at the first start. "+
+			"Change the password with `rollcall users password`. For a new server, set ROLLCALL_ADMIN_PASSWORD before the first start"),
 		old.routes("/v1/auth/users", "/v1/auth/roles", "/v1/auth/permissions", ""),
 		modern.routes("/v3/auth/user", "/v3/auth/role", "/v3/auth/permission", "/list"),
 		a.operatorRoutes(),
@@ -100,13 +100,18 @@ func loginCredentials(x *httpd.Exchange) auth.Credentials {
 // hasAdmin is the text with which Nacos refuses a second first administrator.
 const hasAdmin = "have admin user cannot use it"
 
-// refuseFirstAdmin answers the call that creates the first administrator of a Nacos server.
-// Rollcall creates it at the first start, so there always is one.
-func refuseFirstAdmin(answer envelope) httpd.Handler {
-	return func(x *httpd.Exchange) {
-		x.SetHeader(reasonHeader, "the password was not set, because the administrator was already created at the first start. "+
-			"Change the password with `rollcall users password`. For a new server, set ROLLCALL_ADMIN_PASSWORD before the first start")
-		opswire.Answer(x, 200, answer)
+// firstAdminRoutes returns the calls that create the first administrator of a Nacos server. Rollcall creates the
+// administrator itself. So they answer like a Nacos that has one, with status 200, and tell why in a header.
+func firstAdminRoutes(why string) []httpd.Route {
+	refuse := func(answer envelope) httpd.Handler {
+		return func(x *httpd.Exchange) {
+			x.SetHeader(reasonHeader, "the password was not set, because "+why)
+			opswire.Answer(x, 200, answer)
+		}
+	}
+	return []httpd.Route{
+		httpd.Change("POST", "/v1/auth/users/admin", httpd.Open, refuse(envelope{Code: 409, Message: hasAdmin, Data: hasAdmin})),
+		httpd.Change("POST", "/v3/auth/user/admin", httpd.Open, refuse(envelope{Code: 409, Message: hasAdmin + "."})),
 	}
 }
 

@@ -1,6 +1,7 @@
 package account
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -38,7 +39,7 @@ func (a *API) OpenRoutes(nacos []httpd.Route) []httpd.Route {
 			}
 		}
 	}
-	return append(nacos, routes...)
+	return slices.Concat(nacos, firstAdminRoutes("authentication is off"), routes)
 }
 
 // tryLogin returns a handler that answers a correct password with a real session, which is valid

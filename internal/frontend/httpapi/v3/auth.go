@@ -19,7 +19,6 @@ func (a *API) OpenAuthRoutes() []httpd.Route {
 		httpd.Get(user+"/list", resourceUsers, a.emptyPage),
 		httpd.Get(user+"/search", resourceUsers, a.emptySearch("username")),
 		httpd.Change("POST", user, resourceUsers, a.unchangeable("username", "password")),
-		httpd.Change("POST", user+"/admin", httpd.Open, a.unchangeable()),
 		httpd.Change("PUT", user, resourceUsers, a.unchangeable("username", "newPassword")),
 		httpd.Change("DELETE", user, resourceUsers, a.unchangeable("username")),
 
