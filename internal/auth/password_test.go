@@ -3,7 +3,6 @@ package auth
 import (
 	"errors"
 	"log/slog"
-	"strings"
 	"testing"
 	"time"
 
