@@ -9,6 +9,7 @@ data-dir: /var/lib/rollcall
 #listen: 0.0.0.0:8848
 
 # Backups, and a server that comes back by itself after the loss of its disk. For a folder, also run
-# `systemctl edit rollcall`, and add RequiresMountsFor=FOLDER to [Unit] and ReadWritePaths=FOLDER to [Service].
+# `systemctl edit rollcall`, and name its mount point: After=mnt-backups.mount in [Unit], and
+# ReadWritePaths=-/mnt/backups in [Service].
 #backup-to: /mnt/backups/rollcall
 #restore-if-empty: on
