@@ -44,7 +44,7 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool) domains {
 		services = d.replicaState
 	}
 	d.configState = configs.NewState(cfg.Configs)
-	d.configState.Subscribe(configs.Subscriber{Changed: d.audit.ConfigsChanged})
+	d.configState.Subscribe(configs.Subscriber{Changed: d.audit.ConfigsChanged, Erased: d.audit.ConfigsChanged})
 	d.inForce = newSettingsInForce(cfg, d.audit)
 	copied := sites.Domains{Configs: d.configState, Accounts: d.directory, Registry: d.store, AccountsCopied: d.audit.AccountsCopied}
 	if clustered {

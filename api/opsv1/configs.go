@@ -95,6 +95,8 @@ type ConfigVersion struct {
 	OvertakenBy int64 `json:"overtakenBy,omitempty"`
 	// Unencrypted is set if the data ID begins with "cipher-" and the content has no data key.
 	Unencrypted bool `json:"unencrypted,omitempty"`
+	// Erased is set if an administrator has erased the content. The version then has no MD5 and no size.
+	Erased bool `json:"erased,omitempty"`
 
 	// Content and DataKey (the encryptedDataKey of Nacos) are in the answer of GET
 	// /rollcall/v1/config, and in lists if they are requested.
@@ -303,7 +305,8 @@ type ConfigListener struct {
 	// Member is the member of the cluster that the client uses, as host:port.
 	Member string `json:"member,omitempty"`
 	// MD5 identifies the content that the client holds, and is empty if it holds none. Version is
-	// missing then, and also if the server has no version with that content.
+	// missing then, and also if the server has no version with that content. A placeholder stands for an MD5
+	// that may be that of an erased version.
 	MD5     string `json:"md5,omitempty"`
 	Version int64  `json:"version,omitempty"`
 	// Since is when the member first saw the client with this content.

@@ -12,6 +12,8 @@ type ConfigRollback struct {
 	// Unknown lists changed configurations that stay as they are, because their history does not reach
 	// back so far.
 	Unknown []ConfigKey `json:"unknown,omitempty"`
+	// Erased lists the configurations of Unknown whose former content was erased.
+	Erased []ConfigKey `json:"erased,omitempty"`
 	// Danger says why the rollback needs the parameter confirm, if it does: it deletes all configurations
 	// of the namespace, or some that clients listen to.
 	Danger string `json:"danger,omitempty"`

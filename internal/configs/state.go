@@ -34,6 +34,13 @@ func NewState(cfg Config) *State {
 func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
 	applied := s.catalog.Apply(data)
 	s.announce(applied.Events)
+	if len(applied.Erased) > 0 {
+		s.eachSubscriber(func(sub *Subscriber) {
+			if sub.Erased != nil {
+				sub.Erased(applied.Erased)
+			}
+		})
+	}
 	return command.Result{Value: applied.Outcomes, Err: applied.Err, Unreadable: applied.Unreadable}
 }
 
@@ -88,6 +95,8 @@ type Subscriber struct {
 	// Changed gets the new versions of one write, after they have become readable. It must not
 	// modify the slice.
 	Changed func([]catalog.Event)
+	// Erased is like Changed, for the versions of one erasure.
+	Erased func([]catalog.Event)
 	// Reset is called when a snapshot or backup has replaced all configurations.
 	Reset func()
 }

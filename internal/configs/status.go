@@ -128,9 +128,10 @@ func (s *Store) listenStatus(e *entry) ListenStatus {
 	l := e.listener
 	h := ListenStatus{
 		Key: e.topic.key().Canonical(), Listener: l.id, ClientID: l.client.ID, Address: l.client.Address, App: l.client.App, Program: l.client.Program, GRPC: l.client.GRPC,
-		MD5: e.known.String(), Since: e.since, Looping: e.reports == loopReports, Idle: l.poll != nil && !l.poll.idleSince.IsZero(),
+		Since: e.since, Looping: e.reports == loopReports, Idle: l.poll != nil && !l.poll.idleSince.IsZero(),
 	}
 	c := s.catalog.Get(h.Key)
+	h.MD5 = c.ShownMD5(e.known).String()
 	wanted := c.Choose(&l.client)
 	if wanted != nil {
 		h.Wanted = wanted.Number

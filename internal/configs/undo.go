@@ -40,6 +40,8 @@ type Undo struct {
 	// Frameworks and Unknown have changed too, but stay: frameworks write the former, and the history of
 	// the latter does not reach back so far. Both have only keys that the author may read.
 	Frameworks, Unknown []catalog.Key
+	// Erased has the keys of Unknown whose former content was erased.
+	Erased []catalog.Key
 	// Horizon is the time before which deleted configurations have left the history.
 	Horizon time.Time
 	// Danger says why the undo must be confirmed, or is empty.
@@ -100,6 +102,9 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 			return Undo{}, errMisdated(c.Key, misdated, since)
 		case !known:
 			undo.Unknown = append(undo.Unknown, c.Key)
+		case restoresErased(c, changes):
+			undo.Unknown = append(undo.Unknown, c.Key)
+			undo.Erased = append(undo.Erased, c.Key)
 		default:
 			undo.Changes = append(undo.Changes, changes...)
 		}
@@ -110,6 +115,13 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 		err = command.Refuse(command.ConfigConflict, "confirm", "", "nothing was changed, because %s. Review a dry run, then confirm the rollback", undo.Danger)
 	}
 	return undo, err
+}
+
+// restoresErased reports whether the changes of an undo need an erased version of c.
+func restoresErased(c *catalog.Config, changes []catalog.Change) bool {
+	return slices.ContainsFunc(changes, func(change catalog.Change) bool {
+		return change.Action == catalog.Rollback && c.Version(change.ToVersion).IsErased()
+	})
 }
 
 // errMisdated returns the error for a version that cannot be placed before or after the time of a rollback.

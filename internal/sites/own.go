@@ -75,6 +75,7 @@ func (s *Site) keepsOwn(r *record) bool {
 type Reach struct {
 	configs   *configs.State
 	follows   bool
+	primary   string
 	followers []string
 	excepts   map[string]Patterns // by follower
 }
@@ -82,7 +83,7 @@ type Reach struct {
 // Reach returns the present reach. It does no I/O.
 func (s *Site) Reach() Reach {
 	r := s.record()
-	reach := Reach{configs: s.deps.State.domains.Configs, follows: r.Role == follower, followers: r.Followers}
+	reach := Reach{configs: s.deps.State.domains.Configs, follows: r.Role == follower, primary: r.Primary, followers: r.Followers}
 	if len(r.Details) > 0 {
 		reach.excepts = map[string]Patterns{}
 	}
@@ -90,6 +91,14 @@ func (s *Site) Reach() Reach {
 		reach.excepts[name] = selection{Except: details.Except}.patterns()
 	}
 	return reach
+}
+
+// Linked returns the name of the primary at a follower, and otherwise the names of the followers.
+func (r Reach) Linked() []string {
+	if r.follows && r.primary != "" {
+		return []string{r.primary}
+	}
+	return r.followers
 }
 
 // OnlyHere reports whether this site has a configuration for itself, or would if it created the key.

@@ -47,7 +47,7 @@ export, import and diff.`,
 		subs  []*cobra.Command
 	}{
 		{"Read:", []*cobra.Command{listCommand(p), getCommand(p), searchCommand(p), historyCommand(p), diffCommand(p), statusCommand(p), watchCommand(p)}},
-		{"Change:", []*cobra.Command{publishCommand(p), editCommand(p), copyCommand(p), deleteCommand(p), rollbackCommand(p)}},
+		{"Change:", []*cobra.Command{publishCommand(p), editCommand(p), copyCommand(p), deleteCommand(p), rollbackCommand(p), eraseCommand(p)}},
 		{"Change step by step:", []*cobra.Command{rolloutCommand(p), promoteCommand(p), abortCommand(p)}},
 		{"Folders and archives:", []*cobra.Command{applyCommand(p), exportCommand(p), importCommand(p)}},
 	} {

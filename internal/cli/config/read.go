@@ -301,7 +301,11 @@ versions that clients currently receive. "config diff NAME VERSION" shows what a
 				if v.Live {
 					version += " *"
 				}
-				table.Row(w, version, table.Stamp(v.Time), changeOf(v), formatSize(v.Size), formatAuthor(v.Author), reasonOf(v))
+				size := formatSize(v.Size)
+				if v.Erased {
+					size = "erased"
+				}
+				table.Row(w, version, table.Stamp(v.Time), changeOf(v), size, formatAuthor(v.Author), reasonOf(v))
 			}
 		})
 	})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -60,8 +61,11 @@ func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string,
 	if err := s.conclude(ctx, f, result, &result.delivery, s.formatRollback(done), done.Outcomes); err != nil {
 		return err
 	}
-	if len(done.Unknown) > 0 {
-		return fmt.Errorf("the history of %s does not go back far enough; get the earlier content from a backup", count(len(done.Unknown), "configuration"))
+	if n := len(done.Unknown) - len(done.Erased); n > 0 {
+		return fmt.Errorf("the history of %s does not go back far enough; get the earlier content from a backup", count(n, "configuration"))
+	}
+	if n := len(done.Erased); n > 0 {
+		return fmt.Errorf("the earlier content of %s was erased; roll back to another version", count(n, "configuration"))
 	}
 	return nil
 }
@@ -92,7 +96,11 @@ func (s *session) formatRollback(done *opsv1.ConfigRollback) string {
 		text.WriteString(s.formatOutcome(&done.Outcomes[i], done.DryRun))
 	}
 	for _, key := range done.Unknown {
-		fmt.Fprintf(&text, "not rolled back: %s, whose history does not go back far enough\n", s.name(key))
+		why := "history does not go back far enough"
+		if slices.Contains(done.Erased, key) {
+			why = "earlier content was erased"
+		}
+		fmt.Fprintf(&text, "not rolled back: %s, whose %s\n", s.name(key), why)
 	}
 	if n := len(done.Frameworks); n > 0 {
 		fmt.Fprintf(&text, "skipped %s with framework metadata, such as %s\n", count(n, "configuration"), s.name(done.Frameworks[0]))

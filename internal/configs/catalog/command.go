@@ -35,7 +35,7 @@ const (
 	legacyAgeRevisions = "config/age-revisions"
 )
 
-// Command is a [*Write], [*Part], [*Commit], [*Discard], [*Prune] or [*AgeRevisions].
+// Command is a [*Write], [*Part], [*Commit], [*Discard], [*Prune], [*AgeRevisions] or [*Erase].
 type Command interface{ isCommand() }
 
 func (*Write) isCommand()        {}
@@ -44,6 +44,7 @@ func (*Commit) isCommand()       {}
 func (*Discard) isCommand()      {}
 func (*Prune) isCommand()        {}
 func (*AgeRevisions) isCommand() {}
+func (*Erase) isCommand()        {}
 
 func logCommands() command.Table[Command] {
 	return command.Table[Command]{
@@ -58,6 +59,7 @@ func logCommands() command.Table[Command] {
 		{Name: StrictPrune, Type: (*Prune)(nil)},
 		{Name: AgeRevisionsName, Type: (*AgeRevisions)(nil)},
 		{Name: legacyAgeRevisions, Type: (*AgeRevisions)(nil)},
+		{Name: EraseName, Type: (*Erase)(nil)},
 	}
 }
 
@@ -262,6 +264,8 @@ type Applied struct {
 	// Outcomes has an entry for each change of a write, and Events one for each new version.
 	Outcomes []Outcome
 	Events   []Event
+	// Erased has an entry for each version that an [Erase] has changed, with the author and message of that command.
+	Erased []Event
 	// Err says why the command was refused. Then no configuration has changed.
 	Err error
 	// Unreadable is set if Err says that this version cannot decode the command.
@@ -294,6 +298,8 @@ func (c *Catalog) apply(pieces ...[]byte) Applied {
 		c.prune(cmd)
 	case *AgeRevisions:
 		return c.ageRevisions(cmd)
+	case *Erase:
+		return c.erase(cmd)
 	}
 	return Applied{}
 }

@@ -36,6 +36,9 @@ func (c *Config) CopySince(id int64) *CopiedKey {
 		if v.ID <= id {
 			break
 		}
+		if v.IsErased() { // the follower would take it for an empty content
+			continue
+		}
 		if c.isOld(v) {
 			oldBytes += v.oldSize()
 			if oldBytes > maxCopiedHistory {

@@ -61,8 +61,11 @@ func ParseMD5(text string) (sum MD5) {
 			return sum
 		}
 	}
-	return MD5{len(sum) - 1: 1}
+	return unknownMD5()
 }
+
+// unknownMD5 returns a sum that no content has.
+func unknownMD5() MD5 { return MD5{md5.Size - 1: 1} }
 
 // Append appends 32 lower-case hexadecimal digits to b, or nothing for the zero value.
 func (m MD5) Append(b []byte) []byte {
@@ -81,5 +84,5 @@ func (k Key) IsCipher() bool { return strings.HasPrefix(k.DataID, "cipher-") }
 // LacksDataKey reports whether the data ID asks for encryption, and v is a content without a data
 // key. Servers never encrypt, so such a content is usually a secret in the clear. v may be nil.
 func (k Key) LacksDataKey(v *Version) bool {
-	return k.IsCipher() && v != nil && v.Op != Deleted && v.DataKey == ""
+	return k.IsCipher() && v != nil && v.HasContent() && v.DataKey == ""
 }

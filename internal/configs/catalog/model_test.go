@@ -259,6 +259,8 @@ func FuzzApply(f *testing.F) {
 	}
 	f.Add(encode(f, &Part{Upload: "u", MaxStaged: 10, Data: []byte("x")}))
 	f.Add(encode(f, &Prune{Before: 5, Bytes: 1}))
+	f.Add(encode(f, &Erase{Key: named("0"), Versions: []int64{1}}))
+	f.Add(encode(f, &Erase{}))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		c := New()
 		publish(t, c, Key{"", "G", "0"}, "1", 1)

@@ -256,6 +256,9 @@ func (p *plan) act(c *Config, change *Change, gray string) error {
 		if err != nil {
 			return err
 		}
+		if err := c.Key.CheckKept(v); err != nil {
+			return err
+		}
 		p.publish(c, change, v.copyAsNormal(Patch{Type: new(v.Attributes().Type)}.onto(cmp.Or(c.Current, v))))
 	case Promote:
 		v := c.Live(gray)
@@ -308,15 +311,22 @@ func (p *plan) rollbackTarget(c *Config, number int64) (*Version, error) {
 	var v *Version
 	switch {
 	case number != 0:
-		v = c.Version(number)
+		return c.published(number)
 	case p.write.Legacy:
 		v = c.newest(func(v *Version) bool { return v.Gray == nil && v.Op != Deleted && v.MD5 != c.Current.Sum() })
 	default:
 		v = c.previous()
 	}
-	switch {
-	case v == nil && number == 0:
+	if v == nil {
 		return nil, command.Refuse(command.ConfigNotFound, "version", "", "%s has no earlier version with other content", c.Key)
+	}
+	return v, nil
+}
+
+// published returns the version with a number, or an error if there is none or it is a deletion.
+func (c *Config) published(number int64) (*Version, error) {
+	v := c.Version(number)
+	switch {
 	case v == nil:
 		return nil, command.Refusal(command.ConfigNotFound, "version", fmt.Sprint(number), phrase.New("version-not-found", "%s has no version %{version}d", c.Key, number))
 	case v.Op == Deleted:

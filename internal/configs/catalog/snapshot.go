@@ -68,6 +68,7 @@ type versionRecord struct {
 	Warning     string      `json:"warning,omitempty"`
 	WarningCode phrase.Code `json:"warningCode,omitempty"`
 	CopyOf      int64       `json:"copyOf,omitempty"`
+	Erased      bool        `json:"erased,omitempty"`
 	DataKey     string      `json:"dataKey,omitempty"`
 	Content     string      `json:"content,omitempty"`
 }
@@ -75,7 +76,7 @@ type versionRecord struct {
 func (v *Version) record() versionRecord {
 	return versionRecord{
 		ID: v.ID, ConfigID: v.ConfigID, Number: v.Number, At: v.At, Op: v.Op, Gray: v.Gray, Attributes: v.Attributes(), Author: v.Author(),
-		Message: v.Message, Warning: v.Warning, WarningCode: v.WarningCode, CopyOf: v.CopyOf, DataKey: v.DataKey, Content: v.Content,
+		Message: v.Message, Warning: v.Warning, WarningCode: v.WarningCode, CopyOf: v.CopyOf, Erased: v.IsErased(), DataKey: v.DataKey, Content: v.Content,
 	}
 }
 
@@ -208,7 +209,7 @@ func readConfig(d *json.Decoder, r *configRecord) (*Config, error) {
 			Warning: r.Warning, WarningCode: r.WarningCode,
 			CopyOf: r.CopyOf, DataKey: r.DataKey, Content: r.Content, attributes: unique.Make(r.Attributes), author: unique.Make(r.Author),
 		}
-		if v.Op != Deleted {
+		if r.Op != Deleted && !r.Erased {
 			v.MD5 = Sum(v.Content)
 		}
 		c.add(v)

@@ -4,7 +4,8 @@ import "slices"
 
 // UndoSince returns the changes that give c and its gray releases the state that they had at a moment,
 // for which c has no [Moment.Misdated] version. Each change has the present version as its condition.
-// known is false if the history no longer shows that state.
+// known is false if the history no longer shows that state. For an erased version, the change is a rollback,
+// which a write refuses.
 func (c *Config) UndoSince(m Moment) (changes []Change, known bool) {
 	cut := slices.IndexFunc(c.Versions, func(v *Version) bool {
 		after, _ := m.isAfter(v)
@@ -90,7 +91,7 @@ func (v *Version) republish(key Key, present *Version) Change {
 	}
 	// A rollback needs no content in the log, but restores no other attribute than the type.
 	a := v.Attributes()
-	if v.Gray == nil && (present == nil || (Patch{Type: &a.Type}).onto(present) == a) {
+	if v.IsErased() || v.Gray == nil && (present == nil || (Patch{Type: &a.Type}).onto(present) == a) {
 		change.Action = Rollback
 		change.ToVersion = v.Number
 		return change

@@ -57,6 +57,7 @@ const (
 	Deleted   Op = "deleted"
 	Unchanged Op = "unchanged" // the configuration was already as requested
 	Skipped   Op = "skipped"   // see [Change.KeepExisting]
+	Erased    Op = "erased"    // see [Erase]
 )
 
 // Version is one state of a configuration, or of one of its gray releases.
@@ -105,13 +106,19 @@ func (v *Version) Author() Author { return v.author.Value() }
 // StoredAt returns when this server stored the version, in milliseconds. No client can choose it.
 func (v *Version) StoredAt() int64 { return max(v.At, v.Author().Imported) }
 
-// Sum returns the MD5 of the content. It is the zero value if v is nil or a deletion.
+// Sum returns the MD5 of the content. It is the zero value if v is nil, a deletion or erased.
 func (v *Version) Sum() MD5 {
 	if v == nil {
 		return MD5{}
 	}
 	return v.MD5
 }
+
+// HasContent reports whether v is neither a deletion nor erased.
+func (v *Version) HasContent() bool { return v.MD5 != MD5{} }
+
+// IsErased reports whether v has lost its content, MD5, data key and warning; see [Erase].
+func (v *Version) IsErased() bool { return v.Op != Deleted && !v.HasContent() }
 
 // GrayName returns the name of the gray release, or "" for a normal version.
 func (v *Version) GrayName() string { return v.Gray.Name() }
@@ -241,7 +248,8 @@ func (c *Config) Before(v *Version) *Version {
 }
 
 // previous returns the version that a rollback restores by default, or nil: the newest normal
-// version whose content or data key differs from the current one.
+// version whose content or data key differs from the current one. It may be erased: a rollback then fails,
+// instead of going back further than its author expects.
 func (c *Config) previous() *Version {
 	return c.newest(func(v *Version) bool { return v.Gray == nil && v.Op != Deleted && !v.hasContentOf(c.Current) })
 }
@@ -282,7 +290,7 @@ func (c *Config) normalBefore(v *Version) *Version {
 
 // WithMD5 returns the newest version whose content has this MD5, or nil.
 func (c *Config) WithMD5(sum MD5) *Version {
-	return c.newest(func(v *Version) bool { return v.Op != Deleted && v.MD5 == sum })
+	return c.newest(func(v *Version) bool { return v.HasContent() && v.MD5 == sum })
 }
 
 func (c *Config) newest(match func(*Version) bool) *Version {
@@ -358,6 +366,5 @@ func (c *Config) LastWithContent() *Version {
 	if c.Exists() {
 		return c.Latest()
 	}
-	hasContent := func(v *Version) bool { return v.Op != Deleted }
-	return cmp.Or(c.previous(), c.newest(hasContent), c.Latest())
+	return cmp.Or(c.previous(), c.newest((*Version).HasContent), c.Latest())
 }

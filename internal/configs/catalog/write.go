@@ -140,7 +140,7 @@ type Outcome struct {
 	FormerSource string
 }
 
-// Event reports a new version. It has no content, so it may be logged and shown.
+// Event reports a new or erased version. It has no content, so it may be logged and shown.
 type Event struct {
 	Key    Key
 	Op     Op

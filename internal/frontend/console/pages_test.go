@@ -89,6 +89,7 @@ func TestConsole(t *testing.T) {
 		"edits of masks":            testMaskEdits,
 		"secrets by name":           testNamedSecrets,
 		"compare with any other":    testCompareWith,
+		"erase a version":           testErase,
 		"common prefix":             testCommonPrefix,
 		"patches":                   testPatches,
 		"sites":                     testSites,

@@ -194,6 +194,31 @@ func testNamedSecrets(t *testing.T, chromium context.Context) {
 	p.see("table.metadata", "hush")
 }
 
+// testErase erases one version in the console, while another administrator erases the other.
+func testErase(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	for _, content := range []string{"a: hush-1", "a: hush-2", "a: mended"} {
+		put(t, s, "db.yaml", content)
+	}
+	put(t, s, "copy.yaml", "a: hush-2")
+	p := newTab(t, chromium, s.URL()+"/#/config/public/DEFAULT_GROUP/db.yaml?tab=versions&version=2")
+	p.click(".versions button", "Erase content")
+	p.see("dialog form:invalid .preview", "copy.yaml v1")
+	p.click("dialog input[type=checkbox]", "")
+	p.confirm("Erase")
+	p.see(".versions .empty", "v2 was erased")
+	p.click(".versions li:first-child button", "v3")
+	p.seeCode(".versions", "mended")
+	p.expectNoSecret("the next version")
+
+	p.click(".versions li:last-child button", "v1")
+	p.seeCode(".versions", "hush-1")
+	post(t, s, "POST", "/rollcall/v1/config/erase", "dataId=db.yaml", "versions=1")
+	p.see(".versions .empty", "v1 was erased")
+	p.open("#/history")
+	p.see("main table", "Erased")
+}
+
 // testPatches checks that a preview rebuilds random contents from the server's patches.
 func testPatches(t *testing.T, chromium context.Context) {
 	const seed = 1

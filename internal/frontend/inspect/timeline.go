@@ -195,6 +195,7 @@ func (in *Inspector) Timeline(ctx context.Context, key application.Key, since ti
 				pending = opsv1.TimelinePoint{Time: e.At.Wall, Healthy: c.healthy, Unhealthy: c.unhealthy}
 			}
 			c.undo(app, e)
+		case change.event().Config.Change == opsv1.ConfigErased: // no client gets anything new
 		case len(out.Marks) < maxMarks:
 			out.Marks = append(out.Marks, opsv1.TimelineMark{Time: e.At.Wall, Config: change.event().Config})
 		}

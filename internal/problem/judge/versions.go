@@ -61,7 +61,7 @@ func originOf(c *catalog.Config, v *catalog.Version) *catalog.Version {
 		if earlier.Number >= v.Number || endedByPromotion {
 			continue
 		}
-		if earlier.MD5 != v.MD5 {
+		if earlier.IsErased() || earlier.MD5 != v.MD5 {
 			break
 		}
 		origin = earlier
@@ -127,7 +127,7 @@ func (j *Judge) rollbackTarget(c *catalog.Config, v *catalog.Version) int64 {
 	rejected := map[catalog.MD5]bool{v.MD5: true}
 	for i, old := range slices.Backward(normal) {
 		switch {
-		case old.Number > v.Number || old.Op == catalog.Deleted || rejected[old.MD5]:
+		case old.Number > v.Number || !old.HasContent() || rejected[old.MD5]:
 		case slices.ContainsFunc(j.suspicions, func(s Suspicion) bool { return s.Publication.Key == c.Key && s.Publication == publicationOf(c, old) }):
 			rejected[old.MD5] = true
 		default:

@@ -120,7 +120,7 @@ func (s *Server) rollcallHistory(ctx context.Context, key Key) (past []Version, 
 		return nil, err
 	}
 	for _, v := range slices.Backward(versions) {
-		if v.Live || v.Gray != nil {
+		if v.Live || v.Erased || v.Gray != nil {
 			continue
 		}
 		old := opsv1.Config{ConfigVersion: v}

@@ -28,7 +28,7 @@ export type Attributes = { type: string, app: string, description: string, tags:
 export type Version = Partial<Attributes> & {
   version: number, time: number, change: string, size: number, md5?: string, live?: boolean, gray?: GrayRule & { name: string },
   author: { user?: string, stated?: string, from?: string }, message?: string, warning?: string, warningCode?: Phrase, copyOf?: number, successor?: number, content?: string, dataKey?: string,
-  overtakenBy?: number, use?: string, effect?: string, schema?: string,
+  erased?: boolean, overtakenBy?: number, use?: string, effect?: string, schema?: string,
 }
 export type Config = ConfigKey & Version & { writable: boolean, onlyHere?: boolean, source?: string, releases?: Version[], matches?: { line: number, text: string, gray?: string }[] }
 export type Outcome = ConfigKey & { change: string, version?: number, before?: number, warning?: string, warningCode?: Phrase, diff?: string }

@@ -56,6 +56,8 @@ type Reach interface {
 	OnlyHere(catalog.Key) bool
 	// NotAt returns the followers that do not copy a key.
 	NotAt(catalog.Key) []string
+	// Linked returns the names of the primary or the followers.
+	Linked() []string
 }
 
 // New returns the API.
@@ -87,6 +89,7 @@ func (a *API) Routes() []httpd.Route {
 		one("DELETE", "/config/gray", auth.Write, a.abort),
 		one("POST", "/config/promote", auth.Write, a.promote),
 		one("GET", "/config/status", auth.Read, a.status),
+		httpd.Change("POST", base+"/config/erase", resourceErase, opswire.Serve(a.log, a.erase)),
 
 		many("GET", "/configs", auth.Read, a.list),
 		streamed(many("POST", "/configs/apply", auth.Write, a.apply)),

@@ -27,12 +27,16 @@ func (p permissions) MayRead(key catalog.Key) bool { return p.rights.Allow(auth.
 
 func (p permissions) MayWrite(key catalog.Key) bool { return p.rights.Allow(auth.Write, resource(key)) }
 
+func authorOf(x *httpd.Exchange, o *opsv1.ConfigApply) catalog.Author {
+	return catalog.Author{User: x.User(), From: x.Client(), API: "operator", Source: o.Source}
+}
+
 // write submits changes with the options in o.
 func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.Change) (opsv1.ConfigOutcomes, error) {
 	caller := permissions{x.Caller().Rights()}
 	sub := configs.Submission{Permissions: caller, Request: configs.Request{
 		Changes: changes, Message: o.Message, Syntax: configs.SyntaxRefuse, DryRun: o.DryRun, Adopt: o.Adopt,
-		Author: catalog.Author{User: x.User(), From: x.Client(), API: "operator", Source: o.Source},
+		Author: authorOf(x, o),
 	}}
 	if o.Force {
 		sub.Syntax = configs.SyntaxAccept

@@ -73,7 +73,7 @@ func (a *API) events(x *httpd.Exchange) (any, error) {
 	}
 	defer leave()
 	q := &queue{ready: make(chan struct{}, 1)}
-	defer a.store.Subscribe(configs.Subscriber{Changed: q.add, Reset: func() { q.add(nil) }})()
+	defer a.store.Subscribe(configs.Subscriber{Changed: q.add, Erased: func([]catalog.Event) { q.add(nil) }, Reset: func() { q.add(nil) }})()
 
 	x.SetHeader("X-Accel-Buffering", "no") // nginx would delay the events
 	// An error means that the reader has gone.

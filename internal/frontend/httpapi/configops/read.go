@@ -80,6 +80,9 @@ func (a *API) get(x *httpd.Exchange) (any, error) {
 	if raw {
 		v = cmp.Or(successorOf(c, v), v)
 	}
+	if err := c.Key.CheckKept(v); err != nil {
+		return nil, err
+	}
 	if v.Op == catalog.Deleted && (number == 0 || raw) {
 		return nil, opswire.NewRefusal(404, phrase.New("config-deleted", "%s was deleted with version %{version}d; a rollback brings it back", c.Key, v.Number))
 	}
@@ -170,6 +173,9 @@ const (
 // unified returns the difference between two versions, which may be nil. used is the length of the
 // differences that the answer has already.
 func unified(x *httpd.Exchange, key catalog.Key, from, to *catalog.Version, used int64) (diff string, err error) {
+	if err := cmp.Or(key.CheckKept(to), key.CheckKept(from)); err != nil {
+		return "", err
+	}
 	side := func(v *catalog.Version) (label, content string) {
 		if v == nil || v.Op == catalog.Deleted {
 			return "/dev/null", ""

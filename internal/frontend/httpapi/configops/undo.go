@@ -36,6 +36,7 @@ func (a *API) rollbackToTime(x *httpd.Exchange) (any, error) {
 		options.Message = "rollback to " + to.UTC().Format("2006-01-02T15:04:05.000Z")
 	}
 	answer := opsv1.ConfigRollback{To: to.UnixMilli(), Danger: undo.Danger, Frameworks: wireKeys(undo.Frameworks), Unknown: wireKeys(undo.Unknown)}
+	answer.Erased = wireKeys(undo.Erased)
 	if to.Before(undo.Horizon) {
 		answer.Horizon = undo.Horizon.UnixMilli()
 	}

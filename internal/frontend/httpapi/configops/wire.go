@@ -33,7 +33,7 @@ func wireVersion(c *catalog.Config, v *catalog.Version, content bool) opsv1.Conf
 	version := opsv1.ConfigVersion{
 		Version: v.Number, Time: v.At, Change: string(v.Op), Gray: wireGray(v.Gray), Live: c.Live(v.GrayName()) == v, MD5: v.MD5.String(), Size: len(v.Content),
 		ConfigAttributes: opsv1.ConfigAttributes(v.Attributes()), Author: wireAuthor(v.Author()), Message: v.Message, CopyOf: v.CopyOf,
-		Warning: v.Warning, WarningCode: phrase.Decode[opsv1.Phrase](v.WarningCode),
+		Warning: v.Warning, WarningCode: phrase.Decode[opsv1.Phrase](v.WarningCode), Erased: v.IsErased(),
 	}
 	version.Unencrypted = c.Key.LacksDataKey(v)
 	if next := successorOf(c, v); next != nil {

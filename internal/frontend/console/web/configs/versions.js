@@ -1,4 +1,4 @@
-// The tab with the versions of a configuration, their differences, and rollback.
+// The tab with the versions of a configuration, their differences, rollback and erasure.
 
 /** @import { FieldEvent, Update, Version } from '../types.js' */
 /** @import { Shown, Tab } from './page.js' */
@@ -8,10 +8,12 @@ import { time } from '../event.js'
 import { t } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { rewrite } from '../route.js'
+import { self } from '../session.js'
 import { fault, more, name, plain, say } from '../ui.js'
 import { textOf } from '../widgets.js'
 import { authorOf, configLink, messageField, placeOf, ruleText, versionLabel } from './common.js'
 import { askAboutDifference, Difference } from './difference.js'
+import { erase } from './erase.js'
 
 const page = 50 // versions
 
@@ -36,7 +38,7 @@ export default function versions(shown, query, update) {
   const withContent = async (v) => {
     if (!v || v.change === 'deleted' && !v.successor) return v
     const version = v.successor ?? v.version // the end of a gray release shows what its clients got
-    return [pair?.before, pair?.after].find((known) => known?.version === version) ?? get('config', { ...shown.key, version })
+    return [...list.versions.filter((one) => one.erased), pair?.before, pair?.after].find((known) => known?.version === version) ?? get('config', { ...shown.key, version })
   }
   const refresher = new Refresher(async () => {
     try {
@@ -56,14 +58,16 @@ export default function versions(shown, query, update) {
   const entry = (v) => html`<li><button aria-current=${v.version === pair?.entry.version ? 'true' : nothing}
       @click=${() => { chosen = v.version; rewrite({ version: chosen }); refresher.request() }}>
     <span><strong>v${v.version}</strong> ${badges(v)}</span>${v.message ? name(v.message) : nothing}<small>${authorOf(v)} · ${time(v.time)}</small></button></li>`
-  /** @param {{ before?: Version, after: Version }} sides */
-  const details = ({ before, after }) => html`<div class="filters">
+  /** @param {{ before?: Version, after: Version, entry: Version }} sides */
+  const details = ({ before, after, entry: v }) => html`<div class="filters">
       <select aria-label=${t('difference')} @change=${(/** @type {FieldEvent} */ event) => { against = event.target.value; refresher.request() }}>
         ${['previous', 'current', 'itself'].map((key) => html`<option value=${key}>${t(`versions.${key}`)}</option>`)}</select>
       <span class="push"></span>
-      ${shown.writable && after.change !== 'deleted' && !after.gray && after.version !== shown.normal?.version
+      ${self.admin && !v.live && !v.erased && v.change !== 'deleted'
+        ? html`<button class="danger" @click=${() => erase(shown.key, v, () => refresher.request()).catch((e) => say(e.message))}>${t('erase.open')}</button>` : nothing}
+      ${shown.writable && !after.erased && after.change !== 'deleted' && !after.gray && after.version !== shown.normal?.version
         ? html`<button @click=${() => rollBack(shown, after)}>${t('rollback.to', { version: after.version })}</button>` : nothing}</div>
-    ${difference.render({ label: before ? versionLabel(before) : t('none'), content: before?.content }, { label: versionLabel(after), content: after.content }, after.type, update)}`
+    ${after.erased ? html`<p class="empty">${t('erase.done', { version: after.version })}</p>` : difference.render(sideOf(before), sideOf(after), after.type, update)}`
   return {
     changed: () => refresher.request(),
     stop() {
@@ -76,11 +80,18 @@ export default function versions(shown, query, update) {
   }
 }
 
+/** @param {Version} [v] with its content */
+function sideOf(v) {
+  if (!v) return { label: t('none') }
+  return { label: v.erased ? `${versionLabel(v)} · ${t('change.erased')}` : versionLabel(v), content: v.content }
+}
+
 /** @param {Version} v */
 function badges(v) {
   return html`${v.live ? html`<span class="badge ok">${t('versions.live')}</span>` : nothing}
     ${v.gray ? html`<span class="badge warn" title=${ruleText(v.gray)}>${t(v.change === 'deleted' ? 'gray.ended' : 'gray.short')}</span>` : nothing}
     ${v.change === 'deleted' && !v.gray ? html`<span class="badge bad">${t('deleted')}</span>` : nothing}
+    ${v.erased ? html`<span class="badge">${t('change.erased')}</span>` : nothing}
     ${v.successor ? html`<span class="badge">${t('versions.successor', { version: v.successor })}</span>` : nothing}
     ${v.copyOf ? html`<span class="badge">${t('versions.copy', { version: v.copyOf })}</span>` : nothing}`
 }
@@ -92,7 +103,7 @@ function badges(v) {
 function rollBack({ key, normal, reload }, v) {
   askAboutDifference({
     title: t('rollback.title', { name: plain(key.dataId), version: v.version }), place: placeOf(key), action: t('rollback'), dataId: key.dataId, type: v.type,
-    before: { label: normal ? versionLabel(normal) : t('none'), content: normal?.content }, after: { label: versionLabel(v), content: v.content },
+    before: sideOf(normal), after: sideOf(v),
     more: html`<p class="muted">${t('rollback.why')}</p>${messageField()}`,
     async run(form) {
       const outcome = await send('POST', 'config/rollback', { ...key, version: v.version, ifVersion: normal?.version ?? 0, message: textOf(form, 'message') })
