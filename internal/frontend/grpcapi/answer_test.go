@@ -52,7 +52,10 @@ func TestAnswers(t *testing.T) {
 			{"push acknowledgement", c, "PushAckRequest", "{}", grpcv2.ErrorResponse, 500, 302, ""},
 			{"lock", c, "LockOperationRequest", "{}", grpcv2.ErrorResponse, 500, 302, ""},
 			{"AI", c, "QueryMcpServerRequest", "{}", grpcv2.ErrorResponse, 500, 302, ""},
-			{"fuzzy watch without the ability", c, grpcv2.FuzzyWatch, `{"groupKeyPattern":"public>>*>>none*","watchType":"WATCH"}`, grpcv2.FuzzyWatchResponse, 200, 0, ""},
+			{
+				"fuzzy watch without the ability", c, grpcv2.FuzzyWatch, `{"groupKeyPattern":"public>>*>>none*","watchType":"WATCH"}`,
+				grpcv2.FuzzyWatchResponse, 200, 0, "",
+			},
 			{"before setup", stranger, grpcv2.InstanceType, "{broken", grpcv2.ErrorResponse, 500, 301, "Connection is unregistered."},
 			{"health before setup", stranger, grpcv2.HealthCheck, "{}", grpcv2.ErrorResponse, 500, 301, ""},
 			{"health", c, grpcv2.HealthCheck, `{"requestId":"7"}`, grpcv2.HealthCheckResponse, 200, 0, ""},

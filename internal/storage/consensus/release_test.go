@@ -19,8 +19,8 @@ import (
 
 // The newest protocol versions of earlier releases.
 const (
-	tooOldVersion   = 1
-	previousVersion = 2
+	tooOldVersion   = 2
+	previousVersion = 3
 )
 
 // releasedHello returns the hello of an earlier release.
