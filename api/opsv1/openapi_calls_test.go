@@ -61,8 +61,8 @@ var sections = []struct {
 		{id: "explain", route: "GET /explain", summary: "Explain why a query does or does not return an instance", params: oneService + "ip port cluster.filter clusters healthyOnly api limit local", answer: "Explanation"},
 	}},
 	{"Applications", []call{
-		{id: "listApplications", route: "GET /applications", summary: "List applications with their sizes, those with problems first. Like all calls about applications, it reads the whole registry", params: "namespace.all group.filter search.applications problems local " + page, answer: "Applications"},
-		{id: "getApplication", route: "GET /application", summary: "Show an application with its problems, instances, services, neighbours and configurations", params: "application.one! group.application namespace limit local", answer: "Application"},
+		{id: "listApplications", route: "GET /applications", summary: "List applications with their sizes, those with problems first", params: "namespace.all group.filter search.applications machine problems local " + page, answer: "Applications"},
+		{id: "getApplication", route: "GET /application", summary: "Show an application with its problems, instances, services, neighbours and configurations", params: "application.one! group.application namespace machine limit local", answer: "Application"},
 		{id: "getApplicationMap", route: "GET /applications/map", summary: "Show which applications call which, and whom the outage of one affects", params: "namespace.all application.selected group.selected selectedNamespace limit.map local", answer: "ApplicationMap"},
 		{id: "listApplicationChanges", route: "GET /applications/changes", summary: "List the latest changes of the last day, with one entry for all services of a process", params: "namespace.all application.one group.application limit.changes local", answer: "ApplicationChanges"},
 		{id: "getTimeline", route: "GET /applications/timeline", summary: "Show the number of instances over time, with publishes and problems", params: "namespace.all application.one group.application since.timeline local", answer: "Timeline"},
@@ -252,6 +252,7 @@ var parameters = map[string][2]string{
 	"instance":         {"repeated", "IP:PORT, or IP:PORT/CLUSTER outside DEFAULT; up to 1,000 times."},
 	"weight":           {"number", "The weight, from 0 to 10,000."},
 	"enabled":          {"boolean", "Whether queries return the instances."},
+	"machine":          {"string", "Counts only the processes at this IP address, and leaves out calls and configurations. Without it, the call reads the whole registry."},
 	"ip":               {"string", "The address of the instance."},
 	"port":             {"integer", "The port of the instance."},
 	"clusters":         {"string", "The clusters that the query names, separated by commas."},
