@@ -128,7 +128,7 @@ func (s *serve) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer s.startGCTuning(ctx, srv.Ready())()
+	defer s.startGCTuning(ctx)()
 	defer s.notifySystemd(ctx, srv.Ready())()
 	supervised := supervision{
 		run:     srv.Run,
@@ -260,15 +260,15 @@ func (s *serve) limitMemory() {
 	}
 }
 
-// startGCTuning tunes the garbage collector once the server is ready, unless GOGC is set.
+// startGCTuning tunes the garbage collector, unless GOGC is set.
 // The returned function stops the tuning.
-func (s *serve) startGCTuning(ctx context.Context, ready <-chan struct{}) (stop func()) {
+func (s *serve) startGCTuning(ctx context.Context) (stop func()) {
 	if s.process.Getenv("GOGC") != "" {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var tuning sync.WaitGroup
-	tuning.Go(func() { tuneGC(ctx, ready) })
+	tuning.Go(func() { tuneGC(ctx) })
 	return func() { cancel(); tuning.Wait() }
 }
 
