@@ -143,6 +143,7 @@ func (s *Server) addGRPC(below *cores) *grpcFrontend {
 func (s *Server) addWorkers(below *grpcFrontend) (_ *workers, err error) {
 	c := &workers{grpcFrontend: below}
 	c.snapshotter = recovery.New(s.cfg.Recovery, c.dir.Path(ephemeralFile), c.store, c.history, c.clock, c.grpc.Away, s.logger)
+	c.snapshotter.Excused = c.grpc.Excused
 	if c.log.IsClustered() {
 		probes := cluster.NewProbeAssignment(c.dir.ID())
 		c.checker = health.NewChecker(s.cfg.Health, c.store, c.core, probes.IsOwn, s.logger)

@@ -30,13 +30,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/admission"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
+	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 )
 
 func (s *Server) newGRPC(c *cores, encoder *naming.Encoder, rate *admission.Rate) *grpcapi.API {
 	deps := grpcapi.Deps{
 		Core: c.core, Configs: c.configs, Encoder: encoder, Later: c.pusher.Schedule, Observer: c.observer.GRPC(),
 		MaxPushDelay: s.cfg.Push.MaxWindow, History: c.pushSink(), Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime,
-		Authorize: c.users.required, Log: s.logger,
+		AwaitInput: socket.Yield, Authorize: c.users.required, Log: s.logger,
 	}
 	if c.log.IsClustered() {
 		deps.Servers = c.members.Addresses

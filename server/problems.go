@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/monitoring"
 	"github.com/rollcall-registry/rollcall/internal/problem"
@@ -17,10 +18,11 @@ const problemsFile = "problems"
 // problemSources returns the components that report problems.
 func (s *Server) problemSources(c *components) []problem.Source {
 	ofRestore := s.cfg.restoreProblems()
+	late := &monitoring.LatePushes{Delay: func() time.Duration { return c.grpc.CallDelay() + c.pusher.Delay() + c.conns.PushDelay() }}
 	sources := []problem.Source{
 		c.keeper.Problems, c.backups.Problems, func() []problem.Problem { return slices.Clone(ofRestore) },
 		func() []problem.Problem { return s.aloneProblems(c.workers) },
-		c.memberWarner.Problems, c.notifier.Problems, c.site.Problems, c.capacity().Problems,
+		c.memberWarner.Problems, c.notifier.Problems, c.site.Problems, c.capacity().Problems, late.Problems,
 	}
 	if c.copier != nil {
 		sources = append(sources, c.copier.Problems)

@@ -95,7 +95,7 @@ func (c *client) rightsAreUnchanged() bool {
 func (s *serviceWatches) findAllowedBy() []callerRights {
 	const maxCallers = 8 // a client has a new one after each login
 	list := []callerRights{}
-	for key, w := range s.watches {
+	for _, w := range s.watches {
 		if w.sub == nil {
 			continue
 		}
@@ -104,7 +104,7 @@ func (s *serviceWatches) findAllowedBy() []callerRights {
 			i = len(list)
 			list = append(list, callerRights{*w.caller, w.caller.Rights()})
 		}
-		if i == maxCallers || w.suspended || !list[i].rights.Allow(auth.Read, serviceResource(key)) {
+		if i == maxCallers || w.suspended || !list[i].rights.Allow(auth.Read, serviceResource(*w.service)) {
 			return nil
 		}
 	}
@@ -116,8 +116,8 @@ func (s *serviceWatches) findAllowedBy() []callerRights {
 func (c *client) recheckWatches() (suspended, resumed []*registry.Subscriber) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for key, w := range c.services.watches {
-		if w.sub == nil || c.mayRead(*w.caller, serviceResource(key)) != w.suspended {
+	for _, w := range c.services.watches {
+		if w.sub == nil || c.mayRead(*w.caller, serviceResource(*w.service)) != w.suspended {
 			continue
 		}
 		w.suspended = !w.suspended
@@ -138,9 +138,9 @@ func (c *client) reportSuspended() {
 	var caller auth.Caller
 	var service auth.Resource
 	c.mu.Lock()
-	for key, w := range c.services.watches {
+	for _, w := range c.services.watches {
 		// The choice is always the same, so that the history gets one entry a minute.
-		if r := serviceResource(key); w.suspended && (service.Name == "" || r.String() < service.String()) {
+		if r := serviceResource(*w.service); w.suspended && (service.Name == "" || r.String() < service.String()) {
 			caller = *w.caller
 			service = r
 		}

@@ -49,6 +49,8 @@ type Deps struct {
 	// ReconnectTime is how long the instances of a client that was asked to go to another
 	// server wait for it. With 0 they end with the connection.
 	ReconnectTime time.Duration
+	// AwaitInput, if set, returns when the transport has got to all data that arrived before the call.
+	AwaitInput func()
 	// Authorize checks every request that needs credentials; nil allows all.
 	Authorize *auth.Authorizer
 	Log       *slog.Logger
@@ -108,11 +110,13 @@ type API struct {
 	deliveries sync.Pool // *delivery
 
 	reconnectTime time.Duration
+	awaitInput    func() // may be nil
+	backlog       backlog
 
 	mu      sync.RWMutex
 	clients map[registry.ClientID]*client
 	// away has the clients that have gone to another server. The value is the time on the lease clock
-	// until which their instances stay.
+	// until which their instances stay, less [API.Excused].
 	away map[registry.ClientID]time.Duration
 }
 
@@ -120,7 +124,7 @@ type API struct {
 func New(cfg Config, limit Limit, p Deps) *API {
 	a := &API{
 		cfg: cfg, core: p.Core, encoder: p.Encoder, configs: p.Configs, later: p.Later, observer: p.Observer,
-		results: newPushResults(p.History), pace: pushPace{maxDelay: p.MaxPushDelay, cores: runtime.GOMAXPROCS(0)},
+		results: newPushResults(p.History), pace: pushPace{maxDelay: p.MaxPushDelay, cores: runtime.GOMAXPROCS(0)}, awaitInput: p.AwaitInput,
 		ready: p.Ready, servers: p.Servers, sharing: p.Sharing, limit: limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
 		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]time.Duration{}, shedding: make(chan shed, 1),
 	}
@@ -194,6 +198,7 @@ func (a *API) Run(ctx context.Context) error {
 	others.Go(func() { a.shedClients(ctx) })
 	others.Go(func() { a.results.run(ctx) })
 	defer others.Wait()
+	a.backlog.tick(a.core.Now().Lease)
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
 	recheck := time.NewTicker(recheckInterval)
@@ -210,12 +215,7 @@ func (a *API) Run(ctx context.Context) error {
 			if a.sharing != nil {
 				a.pace.setSharing(a.sharing())
 			}
-			now := a.core.Now()
-			a.endWaits(now)
-			for _, c := range a.snapshot() {
-				c.expireRequests(now)
-				c.checkSilence(now)
-			}
+			a.supervise()
 		}
 	}
 }

@@ -133,6 +133,11 @@ func (c *client) release(who *identity, cause command.Cause) {
 		c.api.awaitReturn(c.id, now+c.api.reconnectTime)
 		return
 	}
+	if c.api.backlog.mayHaveGivenUp(now) {
+		c.api.core.Detach(cause, c.id)
+		c.api.awaitReturn(c.id, now+min(giveUpTime, c.api.reconnectTime))
+		return
+	}
 	// The Go SDK keeps its connection until it reaches the other server, however long that takes.
 	wasAsked := c.moving.Load() != 0
 	if wasAsked || c.mayReconnect(now) {

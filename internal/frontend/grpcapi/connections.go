@@ -102,10 +102,10 @@ func (c *client) describe(who *identity, now command.Instant) naming.Connection 
 // the time of the oldest change in it; zero if there is none. The caller holds the client's
 // mutex.
 func (w *watch) waiting() (since command.Instant, waiting bool) {
-	if w.sent != 0 && w.sentChange.Wall != 0 {
-		return w.sentChange, true
+	if w.sent != 0 && w.sentChange != nil {
+		return *w.sentChange, true
 	}
-	return w.changed, w.queued || w.sent != 0
+	return timeOf(w.changed), w.queued || w.sent != 0
 }
 
 // Waiting implements [naming.Waiting].
@@ -116,7 +116,7 @@ func (a *API) Waiting(sub *registry.Subscriber) (since command.Instant, waiting 
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if w := c.services.watches[sub.Service]; w != nil && w.sub == sub {
+	if w := c.services.watches.find(sub.Service); w != nil && w.sub == sub {
 		return w.waiting()
 	}
 	return command.Instant{}, false

@@ -64,7 +64,7 @@ func (c *client) askToMove(ctx context.Context, redirect string) (silent bool) {
 func (a *API) awaitReturn(id registry.ClientID, until time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.away[id] = until
+	a.away[id] = until - a.Excused()
 }
 
 // endWaits removes the instances of clients that have not come back in time.
@@ -72,7 +72,7 @@ func (a *API) endWaits(now command.Instant) {
 	var late []registry.ClientID
 	a.mu.Lock()
 	for id, until := range a.away {
-		if now.Lease >= until {
+		if now.Lease-a.Excused() >= until {
 			late = append(late, id)
 			delete(a.away, id)
 		}

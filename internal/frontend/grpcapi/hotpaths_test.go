@@ -180,8 +180,8 @@ func hotPaths() []hotPath {
 			news := requests(runs, func(run int) []byte { return registration("service-"+strconv.Itoa(run), 1, 1) })
 			return func(run int) { c.call(news[run]) }
 		}},
-		// The cost of one more subscriber.
-		{"push and its acknowledgement", 0, func(c *counted, runs int) func(int) {
+		// The allocation is the time of the change, which all subscribers share.
+		{"push and its acknowledgement", 1, func(c *counted, runs int) func(int) {
 			c.fill()
 			c.call(encoded(grpcv2.SubscribeService, `{"namespace":"public","serviceName":"orders","groupName":"g","subscribe":true,"clusters":""}`))
 			view := c.store.View(orders)

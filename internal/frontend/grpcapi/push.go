@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -16,7 +17,10 @@ import (
 // Push implements push.Sender. It queues a push for each subscriber, which is sent with the
 // client's next batch.
 func (a *API) Push(view *registry.View, _ registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant, removal bool) time.Duration {
-	n := notification{view: view, changed: changed, removal: removal, now: a.core.Now(), size: hosts.Size(view)}
+	n := notification{view: view, removal: removal, now: a.core.Now(), size: hosts.Size(view)}
+	if changed.Wall != 0 {
+		n.changed = new(changed)
+	}
 	for _, sub := range subs {
 		// Without a watch the subscription is just beginning, and its answer will have the state.
 		if w, ok := sub.SenderState.Load().(*watch); ok {
@@ -28,10 +32,11 @@ func (a *API) Push(view *registry.View, _ registry.ServiceKey, subs []*registry.
 
 // notification has the arguments of [API.Push], and the time of the call.
 type notification struct {
-	view         *registry.View
-	changed, now command.Instant
-	removal      bool
-	size         int // see [hosts.Size]
+	view    *registry.View
+	changed *command.Instant // nil if there is no change
+	now     command.Instant
+	removal bool
+	size    int // see [hosts.Size]
 }
 
 // notify queues a push of a service. If one is queued already, that one will carry the
@@ -43,8 +48,8 @@ func (c *client) notify(w *watch, n *notification) {
 		return
 	}
 	w.view = n.view
-	w.size = n.size
-	if w.changed.Wall == 0 {
+	w.size = int32(min(n.size, math.MaxInt32))
+	if w.changed == nil {
 		w.changed = n.changed
 	}
 	if n.removal && !w.removal {
@@ -83,11 +88,12 @@ func (d *delivery) readView() {
 	if d.view == nil || d.view.Stale() {
 		d.view = core.Service(d.sub.Service)
 	}
+	if d.view == nil {
+		d.view, d.revision = core.ConfirmAbsent(d.sub.Service)
+	}
 	d.exists = d.view != nil
 	if d.exists {
 		d.revision = d.view.Revision
-	} else {
-		d.revision = core.AbsentRevision()
 	}
 }
 
@@ -100,7 +106,7 @@ func (s *serviceWatches) takePush(m *grpcconn.Message) *watch {
 		slices.SortStableFunc(s.pushes, removalsFirst)
 	}
 	s.memory.waiting = false
-	n := slices.IndexFunc(s.pushes, func(w *watch) bool { return w.sendable() && s.memory.reserve(m, w.size) })
+	n := slices.IndexFunc(s.pushes, func(w *watch) bool { return w.sendable() && s.memory.reserve(m, int(w.size)) })
 	if n < 0 {
 		return nil
 	}
@@ -141,11 +147,11 @@ func (c *client) nextPush(m *grpcconn.Message, now command.Instant) (d delivery,
 		c.services.batch.end(now)
 		return d, false
 	}
-	d = delivery{client: c, watch: w, sub: w.sub, view: w.view, changed: w.changed}
+	d = delivery{client: c, watch: w, sub: w.sub, view: w.view, changed: timeOf(w.changed)}
 	d.readView()
 	if w.sent != 0 {
 		d.superseded = true
-		d.before = w.sentChange
+		d.before = timeOf(w.sentChange)
 		delete(c.pending, w.sent)
 	}
 	// The pending request is a copy of d, because it may finish while the caller still uses d.
@@ -153,9 +159,9 @@ func (c *client) nextPush(m *grpcconn.Message, now command.Instant) (d delivery,
 	d.id = c.expectAnswer(awaited, ackTimeout, now)
 	*awaited = d
 	awaited.view = nil // or clients that do not acknowledge would keep old states and their lists in memory
-	w.clearPush()
 	w.sent = d.id
-	w.sentChange = d.changed
+	w.sentChange = w.changed
+	w.clearPush()
 	w.sentLarge = hosts.IsLarge(d.view)
 	if len(c.streams) > 1 {
 		c.copyPush(w)
@@ -272,7 +278,7 @@ func (d *delivery) failed() int {
 		return 0 // the answer to a newer subscription has told the client the state
 	}
 	d.watch.failures++
-	return d.watch.failures
+	return int(d.watch.failures)
 }
 
 // end marks the push of the watch as no longer pending. It returns false if a newer push
@@ -286,7 +292,7 @@ func (d *delivery) end() bool {
 		return false
 	}
 	w.sent = 0
-	w.sentChange = command.Instant{}
+	w.sentChange = nil
 	if w.queued {
 		d.client.schedulePush(w, d.client.api.core.Now())
 	}

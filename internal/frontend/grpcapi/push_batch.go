@@ -69,7 +69,7 @@ func (p *pushPace) addBatch(now time.Duration) {
 func (p *pushPace) due(w *watch, lastBatch, now time.Duration) time.Duration {
 	pause := max(time.Duration(p.busyUntil.Load())-now, 0)
 	due := lastBatch + pause
-	if w.changed.Wall != 0 {
+	if w.changed != nil {
 		due = min(due, w.changed.Lease+p.maxDelay)
 	}
 	return due.Truncate(batchTick)

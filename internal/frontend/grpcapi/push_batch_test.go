@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
@@ -103,8 +104,7 @@ func TestPauseEndsAtMaxDelay(t *testing.T) {
 	if got := pace.due(w, now, now) - now; got != 400*time.Millisecond {
 		t.Errorf("without a change the pause is %v, want 400ms", got)
 	}
-	w.changed.Wall = 1
-	w.changed.Lease = now - 400*time.Millisecond
+	w.changed = &command.Instant{Wall: 1, Lease: now - 400*time.Millisecond}
 	if got := pace.due(w, now, now) - now; got != 100*time.Millisecond {
 		t.Errorf("for a change that has waited 400ms the pause is %v, want 100ms", got)
 	}

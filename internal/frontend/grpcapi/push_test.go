@@ -358,9 +358,8 @@ func TestSubscriptionLimit(t *testing.T) {
 		c, _ := r.join()
 		end := c.session.(*client)
 		end.mu.Lock()
-		end.services.watches = map[registry.ServiceKey]*watch{}
 		for n := range maxWatches {
-			end.services.watches[registry.ServiceKey{Name: fmt.Sprint(n)}] = &watch{}
+			end.services.watches.add(&watch{service: &registry.ServiceKey{Name: fmt.Sprintf("%05d", n)}})
 		}
 		end.mu.Unlock()
 		if got := c.subscribe(true, ""); got.code() != grpcv2.CodeServerError || !strings.Contains(got.text, "65536") {

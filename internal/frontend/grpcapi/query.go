@@ -114,11 +114,15 @@ func pageFault(number, size int32, total int) string {
 func (x *call) lookup(key registry.ServiceKey, f hosts.Filter) error {
 	a := x.client.api
 	view, err := a.core.ViewFor(key, f.Clusters)
+	var revision int64
+	if view == nil {
+		view, revision = a.core.ConfirmAbsent(key)
+	}
 	switch {
 	case err != nil:
 		return err
 	case view == nil:
-		x.answer.Tail = absent(a.core.AbsentRevision())
+		x.answer.Tail = absent(revision)
 	default:
 		a.setTail(x.answer, view, f)
 	}

@@ -100,6 +100,9 @@ func (c *client) expireRequests(now command.Instant) {
 			delete(c.pending, id)
 		}
 	}
+	if len(c.pending) == 0 && now.Lease-c.taken >= tick {
+		c.pending = nil // a map keeps the memory of its largest size
+	}
 	c.mu.Unlock()
 	for _, r := range late {
 		r.finished(timedOut)

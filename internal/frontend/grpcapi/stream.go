@@ -147,7 +147,7 @@ func (s *clientStream) nextCopy(m *grpcconn.Message) bool {
 	defer c.mu.Unlock()
 	for len(s.copies) > 0 {
 		w := s.copies[0]
-		if w.sub != nil && !m.Reserve(w.size, false) {
+		if w.sub != nil && !m.Reserve(int(w.size), false) {
 			return false
 		}
 		s.copies = s.copies[1:]

@@ -19,7 +19,7 @@ type serviceWatches struct {
 	// changing is held while a call changes subscriptions, so that only one does at a time.
 	changing sync.Mutex
 
-	watches  map[registry.ServiceKey]*watch
+	watches  watchSet
 	pushes   []*watch // watches with a push that has not been sent, each once
 	unsorted bool     // a removal may be behind another push
 	batch    pushBatch
@@ -44,48 +44,6 @@ func (s *serviceWatches) clear() {
 	s.watches = nil
 	s.pushes = nil
 	s.batch.stopTimer()
-}
-
-// watch is a client's subscription to one service and the state of its pushes. The
-// client's mutex guards the fields below client.
-type watch struct {
-	client *client // never changes
-	// sub is the subscription in the store; nil if there is none.
-	sub *registry.Subscriber
-	// calls counts the client's calls about the service that have not been answered.
-	// Until then no push is sent, because it could overtake the answer.
-	calls int
-	// queued: a push waits to be sent. view is the state to send, or an older one;
-	// changed is the time of the first change since the last push, zero if there is none.
-	// removal is set if one of the changes is a removal.
-	queued, removal bool
-	view            *registry.View
-	changed         command.Instant
-	size            int // estimated length of the list of the last queued push
-	// sent is the ID of the push that has not been acknowledged, 0 if there is none;
-	// sentChange is the time of its change, and sentLarge is set if its list is large.
-	sent       uint64
-	sentLarge  bool
-	sentChange command.Instant
-	// failures counts the pushes that have failed in a row.
-	failures int
-	// caller has made or renewed the subscription. While it may not read the service, the
-	// subscription is suspended and gets no pushes.
-	caller    *auth.Caller
-	suspended bool
-}
-
-// sendable reports whether a queued push may be sent. While a large list has not been acknowledged,
-// the next one waits. So a client that is behind skips the states in between, even if the buffers
-// of its connection have room for hundreds of compressed lists.
-func (w *watch) sendable() bool { return w.calls == 0 && (w.sent == 0 || !w.sentLarge) }
-
-// clearPush notes that the queued push has been sent or dropped.
-func (w *watch) clearPush() {
-	w.queued = false
-	w.removal = false
-	w.view = nil
-	w.changed = command.Instant{}
 }
 
 // maxWatches bounds the subscriptions of one connection. A gateway that subscribes
@@ -199,18 +157,15 @@ func (c *client) watch(answer *grpcconn.Message, key registry.ServiceKey) (*watc
 	if c.gone {
 		return nil, c.closed()
 	}
-	w := c.services.watches[key]
+	w := c.services.watches.find(key)
 	if w == nil {
 		if len(c.services.watches) >= maxWatches {
 			return nil, command.Refuse(command.LimitExceeded, "", "", "a connection may subscribe to at most %d services", maxWatches)
 		}
-		w = &watch{client: c}
-		if c.services.watches == nil {
-			c.services.watches = map[registry.ServiceKey]*watch{}
-		}
-		c.services.watches[key.Clone()] = w
+		w = &watch{client: c, service: new(key.Clone())}
+		c.services.watches.add(w)
 	}
-	c.delayUntilWritten(answer, w, key)
+	c.delayUntilWritten(answer, w)
 	return w, nil
 }
 
@@ -219,19 +174,14 @@ func (c *client) watch(answer *grpcconn.Message, key registry.ServiceKey) (*watc
 func (c *client) delayPushes(answer *grpcconn.Message, key registry.ServiceKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if w := c.services.watches[key]; w != nil {
-		c.delayUntilWritten(answer, w, key)
+	if w := c.services.watches.find(key); w != nil {
+		c.delayUntilWritten(answer, w)
 	}
 }
 
 // delayUntilWritten is called with c.mu held.
-func (c *client) delayUntilWritten(answer *grpcconn.Message, w *watch, key registry.ServiceKey) {
+func (c *client) delayUntilWritten(answer *grpcconn.Message, w *watch) {
 	w.calls++
-	if w.sub != nil {
-		key = w.sub.Service // whose memory is not the request's
-	} else {
-		key = key.Clone()
-	}
 	answer.Written = func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -240,8 +190,8 @@ func (c *client) delayUntilWritten(answer *grpcconn.Message, w *watch, key regis
 		case w.calls > 0:
 		case w.queued:
 			c.schedulePush(w, c.api.core.Now())
-		case w.sub == nil && c.services.watches[key] == w:
-			delete(c.services.watches, key)
+		case w.sub == nil:
+			c.services.watches.remove(w)
 		}
 	}
 }
@@ -258,7 +208,7 @@ func (c *client) setSubscription(w *watch, sub *registry.Subscriber, caller auth
 	w.suspended = false
 	c.services.allowedBy = nil
 	sub.SenderState.Store(w)
-	c.services.watches[sub.Service] = w // replaces the key by one whose memory is shared
+	w.service = &sub.Service // frees the copy of the key
 	return true
 }
 
@@ -285,7 +235,7 @@ func (c *client) dropSubscription(key registry.ServiceKey) *registry.Subscriber 
 func (c *client) takeSubscription(key registry.ServiceKey) (*registry.Subscriber, answerable) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w := c.services.watches[key]
+	w := c.services.watches.find(key)
 	if w == nil || w.sub == nil {
 		return nil, nil
 	}
@@ -295,10 +245,10 @@ func (c *client) takeSubscription(key registry.ServiceKey) (*registry.Subscriber
 	delete(c.pending, w.sent)
 	w.sub = nil
 	w.sent = 0
-	w.sentChange = command.Instant{}
+	w.sentChange = nil
 	w.failures = 0
 	if w.calls == 0 {
-		delete(c.services.watches, key)
+		c.services.watches.remove(w)
 	}
 	return sub, unanswered
 }

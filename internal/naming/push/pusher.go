@@ -157,6 +157,17 @@ func (p *Pusher) Pending() int {
 	return p.pending
 }
 
+// Delay returns how long the oldest due push has been waiting for a worker. It is 0 while pushes are switched off.
+func (p *Pusher) Delay() time.Duration {
+	isEnabled := p.store.Switches().PushEnabled
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !isEnabled || len(p.queue) == 0 {
+		return 0
+	}
+	return time.Since(p.queue[0].queuedAt)
+}
+
 // signal wakes one worker, or leaves a token for the next.
 func (p *Pusher) signal() {
 	select {

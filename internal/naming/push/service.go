@@ -97,6 +97,9 @@ func (s *service) wakeupDue(a *wakeup) {
 		}
 	case s.scheduled[a.target] == a: // otherwise an earlier one has replaced it
 		delete(s.scheduled, a.target)
+		if len(s.scheduled) == 0 {
+			s.scheduled = nil // an empty map keeps its memory
+		}
 		s.due = append(s.due, target{a.target, a.changed})
 	}
 }

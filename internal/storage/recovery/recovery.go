@@ -64,6 +64,9 @@ type head struct {
 // Snapshotter writes the snapshots and restores from them. Call New, [Snapshotter.Open],
 // [State.Restore] and [Snapshotter.Run], in this order.
 type Snapshotter struct {
+	// Excused, if set before Run, returns how much time since the start does not count in the wait for clients.
+	Excused func() time.Duration
+
 	cfg     Config
 	path    string
 	store   *registry.Store
@@ -144,7 +147,7 @@ func (m *State) Restore(ctx context.Context) error {
 func (k *Snapshotter) Run(ctx context.Context) error {
 	ticker := time.NewTicker(k.cfg.SnapshotInterval)
 	defer ticker.Stop()
-	began := k.clock.Now().Lease
+	began := k.clientTime()
 	clients := time.NewTimer(k.awaitClients(0))
 	defer clients.Stop()
 	for {
@@ -152,7 +155,7 @@ func (k *Snapshotter) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return k.save()
 		case <-clients.C:
-			if next := k.awaitClients(k.clock.Now().Lease - began); next > 0 {
+			if next := k.awaitClients(k.clientTime() - began); next > 0 {
 				clients.Reset(next)
 			}
 			continue
@@ -166,6 +169,15 @@ func (k *Snapshotter) Run(ctx context.Context) error {
 			k.log.Error("cannot write the snapshot of ephemeral instances; the history still records them", "err", err)
 		}
 	}
+}
+
+// clientTime returns the time on the clock by which clients are waited for.
+func (k *Snapshotter) clientTime() time.Duration {
+	now := k.clock.Now().Lease
+	if k.Excused != nil {
+		now -= k.Excused()
+	}
+	return now
 }
 
 // awaitClients handles the restored gRPC clients after they had the time waited to register

@@ -592,3 +592,22 @@ func TestConfig(t *testing.T) {
 		t.Errorf("got %v, want %v", err, want)
 	}
 }
+
+func TestExcusedTimeDoesNotCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := open(t, t.TempDir(), startTime.Wall).run()
+		h.register(connected("c1"), 1)
+		after := open(t, h.killed(), startTime.Wall)
+		began := time.Now()
+		after.Excused = func() time.Duration { return min(time.Since(began), time.Minute) }
+		after.run()
+		time.Sleep(time.Minute + unhealthyAfter - time.Second)
+		if !after.has(1) || !after.store.View(orders).Instances[0].Healthy {
+			t.Errorf("got\n%swant a healthy instance", after.state())
+		}
+		time.Sleep(after.cfg.ReconnectTime)
+		if after.has(1) {
+			t.Error("the instance has outlasted the reconnect time")
+		}
+	})
+}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/gzippart"
@@ -122,7 +123,9 @@ func TestCompression(t *testing.T) {
 func TestAnswersDoNotWaitForBulk(t *testing.T) {
 	// The lists exceed the window of flow control, so their sending has to resume several times.
 	l := &lister{list: strings.Repeat("x", 50<<10), count: 4, proceed: make(chan struct{})}
-	server := grpcconntest.Serve(t, newServer(DefaultConfig(), l, slog.New(slog.DiscardHandler)))
+	transport := newServer(DefaultConfig(), l, slog.New(slog.DiscardHandler))
+	transport.times.sweep = 10 * time.Millisecond
+	server := grpcconntest.Serve(t, transport)
 	writers := runtime.GOMAXPROCS(0)
 	subscribe := func() *grpcconntest.Raw {
 		r := grpcconntest.DialRaw(t, server.Address)
@@ -145,7 +148,10 @@ func TestAnswersDoNotWaitForBulk(t *testing.T) {
 		t.Errorf("%d goroutines take bulk messages, want %d", n, writers)
 	}
 
+	waittest.Until(t, "the waiting list counts as late", func() bool { return transport.PushDelay() > 0 })
+
 	close(l.proceed)
+	waittest.Until(t, "clients that do not read cause no delay", func() bool { return transport.PushDelay() == 0 })
 	for lists := 1; lists <= l.count; lists++ {
 		if !r.Until(func() bool { return len(r.Answer(1).Data) > lists*len(l.list) }) {
 			t.Fatalf("list %d did not arrive: %v", lists, r.Ended)

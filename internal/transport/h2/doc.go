@@ -12,8 +12,8 @@
 // connection's own one while it reads, otherwise one of a few writers that all
 // connections share. If the socket is full, a temporary goroutine takes over.
 //
-// Only a second set of writers asks the handler for bulk messages. They yield the processor after
-// each connection, so that under overload calls are answered first and bulk messages wait.
+// Only a second set of writers asks the handler for bulk messages. They yield the processor every
+// few milliseconds, so that under overload calls are answered first and bulk messages wait.
 //
 // golang.org/x/net/http2 and hpack parse frames and headers. Frames to the client are
 // built here, with headers that use no dynamic table.

@@ -1,8 +1,10 @@
 package h2
 
 import (
-	"runtime"
 	"sync"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 )
 
 // writerKind is the work of a set of writers.
@@ -29,6 +31,7 @@ type writers struct {
 type queuePlace struct {
 	queued bool  // guarded by conn.mu
 	next   *conn // guarded by writers.mu
+	since  int64 // on the coarse clock; guarded by writers.mu
 }
 
 // start starts n writers.
@@ -58,6 +61,7 @@ func (ws *writers) put(c *conn) {
 	place.queued = true
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
+	place.since = c.server.now()
 	if ws.last == nil {
 		ws.first = c
 	} else {
@@ -88,18 +92,45 @@ func (ws *writers) take() (c *conn, more bool) {
 	return c, ws.first != nil
 }
 
+// The Go scheduler has no priorities. So a bulk writer that has worked for bulkTurn waits for the calls that have
+// arrived. After a long wait its turn is longer, so that calls get at most callShare times as much time as pushes.
+const (
+	bulkTurn  = 4 * time.Millisecond
+	callShare = 4
+)
+
 func (ws *writers) run() {
+	var turnEnd time.Time // zero while no connection waits
 	for {
 		c, more := ws.take()
 		if c == nil {
 			return
 		}
 		ws.serve(c)
-		if more && ws.kind == bulkWriter {
-			// The Go scheduler has no priorities. This lets all other goroutines that are ready run first.
-			runtime.Gosched()
+		if !more || ws.kind != bulkWriter {
+			turnEnd = time.Time{}
+			continue
+		}
+		switch now := time.Now(); {
+		case turnEnd.IsZero():
+			turnEnd = now.Add(bulkTurn)
+		case now.After(turnEnd):
+			socket.Yield()
+			turnEnd = time.Now().Add(max(bulkTurn, time.Since(now)/callShare))
 		}
 	}
+}
+
+// PushDelay returns how long the oldest bulk message has been waiting for a writer, to a second. Clients that do not
+// read have no part in that.
+func (s *Server) PushDelay() time.Duration {
+	ws := &s.writers[bulkWriter]
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	if ws.first == nil {
+		return 0
+	}
+	return time.Duration(s.now() - ws.first.places[bulkWriter].since)
 }
 
 // serve writes the output of a connection, unless another goroutine does.
