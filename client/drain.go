@@ -2,6 +2,7 @@ package rollcall
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
@@ -20,11 +21,15 @@ import (
 // On Rollcall the next program gets the weight and tags of operators, and nothing of the drain.
 func (r *Registration) Drain(ctx context.Context, wait time.Duration) error {
 	restore := func() {}
+	foreign := 0
+	if wait > 0 {
+		foreign = r.countForeignEntries(ctx)
+	}
 	if err := r.Update(ctx, takeOut); err == nil {
 		timer := time.NewTimer(wait)
 		defer timer.Stop()
 		if wait > 0 {
-			restore = r.overrideOperator(ctx, min(wait/2, listDelay)) // the rest of wait is for the callers
+			restore = r.overrideOperator(ctx, foreign, min(wait/2, listDelay)) // the rest of wait is for the callers
 		}
 		select {
 		case <-timer.C:
@@ -42,29 +47,48 @@ func takeOut(i *Instance) {
 	i.Weight = 0
 }
 
-// isTakenOut reports whether an entry of a list shows [takeOut]. listed is nil if the list lacks the instance.
-func isTakenOut(listed *Instance) bool { return listed == nil || !listed.Enabled }
+// enabledEntries returns the entries of the instance's address that do not show [takeOut].
+func (r *Registration) enabledEntries(all []*Instance) []*Instance {
+	return slices.DeleteFunc(slices.Clone(entriesAt(all, r.key)), func(entry *Instance) bool { return !entry.Enabled })
+}
+
+// countForeignEntries returns how many entries other clients have at the instance's address; 0 if that is not known.
+// They stay listed during a drain, which is no sign of an override.
+func (r *Registration) countForeignEntries(ctx context.Context) int {
+	l := r.client.link.Load()
+	if l == nil {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, listDelay)
+	defer cancel()
+	all, _ := instancesOf(ctx, l.transport, r.service) // the drain must go on
+	return max(len(r.enabledEntries(all))-1-len(r.entries), 0)
+}
 
 // overrideOperator makes the server take the instance out of its list if that has not happened by itself
 // within limit. restore undoes the change.
-func (r *Registration) overrideOperator(ctx context.Context, limit time.Duration) (restore func()) {
+func (r *Registration) overrideOperator(ctx context.Context, foreign int, limit time.Duration) (restore func()) {
 	c := r.client
 	l := c.link.Load()
 	operator := c.operator()
 	if l == nil || operator == nil {
 		return func() {}
 	}
-	var listed *Instance
+	var entries []*Instance
 	err := awaitList(ctx, l.transport, r.service, limit, func(all []*Instance) bool {
-		listed = find(all, r.key)
-		return isTakenOut(listed)
+		entries = r.enabledEntries(all)
+		return len(entries) <= foreign
 	})
-	if err != nil || isTakenOut(listed) {
+	if err != nil || len(entries) <= foreign {
 		return func() {} // nothing is left to do, or the server did not answer
 	}
+	listed := entries[0]
 	before := wire.Instance(*listed)
 	drained := *listed
 	takeOut(&drained)
+	if len(entries) > 1 {
+		drained.Metadata = nil // Nacos would give it to all entries
+	}
 	if err := operator.OverrideInstance(ctx, r.service, wire.Instance(drained)); err != nil {
 		c.logger.Warn("an operator's values stay in force until the instance is deregistered",
 			"namespace", r.service.Namespace, "group", r.service.Group, "service", r.service.Name, "weight", listed.Weight, "err", err)

@@ -2,6 +2,7 @@ package rollcall
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,9 +11,9 @@ import (
 
 // listed holds the instances of a list. They are immutable.
 type listed struct {
-	instances []*Instance // sorted, with unique keys
+	instances []*Instance // sorted
 	// positions[n] is the index in instances of the n-th host of the list as received. It is
-	// nil if several hosts had the same key. Servers keep the order of hosts, so most hosts
+	// nil if several hosts have the same key. Servers keep the order of hosts, so most hosts
 	// of the next list have the same position.
 	positions []int32
 }
@@ -75,7 +76,13 @@ func (r *reading) find(h *grpcv2.Host) *Instance {
 	if !ok {
 		return nil
 	}
-	return r.before.instances[n]
+	entries, _ := cutAddress(r.before.instances[n:])
+	for _, entry := range entries[1:] {
+		if entry.hasMetadata(h.Metadata) {
+			return entry
+		}
+	}
+	return entries[0]
 }
 
 // inPlace returns the instances sorted, for a list with the same order as the previous one.
@@ -87,9 +94,8 @@ func (r *reading) inPlace() listed {
 	return listed{instances, r.before.positions}
 }
 
-// sorted sorts instances. If several have the same key, it keeps the last one, and prefers an original
-// to a copy by `rollcall mirror`. Nacos lists an instance twice if both its client and a mirror have
-// registered it.
+// sorted sorts instances. Of those with the same key and metadata, it keeps the last one. It leaves out the copies by
+// `rollcall mirror` of an address that has an original, because Nacos lists both.
 func sorted(came []*Instance) listed {
 	order := make([]int32, len(came))
 	for n := range order {
@@ -99,24 +105,23 @@ func sorted(came []*Instance) listed {
 		if c := compare(came[m], came[n]); c != 0 {
 			return c
 		}
-		if came[m].isCopy() != came[n].isCopy() {
-			if came[m].isCopy() {
-				return -1
-			}
-			return 1
-		}
-		return cmp.Compare(m, n)
+		return cmp.Or(compareEntries(came[m], came[n]), cmp.Compare(n, m))
 	})
 	l := listed{make([]*Instance, 0, len(came)), make([]int32, len(came))}
-	for n, at := range order {
-		if n+1 < len(order) && compare(came[at], came[order[n+1]]) == 0 {
-			continue
+	var previous *Instance
+	for _, at := range order {
+		in := came[at]
+		if previous != nil && compare(previous, in) == 0 {
+			l.positions = nil
+			if in.isCopy() != previous.isCopy() || maps.Equal(in.Metadata, previous.Metadata) {
+				continue
+			}
 		}
-		l.positions[at] = int32(len(l.instances))
-		l.instances = append(l.instances, came[at])
-	}
-	if len(l.instances) < len(came) {
-		l.positions = nil
+		if l.positions != nil {
+			l.positions[at] = int32(len(l.instances))
+		}
+		l.instances = append(l.instances, in)
+		previous = in
 	}
 	return l
 }

@@ -175,7 +175,7 @@ func (p *publication) attempt(l *link) *attempt {
 			}
 		}
 		if v.number > 0 {
-			a.instances = append(a.instances, v.instance)
+			a.instances = r.appendEntries(a.instances, v.instance)
 			a.versions[r] = v
 			r.tried = l.session.ID
 		}

@@ -28,7 +28,7 @@ func (p *publication) reclaim(ctx context.Context, a *attempt) error {
 	set := slices.Clone(a.instances)
 	for _, r := range a.orphans {
 		if listed(r.key) {
-			set = append(set, r.want)
+			set = r.appendEntries(set, r.want)
 		}
 	}
 	if len(set) > len(a.instances) {

@@ -19,6 +19,7 @@ type RegisterOption interface{ applyRegister(*registerConfig) }
 type registerConfig struct {
 	async    bool
 	metadata map[string]string
+	entries  []Instance
 	faults   []error
 }
 
@@ -90,6 +91,7 @@ type Registration struct {
 	client  *Client
 	service wire.Service
 	key     wire.Key
+	entries []wire.Instance // see WithEntries
 	async   bool
 	stays   bool          // persistent instance
 	job     *schedule.Job // of the publication for ephemeral instances, of the instance for persistent ones
@@ -154,6 +156,10 @@ func (c *Client) newRegistration(s Service, in Instance, options []RegisterOptio
 	if err := errors.Join(append(cfg.faults, faults, named, fit)...); err != nil {
 		return nil, opError("register", s, err)
 	}
+	entries, err := normalEntries(&want, cfg.entries)
+	if err != nil {
+		return nil, opError("register", s, err)
+	}
 	if len(cfg.metadata) > 0 {
 		if want.Metadata == nil {
 			want.Metadata = make(map[string]string)
@@ -161,6 +167,7 @@ func (c *Client) newRegistration(s Service, in Instance, options []RegisterOptio
 		maps.Copy(want.Metadata, cfg.metadata)
 	}
 	r := &Registration{client: c, service: s.wire(), key: want.Key(), async: cfg.async, stays: !want.Ephemeral, want: want, version: 1, versions: 1}
+	r.entries = entries
 	r.state.Store(&RegState{Phase: Removed})
 	return r, nil
 }

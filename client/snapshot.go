@@ -27,6 +27,9 @@ func (s Source) String() string {
 
 // Snapshot is the immutable state of a service at one moment. [Watch.Snapshot] and
 // [Client.Lookup] return one. The zero value has no instances.
+//
+// An address that is registered with different metadata has one Instance for each. [WithMetadata] selects among these
+// entries. Balancers count the address once.
 type Snapshot struct {
 	info      SnapshotInfo
 	instances []*Instance

@@ -2,12 +2,16 @@ package rollcall
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 )
 
 // Update is a change of a service. Added, Removed and Changed are the differences from the
 // Update that the same reader received before, even if it missed some in between. In the first
 // Update, all instances are Added. The slices and the instances must not be changed.
+//
+// The differences are about addresses. An address with several entries is Removed only with its last entry. If it
+// gains or loses one, Changed has all entries that it has now.
 type Update struct {
 	Snapshot *Snapshot
 	Added    []*Instance
@@ -24,23 +28,25 @@ func newUpdate(from, to *Snapshot) Update {
 	}
 	after := to.instances
 	for len(before) > 0 && len(after) > 0 {
-		a, b := before[0], after[0]
+		was, restBefore := cutAddress(before)
+		is, restAfter := cutAddress(after)
+		a, b := was[0], is[0]
 		order := 0
 		if a != b { // unchanged instances are the same pointer
 			order = compare(a, b)
 		}
 		switch {
 		case order < 0:
-			u.Removed = append(u.Removed, a)
-			before = before[1:]
+			u.Removed = append(u.Removed, was...)
+			before = restBefore
 		case order > 0:
-			u.Added = append(u.Added, b)
-			after = after[1:]
+			u.Added = append(u.Added, is...)
+			after = restAfter
 		default:
-			if a != b && !a.Equal(b) {
-				u.Changed = append(u.Changed, b)
+			if !slices.Equal(was, is) && !slices.EqualFunc(was, is, (*Instance).Equal) {
+				u.Changed = append(u.Changed, is...)
 			}
-			before, after = before[1:], after[1:]
+			before, after = restBefore, restAfter
 		}
 	}
 	u.Removed = append(u.Removed, before...)

@@ -64,7 +64,13 @@ func candidatesOf(s *rollcall.Snapshot, o options) candidates {
 // usable reports whether an instance may be picked if it is healthy.
 func usable(in *rollcall.Instance) bool { return in.Enabled && in.Weight > 0 }
 
+// add adds an instance, unless it is another entry of the last one. That would double the share of the address.
 func (c *candidates) add(in *rollcall.Instance) {
+	if n := len(c.instances); n > 0 {
+		if last := c.instances[n-1]; last.Port == in.Port && last.IP == in.IP && last.Cluster == in.Cluster {
+			return
+		}
+	}
 	c.instances = append(c.instances, in)
 	c.weights = append(c.weights, min(in.Weight, maxWeight))
 }

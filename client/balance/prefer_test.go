@@ -9,8 +9,10 @@ import (
 )
 
 func TestPrefer(t *testing.T) {
+	var port uint16
 	make := func(zone, cluster string, weight float64, healthy bool) *rollcall.Instance {
-		in := rollcall.NewInstance("10.0.0.1", 80, rollcall.Weighted(weight), rollcall.Tagged("zone", zone), rollcall.InCluster(cluster))
+		port++
+		in := rollcall.NewInstance("10.0.0.1", port, rollcall.Weighted(weight), rollcall.Tagged("zone", zone), rollcall.InCluster(cluster))
 		in.Healthy = healthy
 		return &in
 	}

@@ -27,8 +27,8 @@ type Registry struct {
 
 // service holds the instances of a service.
 type service struct {
-	stays map[wire.Key]wire.Instance              // set by the test, and persistent instances
-	owned map[*session]map[wire.Key]wire.Instance // ephemeral instances of connected clients
+	stays map[wire.Key][]wire.Instance              // set by the test, and persistent instances
+	owned map[*session]map[wire.Key][]wire.Instance // ephemeral instances of connected clients
 }
 
 // New returns an empty registry.
@@ -76,12 +76,12 @@ func (r *Registry) Set(s rollcall.Service, instances ...rollcall.Instance) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.change(full(s), func(v *service) {
-		v.stays = make(map[wire.Key]wire.Instance, len(instances))
+		v.stays = make(map[wire.Key][]wire.Instance, len(instances))
 		for _, in := range instances {
 			in.Cluster = cmp.Or(in.Cluster, rollcall.DefaultCluster)
 			in.Metadata = maps.Clone(in.Metadata)
 			w := wire.Instance(in)
-			v.stays[w.Key()] = w
+			v.stays[w.Key()] = withEntry(v.stays[w.Key()], w)
 		}
 	})
 }
@@ -160,11 +160,11 @@ func (r *Registry) change(s wire.Service, f func(*service)) {
 	had := r.services[s] != nil
 	v := r.services[s]
 	if v == nil {
-		v = &service{stays: make(map[wire.Key]wire.Instance), owned: make(map[*session]map[wire.Key]wire.Instance)}
+		v = &service{stays: make(map[wire.Key][]wire.Instance), owned: make(map[*session]map[wire.Key][]wire.Instance)}
 		r.services[s] = v
 	}
 	f(v)
-	maps.DeleteFunc(v.owned, func(_ *session, set map[wire.Key]wire.Instance) bool { return len(set) == 0 })
+	maps.DeleteFunc(v.owned, func(_ *session, set map[wire.Key][]wire.Instance) bool { return len(set) == 0 })
 	has := len(v.stays)+len(v.owned) > 0
 	if !has {
 		delete(r.services, s)
@@ -188,16 +188,29 @@ func (r *Registry) end(s *session) {
 // instances returns the instances of a service, sorted. An ephemeral instance of a client
 // replaces an equal one set by the test.
 func (r *Registry) instances(s wire.Service) []wire.Instance {
-	all := make(map[wire.Key]wire.Instance)
+	all := make(map[wire.Key][]wire.Instance)
 	if v := r.services[s]; v != nil {
 		maps.Copy(all, v.stays)
+		owned := make(map[wire.Key][]wire.Instance)
 		for _, set := range v.owned {
-			maps.Copy(all, set)
+			for key, entries := range set {
+				for _, entry := range entries {
+					owned[key] = withEntry(owned[key], entry)
+				}
+			}
 		}
+		maps.Copy(all, owned)
 	}
-	return slices.SortedFunc(maps.Values(all), func(a, b wire.Instance) int {
+	entries := slices.Concat(slices.Collect(maps.Values(all))...)
+	return slices.SortedStableFunc(slices.Values(entries), func(a, b wire.Instance) int {
 		return cmp.Or(strings.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port), strings.Compare(a.Cluster, b.Cluster))
 	})
+}
+
+// withEntry adds an entry to those of an address, in place of one with equal metadata.
+func withEntry(entries []wire.Instance, entry wire.Instance) []wire.Instance {
+	entries = slices.DeleteFunc(entries, func(have wire.Instance) bool { return maps.Equal(have.Metadata, entry.Metadata) })
+	return append(entries, entry)
 }
 
 // list returns the JSON that a server would send for a service.

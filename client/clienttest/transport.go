@@ -125,9 +125,9 @@ func kindOf(err error) wire.Kind {
 
 func (t *transport) Publish(ctx context.Context, name wire.Service, instances []wire.Instance) error {
 	return t.do(ctx, func(r *Registry, s *session) error {
-		set := make(map[wire.Key]wire.Instance, len(instances))
+		set := make(map[wire.Key][]wire.Instance, len(instances))
 		for _, in := range instances {
-			set[in.Key()] = in
+			set[in.Key()] = withEntry(set[in.Key()], in)
 		}
 		r.change(name, func(v *service) { v.owned[s] = set })
 		return nil
@@ -160,7 +160,7 @@ func (t *transport) Query(ctx context.Context, name wire.Service) (list wire.Lis
 
 func (t *transport) RegisterPersistent(ctx context.Context, name wire.Service, in wire.Instance) error {
 	return t.do(ctx, func(r *Registry, _ *session) error {
-		r.change(name, func(v *service) { v.stays[in.Key()] = in })
+		r.change(name, func(v *service) { v.stays[in.Key()] = []wire.Instance{in} })
 		return nil
 	})
 }

@@ -157,7 +157,7 @@ func (r *watcher) Close() {
 
 // state converts a snapshot for gRPC, with the instances that may be picked.
 func (r *watcher) state(s *rollcall.Snapshot) resolver.State {
-	instances, err := balance.Eligible(s, r.eligible...)
+	instances, err := balance.Eligible(r.preferringPort(s), r.eligible...)
 	state := resolver.State{
 		Endpoints:  make([]resolver.Endpoint, 0, len(instances)),
 		Attributes: attributes.New(serviceKey{}, &serviceState{s.Info(), err}),
@@ -174,6 +174,26 @@ func (r *watcher) state(s *rollcall.Snapshot) resolver.State {
 		state.ServiceConfig = r.cc.ParseServiceConfig(r.config)
 	}
 	return state
+}
+
+// preferringPort leaves out the entries whose metadata lacks the port, if another entry of their address has it.
+func (r *watcher) preferringPort(s *rollcall.Snapshot) *rollcall.Snapshot {
+	if r.port == "" {
+		return s
+	}
+	hasPort := map[string]bool{}
+	for in := range s.All() {
+		if in.Metadata[r.port] != "" {
+			hasPort[in.Addr()] = true
+		}
+	}
+	var kept []*rollcall.Instance
+	for in := range s.All() {
+		if in.Metadata[r.port] != "" || !hasPort[in.Addr()] {
+			kept = append(kept, in)
+		}
+	}
+	return rollcall.NewSnapshot(s.Info(), kept...)
 }
 
 func (r *watcher) address(in *rollcall.Instance) string {

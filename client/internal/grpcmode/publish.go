@@ -58,7 +58,7 @@ func (t *Transport) Publish(ctx context.Context, service wire.Service, instances
 		return err
 	}
 	err = s.publish(ctx, service, instances)
-	if old := t.leaving.Load(); old != nil && err == nil && !old.hasExactly(service, instances) {
+	if old := t.leaving.Load(); old != nil && err == nil && !old.hasExactly(service, wire.MainEntries(instances)) {
 		t.release() // its instances are outdated
 	}
 	return err

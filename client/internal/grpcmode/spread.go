@@ -17,6 +17,10 @@ const maxExtras = 64
 // keep their connections, and new instances reuse those of removed ones. The connections
 // stay open until the session ends.
 func (s *session) spread(ctx context.Context, service wire.Service, p *publication, instances []wire.Instance) error {
+	if main := wire.MainEntries(instances); len(main) < len(instances) {
+		s.transport.cfg.Logger.Warn("the server knows no batches, so it gets only one entry of each address", "server", s.info.Server, "service", service.Name)
+		instances = main
+	}
 	wanted := make(map[wire.Key]bool, len(instances))
 	for _, i := range instances {
 		wanted[i.Key()] = true

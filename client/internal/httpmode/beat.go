@@ -156,6 +156,7 @@ func (t *Transport) Publish(ctx context.Context, s wire.Service, instances []wir
 
 	var jobs []publication
 	added := make(map[wire.Key]bool)
+	instances = wire.MainEntries(instances)
 	for _, i := range instances {
 		key := i.Key()
 		b := present[key]

@@ -57,6 +57,17 @@ type Key struct {
 // Key returns the key of an instance.
 func (i *Instance) Key() Key { return Key{i.IP, i.Port, i.Cluster} }
 
+// MainEntries returns the last of each run of instances with one key, for servers that keep one registration of an address.
+func MainEntries(instances []Instance) []Instance {
+	main := make([]Instance, 0, len(instances))
+	for n := range instances {
+		if n+1 == len(instances) || instances[n].Key() != instances[n+1].Key() {
+			main = append(main, instances[n])
+		}
+	}
+	return main
+}
+
 // Alike reports whether two instances with the same key and kind are equal, so that the server
 // need not be told about a change.
 func (i *Instance) Alike(o *Instance) bool {
@@ -149,7 +160,8 @@ type Transport interface {
 type Publisher interface {
 	// Publish makes the server hold exactly these ephemeral instances of the service for this
 	// client; an empty list removes all. After an error it may have taken effect in part, and
-	// the caller repeats it. Calls for one service are never concurrent.
+	// the caller repeats it. Calls for one service are never concurrent. The entries of an address follow each
+	// other; see [MainEntries].
 	Publish(ctx context.Context, s Service, instances []Instance) error
 }
 
