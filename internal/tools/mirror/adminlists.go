@@ -68,23 +68,27 @@ const (
 )
 
 // listing has the instances of a service on one side.
-type listing map[address]*rollcall.Instance
+type listing map[address]*entries
 
-// add adds an instance. A client's registration takes precedence over a copy. The instances of
+// add adds an entry. A client's registration takes precedence over a copy. The instances of
 // other sites are left out: they are not registered here.
 func (l listing) add(i *rollcall.Instance) {
 	if admin.IsOfOtherSite(i) {
 		return
 	}
-	if before := l[addressOf(i)]; before == nil || admin.IsCopy(before) {
-		l[addressOf(i)] = i
+	a := addressOf(i)
+	switch before := l[a]; {
+	case before == nil || before.isCopy():
+		l[a] = &entries{Instance: *i}
+	case i.Ephemeral && before.Ephemeral && !admin.IsCopy(i):
+		l[a] = before.with(i)
 	}
 }
 
 // hasAvailable reports whether callers can use one of the instances.
 func (l listing) hasAvailable() bool {
 	for _, i := range l {
-		if i.Healthy && admin.InService(i) {
+		if i.Available() {
 			return true
 		}
 	}
@@ -95,11 +99,11 @@ func (l listing) hasAvailable() bool {
 // drain as that weight. Dubbo does not read the weight, so only a disabled copy gets no calls.
 func (l listing) disableDrained() {
 	for a, i := range l {
-		if i.Ephemeral && i.Enabled && i.Weight <= 0 {
-			disabled := *i
-			disabled.Enabled = false
-			l[a] = &disabled
-		}
+		l[a] = new(i.changed(func(entry *rollcall.Instance) rollcall.Instance {
+			shown := *entry
+			shown.Enabled = entry.Enabled && (entry.Weight > 0 || !entry.Ephemeral)
+			return shown
+		}))
 	}
 }
 
@@ -193,11 +197,11 @@ func (p *pair) keepLists(m *Mirror, lists [2]listing, began time.Time) (pause ti
 		if w := p.watches[side]; w != nil {
 			watched = originalsIn(w.Snapshot())
 		}
-		maps.DeleteFunc(watched, func(_ address, i *rollcall.Instance) bool { return !admin.InService(i) })
+		maps.DeleteFunc(watched, func(_ address, i *entries) bool { return !i.inService() })
 		serving := 0
 		for a, i := range list {
-			hidden = hidden || !admin.InService(i)
-			if admin.InService(i) && !admin.IsCopy(i) {
+			hidden = hidden || !i.inService()
+			if i.inService() && !i.isCopy() {
 				serving++
 				late = late || overHTTP && watched[a] == nil
 			}
@@ -225,12 +229,12 @@ func (p *pair) complete(side int, originals listing, overHTTP bool) {
 	adminList := p.adminLists[side]
 	newer := adminList != nil && overHTTP && p.listsRead.After(p.pushed[side])
 	if newer {
-		maps.DeleteFunc(originals, func(a address, _ *rollcall.Instance) bool {
-			return adminList[a] == nil || admin.IsCopy(adminList[a]) || !admin.InService(adminList[a])
+		maps.DeleteFunc(originals, func(a address, _ *entries) bool {
+			return adminList[a] == nil || adminList[a].isCopy() || !adminList[a].inService()
 		})
 	}
 	for a, i := range adminList {
-		if originals[a] == nil && !admin.IsCopy(i) && (newer || !admin.InService(i)) {
+		if originals[a] == nil && !i.isCopy() && (newer || !i.inService()) {
 			originals[a] = i
 		}
 	}
@@ -288,7 +292,14 @@ func (p *pair) hides(side, count int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := p.watches[side]
-	return w != nil && w.Snapshot().Source() != rollcall.FromNowhere && w.Snapshot().Len() < count
+	if w == nil || w.Snapshot().Source() == rollcall.FromNowhere {
+		return false
+	}
+	addresses := map[address]bool{}
+	for i := range w.Snapshot().All() {
+		addresses[addressOf(i)] = true
+	}
+	return len(addresses) < count
 }
 
 // OtherNamespaces returns the namespaces that have instances and are not mirrored, as far as the

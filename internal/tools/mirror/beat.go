@@ -35,7 +35,7 @@ func (m *Mirror) beat(ctx context.Context, p *pair, originals [2]listing) {
 			continue
 		}
 		for a, here := range originals[side] {
-			there := originals[1-side][a]
+			there := originals[1-side][a].main()
 			if there == nil || !isLive(there) || !here.Ephemeral || !here.Enabled {
 				continue
 			}

@@ -47,7 +47,7 @@ func TestBeatsKeepMovingClientsListed(t *testing.T) {
 				}
 				f.sides[0].Admin = old
 				f.sides[0].overHTTP.Store(true)
-				f.beat(t.Context(), f.pair, [2]listing{{addressOf(&here): &here}, {addressOf(&there): &there}})
+				f.beat(t.Context(), f.pair, [2]listing{{addressOf(&here): {Instance: here}}, {addressOf(&there): {Instance: there}}})
 				if got := old.String(); got != c.want || got == "copy" && !admin.SameValues(old.instance, &there) {
 					t.Errorf("the old registry has %s (%+v), want %s", got, old.instance, c.want)
 				}

@@ -79,8 +79,9 @@ func diff(ctx context.Context, from, to Side, cfg Config, service rollcall.Servi
 		}
 	}
 	for n, list := range lists {
-		for a, i := range list {
-			other := lists[1-n][a]
+		for a := range list {
+			i := list[a].main()
+			other := lists[1-n][a].main()
 			if n == 0 && other != nil && !i.Ephemeral && !other.Ephemeral && !admin.SameValues(i, other) {
 				found = append(found, Difference{Service: service.String(), Instance: i.Addr(), Cluster: i.Cluster, To: to.Name, Undecided: true})
 			}
@@ -110,8 +111,8 @@ func diff(ctx context.Context, from, to Side, cfg Config, service rollcall.Servi
 func originalsIn(snapshot *rollcall.Snapshot) listing {
 	list := make(listing)
 	for instance := range snapshot.All() {
-		if !admin.IsCopy(instance) && !admin.IsOfOtherSite(instance) {
-			list[addressOf(instance)] = instance
+		if !admin.IsCopy(instance) {
+			list.add(instance)
 		}
 	}
 	return list

@@ -4,9 +4,6 @@ import (
 	"context"
 	"maps"
 	"time"
-
-	rollcall "github.com/rollcall-registry/rollcall/client"
-	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 )
 
 // settleTime is how long a registry may take to list a change. Nacos pushes changes after
@@ -24,15 +21,19 @@ const settleTime = 3 * time.Second
 type duplicate struct {
 	copied
 	began  time.Time
-	moved  rollcall.Instance // the instance in the new registry
-	marked time.Time         // since when it is a copy; zero before
+	moved  entries   // the instance in the new registry
+	marked time.Time // since when it is a copy; zero before
 }
 
 // set changes the registration. It does not wait for the server.
-func (d *duplicate) set(instance rollcall.Instance) {
-	d.instance = instance
-	d.since = time.Now()
-	_ = d.registration.Update(ended(), valuesOf(&instance)) // the error says that it goes on in the background
+func (d *duplicate) set(ctx context.Context, m *Mirror, side int, instance entries) {
+	service := d.registration.Service()
+	c, err := m.sides[side].register(ctx, service, &d.copied, instance)
+	if err != nil {
+		m.log.Warn("cannot update a mirrored instance", "service", service.String(), "instance", instance.Addr(), "registry", m.sides[side].Name, "err", err)
+		return
+	}
+	d.copied = *c
 }
 
 // updateDuplicates adds, changes and removes the duplicates of a service. It deletes from
@@ -70,7 +71,7 @@ func (p *pair) updateDuplicates(ctx context.Context, m *Mirror, originals [2]lis
 				wait(side, a, rest)
 				continue
 			}
-			p.updateDuplicate(m, side, a, s, here[a], there[a])
+			p.updateDuplicate(ctx, m, side, a, s, here[a], there[a])
 		}
 		for a, until := range p.unsettled[side] {
 			if rest := until.Sub(now); rest > 0 && here[a] != nil {
@@ -85,19 +86,20 @@ func (p *pair) updateDuplicates(ctx context.Context, m *Mirror, originals [2]lis
 
 // needsDuplicate reports whether an instance that moves away from this side gets a duplicate. Over
 // HTTP and for persistent instances, a duplicate would replace the client's registration.
-func (s *side) needsDuplicate(i *rollcall.Instance) bool {
+func (s *side) needsDuplicate(i *entries) bool {
 	return i.Ephemeral && !s.overHTTP.Load() && !s.hidesCopies.Load()
 }
 
 // addDuplicate registers an instance on a side with the values of its client, so that an override
 // shows as a difference; see echo. One that is out of service here stays so. The caller holds mu.
-func (p *pair) addDuplicate(ctx context.Context, m *Mirror, side int, a address, here, there *rollcall.Instance) {
+func (p *pair) addDuplicate(ctx context.Context, m *Mirror, side int, a address, here, there *entries) {
 	instance := *here
 	instance.Metadata = maps.Clone(here.Metadata)
-	if admin.InService(here) {
-		valuesOf(there)(&instance)
+	if here.inService() {
+		valuesOf(there.main())(instance.main())
+		instance.others = there.others
 	}
-	registration, err := m.sides[side].Client.Register(ctx, p.service, instance, rollcall.WithAsync())
+	c, err := m.sides[side].register(ctx, p.service, nil, instance)
 	if err != nil {
 		m.log.Error("cannot keep an instance registered while it moves between the registries", "service", p.service.String(), "instance", here.Addr(), "registry", m.sides[side].Name, "err", err)
 		return
@@ -108,13 +110,13 @@ func (p *pair) addDuplicate(ctx context.Context, m *Mirror, side int, a address,
 		p.resident[side] = make(map[address]bool)
 	}
 	delete(p.copies[side], a) // the new registration has replaced it
-	p.duplicates[side][a] = &duplicate{copied: copied{registration, instance, time.Now()}, began: time.Now(), moved: *there}
+	p.duplicates[side][a] = &duplicate{copied: *c, began: time.Now(), moved: *there}
 	m.queue.addAfter(p.service, m.cfg.MoveTime)
 }
 
 // updateDuplicate decides what becomes of a duplicate. here and there are the instances that are
 // listed on its side and on the other one; nil for none. The caller holds mu.
-func (p *pair) updateDuplicate(m *Mirror, side int, a address, s *duplicate, here, there *rollcall.Instance) {
+func (p *pair) updateDuplicate(ctx context.Context, m *Mirror, side int, a address, s *duplicate, here, there *entries) {
 	now := time.Now()
 	other := m.sides[1-side]
 	switch {
@@ -133,15 +135,15 @@ func (p *pair) updateDuplicate(m *Mirror, side int, a address, s *duplicate, her
 		delete(p.duplicates[side], a)
 	case s.marked.IsZero():
 		if rest := m.cfg.MoveTime - now.Sub(s.began); rest > 0 && here != nil {
-			if !there.Equal(&s.moved) {
+			if !there.equal(&s.moved) {
 				s.moved = *there
-				s.set(*there)
+				s.set(ctx, m, side, *there)
 			}
 			m.queue.addAfter(p.service, rest)
 			return
 		}
 		s.marked = now
-		s.set(copyOf(there, other.Name))
+		s.set(ctx, m, side, there.copies(other.Name))
 		m.queue.addAfter(p.service, settleTime)
 	case now.Sub(s.marked) >= settleTime: // the original is still here
 		p.endDuplicate(side, a, s)

@@ -54,7 +54,11 @@ func (m *Mirror) handOverService(ctx context.Context, p *pair, side int) error {
 	p.mu.Unlock()
 	s := m.sides[side]
 	for a, c := range sent {
-		plain := copyOf(&c.instance, m.sides[1-side].Name)
+		if len(c.instance.others) > 0 {
+			m.log.Warn("an address has several registrations, and only one stays for the --grace time; callers of the others find no provider",
+				"service", p.service.String(), "instance", a.String(), "registry", s.Name)
+		}
+		plain := copyOf(c.instance.main(), m.sides[1-side].Name)
 		plain.Healthy = c.instance.Healthy
 		register := s.Admin.Register
 		if originals[side][a] != nil {

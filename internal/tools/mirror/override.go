@@ -16,7 +16,7 @@ const overrideMemory = time.Minute
 // copy an override, so that the instance is still out of service when its client moves. The mirror sets
 // the override only once, so an operator can undo it in the new registry.
 type outage struct {
-	instance rollcall.Instance
+	instance entries
 	since    time.Time // when it went out of service; zero if that was before the mirror started
 	left     time.Time // when the old registry stopped listing it
 	// lasting is true if it has been out of service for longer than a client that shuts down. Its
@@ -34,7 +34,7 @@ func (m *Mirror) updateOutages(ctx context.Context, p *pair, lists [2]listing) (
 	outages := make(map[address]outage, len(p.outages))
 	maps.Copy(outages, p.outages)
 	for a, i := range lists[0] {
-		if _, known := outages[a]; !known && i.Ephemeral && !admin.InService(i) && !admin.IsCopy(i) && p.duplicates[0][a] == nil {
+		if _, known := outages[a]; !known && i.Ephemeral && !i.inService() && !i.isCopy() && p.duplicates[0][a] == nil {
 			out := outage{instance: *i}
 			if now.Sub(m.started) > surveyPeriod {
 				out.since = now
@@ -62,20 +62,20 @@ func (m *Mirror) updateOutages(ctx context.Context, p *pair, lists [2]listing) (
 
 // updateOutage reports whether the outage goes on. old and moved are the instances that the registries
 // list at its address; nil for none.
-func (m *Mirror) updateOutage(ctx context.Context, service rollcall.Service, out *outage, old, moved *rollcall.Instance) (keep bool, err error) {
+func (m *Mirror) updateOutage(ctx context.Context, service rollcall.Service, out *outage, old, moved *entries) (keep bool, err error) {
 	now := time.Now()
 	target := m.sides[1]
 	switch {
-	case old == nil || admin.IsCopy(old):
+	case old == nil || old.isCopy():
 		if out.left.IsZero() {
 			out.left = now
 		}
 		if !out.lasting || out.arrived || now.Sub(out.left) >= overrideMemory {
 			return false, nil
 		}
-	case admin.InService(old):
-		if out.overridden && moved != nil && !admin.InService(moved) {
-			err = target.Admin.EndOverride(ctx, service, *old)
+	case old.inService():
+		if out.overridden && moved != nil && !moved.inService() {
+			err = target.Admin.EndOverride(ctx, service, old.Instance)
 		}
 		return err != nil, err
 	default:
@@ -88,9 +88,9 @@ func (m *Mirror) updateOutage(ctx context.Context, service rollcall.Service, out
 		m.reads.addAfter(service, time.Second)
 		return true, nil
 	}
-	isCopy := admin.IsCopy(moved)
-	if isCopy && !out.overridden || !isCopy && !out.arrived && admin.InService(moved) {
-		if err := target.Admin.Override(ctx, service, out.instance, admin.OutOfService(&out.instance)); err != nil {
+	isCopy := moved.isCopy()
+	if isCopy && !out.overridden || !isCopy && !out.arrived && moved.inService() {
+		if err := target.Admin.Override(ctx, service, out.instance.Instance, admin.OutOfService(out.instance.main())); err != nil {
 			return true, err
 		}
 		m.log.Info("an out-of-service instance has moved to the other registry, and stays out of service there", "service", service.String(), "instance", moved.Addr(), "registry", target.Name)
@@ -126,28 +126,28 @@ func (m *Mirror) carryOverrides(ctx context.Context, p *pair, old []rollcall.Ins
 	sent := p.registered(0)
 	before := p.echoes
 	p.mu.Unlock()
-	listed := make(listing)
+	listed := make(map[address]*rollcall.Instance)
 	for n := range old {
 		i := &old[n]
 		a := addressOf(&old[n])
 		c := sent[a]
-		if c == nil || admin.IsCopy(i) != admin.IsCopy(&c.instance) || isHandedOver(&c.instance, i) {
+		if c == nil || admin.IsCopy(i) != c.instance.isCopy() || isHandedOver(c.instance.main(), i) || !c.instance.isMain(i) {
 			continue
 		}
-		if listed[a] == nil || admin.OverrideOf(&c.instance, i).IsZero() {
+		if listed[a] == nil || admin.OverrideOf(c.instance.main(), i).IsZero() {
 			listed[a] = i
 		}
 	}
 	echoes := make(map[address]echo)
 	for a, c := range sent {
-		if moved[a] == nil || admin.IsCopy(moved[a]) {
+		if moved[a] == nil || moved[a].isCopy() {
 			continue
 		}
 		e := before[a]
 		if err := m.compareEcho(ctx, p.service, &e, c, listed[a]); err != nil {
 			obstacles = append(obstacles, Obstacle{p.service.String(), c.instance.Addr(), m.sides[1].Name, "cannot copy an operator's change to this instance: " + err.Error()})
 			m.reads.addAfter(p.service, hiddenPeriod)
-		} else if i := listed[a]; i != nil && e.listed == i && admin.InService(i) && !admin.InService(&c.instance) {
+		} else if i := listed[a]; i != nil && e.listed == i && admin.InService(i) && !c.instance.inService() {
 			obstacles = append(obstacles, Obstacle{p.service.String(), i.Addr(), m.sides[0].Name, "the instance is out of service only in " + m.sides[1].Name + "; take it out of service in both registries"})
 			m.reads.addAfter(p.service, hiddenPeriod)
 		}
@@ -172,7 +172,7 @@ func (m *Mirror) compareEcho(ctx context.Context, service rollcall.Service, e *e
 		}
 		return nil
 	}
-	if admin.SameValues(&c.instance, listed) {
+	if admin.SameValues(c.instance.main(), listed) {
 		*e = echo{listed: listed}
 		return nil
 	}
@@ -183,7 +183,7 @@ func (m *Mirror) compareEcho(ctx context.Context, service rollcall.Service, e *e
 		m.reads.addAfter(service, rest)
 		return nil
 	}
-	o := admin.OverrideOf(&c.instance, listed)
+	o := admin.OverrideOf(c.instance.main(), listed)
 	if e.listed != nil {
 		o = o.Intersect(admin.OverrideOf(e.listed, listed))
 	} else if has, err := target.Admin.HasOverride(ctx, service, *listed); err != nil {
@@ -219,7 +219,7 @@ func (p *pair) showsOverride(instances []*rollcall.Instance) bool {
 		if d := p.duplicates[0][addressOf(i)]; d != nil {
 			c = &d.copied
 		}
-		if c != nil && !admin.SameValues(&c.instance, i) {
+		if c != nil && c.instance.isMain(i) && !admin.SameValues(c.instance.main(), i) {
 			return true
 		}
 	}

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"sync"
 	"time"
@@ -59,7 +58,7 @@ func addressOf(i *rollcall.Instance) address { return address{i.IP, i.Port, i.Cl
 // copied is an instance that the mirror has registered.
 type copied struct {
 	registration *rollcall.Registration
-	instance     rollcall.Instance
+	instance     entries
 	since        time.Time // when it was registered or last changed
 }
 
@@ -168,19 +167,19 @@ func (p *pair) originals(m *Mirror) (lists [2]listing, known bool) {
 //
 // If no original is healthy, all copies are healthy, because then the health checks are more
 // likely to be wrong than all instances to be down.
-func wanted(originals, here listing, origin string, hidesCopies bool) map[address]rollcall.Instance {
+func wanted(originals, here listing, origin string, hidesCopies bool) map[address]entries {
 	anyHealthy := false
 	for _, i := range originals {
 		anyHealthy = anyHealthy || i.Healthy && i.Enabled
 	}
-	want := make(map[address]rollcall.Instance)
+	want := make(map[address]entries)
 	for a, original := range originals {
 		own := here[a]
 		needsCopy := own == nil || hidesCopies && own.Ephemeral
 		if !original.Ephemeral || !needsCopy {
 			continue
 		}
-		instance := copyOf(original, origin)
+		instance := original.copies(origin)
 		instance.Healthy = original.Healthy || !anyHealthy
 		want[a] = instance
 	}
@@ -208,7 +207,7 @@ func (p *pair) count(side int) int {
 }
 
 // missing returns the copies on a side whose originals are gone, except for the addresses in unsure.
-func (p *pair) missing(side int, want map[address]rollcall.Instance, unsure map[address]bool) (lost []address) {
+func (p *pair) missing(side int, want map[address]entries, unsure map[address]bool) (lost []address) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for a := range p.copies[side] {
@@ -240,8 +239,8 @@ func valuesOf(from *rollcall.Instance) func(*rollcall.Instance) {
 
 // add registers new copies and updates changed ones. It does not wait for the server. It skips
 // addresses with a duplicate, which updateDuplicate turns into a copy, and returns the instances
-// that the SDK refuses.
-func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]rollcall.Instance) (invalid []Obstacle) {
+// that the SDK refuses, or that do not fit.
+func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]entries) (invalid []Obstacle) {
 	for a, instance := range want {
 		p.mu.Lock()
 		if p.copies[side] == nil {
@@ -250,25 +249,21 @@ func (p *pair) add(ctx context.Context, m *Mirror, side int, want map[address]ro
 		c := p.copies[side][a]
 		hasDuplicate := p.duplicates[side][a] != nil
 		p.mu.Unlock()
-		if hasDuplicate || c != nil && c.instance.Equal(&instance) {
+		target := m.sides[side]
+		if len(instance.others) > 0 && target.overHTTP.Load() {
+			const text = "the address has several registrations, and only one fits over HTTP; move the callers of the others together with the provider"
+			invalid = append(invalid, Obstacle{p.service.String(), instance.Addr(), target.Name, text})
+		}
+		if hasDuplicate || c != nil && c.instance.equal(&instance) {
 			continue
 		}
-		target := m.sides[side]
-		if c == nil {
-			registration, err := target.Client.Register(ctx, p.service, instance, rollcall.WithAsync())
-			if err != nil {
-				invalid = append(invalid, Obstacle{p.service.String(), instance.Addr(), target.Name, err.Error()})
-				continue
-			}
-			c = &copied{registration: registration}
-		} else {
-			err := c.registration.Update(ended(), valuesOf(&instance))
-			if err != nil && !errors.Is(err, context.Canceled) && ctx.Err() == nil {
-				m.log.Warn("cannot update a mirrored instance", "service", p.service.String(), "instance", instance.Addr(), "registry", target.Name, "err", err)
-			}
+		c, err := target.register(ctx, p.service, c, instance)
+		if err != nil {
+			invalid = append(invalid, Obstacle{p.service.String(), instance.Addr(), target.Name, err.Error()})
+			continue
 		}
 		p.mu.Lock()
-		p.copies[side][a] = &copied{registration: c.registration, instance: instance, since: time.Now()}
+		p.copies[side][a] = c
 		p.mu.Unlock()
 	}
 	return invalid

@@ -43,7 +43,7 @@ func (f *fixture) see(inOld, inNew bool) {
 	var originals [2]listing
 	for side, listed := range []bool{inOld, inNew} {
 		if listed {
-			originals[side] = listing{addressOf(&f.instance): &f.instance}
+			originals[side] = listing{addressOf(&f.instance): {Instance: f.instance}}
 		}
 	}
 	f.reconcile(f.t.Context(), f.pair, originals)

@@ -57,7 +57,7 @@ func persistentIn(lists [2]listing) map[address][2]*rollcall.Instance {
 		for a, i := range list {
 			if !i.Ephemeral {
 				listed := all[a]
-				listed[side] = i
+				listed[side] = i.main()
 				all[a] = listed
 			}
 		}

@@ -76,7 +76,7 @@ func TestLastCopyWaitsOnlyWithoutAlternative(t *testing.T) {
 				f.see(true, false)
 				other := rollcall.NewInstance("127.0.0.1", 2)
 				c.change(&other)
-				f.reconcile(t.Context(), f.pair, [2]listing{nil, {addressOf(&other): &other}})
+				f.reconcile(t.Context(), f.pair, [2]listing{nil, {addressOf(&other): {Instance: other}}})
 				synctest.Wait()
 				if got := f.contents()[1]; got != c.want {
 					t.Errorf("the new registry has %q, want %q", got, c.want)
