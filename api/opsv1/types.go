@@ -179,6 +179,8 @@ type Override struct {
 type InstanceState struct {
 	Instance
 	Owners []Owner `json:"owners"`
+	// Entries is set if callers get the instance several times. The other fields then show one entry, an available one if possible.
+	Entries []InstanceEntry `json:"entries,omitempty"`
 	// SinceBeat is the time since the last heartbeat; absent if no HTTP client owns it.
 	SinceBeat *int64 `json:"sinceBeat,omitempty"`
 	// ExpiresIn is the time until it is removed if there is no further heartbeat.
@@ -190,6 +192,15 @@ type InstanceState struct {
 	KeptWeight *float64 `json:"keptWeight,omitempty"`
 	// Maintenance is the mark that covers the instance.
 	Maintenance *Maintenance `json:"maintenance,omitempty"`
+}
+
+// InstanceEntry is one of the registrations of an instance that differ in their metadata, as callers get it.
+type InstanceEntry struct {
+	Weight   float64           `json:"weight"`
+	Enabled  bool              `json:"enabled"`
+	Metadata map[string]string `json:"metadata,omitempty"`
+	// Clients are the connections among the owners that have registered the entry.
+	Clients []string `json:"clients"`
 }
 
 // Instances is the answer of GET /rollcall/v1/instances.

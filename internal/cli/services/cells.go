@@ -72,6 +72,9 @@ func remarks(i *opsv1.InstanceState) string {
 	if i.Override != nil && i.Override.Drained {
 		words = append(words, "drained")
 	}
+	if len(i.Entries) > 0 {
+		words = append(words, strconv.Itoa(len(i.Entries))+" entries")
+	}
 	if i.Override != nil {
 		words = append(words, "overridden")
 	}

@@ -87,6 +87,7 @@ func explain(ctx context.Context, c *remote.Client, s serviceName, q url.Values)
 		}
 		fmt.Fprintln(w, strings.ReplaceAll(table.Printable(plainCause(e.Summary)), ". ", ".\n"))
 		candidateRows(w, &e)
+		instanceEntryRows(w, e.Candidates)
 		subscriberRows(w, &e)
 		historyRows(w, &e)
 	})

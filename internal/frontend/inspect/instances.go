@@ -54,7 +54,7 @@ func (in *Inspector) CountInstances(service registry.ServiceKey, key string) (ou
 		return out, false
 	}
 	keys := map[string]bool{}
-	for _, i := range view.Instances {
+	for _, i := range registry.EntriesOf(view.Instances) {
 		for k := range i.Metadata.All() {
 			keys[k] = true
 		}
@@ -71,14 +71,28 @@ func (in *Inspector) CountInstances(service registry.ServiceKey, key string) (ou
 	}
 	counts := map[string]opsv1.InstanceCount{}
 	for _, i := range view.Instances {
-		value, _ := i.Metadata.Get(key)
-		c := counts[value]
-		counts[value] = opsv1.InstanceCount{Value: value, Instances: c.Instances + 1, Problems: c.Problems + btoi(isUnavailable(i))}
+		for _, value := range valuesOf(i, key) {
+			c := counts[value]
+			counts[value] = opsv1.InstanceCount{Value: value, Instances: c.Instances + 1, Problems: c.Problems + btoi(isUnavailable(i))}
+		}
 	}
 	out.Values = emptyIfNil(paging.Slice(slices.SortedFunc(maps.Values(counts), func(a, b opsv1.InstanceCount) int {
 		return cmp.Or(cmp.Compare(b.Instances, a.Instances), cmp.Compare(a.Value, b.Value))
 	}), 0, maxValues))
 	return out, true
+}
+
+// valuesOf returns the different values of a key in the entries of an instance, or "" if none has the key.
+func valuesOf(i *registry.Instance, key string) (values []string) {
+	for entry := range i.Entries() {
+		if value, ok := entry.Metadata.Get(key); ok && !slices.Contains(values, value) {
+			values = append(values, value)
+		}
+	}
+	if values == nil {
+		return []string{""}
+	}
+	return values
 }
 
 // Orders of a list of instances, in addition to [ByProblems].

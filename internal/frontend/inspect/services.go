@@ -190,9 +190,11 @@ func (q *InstanceQuery) matches(i *registry.Instance) bool {
 	if q.Search == "" || strings.Contains(strings.ToLower(hostPort(i.IP, i.Port)), q.Search) || strings.Contains(strings.ToLower(i.Cluster), q.Search) {
 		return true
 	}
-	for key, value := range i.Metadata.All() {
-		if strings.Contains(strings.ToLower(key+"="+value), q.Search) {
-			return true
+	for entry := range i.Entries() {
+		for key, value := range entry.Metadata.All() {
+			if strings.Contains(strings.ToLower(key+"="+value), q.Search) {
+				return true
+			}
 		}
 	}
 	return false

@@ -30,6 +30,13 @@ func wireStatus(st *registry.InstanceStatus) opsv1.InstanceState {
 	for _, o := range st.Owners {
 		out.Owners = append(out.Owners, opsv1.Owner{Kind: o.Kind.String(), Client: string(o.Client), Agent: o.Agent, Healthy: o.Healthy})
 	}
+	for _, e := range st.Entries {
+		entry := opsv1.InstanceEntry{Weight: e.Instance.Weight, Enabled: e.Instance.Enabled, Metadata: e.Instance.Metadata.Map()}
+		for _, client := range e.Clients {
+			entry.Clients = append(entry.Clients, string(client))
+		}
+		out.Entries = append(out.Entries, entry)
+	}
 	if st.SinceBeat >= 0 {
 		out.SinceBeat = new(st.SinceBeat.Milliseconds())
 		_, remove := st.Instance.Lease()
