@@ -17,6 +17,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/replica"
+	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/sites/fallback"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
@@ -116,11 +118,13 @@ func (s *Server) addCores(below *base) (_ *cores, err error) {
 	c.namingHooks = &namingHooks{budget: c.budget, sites: c.siteState}
 	if c.log.IsClustered() {
 		c.link = cluster.NewLink(c.dir.ID(), c.log, c.store, c.clock, s.cfg.Cluster.Expect, s.logger)
-		c.replica = naming.NewReplica(c.replicaState, c.link)
-		rest := naming.MemberDeps{Replica: c.replica, Time: c.link.ClusterTime, Sync: c.log.Sync, Unavailable: c.log.Unavailable, CheckCommand: c.log.CheckCommand, Others: c.members}
+		c.replica = replica.New(c.replicaState, c.link, c.log.CheckCommand)
+		rest := naming.MemberDeps{Replica: c.replica, Time: c.link.ClusterTime, Sync: c.log.Sync, Unavailable: c.log.Unavailable, Others: c.members}
 		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, c.namingHooks, rest, s.logger)
+		c.traffic = traffic.New(c.core, c.store, c.members)
 	} else {
 		c.core = naming.New(s.cfg.Limits, c.store, c.log, c.clock, c.namingHooks, s.logger)
+		c.traffic = traffic.New(c.core, c.store, nil)
 	}
 	c.keeper = s.newKeeper(c)
 	c.pusher = push.New(s.cfg.Push, c.store, c.clock, c.observer, s.logger)
@@ -189,7 +193,7 @@ func (c *base) capacity() monitoring.Capacity {
 // openEvents connects the domains to the receivers of their events. Until then events are dropped,
 // because a starting server replays old changes.
 func (c *components) openEvents(more ...registry.Sink) {
-	sinks := []registry.Sink{c.history, c.pusher, c.grpc, c.expirer, c.checker, c.observer, c.observer.Activity, c.feed, c.problems, c.core}
+	sinks := []registry.Sink{c.history, c.pusher, c.grpc, c.expirer, c.checker, c.observer, c.observer.Activity, c.feed, c.problems, c.traffic}
 	sinks = append(sinks, c.siteSinks()...)
 	if c.dns != nil {
 		sinks = append(sinks, c.dns)

@@ -8,6 +8,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/replica"
 	"github.com/rollcall-registry/rollcall/internal/notify"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/sites"
@@ -23,7 +24,7 @@ type domains struct {
 	events       *naming.EventRelay
 	audit        *audit.Recorder
 	store        *registry.Store
-	replicaState *naming.ReplicaState // nil on a standalone server
+	replicaState *replica.State // nil on a standalone server
 	directory    *auth.Directory
 	configState  *configs.State
 	notifyState  *notify.State
@@ -40,7 +41,7 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool) domains {
 	d := domains{events: events, audit: audit.New(clock), store: registry.NewStore(cfg.Expiry, events), directory: auth.NewDirectory()}
 	var services state.FSM = naming.NewStateMachine(d.store, clock)
 	if clustered {
-		d.replicaState = naming.NewReplicaState(d.store, clock)
+		d.replicaState = replica.NewState(d.store, clock)
 		services = d.replicaState
 	}
 	d.configState = configs.NewState(cfg.Configs)
@@ -73,4 +74,4 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool) domains {
 }
 
 // Members compare the registry without revisions and health.
-var _ state.ComparableFSM = (*naming.ReplicaState)(nil)
+var _ state.ComparableFSM = (*replica.State)(nil)

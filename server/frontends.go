@@ -164,7 +164,8 @@ func (s *Server) standalone(c *components) cluster.Standalone {
 
 func (s *Server) newOperatorAPI(c *components) *ops.API {
 	return ops.New(ops.Config{
-		Inspector: newInspector(c), Notifier: c.notifier, Triage: c.triageDesk(), Naming: c.core, Probe: c.checker.ProbeNow, Configs: c.configs,
+		Inspector: newInspector(c), Notifier: c.notifier, Triage: c.triageDesk(),
+		Naming: c.core, Traffic: c.traffic, Probe: c.checker.ProbeNow, Configs: c.configs,
 		Durable: durableData{c.log, c.backups}, Backups: c.backups, Settings: c.keeper, Members: s.operatorMembers(c), Self: s.operatorSelf(c),
 		GivenGeneration: s.cfg.NacosGeneration, Restored: c.audit.Restored, KeepRevoked: c.users.service.KeepRevoked, SiteNote: c.siteState.RestoreNote,
 		Ready: s.siteReadiness(c), Metrics: c.observer.Metrics.Write, Log: s.logger,

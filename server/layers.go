@@ -17,6 +17,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
+	"github.com/rollcall-registry/rollcall/internal/naming/replica"
+	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/notify"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
@@ -69,9 +71,10 @@ type cores struct {
 	members     *cluster.Membership
 	keeper      *activesettings.Keeper
 	link        *cluster.Link // nil on a standalone server, like replica
-	replica     *naming.Replica
+	replica     *replica.Replica
 	namingHooks *namingHooks
 	core        *naming.Core
+	traffic     *traffic.Controller
 	pusher      *push.Pusher
 	configs     *configs.Store
 	users       accounts

@@ -43,6 +43,8 @@ var rows = []row{
 	{"internal/notify", []string{"internal/cmdline", "internal/members", "internal/wildcard", "internal/command", "internal/configs/catalog", "internal/textfile", "api"}, "it is given the problems and the log, and knows no front-end"},
 	{"internal/naming/registry", []string{"internal/command"}, "the core depends on nothing that does I/O"},
 	{"internal/naming", []string{"internal/members", "internal/paging", "internal/gzippart", "internal/command", "internal/naming/registry"}, "it reaches other components through interfaces of its own"},
+	{"internal/naming/replica", []string{"internal/command", "internal/naming"}, "it reaches the log through an interface"},
+	{"internal/naming/traffic", []string{"internal/command", "internal/members", "internal/naming"}, "it changes the registry only through naming"},
 	{"internal/naming/health", []string{"internal/command", "internal/naming/registry"}, "components around the core do not know each other"},
 	{"internal/naming/push", []string{"internal/command", "internal/naming/registry"}, "components around the core do not know each other"},
 	{"internal/cluster", []string{"internal/command", "internal/naming", "internal/storage/state", "internal/storage/consensus", "internal/transport/peer", "api"}, "it reaches front-ends through interfaces of its own"},

@@ -15,7 +15,7 @@ const (
 	hasClientTimeout = time.Second
 )
 
-// HasClient implements [naming.ClusterLog].
+// HasClient implements [replica.Log].
 func (l *Link) HasClient(ctx context.Context, owner registry.Owner) bool {
 	if _, runs := memberOf(l.Members(), owner.Run); !runs {
 		return false

@@ -19,7 +19,7 @@ import (
 const clusterTimeWait = 3 * time.Second
 
 // Link connects the registry of a member to the log and to the time of the cluster. It implements
-// [naming.ClusterLog], [Peers] and [TimePeers], and is safe for concurrent use.
+// [replica.Log], [Peers] and [TimePeers], and is safe for concurrent use.
 type Link struct {
 	// Time keeps the wall clock of this member at the time of the cluster.
 	Time *TimeSync
@@ -37,7 +37,7 @@ func NewLink(id string, log *state.Log, store *registry.Store, clock WallClock, 
 	return l
 }
 
-// Self implements [naming.ClusterLog].
+// Self implements [replica.Log].
 func (l *Link) Self() registry.MemberRun {
 	select {
 	case <-l.log.Ready():
@@ -57,14 +57,14 @@ func (l *Link) HasLeader() bool { return l.log.HasLeader() }
 // and followers learn of that a second later.
 const recentReport = 3 * time.Second
 
-// IsComplete implements [naming.ClusterLog].
+// IsComplete implements [replica.Log].
 func (l *Link) IsComplete() bool {
 	return !slices.ContainsFunc(l.Members(), func(m Member) bool {
 		return m.Impaired || !m.Self && time.Since(m.Seen) > recentReport
 	})
 }
 
-// LogTime implements [naming.ClusterLog].
+// LogTime implements [replica.Log].
 func (l *Link) LogTime() int64 { return l.log.Time() }
 
 // IsLeader reports whether this member is the leader.
@@ -103,7 +103,7 @@ func (l *Link) Propose(ctx context.Context, term uint64, commands []registry.Com
 	return nil
 }
 
-// ProposeAll implements [naming.ClusterLog].
+// ProposeAll implements [replica.Log].
 func (l *Link) ProposeAll(ctx context.Context, commands []registry.Command) []command.Result {
 	return l.propose(ctx, commands, l.log.ProposeAll)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/replica"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
@@ -46,7 +47,7 @@ type Deps struct {
 	Link       *Link
 	Store      *registry.Store
 	Core       *naming.Core
-	Replica    *naming.Replica
+	Replica    *replica.Replica
 	Clock      Clock
 	Clients    Clients
 	// Probes is updated by the node, which then calls ReassignProbes.
@@ -77,7 +78,7 @@ type Node struct {
 	id             string
 	link           *Link
 	core           *naming.Core
-	replica        *naming.Replica
+	replica        *replica.Replica
 	clients        Clients
 	reassignProbes func()
 	probing        *ProbeAssignment

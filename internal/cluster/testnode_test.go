@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/replica"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
@@ -127,7 +128,7 @@ func (c *testCluster) newNode(id string, founders []string) *testNode {
 		return nil
 	}
 	raft.Cluster = &consensus.ClusterConfig{Listen: c.address(id), Join: founders, Expect: len(founders), Network: n.host}
-	services := naming.NewReplicaState(n.store, n.clock)
+	services := replica.NewState(n.store, n.clock)
 	domains := state.Table{{FSM: services, Commands: registry.CommandNames(), NameOf: registry.CommandName}}
 	log, err := state.New(state.Config{Consensus: raft, Domains: domains, ReadOnly: func() bool { return false }}, logger)
 	if err != nil {
@@ -135,7 +136,7 @@ func (c *testCluster) newNode(id string, founders []string) *testNode {
 	}
 	membership := NewMembership(log, n.clock)
 	link := NewLink(id, log, n.store, n.clock, len(founders), logger)
-	replica := naming.NewReplica(services, link)
+	replica := replica.New(services, link, nil)
 	rest := naming.MemberDeps{Replica: replica, Time: link.ClusterTime, Sync: log.Sync, Unavailable: log.Unavailable, Others: membership}
 	n.Node = NewNode(Deps{
 		ID: id, Membership: membership, Link: link, Store: n.store, Replica: replica, Clock: n.clock, Clients: n,

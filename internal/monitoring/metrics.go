@@ -22,6 +22,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/replica"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/start"
 	"github.com/rollcall-registry/rollcall/internal/storage/audit"
@@ -57,7 +58,7 @@ type Sources struct {
 	Guard   *auth.Guard
 	Site    *sites.Site
 	Node    *cluster.Node // nil on a standalone server, like Replica
-	Replica *naming.Replica
+	Replica *replica.Replica
 
 	HTTP      *httpd.Server
 	GRPC      *grpcapi.API

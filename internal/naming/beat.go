@@ -34,7 +34,7 @@ func (c *Core) Beat(ctx context.Context, cause command.Cause, key registry.Servi
 	state := c.store.Beat(&beat)
 	if state.Ill {
 		again := beat // only this is allocated
-		c.replica.markHealthy(&again)
+		c.replica.MarkHealthy(&again)
 	}
 	if !state.Known && !state.Deregistered {
 		if full == nil {
@@ -47,7 +47,7 @@ func (c *Core) Beat(ctx context.Context, cause command.Cause, key registry.Servi
 			state.Interval = i.BeatTimes().Interval
 		}
 	}
-	if c.replica != nil && c.replica.beatsElsewhere.Load() {
+	if c.replica != nil && c.replica.SendsBeatsElsewhere() {
 		return BeatAnswer{}, command.Refuse(command.Unavailable, "", "", "this server has no contact with the other members of its cluster: "+
 			"send heartbeats to another member")
 	}
@@ -75,4 +75,25 @@ func (c *Core) reregister(ctx context.Context, cause command.Cause, full func() 
 	r.Instance.Weight = registry.FitWeight(r.Instance.Weight)
 	r.fromBeat = true
 	return c.Register(ctx, cause, r)
+}
+
+// HasBeatWithin reports whether this server has recently had a heartbeat for a lease. The lease that an instance gets when
+// the server loads its data is no heartbeat.
+func (c *Core) HasBeatWithin(lease registry.Lease, d time.Duration) bool {
+	loadedAt := c.store.MergedAt()
+	if c.replica != nil {
+		loadedAt = max(loadedAt, c.replica.RestoredAt())
+	}
+	state, ok := c.store.LeaseState(lease)
+	return ok && state.Heard > loadedAt && c.age(state.Heard) < d
+}
+
+// age returns how long ago a time on the lease clock was. It includes the pauses of the server if the clock knows them.
+func (c *Core) age(lease time.Duration) time.Duration {
+	if clock, ok := c.clock.(interface {
+		Age(time.Duration) time.Duration
+	}); ok {
+		return clock.Age(lease)
+	}
+	return c.clock.Now().Lease - lease
 }

@@ -2,9 +2,11 @@ package naming
 
 import (
 	"context"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // ifRegistered returns a change that the log applies only while its instance is registered. A change that overlaps
@@ -20,9 +22,25 @@ func (c *Core) ifRegistered(key registry.ServiceKey, change registry.OverrideCha
 	return e
 }
 
-// commit sends an operator's action through the log as one entry. It returns a [*LastInstancesError] if the action
+// PrepareChange returns the part of a command for [Core.Commit] that makes an operator's change. The part is zero if the
+// override would stay the same. The caller has called [Core.Sync].
+func (c *Core) PrepareChange(key registry.ServiceKey, target registry.InstanceKey, change *Change) (registry.InstanceChange, error) {
+	override, err := c.overrideChange(key, target, change)
+	return c.IfListed(key, override), err
+}
+
+// IfListed returns a change that applies only while its instance is registered, unless it only ends the override of an
+// instance that is gone.
+func (c *Core) IfListed(key registry.ServiceKey, change registry.OverrideChange) registry.InstanceChange {
+	if !c.isListed(key, change.Target) && change.Set.IsZero() {
+		return registry.InstanceChange{Service: key, OverrideChange: change}
+	}
+	return c.ifRegistered(key, change)
+}
+
+// Commit sends an operator's action through the log as one entry. It returns a [*LastInstancesError] if the action
 // would take the last available instance from one of the guarded services.
-func (c *Core) commit(ctx context.Context, cmd *registry.ChangeInstances, guarded ...registry.ServiceKey) error {
+func (c *Core) Commit(ctx context.Context, cmd *registry.ChangeInstances, guarded ...registry.ServiceKey) error {
 	if len(cmd.Changes) == 0 && cmd.SetMark == nil && len(cmd.EndMarks) == 0 {
 		return nil
 	}
@@ -56,4 +74,52 @@ func (c *Core) undoForDeparted(ctx context.Context, cause command.Cause, changes
 
 func (c *Core) isListed(key registry.ServiceKey, target registry.InstanceKey) bool {
 	return c.store.Presence(key, target).Instance
+}
+
+// proposeGuarded proposes a change unless it empties one of the guarded services. Of two concurrent changes that
+// would do so together, it refuses one: a cluster checks when it applies the entry, and a standalone server holds a lock.
+func (c *Core) proposeGuarded(ctx context.Context, cmd *registry.ChangeInstances, guarded []registry.ServiceKey) error {
+	if !cmd.TakesOut() {
+		return c.propose(ctx, cmd)
+	}
+	takeOut := registry.NewTakeOut(cmd, guarded)
+	if !c.IsClustered() && len(guarded) > 0 {
+		takeOut.Guarded = nil
+		c.takingOut.Lock()
+		defer c.takingOut.Unlock()
+	}
+	if emptied := c.store.Emptied(cmd, guarded); len(emptied) > 0 {
+		return &LastInstancesError{Services: emptied}
+	}
+	result, err := c.proposeForResult(ctx, takeOut)
+	if err != nil || !result.Outdated {
+		return err
+	}
+	emptied := c.store.Emptied(cmd, guarded)
+	if len(emptied) == 0 { // this member lists an instance that the log did not have
+		emptied = guarded
+	}
+	return &LastInstancesError{Services: emptied}
+}
+
+// LastInstancesError refuses a plan that leaves services without an available instance, and is not confirmed.
+type LastInstancesError struct{ Services []registry.ServiceKey }
+
+// Error returns the text for users.
+func (e *LastInstancesError) Error() string { return e.Phrase().Text }
+
+// maxNamedServices limits the services that a [LastInstancesError] names.
+const maxNamedServices = 5
+
+// Phrase returns the text with its code.
+func (e *LastInstancesError) Phrase() phrase.Phrase {
+	var names []string
+	for _, key := range e.Services[:min(len(e.Services), maxNamedServices)] {
+		names = append(names, key.Name)
+	}
+	if len(e.Services) > maxNamedServices {
+		names = append(names, "…")
+	}
+	return phrase.New("last-instances", "nothing was changed, because these services (%{count}d) would lose their last available instance: %s. To continue anyway, confirm the action (confirm=true)",
+		len(e.Services), strings.Join(names, ", "))
 }

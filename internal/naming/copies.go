@@ -63,7 +63,7 @@ func (c *Core) PublishCopies(ctx context.Context, cause command.Cause, sites []s
 	cmd := &registry.Publish{Meta: c.meta(cause), Service: s.Service, Client: s.Client, Instances: s.Instances, Kind: registry.KindAny}
 	var err error
 	if c.replica != nil {
-		_, err = c.replica.publish(ctx, cmd, false)
+		_, err = c.replica.Publish(ctx, cmd, false)
 	} else {
 		_, err = c.store.Apply(cmd)
 	}

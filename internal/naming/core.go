@@ -40,23 +40,6 @@ type Log interface {
 	Propose(ctx context.Context, data []byte) (any, error)
 }
 
-// MemberDeps connects the [Core] of a member to the other members.
-type MemberDeps struct {
-	// Replica makes ephemeral changes through the log.
-	Replica *Replica
-	// Time returns the time of the cluster, or an error for the client if
-	// this member does not know it yet.
-	Time func(context.Context) (command.Instant, error)
-	// Sync blocks until this member has applied all changes that were acknowledged before the call.
-	Sync func(context.Context) error
-	// Unavailable converts an error of Sync to an error for the client.
-	Unavailable func(error) error
-	// CheckCommand returns an error if a member cannot apply the command with that name.
-	CheckCommand func(name string) error
-	// Others are asked for their subscribers.
-	Others members.Cluster
-}
-
 // Core is the naming API of one server.
 type Core struct {
 	cfg     Config
@@ -66,7 +49,7 @@ type Core struct {
 	hooks   Hooks
 	log     *slog.Logger
 	// The fields of [MemberDeps]; nil on a standalone server.
-	replica     *Replica
+	replica     Replica
 	clusterTime func(context.Context) (command.Instant, error)
 	syncLog     func(context.Context) error
 	unavailable func(error) error
@@ -74,8 +57,6 @@ type Core struct {
 
 	// takingOut makes the check for the last instance and the commit one step on a standalone server.
 	takingOut sync.Mutex
-
-	restarts restartTable
 
 	lookups *recentLookups
 	drains  registry.DrainTimer // used only by Expire
@@ -96,14 +77,7 @@ func NewClustered(cfg Config, store *registry.Store, durable Log, clock Clock, h
 	c.syncLog = member.Sync
 	c.unavailable = member.Unavailable
 	c.others = member.Others
-	if c.replica != nil {
-		c.replica.checkCommand = member.CheckCommand
-	}
 	c.others.Handle(callSubscribers, c.answerSubscribers)
-	c.others.Handle(callAcknowledgements, answerWith(c.countOwnCallers))
-	c.others.Handle(callHeartbeats, answerWith(c.ownHeartbeats))
-	c.others.Handle(callKeepAlives, answerWith(c.restarts.keepAlives))
-	c.others.Handle(callRestarts, answerWith(c.restarts.within))
 	return c
 }
 

@@ -48,11 +48,7 @@ func (c *Core) deregisterEphemeral(ctx context.Context, commands ...*registry.De
 	if c.replica == nil || len(commands) == 0 {
 		return c.deregisterStandalone(ctx, commands)
 	}
-	changes := make([]registrationChange, len(commands))
-	for i, cmd := range commands {
-		changes[i] = cmd
-	}
-	return c.replica.change(ctx, changes...)
+	return c.replica.Deregister(ctx, commands)
 }
 
 func (c *Core) deregisterStandalone(ctx context.Context, commands []*registry.Deregister) (last registry.Result, err error) {

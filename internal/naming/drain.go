@@ -2,7 +2,6 @@ package naming
 
 import (
 	"context"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -18,38 +17,14 @@ func (c *Core) MarkOf(key registry.ServiceKey, i *registry.Instance) *registry.M
 // OutOfTraffic is [registry.Store.OutOfTraffic].
 func (c *Core) OutOfTraffic() []registry.Excluded { return c.store.OutOfTraffic() }
 
-// limitAfter returns the time limit of a drain or mark that lasts for d; 0 if d is 0.
-func limitAfter(since int64, d time.Duration) int64 {
-	if d == 0 {
-		return 0
-	}
-	return since + d.Milliseconds()
-}
-
-// wallTime returns the time that a command gets if it is proposed now.
-func (c *Core) wallTime(ctx context.Context) (int64, error) {
+// WallTime returns the time that a command gets if it is proposed now.
+func (c *Core) WallTime(ctx context.Context) (int64, error) {
 	now := c.clock.Now().Wall
 	if c.clusterTime == nil {
 		return now, nil
 	}
 	agreed, err := c.clusterTime(ctx)
 	return min(now, agreed.Wall), err
-}
-
-// drainedSince returns when an instance was taken out of traffic, and false if it was not.
-func (c *Core) drainedSince(key registry.ServiceKey, i *registry.Instance) (since int64, ok bool) {
-	o, _ := c.store.Override(key, i.Key())
-	mark := c.store.MarkOf(key, i)
-	switch {
-	case o.Drain != nil && mark != nil:
-		return min(o.Drain.Since, mark.Since), true
-	case o.Drain != nil:
-		return o.Drain.Since, true
-	case mark != nil:
-		return mark.Since, true
-	default:
-		return 0, false
-	}
 }
 
 // endOverdueDrains ends the drains and marks of a standalone server whose time limit has passed.

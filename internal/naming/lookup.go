@@ -130,7 +130,7 @@ func (c *Core) Probed(key registry.ServiceKey, instance registry.InstanceKey, he
 		Service: key, Instance: instance, Healthy: healthy, Kind: registry.OwnerDurable,
 	}
 	if c.replica != nil {
-		c.replica.propose(cmd)
+		c.replica.Propose(cmd)
 		return nil
 	}
 	_, err := c.store.Apply(cmd)

@@ -16,29 +16,29 @@ func (c *Core) ChangeInstances(ctx context.Context, cause command.Cause, key reg
 	if err := c.syncBefore(ctx, comparing); err != nil {
 		return nil, err
 	}
-	targets, err := c.findTargets(key, instances, true)
+	targets, err := c.FindInstances(key, instances, true)
 	if err != nil {
 		return nil, err
 	}
 	keys := make([]registry.InstanceKey, len(targets))
 	for n, t := range targets {
-		keys[n] = t.Instance.Key()
+		keys[n] = t.Key()
 	}
 	return keys, c.change(ctx, cause, key, change, keepForRemembered, keys...)
 }
 
-// findTargets returns instances of a service, or an error if one is not registered. With orRemembered, it also accepts
-// an absent instance that still has an override.
-func (c *Core) findTargets(key registry.ServiceKey, instances []registry.InstanceKey, orRemembered bool) ([]Target, error) {
-	targets := make([]Target, len(instances))
+// FindInstances returns instances of a service, or an error if one is not registered. With orRemembered, it also accepts
+// an absent instance that still has an override. That instance has only its address and cluster.
+func (c *Core) FindInstances(key registry.ServiceKey, instances []registry.InstanceKey, orRemembered bool) ([]*registry.Instance, error) {
+	targets := make([]*registry.Instance, len(instances))
 	for n, instance := range instances {
 		instance = c.WithCluster(key, instance)
 		_, hasOverride := c.store.Override(key, instance)
 		switch listed := c.instance(key, instance); {
 		case listed != nil:
-			targets[n] = Target{Service: key, Instance: listed}
+			targets[n] = listed
 		case orRemembered && hasOverride:
-			targets[n] = targetOfKey(key, instance)
+			targets[n] = &registry.Instance{IP: instance.IP, Port: instance.Port, Cluster: instance.Cluster}
 		default:
 			return nil, registry.InstanceMissing(key, instance)
 		}

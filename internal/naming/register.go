@@ -152,7 +152,7 @@ func (c *Core) register(ctx context.Context, cause command.Cause, r Registration
 	}
 	if r.Instance.Ephemeral && c.replica != nil {
 		shared := cmd // only what goes through the log is allocated
-		err := c.replica.registerOne(ctx, &shared)
+		err := c.replica.Register(ctx, &shared)
 		c.store.Introduce(r.Service, r.Instance.Key(), r.Agent) // the log does not carry the client library
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,10 +32,8 @@ type rig struct {
 
 func newRig(t testing.TB) *rig {
 	clock := &handClock{command.Instant{Wall: 1795996800000}} // 2026-11-30T00:00:00Z
-	var events EventRelay
-	store := registry.NewStore(registry.DefaultConfig(), &events)
+	store := registry.NewStore(registry.DefaultConfig(), noEvents{})
 	core := New(DefaultConfig(), store, commandtest.Log(NewStateMachine(store, clock).Apply), clock, NoHooks{}, slog.New(slog.DiscardHandler))
-	events.Open(core)
 	return &rig{Core: core, t: t, store: store, clock: clock}
 }
 
@@ -116,4 +115,13 @@ func (r *rig) subscribe(addr, clusters string) {
 func (r *rig) advance(d time.Duration) {
 	r.clock.now.Wall += d.Milliseconds()
 	r.clock.now.Lease += d
+}
+
+func disabled(i *registry.Instance) { i.Enabled = false }
+
+// registerIn registers an instance in a service, which is written as namespace/name.
+func (r *rig) registerIn(service string, reg Registration) {
+	r.t.Helper()
+	reg.Service.Namespace, reg.Service.Name, _ = strings.Cut(service, "/")
+	r.register(reg)
 }

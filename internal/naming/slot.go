@@ -45,7 +45,7 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 		for n := range s.Instances {
 			former.addReplaced(ctx, &s.Instances[n])
 		}
-		released, err = c.replica.publish(ctx, cmd, true)
+		released, err = c.replica.Publish(ctx, cmd, true)
 	} else {
 		released, err = c.publishStandalone(ctx, cmd)
 	}
@@ -77,7 +77,7 @@ func groupEntries(s *Slot) error {
 	return nil
 }
 
-// publishStandalone is the counterpart of [Replica.publish] on a standalone server.
+// publishStandalone is the counterpart of [Replica.Publish] on a standalone server.
 func (c *Core) publishStandalone(ctx context.Context, cmd *registry.Publish) (released []*registry.Instance, err error) {
 	result, err := c.store.Apply(cmd)
 	for _, i := range result.Released {
@@ -171,10 +171,10 @@ func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.Serv
 // noteRequest returns an error if a connection that is about to deregister instances is closed.
 func (c *Core) noteRequest(client registry.ClientID) error {
 	if c.replica != nil {
-		return c.replica.noteRequest(client)
+		return c.replica.NoteRequest(client)
 	}
 	if !c.store.HasClient(client) {
-		return connectionClosed(client)
+		return ConnectionClosed(client)
 	}
 	return nil
 }
@@ -194,7 +194,7 @@ func (c *Core) endsOverride(cmd *registry.Deregister, orphans int) bool {
 // Open opens a connection, so that it can register and subscribe.
 func (c *Core) Open(client registry.ClientID) {
 	if c.replica != nil {
-		c.replica.connect(client)
+		c.replica.Connect(client)
 		return
 	}
 	c.store.OpenClient(client)
@@ -204,7 +204,7 @@ func (c *Core) Open(client registry.ClientID) {
 func (c *Core) Close(cause command.Cause, client registry.ClientID) {
 	cmd := &registry.CloseClient{Meta: c.meta(cause), Client: client}
 	if c.replica != nil {
-		c.replica.disconnect(cmd)
+		c.replica.Disconnect(cmd)
 		return
 	}
 	_, _ = c.store.Apply(cmd) // it never fails
@@ -216,7 +216,7 @@ func (c *Core) Close(cause command.Cause, client registry.ClientID) {
 func (c *Core) Detach(cause command.Cause, client registry.ClientID) {
 	cmd := &registry.DetachClient{Meta: c.meta(cause), Client: client}
 	if c.replica != nil {
-		c.replica.detach(cmd)
+		c.replica.Detach(cmd)
 		return
 	}
 	_, _ = c.store.Apply(cmd) // it never fails

@@ -90,11 +90,11 @@ func (c *Core) trySync(ctx context.Context) error {
 	if c.replica == nil {
 		return nil
 	}
-	if !c.replica.log.HasLeader() {
+	if !c.replica.HasLeader() {
 		return command.Refusal(command.Unavailable, "", "",
 			phrase.New("no-leader", "this member has no leader, so it cannot know whether its data is current; try another member"))
 	}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	ctx, cancel := context.WithTimeout(ctx, CommitTimeout)
 	defer cancel()
 	if c.syncLog(ctx) != nil {
 		return command.Refusal(command.Unavailable, "", "",

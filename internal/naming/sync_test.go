@@ -8,16 +8,25 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 var errBehind = errors.New("the member cannot catch up")
 
+// acceptingReplica has a leader, and accepts deregistrations.
+type acceptingReplica struct{ Replica }
+
+func (acceptingReplica) HasLeader() bool { return true }
+
+func (acceptingReplica) Deregister(context.Context, []*registry.Deregister) (registry.Result, error) {
+	return registry.Result{}, nil
+}
+
 // memberBehind returns a member that lists an ephemeral instance of orders, and then fails to catch up.
-func memberBehind(t *testing.T, listed registry.InstanceKey) *testMember {
-	m := newTestCluster(t, 1).members[0]
-	m.registerHTTP(registration(listed))
+func memberBehind(t *testing.T, listed registry.InstanceKey) *rig {
+	m := newRig(t)
+	m.register(registration(listed))
+	m.replica = acceptingReplica{}
 	m.syncLog = func(context.Context) error { return errBehind }
 	m.unavailable = func(err error) error { return err }
 	return m
@@ -47,17 +56,10 @@ func TestWhichChangesCatchUp(t *testing.T) {
 		"ChangeInstances": func(c *Core, k registry.InstanceKey) error {
 			return errorOf(c.ChangeInstances(ctx, testCause, orders, Change{}, []registry.InstanceKey{k}))
 		},
-		"PlanInstances": func(c *Core, k registry.InstanceKey) error {
-			return errorOf(c.PlanInstances(ctx, Order{Action: Undrain}, orders, []registry.InstanceKey{k}))
-		},
-		"PlanAddress": func(c *Core, k registry.InstanceKey) error {
-			return errorOf(c.PlanAddress(ctx, Order{Action: Undrain}, Address{IP: k.IP}, func(registry.ServiceKey) bool { return true }))
-		},
 		"SetPersistentHealth": func(c *Core, k registry.InstanceKey) error {
 			return c.SetPersistentHealth(ctx, testCause, orders, k, true)
 		},
 		"DeleteNamespace": func(c *Core, _ registry.InstanceKey) error { return c.DeleteNamespace(ctx, testCause, "prod") },
-		"CountUndrained":  func(c *Core, _ registry.InstanceKey) error { return errorOf(c.CountUndrained(ctx, &Plan{})) },
 	}
 	ifMissing := map[string]call{
 		"Deregister": func(c *Core, k registry.InstanceKey) error {
@@ -82,9 +84,9 @@ func TestWhichChangesCatchUp(t *testing.T) {
 		"CreateService", "UpdateService", "DeleteService", "SetCluster", "SetHealth", "SetSwitch", "DeregisterAnyKind",
 		"CreateNamespace", "ImportNamespace", "UpdateNamespace", "SetGeneration", "SuggestGeneration",
 		// The plan has caught up.
-		"Carry", "AwaitCallers",
+		"Commit",
 		// No request asks for a change.
-		"Expire", "InheritGeneration", "DropAbandonedCopies", "Subscribers", "RestartState",
+		"Expire", "InheritGeneration", "DropAbandonedCopies", "Subscribers", "WallTime",
 		// The rules themselves.
 		"Attempt", "Sync", "ServiceToRegisterIn",
 	}
@@ -110,57 +112,4 @@ func TestWhichChangesCatchUp(t *testing.T) {
 			t.Errorf("Core.%s is in no list: name its step to syncBefore, if it has one", method.Name)
 		}
 	}
-}
-
-func TestAttemptReplacesOnlyTheRefusalsOfAMemberThatIsBehind(t *testing.T) {
-	for _, tt := range []struct {
-		name                       string
-		hasLeader, isSlow, refused bool
-		wantUnavailable            bool
-	}{
-		{name: "caught up", hasLeader: true},
-		{name: "caught up and refused", hasLeader: true, refused: true},
-		{name: "no leader"},
-		{name: "no leader and refused", refused: true, wantUnavailable: true},
-		{name: "slow", hasLeader: true, isSlow: true},
-		{name: "slow and refused", hasLeader: true, isSlow: true, refused: true, wantUnavailable: true},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			m := newTestCluster(t, 1).members[0]
-			m.linked = tt.hasLeader
-			if tt.isSlow {
-				m.syncLog = func(ctx context.Context) error {
-					<-ctx.Done()
-					return ctx.Err()
-				}
-			}
-			hasRun := false
-			err := m.Attempt(t.Context(), func() bool {
-				hasRun = true
-				return tt.refused
-			})
-			if !hasRun {
-				t.Errorf("%s: the request did not run", tt.name)
-			}
-			if (err != nil) != tt.wantUnavailable || err != nil && !command.HasCode(err, command.Unavailable) {
-				t.Errorf("%s: got %v, want Unavailable: %t", tt.name, err, tt.wantUnavailable)
-			}
-		})
-	}
-}
-
-func TestServiceToRegisterInCatchesUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
-		c.members[0].registerHTTP(registration(key("10.0.0.1", 80, "DEFAULT")))
-		behind := c.members[1]
-		behind.linked = false
-		if behind.ServiceToRegisterIn(t.Context(), orders) != nil {
-			t.Error("a member without a leader knows the new service")
-		}
-		behind.linked = true
-		if behind.ServiceToRegisterIn(t.Context(), orders) == nil {
-			t.Error("a member with a leader has not caught up")
-		}
-	})
 }

@@ -106,7 +106,7 @@ func (c *Core) resumeAbsent(ctx context.Context, cause command.Cause, key regist
 		return false, nil
 	}
 	changes := []registry.InstanceChange{{Service: key, OverrideChange: e}}
-	return true, c.commit(ctx, &registry.ChangeInstances{Meta: c.meta(cause), Changes: changes})
+	return true, c.Commit(ctx, &registry.ChangeInstances{Meta: c.meta(cause), Changes: changes})
 }
 
 // present reports whether the instance exists and has an owner of the requested kind.
@@ -251,7 +251,7 @@ func (c *Core) change(ctx context.Context, cause command.Cause, key registry.Ser
 			cmd.Changes = append(cmd.Changes, c.ifRegistered(key, e))
 		}
 	}
-	return c.commit(ctx, cmd)
+	return c.Commit(ctx, cmd)
 }
 
 // UpdateMetadata changes the metadata of the instances of a service for which

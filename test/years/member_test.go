@@ -18,6 +18,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/members/memberstest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/replica"
+	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/notify"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
@@ -52,7 +54,8 @@ type member struct {
 type components struct {
 	table    state.Table
 	core     *naming.Core
-	replica  *naming.Replica
+	replica  *replica.Replica
+	traffic  *traffic.Controller
 	tasks    *cluster.LeaderTasks
 	configs  *configs.Store
 	guard    *auth.Guard
@@ -69,12 +72,13 @@ func (c *testCluster) newMember(place int, epoch uint64, saved *disk) *member {
 	clock := leaseClock{time.Now()}
 
 	store := registry.NewStore(registry.DefaultConfig(), &m.events)
-	services := naming.NewReplicaState(store, clock)
-	m.replica = naming.NewReplica(services, m)
+	services := replica.NewState(store, clock)
+	m.replica = replica.New(services, m, m.CheckCommand)
 	m.core = naming.NewClustered(naming.DefaultConfig(), store, m, clock, naming.NoHooks{}, naming.MemberDeps{
-		Replica: m.replica, Sync: m.Sync, CheckCommand: m.CheckCommand, Unavailable: func(err error) error { return err },
+		Replica: m.replica, Sync: m.Sync, Unavailable: func(err error) error { return err },
 		Others: new(memberstest.Cluster).Add(m.run.Member, m.run.Member),
 	}, logger)
+	m.traffic = traffic.New(m.core, store, nil)
 	m.tasks = cluster.NewLeaderTasks(store, clock, peers{m}, reconnectTime, func(ids []registry.ClientID) []registry.ClientID { return ids }, logger)
 
 	limits := configs.DefaultConfig()

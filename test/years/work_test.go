@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 )
@@ -206,19 +207,20 @@ func (l *life) usePersistentInstance() {
 // drainAndExpire takes instances out of traffic for a while. One that is disabled for good then expires.
 func (l *life) drainAndExpire() {
 	ctx := l.t.Context()
-	core := l.members[cutOff].core
+	operator := l.members[cutOff].traffic
 	drained := l.veterans[0].process
 	maintained := l.startGRPC(drained.service, leader)
 	disabled := l.startHTTP(drained.service, cutOff)
-	carry := func(plan *naming.Plan, err error) {
+	carry := func(plan *traffic.Plan, err error) {
 		l.must(err)
-		l.must(core.Carry(ctx, operator(), plan, false))
+		l.must(operator.Carry(ctx, operator(), plan, false))
 	}
 	const limit = 20 * time.Second
 	everywhere := func(registry.ServiceKey) bool { return true }
-	carry(core.PlanInstances(ctx, naming.Order{Action: naming.Drain, For: limit}, drained.service, []registry.InstanceKey{drained.key()}))
-	carry(core.PlanAddress(ctx, naming.Order{Action: naming.Maintain, For: limit, Reason: "new kernel"}, naming.Address{IP: maintained.ip}, everywhere))
-	carry(core.PlanInstances(ctx, naming.Order{Action: naming.Disable}, disabled.service, []registry.InstanceKey{disabled.key()}))
+	carry(operator.PlanInstances(ctx, traffic.Order{Action: traffic.Drain, For: limit}, drained.service, []registry.InstanceKey{drained.key()}))
+	maintenance := traffic.Order{Action: traffic.Maintain, For: limit, Reason: "new kernel"}
+	carry(operator.PlanAddress(ctx, maintenance, traffic.Address{IP: maintained.ip}, everywhere))
+	carry(operator.PlanInstances(ctx, traffic.Order{Action: traffic.Disable}, disabled.service, []registry.InstanceKey{disabled.key()}))
 	l.kill(disabled)
 	l.pass(limit - tick)
 	for _, p := range []*process{drained, maintained, disabled} {

@@ -8,7 +8,7 @@ import (
 )
 
 // Probe sends a ClientDetectionRequest to a client, and calls answered if the client is still there.
-// It is a [naming.Prober]. A client that ignores the request counts if it sends anything else before
+// It is a [replica.Prober]. A client that ignores the request counts if it sends anything else before
 // the timeout and keeps its connection. A client that cannot be asked counts at once.
 func (a *API) Probe(id registry.ClientID, answered func()) {
 	c := a.client(id)

@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/members/memberstest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/replica"
 )
 
 // TestMayReconnect checks whose instances outlast their connection after the loss of a member.
@@ -28,7 +29,7 @@ func TestMayReconnect(t *testing.T) {
 			clock := bubbleClock{time.Now()}
 			log := slog.New(slog.DiscardHandler)
 			store := registry.NewStore(registry.DefaultConfig(), &history{})
-			replica := naming.NewReplica(naming.NewReplicaState(store, clock), nil)
+			replica := replica.New(replica.NewState(store, clock), nil, nil)
 			lost, err := registry.EncodeCommand(&registry.MemberLost{
 				Meta: registry.Meta{At: clock.Now()}, Run: registry.MemberRun{Member: "other", Epoch: 1}, State: registry.RunDetached,
 			})

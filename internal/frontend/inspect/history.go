@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
@@ -46,7 +46,7 @@ func foldActions(events []opsv1.Event) []opsv1.Event {
 	open := map[string]*action{} // by IP address
 	folded := events[:0]
 	for _, e := range events {
-		if e.Instance == nil || !naming.IsAddressOp(e.Cause.Op) {
+		if e.Instance == nil || !traffic.IsAddressOp(e.Cause.Op) {
 			folded = append(folded, e)
 			continue
 		}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cmdline"
-	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 )
 
 // awaiting returns the override that is kept for the next instance at the address
@@ -34,7 +34,7 @@ func (in *Inspector) marksAt(q *Question) (marks []opsv1.Maintenance) {
 	if !q.aboutOne() {
 		return nil
 	}
-	for _, m := range in.cfg.Naming.MarksAt(naming.Address{IP: q.Instance.IP, Port: q.Instance.Port, Namespace: q.Service.Namespace}) {
+	for _, m := range traffic.MarksAt(in.cfg.Naming.Marks(), traffic.Address{IP: q.Instance.IP, Port: q.Instance.Port, Namespace: q.Service.Namespace}) {
 		marks = append(marks, *WireMark(m))
 	}
 	return marks

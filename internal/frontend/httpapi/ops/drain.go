@@ -15,8 +15,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
-	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/textvalue"
@@ -25,14 +25,14 @@ import (
 
 // drainRoutes returns the routes that take instances out of traffic.
 func (a *API) drainRoutes() []httpd.Route {
-	instances := func(action naming.Action) httpd.Route {
+	instances := func(action traffic.Action) httpd.Route {
 		handler := func(x *httpd.Exchange) (any, error) { return a.drainInstances(x, action) }
 		return on(serviceTarget, httpd.Change("POST", base+"/instances/"+string(action), httpd.Naming, opswire.Serve(a.log, handler)))
 	}
 	return []httpd.Route{
 		httpd.Change("POST", base+"/address/{action}", httpd.LoggedIn, opswire.Serve(a.log, a.changeAddress)),
-		instances(naming.Drain),
-		instances(naming.Undrain),
+		instances(traffic.Drain),
+		instances(traffic.Undrain),
 		listOf(namespaceTarget, "/maintenance", a.reply(a.maintenance)),
 		httpd.Get(base+"/restart", httpd.LoggedIn, sameOrigin(a.reply(a.restart))),
 		httpd.Change("POST", base+"/restart/keep-alive", httpd.LoggedIn, opswire.Serve(a.log, a.keepRestartAlive)),
@@ -43,7 +43,7 @@ func (a *API) drainRoutes() []httpd.Route {
 // (all by default), dryRun, confirm, restart, and those of [readOrder] and [readWait].
 func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	p := x.Params()
-	order, orderErr := readOrder(p, naming.Action(x.PathValue("action")))
+	order, orderErr := readOrder(p, traffic.Action(x.PathValue("action")))
 	address, addressErr := readAddress(p)
 	wait, waitErr := readWait(p, order.Action)
 	dryRun, dryRunErr := opswire.Boolean(p, "dryRun")
@@ -66,23 +66,23 @@ func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	}
 	answer.DryRun = dryRun
 	if !dryRun {
-		if err := a.cfg.Naming.Carry(x.Context(), cause(x, order.Action.AddressOp()), plan, confirmed); err != nil {
+		if err := a.cfg.Traffic.Carry(x.Context(), cause(x, order.Action.AddressOp()), plan, confirmed); err != nil {
 			return nil, err
 		}
 		if answer.Callers, err = a.awaitCallers(x, plan, wait); err != nil {
 			return nil, err
 		}
 	}
-	remaining := slices.DeleteFunc(a.cfg.Naming.MarksAt(address), func(m *registry.Mark) bool { return slices.Contains(plan.Ends, m) })
+	remaining := slices.DeleteFunc(traffic.MarksAt(a.cfg.Naming.Marks(), address), func(m *registry.Mark) bool { return slices.Contains(plan.Ends, m) })
 	answer.Maintenance = visibleMarks(rights, remaining)
 	return answer, nil
 }
 
 // planAddress plans an order within the caller's permissions. It refuses an order that finds nothing, except a confirmed
 // restart of a process that is not registered.
-func (a *API) planAddress(x *httpd.Exchange, order naming.Order, address naming.Address, dryRun, confirmed bool) (*naming.Plan, error) {
+func (a *API) planAddress(x *httpd.Exchange, order traffic.Order, address traffic.Address, dryRun, confirmed bool) (*traffic.Plan, error) {
 	noteRefusal := func(why error) {
-		if order.Action == naming.Drain && !dryRun {
+		if order.Action == traffic.Drain && !dryRun {
 			x.Caller().NoteRefusedDrain(x.Client(), why)
 		}
 	}
@@ -91,7 +91,7 @@ func (a *API) planAddress(x *httpd.Exchange, order naming.Order, address naming.
 		noteRefusal(err)
 		return nil, err
 	}
-	plan, err := a.cfg.Naming.PlanAddress(x.Context(), order, address, mayChange)
+	plan, err := a.cfg.Traffic.PlanAddress(x.Context(), order, address, mayChange)
 	if err != nil || !plan.IsEmpty() {
 		return plan, err
 	}
@@ -99,7 +99,7 @@ func (a *API) planAddress(x *httpd.Exchange, order naming.Order, address naming.
 		return plan, nil
 	}
 	mayEnd := func(m *registry.Mark) bool { return mayChange(registry.ServiceKey{Namespace: m.Namespace}) }
-	if order.Action == naming.Undrain && (order.Restart != "" || slices.ContainsFunc(a.cfg.Naming.MarksAt(address), mayEnd)) {
+	if order.Action == traffic.Undrain && (order.Restart != "" || slices.ContainsFunc(traffic.MarksAt(a.cfg.Naming.Marks(), address), mayEnd)) {
 		plan.Forbidden = 0
 		return plan, nil // the drain of the restart has ended by itself, or the answer names the marks that stay
 	}
@@ -112,14 +112,14 @@ func (a *API) planAddress(x *httpd.Exchange, order naming.Order, address naming.
 }
 
 // mayRestartAt reports whether the caller may change a service that could register at an address.
-func mayRestartAt(x *httpd.Exchange, address naming.Address) bool {
+func mayRestartAt(x *httpd.Exchange, address traffic.Address) bool {
 	return x.Caller().Rights().AllowSome(auth.Write, auth.Resource{Namespace: address.Namespace})
 }
 
 // restart answers GET /rollcall/v1/restart. Parameters: address, namespace, restart, ended.
 func (a *API) restart(x *httpd.Exchange) (any, error) {
 	address, addressErr := readAddress(x.Params())
-	mayChange, permitErr := permitOf(x.Caller().Rights(), naming.Order{Action: naming.Undrain})
+	mayChange, permitErr := permitOf(x.Caller().Rights(), traffic.Order{Action: traffic.Undrain})
 	if err := cmp.Or(addressErr, permitErr); err != nil {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ func (a *API) restart(x *httpd.Exchange) (any, error) {
 	if err != nil || sinceEnd < 0 {
 		return nil, invalid("ended: %.64q is not a duration such as 3s", text)
 	}
-	state, err := a.cfg.Naming.RestartState(x.Context(), restartID(x.Params()), address, mayChange, sinceEnd, a.cfg.Probe)
+	state, err := a.cfg.Traffic.RestartState(x.Context(), restartID(x.Params()), address, mayChange, sinceEnd, a.cfg.Probe)
 	if err != nil {
 		return nil, err
 	}
@@ -167,8 +167,8 @@ func (a *API) keepRestartAlive(x *httpd.Exchange) (any, error) {
 	if id == "" {
 		return nil, invalid("restart: this parameter is required; send the same restart ID as in the drain request")
 	}
-	keepAlive := naming.KeepAlive{ID: id, IsLast: isLast}
-	mayChange, permitErr := permitOf(x.Caller().Rights(), naming.Order{Action: naming.Undrain})
+	keepAlive := traffic.KeepAlive{ID: id, IsLast: isLast}
+	mayChange, permitErr := permitOf(x.Caller().Rights(), traffic.Order{Action: traffic.Undrain})
 	if x.Params().Optional("address", "") != "" {
 		address, addressErr := readAddress(x.Params())
 		if err := cmp.Or(addressErr, permitErr); err != nil {
@@ -178,7 +178,7 @@ func (a *API) keepRestartAlive(x *httpd.Exchange) (any, error) {
 			keepAlive.Address = address
 		}
 	}
-	a.cfg.Naming.KeepRestartAlive(cause(x, "restart"), keepAlive, mayChange)
+	a.cfg.Traffic.KeepRestartAlive(cause(x, "restart"), keepAlive, mayChange)
 	return struct{}{}, nil
 }
 
@@ -187,7 +187,7 @@ func restartID(p *httpd.Params) string { return strings.Clone(p.Optional("restar
 
 // drainInstances answers POST /rollcall/v1/instances/drain and /instances/undrain. Parameters: service, group,
 // namespace; instance, once for each, see [instances]; and those of [readOrder] and [readWait].
-func (a *API) drainInstances(x *httpd.Exchange, action naming.Action) (any, error) {
+func (a *API) drainInstances(x *httpd.Exchange, action traffic.Action) (any, error) {
 	p := x.Params()
 	key, named, targetsErr := readTargets(p)
 	order, orderErr := readOrder(p, action)
@@ -195,11 +195,11 @@ func (a *API) drainInstances(x *httpd.Exchange, action naming.Action) (any, erro
 	if err := cmp.Or(targetsErr, orderErr, waitErr); err != nil {
 		return nil, err
 	}
-	plan, err := a.cfg.Naming.PlanInstances(x.Context(), order, key, named)
+	plan, err := a.cfg.Traffic.PlanInstances(x.Context(), order, key, named)
 	if err != nil {
 		return nil, err
 	}
-	if err := a.cfg.Naming.Carry(x.Context(), cause(x, string(action)), plan, true); err != nil {
+	if err := a.cfg.Traffic.Carry(x.Context(), cause(x, string(action)), plan, true); err != nil {
 		return nil, err
 	}
 	answer := opsv1.InstancesDrained{AddressChange: wirePlan(plan)}
@@ -209,8 +209,8 @@ func (a *API) drainInstances(x *httpd.Exchange, action naming.Action) (any, erro
 		keys[n] = t.Instance.Key()
 	}
 	answer.States = a.changedStates(x, key, keys)
-	if action == naming.Drain && len(targets) == 1 {
-		answer.Siblings = a.cfg.Naming.CountAvailableSiblings(targets[0])
+	if action == traffic.Drain && len(targets) == 1 {
+		answer.Siblings = a.cfg.Traffic.CountAvailableSiblings(targets[0])
 	}
 	answer.Callers, err = a.awaitCallers(x, plan, wait)
 	return answer, err
@@ -259,7 +259,7 @@ func mayEndMark(rights *auth.Rights, mark *opsv1.Maintenance) bool {
 }
 
 // permitOf returns the services for which a user may give an order.
-func permitOf(rights *auth.Rights, order naming.Order) (naming.Permit, error) {
+func permitOf(rights *auth.Rights, order traffic.Order) (traffic.Permit, error) {
 	if rights.NeedsShortDrain(order.DrainLimit()) {
 		return nil, opswire.NewRefusal(403, phrase.New("only-short-drain", "your permission allows only a drain with a time limit of at most %{limit}v, such as for=2m", auth.MaxDrain))
 	}
@@ -269,8 +269,8 @@ func permitOf(rights *auth.Rights, order naming.Order) (naming.Permit, error) {
 }
 
 // readOrder reads the parameters for and reason.
-func readOrder(p *httpd.Params, action naming.Action) (naming.Order, error) {
-	order := naming.Order{Action: action, Reason: strings.TrimSpace(p.Optional("reason", ""))}
+func readOrder(p *httpd.Params, action traffic.Action) (traffic.Order, error) {
+	order := traffic.Order{Action: action, Reason: strings.TrimSpace(p.Optional("reason", ""))}
 	if !action.IsValid() {
 		return order, invalid("action: %.64q is unknown; use drain, maintain, undrain, disable or enable", action)
 	}
@@ -287,9 +287,9 @@ func readOrder(p *httpd.Params, action naming.Action) (naming.Order, error) {
 }
 
 // readAddress reads the parameters address and namespace.
-func readAddress(p *httpd.Params) (naming.Address, error) {
+func readAddress(p *httpd.Params) (traffic.Address, error) {
 	text := strings.TrimSpace(p.Optional("address", ""))
-	a := naming.Address{IP: strings.TrimSuffix(strings.TrimPrefix(text, "["), "]"), Namespace: selection(p).Namespace}
+	a := traffic.Address{IP: strings.TrimSuffix(strings.TrimPrefix(text, "["), "]"), Namespace: selection(p).Namespace}
 	a.SpansNamespaces = p.Optional("namespace", "") == "*"
 	if _, err := netip.ParseAddr(a.IP); err == nil || a.IP != "" && !strings.Contains(text, ":") {
 		return a, nil
@@ -314,12 +314,12 @@ type wait struct {
 }
 
 // readWait reads the parameter wait: auto, push, or a duration.
-func readWait(p *httpd.Params, action naming.Action) (wait, error) {
+func readWait(p *httpd.Params, action traffic.Action) (wait, error) {
 	text := p.Optional("wait", "")
 	switch {
 	case text == "":
 		return wait{}, nil
-	case action != naming.Drain && action != naming.Maintain:
+	case action != traffic.Drain && action != traffic.Maintain:
 		return wait{}, invalid("wait: this parameter applies only to drains and maintenance")
 	case text == "auto" || text == "push":
 		return wait{forPush: true, forCaches: text == "auto"}, nil
@@ -333,7 +333,7 @@ func readWait(p *httpd.Params, action naming.Action) (wait, error) {
 
 // awaitCallers delays the answer to a plan that was carried out. The result is nil unless it has waited for
 // acknowledgements. If the server stops meanwhile, the error makes the client repeat its call at another member.
-func (a *API) awaitCallers(x *httpd.Exchange, plan *naming.Plan, w wait) (*opsv1.Callers, error) {
+func (a *API) awaitCallers(x *httpd.Exchange, plan *traffic.Plan, w wait) (*opsv1.Callers, error) {
 	ctx, cancel := context.WithCancel(x.Context())
 	defer cancel()
 	stopping := x.Draining()
@@ -358,7 +358,7 @@ func (a *API) awaitCallers(x *httpd.Exchange, plan *naming.Plan, w wait) (*opsv1
 		return nil, nil
 	}
 	began := time.Now()
-	callers, err := a.cfg.Naming.AwaitCallers(ctx, plan)
+	callers, err := a.cfg.Traffic.AwaitCallers(ctx, plan)
 	if err != nil {
 		return nil, interrupted
 	}
@@ -387,15 +387,15 @@ func (a *API) awaitCallers(x *httpd.Exchange, plan *naming.Plan, w wait) (*opsv1
 }
 
 // checkHeld refuses to report a drain that has ended during its wait.
-func (a *API) checkHeld(x *httpd.Exchange, plan *naming.Plan) error {
-	count, err := a.cfg.Naming.CountUndrained(x.Context(), plan)
+func (a *API) checkHeld(x *httpd.Exchange, plan *traffic.Plan) error {
+	count, err := a.cfg.Traffic.CountUndrained(x.Context(), plan)
 	if err != nil || count == 0 {
 		return err
 	}
 	return opswire.NewRefusal(409, phrase.New("drain-ended", "the drain was ended during the wait, so instances (%{count}d) may get calls again", count))
 }
 
-func wirePlan(plan *naming.Plan) opsv1.AddressChange {
+func wirePlan(plan *traffic.Plan) opsv1.AddressChange {
 	out := opsv1.AddressChange{Instances: []opsv1.AddressInstance{}, Unchanged: len(plan.Unchanged), Forbidden: plan.Forbidden, OtherPorts: plan.OtherPorts}
 	out.OthersDrained = plan.OthersDrained
 	for _, step := range plan.Steps {

@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/streams"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -38,9 +39,10 @@ type Durable interface {
 // Config configures an [API].
 type Config struct {
 	Inspector *inspect.Inspector
-	Naming    *naming.Core   // makes the changes
+	Naming    *naming.Core // makes the changes
+	Traffic   *traffic.Controller
 	Configs   *configs.Store // may be nil
-	Probe     naming.ProbeFunc
+	Probe     traffic.ProbeFunc
 	Durable   Durable
 	Backups   Backups
 	Settings  ClusterSettings

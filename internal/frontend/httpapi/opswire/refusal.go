@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -102,7 +103,7 @@ func RefusalOf(err error) *Refusal {
 	if _, ok := errors.AsType[*configs.ForbiddenError](err); ok {
 		return NewRefusal(403, err)
 	}
-	if _, ok := errors.AsType[*naming.MarkForbiddenError](err); ok {
+	if _, ok := errors.AsType[*traffic.MarkForbiddenError](err); ok {
 		return NewRefusal(403, err)
 	}
 	if _, ok := errors.AsType[*inspect.PastError](err); ok {

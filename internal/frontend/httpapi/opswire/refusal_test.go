@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -32,7 +33,7 @@ func TestRefusalOf(t *testing.T) {
 		{"invalid", refused(command.InvalidWeight), 400, "the reason"},
 		{"expired", auth.Refusal(auth.TokenExpired, "the reason"), 401, "the reason"},
 		{"forbidden key", &configs.ForbiddenError{}, 403, new(configs.ForbiddenError).Error()},
-		{"forbidden mark", &naming.MarkForbiddenError{}, 403, new(naming.MarkForbiddenError).Error()},
+		{"forbidden mark", &traffic.MarkForbiddenError{}, 403, new(traffic.MarkForbiddenError).Error()},
 		{"prune", configs.ErrPruneForbidden, 403, configs.ErrPruneForbidden.Error()},
 		{"undo", configs.ErrUndoForbidden, 403, configs.ErrUndoForbidden.Error()},
 		{"no silence", triage.ErrNoSilence, 404, triage.ErrNoSilence.Error()},

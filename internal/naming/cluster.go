@@ -1,0 +1,60 @@
+package naming
+
+import (
+	"context"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/members"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// MemberDeps connects the [Core] of a member to the other members.
+type MemberDeps struct {
+	// Replica makes ephemeral changes through the log.
+	Replica Replica
+	// Time returns the time of the cluster, or an error for the client if
+	// this member does not know it yet.
+	Time func(context.Context) (command.Instant, error)
+	// Sync blocks until this member has applied all changes that were acknowledged before the call.
+	Sync func(context.Context) error
+	// Unavailable converts an error of Sync to an error for the client.
+	Unavailable func(error) error
+	// Others are asked for their subscribers.
+	Others members.Cluster
+}
+
+// CommitTimeout is how long a change of an ephemeral instance waits for its commit before it
+// becomes provisional. A commit takes milliseconds.
+const CommitTimeout = time.Second
+
+// Replica changes ephemeral instances on a member of a cluster; package replica implements it. Its methods are safe
+// for concurrent use, and only those with a context block. The caller must hold no lock of the store.
+type Replica interface {
+	// These return when the store lists the change: after its commit, or provisionally after [CommitTimeout].
+	Register(ctx context.Context, cmd *registry.Register) error
+	Publish(ctx context.Context, cmd *registry.Publish, endsDrains bool) (released []*registry.Instance, err error)
+	Deregister(ctx context.Context, commands []*registry.Deregister) (last registry.Result, err error)
+
+	// These make changes for which nobody waits.
+	MarkHealthy(cmd *registry.Beat)
+	Propose(cmd registry.Command)
+
+	// These follow the life of a gRPC connection. NoteRequest returns [ConnectionClosed] after its end.
+	Connect(id registry.ClientID)
+	NoteRequest(id registry.ClientID) error
+	Detach(cmd *registry.DetachClient)
+	Disconnect(cmd *registry.CloseClient)
+	IsInUse(ctx context.Context, connection registry.Owner) bool
+
+	// These describe the member.
+	HasLeader() bool
+	SendsBeatsElsewhere() bool
+	RestoredAt() time.Duration
+	MemberLostAt() time.Time
+}
+
+// ConnectionClosed returns the refusal of a request on a connection that has ended.
+func ConnectionClosed(id registry.ClientID) error {
+	return command.Refuse(command.ClientClosed, "", string(id), "connection %s is closed", id)
+}

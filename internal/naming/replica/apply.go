@@ -1,0 +1,198 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// Apply applies one committed command. at is the time on the log's clock, in milliseconds.
+func (r *State) Apply(data []byte, _ uint64, at int64) command.Result {
+	cmd, err := registry.DecodeCommand(data)
+	if err != nil {
+		return command.Result{Err: err, Unreadable: true}
+	}
+	now := r.clock.Now()
+	registry.Restamp(cmd, now)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.isReplaying() {
+		r.restoredAt = now.Lease
+	}
+	res, err := r.apply(cmd, at)
+	return command.Result{Value: res, Err: err}
+}
+
+// ApplyPart applies a durable command that is a part of an entry of another domain. Only the state machine of that
+// domain may call it.
+func (r *State) ApplyPart(cmd registry.Command) (registry.Result, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.apply(cmd, 0)
+}
+
+// apply applies a command to the committed state, and lets the listed state follow. The caller holds mu, as for
+// all functions below.
+func (r *State) apply(cmd registry.Command, at int64) (registry.Result, error) {
+	switch c := cmd.(type) {
+	case *registry.DetachClient:
+		return r.applyToConnections(c, at, c.Meta, c.Client)
+	case *registry.MemberLost:
+		if c.Run != r.self() {
+			ago := max(r.clock.Now().Wall-c.At.Wall, 0) // the log's clock is not known during a replay
+			r.memberLostAt = time.Now().Add(-time.Duration(ago) * time.Millisecond)
+		}
+		return r.applyToConnections(c, at, c.Meta, slices.Concat(r.committed.ClientsOf(c.Run), r.store.ClientsOf(c.Run))...)
+	}
+	result, err := r.committed.Apply(cmd, at)
+	if err == nil {
+		r.follow(cmd, result, at)
+	}
+	return result, err
+}
+
+// follow changes the listed state after the committed state has accepted a command.
+func (r *State) follow(cmd registry.Command, result registry.Result, at int64) {
+	if c, ok := cmd.(*registry.Deregister); ok {
+		r.followDeregister(c, result, at)
+		return
+	}
+	if result.Outdated {
+		return
+	}
+	switch c := cmd.(type) {
+	case *registry.Register:
+		r.followRegister(c, at)
+	case *registry.ExpireLease:
+		r.keepLiveRegistrations(c.RegistrationKey().Ref(), c.Meta)
+		r.followInstance(c, c.RegistrationKey().Ref(), c.Meta)
+	case *registry.SetHealth:
+		r.followInstance(c, registry.InstanceRef{Service: c.Service, Instance: c.Instance.Identity()}, c.Meta)
+	case *registry.CloseClient:
+		r.endConnection(c)
+	case *registry.CleanService:
+		r.store.FollowService(r.committed, c.Service, c.Meta)
+	default:
+		_, _ = r.store.Apply(cmd) // it depends on durable data alone, which is the same in both states
+	}
+}
+
+func (r *State) followRegister(c *registry.Register, at int64) {
+	key := c.RegistrationKey()
+	if key.Kind == registry.OwnerHTTP {
+		c.At.Lease = max(c.At.Lease-r.logAge(at), 0) // a member that catches up has not heard from the client
+	}
+	if len(r.provisional.of(key.Ref())) > 0 { // the log takes committed orphans over by itself
+		r.supersede(key, registeredLater, at-c.Age, r.bystanders(c))
+	}
+	r.stopKeeping(key, c.Meta)
+	m := c.Meta
+	isWithdrawn := r.isClosed(c.Owner)
+	if isWithdrawn {
+		m.Cause = connectionEnded()
+	}
+	if p := r.provisional.find(key); p != nil && p.wanted == nil {
+		isWithdrawn = true
+		m.Cause = p.meta.Cause
+	}
+	// A withdrawn registration still takes the instance from detached connections. The instance then goes, and m
+	// has the reason.
+	if isWithdrawn {
+		r.overlay(key.Ref(), m)
+	} else {
+		r.followInstance(c, key.Ref(), m)
+	}
+	if key.Kind == registry.OwnerConnection {
+		r.store.FollowClient(r.committed, key.Client)
+	}
+	if r.isOwn(c.Owner) {
+		r.reportEnd(key.Client, registry.Meta{At: r.clock.Now(), Cause: connectionEnded()})
+	}
+}
+
+func (r *State) followDeregister(c *registry.Deregister, result registry.Result, at int64) {
+	key := c.RegistrationKey()
+	endsOverride := c.EndsOverride && !result.KeepsOverride
+	bystanders := r.bystanders(c)
+	c.EndsOverride = false
+	switch p := r.provisional.find(key); {
+	case key.Kind == registry.OwnerHTTP && !result.Outdated && c.Age < registry.TombstoneTTL.Milliseconds():
+		r.stopKeeping(key, c.Meta) // the log accepts an older deregistration even if the kept registration is later
+	case key.Kind != registry.OwnerConnection, p != nil && p.wanted == nil:
+	case r.requesting[key] > 0:
+		r.stopKeeping(key, c.Meta)
+	default: // another member may have taken the connection for ended, because it could not reach this one
+		r.keepLiveRegistrations(key.Ref(), c.Meta)
+	}
+	if !result.Outdated {
+		r.followInstance(c, key.Ref(), c.Meta)
+	}
+	if result.Unknown && c.Age > 0 { // the committed state has a new revision
+		r.store.Announce(key.Ref(), c.Meta)
+	}
+	r.supersede(key, deregisteredLater, at-c.Age, bystanders)
+	if endsOverride {
+		_, _ = r.store.Apply(c.DropOverride()) // never fails
+	}
+}
+
+// followInstance lets the listed state follow a command that concerns one instance. Without a provisional
+// change, the instance is the same in both states, so the listed state applies the command too.
+func (r *State) followInstance(cmd registry.Command, ref registry.InstanceRef, m registry.Meta) {
+	if len(r.provisional.of(ref)) == 0 {
+		_, _ = r.store.Apply(cmd) // the committed state has accepted it
+		r.store.FollowService(r.committed, ref.Service, m)
+		return
+	}
+	if c, ok := cmd.(registrationChange); ok && c.RegistrationKey().Kind == registry.OwnerDurable {
+		_, _ = r.store.Apply(cmd) // it also changes the durable data of the service
+	}
+	r.overlay(ref, m)
+}
+
+// applyToConnections applies a command that detaches connections, marks them as unhealthy or closes them.
+func (r *State) applyToConnections(cmd registry.Command, at int64, m registry.Meta, connections ...registry.ClientID) (registry.Result, error) {
+	slices.Sort(connections)
+	connections = slices.Compact(connections)
+	var instances []registry.InstanceRef
+	for _, id := range connections {
+		instances = append(instances, r.committed.InstancesOfClient(id)...)
+	}
+	result, err := r.committed.Apply(cmd, at)
+	for _, ref := range instances {
+		r.keepLiveRegistrations(ref, m)
+		r.overlay(ref, m)
+	}
+	for _, id := range connections {
+		r.followConnection(id, m)
+	}
+	return result, err
+}
+
+// overlay lists an instance as the committed state has it, overlaid with its provisional changes.
+func (r *State) overlay(ref registry.InstanceRef, m registry.Meta) {
+	list := slices.DeleteFunc(r.committed.Registrations(ref), func(have registry.Registration) bool {
+		return r.isClosed(have.Owner) || r.provisional.find(have.Key(ref.Service)) != nil
+	})
+	for _, p := range r.provisional.of(ref) {
+		switch {
+		case p.wanted == nil:
+		case p.supersededBy != 0:
+			list = append(list, *p.wanted)
+		default:
+			list = slices.Insert(list, 0, *p.wanted)
+		}
+	}
+	r.store.SetRegistrations(ref, list, m)
+	r.store.FollowService(r.committed, ref.Service, m)
+}
+
+// logAge returns how long ago a time on the log's clock was; 0 if that is not known.
+func (r *State) logAge(at int64) time.Duration {
+	if r.isReplaying() || at == 0 {
+		return 0
+	}
+	return time.Duration(max(r.position.LogTime()-at, 0)) * time.Millisecond
+}

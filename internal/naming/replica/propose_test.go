@@ -1,0 +1,104 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// slowLog is the log of a member whose commits take some time. It drops a proposal whose caller
+// gives up.
+type slowLog struct {
+	*testMember
+	delay    time.Duration
+	proposed atomic.Int32
+	cutOff   atomic.Bool
+	waiting  atomic.Bool // a caller waits for a commit
+}
+
+func (l *slowLog) HasLeader() bool { return !l.cutOff.Load() }
+
+func (l *slowLog) ProposeAll(ctx context.Context, commands []registry.Command) []command.Result {
+	l.proposed.Add(int32(len(commands)))
+	l.waiting.Store(true)
+	defer l.waiting.Store(false)
+	select {
+	case <-ctx.Done():
+		return slices.Repeat([]command.Result{{Pending: true}}, len(commands))
+	case <-time.After(l.delay):
+		return l.testMember.ProposeAll(ctx, commands)
+	}
+}
+
+// runWithSlowLog runs the replica of a member that has one provisional registration, until the test
+// ends. Its clients answer probes at once.
+func runWithSlowLog(t *testing.T, m *testMember, delay time.Duration) *slowLog {
+	m.linked = false
+	m.connectWith(t, "client", registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)).Instance)
+	m.linked = true
+	log := &slowLog{testMember: m, delay: delay}
+	m.replica.log = log
+	probe := func(_ registry.ClientID, answered func()) { answered() }
+	var running sync.WaitGroup
+	running.Go(func() { _ = m.replica.Run(t.Context(), probe) })
+	t.Cleanup(running.Wait)
+	return log
+}
+
+func TestSlowLogIsNotFlooded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, 2)
+		log := runWithSlowLog(t, c.members[0], 3*time.Second)
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if pending, proposed := log.replica.Pending(), log.proposed.Load(); pending != 0 || proposed > 3 {
+			t.Errorf("%d changes are pending after %d proposals, want none after at most 3", pending, proposed)
+		}
+		c.members[1].catchUp()
+		c.expect(key("10.0.0.1", 1, "DEFAULT"), 1)
+	})
+}
+
+// TestSlowCommitsDoNotOutdateProbes keeps the log busy with other commands, each of which takes longer
+// than the answer to a probe is valid.
+func TestSlowCommitsDoNotOutdateProbes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, 2)
+		m := c.members[0]
+		m.replica.Propose(&registry.CloseClient{Client: "another"})
+		runWithSlowLog(t, m, 3*time.Second)
+		for range 60 {
+			m.replica.Propose(&registry.CloseClient{Client: "another"})
+			time.Sleep(time.Second)
+		}
+		synctest.Wait()
+		c.members[1].catchUp()
+		if view := c.members[1].store.View(orders); view == nil || len(view.Instances) != 1 {
+			t.Errorf("the other member lists %+v, want the instance", view)
+		}
+	})
+}
+
+// TestProposalEndsWithoutLeader checks that a slow log does not make a cut-off member insist on its
+// changes. The log sends them again as long as somebody waits for them.
+func TestProposalEndsWithoutLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := runWithSlowLog(t, newTestCluster(t, 1).members[0], time.Hour)
+		time.Sleep(17500 * time.Millisecond) // the attempt that waits longest has begun
+		if !log.waiting.Load() {
+			t.Fatal("nothing is being proposed")
+		}
+		log.cutOff.Store(true)
+		time.Sleep(retryInterval)
+		if log.waiting.Load() {
+			t.Error("the member still waits for its proposal")
+		}
+	})
+}

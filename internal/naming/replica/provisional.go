@@ -1,0 +1,193 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
+)
+
+// provisionalChange is a change of one registration that only this member has made. It ends when
+// its own proposal is committed, because the log decides whether it is newer than other changes.
+type provisionalChange struct {
+	key    registry.RegistrationKey
+	wanted *registry.Registration // nil for a deregistration
+	// These are the fields of the same names in [registry.Register] and [registry.Deregister].
+	kind         registry.Kind
+	takeHealth   bool
+	endsOverride bool
+	keepsValues  bool
+	// kept is true if no client has requested wanted; see [State.keepLiveRegistrations].
+	kept bool
+	// mayBeInLog is true if the log has the registration, or a proposal of it has left this member.
+	mayBeInLog bool
+	// supersededBy is a later request of another connection for the same instance.
+	supersededBy laterRequest
+	// caughtUp is true if this member has applied a barrier for the change; see [Replica.isStale].
+	caughtUp    bool
+	meta        registry.Meta
+	requestedAt time.Time // when the client requested the change
+	proposedAt  time.Time // when the change was last proposed; zero if it is due at once
+}
+
+// provisionalChanges has at most one change for each registration. The zero value is empty.
+type provisionalChanges struct {
+	byInstance map[registry.InstanceRef][]*provisionalChange
+	count      int
+}
+
+// of returns the changes of an instance, oldest first. Later calls of put and remove do not alter the slice.
+func (all *provisionalChanges) of(ref registry.InstanceRef) []*provisionalChange {
+	return all.byInstance[ref]
+}
+
+// find returns the change of a registration, or nil.
+func (all *provisionalChanges) find(key registry.RegistrationKey) *provisionalChange {
+	for _, p := range all.of(key.Ref()) {
+		if p.key == key {
+			return p
+		}
+	}
+	return nil
+}
+
+// put adds a change. Its registration must have no other one.
+func (all *provisionalChanges) put(p *provisionalChange) {
+	if all.byInstance == nil {
+		all.byInstance = map[registry.InstanceRef][]*provisionalChange{}
+	}
+	ref := p.key.Ref()
+	all.byInstance[ref] = append(all.byInstance[ref], p)
+	all.count++
+}
+
+// remove removes a change that was added.
+func (all *provisionalChanges) remove(p *provisionalChange) {
+	ref := p.key.Ref()
+	rest := slices.DeleteFunc(slices.Clone(all.byInstance[ref]), func(other *provisionalChange) bool { return other == p })
+	all.byInstance[ref] = rest
+	if len(rest) == 0 {
+		delete(all.byInstance, ref)
+	}
+	all.count--
+	if all.count == 0 {
+		all.byInstance = nil // it may have been large
+	}
+}
+
+// applyProvisionally makes requests provisional changes. proposed is true if they were proposed with an
+// unknown result.
+func (r *Replica) applyProvisionally(changes []registrationChange, requestedAt time.Time, proposed bool) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	defer r.notify()
+	for _, c := range changes {
+		p := &provisionalChange{key: c.RegistrationKey().Clone(), requestedAt: requestedAt, mayBeInLog: proposed}
+		if r.provisional.find(p.key) == nil && r.provisional.count+len(r.queued) >= maxProvisional {
+			return command.Refusal(command.Unavailable, "", "",
+				phrase.New("no-leader", "the cluster has no leader, and this member cannot buffer any more changes"))
+		}
+		bystanders := r.bystanders(c)
+		if err := r.list(c, p); err != nil {
+			return err
+		}
+		r.addProvisional(p)
+		r.supersedeLocally(p, bystanders)
+	}
+	return nil
+}
+
+// list applies a request to the listed state, and records the result in p. The caller holds mu, as for all
+// functions below.
+func (r *State) list(c registrationChange, p *provisionalChange) error {
+	switch c := c.(type) {
+	case *registry.Register:
+		if r.isClosed(c.Owner) {
+			return naming.ConnectionClosed(c.Owner.Client)
+		}
+		local := *c
+		local.Provisional = true
+		if err := r.store.Register(&local); err != nil {
+			return err
+		}
+		listed, _ := r.store.Registration(p.key)
+		p.wanted = &listed
+		p.meta = c.Meta
+		p.kind = c.Kind
+		p.takeHealth = c.TakeHealth
+	case *registry.Deregister:
+		local := *c
+		local.Provisional = true
+		local.EndsOverride = false         // overrides are durable, so only the log changes them
+		result, _ := r.store.Apply(&local) // never fails
+		p.meta = c.Meta
+		p.endsOverride = c.EndsOverride && !result.KeepsOverride
+		p.keepsValues = c.KeepsValues
+	}
+	return nil
+}
+
+// addProvisional records a provisional change, in place of an earlier one of the registration.
+func (r *State) addProvisional(p *provisionalChange) {
+	if earlier := r.provisional.find(p.key); earlier != nil {
+		p.mayBeInLog = p.mayBeInLog || earlier.mayBeInLog
+		r.discard(earlier)
+	}
+	_, isCommitted := r.committed.Registration(p.key)
+	p.mayBeInLog = p.mayBeInLog || isCommitted
+	r.provisional.put(p)
+}
+
+// withdraw replaces a registration whose client has gone by a provisional deregistration. The deregistration counts
+// from knownUntil, the last time at which the registration is known to have been wanted. It therefore supersedes
+// nothing that the client has registered elsewhere since. The caller updates the listed state.
+func (r *State) withdraw(key registry.RegistrationKey, m registry.Meta, knownUntil time.Time) {
+	r.addProvisional(&provisionalChange{key: key, meta: m, requestedAt: knownUntil})
+	r.notify()
+}
+
+// discard removes a provisional change that a later one makes needless. A deregistration still ends its override.
+func (r *State) discard(p *provisionalChange) {
+	r.provisional.remove(p)
+	if p.endsOverride {
+		r.enqueueDrop(&registry.DropOverride{Meta: p.meta, Service: p.key.Service, Target: p.key.Instance, KeepsValues: p.keepsValues})
+	}
+}
+
+// enqueueDrop queues the end of an override, in place of an earlier one. A program that keeps restarting while
+// there is no leader therefore does not fill the queue.
+func (r *State) enqueueDrop(drop *registry.DropOverride) {
+	r.queued = slices.DeleteFunc(r.queued, func(c registry.Command) bool {
+		earlier, ok := c.(*registry.DropOverride)
+		return ok && earlier.Target == drop.Target && earlier.Service == drop.Service && earlier.KeepsValues == drop.KeepsValues && earlier.At.Lease <= drop.At.Lease
+	})
+	r.enqueue(drop)
+}
+
+// endProvisional ends a provisional change about which the log has decided. The member then lists the committed
+// state, which differs from the change if the log has a newer one.
+func (r *State) endProvisional(p *provisionalChange) {
+	r.provisional.remove(p)
+	m := p.meta
+	_, isCommitted := r.committed.Registration(p.key)
+	switch {
+	case p.supersededBy != 0:
+		m = r.movedMeta()
+	case isCommitted != (p.wanted != nil): // the instance comes or goes, and the request is not the cause of that
+		m.At.Wall = r.clock.Now().Wall
+		m.Cause = command.Cause{Kind: command.CauseOverruled}.Because(
+			phrase.New("overruled", "an unreplicated change on this member was overwritten by the cluster's data"))
+	}
+	m.Provisional = true // other members do not make this change
+	r.overlay(p.key.Ref(), m)
+}
+
+// proposeAgain makes a provisional change due at once. The result of a proposal that is on its way no longer
+// ends the change; see [Replica.finishProposal].
+func (r *State) proposeAgain(p *provisionalChange) {
+	p.proposedAt = time.Time{}
+	r.notify()
+}

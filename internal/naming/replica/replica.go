@@ -1,0 +1,192 @@
+package replica
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// Log is the replicated log of a cluster. Its methods are safe for concurrent use.
+type Log interface {
+	LogPosition
+	// ProposeAll proposes the commands, and returns one result for each. It blocks until they are committed and
+	// applied on this member, or until ctx ends. A result is Pending if its command may still be committed. The
+	// log applies the commands of a member in the order in which they were proposed.
+	ProposeAll(ctx context.Context, commands []registry.Command) []command.Result
+	// HasLeader reports whether this member has contact with a leader. It must not block.
+	HasLeader() bool
+	// IsComplete reports whether all members have contact with a leader. It must not block.
+	IsComplete() bool
+	// HasClient asks another member whether a client uses one of its connections, and blocks until the
+	// answer or the end of ctx. It returns false if that member has restarted or does not answer.
+	HasClient(ctx context.Context, connection registry.Owner) bool
+}
+
+// LogPosition is the part of the log that a [State] needs. Its methods must not block.
+type LogPosition interface {
+	// Self returns this run of this member; zero until the log has been replayed.
+	Self() registry.MemberRun
+	// LogTime returns the current time on the log's clock in milliseconds; 0 if it is not known.
+	LogTime() int64
+}
+
+// Clock is a [naming.Clock] that notices when the process does not run. Its methods must not block.
+type Clock interface {
+	naming.Clock
+	// Paused reports whether this member did not run until a moment ago.
+	Paused() bool
+	// Age returns the time since a time of the lease clock, including the pauses of this member.
+	Age(lease time.Duration) time.Duration
+}
+
+const (
+	// maxProvisional is the maximum number of provisional changes, and of queued commands. It limits their
+	// memory while there is no leader.
+	maxProvisional = 500_000
+	// retryInterval is how often provisional changes are proposed again.
+	retryInterval = time.Second
+	// maxProposal is the maximum number of commands in one proposal.
+	maxProposal = 1024
+)
+
+// Replica applies changes of ephemeral instances on a member of a cluster. It follows three rules:
+//
+//  1. A member's committed state depends on the log alone.
+//  2. The member lists that state, except where it knows better from its own clients, and proposes each
+//     difference until the log has decided.
+//  3. A registration whose client has left is listed but never proposed, until a later registration or the end of
+//     its connection replaces it.
+//
+// Use a Replica when the log has been replayed. It is safe for concurrent use.
+//
+// # Terms
+//
+//   - The committed state is a [registry.Committed]. Only [State.Apply] and snapshots change it.
+//   - A provisional change is a difference of rule 2; see provisionalChange.
+//   - The listed state is the store that clients read: the committed state, overlaid with the provisional changes.
+//   - A connection is detached if it has ended, but its client is expected to register elsewhere.
+//   - An orphan is a registration of a detached connection.
+//
+// # Example
+//
+// Member C is cut off from the leader, and an HTTP client registers an instance there.
+//
+//	step                                 listed      committed   provisional change
+//	the client registers at C            registered  none        register
+//	C finds a leader, and proposes       registered  none        register
+//	C applies the committed command      registered  registered  register
+//	the proposal returns its result      registered  registered  none
+//
+// If the client has deregistered at another member in between, the log has a newer tombstone and
+// ignores the command. The committed state stays "none", and the last step removes the instance from C
+// as well.
+type Replica struct {
+	*State
+	log   Log
+	probe Prober // the argument of Run, whose goroutine alone uses it
+
+	checkCommand func(name string) error // see [New]; for members of v0.6.0. Remove in v0.8.0.
+
+	beatsElsewhere atomic.Bool // see SendBeatsElsewhere
+}
+
+// State is the state machine of the log of a [Replica].
+type State struct {
+	store    *registry.Store // the listed state
+	clock    Clock
+	position LogPosition   // nil if the state has no replica, and only reads a log
+	wake     chan struct{} // capacity 1
+
+	mu          sync.Mutex // guards the fields below; locked before the store's locks
+	committed   *registry.Committed
+	provisional provisionalChanges
+	connections map[registry.ClientID]*connection // to this member, until they are closed
+	// requesting counts the requests of this member's connections that wait for their commit.
+	requesting map[registry.RegistrationKey]int
+	// queued are commands that no caller waits for. They are proposed until they are committed.
+	queued []registry.Command
+	// proposing is the number of commands that have left the queue and are being proposed.
+	proposing int
+	// restoredAt is when this member last replayed an entry or installed a snapshot, on the lease
+	// clock. Heartbeat times up to then come from reading the log, not from clients.
+	restoredAt time.Duration
+	contact    contact
+	// stopping is set by [Replica.Stop].
+	stopping bool
+	// memberLostAt is the time of the latest [registry.MemberLost] about another member.
+	memberLostAt time.Time
+}
+
+// NewState returns a state that lists the given store, which must be empty.
+func NewState(store *registry.Store, clock Clock) *State {
+	return &State{
+		store:       store,
+		clock:       clock,
+		wake:        make(chan struct{}, 1),
+		committed:   registry.NewCommitted(),
+		connections: map[registry.ClientID]*connection{},
+		requesting:  map[registry.RegistrationKey]int{},
+	}
+}
+
+// New returns the replica of a state, which is the state machine of log. The log must not run yet.
+// checkCommand returns an error if a member cannot apply the command with that name; it may be nil.
+func New(state *State, log Log, checkCommand func(name string) error) *Replica {
+	state.position = log
+	return &Replica{State: state, log: log, checkCommand: checkCommand}
+}
+
+// self returns this run of this member; zero while the log is replayed.
+func (r *State) self() registry.MemberRun {
+	if r.position == nil {
+		return registry.MemberRun{}
+	}
+	return r.position.Self()
+}
+
+// isReplaying reports whether the log is still being replayed.
+func (r *State) isReplaying() bool { return r.self() == registry.MemberRun{} }
+
+// Pending returns the number of provisional changes and queued commands that are not committed yet.
+func (r *Replica) Pending() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.provisional.count + len(r.queued) + r.proposing
+}
+
+// Stop prepares the shutdown of this member: instances of connections that close from
+// now on stay registered, because their clients reconnect to another member.
+func (r *Replica) Stop() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stopping = true
+}
+
+// SendBeatsElsewhere sets whether heartbeats are answered with an error, so that HTTP clients
+// use another member. They renew the leases on this member all the same.
+func (r *Replica) SendBeatsElsewhere(elsewhere bool) { r.beatsElsewhere.Store(elsewhere) }
+
+// SendsBeatsElsewhere returns the value of [Replica.SendBeatsElsewhere].
+func (r *Replica) SendsBeatsElsewhere() bool { return r.beatsElsewhere.Load() }
+
+// HasLeader reports whether this member has contact with a leader.
+func (r *Replica) HasLeader() bool { return r.log.HasLeader() }
+
+// RestoredAt returns when this member last replayed an entry or installed a snapshot, on the lease clock.
+func (r *Replica) RestoredAt() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.restoredAt
+}
+
+// MemberLostAt returns when the leader last gave up on another member that had clients with instances.
+func (r *Replica) MemberLostAt() time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.memberLostAt
+}

@@ -1,0 +1,150 @@
+package replica
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// In these tests no member has a leader while a client goes from member to member.
+
+// separate cuts all members off from each other.
+func (s *moving) separate() {
+	for _, m := range s.members {
+		m.link(false)
+	}
+}
+
+// expectSoon heals the partition, and checks what all members list two rounds later.
+func (s *moving) expectSoon(generation int) {
+	s.t.Helper()
+	for range 2 {
+		for _, m := range s.members {
+			m.link(true)
+		}
+		time.Sleep(retryInterval)
+	}
+	for _, m := range s.members {
+		m.catchUp()
+	}
+	s.expect(s.instance.Key(), generation)
+}
+
+func TestEndOfAMovedClientReachesItsFormerMember(t *testing.T) {
+	ends := map[string]func(*moving){
+		"deregisters": func(s *moving) {
+			s.second.connectWith(s.t, "last", s.instance)
+			s.leave(s.second, "last")
+			s.second.Close(testCause, "last")
+		},
+		"deregisters before it has registered again": func(s *moving) {
+			s.second.Open("last")
+			s.leave(s.second, "last")
+		},
+		"crashes": func(s *moving) {
+			s.second.connectWith(s.t, "last", s.instance)
+			s.second.Close(testCause, "last")
+		},
+	}
+	for name, end := range ends {
+		for _, committed := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/first registration is committed=%v", name, committed), func(t *testing.T) {
+				withMovingClient(t, func(s *moving) {
+					s.first.linked = committed
+					s.first.connectWith(s.t, "first", s.instance)
+					s.second.catchUp()
+					s.separate()
+					s.first.Detach(testCause, "first")
+					time.Sleep(time.Second)
+					s.pass(s.isolated, "between")
+					end(s)
+					time.Sleep(10 * time.Second)
+					s.expectSoon(0)
+				})
+			})
+		}
+	}
+}
+
+// The program has started again since its deregistration, and is on its way to another member.
+func TestEarlierDeregistrationSparesMovedClient(t *testing.T) {
+	withMovingClient(t, func(s *moving) {
+		s.separate()
+		s.pass(s.first, "first")
+		s.second.Open("second")
+		s.leave(s.second, "second")
+		time.Sleep(time.Second)
+		s.pass(s.isolated, "restarted")
+		s.settle()
+		s.expectListed(s.isolated, "after the partition")
+	})
+}
+
+// A connection that the client has left long ago may be noticed last.
+func TestLateEndOfAFormerConnectionSparesMovedClient(t *testing.T) {
+	withMovingClient(t, func(s *moving) {
+		s.separate()
+		s.first.connectWith(s.t, "first", s.instance)
+		time.Sleep(time.Second)
+		s.pass(s.second, "second")
+		s.first.Close(testCause, "first")
+		s.settle()
+		s.expectListed(s.second, "after the partition")
+	})
+}
+
+func TestClientThatStaysAwayIsRemovedSoonWhenAllMembersAreBack(t *testing.T) {
+	withMovingClient(t, func(s *moving) {
+		s.first.connectWith(s.t, "first", s.instance)
+		s.separate()
+		s.first.Detach(testCause, "first")
+		s.first.Close(testCause, "first") // its time to reconnect is over
+		s.first.replica.closeOverdue()
+		s.settle()
+		s.expectListed(s.first, "while other members may have its registration")
+		s.expectSoon(0)
+	})
+}
+
+// A subscriber that has got the provisional list and has moved ignores lists without a higher revision.
+func TestProvisionalRegistrationThatEndsRaisesTheRevision(t *testing.T) {
+	for name, end := range map[string]func(*moving){
+		"deregistered": func(s *moving) { s.leave(s.first, "client") },
+		"closed":       func(s *moving) { s.first.Close(testCause, "client") },
+		"abandoned":    func(s *moving) { s.first.Detach(testCause, "client") },
+		"never back": func(s *moving) {
+			s.first.Detach(testCause, "client")
+			s.first.Close(testCause, "client")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withMovingClient(t, func(s *moving) {
+				s.first.registerHTTP(registration(key("10.0.0.2", 2, "DEFAULT")))
+				s.second.catchUp()
+				s.separate()
+				time.Sleep(100 * time.Millisecond)
+				s.first.connectWith(s.t, "client", s.instance)
+				seen := s.first.store.View(orders).Revision
+				end(s)
+				time.Sleep(time.Second)
+				var pushed int64
+				s.second.events = sinkFunc(func(e *registry.Event) {
+					if e.ChangesView() {
+						pushed++
+					}
+				})
+				s.settle()
+				s.settle()
+				if got := s.second.store.View(orders).Revision; got <= seen || pushed == 0 {
+					s.t.Errorf("another member has the revision %d after %d pushes, want a push with one above %d", got, pushed, seen)
+				}
+			})
+		})
+	}
+}
+
+type sinkFunc func(*registry.Event)
+
+func (f sinkFunc) Emit(e *registry.Event) { f(e) }
