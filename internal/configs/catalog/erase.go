@@ -120,10 +120,13 @@ func (k Key) CheckKept(v *Version) error {
 		phrase.New("version-erased", "an administrator has erased the content of version %{version}d of %s; choose another version", v.Number, k))
 }
 
+// hasErased reports whether c, which may be nil, has an erased version.
+func (c *Config) hasErased() bool { return c.newest((*Version).IsErased) != nil }
+
 // ShownMD5 returns what reports show for the MD5 that a client of c states. If the sum may be that of an erased
 // content, the result is a placeholder, because a sum lets anybody test guesses of a password. c may be nil.
 func (c *Config) ShownMD5(sum MD5) MD5 {
-	if sum == (MD5{}) || c.WithMD5(sum) != nil || c.newest((*Version).IsErased) == nil {
+	if sum == (MD5{}) || c.WithMD5(sum) != nil || !c.hasErased() {
 		return sum
 	}
 	return unknownMD5()

@@ -34,6 +34,9 @@ func TestErase(t *testing.T) {
 		}
 	}
 	state := snapshot(t, c)
+	if !strings.HasPrefix(state, `{"catalog":{"format":2,`) {
+		t.Errorf("earlier releases would accept the snapshot %.40s", state)
+	}
 	again := restored(t, state)
 	if strings.Contains(state, "hush") || again.Usage() != c.Usage() {
 		t.Errorf("got the usage %+v, want %+v, and no secret in\n%s", c.Usage(), again.Usage(), state)

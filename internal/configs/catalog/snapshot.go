@@ -12,8 +12,12 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// snapshotFormat changes when an older program would misread a snapshot.
-const snapshotFormat = 1
+// A snapshot has the oldest format that no program would misread.
+const (
+	plainFormat = 1
+	// erasedFormat has erased versions. Earlier releases would take them for empty contents, and roll back to them.
+	erasedFormat = 2
+)
 
 // usedWithoutKeys is the last ID of a catalog that has never had a key, but has staged parts or was
 // restored. Unlike an unused catalog, it writes a snapshot, because a member that installs a
@@ -105,7 +109,7 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 	unlock := c.lockSorted()
 	configs := configsOf(c.sorted)
 	uploads := maps.Clone(c.uploads)
-	first := &catalogRecord{Format: snapshotFormat, LastID: c.lastID, Keys: len(configs), Lost: c.lost}
+	first := catalogRecord{Format: plainFormat, LastID: c.lastID, Keys: len(configs), Lost: c.lost}
 	unlock()
 	if first.LastID == 0 || form != Whole && first.LastID == usedWithoutKeys {
 		return nil
@@ -115,7 +119,11 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 	}
 	return func(w io.Writer) error {
 		lines := newRecordWriter(w)
-		lines.write(record{Catalog: first})
+		header := first
+		if slices.ContainsFunc(configs, (*Config).hasErased) {
+			header.Format = erasedFormat
+		}
+		lines.write(record{Catalog: &header})
 		for _, c := range configs {
 			head := &configRecord{Key: c.Key, ID: c.ID, Created: c.Created, Source: c.Source, Followed: c.Followed, Own: c.Own, Last: c.last, Versions: len(c.Versions)}
 			if form == Whole {
@@ -162,8 +170,8 @@ func readState(d *json.Decoder) (state, error) {
 		return s, err
 	case first.Catalog == nil:
 		return s, errors.New("the first line is missing")
-	case first.Catalog.Format != snapshotFormat:
-		return s, fmt.Errorf("they have format %d, and this version of Rollcall reads format %d", first.Catalog.Format, snapshotFormat)
+	case first.Catalog.Format != plainFormat && first.Catalog.Format != erasedFormat:
+		return s, fmt.Errorf("they have format %d, and this version of Rollcall reads formats up to %d", first.Catalog.Format, erasedFormat)
 	}
 	s.lastID = first.Catalog.LastID
 	s.lost = first.Catalog.Lost
