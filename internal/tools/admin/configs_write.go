@@ -59,13 +59,17 @@ func (s *Server) nacosWrite(ctx context.Context, d dialect, c *Change) error {
 			}
 		}
 	}
+	var refusal error // of a gray release, which does not hold up the others
 	for _, name := range names {
 		have, had := c.Have.Versions[name]
 		want, wanted := c.Want.Versions[name]
 		switch {
 		case !wanted:
 		case name != "":
-			err = w.publishGray(ctx, name, c)
+			if err = w.publishGray(ctx, name, c); Refused(err) {
+				refusal = err
+				err = nil
+			}
 		case had:
 			err = w.publish(ctx, &want, c.label(), have.MD5())
 		default:
@@ -75,7 +79,7 @@ func (s *Server) nacosWrite(ctx context.Context, d dialect, c *Change) error {
 			return err
 		}
 	}
-	return nil
+	return refusal
 }
 
 // remove deletes the normal version, or ends a gray release.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	sdk "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/client/configs"
 )
@@ -61,5 +62,14 @@ func TestTwoNamedReleases(t *testing.T) {
 		if got := c.Losses(); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", second.GrayRule, got, want)
 		}
+	}
+}
+
+func TestUnsupportedReleaseHoldsUpNoOther(t *testing.T) {
+	var changes []Request
+	want := Config{Versions: map[string]Version{"percent": {Gray: opsv1.GrayRule{Percent: 5}}, "tag_blue": {Gray: opsv1.GrayRule{Tag: "blue"}}}}
+	err := decryptingNacos(&changes).Write(t.Context(), Change{Key: cipherKey().Key, Want: want})
+	if !Refused(err) || len(changes) != 1 {
+		t.Errorf("sent %d requests, %v; want the tagged release and a refusal", len(changes), err)
 	}
 }
