@@ -252,7 +252,7 @@ func describeReordering(versions map[string]Version) string {
 			a, b := versions[name], versions[later]
 			first, second := a.nameInNacos(name), b.nameInNacos(later)
 			if selector(a.Gray) != selector(b.Gray) && cmp.Or(cmp.Compare(b.priority, a.priority), cmp.Compare(first, second)) > 0 {
-				return fmt.Sprintf("the order of gray releases is not copied: a client that matches both gets %s from Nacos, but %s from Rollcall", second, first)
+				return fmt.Sprintf("the order of gray releases is not copied: a client in both gets %s from Nacos, but %s from Rollcall", second, first)
 			}
 		}
 	}
