@@ -263,8 +263,8 @@ func TestRefusalsAreInTheHistory(t *testing.T) {
 	status, body = as(t, s, "", "POST", "/rollcall/v1/login", url.Values{"username": {"a\nb"}, "password": {"guess"}})
 	want(t, "login with a line break in the name", status, body, 401)
 	_, history = as(t, s, loginAs(t, s, "nacos", adminPassword), "GET", "/rollcall/v1/history?limit=1", nil)
-	if !strings.Contains(history, `login of \"a\\nb\": `) {
-		t.Errorf("the name of the login is not quoted in the history:\n%s", history)
+	if !strings.Contains(history, `"api":"operator"`) || strings.Contains(history, `nb`) {
+		t.Errorf("want the login without the unknown name in the history:\n%s", history)
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/sites/fallback"
+	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
@@ -35,6 +36,7 @@ const (
 	raftDir       = "raft"
 	historyDir    = "history"
 	pushesDir     = "pushes"
+	auditDir      = "audit"
 	ephemeralFile = "ephemeral"
 )
 
@@ -199,8 +201,7 @@ func (c *components) openEvents(more ...registry.Sink) {
 		sinks = append(sinks, c.dns)
 	}
 	c.events.Open(append(sinks, more...)...)
-	c.audit.Open(func(n history.Note) {
-		c.history.Note(n)
+	c.audit.Open(c.trail, func(n history.Note) {
 		c.feed.Wake()
 		c.observer.Note(n)
 	})
@@ -233,6 +234,9 @@ func (s *Server) newStorage(dir *datadir.Dir, first *firstRestore, table state.T
 	changes := s.cfg.History
 	changes.Dir = dir.Path(historyDir)
 	if st.history, err = history.New(changes, s.logger); err != nil {
+		return st, err
+	}
+	if st.trail, err = audit.NewTrail(s.cfg.Audit, dir.Path(auditDir), st.history, s.logger); err != nil {
 		return st, err
 	}
 	if s.cfg.RecordPushes {
@@ -270,7 +274,7 @@ func (s *Server) newNode(c *grpcFrontend, probes *cluster.ProbeAssignment, check
 func (c *components) metricSources() *monitoring.Sources {
 	return &monitoring.Sources{
 		Clock: c.clock, HostLoad: c.hostLoad,
-		Dir: c.dir, Log: c.log, History: c.history, Pushes: c.pushes, Audit: c.audit, Snapshotter: c.snapshotter, Backups: c.backups,
+		Dir: c.dir, Log: c.log, History: c.history, Pushes: c.pushes, Audit: c.audit, Trail: c.trail, Snapshotter: c.snapshotter, Backups: c.backups,
 		Store: c.store, Encoder: c.encoder, Pusher: c.pusher, Checker: c.checker, Configs: c.configs, Guard: c.users.guard, Site: c.site,
 		Node: c.node, Replica: c.replica,
 		HTTP: c.http, GRPC: c.grpc, GRPCConns: c.conns, UDP: c.udp, Rate: c.rate, TLS: c.tls, Certs: c.certs,

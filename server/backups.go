@@ -53,8 +53,8 @@ func (s *Server) newBackups(c *cores) (*backups.Scheduler, error) {
 	scheduler := backups.NewScheduler(backups.Deps{
 		Data: backupData{c.log, c.domains}, Log: c.taskLog(), Ledger: c.keeper,
 		Settings: c.inForce.ofBackups, Others: c.others(), Starter: s.starter(), Hold: c.configState.Hold, Host: s.hostName,
-		DescribeEndOfHold: c.configs.DescribeEndOfHold,
-		IsPromoted:        c.siteState.IsPromoted, DataDir: c.dir.Path("."), Getenv: s.getenv, Logger: s.logger,
+		DescribeEndOfHold: c.configs.DescribeEndOfHold, Written: c.audit.BackupWritten,
+		IsPromoted: c.siteState.IsPromoted, DataDir: c.dir.Path("."), Getenv: s.getenv, Logger: s.logger,
 	})
 	c.keeper.ConfirmAlso(scheduler)
 	return scheduler, nil

@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/notify"
 	"github.com/rollcall-registry/rollcall/internal/sites"
+	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 	"github.com/rollcall-registry/rollcall/internal/storage/recovery"
 	"github.com/rollcall-registry/rollcall/internal/transport/h2"
@@ -74,6 +75,8 @@ type Config struct {
 
 	RecordPushes bool `config:"history.pushes" scope:"member" help:"Record in the history when each subscriber acknowledged each change. These records need extra disk space, up to 25 % of history.total."`
 
+	Audit audit.Config `help:"The audit trail: logins, reads, exports, backups and administrative changes."`
+
 	Configs configs.Config `help:"Configuration management."`
 
 	DNS dnsapi.Config `help:"Answers to DNS queries for services, for clients without an SDK."`
@@ -103,6 +106,7 @@ func DefaultConfig() Config {
 		Health:     health.DefaultConfig(),
 		Limits:     naming.DefaultConfig(),
 		History:    history.DefaultConfig(""),
+		Audit:      audit.DefaultConfig(),
 
 		RecordPushes: true,
 
@@ -178,7 +182,7 @@ func (c Config) Validate() error {
 	return errors.Join(append(errs,
 		c.Cluster.Validate(), c.Sites.Validate(), c.Auth.Validate(), c.TLS.Validate(),
 		c.UDP.Validate(), c.HTTP.Validate(), c.GRPC.Validate(), c.GRPCConn.Validate(), c.Push.Validate(), c.Expiry.Validate(), c.Health.Validate(),
-		c.Limits.Validate(), c.History.Validate(), c.Configs.Validate(), c.DNS.Validate(), c.Notify.Validate(), c.Recovery.Validate())...)
+		c.Limits.Validate(), c.History.Validate(), c.Audit.Validate(), c.Configs.Validate(), c.DNS.Validate(), c.Notify.Validate(), c.Recovery.Validate())...)
 }
 
 func (c Config) workMemory() int64 { return cmp.Or(c.WorkMemory, budget.DefaultWork) }

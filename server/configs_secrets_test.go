@@ -151,7 +151,7 @@ func TestContentsAreInNoLogMetricOrHistory(t *testing.T) {
 	}
 	s.stop()
 	var text []byte
-	for _, root := range []string{s.logTo, filepath.Join(s.dir, "history"), filepath.Join(s.dir, "pushes")} {
+	for _, root := range []string{s.logTo, filepath.Join(s.dir, "history"), filepath.Join(s.dir, "pushes"), filepath.Join(s.dir, "audit")} {
 		err := filepath.WalkDir(root, func(path string, file fs.DirEntry, err error) error {
 			if err == nil && !file.IsDir() {
 				var data []byte

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/console"
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/account"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/audited"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/configops"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/cs"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/integration"
@@ -133,9 +134,10 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 	namingRoutes := lists.Limit(c.core,
 		values.CatchUp(c.core, values.RefuseUnavailable, a.v1.Routes(), a.legacy.Routes(), a.v2.Routes(), a.v3.Routes()),
 		values.CatchUp(c.core, refuseOperator, operators.Routes()), prometheus.Routes())
-	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups, namingRoutes,
+	routes := audited.Routes(c.audit, namingRoutes,
 		nacosConfigs.Routes(), configOps.Routes(), siteops.New(c.site, c.siteSource, s.logger).Routes(), console.New(s.logger).Routes(),
 		manual.New(docs.Pages(), rollcall.Appendix(), s.logger).Routes(), loginRoutes)
+	router, err := httpd.NewRouter(s.cfg.HTTP.ContextPath, hooks, groups, routes)
 	if err != nil {
 		return nil, err
 	}
@@ -182,7 +184,7 @@ func newInspector(c *components) *inspect.Inspector {
 	}
 	cfg := inspect.Config{
 		Naming: c.core, ConfigCounts: c.configs.Counts, Roster: naming.NewRoster(c.core, c.grpc, waiting),
-		Changes: c.history, Feed: c.feed, Activity: c.observer.Activity, Agents: c.grpc.Agents, OwnProblems: c.warner().AllProblems, Problems: c.problems.List,
+		Changes: c.trail, Feed: c.feed, Activity: c.observer.Activity, Agents: c.grpc.Agents, OwnProblems: c.warner().AllProblems, Problems: c.problems.List,
 		DescribeClient: c.clientNames().DescribeClient,
 		Monitor:        c.problems, Configs: c.configs,
 		Others:  c.others(),

@@ -24,6 +24,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/sites/fallback"
+	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 	"github.com/rollcall-registry/rollcall/internal/storage/recovery"
@@ -62,6 +63,7 @@ type storage struct {
 	dir     *datadir.Dir
 	log     *state.Log
 	history *history.Log
+	trail   *audit.Trail // the history with its audit trail
 	pushes  *history.Log // nil if pushes are not recorded
 }
 

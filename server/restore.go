@@ -70,6 +70,7 @@ type firstRestore struct {
 	isNew bool
 	// loaded is set when this server has loaded the backup.
 	loaded bool
+	file   string // the name of the loaded backup
 	source backups.Source
 	// due is false if no backup is named, or if an earlier start has dealt with it.
 	due    bool
@@ -172,6 +173,7 @@ func (s *Server) restoreFirst(ctx context.Context, r *firstRestore, log *state.L
 		return fmt.Errorf("restore %s: %w", r.backup.Name, err)
 	}
 	r.loaded = true
+	r.file = r.backup.Name
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/members"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
@@ -31,7 +32,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err := s.checkSecondCluster(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
-	dir, err := datadir.Open(s.cfg.DataDir, s.logger, historyDir, pushesDir)
+	dir, err := datadir.Open(s.cfg.DataDir, s.logger, append(audit.Dirs(auditDir), historyDir, pushesDir)...)
 	if err != nil {
 		return consensus.WithRoleAdvice(err, filepath.Join(s.cfg.DataDir, raftDir))
 	}
@@ -174,6 +175,7 @@ func servingTasks(c *components, clients []task) (tasks []task) {
 	})
 	add(always, memoryWatchTask, c.budget.Run)
 	add(always, "history", c.history.Run)
+	add(always, "audit trail", c.trail.Run)
 	add(clustered, "release of history records", c.history.ReleaseRecords) // the log has the ephemeral instances
 	add(!clustered, "snapshots of ephemeral instances", c.snapshotter.Run)
 	// These make changes, so they stop before the history that records the changes.
@@ -243,6 +245,9 @@ func (s *Server) beginChanges(ctx context.Context, c *components, first *firstRe
 		}
 	}
 	c.openEvents(moreSinks...)
+	if first.loaded {
+		c.audit.RestoredAtStart(first.file)
+	}
 	c.keeper.Start(ctx)
 	s.checkData(ctx, c.backups)
 	if _, holds := c.backups.Holding(); !holds {

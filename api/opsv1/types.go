@@ -106,7 +106,7 @@ type Event struct {
 	Time int64  `json:"time"`
 	Kind string `json:"kind"`
 	Service
-	// Config is set for the kinds "config changed" and "config fetched", which have no service.
+	// Config is set for the kinds "config changed", "config fetched" and "config read", which have no service.
 	Config *EventConfig `json:"config,omitempty"`
 	// Instance is the state after the change.
 	Instance *ChangedInstance `json:"instance,omitempty"`
@@ -123,6 +123,10 @@ type Event struct {
 	// Lost is the number of missing entries before this one, because the disk could not keep
 	// up.
 	Lost uint64 `json:"lost,omitempty"`
+	// Count is the number of equal requests that an entry of the audit trail stands for; 0 means one.
+	Count uint64 `json:"count,omitempty"`
+	// RepeatOf is set if these requests have repeated an earlier entry, which Count leaves out. It is the Seq of that entry.
+	RepeatOf uint64 `json:"repeatOf,omitempty"`
 	// Members are the members of a cluster that recorded the entry, as host:port for
 	// clients. All of them record the changes that they share.
 	Members []string `json:"members,omitempty"`

@@ -19,9 +19,16 @@ type Access struct {
 	Partial bool
 }
 
-// Audit records a refused request or login in the history. It must not block. namespace is empty unless a
-// permission in a namespace is missing.
-type Audit func(cause command.Cause, namespace string, why phrase.Phrase)
+// Audit records logins and refusals, and limits their number. Its methods must not block, and must copy the texts that they keep.
+type Audit interface {
+	// LoggedIn is for a new session, and PasswordAccepted for a request with a password instead of a session.
+	LoggedIn(cause command.Cause)
+	PasswordAccepted(cause command.Cause)
+	// LoginFailed is for a refused login or password. The cause names the user only if that user exists.
+	LoginFailed(cause command.Cause, why phrase.Phrase)
+	// AccessRefused is for all other refusals. namespace is empty unless a permission in a namespace is missing.
+	AccessRefused(cause command.Cause, namespace string, why phrase.Phrase)
+}
 
 // Authorizer decides about the requests of all protocols, and records those that it refuses. A nil
 // Authorizer allows everything: authentication is off.
@@ -30,7 +37,6 @@ type Authorizer struct {
 	audit Audit
 	log   *slog.Logger
 
-	recorded       recorded
 	unknownKeys    notice
 	unreported     notice // see [Caller.Report]
 	refusedDrains  notice
@@ -52,7 +58,7 @@ func (a *Authorizer) Authorize(c Credentials, need Access) (Caller, *Error) {
 	id, err := a.guard.Identify(c)
 	var caller Caller
 	if err == nil {
-		caller = Caller{id: id, by: a}
+		caller = a.accept(id, c)
 		if need.Action != 0 && !(need.Partial && caller.Rights().AllowSome(need.Action, need.Resource)) {
 			err = a.guard.Allow(id, need.Resource, need.Action)
 		}
@@ -75,10 +81,25 @@ func (a *Authorizer) Identify(c Credentials) Caller {
 		return Unrestricted("")
 	}
 	id, err := a.guard.identify(c)
+	if refusal, ok := errors.AsType[*Error](err); ok && refusal.isLogin {
+		a.Record(passwordCause("", c), refusal)
+	}
 	if err != nil {
 		return Caller{}
 	}
+	return a.accept(id, c)
+}
+
+// accept returns the caller of a request with valid credentials. A password in a request counts as a login.
+func (a *Authorizer) accept(id Identity, c Credentials) Caller {
+	if id.method == byPassword {
+		a.audit.PasswordAccepted(passwordCause(id.Name, c))
+	}
 	return Caller{id: id, by: a}
+}
+
+func passwordCause(user string, c Credentials) command.Cause {
+	return command.Cause{Kind: command.CauseRequest, Op: "request with a password", From: c.Address, Actor: user}
 }
 
 // Caller is the sender of an authorized request. It answers further questions about permissions,

@@ -15,8 +15,15 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
+type noAudit struct{}
+
+func (noAudit) LoggedIn(command.Cause)                             {}
+func (noAudit) PasswordAccepted(command.Cause)                     {}
+func (noAudit) LoginFailed(command.Cause, phrase.Phrase)           {}
+func (noAudit) AccessRefused(command.Cause, string, phrase.Phrase) {}
+
 func (r *rig) authorizer() *Authorizer {
-	return NewAuthorizer(r.Guard, func(command.Cause, string, phrase.Phrase) {}, slog.New(slog.DiscardHandler))
+	return NewAuthorizer(r.Guard, noAudit{}, slog.New(slog.DiscardHandler))
 }
 
 func TestZeroCallerMayDoNothing(t *testing.T) {

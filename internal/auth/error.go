@@ -75,6 +75,8 @@ type Error struct {
 
 	namespace  string // of the resource, for a missing permission
 	unknownKey bool   // see [errUnknownKey]
+	isLogin    bool   // see [Guard.asFailedLogin]
+	user       string // of a failed login
 }
 
 func (e *Error) Error() string { return e.Text }

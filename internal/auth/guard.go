@@ -177,7 +177,7 @@ func (g *Guard) identify(c Credentials) (Identity, error) {
 	case c.User != "":
 		user, err := g.checkPassword(c, false)
 		g.sessionEnds.extend(user, g.now().Add(g.cfg.TokenTTL))
-		return Identity{Name: user.Name, method: byPassword, generation: user.Generation}, err
+		return Identity{Name: user.Name, method: byPassword, generation: user.Generation}, g.asFailedLogin(c.User, err)
 	case c.Certificate != nil:
 		subject := c.Certificate.Subject.String()
 		if user, ok := g.dir.userOfCertificate(subject); ok {

@@ -32,12 +32,12 @@ type Login struct {
 func (g *Guard) Login(c Credentials) (Login, error) {
 	if c.User == "" || trimPassword(c.Password) == "" {
 		g.failed.Add(1)
-		return Login{}, refuse(NoCredentials, "username and password are required")
+		return Login{}, g.asFailedLogin(c.User, refuse(NoCredentials, "username and password are required"))
 	}
 	user, err := g.checkPassword(c, true)
 	if err != nil {
 		g.failed.Add(1)
-		return Login{}, err
+		return Login{}, g.asFailedLogin(c.User, err)
 	}
 	return g.loginAs(user)
 }

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"errors"
 	"maps"
 	"net/netip"
 	"slices"
@@ -8,51 +9,62 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
 const (
-	// Equal refusals are recorded once in refusalWindow, and at most maxRefusals in all.
-	refusalWindow = time.Minute
-	maxRefusals   = 1000
+	// maxRefusals limits the refused clients that are remembered.
+	maxRefusals = 1000
 	// noticeTime is how long a refusal that its client does not report causes a warning.
 	noticeTime = 5 * time.Minute
 )
 
-// Record writes a refusal to the history. Equal ones, with the same address, operation, user and
-// reason, are recorded once a minute.
+// OpLogin is the [command.Cause.Op] of a login.
+const OpLogin = "login"
+
+// RecordLogin writes a new session of a user to the audit trail.
+func (a *Authorizer) RecordLogin(cause command.Cause, user string) {
+	cause.Actor = user
+	a.audit.LoggedIn(cause)
+}
+
+// Record writes a refusal to the audit trail.
 func (a *Authorizer) Record(cause command.Cause, refusal *Error) {
-	now := a.guard.now()
-	if refusal.Reason == Unavailable || !a.recorded.first(cause, refusal.Text, now) {
-		return
+	switch {
+	case refusal.isLogin || cause.Op == OpLogin:
+		cause.Actor = refusal.user
+		a.audit.LoginFailed(cause, refusal.recorded())
+	case refusal.Reason != Unavailable:
+		a.audit.AccessRefused(cause, refusal.namespace, refusal.recorded())
 	}
-	a.audit(cause, refusal.namespace, refusal.Phrase())
-	if refusal.unknownKey && a.unknownKeys.note(cause.From, "", now) {
+	if refusal.unknownKey && a.unknownKeys.note(cause.From, "", a.guard.now()) {
 		a.log.Warn("a client is refused because its token was signed with an unknown or retired key; see `rollcall problems`", "client", cause.From.String())
 	}
 }
 
-// recorded remembers the refusals of one window.
-type recorded struct {
-	mu    sync.Mutex
-	began time.Time
-	seen  map[string]bool
+// recorded returns the text for the audit trail. It leaves out the time to wait, so that repeats are equal.
+func (e *Error) recorded() phrase.Phrase {
+	if e.Reason == Throttled {
+		return phrase.New("logins-limited", "too many login attempts")
+	}
+	return e.Phrase()
 }
 
-// first reports whether a refusal is to be recorded.
-func (r *recorded) first(cause command.Cause, why string, now time.Time) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if age := now.Sub(r.began); r.seen == nil || age < 0 || age >= refusalWindow {
-		r.began = now
-		r.seen = make(map[string]bool)
+// asFailedLogin marks the refusal of a password for [Authorizer.Record]. It adds the name only if the user exists,
+// because people type passwords into the field for the name.
+func (g *Guard) asFailedLogin(name string, err error) error {
+	refusal, ok := errors.AsType[*Error](err)
+	if !ok {
+		return err
 	}
-	key := cause.From.String() + " " + cause.Op + " " + cause.Actor + " " + why
-	if r.seen[key] || len(r.seen) >= maxRefusals {
-		return false
+	marked := *refusal // concurrent logins share the original
+	marked.isLogin = true
+	name, _ = UserName(name)
+	if user, exists := g.dir.user(name); exists {
+		marked.user = user.Name
 	}
-	r.seen[key] = true
-	return true
+	return &marked
 }
 
 // notice collects the clients that have had one kind of problem within noticeTime.

@@ -94,6 +94,8 @@ type Deps struct {
 	DescribeEndOfHold func(ctx context.Context) []string
 	// IsPromoted reports whether an operator has made this site a primary. It must not block.
 	IsPromoted func() bool
+	// Written, if set, is told of each new backup. It must not block.
+	Written func(file string)
 	// Host names this server for operators.
 	Host func() string
 	// DataDir is the path of the data directory.
@@ -338,6 +340,9 @@ func (s *Scheduler) addBackup(ctx context.Context, p *place, l listing, origin O
 		state.waitingSince = time.Time{}
 	})
 	s.succeed(p)
+	if s.deps.Written != nil {
+		s.deps.Written(pathIn(p.store, e.file()))
+	}
 	s.log.Info("wrote a backup", "file", pathIn(p.store, e.file()), "bytes", e.size, "took", time.Since(began).Round(time.Millisecond))
 	s.noteRemoval(ctx, s.removeOld(ctx, p.store, l, e))
 	return nil

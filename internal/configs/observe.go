@@ -2,6 +2,7 @@ package configs
 
 import (
 	"hash/maphash"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -10,38 +11,52 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
-// Fetch reports that an address has read a version.
+// Fetch reports that a user at an address has read a version.
 type Fetch struct {
-	Key     catalog.Key
-	Number  int64
-	Gray    string
-	Address string
-	App     string
+	Key       catalog.Key
+	Number    int64
+	Gray      string
+	Published int64 // tells versions with one number apart, which a restore can cause
+	// These are the fields of [catalog.Client].
+	Address, App, User string
+	Peer               netip.Addr
 }
 
-// fetchFilter remembers recent pairs of address and version in fixed memory. A pair is forgotten
-// when another one takes its place.
+// fetchFilter remembers recent hashes in fixed memory. A hash is forgotten when another one takes its place.
 type fetchFilter [1 << 16]atomic.Uint32
+
+func (f *fetchFilter) has(hash uint64) bool { return f[uint16(hash)].Load() == uint32(hash>>32) }
+
+// add reports whether the hash is new.
+func (f *fetchFilter) add(hash uint64) bool {
+	mark := uint32(hash >> 32)
+	return !f.has(hash) && f[uint16(hash)].Swap(mark) != mark
+}
 
 func (s *Store) noteFetch(c *catalog.Config, v *catalog.Version, client *catalog.Client) {
 	if s.opts.Fetched == nil {
 		return
 	}
-	if seen, mark := s.fetchSlot(client.Address, v.ID); seen.Load() != mark && seen.Swap(mark) != mark {
-		s.opts.Fetched(Fetch{Key: c.Key, Number: v.Number, Gray: v.GrayName(), Address: strings.Clone(client.Address), App: strings.Clone(client.App)})
+	hash := s.fetchHash(client.Address, v.ID)
+	isNew := s.fetches.add(hash)
+	if client.User != "" {
+		isNew = s.userFetches.add(hash + maphash.String(s.seed, client.User) + uint64(v.At))
+	}
+	if isNew {
+		s.opts.Fetched(Fetch{
+			Key: c.Key, Number: v.Number, Gray: v.GrayName(), Published: v.At,
+			Address: strings.Clone(client.Address), App: strings.Clone(client.App), User: client.User, Peer: client.Peer,
+		})
 	}
 }
 
-// fetchSlot returns the place of a pair in the filter, and the value that it has there.
-func (s *Store) fetchSlot(address string, version int64) (slot *atomic.Uint32, mark uint32) {
-	h := maphash.String(s.seed, address) ^ maphash.Comparable(s.seed, version)
-	return &s.fetches[h%uint64(len(s.fetches))], uint32(h >> 32)
+func (s *Store) fetchHash(address string, version int64) uint64 {
+	return maphash.String(s.seed, address) ^ maphash.Comparable(s.seed, version)
 }
 
 // hasFetched reports whether an address has recently read the version with an ID.
 func (s *Store) hasFetched(address string, version int64) bool {
-	slot, mark := s.fetchSlot(address, version)
-	return slot.Load() == mark
+	return s.fetches.has(s.fetchHash(address, version))
 }
 
 // Refusal is a read or listen that a user had no permission for. Most SDKs do not report it, and

@@ -55,7 +55,7 @@ type Options struct {
 	CheckSyntax func(typ, dataID, content string) error
 	// SyntaxCost returns what CheckSyntax needs for its arguments.
 	SyntaxCost func(typ, dataID, content string) budget.Cost
-	// Fetched is told when an address reads a version for the first time. It may miss or repeat
+	// Fetched is told when a user at an address reads a version for the first time. It may miss or repeat
 	// a few, and must not block.
 	Fetched func(Fetch)
 	// Members and Cluster are nil on a standalone server.
@@ -78,7 +78,8 @@ type Store struct {
 	resync  chan struct{} // signals that behind was set
 	staging chan struct{} // held while a write is staged in parts
 
-	fetches       fetchFilter
+	fetches       fetchFilter // by address and version
+	userFetches   fetchFilter // by address, user and version
 	refusals      refusals
 	reads, writes atomic.Int64
 }

@@ -45,6 +45,7 @@ type Sources struct {
 	Dir         *datadir.Dir
 	Log         *state.Log
 	History     *history.Log
+	Trail       *audit.Trail
 	Pushes      *history.Log // nil if pushes are not recorded
 	Audit       *audit.Recorder
 	Snapshotter *recovery.Snapshotter
@@ -160,6 +161,8 @@ func (s *Sources) registerStorage(m *metrics.Metrics) {
 	m.Gauge("history_unwritten", "History entries that are not on disk yet.", func() float64 { return float64(s.History.Stats().Unwritten) })
 	m.Counter("history_lost_total", "History entries lost because the disk could not be written.", func() float64 { return float64(s.History.Stats().Lost) })
 	m.Counter("history_write_errors_total", "Failed writes of the history.", func() float64 { return float64(s.History.Stats().WriteErrors) })
+	m.Gauge("audit_disk_bytes", "Size of the files of the audit trail.", func() float64 { return float64(s.Trail.Stats().DiskBytes) })
+	m.Counter("audit_lost_total", "Audit records lost because the disk could not be written.", func() float64 { return float64(s.Trail.Stats().Lost) })
 	if s.Pushes != nil {
 		m.Gauge("push_history_disk_bytes", "Size of the push history files.", func() float64 { return float64(s.Pushes.Stats().DiskBytes) })
 		m.Counter("push_history_lost_total", "Entries of the push history lost because the disk could not be written.", func() float64 { return float64(s.Pushes.Stats().Lost) })

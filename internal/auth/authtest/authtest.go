@@ -32,12 +32,20 @@ type Accounts struct {
 	refusal atomic.Value // string
 }
 
+// Refusals is an [auth.Audit] that passes failed logins and other refusals to a function.
+type Refusals func(command.Cause, phrase.Phrase)
+
+func (Refusals) LoggedIn(command.Cause)                                           {}
+func (Refusals) PasswordAccepted(command.Cause)                                   {}
+func (f Refusals) LoginFailed(cause command.Cause, why phrase.Phrase)             { f(cause, why) }
+func (f Refusals) AccessRefused(cause command.Cause, _ string, why phrase.Phrase) { f(cause, why) }
+
 // New returns accounts without users.
 func New(t testing.TB) *Accounts {
 	t.Helper()
 	a := &Accounts{t: t, dir: auth.NewDirectory()}
 	a.guard = auth.NewGuard(auth.DefaultConfig(), a.dir, time.Now)
-	a.Authorizer = auth.NewAuthorizer(a.guard, func(_ command.Cause, _ string, why phrase.Phrase) { a.refusal.Store(why.Text) }, slog.New(slog.DiscardHandler))
+	a.Authorizer = auth.NewAuthorizer(a.guard, Refusals(func(_ command.Cause, why phrase.Phrase) { a.refusal.Store(why.Text) }), slog.New(slog.DiscardHandler))
 	a.Apply(&auth.AddSigningKey{SigningKey: auth.NewSigningKey(time.Now())})
 	return a
 }

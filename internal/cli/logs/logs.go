@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 )
@@ -65,7 +66,8 @@ const (
 
 // Limit returns a handler that passes at most 50 records of one level and
 // message in 10 seconds on to next. The first record after a pause says in the
-// attribute "suppressed" how many were left out before it.
+// attribute "suppressed" how many were left out before it. The records of
+// the component "audit" always pass, also below the level of the log.
 func Limit(next slog.Handler) slog.Handler {
 	return &limiter{next: next, counts: &counts{byMessage: make(map[message]*count)}}
 }
@@ -92,12 +94,20 @@ func (l *limiter) Handle(ctx context.Context, r slog.Record) error {
 }
 
 func (l *limiter) WithAttrs(attrs []slog.Attr) slog.Handler {
+	if slices.ContainsFunc(attrs, slog.String("component", "audit").Equal) {
+		return everyLevel{l.next.WithAttrs(attrs)}
+	}
 	return &limiter{next: l.next.WithAttrs(attrs), counts: l.counts}
 }
 
 func (l *limiter) WithGroup(name string) slog.Handler {
 	return &limiter{next: l.next.WithGroup(name), counts: l.counts}
 }
+
+// everyLevel is a handler that ignores the level of the log.
+type everyLevel struct{ slog.Handler }
+
+func (everyLevel) Enabled(context.Context, slog.Level) bool { return true }
 
 type message struct {
 	level slog.Level

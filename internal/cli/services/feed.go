@@ -254,6 +254,9 @@ func (e *entry) row(w io.Writer, shown entryColumns) {
 	if after := e.afterFetch(); after != "" {
 		why = after + "; " + why
 	}
+	if e.event != nil && e.event.Count > 1 {
+		why += fmt.Sprintf(" (%d times)", e.event.Count)
+	}
 	table.Row(w, slices.Concat([]string{table.Stamp(e.time), kind}, table.Optional(shown.namespace, e.namespace()),
 		[]string{name, about}, table.Optional(shown.member, e.member()), []string{why})...)
 }

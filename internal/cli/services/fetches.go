@@ -78,11 +78,17 @@ func configWords(v *opsv1.Event) (about, why string) {
 	// The detail names the version and the key, which have their own columns.
 	version := fmt.Sprintf("version %d", v.Config.Version)
 	what := strings.Replace(v.Detail, " of "+v.Config.String(), "", 1)
+	if what == version && v.Kind != kindFetched {
+		return version, v.Cause.Text
+	}
 	if v.Kind != kindFetched {
 		return version, joined(strings.Replace(what, ": "+version, "", 1), v.Cause.Text)
 	}
 	if v.Cause.Detail != "" && v.Cause.Detail != "unknown" { // the default of the Java SDK
 		what += ", by " + v.Cause.Detail
+	}
+	if v.Cause.Actor != "" {
+		what += ", as user " + v.Cause.Actor
 	}
 	return v.Cause.From, what
 }

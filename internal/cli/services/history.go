@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -41,11 +42,15 @@ each change.
 The list includes new configuration versions. If an instance fails within ten minutes after its host
 fetched a version, that version is shown with the failure.
 
+--kind audit shows administrators the audit trail: logins, reads, exports, backups and changes.
+--actor and --config include its records too.
+
 --since and --until accept a duration such as 15m (15 minutes ago), a time such as
 2006-01-02T15:04:05Z, or a Unix time in milliseconds.`,
 		Example: `  rollcall history --since 1h orders
   rollcall history --kind registered,removed orders 10.0.0.7:8080
   rollcall history --ip 10.0.0.7
+  rollcall history --kind audit --actor alice
   rollcall history --pushes --follow orders`,
 		Args:              program.Args(0, 2),
 		ValidArgsFunction: program.Completer(p, completeInstance),
@@ -58,7 +63,7 @@ fetched a version, that version is shown with the failure.
 	flags.StringVar(&f.ip, "ip", "", "Only events of instances with this address, as IP or IP:PORT.")
 	flags.StringVar(&f.port, "port", "", "Only events of instances with this port.")
 	flags.StringVar(&f.actor, "actor", "", "Only actions and refused requests of this `user`. For a token, use token:NAME.")
-	flags.StringVar(&f.config, "config", "", "Only changes and fetches of the configuration with this `name`.")
+	flags.StringVar(&f.config, "config", "", "Only changes, reads and fetches of the configuration with this `name`.")
 	flags.StringSliceVar(&f.kinds, "kind", nil, "Only events of these kinds, such as registered,removed,unhealthy.")
 	flags.StringVar(&f.since, "since", "", "Only events since this time.")
 	flags.StringVar(&f.until, "until", "", "Only events until this time.")
@@ -94,6 +99,7 @@ func completeHistory(p *program.Process, cmd *cobra.Command) {
 		"maintenance-began", "maintenance-ended", "deregistration-ignored",
 		"namespace-created", "namespace-updated", "namespace-removed", "backup-restored",
 		"setting-changed", "silence-added", "silence-ended", "problem-resolved", "mark-changed", "history-started", "history-stopped", "history-lost",
+		"audit", "logged-in", "config-read", "configs-searched", "exported", "backup-made", "change-requested",
 	}, cobra.ShellCompDirectiveNoFileComp))
 }
 
@@ -213,13 +219,19 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 	return nil
 }
 
-// noteHiddenRefusals tells a user who asks for refusals, and is no administrator, which ones are left out.
+// noteHiddenRefusals tells a user who asks for refusals or the audit trail, and is no administrator, which ones are left out.
 func (f *historyFlags) noteHiddenRefusals(ctx context.Context, c *remote.Client) {
-	if !strings.Contains(strings.Join(f.kinds, ","), "refused") {
+	wantsTrail := slices.Contains(f.kinds, "audit")
+	if !wantsTrail && !strings.Contains(strings.Join(f.kinds, ","), "refused") {
 		return
 	}
 	var self opsv1.Self
-	if err := c.Get(ctx, "/self", nil, &self); err == nil && self.Auth && !self.Admin {
+	if err := c.Get(ctx, "/self", nil, &self); err != nil || !self.Auth || self.Admin {
+		return
+	}
+	if wantsTrail {
+		fmt.Fprintln(c.Notes, "note: only administrators see the whole audit trail.")
+	} else {
 		fmt.Fprintln(c.Notes, "note: only administrators see all refused requests, such as failed logins. "+
 			"You see only permission errors in namespaces where you have full read access.")
 	}

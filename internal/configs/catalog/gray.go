@@ -88,6 +88,8 @@ type Client struct {
 	// ID (of the connection), App, Program (such as "Nacos-Java-Client:v2.5.1") and User identify
 	// the client for operators. They select nothing.
 	ID, App, Program, User string
+	// Peer is the address of a gRPC connection, which the client cannot choose.
+	Peer netip.Addr
 }
 
 // Choose returns the version that a client gets, or nil if it gets none or c is nil. Reads,

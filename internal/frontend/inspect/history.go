@@ -3,6 +3,8 @@ package inspect
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -21,13 +23,41 @@ func (in *Inspector) History(ctx context.Context, f history.Filter, from Positio
 	if in.cfg.Others == nil {
 		page, err := c.read(ctx, pageQuestion{f, from}, in.self().ID)
 		in.markFreshFetches(page.Entries)
-		return opsv1.History{Events: foldActions(page.Entries), Next: page.next(), Damaged: page.Damaged}, err
+		return opsv1.History{Events: fold(page.Entries, &f), Next: page.next(), Damaged: page.Damaged}, err
 	}
 	all, err := c.readAll(ctx, in, f, from)
 	in.markFreshFetches(all.entries)
 	return opsv1.History{
-		Events: emptyIfNil(foldActions(in.visibleEvents(all.entries))), Next: all.next(), Position: all.position.String(), Damaged: all.damaged, Unanswered: all.unanswered,
+		Events: emptyIfNil(fold(in.visibleEvents(all.entries), &f)),
+		Next:   all.next(), Position: all.position.String(), Damaged: all.damaged, Unanswered: all.unanswered,
 	}, err
+}
+
+func fold(events []opsv1.Event, f *history.Filter) []opsv1.Event {
+	if !f.OldestFirst { // a follower continues after the last entry that it got, so it would get the repeats twice
+		events = foldRepeats(events)
+	}
+	return foldActions(events)
+}
+
+// foldRepeats merges an entry and the later entry that counts its repeats, if the page has both.
+func foldRepeats(events []opsv1.Event) []opsv1.Event {
+	type place struct {
+		member string
+		seq    uint64
+	}
+	placeOf := func(e *opsv1.Event, seq uint64) place { return place{strings.Join(e.Members, ","), seq} }
+	unfolded := map[place]uint64{} // counts of repeats
+	for i := range events {
+		e := &events[i]
+		if e.RepeatOf != 0 {
+			unfolded[placeOf(e, e.RepeatOf)] = e.Count
+		} else if count, ok := unfolded[placeOf(e, e.Seq)]; ok {
+			e.Count = 1 + count
+			delete(unfolded, placeOf(e, e.Seq))
+		}
+	}
+	return slices.DeleteFunc(events, func(e opsv1.Event) bool { return e.RepeatOf != 0 && unfolded[placeOf(&e, e.RepeatOf)] == 0 })
 }
 
 // foldActions merges the entries of each action on an address into one entry with a count. The history
@@ -125,6 +155,7 @@ func ChangeKinds() []registry.EventKind {
 		registry.NamespaceCreated, registry.NamespaceUpdated, registry.NamespaceRemoved, registry.SwitchSet,
 		history.AccountChanged, history.AccessRefused, history.SettingChanged, history.ConfigChanged, history.ConfigFetched, history.BackupRestored,
 		history.SilenceAdded, history.SilenceEnded, history.ProblemResolved, history.MarkChanged,
+		history.LoggedIn, history.ConfigRead, history.ConfigsSearched, history.Exported, history.BackupMade, history.ChangeRequested,
 		history.Started, history.Stopped, history.Lost,
 	}
 }

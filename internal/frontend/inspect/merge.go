@@ -77,9 +77,9 @@ func (in *Inspector) changes() historyKind[opsv1.Event] {
 // localKinds returns the kinds of entries that only one member can record, because they are
 // about that member and its clients.
 func localKinds() []registry.EventKind {
-	return []registry.EventKind{
+	return append(history.AccessKinds(),
 		registry.Subscribed, registry.Unsubscribed, history.AccessRefused, history.ConfigFetched, history.Started, history.Stopped, history.Lost,
-	}
+	)
 }
 
 func (in *Inspector) pushes() historyKind[opsv1.Push] {

@@ -97,6 +97,9 @@ func (in *Inspector) entryFilter() func(registry.EventKind, registry.ServiceKey)
 	}
 	visible := in.visibility()
 	return func(kind registry.EventKind, key registry.ServiceKey) bool {
+		if history.IsAccess(kind) {
+			return false
+		}
 		if history.IsAboutConfig(kind) {
 			return in.rights().Allow(auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: key.Namespace, Group: key.Group, Name: key.Name})
 		}

@@ -1,12 +1,12 @@
-// Package audit records the events of accounts and configurations as notes in the history. It
-// limits their number, and never records passwords or contents.
+// Package audit records who has done what: logins, reads, and the changes of all domains but naming. A [Recorder]
+// turns these events into notes of the history, and decides which of them the [Trail] keeps for longer.
+// No note has a password, a content or the MD5 of a content.
 package audit
 
 import (
 	"fmt"
-	"net/netip"
+	"hash/maphash"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,19 +15,12 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
-// The history has a fixed size, and configurations must not push the instances out of it.
-const (
-	// maxChangeNotes limits the notes for one write.
-	maxChangeNotes = 1000
-	// Fetches are recorded in bursts of up to fetchBurst, and then one for each fetchInterval.
-	fetchBurst    = 10_000
-	fetchInterval = 20 * time.Millisecond
-)
+// maxChangeNotes limits the notes for one write, so that configurations do not push the instances out of the history.
+const maxChangeNotes = 1000
 
 // Clock returns the time of a note. Now must not block.
 type Clock interface {
@@ -38,43 +31,45 @@ type Clock interface {
 // replays changes that happened long ago. It is safe for concurrent use, and its methods do not block.
 type Recorder struct {
 	clock Clock
-	sink  atomic.Pointer[func(history.Note)]
+	trail atomic.Pointer[Trail]
 
-	unrecordedFetches atomic.Int64
-	mu                sync.Mutex
-	refilled          time.Duration // on the lease clock; when the whole burst of fetches is available again
+	fetches                     fetches
+	failedLogins, otherRefusals quota
 }
 
 // New returns a recorder that is not open yet.
-func New(clock Clock) *Recorder { return &Recorder{clock: clock} }
+func New(clock Clock) *Recorder {
+	return &Recorder{
+		clock: clock, fetches: fetches{seed: maphash.MakeSeed()},
+		failedLogins: quota{limit: failedLoginsPerMinute}, otherRefusals: quota{limit: refusalsPerMinute},
+	}
+}
 
-// Open passes notes to sink from now on. sink must not block.
-func (r *Recorder) Open(sink func(history.Note)) { r.sink.Store(&sink) }
+// Open writes notes to a trail from now on, and then passes them to noted, which must not block.
+// Call it after the history was opened, and before [Trail.Run].
+func (r *Recorder) Open(trail *Trail, noted func(history.Note)) {
+	trail.clock = r.clock
+	trail.noted = noted
+	trail.logged = trail.history.LastSeq()
+	r.trail.Store(trail)
+}
 
 // AccountChanged records a change of a user, role, permission, key or token.
 func (r *Recorder) AccountChanged(c auth.Change) {
 	if detail := auth.Describe(c.Command); detail.Text != "" {
-		r.add(history.Note{Kind: history.AccountChanged, At: c.At.Wall, Cause: c.Cause, Detail: detail.Text, DetailCode: detail.Code})
+		r.add(changes, history.Note{Kind: history.AccountChanged, At: c.At.Wall, Cause: c.Cause, Detail: detail.Text, DetailCode: detail.Code})
 	}
 }
 
 // AccountsCopied records that the accounts were replaced by those of a primary site.
 func (r *Recorder) AccountsCopied(primary string) {
 	cause := command.Cause{Kind: command.CauseRequest, API: "site", Op: "copy"}
-	r.add(history.Note{Kind: history.AccountChanged, At: r.clock.Now().Wall, Cause: cause, Detail: "accounts copied from the primary site " + primary})
+	r.add(changes, history.Note{Kind: history.AccountChanged, At: r.clock.Now().Wall, Cause: cause, Detail: "accounts copied from the primary site " + primary})
 }
 
 // SettingChanged records that another value of a setting has come into force.
 func (r *Recorder) SettingChanged(at int64, cause command.Cause, detail string) {
-	r.add(history.Note{Kind: history.SettingChanged, At: at, Cause: cause, Detail: detail})
-}
-
-// AccessRefused records a refused login or request.
-func (r *Recorder) AccessRefused(cause command.Cause, namespace string, why phrase.Phrase) {
-	r.add(history.Note{
-		Kind: history.AccessRefused, At: r.clock.Now().Wall, Cause: cause, Detail: why.Text, DetailCode: why.Code,
-		Service: registry.ServiceKey{Namespace: namespace},
-	})
+	r.add(changes, history.Note{Kind: history.SettingChanged, At: at, Cause: cause, Detail: detail})
 }
 
 // ProblemDecided records a silence, its end, or a resolution.
@@ -84,15 +79,12 @@ func (r *Recorder) ProblemDecided(d triage.Decision) {
 		triage.Marked: history.MarkChanged,
 	}
 	service := registry.ServiceKey{Namespace: d.Namespace, Group: d.Group, Name: d.Application}
-	r.add(history.Note{Kind: kinds[d.Kind], At: d.Time, Cause: d.Cause, Detail: d.Detail, Service: service})
+	r.add(changes, history.Note{Kind: kinds[d.Kind], At: d.Time, Cause: d.Cause, Detail: d.Detail, Service: service})
 }
 
-// UnrecordedFetches returns how many fetches were left out because there were too many.
-func (r *Recorder) UnrecordedFetches() int64 { return r.unrecordedFetches.Load() }
-
-func (r *Recorder) add(note history.Note) {
-	if sink := r.sink.Load(); sink != nil {
-		(*sink)(note)
+func (r *Recorder) add(p part, note history.Note) {
+	if trail := r.trail.Load(); trail != nil {
+		trail.write(p, note)
 	}
 }
 
@@ -121,7 +113,7 @@ func describe(v history.ConfigVersion) string {
 
 // ConfigsChanged records the new versions of a write.
 func (r *Recorder) ConfigsChanged(events []catalog.Event) {
-	if r.sink.Load() == nil {
+	if r.trail.Load() == nil {
 		return
 	}
 	for i, e := range events[:min(len(events), maxChangeNotes)] {
@@ -130,8 +122,20 @@ func (r *Recorder) ConfigsChanged(events []catalog.Event) {
 		version.CopyOf = e.CopyOf
 		version.Unlisted = unlisted(i, len(events))
 		cause := command.Cause{Kind: command.CauseRequest, API: e.Author.API, From: e.Author.From, Actor: e.Author.User, Detail: e.Message}
-		r.add(history.Note{Kind: history.ConfigChanged, At: e.Written, Cause: cause, Detail: describe(version), Config: version})
+		r.add(partOfChange(e.Op, cause), history.Note{Kind: history.ConfigChanged, At: e.Written, Cause: cause, Detail: describe(version), Config: version})
 	}
+}
+
+// partOfChange returns where a new version is recorded. Only SDKs use gRPC, and Dubbo publishes metadata with each
+// registration. A version without an address is the server's own work, such as a copy from the primary site.
+func partOfChange(op catalog.Op, cause command.Cause) part {
+	if op == catalog.Erased {
+		return changes
+	}
+	if cause.API == "grpc" || !cause.From.IsValid() {
+		return historyOnly
+	}
+	return versions
 }
 
 // Restored records that a backup from a time in milliseconds has replaced the durable data, and the
@@ -139,7 +143,7 @@ func (r *Recorder) ConfigsChanged(events []catalog.Event) {
 func (r *Recorder) Restored(cause command.Cause, made int64, replaced []configs.Replaced) {
 	now := r.clock.Now().Wall
 	detail := fmt.Sprintf("backup of %s; configurations changed: %d", time.UnixMilli(made).UTC().Format(time.RFC3339), len(replaced))
-	r.add(history.Note{Kind: history.BackupRestored, At: now, Cause: cause, Detail: detail})
+	r.add(changes, history.Note{Kind: history.BackupRestored, At: now, Cause: cause, Detail: detail})
 	for i, c := range replaced[:min(len(replaced), maxChangeNotes)] {
 		version := configVersion(c.Key, c.Version, "")
 		version.Unlisted = unlisted(i, len(replaced))
@@ -147,7 +151,7 @@ func (r *Recorder) Restored(cause command.Cause, made int64, replaced []configs.
 		if c.Removed {
 			version.Change = string(catalog.Deleted)
 		}
-		r.add(history.Note{Kind: history.ConfigChanged, At: now, Cause: cause, Detail: describe(version), Config: version})
+		r.add(versions, history.Note{Kind: history.ConfigChanged, At: now, Cause: cause, Detail: describe(version), Config: version})
 	}
 }
 
@@ -157,31 +161,4 @@ func unlisted(i, total int) int {
 		return 0
 	}
 	return total - maxChangeNotes
-}
-
-// ConfigFetched records that an address has read a version.
-func (r *Recorder) ConfigFetched(f configs.Fetch) {
-	from, err := netip.ParseAddr(f.Address)
-	if err != nil {
-		return // it could not be linked to an instance
-	}
-	now := r.clock.Now()
-	if !r.admitFetch(now.Lease) {
-		r.unrecordedFetches.Add(1)
-		return
-	}
-	version := configVersion(f.Key, f.Number, f.Gray)
-	cause := command.Cause{Kind: command.CauseRequest, Op: "read", From: from.Unmap().WithZone(""), Detail: fmt.Sprintf("%.128s", f.App)}
-	r.add(history.Note{Kind: history.ConfigFetched, At: now.Wall, Cause: cause, Detail: describe(version), Config: version})
-}
-
-func (r *Recorder) admitFetch(now time.Duration) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	refilled := max(r.refilled, now) + fetchInterval
-	if refilled-now > fetchBurst*fetchInterval {
-		return false
-	}
-	r.refilled = refilled
-	return true
 }

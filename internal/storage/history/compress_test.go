@@ -151,7 +151,7 @@ func TestIndexSkipsOnlyFramesWithoutMatches(t *testing.T) {
 	h.emit(300)
 	h.Emit(odd)
 	h.emit(300)
-	h.Note(Note{Kind: ConfigFetched, Cause: command.Cause{From: netip.MustParseAddr("10.9.9.9")}, Config: ConfigVersion{DataID: "a.yaml"}})
+	h.Note(Note{Kind: ConfigFetched, Cause: command.Cause{From: netip.MustParseAddr("10.9.9.9")}, Config: ConfigVersion{DataID: "a.yaml"}}, nil)
 	h.emit(200)
 	h.awaitCompression(t)
 	all := h.all(t)

@@ -81,6 +81,10 @@ func parseRecord(line []byte) (Record, error) {
 			e.DetailCode = phrase.Code(f.text)
 		case fieldDetail:
 			e.Detail = f.text
+		case fieldRepeats:
+			rec.Repeat.Count = uint64(max(f.integer(), 0))
+		case fieldRepeatOf:
+			rec.Repeat.Of = uint64(max(f.integer(), 0))
 		case fieldCount:
 			rec.Count = uint64(max(f.integer(), 0))
 		default:

@@ -13,11 +13,11 @@ import (
 // appendRecord appends a record as a line. It does not allocate if b has enough capacity,
 // and does not retain e.
 func appendRecord(b []byte, seq uint64, e *registry.Event, count uint64) []byte {
-	return appendWithConfig(b, seq, e, count, ConfigVersion{})
+	return appendNote(b, seq, e, count, &noteFields{})
 }
 
-// appendWithConfig is appendRecord for a record that may be about a configuration.
-func appendWithConfig(b []byte, seq uint64, e *registry.Event, count uint64, config ConfigVersion) []byte {
+// appendNote is appendRecord for a record that may be a note.
+func appendNote(b []byte, seq uint64, e *registry.Event, count uint64, extra *noteFields) []byte {
 	start := len(b)
 	b = append(b, `{"`+fieldSeq+`":`...)
 	b = strconv.AppendUint(b, seq, 10)
@@ -35,7 +35,7 @@ func appendWithConfig(b []byte, seq uint64, e *registry.Event, count uint64, con
 		b = appendSubscriber(b, e.Subscriber)
 	}
 	b = appendNonZero(b, `,"`+fieldTook+`":`, e.Took.Microseconds())
-	if config.DataID != "" {
+	if config := &extra.config; config.DataID != "" {
 		b = appendText(b, `,"`+fieldConfigNamespace+`":`, config.Namespace)
 		b = appendText(b, `,"`+fieldConfigGroup+`":`, config.Group)
 		b = appendText(b, `,"`+fieldConfigID+`":`, config.DataID)
@@ -48,6 +48,8 @@ func appendWithConfig(b []byte, seq uint64, e *registry.Event, count uint64, con
 	b = appendCause(b, &e.Cause)
 	b = appendNonEmpty(b, `,"`+fieldDetail+`":`, e.Detail)
 	b = appendNonEmpty(b, `,"`+fieldDetailCode+`":`, string(e.DetailCode))
+	b = appendNonZero(b, `,"`+fieldRepeats+`":`, int64(extra.repeat.Count))
+	b = appendNonZero(b, `,"`+fieldRepeatOf+`":`, int64(extra.repeat.Of))
 	if count > 0 {
 		b = append(b, `,"`+fieldCount+`":`...)
 		b = strconv.AppendUint(b, count, 10)

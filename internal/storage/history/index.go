@@ -96,7 +96,7 @@ func (f *Filter) configKinds() []Kind {
 	if !f.Configs || f.Service != "" && f.IP == "" {
 		return nil
 	}
-	return slices.DeleteFunc([]Kind{ConfigChanged, ConfigFetched}, func(k Kind) bool { return len(f.Kinds) > 0 && !slices.Contains(f.Kinds, k) })
+	return slices.DeleteFunc([]Kind{ConfigChanged, ConfigFetched, ConfigRead}, func(k Kind) bool { return len(f.Kinds) > 0 && !slices.Contains(f.Kinds, k) })
 }
 
 // indexTest returns a function that is false only for frames in which no record matches f.

@@ -26,6 +26,9 @@ type Log struct {
 	log   *slog.Logger
 	files fileSystem
 
+	trails  []*Log // see [Log.AddTrail]
+	isTrail bool
+
 	wake   chan struct{} // signals a waiting record; capacity 1
 	full   chan struct{} // signals that FlushBytes are waiting; capacity 1
 	wanted chan struct{} // signals that a snapshot is needed; capacity 1
@@ -34,7 +37,7 @@ type Log struct {
 	compressible chan struct{} // signals that a segment may wait for its compression; capacity 1
 
 	// mu guards the following fields. It is held only for short operations in memory, never
-	// during I/O. No other lock is taken while it is held.
+	// during I/O. Only the lock of a trail is taken while it is held.
 	mu        sync.Mutex
 	next      uint64 // sequence number of the next record
 	onDisk    uint64 // last number that is in a segment or permanently lost
@@ -87,31 +90,37 @@ func New(cfg Config, log *slog.Logger) (*Log, error) {
 // ended stay in memory.
 func (l *Log) Emit(e *registry.Event) {
 	if e.Kind != registry.InstanceRenewed {
-		l.record(e, ConfigVersion{})
+		l.record(e, noteFields{}, nil)
 	}
 }
 
-func (l *Log) record(e *registry.Event, config ConfigVersion) {
+func (l *Log) record(e *registry.Event, extra noteFields, trail *Log) (seq uint64) {
 	l.mu.Lock()
+	defer l.mu.Unlock()
+	seq = l.next
+	l.append(seq, e, extra)
+	if trail != nil {
+		trail.keepCopy(seq, e, extra)
+	}
+	return seq
+}
+
+// append encodes e into memory, and wakes the writer. The caller holds mu.
+func (l *Log) append(seq uint64, e *registry.Event, extra noteFields) {
 	before := l.unflushed
-	l.append(e, config)
-	after := l.unflushed
-	l.mu.Unlock()
+	l.unflushed += l.mem.append(seq, e, &extra)
+	l.next = seq + 1
+	l.mem.trim(l.doneUpTo())
 	if before == 0 {
 		signal(l.wake)
 	}
-	if after >= l.cfg.FlushBytes && before < l.cfg.FlushBytes {
+	if l.unflushed >= l.cfg.FlushBytes && before < l.cfg.FlushBytes {
 		signal(l.full)
 	}
 }
 
-// append encodes e into memory. The caller holds mu.
-func (l *Log) append(e *registry.Event, config ConfigVersion) {
-	l.unflushed += l.mem.append(l.next, e, config)
-	l.next++
-	l.stats.Appended++
-	l.mem.trim(l.doneUpTo())
-}
+// settled returns the number of records that are written or reported as lost. The caller holds mu.
+func (l *Log) settled() uint64 { return l.stats.Written + l.stats.Lost }
 
 // doneUpTo returns the highest sequence number that the writer no longer needs in memory.
 // The caller holds mu.
@@ -158,11 +167,12 @@ func (l *Log) Stats() Stats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.stats
+	s.Appended = l.mem.appended
 	s.LastSeq = l.next - 1
 	s.RecoveryFloor = l.floor
 	s.MemoryBytes = l.mem.bytes
 	if l.cfg.Dir != "" {
-		s.Unwritten = l.next - 1 - l.onDisk
+		s.Unwritten = s.Appended - l.settled()
 	}
 	s.Segments = len(l.segments)
 	for _, seg := range l.segments {

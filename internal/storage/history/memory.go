@@ -22,11 +22,12 @@ const (
 // chunk holds consecutive encoded records. Appended bytes never change, so a slice of them,
 // taken under the lock, can be read without it while the chunk is held.
 type chunk struct {
-	buf         []byte
-	first, last uint64 // sequence numbers; first is 0 while empty
-	times       span
-	written     int // bytes that are in a segment
-	users       int // number of readers, including the writer; buf is not reused while above 0
+	buf            []byte
+	first, last    uint64 // sequence numbers; first is 0 while empty
+	earlier, count uint64 // the records that were appended before the chunk, and to it
+	times          span
+	written        int // bytes that are in a segment
+	users          int // number of readers, including the writer; buf is not reused while above 0
 }
 
 // memory holds the recent history and the unwritten records in one list of chunks. It does
@@ -36,9 +37,10 @@ type memory struct {
 	keep       int // limit of the recent history, in bytes
 	limit      int // limit including the backlog, in bytes
 
-	chunks []*chunk // oldest first
-	bytes  int      // capacity of all chunks
-	spare  []*chunk // empty ones
+	chunks   []*chunk // oldest first
+	bytes    int      // capacity of all chunks
+	spare    []*chunk // empty ones
+	appended uint64   // all records so far; the numbers of a trail have gaps, so they do not tell
 }
 
 // tail returns the chunk for the next record.
@@ -65,15 +67,18 @@ func (m *memory) newChunk() *chunk {
 }
 
 // append encodes one record and returns its size.
-func (m *memory) append(seq uint64, e *registry.Event, config ConfigVersion) int {
+func (m *memory) append(seq uint64, e *registry.Event, extra *noteFields) int {
 	c := m.tail()
 	size := len(c.buf)
 	room := cap(c.buf)
-	c.buf = appendWithConfig(c.buf, seq, e, 0, config)
+	c.buf = appendNote(c.buf, seq, e, 0, extra)
 	m.bytes += cap(c.buf) - room
 	if c.first == 0 {
 		c.first = seq
+		c.earlier = m.appended
 	}
+	m.appended++
+	c.count++
 	c.last = seq
 	c.times.add(e.At.Wall)
 	return len(c.buf) - size

@@ -32,10 +32,39 @@ const (
 	ConfigChanged Kind = "config changed"
 	// ConfigFetched: the address Cause.From read a version for the first time.
 	ConfigFetched Kind = "config fetched"
+	// LoggedIn: a user has begun a session, or has sent the right password with a request.
+	LoggedIn Kind = "logged in"
+	// ConfigRead: the content of a version was sent through an administrative route.
+	ConfigRead Kind = "config read"
+	// ConfigsSearched: somebody has searched or listed contents.
+	ConfigsSearched Kind = "configs searched"
+	// Exported: somebody has exported configurations or the whole state.
+	Exported Kind = "exported"
+	// BackupMade: a backup was downloaded or written.
+	BackupMade Kind = "backup made"
+	// ChangeRequested: an administrative route has served a request for a change.
+	ChangeRequested Kind = "change requested"
 )
 
+// AccessKinds returns the kinds that tell of requests, and not of their effects. They are for administrators,
+// and a [Filter] must ask for them.
+func AccessKinds() []Kind {
+	return []Kind{LoggedIn, ConfigRead, ConfigsSearched, Exported, BackupMade, ChangeRequested}
+}
+
+// IsAccess reports whether kind is one of [AccessKinds].
+func IsAccess(kind Kind) bool { return slices.Contains(AccessKinds(), kind) }
+
+// AuditKinds returns the kinds of which the audit trail has records.
+func AuditKinds() []Kind {
+	return append(AccessKinds(), AccountChanged, AccessRefused, SettingChanged, SilenceAdded, SilenceEnded, ProblemResolved, MarkChanged,
+		BackupRestored, ConfigChanged, ConfigFetched, Lost)
+}
+
 // IsAboutConfig reports whether records of this kind have a [ConfigVersion].
-func IsAboutConfig(kind Kind) bool { return kind == ConfigChanged || kind == ConfigFetched }
+func IsAboutConfig(kind Kind) bool {
+	return kind == ConfigChanged || kind == ConfigFetched || kind == ConfigRead
+}
 
 // Note is an event of another domain than naming. It must not contain secrets, such as the content
 // of a configuration.
@@ -46,8 +75,22 @@ type Note struct {
 	Detail     string
 	DetailCode phrase.Code
 	Config     ConfigVersion
+	Repeat     Repeat
 	// Service says whom the note concerns. If it has no namespace, only administrators see the note.
 	Service registry.ServiceKey
+}
+
+// Repeat is set in a record that stands for several equal ones.
+type Repeat struct {
+	Count uint64
+	// Of is the sequence number of the record that was repeated, which Count leaves out; 0 if it is this record.
+	Of uint64
+}
+
+// noteFields are the fields of a note that an event lacks.
+type noteFields struct {
+	config ConfigVersion
+	repeat Repeat
 }
 
 // ConfigVersion names a version of a configuration.
@@ -61,21 +104,26 @@ type ConfigVersion struct {
 	Unlisted int // further versions of the same write that have no records
 }
 
-// Note records a note like [Log.Emit] records an event.
-func (l *Log) Note(n Note) {
-	l.record(&registry.Event{
+// Note records a note like [Log.Emit] records an event, and returns its sequence number. Unless trail is nil,
+// that trail of l keeps a copy.
+func (l *Log) Note(n Note, trail *Log) uint64 {
+	return l.record(&registry.Event{
 		Kind: n.Kind, At: command.Instant{Wall: n.At}, Service: n.Service, Cause: n.Cause, Detail: n.Detail, DetailCode: n.DetailCode,
-	}, n.Config)
+	}, noteFields{n.Config, n.Repeat}, trail)
+}
+
+// asksFor reports whether f is narrow enough for a kind that has too many records for the list of all changes.
+func (f *Filter) asksFor(kind Kind) bool {
+	return f.OnlyTrails || f.Actor != "" || f.DataID != "" || slices.Contains(f.Kinds, kind)
 }
 
 // matchesConfig is [Filter.matches] for a record about a configuration.
 func (f *Filter) matchesConfig(r *Record) bool {
 	e := &r.Event
 	c := r.Config
-	asked := slices.Contains(f.Kinds, e.Kind)
 	switch {
 	case !f.Configs, f.ClientID != "",
-		len(f.Kinds) > 0 && !asked,
+		len(f.Kinds) > 0 && !slices.Contains(f.Kinds, e.Kind),
 		f.Actor != "" && f.Actor != e.Cause.Actor,
 		f.DataID != "" && f.DataID != c.DataID,
 		f.Visible != nil && !f.Visible(e.Kind, registry.ServiceKey{Namespace: c.Namespace, Group: c.Group, Name: c.DataID}):
@@ -86,5 +134,5 @@ func (f *Filter) matchesConfig(r *Record) bool {
 		ip, err := netip.ParseAddr(f.IP)
 		return e.Kind == ConfigFetched && err == nil && ip.Unmap() == e.Cause.From && (inScope || f.Service != "")
 	}
-	return inScope && f.Cluster == "" && f.Port == 0 && (e.Kind == ConfigChanged || asked || f.DataID != "")
+	return inScope && f.Cluster == "" && f.Port == 0 && (e.Kind == ConfigChanged || f.asksFor(e.Kind))
 }

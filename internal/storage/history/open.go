@@ -20,13 +20,17 @@ func (l *Log) Open(floor uint64) error {
 	if err != nil {
 		return err
 	}
+	copied, err := l.openTrails()
+	if err != nil {
+		return err
+	}
 	l.mu.Lock()
 	l.floor = floor
-	last := max(ending.seq, floor)
+	last := max(ending.seq, floor, copied)
 	switch {
 	case last == 0:
 		ending.how = endedNever
-	case ending.how != endedCleanly || ending.seq < floor:
+	case ending.how != endedCleanly || ending.seq < last:
 		ending.how = endedByCrash
 		last += crashSeqGap
 	}
@@ -45,6 +49,9 @@ type ending struct {
 
 func (l *Log) openSegments() (ending, error) {
 	if l.cfg.Dir == "" {
+		return ending{}, nil
+	}
+	if _, err := os.Stat(l.cfg.Dir); l.isTrail && errors.Is(err, fs.ErrNotExist) {
 		return ending{}, nil
 	}
 	if err := datadir.MakeDir(l.cfg.Dir); err != nil {

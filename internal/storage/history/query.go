@@ -36,10 +36,13 @@ type Filter struct {
 	// Services is sorted, and limits the records of services to these names.
 	Services []string `json:",omitempty"`
 	// Configs adds the records about configurations: the changes in Namespace and Group unless
-	// Service is set, and the fetches by the address IP. Without IP, fetches are added only if Kinds
+	// Service is set, and the fetches by the address IP. Without IP, fetches are added only if Kinds, Actor
 	// or DataID asks for them. DataID leaves out all other records.
 	Configs bool   `json:",omitempty"`
 	DataID  string `json:",omitempty"`
+	// Trails adds the records that only the trails still have. It also adds those of [AccessKinds], if Kinds,
+	// Actor or DataID asks for them. OnlyTrails selects among all records of the trails, and no others.
+	Trails, OnlyTrails bool `json:",omitempty"`
 	// Visible, if set, must also accept the kind of a record and its service or configuration.
 	Visible func(registry.EventKind, registry.ServiceKey) bool `json:"-"`
 	// After and Before limit the sequence numbers, both exclusive.
@@ -74,10 +77,16 @@ func (l *Log) Query(ctx context.Context, f Filter) (Page, error) {
 	case <-ctx.Done():
 		return Page{}, ctx.Err()
 	}
-	limit := min(max(f.Limit, 0), MaxLimit)
-	if limit == 0 {
-		limit = DefaultLimit
+	if f.Trails || f.OnlyTrails {
+		return l.queryWithTrails(ctx, f)
 	}
+	return l.query(ctx, f)
+}
+
+func (f *Filter) limit() int { return cmp.Or(min(max(f.Limit, 0), MaxLimit), DefaultLimit) }
+
+func (l *Log) query(ctx context.Context, f Filter) (Page, error) {
+	limit := f.limit()
 	m := newMatcher(&f)
 	var page Page
 	room := cmp.Or(f.MaxBytes, math.MaxInt)
@@ -122,6 +131,8 @@ func (f *Filter) window() (since, until int64) {
 func (f *Filter) matches(r *Record) bool {
 	e := &r.Event
 	switch {
+	case IsAccess(e.Kind) && !f.OnlyTrails && !(f.Trails && f.asksFor(e.Kind)):
+		return false
 	case IsAboutConfig(e.Kind):
 		return f.matchesConfig(r)
 	case f.DataID != "":
@@ -129,7 +140,7 @@ func (f *Filter) matches(r *Record) bool {
 	case e.Kind == Lost && len(f.Kinds) == 0:
 		return true
 	}
-	isInEveryNamespace := e.Kind == AccessRefused && e.Service.Namespace == "" // such as a wrong password
+	isInEveryNamespace := f.mayLackNamespace(e.Kind) && e.Service.Namespace == "" // such as a wrong password
 	return (f.Namespace == "" || f.Namespace == e.Service.Namespace || isInEveryNamespace) &&
 		(f.Group == "" || f.Group == e.Service.Group) &&
 		(f.Service == "" || f.Service == e.Service.Name) && f.matchesServices(e.Service.Name) &&
@@ -138,6 +149,11 @@ func (f *Filter) matches(r *Record) bool {
 		(!f.Subscriber.IsValid() || e.Subscriber != nil && f.Subscriber == e.Subscriber.Addr) &&
 		(len(f.Kinds) == 0 || slices.Contains(f.Kinds, e.Kind)) &&
 		f.matchesInstance(e.Instance) && (f.Visible == nil || f.Visible(e.Kind, e.Service))
+}
+
+// mayLackNamespace reports whether a record of this kind matches every namespace if it has none.
+func (f *Filter) mayLackNamespace(kind Kind) bool {
+	return f.OnlyTrails || kind == AccessRefused || IsAccess(kind)
 }
 
 func (f *Filter) matchesServices(name string) bool {
@@ -158,9 +174,11 @@ func (f *Filter) matchesInstance(i *registry.Instance) bool {
 // matcher rejects most lines by comparing bytes, before they are parsed. It may accept
 // lines that do not match, for example if metadata contains the text of a member.
 type matcher struct {
-	kinds   []string // as JSON text without quotes
-	needles [][]byte
-	ip      string // canonical; empty for any
+	filter    *Filter
+	kinds     []string // as JSON text without quotes
+	needles   [][]byte
+	namespace []byte // a needle that some kinds may lack
+	ip        string // canonical; empty for any
 	// services has the names as JSON text, up to their first quote. It is empty for any.
 	services map[string]bool
 
@@ -170,7 +188,7 @@ type matcher struct {
 }
 
 func newMatcher(f *Filter) *matcher {
-	m := &matcher{ip: registry.CanonicalIP(f.IP), configs: len(f.configKinds()) > 0, onlyConfigs: f.DataID != ""}
+	m := &matcher{filter: f, ip: registry.CanonicalIP(f.IP), configs: len(f.configKinds()) > 0, onlyConfigs: f.DataID != ""}
 	if ip, err := netip.ParseAddr(f.IP); err == nil {
 		m.configNeedle = appendAddr([]byte(`"`+fieldFrom+`":`), ip.Unmap())
 	} else {
@@ -191,12 +209,12 @@ func newMatcher(f *Filter) *matcher {
 		{fieldActor, f.Actor},
 		{fieldCluster, f.Cluster},
 		{fieldGroup, f.Group},
-		{fieldNamespace, f.Namespace},
 	} {
 		if c.text != "" {
 			m.needles = append(m.needles, appendText(nil, `"`+c.field+`":`, c.text))
 		}
 	}
+	m.namespace = appendNonEmpty(nil, `"`+fieldNamespace+`":`, f.Namespace)
 	if f.Subscriber.IsValid() {
 		m.needles = append(m.needles, appendText(nil, `"`+fieldSubscriber+`":`, f.Subscriber.String()))
 	}
@@ -219,15 +237,12 @@ func (m *matcher) maybe(line []byte, h head) bool {
 	if m.onlyConfigs || m.ip != "" && !m.maybeIP(line) || len(m.services) > 0 && !m.maybeService(line) {
 		return false
 	}
-	if Kind(h.kind) == AccessRefused {
-		return true // it may lack the namespace
-	}
 	for _, needle := range m.needles {
 		if !bytes.Contains(line, needle) {
 			return false
 		}
 	}
-	return true
+	return bytes.Contains(line, m.namespace) || m.filter.mayLackNamespace(Kind(h.kind))
 }
 
 func (m *matcher) maybeService(line []byte) bool {

@@ -168,7 +168,7 @@ func TestQueryIPv6(t *testing.T) {
 // A record of kind Lost is part of every result whose filter the lost records might match.
 func TestQueryShowsGaps(t *testing.T) {
 	cfg, content := written(t, 3)
-	put(t, cfg.Dir, 1, append(content, lostPiece(4, 9).data...))
+	put(t, cfg.Dir, 1, append(content, lostPiece(4, 9, 6).data...))
 	h := newTestLog(t, cfg, 0)
 	for _, tt := range []struct {
 		f    Filter

@@ -20,6 +20,7 @@ type Record struct {
 	Count uint64
 	// Config is set if [IsAboutConfig] holds for the kind.
 	Config ConfigVersion
+	Repeat Repeat
 }
 
 // The kinds of records about the history itself.
@@ -103,7 +104,9 @@ const (
 
 	fieldDetail     = "x" // detail of the event
 	fieldDetailCode = "xc"
-	fieldCount      = "n" // missing records
+	fieldCount      = "n"  // missing records
+	fieldRepeats    = "rn" // see [Repeat]
+	fieldRepeatOf   = "ro"
 	// "z" is the checksum; see line.go.
 )
 

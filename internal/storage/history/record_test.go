@@ -231,7 +231,7 @@ func TestIntact(t *testing.T) {
 func FuzzParseRecord(f *testing.F) {
 	f.Add(appendRecord(nil, 1, registration(1), 0))
 	f.Add(appendRecord(nil, 2, removal(1), 0))
-	f.Add(lostPiece(3, 9).data)
+	f.Add(lostPiece(3, 9, 7).data)
 	f.Add([]byte(`{"q":1,"t":2,"k":"push failed","su":"[::1%z\"]:80","sp":"udp","sa":"a","tk":9223372036854775807,"sl":"x"}`))
 	f.Add([]byte(`{"q":1,"t":2,"k":"a\"b","e":1,"md":{"a":"\u0041"},"w":-0,"f":"::1%z","new":[{}]}`))
 	f.Fuzz(func(t *testing.T, line []byte) {

@@ -38,6 +38,9 @@ func (w *writer) prune(now time.Time) {
 			w.log.Error("an old history file cannot be deleted", "file", victim.path, "err", err)
 			return
 		}
+		if age := now.Sub(victim.touched); w.isTrail && age < w.cfg.MaxAge {
+			w.log.Warn("a part of the audit trail is full, so its oldest file was deleted early; raise audit.total", "age", age.Round(time.Second))
+		}
 		w.forget(victim)
 	}
 }

@@ -94,8 +94,8 @@ func (l *Log) capture() (parts []part, retained []*chunk) {
 			first: s.first, last: min(s.last, oldest-1), times: s.times,
 		})
 	}
-	if l.cfg.Dir != "" && oldest > l.onDisk+1 { // dropped from memory; the writer has not recorded the loss yet
-		gap := lostPiece(l.onDisk+1, oldest-1)
+	if l.cfg.Dir != "" && ok && l.mem.chunks[0].earlier > l.settled() { // dropped from memory; the writer has not recorded the loss yet
+		gap := l.lostBefore(l.mem.chunks[0])
 		parts = append(parts, part{data: gap.data, first: gap.first, last: gap.last, times: gap.times})
 	}
 	for _, c := range l.mem.chunks {

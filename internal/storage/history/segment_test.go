@@ -55,7 +55,7 @@ func FuzzOpen(f *testing.F) {
 	}
 	f.Add(good)
 	f.Add(good[:len(good)-7])
-	f.Add(append(slices.Clone(good), lostPiece(4, 1<<63).data...))
+	f.Add(append(slices.Clone(good), lostPiece(4, 1<<63, 1<<63-3).data...))
 	f.Add(appendRecord(appendRecord(nil, 9, removal(1), 0), 5, removal(2), 1<<62)) // out of order
 	f.Add(appendSeal([]byte(headerStart+`"format":"x","begun":5`), 0))
 	f.Fuzz(func(t *testing.T, content []byte) {

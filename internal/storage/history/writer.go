@@ -5,7 +5,10 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -64,6 +67,14 @@ type writer struct {
 // records and returns the error of this last attempt; earlier errors are logged, counted and
 // retried. End ctx only after everything that emits events has stopped.
 func (l *Log) Run(ctx context.Context) error {
+	var trails errgroup.Group
+	for _, trail := range l.trails {
+		trails.Go(func() error { return trail.runWriter(ctx) })
+	}
+	return errors.Join(l.runWriter(ctx), trails.Wait())
+}
+
+func (l *Log) runWriter(ctx context.Context) error {
 	if l.cfg.Dir == "" {
 		<-ctx.Done()
 		return nil
@@ -114,7 +125,9 @@ func (w *writer) waitForBatch(ctx context.Context) {
 
 // finish writes the remaining records, the last one of kind [Stopped], and closes the file.
 func (w *writer) finish() error {
-	w.note(Stopped, "")
+	if !w.isTrail {
+		w.note(Stopped, "")
+	}
 	if err := w.flush(); err != nil {
 		return err
 	}
@@ -165,6 +178,7 @@ type piece struct {
 	first uint64 // sequence numbers, including those of lost records
 	last  uint64
 	times span
+	count uint64 // number of records from the chunk
 	lost  uint64 // number of records that a record of kind Lost reports
 }
 
@@ -179,21 +193,25 @@ func (l *Log) nextPiece() (p piece, ok bool) {
 		if c.first == 0 || c.last <= l.onDisk {
 			continue
 		}
-		if c.written == 0 && c.first > l.onDisk+1 {
-			return lostPiece(l.onDisk+1, c.first-1), true
+		if c.earlier > l.settled() {
+			return l.lostBefore(c), true
 		}
 		c.users++
-		return piece{chunk: c, data: c.buf[c.written:], first: l.onDisk + 1, last: c.last, times: c.times}, true
+		return piece{chunk: c, data: c.buf[c.written:], first: l.onDisk + 1, last: c.last, times: c.times, count: c.earlier + c.count - l.settled()}, true
 	}
 	return piece{}, false
 }
 
-// lostPiece returns a record of kind [Lost] that reports the records from first to last as
-// missing.
-func lostPiece(first, last uint64) piece {
+// lostBefore returns a record of kind [Lost] that reports the unwritten records before c as missing. The caller holds mu.
+func (l *Log) lostBefore(c *chunk) piece {
+	return lostPiece(l.onDisk+1, c.first-1, c.earlier-l.settled())
+}
+
+// lostPiece returns a record of kind [Lost] for a number of records from first to last.
+func lostPiece(first, last, lost uint64) piece {
 	now := time.Now().UnixMilli()
 	e := registry.Event{Kind: Lost, At: command.Instant{Wall: now}}
-	p := piece{first: first, last: last, lost: last - first + 1}
+	p := piece{first: first, last: last, lost: lost}
 	p.data = appendRecord(nil, last, &e, p.lost)
 	p.times.add(now)
 	return p
@@ -264,7 +282,7 @@ func (w *writer) markWritten(p piece) {
 	}
 	w.onDisk = p.last
 	w.stats.Lost += p.lost
-	w.stats.Written += p.last - p.first + 1 - p.lost
+	w.stats.Written += p.count
 	w.mem.trim(w.doneUpTo())
 }
 
@@ -292,6 +310,11 @@ func (w *writer) openFile(first uint64) error {
 // beginSegment creates a segment and makes it the active one. A file of the same name is left
 // from an earlier attempt and has no records, so it is overwritten.
 func (w *writer) beginSegment(first uint64) error {
+	if w.isTrail {
+		if err := errors.Join(datadir.MakeDir(filepath.Dir(w.cfg.Dir)), datadir.MakeDir(w.cfg.Dir)); err != nil {
+			return err
+		}
+	}
 	now := time.Now()
 	s := &segment{path: segmentPath(w.cfg.Dir, first), first: first, last: first - 1, begun: now, touched: now}
 	header := header(now)

@@ -46,6 +46,8 @@ type Exchange struct {
 	paramsParsed bool
 	client       netip.Addr
 	caller       auth.Caller
+	disclosed    []Disclosure
+	unlisted     int // further disclosures
 
 	answer answer
 	texts  longTexts
@@ -89,6 +91,8 @@ func (x *Exchange) reset() {
 	x.paramsParsed = false
 	x.client = netip.Addr{}
 	x.caller = auth.Caller{}
+	x.disclosed = nil
+	x.unlisted = 0
 	x.answer.reset()
 	x.texts = longTexts{}
 	x.body = shrink(x.body)

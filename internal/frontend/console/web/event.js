@@ -64,8 +64,9 @@ export function state(e) {
   const parts = []
   if (i?.weight !== undefined && i.weight !== 1) parts.push(t('state.weight', { weight: i.weight }))
   if (i?.enabled === false) parts.push(t('disabled'))
-  if (e.config?.change || e.kind === 'config fetched') parts.push(...configChange(e.config))
+  if (e.config?.change || e.kind === 'config fetched' || e.kind === 'config read') parts.push(...configChange(e.config))
   else if (e.detail) parts.push(plain(serverText(e.detail, e.detailCode)))
+  if (e.count > 1) parts.push(t('history.times', { n: e.count }))
   return parts.join(' · ')
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
 	"github.com/rollcall-registry/rollcall/internal/paging"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 	"github.com/rollcall-registry/rollcall/internal/wildcard"
 )
@@ -84,10 +83,9 @@ func (a nacosAPI) routes(user, role, permission, list string) []httpd.Route {
 // login answers every login of Nacos clients, which send user and password in the
 // query, in the form, or one in each.
 func (a nacosAPI) login(x *httpd.Exchange) {
-	c := loginCredentials(x)
-	login, err := a.guard.Login(c)
+	login, err := a.checkLogin(x, "http")
 	if err != nil {
-		a.refuseLogin(x, c, err)
+		a.refuseLogin(x, err)
 		return
 	}
 	values.Login(x, values.LoginAnswer{User: login.User, Token: login.Token, TTL: login.TTL, Admin: login.Admin})
@@ -115,23 +113,30 @@ func firstAdminRoutes(why string) []httpd.Route {
 	}
 }
 
-func (a nacosAPI) refuseLogin(x *httpd.Exchange, c auth.Credentials, err error) {
+func (a nacosAPI) refuseLogin(x *httpd.Exchange, err error) {
 	refusal, ok := errors.AsType[*auth.Error](err)
 	if !ok {
 		a.log.Error("login failed", "err", err)
 		x.Text(503, "logins cannot be checked now, see the server's log")
 		return
 	}
-	a.auditLogin(x, "http", c.User, refusal)
 	explain(x, refusal)
 	a.form.refuseLogin(x, refusal)
 }
 
-// auditLogin records a refused login in the history. The user name is quoted: anybody can
-// send one.
-func (a *API) auditLogin(x *httpd.Exchange, api, user string, refusal *auth.Error) {
-	a.authorizer.Record(command.Cause{Kind: command.CauseRequest, API: api, Op: "login", From: x.Client()},
-		auth.RefuseField(refusal.Reason, "", phrase.New("login-refused", "login of %{user}q: %{cause}v", clip(user), refusal)))
+// checkLogin checks the password of a login, and records the outcome in the audit trail.
+func (a *API) checkLogin(x *httpd.Exchange, api string) (auth.Login, error) {
+	login, err := a.guard.Login(loginCredentials(x))
+	if err == nil {
+		a.authorizer.RecordLogin(loginCause(x, api), login.User)
+	} else if refusal, ok := errors.AsType[*auth.Error](err); ok {
+		a.authorizer.Record(loginCause(x, api), refusal)
+	}
+	return login, err
+}
+
+func loginCause(x *httpd.Exchange, api string) command.Cause {
+	return command.Cause{Kind: command.CauseRequest, API: api, Op: auth.OpLogin, From: x.Client()}
 }
 
 // clip returns at most the first 64 bytes of text, with an ellipsis if it is longer.

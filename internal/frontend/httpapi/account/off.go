@@ -48,6 +48,7 @@ func (a *API) tryLogin(acceptAny httpd.Handler) httpd.Handler {
 	return func(x *httpd.Exchange) {
 		if !a.accounts.Empty() {
 			if login, err := a.guard.Login(loginCredentials(x)); err == nil {
+				a.authorizer.RecordLogin(loginCause(x, "http"), login.User)
 				values.Login(x, values.LoginAnswer{User: login.User, Token: login.Token, TTL: login.TTL, Admin: true})
 				return
 			}

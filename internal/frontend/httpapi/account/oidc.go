@@ -177,6 +177,7 @@ func (a *API) completeBrowserLogin(x *httpd.Exchange, login browserLogin) error 
 	if err != nil {
 		return err
 	}
+	a.authorizer.RecordLogin(loginCause(x, "oidc"), session.User)
 	a.setOIDCCookie(x, cookieName(x), session.Token, session.TTL, http.SameSiteStrictMode)
 	page, _ := url.QueryUnescape(login.Return) // newBrowserLogin has escaped it
 	x.Redirect(a.publicURL() + "/" + page)
@@ -205,7 +206,7 @@ func (a *API) failBrowserLogin(x *httpd.Exchange, login browserLogin, err error)
 // auditOIDC records a refused login in the history, and returns err.
 func (a *API) auditOIDC(x *httpd.Exchange, err error) error {
 	if refusal, ok := errors.AsType[*auth.Error](err); ok {
-		a.authorizer.Record(cause(x, "login"), refusal)
+		a.authorizer.Record(loginCause(x, "oidc"), refusal)
 	}
 	return err
 }
@@ -239,8 +240,9 @@ func (a *API) oidcToken(x *httpd.Exchange) (any, error) {
 	}
 	session, err := a.guard.StartSession(admission)
 	if err != nil {
-		return nil, err
+		return nil, a.auditOIDC(x, err)
 	}
+	a.authorizer.RecordLogin(loginCause(x, "oidc"), session.User)
 	return opsv1.OIDCToken{Login: &opsv1.Login{Token: session.Token, Expires: x.Received().Add(session.TTL).UnixMilli(), Self: a.selfOf(session.User)}}, nil
 }
 

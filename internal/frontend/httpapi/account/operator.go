@@ -1,7 +1,6 @@
 package account
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -82,12 +81,8 @@ func pathValue(x *httpd.Exchange, name string) string { return strings.Clone(x.P
 // operatorLogin answers POST /rollcall/v1/login. With cookie=true, for browsers, it sends the
 // token as a cookie and not in the body.
 func (a *API) operatorLogin(x *httpd.Exchange) (any, error) {
-	c := loginCredentials(x)
-	login, err := a.guard.Login(c)
+	login, err := a.checkLogin(x, "operator")
 	if err != nil {
-		if refusal, ok := errors.AsType[*auth.Error](err); ok {
-			a.auditLogin(x, "operator", c.User, refusal)
-		}
 		return nil, err
 	}
 	token := login.Token
@@ -97,7 +92,7 @@ func (a *API) operatorLogin(x *httpd.Exchange) (any, error) {
 	}
 	answer := opsv1.Login{Token: token, Expires: x.Received().Add(login.TTL).UnixMilli(), Self: a.selfOf(login.User)}
 	if answer.Source == "" {
-		answer.Warning = auth.WeakPassword(login.User, c.Password)
+		answer.Warning = auth.WeakPassword(login.User, password(x, "password"))
 	}
 	return answer, nil
 }

@@ -51,7 +51,7 @@ func newEmptyRig(t *testing.T, providers Providers) *rig {
 	})
 	logger := slog.New(slog.DiscardHandler)
 	guard, accounts := auth.New(auth.DefaultConfig(), dir, soleLog{log}, auth.Providers{}, time.Now)
-	audit := func(cause command.Cause, _ string, _ phrase.Phrase) { r.refusals = append(r.refusals, cause) }
+	audit := authtest.Refusals(func(cause command.Cause, _ phrase.Phrase) { r.refusals = append(r.refusals, cause) })
 	r.API = New(accounts, guard, auth.NewAuthorizer(guard, audit, logger), providers, func() int { return 2 }, logger)
 	return r
 }

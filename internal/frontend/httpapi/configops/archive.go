@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/audited"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -136,6 +137,7 @@ func sendArchive(x *httpd.Exchange, found []*catalog.Config) error {
 	if err := budget.Reserve(x.Context(), archive.WriteMemory(found)); err != nil {
 		return err
 	}
+	audited.DiscloseCurrent(x, found)
 	list, note := archive.FromConfigs(found)
 	if note != "" {
 		x.SetHeader("X-Rollcall-Reason", httpd.ErrorText(note))

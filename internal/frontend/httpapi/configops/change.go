@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/audited"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -79,6 +80,13 @@ func (a *API) addDiff(x *httpd.Exchange, outcome *opsv1.ConfigOutcome, done *cat
 	diff, err := unified(x, done.Key, before, done.Version, used)
 	outcome.Diff = diff
 	outcome.DiffOmitted = err != nil
+	if diff == "" {
+		return
+	}
+	audited.Disclose(x, done.Key, before)
+	if c := a.store.Peek(done.Key); c != nil && done.Version != nil {
+		audited.Disclose(x, done.Key, c.Version(done.Version.CopyOf)) // the preview of a rollback shows an old content
+	}
 }
 
 // position is implemented by the errors of the syntax check.

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/audited"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -73,7 +74,10 @@ func (a *API) list(x *httpd.Exchange) (any, error) {
 	err = budget.Compute(x.Context(), cost, func() error {
 		for _, c := range listed {
 			row := withLongTexts(x, wireConfig(c, c.Latest(), rights, reach, content))
-			row.Matches = text.matches(c)
+			row.Matches = text.matches(x, c)
+			if content {
+				discloseConfig(x, c, c.Latest())
+			}
 			answer.Configs = append(answer.Configs, row)
 		}
 		return nil
@@ -171,12 +175,15 @@ func (f *finder) inConfig(c *catalog.Config) bool {
 }
 
 // matches returns the first lines that contain the text, for each searched version of c.
-func (f *finder) matches(c *catalog.Config) (found []opsv1.ConfigMatch) {
+func (f *finder) matches(x *httpd.Exchange, c *catalog.Config) (found []opsv1.ConfigMatch) {
 	if f == nil {
 		return nil
 	}
 	for v := range c.Searched() {
-		found = append(found, f.lines(v)...)
+		if lines := f.lines(v); len(lines) > 0 {
+			audited.Disclose(x, c.Key, v)
+			found = append(found, lines...)
+		}
 	}
 	return found
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/audited"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/paging"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
@@ -87,14 +88,24 @@ func (a *API) get(x *httpd.Exchange) (any, error) {
 		return nil, opswire.NewRefusal(404, phrase.New("config-deleted", "%s was deleted with version %{version}d; a rollback brings it back", c.Key, v.Number))
 	}
 	if !raw {
+		discloseConfig(x, c, v)
 		if err := reserveAnswer(x, configSize(c, v, true)); err != nil {
 			return nil, err
 		}
 		return withLongTexts(x, wireConfig(c, v, x.Caller().Rights(), a.deps.Reach(), true)), nil
 	}
+	audited.Disclose(x, c.Key, v)
 	x.SetHeader("X-Content-Type-Options", "nosniff")
 	x.AnswerString(200, "text/plain; charset=utf-8", v.Content)
 	return nil, nil
+}
+
+// discloseConfig notes the contents of [wireConfig] for the audit trail.
+func discloseConfig(x *httpd.Exchange, c *catalog.Config, v *catalog.Version) {
+	if !slices.Contains(c.Gray, v) {
+		audited.Disclose(x, c.Key, v)
+	}
+	audited.Disclose(x, c.Key, c.Gray...)
 }
 
 // versions answers GET /config/versions.
@@ -144,7 +155,10 @@ func (a *API) diff(x *httpd.Exchange) (any, error) {
 	if from != nil {
 		answer.From = new(wireVersion(c, from, false))
 	}
-	diff, err := unified(x, c.Key, cmp.Or(successorOf(c, from), from), cmp.Or(successorOf(c, to), to), 0)
+	from = cmp.Or(successorOf(c, from), from)
+	to = cmp.Or(successorOf(c, to), to)
+	audited.Disclose(x, c.Key, from, to)
+	diff, err := unified(x, c.Key, from, to, 0)
 	answer.Diff = x.LongText(diff)
 	return answer, err
 }

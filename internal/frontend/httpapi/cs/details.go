@@ -6,6 +6,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/audited"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 )
 
@@ -27,6 +28,7 @@ func (c call) details() error {
 	case v == nil:
 		return c.absent("Config not exist, please publish Config first.")
 	}
+	audited.Disclose(c.x, config.Key, v)
 	a := newAttributes(config)
 	if c.version == 3 {
 		return c.answer(detail{newBasic(config, v), c.x.LongText(v.Content), a.Desc, v.DataKey, a.User, &a.Address, a.Tags, a.Schema})
@@ -63,6 +65,7 @@ func (c call) beta() error {
 	case v == nil:
 		return c.absent("Config is not in beta.")
 	case c.version == 1:
+		audited.Disclose(c.x, config.Key, v)
 		shown := c.newItem(config, v)
 		shown.Type = nil
 		return c.answerRest("query beta ok", struct {
@@ -75,6 +78,7 @@ func (c call) beta() error {
 
 // answerRelease answers with the current version of a gray release, as v3 does.
 func (c call) answerRelease(config *catalog.Config, v *catalog.Version, name string) error {
+	audited.Disclose(c.x, config.Key, v)
 	shown := detail{basic: newBasic(config, v), Content: c.x.LongText(v.Content), DataKey: v.DataKey, User: orNull(userOf(v))}
 	shown.Type = nil
 	if c.console && config.Current != nil { // its editor needs the type
@@ -121,6 +125,7 @@ func (c call) search() error {
 			a := config.Current.Attributes()
 			return searchResult{newBasic(config, config.Current), a.Description, a.Tags}
 		}
+		audited.Disclose(c.x, config.Key, config.Current)
 		return c.newItem(config, config.Current)
 	})
 }

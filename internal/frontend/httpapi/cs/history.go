@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/audited"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 )
 
@@ -114,6 +115,7 @@ func (c call) showRow(r row, whole bool) any {
 	state := stateFields{GrayName: r.grayName(), ExtInfo: extInfo(r.shown)}
 	var sum *string
 	if whole {
+		audited.Disclose(c.x, key, r.shown)
 		state.Content = new(c.x.LongText(r.shown.Content))
 		state.DataKey = &r.shown.DataKey
 		sum = new(r.shown.MD5.String())

@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/audited"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/modern"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -36,6 +37,7 @@ func (c call) export() error {
 		}
 		names[name] = true
 	}
+	audited.DiscloseCurrent(c.x, found)
 	list, note := archive.FromConfigs(found)
 	for i := range list {
 		list[i].Tags = "" // the recorded exports of Nacos have none
@@ -315,6 +317,7 @@ func (c call) clone() error {
 	if err != nil {
 		return err
 	}
+	audited.DiscloseCurrent(c.x, found) // the copies may have other readers
 	return c.answerRest("Clone Completed Successfully", s)
 }
 

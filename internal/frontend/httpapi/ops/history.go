@@ -28,6 +28,7 @@ func (a *API) history(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	f.Trails = true
 	out, err := in.History(x.Context(), f, from)
 	return out, opswire.During("read the history", err)
 }
@@ -93,9 +94,17 @@ func changeFilter(p *httpd.Params, f *history.Filter) (err error) {
 	}
 	f.Configs = true
 	f.DataID = p.Optional("dataId", "")
-	f.Kinds, err = kinds(p, inspect.ChangeKinds())
+	f.Kinds, err = kinds(p, append(inspect.ChangeKinds(), wholeTrail))
+	f.Trails = len(f.Kinds) > 0
+	if slices.Contains(f.Kinds, wholeTrail) {
+		f.OnlyTrails = len(f.Kinds) == 1
+		f.Kinds = append(f.Kinds, history.AuditKinds()...)
+	}
 	return err
 }
+
+// wholeTrail is the value of the parameter kind that selects the audit trail.
+const wholeTrail history.Kind = "audit"
 
 // order reads the parameters order and cursor. A cursor is a sequence number of this
 // server or a position in the histories of a cluster.

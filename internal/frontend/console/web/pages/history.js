@@ -19,6 +19,8 @@ const kinds = [
   'backup restored', 'history started', 'history stopped', 'history lost',
 ]
 const quiet = kinds.filter((k) => !k.endsWith('subscribed') && k !== 'config fetched') // subscriptions are too many to show by default
+// Only administrators get these kinds. Like fetches, they are shown by default for one user.
+const accesses = ['logged in', 'config read', 'configs searched', 'exported', 'backup made', 'change requested']
 const ages = ['15m', '1h', '24h', '168h']
 
 // views shows the tabs of the history: the list of changes, and the registry in the past.
@@ -42,7 +44,8 @@ export default function history(to, update) {
   const where = () => service ? { namespace, group, service } : { ...query.service && { namespace: '*', group: '*' }, ...scope() }
   const read = async (extra) => {
     const asked = query
-    const answer = await get('history', { ...where(), ...query, ...query.ip && { port: query.port, ...parseAddress(query.ip) }, kind: query.kind === 'all' ? '' : query.kind || quiet.join(), limit: page, ...extra })
+    const usual = query.actor ? [...quiet, ...accesses, 'config fetched'] : quiet
+    const answer = await get('history', { ...where(), ...query, ...query.ip && { port: query.port, ...parseAddress(query.ip) }, kind: query.kind === 'all' ? '' : query.kind || usual.join(), limit: page, ...extra })
     return asked === query ? answer : undefined // the filter has changed meanwhile
   }
   // New entries are added on top; those that are there stay as they are.
@@ -102,7 +105,8 @@ export default function history(to, update) {
       <form class="filters" role="search" @submit=${(event) => event.preventDefault()}>
         ${service ? nothing : html`${field('service')}${field('dataId')}`}${field('ip')}${field('actor')}
         <label>${t('kind')}<select name="kind" @change=${set}><option value="">${t('history.quiet')}</option><option value="all" ?selected=${query.kind === 'all'}>${t('all')}</option>
-          ${kinds.map((k) => html`<option value=${k} ?selected=${k === query.kind}>${t(`kind.${k}`)}</option>`)}</select></label>
+          <option value="audit" ?selected=${query.kind === 'audit'}>${t('history.audit')}</option>
+          ${[...kinds, ...accesses].map((k) => html`<option value=${k} ?selected=${k === query.kind}>${t(`kind.${k}`)}</option>`)}</select></label>
         <label>${t('history.since')}<select name="since" @change=${set}><option value="">${t('history.always')}</option>
           ${ages.map((a) => html`<option value=${a} ?selected=${a === query.since}>${t(`history.${a}`)}</option>`)}</select></label>
       </form>
