@@ -88,6 +88,10 @@ var sections = []struct {
 		{id: "listConfigVersions", route: "GET /config/versions", summary: "List the versions of a configuration, newest first", params: configKey + page, answer: "ConfigVersions"},
 		{id: "diffConfig", route: "GET /config/diff", summary: "Compare two versions; by default the current one with the one before", params: configKey + "from to", answer: "ConfigDiff"},
 		{id: "rollbackConfig", route: "POST /config/rollback", summary: "Publish an earlier content again; by default the last one that differs", params: configKey + change + "ifVersion version", answer: "ConfigOutcome"},
+		{
+			id: "eraseConfig", route: "POST /config/erase", summary: "Erase the contents of old versions at this site, all or none; for administrators",
+			params: configKey + "versions! message dryRun", answer: "ConfigErasure",
+		},
 		{id: "publishGray", route: "PUT /config/gray", summary: "Publish the body for the clients that one of addresses, tag, label and percent selects. An empty body changes only the rule", params: publish + "addresses tag label percent", body: "text/plain", answer: "ConfigOutcome"},
 		{id: "abortGray", route: "DELETE /config/gray", summary: "End a gray release", params: configKey + change + "ifVersion gray", answer: "ConfigOutcome"},
 		{id: "promoteGray", route: "POST /config/promote", summary: "Give the content of a gray release to all clients", params: configKey + change + "ifVersion gray overwrite", answer: "ConfigOutcome"},
@@ -289,6 +293,7 @@ var parameters = map[string][2]string{
 	"content":            {"boolean", "Include the contents. A page then ends after 16 MiB."},
 	"order.configs":      {"name|changed", "With changed, the newest change comes first."},
 	"after":              {"string", "The value of next in the previous answer, to read a changing list without gaps."},
+	"versions":           {"string", "Up to 1,000 version numbers, separated by commas."},
 	"version":            {"integer", "The number of a version."},
 	"from":               {"integer", "The older version."},
 	"to.time":            {"string", "The time whose state comes back." + instant},
