@@ -66,3 +66,48 @@ func testCompose(t *testing.T, binary string) {
 		}
 	}
 }
+
+// testSwappedImage runs the changed service of docs/nacos-users.md as a process with the variables of the image.
+func testSwappedImage(t *testing.T, binary string) {
+	var after strings.Builder
+	for line := range strings.Lines(blockOfPage(t, "nacos-users.md", " services:")) {
+		if line[0] != '-' {
+			after.WriteString(line[1:])
+		}
+	}
+	var file struct {
+		Services map[string]struct {
+			Image       string
+			Environment map[string]string
+			Volumes     []string
+			Healthcheck struct{ Test []string }
+		}
+	}
+	if err := yaml.Unmarshal([]byte(after.String()), &file); err != nil {
+		t.Fatal(err)
+	}
+	service := file.Services["nacos"]
+	_, volume, _ := strings.Cut(service.Volumes[0], ":")
+	if dockerfile, err := os.ReadFile("../Dockerfile"); err != nil || !strings.Contains(string(dockerfile), "ROLLCALL_DATA_DIR="+volume+"\n") {
+		t.Errorf("the image does not keep its data in %s (%v)", volume, err)
+	}
+	if !strings.Contains(readPages(t, "install.md"), " "+service.Image+"\n") {
+		t.Errorf("docs/install.md does not run the image %s", service.Image)
+	}
+
+	p := processtest.New(t)
+	p.Binary = binary
+	// A container listens beyond loopback, which turns the login on unless the service says otherwise.
+	p.Env = []string{"ROLLCALL_AUTH=on", "ROLLCALL_LISTEN=127.0.0.1:0", "ROLLCALL_DATA_DIR=" + t.TempDir(), "NACOS_REPLICAS=3"}
+	for key, value := range service.Environment {
+		p.Env = append(p.Env, key+"="+value)
+	}
+	p.Start()
+	home := t.TempDir()
+	inside := []string{"ROLLCALL_LISTEN=" + p.Await(), "PATH=" + (&server{binary: binary}).path(), "XDG_CONFIG_HOME=" + home}
+	pasteInto(t, home, inside, strings.Join(service.Healthcheck.Test[1:], " ")+"\necho a | rollcall config publish a.txt")
+	eventually(t, "doctor names the variable of Nacos's cluster", func() bool {
+		findings, _ := output(t, inside, binary, "doctor", "--grpc", "off")
+		return strings.Contains(findings, "NACOS_REPLICAS")
+	})
+}

@@ -28,6 +28,7 @@ func TestExamples(t *testing.T) {
 		{"go", testGo},
 		{"git", testGit},
 		{"compose", testCompose},
+		{"swapped image", testSwappedImage},
 		{"production", testProduction},
 		{"sites", testSites},
 		{"drill of sites", testSitesDrill},

@@ -109,7 +109,7 @@ var kinds = []Kind{
 	{Name: member + "log", Severities: onlyCritical, State: logState},
 	{Name: member + "digest", Severities: onlyCritical, State: logState},
 	{Name: member + "join", Severities: onlyCritical, State: logState},
-	{Name: member + "other-cluster", Severities: onlyCritical, State: logState},
+	{Name: member + "other-cluster", Severities: onlyCritical, State: Text{"has found another cluster", "发现了另一个集群"}},
 	{Name: member + "link", Severities: onlyCritical, InRestarts: true, State: logState},
 	{Name: member + "replaced", Severities: onlyCritical, State: logState},
 }

@@ -142,6 +142,7 @@ const zh = {
   'overruled': '该节点曾单独做出变更，集群的最终结果与之不同',
   'password-changed': '修改 {user} 的密码',
   'password-empty': '密码不能为空。',
+  'password-too-short': '密码至少需要 {limit} 个字符。',
   'password-too-long': '密码最多 {limit} 字节。',
   'permission-given': '授予角色 {role} 权限 {action} {resource}',
   'permission-given-already': '角色 {role} 已有该权限。',
