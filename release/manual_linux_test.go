@@ -14,12 +14,12 @@ import (
 
 var (
 	releaseCommand = regexp.MustCompile(`(?m)^make release VERSION=(\S+) PLATFORMS=(\S+)$`)
-	releasedFile   = regexp.MustCompile(`rollcall[-_]\d[\w.-]*\.(deb|rpm|gz|tar|tgz|json)\b|RELEASE-NOTES\.md|SHA256SUMS`)
+	releasedFile   = regexp.MustCompile(`rollcall[-_]\d[\w.~-]*\.(deb|rpm|gz|tar|tgz|json)\b|RELEASE-NOTES\.md|SHA256SUMS`)
 	imageTag       = regexp.MustCompile(`(?m)^docker run .* (\S+)$`)
 	archiveBlock   = regexp.MustCompile("(?s)```sh\n(tar .*?)```")
 )
 
-// releasedFiles has the names that scripts of users rely on, sorted.
+// releasedFiles has the names that scripts of users rely on.
 const releasedFiles = `RELEASE-NOTES.md SHA256SUMS
 	rollcall-VERSION-1.aarch64.rpm rollcall-VERSION-1.x86_64.rpm rollcall-VERSION.tgz
 	rollcall_VERSION-1_amd64.deb rollcall_VERSION-1_arm64.deb
@@ -70,7 +70,10 @@ func TestInstallationPage(t *testing.T) {
 	}
 	dist := buildRelease(t, "VERSION="+named, "PLATFORMS=", "REAL_GO="+tooltest.Path(t, "go"), "PATH="+programs+":"+os.Getenv("PATH"))
 	got := strings.Fields(shell(t, `ls "$1"`, dist))
-	want := strings.Fields(strings.ReplaceAll(releasedFiles, "VERSION", number))
+	ofPackages := strings.Replace(number, "-", "~", 1) // sorts before the release
+	want := strings.Fields(strings.NewReplacer("VERSION-1", ofPackages+"-1", "VERSION", number).Replace(releasedFiles))
+	slices.Sort(want)
+	slices.Sort(got)
 	if !slices.Equal(got, want) {
 		t.Errorf("the release has\n%s\nwant\n%s", got, want)
 	}
