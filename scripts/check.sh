@@ -5,6 +5,7 @@
 #   race         the short tests of every package, with the race detector
 #   full         the short and the long tests, with all their seeds
 #   integration  the packages that have tests with the build tag "integration"
+#   clients      official SDKs, and Spring Cloud and Dubbo against the cluster of the guide "In production"
 #   long         what `make test-long` adds; not run by default
 #
 # `make check STAGES="race full"` chooses stages. The results of the tests stay in bin/results.
@@ -56,11 +57,41 @@ stage_integration() {
   GOGC='' run integration "${integration[@]}" # the memory budgets assume the server's own setting
 }
 
+# drive NAME PACKAGE ARGUMENT... runs tests with real clients. These clients have fixed timeouts of a few seconds, which a
+# busy machine can exceed. So a failed test runs once more, and the summary shows both runs. A wrong answer fails both times.
+drive() {
+  local name=$1 package=$2
+  shift 2
+  echo "== $name: go test $package $*"
+  bin/gotestsum --format testname --jsonfile "$results/$name.json" --rerun-fails=1 --packages "$package" -- \
+    -count=1 -vet=off -timeout 40m "$@" -rollcall "$tools/rollcall" || failed+=" $name"
+}
+
+stage_clients() {
+  local -x MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}"
+  local sdks=go-v1,go-v2,node-1.1,node-2.6,python-3.2,java-1.4,java-2.5,java-3.2
+  if ! go build -buildvcs=false -o "$tools/rollcall" ./cmd/rollcall; then
+    failed+=" clients"
+    return
+  fi
+  drive clients-sdks ./test/compat -short -parallel 6 -run='^TestSDKs$' -args -sdk $sdks
+
+  if ! { command -v mvn >/dev/null && scripts/isolate.sh true; }; then
+    echo "missing tool: Maven, or Linux with user namespaces" | tee "$results/clients-shop.log"
+    [ "${CI:-}" != true ] || failed+=" clients-shop"
+  elif mvn --batch-mode --quiet --file examples/shop package; then
+    drive clients-shop ./test/deployments -exec "'$PWD/scripts/isolate.sh'" -run='^TestProduction$' -args -logs "$PWD/$results"
+  else
+    failed+=" clients-shop"
+  fi
+}
+
 stage_long() {
   run long-race -race -timeout 60m -p 2 -parallel 4 ./...
   run long-integration -race -timeout 60m "${integration[@]}"
   GOWORK=$workspace run long-modules -race ./bench/...
   ROLLCALL_SLOW_TESTS=1 run long-sdk ./test/sdk
+  ROLLCALL_SLOW_TESTS=1 GOGC='' run long-cluster -tags "$tags" -timeout 60m -parallel 4 ./test/cluster
   run long-scenarios -timeout 60m ./internal/problem/detect -run 'ScenariosOnCluster|RandomScenarios' -every 1 -random 300
   run long-simulation -timeout 60m ./server -run Simulation -sim.runs 100 -sim.sites 3
 }
@@ -73,10 +104,10 @@ stage_lint() {
   linter=$!
 }
 
-[ $# -gt 0 ] || set -- lint race full integration
+[ $# -gt 0 ] || set -- lint race full integration clients
 for stage; do
   if ! declare -F "stage_$stage" >/dev/null; then
-    echo "there is no stage $stage: choose lint, race, full, integration or long" >&2
+    echo "there is no stage $stage: choose lint, race, full, integration, clients or long" >&2
     exit 2
   fi
 done

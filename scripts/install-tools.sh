@@ -66,7 +66,23 @@ install_system() {
   done
   has "${CC:-cc}" || from_apt gcc libc6-dev # for the race detector
   has dig || from_apt bind9-dnsutils
+  has ip || from_apt iproute2
   has systemd-analyze || from_apt systemd
+}
+
+# The tests download the SDKs and frameworks themselves.
+install_java() {
+  has javac || from_apt default-jdk-headless
+  has mvn || from_apt maven
+}
+
+# Only the long checks need these.
+install_long() {
+  for program in cargo debootstrap rpm; do
+    has $program || from_apt $program
+  done
+  has nft || from_apt nftables
+  has systemd-nspawn || from_apt systemd-container
 }
 
 install_browser() {
@@ -112,7 +128,7 @@ install_rclone() { pinned rclone 1.73.3 rclone github.com/rclone/rclone; }
 install_goreleaser() { pinned goreleaser 2.11.2 goreleaser github.com/goreleaser/goreleaser/v2; }
 install_actionlint() { pinned actionlint 1.7.12 actionlint github.com/rhysd/actionlint/cmd/actionlint; }
 
-[ $# -gt 0 ] || set -- system browser promtool slapd oidc python golangci helm rclone goreleaser actionlint
+[ $# -gt 0 ] || set -- system java browser promtool slapd oidc python golangci helm rclone goreleaser actionlint
 for name; do
   "install_$name"
 done

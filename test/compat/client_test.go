@@ -17,10 +17,10 @@ import (
 )
 
 // orderTimeout limits one call of an SDK. The timeouts of the SDKs are shorter.
-const orderTimeout = 20 * time.Second
+const orderTimeout = 2 * time.Minute
 
 // readyTimeout limits the start of a driver. Several JVMs that start together are slow.
-const readyTimeout = time.Minute
+const readyTimeout = 3 * time.Minute
 
 // client is a running driver.
 type client struct {

@@ -4,8 +4,6 @@ package compat
 
 import (
 	"flag"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -21,10 +19,10 @@ var (
 
 // TestSDKs runs each scenario with each SDK, and then one scenario with all SDKs together.
 // Scenarios run concurrently, as many as -parallel allows, because they wait most of the time.
+// With -short, only the short scenarios run.
 func TestSDKs(t *testing.T) {
 	all := chosen(t)
 	bin := rollcall(t)
-	dir := t.TempDir() // kept until all tests have ended
 	var benches []*bench
 	t.Run("each", func(t *testing.T) {
 		for _, d := range all {
@@ -32,13 +30,16 @@ func TestSDKs(t *testing.T) {
 				if tool := d.missing(); tool != "" {
 					tooltest.Missing(t, tool)
 				}
-				b := &bench{driver: d, command: d.prepare(t, folder(t, dir, d.name)), bin: bin}
+				b := &bench{driver: d, command: d.command(t), bin: bin}
 				benches = append(benches, b)
 				t.Parallel() // waits until all SDKs are prepared
 				b.play(t)
 			})
 		}
 	})
+	if testing.Short() {
+		return
+	}
 	t.Run("across", func(t *testing.T) {
 		if len(benches) < 2 {
 			t.Skip("needs two SDKs")
@@ -47,21 +48,15 @@ func TestSDKs(t *testing.T) {
 	})
 }
 
-// folder creates an empty folder.
-func folder(t *testing.T, parent, name string) string {
-	t.Helper()
-	path := filepath.Join(parent, name)
-	if err := os.Mkdir(path, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 // play runs all scenarios with one SDK.
 func (b *bench) play(t *testing.T) {
 	for _, s := range scenarios() {
+		supported := s.needs == nil || s.needs(b.driver)
+		if testing.Short() && !(s.short && supported) {
+			continue
+		}
 		t.Run(s.name, func(t *testing.T) {
-			if s.needs != nil && !s.needs(b.driver) {
+			if !supported {
 				t.Skipf("%s %s", b.driver.name, s.without)
 			}
 			t.Parallel()
@@ -74,6 +69,8 @@ func (b *bench) play(t *testing.T) {
 type scenario struct {
 	name string
 	run  func(*testing.T, *bench)
+	// short scenarios are part of make check, so they must pass on a busy machine.
+	short bool
 	// needs reports whether a driver supports the scenario; nil means that all do. without says
 	// what the others lack.
 	needs   func(*driver) bool
@@ -82,11 +79,11 @@ type scenario struct {
 
 func scenarios() []scenario {
 	return []scenario{
-		{name: "defaults", run: defaults},
+		{name: "defaults", short: true, run: defaults},
 		{name: "all-fields", run: allFields},
-		{name: "update", run: update, needs: func(d *driver) bool { return d.updates }, without: "has no call to update an instance"},
+		{name: "update", short: true, run: update, needs: func(d *driver) bool { return d.updates }, without: "has no call to update an instance"},
 		{name: "beats", run: beats},
-		{name: "changes", run: changes},
+		{name: "changes", short: true, run: changes},
 		{name: "large", run: large},
 		{name: "compressed", run: compressed, needs: func(d *driver) bool { return d.grpc }, without: "does not use gRPC"},
 		{name: "weights", run: weights},
@@ -104,18 +101,18 @@ func scenarios() []scenario {
 		{name: "failover-1", run: known(1).failover},
 		{name: "joining", run: joining},
 		{name: "several", run: several},
-		{name: "batch", run: batch, needs: func(d *driver) bool { return d.batches }, without: "has no batch registration"},
+		{name: "batch", short: true, run: batch, needs: func(d *driver) bool { return d.batches }, without: "has no batch registration"},
 		{name: "persistent", run: persistent, needs: func(d *driver) bool { return d.persists }, without: "has no persistent instances"},
 		{name: "login", run: login, needs: func(d *driver) bool { return d.logsIn }, without: "has no login"},
 		{name: "revoked", run: revoked, needs: func(d *driver) bool { return d.logsIn && !d.renewsOnly }, without: "has no login, or logs in again only when its session is about to end"},
-		{name: "signed", run: signed, needs: func(d *driver) bool { return d.signs }, without: "has no access keys"},
+		{name: "signed", short: true, run: signed, needs: func(d *driver) bool { return d.signs }, without: "has no access keys"},
 		{name: "cut", run: cut, needs: speaksGRPC, without: noConnection},
 		{name: "refused", run: refused, needs: speaksGRPC, without: noConnection},
 		{name: "half-open", run: halfOpen, needs: speaksGRPC, without: noConnection},
 		{name: "partition", run: partition, needs: speaksGRPC, without: noConnection},
 		{name: "slow", run: slow, needs: speaksGRPC, without: noConnection},
 		{name: "config", run: config, needs: func(d *driver) bool { return d.configures }, without: "has no configuration client"},
-		{name: "config-calls", run: configCalls, needs: hasConfigCommands, without: noConfigCommands},
+		{name: "config-calls", short: true, run: configCalls, needs: hasConfigCommands, without: noConfigCommands},
 		{name: "config-signed", run: configSigned, needs: func(d *driver) bool { return hasConfigCommands(d) && d.signs && !d.unsignedPolls }, without: "does not sign all requests with an access key, or " + noConfigCommands},
 		{name: "config-forbidden", run: configForbidden, needs: func(d *driver) bool { return hasConfigCommands(d) && d.logsIn && !d.loopsOnRefusal }, without: "repeats a refused read without a pause, has no login, or " + noConfigCommands},
 		{name: "config-burst", run: configBurst, needs: hasConfigCommands, without: noConfigCommands},

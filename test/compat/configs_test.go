@@ -169,7 +169,7 @@ func (b *bench) everyCall(t *testing.T, c *client) {
 	}
 	c.config("listen", dataID, "")
 	c.config("publish", dataID, first)
-	c.awaitContent(dataID, first, listenWait)
+	c.awaitContent(dataID, first, listenWait+requestWait)
 	if got := c.config("get", dataID, ""); got != first {
 		t.Errorf("got %q, want %q", got, first)
 	}
@@ -184,14 +184,14 @@ func (b *bench) everyCall(t *testing.T, c *client) {
 	} else {
 		c.config("publish", dataID, "a")
 	}
-	c.awaitContent(dataID, "a", noticeWait)
+	c.awaitContent(dataID, "a", requestWait)
 	c.config("remove", dataID, "")
-	c.awaitContent(dataID, "", noticeWait)
+	c.awaitContent(dataID, "", requestWait)
 	if got := c.configOp("get", dataID, "", ""); got.Text != "" {
 		t.Errorf("a removed configuration: got %+v", got)
 	}
 	c.config("publish", dataID, "b")
-	c.awaitContent(dataID, "b", noticeWait)
+	c.awaitContent(dataID, "b", requestWait)
 	got := c.received(dataID)
 	if got[0] == "" { // some SDKs report that it is missing at first
 		got = got[1:]

@@ -121,16 +121,16 @@ func batch(t *testing.T, b *bench) {
 	provider := b.client(t, s, p.namespace)
 	members := []Instance{b.driver.fullInstance(p, 8080), b.driver.fullInstance(p, 8081), b.driver.fullInstance(p, 8082)}
 	provider.batch(p, members...)
-	got := sub.awaitChange(p.service, time.Time{}, pushWithin, "the batch", only(stable.addr(), members[0].addr(), members[1].addr(), members[2].addr()))
+	got := sub.awaitChange(p.service, time.Time{}, requestWait, "the batch", only(stable.addr(), members[0].addr(), members[1].addr(), members[2].addr()))
 	for _, inst := range members {
 		checkStored(t, s, p, inst)
 		checkShown(t, got.hosts, inst)
 	}
 	provider.batch(p, members[2])
-	sub.awaitChange(p.service, got.at, pushWithin, "the smaller batch", only(stable.addr(), members[2].addr()))
+	sub.awaitChange(p.service, got.at, requestWait, "the smaller batch", only(stable.addr(), members[2].addr()))
 	start := time.Now()
 	provider.signal(syscall.SIGKILL)
-	sub.awaitChange(p.service, start, pushWithin, "the end of the client", only(stable.addr()))
+	sub.awaitChange(p.service, start, requestWait, "the end of the client", only(stable.addr()))
 }
 
 // persistent checks that a persistent instance stays without its client and after a restart of the

@@ -3,10 +3,7 @@
 package compat
 
 import (
-	"os"
 	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 )
@@ -16,7 +13,7 @@ type driver struct {
 	name string
 	// tools are the commands that must be installed.
 	tools []string
-	// prepare downloads the SDK to dir, an empty folder that is kept until the end of the test. It
+	// prepare downloads the SDK and builds the driver in dir, which keeps its files between runs. It
 	// returns the command of the driver, without the arguments host, port and namespace.
 	prepare func(t *testing.T, dir string) []string
 
@@ -155,95 +152,4 @@ func (d *driver) missing() string {
 		}
 	}
 	return ""
-}
-
-// prepareGo builds a driver, which is a separate Go module.
-func prepareGo(module string) func(*testing.T, string) []string {
-	return func(t *testing.T, dir string) []string {
-		bin := filepath.Join(dir, "driver")
-		cmd := exec.CommandContext(t.Context(), "go", "build", "-o", bin, ".")
-		cmd.Dir = source(t, module)
-		output(t, cmd)
-		return []string{bin}
-	}
-}
-
-func prepareNode(sdk string) func(*testing.T, string) []string {
-	return func(t *testing.T, dir string) []string {
-		cmd := exec.CommandContext(t.Context(), "npm", "install", "--no-audit", "--no-fund", "--prefix", dir, sdk)
-		output(t, cmd)
-		return []string{"node", filepath.Join(source(t, "node"), "driver.js"), dir}
-	}
-}
-
-func preparePython(version, program string) func(*testing.T, string) []string {
-	return func(t *testing.T, dir string) []string {
-		output(t, exec.CommandContext(t.Context(), "python3", "-m", "venv", dir))
-		python := filepath.Join(dir, "bin", "python")
-		output(t, exec.CommandContext(t.Context(), python, "-m", "pip", "-q", "install", "nacos-sdk-python=="+version))
-		return []string{python, filepath.Join(source(t, "python"), program)}
-	}
-}
-
-// prepareRust builds the driver without optimization. The first build takes minutes, so its files
-// are kept in the user's cache directory.
-func prepareRust(t *testing.T, _ string) []string {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Fatal(err)
-	}
-	target := filepath.Join(cache, "rollcall-compat", "rust")
-	cmd := exec.CommandContext(t.Context(), "cargo", "build", "--quiet", "--locked", "--target-dir", target)
-	cmd.Dir = source(t, "rust")
-	output(t, cmd)
-	return []string{filepath.Join(target, "debug", "driver")}
-}
-
-// prepareJava compiles the driver with the folder of calls for this generation of the SDK.
-func prepareJava(version, calls string) func(*testing.T, string) []string {
-	return func(t *testing.T, dir string) []string {
-		src := source(t, "java")
-		paths := filepath.Join(dir, "classpath")
-		mvn := []string{"-q", "-B", "-f", filepath.Join(src, "pom.xml"), "-Dnacos.version=" + version, "-Dmdep.outputFile=" + paths}
-		if calls == "v2" {
-			mvn = append(mvn, "-Plogback")
-		}
-		output(t, exec.CommandContext(t.Context(), "mvn", append(mvn, "dependency:build-classpath")...))
-		list, err := os.ReadFile(paths)
-		if err != nil {
-			t.Fatal(err)
-		}
-		classpath := strings.TrimSpace(string(list))
-		compile := []string{"-cp", classpath, "-d", dir}
-		for _, folder := range []string{"common", calls} {
-			files, err := filepath.Glob(filepath.Join(src, folder, "*.java"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			compile = append(compile, files...)
-		}
-		output(t, exec.CommandContext(t.Context(), "javac", compile...))
-		return []string{
-			"java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Duser.home=.", // the folder of the client
-			"-cp", dir + string(os.PathListSeparator) + classpath, "Driver", version,
-		}
-	}
-}
-
-// source returns the absolute path of a driver's folder.
-func source(t *testing.T, folder string) string {
-	t.Helper()
-	path, err := filepath.Abs(folder)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-// output runs a command. If it fails, the test fails with its output.
-func output(t *testing.T, cmd *exec.Cmd) {
-	t.Helper()
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", strings.Join(cmd.Args, " "), err, out)
-	}
 }

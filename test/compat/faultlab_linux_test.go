@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -194,7 +193,7 @@ func (l *lab) addresses() string {
 
 func (l *lab) run(name string, args ...string) {
 	l.t.Helper()
-	output(l.t, exec.CommandContext(l.t.Context(), name, args...))
+	execute(l.t, name, args...)
 }
 
 func (l *lab) must(err error) {

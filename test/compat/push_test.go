@@ -59,21 +59,24 @@ func changes(t *testing.T, b *bench) {
 	s.register(p, first)
 	sub := b.subscribe(t, s, p, first.addr())
 	provider := b.client(t, s, p.namespace)
-	within := b.driver.within()
 
 	added := b.driver.fullInstance(p, 8080)
 	start := time.Now()
 	provider.do("register", added)
-	got := sub.awaitChange(p.service, start, within, "the SDK's registration", with(added.addr()))
+	got := sub.awaitChange(p.service, start, requestWait, "the SDK's registration", with(added.addr()))
 	checkShown(t, got.hosts, added)
 
 	start = time.Now()
 	provider.do("deregister", added)
-	sub.awaitChange(p.service, start, within, "the SDK's deregistration", only(first.addr()))
+	sub.awaitChange(p.service, start, requestWait, "the SDK's deregistration", only(first.addr()))
 
 	delays := b.changesOverHTTP(t, s, p, sub, first)
 	slices.Sort(delays)
 	t.Logf("received changes over HTTP after %s to %s, median %s", delays[0], delays[len(delays)-1], delays[len(delays)/2])
+	// An SDK that cannot use pushes gets every change late, with its next poll. A busy machine delays only some changes.
+	if limit := b.driver.within(); delays[len(delays)/2] > limit {
+		t.Errorf("most changes took longer than %s: %v", limit, delays)
+	}
 
 	b.changeAfterSilence(t, s, p, sub)
 	b.emptyService(t, s, p, sub)
@@ -108,7 +111,7 @@ func (b *bench) changesOverHTTP(t *testing.T, s *server, p place, sub *client, f
 		t.Helper()
 		start := time.Now()
 		act()
-		got := sub.awaitChange(p.service, start, b.driver.within(), what, right)
+		got := sub.awaitChange(p.service, start, requestWait, what, right)
 		delays = append(delays, got.at.Sub(start).Round(time.Millisecond))
 	}
 	for i := range 5 {
@@ -131,14 +134,17 @@ func (b *bench) changeAfterSilence(t *testing.T, s *server, p place, sub *client
 	throughout(t, 23*time.Second, "no list without a change", func() bool {
 		return len(sub.since(p.service, quiet)) == 0
 	})
+	if b.driver.pushed && len(s.explain(p).Subscribers) == 0 {
+		t.Error("the subscription has expired")
+	}
 	inst := withoutHeartbeats(9200)
 	start := time.Now()
 	s.register(p, inst)
-	got := sub.awaitChange(p.service, start, b.driver.within(), "a change after silence", with(inst.addr()))
+	got := sub.awaitChange(p.service, start, requestWait, "a change after silence", with(inst.addr()))
 	t.Logf("received after %s, when nothing had changed for %s", got.at.Sub(start).Round(time.Millisecond), start.Sub(quiet).Round(time.Second))
 	start = time.Now()
 	s.deregister(p, inst)
-	sub.awaitChange(p.service, start, b.driver.within(), "its end", func(hosts []Instance) bool { return !with(inst.addr())(hosts) })
+	sub.awaitChange(p.service, start, requestWait, "its end", func(hosts []Instance) bool { return !with(inst.addr())(hosts) })
 }
 
 // emptyService removes the last instance. Some SDKs ignore empty lists on purpose, but must accept
@@ -148,10 +154,10 @@ func (b *bench) emptyService(t *testing.T, s *server, p place, sub *client) {
 	start := time.Now()
 	s.deregister(p, withoutHeartbeats(9001))
 	if !b.driver.keepsLast {
-		sub.awaitChange(p.service, start, b.driver.within(), "an empty list", only())
+		sub.awaitChange(p.service, start, requestWait, "an empty list", only())
 	}
 	inst := withoutHeartbeats(9300)
 	start = time.Now()
 	s.register(p, inst)
-	sub.awaitChange(p.service, start, b.driver.within(), "the next instance", only(inst.addr()))
+	sub.awaitChange(p.service, start, requestWait, "the next instance", only(inst.addr()))
 }

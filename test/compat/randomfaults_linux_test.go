@@ -57,7 +57,6 @@ func prepareFaults(t *testing.T) prepared {
 		t.Fatalf("the faults need %s, which is not installed; install iproute2 and nftables", tool)
 	}
 	programs := prepared{Binary: rollcall(t), Commands: map[string][]string{}}
-	dir := t.TempDir()
 	for _, d := range chosen(t) {
 		if tool := d.missing(); tool != "" {
 			t.Fatalf("%s needs %s, which is not installed; install it, or choose other SDKs", d.name, tool)
@@ -65,7 +64,7 @@ func prepareFaults(t *testing.T) prepared {
 		if !d.logsIn {
 			t.Fatalf("%s cannot log in; choose other SDKs", d.name)
 		}
-		programs.Commands[d.name] = d.prepare(t, folder(t, dir, d.name))
+		programs.Commands[d.name] = d.command(t)
 	}
 	return programs
 }

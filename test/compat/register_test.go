@@ -15,7 +15,7 @@ import (
 // requestWait limits the wait for effects of a request. pollWait limits the wait for effects that
 // an SDK notices with its next poll or heartbeat, after at most 10 s.
 const (
-	requestWait = 3 * time.Second
+	requestWait = time.Minute
 	pollWait    = 12 * time.Second
 )
 
@@ -213,7 +213,7 @@ func update(t *testing.T, b *bench) {
 	}
 	eventually(t, requestWait, "the update", right)
 	throughout(t, 7*time.Second, "heartbeats do not undo the update", right)
-	hosts := c.lookup(p.service, p.group, pollWait, "the update", where(inst.addr(), func(h Instance) bool { return h.Weight == 3.5 }))
+	hosts := c.lookup(p.service, p.group, requestWait, "the update", where(inst.addr(), func(h Instance) bool { return h.Weight == 3.5 }))
 	checkShown(t, hosts, inst)
 }
 

@@ -123,7 +123,7 @@ func (s *server) call(method, path string, params url.Values) string {
 // send is like call, with a body.
 func (s *server) send(method, path string, params url.Values, content string) string {
 	s.t.Helper()
-	client := http.Client{Timeout: 5 * time.Second}
+	client := http.Client{Timeout: requestWait}
 	req, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.addr+path+"?"+params.Encode(), strings.NewReader(content))
 	if err != nil {
 		s.t.Fatal(err)

@@ -128,7 +128,7 @@ func readWithJava(t *testing.T, all []sample) []javaVerdict {
 	}
 	src := filepath.Join(source(t, "java"), "syntax")
 	paths := filepath.Join(t.TempDir(), "classpath")
-	output(t, exec.CommandContext(t.Context(), "mvn", "-q", "-B", "-f", filepath.Join(src, "pom.xml"), "-Dmdep.outputFile="+paths, "dependency:build-classpath"))
+	execute(t, "mvn", "-q", "-B", "-f", filepath.Join(src, "pom.xml"), "-Dmdep.outputFile="+paths, "dependency:build-classpath")
 	classpath, err := os.ReadFile(paths)
 	if err != nil {
 		t.Fatal(err)

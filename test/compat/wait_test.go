@@ -7,21 +7,21 @@ import (
 	"time"
 )
 
-// tick is how often conditions are checked.
+// tick is how often conditions are checked at first. Long waits check less often.
 const tick = 20 * time.Millisecond
 
 // holds reports whether ok returns true within a time.
 func holds(within time.Duration, ok func() bool) bool {
-	ticker := time.NewTicker(tick)
-	defer ticker.Stop()
-	deadline := time.Now().Add(within)
-	for !ok() {
-		if time.Now().After(deadline) {
+	for began := time.Now(); ; {
+		waited := time.Since(began) // read first, so that the last check begins after the limit
+		if ok() {
+			return true
+		}
+		if waited > within {
 			return false
 		}
-		<-ticker.C
+		time.Sleep(min(max(waited/10, tick), 5*tick))
 	}
-	return true
 }
 
 // eventually fails the test if ok does not return true within a time.

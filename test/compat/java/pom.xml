@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Names what the Java driver is compiled against; the tests set nacos.version
-     and take the class path from dependency:build-classpath. -->
+     and get the libraries with dependency:copy-dependencies. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.github.rollcall-registry</groupId>
