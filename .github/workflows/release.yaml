@@ -11,8 +11,13 @@ jobs:
   check:
     uses: ./.github/workflows/check.yaml
 
+  compat:
+    uses: ./.github/workflows/check.yaml
+    with:
+      target: compat
+
   publish:
-    needs: check
+    needs: [check, compat]
     runs-on: ubuntu-24.04 # has gh, skopeo and helm
     timeout-minutes: 90
     permissions:

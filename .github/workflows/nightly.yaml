@@ -1,0 +1,30 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    strategy:
+      fail-fast: false
+      matrix:
+        target:
+          - api-check
+          - compat
+          - compat-config
+          - examples
+          - fuzz
+          - release-test
+          - test-deployments
+          - test-faults
+          - test-long
+          - test-memory
+          - vuln
+    uses: ./.github/workflows/check.yaml
+    with:
+      target: ${{ matrix.target }}
