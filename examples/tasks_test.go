@@ -116,7 +116,11 @@ func tasks(webhook string) map[string]task {
 			replace: []string{"localhost", "127.0.0.1"},
 			skip:    []string{"mv rollcall-data"}, // test/upgrade has the earlier releases
 		},
-		"problems.md": {setup: running},
+		"problems.md": {
+			setup:   running + prod,
+			replace: []string{"unsilence 3", "unsilence 1"},
+			skip:    []string{"problems resolve"}, // a problem takes minutes to open
+		},
 		"security.md": {
 			next:  "security-reference.md",
 			setup: "head -c 48 /dev/urandom | base64 > nacos-key; printf 'a password of alice' > password\n",
@@ -124,11 +128,6 @@ func tasks(webhook string) map[string]task {
 				"rollcall login nacos", "rollcall login --password-file admin-password nacos",
 				"users add alice", "users add alice --new-password-file password",
 			},
-		},
-		"silences.md": {
-			setup:   running + prod,
-			replace: []string{"unsilence 3", "unsilence 1"},
-			skip:    []string{"problems resolve"}, // a problem takes minutes to open
 		},
 		"troubleshooting.md": {
 			setup:   running + orders,

@@ -87,21 +87,27 @@ func (m *Manual) serve(x *httpd.Exchange) {
 		m.fail(x, err)
 		return
 	}
-	english, isChinese := strings.CutPrefix(name, chinese+"/")
 	switch {
 	case b.assets[name] != nil:
 		m.send(x, b.assets[name])
-	case english == searchPage:
+	case strings.TrimPrefix(name, chinese+"/") == searchPage:
 		m.search(x, b, name)
 	case b.pages[name] != nil:
 		m.show(x, 200, b.view(name))
-	case isChinese && b.pages[english] != nil:
-		redirect(x, "../"+english)
 	default:
-		v := b.view(name)
-		v.Title = v.Words.NotFound
-		m.show(x, 404, v)
+		m.missing(x, b, name)
 	}
+}
+
+// missing answers a request for a page that the manual does not have.
+func (m *Manual) missing(x *httpd.Exchange, b *book, name string) {
+	if page, ok := b.substitute(name); ok {
+		redirect(x, rootOf(name)+page)
+		return
+	}
+	v := b.view(name)
+	v.Title = v.Words.NotFound
+	m.show(x, 404, v)
 }
 
 // send answers with an asset, unless the browser has it already.

@@ -1,0 +1,50 @@
+package manual
+
+import (
+	"path"
+	"strings"
+)
+
+// Runbooks, chat messages and released programs link to the manual, so its released addresses keep working.
+
+// movedPages returns the new place of each page that is gone. A browser keeps the anchor when it follows the redirect.
+func movedPages() map[string]string {
+	return map[string]string{
+		"silences.md":           "problems.md",
+		"problems-reference.md": "problems.md",
+	}
+}
+
+// formerAnchors returns, for a section of an English page, the anchors of the removed sections that it replaces or links to.
+// They apply to the translation too.
+func formerAnchors() map[place][]string {
+	return map[place][]string{
+		{"backups-reference.md", "encrypted-backups"}: {"rotate-the-key", "更换密钥"},
+	}
+}
+
+// substitute returns the page to show for a name that has none: its new place, or the English page if there is no translation.
+func (b *book) substitute(name string) (page string, ok bool) {
+	page, isChinese := strings.CutPrefix(name, chinese+"/")
+	if moved, ok := movedPages()[page]; ok {
+		page = moved
+	}
+	if translation := path.Join(chinese, page); isChinese && b.pages[translation] != nil {
+		return translation, true
+	}
+	return page, b.pages[page] != nil
+}
+
+// addFormerAnchors adds the former anchors to the headings in the HTML of a page.
+func addFormerAnchors(name, html string) string {
+	for section, anchors := range formerAnchors() {
+		if section.name != strings.TrimPrefix(name, chinese+"/") {
+			continue
+		}
+		endOfTag := ` id="` + section.anchor + `">`
+		for _, anchor := range anchors {
+			html = strings.Replace(html, endOfTag, endOfTag+`<span id="`+anchor+`"></span>`, 1)
+		}
+	}
+	return html
+}
