@@ -183,10 +183,10 @@ func TestManualShowsTheTable(t *testing.T) {
 		outcomes = append(outcomes, outcome)
 		english = append(english, fmt.Sprintf("| %s | %s %s", r.disk, r.when, outcome))
 	}
-	if got := rowsOf(t, "starts.md", "| has data |", "| is empty |"); !slices.Equal(got, english) {
+	if got := rowsOf(t, "backups-reference.md", "| has data |", "| is empty |"); !slices.Equal(got, english) {
 		t.Errorf("the manual should have these rows:\n%s", strings.Join(english, "\n"))
 	}
-	if got := rowsOf(t, "zh-CN/starts.md", "| 有数据 |", "| 为空 |"); !slices.EqualFunc(got, outcomes, strings.HasSuffix) {
+	if got := rowsOf(t, "zh-CN/backups-reference.md", "| 有数据 |", "| 为空 |"); !slices.EqualFunc(got, outcomes, strings.HasSuffix) {
 		t.Errorf("the Chinese rows should end with:\n%s", strings.Join(outcomes, "\n"))
 	}
 }

@@ -160,7 +160,8 @@ func (d *doctor) checkServer(ctx context.Context) finding {
 		return action(seeMembers, "%s is not ready: %s", d.server, text)
 	}
 	if resp.Header.Get(opsv1.StateHeader) == opsv1.StateWaiting {
-		return action("For the next steps, see "+d.server.JoinPath("/docs/starts.md").String(), "%s: %s", d.server, text)
+		manual := d.server.JoinPath("/docs/backups-reference.md").String() + "#servers-that-wait-or-hold"
+		return action("For the next steps, see "+manual, "%s: %s", d.server, text)
 	}
 	if resp.StatusCode != http.StatusOK {
 		return action("See the server's log.", "%s answers %s: %s", d.server, resp.Status, strings.TrimSpace(string(text)))
