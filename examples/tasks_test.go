@@ -79,17 +79,16 @@ func tasks(webhook string) map[string]task {
 			skip: []string{"kubectl", "chart-password"},
 		},
 		"cluster-reference.md": {
-			replace: []string{"96e56c67", secondMember},
+			replace: []string{"96e56c67", secondMember, "3f2a91", ""},
 			before:  map[string]string{"members remove": threeMembers + "\nkill ${others[1]}; wait ${others[1]}"},
 			skip:    []string{"members recover"}, // other machines
 		},
-		"connect.md":          {setup: running + "rollcall namespaces add dev\nrollcall register -n dev orders 127.0.0.1:8080\necho 'a: 1' | rollcall config publish -n dev orders.yaml\n"},
-		"cluster-settings.md": {setup: running, replace: []string{"3f2a91", ""}},
-		"company-login.md":    {setup: running + "rollcall namespaces add dev\nrollcall roles add dev nacos\n", skip: []string{"--sso", "--device", "--account"}},
-		"concepts.md":         {setup: running},
-		"dns.md":              {},
-		"importing.md":        {},
-		"monitoring.md":       {setup: running + "mkdir -p deploy/prometheus\n", skip: []string{"cd deploy"}},
+		"connect.md":       {setup: running + "rollcall namespaces add dev\nrollcall register -n dev orders 127.0.0.1:8080\necho 'a: 1' | rollcall config publish -n dev orders.yaml\n"},
+		"company-login.md": {setup: running + "rollcall namespaces add dev\nrollcall roles add dev nacos\n", skip: []string{"--sso", "--device", "--account"}},
+		"concepts.md":      {setup: running},
+		"dns.md":           {},
+		"importing.md":     {},
+		"monitoring.md":    {setup: running + "mkdir -p deploy/prometheus\n", skip: []string{"cd deploy"}},
 		"moving.md": {
 			next: "moving-reference.md",
 			setup: nacos +

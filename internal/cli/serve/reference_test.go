@@ -51,7 +51,7 @@ needs. It prints [what a start would do](backups-reference.md#what-a-start-does)
   ~tls.cert~ and ~backup-to~. It refuses those too if they would erase a value from a variable or the file.
 - **In a cluster,** most settings apply to one member. A "cluster-wide setting" has one active value for all members.
   For settings marked "Should match on all members", Rollcall reports any difference. See
-  [Settings of a cluster](cluster-settings.md).
+  [Settings of a cluster](cluster-reference.md#settings-of-a-cluster).
 - **SIGHUP** reloads the file. Settings marked "Reloaded on SIGHUP" take effect at once. Other changes need a restart,
   and are listed in the log.
 - **Kubernetes** injects variables for each Service, which can collide with settings. For example, a Service named
