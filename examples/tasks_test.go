@@ -76,7 +76,7 @@ func tasks(webhook string) map[string]task {
 				"rollcall login":   "until rollcall ready; do sleep 0.2; done",
 				"rollcall members": threeMembers,
 			},
-			skip: []string{"kubectl", "chart-password"},
+			skip: []string{"kubectl", "chart-password", "mv rollcall-data"}, // test/upgrade has the earlier releases
 		},
 		"cluster-reference.md": {
 			replace: []string{"96e56c67", secondMember, "3f2a91", ""},
@@ -113,7 +113,6 @@ func tasks(webhook string) map[string]task {
 			setup: "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -addext subjectAltName=IP:127.0.0.1 " +
 				"-keyout key.pem -out cert.pem && cp cert.pem ca.pem\n",
 			replace: []string{"localhost", "127.0.0.1"},
-			skip:    []string{"mv rollcall-data"}, // test/upgrade has the earlier releases
 		},
 		"problems.md": {
 			setup:   running + prod,

@@ -3,7 +3,7 @@
 // their flags, and the settings with their names.
 //
 // testdata/released.txt has a line for each of them as of the last release. The test fails if a
-// line is missing today; new names are allowed. docs/releases.md says how to deprecate something.
+// line is missing today; new names are allowed. docs/upgrade.md says how to deprecate something.
 // To remove something after its deprecation, or something that never worked, delete its line and
 // give the reason in the commit.
 //

@@ -10,6 +10,7 @@ import (
 // movedPages returns the new place of each page that is gone. A browser keeps the anchor when it follows the redirect.
 func movedPages() map[string]string {
 	return map[string]string{
+		"releases.md":           "upgrade.md",
 		"cluster-settings.md":   "cluster-reference.md",
 		"starts.md":             "backups-reference.md",
 		"silences.md":           "problems.md",
@@ -22,6 +23,8 @@ func movedPages() map[string]string {
 func formerAnchors() map[place][]string {
 	return map[place][]string{
 		{"backups-reference.md", "encrypted-backups"}: {"rotate-the-key", "更换密钥"},
+		{"operations.md", "upgrade"}:                  {"skip-a-release", "跨版本升级", "go-back", "回退"},
+		{"upgrade.md", "go-back"}:                     {"if-you-must-go-back", "如果需要回退"},
 	}
 }
 

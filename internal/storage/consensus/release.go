@@ -32,7 +32,7 @@ var errReleaseTooOld = errors.New(tooOld + ", whose members need " + peer.Previo
 
 // besideTooOld returns the error with which this server stops after err, a [peer.ErrTooOld].
 func besideTooOld(err error) error {
-	return fmt.Errorf("%w; see \"Skip a release\" in docs/operations.md", err)
+	return fmt.Errorf("%w; see \"Skip a release\" in docs/upgrade.md", err)
 }
 
 // checkRelease returns an error only if the member with an ID runs and is too old.

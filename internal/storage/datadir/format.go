@@ -72,7 +72,7 @@ func (f format) write(dir string) error {
 }
 
 func newerError(path string, have, current int) error {
-	return fmt.Errorf("%w: %s has format %d and this version understands up to %d: start the newer version, or see \"Go back\" in docs/operations.md",
+	return fmt.Errorf("%w: %s has format %d and this version understands up to %d: start the newer version, or see \"Go back\" in docs/upgrade.md",
 		ErrNewer, path, have, current)
 }
 

@@ -47,7 +47,7 @@ func CheckDir(path, raftDir string) (string, error) {
 		return description, err
 	}
 	if report.InUse {
-		return "", fmt.Errorf("the data directory %s belongs to a running member: %w; see \"Skip a release\" in docs/operations.md", path, consensus.ErrTooOld)
+		return "", fmt.Errorf("the data directory %s belongs to a running member: %w; see \"Skip a release\" in docs/upgrade.md", path, consensus.ErrTooOld)
 	}
 	return description + "\nThe directory is from a release before " + consensus.PreviousRelease + ". The server will not start while any other member still runs a release that old.", nil
 }
@@ -81,7 +81,7 @@ func describeMigration(path string, report datadir.Report, space datadir.Space, 
 		wayBack = "Run `rollcall backup FILE` before the upgrade. Once all members are upgraded, the only way back is to restore that backup, which loses later changes"
 	}
 	return fmt.Sprintf("the data directory %s has format %d and will be copied and then migrated%s.\nEarlier versions cannot open format %d. %s. "+
-		"See \"Go back\" in docs/operations.md.",
+		"See \"Go back\" in docs/upgrade.md.",
 		path, report.Format, spaceWarning(space), datadir.CurrentFormat(), wayBack), nil
 }
 
