@@ -6,8 +6,9 @@ import (
 	"io/fs"
 )
 
-//go:embed *.md protocol/*.md zh-CN/*.md images
+//go:embed *.md protocol/*.md zh-CN/*.md internals/bench.md images
 var pages embed.FS
 
-// Pages returns the Markdown files for users, and their pictures. The pages for contributors are left out.
+// Pages returns the Markdown files for users, and their pictures. Of the pages for contributors, it has only
+// the one that describes a command.
 func Pages() fs.FS { return pages }

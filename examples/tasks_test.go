@@ -143,7 +143,6 @@ var testedElsewhere = map[string]string{
 	"install.md":         "testGoInstall, and TestInstallationPage in release",
 	"kubernetes.md":      "deploy/manual_test.go",
 	"notifications.md":   "deploy/manual_test.go",
-	"bench.md":           "internal/tools/bench",
 	"performance.md":     "bench/fleet",
 }
 

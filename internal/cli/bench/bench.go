@@ -27,7 +27,8 @@ const benchHelp = `Benchmark a running Rollcall, Nacos or other Nacos-compatible
 
 Each workload prepares the server, puts load on it, and then checks that the server has the data
 that it acknowledged. If data is missing, the result is invalid. The workload's instances and
-configurations are removed at the end. docs/bench.md describes the workloads and the method.
+configurations are removed at the end. For the workloads and the method, see
+docs/internals/bench.md.
 
 Do not run this command against a registry that is in use.`
 

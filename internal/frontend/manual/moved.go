@@ -10,6 +10,7 @@ import (
 // movedPages returns the new place of each page that is gone. A browser keeps the anchor when it follows the redirect.
 func movedPages() map[string]string {
 	return map[string]string{
+		"bench.md":              "internals/bench.md",
 		"releases.md":           "upgrade.md",
 		"cluster-settings.md":   "cluster-reference.md",
 		"starts.md":             "backups-reference.md",
