@@ -120,6 +120,7 @@ func (e *LastInstancesError) Phrase() phrase.Phrase {
 	if len(e.Services) > maxNamedServices {
 		names = append(names, "…")
 	}
-	return phrase.New("last-instances", "nothing was changed, because these services (%{count}d) would lose their last available instance: %s. To continue anyway, confirm the action (confirm=true)",
+	return phrase.New("last-instances", "nothing was changed, because these services (%{count}d) would lose their last available instance: %s. "+
+		"To continue anyway, confirm the action (confirm=true)",
 		len(e.Services), strings.Join(names, ", "))
 }

@@ -48,7 +48,7 @@ func (c *Core) deregisterEphemeral(ctx context.Context, commands ...*registry.De
 	if c.replica == nil || len(commands) == 0 {
 		return c.deregisterStandalone(ctx, commands)
 	}
-	return c.replica.Deregister(ctx, commands)
+	return c.replica.Deregister(ctx, slices.Clone(commands)) // the copy keeps the list of a standalone server on the stack
 }
 
 func (c *Core) deregisterStandalone(ctx context.Context, commands []*registry.Deregister) (last registry.Result, err error) {

@@ -45,7 +45,8 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 		for n := range s.Instances {
 			former.addReplaced(ctx, &s.Instances[n])
 		}
-		released, err = c.replica.Publish(ctx, cmd, true)
+		shared := *cmd // only what goes through the log is allocated
+		released, err = c.replica.Publish(ctx, &shared, true)
 	} else {
 		released, err = c.publishStandalone(ctx, cmd)
 	}

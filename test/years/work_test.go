@@ -207,20 +207,20 @@ func (l *life) usePersistentInstance() {
 // drainAndExpire takes instances out of traffic for a while. One that is disabled for good then expires.
 func (l *life) drainAndExpire() {
 	ctx := l.t.Context()
-	operator := l.members[cutOff].traffic
+	controller := l.members[cutOff].traffic
 	drained := l.veterans[0].process
 	maintained := l.startGRPC(drained.service, leader)
 	disabled := l.startHTTP(drained.service, cutOff)
 	carry := func(plan *traffic.Plan, err error) {
 		l.must(err)
-		l.must(operator.Carry(ctx, operator(), plan, false))
+		l.must(controller.Carry(ctx, operator(), plan, false))
 	}
 	const limit = 20 * time.Second
 	everywhere := func(registry.ServiceKey) bool { return true }
-	carry(operator.PlanInstances(ctx, traffic.Order{Action: traffic.Drain, For: limit}, drained.service, []registry.InstanceKey{drained.key()}))
+	carry(controller.PlanInstances(ctx, traffic.Order{Action: traffic.Drain, For: limit}, drained.service, []registry.InstanceKey{drained.key()}))
 	maintenance := traffic.Order{Action: traffic.Maintain, For: limit, Reason: "new kernel"}
-	carry(operator.PlanAddress(ctx, maintenance, traffic.Address{IP: maintained.ip}, everywhere))
-	carry(operator.PlanInstances(ctx, traffic.Order{Action: traffic.Disable}, disabled.service, []registry.InstanceKey{disabled.key()}))
+	carry(controller.PlanAddress(ctx, maintenance, traffic.Address{IP: maintained.ip}, everywhere))
+	carry(controller.PlanInstances(ctx, traffic.Order{Action: traffic.Disable}, disabled.service, []registry.InstanceKey{disabled.key()}))
 	l.kill(disabled)
 	l.pass(limit - tick)
 	for _, p := range []*process{drained, maintained, disabled} {

@@ -89,7 +89,8 @@ func (w *callerWait) predictFailure(c *remote.Client) {
 }
 
 func (w *callerWait) duration(callers *opsv1.Callers) (d time.Duration, why string) {
-	const spring = ", because Spring Cloud callers cache instance lists for up to 35s. If all your callers set spring.cloud.loadbalancer.cache.enabled=false, --wait 3s is enough"
+	const spring = ", because Spring Cloud callers cache instance lists for up to 35s. " +
+		"If all your callers set spring.cloud.loadbalancer.cache.enabled=false, --wait 3s is enough"
 	const others = " for the callers to refresh their caches and finish their calls; --wait overrides this time"
 	switch {
 	case w.isFixed:

@@ -22,7 +22,8 @@ func TestSlowCommitMakesAChangeProvisional(t *testing.T) {
 		m.registerHTTP(registration(k, generation(1)))
 		synctest.Wait()
 		if took := time.Since(began); took != naming.CommitTimeout || m.generation(k) != 1 || log.proposed.Load() != 2 {
-			t.Errorf("after %v the member lists generation %d and has made %d proposals, want %v, 1 and 2", took, m.generation(k), log.proposed.Load(), naming.CommitTimeout)
+			t.Errorf("after %v the member lists generation %d and has made %d proposals, want %v, 1 and 2",
+				took, m.generation(k), log.proposed.Load(), naming.CommitTimeout)
 		}
 	})
 }

@@ -221,7 +221,8 @@ func TestSnapshotKeepsLiveInstances(t *testing.T) {
 		connected := registration(key("10.0.0.2", 2, "DEFAULT"), generation(1))
 		away.registerHTTP(http)
 		away.Open("c1")
-		if _, err := away.Publish(t.Context(), testCause, naming.Slot{Service: orders, Client: "c1", Instances: []registry.Instance{connected.Instance}}); err != nil {
+		slot := naming.Slot{Service: orders, Client: "c1", Instances: []registry.Instance{connected.Instance}}
+		if _, err := away.Publish(t.Context(), testCause, slot); err != nil {
 			t.Fatal(err)
 		}
 		leader.catchUp()
@@ -639,7 +640,8 @@ func runConnections(t *testing.T, seed uint64) {
 	}
 	publish := func() {
 		on := open[len(open)-1]
-		if _, err := on.at.Publish(t.Context(), testCause, naming.Slot{Service: orders, Client: on.id, Instances: []registry.Instance{registration(k, generation(current)).Instance}}); err != nil {
+		slot := naming.Slot{Service: orders, Client: on.id, Instances: []registry.Instance{registration(k, generation(current)).Instance}}
+		if _, err := on.at.Publish(t.Context(), testCause, slot); err != nil {
 			t.Fatal(err)
 		}
 		note("connection %s publishes generation %d", on.id, current)
