@@ -153,7 +153,22 @@ function facts(s, i) {
       ${fact(t('heartbeat'), i.sinceBeat === undefined ? '' : ago(i.sinceBeat))}
       ${fact(t('overridden'), i.override ? overridden(i.override) : '')}
     </dl></section>
-    <section><h2>${t('metadata')}</h2>${metadataTable(i.metadata)}</section>`
+    ${i.entries ? entries(i) : html`<section><h2>${t('metadata')}</h2>${metadataTable(i.metadata)}</section>`}`
+}
+
+/**
+ * Draws each entry of an instance that callers get several times.
+ * @param {{ owners: { client?: string }[], entries: { weight: number, enabled: boolean, metadata?: Record<string, string>, clients: string[] }[] }} i
+ */
+function entries(i) {
+  return i.entries.map((entry, n) => html`<section class="entry"><h2>${t('entry.of', { place: n + 1, total: i.entries.length })}</h2>
+    <div class="card"><dl class="facts">
+      <div><dt>${t('client')}</dt><dd>${i.owners.filter((o) => entry.clients.includes(o.client ?? '')).map((o) => html`
+        <div>${plain(keeper({ owners: [o] }))} <small>${name(o.client)}</small></div>`)}</dd></div>
+      <div><dt>${t('state')}</dt><dd>${standing({ ...i, ...entry })}</dd></div>
+      <div><dt>${t('weight')}</dt><dd>${number(entry.weight, 2)}</dd></div>
+    </dl></div>
+    ${metadataTable(entry.metadata)}</section>`)
 }
 
 function overridden(o) {

@@ -197,6 +197,7 @@ export default {
   "ephemeral": "ephemeral",
   "owner.http": "HTTP client",
   "owner.connection": "connected client",
+  "entry.of": "Entry {place} of {total}",
   "owner.durable": "persistent",
   "overridden": "Changed by operators",
   "actions": "Actions",
