@@ -86,6 +86,7 @@ func (p *Pusher) push(s *service) {
 	// have been recorded.
 	p.store.HasSubscribers(s.key)
 
+	p.holdForProviders(s)
 	j := p.begin(s)
 	subs := p.subscribers(&j)
 	var cost time.Duration
@@ -219,6 +220,7 @@ func (p *Pusher) abandonWindows() []*service {
 	var remaining []*service
 	for _, s := range p.services {
 		s.window = nil
+		s.withdrawn = nil
 		if s.actionable() {
 			s.busy = true
 			s.queuedAt = time.Now()

@@ -25,6 +25,7 @@ type service struct {
 	lastChange       command.Instant // the time of the last change
 	affectsInstances bool            // a change affects an instance, and not only the settings
 	removal          bool            // a change is a removal; see isRemoval
+	withdrawn        map[string]bool // see noteWithdrawn
 
 	window       *wakeup       // ends the merge window; nil outside of a window
 	windowLength time.Duration // of the window; 0 for a quiet service
@@ -60,6 +61,7 @@ func (s *service) addChange(e *registry.Event) {
 	s.changes++
 	s.affectsInstances = s.affectsInstances || !settings
 	s.removal = s.removal || isRemoval(e)
+	s.noteWithdrawn(e)
 }
 
 // takeChanges returns the recorded changes and resets them.
@@ -72,6 +74,7 @@ func (s *service) takeChanges() (changes, commands int, changed command.Instant)
 	s.firstChange = command.Instant{}
 	s.affectsInstances = false
 	s.removal = false
+	s.withdrawn = nil
 	return changes, commands, changed
 }
 

@@ -125,7 +125,7 @@ func (s *Store) remove(sh *shard, r *record, m Meta, owner Owner) {
 	}
 	s.emit(sh, Event{
 		Kind: InstanceRemoved, At: m.At, Cause: m.Cause, Service: svc.key,
-		Instance: r.inst, Owner: owner, Revision: svc.changed(&m),
+		Instance: r.inst, Before: r.inst, Owner: owner, Revision: svc.changed(&m),
 	})
 	sh.noteIfEmpty(svc, m.At, s.cfg.EmptyServiceMemory)
 }

@@ -76,6 +76,8 @@ type Event struct {
 	// Instance is the state after the change, or the last state of a removed instance. It
 	// is nil for events that are about no instance.
 	Instance *Instance
+	// Before is the earlier state of an instance that has changed for readers or was removed. The history lacks it.
+	Before *Instance
 	// Base is what the owner registered, without an operator's override. It is set when a
 	// registration caused the event, so that it can be replayed.
 	Base *Instance

@@ -417,6 +417,7 @@ func (s *Store) refresh(sh *shard, r *record, m Meta, kind EventKind, owner Owne
 		s.count(was, -1)
 		s.count(now, 1)
 		r.inst = now
+		e.Before = was
 		e.Revision = r.svc.changed(&m)
 	}
 	e.Instance = r.inst
