@@ -18,7 +18,10 @@ const problemsFile = "problems"
 // problemSources returns the components that report problems.
 func (s *Server) problemSources(c *components) []problem.Source {
 	ofRestore := s.cfg.restoreProblems()
-	late := &monitoring.LatePushes{Delay: func() time.Duration { return c.grpc.CallDelay() + c.pusher.Delay() + c.conns.PushDelay() }}
+	late := &monitoring.LatePushes{
+		Delay: func() time.Duration { return c.grpc.CallDelay() + c.pusher.Delay() + c.conns.PushDelay() },
+		Log:   s.logger.With("component", "push"),
+	}
 	sources := []problem.Source{
 		c.keeper.Problems, c.backups.Problems, func() []problem.Problem { return slices.Clone(ofRestore) },
 		func() []problem.Problem { return s.aloneProblems(c.workers) },

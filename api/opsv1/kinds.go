@@ -19,7 +19,7 @@ const (
 	KindDiskSpace       = "disk-space"            // the disk of the data directory is nearly full
 	KindStorageFull     = "storage-full"          // the disk leaves no room for more configurations
 	KindMemoryFull      = "memory-full"           // the data leaves no memory for more
-	KindOverloaded      = "overloaded"            // large requests are refused for lack of memory
+	KindOverloaded      = "overloaded"            // large requests are refused for lack of memory, or pushes are late for lack of CPU time
 	KindCertificate     = "certificate"           // the certificate expires soon or has expired
 	KindLogin           = "login"                 // clients are refused, or a foreign signing key is accepted
 	KindNotifyFailing   = "notify-failing"        // a target of notifications takes no messages

@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"log/slog"
 	"sync"
 	"time"
 
@@ -18,6 +19,7 @@ const (
 type LatePushes struct {
 	// Delay returns how long pushes wait for the server itself now. It must not block.
 	Delay func() time.Duration
+	Log   *slog.Logger
 
 	mu       sync.Mutex
 	since    time.Time     // when the delay reached lateDelay; zero while it is lower
@@ -50,6 +52,9 @@ func (l *LatePushes) note(delay time.Duration, now time.Time) time.Duration {
 	case l.since.IsZero():
 		l.since = now
 	case now.Sub(l.since) >= lateFor:
+		if l.longest == 0 {
+			l.Log.Warn("the server is short of CPU time, and its pushes are late", "kind", opsv1.KindOverloaded, "delay", delay.Round(time.Second))
+		}
 		l.lastLate = now
 		l.longest = max(l.longest, delay)
 	}

@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -8,7 +9,7 @@ import (
 
 func TestLatePushes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var late LatePushes
+		late := LatePushes{Log: slog.New(slog.DiscardHandler)}
 		for _, step := range []struct {
 			name          string
 			delay         time.Duration

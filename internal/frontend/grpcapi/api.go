@@ -113,7 +113,8 @@ type API struct {
 	awaitInput    func() // may be nil
 	backlog       backlog
 
-	mu      sync.RWMutex
+	// mu is no RWMutex, at which each new connection would wait until a reader has had its turn on a busy processor.
+	mu      sync.Mutex
 	clients map[registry.ClientID]*client
 	// away has the clients that have gone to another server. The value is the time on the lease clock
 	// until which their instances stay, less [API.Excused].
@@ -166,8 +167,8 @@ func (a *API) newID(peer netip.AddrPort, millis int64) registry.ClientID {
 
 // client returns the client with this ID; nil if it has left.
 func (a *API) client(id registry.ClientID) *client {
-	a.mu.RLock()
-	defer a.mu.RUnlock()
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	return a.clients[id]
 }
 
@@ -180,8 +181,8 @@ func (a *API) forget(c *client) {
 
 // snapshot returns all clients, in no particular order.
 func (a *API) snapshot() []*client {
-	a.mu.RLock()
-	defer a.mu.RUnlock()
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	list := make([]*client, 0, len(a.clients))
 	for _, c := range a.clients {
 		list = append(list, c)

@@ -19,11 +19,12 @@ const (
 // backlog measures how long calls wait for the server, so that clients are not blamed for that time.
 // It is safe for concurrent use. All fields are durations, or times on the lease clock.
 type backlog struct {
-	longest     atomic.Int64 // wait since the latest tick
-	delay       atomic.Int64 // the longest wait between the latest two ticks
-	tickedAt    atomic.Int64
-	excused     atomic.Int64 // see [API.Excused]
-	giveUpUntil atomic.Int64
+	longest      atomic.Int64 // wait since the latest tick
+	delay        atomic.Int64 // the longest wait between the latest two ticks
+	waitingSince atomic.Int64 // see currentWait
+	tickedAt     atomic.Int64
+	excused      atomic.Int64 // see [API.Excused]
+	giveUpUntil  atomic.Int64
 }
 
 // note records the wait of a call.
@@ -38,21 +39,36 @@ func (b *backlog) tick(now time.Duration) {
 	passed := now - time.Duration(b.tickedAt.Swap(int64(now)))
 	delay := time.Duration(b.longest.Swap(0))
 	b.delay.Store(int64(delay))
-	if delay >= behindDelay {
-		b.excused.Add(int64(passed - passed/slowdown))
-	}
 	if delay >= giveUpDelay {
 		b.giveUpUntil.Store(int64(now + giveUpTime))
+	}
+	switch {
+	case b.mayHaveGivenUp(now): // no client can be expected to get through
+		b.excused.Add(int64(passed))
+	case delay >= behindDelay:
+		b.excused.Add(int64(passed - passed/slowdown))
 	}
 }
 
 // mayHaveGivenUp reports whether a connection that ends now may belong to a running client whose calls timed out.
-func (b *backlog) mayHaveGivenUp(now time.Duration) bool { return int64(now) < b.giveUpUntil.Load() }
+func (b *backlog) mayHaveGivenUp(now time.Duration) bool {
+	return int64(now) < b.giveUpUntil.Load() || b.currentWait(now) >= giveUpDelay
+}
+
+// currentWait returns how long [API.supervise] has been waiting, or 0.
+func (b *backlog) currentWait(now time.Duration) time.Duration {
+	if since := b.waitingSince.Load(); since != 0 {
+		return now - time.Duration(since)
+	}
+	return 0
+}
 
 // CallDelay returns how long calls have lately waited for the server's processors.
-func (a *API) CallDelay() time.Duration { return time.Duration(a.backlog.delay.Load()) }
+func (a *API) CallDelay() time.Duration {
+	return max(time.Duration(a.backlog.delay.Load()), a.backlog.currentWait(a.core.Now().Lease))
+}
 
-// Excused returns how much time since the start does not count in a wait for a client to register again, because
+// Excused returns how much time since the start does not count in a wait for a client to answer or return, because
 // the server was behind with its calls.
 func (a *API) Excused() time.Duration { return time.Duration(a.backlog.excused.Load()) }
 
@@ -60,14 +76,16 @@ func (a *API) Excused() time.Duration { return time.Duration(a.backlog.excused.L
 // Otherwise a server that is behind would repeat acknowledged pushes, and evict clients that have answered.
 func (a *API) supervise() {
 	now := a.core.Now()
-	clients := a.snapshot()
+	began := time.Now()
+	a.backlog.waitingSince.Store(int64(now.Lease))
+	clients := a.snapshot() // waits behind new connections
 	if a.awaitInput != nil && len(clients) > 0 {
-		began := time.Now()
 		a.awaitInput()
-		a.backlog.note(time.Since(began))
 	}
-	a.endWaits(now)
+	a.backlog.note(time.Since(began))
 	a.backlog.tick(a.core.Now().Lease)
+	a.backlog.waitingSince.Store(0)
+	a.endWaits(now)
 	for _, c := range clients {
 		c.expireRequests(now)
 		c.checkSilence(now)

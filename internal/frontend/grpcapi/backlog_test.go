@@ -33,6 +33,8 @@ func TestInstancesOutlastAConnectionThatWasKeptWaiting(t *testing.T) {
 		other, _ := r.join()
 		c.register(1)
 		other.register(2)
+		unheard, _ := r.join()
+		unheard.register(3)
 		expect := func(seconds int, want string) {
 			t.Helper()
 			for range seconds {
@@ -43,12 +45,12 @@ func TestInstancesOutlastAConnectionThatWasKeptWaiting(t *testing.T) {
 				t.Fatalf("after another %d s: listed %q, want %q", seconds, got, want)
 			}
 		}
-		expect(12, "1 2")
+		expect(12, "1 2 3")
 		c.session.Closed(false)
-		expect(80, "1 2")
-		expect(40, "2") // the wait ends although the server is still behind
+		expect(300, "1 2 3")
 		isBehind.Store(false)
-		expect(30, "2")
+		expect(15, "1 2 3")
+		expect(60, "2")
 		other.session.Closed(false)
 		expect(0, "")
 	})
@@ -90,4 +92,15 @@ func TestEmptyListIsNotNewerThanFirstInstance(t *testing.T) {
 			t.Errorf("got %s, want %s", x.answer.Tail, want)
 		}
 	})
+}
+
+func TestWaitsAreLongerWhileBehind(t *testing.T) {
+	for wait, want := range map[time.Duration]time.Duration{time.Millisecond: 0, behindDelay: 800 * time.Millisecond, giveUpDelay: time.Second} {
+		var b backlog
+		b.note(wait)
+		b.tick(time.Second)
+		if got := time.Duration(b.excused.Load()); got != want {
+			t.Errorf("calls wait %v: %v of a second are excused, want %v", wait, got, want)
+		}
+	}
 }

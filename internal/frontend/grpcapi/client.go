@@ -42,7 +42,7 @@ type client struct {
 	// the lease clock; 0 if it has not.
 	firstCheck atomic.Int64
 
-	// probed is when the client was sent a ClientDetectionRequest, on the lease clock; 0
+	// probed is when the client was sent a ClientDetectionRequest, on the lease clock less [API.Excused]; 0
 	// if there is none without a sign of life since. Only [API.Run] uses it.
 	probed time.Duration
 
@@ -205,11 +205,11 @@ func (c *client) checkSilence(now command.Instant) {
 	case silence < cfg.ProbeAfter:
 		c.probed = 0
 	case c.probed == 0:
-		c.probed = now.Lease
+		c.probed = max(now.Lease-c.api.Excused(), 1)
 		if !c.send(&serverRequest{kind: grpcv2.ClientDetection, write: grpcv2.AppendClientDetection, timeout: cfg.ProbeTimeout}) {
 			c.timeOut("the client sent nothing for " + cfg.ProbeAfter.String() + " and could not be probed")
 		}
-	case now.Lease-c.probed >= cfg.ProbeTimeout:
+	case now.Lease-c.api.Excused()-c.probed >= cfg.ProbeTimeout:
 		c.timeOut("no answer to a probe for " + cfg.ProbeTimeout.String())
 	}
 }

@@ -124,8 +124,8 @@ func (a *API) Waiting(sub *registry.Subscriber) (since command.Instant, waiting 
 
 // Agents counts the registered clients by name and version of their SDK.
 func (a *API) Agents() map[string]int {
-	a.mu.RLock()
-	defer a.mu.RUnlock()
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	counts := map[string]int{}
 	for _, c := range a.clients {
 		if who := c.identity.Load(); who != nil {

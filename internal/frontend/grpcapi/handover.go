@@ -98,8 +98,8 @@ func (c *client) mayReconnect(now time.Duration) bool {
 
 // Count returns the number of [API.Connections].
 func (a *API) Count() (n int) {
-	a.mu.RLock()
-	defer a.mu.RUnlock()
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	for _, c := range a.clients {
 		if c.identity.Load() != nil {
 			n++

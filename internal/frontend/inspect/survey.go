@@ -12,7 +12,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
-	"github.com/rollcall-registry/rollcall/internal/problem/judge"
 )
 
 // survey is the registry at one moment, grouped by application. It is made for one answer. It has the
@@ -125,10 +124,9 @@ func (in *Inspector) survey(ctx context.Context) (*survey, error) {
 
 // forgetLossesExcept leaves only the missing processes at a canonical IP address.
 func (s *survey) forgetLossesExcept(ip string) {
-	isElsewhere := func(losses []judge.Departure) bool { return registry.CanonicalIP(losses[0].IP) != ip }
 	for _, a := range s.apps {
 		if a.remembered != nil {
-			a.remembered.Missing = slices.DeleteFunc(a.remembered.Missing, isElsewhere)
+			a.remembered.KeepMissingAt(ip)
 		}
 	}
 }

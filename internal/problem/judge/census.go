@@ -30,6 +30,11 @@ type Remembered struct {
 	DubboServices []string
 }
 
+// KeepMissingAt leaves only the missing processes at a canonical IP address.
+func (r *Remembered) KeepMissingAt(ip string) {
+	r.Missing = slices.DeleteFunc(r.Missing, func(losses []Departure) bool { return registry.CanonicalIP(losses[0].IP) != ip })
+}
+
 // removedProcesses returns the missing processes that are no longer registered.
 func (j *Judge) removedProcesses(a *app) [][]*instance {
 	return slices.DeleteFunc(j.missingProcesses(a), func(process []*instance) bool { return slices.ContainsFunc(process, isRegistered) })
