@@ -93,10 +93,10 @@ func (s *Scheduler) accept(ctx context.Context, others []start.Backup, cause com
 	for id, number := range numbers {
 		next.Replaces[id] = max(number, l.lastNumbers[id])
 	}
-	if err := s.leaveLine(ctx, p, next, cause, "the current data is confirmed; its backups now use the cluster ID "+next.ID); err != nil {
+	if err := s.leaveLine(ctx, p, next, cause, "the server keeps its own data; new backups use the cluster ID "+next.ID); err != nil {
 		return "", err
 	}
-	s.log.Warn("the current data is confirmed; its backups now use a new cluster ID", "id", next.ID, "before", next.previous())
+	s.log.Warn("the server keeps its own data instead of a backup; new backups use a new cluster ID", "id", next.ID, "before", next.previous())
 	return next.ID, nil
 }
 

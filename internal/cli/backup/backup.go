@@ -35,7 +35,7 @@ only when the new backup is complete.
 Keep the file secret, or encrypt it with --recipient. It contains signing keys, access key secrets
 and password hashes, so anybody who reads it can act as an administrator.
 
-For scheduled backups, start the server with --backup-to.`,
+For scheduled backups, start the server with --backup-to. "rollcall backups" lists them.`,
 		Example: `  rollcall backup registry.backup
   rollcall backup --recipient age1... registry.backup.age`,
 		Args: program.NonEmptyArgs(0, 1),
@@ -67,7 +67,7 @@ func ExportCommand(p *program.Process) *cobra.Command {
 		Short: "Export the persistent data of a running server as JSON Lines",
 		Long: `Export the persistent data of a running server to a file or to standard output, with one JSON object
 per line. The output is for other programs, and cannot be restored. For backups, use "rollcall
-backup".`,
+backup". For configurations as files, use "rollcall config export".`,
 		Example: "  rollcall export | jq .instance",
 		Args:    program.NonEmptyArgs(0, 1),
 	}

@@ -27,7 +27,8 @@ func ListCommand(p *program.Process) *cobra.Command {
 		Short: "List the scheduled backups that the server has written",
 		Long: `List the scheduled backups in a folder or in s3://BUCKET/PREFIX. This needs no running server and no
 private key. Without an argument, the command asks the server for the backups in its --backup-to
-location. The INSTANCES column shows the number of persistent instances.
+location. The INSTANCES column shows the number of persistent instances. To make a backup now, use
+"rollcall backup".
 
 --verify reads every backup and checks its checksum. The exit code is 1 if a backup is damaged or no
 backup exists.

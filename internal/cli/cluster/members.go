@@ -57,7 +57,7 @@ to other members. Clients that ignore the redirect are disconnected. The command
 clients have left, and fails if any of them reconnect to the member.
 
 You may shorten the ID to its first characters. Without an ID, the command drains the member at
---server.`,
+--server. To take an application out of traffic, use "rollcall drain".`,
 		Example: "  rollcall members drain --server 10.0.0.1:8848",
 		Args:    program.Args(0, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {

@@ -49,7 +49,7 @@ The command also reports these conflicts between the server's data and its backu
 
 Run the command without --yes first, to see which configurations running applications would lose.
 With --yes, the server keeps its own data, and writes future backups under a new cluster ID. No
-backup is deleted.`,
+backup is deleted. If the backups were newer, running applications get the outdated configurations.`,
 		Example: "  rollcall settings apply\n  rollcall settings apply --yes",
 		Args:    program.Args(0, 1),
 	}

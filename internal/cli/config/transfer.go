@@ -154,7 +154,7 @@ func importCommand(p *program.Process) *cobra.Command {
 configuration already exists with different content, you must choose --overwrite or --skip-existing.
 On Rollcall, the import is atomic. Unlike "config apply", an import does not make the folder the
 owner of the configurations. With --group, the files may also be directly in DIR, as in a mounted
-ConfigMap.
+ConfigMap. To copy from a running registry, use "rollcall import".
 
 The command also reads a dump of Nacos's MySQL database, which may be compressed with gzip or ZIP.
 By default, all namespaces are imported, and --namespace selects one of them. If the dump has only

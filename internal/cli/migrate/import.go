@@ -39,7 +39,8 @@ func ImportCommand(p *program.Process) *cobra.Command {
 		Short: "Copy the stored data of another registry, or check that nothing is missing",
 		Long: `Copy the stored data of another registry: namespaces, services, health check settings, persistent
 instances, configurations with their gray releases, users, roles, permissions and switches. To copy
-the ephemeral instances of running clients, use "rollcall mirror".
+the ephemeral instances of running clients, use "rollcall mirror". To read a folder, a ZIP file or a
+MySQL dump, use "rollcall config import".
 
 The command lists what it creates or changes. If it cannot import an item, it reports the item and
 exits with 1. Regular expressions in permissions are translated to * wildcards.

@@ -53,7 +53,9 @@ register there later are also drained. "rollcall maintenance" lists everything o
 --deregister cannot remove the instance of a connected gRPC client. Such an instance stays
 drained, and the exit code is 1.
 
-On a Nacos server, drain only sets the weight to 0, which Dubbo ignores.`,
+On a Nacos server, drain only sets the weight to 0, which Dubbo ignores.
+
+To prepare a Rollcall server for a restart, use "rollcall members drain".`,
 		Example: `  rollcall drain 10.0.0.7:8080 -- systemctl restart orders
   rollcall drain orders 10.0.0.7:8080
   rollcall drain --wait 30s --deregister orders 10.0.0.7:8080

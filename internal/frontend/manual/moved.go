@@ -24,6 +24,7 @@ func movedPages() map[string]string {
 func formerAnchors() map[place][]string {
 	return map[place][]string{
 		{"backups-reference.md", "encrypted-backups"}: {"rotate-the-key", "更换密钥"},
+		{"compatibility.md", "versions-of-nacos"}:     {"nacoss-own-tests", "nacos-自己的测试"},
 		{"operations.md", "upgrade"}:                  {"skip-a-release", "跨版本升级", "go-back", "回退"},
 		{"upgrade.md", "go-back"}:                     {"if-you-must-go-back", "如果需要回退"},
 	}

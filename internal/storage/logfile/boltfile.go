@@ -93,11 +93,11 @@ func (f *boltFile) walk(buckets map[string]func(key, value []byte) error) error 
 	return f.tree(f.root, nil, nil, func(name, header []byte, bucket bool) error {
 		fn := buckets[string(name)]
 		if fn == nil || !bucket || len(header) < 16 {
-			return fmt.Errorf("%q is not a bucket of the log", name)
+			return fmt.Errorf("the file has an unknown or damaged section %q", name)
 		}
 		visit := func(key, value []byte, bucket bool) error {
 			if bucket {
-				return fmt.Errorf("there is a bucket in %q", name)
+				return fmt.Errorf("the section %q contains another section", name)
 			}
 			return fn(key, value)
 		}
