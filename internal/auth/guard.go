@@ -185,7 +185,8 @@ func (g *Guard) identify(c Credentials) (Identity, error) {
 		}
 		return Identity{}, refuse(NoCredentials, "no user is assigned to the client certificate %q: log in, or have an administrator assign a user", subject)
 	}
-	return Identity{}, Refuse(NoCredentials, phrase.New("no-credentials", `the request has no credentials: log in with a user and password, or send a token as "Authorization: Bearer TOKEN"`))
+	return Identity{}, Refuse(NoCredentials, phrase.New("no-credentials", "the request has no credentials: "+
+		`log in, use an access key, or send a token as "Authorization: Bearer TOKEN"; if the client has a password, look for its refused login`))
 }
 
 // rightsOf returns the current rights of an identity, or nil if its credential has been revoked or
