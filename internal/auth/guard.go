@@ -19,8 +19,9 @@ import (
 
 // Config has the settings of a [Guard].
 type Config struct {
-	TokenTTL          time.Duration `config:"login.token-ttl" scope:"cluster" help:"How long a login is valid. Clients renew it automatically."`
-	MinPasswordLength int           `config:"login.min-password-length" scope:"cluster" help:"Minimum number of characters in a new password, or 0 for no minimum."`
+	TokenTTL time.Duration `config:"login.token-ttl" scope:"cluster" help:"How long a login is valid. Clients renew it automatically."`
+	// MinPasswordLength does not apply to existing passwords or to imported hashes.
+	MinPasswordLength int `config:"login.min-password-length" scope:"cluster" help:"Minimum number of characters in a new password, or 0 for no minimum."`
 	// NacosKey, if set, is the signing key of a Nacos server. Its tokens are accepted before
 	// NacosKeyUntil.
 	NacosKey      string    `config:"-"`
