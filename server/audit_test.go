@@ -47,6 +47,7 @@ func TestAuditTrail(t *testing.T) {
 	s.send(alice, "GET /rollcall/v1/config"+key, "")
 	s.send(alice, "GET /rollcall/v1/configs?namespace=dev", "")
 	s.send(alice, "GET /rollcall/v1/configs?namespace=dev&text=no"+secretContent, "")
+	s.send(alice, "GET /rollcall/v1/configs?namespace=dev&content=true", "")
 	s.send(alice, "GET /rollcall/v1/configs/export?namespace=dev", "")
 	s.send(alice, "POST /nacos/v1/ns/service?namespaceId=dev&serviceName=orders&metadata=key%3D"+secretContent, "")
 	s.send("", "GET /nacos/v1/ns/instance/list?namespaceId=dev&serviceName=a&username=alice&password=a+password+of+alice", "")
@@ -64,7 +65,7 @@ func TestAuditTrail(t *testing.T) {
 	}
 
 	const ofAlice = "access refused, access refused, change requested, config changed, config fetched, config read, config read, " +
-		"configs searched, exported, logged in, logged in"
+		"config read, configs searched, exported, exported, logged in, logged in"
 	for _, tt := range []struct{ token, query, want string }{
 		{s.admin, "actor=alice", ofAlice},
 		{s.admin, "actor=alice&namespace=dev", ofAlice},
@@ -103,7 +104,7 @@ func TestEachContentLeavesARecord(t *testing.T) {
 			continue
 		}
 		for _, query := range []string{
-			"grayName=beta&id=1&nid=1&dryRun=true&diff=true", "raw=true", "content=true", "text=hunt", "show=all", "search=blur", "beta=true", "export=true",
+			"grayName=beta&id=1&nid=1&dryRun=true&diff=true", "raw=true&nid=2", "content=true", "text=hunt", "show=all", "search=blur", "beta=true", "export=true",
 		} {
 			path := route.Path + key + "&" + query
 			answer := ""
@@ -119,7 +120,7 @@ func TestEachContentLeavesARecord(t *testing.T) {
 			if !waittest.Becomes(func() bool { return len(s.trail(s.admin, fmt.Sprintf("dataId=%s&actor=u%d", secretName, users))) > 0 }) {
 				t.Fatalf("%s %s has the content, and left no record", method, path)
 			}
-			t.Log(method, route.Path, query)
+			t.Log("recorded:", method, route.Path, query)
 			users++
 			token = s.user(fmt.Sprint("u", users), "dev:*:*")
 		}

@@ -14,6 +14,17 @@ import (
 	"time"
 )
 
+func TestAuditLinesAlwaysPass(t *testing.T) {
+	var out bytes.Buffer
+	log := New(&out, "text", slog.LevelError).With("component", "audit")
+	for range 2 * limitLines {
+		log.Info("audit")
+	}
+	if got := strings.Count(out.String(), "\n"); got != 2*limitLines {
+		t.Errorf("%d lines, want %d", got, 2*limitLines)
+	}
+}
+
 func TestLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer

@@ -416,6 +416,11 @@ func testLogin(t *testing.T, chromium context.Context) {
 		t.Errorf("the history has other refusals than the wrong password: %s", refused)
 	}
 
+	p.open("#/history?kind=audit")
+	p.see("table.history td", "Logged in")
+	p.open("#/services")
+	p.see(".welcome", "server-addr="+s.Addr())
+
 	// The session ends. The page notices it when it opens its event stream again.
 	evaluate[int](p, `fetch('rollcall/v1/logout', { method: 'POST' }).then((r) => r.status)`)
 	p.script(`document.dispatchEvent(new Event('visibilitychange'))`)

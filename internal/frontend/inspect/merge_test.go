@@ -169,3 +169,20 @@ func TestAnswerRefuses(t *testing.T) {
 		t.Errorf("got %d bytes with %d entries, more %v, %v; want a shortened page", len(answer), len(page.Entries), page.More, err)
 	}
 }
+
+func TestRepeatsJoinTheirFirstEntry(t *testing.T) {
+	a, b := []string{"a"}, []string{"b"}
+	folded := foldRepeats([]opsv1.Event{
+		{Members: a, Seq: 9, RepeatOf: 5, Count: 9},
+		{Members: a, Seq: 8, RepeatOf: 1, Count: 3}, // its first entry is on the next page
+		{Members: b, Seq: 5},
+		{Members: a, Seq: 5},
+	})
+	var counts []uint64
+	for _, e := range folded {
+		counts = append(counts, e.Count)
+	}
+	if want := []uint64{3, 0, 10}; !slices.Equal(counts, want) {
+		t.Errorf("got the counts %v, want %v", counts, want)
+	}
+}

@@ -147,11 +147,13 @@ func TestIndexSkipsOnlyFramesWithoutMatches(t *testing.T) {
 	odd := registration(9000)
 	odd.Service.Name = `订单"\`
 	odd.Instance.IP = "2001:DB8:0::1"
+	odd.Service.Namespace = "quiet"
 	odd.Cause.Actor = "alice"
 	h.emit(300)
 	h.Emit(odd)
 	h.emit(300)
-	h.Note(Note{Kind: ConfigFetched, Cause: command.Cause{From: netip.MustParseAddr("10.9.9.9")}, Config: ConfigVersion{DataID: "a.yaml"}}, nil)
+	h.Note(Note{Kind: ConfigFetched, Cause: command.Cause{From: netip.MustParseAddr("10.9.9.9")}, Config: ConfigVersion{Namespace: "dev", DataID: "a.yaml"}}, nil)
+	h.Note(Note{Kind: AccessRefused}, nil)
 	h.emit(200)
 	h.awaitCompression(t)
 	all := h.all(t)
@@ -160,6 +162,8 @@ func TestIndexSkipsOnlyFramesWithoutMatches(t *testing.T) {
 		{Service: odd.Service.Name},
 		{Services: []string{"a", odd.Service.Name}},
 		{Actor: "alice"},
+		{Namespace: "quiet"},
+		{Configs: true, Namespace: "dev", DataID: "a.yaml"},
 		{Kinds: []registry.EventKind{Started}},
 		{Configs: true, DataID: "a.yaml"},
 		{Configs: true, Service: "any", IP: "::ffff:10.9.9.9"},

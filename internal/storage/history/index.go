@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// index is a Bloom filter of the kinds, addresses, services, users and data IDs in a frame. With 1,000
+// index is a Bloom filter of the kinds, namespaces, addresses, services, users and data IDs in a frame. With 1,000
 // different terms, it wrongly reports 2 % of all others. Its size, terms and hash are part of the file format.
 type index [1024]byte
 
@@ -56,10 +56,12 @@ func (x *index) hasAny(terms []term) bool {
 // addRecord adds the terms of a line.
 func (x *index) addRecord(line []byte, h head) {
 	x.add(termOf(h.kind))
-	nameKey, addressKey := `,"`+fieldService+`":"`, `,"`+fieldIP+`":"`
+	namespaceKey, nameKey, addressKey := fieldNamespace+`":"`, `,"`+fieldService+`":"`, `,"`+fieldIP+`":"`
 	if IsAboutConfig(Kind(h.kind)) {
-		nameKey, addressKey = `,"`+fieldConfigID+`":"`, `,"`+fieldFrom+`":"`
+		namespaceKey, nameKey, addressKey = fieldConfigNamespace+`":"`, `,"`+fieldConfigID+`":"`, `,"`+fieldFrom+`":"`
 	}
+	namespace, _ := cutText(line, namespaceKey)
+	x.add(termOf(namespace))
 	name, _ := cutText(line, nameKey)
 	x.add(termOf(name))
 	address, _ := cutText(line, addressKey)
@@ -99,11 +101,21 @@ func (f *Filter) configKinds() []Kind {
 	return slices.DeleteFunc([]Kind{ConfigChanged, ConfigFetched, ConfigRead}, func(k Kind) bool { return len(f.Kinds) > 0 && !slices.Contains(f.Kinds, k) })
 }
 
+// namespaceTerms returns the namespace of f, and the kinds whose records match without it.
+func (f *Filter) namespaceTerms() []term {
+	if f.Namespace == "" || f.OnlyTrails || f.Service != "" { // the fetches of an instance may be from any namespace
+		return nil
+	}
+	asked := slices.DeleteFunc(AccessKinds(), func(k Kind) bool { return !f.asksFor(k) })
+	return append(termsOf(asked...), termsOf(f.Namespace, string(AccessRefused))...)
+}
+
 // indexTest returns a function that is false only for frames in which no record matches f.
 func (f *Filter) indexTest() func(*index) bool {
 	lost := termOfText(string(Lost))
 	aboutConfigs := termsOf(f.configKinds()...)
 	kinds := termsOf(f.Kinds...)
+	namespace := f.namespaceTerms()
 	actor := termsOf(f.Actor)
 	address := termsOf(registry.CanonicalIP(f.IP))
 	dataID := termsOf(f.DataID)
@@ -113,7 +125,7 @@ func (f *Filter) indexTest() func(*index) bool {
 		switch {
 		case len(kinds) == 0 && x.has(lost):
 			return true
-		case !x.hasAny(kinds), !x.hasAny(actor), !x.hasAny(address), !x.hasAny(dataID):
+		case !x.hasAny(kinds), !x.hasAny(namespace), !x.hasAny(actor), !x.hasAny(address), !x.hasAny(dataID):
 			return false
 		case slices.ContainsFunc(aboutConfigs, x.has):
 			return true

@@ -72,7 +72,10 @@ func record(recorder *audit.Recorder, d decision, x *httpd.Exchange) {
 	}
 	switch d {
 	case search:
-		if len(disclosed) > 0 || hasAny(x, "text", "config_detail", "configDetail") {
+		hasText := hasAny(x, "text", "config_detail", "configDetail")
+		if len(disclosed) > 0 && !hasText && hasAny(x, "content") { // this is how the commands export to a folder
+			recorder.Exported(cause, detail)
+		} else if len(disclosed) > 0 || hasText {
 			recorder.ConfigsSearched(cause, detail)
 		}
 	case caches:
