@@ -20,14 +20,15 @@ func (c *Core) admitReplacement(service registry.ServiceKey, i *registry.Instanc
 	if full == nil {
 		return nil
 	}
-	if existing := c.instance(service, i.Key()); existing != nil && metadataSize(i) <= metadataSize(existing) {
+	if existing := c.instance(service, i.Key()); existing != nil && metadataSize(*i) <= metadataSize(*existing) {
 		return nil
 	}
 	return full
 }
 
-// metadataSize returns the bytes of metadata in all entries of an instance.
-func metadataSize(i *registry.Instance) (size int) {
+// metadataSize returns the bytes of metadata in all entries of an instance. It takes a copy, because the iterator
+// would move every registration to the heap.
+func metadataSize(i registry.Instance) (size int) {
 	for entry := range i.Entries() {
 		size += len(entry.Metadata)
 	}
