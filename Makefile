@@ -30,9 +30,10 @@ build: ## build bin/rollcall
 
 # Tests of whole servers mostly wait, so they start first, and more packages run than there are processors.
 JOBS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
-test: bin/gotestsum ## run the short tests; needs only Go
+PACKAGES = ./server ./test/... ./...
+test: bin/gotestsum ## run the short tests; needs only Go (PACKAGES=./its/package)
 	@echo "Long tests and integration tests are skipped; make check runs them."
-	bin/gotestsum --format-hide-empty-pkg --hide-summary skipped -- -short -vet=off -timeout 30m -p $(JOBS) -parallel 8 ./server ./test/... ./...
+	bin/gotestsum --format-hide-empty-pkg --hide-summary skipped -- -short -vet=off -timeout 30m -p $(JOBS) -parallel 8 $(PACKAGES)
 
 check: bin/gotestsum bin/all.work ## run what CI runs (STAGES="lint race full integration clients")
 	@scripts/check.sh $(STAGES)

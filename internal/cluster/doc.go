@@ -21,4 +21,16 @@
 // neighbours, or refuses (catalog.Moment). Future times in memory are corrected when the clock goes back.
 // Deletion by age waits an hour after a jump ahead (steady.Clock), but a server believes the clock that it
 // starts with.
+//
+// # Members that do not answer
+//
+// absenceOf decides what a failed call to a member means:
+//
+//   - Unreachable: the member has reported to the leader within 5 s. Leases of HTTP clients are extended.
+//   - Stopped: the connection is refused, the name is gone, or another server has the address. Leases count from the stop.
+//   - Hung: neither of these. Leases are extended, most for Java 1.x.
+//   - Deserted: the member has hung for a minute. Leases stay extended, because clients choose a member for each heartbeat.
+//
+// members.Reply.Stopped is set for a stopped or deserted member. For leases, a drained member counts as stopped as soon as it
+// no longer reports.
 package cluster

@@ -4,6 +4,23 @@
 //
 // A component owns the path of its call. It registers its answer with [Cluster.Handle] when it is
 // created, so the server needs no adapter for it.
+//
+// # Tasks of the leader
+//
+// [RunAsLeader] and [RunByRole] run a task for one term: the time for which a member keeps its role. A standalone server has
+// only one term. A backup or a notification that has begun is completed after the term.
+//
+//   - activesettings: the leader activates settings. Another member notes since when its own settings differ.
+//   - backups: the leader writes backups, and rehearses a restore. Another member follows the leader's status.
+//   - notify: the leader sends to each target. Another member sends all-clears for problems that it reported without the log.
+//   - sites: the leader copies from the primary, and watches the other sites. On a former primary, another member looks for its
+//     successor.
+//   - unused Dubbo revisions: the leader ages and removes them.
+//
+// Some leader work does not use RunAsLeader. Expiry and the time of the cluster run on all members, because a new leader
+// continues from what it has seen as a follower. Expiry proposes with consensus.Log.ProposeAsLeader, which is tied to the term
+// of Raft. The removal of old versions and expired tokens asks IsLeader in each round, because its steady.Clock must keep
+// watching the wall clock.
 package members
 
 import (

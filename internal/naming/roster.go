@@ -32,6 +32,8 @@ type Waiting func(sub *registry.Subscriber) (since command.Instant, waiting bool
 // Roster lists the clients of a server: gRPC connections, HTTP clients that send beats,
 // and receivers of UDP packets. Persistent instances have no client. It is safe for
 // concurrent use.
+//
+// The name of an HTTP client's library is not on disk: after a restart, its first heartbeat adds the name again.
 type Roster struct {
 	core      *Core
 	connected Connected

@@ -11,7 +11,15 @@
 //	lock              held exclusively while a server uses the directory
 //	before-format-N/  the copy made before a migration to format N
 //	before-…          other backups; migrations do not change them
-//	…                 files of other packages
+//
+// Other packages write these:
+//
+//	raft/, raft.begun                         consensus, logfile
+//	ephemeral, ephemeral-damaged-TIME         recovery
+//	history/, pushes/, audit/                 history
+//	before-restore-TIME, restoring, restored  state
+//	backup-folder, last-backup                backups
+//	problems                                  problem/detect
 //
 // [Dir] is safe for concurrent use.
 package datadir
