@@ -85,7 +85,11 @@ var rows = []row{
 	{"internal/transport/grpctest", []string{"api"}, "it is a client for tests"},
 	{"internal/frontend/httpapi", []string{"internal/paging", "internal/frontend/nacostext", "internal/textvalue", "internal/gzippart", "internal/configs", "internal/command", "internal/transport/httpd", "internal/naming", "internal/naming/registry", "internal/frontend/hosts", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
 	{"internal/frontend/httpapi/account", []string{"internal/wildcard", "internal/paging", "internal/identity", "internal/command", "internal/frontend/httpapi", "internal/transport/httpd", "internal/naming/registry", "internal/auth", "api"}, "only logins need the identity providers"},
-	{"internal/frontend/httpapi/audited", []string{"internal/command", "internal/configs", "internal/transport/httpd", "internal/storage/audit", "internal/storage/history"}, "only this package writes requests to the audit trail"},
+	{
+		"internal/frontend/httpapi/audited",
+		[]string{"internal/command", "internal/configs", "internal/transport/httpd", "internal/storage/audit", "internal/storage/history"},
+		"only this package writes requests to the audit trail",
+	},
 	{"internal/frontend/httpapi/opswire", []string{"internal/command", "internal/naming", "internal/frontend/inspect", "internal/activesettings", "internal/problem/triage", "internal/configs", "internal/auth", "internal/transport/httpd", "api"}, "it maps the errors of the domains to statuses"},
 	{"internal/frontend/httpapi/siteops", []string{"internal/frontend/httpapi/opswire", "internal/sites", "internal/command", "internal/transport/httpd", "internal/auth", "api"}, "only these routes know other sites"},
 	{"internal/frontend/inspect", []string{"internal/configs", "internal/paging", "internal/problem/detect", "internal/cmdline", "internal/auth", "internal/command", "internal/naming", "internal/naming/registry", "internal/storage/history", "api"}, "the operator API, the console and other members import it, not the other way round"},
