@@ -132,6 +132,11 @@ func measure(f *fleet, p phase, meters []*meter) (r result, ok bool) {
 	f.current.Store(s)
 	began, before := now(), take()
 	took := p.run()
+	incomplete := 0
+	if took == never {
+		incomplete = f.incomplete(len(f.running))
+		f.printIncomplete(p.name)
+	}
 	f.drain()
 	elapsed, after := now()-began, take()
 	s.printErrors(p.name)
@@ -149,8 +154,7 @@ func measure(f *fleet, p phase, meters []*meter) (r result, ok bool) {
 	add("phase", "%s", p.name)
 	add("elapsed_s", "%.1f", elapsed.Seconds())
 	if took == never {
-		f.printIncomplete(p.name)
-		add("complete_s", "never(%d)", f.incomplete(len(f.running)))
+		add("complete_s", "never(%d)", incomplete)
 	} else {
 		add("complete_s", "%.1f", took.Seconds())
 	}
