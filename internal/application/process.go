@@ -21,9 +21,16 @@ type Part struct {
 
 // PartOf describes a registration. client is empty unless a connection owns the instance.
 func PartOf(service registry.ServiceKey, instance *registry.Instance, client registry.ClientID) Part {
+	p := ownPart(service, instance, client)
+	p.IsRelayed = instance.IsCopy()
+	return p
+}
+
+// ownPart is [PartOf] without IsRelayed, which takes a search of the whole metadata.
+func ownPart(service registry.ServiceKey, instance *registry.Instance, client registry.ClientID) Part {
 	return Part{
 		App: OfInstance(service, instance), IP: registry.CanonicalIP(instance.IP), Port: instance.Port, Connection: client.Hash(),
-		IsRelayed: instance.IsCopy(), IsDubbo: IsDubbo(service, instance),
+		IsDubbo: IsDubbo(service, instance),
 	}
 }
 
@@ -203,10 +210,11 @@ func Processes(all []registry.Ownership) []Process {
 	owned := make([]*registry.Ownership, 0, len(all))
 	for i := range all {
 		if o := &all[i]; Provides(o.Service, o.Instance) {
-			parts = append(parts, PartOf(o.Service, o.Instance, o.Owner.Client))
+			parts = append(parts, ownPart(o.Service, o.Instance, o.Owner.Client))
 			owned = append(owned, o)
 		}
 	}
+	markRelayed(parts, owned)
 	var processes []Process
 	index := make([]int, len(parts)) // into processes, by the first part
 	firsts := Group(parts)
@@ -235,6 +243,23 @@ func Processes(all []registry.Ownership) []Process {
 		p.chooseNames()
 	}
 	return processes
+}
+
+// markRelayed sets IsRelayed where it can matter to [Group]. It cannot for a connection with only one application and port.
+func markRelayed(parts []Part, owned []*registry.Ownership) {
+	firsts := map[uint64]*Part{}
+	matters := map[uint64]bool{0: true} // parts without a connection
+	for i := range parts {
+		p := &parts[i]
+		if first := firsts[p.Connection]; first == nil {
+			firsts[p.Connection] = p
+		} else if first.Port != p.Port || first.App != p.App {
+			matters[p.Connection] = true
+		}
+	}
+	for i := range parts {
+		parts[i].IsRelayed = matters[parts[i].Connection] && owned[i].Instance.IsCopy()
+	}
 }
 
 // ProcessesAt returns the processes that have a port at an IP address, or all processes there if port is 0.
