@@ -46,7 +46,10 @@ var rows = []row{
 	{"internal/naming/replica", []string{"internal/command", "internal/naming"}, "it reaches the log through an interface"},
 	{"internal/naming/traffic", []string{"internal/command", "internal/members", "internal/naming"}, "it changes the registry only through naming"},
 	{"internal/naming/health", []string{"internal/command", "internal/naming/registry"}, "components around the core do not know each other"},
-	{"internal/naming/push", []string{"internal/application", "internal/command", "internal/naming/registry"}, "components around the core do not know each other"},
+	{
+		"internal/naming/push", []string{"internal/application", "internal/command", "internal/naming/registry"},
+		"components around the core do not know each other",
+	},
 	{"internal/cluster", []string{"internal/command", "internal/naming", "internal/storage/state", "internal/storage/consensus", "internal/transport/peer", "api"}, "it reaches front-ends through interfaces of its own"},
 	{"internal/configs/catalog", []string{"internal/command"}, "the core depends on nothing that does I/O"},
 	{"internal/configs/folder", []string{"api", "internal/configs", "internal/textfile"}, "it reads files as people save them, and checks names by the domain's rules"},
