@@ -27,7 +27,7 @@ const (
 	emptyBudget        = 3_300_000
 	httpBudget         = 455
 	grpcBudget         = 485
-	subscriptionBudget = 520
+	subscriptionBudget = 480
 	listenBudget       = 490 // for four configurations, because one would be within the noise
 )
 
