@@ -70,7 +70,7 @@ func (x *call) dispatch() (kind string) {
 	}
 	x.route = routeOf(x.Type)
 	if x.route == nil {
-		x.fail(grpcv2.ResultFailure, grpcv2.CodeNoHandler, noHandlerText(x.Type))
+		x.refuseUnknown()
 		return other
 	}
 	if x.who == nil {
@@ -104,6 +104,16 @@ func (x *call) refuseUnregistered() {
 		code = grpcv2.CodeDisconnected
 	}
 	x.fail(grpcv2.ResultFailure, code, "Connection is unregistered.")
+}
+
+// refuseUnknown answers a request whose type is not served.
+func (x *call) refuseUnknown() {
+	x.fail(grpcv2.ResultFailure, grpcv2.CodeNoHandler, noHandlerText(x.Type))
+	// No ability keeps the Java SDK from asking for prompts. After an ErrorResponse it would reconnect,
+	// and meanwhile report all AI calls as network faults.
+	if x.Type == "QueryPromptRequest" {
+		x.answer.Type = "QueryPromptResponse"
+	}
 }
 
 // fail answers with an ErrorResponse and drops what was written before.

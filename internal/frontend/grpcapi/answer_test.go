@@ -43,6 +43,7 @@ func TestAnswers(t *testing.T) {
 			{"server check", stranger, grpcv2.ServerCheck, "{broken", grpcv2.ServerCheckResponse, 200, 0, `"supportAbilityNegotiation":true`},
 			{"unknown type", stranger, "NoSuchRequest", "{}", grpcv2.ErrorResponse, 500, 302, "RequestHandler Not Found"},
 			{"MCP", c, "QueryMcpServerRequest", "{}", grpcv2.ErrorResponse, 500, 302, "has no AI registry"},
+			{"prompts", c, "QueryPromptRequest", "{}", "QueryPromptResponse", 500, 302, "has no AI registry"},
 			{"locks", c, "LockOperationRequest", "{}", grpcv2.ErrorResponse, 500, 302, "has no distributed locks"},
 			{"agents", c, "BatchAgentEndpointRequest", "{}", grpcv2.ErrorResponse, 500, 302, "has no AI registry"},
 			{"no type", stranger, "", "{}", grpcv2.ErrorResponse, 500, 302, ""},
@@ -50,8 +51,6 @@ func TestAnswers(t *testing.T) {
 			{"a setup", c, grpcv2.ConnectionSetup, "{}", grpcv2.ErrorResponse, 500, 302, ""},
 			{"wrong letters", c, "instancerequest", "{}", grpcv2.ErrorResponse, 500, 302, ""},
 			{"push acknowledgement", c, "PushAckRequest", "{}", grpcv2.ErrorResponse, 500, 302, ""},
-			{"lock", c, "LockOperationRequest", "{}", grpcv2.ErrorResponse, 500, 302, ""},
-			{"AI", c, "QueryMcpServerRequest", "{}", grpcv2.ErrorResponse, 500, 302, ""},
 			{
 				"fuzzy watch without the ability", c, grpcv2.FuzzyWatch, `{"groupKeyPattern":"public>>*>>none*","watchType":"WATCH"}`,
 				grpcv2.FuzzyWatchResponse, 200, 0, "",
