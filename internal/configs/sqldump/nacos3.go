@@ -18,12 +18,16 @@ const copyAuthor = "nacos_namespace_migrate"
 
 func (r *row) isCopy() bool { return r.values["src_user"] == copyAuthor }
 
-// isNewerThan reports whether the dump shows that r was changed after other.
-func (r *row) isNewerThan(other *row) bool {
-	return !other.modified().IsZero() && r.modified().After(other.modified())
+// mayBeNewerThan reports whether the dump shows that r was changed after other, or states times that cannot be compared.
+func (r *row) mayBeNewerThan(other *row) bool {
+	ours, theirs := r.values["gmt_modified"], other.values["gmt_modified"]
+	if ours == "" || theirs == "" || ours == theirs {
+		return false
+	}
+	return r.modified().IsZero() || r.modified().After(other.modified())
 }
 
-// modified returns the time of the last change, or the zero time if the dump does not state it.
+// modified returns the time of the last change, or the zero time if the dump does not state it in a known form.
 func (r *row) modified() time.Time {
 	text := strings.NewReplacer("/", "-", "T", " ", "Z", "").Replace(r.values["gmt_modified"])
 	for _, layout := range []string{"2006-1-2 15:4:5", "2006-1-2 15:4", "2006-1-2"} {
@@ -66,7 +70,7 @@ func (d *Dump) withoutDeadRows(rows []*row, prefer Side) []*row {
 			}
 		case prefer == EmptySide:
 			d.Notes = append(d.Notes, r.name()+` may be outdated: Nacos 3 has used this database, and serves the row with the tenant_id "public" instead`)
-		case r.isCopy() || !r.isNewerThan(partner): // a newer row may come from a return to Nacos 2
+		case r.isCopy() || !r.mayBeNewerThan(partner): // a newer row may come from a return to Nacos 2
 			leaveOut(r, fmt.Sprintf(`the row of "public" in line %d replaces it`, partner.line))
 		}
 	}

@@ -15,12 +15,14 @@ func TestRowsOfNacos3(t *testing.T) {
 		equal  = ",('a','G','','served','nacos_namespace_migrate',NULL)"
 		older  = ",('a','G','','older','bob','2026-3-1 9:00:00')"
 		newer  = ",('a','G','','newer','bob','2026-03-01 10:00:00.5')"
+		zoned  = ",('a','G','','zoned','bob','2026-04-01 10:00:00+08:00')"
 	)
 	for rows, want := range map[string][3]string{ // without a choice, and with public and empty
 		copied + served: {"served skipped", "served skipped", "copy skipped warned"},
 		served + equal:  {"served skipped", "served skipped", "served skipped"},
 		served + older:  {"served skipped", "served skipped", "older skipped warned"},
 		newer + served:  {"asks", "served skipped", "newer skipped warned"},
+		zoned + served:  {"asks", "served skipped", "zoned skipped warned"},
 		copied:          {" skipped", " skipped", " skipped"},
 		older:           {"older warned", " skipped", "older warned"},
 	} {
