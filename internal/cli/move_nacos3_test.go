@@ -195,6 +195,22 @@ func TestVerifyNamesWhatStaysInNacos3(t *testing.T) {
 	m.target.want(verify+" --accept ai* --accept gray*", exitOK)
 }
 
+func TestVerifyFindsAIEntriesOutsideCreatedNamespaces(t *testing.T) {
+	t.Parallel()
+	m := newMoveFromV3(t, func(r *http.Request) (int, string) {
+		if strings.HasPrefix(r.URL.Path, "/nacos/v1/") {
+			t.Errorf("the import asked Nacos 3 for %s", r.URL.Path)
+		}
+		if r.URL.Query().Get("namespaceId") == "*" {
+			return http.StatusOK, `{"code":0,"data":{"totalCount":1,"pageItems":[{"namespaceId":"ai","groupName":"mcp-server-versions","dataId":"files"}]}}`
+		}
+		return 0, ""
+	})
+	post(t, m.old, configPathV3, url.Values{"namespaceId": {"ai"}, "groupName": {"mcp-server-versions"}, "dataId": {"files"}, "content": {"{}"}})
+	m.target.want(m.target.from, exitOK, "has 1 MCP server")
+	m.target.want(m.target.from+" --verify", exitFailed, "ai ai/mcp-servers")
+}
+
 func TestImportWarnsOfTargetWithoutLogin(t *testing.T) {
 	t.Parallel()
 	source := newImportTarget(t, "")

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/url"
+	"slices"
 )
 
 // AIKind is a kind of entry in the AI registry of Nacos 3, which Rollcall does not have.
@@ -24,6 +25,24 @@ func AIKinds() []AIKind {
 		{"prompts", "prompt", []string{"prompt"}, ""},
 		{"skills", "skill", []string{"skills"}, ""},
 	}
+}
+
+// AINamespaces returns the created namespaces, and the others that may have entries. Nacos accepts entries in a
+// namespace that nobody has created, and only the configurations that store them reveal that namespace.
+func (s *Server) AINamespaces(ctx context.Context, created []string) ([]string, error) {
+	if d, err := s.dialect(ctx); d != nacos3 {
+		return created, err
+	}
+	keys, err := s.Configs(ctx, nil, true)
+	if err != nil {
+		return created, err
+	}
+	all := slices.Clone(created)
+	for _, key := range keys {
+		all = append(all, key.Namespace)
+	}
+	slices.Sort(all)
+	return slices.Compact(all), nil
 }
 
 // CountAI returns the number of entries of a kind in a namespace. It is 0 for a server without that kind.

@@ -9,6 +9,9 @@ import (
 // generation returns 1 for a server with the rules of Nacos 1.x, 2 for one with later rules, and 0 if that is
 // unknown. Rollcall reports the version of Nacos that its nacos-generation stands for.
 func (s *Server) generation(ctx context.Context) int {
+	if d, _ := s.dialect(ctx); d == nacos3 { // a server of an unknown dialect may still report its version
+		return 2
+	}
 	switch product := s.Product(ctx); {
 	case product == Unknown:
 		return 0

@@ -8,7 +8,15 @@ import (
 )
 
 // aiRegistry names the entries of the source's AI registry, all of which stay behind.
-func (r *run) aiRegistry(ctx context.Context, namespaces []string) error {
+func (r *run) aiRegistry(ctx context.Context, namespaces []string) (err error) {
+	if r.Namespaces == nil {
+		namespaces, err = r.from.AINamespaces(ctx, namespaces)
+		if admin.Refused(err) {
+			r.unknown(KindAI, "*", err.Error())
+		} else if err != nil {
+			return err
+		}
+	}
 	for _, namespace := range namespaces {
 		for _, kind := range admin.AIKinds() {
 			name := namespace + "/" + kind.Name
