@@ -1,15 +1,16 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
-	"log"
 	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/netip"
 	"net/url"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/servertest"
@@ -24,27 +25,42 @@ const (
 // frontWithGRPC serves HTTP with a handler, and passes its gRPC port on to backend. It returns its address.
 func frontWithGRPC(t *testing.T, backend *servertest.Server, handler http.Handler) string {
 	t.Helper()
-	onlyHTTP2 := new(http.Protocols)
-	onlyHTTP2.SetUnencryptedHTTP2(true)
-	transport := &http.Transport{Protocols: onlyHTTP2}
-	t.Cleanup(transport.CloseIdleConnections)
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: backend.Addr()})
-	proxy.Transport = transport
-	proxy.ErrorLog = log.New(io.Discard, "", 0) // it would log the end of each stream
 	for range 100 {
 		front := newFakeServer(t, handler)
 		t.Cleanup(front.Close)
 		address := netip.MustParseAddrPort(front.Listener.Addr().String())
 		listener, err := net.Listen("tcp", fmt.Sprintf("%s:%d", address.Addr(), int(address.Port())+1000))
 		if err == nil {
-			grpc := &http.Server{Protocols: onlyHTTP2, Handler: proxy}
-			go func() { _ = grpc.Serve(listener) }()
-			t.Cleanup(func() { _ = grpc.Close() })
+			forwardTCP(t, listener, backend.Addr())
 			return address.String()
 		}
 	}
 	t.Fatal("found no free pair of ports")
 	return ""
+}
+
+// forwardTCP passes connections on until the test ends. An HTTP/2 proxy would merge them, and thus the tags of their clients.
+func forwardTCP(t *testing.T, listener net.Listener, address string) {
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	context.AfterFunc(t.Context(), func() { _ = listener.Close() })
+	pass := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from)
+		_ = to.Close()
+	}
+	running.Go(func() {
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			context.AfterFunc(t.Context(), func() { _ = client.Close() })
+			if backend, err := net.Dial("tcp", address); err == nil {
+				running.Go(func() { pass(backend, client) })
+				running.Go(func() { pass(client, backend) })
+			}
+		}
+	})
 }
 
 // moveFromV3 is a move from a server that shows only v3 and gRPC.
