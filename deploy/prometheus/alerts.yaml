@@ -178,8 +178,8 @@ groups:
         expr: 'rollcall_tls_certificate_end_seconds - time() < 7 * 86400'
         labels: {severity: critical}
         annotations:
-          summary: 'the certificate of {{ $labels.instance }} expires within a week'
-          description: 'TLS clients cannot connect after that.'
+          summary: 'a certificate or CA of {{ $labels.instance }} expires within a week'
+          description: 'New connections of clients, members or sites fail after that. `rollcall problems` names the setting.'
           runbook: /docs/monitoring.md#rollcallcertificateends
       - alert: RollcallHandshakesFail
         expr: 'increase(rollcall_tls_handshakes_total{outcome="failed"}[5m]) > 0'

@@ -59,7 +59,7 @@ func (s Source) parse(c content) (*material, error) {
 		}
 		m.pair = &pair
 		m.chain = parseCertificates(c.cert)
-		m.chainEnd = slices.MinFunc(m.chain, byExpiry).NotAfter
+		m.chainEnd = endOfChain(m.chain)
 		m.server.Certificates = []tls.Certificate{pair}
 	}
 	if s.CA.Path != "" {
@@ -76,6 +76,19 @@ func (s Source) parse(c content) (*material, error) {
 }
 
 func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+
+// endOfChain returns when the first certificate of a chain expires. It ignores those that had expired before the leaf was
+// issued: files often keep an old cross-signed root, and clients verify the leaf without that root.
+func endOfChain(chain []*x509.Certificate) time.Time {
+	leaf := chain[0]
+	end := leaf.NotAfter
+	for _, issuer := range chain[1:] {
+		if issuer.NotAfter.After(leaf.NotBefore) && issuer.NotAfter.Before(end) {
+			end = issuer.NotAfter
+		}
+	}
+	return end
+}
 
 // endOfTrust returns when the last useful authority expires, because bundles often keep authorities that nobody uses.
 // With SharedCA, only the issuers of the own chain are useful.
