@@ -104,10 +104,11 @@ func testSwappedImage(t *testing.T, binary string) {
 	}
 	p.Start()
 	home := t.TempDir()
-	inside := []string{"ROLLCALL_LISTEN=" + p.Await(), "PATH=" + (&server{binary: binary}).path(), "XDG_CONFIG_HOME=" + home}
-	pasteInto(t, home, inside, strings.Join(service.Healthcheck.Test[1:], " ")+"\necho a | rollcall config publish a.txt")
+	address := p.Await()
+	inside := []string{"ROLLCALL_LISTEN=" + address, "PATH=" + (&server{binary: binary}).path(), "XDG_CONFIG_HOME=" + home}
+	pasteInto(t, home, inside, strings.Join(service.Healthcheck.Test[1:], " ")+"\necho a | rollcall config publish a.txt --server "+address)
 	eventually(t, "doctor names the variable of Nacos's cluster", func() bool {
-		findings, _ := output(t, inside, binary, "doctor", "--grpc", "off")
+		findings, _ := output(t, inside, binary, "doctor", "--server", address, "--grpc", "off")
 		return strings.Contains(findings, "NACOS_REPLICAS")
 	})
 }

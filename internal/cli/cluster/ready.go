@@ -15,13 +15,14 @@ import (
 // shell can use it as their health check.
 func ReadyCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "ready",
-		Short:   "Check whether the server accepts traffic (for probes and scripts)",
-		Long:    "Check whether the server is ready for traffic, for example as the health check of a container.\nIt needs no login.",
+		Use:   "ready",
+		Short: "Check whether the server accepts traffic (for probes and scripts)",
+		Long: "Check whether the server is ready for traffic, for example as the health check of a container.\n" +
+			"It needs no login. Without a server setting, it asks the address in $ROLLCALL_LISTEN, if that is set.",
 		Example: "  rollcall ready --server 10.0.0.1:8848",
 		Args:    cobra.NoArgs,
 	}
-	return remote.Command(p, remote.WithoutLogin(cmd), func(ctx context.Context, c *remote.Client, _ []string) error {
+	return remote.Command(p, remote.AsHealthCheck(cmd), func(ctx context.Context, c *remote.Client, _ []string) error {
 		_, err := checkReady(ctx, c)
 		if err != nil {
 			return err

@@ -110,6 +110,16 @@ func WithoutLogin(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
+// healthCheckKey is the annotation of [AsHealthCheck].
+const healthCheckKey = "rollcall-health-check"
+
+// AsHealthCheck is like [WithoutLogin], and makes the server in ROLLCALL_LISTEN the default. Other commands ignore
+// that variable, because a script may have set it for a second server.
+func AsHealthCheck(cmd *cobra.Command) *cobra.Command {
+	WithoutLogin(cmd).Annotations[healthCheckKey] = "true"
+	return cmd
+}
+
 // newClient returns a client with the settings of a command. The caller closes its idle
 // connections.
 func newClient(p *program.Process, cmd *cobra.Command) (*Client, error) {
@@ -118,7 +128,11 @@ func newClient(p *program.Process, cmd *cobra.Command) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	servers, err := ParseServers(cmp.Or(settings.Get(FlagServer), localServer(p.Getenv)))
+	fallback := DefaultServer
+	if cmd.Annotations[healthCheckKey] != "" {
+		fallback = localServer(p.Getenv)
+	}
+	servers, err := ParseServers(cmp.Or(settings.Get(FlagServer), fallback))
 	if err != nil {
 		return nil, err
 	}
