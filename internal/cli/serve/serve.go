@@ -122,6 +122,7 @@ func (s *serve) run(ctx context.Context) error {
 	}
 	defer stopPprof()
 	s.warnIfOpen()
+	warnIfUnreachable(s.running.Server.Cluster, s.log)
 	srv, err := server.New(s.running.Server, s.log, server.WithLevel(&s.level), server.WithAdminPassword(s.showPassword),
 		server.WithVersion(rollcall.Version()), server.WithEnvironment(s.process.Getenv),
 		server.WithNacosClusterVariables(settings.NacosClusterVariables(s.process.Getenv)))
@@ -187,6 +188,14 @@ func (s *serve) warnIfOpen() {
 	addresses := s.running.Server.Addresses()
 	if !s.running.Server.Auth.Enabled && !allLoopback(addresses) {
 		s.log.Warn("everybody who can reach this server can read and change the registry: authentication is off (--auth=off)", "listen", addresses)
+	}
+}
+
+// warnIfUnreachable logs a warning if a member would announce an address without a host. That works only within one machine.
+func warnIfUnreachable(cluster server.ClusterConfig, log *slog.Logger) {
+	address := cmp.Or(cluster.Advertise, cluster.Listen)
+	if host, _, err := net.SplitHostPort(address); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
+		log.Warn("members on other machines or in other containers cannot reach this member: set cluster-advertise to its host and port", "address", address)
 	}
 }
 
