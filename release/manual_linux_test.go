@@ -88,7 +88,7 @@ func TestInstallationPage(t *testing.T) {
 
 	tag := find(imageTag)[1]
 	image := read(filepath.Join(dist, "rollcall_"+number+"_image.tar"))
-	for store, prefix := range map[string]string{"classic": `"RepoTags":["`, "containerd": `"io.containerd.image.name":"docker.io/library/`} {
+	for store, prefix := range map[string]string{"classic": `"RepoTags":["`, "containerd": `"io.containerd.image.name": "docker.io/library/`} {
 		if !strings.Contains(image, prefix+tag+`"`) {
 			t.Errorf("the image does not have the name %s in the %s store", tag, store)
 		}
