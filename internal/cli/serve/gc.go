@@ -13,7 +13,7 @@ import (
 // stable live heap and creates little garbage, so the default of 100 % would waste as much memory again. The heap may
 // grow by gcHeadroom, within gcLeast and gcMost percent. Near the memory limit, the runtime collects earlier.
 const (
-	gcHeadroom = 32 << 20
+	gcHeadroom = 24 << 20
 	gcLeast    = 33
 	gcMost     = 800
 )

@@ -12,7 +12,7 @@ import (
 )
 
 func TestGCPercent(t *testing.T) {
-	for live, want := range map[uint64]int{0: 800, 8 << 20: 400, 32 << 20: 100, 64 << 20: 50, 1 << 30: 33} {
+	for live, want := range map[uint64]int{0: 800, 8 << 20: 300, 24 << 20: 100, 48 << 20: 50, 1 << 30: 33} {
 		if got := gcPercent(live); got != want {
 			t.Errorf("a heap of %d MiB may grow by %d %%, want %d %%", live>>20, got, want)
 		}
