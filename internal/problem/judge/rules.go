@@ -154,13 +154,27 @@ func (ev *evaluation) openEntry(e *Entry) *Entry {
 // process starts or stops, only a part of it is registered. So an outage turns into a dropped interface only after a
 // process has run without the interface for a minute.
 func (ev *evaluation) hasDropped(p *providedService, e *Entry) bool {
-	if !p.IsDubbo || ev.app.up == 0 || p.service.hasRegistrations() {
+	if !p.IsDubbo || p.service.hasRegistrations() {
 		return false
 	}
-	if before := ev.openEntry(e); before == nil || !before.State.IsDown() {
+	switch before := ev.openEntry(e); {
+	case ev.app.up == 0:
+		// The callers have waited since the interface was dropped, which would make any restart critical at once.
+		return before != nil && before.State == InterfaceDropped && ev.mayBeRestarting()
+	case before == nil || !before.State.IsDown():
 		return true
+	default:
+		return ev.Now-e.Last.At >= youngTime && ev.app.runsWell(ev.Now, youngTime)
 	}
-	return ev.Now-e.Last.At >= youngTime && ev.app.runsWell(ev.Now, youngTime)
+}
+
+// mayBeRestarting reports whether the last process has run well, and was stopped less than criticalTime ago.
+func (ev *evaluation) mayBeRestarting() bool {
+	last := ev.app.Last
+	if last == nil || last.IsLoss() || ev.Now-last.At >= criticalTime {
+		return false
+	}
+	return slices.ContainsFunc(ev.app.Instances, func(inst *instance) bool { return inst.ranAt(last.At) && inst.uptime(ev.Now) >= youngTime })
 }
 
 // judgeMark returns the entries of an application that must run and has no process. The mark is like a caller that
