@@ -56,6 +56,9 @@ func TestRestartNeedsASteadyInstance(t *testing.T) {
 	order := func(action Action, ip string) func(*rig) {
 		return func(r *rig) { r.order(Order{Action: action}, Address{IP: ip}) }
 	}
+	weigh := func(weight float64) func(*rig) {
+		return func(r *rig) { r.Register(registration(other, func(i *registry.Instance) { i.Weight = weight })) }
+	}
 	type steps []func(*rig)
 	for name, tt := range map[string]struct {
 		steps  steps
@@ -68,6 +71,8 @@ func TestRestartNeedsASteadyInstance(t *testing.T) {
 		"it is disabled for a while":     {steps{order(Disable, other.IP), order(Enable, other.IP)}, true},
 		"it registers once more":         {steps{register(other)}, false},
 		"it keeps starting":              {steps{register(other), register(other)}, true},
+		"it warms up":                    {steps{weigh(2), weigh(3), weigh(4)}, false},
+		"it crashes in each warm-up":     {steps{weigh(2), weigh(1), weigh(2), weigh(1)}, true},
 		"all repeat their registrations": {steps{register(other), register(web), register(other)}, false},
 		"the process is in maintenance":  {steps{order(Maintain, web.IP), leave}, false},
 		"an operator has drained it":     {steps{order(Drain, web.IP), leave}, false},

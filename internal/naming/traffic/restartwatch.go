@@ -57,6 +57,7 @@ func (w *serviceWatch) note(e *registry.Event) {
 	key := e.Instance.Key().Identity()
 	hasLeft := e.Kind == registry.InstanceRemoved || e.Kind == registry.InstanceRegistered
 	isRegistration := e.Base != nil && e.Owner.Kind == registry.OwnerHTTP && !e.Instance.IsCopy()
+	isWarmUp := e.Before != nil && e.Instance.Weight > e.Before.Weight // a new start would lower the weight again
 	_, isSteady := w.steady[key]
 	switch {
 	case slices.Contains(w.own, key):
@@ -64,7 +65,7 @@ func (w *serviceWatch) note(e *registry.Event) {
 		w.repeatsRegistration = w.repeatsRegistration || isRegistration
 	case hasLeft, e.Revision != 0 && !e.Instance.IsAvailable():
 		delete(w.steady, key)
-	case isSteady && isRegistration:
+	case isSteady && isRegistration && !isWarmUp:
 		w.steady[key]++
 	}
 }
