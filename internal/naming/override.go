@@ -68,11 +68,24 @@ func editedEntries(base *registry.Instance, earlier *registry.Override, change *
 		return min(countDifferences(entry.Metadata, sent), countDifferences(earlier.Apply(entry.Metadata), sent))
 	}
 	closest := slices.MinFunc(entries, func(a, b *registry.Instance) int { return distance(a) - distance(b) })
-	hasWholeEntry := distance(closest) == 0 || closest.Metadata.With(change.Metadata) == change.Metadata
-	if change.setsAllKeys(earlier) || change.MetadataOp == MergeMetadata && closest.Metadata != "" && hasWholeEntry {
+	addsKeys := change.MetadataOp == MergeMetadata || change.MetadataOp == OverlayMetadata
+	isEditedEntry := len(sent) > 0 && distance(closest) == 0 || hasMostKeys(sent, closest.Metadata)
+	if change.MetadataOp == ReplaceMetadata || earlier.Metadata != nil || addsKeys && isEditedEntry {
 		return []*registry.Instance{closest}
 	}
 	return entries
+}
+
+// hasMostKeys reports whether sent has more than half of the keys of m.
+func hasMostKeys(sent map[string]string, m registry.Metadata) bool {
+	var all, common int
+	for key := range m.Keys() {
+		all++
+		if _, ok := sent[key]; ok {
+			common++
+		}
+	}
+	return 2*common > all
 }
 
 // countDifferences returns the number of keys that only one map has, or that have different values.
@@ -141,7 +154,7 @@ func setMetadata(e *registry.OverrideChange, base, next registry.Metadata, earli
 	whole := change.setsAllKeys(earlier)
 	keys := append(slices.Collect(change.Metadata.Keys()), change.RemoveKeys...)
 	if whole {
-		if earlier.ChangesMetadata() {
+		if earlier.ChangesMetadata() && !slices.Contains(e.End, registry.FieldMetadata) {
 			e.End = append(e.End, registry.FieldMetadata)
 		}
 		all := base.With(next).Map()

@@ -142,6 +142,25 @@ func TestOverrideOfEntries(t *testing.T) {
 	}
 }
 
+func TestSingleKeyIsSetInAllEntries(t *testing.T) {
+	x := registration(sharedPort, described(`{"protocol":"x","side":"provider","zone":"b"}`))
+	y := registration(sharedPort, described(`{"protocol":"y","side":"provider","zone":"a"}`))
+	for _, op := range []naming.MetadataOp{naming.OverlayMetadata, naming.MergeMetadata} {
+		r := newRig(t)
+		publishEntries(t, r, "a", x.Instance, y.Instance)
+		// The first change is an edited entry that lacks a key.
+		for _, sent := range []registry.Metadata{`{"protocol":"y","side":"provider"}`, `{"zone":"a"}`} {
+			r.Must(r.Patch(t.Context(), testCause, naming.Patch{Service: orders, Instance: sharedPort, Change: naming.Change{MetadataOp: op, Metadata: sent}}))
+			expectProtocols(t, r, "x y")
+		}
+		for e := range r.Instance(orders, sharedPort).Entries() {
+			if zone, _ := e.Metadata.Get("zone"); zone != "a" {
+				t.Errorf("operation %d: got %s, want the zone a", op, e.Metadata)
+			}
+		}
+	}
+}
+
 func TestInstanceIsAvailableIfAnyEntryIs(t *testing.T) {
 	r := newRig(t)
 	publishEntries(t, r, "a", entry("y"), entry("x", func(i *registry.Instance) { i.Enabled, i.Healthy = false, false }))
