@@ -16,6 +16,7 @@ tags=${TEST_TAGS:?run this script with make check},integration
 results=bin/results
 workspace=$PWD/bin/all.work
 tools=$PWD/bin/_tools
+program=$PWD/bin/rollcall-clients
 failed=
 
 # By default, each process with the race detector sleeps for a second before it ends.
@@ -64,13 +65,13 @@ drive() {
   shift 2
   echo "== $name: go test $package $*"
   bin/gotestsum --format testname --jsonfile "$results/$name.json" --rerun-fails=1 --packages "$package" -- \
-    -count=1 -vet=off -timeout 40m "$@" -rollcall "$tools/rollcall" || failed+=" $name"
+    -count=1 -vet=off -timeout 40m "$@" -rollcall "$program" || failed+=" $name"
 }
 
 stage_clients() {
   local -x MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}"
   local sdks=go-v1,go-v2,node-1.1,node-2.6,python-3.2,java-1.4,java-2.5,java-3.2
-  if ! go build -buildvcs=false -o "$tools/rollcall" ./cmd/rollcall; then
+  if ! go build -buildvcs=false -o "$program" ./cmd/rollcall; then
     failed+=" clients"
     return
   fi
