@@ -447,6 +447,17 @@ func TestRefusalsAreShort(t *testing.T) {
 	}
 }
 
+func TestKnownPasswordAllocatesLittle(t *testing.T) {
+	r := newRig(t)
+	if n := testing.AllocsPerRun(100, func() {
+		if _, err := r.Identify(Credentials{User: "eve", Password: "eve-password"}); err != nil {
+			t.Fatal(err)
+		}
+	}); n > 6 {
+		t.Errorf("got %v allocations, want at most 6", n)
+	}
+}
+
 // Checking a cached session token or a machine token does not allocate.
 func TestChecksDoNotAllocate(t *testing.T) {
 	r := newRig(t)

@@ -1,9 +1,7 @@
 package auth
 
 import (
-	"crypto/hmac"
 	"crypto/sha256"
-	"fmt"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/phrase"
@@ -56,10 +54,9 @@ func (g *Guard) loginAs(user User) (Login, error) {
 // a wrong password counts as one failure, however often it is sent. login is false if the password
 // is for one request, and not for a new session.
 func (g *Guard) checkPassword(c Credentials, login bool) (User, error) {
-	bad := errBadCredentials()
 	name, err := UserName(c.User)
 	if err != nil {
-		return User{}, bad
+		return User{}, errBadCredentials()
 	}
 	user, known := g.dir.user(name)
 	known = known && user.Source == ""
@@ -67,14 +64,14 @@ func (g *Guard) checkPassword(c Credentials, login bool) (User, error) {
 		return g.checkRemotePassword(name, c, login)
 	}
 	if len(trimPassword(c.Password)) > maxPassword {
-		return User{}, bad
+		return User{}, errBadCredentials()
 	}
 	if !known {
 		user = User{Name: name, Hash: decoy}
 	}
 	pair := g.fingerprint(user, c.Password)
 	if _, wrong := g.wrongPasswords.get(pair); wrong {
-		return User{}, bad
+		return User{}, errBadCredentials()
 	}
 	a := attempt{user: user, addr: HostPrefix(c.Address)}
 	place := g.fingerprint(user, a.addr.String())
@@ -86,7 +83,7 @@ func (g *Guard) checkPassword(c Credentials, login bool) (User, error) {
 	} else if right, err := g.compare(pair, a, c.Password, known); err != nil {
 		return User{}, err
 	} else if !right {
-		return User{}, bad
+		return User{}, errBadCredentials()
 	}
 	g.becomeFamiliar(a, place)
 	return user, nil
@@ -103,11 +100,15 @@ func (g *Guard) becomeFamiliar(a attempt, place string) {
 	}
 }
 
-// fingerprint returns a cache key for a text and a user with the current password.
+// fingerprint returns a cache key for a text and a user with the current password. Some SDKs send their password
+// with each call, so this must be cheap. The result never leaves the process, so it need not be an HMAC.
 func (g *Guard) fingerprint(user User, text string) string {
-	mac := hmac.New(sha256.New, g.key[:])
-	fmt.Fprintf(mac, "%s %s %s", user.Name, user.Hash, text) // names and hashes have no spaces
-	return string(mac.Sum(nil))
+	input := append(make([]byte, 0, 256), g.key[:]...)
+	for _, field := range []string{user.Name, " ", user.Hash, " ", text} { // names and hashes have no spaces
+		input = append(input, field...)
+	}
+	sum := sha256.Sum256(input)
+	return string(sum[:])
 }
 
 func throttled(wait time.Duration) *Error {
