@@ -15,7 +15,7 @@ import (
 
 // The sizes of a trail. Its records are few, and a server has several trails.
 const (
-	trailMemoryBytes  = 16 << 10
+	trailMemoryBytes  = 256 << 10 // so that a reader who follows a busy trail need not search its file
 	trailBacklogBytes = 8 << 20
 	trailSegmentBytes = 1 << 20
 )
@@ -25,9 +25,9 @@ const (
 func (l *Log) AddTrail(dir string, totalBytes int64, maxAge time.Duration) (*Log, error) {
 	cfg := l.cfg
 	cfg.Dir = dir
-	cfg.MemoryBytes = trailMemoryBytes
 	cfg.BacklogBytes = trailBacklogBytes
 	cfg.SegmentBytes = min(trailSegmentBytes, totalBytes/8)
+	cfg.MemoryBytes = int(min(trailMemoryBytes, cfg.SegmentBytes))
 	cfg.TotalBytes = totalBytes - cfg.SegmentBytes // the open file comes on top
 	cfg.MaxAge = maxAge
 	trail, err := New(cfg, l.log)

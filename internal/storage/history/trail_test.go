@@ -63,7 +63,7 @@ func TestTrailsOutliveTheHistory(t *testing.T) {
 func TestTrailCountsItsLostRecords(t *testing.T) {
 	h := withTrails(t, t.TempDir())
 	trail := h.trails[0]
-	trail.mem.limit = trailMemoryBytes
+	trail.mem.limit = 16 << 10
 	const notes = 500
 	for range notes {
 		h.Note(Note{Kind: LoggedIn}, trail)
