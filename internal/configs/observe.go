@@ -23,14 +23,24 @@ type Fetch struct {
 }
 
 // fetchFilter remembers recent hashes in fixed memory. A hash is forgotten when another one takes its place.
-type fetchFilter [1 << 16]atomic.Uint32
+type fetchFilter struct {
+	marks atomic.Pointer[fetchMarks] // nil until the first hash
+}
 
-func (f *fetchFilter) has(hash uint64) bool { return f[uint16(hash)].Load() == uint32(hash>>32) }
+type fetchMarks [1 << 16]atomic.Uint32
+
+func (f *fetchFilter) has(hash uint64) bool {
+	marks := f.marks.Load()
+	return marks != nil && marks[uint16(hash)].Load() == uint32(hash>>32)
+}
 
 // add reports whether the hash is new.
 func (f *fetchFilter) add(hash uint64) bool {
+	if f.marks.Load() == nil {
+		f.marks.CompareAndSwap(nil, new(fetchMarks))
+	}
 	mark := uint32(hash >> 32)
-	return !f.has(hash) && f[uint16(hash)].Swap(mark) != mark
+	return !f.has(hash) && f.marks.Load()[uint16(hash)].Swap(mark) != mark
 }
 
 func (s *Store) noteFetch(c *catalog.Config, v *catalog.Version, client *catalog.Client) {
