@@ -122,18 +122,20 @@ func (r *Recorder) ConfigsChanged(events []catalog.Event) {
 		version.CopyOf = e.CopyOf
 		version.Unlisted = unlisted(i, len(events))
 		cause := command.Cause{Kind: command.CauseRequest, API: e.Author.API, From: e.Author.From, Actor: e.Author.User, Detail: e.Message}
-		r.add(partOfChange(e.Op, cause), history.Note{Kind: history.ConfigChanged, At: e.Written, Cause: cause, Detail: describe(version), Config: version})
+		r.add(partOfChange(&e), history.Note{Kind: history.ConfigChanged, At: e.Written, Cause: cause, Detail: describe(version), Config: version})
 	}
 }
 
 // partOfChange returns where a new version is recorded. Only SDKs use gRPC, and Dubbo publishes metadata with each
-// registration. A version without an address is the server's own work, such as a copy from the primary site.
-func partOfChange(op catalog.Op, cause command.Cause) part {
-	if op == catalog.Erased {
+// registration, also over HTTP. A version without an address is the server's own work, such as a copy from the primary site.
+func partOfChange(e *catalog.Event) part {
+	switch {
+	case e.Op == catalog.Erased:
 		return changes
-	}
-	if cause.API == "grpc" || !cause.From.IsValid() {
+	case e.Author.API == "grpc", !e.Author.From.IsValid():
 		return historyOnly
+	case e.Author.API != "operator" && e.Key.WrittenByFramework():
+		return clients
 	}
 	return versions
 }

@@ -132,18 +132,24 @@ func TestClientsDisplaceNothingElse(t *testing.T) {
 	r.BackupMade(by("bob", 1), "")
 	r.Exported(by("bob", 1), "")
 	r.LoginFailed(by("bob", 1), phrase.Plain("wrong"))
+	publish := func(user, group string) {
+		author := catalog.Author{User: user, API: "http-v1", From: by(user, 1).From}
+		r.ConfigsChanged([]catalog.Event{{Key: catalog.Key{Group: group, DataID: "com.example.Orders"}, Author: author}})
+	}
+	publish("bob", "G")
 	const processes = 400
 	for host := range processes {
 		user := strings.Repeat("u", 500) + strconv.Itoa(host)
 		r.LoggedIn(by(user, host))
+		publish(user, "mapping")
 		r.ConfigFetched(configs.Fetch{Key: catalog.Key{DataID: "a"}, User: user})
 	}
 	r.stop()
-	if got, all := len(r.records("bob")), len(r.records("")); got != 3 || all >= 2*processes {
-		t.Errorf("bob has %d of %d records, want 3 in a trail that has overflowed", got, all)
+	if got, all := len(r.records("bob")), len(r.records("")); got != 4 || all >= 2*processes {
+		t.Errorf("bob has %d of %d records, want 4 in a trail that has overflowed", got, all)
 	}
-	if got := strings.Count(r.lines.String(), "\n"); got != 3+2*processes {
-		t.Errorf("%d log lines, want %d", got, 3+2*processes)
+	if got := strings.Count(r.lines.String(), "\n"); got != 4+3*processes {
+		t.Errorf("%d log lines, want %d", got, 4+3*processes)
 	}
 }
 

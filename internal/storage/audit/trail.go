@@ -21,7 +21,7 @@ const (
 	reads       part = "reads"    // reads, searches and exports
 	logins      part = "logins"   // successful logins
 	refusals    part = "refusals" // failed logins and refused requests
-	clients     part = "clients"  // first fetches, and registrations through administrative routes
+	clients     part = "clients"  // first fetches, Dubbo's metadata, and registrations by operators
 )
 
 func allParts() []part { return []part{changes, versions, reads, logins, refusals, clients} }
