@@ -1,5 +1,8 @@
 package opsv1
 
+// CommandApp is the application name and the User-Agent of the commands.
+const CommandApp = "rollcall-cli"
+
 // MirrorApp is the application name with which `rollcall mirror` subscribes and registers. The mirror
 // subscribes to every service and calls none.
 const MirrorApp = "rollcall-mirror"

@@ -90,8 +90,8 @@ var rows = []row{
 	{"internal/frontend/httpapi/account", []string{"internal/wildcard", "internal/paging", "internal/identity", "internal/command", "internal/frontend/httpapi", "internal/transport/httpd", "internal/naming/registry", "internal/auth", "api"}, "only logins need the identity providers"},
 	{
 		"internal/frontend/httpapi/audited",
-		[]string{"internal/command", "internal/configs", "internal/transport/httpd", "internal/storage/audit", "internal/storage/history"},
-		"only this package writes requests to the audit trail",
+		[]string{"internal/command", "internal/configs", "internal/transport/httpd", "internal/storage/audit", "internal/storage/history", "api"},
+		"only this package writes HTTP requests to the audit trail",
 	},
 	{"internal/frontend/httpapi/opswire", []string{"internal/command", "internal/naming", "internal/frontend/inspect", "internal/activesettings", "internal/problem/triage", "internal/configs", "internal/auth", "internal/transport/httpd", "api"}, "it maps the errors of the domains to statuses"},
 	{"internal/frontend/httpapi/siteops", []string{"internal/frontend/httpapi/opswire", "internal/sites", "internal/command", "internal/transport/httpd", "internal/auth", "api"}, "only these routes know other sites"},

@@ -61,6 +61,8 @@ func TestLoginThroughOIDC(t *testing.T) {
 		step{"login --sso alice", exitUsage, "omit the user name"},
 		step{"status", exitOK, "root, administrator"},
 		step{"users", exitOK, "oidc"},
+		step{"history --kind audit --actor alice", exitOK, "logged in"},
+		step{"history --kind audit --actor root", exitOK, "logged in"},
 		step{"history", exitOK, `user "dave" is in no group`},
 		step{"doctor --grpc off", exitFailed, "ok       oidc: " + provider.Config.Issuer},
 		step{"doctor --grpc off", exitFailed, `the roles ["dev"], which have no permissions`},

@@ -37,6 +37,8 @@ type Deps struct {
 	Observer     Observer
 	// History, if set, receives the end of each push.
 	History registry.Sink
+	// Audit, if set, receives the registrations and deregistrations of `rollcall register`. It must not block.
+	Audit func(cause command.Cause, detail string)
 	// Servers returns where clients reach the members of the cluster, as host:port; nil on a
 	// standalone server.
 	Servers func() []string
@@ -99,7 +101,8 @@ type API struct {
 	log      *slog.Logger
 
 	limit      Limit
-	authorizer *auth.Authorizer // nil allows everything
+	authorizer *auth.Authorizer            // nil allows everything
+	audit      func(command.Cause, string) // may be nil
 
 	requests      atomic.Uint64 // the last ID of a request to a client
 	fuzzies       fuzzies       // of services
@@ -127,7 +130,7 @@ func New(cfg Config, limit Limit, p Deps) *API {
 		cfg: cfg, core: p.Core, encoder: p.Encoder, configs: p.Configs, later: p.Later, observer: p.Observer,
 		results: newPushResults(p.History), pace: pushPace{maxDelay: p.MaxPushDelay, cores: runtime.GOMAXPROCS(0)}, awaitInput: p.AwaitInput,
 		ready: p.Ready, servers: p.Servers, sharing: p.Sharing, limit: limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
-		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]time.Duration{}, shedding: make(chan shed, 1),
+		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]time.Duration{}, shedding: make(chan shed, 1), audit: p.Audit,
 	}
 	a.calls.New = func() any { return new(call) }
 	a.deliveries.New = func() any { return new(delivery) }

@@ -2,10 +2,12 @@ package grpcapi
 
 import (
 	"cmp"
+	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -74,8 +76,23 @@ func (x *call) change(
 	if err != nil {
 		return err
 	}
+	x.auditCommand(&q, key)
 	x.finish(q.Type.Value)
 	return nil
+}
+
+// auditCommand records a request in the audit trail if it comes from a command, and not from an application.
+func (x *call) auditCommand(q *grpcv2.InstanceRequest, key registry.ServiceKey) {
+	audit := x.client.api.audit
+	if x.who.app != opsv1.CommandApp || audit == nil || q.Instance == nil {
+		return
+	}
+	op := "deregister"
+	if q.Type.Value == grpcv2.Register {
+		op = "register"
+	}
+	const format = `namespace=%q group=%q service=%q ip=%.300q port="%d"`
+	audit(x.cause(op), fmt.Sprintf(format, key.Namespace, key.Group, key.Name, q.Instance.IP, q.Instance.Port))
 }
 
 // batch answers BatchInstanceRequest, which puts several instances into the client's slot in a

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/storage/audit"
@@ -51,6 +52,12 @@ func Routes(recorder *audit.Recorder, tables ...[]httpd.Route) []httpd.Route {
 
 // record records a request that was answered.
 func record(recorder *audit.Recorder, d decision, x *httpd.Exchange) {
+	if d == byClient {
+		if x.Header("User-Agent") != opsv1.CommandApp && x.Header("app") != opsv1.CommandApp {
+			return
+		}
+		d = registration
+	}
 	disclosed, unlisted := x.Disclosed()
 	if len(disclosed) == 0 && (d == contents || d == domain || d == byParameters) {
 		return
@@ -90,7 +97,7 @@ func record(recorder *audit.Recorder, d decision, x *httpd.Exchange) {
 		recorder.ChangeRequested(cause, detail)
 	case registration:
 		recorder.RegistrationRequested(cause, detail)
-	case nothing, domain, contents, byParameters:
+	case nothing, domain, contents, byParameters, byClient:
 	}
 }
 
@@ -119,10 +126,14 @@ func causeOf(x *httpd.Exchange) command.Cause {
 // recordedParameters say what a request is about. All others are left out, because a search text, metadata
 // or the headers of a health check may be secret.
 const recordedParameters = "namespace namespaceId customNamespaceId tenant group groupName dataId service serviceName dom application " +
-	"cluster clusterName ip port address id name entry value weight enabled healthy protectThreshold for logLevel dryRun"
+	"cluster clusterName instance ip port address id name member entry value weight enabled disabled healthy protectThreshold for logLevel force dryRun"
 
-// maxValue limits a recorded value, in characters.
-const maxValue = 300
+const (
+	// maxValue limits a recorded value, in characters.
+	maxValue = 300
+	// maxRepeats limits the recorded values of a parameter that is repeated, such as instance.
+	maxRepeats = 10
+)
 
 // describe returns the subject of a request whose answer had a number of contents.
 func describe(x *httpd.Exchange, contentCount int) string {
@@ -138,8 +149,18 @@ func describe(x *httpd.Exchange, contentCount int) string {
 		}
 	}
 	for name := range strings.FieldsSeq(recordedParameters) {
-		value, _ := x.Params().Raw(name)
-		add(name, value)
+		count := 0
+		for sent, value := range x.Params().All() {
+			if sent != name {
+				continue
+			}
+			if count++; count <= maxRepeats {
+				add(name, value)
+			}
+		}
+		if count > maxRepeats {
+			words = append(words, fmt.Sprintf("(and %d more)", count-maxRepeats))
+		}
 	}
 	if contentCount > 0 {
 		words = append(words, "contents="+strconv.Itoa(contentCount))

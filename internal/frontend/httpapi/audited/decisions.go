@@ -26,6 +26,7 @@ const (
 	backup       decision = "backup"
 	change       decision = "change"
 	registration decision = "registration"
+	byClient     decision = "by-client"
 )
 
 type call struct{ method, path string }
@@ -33,7 +34,7 @@ type call struct{ method, path string }
 type decisions map[call]decision
 
 func readDecisions() decisions {
-	known := []decision{nothing, domain, contents, byParameters, search, caches, export, follow, backup, change, registration}
+	known := []decision{nothing, domain, contents, byParameters, search, caches, export, follow, backup, change, registration, byClient}
 	decided := decisions{}
 	var section decision
 	for line := range strings.Lines(routesText) {
