@@ -33,8 +33,12 @@ func (a *API) list(x *httpd.Exchange) {
 		a.failInstance(x, err)
 		return
 	}
+	var revision int64
 	if view == nil {
-		x.Scratch = a.appendMissing(x.Scratch[:0], q.Key, q.Clusters, cacheMillis)
+		view, revision = a.core.ConfirmAbsent(q.Key)
+	}
+	if view == nil {
+		x.Scratch = appendMissing(x.Scratch[:0], q.Key, q.Clusters, cacheMillis, revision)
 		x.JSON(200, x.Scratch)
 		return
 	}

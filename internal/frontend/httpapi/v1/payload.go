@@ -93,10 +93,10 @@ func beginMissing(b []byte, key registry.ServiceKey, clusters string, cacheMilli
 }
 
 // appendMissing appends the answer for a service that does not exist.
-func (a *API) appendMissing(b []byte, key registry.ServiceKey, clusters string, cacheMillis int64) []byte {
+func appendMissing(b []byte, key registry.ServiceKey, clusters string, cacheMillis, revision int64) []byte {
 	b = beginMissing(b, key, clusters, cacheMillis)
 	b = append(b, `,"checksum":"","lastRefTime":`...)
-	b = strconv.AppendInt(b, a.core.AbsentRevision(), 10)
+	b = strconv.AppendInt(b, revision, 10)
 	b = appendModernFields(b, key, false)
 	return append(b, '}')
 }

@@ -148,8 +148,11 @@ func (a *API) list(x *httpd.Exchange) {
 }
 
 func (a *API) answerList(x *httpd.Exchange, key registry.ServiceKey, view *registry.View, filter hosts.Filter) {
+	var revision int64
+	if view == nil {
+		view, revision = a.Core.ConfirmAbsent(key)
+	}
 	list := hosts.Select(a.Encoder, view, filter)
-	revision := a.Core.AbsentRevision()
 	if view != nil {
 		revision = view.Revision
 	}

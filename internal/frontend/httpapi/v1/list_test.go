@@ -1,0 +1,30 @@
+package v1
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// afterLookup lets something happen between a look-up and its answer.
+type afterLookup struct {
+	naming.NoHooks
+	event func()
+}
+
+func (h afterLookup) LookedUp(registry.ServiceKey, string, *registry.View) { h.event() }
+
+// A look-up finds no service, and loses the processor while the first instance registers.
+func TestEmptyListIsNotNewerThanFirstInstance(t *testing.T) {
+	s := newTestAPI(t, httpapitest.Stopped{})
+	hooks := afterLookup{event: func() { s.call(t, "POST", "/instance", "serviceName=orders&ip=10.0.0.1&port=80") }}
+	s.api.core = naming.New(naming.DefaultConfig(), s.store, nil, httpapitest.Stopped{}, hooks, slog.New(slog.DiscardHandler))
+	s.start(t)
+	if got := s.call(t, "GET", "/instance/list", "serviceName=orders"); !strings.Contains(got.body, "10.0.0.1") {
+		t.Errorf("got %s, want the instance", got.body)
+	}
+}
