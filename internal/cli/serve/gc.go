@@ -11,11 +11,15 @@ import (
 
 // The garbage collector runs when the heap has grown by a percentage of the live heap. A registry has a large,
 // stable live heap and creates little garbage, so the default of 100 % would waste as much memory again. The heap may
-// grow by gcHeadroom, within gcLeast and gcMost percent. Near the memory limit, the runtime collects earlier.
+// grow by gcHeadroom, within gcLeast and gcMost percent.
+//
+// Near the memory limit, it may take only a third of the room that is left, or gcNearLimit percent. The runtime alone would
+// use all of that room, and the server learns only from a collection that it must refuse new data.
 const (
-	gcHeadroom = 24 << 20
-	gcLeast    = 33
-	gcMost     = 800
+	gcHeadroom  = 24 << 20
+	gcLeast     = 33
+	gcMost      = 800
+	gcNearLimit = 15
 )
 
 // Memory that a burst of load has left is returned to the system when less than gcBusy was allocated within gcQuiet.
@@ -29,9 +33,13 @@ const (
 	gcRest       = 10 * time.Second
 )
 
-// gcPercent returns the percentage by which a live heap of so many bytes may grow.
-func gcPercent(live uint64) int {
-	return int(min(max(100*gcHeadroom/max(live, 1), gcLeast), gcMost))
+// gcPercent returns the percentage by which a live heap may grow under a memory limit. Both sizes are in bytes.
+func gcPercent(live, limit uint64) int {
+	onePercent := max(live/100, 1)
+	wanted := max(gcHeadroom/onePercent, gcLeast)
+	room := limit - min(live, limit)
+	allowed := max(room/3/onePercent, gcNearLimit)
+	return int(min(wanted, allowed, gcMost))
 }
 
 // tuneGC adapts the garbage collector to the live heap until ctx ends, and then
@@ -39,7 +47,7 @@ func gcPercent(live uint64) int {
 func tuneGC(ctx context.Context) {
 	heap := newHeapFigures()
 	heap.read()
-	percent := gcPercent(heap.live())
+	percent := gcPercent(heap.live(), heap.limit())
 	before := debug.SetGCPercent(percent)
 	defer debug.SetGCPercent(before)
 	ticker := time.NewTicker(gcQuiet)
@@ -54,7 +62,7 @@ func tuneGC(ctx context.Context) {
 		case <-collected:
 			collected = budget.NextCollection()
 			heap.read()
-			if next := gcPercent(heap.live()); next != percent {
+			if next := gcPercent(heap.live(), heap.limit()); next != percent {
 				percent = next
 				debug.SetGCPercent(percent)
 			}
@@ -79,6 +87,7 @@ func newHeapFigures() heapFigures {
 		{Name: "/gc/heap/allocs:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"},
 		{Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/gc/gomemlimit:bytes"},
 	}
 }
 
@@ -86,6 +95,9 @@ func (f heapFigures) read() { metrics.Read(f) }
 
 // live returns the size of the heap after the latest collection, in bytes.
 func (f heapFigures) live() uint64 { return f[0].Value.Uint64() }
+
+// limit returns the memory limit of the runtime, in bytes.
+func (f heapFigures) limit() uint64 { return f[4].Value.Uint64() }
 
 // allocated returns the bytes that were allocated so far.
 func (f heapFigures) allocated() uint64 { return f[1].Value.Uint64() }

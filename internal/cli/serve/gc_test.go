@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"math"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
@@ -13,8 +14,16 @@ import (
 
 func TestGCPercent(t *testing.T) {
 	for live, want := range map[uint64]int{0: 800, 8 << 20: 300, 24 << 20: 100, 48 << 20: 50, 1 << 30: 33} {
-		if got := gcPercent(live); got != want {
+		if got := gcPercent(live, math.MaxInt64); got != want {
 			t.Errorf("a heap of %d MiB may grow by %d %%, want %d %%", live>>20, got, want)
+		}
+	}
+}
+
+func TestHeapGrowsLessNearTheLimit(t *testing.T) {
+	for live, want := range map[uint64]int{24: 100, 500: 33, 600: 22, 700: 15, 1100: 15} {
+		if got := gcPercent(live<<20, 1000<<20); got != want {
+			t.Errorf("a heap of %d of 1000 MiB may grow by %d %%, want %d %%", live, got, want)
 		}
 	}
 }
