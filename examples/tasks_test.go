@@ -83,7 +83,8 @@ func tasks(webhook string) map[string]task {
 			before:  map[string]string{"members remove": threeMembers + "\nkill ${others[1]}; wait ${others[1]}"},
 			skip:    []string{"members recover"}, // other machines
 		},
-		"connect.md":       {setup: running + "rollcall namespaces add dev\nrollcall register -n dev orders 127.0.0.1:8080\necho 'a: 1' | rollcall config publish -n dev orders.yaml\n"},
+		"connect.md": {setup: running + "rollcall namespaces add dev\nrollcall register -n dev orders 127.0.0.1:8080\n" +
+			"echo 'a: 1' | rollcall config publish -n dev orders.yaml\n"},
 		"company-login.md": {setup: running + "rollcall namespaces add dev\nrollcall roles add dev nacos\n", skip: []string{"--sso", "--device", "--account"}},
 		"concepts.md":      {setup: running},
 		"dns.md":           {},

@@ -68,7 +68,8 @@ func (m *machine) survey(ctx context.Context, c *remote.Client) (processes []mac
 	var candidates opsv1.Applications
 	limit := strconv.Itoa(longestPage)
 	// Servers before v0.7.0 ignore the parameter machine, and need the search.
-	if err := c.Get(ctx, "/applications", remote.Query("namespace", m.namespace, "machine", m.host, "search", m.search(), "limit", limit), &candidates); err != nil {
+	search := remote.Query("namespace", m.namespace, "machine", m.host, "search", m.search(), "limit", limit)
+	if err := c.Get(ctx, "/applications", search, &candidates); err != nil {
 		return nil, nil, 0, err
 	}
 	if slices.ContainsFunc(candidates.Applications, omitsProcesses) {

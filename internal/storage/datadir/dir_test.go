@@ -68,9 +68,9 @@ func TestOpenRefuses(t *testing.T) {
 		is    error
 		says  string
 	}{
-		{"a newer format", map[string]string{formatName: `{"format":6,"id":"a"}`}, ErrNewer, "format 6 and this version understands up to 5"},
+		{"a newer format", map[string]string{formatName: `{"format":99,"id":"a"}`}, ErrNewer, "format 99 and this version understands up to"},
 		{"a newer format that looks different", map[string]string{formatName: `{"format":9,"id":"a","shards":[1]}`}, ErrNewer, "format 9"},
-		{"a migration to a newer format", map[string]string{formatName: `{"format":1,"id":"a","migrating_to":6}`}, ErrNewer, "format 6"},
+		{"a migration to a newer format", map[string]string{formatName: `{"format":1,"id":"a","migrating_to":99}`}, ErrNewer, "format 99"},
 		{"a format file that is no JSON", map[string]string{formatName: `{"for`}, nil, "format.json is damaged"},
 		{"a format file without a format", map[string]string{formatName: `{}`}, nil, "format.json is damaged"},
 		{"a directory of something else", map[string]string{"thesis.doc": ""}, nil, `holds "thesis.doc" but no format.json`},

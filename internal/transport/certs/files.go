@@ -115,6 +115,7 @@ func (f *Files) reload() error {
 		return err
 	}
 	f.current.Store(next)
-	f.log.Info("certificate reloaded", "path", cmp.Or(f.source.Cert.Path, f.source.CA.Path), "not_after", cmp.Or(next.chainEnd, next.rootsEnd))
+	f.log.Info("certificate reloaded", "path", cmp.Or(f.source.Cert.Path, f.source.CA.Path),
+		"names", next.names(), "not_after", cmp.Or(next.chainEnd, next.rootsEnd))
 	return nil
 }

@@ -123,3 +123,15 @@ func (s Source) checkRenewal(next *material) error {
 	}
 	return nil
 }
+
+// names returns the host names and addresses for which the certificate is valid.
+func (m *material) names() (names []string) {
+	if m.pair == nil {
+		return nil
+	}
+	names = append(names, m.pair.Leaf.DNSNames...)
+	for _, ip := range m.pair.Leaf.IPAddresses {
+		names = append(names, ip.String())
+	}
+	return names
+}

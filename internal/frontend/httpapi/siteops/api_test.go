@@ -23,6 +23,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/sites/fallback"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -70,7 +71,7 @@ func newSite(t *testing.T, name string, primary *site) *site {
 		return domains.Configs.Apply(data, index, at)
 	}}
 	s.configs = configs.New(domains.Configs, log, configs.Unlimited{}, configs.Options{})
-	client, err := sites.NewClient(cfg, dialPrimary)
+	client, err := sites.NewClient(cfg, certs.NewSet(slog.New(slog.DiscardHandler)), dialPrimary)
 	s.must(err)
 	logger := slog.New(slog.DiscardHandler)
 	rules := sites.New(sites.Deps{State: state, Log: log, Configs: s.configs, Client: client, Now: time.Now, Logger: logger})
