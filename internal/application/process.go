@@ -198,6 +198,8 @@ type Registration struct {
 	App      Key
 	Service  registry.ServiceKey
 	Instance *registry.Instance
+	// Client is empty unless the first owner is a connection.
+	Client registry.ClientID
 	// IsRenamed is true if App comes from another instance.
 	IsRenamed bool
 }
@@ -206,35 +208,32 @@ type Registration struct {
 // have all IP addresses, because only those show that a connection registers for others. Instances that do not
 // count for an application are left out; see [Provides].
 func Processes(all []registry.Ownership) []Process {
-	parts := make([]Part, 0, len(all))
-	owned := make([]*registry.Ownership, 0, len(all))
-	for i := range all {
-		if o := &all[i]; Provides(o.Service, o.Instance) {
-			parts = append(parts, ownPart(o.Service, o.Instance, o.Owner.Client))
-			owned = append(owned, o)
-		}
-	}
-	markRelayed(parts, owned)
-	var processes []Process
-	index := make([]int, len(parts)) // into processes, by the first part
+	parts, partOf := distinctParts(all)
 	firsts := Group(parts)
 	sizes := make([]int, len(parts)) // by the first part
-	for _, first := range firsts {
-		sizes[first]++
+	for _, n := range partOf {
+		if n != noPart {
+			sizes[firsts[n]]++
+		}
 	}
-	for i, first := range firsts {
-		if i == first {
-			index[i] = len(processes)
-			processes = append(processes, Process{IP: parts[i].IP, Registrations: make([]Registration, 0, sizes[i])})
+	var processes []Process
+	index := make([]int, len(parts)) // into processes, by the first part
+	for n, first := range firsts {
+		if n == first {
+			index[n] = len(processes)
+			processes = append(processes, Process{IP: parts[n].IP, Registrations: make([]Registration, 0, sizes[n])})
 		}
-		if i > 0 && owned[i].Instance == owned[i-1].Instance {
-			continue // a further owner
+	}
+	for i, n := range partOf {
+		if n == noPart || IsFurtherOwner(all, i) {
+			continue
 		}
-		p := &processes[index[first]]
-		if n := len(p.Ports); n == 0 || p.Ports[n-1] != parts[i].Port {
-			p.Ports = append(p.Ports, parts[i].Port)
+		p := &processes[index[firsts[n]]]
+		if last := len(p.Ports) - 1; last < 0 || p.Ports[last] != parts[n].Port {
+			p.Ports = append(p.Ports, parts[n].Port)
 		}
-		p.Registrations = append(p.Registrations, Registration{App: parts[i].App, Service: owned[i].Service, Instance: owned[i].Instance})
+		o := &all[i]
+		p.Registrations = append(p.Registrations, Registration{App: parts[n].App, Service: o.Service, Instance: o.Instance, Client: o.Owner.Client})
 	}
 	for i := range processes {
 		p := &processes[i]
@@ -245,21 +244,41 @@ func Processes(all []registry.Ownership) []Process {
 	return processes
 }
 
-// markRelayed sets IsRelayed where it can matter to [Group]. It cannot for a connection with only one application and port.
-func markRelayed(parts []Part, owned []*registry.Ownership) {
-	firsts := map[uint64]*Part{}
-	matters := map[uint64]bool{0: true} // parts without a connection
-	for i := range parts {
-		p := &parts[i]
-		if first := firsts[p.Connection]; first == nil {
-			firsts[p.Connection] = p
-		} else if first.Port != p.Port || first.App != p.App {
-			matters[p.Connection] = true
+// IsFurtherOwner reports whether all[i] repeats the instance before it. [Processes] lists an instance only for its first owner.
+func IsFurtherOwner(all []registry.Ownership, i int) bool {
+	return i > 0 && all[i].Instance == all[i-1].Instance
+}
+
+// noPart stands for an instance that does not count for an application.
+const noPart = -1
+
+// distinctParts returns the parts of all, and for each ownership the index of its part, or [noPart]. Equal registrations
+// that follow each other on a connection share a part, as do most interfaces of a Dubbo process. Such a part is relayed
+// only if all of them are.
+func distinctParts(all []registry.Ownership) (parts []Part, partOf []int) {
+	partOf = make([]int, len(all))
+	latest := map[uint64]int{} // by connection
+	for i := range all {
+		o := &all[i]
+		if !Provides(o.Service, o.Instance) {
+			partOf[i] = noPart
+			continue
 		}
+		p := ownPart(o.Service, o.Instance, o.Owner.Client)
+		n, isKnown := latest[p.Connection]
+		if isKnown {
+			p.IsRelayed = parts[n].IsRelayed
+		}
+		if !isKnown || parts[n] != p {
+			n = len(parts)
+			latest[p.Connection] = n
+			p.IsRelayed = true
+			parts = append(parts, p)
+		}
+		parts[n].IsRelayed = parts[n].IsRelayed && o.Instance.IsCopy()
+		partOf[i] = n
 	}
-	for i := range parts {
-		parts[i].IsRelayed = matters[parts[i].Connection] && owned[i].Instance.IsCopy()
-	}
+	return parts, partOf
 }
 
 // ProcessesAt returns the processes that have a port at an IP address, or all processes there if port is 0.
@@ -277,6 +296,9 @@ func Overrules(app, other Key, otherService string) bool {
 }
 
 func (p *Process) chooseNames() {
+	if !slices.ContainsFunc(p.Registrations, func(r Registration) bool { return r.App.Name == r.Service.Name }) {
+		return // only the name of a service can be overruled
+	}
 	var named []Registration // one for each name from metadata
 	for _, r := range p.Registrations {
 		isNew := r.App.Name != r.Service.Name && !slices.ContainsFunc(named, func(n Registration) bool { return n.App == r.App })

@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// owned parses lines of the form "SERVICE IP PORT CONNECTION [KEY=VALUE]". The connection "-" stands for HTTP.
+// owned parses lines of the form "SERVICE IP PORT CONNECTION [KEY=VALUE,...]". The connection "-" stands for HTTP.
 func owned(t *testing.T, lines ...string) (all []registry.Ownership) {
 	for _, line := range lines {
 		o := registry.Ownership{Service: registry.ServiceKey{Namespace: "prod", Group: "g"}, Instance: &registry.Instance{}}
@@ -19,9 +19,11 @@ func owned(t *testing.T, lines ...string) (all []registry.Ownership) {
 		if o.Owner.Client == "-" {
 			o.Owner.Client = ""
 		}
-		if key, value, ok := strings.Cut(line[strings.LastIndex(line, " ")+1:], "="); ok {
-			o.Instance.Metadata = registry.NewMetadata(map[string]string{key: value})
+		metadata, err := registry.ParseMetadata(strings.Join(strings.Fields(line)[4:], ""))
+		if err != nil {
+			t.Fatal(err)
 		}
+		o.Instance.Metadata = metadata
 		all = append(all, o)
 	}
 	return all
@@ -65,6 +67,12 @@ func TestProcesses(t *testing.T) {
 		"a controller":                     {[]string{"orders a 1 c1", "stock a 2 c1", "stock b 2 c1"}, "orders a[1], stock a[2], stock b[2]"},
 		"a mirror of one machine": {
 			[]string{"orders a 1 c1 rollcall.mirrored-from=old", "stock a 2 c1 rollcall.mirrored-from=old"}, "orders a[1], stock a[2]",
+		},
+		"a copy before an own instance of one port": {
+			[]string{"providers:A a 1 c1 application=pay,rollcall.mirrored-from=old", "providers:B a 1 c1 application=pay", "stock a 2 c1"}, "pay a[1 2]",
+		},
+		"a copy after an own instance of one port": {
+			[]string{"providers:A a 1 c1 application=pay", "providers:B a 1 c1 application=pay,rollcall.mirrored-from=old", "stock a 2 c1"}, "pay a[1 2]",
 		},
 		"a consumer of Dubbo": {[]string{"consumers:A a 0 c1 application=web"}, ""},
 	} {

@@ -60,13 +60,19 @@ func (in *Inspector) newInventory(owned []registry.Ownership, running []applicat
 	}
 	for _, p := range running {
 		for i := range p.Registrations {
-			if r := &p.Registrations[i]; r.IsRenamed {
+			r := &p.Registrations[i]
+			if r.IsRenamed {
 				v.renamed[r.Instance] = r.App
+			}
+			if i == 0 || r.Client != p.Registrations[i-1].Client || r.App != p.Registrations[i-1].App {
+				v.addRegistrant(r.Client, r.App, r.Instance)
 			}
 		}
 	}
 	for i := range owned {
-		v.addClient(&owned[i])
+		if application.IsConsumers(owned[i].Service) || application.IsFurtherOwner(owned, i) { // running has the others
+			v.addClient(&owned[i])
+		}
 	}
 	for id, r := range v.registrants {
 		r.statedIP = in.cfg.Roster.StatedIP(id)
@@ -95,6 +101,14 @@ func (v *inventory) addClient(o *registry.Ownership) {
 		}
 		return
 	}
+	v.addRegistrant(client, key, o.Instance)
+}
+
+// addRegistrant records that a client provides an application, if that client is a connection.
+func (v *inventory) addRegistrant(client registry.ClientID, key application.Key, instance *registry.Instance) {
+	if client == "" {
+		return
+	}
 	r := v.registrants[client]
 	if r == nil {
 		r = &registrant{}
@@ -102,6 +116,6 @@ func (v *inventory) addClient(o *registry.Ownership) {
 	}
 	if !slices.Contains(r.apps, key) {
 		r.apps = append(r.apps, key)
-		r.ip = o.Instance.IP
+		r.ip = instance.IP
 	}
 }
