@@ -24,9 +24,12 @@ func (m *Monitor) collectDemands(now int64) {
 		}
 	}
 	m.addPostponedDemands(now)
-	for key, newest := range m.queue.takeSubscribed() {
+	for key, n := range m.queue.takeSubscribed() {
+		if !n.isMixed && m.judge.HasFreshDemand(key, n.newest.Clusters, now) {
+			continue // while a fleet starts, each round would read nearly all subscribers
+		}
 		// A caller that cannot start without the service may have left already.
-		collect(key, append(slices.Clip(m.cfg.Registry.Audience(key)), newest))
+		collect(key, append(slices.Clip(m.cfg.Registry.Audience(key)), n.newest))
 	}
 	if all := isDue(&m.demandsRead, now, demandEvery); all || isDue(&m.urgentRead, now, second/2) {
 		m.judge.EachService(func(key registry.ServiceKey, isUrgent bool) {

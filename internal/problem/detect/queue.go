@@ -28,7 +28,7 @@ type changeQueue struct {
 	batches []*batch // all but the last are full
 	dropped bool
 	// subscribed has the newest subscriber of each service that has a new one.
-	subscribed map[registry.ServiceKey]*registry.Subscriber
+	subscribed map[registry.ServiceKey]newcomers
 }
 
 func (q *changeQueue) add(c *judge.Change) {
@@ -77,20 +77,26 @@ func (q *changeQueue) drain(visit func(*judge.Change)) (dropped bool) {
 	return dropped
 }
 
+// newcomers describes the new subscribers of a service.
+type newcomers struct {
+	newest  *registry.Subscriber // it may have left since
+	isMixed bool                 // they ask for different clusters
+}
+
 func (q *changeQueue) noteSubscriber(sub *registry.Subscriber) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.subscribed == nil {
-		q.subscribed = map[registry.ServiceKey]*registry.Subscriber{}
+		q.subscribed = map[registry.ServiceKey]newcomers{}
 	}
 	if len(q.subscribed) < maxQueued {
-		q.subscribed[sub.Service] = sub
+		before, isKnown := q.subscribed[sub.Service]
+		q.subscribed[sub.Service] = newcomers{newest: sub, isMixed: before.isMixed || isKnown && before.newest.Clusters != sub.Clusters}
 	}
 }
 
-// takeSubscribed returns the newest subscriber of each service that has had a new one since the last call. It may have
-// left since.
-func (q *changeQueue) takeSubscribed() map[registry.ServiceKey]*registry.Subscriber {
+// takeSubscribed returns the services that have had new subscribers since the last call.
+func (q *changeQueue) takeSubscribed() map[registry.ServiceKey]newcomers {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	subscribed := q.subscribed

@@ -135,6 +135,13 @@ func (j *Judge) MayBeProvider(d *Demand, now int64) bool {
 	return svc != nil && now-d.Caller.Since < registerTime && !svc.list(d.Clusters).served
 }
 
+// HasFreshDemand reports whether a list is served and has so recent a demand that [Judge.RecordDemand] would ignore another.
+func (j *Judge) HasFreshDemand(service registry.ServiceKey, clusters string, now int64) bool {
+	svc := j.services[service]
+	isFresh := func(d demand) bool { return d.Clusters == clusters && now-d.At < renewTime }
+	return svc != nil && slices.ContainsFunc(svc.Demands, isFresh) && svc.list(clusters).served
+}
+
 // RecordDemand records a demand. It reports whether the other members need to learn of it.
 func (j *Judge) RecordDemand(next *Demand) bool {
 	svc := j.services[next.Service]
