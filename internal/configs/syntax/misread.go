@@ -209,7 +209,7 @@ func misreadValue(n, key *yaml.Node) (reason phrase.Phrase) {
 		return phrase.New("spring-base-60", "Spring reads digits with colons as a number in base 60, so that 12:30 becomes 750; put the value in quotes")
 	case octal.MatchString(value) && !octalKey.MatchString(key.Value):
 		return phrase.New("spring-octal", "Spring reads digits after a leading 0 as an octal number, so that 0123 becomes 83; put the value in quotes, or leave out the 0")
-	case longHex.MatchString(value), isOverflow(value), textKey.MatchString(key.Value) && isRewrittenNumber(value):
+	case longHex.MatchString(value), isOverflow(value), isRewrittenNumber(value) && textKey.MatchString(key.Value):
 		return rewrittenNumber()
 	}
 	return reason
