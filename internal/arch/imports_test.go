@@ -47,7 +47,8 @@ var rows = []row{
 	{"internal/naming/traffic", []string{"internal/command", "internal/members", "internal/naming"}, "it changes the registry only through naming"},
 	{"internal/naming/health", []string{"internal/command", "internal/naming/registry"}, "components around the core do not know each other"},
 	{
-		"internal/naming/push", []string{"internal/application", "internal/command", "internal/naming/registry"},
+		"internal/naming/push",
+		[]string{"internal/application", "internal/command", "internal/naming/registry"},
 		"components around the core do not know each other",
 	},
 	{"internal/cluster", []string{"internal/command", "internal/naming", "internal/storage/state", "internal/storage/consensus", "internal/transport/peer", "api"}, "it reaches front-ends through interfaces of its own"},
