@@ -141,7 +141,10 @@ func (c *simClient) end(orderly bool) {
 	c.left.Store(nil)
 	c.steady.set(false)
 	checkGone := func(run *simRun) {
-		if run.view()[c.number] != 0 && c.lingering.Load() == 0 {
+		listed := run.view()[c.number]
+		// An earlier generation has other metadata, so a server may take it for another client of the port. Its entry ends by itself.
+		isOtherEntry := c.usesGRPC() && max(listed, -listed) != c.state.Load().generation
+		if listed != 0 && !isOtherEntry && c.lingering.Load() == 0 {
 			c.stays.reportf("machine %d lists %v after it has acknowledged the deregistration", run.machine.number, c)
 		}
 	}
