@@ -66,6 +66,8 @@ var (
 		`udp=\S+`,                               // a free port
 		`\b127(\.\d+){3}|\[::\]|localhost`,      // the address of the server
 	}, "|"))
+	// auditLines matches the records of the audit trail, which a server logs in the background.
+	auditLines = regexp.MustCompile(`(?m)^time=\S+ level=INFO msg=audit .*\n?`)
 	// progress matches the lines that a wait prints, depending on how fast the clients are.
 	progress = regexp.MustCompile(`(?m)^waiting: .*\n`)
 	spaces   = regexp.MustCompile(` +`)
@@ -134,7 +136,7 @@ func (term *terminal) paste(commands, want string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got = string(text)
+		got = auditLines.ReplaceAllString(string(text), "")
 		failed := strings.Contains(got, "rollcall: ")
 		return !keepsRunning || failed || strings.Count(got, "\n") >= strings.Count(want, "\n")
 	})
