@@ -99,7 +99,7 @@ func scenarios() []scenario {
 		{name: "failover", run: known(3).failover},
 		{name: "failover-2", run: known(2).failover},
 		{name: "failover-1", run: known(1).failover},
-		{name: "joining", run: joining},
+		{name: "joining", run: joining, needs: func(d *driver) bool { return d.name != "rust-0.8" }, without: "tries only one random server at its start"},
 		{name: "several", run: several},
 		{name: "batch", short: true, run: batch, needs: func(d *driver) bool { return d.batches }, without: "has no batch registration"},
 		{name: "persistent", run: persistent, needs: func(d *driver) bool { return d.persists }, without: "has no persistent instances"},
