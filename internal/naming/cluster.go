@@ -46,6 +46,8 @@ type Replica interface {
 	Detach(cmd *registry.DetachClient)
 	Disconnect(cmd *registry.CloseClient)
 	IsInUse(ctx context.Context, connection registry.Owner) bool
+	// Pending returns the number of changes that are not committed yet.
+	Pending() int
 
 	// These describe the member.
 	HasLeader() bool

@@ -42,11 +42,17 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 	}
 	former := orphans{core: c, cause: cause, service: s.Service, asking: s.Client}
 	if c.replica != nil {
+		replaced := former
+		replaced.cause = command.Cause{Kind: command.CauseDisconnect, API: cause.API, From: cause.From}
 		for n := range s.Instances {
-			former.addReplaced(ctx, &s.Instances[n])
+			replaced.addReplaced(ctx, &s.Instances[n])
 		}
 		shared := *cmd // only what goes through the log is allocated
 		released, err = c.replica.Publish(ctx, &shared, true)
+		// Other members would lose the instance if the orphans ended before its new registration is committed.
+		if len(replaced.commands) > 0 && c.replica.Pending() == 0 {
+			former.commands = replaced.commands
+		}
 	} else {
 		released, err = c.publishStandalone(ctx, cmd)
 	}

@@ -7,7 +7,8 @@ const (
 	// connection when they have a new one, but take up to 3 s more to register again.
 	registerAgainTime = 5 * time.Second
 	// proposeTime is how long a member that has found a leader needs to probe its clients and propose their changes.
-	proposeTime = 2 * retryInterval
+	// It allows for a first proposal that is lost, and times out after 3 s.
+	proposeTime = 5 * retryInterval
 	// rejoinTime is how long a member that has found a leader again waits for other members that have not. They may
 	// have the new registrations of its former clients as provisional changes.
 	rejoinTime = 20 * time.Second
