@@ -209,6 +209,7 @@ func TestMovedClientThatNeverReturnsIsRemoved(t *testing.T) {
 			s.t.Error("the registration of a connection that has ended was proposed")
 		}
 		s.settle()
+		s.work(int(proposeTime.Seconds()))
 		s.expect(s.instance.Key(), 0)
 	})
 }
