@@ -22,7 +22,7 @@
 //   - The member ends the connection after recovery.reconnect-time. After a partition, it first waits until
 //     all members have had a leader for 5 s, and at most 20 s, because newer registrations may still be
 //     provisional elsewhere.
-//   - The client was sent away 5 s ago, and all members have had a leader for 2 s. A Python SDK may register
+//   - The client was sent away 5 s ago, and all members have had a leader for 5 s. A Python SDK may register
 //     only after 30 s, and is unlisted until then.
 //
 // Every deregistration is proposed, because it may be the only news that the client's previous member gets.
