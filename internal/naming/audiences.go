@@ -46,14 +46,17 @@ func (r *Roster) Audiences() *Audiences {
 		all.Clients = append(all.Clients, SubscribingClient{key, r.host(key, sub), sub})
 		return int32(len(all.Clients) - 1)
 	}
-	indexOf := func(sub *registry.Subscriber) (index int32) {
-		var isKnown bool
+	indexOf := func(sub *registry.Subscriber) int32 {
 		if sub.Client != "" {
-			if index, isKnown = connections[sub.Client]; !isKnown {
+			index, isKnown := connections[sub.Client]
+			if !isKnown {
 				index = add(sub)
 				connections[sub.Client] = index
 			}
-		} else if index, isKnown = addresses[sub.SubscriberKey]; !isKnown {
+			return index
+		}
+		index, isKnown := addresses[sub.SubscriberKey]
+		if !isKnown {
 			index = add(sub)
 			addresses[sub.SubscriberKey] = index
 		}
