@@ -95,6 +95,7 @@ type API struct {
 	observer Observer
 	results  *pushResults
 	pace     pushPace
+	pauses   pauses
 	ready    func() error
 	servers  func() []string // nil on a standalone server
 	sharing  func() int      // nil on a standalone server

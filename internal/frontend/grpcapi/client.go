@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"math"
 	"net/netip"
 	"slices"
 	"sync"
@@ -52,7 +53,7 @@ type client struct {
 	requests []*serverRequest // requests to the client that have not been sent
 	services serviceWatches
 	configs  configListens
-	pending  map[uint64]pendingAnswer
+	pending  pendingAnswers
 	// taken is the time when the transport last asked for a message, or when a message began
 	// to wait, on the lease clock.
 	taken time.Duration
@@ -103,8 +104,7 @@ func (c *client) leave(op, why string) bool {
 	}
 	c.gone = true
 	who := c.identity.Swap(nil)
-	pending := c.pending
-	c.pending = nil
+	pending := c.pending.takeDue(math.MaxInt64)
 	c.requests = nil
 	c.services.clear()
 	c.reportReader()
@@ -117,8 +117,8 @@ func (c *client) leave(op, why string) bool {
 	if who != nil && who.naming {
 		c.release(who, command.Cause{Kind: command.CauseDisconnect, API: "grpc", Op: op, From: c.peer.Addr(), Detail: why})
 	}
-	for _, p := range pending {
-		p.request.finished(disconnected)
+	for _, request := range pending {
+		request.finished(disconnected)
 	}
 	return true
 }

@@ -152,7 +152,7 @@ func (c *client) nextPush(m *grpcconn.Message, now command.Instant) (d delivery,
 	if w.sent != 0 {
 		d.superseded = true
 		d.before = timeOf(w.sentChange)
-		delete(c.pending, w.sent)
+		c.pending.take(w.sent)
 	}
 	// The pending request is a copy of d, because it may finish while the caller still uses d.
 	awaited := c.api.deliveries.Get().(*delivery)
@@ -171,11 +171,11 @@ func (c *client) nextPush(m *grpcconn.Message, now command.Instant) (d delivery,
 
 // write writes the push. It returns false, and drops the push, if the client does not
 // accept such a large message.
-func (d *delivery) write(m *grpcconn.Message) bool {
+func (d *delivery) write(m *grpcconn.Message, now command.Instant) bool {
 	c := d.client
 	a := d.client.api
 	if d.superseded {
-		a.observer.PushEnded(Superseded, a.since(d.before))
+		a.observer.PushEnded(Superseded, elapsed(d.before, now))
 	}
 	m.Type = grpcv2.NotifySubscriber
 	m.ClientIP = c.local
@@ -196,50 +196,51 @@ func (d *delivery) write(m *grpcconn.Message) bool {
 	m.Buf = grpcv2.AppendNotifyHead(m.Buf, d.id, &head)
 	if who != nil && m.Len() > who.maxMessage() {
 		if !d.copied {
-			d.drop(m.Len())
+			d.drop(m.Len(), now)
 		}
 		m.Clear()
 		return false
 	}
 	if !d.copied {
-		a.observer.Sent(a.since(d.changed))
+		a.observer.Sent(elapsed(d.changed, now))
 	}
 	return true
 }
 
 // drop ends a push that is too large. It is not repeated: the client gets the next
 // state that is small enough.
-func (d *delivery) drop(size int) {
+func (d *delivery) drop(size int, now command.Instant) {
 	c := d.client
 	a := d.client.api
 	c.mu.Lock()
-	delete(c.pending, d.id)
+	c.pending.take(d.id)
 	c.mu.Unlock()
 	d.acknowledged()
 	a.log.Warn("a push is larger than the client accepts", "service", d.sub.Service.Grouped(), "namespace", d.sub.Service.Namespace,
 		"bytes", size, "client_id", c.id, "agent", d.sub.Agent)
-	a.observer.PushEnded(TooLarge, a.since(d.changed))
-	d.record(registry.PushFailed, phrase.New("push-too-large", "the push exceeds the client's size limit"), a.since(d.changed))
+	a.observer.PushEnded(TooLarge, elapsed(d.changed, now))
+	d.record(registry.PushFailed, phrase.New("push-too-large", "the push exceeds the client's size limit"), now)
 }
 
-// since returns the time since a change, 0 without one.
-func (a *API) since(changed command.Instant) time.Duration {
+// elapsed returns the time since a change, 0 without one.
+func elapsed(changed, now command.Instant) time.Duration {
 	if changed.Wall == 0 {
 		return 0
 	}
-	return a.core.Now().Lease - changed.Lease
+	return max(now.Lease-changed.Lease, 0)
 }
 
 // finished implements answerable. A push that failed is repeated after a growing delay,
 // as long as the client is subscribed. finished returns d to its pool.
 func (d *delivery) finished(how outcome) {
 	a := d.client.api
-	took := a.since(d.changed)
+	now := a.core.Now()
+	took := elapsed(d.changed, now)
 	switch how {
 	case accepted:
 		d.acknowledged()
 		a.observer.PushEnded(Acked, took)
-		d.record(registry.PushAcknowledged, phrase.Phrase{}, took)
+		d.record(registry.PushAcknowledged, phrase.Phrase{}, now)
 	case refused, timedOut:
 		result := Failed
 		reason := phrase.New("push-unacknowledged", "not acknowledged within 5s")
@@ -248,7 +249,7 @@ func (d *delivery) finished(how outcome) {
 			reason = phrase.New("push-refused", "the client reported an error")
 		}
 		a.observer.PushEnded(result, took)
-		d.record(registry.PushFailed, reason, took)
+		d.record(registry.PushFailed, reason, now)
 		if failures := d.failed(); failures > 0 {
 			retries := backoff.Policy{First: retryDelay, Max: retryMax}
 			a.later(d.sub, retries.After(failures), d.changed)
@@ -301,11 +302,11 @@ func (d *delivery) end() bool {
 
 // record writes the end of a push to the history, once per subscriber and revision. A
 // service that does not exist has no revision to record.
-func (d *delivery) record(kind registry.EventKind, reason phrase.Phrase, took time.Duration) {
+func (d *delivery) record(kind registry.EventKind, reason phrase.Phrase, now command.Instant) {
 	if !d.exists {
 		return
 	}
-	now := d.client.api.core.Now()
+	took := elapsed(d.changed, now)
 	var isNew bool
 	if kind == registry.PushAcknowledged {
 		isNew = d.sub.Acknowledge(d.revision, now.Wall, took)

@@ -80,20 +80,12 @@ func (p *pushPace) due(w *watch, lastBatch, now time.Duration) time.Duration {
 type pushBatch struct {
 	open  bool          // the transport may take pushes, until none is left
 	ended time.Duration // when the last batch ended
-	due   time.Duration // when timer begins the next batch; 0 if it is stopped
-	timer *time.Timer   // nil until a batch is delayed
+	due   time.Duration // when the next batch begins; 0 if none is delayed
 }
 
 func (b *pushBatch) end(now command.Instant) {
 	b.open = false
 	b.ended = now.Lease
-}
-
-func (b *pushBatch) stopTimer() {
-	if b.due != 0 {
-		b.due = 0
-		b.timer.Stop()
-	}
 }
 
 // schedulePush ensures that a batch will carry the queued push of a watch. If the push is not
@@ -107,21 +99,17 @@ func (c *client) schedulePush(w *watch, now command.Instant) {
 	switch {
 	case due <= now.Lease, len(c.services.watches) == 1: // one service has nothing to share a batch with
 		c.beginBatch(now)
-	case b.due != 0 && b.due <= due:
-	case b.timer == nil:
+	case b.due == 0 || due < b.due:
 		b.due = due
-		b.timer = time.AfterFunc(due-now.Lease, c.pauseEnded)
-	default:
-		b.due = due
-		b.timer.Reset(due - now.Lease)
+		c.api.pauses.add(c, due, now.Lease)
 	}
 }
 
-// pauseEnded is called by the timer of a delayed batch.
-func (c *client) pauseEnded() {
+// pauseEnded begins the batch that was delayed until due, unless it has begun earlier.
+func (c *client) pauseEnded(due time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.services.batch.due != 0 {
+	if c.services.batch.due == due {
 		c.beginBatch(c.api.core.Now())
 	}
 }
@@ -129,7 +117,7 @@ func (c *client) pauseEnded() {
 // beginBatch lets the transport take the queued pushes. The caller holds c.mu.
 func (c *client) beginBatch(now command.Instant) {
 	b := &c.services.batch
-	b.stopTimer()
+	b.due = 0
 	b.open = true
 	c.api.pace.addBatch(now.Lease)
 	c.wakeForPushes()

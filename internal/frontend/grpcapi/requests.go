@@ -23,12 +23,6 @@ type answerable interface {
 	finished(outcome)
 }
 
-// pendingAnswer is a request that has been sent and not answered.
-type pendingAnswer struct {
-	request  answerable
-	deadline time.Duration // on the lease clock
-}
-
 // serverRequest is a request to a client other than a push.
 type serverRequest struct {
 	kind    string
@@ -65,43 +59,33 @@ func (c *client) send(r *serverRequest) bool {
 // caller holds c.mu.
 func (c *client) expectAnswer(r answerable, timeout time.Duration, now command.Instant) uint64 {
 	id := c.api.requests.Add(1)
-	if c.pending == nil {
-		c.pending = map[uint64]pendingAnswer{}
-	}
-	c.pending[id] = pendingAnswer{r, now.Lease + timeout}
+	c.pending.add(id, r, now.Lease+timeout)
 	return id
 }
 
 // answered finishes the request with this ID. Late and unknown answers are ignored.
 func (c *client) answered(id uint64, ok bool, body []byte) {
 	c.mu.Lock()
-	p, found := c.pending[id]
-	delete(c.pending, id)
+	request := c.pending.take(id)
 	c.mu.Unlock()
-	if r, is := p.request.(*serverRequest); is && r.read != nil {
+	if r, is := request.(*serverRequest); is && r.read != nil {
 		r.read(body)
 	}
 	switch {
-	case !found:
+	case request == nil:
 	case ok:
-		p.request.finished(accepted)
+		request.finished(accepted)
 	default:
-		p.request.finished(refused)
+		request.finished(refused)
 	}
 }
 
 // expireRequests finishes the requests that were not answered in time.
 func (c *client) expireRequests(now command.Instant) {
-	var late []answerable
 	c.mu.Lock()
-	for id, p := range c.pending {
-		if now.Lease >= p.deadline {
-			late = append(late, p.request)
-			delete(c.pending, id)
-		}
-	}
-	if len(c.pending) == 0 && now.Lease-c.taken >= tick {
-		c.pending = nil // a map keeps the memory of its largest size
+	late := c.pending.takeDue(now.Lease)
+	if now.Lease-c.taken >= tick {
+		c.pending.releaseMemory()
 	}
 	c.mu.Unlock()
 	for _, r := range late {

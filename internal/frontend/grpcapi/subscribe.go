@@ -43,7 +43,7 @@ func (s *serviceWatches) share(caller auth.Caller) *auth.Caller {
 func (s *serviceWatches) clear() {
 	s.watches = nil
 	s.pushes = nil
-	s.batch.stopTimer()
+	s.batch.due = 0
 }
 
 // maxWatches bounds the subscriptions of one connection. A gateway that subscribes
@@ -240,9 +240,8 @@ func (c *client) takeSubscription(key registry.ServiceKey) (*registry.Subscriber
 		return nil, nil
 	}
 	sub := w.sub
-	unanswered := c.pending[w.sent].request
+	unanswered := c.pending.take(w.sent)
 	c.dropQueuedPush(w)
-	delete(c.pending, w.sent)
 	w.sub = nil
 	w.sent = 0
 	w.sentChange = nil

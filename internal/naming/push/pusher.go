@@ -63,6 +63,8 @@ type Pusher struct {
 	wakeups  wakeups
 	timer    *time.Timer // fires for the earliest wakeup; nil unless Run runs
 	armed    time.Time   // when timer fires; zero if it is stopped
+
+	scheduled map[recipient]*wakeup // the pushes of [Pusher.Schedule] that wait for their time
 }
 
 // Route names the sender for the subscribers of a protocol.
@@ -138,15 +140,18 @@ func (p *Pusher) Schedule(sub *registry.Subscriber, delay time.Duration, changed
 	a := &wakeup{at: time.Now().Add(delay), target: sub.SubscriberKey, changed: changed}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := p.service(sub.Service)
-	if old := s.scheduled[a.target]; old != nil && !a.at.Before(old.at) {
+	a.service = p.service(sub.Service)
+	to := recipient{a.service, a.target}
+	switch old := p.scheduled[to]; {
+	case old == nil:
+		a.service.scheduled++
+	case !a.at.Before(old.at):
 		return
 	}
-	if s.scheduled == nil {
-		s.scheduled = map[registry.SubscriberKey]*wakeup{}
+	if p.scheduled == nil {
+		p.scheduled = map[recipient]*wakeup{}
 	}
-	a.service = s
-	s.scheduled[a.target] = a
+	p.scheduled[to] = a
 	p.setWakeup(a)
 }
 
@@ -221,6 +226,23 @@ func (p *Pusher) forget(s *service) {
 func (p *Pusher) setWakeup(a *wakeup) {
 	p.wakeups.set(a)
 	p.arm()
+}
+
+// wakeupDue handles a wakeup whose time has come.
+func (p *Pusher) wakeupDue(a *wakeup) {
+	s := a.service
+	to := recipient{s, a.target}
+	switch a {
+	case s.window:
+		s.endWindow()
+	case p.scheduled[to]: // otherwise an earlier one has replaced it
+		delete(p.scheduled, to)
+		if len(p.scheduled) == 0 {
+			p.scheduled = nil // an empty map keeps its memory
+		}
+		s.scheduled--
+		s.due = append(s.due, target{a.target, a.changed})
+	}
 }
 
 // arm sets the timer to the earliest wakeup.

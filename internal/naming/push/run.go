@@ -63,7 +63,7 @@ func (p *Pusher) next() *service {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for a := p.wakeups.due(now); a != nil; a = p.wakeups.due(now) {
-		a.service.wakeupDue(a)
+		p.wakeupDue(a)
 		p.enqueue(a.service)
 	}
 	p.arm()

@@ -31,8 +31,8 @@ type service struct {
 	windowLength time.Duration // of the window; 0 for a quiet service
 
 	// Pushes to single subscribers:
-	scheduled map[registry.SubscriberKey]*wakeup // they wait for their time
-	due       []target                           // they are to be sent now
+	scheduled int      // they wait for their time
+	due       []target // they are to be sent now
 }
 
 // target is a subscriber to which a push is due.
@@ -87,23 +87,14 @@ func (s *service) actionable() bool { return s.dirty() || len(s.due) > 0 || s.un
 // unused reports whether the service has neither subscribers nor pending pushes, so that it
 // can be forgotten.
 func (s *service) unused() bool {
-	return !s.watched && s.changes == 0 && s.window == nil && len(s.due) == 0 && len(s.scheduled) == 0
+	return !s.watched && s.changes == 0 && s.window == nil && len(s.due) == 0 && s.scheduled == 0
 }
 
-// wakeupDue handles a wakeup whose time has come.
-func (s *service) wakeupDue(a *wakeup) {
-	switch {
-	case a == s.window:
-		s.window = nil
-		if s.changes == 0 {
-			s.windowLength = 0
-		}
-	case s.scheduled[a.target] == a: // otherwise an earlier one has replaced it
-		delete(s.scheduled, a.target)
-		if len(s.scheduled) == 0 {
-			s.scheduled = nil // an empty map keeps its memory
-		}
-		s.due = append(s.due, target{a.target, a.changed})
+// endWindow ends the merge window.
+func (s *service) endWindow() {
+	s.window = nil
+	if s.changes == 0 {
+		s.windowLength = 0
 	}
 }
 

@@ -18,6 +18,12 @@ type wakeup struct {
 	changed command.Instant
 }
 
+// recipient identifies the subscription of a scheduled push.
+type recipient struct {
+	service *service
+	target  registry.SubscriberKey
+}
+
 // wakeups is a heap, the earliest first.
 type wakeups []*wakeup
 
