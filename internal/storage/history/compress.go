@@ -11,10 +11,11 @@ import (
 )
 
 // A segment is cut into at least minFrames frames, so that damage costs a small part of it. Frames below
-// minFrameBytes would hardly shrink.
+// minFrameBytes would hardly shrink. A query decompresses up to maxFrameBytes for one record.
 const (
 	minFrames     = 32
 	minFrameBytes = 16 << 10
+	maxFrameBytes = 128 << 10
 )
 
 // compressNext compresses one full segment, so that waiting records are written between two of them.
@@ -98,7 +99,7 @@ func writeFrames(out io.Writer, original string, length int64) (size int64, err 
 	if err != nil {
 		return 0, err
 	}
-	for lines, err := range blocks(in, length, min(max(length/minFrames, minFrameBytes), blockBytes), false) {
+	for lines, err := range blocks(in, length, min(max(length/minFrames, minFrameBytes), maxFrameBytes), false) {
 		if err != nil {
 			return 0, err
 		}

@@ -189,6 +189,35 @@ func TestIndexSkipsOnlyFramesWithoutMatches(t *testing.T) {
 	}
 }
 
+// A service has many more subscriptions than registrations, and they are spread over the whole history.
+func TestSubscriptionsAreReadOnlyIfAskedFor(t *testing.T) {
+	e := registration(1)
+	for _, c := range []struct {
+		recorded Kind
+		asked    []Kind
+		isWanted bool
+	}{
+		{registry.Subscribed, nil, true},
+		{registry.Subscribed, []Kind{registry.Subscribed}, true},
+		{registry.Unsubscribed, []Kind{registry.InstanceRegistered, registry.Unsubscribed}, true},
+		{registry.InstanceRegistered, []Kind{registry.InstanceRegistered, registry.Unsubscribed}, true},
+		{registry.Subscribed, []Kind{registry.InstanceRegistered}, false},
+		{registry.Unsubscribed, []Kind{registry.InstanceRegistered}, false},
+		{registry.PushAcknowledged, []Kind{registry.PushAcknowledged}, true},
+	} {
+		other := registration(2)
+		other.Service.Name = "other"
+		lines := appendRecord(nil, 1, other, 0)
+		lines = appendRecord(lines, 2, &registry.Event{Kind: c.recorded, Service: e.Service}, 0)
+		_, terms := summarize(lines)
+		for _, f := range []Filter{{Kinds: c.asked, Service: e.Service.Name}, {Kinds: c.asked, Services: []string{e.Service.Name}}} {
+			if got := f.indexTest()(&terms); got != c.isWanted {
+				t.Errorf("frame with %q, filter %+v: wanted = %t, want %t", c.recorded, f, got, c.isWanted)
+			}
+		}
+	}
+}
+
 func FuzzFrames(f *testing.F) {
 	_, lines, frames := compressed(f, 3)
 	f.Add(lines)

@@ -145,7 +145,7 @@ func (r *frameReader) lines(file io.ReaderAt, f *frame) (lines []byte, isWhole b
 		return nil, false, err
 	}
 	r.text.Reset()
-	r.text.Grow(blockBytes + bytes.MinRead)
+	r.text.Grow(maxFrameBytes + bytes.MinRead)
 	damage := r.unzipper.Reset(&r.zipped)
 	if damage == nil {
 		_, damage = r.text.ReadFrom(io.LimitReader(&r.unzipper, f.textSize+1))

@@ -26,6 +26,14 @@ func termOfText(text string) term {
 	return termOf(value)
 }
 
+// subscribed returns the term that a service has in the records of its subscriptions. These are so frequent that they
+// would lead a query for the service's changes to nearly every frame.
+func (t term) subscribed() term { return ^t }
+
+func isAboutSubscription(kind Kind) bool {
+	return kind == registry.Subscribed || kind == registry.Unsubscribed
+}
+
 // bit returns the place of the term's bit number n.
 func (t term) bit(n int) (at int, mask byte) {
 	bit := uint16(t >> (16 * n))
@@ -63,7 +71,14 @@ func (x *index) addRecord(line []byte, h head) {
 	namespace, _ := cutText(line, namespaceKey)
 	x.add(termOf(namespace))
 	name, _ := cutText(line, nameKey)
-	x.add(termOf(name))
+	if isAboutSubscription(Kind(h.kind)) {
+		x.add(termOf(name).subscribed())
+	} else {
+		x.add(termOf(name))
+	}
+	if Kind(h.kind) == registry.PushAcknowledged {
+		return // the most frequent record has no instance and no user, and a vain search reads the whole line
+	}
 	address, _ := cutText(line, addressKey)
 	if bytes.IndexByte(address, ':') >= 0 {
 		address = []byte(registry.CanonicalIP(string(address)))
@@ -110,6 +125,18 @@ func (f *Filter) namespaceTerms() []term {
 	return append(termsOf(asked...), termsOf(f.Namespace, string(AccessRefused))...)
 }
 
+// serviceTerms returns the terms that services have in the kinds of records that f selects.
+func (f *Filter) serviceTerms(names ...string) (terms []term) {
+	wantsSubscriptions := len(f.Kinds) == 0 || slices.ContainsFunc(f.Kinds, isAboutSubscription)
+	for _, t := range termsOf(names...) {
+		terms = append(terms, t)
+		if wantsSubscriptions {
+			terms = append(terms, t.subscribed())
+		}
+	}
+	return terms
+}
+
 // indexTest returns a function that is false only for frames in which no record matches f.
 func (f *Filter) indexTest() func(*index) bool {
 	lost := termOfText(string(Lost))
@@ -119,8 +146,8 @@ func (f *Filter) indexTest() func(*index) bool {
 	actor := termsOf(f.Actor)
 	address := termsOf(registry.CanonicalIP(f.IP))
 	dataID := termsOf(f.DataID)
-	service := termsOf(f.Service)
-	services := termsOf(f.Services...)
+	service := f.serviceTerms(f.Service)
+	services := f.serviceTerms(f.Services...)
 	return func(x *index) bool {
 		switch {
 		case len(kinds) == 0 && x.has(lost):
