@@ -76,7 +76,7 @@ func TestProcesses(t *testing.T) {
 		},
 		"a consumer of Dubbo": {[]string{"consumers:A a 0 c1 application=web"}, ""},
 	} {
-		if got := describe(Processes(owned(t, tt.lines...))); got != tt.want {
+		if got := describe(Processes(RegistrationsOf(owned(t, tt.lines...)))); got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
 	}
@@ -85,7 +85,7 @@ func TestProcesses(t *testing.T) {
 func TestInstanceWithTwoOwnersIsListedOnce(t *testing.T) {
 	all := owned(t, "pay a 1 old", "pay a 1 new", "admin a 2 new")
 	all[1].Instance = all[0].Instance
-	if got := Processes(all); len(got) != 1 || len(got[0].Registrations) != 2 {
+	if got := Processes(RegistrationsOf(all)); len(got) != 1 || len(got[0].Registrations) != 2 {
 		t.Errorf("got %+v, want one process with two registrations", got)
 	}
 }

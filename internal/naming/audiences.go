@@ -46,12 +46,12 @@ func (r *Roster) Audiences() *Audiences {
 		all.Clients = append(all.Clients, SubscribingClient{key, r.host(key, sub), sub})
 		return int32(len(all.Clients) - 1)
 	}
-	indexOf := func(sub *registry.Subscriber) int32 {
-		if sub.Client != "" {
-			index, isKnown := connections[sub.Client]
+	indexOf := func(sub *registry.Subscriber, connection registry.ClientID) int32 {
+		if connection != "" {
+			index, isKnown := connections[connection]
 			if !isKnown {
 				index = add(sub)
-				connections[sub.Client] = index
+				connections[connection] = index
 			}
 			return index
 		}
@@ -62,11 +62,16 @@ func (r *Roster) Audiences() *Audiences {
 		}
 		return index
 	}
+	var ids []registry.ClientID
 	for _, service := range r.core.store.SubscribedServices(everywhere) {
 		subs := r.core.store.Subscribers(service)
 		clients := make([]int32, 0, len(subs))
-		for _, sub := range subs {
-			if index := indexOf(sub); index != mirror {
+		ids = ids[:0]
+		for _, sub := range subs { // in a loop without look-ups, the processor waits for many cache misses at once
+			ids = append(ids, sub.Client)
+		}
+		for i, sub := range subs {
+			if index := indexOf(sub, ids[i]); index != mirror {
 				clients = append(clients, index)
 			}
 		}

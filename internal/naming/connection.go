@@ -18,7 +18,7 @@ type Connection struct {
 	// Tenant is the namespace that the client named when it connected. Requests name
 	// their own.
 	Tenant string
-	Labels map[string]string
+	Labels registry.Metadata
 	// User is the sender of the last request with valid credentials, or empty if there was none.
 	User string
 	// Since and LastActive are in milliseconds since the epoch.

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
@@ -33,6 +35,21 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, v any) 
 		return err
 	}
 	return c.decode(ctx, body, v)
+}
+
+// StartGet is like [Client.Get], but runs beside the client's other requests. The caller must call wait before it
+// reads v or returns.
+func (c *Client) StartGet(ctx context.Context, path string, query url.Values, v any) (wait func() error, err error) {
+	if err := c.Authenticate(ctx); err != nil {
+		return nil, err
+	}
+	own := *c // a request may reorder the servers, and drop the token
+	if c.Login != nil {
+		own.Login = new(*c.Login)
+	}
+	var request errgroup.Group
+	request.Go(func() error { return own.Get(ctx, path, query, v) })
+	return request.Wait, nil
 }
 
 // decode reads a JSON answer into v, and closes it.

@@ -182,18 +182,22 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 		Changes []opsv1.ApplicationChange `json:"changes"`
 	}
 	a := &answer.Application
-	if err := c.Get(ctx, "/application", remote.Query("namespace", c.Namespace, "group", group, "application", name, "limit", strconv.Itoa(f.limit)), a); err != nil {
-		if isNotFound(err) || lacksPermission(err) {
-			noteApplicationsElsewhere(ctx, c, remote.Query("group", group, "search", name), name)
-		}
+	// Requests that arrive together share the server's scan of the registry.
+	var latest opsv1.ApplicationChanges
+	awaitChanges, err := c.StartGet(ctx, "/applications/changes", remote.Query("namespace", c.Namespace, "group", group, "application", name), &latest)
+	if err != nil {
+		return err
+	}
+	err = c.Get(ctx, "/application", remote.Query("namespace", c.Namespace, "group", group, "application", name, "limit", strconv.Itoa(f.limit)), a)
+	err = cmp.Or(err, awaitChanges())
+	if isNotFound(err) || lacksPermission(err) {
+		noteApplicationsElsewhere(ctx, c, remote.Query("group", group, "search", name), name)
+	}
+	if err != nil {
 		return err
 	}
 	if !c.JSON && omitsProcesses(a.Summary) {
 		return remote.ErrTooOld
-	}
-	var latest opsv1.ApplicationChanges
-	if err := c.Get(ctx, "/applications/changes", remote.Query("namespace", c.Namespace, "group", a.Summary.Group, "application", name), &latest); err != nil {
-		return err
 	}
 	answer.Changes = latest.Changes
 	c.NoteUnanswered(a.Unanswered)

@@ -150,7 +150,8 @@ func (c *client) release(who *identity, cause command.Cause) {
 
 // isMirror reports whether the client is `rollcall mirror`.
 func (who *identity) isMirror() bool {
-	return slices.ContainsFunc(who.labels, func(l label) bool { return l.name == "app_"+opsv1.MirrorLabel })
+	_, hasLabel := who.labels.Get("app_" + opsv1.MirrorLabel)
+	return hasLabel
 }
 
 // hasLeft reports whether the client has left.

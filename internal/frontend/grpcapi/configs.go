@@ -32,14 +32,11 @@ func (x *call) reader() *catalog.Client {
 		return r
 	}
 	r := &catalog.Client{
-		Address: cmp.Or(who.ip, c.peer.Addr().String()), GRPC: true, Labels: make(map[string]string, len(who.labels)),
+		Address: cmp.Or(who.ip, c.peer.Addr().String()), GRPC: true, Labels: who.labels.Map(),
 		ID: string(c.id), Program: who.version, User: x.caller.Name(), Peer: c.peer.Addr(),
 	}
 	if who.app != noApp {
 		r.App = who.app
-	}
-	for _, l := range who.labels {
-		r.Labels[l.name] = l.value
 	}
 	r.Tag = r.Labels["app_"+tagHeader]
 	c.configs.reader.Store(r)

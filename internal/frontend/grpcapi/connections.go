@@ -88,11 +88,8 @@ func (a *API) Connection(id registry.ClientID) (conn naming.Connection, ok bool)
 func (c *client) describe(who *identity, now command.Instant) naming.Connection {
 	conn := naming.Connection{
 		ID: c.id, Peer: c.peer, LocalPort: c.conn.Local().Port(), IP: who.ip, Version: who.version, App: who.app, Module: who.module, Tenant: who.tenant,
-		Labels: make(map[string]string, len(who.labels)), Since: c.since.Wall,
+		Labels: who.labels, Since: c.since.Wall,
 		LastActive: now.Wall - c.silence(now).Milliseconds(),
-	}
-	for _, l := range who.labels {
-		conn.Labels[l.name] = l.value
 	}
 	conn.User, _ = c.User()
 	return conn

@@ -363,7 +363,7 @@ func TestConnections(t *testing.T) {
 		}
 		g := got[0]
 		if g.ID != c.id() || g.Peer != c.peer || g.IP != "192.168.0.7" || g.App != "shop" || g.Module != "naming" ||
-			g.Labels["source"] != "sdk" || g.LastActive-g.Since != 3000 {
+			g.Labels.Map()["source"] != "sdk" || g.LastActive-g.Since != 3000 {
 			t.Errorf("got %+v", g)
 		}
 		if !strings.HasPrefix(string(g.ID), "94") || !strings.HasSuffix(string(g.ID), "_10.0.0.7_50001") {
@@ -409,8 +409,8 @@ func TestLabelsAreBounded(t *testing.T) {
 		{"one too long", some(1, 100_000), 3, 0},        // it is truncated
 	} {
 		who, dropped := identityOf(&grpcv2.Setup{Labels: tt.labels}, "10.0.0.7")
-		if len(who.labels) != tt.kept || dropped != tt.dropped {
-			t.Errorf("%s: kept %d and dropped %d, want %d and %d", tt.name, len(who.labels), dropped, tt.kept, tt.dropped)
+		if len(who.labels.Map()) != tt.kept || dropped != tt.dropped {
+			t.Errorf("%s: kept %d and dropped %d, want %d and %d", tt.name, len(who.labels.Map()), dropped, tt.kept, tt.dropped)
 		}
 		if tt.labels != nil && (!who.naming || who.app != "shop") {
 			t.Errorf("%s: naming %v, application %q", tt.name, who.naming, who.app)

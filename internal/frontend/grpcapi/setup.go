@@ -19,14 +19,12 @@ type identity struct {
 	app     string
 	module  string
 	tenant  string
-	labels  []label // sorted by name; see maxLabels
+	labels  registry.Metadata // see maxLabels
 	// naming: the client may register and subscribe.
 	naming bool
 	// newer: the client has abilities of 3.x and gets answers in that form.
 	newer bool
 }
-
-type label struct{ name, value string }
 
 // The largest message that each SDK accepts, in bytes. A larger push would break the stream,
 // and again each time it is repeated. Sources: tonic's default, and the settings of the Java,
@@ -91,16 +89,19 @@ func identityOf(s *grpcv2.Setup, clientIP string) (who *identity, dropped int) {
 		who.app = noApp
 	}
 	room := maxLabelText
-	for _, name := range slices.Sorted(maps.Keys(s.Labels)) {
-		l := label{keep(name), keep(s.Labels[name])}
-		size := len(l.name) + len(l.value)
-		if len(who.labels) == maxLabels || size > room {
+	labels := map[string]string{}
+	for _, given := range slices.Sorted(maps.Keys(s.Labels)) {
+		name := keep(given)
+		value := keep(s.Labels[given])
+		size := len(name) + len(value)
+		if len(labels) == maxLabels || size > room {
 			dropped++
 			continue
 		}
 		room -= size
-		who.labels = append(who.labels, l)
+		labels[name] = value
 	}
+	who.labels = unique.Make(registry.NewMetadata(labels)).Value()
 	return who, dropped
 }
 
@@ -125,7 +126,7 @@ func (s *clientStream) setUp(p *grpcv2.Payload) {
 	c.touch(a.core.Now())
 	if c.register(who) && dropped > 0 {
 		a.log.Warn("some labels of a client are ignored, because there are too many or they are too long",
-			"client_id", c.id, "dropped", dropped, "kept", len(who.labels))
+			"client_id", c.id, "dropped", dropped, "kept", len(who.labels.Map()))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

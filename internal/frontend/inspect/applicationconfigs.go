@@ -55,7 +55,7 @@ func (in *Inspector) configsOf(ctx context.Context, s *survey, a *surveyedApp) (
 	report := in.cfg.Configs.Report(ctx, configs.ListenQuery{Of: &configs.Clients{App: a.key.Name, Addresses: slices.Sorted(maps.Keys(hosts))}})
 	found := map[catalog.Key]opsv1.ApplicationConfig{}
 	if a.remembered != nil {
-		for key, isWeak := range a.remembered.Configs {
+		for key, isWeak := range in.cfg.Monitor.ConfigsOf(a.key) {
 			found[key] = opsv1.ApplicationConfig{ByAddress: isWeak}
 		}
 	}

@@ -231,7 +231,7 @@ func wireClient(c *naming.Client, now int64) opsv1.Client {
 		out.IP = conn.IP
 		out.Module = conn.Module
 		out.Namespace = conn.Tenant
-		out.Labels = conn.Labels
+		out.Labels = conn.Labels.Map()
 		out.User = conn.User
 		if conn.App != noApp {
 			out.App = conn.App

@@ -83,9 +83,9 @@ func FuzzCallGraph(f *testing.F) {
 	orders := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
 	apps := []application.Key{application.Key(orders), {Namespace: "public", Name: "shop"}, {}}
 	memberstest.Seed(f,
-		callGraph{Apps: apps, Calls: [][2]int{{1, 0}, {0, 1}, {1, 0}, {0, 0}, {2, 1}}},
-		callGraph{Apps: apps, Calls: [][2]int{{-1, 0}, {0, 3}}, Hidden: [][2]int{{0, 2}, {7, 0}}},
-		subscribedCalls{callGraph: callGraph{Apps: apps, Calls: [][2]int{{2, 1}}}, Subscribers: [][]application.Key{apps, apps}},
+		callGraph{Apps: apps, Calls: [][2]int32{{1, 0}, {0, 1}, {1, 0}, {0, 0}, {2, 1}}},
+		callGraph{Apps: apps, Calls: [][2]int32{{-1, 0}, {0, 3}}, Hidden: [][2]int32{{0, 2}, {7, 0}}},
+		subscribedCalls{callGraph: callGraph{Apps: apps, Calls: [][2]int32{{2, 1}}}, Subscribers: [][]application.Key{apps, apps}},
 	)
 	f.Fuzz(func(t *testing.T, message []byte) {
 		in := hear(t, message)

@@ -78,12 +78,13 @@ type Inspector struct {
 	machine string // see [Inspector.At]
 
 	inventories *reading[inventory]
+	audiences   *reading[naming.Audiences]
 	calls       *reading[[]naming.Call]
 }
 
 // New returns an inspector.
 func New(cfg Config) *Inspector {
-	in := &Inspector{cfg: cfg, inventories: newReading[inventory](), calls: newReading[[]naming.Call]()}
+	in := &Inspector{cfg: cfg, inventories: newReading[inventory](), audiences: newReading[naming.Audiences](), calls: newReading[[]naming.Call]()}
 	if cfg.Others != nil {
 		cfg.Others.Handle(callInspect, in.Answer)
 	}

@@ -3,10 +3,8 @@ package inspect
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
-	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -18,8 +16,6 @@ type inventory struct {
 	registrants map[registry.ClientID]*registrant
 	// consumers has the names with which Dubbo's consumers have registered themselves.
 	consumers map[registry.ClientID]string
-	// audiences reads the subscribers at its first call.
-	audiences func() *naming.Audiences
 }
 
 // registrant is a connection that provides services.
@@ -42,35 +38,35 @@ func (in *Inspector) inventory(ctx context.Context) (*inventory, error) {
 	core := in.cfg.Naming
 	if in.machine != "" {
 		owned := core.OwnershipsAround(in.machine)
-		return in.newInventory(owned, application.ProcessesAt(owned, in.machine, 0)), nil
+		return in.newInventory(application.RegistrationsOf(owned), application.ProcessesAt(owned, in.machine, 0)), nil
 	}
 	return in.inventories.get(ctx, core.Changes, func() (*inventory, error) {
 		counts := core.Counts()
 		instances := counts.Ephemeral + counts.Persistent
-		owned := make([]registry.Ownership, 0, instances+instances/16) // some have several owners, or are just arriving
-		core.EachOwnership(func(o registry.Ownership) { owned = append(owned, o) })
+		owned := make(application.Registrations, 0, instances+instances/16) // some have several owners, or are just arriving
+		core.EachOwnership(owned.Add)
 		return in.newInventory(owned, application.Processes(owned)), nil
 	})
 }
 
-func (in *Inspector) newInventory(owned []registry.Ownership, running []application.Process) *inventory {
+func (in *Inspector) newInventory(owned application.Registrations, running []application.Process) *inventory {
 	v := &inventory{
 		running: running, renamed: map[*registry.Instance]application.Key{}, consumers: map[registry.ClientID]string{},
-		registrants: make(map[registry.ClientID]*registrant, len(running)), audiences: sync.OnceValue(in.cfg.Roster.Audiences),
+		registrants: make(map[registry.ClientID]*registrant, len(running)),
 	}
 	for _, p := range running {
 		for i := range p.Registrations {
 			r := &p.Registrations[i]
 			if r.IsRenamed {
-				v.renamed[r.Instance] = r.App
+				v.renamed[r.Instance] = *r.App
 			}
 			if i == 0 || r.Client != p.Registrations[i-1].Client || r.App != p.Registrations[i-1].App {
-				v.addRegistrant(r.Client, r.App, r.Instance)
+				v.addRegistrant(r.Client, *r.App, r.Instance)
 			}
 		}
 	}
 	for i := range owned {
-		if application.IsConsumers(owned[i].Service) || application.IsFurtherOwner(owned, i) { // running has the others
+		if application.IsConsumers(*owned[i].Service) || application.IsFurtherOwner(owned, i) { // running has the others
 			v.addClient(&owned[i])
 		}
 	}
@@ -89,14 +85,14 @@ func (v *inventory) appOfInstance(service registry.ServiceKey, i *registry.Insta
 }
 
 // addClient records what a connection has registered.
-func (v *inventory) addClient(o *registry.Ownership) {
-	client := o.Owner.Client
+func (v *inventory) addClient(o *application.Registration) {
+	client := o.Client
 	if client == "" {
 		return
 	}
-	key := v.appOfInstance(o.Service, o.Instance)
-	if !application.Provides(o.Service, o.Instance) {
-		if application.IsConsumers(o.Service) && key.Name != o.Service.Name {
+	key := v.appOfInstance(*o.Service, o.Instance)
+	if !application.Provides(*o.Service, o.Instance) {
+		if application.IsConsumers(*o.Service) && key.Name != o.Service.Name {
 			v.consumers[client] = key.Name
 		}
 		return

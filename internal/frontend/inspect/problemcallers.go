@@ -37,7 +37,7 @@ func (in *Inspector) ownSubscribers(s *survey, services []registry.ServiceKey) s
 
 // subscribersForPeer answers the question of another member's [Inspector.callersOfIncidents].
 func (in *Inspector) subscribersForPeer(ctx context.Context, services []registry.ServiceKey) (subscribedCalls, error) {
-	s, err := in.survey(ctx)
+	s, err := in.surveyWithAudiences(ctx)
 	if err != nil {
 		return subscribedCalls{}, err
 	}
@@ -47,13 +47,13 @@ func (in *Inspector) subscribersForPeer(ctx context.Context, services []registry
 // callersOfIncidents is a [detect.CallerSource]. It has the callers at the members that answer.
 func (in *Inspector) callersOfIncidents(ctx context.Context, incidents map[registry.ServiceKey]string) map[string]problem.Callers {
 	services := slices.Collect(maps.Keys(incidents))
-	s, err := in.survey(ctx)
+	s, err := in.surveyWithAudiences(ctx)
 	if err != nil {
 		return nil // ctx has ended
 	}
 	own := in.ownSubscribers(s, services)
 	answers, _ := askOthers[subscribedCalls](ctx, in, &question{SubscribersOf: services})
-	seen := map[[2]*surveyedApp]bool{}
+	seen := map[[2]int32]bool{}
 	direct := map[string][]*surveyedApp{}
 	for _, member := range append(answers, memberAnswer[subscribedCalls]{answer: own}) {
 		s.link(member.answer.callGraph, seen)

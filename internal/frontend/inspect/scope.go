@@ -26,11 +26,10 @@ type scope struct {
 // scopeOf returns the scope of key, which may have only a namespace or be empty. It returns nil if key names
 // no application that the user may read.
 func (in *Inspector) scopeOf(ctx context.Context, key application.Key, since time.Time) (*scope, error) {
-	s, err := in.survey(ctx)
+	s, err := in.surveyWithProblems(ctx)
 	if err != nil {
 		return nil, err
 	}
-	in.addProblems(s)
 	sc := &scope{survey: s, namespace: key.Namespace, reader: changesReader{in: in}, configs: map[opsv1.ConfigKey]bool{}}
 	if key.Name != "" {
 		sc.app = s.find(key)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/application"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
@@ -24,6 +25,10 @@ type survey struct {
 	byHost   map[string][]*surveyedApp // by canonical IP address
 	ranAt    map[string][]string       // the names of the applications that have left an IP address lately
 	visible  visibility
+	// bySharedKey finds the services of registrations without hashing their long names.
+	bySharedKey map[*registry.ServiceKey]*surveyedService
+	// audiences is set only by [Inspector.surveyWithAudiences].
+	audiences *naming.Audiences
 }
 
 type surveyedService struct {
@@ -35,6 +40,7 @@ type surveyedService struct {
 // surveyedApp is an application. Its processes and services are those that the user may read.
 type surveyedApp struct {
 	key       application.Key
+	number    int32 // unique within the survey, from 0
 	isVisible bool
 	// isListed is false for mere clients, and for applications that have left some time ago.
 	isListed  bool
@@ -103,7 +109,7 @@ func (in *Inspector) survey(ctx context.Context) (*survey, error) {
 	s := &survey{
 		inventory: all, apps: map[application.Key]*surveyedApp{}, services: map[registry.ServiceKey]*surveyedService{}, visible: in.visibility(),
 		byClient: make(map[registry.ClientID][]*surveyedApp, len(all.registrants)), byHost: make(map[string][]*surveyedApp, len(all.running)),
-		ranAt: map[string][]string{},
+		ranAt: map[string][]string{}, bySharedKey: map[*registry.ServiceKey]*surveyedService{},
 	}
 	for i := range all.running {
 		s.addProcess(&all.running[i])
@@ -134,18 +140,27 @@ func (s *survey) forgetLossesExcept(ip string) {
 func (s *survey) app(key application.Key) *surveyedApp {
 	a := s.apps[key]
 	if a == nil {
-		a = &surveyedApp{key: key, addresses: map[hostAndPort]*process{}}
+		a = &surveyedApp{key: key, number: int32(len(s.apps)), addresses: map[hostAndPort]*process{}}
 		s.apps[key] = a
 	}
 	return a
 }
 
-// provide records that an application provides a service, and reports whether the user may read that.
-func (s *survey) provide(a *surveyedApp, key registry.ServiceKey) bool {
+func (s *survey) service(key registry.ServiceKey) *surveyedService {
 	svc := s.services[key]
 	if svc == nil {
 		svc = &surveyedService{isVisible: s.visible(key)}
 		s.services[key] = svc
+	}
+	return svc
+}
+
+// provide records that an application provides a service, and reports whether the user may read that.
+func (s *survey) provide(a *surveyedApp, key *registry.ServiceKey) bool {
+	svc := s.bySharedKey[key]
+	if svc == nil {
+		svc = s.service(*key)
+		s.bySharedKey[key] = svc
 	}
 	if slices.Contains(svc.providers, a) {
 		return svc.isVisible
@@ -153,7 +168,7 @@ func (s *survey) provide(a *surveyedApp, key registry.ServiceKey) bool {
 	svc.providers = append(svc.providers, a)
 	if svc.isVisible {
 		a.isVisible = true
-		a.services = append(a.services, key)
+		a.services = append(a.services, *key)
 	}
 	return svc.isVisible
 }
@@ -166,8 +181,8 @@ func (s *survey) addProcess(p *application.Process) {
 	var whole, atPort *process
 	for i := range p.Registrations {
 		r := &p.Registrations[i]
-		if a == nil || a.key != r.App {
-			a = s.app(r.App)
+		if a == nil || r.App != p.Registrations[i-1].App {
+			a = s.app(*r.App)
 			a.isListed = true
 			s.addToHost(p.IP, a)
 			whole = counted[a]
@@ -213,7 +228,7 @@ func (s *survey) remember(census []detect.Remembered) {
 			}
 		}
 		for _, name := range r.Emptied {
-			s.provide(a, serviceOf(r.Key, name))
+			s.provide(a, new(serviceOf(r.Key, name)))
 		}
 		for _, name := range r.DubboServices {
 			if svc := s.services[serviceOf(r.Key, name)]; svc != nil {
@@ -227,6 +242,16 @@ func (s *survey) remember(census []detect.Remembered) {
 
 func serviceOf(app application.Key, name string) registry.ServiceKey {
 	return registry.ServiceKey{Namespace: app.Namespace, Group: app.Group, Name: name}
+}
+
+// surveyWithProblems returns a survey in which each application has its most urgent problem.
+func (in *Inspector) surveyWithProblems(ctx context.Context) (*survey, error) {
+	s, err := in.survey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	in.addProblems(s)
+	return s, nil
 }
 
 // addProblems gives each application its most urgent problem.

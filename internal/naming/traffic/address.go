@@ -65,7 +65,7 @@ func instancesAt(machine []registry.Ownership, a Address) []Target {
 	for _, process := range application.ProcessesAt(machine, a.IP, a.Port) {
 		for _, r := range process.Registrations {
 			if a.includes(r.Service.Namespace) {
-				targets = append(targets, Target{Service: r.Service, Instance: r.Instance, Application: r.App.Name})
+				targets = append(targets, Target{Service: *r.Service, Instance: r.Instance, Application: r.App.Name})
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/judge"
@@ -25,6 +26,13 @@ func (m *Monitor) Census() []Remembered {
 		m.judge.SetMarks(m.cfg.MustRun())
 	}
 	return m.judge.Census()
+}
+
+// ConfigsOf returns the configurations of an application; see [judge.Judge.ConfigsOf].
+func (m *Monitor) ConfigsOf(key application.Key) map[catalog.Key]bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.judge.ConfigsOf(key)
 }
 
 // Services returns the names of the services that each application provides or has provided.

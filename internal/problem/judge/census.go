@@ -18,8 +18,6 @@ type Remembered struct {
 	Emptied []string
 	// Missing has the processes that are neither registered nor replaced, each with the losses of its ports.
 	Missing [][]Departure
-	// Configs has the configurations that it listens to, and whether only the address links it to them.
-	Configs map[catalog.Key]bool
 	// Hosts has the IP addresses of instances that have left lately.
 	Hosts []string
 	// IsRecent is false if its last instance has left some time ago, and it has no problem.
@@ -66,15 +64,22 @@ func (j *Judge) Census() []Remembered {
 			}
 			r.Missing = append(r.Missing, losses)
 		}
-		if len(a.Configs) > 0 {
-			r.Configs = make(map[catalog.Key]bool, len(a.Configs))
-		}
-		for _, u := range a.Configs {
-			r.Configs[u.Config] = u.isByAddress()
-		}
 		list = append(list, r)
 	}
 	return list
+}
+
+// ConfigsOf returns the configurations that an application listens to, and whether only the address links it to them.
+func (j *Judge) ConfigsOf(key application.Key) map[catalog.Key]bool {
+	a := j.apps[key]
+	if a == nil {
+		return nil
+	}
+	configs := make(map[catalog.Key]bool, len(a.Configs))
+	for _, u := range a.Configs {
+		configs[u.Config] = u.isByAddress()
+	}
+	return configs
 }
 
 // MissingByService counts the missing instances of each service that has any. A process has one in each of its services.

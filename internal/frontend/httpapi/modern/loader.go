@@ -36,7 +36,7 @@ type connectionInfo struct {
 func (a *API) ConnectionsByID() map[registry.ClientID]ConnectionJSON {
 	all := map[registry.ClientID]ConnectionJSON{}
 	for _, c := range a.Connections.Connections() {
-		labels := registry.NewMetadata(c.Labels)
+		labels := c.Labels
 		all[c.ID] = ConnectionJSON{Connected: true, Labels: labels, Info: connectionInfo{
 			Type: "GRPC", ID: c.ID, ClientIP: c.IP, RemoteIP: c.Peer.Addr().String(), RemotePort: c.Peer.Port(), LocalPort: c.LocalPort,
 			Created: time.UnixMilli(c.Since).UTC().Format("2006-01-02T15:04:05.000+00:00"), LastActive: c.LastActive,

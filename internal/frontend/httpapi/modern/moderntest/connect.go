@@ -15,7 +15,7 @@ func (s *Server) Connect(t testing.TB) {
 	const id = "1700000000000_10.0.0.5_51234"
 	s.Fake.Open = []naming.Connection{{
 		ID: id, Peer: netip.MustParseAddrPort("10.0.0.5:51234"), IP: "10.0.0.5", Version: "Nacos-Java-Client:v2.5.1",
-		App: "shop", Module: "naming", Labels: map[string]string{"source": "sdk"}, Since: 1700000000000, LastActive: 1700000000100,
+		App: "shop", Module: "naming", Labels: registry.NewMetadata(map[string]string{"source": "sdk"}), Since: 1700000000000, LastActive: 1700000000100,
 	}}
 	s.Store.OpenClient(id)
 	key := registry.ServiceKey{Namespace: "public", Group: "g", Name: "held"}
