@@ -37,19 +37,24 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, v any) 
 	return c.decode(ctx, body, v)
 }
 
-// StartGet is like [Client.Get], but runs beside the client's other requests. The caller must call wait before it
-// reads v or returns.
-func (c *Client) StartGet(ctx context.Context, path string, query url.Values, v any) (wait func() error, err error) {
+// StartGet is like [Client.Get], but runs beside the client's other requests. v is complete when wait returns nil.
+// The caller must call stop, which cancels the request and waits for its end.
+func (c *Client) StartGet(ctx context.Context, path string, query url.Values, v any) (wait func() error, stop func(), err error) {
 	if err := c.Authenticate(ctx); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	own := *c // a request may reorder the servers, and drop the token
 	if c.Login != nil {
 		own.Login = new(*c.Login)
 	}
+	ctx, cancel := context.WithCancel(ctx)
 	var request errgroup.Group
 	request.Go(func() error { return own.Get(ctx, path, query, v) })
-	return request.Wait, nil
+	stop = func() {
+		cancel()
+		_ = request.Wait() // wait reports the error
+	}
+	return request.Wait, stop, nil
 }
 
 // decode reads a JSON answer into v, and closes it.

@@ -182,14 +182,14 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 		Changes []opsv1.ApplicationChange `json:"changes"`
 	}
 	a := &answer.Application
-	// Requests that arrive together share the server's scan of the registry.
+	// Requests that arrive together can share the server's scan of the registry.
 	var latest opsv1.ApplicationChanges
-	awaitChanges, err := c.StartGet(ctx, "/applications/changes", remote.Query("namespace", c.Namespace, "group", group, "application", name), &latest)
+	awaitChanges, stop, err := c.StartGet(ctx, "/applications/changes", remote.Query("namespace", c.Namespace, "group", group, "application", name), &latest)
 	if err != nil {
 		return err
 	}
+	defer stop()
 	err = c.Get(ctx, "/application", remote.Query("namespace", c.Namespace, "group", group, "application", name, "limit", strconv.Itoa(f.limit)), a)
-	err = cmp.Or(err, awaitChanges())
 	if isNotFound(err) || lacksPermission(err) {
 		noteApplicationsElsewhere(ctx, c, remote.Query("group", group, "search", name), name)
 	}
@@ -198,6 +198,9 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 	}
 	if !c.JSON && omitsProcesses(a.Summary) {
 		return remote.ErrTooOld
+	}
+	if err := awaitChanges(); err != nil {
+		return err
 	}
 	answer.Changes = latest.Changes
 	c.NoteUnanswered(a.Unanswered)

@@ -171,11 +171,11 @@ func (c *client) nextPush(m *grpcconn.Message, now command.Instant) (d delivery,
 
 // write writes the push. It returns false, and drops the push, if the client does not
 // accept such a large message.
-func (d *delivery) write(m *grpcconn.Message, now command.Instant) bool {
+func (d *delivery) write(m *grpcconn.Message) bool {
 	c := d.client
 	a := d.client.api
 	if d.superseded {
-		a.observer.PushEnded(Superseded, elapsed(d.before, now))
+		a.observer.PushEnded(Superseded, elapsed(d.before, a.core.Now()))
 	}
 	m.Type = grpcv2.NotifySubscriber
 	m.ClientIP = c.local
@@ -196,13 +196,13 @@ func (d *delivery) write(m *grpcconn.Message, now command.Instant) bool {
 	m.Buf = grpcv2.AppendNotifyHead(m.Buf, d.id, &head)
 	if who != nil && m.Len() > who.maxMessage() {
 		if !d.copied {
-			d.drop(m.Len(), now)
+			d.drop(m.Len(), a.core.Now())
 		}
 		m.Clear()
 		return false
 	}
 	if !d.copied {
-		a.observer.Sent(elapsed(d.changed, now))
+		a.observer.Sent(elapsed(d.changed, a.core.Now()))
 	}
 	return true
 }
@@ -227,7 +227,7 @@ func elapsed(changed, now command.Instant) time.Duration {
 	if changed.Wall == 0 {
 		return 0
 	}
-	return max(now.Lease-changed.Lease, 0)
+	return now.Lease - changed.Lease
 }
 
 // finished implements answerable. A push that failed is repeated after a growing delay,

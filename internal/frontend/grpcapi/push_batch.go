@@ -101,7 +101,7 @@ func (c *client) schedulePush(w *watch, now command.Instant) {
 		c.beginBatch(now)
 	case b.due == 0 || due < b.due:
 		b.due = due
-		c.api.pauses.add(c, due, now.Lease)
+		c.api.pauses.add(c, due)
 	}
 }
 

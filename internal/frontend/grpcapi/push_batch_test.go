@@ -38,6 +38,45 @@ func (s *stream) ackAll() string {
 	return strings.Join(pushes, " ")
 }
 
+func TestClientsShareAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const maxDelay = 500 * time.Millisecond
+		r := newRig(t, func(d *Deps) { d.MaxPushDelay = maxDelay })
+		provider, _ := r.join()
+		var connections [3]*connection
+		var streams [3]*stream
+		for i := range connections {
+			connections[i], streams[i] = r.join()
+			connections[i].callAbout("a", grpcv2.SubscribeService, `"subscribe":true`)
+			connections[i].callAbout("b", grpcv2.SubscribeService, `"subscribe":true`)
+		}
+		waitForPushes()
+		provider.registerIn("a", 1)
+		for _, s := range streams {
+			s.ackAll()
+		}
+		for range int(maxDelay/batchInterval) * r.pace.cores {
+			r.pace.addBatch(r.core.Now().Lease)
+		}
+		provider.registerIn("b", 1)
+		synctest.Wait()
+		if n := len(r.pauses.ending); n != 1 {
+			t.Fatalf("three clients wait for %d timers, want 1", n)
+		}
+
+		connections[1].session.Closed(false)
+		time.Sleep(maxDelay)
+		for i, want := range []string{"b:1", "", "b:1"} {
+			if got := streams[i].ackAll(); got != want {
+				t.Errorf("client %d got %q, want %q", i, got, want)
+			}
+		}
+		if n := len(r.pauses.ending); n != 0 {
+			t.Errorf("%d timers are left", n)
+		}
+	})
+}
+
 func TestBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const maxDelay = 500 * time.Millisecond

@@ -12,8 +12,8 @@ type pauses struct {
 	ending map[time.Duration][]*client // by the time on the lease clock
 }
 
-// add has [client.pauseEnded] called at due. A pause cannot be canceled; the client ignores one that is obsolete.
-func (p *pauses) add(c *client, due, now time.Duration) {
+// add schedules a call of [client.pauseEnded]. A pause cannot be canceled; the client ignores one that is obsolete.
+func (p *pauses) add(c *client, due time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.ending == nil {
@@ -22,6 +22,7 @@ func (p *pauses) add(c *client, due, now time.Duration) {
 	others := p.ending[due]
 	p.ending[due] = append(others, c)
 	if len(others) == 0 {
+		now := c.api.core.Now().Lease // the caller's reading may be old, and would delay all clients of the tick
 		time.AfterFunc(due-now, func() { p.end(due) })
 	}
 }

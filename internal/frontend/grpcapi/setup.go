@@ -70,11 +70,13 @@ const (
 )
 
 // keep returns a copy of s, cut to maxText, that shares its memory with equal texts.
-func keep(s string) string {
+func keep(s string) string { return unique.Make(limitText(s)).Value() }
+
+func limitText(s string) string {
 	if len(s) > maxText {
-		s = strings.ToValidUTF8(s[:maxText], "")
+		return strings.ToValidUTF8(s[:maxText], "")
 	}
-	return unique.Make(s).Value()
+	return s
 }
 
 // identityOf returns the identity in a setup. dropped is the number of labels that
@@ -91,8 +93,8 @@ func identityOf(s *grpcv2.Setup, clientIP string) (who *identity, dropped int) {
 	room := maxLabelText
 	labels := map[string]string{}
 	for _, given := range slices.Sorted(maps.Keys(s.Labels)) {
-		name := keep(given)
-		value := keep(s.Labels[given])
+		name := limitText(given)
+		value := limitText(s.Labels[given])
 		size := len(name) + len(value)
 		if len(labels) == maxLabels || size > room {
 			dropped++

@@ -129,7 +129,7 @@ func (s *clientStream) Next(m *grpcconn.Message) bool {
 	d, found := c.nextPush(m, now)
 	c.mu.Unlock()
 	// A push that is too large for the client is dropped, and the next one follows.
-	for found && !d.write(m, now) {
+	for found && !d.write(m) {
 		c.mu.Lock()
 		d, found = c.nextPush(m, now)
 		c.mu.Unlock()
@@ -162,7 +162,7 @@ func (s *clientStream) nextCopy(m *grpcconn.Message) bool {
 			d.id = c.api.requests.Add(1)
 		}
 		c.mu.Unlock()
-		written := d.write(m, c.api.core.Now())
+		written := d.write(m)
 		c.mu.Lock()
 		if written {
 			s.unanswered.add(m.Type, d.id)

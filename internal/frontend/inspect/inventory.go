@@ -60,7 +60,7 @@ func (in *Inspector) newInventory(owned application.Registrations, running []app
 			if r.IsRenamed {
 				v.renamed[r.Instance] = *r.App
 			}
-			if i == 0 || r.Client != p.Registrations[i-1].Client || r.App != p.Registrations[i-1].App {
+			if i == 0 || r.Client != p.Registrations[i-1].Client || r.App != p.Registrations[i-1].App { // skips most repetitions
 				v.addRegistrant(r.Client, *r.App, r.Instance)
 			}
 		}

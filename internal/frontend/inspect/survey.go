@@ -176,7 +176,7 @@ func (s *survey) provide(a *surveyedApp, key *registry.ServiceKey) bool {
 // addProcess adds a process to each application that it has registered.
 func (s *survey) addProcess(p *application.Process) {
 	counted := map[*surveyedApp]*process{}
-	// Most registrations have the application and the port of the one before.
+	// Most registrations have the application and the port of the one before. Comparing pointers finds nearly all of them.
 	var a *surveyedApp
 	var whole, atPort *process
 	for i := range p.Registrations {

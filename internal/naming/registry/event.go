@@ -61,7 +61,8 @@ const (
 // The results of pushes. These events come from the packages that push and not from the
 // store: at most one of each kind for a subscriber and revision.
 const (
-	// PushAcknowledged: a subscriber acknowledged the push of a revision.
+	// PushAcknowledged: a subscriber acknowledged the push of a revision. The event has no Instance and no Cause;
+	// the index of the history relies on that.
 	PushAcknowledged EventKind = "acknowledged"
 	// PushFailed: a revision could not be pushed; Detail says why.
 	PushFailed EventKind = "push failed"
