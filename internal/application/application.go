@@ -36,9 +36,9 @@ func (k Key) Compare(other Key) int {
 }
 
 const (
-	// metadataKey is where Dubbo names the application of an interface. With application-level discovery
+	// MetadataKey is where Dubbo names the application of an interface. With application-level discovery
 	// it sets no such entry, and the service has the name of the application.
-	metadataKey = "application"
+	MetadataKey = "application"
 	// consumerPrefix begins the names of the services in which Dubbo's consumers register themselves.
 	consumerPrefix = "consumers:"
 	// interfacePrefix begins the names of the services that stand for one interface of Dubbo.
@@ -51,7 +51,7 @@ const (
 // service. The name may share memory with the metadata.
 func OfInstance(service registry.ServiceKey, instance *registry.Instance) Key {
 	key := Key{Namespace: service.Namespace, Group: service.Group, Name: service.Name}
-	if name, _ := instance.Metadata.Get(metadataKey); IsName(name) && len(name) <= maxName {
+	if name, _ := instance.Metadata.Get(MetadataKey); IsName(name) && len(name) <= maxName {
 		key.Name = name
 	}
 	return key

@@ -96,9 +96,9 @@ type fleetQuestion struct {
 func fleetQuestions(ctx context.Context) []fleetQuestion {
 	one := application.Key{Namespace: registry.DefaultNamespace, Name: "app7"}
 	return []fleetQuestion{
-		{"list", 12_200, func(in *Inspector) (any, error) { return in.Applications(ctx, ApplicationQuery{Limit: 100}) }},
-		{"map", 12_200, func(in *Inspector) (any, error) { return in.Map(ctx, MapQuery{Limit: 40}) }},
-		{"one", 12_200, func(in *Inspector) (any, error) { return mustExist(in.Application(ctx, one, 500)) }},
+		{"list", 9400, func(in *Inspector) (any, error) { return in.Applications(ctx, ApplicationQuery{Limit: 100}) }},
+		{"map", 9400, func(in *Inspector) (any, error) { return in.Map(ctx, MapQuery{Limit: 40}) }},
+		{"one", 9400, func(in *Inspector) (any, error) { return mustExist(in.Application(ctx, one, 500)) }},
 		{"machine", 100, func(in *Inspector) (any, error) { return mustExist(in.At("10.0.0.7").Application(ctx, one, 500)) }},
 		{"calls", 12_000, func(in *Inspector) (any, error) { return in.Calls(ctx, &CallsQuery{Limit: 100}) }},
 		{"clients", 3500, func(in *Inspector) (any, error) { return in.Clients(ctx, naming.ClientFilter{}, 0, 100) }},

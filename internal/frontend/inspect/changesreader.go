@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -17,6 +18,8 @@ const (
 	// loadTime is longer than a starting member needs to load the log. It records no changes
 	// until then.
 	loadTime = time.Minute
+	// reorderTime is how far the times of changes may differ from their order in the log.
+	reorderTime = time.Second
 )
 
 // changesReader reads the changes of services and instances. All members of a cluster record
@@ -77,6 +80,61 @@ func (r *changesReader) choose(ctx context.Context, since time.Time, own int64) 
 	})
 }
 
+// completeFrom returns the time from which the history of this member has all changes, or since if that is later.
+// own is the time of its oldest entry.
+func (in *Inspector) completeFrom(ctx context.Context, since time.Time, own int64) (time.Time, error) {
+	if in.cfg.Others == nil {
+		return since, nil
+	}
+	gap, err := in.firstEntry(ctx, history.Filter{Since: since.Add(-loadTime), Kinds: []registry.EventKind{history.Started, history.Lost}})
+	if gap == nil || err != nil {
+		return time.UnixMilli(max(since.UnixMilli(), own+reorderTime.Milliseconds())), err
+	}
+	// A starting member records nothing while it loads the log. Its first change shows that the loading is over.
+	change, err := in.firstEntry(ctx, history.Filter{
+		After: gap.Seq, OldestFirst: true, Kinds: []registry.EventKind{registry.InstanceRegistered, registry.InstanceRemoved},
+	})
+	from := gap.Event.At.Wall + loadTime.Milliseconds()
+	if change != nil {
+		from = max(gap.Event.At.Wall, change.Event.At.Wall) + reorderTime.Milliseconds()
+	}
+	return time.UnixMilli(max(since.UnixMilli(), from)), err
+}
+
+// firstEntry returns the first entry that f selects in the history of this member, or nil.
+func (in *Inspector) firstEntry(ctx context.Context, f history.Filter) (first *history.Record, err error) {
+	f.Limit = 1
+	own := changesReader{in: in}
+	err = own.each(ctx, f, func(c pastChange) (bool, error) {
+		first = c.record
+		return false, nil
+	})
+	return first, err
+}
+
+// eachBackwards is like each, with the newest entry first. It merges the histories of all members only for the time
+// before completeFrom, because merging costs many times as much.
+func (r *changesReader) eachBackwards(ctx context.Context, f history.Filter, completeFrom time.Time, visit func(pastChange) (bool, error)) error {
+	own := changesReader{in: r.in}
+	if completeFrom.UnixMilli() <= f.Since.UnixMilli() {
+		return own.each(ctx, f, visit)
+	}
+	recent := f
+	recent.Since = completeFrom
+	more := true
+	err := own.each(ctx, recent, func(c pastChange) (_ bool, err error) {
+		more, err = visit(c)
+		return more, err
+	})
+	if err != nil || !more {
+		return err
+	}
+	if f.Until.IsZero() || !f.Until.Before(completeFrom) {
+		f.Until = completeFrom.Add(-time.Millisecond)
+	}
+	return r.eachTogether(ctx, f, visit)
+}
+
 // each calls visit for the entries that f selects, until visit returns false.
 func (r *changesReader) each(ctx context.Context, f history.Filter, visit func(pastChange) (more bool, err error)) error {
 	if r.together {
@@ -109,7 +167,7 @@ func (r *changesReader) each(ctx context.Context, f history.Filter, visit func(p
 // eachTogether is each for the merged histories of all members.
 func (r *changesReader) eachTogether(ctx context.Context, f history.Filter, visit func(pastChange) (more bool, err error)) error {
 	c := r.in.changes()
-	f.Limit = togetherPage
+	f.Limit = cmp.Or(f.Limit, togetherPage)
 	for from := (Position{}); ; {
 		page, err := c.readAll(ctx, r.in, f, from, r.unanswered...)
 		if err != nil {

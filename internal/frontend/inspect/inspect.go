@@ -80,11 +80,15 @@ type Inspector struct {
 	inventories *reading[inventory]
 	audiences   *reading[naming.Audiences]
 	calls       *reading[[]naming.Call]
+	timelines   *timelineCache
 }
 
 // New returns an inspector.
 func New(cfg Config) *Inspector {
-	in := &Inspector{cfg: cfg, inventories: newReading[inventory](), audiences: newReading[naming.Audiences](), calls: newReading[[]naming.Call]()}
+	in := &Inspector{
+		cfg: cfg, timelines: &timelineCache{},
+		inventories: newReading[inventory](), audiences: newReading[naming.Audiences](), calls: newReading[[]naming.Call](),
+	}
 	if cfg.Others != nil {
 		cfg.Others.Handle(callInspect, in.Answer)
 	}

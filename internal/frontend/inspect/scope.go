@@ -12,6 +12,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
+// scopePageBytes limits a page of entries, whose metadata may be large.
+const scopePageBytes = 2 << 20
+
 // scope is the part of the history that concerns a namespace, or one application.
 type scope struct {
 	*survey
@@ -21,6 +24,8 @@ type scope struct {
 	reader    changesReader
 	// from is the time of the oldest entry of the history.
 	from int64
+	// completeFrom is the time since which this member has recorded all changes.
+	completeFrom time.Time
 }
 
 // scopeOf returns the scope of key, which may have only a namespace or be empty. It returns nil if key names
@@ -47,20 +52,22 @@ func (in *Inspector) scopeOf(ctx context.Context, key application.Key, since tim
 	if sc.from, err = sc.reader.begin(ctx, own); err != nil {
 		return nil, err
 	}
-	return sc, sc.reader.choose(ctx, since, own)
+	sc.completeFrom, err = in.completeFrom(ctx, since, own)
+	return sc, err
 }
 
 // each calls visit for the entries of some kinds that the user may read, newest first, until it returns false.
 // app is the application of an entry about an instance.
 func (sc *scope) each(ctx context.Context, f history.Filter, visit func(c pastChange, app application.Key) bool) error {
 	f.Configs = true
+	f.MaxBytes = scopePageBytes
 	f.Namespace = sc.namespace
 	if sc.app != nil {
 		f.Namespace = "" // it may listen to configurations of another one
 		f.Services = sc.app.serviceNames()
 	}
 	visible := sc.reader.in.entryFilter()
-	return sc.reader.each(ctx, f, func(c pastChange) (bool, error) {
+	return sc.reader.eachBackwards(ctx, f, sc.completeFrom, func(c pastChange) (bool, error) {
 		e := &c.record.Event
 		subject := e.Service
 		isInside := sc.app == nil

@@ -15,73 +15,12 @@ import (
 )
 
 const (
-	// maxUndone limits the entries that are read for one timeline. maxFolded is the limit for one list
-	// of changes.
+	// maxUndone limits the entries that are read for one timeline.
 	maxUndone = 100_000
-	maxFolded = 5000
 	// timelineSteps is the number of parts of a timeline. Each has up to two points.
 	timelineSteps = 240
 	maxMarks      = 100
-	// foldTime is the longest pause between two entries of one change, in milliseconds. Dubbo needs seconds to
-	// register its interfaces.
-	foldTime = 30_000
 )
-
-// LatestChanges returns the changes of the last day in a namespace or an application, up to limit. What one
-// process has caused in many services is one change. ok is false if there is no such application.
-func (in *Inspector) LatestChanges(ctx context.Context, key application.Key, limit int) (out opsv1.ApplicationChanges, ok bool, err error) {
-	since := time.UnixMilli(in.cfg.Naming.Now().Wall).Add(-24 * time.Hour)
-	sc, err := in.scopeOf(ctx, key, since)
-	if sc == nil || err != nil {
-		return out, false, err
-	}
-	type folded struct {
-		index    int // of the change
-		oldest   int64
-		services map[string]bool
-	}
-	open := map[processKey]*folded{}
-	out.Changes = []opsv1.ApplicationChange{}
-	read := 0
-	oldest := int64(0) // of the entries that the changes stand for
-	f := history.Filter{Since: since, Limit: 500, Kinds: []registry.EventKind{
-		registry.InstanceRegistered, registry.InstanceRemoved, registry.InstanceHealthy, registry.InstanceUnhealthy,
-		registry.OverrideSet, registry.OverrideDropped, registry.ExpiryHeld, registry.SwitchSet, history.ConfigChanged,
-	}}
-	err = sc.each(ctx, f, func(c pastChange, app application.Key) bool {
-		e := &c.record.Event
-		read++
-		var process processKey
-		if e.Instance != nil {
-			process = sc.processOf(app, e.Instance)
-		}
-		last := open[process]
-		delete(open, process)
-		switch {
-		case last != nil && isSameChange(&out.Changes[last.index].Event, c.event()) && last.oldest-e.At.Wall <= foldTime && !last.services[e.Service.Name]:
-			out.Changes[last.index].Services++
-		case len(out.Changes) < limit:
-			last = &folded{index: len(out.Changes), services: map[string]bool{}}
-			out.Changes = append(out.Changes, opsv1.ApplicationChange{Event: *c.event(), Application: app.Name, Services: btoi(e.Instance != nil)})
-		default:
-			return read < maxFolded && oldest-e.At.Wall <= foldTime
-		}
-		oldest = e.At.Wall
-		last.oldest = e.At.Wall
-		last.services[e.Service.Name] = true
-		if e.Instance != nil {
-			open[process] = last
-		}
-		return read < maxFolded
-	})
-	out.Unanswered = sc.reader.unanswered
-	return out, true, err
-}
-
-// isSameChange reports whether two entries about one process have the same kind and cause.
-func isSameChange(a, b *opsv1.Event) bool {
-	return a.Kind == b.Kind && a.Cause.Kind == b.Cause.Kind && a.Cause.Actor == b.Cause.Actor && (a.Cause.Op == b.Cause.Op || a.Cause.API != "operator")
-}
 
 // census counts the processes that have registrations, while changes are undone.
 type census struct {
@@ -165,21 +104,42 @@ func (sc *scope) present() *census {
 	return c
 }
 
-// Timeline returns the number of processes in a namespace or an application since a time. It undoes the changes
-// of the history, newest first. ok is false if there is no such application.
+// Timeline returns the number of processes in a namespace or an application since a time. ok is false if there is no
+// such application.
 func (in *Inspector) Timeline(ctx context.Context, key application.Key, since time.Time) (out opsv1.Timeline, ok bool, err error) {
+	in = in.withFixedRights()
+	cached := &cachedTimeline{} // the index of the history finds the few entries of one application
+	if key.Name == "" {
+		cached = in.timelines.entry(in.timelineKey(key.Namespace, since))
+		if err := cached.turn.take(ctx); err != nil {
+			return out, false, err
+		}
+		defer cached.turn.release()
+	}
 	sc, err := in.scopeOf(ctx, key, since)
 	if sc == nil || err != nil {
 		return out, false, err
 	}
+	read := func(from int64) (opsv1.Timeline, error) { return sc.timeline(ctx, time.UnixMilli(from)) }
+	out, err = cached.update(since.UnixMilli(), in.cfg.Naming.Now().Wall, sc.reader.unanswered, read)
+	out.Marks = emptyIfNil(slices.Concat(out.Marks, in.problemMarks(sc, out.From)))
+	slices.SortStableFunc(out.Marks, func(a, b opsv1.TimelineMark) int { return cmp.Compare(a.Time, b.Time) })
+	return out, true, err
+}
+
+// stepOf returns the length of the parts of a timeline.
+func stepOf(t *opsv1.Timeline) int64 { return max((t.To-t.From)/timelineSteps, 1) }
+
+// timeline undoes the changes of the history, newest first. Its marks are the publishes, in that order.
+func (sc *scope) timeline(ctx context.Context, since time.Time) (out opsv1.Timeline, err error) {
 	c := sc.present()
-	out.To = in.cfg.Naming.Now().Wall
+	out.To = sc.reader.in.cfg.Naming.Now().Wall
 	out.From = min(max(since.UnixMilli(), sc.from), out.To)
-	step := max((out.To-out.From)/timelineSteps, 1)
+	step := stepOf(&out)
 	read := 0
 	// pending is the state after the entries of one millisecond. The states between them have never been seen.
 	pending := opsv1.TimelinePoint{Time: out.To, Healthy: c.healthy, Unhealthy: c.unhealthy}
-	f := history.Filter{Since: since, Until: time.UnixMilli(out.To), Kinds: []registry.EventKind{
+	f := history.Filter{Since: since, Until: time.UnixMilli(out.To), Limit: 2000, MetadataKey: application.MetadataKey, Kinds: []registry.EventKind{
 		registry.InstanceRegistered, registry.InstanceRemoved, registry.InstanceHealthy, registry.InstanceUnhealthy, history.ConfigChanged,
 	}}
 	err = sc.each(ctx, f, func(change pastChange, app application.Key) bool {
@@ -206,10 +166,8 @@ func (in *Inspector) Timeline(ctx context.Context, key application.Key, since ti
 		out.Points = append(out.Points, opsv1.TimelinePoint{Time: out.From, Healthy: c.healthy, Unhealthy: c.unhealthy})
 	}
 	slices.Reverse(out.Points)
-	out.Marks = emptyIfNil(append(out.Marks, in.problemMarks(sc, out.From)...))
-	slices.SortStableFunc(out.Marks, func(a, b opsv1.TimelineMark) int { return cmp.Compare(a.Time, b.Time) })
 	out.Unanswered = sc.reader.unanswered
-	return out, true, err
+	return out, err
 }
 
 // addEarlier appends a point to later ones. Of the points in one step, it keeps the last and the lowest.

@@ -22,6 +22,15 @@ func (in *Inspector) For(rights func() *auth.Rights) *Inspector {
 	return &limited
 }
 
+// withFixedRights returns an inspector that ignores later changes of the user's rights.
+func (in *Inspector) withFixedRights() *Inspector {
+	if in.rights == nil {
+		return in
+	}
+	rights := in.rights()
+	return in.For(func() *auth.Rights { return rights })
+}
+
 // Within returns an inspector whose clients and calls tell only of one namespace, if it is not
 // empty.
 func (in *Inspector) Within(namespace string) *Inspector {

@@ -20,7 +20,10 @@ var errNoRecord = errors.New("no record")
 
 // parseRecord parses a line without its newline. It does not verify the checksum; see
 // [intact]. It ignores unknown members, and members whose value has an unexpected type.
-func parseRecord(line []byte) (Record, error) {
+func parseRecord(line []byte) (Record, error) { return parseReduced(line, "") }
+
+// parseReduced is parseRecord with a [Filter.MetadataKey].
+func parseReduced(line []byte, metadataKey string) (Record, error) {
 	h, ok := parseHead(line)
 	if !ok || !bytes.HasSuffix(line, []byte("}")) {
 		return Record{}, errNoRecord
@@ -42,6 +45,9 @@ func parseRecord(line []byte) (Record, error) {
 			fieldMarked, fieldHideID, fieldSerial, fieldOwnID, fieldUncluster, fieldApp, fieldMetadata:
 			if e.Instance == nil {
 				e.Instance = new(registry.Instance)
+			}
+			if f.key == fieldMetadata && metadataKey != "" {
+				f.raw = onlyEntry(f.raw, metadataKey)
 			}
 			parseInstance(e.Instance, f)
 		case fieldBase:
@@ -92,6 +98,12 @@ func parseRecord(line []byte) (Record, error) {
 		}
 	}
 	return rec, nil
+}
+
+// onlyEntry returns a JSON object with the text that another one has for a key.
+func onlyEntry(object, key string) string {
+	value := gjson.Get(object, gjson.Escape(key)).Str
+	return string(registry.NewMetadata(map[string]string{key: value}))
 }
 
 func parseInstance(i *registry.Instance, f field) {

@@ -54,6 +54,9 @@ type Filter struct {
 	Limit int
 	// MaxBytes ends a page when its records have this size in the log. 0 means no such limit.
 	MaxBytes int `json:",omitempty"`
+	// MetadataKey, if set, reduces the metadata of instances to this entry. Its value is empty if the metadata
+	// has only other entries. Metadata is most of the cost of a record.
+	MetadataKey string `json:",omitempty"`
 }
 
 // Page is a page of results.
@@ -99,7 +102,7 @@ func (l *Log) query(ctx context.Context, f Filter) (Page, error) {
 		if !m.maybe(line, h) {
 			return true
 		}
-		rec, err := parseRecord(line)
+		rec, err := parseReduced(line, f.MetadataKey)
 		if err != nil {
 			page.Damaged++
 		} else if f.matches(&rec) {

@@ -280,3 +280,19 @@ func BenchmarkParseRecord(b *testing.B) {
 		}
 	}
 }
+
+func TestMetadataIsReducedToOneKey(t *testing.T) {
+	for metadata, want := range map[registry.Metadata]registry.Metadata{
+		``:                              ``,
+		`{"a":"1"}`:                     `{"a.b":""}`,
+		`{"a":"1","a.b":"订\"","c":"3"}`: `{"a.b":"订\""}`,
+	} {
+		e := registration(1)
+		e.Instance.Metadata = metadata
+		line := appendRecord(nil, 1, e, 0)
+		got, err := parseReduced(line[:len(line)-1], "a.b")
+		if err != nil || got.Event.Instance.Metadata != want {
+			t.Errorf("%s: got %+v, %v; want the metadata %s", metadata, got.Event.Instance, err, want)
+		}
+	}
+}

@@ -30,6 +30,7 @@ const (
 	AllClients       Kind = "all clients"
 	PageOfHistory    Kind = "page of history"
 	PastState        Kind = "past state"
+	Changes          Kind = "changes of applications"
 )
 
 // Mark returns the route as a list of kind k.
@@ -58,6 +59,7 @@ var table = map[Kind]list{
 	AllClients:       {memory: allClients, waits: true},
 	PageOfHistory:    {memory: pageOfHistory, waits: true},
 	PastState:        {memory: pastState, waits: true},
+	Changes:          {memory: changes, waits: true},
 }
 
 // Limit returns the routes. Each route that [Kind.Mark] has marked now first reserves its memory.
@@ -183,6 +185,13 @@ func pageOfHistory(_ *naming.Core, x *httpd.Exchange) int64 {
 	const defaultLimit = 100
 	limit, _ := x.Params().Int("limit", defaultLimit) // the handler refuses an invalid one
 	return min(recordBytes*int64(max(limit, defaultLimit)), historyMemory)
+}
+
+// changes is the memory for a scan of the instances, and for a short page of each member's history.
+func changes(core *naming.Core, _ *httpd.Exchange) int64 {
+	const pagesMemory = 32 << 20
+	counts := core.Counts()
+	return pagesMemory + 2*clientBytes*(counts.Ephemeral+counts.Persistent)
 }
 
 func pastState(core *naming.Core, x *httpd.Exchange) int64 {

@@ -27,8 +27,8 @@ func (a *API) applicationRoutes() []httpd.Route {
 	return []httpd.Route{
 		lists.AllClients.Mark(listOf(namespaceTarget, "/applications", a.inspecting(applications))),
 		lists.AllClients.Mark(listOf(namespaceTarget, "/applications/map", a.inspecting(applicationMap))),
-		lists.PastState.Mark(listOf(namespaceTarget, "/applications/changes", a.inspecting(applicationChanges))),
-		lists.PastState.Mark(listOf(namespaceTarget, "/applications/timeline", a.inspecting(applicationTimeline))),
+		lists.Changes.Mark(listOf(namespaceTarget, "/applications/changes", a.inspecting(applicationChanges))),
+		lists.Changes.Mark(listOf(namespaceTarget, "/applications/timeline", a.inspecting(applicationTimeline))),
 		lists.AllClients.Mark(listOf(namespaceTarget, "/application", a.inspecting(oneApplication))),
 	}
 }
