@@ -122,6 +122,9 @@ bench-calls: build bin/rollcall-$(RELEASED) ## compare single calls with the las
 bench-fleet: build ## load the program with a fleet of Dubbo and Spring applications (SCALE, MEMBERS)
 	bench/fleet/run.sh $(or $(MEMBERS),1) $(BIN) -scale $(or $(SCALE),0.2) | tee bin/bench-fleet.txt
 
+bench-scale: build bin/rollcall-$(RELEASED) ## compare a start of 50,000 instances, and questions about them, with the last release (ROUNDS)
+	bench/fleet/scale.sh $(BIN) bin/rollcall-$(RELEASED)
+
 bench-sites: ## measure two sites with a slow link, and the cost of followers
 	$(TRIAL) ./test/sites -configs 100000
 

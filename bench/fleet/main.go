@@ -25,6 +25,7 @@ type options struct {
 	rounds         int
 	grpcOffset     uint
 	faults         []fault
+	lastCommand    string
 
 	startTime, restTime, watchTime, patience time.Duration
 }
@@ -49,6 +50,7 @@ func main() {
 	flag.DurationVar(&o.restTime, "rest", time.Minute, "length of the phase rest")
 	flag.DurationVar(&o.watchTime, "watch", time.Minute, "how long to watch after the command of a fault")
 	flag.DurationVar(&o.patience, "patience", 90*time.Second, "how long to wait for the fleet to be complete")
+	flag.StringVar(&o.lastCommand, "then", "", "shell `command` to run after the last phase, while the fleet is still connected")
 	flag.Func("fault-cmd", "`name=command`: a phase that runs this shell command; may be repeated", func(s string) error {
 		name, command, ok := strings.Cut(s, "=")
 		if !ok || strings.Contains(name, " ") {
@@ -105,6 +107,9 @@ func run(f *fleet, names, pids []string) error {
 	printTable(results)
 	if len(failed) > 0 {
 		return fmt.Errorf("lists were wrong or stayed incomplete in: %s", strings.Join(failed, ", "))
+	}
+	if f.lastCommand != "" {
+		return runShell(f.lastCommand)
 	}
 	return nil
 }

@@ -134,6 +134,14 @@ func (f *fleet) publishCommon() time.Duration {
 	return now() - began
 }
 
+// runShell runs a command, whose output goes to standard error.
+func runShell(command string) error {
+	cmd := exec.Command("sh", "-c", command)
+	cmd.Stdout = os.Stderr
+	cmd.Stderr = os.Stderr
+	return cmd.Run()
+}
+
 // survive runs the command, and watches the fleet until long enough after its end for wrong
 // expiries to show. The time counts from the start of the command to the last moment at which
 // something was missing. At the end it redeploys one process, to see that pushes still arrive.
@@ -142,9 +150,7 @@ func (f *fleet) survive(command string) time.Duration {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		cmd := exec.Command("sh", "-c", command)
-		cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
-		if err := cmd.Run(); err != nil {
+		if err := runShell(command); err != nil {
 			f.stats().fail("command", err)
 		}
 		fmt.Fprintf(os.Stderr, "the command took %.1f s\n", (now() - began).Seconds())
