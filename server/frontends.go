@@ -194,6 +194,9 @@ func newInspector(c *components) *inspect.Inspector {
 	if c.pushes != nil {
 		cfg.Pushes = c.pushes
 	}
+	if c.replicaState != nil {
+		cfg.RestoredAt = c.replicaState.RestoredWallTime
+	}
 	return inspect.New(cfg)
 }
 

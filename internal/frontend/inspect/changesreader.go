@@ -27,7 +27,7 @@ const (
 // did not run all the time.
 type changesReader struct {
 	in *Inspector
-	// together is true if the histories of all members are read.
+	// together is true if [changesReader.each] reads the histories of all members.
 	together   bool
 	unanswered []opsv1.Unanswered
 }
@@ -66,18 +66,9 @@ func (r *changesReader) begin(ctx context.Context, own int64) (int64, error) {
 // choose decides whose histories are read for the changes since a time. own is the time of
 // the oldest entry of this member.
 func (r *changesReader) choose(ctx context.Context, since time.Time, own int64) error {
-	if r.in.cfg.Others == nil {
-		return nil
-	}
-	if since.UnixMilli() < own {
-		r.together = true
-		return nil
-	}
-	f := history.Filter{OldestFirst: true, Limit: 1, Since: since.Add(-loadTime), Kinds: []registry.EventKind{history.Started, history.Lost}}
-	return r.each(ctx, f, func(pastChange) (bool, error) {
-		r.together = true
-		return false, nil
-	})
+	from, err := r.in.completeFrom(ctx, since, own)
+	r.together = from.After(since)
+	return err
 }
 
 // completeFrom returns the time from which the history of this member has all changes, or since if that is later.
@@ -86,19 +77,33 @@ func (in *Inspector) completeFrom(ctx context.Context, since time.Time, own int6
 	if in.cfg.Others == nil {
 		return since, nil
 	}
+	gapEnd, err := in.endOfLatestGap(ctx, since)
+	from := max(own, gapEnd, in.restoredAt()) + reorderTime.Milliseconds()
+	return time.UnixMilli(max(since.UnixMilli(), from)), err
+}
+
+func (in *Inspector) restoredAt() int64 {
+	if in.cfg.RestoredAt == nil {
+		return 0
+	}
+	return in.cfg.RestoredAt()
+}
+
+// endOfLatestGap returns when this member began to record again after a start or a loss of entries. It returns 0 if
+// that was long before since.
+func (in *Inspector) endOfLatestGap(ctx context.Context, since time.Time) (int64, error) {
 	gap, err := in.firstEntry(ctx, history.Filter{Since: since.Add(-loadTime), Kinds: []registry.EventKind{history.Started, history.Lost}})
 	if gap == nil || err != nil {
-		return time.UnixMilli(max(since.UnixMilli(), own+reorderTime.Milliseconds())), err
+		return 0, err
 	}
 	// A starting member records nothing while it loads the log. Its first change shows that the loading is over.
 	change, err := in.firstEntry(ctx, history.Filter{
 		After: gap.Seq, OldestFirst: true, Kinds: []registry.EventKind{registry.InstanceRegistered, registry.InstanceRemoved},
 	})
-	from := gap.Event.At.Wall + loadTime.Milliseconds()
-	if change != nil {
-		from = max(gap.Event.At.Wall, change.Event.At.Wall) + reorderTime.Milliseconds()
+	if change == nil {
+		return gap.Event.At.Wall + loadTime.Milliseconds(), err
 	}
-	return time.UnixMilli(max(since.UnixMilli(), from)), err
+	return max(gap.Event.At.Wall, change.Event.At.Wall), nil
 }
 
 // firstEntry returns the first entry that f selects in the history of this member, or nil.

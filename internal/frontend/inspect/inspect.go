@@ -65,6 +65,9 @@ type Config struct {
 	Others members.Cluster
 	// Self returns this member of the cluster; nil on a standalone server.
 	Self func() PeerName
+	// RestoredAt returns when this member last replayed its log or installed a snapshot; nil on a standalone server.
+	// Its history may lack earlier changes.
+	RestoredAt func() int64
 }
 
 // Inspector answers questions about one server, or about all members of a cluster. Only

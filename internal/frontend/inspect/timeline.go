@@ -3,6 +3,8 @@ package inspect
 import (
 	"cmp"
 	"context"
+	"hash/maphash"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -17,16 +19,18 @@ import (
 const (
 	// maxUndone limits the entries that are read for one timeline.
 	maxUndone = 100_000
-	// timelineSteps is the number of parts of a timeline. Each has up to two points.
+	// timelineSteps limits the parts of a timeline. Each has up to two points.
 	timelineSteps = 240
 	maxMarks      = 100
 )
 
-// census counts the processes that have registrations, while changes are undone.
+// census counts the processes that have registrations, while changes are undone. Its maps have hashes as keys,
+// because names would keep their entries of the history in memory.
 type census struct {
 	survey             *survey
-	registrations      map[instanceOf]counted
-	processes          map[processKey]*process
+	seed               maphash.Seed
+	registrations      map[uint64]counted
+	processes          map[uint64]*process
 	healthy, unhealthy int
 }
 
@@ -52,8 +56,12 @@ func (c *census) count(r counted, step int) {
 	c.unhealthy += btoi(p.healthy == 0 && p.registered > 0)
 }
 
+func (c *census) hash(service registry.ServiceKey, i *registry.Instance) uint64 {
+	return maphash.Comparable(c.seed, instanceOf{service, i.Key().Identity()})
+}
+
 func (c *census) remove(service registry.ServiceKey, i *registry.Instance) {
-	key := instanceOf{service, i.Key().Identity()}
+	key := c.hash(service, i)
 	if r, ok := c.registrations[key]; ok {
 		c.count(r, -1)
 		delete(c.registrations, key)
@@ -62,12 +70,12 @@ func (c *census) remove(service registry.ServiceKey, i *registry.Instance) {
 
 func (c *census) put(app application.Key, service registry.ServiceKey, i *registry.Instance, isHealthy bool) {
 	c.remove(service, i)
-	key := c.survey.processOf(app, i)
+	key := maphash.Comparable(c.seed, c.survey.processOf(app, i))
 	if c.processes[key] == nil {
 		c.processes[key] = &process{}
 	}
 	r := counted{c.processes[key], isHealthy}
-	c.registrations[instanceOf{service, i.Key().Identity()}] = r
+	c.registrations[c.hash(service, i)] = r
 	c.count(r, 1)
 }
 
@@ -87,7 +95,7 @@ func (c *census) undo(app application.Key, e *registry.Event) {
 
 // present counts the instances that the scope has now.
 func (sc *scope) present() *census {
-	c := &census{survey: sc.survey, registrations: map[instanceOf]counted{}, processes: map[processKey]*process{}}
+	c := &census{survey: sc.survey, seed: maphash.MakeSeed(), registrations: map[uint64]counted{}, processes: map[uint64]*process{}}
 	for key, svc := range sc.services {
 		isInside := svc.isVisible && cmp.Or(sc.namespace, key.Namespace) == key.Namespace && (sc.app == nil || slices.Contains(svc.providers, sc.app))
 		view := sc.reader.in.cfg.Naming.Service(key)
@@ -120,15 +128,21 @@ func (in *Inspector) Timeline(ctx context.Context, key application.Key, since ti
 	if sc == nil || err != nil {
 		return out, false, err
 	}
-	read := func(from int64) (opsv1.Timeline, error) { return sc.timeline(ctx, time.UnixMilli(from)) }
-	out, err = cached.update(since.UnixMilli(), in.cfg.Naming.Now().Wall, sc.reader.unanswered, read)
+	out, err = cached.update(ctx, sc, since.UnixMilli())
 	out.Marks = emptyIfNil(slices.Concat(out.Marks, in.problemMarks(sc, out.From)))
 	slices.SortStableFunc(out.Marks, func(a, b opsv1.TimelineMark) int { return cmp.Compare(a.Time, b.Time) })
 	return out, true, err
 }
 
-// stepOf returns the length of the parts of a timeline.
-func stepOf(t *opsv1.Timeline) int64 { return max((t.To-t.From)/timelineSteps, 1) }
+// stepOf returns the length of the parts of a timeline. It is a power of two, so that the borders of the parts stay
+// when a timeline is continued.
+func stepOf(t *opsv1.Timeline) int64 { return 1 << bits.Len64(uint64((t.To-t.From)/timelineSteps)) }
+
+func timelineKinds() []registry.EventKind {
+	return []registry.EventKind{
+		registry.InstanceRegistered, registry.InstanceRemoved, registry.InstanceHealthy, registry.InstanceUnhealthy, history.ConfigChanged,
+	}
+}
 
 // timeline undoes the changes of the history, newest first. Its marks are the publishes, in that order.
 func (sc *scope) timeline(ctx context.Context, since time.Time) (out opsv1.Timeline, err error) {
@@ -139,9 +153,7 @@ func (sc *scope) timeline(ctx context.Context, since time.Time) (out opsv1.Timel
 	read := 0
 	// pending is the state after the entries of one millisecond. The states between them have never been seen.
 	pending := opsv1.TimelinePoint{Time: out.To, Healthy: c.healthy, Unhealthy: c.unhealthy}
-	f := history.Filter{Since: since, Until: time.UnixMilli(out.To), Limit: 2000, MetadataKey: application.MetadataKey, Kinds: []registry.EventKind{
-		registry.InstanceRegistered, registry.InstanceRemoved, registry.InstanceHealthy, registry.InstanceUnhealthy, history.ConfigChanged,
-	}}
+	f := history.Filter{Since: since, Until: time.UnixMilli(out.To), Limit: 2000, MetadataKey: application.MetadataKey, Kinds: timelineKinds()}
 	err = sc.each(ctx, f, func(change pastChange, app application.Key) bool {
 		e := &change.record.Event
 		read++

@@ -22,7 +22,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
-// countingHistory is a history in memory that counts the entries about instances that were read.
+// countingHistory is a history in memory that counts the entries about instances that were read. Look-ups of one entry are free.
 type countingHistory struct {
 	*history.Log
 	read atomic.Int64
@@ -43,7 +43,7 @@ func newCountingHistory(t *testing.T) *countingHistory {
 func (h *countingHistory) Query(ctx context.Context, f history.Filter) (history.Page, error) {
 	page, err := h.Log.Query(ctx, f)
 	for i := range page.Records {
-		h.read.Add(int64(btoi(page.Records[i].Event.Instance != nil)))
+		h.read.Add(int64(btoi(f.Limit > 1 && page.Records[i].Event.Instance != nil)))
 	}
 	return page, err
 }
@@ -110,7 +110,8 @@ func TestContinuedTimelineEqualsANewOne(t *testing.T) {
 		r.now = r.now.Add(time.Duration(1+random.IntN(4)) * time.Second)
 		r.set("orders", random.IntN(8), random.IntN(3) > 0)
 		if random.IntN(5) == 0 {
-			r.history.Note(history.Note{Kind: history.ConfigChanged, At: r.now.UnixMilli(), Config: history.ConfigVersion{DataID: "a.yaml"}}, nil)
+			at := r.now.UnixMilli() - 30_000*int64(btoi(step > 30 && step%7 == 0)) // some are recorded late
+			r.history.Note(history.Note{Kind: history.ConfigChanged, At: at, Config: history.ConfigVersion{DataID: "a.yaml"}}, nil)
 		}
 		if random.IntN(4) > 0 {
 			continue
@@ -150,7 +151,7 @@ func TestTimelinesShareTheWorkButNotTheRights(t *testing.T) {
 func TestWhenATimelineIsReadAgain(t *testing.T) {
 	const since, now = 1_000_000, 5_000_000
 	down := []opsv1.Unanswered{{ID: "b"}}
-	cached := cachedTimeline{timeline: opsv1.Timeline{From: since, To: now, Unanswered: down}, since: since, readAt: now}
+	cached := cachedTimeline{timeline: opsv1.Timeline{From: since, To: now}, missed: down, since: since, readAt: now}
 	for _, tt := range []struct {
 		name        string
 		since, now  int64
@@ -158,7 +159,8 @@ func TestWhenATimelineIsReadAgain(t *testing.T) {
 		canContinue bool
 	}{
 		{"later", since + 1, now + 1, down, true},
-		{"longer period", since - 1, now, down, false},
+		{"overtaken", since - 1, now, down, true},
+		{"longer period", since - 2*timelineOverlap, now, down, false},
 		{"a member is back", since, now, nil, false},
 		{"the clock was set back", since, now - 1, down, false},
 		{"old", since, now + timelineLife, down, false},
@@ -223,5 +225,11 @@ func TestOtherMembersAreReadOnlyBeforeTheLatestGap(t *testing.T) {
 	}
 	if got := steady.read.Load(); got != loaded+1 {
 		t.Errorf("the other member has sent %d entries, want %d", got, loaded+1)
+	}
+
+	restored := began.Add(100 * time.Second)
+	in.cfg.RestoredAt = restored.UnixMilli
+	if from, err := in.completeFrom(t.Context(), began, began.UnixMilli()); err != nil || !from.After(restored) {
+		t.Errorf("after a snapshot at %v, the history is complete from %v, %v", restored, from, err)
 	}
 }

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,16 +9,19 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
-// The past of a timeline does not change. So a timeline of a namespace continues the previous one, and reads only the
-// newest entries of the history instead of a whole start of the fleet.
+// A timeline of a namespace continues the previous one, so it reads only the newest entries of the history instead of a
+// whole start of the fleet.
 const (
 	maxCachedTimelines = 64
-	// timelineOverlap is the end of the previous timeline that is read again, because a member may apply changes late.
-	// timelineLife is the time after which everything is read again. Both are in milliseconds.
+	// timelineOverlap is the end of the previous timeline that is read again, in milliseconds. It covers the usual
+	// delay with which a member applies changes.
 	timelineOverlap = 10_000
-	timelineLife    = 600_000
+	// timelineLife is the time after which everything is read again, in milliseconds. The grouping of ports into
+	// processes may have changed.
+	timelineLife = 600_000
 )
 
 // timelineKey is the same for all questions that may share a timeline.
@@ -46,8 +50,12 @@ type cachedTimeline struct {
 	turn turn // guards the fields below
 
 	timeline opsv1.Timeline // its slices are never changed
+	lastSeq  uint64         // of the history, before timeline was read
 	since    int64          // as requested
-	readAt   int64          // when the whole period was last read
+
+	// Of the last time that the whole period was read:
+	readAt int64
+	missed []opsv1.Unanswered
 }
 
 // entry returns the entry for a key. A new one is empty.
@@ -65,34 +73,56 @@ func (c *timelineCache) entry(key timelineKey) *cachedTimeline {
 	return entry
 }
 
-// update returns and keeps the timeline from since until now. read returns a timeline from a time until now. missing
-// names the members that do not answer.
-func (c *cachedTimeline) update(since, now int64, missing []opsv1.Unanswered, read func(since int64) (opsv1.Timeline, error)) (opsv1.Timeline, error) {
-	from := since
-	if c.canContinue(since, now, missing) {
-		from = c.timeline.To - timelineOverlap
+// update returns and keeps the timeline from since until now.
+func (c *cachedTimeline) update(ctx context.Context, sc *scope, since int64) (latest opsv1.Timeline, err error) {
+	changes := sc.reader.in.changes()
+	end, err := changes.end(ctx)
+	if err != nil {
+		return latest, err
 	}
-	latest, err := read(from)
+	from, err := c.validUntil(ctx, sc, since)
+	if err != nil {
+		return latest, err
+	}
+	latest, err = sc.timeline(ctx, time.UnixMilli(from))
 	if err != nil {
 		return latest, err
 	}
 	if from > since && latest.From == from {
 		latest = joinTimelines(c.timeline, latest, max(since, c.timeline.From))
+		c.since = max(c.since, since)
 	} else {
-		c.readAt = now
+		c.since = since
+		c.readAt = latest.To
+		c.missed = latest.Unanswered
 	}
 	c.timeline = latest
-	c.since = since
+	c.lastSeq = end.Cursor
 	return latest, nil
+}
+
+// validUntil returns the time from which the history must be read. That is since if the kept timeline is of no use.
+func (c *cachedTimeline) validUntil(ctx context.Context, sc *scope, since int64) (int64, error) {
+	in := sc.reader.in
+	if !c.canContinue(since, in.cfg.Naming.Now().Wall, sc.reader.unanswered) || in.restoredAt() >= c.readAt {
+		return since, nil
+	}
+	until := c.timeline.To - timelineOverlap
+	late, err := in.firstEntry(ctx, history.Filter{After: c.lastSeq, Until: time.UnixMilli(until), Kinds: timelineKinds(), Configs: true})
+	if late != nil {
+		return since, nil
+	}
+	return until, err
 }
 
 func (c *cachedTimeline) canContinue(since, now int64, missing []opsv1.Unanswered) bool {
 	isBack := func(before opsv1.Unanswered) bool {
 		return !slices.ContainsFunc(missing, func(m opsv1.Unanswered) bool { return m.ID == before.ID })
 	}
-	coversBeginning := c.since <= since && max(since, c.timeline.From) < c.timeline.To-timelineOverlap
+	// Questions that arrive together may get their turns in another order.
+	coversBeginning := c.since <= since+timelineOverlap && max(since, c.timeline.From) < c.timeline.To-timelineOverlap
 	isFresh := c.timeline.To <= now && now-c.readAt < timelineLife
-	return coversBeginning && isFresh && !slices.ContainsFunc(c.timeline.Unanswered, isBack)
+	return coversBeginning && isFresh && !slices.ContainsFunc(c.missed, isBack)
 }
 
 // joinTimelines prepends to later what earlier has since from.

@@ -19,7 +19,7 @@ func (r *State) Apply(data []byte, _ uint64, at int64) command.Result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.isReplaying() {
-		r.restoredAt = now.Lease
+		r.restoredAt = now
 	}
 	res, err := r.apply(cmd, at)
 	return command.Result{Value: res, Err: err}

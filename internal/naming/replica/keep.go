@@ -55,7 +55,7 @@ func (r *State) isInDoubt(key registry.RegistrationKey, listed *registry.Registr
 func (r *State) hasRecentBeat(key registry.RegistrationKey, i *registry.Instance) bool {
 	state, ok := r.store.LeaseState(registry.Lease{Service: key.Service, Instance: key.Instance})
 	timeout, _ := i.Lease()
-	return ok && state.Heard > r.restoredAt && r.clock.Age(state.Heard) < timeout
+	return ok && state.Heard > r.restoredAt.Lease && r.clock.Age(state.Heard) < timeout
 }
 
 // newKeptChange returns a provisional change that keeps a listed registration.

@@ -112,9 +112,9 @@ type State struct {
 	queued []registry.Command
 	// proposing is the number of commands that have left the queue and are being proposed.
 	proposing int
-	// restoredAt is when this member last replayed an entry or installed a snapshot, on the lease
-	// clock. Heartbeat times up to then come from reading the log, not from clients.
-	restoredAt time.Duration
+	// restoredAt is when this member last replayed an entry or installed a snapshot.
+	// Heartbeat times up to then come from reading the log, not from clients.
+	restoredAt command.Instant
 	contact    contact
 	// stopping is set by [Replica.Stop].
 	stopping bool
@@ -181,7 +181,7 @@ func (r *Replica) HasLeader() bool { return r.log.HasLeader() }
 func (r *Replica) RestoredAt() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.restoredAt
+	return r.restoredAt.Lease
 }
 
 // MemberLostAt returns when the leader last gave up on another member that had clients with instances.

@@ -77,7 +77,14 @@ func (r *State) install(snap *registry.Snapshot) {
 	for _, id := range committed.ClientsOf(r.self()) {
 		r.reportEnd(id, registry.Meta{At: now, Cause: connectionEnded()})
 	}
-	r.restoredAt = now.Lease
+	r.restoredAt = now
+}
+
+// RestoredWallTime is [Replica.RestoredAt] on the wall clock, or 0.
+func (r *State) RestoredWallTime() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.restoredAt.Wall
 }
 
 // Adopt converts the data of a standalone server. restore must load the ephemeral
