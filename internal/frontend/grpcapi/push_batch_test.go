@@ -60,7 +60,12 @@ func TestClientsShareAPause(t *testing.T) {
 		}
 		provider.registerIn("b", 1)
 		synctest.Wait()
-		if n := len(r.pauses.ending); n != 1 {
+		timers := func() int {
+			r.pauses.mu.Lock()
+			defer r.pauses.mu.Unlock()
+			return len(r.pauses.ending)
+		}
+		if n := timers(); n != 1 {
 			t.Fatalf("three clients wait for %d timers, want 1", n)
 		}
 
@@ -71,7 +76,7 @@ func TestClientsShareAPause(t *testing.T) {
 				t.Errorf("client %d got %q, want %q", i, got, want)
 			}
 		}
-		if n := len(r.pauses.ending); n != 0 {
+		if n := timers(); n != 0 {
 			t.Errorf("%d timers are left", n)
 		}
 	})
