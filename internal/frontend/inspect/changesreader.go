@@ -193,11 +193,13 @@ func (r *changesReader) eachTogether(ctx context.Context, f history.Filter, visi
 }
 
 // recordOf returns an entry of another member's history with the fields that
-// [Inspector.Past] reads.
+// [Inspector.Past] and a [scope] read.
 func recordOf(e *opsv1.Event) *history.Record {
 	r := &history.Record{Seq: e.Seq, Count: e.Lost, Event: registry.Event{
 		Kind: registry.EventKind(e.Kind), At: command.Instant{Wall: e.Time}, Revision: e.Revision,
 		Service: registry.ServiceKey{Namespace: e.Namespace, Group: e.Group, Name: e.Service.Service},
+		Owner:   registry.Owner{Client: registry.ClientID(e.Client)},
+		Cause:   command.Cause{Kind: command.CauseKind(e.Cause.Kind)},
 	}}
 	if i := e.Instance; i != nil {
 		r.Event.Instance = &registry.Instance{

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/application"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
@@ -78,7 +79,8 @@ func (sc *scope) each(ctx context.Context, f history.Filter, visit func(c pastCh
 			isInside = isInside || sc.configs[config.ConfigKey]
 		} else if e.Instance != nil {
 			app = sc.appOfEntry(e)
-			isInside = application.Provides(e.Service, e.Instance) && (isInside || app == sc.app.key)
+			isCopy := naming.IsCopier(e.Owner) // the entry may lack the metadata that marks a copy
+			isInside = !isCopy && application.Provides(e.Service, e.Instance) && (isInside || app == sc.app.key)
 		}
 		if !isInside || visible != nil && !visible(e.Kind, subject) {
 			return true, nil

@@ -233,3 +233,30 @@ func TestOtherMembersAreReadOnlyBeforeTheLatestGap(t *testing.T) {
 		t.Errorf("after a snapshot at %v, the history is complete from %v, %v", restored, from, err)
 	}
 }
+
+func TestCopiesFromOtherSitesAreNoProcesses(t *testing.T) {
+	r := newTimelineRig(t)
+	r.set("orders", 1, true)
+	copier := registry.ClientID(naming.CopierPrefix + "a")
+	core := r.cfg.Naming
+	core.Open(copier)
+	r.now = r.now.Add(time.Second)
+	err := core.PublishCopies(t.Context(), command.Cause{Kind: command.CauseRequest}, []string{"west"}, naming.Slot{
+		Service: registry.ServiceKey{Namespace: registry.DefaultNamespace, Group: registry.DefaultGroup, Name: "orders"}, Client: copier,
+		Instances: []registry.Instance{{IP: "10.9.0.1", Port: 80, Cluster: registry.DefaultCluster, Weight: 1, Healthy: true, Ephemeral: true}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.now = r.now.Add(time.Second)
+	core.Close(command.Cause{Kind: command.CauseDisconnect}, copier)
+	r.now = r.now.Add(time.Second)
+
+	most := 0
+	for _, point := range r.ask(r.Inspector, time.Minute).Points {
+		most = max(most, point.Healthy)
+	}
+	if most != 1 {
+		t.Errorf("the timeline has up to %d processes, want 1", most)
+	}
+}
