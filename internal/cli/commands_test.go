@@ -298,6 +298,24 @@ func TestHistoryIsReadThrough(t *testing.T) {
 	}
 }
 
+func TestDamagedHistoryIsMentionedOnce(t *testing.T) {
+	t.Parallel()
+	server := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		answer := opsv1.History{Damaged: 1}
+		if r.URL.Query().Get("cursor") == "0" {
+			answer.Next = 100
+		}
+		_ = json.NewEncoder(w).Encode(answer)
+	}))
+	t.Cleanup(server.Close)
+	for _, args := range [][]string{{"history"}, {"why", "10.0.0.1"}} {
+		got := run(t, Process{}, append(args, "-s", server.URL)...)
+		if strings.Count(got.stderr, "history is damaged") != 1 {
+			t.Errorf("%v: got %+v", args, got)
+		}
+	}
+}
+
 func TestListIsReadThrough(t *testing.T) {
 	t.Parallel()
 	server := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

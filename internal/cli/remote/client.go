@@ -45,6 +45,8 @@ type Client struct {
 	// unanswered has the IDs of the cluster members that NoteUnanswered has named.
 	unanswered []string
 	namespaces *directory // nil until it is needed
+
+	hasNotedDamage bool
 }
 
 const (

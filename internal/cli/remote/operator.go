@@ -78,6 +78,15 @@ func (c *Client) NoteUnanswered(members []opsv1.Unanswered) {
 	}
 }
 
+// NoteDamage says that the server has skipped damaged entries of its history, once for a command.
+func (c *Client) NoteDamage(damaged int) {
+	if damaged == 0 || c.hasNotedDamage {
+		return
+	}
+	c.hasNotedDamage = true
+	fmt.Fprintln(c.Notes, "a part of the history is damaged, so this result may be incomplete; the server's log names the file")
+}
+
 // PageSize is the number of services or instances per request.
 const PageSize = 1000
 

@@ -64,6 +64,7 @@ func eventPage(ctx context.Context, c *remote.Client, q url.Values) (page, error
 		return page{}, err
 	}
 	c.NoteUnanswered(answer.Unanswered)
+	c.NoteDamage(answer.Damaged)
 	p := page{next: cursorAfter(answer.Next, answer.Position), position: answer.Position}
 	for i := range answer.Events {
 		e := &answer.Events[i]
@@ -78,6 +79,7 @@ func pushPage(ctx context.Context, c *remote.Client, q url.Values) (page, error)
 		return page{}, err
 	}
 	c.NoteUnanswered(answer.Unanswered)
+	c.NoteDamage(answer.Damaged)
 	p := page{next: cursorAfter(answer.Next, answer.Position), position: answer.Position}
 	for i := range answer.Pushes {
 		e := &answer.Pushes[i]
