@@ -38,7 +38,7 @@ func (k Key) Compare(other Key) int {
 const (
 	// MetadataKey is where Dubbo names the application of an interface. With application-level discovery
 	// it sets no such entry, and the service has the name of the application.
-	MetadataKey = "application"
+	MetadataKey = registry.ApplicationKey
 	// consumerPrefix begins the names of the services in which Dubbo's consumers register themselves.
 	consumerPrefix = "consumers:"
 	// interfacePrefix begins the names of the services that stand for one interface of Dubbo.

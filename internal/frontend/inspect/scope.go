@@ -102,8 +102,9 @@ func (a *surveyedApp) serviceNames() []string {
 	return slices.Compact(names)
 }
 
-// appOfEntry returns the application of an entry about an instance. Removals and changes of health have no
-// metadata. An entry that names no application belongs to the provider that has the address, or else to the first.
+// appOfEntry returns the application of an entry about an instance. Removals and changes of health have no metadata in
+// older files, and from other members.
+// An entry that names no application belongs to the provider that has the address, or else to the first.
 func (s *survey) appOfEntry(e *registry.Event) application.Key {
 	svc := s.services[e.Service]
 	own := application.OfInstance(e.Service, e.Instance)

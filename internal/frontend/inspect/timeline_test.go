@@ -54,6 +54,8 @@ type timelineRig struct {
 	t       *testing.T
 	history *countingHistory
 	now     time.Time
+	// metadata is that of the next registrations.
+	metadata map[string]string
 }
 
 func newTimelineRig(t *testing.T) *timelineRig {
@@ -77,6 +79,7 @@ func (r *timelineRig) set(service string, process int, runs bool) {
 	if runs {
 		slot.Instances = []registry.Instance{{
 			IP: fmt.Sprint("10.0.0.", process), Port: 80, Cluster: registry.DefaultCluster, Weight: 1, Healthy: true, Enabled: true, Ephemeral: true,
+			Metadata: registry.NewMetadata(r.metadata),
 		}}
 	}
 	r.cfg.Naming.Open(slot.Client)
@@ -250,13 +253,31 @@ func TestCopiesFromOtherSitesAreNoProcesses(t *testing.T) {
 	}
 	r.now = r.now.Add(time.Second)
 	core.Close(command.Cause{Kind: command.CauseDisconnect}, copier)
-	r.now = r.now.Add(time.Second)
+	r.checkPeak(1)
+}
 
-	most := 0
-	for _, point := range r.ask(r.Inspector, time.Minute).Points {
-		most = max(most, point.Healthy)
+func TestRemovalFromASharedServiceKeepsItsApplication(t *testing.T) {
+	r := newTimelineRig(t)
+	for process, app := range []string{"a", "b", "b"} {
+		r.metadata = map[string]string{application.MetadataKey: app}
+		r.set("shared", process, true)
+		r.set("only-"+app, process, true)
 	}
-	if most != 1 {
-		t.Errorf("the timeline has up to %d processes, want 1", most)
+	r.now = r.now.Add(time.Second)
+	r.set("shared", 0, false)
+	r.set("only-a", 0, false)
+	r.checkPeak(3)
+}
+
+// checkPeak checks the highest number of healthy processes in the last minute.
+func (r *timelineRig) checkPeak(want int) {
+	r.t.Helper()
+	r.now = r.now.Add(time.Second)
+	peak := 0
+	for _, point := range r.ask(r.Inspector, time.Minute).Points {
+		peak = max(peak, point.Healthy)
+	}
+	if peak != want {
+		r.t.Errorf("the timeline has up to %d processes, want %d", peak, want)
 	}
 }

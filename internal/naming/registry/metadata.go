@@ -166,6 +166,9 @@ func (m Metadata) Get(key string) (string, bool) {
 	return "", false
 }
 
+// ApplicationKey is the key of the metadata that names the application of an instance.
+const ApplicationKey = "application"
+
 // getRare returns the value of key, or "". It is much faster than Get if m lacks the key, which must
 // need no escapes.
 func (m Metadata) getRare(key string) string {

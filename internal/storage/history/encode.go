@@ -69,7 +69,9 @@ func appendInstance(b []byte, e *registry.Event) []byte {
 		b = append(b, '0')
 	}
 	b = appendFlag(b, `,"`+fieldHealthy+`":1`, i.Healthy)
-	if !keyOnly(e.Kind) {
+	if keyOnly(e.Kind) {
+		b = appendApplication(b, i.Metadata)
+	} else {
 		b = appendFlag(b, `,"`+fieldMarked+`":1`, i.Marked)
 		b = appendFlag(b, `,"`+fieldHideID+`":1`, i.HideID)
 		b = appendNonZero(b, `,"`+fieldSerial+`":`, int64(i.Serial))
@@ -80,6 +82,16 @@ func appendInstance(b []byte, e *registry.Event) []byte {
 	}
 	b = appendText(b, `,"`+fieldOwner+`":`, e.Owner.Kind.String())
 	return appendNonEmpty(b, `,"`+fieldClient+`":`, string(e.Owner.Client))
+}
+
+// appendApplication appends metadata that has only the name of the application.
+func appendApplication(b []byte, m registry.Metadata) []byte {
+	name, _ := m.Get(registry.ApplicationKey)
+	if name == "" {
+		return b
+	}
+	b = appendText(b, `,"`+fieldMetadata+`":{"`+registry.ApplicationKey+`":`, name)
+	return append(b, '}')
 }
 
 // appendOverridable appends the members that an operator's override can change.

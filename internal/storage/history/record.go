@@ -12,8 +12,8 @@ type Record struct {
 	// keep single texts should copy them.
 	//
 	// Instance is complete, except in records of removals and health changes. These have
-	// only its key, Ephemeral and Healthy. Subscriber has only its key and protocol. Took
-	// has a precision of a microsecond.
+	// only its key, Ephemeral, Healthy and, since data format 6, the metadata [registry.ApplicationKey].
+	// Subscriber has only its key and protocol. Took has a precision of a microsecond.
 	Event registry.Event
 	// Count is the number of missing records before Seq that a record of kind [Lost] stands
 	// for; otherwise 0.
@@ -110,7 +110,7 @@ const (
 	// "z" is the checksum; see line.go.
 )
 
-// keyOnly reports whether records of this kind have only the key and the state of the
+// keyOnly reports whether records of this kind have only the key, the state and the application of the
 // instance. Replay needs no more, and these records are the most frequent ones during
 // outages.
 func keyOnly(kind registry.EventKind) bool {
