@@ -44,7 +44,7 @@ const (
 	// interfacePrefix begins the names of the services that stand for one interface of Dubbo.
 	interfacePrefix = "providers:"
 	// maxName limits the length of a name, in bytes. Metadata can be much longer.
-	maxName = 512
+	maxName = registry.MaxApplicationName
 )
 
 // OfInstance returns the application of an instance: the one in its metadata, or else the name of its

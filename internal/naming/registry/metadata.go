@@ -169,6 +169,9 @@ func (m Metadata) Get(key string) (string, bool) {
 // ApplicationKey is the key of the metadata that names the application of an instance.
 const ApplicationKey = "application"
 
+// MaxApplicationName limits the name of an application, in bytes. A longer value does not count as a name.
+const MaxApplicationName = 512
+
 // getRare returns the value of key, or "". It is much faster than Get if m lacks the key, which must
 // need no escapes.
 func (m Metadata) getRare(key string) string {

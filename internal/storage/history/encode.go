@@ -87,7 +87,7 @@ func appendInstance(b []byte, e *registry.Event) []byte {
 // appendApplication appends metadata that has only the name of the application.
 func appendApplication(b []byte, m registry.Metadata) []byte {
 	name, _ := m.Get(registry.ApplicationKey)
-	if name == "" {
+	if name == "" || len(name) > registry.MaxApplicationName {
 		return b
 	}
 	b = appendText(b, `,"`+fieldMetadata+`":{"`+registry.ApplicationKey+`":`, name)
