@@ -43,7 +43,7 @@ func newCountingHistory(t *testing.T) *countingHistory {
 func (h *countingHistory) Query(ctx context.Context, f history.Filter) (history.Page, error) {
 	page, err := h.Log.Query(ctx, f)
 	for i := range page.Records {
-		h.read.Add(int64(btoi(f.Limit > 1 && page.Records[i].Event.Instance != nil)))
+		h.read.Add(int64(btoi(f.Limit != 1 && page.Records[i].Event.Instance != nil)))
 	}
 	return page, err
 }

@@ -53,9 +53,8 @@ type cachedTimeline struct {
 	lastSeq  uint64         // of the history, before timeline was read
 	since    int64          // as requested
 
-	// Of the last time that the whole period was read:
-	readAt int64
-	missed []opsv1.Unanswered
+	readAt int64              // when the whole period was last read
+	missed []opsv1.Unanswered // the members that did not answer at readAt
 }
 
 // entry returns the entry for a key. A new one is empty.
@@ -101,7 +100,7 @@ func (c *cachedTimeline) update(ctx context.Context, sc *scope, since int64) (la
 	return latest, nil
 }
 
-// validUntil returns the time from which the history must be read. That is since if the kept timeline is of no use.
+// validUntil returns the time from which the history must be read. It returns since if the kept timeline is unusable.
 func (c *cachedTimeline) validUntil(ctx context.Context, sc *scope, since int64) (int64, error) {
 	in := sc.reader.in
 	if !c.canContinue(since, in.cfg.Naming.Now().Wall, sc.reader.unanswered) || in.restoredAt() >= c.readAt {
