@@ -85,9 +85,18 @@ func (c *cluster) checkTwin(recorded Member, other peer.Identity) error {
 		other.ID, recorded.Address, other.Address, silentAfter)
 }
 
-// outranks reports whether this member ignores a ban by the server with the given ID. A member that
-// the cluster has accepted ignores its own copy, which takes it for one.
-func (c *cluster) outranks(id string) bool { return id == c.cfg.ID && c.enrolled() }
+// outranks reports whether this member ignores a ban by the server with the given ID. A member and its copy ban each other.
+// That ban is void once the cluster has accepted the member. The only member of a cluster needs no acceptance.
+func (c *cluster) outranks(id string) bool {
+	return id == c.cfg.ID && (c.enrolled() || c.isOnlyMember())
+}
+
+// isOnlyMember reports whether the cluster consists of this member alone.
+func (c *cluster) isOnlyMember() bool {
+	servers, _ := c.configuration() // none after an error
+	_, isMember := serverOf(servers, c.cfg.ID)
+	return isMember && len(servers) == 1
+}
 
 // checkCopied returns an error if this server has a copy of the data directory of a member
 // that is running. If its address has changed, the original may answer at the previous one. This

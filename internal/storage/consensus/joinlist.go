@@ -108,8 +108,7 @@ func (c *cluster) isRunningMember(address, run string) bool {
 // describeStranger says why a listed server seems to be in another cluster, or returns "".
 func (c *cluster) describeStranger(other listed) string {
 	self := c.identity()
-	servers, _ := c.configuration() // none after an error
-	isAlone := len(servers) == 1 && c.leads()
+	isAlone := c.isOnlyMember() && c.leads()
 	switch {
 	case other.Cluster != "" && other.Cluster != self.Cluster:
 		return fmt.Sprintf("the server at %s in the join list belongs to another cluster; %s", other.address, c.adviseOn(other.address))

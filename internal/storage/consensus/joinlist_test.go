@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -38,6 +39,24 @@ func TestCopiesOfAStandaloneServerFindEachOther(t *testing.T) {
 	bubble(t, func(t *testing.T, c *trio) {
 		a, b := c.start(c.ranAlone(t, "a", at("a"), at("b"))), c.start(c.ranAlone(t, "b", at("a"), at("b")))
 		until(t, "both have the symptom", func() bool { return a.Symptom().Kind == SymptomOtherCluster && b.Symptom().Kind == SymptomOtherCluster })
+	})
+}
+
+// The first report of a start can precede the election. A ban would make the only data of a cluster unusable.
+func TestCopyCannotBanTheOnlyMember(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		original, twin := c.start(c.ranAlone(t, "a")), c.start(c.ranAlone(t, "b"))
+		until(t, "both are ready", func() bool { return original.isReady() && twin.isReady() })
+		synctest.Wait()
+		starting := original.cluster
+		if err := starting.changeIdentity(func(id *identity) { id.Epoch++ }); err != nil {
+			t.Fatal(err)
+		}
+		_, err := starting.reportTo(t.Context(), at("b"), starting.report())
+		wantError(t, "report to the copy", err, "copied data directory")
+		if reason := starting.self.Load().Banned; reason != "" {
+			t.Errorf("the original is banned: %s", reason)
+		}
 	})
 }
 
