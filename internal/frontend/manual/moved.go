@@ -23,10 +23,11 @@ func movedPages() map[string]string {
 // They apply to the translation too.
 func formerAnchors() map[place][]string {
 	return map[place][]string{
-		{"backups-reference.md", "encrypted-backups"}: {"rotate-the-key", "更换密钥"},
-		{"compatibility.md", "versions-of-nacos"}:     {"nacoss-own-tests", "nacos-自己的测试"},
-		{"operations.md", "upgrade"}:                  {"skip-a-release", "跨版本升级", "go-back", "回退"},
-		{"upgrade.md", "go-back"}:                     {"if-you-must-go-back", "如果需要回退"},
+		{"backups-reference.md", "encrypted-backups"}:          {"rotate-the-key", "更换密钥"},
+		{"compatibility.md", "versions-of-nacos"}:              {"nacoss-own-tests", "nacos-自己的测试"},
+		{"operations.md", "upgrade"}:                           {"skip-a-release", "跨版本升级", "go-back", "回退"},
+		{"performance.md", "a-fleet-beside-nacos-and-r-nacos"}: {"a-fleet-beside-r-nacos"},
+		{"upgrade.md", "go-back"}:                              {"if-you-must-go-back", "如果需要回退"},
 	}
 }
 
