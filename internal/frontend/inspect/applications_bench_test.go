@@ -22,19 +22,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
-type wallClock struct{}
-
-func (wallClock) Now() command.Instant { return command.Instant{Wall: time.Now().UnixMilli()} }
-
-// nameless is a list of connections whose clients state nothing.
-type nameless struct{}
-
-func (nameless) Connections() []naming.Connection { return nil }
-
-func (nameless) Connection(id registry.ClientID) (naming.Connection, bool) {
-	return naming.Connection{ID: id, App: "unknown"}, true
-}
-
 // newFleet returns an inspector of 2,000 processes of 100 applications. They have 20,000 instances in 1,000
 // services, and 60,000 subscriptions.
 func newFleet(b testing.TB, changes History, events registry.Sink) *Inspector {
