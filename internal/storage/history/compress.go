@@ -18,7 +18,10 @@ const (
 	maxFrameBytes = 128 << 10
 )
 
-// compressNext compresses one full segment, so that waiting records are written between two of them.
+// maxFramePause limits the pause after each frame.
+const maxFramePause = time.Millisecond
+
+// compressNext compresses one full segment.
 // After an error the segment stays as it is, and the next upkeep tries again.
 func (w *writer) compressNext() {
 	s := w.nextUncompressed()
@@ -26,11 +29,11 @@ func (w *writer) compressNext() {
 		return
 	}
 	path := compressedPath(w.cfg.Dir, s.first)
-	size, err := compressFile(s.path, path, s.size)
+	size, err := compressFile(s.path, path, s.size, w.afterFrame)
 	s.compressionFailed = err != nil
 	signal(w.compressible)
 	switch {
-	case errors.Is(err, fs.ErrNotExist): // an operator has deleted the file
+	case errors.Is(err, fs.ErrNotExist): // the file has expired, or an operator has deleted it
 		w.forget(s)
 	case err != nil:
 		w.log.Warn("a history file cannot be compressed, so the history may not reach as far back", "file", s.path, "err", err)
@@ -41,6 +44,15 @@ func (w *writer) compressNext() {
 		s.size = size
 		s.isCompressed = true
 	}
+}
+
+// afterFrame lets more urgent work go first. It writes the records that are due, and pauses for as long as the frame took.
+// Without that pause, a server with one core would look for new requests only every 10 ms.
+func (w *writer) afterFrame(took time.Duration) {
+	if time.Since(w.lastFlush) >= w.cfg.FlushInterval {
+		w.tryFlush() // after a failure, the signal of the waiting records starts the retries
+	}
+	time.Sleep(min(took, maxFramePause))
 }
 
 // nextUncompressed returns the oldest full segment that waits for its compression, or nil.
@@ -67,13 +79,13 @@ func (w *writer) retryCompressions() {
 
 // compressFile replaces a file by the frames of its first bytes. The original is deleted last, so it is
 // the one that counts if a crash leaves both.
-func compressFile(original, path string, length int64) (size int64, err error) {
+func compressFile(original, path string, length int64, afterFrame func(took time.Duration)) (size int64, err error) {
 	info, err := os.Stat(original)
 	if err != nil {
 		return 0, err
 	}
 	err = datadir.WriteFile(path, func(out io.Writer) (err error) {
-		size, err = writeFrames(out, original, min(length, info.Size()))
+		size, err = writeFrames(out, original, min(length, info.Size()), afterFrame)
 		return err
 	})
 	if err != nil {
@@ -89,7 +101,7 @@ func compressFile(original, path string, length int64) (size int64, err error) {
 	return size, nil
 }
 
-func writeFrames(out io.Writer, original string, length int64) (size int64, err error) {
+func writeFrames(out io.Writer, original string, length int64, afterFrame func(took time.Duration)) (size int64, err error) {
 	in, err := os.Open(original)
 	if err != nil {
 		return 0, err
@@ -103,6 +115,7 @@ func writeFrames(out io.Writer, original string, length int64) (size int64, err 
 		if err != nil {
 			return 0, err
 		}
+		began := time.Now()
 		encoded, err := encoder.encode(lines)
 		if err != nil {
 			return 0, err
@@ -111,6 +124,7 @@ func writeFrames(out io.Writer, original string, length int64) (size int64, err 
 			return 0, err
 		}
 		size += int64(len(encoded))
+		afterFrame(time.Since(began))
 	}
 	return size, nil
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"net/netip"
 	"os"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -54,7 +55,7 @@ func (h *testLog) awaitCompression(t testing.TB) {
 func compressed(t testing.TB, n int) (cfg Config, lines, frames []byte) {
 	t.Helper()
 	cfg, lines = written(t, n)
-	_, err := compressFile(segmentPath(cfg.Dir, 1), compressedPath(cfg.Dir, 1), int64(len(lines)))
+	_, err := compressFile(segmentPath(cfg.Dir, 1), compressedPath(cfg.Dir, 1), int64(len(lines)), func(time.Duration) {})
 	must(t, err)
 	frames, err = os.ReadFile(compressedPath(cfg.Dir, 1))
 	must(t, err)
@@ -78,6 +79,40 @@ func (h *testLog) paged(t testing.TB, f Filter) (seqs []uint64) {
 		default:
 			f.Before = page.Cursor
 		}
+	}
+}
+
+// A large file takes longer than the flush interval, and a kill would lose the records that wait.
+func TestRecordsAreWrittenDuringACompression(t *testing.T) {
+	cfg, _ := written(t, 1000)
+	put(t, cfg.Dir, 1001, header(time.Now()))
+	h := newTestLog(t, cfg, 0)
+	h.emit(10)
+	w := &writer{Log: h.Log, active: h.openSegment()}
+	w.compressNext()
+	if unwritten := h.Stats().Unwritten; unwritten != 0 || !h.segments[0].isCompressed {
+		t.Errorf("%d records wait, and compressed is %t; want 0 and true", unwritten, h.segments[0].isCompressed)
+	}
+	must(t, w.finish())
+}
+
+func TestSegmentExpiresDuringItsCompression(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows cannot delete an open file")
+	}
+	cfg, _ := written(t, 1000)
+	longAgo := time.Now().Add(-2 * cfg.MaxAge)
+	put(t, cfg.Dir, 1001, appendRecord(header(longAgo), 1001, registration(0), 0))
+	must(t, os.Chtimes(segmentPath(cfg.Dir, 1), longAgo, longAgo))
+	h := newTestLog(t, cfg, 1000)
+	h.emit(1) // begins a segment, which deletes the expired one
+	w := &writer{Log: h.Log, active: h.openSegment()}
+	w.compressNext()
+	must(t, w.finish())
+	files, err := os.ReadDir(cfg.Dir)
+	must(t, err)
+	if len(files) != len(h.segments) || h.segments[0].first != 1001 {
+		t.Errorf("got the files %v for %d segments, want nothing of the first segment", files, len(h.segments))
 	}
 }
 
