@@ -24,7 +24,7 @@ type historyPage[E any] struct {
 type historyKind[E any] struct {
 	history History
 	visible func(registry.EventKind, registry.ServiceKey) bool // see [history.Filter]
-	wire    func([]history.Record) []E
+	wire    func([]history.Record, *history.Filter) []E
 	mark    func(*E) mark
 	ask     func(*pageQuestion) *question
 }
@@ -53,7 +53,7 @@ type change struct {
 func (in *Inspector) changes() historyKind[opsv1.Event] {
 	local := localKinds()
 	return historyKind[opsv1.Event]{
-		history: in.cfg.Changes, visible: in.entryFilter(), wire: wireEvents,
+		history: in.cfg.Changes, visible: in.entryFilter(), wire: wireSelected,
 		ask: func(q *pageQuestion) *question { return &question{History: q} },
 		mark: func(e *opsv1.Event) mark {
 			m := mark{seq: e.Seq, time: e.Time, members: &e.Members}
@@ -84,7 +84,8 @@ func localKinds() []registry.EventKind {
 
 func (in *Inspector) pushes() historyKind[opsv1.Push] {
 	return historyKind[opsv1.Push]{
-		history: in.cfg.Pushes, visible: in.entryFilter(), wire: wirePushes,
+		history: in.cfg.Pushes, visible: in.entryFilter(),
+		wire: func(records []history.Record, _ *history.Filter) []opsv1.Push { return wirePushes(records) },
 		ask:  func(q *pageQuestion) *question { return &question{Pushes: q} },
 		mark: func(p *opsv1.Push) mark { return mark{seq: p.Seq, time: p.Time, members: &p.Members} },
 	}
@@ -98,7 +99,7 @@ func (c *historyKind[E]) read(ctx context.Context, q pageQuestion, self string) 
 	q.Position.narrow(&q.Filter, self)
 	q.Filter.Visible = c.visible
 	page, err := c.history.Query(ctx, q.Filter)
-	return historyPage[E]{Entries: c.wire(page.Records), Cursor: page.Cursor, More: page.Truncated, Damaged: page.Damaged}, err
+	return historyPage[E]{Entries: c.wire(page.Records, &q.Filter), Cursor: page.Cursor, More: page.Truncated, Damaged: page.Damaged}, err
 }
 
 // readForPeer is read for another member. It shortens the page if it is too large.

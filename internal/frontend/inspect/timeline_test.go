@@ -269,6 +269,31 @@ func TestRemovalFromASharedServiceKeepsItsApplication(t *testing.T) {
 	r.checkPeak(3)
 }
 
+func TestRemovalAtAnotherMemberKeepsItsApplication(t *testing.T) {
+	var cluster memberstest.Cluster
+	join := func(id string, h History) *Inspector {
+		return New(Config{Changes: h, Self: func() PeerName { return PeerName{ID: id, Server: id} }, Others: cluster.Add(id, id)})
+	}
+	reader := changesReader{in: join("a", newCountingHistory(t)), together: true}
+	other := newCountingHistory(t)
+	join("b", other)
+	metadata := registry.NewMetadata(map[string]string{application.MetadataKey: "shop"})
+	other.Emit(&registry.Event{Kind: registry.InstanceRemoved, Instance: &registry.Instance{Port: 80, Metadata: metadata}})
+
+	// The operator API sets no key, and shows removals without metadata.
+	for key, want := range map[string]registry.Metadata{application.MetadataKey: metadata, "": ""} {
+		var got []registry.Metadata
+		f := history.Filter{MetadataKey: key, Kinds: timelineKinds()}
+		err := reader.each(t.Context(), f, func(c pastChange) (bool, error) {
+			got = append(got, c.record.Event.Instance.Metadata)
+			return true, nil
+		})
+		if err != nil || len(got) != 1 || got[0] != want {
+			t.Errorf("key %q: got %q, %v; want %q", key, got, err, want)
+		}
+	}
+}
+
 // checkPeak checks the highest number of healthy processes in the last minute.
 func (r *timelineRig) checkPeak(want int) {
 	r.t.Helper()

@@ -116,6 +116,21 @@ func wireEvents(records []history.Record) []opsv1.Event {
 	return out
 }
 
+// wireSelected is wireEvents for the result of a filter. If f asks for one key of the metadata, removals and changes of
+// health have that key too.
+func wireSelected(records []history.Record, f *history.Filter) []opsv1.Event {
+	events := wireEvents(records)
+	if f.MetadataKey == "" {
+		return events
+	}
+	for i := range events {
+		if changed := events[i].Instance; changed != nil && changed.Metadata == nil {
+			changed.Metadata = records[i].Event.Instance.Metadata.Map()
+		}
+	}
+	return events
+}
+
 func wireEvent(r *history.Record) opsv1.Event {
 	e := &r.Event
 	out := opsv1.Event{
