@@ -96,6 +96,7 @@ func TestConsole(t *testing.T) {
 		"silences":                  testSilences,
 		"silence and resolve":       testDecisions,
 		"applications":              testApplications,
+		"damaged history":           testDamagedHistory,
 		"dense map":                 testDenseMap,
 		"old figures":               testOldFigures,
 		"fleet":                     testFleet,

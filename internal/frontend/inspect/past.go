@@ -93,8 +93,8 @@ func find(records []history.Record, match func(*registry.Event) bool) *history.R
 	return nil
 }
 
-// newest returns the newest n records that f selects. partial is true when it found
-// fewer and stopped before the end of the history.
+// newest returns the newest n records that f selects. partial is true if it skipped damaged
+// records, or found fewer and stopped before the end of the history.
 func (in *Inspector) newest(ctx context.Context, f history.Filter, n int) (records []history.Record, partial bool, err error) {
 	for range maxPages {
 		f.Limit = n - len(records)
@@ -103,8 +103,9 @@ func (in *Inspector) newest(ctx context.Context, f history.Filter, n int) (recor
 			return nil, false, err
 		}
 		records = append(records, page.Records...)
+		partial = partial || page.Damaged > 0
 		if !page.Truncated || len(records) >= n {
-			return records, false, nil
+			return records, partial, nil
 		}
 		f.Before = page.Cursor
 	}

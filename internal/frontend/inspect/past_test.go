@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,6 +46,22 @@ func TestNewestGoesOn(t *testing.T) {
 	in = &Inspector{cfg: Config{Changes: &endless}}
 	if _, partial, err := in.newest(t.Context(), history.Filter{}, 3); err != nil || !partial || endless.pages != maxPages {
 		t.Errorf("partial %v, %v after %d pages; want true after %d", partial, err, endless.pages, maxPages)
+	}
+}
+
+// damagedHistory has only a damaged line.
+type damagedHistory struct{}
+
+func (damagedHistory) Query(context.Context, history.Filter) (history.Page, error) {
+	return history.Page{Damaged: 1}, nil
+}
+
+func TestExplanationFromADamagedHistoryIsPartial(t *testing.T) {
+	r := newTimelineRig(t)
+	r.cfg.Changes = damagedHistory{}
+	got, err := r.Explain(t.Context(), Question{Service: registry.ServiceKey{Name: "orders"}})
+	if err != nil || !got.HistoryPartial || strings.Contains(got.Summary, "never registered") {
+		t.Errorf("got %q, partial %t, %v; want a partial result", got.Summary, got.HistoryPartial, err)
 	}
 }
 

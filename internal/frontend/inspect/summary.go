@@ -38,6 +38,9 @@ func summarize(q *Question, e *opsv1.Explanation) string {
 		s.unserved(e)
 		s.latest("The latest change: ", e.Change)
 	}
+	if e.HistoryPartial && e.Change != nil {
+		s.add("Only part of the history could be searched, so changes may be missing.")
+	}
 	s.learned(e)
 	s.elsewhere(q, e)
 	return strings.Join(s, " ")

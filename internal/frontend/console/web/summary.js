@@ -38,7 +38,8 @@ export function summary(s, address, e) {
   if (address && found.length === 1 && found[0].override) lines.push(t('sum.override'))
   if (e.override) lines.push(t('sum.override.waiting'))
   if (e.change) lines.push(change(e, address))
-  else if (!e.exists || address && !found.length) lines.push(t('sum.unknown'))
+  if (e.historyPartial) lines.push(t('sum.partial'))
+  else if (!e.change && (!e.exists || address && !found.length)) lines.push(t('sum.unknown'))
   return [...lines, ...told(e.subscribers)]
 }
 

@@ -41,11 +41,13 @@ export default function history(to, update) {
   let events
   let next
   let error
+  let isDamaged = false
   const where = () => service ? { namespace, group, service } : { ...query.service && { namespace: '*', group: '*' }, ...scope() }
   const read = async (extra) => {
     const asked = query
     const usual = query.actor ? [...quiet, ...accesses, 'config fetched'] : quiet
     const answer = await get('history', { ...where(), ...query, ...query.ip && { port: query.port, ...parseAddress(query.ip) }, kind: query.kind === 'all' ? '' : query.kind || usual.join(), limit: page, ...extra })
+    isDamaged ||= asked === query && answer.damaged > 0
     return asked === query ? answer : undefined // the filter has changed meanwhile
   }
   // New entries are added on top; those that are there stay as they are.
@@ -82,6 +84,7 @@ export default function history(to, update) {
   }
   const restart = () => {
     events = undefined
+    isDamaged = false
     refresher.request()
   }
   const set = (event) => {
@@ -111,6 +114,7 @@ export default function history(to, update) {
           ${ages.map((a) => html`<option value=${a} ?selected=${a === query.since}>${t(`history.${a}`)}</option>`)}</select></label>
       </form>
       ${fault(error)}
+      ${isDamaged ? html`<p class="fault" role="status">${t('history.damaged')}</p>` : nothing}
       ${events?.length === 0 ? html`<p class="empty">${t('history.none')}</p>` : nothing}
       ${events?.length ? html`<table class="plain history"><thead><tr><th>${t('time')} (${zone()})</th><th>${t('kind')}</th><th>${t('history.what')}</th><th>${t('cause')}</th></tr></thead>
         <tbody>${events.map((e) => html`<tr><td>${time(e.time)}</td><td>${kind(e)}</td><td>${subject(e)} <small>${state(e)}</small></td><td class="muted">${cause(e.cause)}</td></tr>`)}</tbody></table>` : nothing}

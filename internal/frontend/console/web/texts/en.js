@@ -289,6 +289,7 @@ export default {
   "sum.override": "An operator has changed this instance.",
   "sum.override.waiting": "An operator's change will apply when an instance next registers at this address.",
   "sum.change": "Latest change: {what}{kind}, {time}, {cause}.",
+  "sum.partial": "Only part of the history could be searched, so changes may be missing.",
   "sum.unknown": "The history has no matching entry. Either nothing was ever registered here, or the entries have expired.",
   "sum.told": "{n} of {all} {all:subscriber|subscribers} acknowledged this change.",
   "sum.slowest": "The slowest acknowledged after {time}.",
@@ -309,6 +310,7 @@ export default {
   "history.168h": "A week ago",
   "history.what": "Subject",
   "history.quiet": "All but subscriptions",
+  "history.damaged": "A part of the history is damaged, so entries may be missing. The server's log names the file.",
   "history.none": "The history has no matching entries.",
   "state.weight": "weight {weight}",
 

@@ -289,6 +289,7 @@ export default {
   "sum.override": "运维人员修改过此实例。",
   "sum.override.waiting": "运维人员的修改将应用于此地址的下一次注册。",
   "sum.change": "最近的变更：{what}{kind}，{time}，{cause}。",
+  "sum.partial": "只搜索了部分历史，可能缺少变更。",
   "sum.unknown": "历史中没有相关记录：它从未注册过，或时间早于历史的起点。",
   "sum.told": "{all} 个订阅者中有 {n} 个已获知。",
   "sum.slowest": "最后一个耗时 {time}。",
@@ -309,6 +310,7 @@ export default {
   "history.168h": "1 周前",
   "history.what": "对象",
   "history.quiet": "除订阅外的全部",
+  "history.damaged": "部分历史已损坏，可能缺少记录。服务器日志中有文件名。",
   "history.none": "没有相关历史。",
   "state.weight": "权重 {weight}",
 
