@@ -18,11 +18,10 @@ type Text struct {
 // the languages differ in their order. A [Text] and a [time.Duration] are inserted in the language
 // of the format.
 func Textf(en, zh string, args ...any) Text {
-	enArgs := make([]any, len(args))
-	zhArgs := make([]any, len(args))
+	const usualArgs = 8 // a constant capacity keeps the copies off the heap
+	enArgs := append(make([]any, 0, usualArgs), args...)
+	zhArgs := append(make([]any, 0, usualArgs), args...)
 	for i, arg := range args {
-		enArgs[i] = arg
-		zhArgs[i] = arg
 		switch value := arg.(type) {
 		case Text:
 			enArgs[i] = value.EN

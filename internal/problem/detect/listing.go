@@ -77,7 +77,8 @@ func allotPlaces(incidents []*judge.Incident) map[*judge.Incident]int {
 }
 
 // describe turns the result of a round into problems and notes.
-func (m *Monitor) describe(r *judge.Result) (list []problem.Problem) {
+func (m *Monitor) describe(r *judge.Result) []problem.Problem {
+	list := make([]problem.Problem, 0, len(m.list.Problems)) // an outage has thousands, in every round
 	places := allotPlaces(r.Incidents)
 	leftOut := unlisted{}
 	for _, in := range r.Incidents {

@@ -214,7 +214,8 @@ func (m *Monitor) List() *List {
 	}
 	ends := m.ends(result.Ends)
 	ofMembers := slices.Concat(m.shared, m.peerProblems(now))
-	m.list = m.newList(slices.Concat(judged, m.clientProblems(ofMembers, now), ofMembers, viewed), now)
+	others := slices.Concat(m.clientProblems(ofMembers, now), ofMembers, viewed)
+	m.list = m.newList(append(judged, others...), now)
 	m.list.Ends = ends
 	return m.list
 }
