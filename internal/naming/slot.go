@@ -190,10 +190,13 @@ func (c *Core) noteRequest(client registry.ClientID) error {
 // number of orphans. It does not if the override is about another client that stays: the connection is a mirror that
 // withdraws its copy, or has never registered the instance.
 func (c *Core) endsOverride(cmd *registry.Deregister, orphans int) bool {
-	others := len(c.store.Registrations(cmd.RegistrationKey().Ref())) - orphans
 	own, isRegistered := c.store.Registration(cmd.RegistrationKey())
+	if isRegistered && !own.Instance.IsCopy() {
+		return true
+	}
+	others := len(c.store.Registrations(cmd.RegistrationKey().Ref())) - orphans
 	if isRegistered {
-		return others == 1 || !own.Instance.IsCopy()
+		return others == 1
 	}
 	return others == 0 || orphans > 0
 }
