@@ -1,11 +1,9 @@
 package services
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -97,20 +95,6 @@ func mayHide(ctx context.Context, c *remote.Client) bool {
 	return c.Login != nil && (c.Get(ctx, "/self", nil, &self) != nil || self.Auth && !self.Admin)
 }
 
-// sumByName adds up the clients of callers with the same name, and puts the largest first. An application is several
-// callers while its processes provide different services, as during a deployment.
-func sumByName(callers []opsv1.Caller) (sums []opsv1.Caller) {
-	clients := map[string]int{}
-	for _, c := range callers {
-		clients[c.Name] += c.Clients
-	}
-	for name, n := range clients {
-		sums = append(sums, opsv1.Caller{Name: name, Clients: n})
-	}
-	slices.SortFunc(sums, func(a, b opsv1.Caller) int { return cmp.Or(b.Clients-a.Clients, cmp.Compare(a.Name, b.Name)) })
-	return sums
-}
-
 // callRows prints the callers and callees of a service. isPartial is true if some may be hidden.
 func callRows(w io.Writer, service string, all *opsv1.Calls, isPartial bool) {
 	readable := ""
@@ -121,7 +105,7 @@ func callRows(w io.Writer, service string, all *opsv1.Calls, isPartial bool) {
 		fmt.Fprintf(w, "nobody%s subscribes to %s\n", readable, table.Printable(service))
 	} else {
 		table.Row(w, "CALLED BY", "CLIENTS")
-		for _, c := range sumByName(all.Callers) {
+		for _, c := range all.Callers {
 			table.Row(w, c.Name, strconv.Itoa(c.Clients))
 		}
 	}

@@ -34,6 +34,7 @@ func (in *Inspector) Calls(ctx context.Context, q *CallsQuery) (opsv1.Calls, err
 	if len(answers) > 0 {
 		calls = addCalls(calls, answers)
 	}
+	calls = mergePartialCallers(calls)
 	calls = in.visibility().visibleCalls(calls)
 	var out opsv1.Calls
 	if q.Service.Name != "" {
