@@ -41,15 +41,16 @@ func (in *Inspector) readPast(ctx context.Context, q *Question, now *opsv1.Expla
 		p.change = find(p.records, func(e *registry.Event) bool { return e.Revision != 0 && !isExpiryOfService(e) })
 		return p, nil
 	}
-	if p.change, err = in.findRemoval(ctx, q, f, p.records); err != nil {
+	if err := in.findRemoval(ctx, q, f, &p); err != nil {
 		return p, err
 	}
 	if p.change != nil && isExpiryOfService(&p.change.Event) {
 		f.Kinds = []registry.EventKind{registry.InstanceRemoved}
-		last, _, err := in.newest(ctx, f, 1)
+		last, partial, err := in.newest(ctx, f, 1)
 		if err != nil {
 			return p, err
 		}
+		p.partial = p.partial || partial
 		if len(last) > 0 {
 			p.change = &last[0]
 		}
@@ -64,23 +65,25 @@ func isExpiryOfService(e *registry.Event) bool {
 	return e.Kind == registry.ServiceRemoved && e.Cause.Kind == command.CauseExpiry
 }
 
-// findRemoval returns the record that explains why an instance, or a whole service,
-// does not exist: its removal, or its creation when the history has no removal. It
-// returns nil when there is neither. f selects the records of the instance or the
-// service; known holds the newest of them.
-func (in *Inspector) findRemoval(ctx context.Context, q *Question, f history.Filter, known []history.Record) (*history.Record, error) {
+// findRemoval sets p.change to the record that explains why an instance, or a whole service,
+// does not exist: its removal, or its creation when the history has no removal. The
+// record is nil when there is neither. f selects the records of the instance or the
+// service; p.records holds the newest of them.
+func (in *Inspector) findRemoval(ctx context.Context, q *Question, f history.Filter, p *past) error {
 	f.Kinds = []registry.EventKind{registry.InstanceRemoved, registry.InstanceRegistered}
 	if !q.aboutOne() {
 		f.Kinds = []registry.EventKind{registry.ServiceRemoved, registry.ServiceCreated}
 	}
-	if r := find(known, func(e *registry.Event) bool { return slices.Contains(f.Kinds, e.Kind) }); r != nil {
-		return r, nil
+	p.change = find(p.records, func(e *registry.Event) bool { return slices.Contains(f.Kinds, e.Kind) })
+	if p.change != nil {
+		return nil
 	}
-	found, _, err := in.newest(ctx, f, 1)
-	if err != nil || len(found) == 0 {
-		return nil, err
+	found, partial, err := in.newest(ctx, f, 1)
+	p.partial = p.partial || partial
+	if len(found) > 0 {
+		p.change = &found[0]
 	}
-	return &found[0], nil
+	return err
 }
 
 // find returns the first record whose event matches, nil when there is none.

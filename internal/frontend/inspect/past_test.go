@@ -49,19 +49,24 @@ func TestNewestGoesOn(t *testing.T) {
 	}
 }
 
-// damagedHistory has only a damaged line.
-type damagedHistory struct{}
+// damagedHistory has a damaged line that only one of the searches reaches.
+type damagedHistory struct{ isOld bool }
 
-func (damagedHistory) Query(context.Context, history.Filter) (history.Page, error) {
-	return history.Page{Damaged: 1}, nil
+func (h damagedHistory) Query(_ context.Context, f history.Filter) (history.Page, error) {
+	seeksRemoval := len(f.Kinds) > 0
+	return history.Page{Damaged: btoi(seeksRemoval == h.isOld)}, nil
 }
 
 func TestExplanationFromADamagedHistoryIsPartial(t *testing.T) {
 	r := newTimelineRig(t)
-	r.cfg.Changes = damagedHistory{}
-	got, err := r.Explain(t.Context(), Question{Service: registry.ServiceKey{Name: "orders"}})
-	if err != nil || !got.HistoryPartial || strings.Contains(got.Summary, "never registered") {
-		t.Errorf("got %q, partial %t, %v; want a partial result", got.Summary, got.HistoryPartial, err)
+	r.set("orders", 1, true)
+	for service, damage := range map[string]damagedHistory{"orders": {}, "gone": {}, "long-gone": {isOld: true}} {
+		r.cfg.Changes = damage
+		key := registry.ServiceKey{Namespace: registry.DefaultNamespace, Group: registry.DefaultGroup, Name: service}
+		got, err := r.Explain(t.Context(), Question{Service: key})
+		if err != nil || !strings.Contains(got.Summary, "Only part") || strings.Contains(got.Summary, "never registered") {
+			t.Errorf("%s: got %q, %v; want a partial result", service, got.Summary, err)
+		}
 	}
 }
 

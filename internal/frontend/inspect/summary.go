@@ -38,7 +38,7 @@ func summarize(q *Question, e *opsv1.Explanation) string {
 		s.unserved(e)
 		s.latest("The latest change: ", e.Change)
 	}
-	if e.HistoryPartial && e.Change != nil {
+	if e.HistoryPartial {
 		s.add("Only part of the history could be searched, so changes may be missing.")
 	}
 	s.learned(e)
@@ -75,7 +75,7 @@ func (s *sentences) removal(e *opsv1.Explanation) {
 			s.add("The history does not show how it was removed.")
 		}
 	case e.HistoryPartial:
-		s.add("No entry about it was found, but only part of the history was searched.")
+		s.add("No entry about it was found.")
 	default:
 		s.add("The history has no entry about it. Either it was never registered, or its entries have expired.")
 	}
