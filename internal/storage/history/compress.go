@@ -46,13 +46,23 @@ func (w *writer) compressNext() {
 	}
 }
 
-// afterFrame lets more urgent work go first. It writes the records that are due, and pauses for as long as the frame took.
-// Without that pause, a server with one core would look for new requests only every 10 ms.
+// afterFrame lets more urgent work go first. It writes the records that are due, and pauses for as long as the frame took,
+// up to maxFramePause. Without that pause, a server with one core would look for new requests only every 10 ms.
 func (w *writer) afterFrame(took time.Duration) {
-	if time.Since(w.lastFlush) >= w.cfg.FlushInterval {
-		w.tryFlush() // after a failure, the signal of the waiting records starts the retries
+	if w.isFlushDue() {
+		w.tryFlush()
 	}
 	time.Sleep(min(took, maxFramePause))
+}
+
+// isFlushDue reports whether a batch of records is complete. It is false after a failed write, which [Log.runWriter] retries.
+func (w *writer) isFlushDue() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.unflushed == 0 || w.stats.Failing {
+		return false
+	}
+	return w.unflushed >= w.cfg.FlushBytes || time.Since(w.lastFlush) >= w.cfg.FlushInterval
 }
 
 // nextUncompressed returns the oldest full segment that waits for its compression, or nil.
