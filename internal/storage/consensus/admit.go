@@ -86,7 +86,8 @@ func (c *cluster) checkTwin(recorded Member, other peer.Identity) error {
 }
 
 // outranks reports whether this member ignores a ban by the server with the given ID. A member and its copy ban each other.
-// That ban is void once the cluster has accepted the member. The only member of a cluster needs no acceptance.
+// That ban is void once the cluster has accepted the member. The only member of a cluster needs no acceptance, and
+// neither does its copy. Nobody knows which data is right, so both keep running with [SymptomOtherCluster].
 func (c *cluster) outranks(id string) bool {
 	return id == c.cfg.ID && (c.enrolled() || c.isOnlyMember())
 }
