@@ -54,8 +54,10 @@ func (r *changesReader) begin(ctx context.Context, own int64) (int64, error) {
 	if r.in.cfg.Others == nil {
 		return own, nil
 	}
-	c := r.in.changes()
-	oldest, err := c.readAll(ctx, r.in, history.Filter{OldestFirst: true, Limit: 1}, Position{})
+	// Only the time leaves this function. The oldest entry that the user may read could take a scan of all histories.
+	unlimited := r.in.For(nil).Within("")
+	c := unlimited.changes()
+	oldest, err := c.readAll(ctx, unlimited, history.Filter{OldestFirst: true, Limit: 1}, Position{})
 	r.unanswered = oldest.unanswered
 	if err != nil || len(oldest.entries) == 0 {
 		return own, err

@@ -186,14 +186,9 @@ func TestTimelineCacheDropsTheLeastRecentlyUsed(t *testing.T) {
 }
 
 func TestOtherMembersAreReadOnlyBeforeTheLatestGap(t *testing.T) {
-	var cluster memberstest.Cluster
 	restarted := newCountingHistory(t)
 	steady := newCountingHistory(t)
-	join := func(id string, h History) *Inspector {
-		return New(Config{Changes: h, Self: func() PeerName { return PeerName{ID: id, Server: id} }, Others: cluster.Add(id, id)})
-	}
-	in := join("a", restarted)
-	join("b", steady)
+	in := newPair(restarted, steady)
 
 	// There is a change in each second.
 	const stopped, started, loaded, changes = 10, 20, 30, 200
@@ -270,13 +265,8 @@ func TestRemovalFromASharedServiceKeepsItsApplication(t *testing.T) {
 }
 
 func TestRemovalAtAnotherMemberKeepsItsApplication(t *testing.T) {
-	var cluster memberstest.Cluster
-	join := func(id string, h History) *Inspector {
-		return New(Config{Changes: h, Self: func() PeerName { return PeerName{ID: id, Server: id} }, Others: cluster.Add(id, id)})
-	}
-	reader := changesReader{in: join("a", newCountingHistory(t)), together: true}
 	other := newCountingHistory(t)
-	join("b", other)
+	reader := changesReader{in: newPair(newCountingHistory(t), other), together: true}
 	metadata := registry.NewMetadata(map[string]string{application.MetadataKey: "shop"})
 	other.Emit(&registry.Event{Kind: registry.InstanceRemoved, Instance: &registry.Instance{Port: 80, Metadata: metadata}})
 
@@ -292,6 +282,35 @@ func TestRemovalAtAnotherMemberKeepsItsApplication(t *testing.T) {
 			t.Errorf("key %q: got %q, %v; want %q", key, got, err, want)
 		}
 	}
+}
+
+func TestBeginOfTheHistoriesIsTheSameForAllUsers(t *testing.T) {
+	other := newCountingHistory(t)
+	in := newPair(newCountingHistory(t), other)
+	page, err := other.Query(t.Context(), history.Filter{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	latest := page.Records[0].Event.At.Wall
+	rights, err := auth.NewRights([]auth.Grant{{Resource: "public:*:naming/orders", Action: "r"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	reader := changesReader{in: in.For(func() *auth.Rights { return rights })}
+	if got, err := reader.begin(t.Context(), latest+1000); err != nil || got > latest {
+		t.Errorf("got %d, %v; want at most %d, when the other member started", got, err, latest)
+	}
+}
+
+// newPair returns the inspector of the first of two members.
+func newPair(own, other History) *Inspector {
+	var cluster memberstest.Cluster
+	join := func(id string, h History) *Inspector {
+		return New(Config{Changes: h, Self: func() PeerName { return PeerName{ID: id, Server: id} }, Others: cluster.Add(id, id)})
+	}
+	in := join("a", own)
+	join("b", other)
+	return in
 }
 
 // checkPeak checks the highest number of healthy processes in the last minute.
