@@ -29,9 +29,7 @@ func TestReadOnlyDisk(t *testing.T) {
 		}
 	}
 	before.Stop(t)
-	if err := syscall.Mount("", mount, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""); err != nil {
-		t.Fatal(err)
-	}
+	tooltest.Remount(t, mount, syscall.MS_RDONLY)
 	cfg := local(t)
 	cfg.DataDir = dir
 	if got, err := server.Check(cfg); err != nil || !strings.Contains(got, "is read-only") {
@@ -69,9 +67,7 @@ func TestReadOnlyDiskRefusesAccounts(t *testing.T) {
 	mount := tooltest.Disk(t, "64m", 0)
 	dir := filepath.Join(mount, "data")
 	servertest.New(t, servertest.WithDataDir(dir)).Stop(t)
-	if err := syscall.Mount("", mount, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""); err != nil {
-		t.Fatal(err)
-	}
+	tooltest.Remount(t, mount, syscall.MS_RDONLY)
 	s := servertest.New(t, servertest.WithDataDir(dir), withAuth)
 	status, body := as(t, s, loginAs(t, s, "nacos", adminPassword), "POST", "/rollcall/v1/users", url.Values{"name": {"ann"}, "password": {"another long password"}})
 	want(t, "create a user", status, body, 503)

@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"syscall"
 	"testing"
+
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // Disk mounts an empty file system of a size such as "4m" until the test ends, and returns its path.
@@ -28,4 +30,17 @@ func Disk(t testing.TB, size string, flags uintptr) string {
 		}
 	})
 	return path
+}
+
+// Remount changes the flags of a [Disk]. It waits while the disk is busy, because a forked process may still hold closed files.
+func Remount(t testing.TB, path string, flags uintptr) {
+	t.Helper()
+	var err error
+	waittest.Becomes(func() bool {
+		err = syscall.Mount("", path, "", syscall.MS_REMOUNT|flags, "")
+		return !errors.Is(err, syscall.EBUSY)
+	})
+	if err != nil {
+		t.Fatalf("remount %s: %v", path, err)
+	}
 }

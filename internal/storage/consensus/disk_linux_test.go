@@ -154,9 +154,7 @@ func TestReadOnlyDisk(t *testing.T) {
 	if err := r.stop(); err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Mount("", mount, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""); err != nil {
-		t.Fatal(err)
-	}
+	tooltest.Remount(t, mount, syscall.MS_RDONLY)
 	for _, dir := range []string{cfg.Dir, filepath.Join(mount, "other")} {
 		cfg.Dir = dir
 		_, err := tryStart(t, cfg, newCounts())

@@ -40,12 +40,7 @@ func TestReadOnlyDataIsServedFromACopy(t *testing.T) {
 		put(t, first.Path(name), name)
 	}
 	first.Close()
-	remount := func(flags uintptr) {
-		if err := syscall.Mount("", mount, "", syscall.MS_REMOUNT|flags, ""); err != nil {
-			t.Fatal(err)
-		}
-	}
-	remount(syscall.MS_RDONLY)
+	tooltest.Remount(t, mount, syscall.MS_RDONLY)
 
 	if report, err := Check(path); err != nil || !errors.Is(report.ReadOnly, syscall.EROFS) {
 		t.Errorf("Check = %+v, %v, want the reason for which it is read-only", report, err)
@@ -73,7 +68,7 @@ func TestReadOnlyDataIsServedFromACopy(t *testing.T) {
 	if _, err := os.Stat(d.Path()); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the copy is still there: %v", err)
 	}
-	remount(0)
+	tooltest.Remount(t, mount, 0)
 	if again := mustOpen(t, path, nil); again.ReadOnly() != nil || content(t, again.Path("history/3")) != "history/3" {
 		t.Errorf("writable again: %v", again.ReadOnly())
 	}
