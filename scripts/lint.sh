@@ -5,6 +5,10 @@ cd "$(dirname "$0")/.." || exit
 
 failed=
 
+# Each clone has its own cache. A cached result names the files of the clone that wrote it, and
+# the linter cannot read their nolint comments once that clone has changed or is gone.
+export GOLANGCI_LINT_CACHE=$PWD/bin/_lintcache
+
 # installed PROGRAM reports a missing program, which is a failure only in CI.
 installed() {
   command -v "$1" >/dev/null && return
