@@ -54,12 +54,20 @@ func fleetServices(app int) (names []string) {
 	return names
 }
 
-func newFleet(tb testing.TB) *fleet {
+func newEmptyFleet(tb testing.TB) *fleet {
 	f := &fleet{tb: tb, now: time.Now().UnixMilli()}
 	logger := slog.New(slog.DiscardHandler)
 	f.store = registry.NewStore(registry.DefaultConfig(), &f.events)
 	f.core = naming.New(naming.DefaultConfig(), f.store, nil, f, naming.NoHooks{}, logger)
 	f.configs, _ = configstest.Start(tb, configs.DefaultConfig(), configs.Options{Now: func() time.Time { return time.UnixMilli(f.now) }})
+	f.monitor = New(Config{
+		Registry: f.core, Configs: f.configs, Now: func() int64 { return f.now }, Logger: logger, Source: func() []problem.Problem { return nil },
+	})
+	return f
+}
+
+func newFleet(tb testing.TB) *fleet {
+	f := newEmptyFleet(tb)
 	for i := range 4 * fleetApps {
 		configstest.Publish(tb, f.configs, configNamed(fmt.Sprint(i, ".yaml")), "a")
 	}
@@ -72,7 +80,6 @@ func newFleet(tb testing.TB) *fleet {
 	for _, p := range f.running {
 		p.listener.Fetched(configNamed("common.yaml"), v)
 	}
-	f.monitor = New(Config{Registry: f.core, Configs: f.configs, Now: func() int64 { return f.now }, Logger: logger, Source: func() []problem.Problem { return nil }})
 	return f
 }
 
@@ -129,7 +136,7 @@ func (f *fleet) replace() {
 // judgeSecond does what the monitor does in one second, and returns the number of problems.
 func (f *fleet) judgeSecond() int {
 	f.now += second
-	f.monitor.listedAt = time.Time{}
+	f.monitor.Invalidate()
 	if f.now/second%int64(savePause/time.Second) == 0 {
 		if _, err := f.monitor.encodeState(); err != nil {
 			f.tb.Fatal(err)

@@ -22,8 +22,8 @@ const (
 	// roundTime is the time between two rounds of judging, and between two questions to the other
 	// members.
 	roundTime = time.Second
-	// listMaxAge is how long a list is given to readers before it is computed again.
-	listMaxAge = 200 * time.Millisecond
+	// minListLife is the least time for which readers get the same list.
+	minListLife = 200 * time.Millisecond
 	// settleSlack is added to the reconnect time, at whose end the remaining instances are removed.
 	settleSlack = 5 * second
 	// maxLogged limits the log lines about opened and ended problems in one round.
@@ -95,7 +95,7 @@ type Monitor struct {
 	shared    []problem.Problem // what the other members are told
 	incidents []uint32          // see [report.Incidents]
 	list      *List
-	listedAt  time.Time      // when list was computed
+	expiresAt time.Time      // when list must be computed again
 	ended     []endedProblem // see [Monitor.Ended]
 	// endsKey identifies the ends in list by their number and their first and last time.
 	endsKey [3]int64
@@ -188,7 +188,7 @@ func (m *Monitor) settleTime() int64 { return m.cfg.ReconnectTime.Milliseconds()
 func (m *Monitor) List() *List {
 	m.mu.Lock()
 	list := m.list
-	isFresh := m.startedAt == 0 || time.Since(m.listedAt) < listMaxAge
+	isFresh := m.startedAt == 0 || time.Now().Before(m.expiresAt)
 	m.mu.Unlock()
 	if isFresh {
 		return list
@@ -201,10 +201,10 @@ func (m *Monitor) List() *List {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if time.Since(m.listedAt) < listMaxAge {
+	if time.Now().Before(m.expiresAt) {
 		return m.list
 	}
-	m.listedAt = time.Now()
+	began := time.Now()
 	now := m.cfg.Now()
 	result := m.round(now)
 	judged := m.describe(&result)
@@ -217,14 +217,19 @@ func (m *Monitor) List() *List {
 	others := slices.Concat(m.clientProblems(ofMembers, now), ofMembers, viewed)
 	m.list = m.newList(append(judged, others...), now)
 	m.list.Ends = ends
+	m.expiresAt = time.Now().Add(listLife(time.Since(began)))
 	return m.list
 }
+
+// listLife returns how long readers get the list of a round. Rounds are slow in a large outage, when many people
+// ask and returning clients need the processor.
+func listLife(took time.Duration) time.Duration { return min(max(4*took, minListLife), roundTime) }
 
 // Invalidate makes the next call of [Monitor.List] judge again, so that it shows a decision that was just stored.
 func (m *Monitor) Invalidate() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.listedAt = time.Time{}
+	m.expiresAt = time.Time{}
 }
 
 // round lets the judge apply its rules to the newest facts.

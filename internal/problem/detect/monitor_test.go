@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -35,6 +36,30 @@ func TestProblemsOfOtherMembers(t *testing.T) {
 		r.want("disk")
 		if unanswered := r.members[0].monitor.List().Unanswered; len(unanswered) != 1 || unanswered[0].Server != m.name {
 			t.Errorf("got the unanswered members %+v, want %s", unanswered, m.name)
+		}
+	})
+}
+
+func TestReadersShareASlowRound(t *testing.T) {
+	const ms = time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		m := newEmptyFleet(t).monitor
+		m.start()
+		for took, life := range map[time.Duration]time.Duration{ms: 200 * ms, 200 * ms: 800 * ms, 5000 * ms: 1000 * ms} {
+			m.cfg.Resolutions = func() []problem.Resolution {
+				time.Sleep(took)
+				return nil
+			}
+			m.Invalidate()
+			first := m.List()
+			time.Sleep(life - ms)
+			if m.List() != first {
+				t.Errorf("a round of %v is repeated within %v", took, life)
+			}
+			time.Sleep(ms)
+			if m.List() == first {
+				t.Errorf("a round of %v is not repeated after %v", took, life)
+			}
 		}
 	})
 }

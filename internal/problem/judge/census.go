@@ -57,7 +57,9 @@ func (j *Judge) Census() []Remembered {
 				r.Hosts = append(r.Hosts, inst.IP)
 			}
 		}
-		for _, process := range j.removedProcesses(a) {
+		removed := j.removedProcesses(a)
+		r.Missing = slices.Grow(r.Missing, len(removed))
+		for _, process := range removed {
 			losses := make([]Departure, len(process))
 			for i, inst := range process {
 				losses[i] = *inst.Left

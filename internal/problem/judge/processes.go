@@ -18,7 +18,8 @@ func (j *Judge) part(inst *instance, c *connection) application.Part {
 }
 
 // processes groups instances of one application, which are sorted by address.
-func (j *Judge) processes(instances []*instance) (processes [][]*instance) {
+func (j *Judge) processes(instances []*instance) [][]*instance {
+	processes := make([][]*instance, 0, len(instances))
 	var sharing []*instance // those that have another one at their IP address
 	var parts []application.Part
 	for i, inst := range instances {

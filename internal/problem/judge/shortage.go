@@ -48,7 +48,7 @@ func (a *app) noteArrival(inst *instance, at int64) {
 
 // missingProcesses returns the newest lost processes, as many as the application lacks of its usual size. The other
 // lost processes are no longer missing.
-func (j *Judge) missingProcesses(a *app) (missing [][]*instance) {
+func (j *Judge) missingProcesses(a *app) [][]*instance {
 	s := a.Shortage
 	if s == nil {
 		return nil
@@ -64,6 +64,7 @@ func (j *Judge) missingProcesses(a *app) (missing [][]*instance) {
 	}
 	lost := j.processes(a.Instances.where(func(inst *instance) bool { return inst.Missing }))
 	slices.SortStableFunc(lost, func(a, b []*instance) int { return cmp.Compare(b[0].Left.At, a[0].Left.At) })
+	missing := lost[:0]
 	count := 0
 	for _, process := range lost {
 		if count < s.Lost {
