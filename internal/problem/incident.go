@@ -2,7 +2,6 @@ package problem
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -148,14 +147,14 @@ func Shared(incidents []Incident) (shared Text) {
 		return Text{}
 	}
 	enough := min(total, minSharing)
-	if common := byCount(versions, func(t Text) string { return t.EN }); len(common) > 0 && versions[common[0]] >= enough {
+	if common := byCount(versions, enough, func(a, b Text) int { return strings.Compare(a.EN, b.EN) }); len(common) > 0 {
 		shared = Textf("%d of %d applications failed after %s was published.", "%[2]d 个应用中有 %[1]d 个在 %[3]s 发布后出现故障。", versions[common[0]], total, common[0])
 	}
-	if common := byCount(hosts, strings.Clone); len(common) > 0 && hosts[common[0]] >= enough {
+	if common := byCount(hosts, enough, strings.Compare); len(common) > 0 {
 		shared = Join(shared, Textf("%d of %d applications lost instances on the host %s.", "%[2]d 个应用中有 %[1]d 个在主机 %[3]s 上丢失了实例。",
 			hosts[common[0]], total, common[0]))
 	}
-	if common := byCount(clusters, strings.Clone); len(common) > 0 && clusters[common[0]] >= enough {
+	if common := byCount(clusters, enough, strings.Compare); len(common) > 0 {
 		shared = Join(shared, Textf("%d of %d applications lost instances in the cluster %s.", "%[2]d 个应用中有 %[1]d 个在集群 %[3]s 中丢失了实例。",
 			clusters[common[0]], total, common[0]))
 	}
@@ -165,15 +164,19 @@ func Shared(incidents []Incident) (shared Text) {
 	return shared
 }
 
-// byCount returns the keys of counts, the most frequent first.
-func byCount[K comparable](counts map[K]int, name func(K) string) []K {
-	return slices.SortedFunc(maps.Keys(counts), func(a, b K) int {
-		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(name(a), name(b)))
-	})
+// byCount returns the keys whose count is at least minCount, the most frequent first.
+func byCount[K comparable](counts map[K]int, minCount int, compare func(a, b K) int) (keys []K) {
+	for key, count := range counts {
+		if count >= minCount {
+			keys = append(keys, key)
+		}
+	}
+	slices.SortFunc(keys, func(a, b K) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), compare(a, b)) })
+	return keys
 }
 
 func describeNamespaces(counts map[string]int, total int) Text {
-	names := byCount(counts, strings.Clone)
+	names := byCount(counts, 1, strings.Compare)
 	if len(names) == 1 {
 		return Textf("All %d applications are in the namespace %s.", "%d 个应用都在命名空间 %s 中。", total, names[0])
 	}
