@@ -180,6 +180,8 @@ type ApplicationChanges struct {
 	// Changes has the newest first.
 	Changes    []ApplicationChange `json:"changes"`
 	Unanswered []Unanswered        `json:"unanswered,omitempty"`
+	// Damaged is the number of damaged entries of the history that were skipped.
+	Damaged int `json:"damaged,omitempty"`
 }
 
 // ApplicationChange stands for the entries of the history that one process has caused in all its services,
@@ -203,6 +205,8 @@ type Timeline struct {
 	// Marks has the newest publishes and problems, oldest first.
 	Marks      []TimelineMark `json:"marks"`
 	Unanswered []Unanswered   `json:"unanswered,omitempty"`
+	// Damaged is the number of damaged entries of the history that were skipped.
+	Damaged int `json:"damaged,omitempty"`
 }
 
 // TimelinePoint counts the registered processes of applications. Drained and disabled ones count by

@@ -308,7 +308,7 @@ func TestDamagedHistoryIsMentionedOnce(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(answer)
 	}))
 	t.Cleanup(server.Close)
-	for _, args := range [][]string{{"history"}, {"why", "10.0.0.1"}} {
+	for _, args := range [][]string{{"history"}, {"why", "10.0.0.1"}, {"past"}, {"applications", "orders"}} {
 		got := run(t, Process{}, append(args, "-s", server.URL)...)
 		if strings.Count(got.stderr, "history is damaged") != 1 {
 			t.Errorf("%v: got %+v", args, got)

@@ -203,6 +203,7 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 		return err
 	}
 	answer.Changes = latest.Changes
+	c.NoteDamage(latest.Damaged)
 	c.NoteUnanswered(a.Unanswered)
 	return c.Show(answer, func(w io.Writer) {
 		s := &a.Summary

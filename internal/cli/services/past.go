@@ -65,6 +65,7 @@ func showPast(ctx context.Context, c *remote.Client, s serviceName, q map[string
 			return err
 		}
 		c.NoteUnanswered(page.Unanswered)
+		c.NoteDamage(page.Damaged)
 		if offset > 0 && q["service"] != nil {
 			page.Services = nil // each page has the service
 		}

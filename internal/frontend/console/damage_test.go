@@ -35,4 +35,7 @@ func testDamagedHistory(t *testing.T, chromium context.Context) {
 	p.see("main .fault", "history is damaged")
 	p.open("#/why/public/DEFAULT_GROUP/orders?ip=10.0.0.2")
 	p.see(".answer", "Only part of the history")
+	p.open("#/")
+	p.see(".over-time .fault", "history is damaged")
+	p.see(".fault:has(+ .changes)", "history is damaged")
 }

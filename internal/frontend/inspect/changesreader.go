@@ -30,6 +30,7 @@ type changesReader struct {
 	// together is true if [changesReader.each] reads the histories of all members.
 	together   bool
 	unanswered []opsv1.Unanswered
+	damaged    int // the number of entries that were skipped
 }
 
 // pastChange is an entry of the history.
@@ -122,14 +123,13 @@ func (in *Inspector) firstEntry(ctx context.Context, f history.Filter) (first *h
 // eachBackwards is like each, with the newest entry first. It merges the histories of all members only for the time
 // before completeFrom, because merging costs many times as much.
 func (r *changesReader) eachBackwards(ctx context.Context, f history.Filter, completeFrom time.Time, visit func(pastChange) (bool, error)) error {
-	own := changesReader{in: r.in}
 	if completeFrom.UnixMilli() <= f.Since.UnixMilli() {
-		return own.each(ctx, f, visit)
+		return r.eachOwn(ctx, f, visit)
 	}
 	recent := f
 	recent.Since = completeFrom
 	more := true
-	err := own.each(ctx, recent, func(c pastChange) (_ bool, err error) {
+	err := r.eachOwn(ctx, recent, func(c pastChange) (_ bool, err error) {
 		more, err = visit(c)
 		return more, err
 	})
@@ -147,6 +147,11 @@ func (r *changesReader) each(ctx context.Context, f history.Filter, visit func(p
 	if r.together {
 		return r.eachTogether(ctx, f, visit)
 	}
+	return r.eachOwn(ctx, f, visit)
+}
+
+// eachOwn is each for the history of this member.
+func (r *changesReader) eachOwn(ctx context.Context, f history.Filter, visit func(pastChange) (more bool, err error)) error {
 	if f.Limit == 0 {
 		f.Limit = history.MaxLimit
 	}
@@ -155,6 +160,7 @@ func (r *changesReader) each(ctx context.Context, f history.Filter, visit func(p
 		if err != nil {
 			return err
 		}
+		r.damaged += page.Damaged
 		for i := range page.Records {
 			if more, err := visit(pastChange{record: &page.Records[i]}); err != nil || !more {
 				return err
@@ -174,6 +180,7 @@ func (r *changesReader) each(ctx context.Context, f history.Filter, visit func(p
 // eachTogether is each for the merged histories of all members.
 func (r *changesReader) eachTogether(ctx context.Context, f history.Filter, visit func(pastChange) (more bool, err error)) error {
 	c := r.in.changes()
+	c.withApplications = true
 	f.Limit = cmp.Or(f.Limit, togetherPage)
 	for from := (Position{}); ; {
 		page, err := c.readAll(ctx, r.in, f, from, r.unanswered...)
@@ -181,9 +188,14 @@ func (r *changesReader) eachTogether(ctx context.Context, f history.Filter, visi
 			return err
 		}
 		r.unanswered = append(r.unanswered, page.unanswered...)
+		r.damaged += page.damaged
 		for i := range page.entries {
 			e := &page.entries[i]
-			if more, err := visit(pastChange{record: recordOf(e), wire: e}); err != nil || !more {
+			record := recordOf(e)
+			if e.Instance != nil && isBrief(record.Event.Kind) {
+				e.Instance.Metadata = nil
+			}
+			if more, err := visit(pastChange{record: record, wire: e}); err != nil || !more {
 				return err
 			}
 		}

@@ -21,7 +21,7 @@ var ErrNoPushes = errors.New("no history of pushes is kept; the setting history.
 func (in *Inspector) History(ctx context.Context, f history.Filter, from Position) (opsv1.History, error) {
 	c := in.changes()
 	if in.cfg.Others == nil {
-		page, err := c.read(ctx, pageQuestion{f, from}, in.self().ID)
+		page, err := c.read(ctx, pageQuestion{Filter: f, Position: from}, in.self().ID)
 		in.markFreshFetches(page.Entries)
 		return opsv1.History{Events: fold(page.Entries, &f), Next: page.next(), Damaged: page.Damaged}, err
 	}
@@ -110,7 +110,7 @@ func (in *Inspector) Pushes(ctx context.Context, f history.Filter, from Position
 		f.Kinds = PushKinds()
 	}
 	if in.cfg.Others == nil {
-		page, err := c.read(ctx, pageQuestion{f, from}, in.self().ID)
+		page, err := c.read(ctx, pageQuestion{Filter: f, Position: from}, in.self().ID)
 		return opsv1.Pushes{Pushes: page.Entries, Next: page.next(), Damaged: page.Damaged}, err
 	}
 	all, err := c.readAll(ctx, in, f, from)

@@ -66,6 +66,7 @@ func (in *Inspector) LatestChanges(ctx context.Context, key application.Key, lim
 		return read < maxFolded
 	})
 	out.Unanswered = sc.reader.unanswered
+	out.Damaged = sc.reader.damaged
 	return out, true, err
 }
 

@@ -24,9 +24,11 @@ type historyPage[E any] struct {
 type historyKind[E any] struct {
 	history History
 	visible func(registry.EventKind, registry.ServiceKey) bool // see [history.Filter]
-	wire    func([]history.Record, *history.Filter) []E
+	wire    func([]history.Record, *pageQuestion) []E
 	mark    func(*E) mark
 	ask     func(*pageQuestion) *question
+	// withApplications sets [pageQuestion.WithApplications] in [historyKind.readAll].
+	withApplications bool
 }
 
 // mark identifies an entry among those of all members.
@@ -85,7 +87,7 @@ func localKinds() []registry.EventKind {
 func (in *Inspector) pushes() historyKind[opsv1.Push] {
 	return historyKind[opsv1.Push]{
 		history: in.cfg.Pushes, visible: in.entryFilter(),
-		wire: func(records []history.Record, _ *history.Filter) []opsv1.Push { return wirePushes(records) },
+		wire: func(records []history.Record, _ *pageQuestion) []opsv1.Push { return wirePushes(records) },
 		ask:  func(q *pageQuestion) *question { return &question{Pushes: q} },
 		mark: func(p *opsv1.Push) mark { return mark{seq: p.Seq, time: p.Time, members: &p.Members} },
 	}
@@ -99,7 +101,7 @@ func (c *historyKind[E]) read(ctx context.Context, q pageQuestion, self string) 
 	q.Position.narrow(&q.Filter, self)
 	q.Filter.Visible = c.visible
 	page, err := c.history.Query(ctx, q.Filter)
-	return historyPage[E]{Entries: c.wire(page.Records, &q.Filter), Cursor: page.Cursor, More: page.Truncated, Damaged: page.Damaged}, err
+	return historyPage[E]{Entries: c.wire(page.Records, &q), Cursor: page.Cursor, More: page.Truncated, Damaged: page.Damaged}, err
 }
 
 // readForPeer is read for another member. It shortens the page if it is too large.
@@ -158,7 +160,7 @@ func (c *historyKind[E]) readAll(ctx context.Context, in *Inspector, f history.F
 	}
 	f.Limit = limit + lookahead
 	self := in.self()
-	q := pageQuestion{Filter: f, Position: from}
+	q := pageQuestion{Filter: f, Position: from, WithApplications: c.withApplications}
 	own, err := c.read(ctx, q, self.ID)
 	if err != nil {
 		return merged[E]{}, err

@@ -52,6 +52,8 @@ type question struct {
 type pageQuestion struct {
 	Filter   history.Filter `json:"filter"`
 	Position Position       `json:"position"`
+	// WithApplications asks for the application of each removal and change of health, which the operator API leaves out.
+	WithApplications bool `json:"withApplications,omitempty"`
 }
 
 // serviceQuestion asks about a service or one of its instances.

@@ -65,6 +65,7 @@ func (in *Inspector) Past(ctx context.Context, q *PastQuery) (opsv1.Past, error)
 	} else {
 		err = in.pastServices(ctx, q, &changes, &out)
 	}
+	out.Damaged = changes.damaged
 	if changes.together {
 		out.Unanswered = changes.unanswered
 	}

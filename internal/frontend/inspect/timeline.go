@@ -179,6 +179,7 @@ func (sc *scope) timeline(ctx context.Context, since time.Time) (out opsv1.Timel
 	}
 	slices.Reverse(out.Points)
 	out.Unanswered = sc.reader.unanswered
+	out.Damaged = sc.reader.damaged
 	return out, err
 }
 

@@ -270,16 +270,55 @@ func TestRemovalAtAnotherMemberKeepsItsApplication(t *testing.T) {
 	metadata := registry.NewMetadata(map[string]string{application.MetadataKey: "shop"})
 	other.Emit(&registry.Event{Kind: registry.InstanceRemoved, Instance: &registry.Instance{Port: 80, Metadata: metadata}})
 
-	// The operator API sets no key, and shows removals without metadata.
-	for key, want := range map[string]registry.Metadata{application.MetadataKey: metadata, "": ""} {
-		var got []registry.Metadata
-		f := history.Filter{MetadataKey: key, Kinds: timelineKinds()}
-		err := reader.each(t.Context(), f, func(c pastChange) (bool, error) {
-			got = append(got, c.record.Event.Instance.Metadata)
-			return true, nil
-		})
-		if err != nil || len(got) != 1 || got[0] != want {
-			t.Errorf("key %q: got %q, %v; want %q", key, got, err, want)
+	f := history.Filter{Kinds: timelineKinds()}
+	var got []pastChange
+	err := reader.each(t.Context(), f, func(c pastChange) (bool, error) {
+		got = append(got, c)
+		return true, nil
+	})
+	if err != nil || len(got) != 1 {
+		t.Fatalf("got %v, %v; want one change", got, err)
+	}
+	if recorded := got[0].record.Event.Instance.Metadata; recorded != metadata {
+		t.Errorf("got the metadata %q, want %q", recorded, metadata)
+	}
+	if shown := got[0].event().Instance.Metadata; shown != nil {
+		t.Errorf("the operator API shows a removal with the metadata %v", shown)
+	}
+}
+
+// historyDamagedAt has one damaged entry.
+type historyDamagedAt struct {
+	History
+	at time.Time
+}
+
+func (h historyDamagedAt) Query(ctx context.Context, f history.Filter) (history.Page, error) {
+	page, err := h.History.Query(ctx, f)
+	page.Damaged = btoi(f.Since.Before(h.at))
+	return page, err
+}
+
+func TestAnswersFromADamagedHistorySaySo(t *testing.T) {
+	r := newTimelineRig(t)
+	began := r.now
+	r.cfg.Changes = historyDamagedAt{r.history, began.Add(time.Second)}
+	r.set("orders", 1, true)
+	for _, name := range []string{"new", "continued"} {
+		r.now = r.now.Add(time.Minute)
+		if got := r.ask(r.Inspector, time.Hour).Damaged; got != 1 {
+			t.Errorf("%s timeline: got %d damaged entries, want 1", name, got)
+		}
+	}
+	if got := r.ask(r.Inspector, time.Minute).Damaged; got != 0 {
+		t.Errorf("timeline after the damage: got %d damaged entries, want 0", got)
+	}
+	if got, _, err := r.LatestChanges(t.Context(), application.Key{}, 10); err != nil || got.Damaged != 1 {
+		t.Errorf("latest changes: got %+v, %v; want one damaged entry", got, err)
+	}
+	for _, service := range []registry.ServiceKey{{}, {Namespace: registry.DefaultNamespace, Group: registry.DefaultGroup, Name: "orders"}} {
+		if got, err := r.Past(t.Context(), &PastQuery{At: began, Service: service}); err != nil || got.Damaged != 1 {
+			t.Errorf("past of %q: got %+v, %v; want one damaged entry", service.Name, got, err)
 		}
 	}
 }

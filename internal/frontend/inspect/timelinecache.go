@@ -144,7 +144,7 @@ func joinTimelines(earlier, later opsv1.Timeline, from int64) opsv1.Timeline {
 	}
 	points = append(points, later.Points[1:]...)
 
-	joined := opsv1.Timeline{From: from, To: later.To, Marks: later.Marks, Unanswered: later.Unanswered}
+	joined := opsv1.Timeline{From: from, To: later.To, Marks: later.Marks, Unanswered: later.Unanswered, Damaged: max(earlier.Damaged, later.Damaged)}
 	for _, p := range slices.Backward(points[1:]) {
 		joined.Points = addEarlier(joined.Points, p, stepOf(&joined))
 	}

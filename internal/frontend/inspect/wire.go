@@ -116,15 +116,14 @@ func wireEvents(records []history.Record) []opsv1.Event {
 	return out
 }
 
-// wireSelected is wireEvents for the result of a filter. If f asks for one key of the metadata, removals and changes of
-// health have that key too.
-func wireSelected(records []history.Record, f *history.Filter) []opsv1.Event {
+// wireSelected is wireEvents for the answer to a question.
+func wireSelected(records []history.Record, q *pageQuestion) []opsv1.Event {
 	events := wireEvents(records)
-	if f.MetadataKey == "" {
+	if !q.WithApplications {
 		return events
 	}
 	for i := range events {
-		if changed := events[i].Instance; changed != nil && changed.Metadata == nil {
+		if changed := events[i].Instance; changed != nil && isBrief(records[i].Event.Kind) {
 			changed.Metadata = records[i].Event.Instance.Metadata.Map()
 		}
 	}
@@ -152,10 +151,15 @@ func wireEvent(r *history.Record) opsv1.Event {
 	return out
 }
 
+// isBrief reports whether the operator API shows a kind of event without the weight and metadata of its instance.
+func isBrief(kind registry.EventKind) bool {
+	return kind == registry.InstanceRemoved || kind == registry.InstanceHealthy || kind == registry.InstanceUnhealthy
+}
+
 // wireChanged returns the fields of an instance that an event has; see [history.Record].
 func wireChanged(kind registry.EventKind, i *registry.Instance) *opsv1.ChangedInstance {
 	out := &opsv1.ChangedInstance{IP: i.IP, Port: i.Port, Cluster: i.Cluster, Healthy: i.Healthy, Ephemeral: i.Ephemeral}
-	if kind == registry.InstanceRemoved || kind == registry.InstanceHealthy || kind == registry.InstanceUnhealthy {
+	if isBrief(kind) {
 		return out
 	}
 	// An override can change while its instance is gone. The event then has only the address.

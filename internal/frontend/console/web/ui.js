@@ -50,6 +50,14 @@ export function fault(error) {
   return error ? html`<p class="fault" role="alert">${error.message}</p>` : nothing
 }
 
+/**
+ * Says that the server has skipped damaged entries of its history, if it has.
+ * @param {number | boolean | undefined} damaged
+ */
+export function damageNote(damaged) {
+  return damaged ? html`<p class="fault" role="status">${t('history.damaged')}</p>` : nothing
+}
+
 export function tile(label, value, note = nothing, href, sign = '') {
   const body = html`<span class="label">${label}</span><strong>${typeof value === 'number' ? number(value) : value}</strong><span class="note">${note}</span>`
   return href ? html`<a class="tile ${sign}" href=${href}>${body}</a>` : html`<div class="tile">${body}</div>`

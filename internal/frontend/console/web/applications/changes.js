@@ -1,19 +1,19 @@
 // The latest changes, with one line for what a process has done in all its services.
 
-/** @import { Change } from './types.js' */
+/** @import { Change, Changes } from './types.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { causeText, kind, state, subject, time } from '../event.js'
 import { t } from '../i18n.js'
-import { endpoint, plain } from '../ui.js'
+import { damageNote, endpoint, plain } from '../ui.js'
 import { appLabel } from './common.js'
 
 /**
- * @param {Change[]} changes
+ * @param {Changes} answer
  * @param {boolean} withApplication whether the lines name their applications
  */
-export function changeList(changes, withApplication) {
-  if (!changes.length) return html`<p class="card muted">${t('app.changes.none')}</p>`
-  return html`<ul class="card lines changes">${changes.map((c) => html`
+export function changeList({ changes, damaged }, withApplication) {
+  if (!changes.length) return html`${damageNote(damaged)}<p class="card muted">${t('app.changes.none')}</p>`
+  return html`${damageNote(damaged)}<ul class="card lines changes">${changes.map((c) => html`
     <li title=${causeText(c.cause)}><span>${kind(c)} ${what(c, withApplication)}</span>${time(c.time)}</li>`)}</ul>`
 }
 

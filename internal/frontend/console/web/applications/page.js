@@ -1,7 +1,7 @@
 // One application: its problems, processes, neighbours, configurations, changes and services.
 
 /** @import { Route, Update } from '../types.js' */
-/** @import { App, AppConfig, AppDetails, Change, Listener, Process } from './types.js' */
+/** @import { App, AppConfig, AppDetails, Changes, Listener, Process } from './types.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { namespaceName } from '../about.js'
 import { get } from '../api.js'
@@ -32,7 +32,7 @@ const tones = { available: 'ok', unhealthy: 'bad', missing: 'bad', drained: 'off
 export default function application(to, update) {
   const [namespace, group, own = ''] = to.parts
   const key = { namespace, group, application: own }
-  /** @type {Poller<[AppDetails, { changes: Change[] }]>} */
+  /** @type {Poller<[AppDetails, Changes]>} */
   const details = new Poller(() => Promise.all([get('application', { ...key, limit }), get('applications/changes', { ...key, limit: 8 })]), update)
   const timeline = new TimelineCard(key, update)
   const readAll = () => {
@@ -72,7 +72,7 @@ export default function application(to, update) {
           </div>
           <div class="columns">
             <section id="app-configs"><h2>${t('configs.noun')}</h2>${configs(a)}</section>
-            <section id="app-changes"><h2>${t('overview.latest')}</h2>${changeList(latest.changes, false)}</section>
+            <section id="app-changes"><h2>${t('overview.latest')}</h2>${changeList(latest, false)}</section>
           </div>
           ${timeline.render()}
           ${services(a)}` : nothing}`

@@ -8,7 +8,7 @@ import { stepChart } from '../chart.js'
 import { configLink } from '../configs/common.js'
 import { short, t } from '../i18n.js'
 import { Poller } from '../poller.js'
-import { fault, mark, name, plain } from '../ui.js'
+import { damageNote, fault, mark, name, plain } from '../ui.js'
 
 const periods = ['1h', '24h']
 const pause = 15e3 // ms
@@ -56,7 +56,7 @@ export class TimelineCard {
         <ul class="legend"><li class="c0">${t('healthy')}</li><li class="c2">${t('app.state.unhealthy')}</li><li class="c3 event">${t('timeline.publish')}</li><li class="c1 event">${t('timeline.problem')}</li></ul>
         <div class="segments" role="group" aria-label=${t('history.since')}>${periods.map((p) => html`
           <button aria-pressed=${p === period} @click=${() => choose(p)}>${t(`timeline.${p}`)}</button>`)}</div></figcaption>
-      ${fault(error)}${answer ? chart(answer) : html`<div class="plot"></div>`}</figure>`
+      ${fault(error)}${damageNote(answer?.damaged)}${answer ? chart(answer) : html`<div class="plot"></div>`}</figure>`
   }
 }
 

@@ -5,7 +5,7 @@ import { t, zone } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { link, rewrite } from '../route.js'
 import { scope } from '../session.js'
-import { fault, more } from '../ui.js'
+import { damageNote, fault, more } from '../ui.js'
 import { parseAddress } from './why.js'
 
 const page = 100 // entries
@@ -114,7 +114,7 @@ export default function history(to, update) {
           ${ages.map((a) => html`<option value=${a} ?selected=${a === query.since}>${t(`history.${a}`)}</option>`)}</select></label>
       </form>
       ${fault(error)}
-      ${isDamaged ? html`<p class="fault" role="status">${t('history.damaged')}</p>` : nothing}
+      ${damageNote(isDamaged)}
       ${events?.length === 0 ? html`<p class="empty">${t('history.none')}</p>` : nothing}
       ${events?.length ? html`<table class="plain history"><thead><tr><th>${t('time')} (${zone()})</th><th>${t('kind')}</th><th>${t('history.what')}</th><th>${t('cause')}</th></tr></thead>
         <tbody>${events.map((e) => html`<tr><td>${time(e.time)}</td><td>${kind(e)}</td><td>${subject(e)} <small>${state(e)}</small></td><td class="muted">${cause(e.cause)}</td></tr>`)}</tbody></table>` : nothing}

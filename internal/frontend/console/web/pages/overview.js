@@ -28,7 +28,7 @@ export default function overview(_, update) {
       get('overview'), get('applications', { ...everywhere, limit: few }), get('applications/map', { ...everywhere, limit: 500 }), get('applications/changes', { ...everywhere, limit: few }),
       may('r', 'config') && get('configs', { ...everywhere, limit: 1 }),
     ])
-    return { totals, applications, map, latest: latest.changes, configs }
+    return { totals, applications, map, latest, configs }
   }, update, pause)
   const timeline = new TimelineCard(everywhere, update)
   const picture = new Picture(update)

@@ -8,7 +8,7 @@ import { Refresher } from '../live.js'
 import { shownValue } from '../metadata.js'
 import { instanceLink, link, rewrite, serviceLink } from '../route.js'
 import { scope } from '../session.js'
-import { command as shown, endpoint, fault, mark, name, place, plain, search } from '../ui.js'
+import { command as shown, damageNote, endpoint, fault, mark, name, place, plain, search } from '../ui.js'
 import { views } from './history.js'
 
 const page = 200 // rows
@@ -84,7 +84,7 @@ export default function past(to, update) {
         <button type="button" @click=${() => refresher.request()}>${t('refresh')}</button>
       </form>
       ${fault(error)}
-      ${answer ? html`<p class="muted">${t('past.from', { time: when(answer.from) })} ${answer.lost ? t('past.lost', { n: answer.lost }) : ''}</p>
+      ${answer ? html`<p class="muted">${t('past.from', { time: when(answer.from) })} ${answer.lost ? t('past.lost', { n: answer.lost }) : ''}</p>${damageNote(answer.damaged)}
         ${total() === 0 ? html`<p class="empty">${t(query.same === 'true' ? 'past.nothing' : 'past.equal', { time: when(answer.at) })}</p>` : s ? instances(s, answer) : services(answer)}
         ${total() > limit ? html`<p class="more"><button @click=${() => { limit += page; refresher.request() }}>${t('and.more', { n: total() - limit })}</button></p>` : nothing}
         ${shown(s ? command('past', s, options(answer, query)) : rollcall(['past'], { ...scope(), ...options(answer, query) }))}` : nothing}`,
