@@ -250,6 +250,6 @@ func (m *Monitor) useJudge(next *judge.Judge) (hasInstances bool) {
 	}
 	m.demandsRead = 0
 	m.usesRead = 0
-	m.expiresAt = time.Time{}
+	m.listedAt = time.Time{}
 	return hasInstances
 }

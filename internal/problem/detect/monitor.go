@@ -95,7 +95,8 @@ type Monitor struct {
 	shared    []problem.Problem // what the other members are told
 	incidents []uint32          // see [report.Incidents]
 	list      *List
-	expiresAt time.Time      // when list must be computed again
+	listedAt  time.Time      // when list was finished
+	listTook  time.Duration  // how long that round took
 	ended     []endedProblem // see [Monitor.Ended]
 	// endsKey identifies the ends in list by their number and their first and last time.
 	endsKey [3]int64
@@ -144,7 +145,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-rounds.C:
-			m.List()
+			m.recentList(minListLife) // alerts need a round every second
 		case <-m.queue.full:
 			m.mu.Lock()
 			m.applyChanges()
@@ -183,12 +184,15 @@ func (m *Monitor) unsettle() { m.unsettledUntil = m.cfg.Now() + m.settleTime() }
 
 func (m *Monitor) settleTime() int64 { return m.cfg.ReconnectTime.Milliseconds() + settleSlack }
 
-// List returns the open problems. It does not wait for other members, whose reports are up to a
-// second old.
-func (m *Monitor) List() *List {
+// List returns the open problems of a round of the last second. It does not wait for other members, which
+// report once a second.
+func (m *Monitor) List() *List { return m.recentList(roundTime) }
+
+// recentList returns the latest list if that is fresh, and otherwise judges again.
+func (m *Monitor) recentList(maxAge time.Duration) *List {
 	m.mu.Lock()
 	list := m.list
-	isFresh := m.startedAt == 0 || time.Now().Before(m.expiresAt)
+	isFresh := m.startedAt == 0 || m.isListFresh(maxAge)
 	m.mu.Unlock()
 	if isFresh {
 		return list
@@ -201,7 +205,7 @@ func (m *Monitor) List() *List {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if time.Now().Before(m.expiresAt) {
+	if m.isListFresh(maxAge) {
 		return m.list
 	}
 	began := time.Now()
@@ -217,19 +221,23 @@ func (m *Monitor) List() *List {
 	others := slices.Concat(m.clientProblems(ofMembers, now), ofMembers, viewed)
 	m.list = m.newList(append(judged, others...), now)
 	m.list.Ends = ends
-	m.expiresAt = time.Now().Add(listLife(time.Since(began)))
+	m.listedAt = time.Now()
+	m.listTook = m.listedAt.Sub(began)
 	return m.list
 }
 
-// listLife returns how long readers get the list of a round. Rounds are slow in a large outage, when many people
-// ask and returning clients need the processor.
-func listLife(took time.Duration) time.Duration { return min(max(4*took, minListLife), roundTime) }
+// isListFresh reports whether the latest list can be reused. Rounds are slow in a large outage, when many people ask.
+// A list lasts four times as long as its round took, up to maxAge, which leaves most of a core to returning clients.
+func (m *Monitor) isListFresh(maxAge time.Duration) bool {
+	life := max(4*m.listTook, minListLife)
+	return time.Since(m.listedAt) < min(life, maxAge)
+}
 
 // Invalidate makes the next call of [Monitor.List] judge again, so that it shows a decision that was just stored.
 func (m *Monitor) Invalidate() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.expiresAt = time.Time{}
+	m.listedAt = time.Time{}
 }
 
 // round lets the judge apply its rules to the newest facts.

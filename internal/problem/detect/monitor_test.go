@@ -57,8 +57,13 @@ func TestReadersShareASlowRound(t *testing.T) {
 				t.Errorf("a round of %v is repeated within %v", took, life)
 			}
 			time.Sleep(ms)
-			if m.List() == first {
+			next := m.List()
+			if next == first {
 				t.Errorf("a round of %v is not repeated after %v", took, life)
+			}
+			time.Sleep(minListLife)
+			if m.recentList(minListLife) == next {
+				t.Errorf("a round of %v suppresses the next regular round", took)
 			}
 		}
 	})
