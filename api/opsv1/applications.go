@@ -180,7 +180,7 @@ type ApplicationChanges struct {
 	// Changes has the newest first.
 	Changes    []ApplicationChange `json:"changes"`
 	Unanswered []Unanswered        `json:"unanswered,omitempty"`
-	// Damaged is the number of damaged entries of the history that were skipped.
+	// Damaged is above 0 if a history file that was read is damaged, so that changes may be missing.
 	Damaged int `json:"damaged,omitempty"`
 }
 
@@ -205,7 +205,7 @@ type Timeline struct {
 	// Marks has the newest publishes and problems, oldest first.
 	Marks      []TimelineMark `json:"marks"`
 	Unanswered []Unanswered   `json:"unanswered,omitempty"`
-	// Damaged is the number of damaged entries of the history that were skipped.
+	// Damaged is above 0 if a history file that was read is damaged, so that changes may be missing.
 	Damaged int `json:"damaged,omitempty"`
 }
 

@@ -9,7 +9,7 @@ type Past struct {
 	// Lost is the number of changes since At that the history could not record. They are
 	// missing from the answer.
 	Lost uint64 `json:"lost,omitempty"`
-	// Damaged is the number of damaged entries of the history that were skipped.
+	// Damaged is above 0 if a history file that was read is damaged, so that changes may be missing.
 	Damaged int `json:"damaged,omitempty"`
 	// Services is one page of the selected services. Total counts all pages.
 	Services []PastService `json:"services"`

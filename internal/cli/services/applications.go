@@ -180,6 +180,7 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 	var answer struct {
 		opsv1.Application
 		Changes []opsv1.ApplicationChange `json:"changes"`
+		Damaged int                       `json:"damaged,omitempty"`
 	}
 	a := &answer.Application
 	// Requests that arrive together can share the server's scan of the registry.
@@ -203,6 +204,7 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 		return err
 	}
 	answer.Changes = latest.Changes
+	answer.Damaged = latest.Damaged
 	c.NoteDamage(latest.Damaged)
 	c.NoteUnanswered(a.Unanswered)
 	return c.Show(answer, func(w io.Writer) {

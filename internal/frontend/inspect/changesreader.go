@@ -30,7 +30,7 @@ type changesReader struct {
 	// together is true if [changesReader.each] reads the histories of all members.
 	together   bool
 	unanswered []opsv1.Unanswered
-	damaged    int // the number of entries that were skipped
+	damaged    int // the sum of all pages, which may count an entry repeatedly
 }
 
 // pastChange is an entry of the history.
@@ -193,7 +193,7 @@ func (r *changesReader) eachTogether(ctx context.Context, f history.Filter, visi
 			e := &page.entries[i]
 			record := recordOf(e)
 			if e.Instance != nil && isBrief(record.Event.Kind) {
-				e.Instance.Metadata = nil
+				e.Instance.Metadata = nil // only the record needs the application
 			}
 			if more, err := visit(pastChange{record: record, wire: e}); err != nil || !more {
 				return err

@@ -287,7 +287,7 @@ func TestRemovalAtAnotherMemberKeepsItsApplication(t *testing.T) {
 	}
 }
 
-// historyDamagedAt has one damaged entry.
+// historyDamagedAt has a file that ends at a time, with one damaged entry.
 type historyDamagedAt struct {
 	History
 	at time.Time
@@ -311,7 +311,7 @@ func TestAnswersFromADamagedHistorySaySo(t *testing.T) {
 		}
 	}
 	if got := r.ask(r.Inspector, time.Minute).Damaged; got != 0 {
-		t.Errorf("timeline after the damage: got %d damaged entries, want 0", got)
+		t.Errorf("timeline after the damaged file: got %d damaged entries, want 0", got)
 	}
 	if got, _, err := r.LatestChanges(t.Context(), application.Key{}, 10); err != nil || got.Damaged != 1 {
 		t.Errorf("latest changes: got %+v, %v; want one damaged entry", got, err)
