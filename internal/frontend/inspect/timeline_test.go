@@ -270,20 +270,26 @@ func TestRemovalAtAnotherMemberKeepsItsApplication(t *testing.T) {
 	metadata := registry.NewMetadata(map[string]string{application.MetadataKey: "shop"})
 	other.Emit(&registry.Event{Kind: registry.InstanceRemoved, Instance: &registry.Instance{Port: 80, Metadata: metadata}})
 
-	f := history.Filter{Kinds: timelineKinds()}
-	var got []pastChange
-	err := reader.each(t.Context(), f, func(c pastChange) (bool, error) {
-		got = append(got, c)
-		return true, nil
-	})
-	if err != nil || len(got) != 1 {
-		t.Fatalf("got %v, %v; want one change", got, err)
+	for _, key := range []string{"", application.MetadataKey} {
+		f := history.Filter{MetadataKey: key, Kinds: timelineKinds()}
+		var got []pastChange
+		err := reader.each(t.Context(), f, func(c pastChange) (bool, error) {
+			got = append(got, c)
+			return true, nil
+		})
+		if err != nil || len(got) != 1 {
+			t.Fatalf("got %v, %v; want one change", got, err)
+		}
+		if recorded := got[0].record.Event.Instance.Metadata; recorded != metadata {
+			t.Errorf("got the metadata %q, want %q", recorded, metadata)
+		}
+		if shown := got[0].event().Instance.Metadata; shown != nil {
+			t.Errorf("the operator API shows a removal with the metadata %v", shown)
+		}
 	}
-	if recorded := got[0].record.Event.Instance.Metadata; recorded != metadata {
-		t.Errorf("got the metadata %q, want %q", recorded, metadata)
-	}
-	if shown := got[0].event().Instance.Metadata; shown != nil {
-		t.Errorf("the operator API shows a removal with the metadata %v", shown)
+	listed, err := reader.in.History(t.Context(), history.Filter{Kinds: timelineKinds()}, Position{})
+	if err != nil || len(listed.Events) != 1 || listed.Events[0].Instance.Metadata != nil {
+		t.Errorf("history: got %+v, %v; want one removal without metadata", listed, err)
 	}
 }
 
