@@ -184,7 +184,7 @@ func (m *Monitor) unsettle() { m.unsettledUntil = m.cfg.Now() + m.settleTime() }
 
 func (m *Monitor) settleTime() int64 { return m.cfg.ReconnectTime.Milliseconds() + settleSlack }
 
-// List returns the open problems of a round of the last second. It does not wait for other members, which
+// List returns the open problems, judged up to a second ago. It does not wait for other members, which
 // report once a second.
 func (m *Monitor) List() *List { return m.recentList(roundTime) }
 
@@ -227,7 +227,7 @@ func (m *Monitor) recentList(maxAge time.Duration) *List {
 }
 
 // isListFresh reports whether the latest list can be reused. Rounds are slow in a large outage, when many people ask.
-// A list lasts four times as long as its round took, up to maxAge, which leaves most of a core to returning clients.
+// A list lasts four times as long as its round took, up to maxAge, so that readers rarely start a slow round.
 func (m *Monitor) isListFresh(maxAge time.Duration) bool {
 	life := max(4*m.listTook, minListLife)
 	return time.Since(m.listedAt) < min(life, maxAge)
