@@ -1,10 +1,10 @@
-# The budgets for 50,000 instances, as shares of the figures of v0.6.0. The input is the output of scale.sh.
+# The budgets for 50,000 instances, as shares of the figures of the last release. The input is the output of scale.sh.
 def budgets: {
-  why_ip_ms: 0.1, dubbo_application_ms: 0.1, spring_application_ms: 0.1,
-  applications_ms: 0.33, calls_ms: 0.33, clients_ms: 0.33,
-  history_mib: 0.25, cpu_s: 0.75, rss_peak_mib: 1,
+  why_ip_ms: 1.25, dubbo_application_ms: 1.25, spring_application_ms: 1.25,
+  applications_ms: 1.25, calls_ms: 1.25, clients_ms: 1.25,
+  history_mib: 1.1, cpu_s: 1.1, rss_peak_mib: 1.1,
   # Delays are counted in steps of 4.4 %.
-  hot_ms: 1.05, other_ms: 1.05
+  hot_ms: 1.1, other_ms: 1.1
 };
 
 def median: sort | .[length / 2 | floor];

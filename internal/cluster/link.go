@@ -118,7 +118,7 @@ func (l *Link) propose(ctx context.Context, commands []registry.Command, send fu
 		return allPending()
 	}
 	encoded := make([][]byte, len(commands))
-	hasOldMember := l.log.CheckCommand(registry.EntriesName) != nil // a member of v0.6.0. Remove in v0.8.0.
+	hasOldMember := l.log.CheckCommand(registry.EntriesName) != nil // a member of v0.6.0. Remove in v0.9.0.
 	for i, c := range commands {
 		registry.LimitTime(c, now)
 		if encoded[i], err = registry.EncodeReplicated(c); err != nil {

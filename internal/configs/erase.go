@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/rollcall-registry/rollcall/internal/budget"
-	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
@@ -12,10 +11,6 @@ import (
 func (s *Store) PlanErase(ctx context.Context, e catalog.Erase) (catalog.Erasure, error) {
 	if err := checkTexts(text{"message", &e.Message, maxMessage}); err != nil {
 		return catalog.Erasure{}, err
-	}
-	// Members of v0.6.0 do not know the command. Remove in v0.8.0.
-	if err := s.log.CheckCommand(catalog.EraseName); err != nil {
-		return catalog.Erasure{}, command.Refuse(command.ConfigConflict, "", "", "nothing was erased: %v", err)
 	}
 	if err := s.CheckHold(); err != nil { // the restore that ends a hold would bring the contents back
 		return catalog.Erasure{}, err

@@ -18,7 +18,7 @@ func testErase(t *testing.T) {
 	time.Sleep(time.Minute)
 	configstest.Publish(t, store, key("a"), "mended")
 	request := catalog.Erase{Key: key("a"), Versions: []int64{1}}
-	for name, set := range map[string]func(bool){"a member of v0.6.0": log.OldMember.Store, "a hold": store.Hold, "no leader": log.Cut.Store} {
+	for name, set := range map[string]func(bool){"a hold": store.Hold, "no leader": log.Cut.Store} {
 		set(true)
 		if _, err := store.Erase(t.Context(), request); err == nil || store.Peek(key("a")).Version(1).IsErased() {
 			t.Fatalf("with %s: got %v, want a refusal", name, err)

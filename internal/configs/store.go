@@ -25,8 +25,6 @@ type Log interface {
 	IsLeader() bool
 	// IsClustered reports whether the server is a member of a cluster.
 	IsClustered() bool
-	// CheckCommand returns an error if a member cannot apply the command with that name.
-	CheckCommand(name string) error
 }
 
 // Room tells whether the server can take more data. Its errors are sent to clients.

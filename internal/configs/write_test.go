@@ -171,5 +171,3 @@ func TestFilterComesBeforeTheContent(t *testing.T) {
 		}
 	})
 }
-
-func (slowLog) CheckCommand(string) error { return nil }

@@ -19,8 +19,6 @@ type Log struct {
 	Clustered, Cut atomic.Bool
 	// SyncFails makes only sync fail.
 	SyncFails atomic.Bool
-	// OldMember makes the log report a member of v0.6.0. Remove in v0.8.0.
-	OldMember atomic.Bool
 
 	mu    sync.Mutex
 	state *configs.State
@@ -70,14 +68,6 @@ func (l *Log) IsLeader() bool { return !l.Cut.Load() }
 
 // IsClustered implements [configs.Log].
 func (l *Log) IsClustered() bool { return l.Clustered.Load() }
-
-// CheckCommand implements [configs.Log].
-func (l *Log) CheckCommand(string) error {
-	if l.OldMember.Load() {
-		return errors.New("a member is old")
-	}
-	return nil
-}
 
 // Publish stores a content and returns its version.
 func Publish(t testing.TB, store *configs.Store, key catalog.Key, content string) *catalog.Version {

@@ -112,19 +112,17 @@ func TestLargeFleet(t *testing.T) {
 		t.Errorf("the machine has %+v, want one process of app7", machine)
 	}
 
-	// Another member gets the same calls as a table and, as from v0.6.0, as a list.
+	// Another member gets the same calls.
 	own, _ := in.ownServiceCalls(t.Context())
 	all := &CallsQuery{Limit: 1000}
-	for _, asTable := range []bool{true, false} {
-		answer, _ := in.answer(t.Context(), &question{Calls: true, AsTable: asTable})
-		text, _ := json.Marshal(answer)
-		var got callList
-		if err := json.Unmarshal(text, &got); err != nil || !reflect.DeepEqual(summarizeCalls(got, all), summarizeCalls(own, all)) {
-			t.Errorf("table %t: got other calls, error %v", asTable, err)
-		}
-		if isSmall := len(text) < maxAnswer/10; isSmall != asTable {
-			t.Errorf("table %t: the answer has %d bytes", asTable, len(text))
-		}
+	answer, _ := in.answer(t.Context(), &question{Calls: true})
+	text, _ := json.Marshal(answer)
+	var got callList
+	if err := json.Unmarshal(text, &got); err != nil || !reflect.DeepEqual(summarizeCalls(got, all), summarizeCalls(own, all)) {
+		t.Errorf("got other calls, error %v", err)
+	}
+	if len(text) >= maxAnswer/10 {
+		t.Errorf("the answer has %d bytes", len(text))
 	}
 }
 

@@ -1,7 +1,6 @@
 package inspect
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -100,11 +99,6 @@ type callList []naming.Call
 
 // UnmarshalJSON reads a [callTable].
 func (l *callList) UnmarshalJSON(text []byte) error {
-	if bytes.HasPrefix(text, []byte("[")) { // Members of v0.6.0 send a plain list. Remove in v0.8.0.
-		err := json.Unmarshal(text, (*[]naming.Call)(l))
-		*l = slices.DeleteFunc(*l, func(c naming.Call) bool { return c.Caller == nil })
-		return err
-	}
 	var t callTable
 	if err := json.Unmarshal(text, &t); err != nil {
 		return err

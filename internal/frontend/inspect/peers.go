@@ -40,7 +40,7 @@ type question struct {
 	Overview    bool                  `json:"overview,omitempty"`
 	Client      *clientQuestion       `json:"client,omitempty"`
 
-	// AsTable asks for Calls as a [callTable]. Members of v0.6.0 do not set it. Remove in v0.8.0.
+	// AsTable asks for Calls as a [callTable]. Members of v0.7.0 send a plain list without it. Remove in v0.9.0.
 	AsTable bool `json:"asTable,omitempty"`
 
 	ApplicationCalls bool `json:"applicationCalls,omitempty"`
@@ -168,9 +168,6 @@ func (in *Inspector) answer(ctx context.Context, q *question) (any, error) {
 		return in.clientsByID(ctx, q.Clients)
 	case q.Calls:
 		calls, err := in.ownServiceCalls(ctx)
-		if !q.AsTable {
-			return calls, err
-		}
 		return newCallTable(calls), err
 	case q.SubscribersOf != nil:
 		return in.subscribersForPeer(ctx, q.SubscribersOf)

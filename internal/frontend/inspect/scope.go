@@ -103,7 +103,7 @@ func (a *surveyedApp) serviceNames() []string {
 }
 
 // appOfEntry returns the application of an entry about an instance. Removals and changes of health have no metadata in
-// older files, and from members of v0.6.0.
+// older files.
 // An entry that names no application belongs to the provider that has the address, or else to the first.
 func (s *survey) appOfEntry(e *registry.Event) application.Key {
 	svc := s.services[e.Service]

@@ -36,7 +36,7 @@ func appendPrefix(b []byte, c Command) []byte {
 }
 
 // WithoutEntries returns an encoded command in the form of v0.6.0, and with its effect. A registration must have
-// one entry. Remove in v0.8.0.
+// one entry. Remove in v0.9.0.
 func WithoutEntries(data []byte) []byte {
 	if CommandName(data) == EntriesName {
 		return data[1:]
@@ -44,7 +44,7 @@ func WithoutEntries(data []byte) []byte {
 	return data
 }
 
-// CloneEntries returns a copy of the instance that shares no memory with it. It serves members of v0.6.0. Remove in v0.8.0.
+// CloneEntries returns a copy of the instance that shares no memory with it. It serves members of v0.6.0. Remove in v0.9.0.
 func (i *Instance) CloneEntries() Instance {
 	var entries []Instance
 	for original := range i.Entries() {

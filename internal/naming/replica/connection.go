@@ -31,7 +31,7 @@ type connection struct {
 	// isKnownElsewhere is true if other members may have the connection although the committed state lacks it. A
 	// snapshot leaves out the connections that have deregistered all their instances.
 	isKnownElsewhere bool
-	// withheld waits for the members of v0.6.0 to go. Remove in v0.8.0.
+	// withheld waits for the members of v0.6.0 to go. Remove in v0.9.0.
 	withheld map[registry.ServiceKey]withheldBatch
 }
 

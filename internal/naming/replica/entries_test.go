@@ -216,7 +216,7 @@ func TestProvisionalOrphanOfNeighborStays(t *testing.T) {
 	})
 }
 
-// Remove in v0.8.0, except for the effect of released commands.
+// Remove in v0.9.0, except for the effect of released commands.
 func TestEntriesWithOldMember(t *testing.T) {
 	withTwoMembers(t, func(t *testing.T, m, other *testMember, _ registry.InstanceKey) {
 		m.replica.checkCommand = func(string) error { return errors.New("a member of v0.6.0") }

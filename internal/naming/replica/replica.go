@@ -90,7 +90,7 @@ type Replica struct {
 	log   Log
 	probe Prober // the argument of Run, whose goroutine alone uses it
 
-	checkCommand func(name string) error // see [New]; for members of v0.6.0. Remove in v0.8.0.
+	checkCommand func(name string) error // see [New]; for members of v0.6.0. Remove in v0.9.0.
 
 	beatsElsewhere atomic.Bool // see SendBeatsElsewhere
 }

@@ -8,7 +8,7 @@ import (
 
 // A member of v0.6.0 keeps only the last entry of each address in a batch. While the cluster has such a member, the
 // others propose only that entry. They propose the whole batch afterwards, because the client does not send it again.
-// Remove in v0.8.0.
+// Remove in v0.9.0.
 
 // withheldBatch has the instances with several entries that a connection has registered in one service.
 type withheldBatch struct {
@@ -16,7 +16,7 @@ type withheldBatch struct {
 	instances []registry.Instance
 }
 
-// hasMemberWithoutEntries reports whether a member of v0.6.0 is in the cluster.
+// hasMemberWithoutEntries reports whether a member of v0.6.0 is in the cluster. Remove in v0.9.0.
 func (r *Replica) hasMemberWithoutEntries() bool {
 	return r.checkCommand != nil && r.checkCommand(registry.EntriesName) != nil
 }

@@ -19,8 +19,8 @@ import (
 
 // The newest protocol versions of earlier releases.
 const (
-	tooOldVersion   = 2
-	previousVersion = 3
+	tooOldVersion   = 3
+	previousVersion = 4
 )
 
 // releasedHello returns the hello of an earlier release.

@@ -2,6 +2,7 @@ package state
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -23,13 +24,17 @@ func TestCheckNamesTheWayBack(t *testing.T) {
 		"a running member": {running: true, member: true, want: "rollcall backup FILE"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			format := datadir.CurrentFormat() - 1
+			if test.member && format < previousFormat {
+				t.Skip("a member of the previous release needs no migration")
+			}
 			path := t.TempDir()
 			dir, err := datadir.Open(path, slog.New(slog.DiscardHandler))
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer dir.Close()
-			files := map[string]string{"format.json": `{"format":5,"id":"a"}`}
+			files := map[string]string{"format.json": fmt.Sprintf(`{"format":%d,"id":"a"}`, format)}
 			if test.member {
 				files["raft.member"] = "{}"
 			}
@@ -42,7 +47,7 @@ func TestCheckNamesTheWayBack(t *testing.T) {
 				_ = dir.Close()
 			}
 			got, err := CheckDir(path, "raft")
-			if err != nil || !strings.Contains(got, "has format 5 and will be copied and then migrated") || !strings.Contains(got, test.want) {
+			if err != nil || !strings.Contains(got, fmt.Sprintf("has format %d and will be copied and then migrated", format)) || !strings.Contains(got, test.want) {
 				t.Errorf("CheckDir = %q, %v; want the migration and %q", got, err, test.want)
 			}
 		})
