@@ -60,10 +60,9 @@ var (
 
 // later are metrics that a new server does not have yet.
 var later = map[string]string{
-	"rollcall_tls_certificate_end_seconds": "with a certificate only",
-	"rollcall_tls_handshakes_total":        "with a certificate only",
-	"rollcall_grpc_clients":                "one for each version of the SDKs that are connected",
-	"rollcall_requests_total":              "one for each route that was asked; alerts use rollcall_failed_requests_total",
+	"rollcall_tls_handshakes_total": "with a certificate only",
+	"rollcall_grpc_clients":         "one for each version of the SDKs that are connected",
+	"rollcall_requests_total":       "one for each route that was asked; alerts use rollcall_failed_requests_total",
 
 	"rollcall_request_duration_seconds_bucket": "one for each route that was asked",
 }

@@ -119,7 +119,7 @@ func (c Config) checkRestoreKey() error {
 }
 
 // checkFiles reads the files that every start needs, and returns an error that lists all their faults.
-// It makes no connection.
+// It also refuses the certificates that a reload would refuse. It makes no connection.
 func (c Config) checkFiles() error {
 	silent := slog.New(slog.DiscardHandler)
 	certificates := certs.NewSet(silent)
@@ -142,5 +142,6 @@ func (c Config) checkFiles() error {
 		_, err := oidc.New(c.Auth.OIDC, certificates)
 		faults = append(faults, err)
 	}
+	faults = append(faults, certificates.Check())
 	return errors.Join(faults...)
 }

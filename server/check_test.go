@@ -4,7 +4,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/transport/certs/certstest"
 	"github.com/rollcall-registry/rollcall/server"
 )
 
@@ -40,6 +42,25 @@ func TestCheckNamesAllMissingFiles(t *testing.T) {
 	cfg.Sites.TokenFile = missing
 	_, err := server.Check(cfg)
 	wantFaults(t, err, "tls.cert: ", "cluster-secret-file: ", "admin-password-file: ", "site-token-file: ")
+}
+
+func TestCheckRefusesWhatAReloadRefuses(t *testing.T) {
+	ours := certstest.NewAuthority(t)
+	end := time.Now().Add(time.Hour)
+	cfg := server.DefaultConfig()
+	cfg.DataDir = t.TempDir()
+	cfg.Cluster.Listen = "127.0.0.1:0"
+	cfg.Cluster.CA = certstest.WriteFile(t, filepath.Join(t.TempDir(), "ca.pem"), ours.PEM())
+	cfg.Cluster.Cert, cfg.Cluster.Key = ours.Issue(t, 1, end).Write(t, t.TempDir())
+	cfg.TLS.Files.Cert, cfg.TLS.Files.Key = certstest.NewAuthority(t).Issue(t, 2, end).Write(t, t.TempDir())
+	if _, err := server.Check(cfg); err != nil {
+		t.Fatalf("valid certificates: %v", err)
+	}
+
+	cfg.Cluster.Cert, cfg.Cluster.Key = certstest.NewAuthority(t).Issue(t, 3, end).Write(t, t.TempDir())
+	cfg.TLS.Files.Cert, cfg.TLS.Files.Key = ours.Issue(t, 4, time.Now().Add(-time.Minute)).Write(t, t.TempDir())
+	_, err := server.Check(cfg)
+	wantFaults(t, err, "cluster-cert: no authority in ", "tls.cert: the certificate in ")
 }
 
 func TestFaultsOfAClusterNameTheirSetting(t *testing.T) {

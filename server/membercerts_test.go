@@ -25,14 +25,17 @@ func TestMembersReloadAndWatchTheirCertificates(t *testing.T) {
 	}
 	first := servertest.NewCluster(t, 1, withCertificate)[0]
 	operator := newCaller(t, first)
-	waittest.Until(t, "both files have a problem", func() bool {
+	hasProblem := func() bool {
 		_, problems, _ := operator.do(http.MethodGet, "/rollcall/v1/problems", nil)
-		return strings.Contains(problems, "cluster-cert") && strings.Contains(problems, "cluster-ca")
-	})
+		return strings.Contains(problems, "cannot reload cluster-cert")
+	}
 
 	authority = certstest.NewAuthority(t)
-	certstest.WriteFile(t, ca, authority.PEM())
 	authority.Issue(t, 2, time.Now().Add(time.Hour)).Write(t, dir)
+	first.Reload(cfg)
+	waittest.Until(t, "the certificate of an unknown authority is a problem", hasProblem)
+
+	certstest.WriteFile(t, ca, authority.PEM())
 	first.Reload(cfg)
 	running := cfg.Cluster
 	// This member knows only the new authority. It becomes ready once both members have connected to each other.

@@ -127,10 +127,12 @@ func TestTLSBesideClearText(t *testing.T) {
 	}
 }
 
-// The certificate of the test is valid for an hour.
 func TestExpiringCertificateIsAProblem(t *testing.T) {
 	t.Parallel()
-	web := newSecured(t, nil).web(t, "https")
+	s := newSecured(t, nil)
+	s.authority.IssueFor(t, 2, time.Now().Add(-23*time.Hour), time.Now().Add(time.Hour)).Write(t, s.dir)
+	s.Reload(s.cfg)
+	web := s.web(t, "https")
 	for deadline := time.Now().Add(time.Minute); ; <-time.After(10 * time.Millisecond) {
 		_, list, err := web.do("GET", "/rollcall/v1/problems", nil)
 		if strings.Contains(list, `"kind":"certificate"`) {

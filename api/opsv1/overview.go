@@ -23,7 +23,7 @@ type Overview struct {
 const (
 	WarnDurable     = "durable"     // persistent data cannot be changed
 	WarnDisk        = "disk"        // little free space, in Free
-	WarnCertificate = "certificate" // it expires soon or has expired, at Time
+	WarnCertificate = "certificate" // it expires or has expired at Time; without Time, its changed files cannot be used
 	WarnExpiryHeld  = "expiry held" // the brake holds the expiry of Service
 	WarnMember      = "member"      // a member of the cluster has a problem; see [Member]
 )

@@ -175,11 +175,10 @@ groups:
           description: 'These clients asked for pushes to an address that is not their own, as happens behind NAT. They look for changes every three seconds.'
           runbook: /docs/monitoring.md#rollcalludprefused
       - alert: RollcallCertificateEnds
-        expr: 'rollcall_tls_certificate_end_seconds - time() < 7 * 86400'
-        labels: {severity: critical}
+        expr: 'max by (job, severity) (rollcall_problems{kind="certificate"}) > 0'
         annotations:
-          summary: 'a certificate or CA of {{ $labels.instance }} expires within a week'
-          description: 'New connections of clients, members or sites fail after that. `rollcall problems` names the setting.'
+          summary: 'the renewal of a certificate or CA is overdue, or has failed'
+          description: 'New connections of clients, members or sites fail after its expiry, or after a restart with unusable files. `rollcall problems` names the server and the setting.'
           runbook: /docs/monitoring.md#rollcallcertificateends
       - alert: RollcallHandshakesFail
         expr: 'increase(rollcall_tls_handshakes_total{outcome="failed"}[5m]) > 0'

@@ -182,6 +182,21 @@ tests:
           - {labels: '{alertname="RollcallConfigClientLoops"}', value: 1}
           - {labels: '{alertname="RollcallConfigReadsRefused"}', value: 1}
 
+  - name: the renewal of a certificate for one day stalls
+    interval: 1m
+    input_series:
+      - {series: 'rollcall_tls_certificate_end_seconds{job="rollcall", instance="a:8848"}', values: '86400x30'}
+      - {series: 'rollcall_problems{job="rollcall", instance="a:8848", kind="certificate", severity="warning"}', values: '0x9 1x9 0x9'}
+      - {series: 'rollcall_problems{job="rollcall", instance="a:8848", kind="certificate", severity="critical"}', values: '0x19 1x9'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RollcallCertificateEnds"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (severity) (ALERTS{alertname="RollcallCertificateEnds", alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]
+      - expr: count by (severity) (ALERTS{alertname="RollcallCertificateEnds", alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{labels: '{severity="critical"}', value: 1}]
+
   - name: nothing is wrong
     interval: 1m
     input_series:

@@ -17,9 +17,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
-// certificateNotice is how long before its expiry a certificate is a problem.
-const certificateNotice = 14 * 24 * time.Hour
-
 // Warner finds the problems of the components that have only numbers or errors to report.
 type Warner struct {
 	Dir        *datadir.Dir
@@ -64,33 +61,6 @@ func (w Warner) storageProblems() (list []problem.Problem) {
 		})
 	}
 	return list
-}
-
-func (w Warner) certificateProblems() (list []problem.Problem) {
-	for _, expiry := range w.Certs.Expiries() {
-		if time.Until(expiry.At) < certificateNotice {
-			list = append(list, certificateProblem(expiry))
-		}
-	}
-	return list
-}
-
-func certificateProblem(e certs.Expiry) problem.Problem {
-	date := e.At.UTC().Format(time.RFC3339)
-	p := problem.Problem{
-		Kind: opsv1.KindCertificate, Subject: e.Setting, Local: true, Severity: problem.Warning,
-		Summary: problem.Textf("A certificate in %s expires at %s.", "%s 中的证书将于 %s 过期。", e.Setting, date),
-		Advice:  problem.Textf("Renew the certificate. The server reloads the files automatically.", "请更新证书，服务端会自动读取新文件。"),
-		Brief:   problem.Brief{Text: "a certificate in " + e.Setting + " is valid until " + date, Time: e.At.UnixMilli()},
-	}
-	if e.Fault != "" {
-		p.Cause = problem.Textf("The changed files cannot be used: %s.", "修改后的文件无法使用：%s。", e.Fault)
-	}
-	if time.Now().After(e.At) {
-		p.Severity = problem.Critical
-		p.Summary = problem.Textf("A certificate in %s expired at %s.", "%s 中的证书已于 %s 过期。", e.Setting, date)
-	}
-	return p
 }
 
 func (w Warner) configProblems() (list []problem.Problem) {

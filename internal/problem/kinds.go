@@ -67,7 +67,7 @@ var kinds = []Kind{
 	{Name: opsv1.KindStorageFull, Severities: onlyWarning, Alert: anyProblem},
 	{Name: opsv1.KindMemoryFull, Severities: onlyCritical, Alert: anyProblem},
 	{Name: opsv1.KindOverloaded, Severities: onlyWarning, Alert: anyProblem},
-	{Name: opsv1.KindCertificate, Severities: usuallyWarning, Check: "certificate", Warning: opsv1.WarnCertificate},
+	{Name: opsv1.KindCertificate, Severities: usuallyWarning, Alert: "RollcallCertificateEnds", Check: "certificate", Warning: opsv1.WarnCertificate},
 	{Name: opsv1.KindLogin, Severities: onlyWarning, Alert: anyProblem, Check: "logins", Warning: opsv1.WarnLogin},
 	{Name: opsv1.KindNotifyFailing, Severities: []Severity{Warning, Note}, Alert: "RollcallNotificationsFail"},
 	{Name: opsv1.KindTargetMissing, Severities: onlyCritical, Alert: anyProblem},

@@ -23,7 +23,7 @@ import (
 
 // Thresholds of the checks.
 const (
-	expiresSoon = 14 * 24 * time.Hour  // a certificate or a token
+	expiresSoon = 14 * 24 * time.Hour  // a token
 	oldKey      = 365 * 24 * time.Hour // a signing key
 	clockOffset = 30 * time.Second     // sessions tolerate one minute, signatures 15 minutes
 	grpcOffset  = 1000                 // what SDKs add to the port of HTTP

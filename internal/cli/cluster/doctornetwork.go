@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
 func (d *doctor) checkCertificate(context.Context) finding {
@@ -18,11 +20,12 @@ func (d *doctor) checkCertificate(context.Context) finding {
 		return action("Set tls.cert and tls.key, or use a trusted private network.",
 			"passwords and tokens go to %s in clear text", d.server.Host)
 	}
-	end := d.resp.TLS.PeerCertificates[0].NotAfter
-	if time.Until(end) < expiresSoon {
-		return summary(action("Renew the certificate. The server reloads the files automatically.", "the certificate expires on %s", end.Format(time.DateOnly)))
+	expiry := certs.ExpiryOf("tls.cert", d.resp.TLS.PeerCertificates[0])
+	end := expiry.At.UTC().Format(time.RFC3339)
+	if time.Now().After(expiry.Overdue) {
+		return summary(action("Renew the certificate. The server reloads the files automatically.", "the certificate expires on %s", end))
 	}
-	return fine("the certificate for clients is valid until %s", end.Format(time.DateOnly))
+	return fine("the certificate for clients is valid until %s", end)
 }
 
 // probeGRPC asks the port that SDKs of 2.x and 3.x compute. The address is empty if that port is off.

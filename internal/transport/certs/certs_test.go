@@ -129,8 +129,14 @@ func TestFaultyFiles(t *testing.T) {
 			tt.damage(t, r)
 			r.reloadIfChanged(false)
 			r.logged(t, 1, `level=ERROR msg="certificate not reloaded, the old one is still in use"`)
+			if faults := r.Faults(); len(faults) > 0 {
+				t.Errorf("the first failure is a fault: %v", faults)
+			}
 			r.reloadIfChanged(false)
 			r.logged(t, 0, "") // the same error is logged once
+			if fault := r.Faults()["tls.cert"]; !strings.Contains(fault, tt.want) {
+				t.Errorf("the second failure has the fault %q, want %q", fault, tt.want)
+			}
 			r.Reload()
 			r.logged(t, 1, tt.want) // Reload logs it again
 			if got := r.served(t); got != 1 {
@@ -326,7 +332,7 @@ func TestChangeOfASharedAuthority(t *testing.T) {
 			t.Helper()
 			r.Reload()
 			first := r.Expiries()[0]
-			if r.served(t) != serial || first.Setting != "cluster-ca" || !first.At.Equal(end) || (first.Fault != "") != faulty {
+			if r.served(t) != serial || first.Setting != "cluster-ca" || !first.At.Equal(end) || (r.Faults()["tls.cert"] != "") != faulty {
 				t.Errorf("%s: certificate %d and %+v, want %d until %v, faulty: %v", step, r.served(t), first, serial, end, faulty)
 			}
 		}

@@ -1,7 +1,6 @@
 package certs
 
 import (
-	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"log/slog"
@@ -20,14 +19,23 @@ type Source struct {
 	SharedCA bool
 }
 
+// main returns the file that stands for the source in messages.
+func (s Source) main() File {
+	if s.Cert.Path != "" {
+		return s.Cert
+	}
+	return s.CA
+}
+
 // Files has the current content of a [Source]. Create it with [Set.Load].
 type Files struct {
 	source  Source
 	log     *slog.Logger
 	current atomic.Pointer[material]
-	fault   atomic.Pointer[string] // see [Expiry]; never nil
+	fault   atomic.Pointer[string] // see [Set.Faults]; never nil
 
-	reloading sync.Mutex
+	reloading sync.Mutex // guards lastError
+	lastError string     // of the last reload; empty if that has succeeded
 }
 
 func load(source Source, logger *slog.Logger) (*Files, error) {
@@ -42,7 +50,7 @@ func load(source Source, logger *slog.Logger) (*Files, error) {
 	f := &Files{source: source, log: logger}
 	f.current.Store(m)
 	f.fault.Store(new(""))
-	for _, e := range f.expiries() {
+	for _, e := range m.expiries {
 		if time.Now().After(e.At) {
 			logger.Warn("certificate has expired", "setting", e.Setting, "not_after", e.At)
 		}
@@ -75,31 +83,24 @@ func (f *Files) ClientTLS(host string) *tls.Config {
 	return settings
 }
 
-func (f *Files) expiries() (list []Expiry) {
-	m := f.current.Load()
-	fault := *f.fault.Load()
-	if m.pair != nil {
-		list = append(list, Expiry{f.source.Cert.Setting, m.chainEnd, fault})
-	}
-	if m.roots != nil {
-		list = append(list, Expiry{f.source.CA.Setting, m.rootsEnd, fault})
-	}
-	return list
-}
-
-// reloadIfChanged reloads the files if they differ from the content in use. It logs a fault if that is new, or if again is set.
-func (f *Files) reloadIfChanged(again bool) {
+// reloadIfChanged reloads the files if they differ from the content in use. Unless somebody has requested the reload,
+// it logs each error once, and the first failure is no fault yet: a renewal may have replaced only one file so far.
+func (f *Files) reloadIfChanged(requested bool) {
 	f.reloading.Lock()
 	defer f.reloading.Unlock()
 	err := f.reload()
 	if err == nil {
+		f.lastError = ""
 		f.fault.Store(new(""))
 		return
 	}
-	previous := f.fault.Swap(new(err.Error()))
-	if again || *previous != err.Error() {
+	if requested || f.lastError != "" {
+		f.fault.Store(new(err.Error()))
+	}
+	if requested || f.lastError != err.Error() {
 		f.log.Error("certificate not reloaded, the old one is still in use", "err", err)
 	}
+	f.lastError = err.Error()
 }
 
 func (f *Files) reload() error {
@@ -115,7 +116,6 @@ func (f *Files) reload() error {
 		return err
 	}
 	f.current.Store(next)
-	f.log.Info("certificate reloaded", "path", cmp.Or(f.source.Cert.Path, f.source.CA.Path),
-		"names", next.names(), "not_after", cmp.Or(next.chainEnd, next.rootsEnd))
+	f.log.Info("certificate reloaded", "path", f.source.main().Path, "names", next.names(), "not_after", next.expiries[0].At)
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/textfile"
@@ -44,10 +43,8 @@ type material struct {
 
 	pair     *tls.Certificate // nil without a certificate
 	chain    []*x509.Certificate
-	chainEnd time.Time
-
 	roots    *x509.CertPool // nil without authorities
-	rootsEnd time.Time
+	expiries []Expiry
 }
 
 func (s Source) parse(c content) (*material, error) {
@@ -59,7 +56,7 @@ func (s Source) parse(c content) (*material, error) {
 		}
 		m.pair = &pair
 		m.chain = parseCertificates(c.cert)
-		m.chainEnd = endOfChain(m.chain)
+		m.expiries = s.expiriesOfChain(m.chain)
 		m.server.Certificates = []tls.Certificate{pair}
 	}
 	if s.CA.Path != "" {
@@ -68,41 +65,11 @@ func (s Source) parse(c content) (*material, error) {
 			return nil, fmt.Errorf("%s: %w", s.CA.Setting, err)
 		}
 		m.roots = poolOf(authorities)
-		m.rootsEnd = s.endOfTrust(authorities, m.chain)
+		m.expiries = append(m.expiries, s.expiryOfTrust(authorities, m.chain))
 		m.server.ClientAuth = tls.RequireAndVerifyClientCert
 		m.server.ClientCAs = m.roots
 	}
 	return m, nil
-}
-
-func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
-
-// endOfChain returns when the first certificate of a chain expires. It ignores those that had expired before the leaf was
-// issued: files often keep an old cross-signed root, and clients verify the leaf without that root.
-func endOfChain(chain []*x509.Certificate) time.Time {
-	leaf := chain[0]
-	end := leaf.NotAfter
-	for _, issuer := range chain[1:] {
-		if issuer.NotAfter.After(leaf.NotBefore) && issuer.NotAfter.Before(end) {
-			end = issuer.NotAfter
-		}
-	}
-	return end
-}
-
-// endOfTrust returns when the last useful authority expires, because bundles often keep authorities that nobody uses.
-// With SharedCA, only the issuers of the own chain are useful.
-func (s Source) endOfTrust(authorities, chain []*x509.Certificate) time.Time {
-	var issuers []*x509.Certificate
-	for _, authority := range authorities {
-		if slices.ContainsFunc(chain, func(c *x509.Certificate) bool { return c.CheckSignatureFrom(authority) == nil }) {
-			issuers = append(issuers, authority)
-		}
-	}
-	if s.SharedCA && len(issuers) > 0 {
-		authorities = issuers
-	}
-	return slices.MaxFunc(authorities, byExpiry).NotAfter
 }
 
 // checkRenewal returns an error if the other side would refuse the certificate of next.
@@ -112,14 +79,15 @@ func (s Source) checkRenewal(next *material) error {
 	}
 	leaf := next.chain[0]
 	if time.Now().After(leaf.NotAfter) {
-		return fmt.Errorf("%s: the certificate has expired on %s", s.Cert.Path, leaf.NotAfter.Format(time.RFC3339))
+		return fmt.Errorf("%s: the certificate in %s has expired on %s", s.Cert.Setting, s.Cert.Path, leaf.NotAfter.Format(time.RFC3339))
 	}
 	if !s.SharedCA || next.roots == nil {
 		return nil
 	}
 	_, err := leaf.Verify(x509.VerifyOptions{Roots: next.roots, Intermediates: poolOf(next.chain[1:]), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 	if err != nil {
-		return fmt.Errorf("%s does not verify %s: %w", s.CA.Path, s.Cert.Path, err)
+		return fmt.Errorf("%s: no authority in %s verifies %s, so other members would refuse the certificate; add the missing authority or intermediate: %w",
+			s.Cert.Setting, s.CA.Path, s.Cert.Path, err)
 	}
 	return nil
 }

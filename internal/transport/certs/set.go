@@ -2,6 +2,7 @@ package certs
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -70,19 +71,22 @@ func (s *Set) Run(ctx context.Context) error {
 	}
 }
 
-// Expiry says until when the content that was loaded from a file is valid.
-type Expiry struct {
-	Setting string
-	At      time.Time
-	// Fault says why the changed files are not in use. It is empty if the last reload has succeeded.
-	Fault string
+// Faults returns the error of each reload that keeps failing, by the setting of the certificate. It does no I/O.
+func (s *Set) Faults() map[string]string {
+	faults := map[string]string{}
+	for _, f := range s.all() {
+		if fault := *f.fault.Load(); fault != "" {
+			faults[f.source.main().Setting] = fault
+		}
+	}
+	return faults
 }
 
-// Expiries returns an entry for each file with certificates, the earliest first. It does no I/O.
-func (s *Set) Expiries() (list []Expiry) {
+// Check returns an error for each certificate that [Set.Load] has accepted, but that a reload would refuse.
+func (s *Set) Check() error {
+	var faults []error
 	for _, f := range s.all() {
-		list = append(list, f.expiries()...)
+		faults = append(faults, f.source.checkRenewal(f.current.Load()))
 	}
-	slices.SortStableFunc(list, func(a, b Expiry) int { return a.At.Compare(b.At) })
-	return list
+	return errors.Join(faults...)
 }

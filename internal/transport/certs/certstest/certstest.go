@@ -52,10 +52,16 @@ type Pair struct{ Cert, Key []byte }
 // clients, that ends at some time.
 func (a *Authority) Issue(t testing.TB, serial int64, notAfter time.Time) Pair {
 	t.Helper()
+	return a.IssueFor(t, serial, time.Now().Add(-2*time.Hour), notAfter)
+}
+
+// IssueFor is like [Authority.Issue], but the certificate begins at notBefore.
+func (a *Authority) IssueFor(t testing.TB, serial int64, notBefore, notAfter time.Time) Pair {
+	t.Helper()
 	key := newKey(t)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(serial), Subject: pkix.Name{CommonName: "a test"},
-		NotBefore: time.Now().Add(-2 * time.Hour), NotAfter: notAfter,
+		NotBefore: notBefore, NotAfter: notAfter,
 		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},

@@ -1,0 +1,96 @@
+package monitoring
+
+import (
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs"
+	"github.com/rollcall-registry/rollcall/internal/transport/certs/certstest"
+)
+
+const day = 24 * time.Hour
+
+// warnerOf returns a warner whose tls.cert is pair, and the folder of the files.
+func warnerOf(t *testing.T, pair certstest.Pair) (w Warner, dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	var cfg certs.Config
+	cfg.Cert, cfg.Key = pair.Write(t, dir)
+	w.Certs = certs.NewSet(slog.New(slog.DiscardHandler))
+	if _, err := w.Certs.Load(cfg.Source()); err != nil {
+		t.Fatal(err)
+	}
+	return w, dir
+}
+
+// wantSeverity checks that the warner has one problem of a severity, or none if want is empty.
+func wantSeverity(t *testing.T, when string, w Warner, want problem.Severity) (p problem.Problem) {
+	t.Helper()
+	list := w.certificateProblems()
+	if len(list) > 0 {
+		p = list[0]
+	}
+	if len(list) > 1 || p.Severity != want {
+		t.Errorf("%s: got %+v, want the severity %q", when, list, want)
+	}
+	return p
+}
+
+func TestNoticeFollowsTheLifetimeOfACertificate(t *testing.T) {
+	for lifetime, notice := range map[time.Duration]time.Duration{
+		20 * time.Minute: 5 * time.Minute, day: 6 * time.Hour, 6 * day: 36 * time.Hour, 90 * day: 14 * day, 825 * day: 14 * day,
+	} {
+		t.Run(lifetime.String(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w, _ := warnerOf(t, certstest.NewAuthority(t).IssueFor(t, 1, time.Now(), time.Now().Add(lifetime)))
+				wantSeverity(t, "just issued", w, "")
+				time.Sleep(lifetime - notice - time.Second)
+				wantSeverity(t, "before the notice", w, "")
+				time.Sleep(time.Second)
+				wantSeverity(t, "overdue", w, problem.Warning)
+				time.Sleep(notice / 2)
+				if p := wantSeverity(t, "urgent", w, problem.Critical); !strings.Contains(p.Summary.EN, "expires at") {
+					t.Errorf("before the expiry: %s", p.Summary.EN)
+				}
+				time.Sleep(notice)
+				if p := wantSeverity(t, "expired", w, problem.Critical); !strings.Contains(p.Summary.EN, "expired at") {
+					t.Errorf("after the expiry: %s", p.Summary.EN)
+				}
+			})
+		})
+	}
+}
+
+func TestShortCertificateDoesNotHideItsIssuer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		issuer := certstest.NewAuthority(t) // valid for two hours, of which one is left
+		time.Sleep(50 * time.Minute)
+		pair := issuer.IssueFor(t, 1, time.Now(), time.Now().Add(8*time.Minute))
+		pair.Cert = slices.Concat(pair.Cert, issuer.PEM())
+		w, _ := warnerOf(t, pair)
+		wantSeverity(t, "only the issuer is overdue", w, problem.Critical)
+		time.Sleep(6 * time.Minute)
+		wantSeverity(t, "both are overdue", w, problem.Critical)
+	})
+}
+
+func TestRefusedReloadIsAProblem(t *testing.T) {
+	authority := certstest.NewAuthority(t)
+	end := time.Now().Add(90 * day)
+	w, dir := warnerOf(t, authority.Issue(t, 1, end))
+	next := authority.Issue(t, 2, end)
+	certstest.WriteFile(t, filepath.Join(dir, "key.pem"), next.Key)
+	w.Certs.Reload()
+	if p := wantSeverity(t, "with another key", w, problem.Warning); p.Subject != "tls.cert" || !strings.Contains(p.Cause.EN, "key.pem") {
+		t.Errorf("got %+v, want the setting and the file", p)
+	}
+	next.Write(t, dir)
+	w.Certs.Reload()
+	wantSeverity(t, "corrected", w, "")
+}
