@@ -41,11 +41,15 @@ type Authorizer struct {
 	unreported     notice // see [Caller.Report]
 	refusedDrains  notice
 	refusedClients refusedClients
+	keyUses        keyUses
 }
 
 // NewAuthorizer returns an Authorizer that checks credentials and permissions with guard.
 func NewAuthorizer(guard *Guard, audit Audit, logger *slog.Logger) *Authorizer {
-	return &Authorizer{guard: guard, audit: audit, log: logger.With("component", "auth")}
+	return &Authorizer{
+		guard: guard, audit: audit, log: logger.With("component", "auth"),
+		keyUses: keyUses{since: guard.now(), byKey: map[string]*keyRecord{}},
+	}
 }
 
 // Authorize verifies the credentials of a request and checks its permission. If it refuses, it

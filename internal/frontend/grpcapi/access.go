@@ -44,6 +44,7 @@ func (x *call) authorize() (allowed bool, err error) {
 	var refusal *auth.Error
 	x.caller, refusal = a.authorizer.Authorize(credentials, need)
 	x.client.noteCaller(x.caller)
+	x.client.signers.note(x.caller)
 	if refusal != nil {
 		x.deny(refusal)
 	}

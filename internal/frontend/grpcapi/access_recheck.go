@@ -43,9 +43,11 @@ func (c *client) rightsOf(caller auth.Caller) *auth.Rights {
 	return rights
 }
 
-// recheckAccess suspends and resumes subscriptions by the current permissions.
+// recheckAccess suspends and resumes subscriptions by the current permissions. It also records that open connections
+// still use their access keys.
 func (a *API) recheckAccess() {
 	for _, c := range a.snapshot() {
+		c.signers.renew()
 		c.recheckListens()
 		if c.rightsAreUnchanged() {
 			continue

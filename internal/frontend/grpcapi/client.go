@@ -31,7 +31,8 @@ type client struct {
 	// registered.
 	identity atomic.Pointer[identity]
 	// caller is the sender of the last request with valid credentials; nil if there is none.
-	caller atomic.Pointer[auth.Caller]
+	caller  atomic.Pointer[auth.Caller]
+	signers signers
 	// shared is set when several clients use the connection.
 	shared atomic.Pointer[sharedConn]
 	warned atomic.Bool // whether clients that cannot be distinguished were logged

@@ -1,0 +1,117 @@
+package auth
+
+import (
+	"maps"
+	"net/netip"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	// requestInUse is how long a key is in use after an HTTP request. A running SDK sends one at least every 30 s.
+	requestInUse = 2 * time.Minute
+	// MaxKeyClients limits the HTTP clients that are remembered for one key.
+	MaxKeyClients = 128
+)
+
+// KeyUse is what this server has seen of an access key since its start.
+type KeyUse struct {
+	Last time.Time
+	// Clients have lately sent HTTP requests with the key.
+	Clients []KeyClient
+}
+
+// KeyClient is a client that signs with an access key. App may be empty.
+type KeyClient struct {
+	Address netip.Addr
+	App     string
+}
+
+// keyUses records the uses of access keys. They are only in memory, because a request must not write to the log.
+type keyUses struct {
+	since time.Time
+
+	mu    sync.Mutex // guards byKey and its values
+	byKey map[string]*keyRecord
+}
+
+type keyRecord struct {
+	last    time.Time
+	clients map[KeyClient]*time.Time // the last request of each
+}
+
+func (r *keyRecord) forgetClients(now time.Time) {
+	maps.DeleteFunc(r.clients, func(_ KeyClient, at *time.Time) bool { return now.Sub(*at) >= requestInUse })
+}
+
+// AccessKey returns the ID of the access key that the caller has signed with, or "".
+func (c Caller) AccessKey() string {
+	if c.id.method != byAccessKey {
+		return ""
+	}
+	return c.id.credential
+}
+
+// NoteKeyUse records that the caller's access key, if it has one, is used now.
+func (c Caller) NoteKeyUse() { c.NoteKeyRequest(KeyClient{}) }
+
+// NoteKeyRequest is like [Caller.NoteKeyUse] for an HTTP request, whose client has no connection to be found by.
+func (c Caller) NoteKeyRequest(client KeyClient) {
+	key := c.AccessKey()
+	if key == "" {
+		return
+	}
+	now := c.by.guard.now()
+	c.by.keyUses.mu.Lock()
+	defer c.by.keyUses.mu.Unlock()
+	r := c.by.recordOf(key)
+	r.last = now
+	if client.Address.IsValid() {
+		r.noteClient(client, now)
+	}
+}
+
+// recordOf returns the record of a key. A new record replaces those of deleted keys. The caller holds keyUses.mu.
+func (a *Authorizer) recordOf(key string) *keyRecord {
+	records := a.keyUses.byKey
+	if records[key] == nil {
+		maps.DeleteFunc(records, func(id string, _ *keyRecord) bool {
+			_, exists := a.guard.dir.accessKey(id)
+			return !exists
+		})
+		records[key] = &keyRecord{clients: map[KeyClient]*time.Time{}}
+	}
+	return records[key]
+}
+
+func (r *keyRecord) noteClient(client KeyClient, now time.Time) {
+	client.App = client.App[:min(len(client.App), maxText)]
+	// An assignment to the map would also replace its key, with the memory of the request.
+	if at, known := r.clients[client]; known {
+		*at = now
+		return
+	}
+	r.forgetClients(now)
+	if len(r.clients) < MaxKeyClients {
+		client.App = strings.Clone(client.App)
+		r.clients[client] = new(now)
+	}
+}
+
+// KeyUses returns the uses of access keys by ID, and the time since which they are recorded.
+func (a *Authorizer) KeyUses() (uses map[string]KeyUse, since time.Time) {
+	now := a.guard.now()
+	a.keyUses.mu.Lock()
+	defer a.keyUses.mu.Unlock()
+	uses = make(map[string]KeyUse, len(a.keyUses.byKey))
+	for key, r := range a.keyUses.byKey {
+		r.forgetClients(now)
+		use := KeyUse{Last: r.last}
+		for client := range r.clients {
+			use.Clients = append(use.Clients, client)
+		}
+		uses[key] = use
+	}
+	return uses, a.keyUses.since
+}
