@@ -18,6 +18,13 @@ const copyAuthor = "nacos_namespace_migrate"
 
 func (r *row) isCopy() bool { return r.values["src_user"] == copyAuthor }
 
+// servedByNacos3 reports whether Nacos 3 has taken over a table. The author of a copy alone does not show that: a table
+// without rows of "public" was edited or exported since, and Nacos 3 copies all its rows again when it starts.
+func servedByNacos3(rows []*row) bool {
+	isPublic := func(r *row) bool { return r.values["tenant_id"] == "public" }
+	return slices.ContainsFunc(rows, (*row).isCopy) && slices.ContainsFunc(rows, isPublic)
+}
+
 // mayBeNewerThan reports whether the dump shows that r was changed after other, or states times that cannot be compared.
 func (r *row) mayBeNewerThan(other *row) bool {
 	ours, theirs := r.values["gmt_modified"], other.values["gmt_modified"]
@@ -56,8 +63,8 @@ func (d *Dump) withoutDeadRows(rows []*row, prefer Side) []*row {
 	for _, r := range rows {
 		switch partner := served[r.key()]; {
 		case r.side() == PublicSide:
-		case partner == nil && (r.isCopy() || prefer == PublicSide):
-			leaveOut(r, `the configuration no longer exists in "public"`)
+		case partner == nil && (prefer == PublicSide || prefer == "" && r.isCopy()):
+			leaveOut(r, "the configuration no longer exists in \"public\"; `rollcall config import --prefer empty` takes it")
 		case partner == nil:
 			d.Notes = append(d.Notes, r.name()+" has only a row with an empty tenant_id, which Nacos 3 does not serve. "+
 				"The configuration may have been deleted; `rollcall config import --prefer public` leaves it out")

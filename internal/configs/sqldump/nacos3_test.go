@@ -23,7 +23,7 @@ func TestRowsOfNacos3(t *testing.T) {
 		served + older:  {"served skipped", "served skipped", "older skipped warned"},
 		newer + served:  {"asks", "served skipped", "newer skipped warned"},
 		zoned + served:  {"asks", "served skipped", "zoned skipped warned"},
-		copied:          {" skipped", " skipped", " skipped"},
+		copied:          {" skipped", " skipped", "copy warned"},
 		older:           {"older warned", " skipped", "older warned"},
 	} {
 		for n, prefer := range []Side{"", PublicSide, EmptySide} {
@@ -41,6 +41,20 @@ func TestRowsOfNacos3(t *testing.T) {
 			got += strings.Repeat(" skipped", len(d.Skipped)) + strings.Repeat(" warned", len(d.Notes))
 			if got != want[n] {
 				t.Errorf("%s, prefer %q: got %q, want %q", rows, prefer, got, want[n])
+			}
+		}
+	}
+}
+
+// Nacos 3 copies the rows of such a dump to "public" when it starts, whoever their author is.
+func TestDumpWithoutPublicRowsIsWhole(t *testing.T) {
+	const dump = "INSERT INTO config_info (data_id,group_id,tenant_id,content,src_user) VALUES " +
+		"('auth','G','','x','nacos'),('gateway','G','','x','nacos_namespace_migrate')"
+	for rows, want := range map[string]int{"": 2, ",('auth','G','dev','x','nacos')": 3} {
+		for _, prefer := range []Side{"", PublicSide, EmptySide} {
+			d, err := Read(strings.NewReader(dump+rows+";"), Options{Prefer: prefer})
+			if err != nil || len(d.Configs) != want || len(d.Skipped) != 0 || len(d.Notes) != 0 {
+				t.Errorf("further rows %q, prefer %q: got %+v, %v; want %d configurations and no remarks", rows, prefer, d, err, want)
 			}
 		}
 	}

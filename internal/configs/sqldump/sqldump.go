@@ -95,7 +95,7 @@ func (p *parser) dump(o Options) (*Dump, error) {
 	if err != nil {
 		return nil, err
 	}
-	usedByNacos3 := slices.ContainsFunc(p.table(database, configsTable).rows, (*row).isCopy)
+	usedByNacos3 := servedByNacos3(p.table(database, configsTable).rows)
 	tagRows := map[catalog.Key][]*row{}
 	for _, r := range p.table(database, tagsTable).rows {
 		tagRows[r.key()] = append(tagRows[r.key()], r)
