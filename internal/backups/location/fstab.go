@@ -17,17 +17,31 @@ func MissingMount(root fs.FS, folder string) string {
 		return ""
 	}
 	wanted := wantedPoints(root)
-	for i, point := range wanted {
-		if resolved, err := filepath.EvalSymlinks(point); err == nil {
-			wanted[i] = resolved
-		}
-	}
+	wanted = append(wanted, resolvedPoints(wanted, folder)...)
 	for ; path != filepath.Dir(path) && !slices.Contains(mounted, path); path = filepath.Dir(path) {
 		if slices.Contains(wanted, path) {
 			return path
 		}
 	}
 	return ""
+}
+
+// resolvedPoints returns the mount points on the path to a folder, without symbolic links. It touches no other
+// mount point, because any share can hang.
+func resolvedPoints(points []string, folder string) (resolved []string) {
+	path, err := filepath.Abs(folder)
+	if err != nil {
+		return nil
+	}
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if !slices.Contains(points, path) {
+			continue
+		}
+		if target, err := filepath.EvalSymlinks(path); err == nil {
+			resolved = append(resolved, target)
+		}
+	}
+	return resolved
 }
 
 // wantedPoints returns the mount points in fstab.
