@@ -96,7 +96,7 @@ func BenchmarkCompress(b *testing.B) {
 	b.SetBytes(int64(len(lines)))
 	b.ReportAllocs()
 	for err == nil && b.Loop() {
-		_, err = encoder.encode(lines)
+		_, err = encoder.encode(lines, false)
 	}
 	if err != nil {
 		b.Fatal(err)

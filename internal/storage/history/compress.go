@@ -121,12 +121,14 @@ func writeFrames(out io.Writer, original string, length int64, afterFrame func(t
 	if err != nil {
 		return 0, err
 	}
+	rest := length
 	for lines, err := range blocks(in, length, min(max(length/minFrames, minFrameBytes), maxFrameBytes), false) {
 		if err != nil {
 			return 0, err
 		}
 		began := time.Now()
-		encoded, err := encoder.encode(lines)
+		rest -= int64(len(lines))
+		encoded, err := encoder.encode(lines, rest > 0)
 		if err != nil {
 			return 0, err
 		}

@@ -174,6 +174,30 @@ func TestDamageEndsWithItsFrame(t *testing.T) {
 	}
 }
 
+func TestFileCutShortIsDamaged(t *testing.T) {
+	const records = 200
+	cfg, _, whole := compressed(t, records)
+	put(t, cfg.Dir, records+1, header(time.Now()))
+	frames, _, err := new(frameReader).list(bytes.NewReader(whole), nil)
+	must(t, err)
+	lengths := []int64{int64(len(whole))}
+	for _, f := range frames {
+		lengths = append(lengths, f.offset, f.offset+100, f.offset+int64(frameHeadBytes)+10, f.offset+f.size-1)
+	}
+	last := registration(records - 1)
+	for _, length := range lengths {
+		must(t, os.WriteFile(compressedPath(cfg.Dir, 1), whole[:length], 0o600))
+		h := newTestLog(t, cfg, 0)
+		for _, f := range []Filter{{IP: last.Instance.IP}, {Since: time.UnixMilli(last.At.Wall)}} {
+			page, err := h.Query(t.Context(), f)
+			must(t, err)
+			if isCut := length < int64(len(whole)); (page.Damaged > 0) != isCut {
+				t.Errorf("%d of %d bytes, %+v: damaged is %d", length, len(whole), f, page.Damaged)
+			}
+		}
+	}
+}
+
 func TestIndexSkipsOnlyFramesWithoutMatches(t *testing.T) {
 	cfg := quick(t.TempDir())
 	cfg.BacklogBytes = 16 << 20
@@ -260,7 +284,7 @@ func FuzzFrames(f *testing.F) {
 	encoder, err := newFrameEncoder()
 	must(f, err)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		encoded, err := encoder.encode(data)
+		encoded, err := encoder.encode(data, false)
 		must(t, err)
 		file := bytes.NewReader(slices.Concat(encoded, data))
 		var r frameReader

@@ -16,7 +16,11 @@ import (
 //	frameMagic | size, text size, first, last, earliest, latest (8 bytes each) | index | CRC-32C | compressed lines
 const (
 	// frameMagic is the gzip header up to the summary: an extra field of 1,080 bytes, with the subfield "RC" of 1,076.
-	frameMagic      = "\x1f\x8b\x08\x04\x00\x00\x00\x00\x04\xff" + "\x38\x04" + "RC\x34\x04"
+	frameMagic = "\x1f\x8b\x08\x04\x00\x00\x00\x00\x04\xff" + "\x38\x04" + "RC\x34\x04"
+	// frameSequelAt is the place of gzip's hint at the compression level, which no reader needs. It has the value
+	// frameSequel if another frame follows. Files of v0.7.0 lack that mark.
+	frameSequelAt   = 8
+	frameSequel     = 0
 	gzipHeaderBytes = 12 // up to the content of the extra field
 	frameIndexAt    = len(frameMagic) + 6*8
 	frameChecksumAt = frameIndexAt + len(index{})
@@ -29,6 +33,7 @@ type frame struct {
 	textSize     int64  // of the lines
 	first, last  uint64 // sequence numbers; 0 if no record is intact
 	times        span
+	hasSequel    bool // another frame was written after it
 	isWanted     bool // the index has passed the reader's test
 }
 
@@ -44,7 +49,7 @@ func newFrameEncoder() (*frameEncoder, error) {
 }
 
 // encode returns a frame, which is valid until the next call. Damaged lines stay as they are.
-func (e *frameEncoder) encode(lines []byte) ([]byte, error) {
+func (e *frameEncoder) encode(lines []byte, hasSequel bool) ([]byte, error) {
 	e.out.Reset()
 	e.zipper.Reset(&e.out)
 	e.zipper.Extra = make([]byte, frameHeadBytes-gzipHeaderBytes) // room for the summary, which needs the size
@@ -55,6 +60,9 @@ func (e *frameEncoder) encode(lines []byte) ([]byte, error) {
 	encoded := e.out.Bytes()
 	f, terms := summarize(lines)
 	head := append(encoded[:0], frameMagic...)
+	if hasSequel {
+		head[frameSequelAt] = frameSequel
+	}
 	for _, n := range []uint64{uint64(len(encoded)), uint64(len(lines)), f.first, f.last, uint64(f.times.min), uint64(f.times.max)} {
 		head = binary.LittleEndian.AppendUint64(head, n)
 	}
@@ -89,6 +97,7 @@ func parseFrameHead(head []byte) (f frame, ok bool) {
 	}
 	number := func(n int) uint64 { return binary.LittleEndian.Uint64(head[len(frameMagic)+8*n:]) }
 	f = frame{size: int64(number(0)), textSize: int64(number(1)), first: number(2), last: number(3)}
+	f.hasSequel = head[frameSequelAt] == frameSequel
 	f.times = span{min: int64(number(4)), max: int64(number(5)), known: f.last != 0}
 	return f, f.size > int64(frameHeadBytes) && f.size <= maxBacklog && f.textSize <= maxBacklog
 }
@@ -101,7 +110,8 @@ type frameReader struct {
 	text     bytes.Buffer
 }
 
-// list returns the frames of a file, and the number of damaged places between them. A nil test wants all frames.
+// list returns the frames of a file, and the number of damaged places between and after them. A nil test wants
+// all frames.
 func (r *frameReader) list(file io.ReaderAt, test func(*index) bool) (frames []frame, damaged int, err error) {
 	isInDamage := false
 	for offset := int64(0); ; {
@@ -110,6 +120,9 @@ func (r *frameReader) list(file io.ReaderAt, test func(*index) bool) (frames []f
 			return nil, 0, err
 		}
 		if n == 0 {
+			if !isInDamage && isCutShort(file, frames) {
+				damaged++
+			}
 			return frames, damaged, nil
 		}
 		f, ok := parseFrameHead(r.head[:n])
@@ -127,6 +140,16 @@ func (r *frameReader) list(file io.ReaderAt, test func(*index) bool) (frames []f
 		frames = append(frames, f)
 		offset += f.size
 	}
+}
+
+// isCutShort reports whether a file with these frames has lost its end.
+func isCutShort(file io.ReaderAt, frames []frame) bool {
+	if len(frames) == 0 {
+		return true
+	}
+	last := &frames[len(frames)-1]
+	n, _ := file.ReadAt(make([]byte, 1), last.offset+last.size-1) // a byte that cannot be read is lost too
+	return n == 0 || last.hasSequel
 }
 
 // nextCandidate returns the first place after the start of b at which a frame may begin.

@@ -229,9 +229,10 @@ func (s *scan) block(p *part, block []byte, seen *lineStats, end *scanned) (done
 
 // saveLineStats adds what a scan found out about a segment: its number of damaged lines,
 // which is logged if it has grown, and its time range if the scan read the complete segment.
+// The times of damaged records are unknown, so no query may skip their segment by its range.
 func (l *Log) saveLineStats(s *segment, seen lineStats, complete bool) {
 	l.mu.Lock()
-	if complete && !s.times.known {
+	if complete && seen.damaged == 0 && !s.times.known {
 		s.times = seen.times
 	}
 	path := s.path
