@@ -1,30 +1,41 @@
-# The budgets for reads of a configuration on three members. The input is the JSON of run.sh.
-# Budgets that compare with r-nacos are checked only if the run includes it.
+# The budgets for single calls: no worse than the last release. The input is the JSON of run.sh.
+# Budgets that compare with the release are checked only if the run includes it.
 
-def per_second: .done / .seconds;
-def at_most($name; $limit): {$name, value: ., limit: "at most \($limit)", kept: (. <= $limit)};
-def at_least($name; $limit): {$name, value: ., limit: "at least \($limit)", kept: (. >= $limit)};
+def at_most($name; $limit): {$name, value: ., $limit, kept: (. != null and . <= $limit)};
 
-# An idle member also writes a page now and then, so the budget for bytes is not 0. A commit takes over 12 KiB.
-def own_budgets: .process.written_per_unit | at_most("bytes written for each"; 256);
+# A figure may exceed that of the release by a tenth, and by its noise.
+def beside($release; figure; $name; $noise):
+  figure as $own
+  | ($release | figure) as $other
+  | if $own > 0 and $other > 0 then $own / $other else null end
+  | at_most("\($name) over that of the release"; 1.1 + $noise);
 
-def budgets_beside($other):
-  if .config.rate then
-    (.times[0].p50_us / $other.times[0].p50_us | at_most("median over that of r-nacos"; 1.5)),
-    (.process.cpu_per_unit_us / $other.process.cpu_per_unit_us | at_most("processor time over that of r-nacos"; 1.5))
+def budgets_beside($release):
+  if .config.workload == "fill" then
+    beside($release; .process.resident_after; "memory"; 0.1)
+  elif .config.rate then # a server that is mostly idle varies more
+    beside($release; .process.cpu_per_unit_us; "processor time"; 0.4), beside($release; .times[0].p50_us; "median"; 0.4)
   else
-    per_second / ($other | per_second) | at_least("reads a second over those of r-nacos"; 1.5)
+    beside($release; .process.cpu_per_unit_us; "processor time"; 0.2)
   end;
 
-def title: "\(.server), \(if .config.rate then "\(.config.rate) reads a second" else "\(.config.connections) reads at a time" end)";
+# A read in a cluster commits nothing. An idle member also writes a page now and then, so the budget is not 0. A commit takes over 12 KiB.
+def own_budgets:
+  select(.config.workload == "config-read" and .server != "rollcall") | .process.written_per_unit | at_most("bytes written for each"; 256);
 
-[.results[] | select(.config.workload == "config-read")] as $reads
+def title:
+  "\(.server), \(.config.workload) over \(.config.protocol), "
+  + if .config.rate then "\(.config.rate) a second" else "\(.config.connections) at a time" end;
+
+def rounded: if . == null then "unknown" else . * 100 | round / 100 end;
+
+.results as $all
 | [
-    $reads[]
+    $all[]
     | select(.server | startswith("rollcall"))
     | . as $own
-    | own_budgets, budgets_beside($reads[] | select(.config == $own.config and .server == ($own.server | sub("rollcall"; "r-nacos"))))
+    | own_budgets, budgets_beside($all[] | select(.config == $own.config and .server == ($own.server | sub("rollcall"; "release"))))
     | .title = ($own | title)
   ]
-| (.[] | "\(if .kept then "ok    " else "MISSED" end) \(.title): \(.name) \(.value * 100 | round / 100), \(.limit)"),
+| (.[] | "\(if .kept then "ok    " else "MISSED" end) \(.title): \(.name) \(.value | rounded), at most \(.limit | rounded)"),
   (select(all(.kept) | not) | "a budget was missed\n" | halt_error(1))

@@ -9,7 +9,7 @@
 # SCENARIO  the workloads (server.yaml or cluster.yaml beside this script); memory.yaml measures memory
 # NET       the first two numbers of the addresses of the servers (127.0)
 # RESULTS   a file in which the JSON stays
-# With three members, it needs jq and fails if a result is outside budgets.jq.
+# It needs jq, and fails if a result is outside budgets.jq.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
 # shellcheck source=bench/servers.sh
@@ -17,12 +17,13 @@ source "$here/../servers.sh"
 
 case ${1:-} in
 1) scenario=server.yaml cores=0 load_cores=1 ;;
-3) scenario=cluster.yaml cores='' load_cores='' && hash jq ;;
+3) scenario=cluster.yaml cores='' load_cores='' ;;
 *)
 	sed -n '2,12s/^# \?//p' "$0" >&2
 	exit 2
 	;;
 esac
+hash jq
 size=$1
 rollcall=${2:?name the rollcall binary}
 shift 2
@@ -76,7 +77,5 @@ if [[ ${RELEASE:-} ]]; then add_registry 2 release "$RELEASE"; fi
 if [[ ${RNACOS:-} ]]; then add_registry 3 r-nacos "$RNACOS"; fi
 
 ${load_cores:+taskset -c "$load_cores"} "$rollcall" bench --scenario "${SCENARIO:-$here/$scenario}" --save "$results" "${targets[@]}" "$@"
-if ((size > 1)); then
-	echo
-	jq -r -f "$here/budgets.jq" "$results"
-fi
+echo
+jq -r -f "$here/budgets.jq" "$results"
