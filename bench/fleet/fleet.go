@@ -32,8 +32,8 @@ const (
 type fleet struct {
 	options
 	random  *rand.Rand
-	roles   []*role // the providers of the hot service are first
-	running []*process
+	roles   []*role    // the providers of the hot service are first
+	running []*process // by role; nil after a kill
 	configs []string
 	hot     *service
 	admin   *client // publishes
@@ -44,6 +44,7 @@ type fleet struct {
 	unzipper *unzipper // nil if the clients do not accept gzip
 
 	byID      [maxProcesses]atomic.Pointer[process]
+	killed    [maxProcesses]atomic.Bool
 	current   atomic.Pointer[stats]
 	token     atomic.Pointer[string]
 	revision  atomic.Int32 // of the common configuration
@@ -177,6 +178,9 @@ func (f *fleet) incomplete(limit int) int {
 func (f *fleet) printIncomplete(phase string) {
 	left := 10
 	for _, p := range f.running {
+		if p == nil {
+			continue
+		}
 		if lack := p.lack(); lack != nil && left > 0 {
 			left--
 			fmt.Fprintf(os.Stderr, "%s: %s at %s is incomplete: %v\n", phase, p.app, p.address, lack)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,7 +20,7 @@ func TestSmallFleet(t *testing.T) {
 			t.Parallel()
 			f := newFleet(options{
 				servers: []netip.AddrPort{netip.MustParseAddrPort(servertest.New(t).Addr())},
-				gzip:    gzip, scale: 0.004, hotSize: 10, rounds: 1, seed: 1,
+				gzip:    gzip, scale: 0.004, hotSize: 10, rounds: 1, kills: 2, seed: 1,
 				startTime: time.Second, patience: 2 * time.Minute,
 			})
 			if err := f.prepare(t.Context()); err != nil {
@@ -27,8 +28,10 @@ func TestSmallFleet(t *testing.T) {
 			}
 			defer func() {
 				for _, p := range f.running {
-					p.stop()
-					<-p.ended
+					if p != nil {
+						p.stop()
+						<-p.ended
+					}
 				}
 			}()
 			for _, p := range []phase{{"start", f.start}, {"redeploy", f.redeploy}, {"publish", f.publishCommon}} {
@@ -42,6 +45,9 @@ func TestSmallFleet(t *testing.T) {
 			// A client that reconnects loses its instances. On a starved machine its own health checks time out.
 			if n := s.falseRemovals.Load(); n > 0 && s.reconnects.Load() == 0 {
 				t.Errorf("%d lists lacked a running instance", n)
+			}
+			if f.survive("true") == never || f.listsWithKilled() > 0 || s.killed.Load() != 2 || s.departures.count() == 0 {
+				t.Errorf("%d killed providers have left %d lists, and are still in %d", s.killed.Load(), s.departures.count(), f.listsWithKilled())
 			}
 			if wire, lists := s.bytes.Load(), s.listBytes.Load(); gzip != (wire < lists/2) {
 				t.Errorf("%d bytes were sent for %d bytes of lists", wire, lists)
@@ -65,5 +71,45 @@ func TestOlderListIsIgnored(t *testing.T) {
 	s.receive([]byte(`{"hosts":[],"lastRefTime":8}`))
 	if !s.complete() {
 		t.Error(s.difference())
+	}
+}
+
+// A list is right with a killed provider, also if that is unhealthy. The time until it leaves is measured apart.
+func TestKilledProviderIsNoWrongList(t *testing.T) {
+	f := newFleet(options{servers: make([]netip.AddrPort, 1), scale: 0.004})
+	orders := &service{name: "orders"}
+	running := f.newProcess(&role{})
+	killed := f.newProcess(&role{})
+	f.lastID = healthSample - 1
+	f.running[0] = f.newProcess(&role{subscribes: []*service{orders}})
+	s := f.running[0].subscriptions[orders.name]
+	orders.change(running, true)
+	orders.change(killed, true)
+	s.receive([]byte(`{"hosts":["~1","~2"]}`))
+	killed.leaving.Store(true)
+	f.noteKilled(killed, []*service{orders})
+	if !s.complete() || f.listsWithKilled() != 1 {
+		t.Errorf("after the kill, %d lists have the provider: %v", f.listsWithKilled(), s.difference())
+	}
+	for _, tt := range []struct {
+		hosts    string
+		complete bool
+		stale    int
+	}{
+		{`{"healthy":true,"pod":"~1"},{"healthy":false,"pod":"~2"}`, true, 1},
+		{`{"healthy":false,"pod":"~2"},{"healthy":true,"pod":"~1"}`, true, 1},
+		{`{"healthy":false,"pod":"~2"},{"healthy":false,"pod":"~1"}`, false, 1},
+		{`{"healthy":true,"pod":"~1"}`, true, 0},
+	} {
+		list := []byte(`"hosts":[` + tt.hosts + `],"lastRefTime":1,"checksum":"` + strings.Repeat("0", 32) + `"}`)
+		for _, body := range [][]byte{list, condense(list)} {
+			s.receive(body)
+			if s.complete() != tt.complete || f.listsWithKilled() != tt.stale {
+				t.Errorf("%s: complete %t, and %d lists have the provider; want %t and %d", body, s.complete(), f.listsWithKilled(), tt.complete, tt.stale)
+			}
+		}
+	}
+	if got := f.stats(); got.departures.count() != 1 || got.falseRemovals.Load() != 0 {
+		t.Errorf("got %d departures and %d false removals, want 1 and 0", got.departures.count(), got.falseRemovals.Load())
 	}
 }

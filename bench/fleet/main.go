@@ -23,6 +23,7 @@ type options struct {
 	seed           uint64
 	hotSize        int
 	rounds         int
+	kills          int
 	grpcOffset     uint
 	faults         []fault
 	lastCommand    string
@@ -46,6 +47,7 @@ func main() {
 	flag.Uint64Var(&o.seed, "seed", 1, "seed for contents, subscriptions and the order of starts")
 	flag.IntVar(&o.hotSize, "hot", 0, "instances of the hot service (default 400, and fewer below scale 0.2)")
 	flag.IntVar(&o.rounds, "rounds", 8, "batches of a redeployment")
+	flag.IntVar(&o.kills, "kill", 4, "providers that stop during each fault, without deregistering")
 	flag.DurationVar(&o.startTime, "start", 30*time.Second, "time within which all processes start")
 	flag.DurationVar(&o.restTime, "rest", time.Minute, "length of the phase rest")
 	flag.DurationVar(&o.watchTime, "watch", time.Minute, "how long to watch after the command of a fault")
@@ -182,6 +184,13 @@ func measure(f *fleet, p phase, meters []*meter) (r result, ok bool) {
 	add("false_removals", "%d", s.falseRemovals.Load())
 	add("unhealthy_lists", "%d", s.unhealthyLists.Load())
 	add("older_lists", "%d", s.olderLists.Load())
+	add("killed", "%d", s.killed.Load())
+	stale := f.listsWithKilled()
+	if stale > 0 {
+		add("left_ms", "never(%d)", stale)
+	} else {
+		add("left_ms", "%s", &s.departures)
+	}
 	add("reconnects", "%d", s.reconnects.Load())
 	add("failed_connects", "%d", s.failedConnects.Load())
 	add("errors", "%d", s.errors.Load())
@@ -190,7 +199,7 @@ func measure(f *fleet, p phase, meters []*meter) (r result, ok bool) {
 	load, _ := os.ReadFile("/proc/loadavg")
 	average, _, _ := strings.Cut(string(load), " ")
 	add("load", "%s", average)
-	return r, took != never && s.falseRemovals.Load() == 0
+	return r, took != never && s.falseRemovals.Load() == 0 && stale == 0
 }
 
 func printTable(results []result) {

@@ -105,7 +105,7 @@ func (f *fleet) replaceNext(delay time.Duration) {
 // still send health checks, so the server cannot tell them by their silence.
 func (f *fleet) redeployWithStalls() time.Duration {
 	candidates := slices.DeleteFunc(slices.Clone(f.running[f.hotSize:]), func(p *process) bool {
-		return p.subscriptions[f.hot.name] == nil || len(p.provides) == 0
+		return p == nil || p.subscriptions[f.hot.name] == nil || len(p.provides) == 0
 	})
 	stalled := sample(f.random, candidates, int(stalledShare*float64(len(f.running))))
 	resume := make(chan struct{})
@@ -144,9 +144,12 @@ func runShell(command string) error {
 
 // survive runs the command, and watches the fleet until long enough after its end for wrong
 // expiries to show. The time counts from the start of the command to the last moment at which
-// something was missing. At the end it redeploys one process, to see that pushes still arrive.
+// something was missing. Some providers are killed meanwhile. At the end it redeploys one process, to see
+// that pushes still arrive.
 func (f *fleet) survive(command string) time.Duration {
 	began, lastBad := now(), now()
+	ended := make(chan struct{})
+	awaitKills := f.killDuring(ended)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -154,6 +157,8 @@ func (f *fleet) survive(command string) time.Duration {
 			f.stats().fail("command", err)
 		}
 		fmt.Fprintf(os.Stderr, "the command took %.1f s\n", (now() - began).Seconds())
+		close(ended)
+		awaitKills()
 		time.Sleep(f.watchTime)
 	}()
 	for watching := true; watching; {
@@ -172,6 +177,7 @@ func (f *fleet) survive(command string) time.Duration {
 		}
 		lastBad = now()
 	}
+	f.awaitDepartures()
 	f.replaceNext(0)
 	if f.settle() == never {
 		return never

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -90,10 +91,11 @@ func condense(text []byte) []byte {
 		return bytes.Clone(text)
 	}
 	short := fmt.Appendf(nil, `"lastRefTime":%s,`, jsonValue(text, "lastRefTime"))
-	if hasUnhealthy(text) {
-		short = append(short, `"healthy":false,`...)
-	}
+	unhealthy := unhealthyIn(text)
 	for _, id := range appendMarked(nil, text) {
+		if slices.Contains(unhealthy, id) {
+			short = append(short, `"healthy":false,`...)
+		}
 		short = strconv.AppendInt(append(short, marker), int64(id), 10)
 	}
 	omitted := len(text) - len(short) - omittedLen

@@ -51,7 +51,7 @@ func TestCondense(t *testing.T) {
 	list := `"hosts":[` + strings.Repeat(`{"healthy":false,"pod":"~12"},`, 100) + `{}],"lastRefTime":77}}`
 	short := condense([]byte(list))
 	ids := appendMarked(nil, short)
-	if len(ids) != 100 || ids[99] != 12 || !hasUnhealthy(short) || string(jsonValue(short, "lastRefTime")) != "77" || fullSize(short) != len(list) {
+	if len(ids) != 100 || ids[99] != 12 || len(unhealthyIn(short)) != 100 || string(jsonValue(short, "lastRefTime")) != "77" || fullSize(short) != len(list) {
 		t.Errorf("got %s for a list of %d bytes", short, len(list))
 	}
 }
