@@ -44,6 +44,11 @@ func TestReleasedStandaloneWithAccountsOpens(t *testing.T) {
 					checkAnswers(t, s.URL(), []answer{
 						{"the history", "/rollcall/v1/history?service=carts&kind=removed", []string{`"ip":"127.13.9.11"`}},
 					})
+					if files.format >= 6 {
+						checkAnswers(t, s.URL(), []answer{
+							{"the audit trail", "/rollcall/v1/history?kind=audit&dataId=leaked.yaml", []string{`"leaked.yaml"`}},
+						})
+					}
 					s.Stop(t)
 				}
 			})
@@ -120,6 +125,7 @@ func forEachRelease(t *testing.T, folder string, test func(*testing.T, release))
 		recorded(t, 3, strings.Replace(folder, "standalone", "primary", 1)),
 		recorded(t, 4, strings.Replace(folder, "standalone", "primary", 1)),
 		recorded(t, 5, strings.Replace(folder, "standalone", "primary", 1)),
+		recorded(t, 6, strings.Replace(folder, "standalone", "primary", 1)),
 	} {
 		t.Run("format "+strconv.Itoa(files.format), func(t *testing.T) {
 			t.Parallel()
@@ -227,6 +233,11 @@ func checkDecisions(t *testing.T, base string, files release) {
 		{"the settings in force", "/rollcall/v1/settings", []string{`"recorded":true`, `"name":"site","inForce":"east"`}},
 		{"the weight of an instance of a gRPC client", "/nacos/v1/ns/instance/list?serviceName=mail", []string{`"weight":7.0`}},
 	})
+	if files.format >= 6 {
+		checkAnswers(t, base, []answer{
+			{"the entries of a port", "/nacos/v1/ns/instance/list?serviceName=stock", []string{`"protocol":"dubbo"`, `"protocol":"tri"`}},
+		})
+	}
 	if list := get(t, base+"/rollcall/v1/silences?"+login(t, base, "nacos", adminPassword).Encode()); strings.Contains(list, "ended early") {
 		t.Errorf("a silence that was ended is back: %s", list)
 	}
@@ -270,6 +281,11 @@ func checkDurable(t *testing.T, base string, files release) {
 		checkAnswers(t, base, []answer{
 			{"a machine in maintenance", "/rollcall/v1/maintenance", []string{`127.13.9.23`, `new disk`}},
 			{"an application that must run", "/rollcall/v1/must-run", []string{`"ledger"`}},
+		})
+	}
+	if files.format >= 6 {
+		checkAnswers(t, base, []answer{
+			{"an erased version", "/rollcall/v1/config/versions?group=DEFAULT_GROUP&dataId=leaked.yaml", []string{`"erased"`}},
 		})
 	}
 	const (

@@ -30,4 +30,7 @@
 // and an application that must run.
 //
 // testdata/released-5.zip has the same from v0.6.0, which wrote format 5. Its scheduled backups have nacos-generation 2.
+//
+// testdata/released-6.zip has the same from v0.7.0, which wrote format 6, and also an erased version, a port with two
+// entries, the audit trail and compressed files of the history.
 package upgrade

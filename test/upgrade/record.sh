@@ -38,6 +38,8 @@ serve() {
 at() { ROLLCALL_SERVER=127.13.1.$1:8848 "$binary" "${@:2}"; }
 publish() { echo "$3" | at "$1" config publish "$2"; }
 stop() { kill "-$1" "${pids[$2]}"; wait "${pids[$2]}" 2> /dev/null || true; }
+stop_clients() { for client in client dubbo tri; do stop KILL "$client"; done; }
+has_entry() { at "$1" why stock 127.13.9.14:20880 --json | grep -w "$2"; }
 
 # notify NUMBER publishes told.yaml, which the webhook gets, and untold.yaml while the webhook is down.
 notify() {
@@ -60,7 +62,7 @@ http.server.HTTPServer(("127.13.1.9", 9000), Hook).serve_forever()' > messages 2
 
 silence() { at "$1" problems silence --namespace staging --daily 22:00-06:00 --zone Asia/Shanghai -m 'stopped at night'; }
 
-# operate NUMBER does what operators and clients do. The gRPC client runs until "stop KILL client".
+# operate NUMBER does what operators and clients do. The gRPC clients run until "stop_clients".
 operate() {
   at "$1" problems silence --host 127.13.9.99 --for 1h -m 'ended early' --json > silence.json
   at "$1" problems unsilence "$(python3 -c 'import json; print(json.load(open("silence.json"))["id"])')"
@@ -73,6 +75,14 @@ operate() {
   ROLLCALL_SERVER=127.13.1.$1:8848 "$binary" register --beat --via grpc mail 127.13.9.13:7001 > /dev/null 2>&1 &
   pids[client]=$!
   eventually at "$1" weight mail 127.13.9.13:7001 7
+  for protocol in dubbo tri; do
+    ROLLCALL_SERVER=127.13.1.$1:8848 "$binary" register --beat --via grpc --metadata "protocol=$protocol" stock 127.13.9.14:20880 > /dev/null 2>&1 &
+    pids[$protocol]=$!
+    eventually has_entry "$1" "$protocol"
+  done
+  publish "$1" leaked.yaml 'password: leaked'
+  publish "$1" leaked.yaml 'password: changed'
+  at "$1" config erase --yes leaked.yaml 1
   for host in 10 11 12; do at "$1" register --metadata preserved.heart.beat.timeout=600000 --metadata preserved.ip.delete.timeout=600000 carts "127.13.9.$host:9000"; done
   at "$1" disable carts 127.13.9.10:9000
   at "$1" deregister carts 127.13.9.11:9000
@@ -82,7 +92,7 @@ operate() {
 mkdir -p out/{primary,follower,cluster,scheduled/backups}
 west=(--site west --follow http://127.13.1.1:8848 --site-token-file out/follower/token --follow-except own.yaml)
 
-serve 1 out/primary/killed --site east --config notify.yaml --restore backup
+serve 1 out/primary/killed --site east --config notify.yaml --restore backup --history-segment 8KiB
 silence 1
 at 1 restore --yes backup # writes a snapshot with the silence and the settings in force
 at 1 tokens add --allow 'r follow' sites > out/follower/token
@@ -97,7 +107,7 @@ at 2 backup out/follower/backup
 stop KILL 2
 sleep 1 # the server writes its history
 stop KILL 1
-stop KILL client
+stop_clients
 cp -r out/primary/killed out/primary/stopped
 serve 1 out/primary/stopped --site east --config notify.yaml
 stop TERM 1
@@ -122,7 +132,7 @@ at 4 backup out/cluster/backup
 stop TERM 5
 stop KILL 4
 stop KILL 3
-stop KILL client
+stop_clients
 
 cd out
 for folder in primary follower cluster; do cp ../credentials.json "$folder"; done
