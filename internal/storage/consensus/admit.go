@@ -87,7 +87,7 @@ func (c *cluster) checkTwin(recorded Member, other peer.Identity) error {
 
 // outranks reports whether this member ignores a ban by the server with the given ID. A member and its copy ban each other.
 // That ban is void once the cluster has accepted the member. The only member of a cluster needs no acceptance, and
-// neither does its copy. Nobody knows which data is right, so both keep running with [SymptomOtherCluster].
+// neither does its copy. Nobody knows which data is right, so both keep running; see [cluster.partFromCopy].
 func (c *cluster) outranks(id string) bool {
 	return id == c.cfg.ID && (c.enrolled() || c.isOnlyMember())
 }
@@ -111,8 +111,10 @@ func (c *cluster) checkCopied(ctx context.Context) error {
 	defer cancel()
 	_, err := c.meetOne(ctx, previous)
 	if refused, ok := errors.AsType[*peer.RefusedError](err); ok && refused.Banned {
-		c.ban(refused.Reason)
-		return errors.New(refused.Reason)
+		reason := fmt.Sprintf("%s. If this server is the only member and has the newest data, stop the server at %s instead, "+
+			"and run `rollcall members recover --voters %s` on this directory", refused.Reason, previous, c.cfg.ID)
+		c.ban(reason)
+		return errors.New(reason)
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ func (l *Log) BetweenCommands(f func()) {
 // returns its own ID, and keeps that as the cluster's ID if it becomes the first member of one.
 func (l *Log) ClusterID() string {
 	if c := l.runningCluster(); c != nil {
-		return c.identity().Cluster
+		return c.self.Load().founder()
 	}
 	return l.cfg.ID
 }

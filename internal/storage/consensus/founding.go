@@ -58,7 +58,7 @@ func (c *cluster) ownMeeting() meeting {
 // isFirst reports whether this server has started the cluster, and has not opened it yet.
 func (c *cluster) isFirst() bool {
 	self := c.self.Load()
-	return self.Cluster == c.cfg.ID && !self.Open
+	return self.founder() == c.cfg.ID && !self.Open
 }
 
 // IsSeeder reports whether this server has to load the first data now: it is standalone, or it has
@@ -138,6 +138,10 @@ func (c *cluster) found(ctx context.Context) error {
 	if len(own.Join) == 0 && own.Expect <= 1 {
 		return c.foundAlone(ctx)
 	}
+	if own.Expect == 1 && c.listsOnlyItself(ctx) {
+		return fmt.Errorf("bootstrap-expect is 1, but join lists only this server (%s), so there is no cluster to join. "+
+			"To start a cluster with one member, start the server without join", strings.Join(own.Join, ", "))
+	}
 	started := time.Now()
 	warnAt := explainAfter
 	awaited := "" // the seeder that the log has named
@@ -173,6 +177,16 @@ func (c *cluster) found(ctx context.Context) error {
 	}
 }
 
+// listsOnlyItself reports whether this server answers at each address of its join list.
+func (c *cluster) listsOnlyItself(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	return !slices.ContainsFunc(c.peers.Resolve(ctx, c.cfg.Cluster.Join), func(address string) bool {
+		m, err := c.meetOne(ctx, address)
+		return err != nil || m.ID != c.cfg.ID
+	})
+}
+
 // explainWait logs why the founders that are present do not start a cluster.
 func (c *cluster) explainWait(present int, survivors []string, faults error) {
 	own := c.cfg.Cluster
@@ -180,6 +194,9 @@ func (c *cluster) explainWait(present int, survivors []string, faults error) {
 	case len(survivors) > 0:
 		c.log.Error("still waiting for a leader from which this server can copy the cluster's data",
 			"advice", keepSurvivors, "survivors", survivors, "join", own.Join)
+	case faults == nil && own.Expect <= 1:
+		c.log.Warn("still waiting: no running cluster was found in the join list. To form a new cluster, start one server without join, "+
+			"or give all servers their number as bootstrap-expect", "join", own.Join)
 	case faults == nil:
 		c.log.Warn("still waiting: no running cluster was found in the join list. To form a new cluster, start more servers with the same bootstrap-expect",
 			"join", own.Join, "expected", own.Expect, "present", present)
@@ -279,7 +296,7 @@ func (c *cluster) adviseOn(address string) string {
 
 // twoClusters is the advice for servers of two clusters if it is not known which data is wanted.
 const twoClusters = "each cluster has its own data. Compare the clusters with `rollcall export`, and choose one to keep. " +
-	"On the servers of the other cluster, move the data directories away and restart with --join"
+	"First stop all servers of the other clusters, because an empty server joins any of them. Then move their data directories away, and start them with --join"
 
 // noteOtherCluster is called when a member of another cluster has connected. If it sends messages of
 // the library, that cluster counts on a member at this address. A server that has started its

@@ -18,9 +18,11 @@ import (
 
 // identity is the data that a member of a cluster stores in a file beside its log.
 type identity struct {
-	Cluster string `json:"cluster,omitempty"` // empty until the member has joined a cluster
-	Epoch   uint64 `json:"epoch"`             // the number of starts
-	Open    bool   `json:"open,omitempty"`    // see [Log.OpenCluster]
+	// Cluster is the member ID of the founder, which [identity.separate] may have extended. It is empty until the
+	// member has joined a cluster.
+	Cluster string `json:"cluster,omitempty"`
+	Epoch   uint64 `json:"epoch"`          // the number of starts
+	Open    bool   `json:"open,omitempty"` // see [Log.OpenCluster]
 	// Address is where other members reached this one at its last start.
 	Address string `json:"address,omitempty"`
 	// FoundedEmpty is set if this server started its cluster alone and without data.
@@ -32,6 +34,19 @@ type identity struct {
 	Banned string `json:"banned,omitempty"`
 	Run    string `json:"-"` // random for each start
 }
+
+// separate makes the cluster differ from those on all copies of the directory, by a random suffix. Members of different
+// clusters refuse each other's connections, but ban nobody. Only a member without fellows may call it.
+func (id *identity) separate() { id.Cluster = id.founder() + "." + rand.Text() }
+
+// founder returns the member ID of the server that has started the cluster, or "".
+func (id *identity) founder() string {
+	founder, _, _ := strings.Cut(id.Cluster, ".")
+	return founder
+}
+
+// isBanned reports whether the directory must not be used. A refusal of an earlier version does not count.
+func (id *identity) isBanned() bool { return id.Banned != "" && !strings.HasPrefix(id.Banned, tooOld) }
 
 // identityPath returns the path of the identity file for the log in dir.
 func identityPath(dir string) string { return filepath.Clean(dir) + ".member" }
@@ -53,7 +68,7 @@ func readIdentity(dir string) (id identity, ok bool, err error) {
 }
 
 // write stores the identity.
-func (id identity) write(dir string) error {
+func (id *identity) write(dir string) error {
 	return datadir.WriteFile(identityPath(dir), func(w io.Writer) error { return json.NewEncoder(w).Encode(id) })
 }
 
@@ -66,12 +81,10 @@ func nextStart(dir string) (identity, error) {
 	if err != nil {
 		return id, err
 	}
-	if strings.HasPrefix(id.Banned, tooOld) {
-		id.Banned = "" // the refusal was meant for an earlier version
-	}
-	if id.Banned != "" {
+	if id.isBanned() {
 		return id, errors.New(id.Banned)
 	}
+	id.Banned = ""
 	id.Epoch++
 	id.Run = rand.Text()
 	return id, nil

@@ -83,6 +83,7 @@ func (c *cluster) watchJoinList(ctx context.Context) {
 		answers := askJoinList(ctx, visitor, own.Join, isFellow)
 		for _, other := range answers {
 			runs[other.address] = other.Run
+			c.partFromCopy(other)
 			text := c.describeStranger(other)
 			if text == "" {
 				continue
@@ -105,16 +106,24 @@ func (c *cluster) isRunningMember(address, run string) bool {
 	})
 }
 
+// partFromCopy separates the cluster of an only member from that of a listed copy, before either gets further members.
+func (c *cluster) partFromCopy(other listed) {
+	self := c.identity()
+	isCopy := other.Cluster == self.Cluster && other.ID == self.ID && other.Run != self.Run
+	if !isCopy || !c.isOnlyMember() {
+		return
+	}
+	if err := c.changeIdentity((*identity).separate); err != nil {
+		c.stop(fmt.Errorf("the server at %s runs on a copy of this data directory, and this server cannot record that: %w", other.address, err))
+	}
+}
+
 // describeStranger says why a listed server seems to be in another cluster, or returns "".
 func (c *cluster) describeStranger(other listed) string {
-	self := c.identity()
-	isAlone := c.isOnlyMember() && c.leads()
 	switch {
-	case other.Cluster != "" && other.Cluster != self.Cluster:
+	case other.Cluster != "" && other.Cluster != c.identity().Cluster:
 		return fmt.Sprintf("the server at %s in the join list belongs to another cluster; %s", other.address, c.adviseOn(other.address))
-	case isAlone && other.ID == self.ID && other.Run != self.Run:
-		return fmt.Sprintf("the server at %s in the join list runs another cluster on a copy of this data directory; %s", other.address, twoClusters)
-	case isAlone && other.refusal != nil:
+	case other.refusal != nil && c.isOnlyMember() && c.leads():
 		return fmt.Sprintf("it is the only member, and a server in the join list may belong to another cluster: %v; %s", other.refusal, checkCredentials)
 	}
 	return ""

@@ -34,7 +34,7 @@ func TestOtherClusterInTheJoinListIsASymptomWhileItRuns(t *testing.T) {
 	})
 }
 
-// Machines from one image have the same member ID, and so found clusters with the same ID.
+// Machines from one image have the same member ID.
 func TestCopiesOfAStandaloneServerFindEachOther(t *testing.T) {
 	bubble(t, func(t *testing.T, c *trio) {
 		a, b := c.start(c.ranAlone(t, "a", at("a"), at("b"))), c.start(c.ranAlone(t, "b", at("a"), at("b")))
@@ -45,7 +45,8 @@ func TestCopiesOfAStandaloneServerFindEachOther(t *testing.T) {
 // The first report of a start can precede the election. A ban would make the only data of a cluster unusable.
 func TestCopyCannotBanTheOnlyMember(t *testing.T) {
 	bubble(t, func(t *testing.T, c *trio) {
-		original, twin := c.start(c.ranAlone(t, "a")), c.start(c.ranAlone(t, "b"))
+		first, second := c.wasOnlyMember(t, "a"), c.wasOnlyMember(t, "b")
+		original, twin := c.start(first), c.start(second)
 		until(t, "both are ready", func() bool { return original.isReady() && twin.isReady() })
 		synctest.Wait()
 		starting := original.cluster

@@ -19,6 +19,8 @@ import (
 // same list. Changes that only the lost members had are lost; changes that were never
 // acknowledged may take effect. If an entry cannot be applied, Recover fails and keeps the log.
 // The first election afterwards needs all kept members; see [transport.allKeptGrant].
+//
+// A member that is kept alone loses its ban. Other members would ban it again, so Recover refuses to keep it with them.
 func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 	if err := cfg.Validate(); err != nil {
 		return err
@@ -40,6 +42,10 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 	if checkStandalone(cfg.Dir) == nil {
 		return fmt.Errorf("%s belongs to a standalone server, which has no members to recover", cfg.Dir)
 	}
+	if self.isBanned() && len(keep) > 1 {
+		return fmt.Errorf("%s was not recovered, because a member has refused it. Recover the others without this member, or list only this member in --voters. "+
+			"The refusal was: %s", cfg.Dir, self.Banned)
+	}
 	hlog, mute := newHCLog(logger)
 	defer mute()
 	m := &raftFSM{fsm: fsm, keep: keep}
@@ -59,8 +65,15 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 		return err
 	}
 	self.Recovered = m.snaps.last.Load().index
-	if self.FoundedEmpty && len(m.members.list()) <= 1 {
-		self.FoundedEmpty, self.Banned = false, "" // the operator keeps this cluster, see [cluster.noteOtherCluster]
+	self.FoundedEmpty = false // the operator keeps this cluster, see [cluster.noteOtherCluster]
+	recorded, _ := m.members.get(cfg.ID)
+	if recorded.Removed {
+		return fmt.Errorf("%s cannot start again, because its log records the removal of member %s. Recover another member, or restore a backup", cfg.Dir, cfg.ID)
+	}
+	if self.isBanned() {
+		self.Banned = ""
+		self.Epoch = max(self.Epoch, recorded.Epoch) // the log may have a start of the copy
+		self.separate()                              // the server that has banned it may still run
 	}
 	return self.write(cfg.Dir)
 }

@@ -154,8 +154,12 @@ func (l *Log) begin(ctx context.Context, c *cluster, n *node) error {
 		fallthrough
 	case !n.sole:
 		return n.replay(l.fsm, min(n.committed, n.raft.LastIndex()))
-	case !belongs: // the data of a standalone server
-		if err := c.belong(l.cfg.ID); err != nil {
+	case !belongs: // the data of a standalone server, which other machines may have copied
+		err := c.changeIdentity(func(id *identity) {
+			id.Cluster = l.cfg.ID
+			id.separate()
+		})
+		if err != nil {
 			return err
 		}
 	}
