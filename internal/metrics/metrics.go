@@ -6,6 +6,7 @@ package metrics
 import (
 	"io"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -57,7 +58,7 @@ func New() *Metrics {
 			Help: "Request processing time, by route. It excludes receiving the request.",
 		}, []string{"route"}),
 		answered: counters("requests_total", "Requests answered, by route and status.", "route", "code"),
-		failed:   counters("failed_requests_total", "Requests that were answered with a code from 500 to 599, by protocol.", "protocol"),
+		failed:   counters("failed_requests_total", "Requests that were answered with a code from 500 to 599, by protocol. Readiness probes do not count.", "protocol"),
 		events:   counters("events_total", "Registry changes, by event kind and cause category.", "kind", "cause"),
 		pushes:   counters("pushes_total", "Pushes to subscribers, by protocol and outcome.", "protocol", "outcome"),
 		sent:     counters("pushes_sent_total", "Pushes sent, by protocol.", "protocol"),
@@ -89,7 +90,7 @@ func New() *Metrics {
 		r := request{
 			took: m.took.WithLabelValues(k.route), answered: m.answered.WithLabelValues(k.route, strconv.Itoa(k.code)), times: &timer{},
 		}
-		if k.code >= 500 && k.code <= 599 {
+		if k.code >= 500 && k.code <= 599 && !isReadinessProbe(k.route) {
 			r.failed = m.failed.WithLabelValues(k.protocol)
 		}
 		return r
@@ -110,6 +111,11 @@ func New() *Metrics {
 	return m
 }
 
+// isReadinessProbe reports whether a route says "not ready" with a status from 500, as it does in each planned drain.
+func isReadinessProbe(route string) bool {
+	return route == "/readyz" || strings.HasSuffix(route, "/readiness")
+}
+
 func counters(name, help string, labels ...string) *prometheus.CounterVec {
 	return prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help}, labels)
 }
@@ -122,7 +128,7 @@ type requestKey struct {
 type request struct {
 	took     prometheus.Observer
 	answered prometheus.Counter
-	failed   prometheus.Counter // nil unless the code is from 500 to 599
+	failed   prometheus.Counter // nil unless the request has failed
 	times    *timer
 }
 

@@ -38,6 +38,23 @@ func TestRequestsByKey(t *testing.T) {
 	}
 }
 
+func TestNotReadyIsNoFailure(t *testing.T) {
+	m := New()
+	m.Request("http", "GET", "/readyz", 503, time.Millisecond)
+	m.Request("http", "GET", "/actuator/health/readiness", 503, time.Millisecond)
+	m.Request("http", "GET", "/v1/console/health/readiness", 500, time.Millisecond)
+	m.Request("http", "GET", "/v1/ns/instance/list", 503, time.Millisecond)
+	var text strings.Builder
+	if _, err := m.Write(&text); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`rollcall_failed_requests_total{protocol="http"} 1`, `rollcall_requests_total{code="503",route="/readyz"} 1`} {
+		if !strings.Contains(text.String(), want+"\n") {
+			t.Errorf("no line %s in\n%s", want, &text)
+		}
+	}
+}
+
 // filled returns metrics in which each series has at least one value.
 func filled() *Metrics {
 	m := New()
