@@ -57,7 +57,7 @@ func TestRestoreEndsTheAlertsOfALostDirectory(t *testing.T) {
 	startAlone(t, cfg)
 	chat.await(t, "1 backup restored", "has restored the backup from 2")
 	for _, id := range []string{"server-waiting:", "server-holding:data", "backup-conflict:backups"} {
-		pager.await(t, "problem.ended", `"problem":"`+id)
+		pager.await(t, "problem.ended", `"problem":"`+id, `"severity":"note"`, "This closes the alert "+id)
 	}
 }
 

@@ -101,6 +101,10 @@ func (w *worker) startEvents(start Start) (events []event) {
 			return []event{{Type: typeRestored, Timestamp: now, Data: eventData{Kind: p.Kind, Summary: c.language.of(start.Restored), Link: c.link(nil, nil, "")}}}
 		}
 		r := recordOf(p)
+		if p != start.Announced { // most likely, no alert was sent
+			r.Severity = problem.Note
+			r.Summary = problem.Join(r.Summary, problem.Textf("This closes the alert %s, if that is open.", "如果告警 %s 尚未结束，本消息会将其关闭。", p.ID()))
+		}
 		r.Sent = true
 		r.End.Reason = problem.Recovered
 		r.Ended = now.UnixMilli()
