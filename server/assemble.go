@@ -38,6 +38,7 @@ const (
 	pushesDir     = "pushes"
 	auditDir      = "audit"
 	ephemeralFile = "ephemeral"
+	listTimeFile  = "list-time"
 )
 
 // assemble creates and connects all components for an open data directory, layer by layer. It starts nothing.
@@ -120,8 +121,9 @@ func (s *Server) addCores(below *base) (_ *cores, err error) {
 	c.namingHooks = &namingHooks{budget: c.budget, sites: c.siteState}
 	if c.log.IsClustered() {
 		c.link = cluster.NewLink(c.dir.ID(), c.log, c.store, c.clock, s.cfg.Cluster.Expect, s.logger)
+		c.link.Time.CheckCommand = c.log.CheckCommand // Remove in v0.9.0.
 		c.replica = replica.New(c.replicaState, c.link, c.log.CheckCommand)
-		rest := naming.MemberDeps{Replica: c.replica, Time: c.link.ClusterTime, Sync: c.log.Sync, Unavailable: c.log.Unavailable, Others: c.members}
+		rest := naming.MemberDeps{Replica: c.replica, Time: c.link.ClusterTime, Sync: c.log.Sync, Unavailable: c.log.Unavailable, Others: c.members, Dates: c.link.Time}
 		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, c.namingHooks, rest, s.logger)
 		c.traffic = traffic.New(c.core, c.store, c.members)
 	} else {
@@ -149,6 +151,7 @@ func (s *Server) addGRPC(below *cores) *grpcFrontend {
 func (s *Server) addWorkers(below *grpcFrontend) (_ *workers, err error) {
 	c := &workers{grpcFrontend: below}
 	c.snapshotter = recovery.New(s.cfg.Recovery, c.dir.Path(ephemeralFile), c.store, c.history, c.clock, c.grpc.Away, s.logger)
+	c.listBound = &recovery.ListBound{Path: c.dir.Path(listTimeFile), Store: c.store, Now: c.core.ListTime, Log: s.logger.With("component", "recovery")}
 	c.snapshotter.Excused = c.grpc.Excused
 	if c.log.IsClustered() {
 		probes := cluster.NewProbeAssignment(c.dir.ID())

@@ -18,7 +18,7 @@
 //   - log lines and counts of the audit trail (audit.Trail.Run): one goroutine; 20,000 counted records in each part
 //   - history with its trails, and history of pushes (history.Log.Run): a backlog limit in bytes. On overflow, the oldest
 //     entries are dropped and the gap is recorded
-//   - snapshots of ephemeral instances (recovery.Snapshotter.Run): one goroutine
+//   - snapshots of ephemeral instances, and the time of lists (recovery.Snapshotter.Run, ListBound.Run): one goroutine each
 //   - active settings (activesettings.Keeper.Run): one goroutine; the leader asks the members every 2 s
 //   - scheduled backups (backups.Scheduler.Run): one backup at a time, with a buffer of 8 MiB
 //   - removal of expired tokens and unused Dubbo revisions (auth.Accounts.RemoveExpiredTokens,

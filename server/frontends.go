@@ -64,18 +64,18 @@ type namingAPIs struct {
 	v3     *v3.API
 }
 
-// payload encodes a view for a UDP push, in the format of the subscriber's API.
-func (a *namingAPIs) payload(view *registry.View, key registry.ServiceKey, sub *registry.Subscriber) []byte {
+// payload encodes a list for a UDP push, in the format of the subscriber's API.
+func (a *namingAPIs) payload(list registry.List, key registry.ServiceKey, sub *registry.Subscriber) []byte {
 	if sub.Form == legacy.Form {
-		return a.legacy.Payload(view, key, sub)
+		return a.legacy.Payload(list, key, sub)
 	}
-	return a.v1.Payload(view, key, sub)
+	return a.v1.Payload(list, key, sub)
 }
 
 func (s *Server) newNamingAPIs(c *workers) *namingAPIs {
 	a := &namingAPIs{}
 	a.udp = udppush.New(s.cfg.UDP, udppush.Deps{
-		Store: c.store, Clock: c.clock, Payload: a.payload, Later: c.pusher.Schedule,
+		Store: c.store, Clock: c.clock, List: c.core.List, Payload: a.payload, Later: c.pusher.Schedule,
 		Observer: c.observer.UDP(), History: c.pushSink(), NeedPermit: s.cfg.Auth.Enabled,
 	}, s.logger)
 	udp := udpPushes{a.udp}

@@ -100,6 +100,7 @@ type workers struct {
 	checker     *health.Checker
 	expirer     *health.Expirer
 	snapshotter *recovery.Snapshotter
+	listBound   *recovery.ListBound
 	backups     *backups.Scheduler
 }
 

@@ -109,7 +109,9 @@ func (s *Server) start(ctx context.Context, group *taskGroup, c *components, fir
 	// 6. The generation and the ephemeral instances complete the state. A member keeps both in the log, so it first
 	// needs the time of the cluster, and the task that proposes their changes.
 	restoreEphemeral := func() error { return saved.Restore(ctx) }
+	latestList := c.listBound.Open()
 	if c.node != nil {
+		c.link.Time.ResumeLists(latestList)
 		c.link.Time.Start(ctx)
 		group.start(task{"cluster time", c.link.Time.Run})
 		group.start(task{"provisional changes", func(ctx context.Context) error { return c.replica.Run(ctx, c.grpc.Probe) }})
@@ -178,6 +180,7 @@ func servingTasks(c *components, clients []task) (tasks []task) {
 	add(always, "audit trail", c.trail.Run)
 	add(clustered, "release of history records", c.history.ReleaseRecords) // the log has the ephemeral instances
 	add(!clustered, "snapshots of ephemeral instances", c.snapshotter.Run)
+	add(always, "time of lists", c.listBound.Run)
 	// These make changes, so they stop before the history that records the changes.
 	add(always, "settings in force", c.keeper.Run)
 	add(always, "backups", c.backups.Run)

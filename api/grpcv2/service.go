@@ -40,7 +40,7 @@ func (o *Optional) append(b []byte, name string) []byte {
 // ServiceTail has the members of a list that all answers and pushes with the same
 // filter share. They come last.
 type ServiceTail struct {
-	// LastRefTime increases with every change of the service.
+	// LastRefTime is the time at which the server gives the list, in milliseconds.
 	LastRefTime int64
 	// Protected is set if too few hosts are healthy, so that all are listed as healthy.
 	Protected bool
@@ -49,11 +49,30 @@ type ServiceTail struct {
 // AppendServiceTail appends the end of a message with a list. hosts appends the
 // instances, separated by commas; it may be nil.
 func AppendServiceTail(b []byte, t ServiceTail, hosts func([]byte) []byte) []byte {
+	b = appendInt(append(appendHosts(b, hosts), `,"lastRefTime":`...), t.LastRefTime)
+	return appendProtected(b, t.Protected)
+}
+
+// AppendListTime and [AppendUndatedTail] together replace [AppendServiceTail] if messages with different times
+// share their end.
+func AppendListTime(b []byte, lastRefTime int64) []byte {
+	return append(appendInt(append(b, `"lastRefTime":`...), lastRefTime), ',')
+}
+
+// AppendUndatedTail is [AppendServiceTail] without the time, which [AppendListTime] must append before.
+func AppendUndatedTail(b []byte, protected bool, hosts func([]byte) []byte) []byte {
+	return appendProtected(appendHosts(b, hosts), protected)
+}
+
+func appendHosts(b []byte, hosts func([]byte) []byte) []byte {
 	b = append(b, `"hosts":[`...)
 	if hosts != nil {
 		b = hosts(b)
 	}
-	b = appendInt(append(b, `],"lastRefTime":`...), t.LastRefTime)
-	b = appendBool(append(b, `,"reachProtectionThreshold":`...), t.Protected)
+	return append(b, ']')
+}
+
+func appendProtected(b []byte, protected bool) []byte {
+	b = appendBool(append(b, `,"reachProtectionThreshold":`...), protected)
 	return append(b, `}}`...)
 }

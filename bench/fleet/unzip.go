@@ -90,7 +90,10 @@ func condense(text []byte) []byte {
 	if !bytes.HasPrefix(text, []byte(`"hosts":`)) {
 		return bytes.Clone(text)
 	}
-	short := fmt.Appendf(nil, `"lastRefTime":%s,`, jsonValue(text, "lastRefTime"))
+	var short []byte
+	if given := jsonValue(text, "lastRefTime"); len(given) > 0 { // otherwise the time is before the shared text
+		short = fmt.Appendf(nil, `"lastRefTime":%s,`, given)
+	}
 	unhealthy := unhealthyIn(text)
 	for _, id := range appendMarked(nil, text) {
 		if slices.Contains(unhealthy, id) {

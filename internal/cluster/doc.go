@@ -12,10 +12,10 @@
 // # Wrong clocks
 //
 // The wall time follows the majority of the machines at once, in both directions. Revisions cannot follow it
-// back, because SDKs ignore a list with a lower lastRefTime. The log therefore carries the revision time, and
+// back, because lists are dated by them and SDKs ignore an older list. The log therefore carries the revision time, and
 // Instant.Ahead is its lead over the wall time. The leader reduces the lead by 1 % of the elapsed time, so 8
 // hours take 33 days. Meanwhile, registrations are stored as JSON instead of in binary form. A new leader
-// raises the lead past the highest revision.
+// raises the lead past the highest revision, and any leader past the lists of all members.
 //
 // Stored times are never rewritten, and IDs give the order. A rollback places a misdated version by its
 // neighbours, or refuses (catalog.Moment). Future times in memory are corrected when the clock goes back.

@@ -20,6 +20,7 @@ import (
 // The paths of the calls about time. Their times are milliseconds since the Unix epoch.
 const (
 	// callTime asks a member for the revision time of the cluster, followed by a space and [command.Instant].Ahead.
+	// The body has the time of the caller's lists.
 	callTime = "time"
 	// callSyncClock makes a member adopt the leader's time, and returns the clock of its machine.
 	callSyncClock = "sync"
@@ -74,7 +75,7 @@ type TimePeers interface {
 //
 // The wall time follows the clocks of a majority of the machines at once, in both directions. The
 // revision time follows it forwards. If the wall time goes back, the revision time stays ahead, and runs
-// 1 % slower until they meet: SDKs ignore a list whose revision is lower than that of their last one.
+// 1 % slower until they meet: lists are dated by it, and SDKs ignore one that is older than their last.
 type TimeSync struct {
 	Clock WallClock
 	Peers TimePeers
@@ -83,18 +84,25 @@ type TimeSync struct {
 	// Founders is the number of members that start a new cluster together.
 	Founders int
 	Log      *slog.Logger
+	// CheckCommand, if set, returns an error if a member does not know a command. Remove in v0.9.0.
+	CheckCommand func(name string) error
 
 	started atomic.Bool // Start has returned
 	synced  atomic.Bool // the clock has the time of the cluster
 
+	earlierLists int64       // see ResumeLists
+	advanced     atomic.Bool // the revision time has jumped, and the other members have not been told
+	hasOldMember atomic.Bool // Remove in v0.9.0.
+
 	asked   atomic.Uint64 // number of the last request for the time
-	mu      sync.Mutex    // guards adopted
+	mu      sync.Mutex    // guards adopted, and orders the changes that other members cause
 	adopted uint64        // number of the latest request that was answered
 }
 
 // Start sets the clock of a starting member. It must return before the member serves clients.
 func (s *TimeSync) Start(ctx context.Context) {
 	defer s.started.Store(true)
+	s.noteOldMembers()
 	s.Clock.SetWall(s.Clock.Now().Wall, 0)
 	ctx, cancel := context.WithTimeout(ctx, firstSync)
 	defer cancel()
@@ -144,6 +152,10 @@ func (s *TimeSync) Run(ctx context.Context) error {
 				s.advancePastRevisions()
 			}
 		}
+		s.noteOldMembers()
+		if s.advanced.Swap(false) {
+			s.askClocks(ctx, s.Peers.Members()) // so that they adopt the new time at once
+		}
 		switch {
 		case time.Since(synced) >= syncEvery && s.Follow(ctx):
 			synced = time.Now()
@@ -166,7 +178,7 @@ func (s *TimeSync) Run(ctx context.Context) error {
 	}
 }
 
-// advancePastRevisions moves the revision time of a new leader past the latest change of a service. A
+// advancePastRevisions moves the revision time of a new leader past the latest change of a service, and past its own lists. A
 // member that leads soon after its start has only its machine's time, which may be behind.
 func (s *TimeSync) advancePastRevisions() {
 	latest := s.HighestRevision()
@@ -174,6 +186,7 @@ func (s *TimeSync) advancePastRevisions() {
 	if latest > now.RevisionTime() {
 		s.Clock.SetWall(now.Wall, latest-now.Wall)
 	}
+	s.advancePastLists(s.earlierLists)
 }
 
 // slowRevisions moves the revision time one step towards the wall time, if this member is the leader.
@@ -217,7 +230,7 @@ func (s *TimeSync) Await(ctx context.Context) (command.Instant, error) {
 func (s *TimeSync) adopt(ctx context.Context, id string, timeout time.Duration) bool {
 	begun := time.Now()
 	number := s.asked.Add(1)
-	other, err := s.ask(ctx, id, callTime, timeout)
+	other, err := s.ask(ctx, id, callTime, strconv.AppendInt(nil, s.listTime(), 10), timeout)
 	if err != nil {
 		return false
 	}
@@ -278,7 +291,7 @@ func (s *TimeSync) askClocks(ctx context.Context, members []Member) []time.Durat
 			continue
 		}
 		asking.Go(func() {
-			if machine, err := s.ask(ctx, m.Run.Member, callSyncClock, shortTimeout); err == nil {
+			if machine, err := s.ask(ctx, m.Run.Member, callSyncClock, nil, shortTimeout); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				ahead = append(ahead, s.until(machine.Wall))
@@ -295,10 +308,10 @@ func (s *TimeSync) until(wall int64) time.Duration {
 	return time.Duration(wall-s.Clock.Now().Wall) * time.Millisecond
 }
 
-func (s *TimeSync) ask(ctx context.Context, id, path string, timeout time.Duration) (command.Instant, error) {
+func (s *TimeSync) ask(ctx context.Context, id, path string, body []byte, timeout time.Duration) (command.Instant, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	text, err := s.Peers.Call(ctx, id, path, nil)
+	text, err := s.Peers.Call(ctx, id, path, body)
 	if err != nil {
 		return command.Instant{}, err
 	}
@@ -309,10 +322,11 @@ func (s *TimeSync) ask(ctx context.Context, id, path string, timeout time.Durati
 }
 
 // answerClusterTime handles [callTime].
-func (s *TimeSync) answerClusterTime(context.Context, []byte) ([]byte, error) {
+func (s *TimeSync) answerClusterTime(_ context.Context, body []byte) ([]byte, error) {
 	if !s.started.Load() || !s.synced.Load() {
 		return nil, errors.New("this member has not synchronized with cluster time yet")
 	}
+	s.hearListTime(body)
 	now := s.Clock.Now()
 	return fmt.Appendf(nil, "%d %d", now.RevisionTime(), now.Ahead), nil
 }

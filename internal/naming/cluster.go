@@ -22,6 +22,16 @@ type MemberDeps struct {
 	Unavailable func(error) error
 	// Others are asked for their subscribers.
 	Others members.Cluster
+	// Dates says whether lists may take their time from the clock.
+	Dates ListDates
+}
+
+// ListDates is what a member must know to date its lists. Its methods are called for each list, and must not block.
+type ListDates interface {
+	// KnowsTime reports whether the clock has the time of the cluster.
+	KnowsTime() bool
+	// HasOldMember reports whether a member runs v0.7.0. Remove in v0.9.0.
+	HasOldMember() bool
 }
 
 // CommitTimeout is how long a change of an ephemeral instance waits for its commit before it

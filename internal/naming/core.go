@@ -54,6 +54,7 @@ type Core struct {
 	syncLog     func(context.Context) error
 	unavailable func(error) error
 	others      members.Cluster
+	dates       ListDates
 
 	// takingOut makes the check for the last instance and the commit one step on a standalone server.
 	takingOut sync.Mutex
@@ -77,6 +78,7 @@ func NewClustered(cfg Config, store *registry.Store, durable Log, clock Clock, h
 	c.syncLog = member.Sync
 	c.unavailable = member.Unavailable
 	c.others = member.Others
+	c.dates = member.Dates
 	c.others.Handle(callSubscribers, c.answerSubscribers)
 	return c
 }

@@ -13,17 +13,18 @@ import (
 
 // View returns the current view of a service, nil when the service does not exist. It
 // refuses disabled services with ServiceDisabled.
-func (c *Core) View(key registry.ServiceKey) (*registry.View, error) { return c.ViewFor(key, "") }
-
-// ViewFor is [Core.View] for a caller that wants only some clusters, which are separated by commas. The
-// view has all clusters.
-func (c *Core) ViewFor(key registry.ServiceKey, clusters string) (*registry.View, error) {
+func (c *Core) View(key registry.ServiceKey) (*registry.View, error) {
 	view := c.store.View(key)
+	return view, c.admitLookup(key, "", view)
+}
+
+// admitLookup tells the hooks of a look-up, and refuses it if the service is disabled. view may be nil.
+func (c *Core) admitLookup(key registry.ServiceKey, clusters string, view *registry.View) error {
 	c.hooks.LookedUp(key, clusters, view)
 	if view != nil && view.Info.Disabled {
-		return view, command.Refuse(command.ServiceDisabled, "serviceName", view.Grouped, "service is disabled now.")
+		return command.Refuse(command.ServiceDisabled, "serviceName", view.Grouped, "service is disabled now.")
 	}
-	return view, nil
+	return nil
 }
 
 // Lookup returns the instances of a service. view is nil when the service does not exist.
@@ -31,7 +32,8 @@ func (c *Core) ViewFor(key registry.ServiceKey, clusters string) (*registry.View
 func (c *Core) Lookup(key registry.ServiceKey, q registry.Query) (view *registry.View, sel registry.Selection, err error) {
 	clusters := strings.Join(q.Clusters, ",")
 	c.NoteLookup(key, clusters, "", "")
-	view, err = c.ViewFor(key, clusters)
+	view = c.store.View(key)
+	err = c.admitLookup(key, clusters, view)
 	if view == nil || err != nil {
 		return view, sel, err
 	}

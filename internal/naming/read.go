@@ -95,11 +95,3 @@ func (c *Core) NamespaceByID(id string) (registry.Namespace, bool) { return c.st
 func (c *Core) ClientInstances(id registry.ClientID) map[registry.ServiceKey][]registry.InstanceKey {
 	return c.store.ClientInstances(id)
 }
-
-// ConfirmAbsent returns the revision for the empty list of a service that was not found, or the view if the service
-// has been created since. [Core.AbsentRevision] alone could then exceed the revision of that view, and SDKs would
-// ignore the push with the first instances.
-func (c *Core) ConfirmAbsent(key registry.ServiceKey) (created *registry.View, revision int64) {
-	revision = c.AbsentRevision()
-	return c.store.View(key), revision
-}

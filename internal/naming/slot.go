@@ -231,7 +231,3 @@ func (c *Core) Detach(cause command.Cause, client registry.ClientID) {
 	}
 	_, _ = c.store.Apply(cmd) // it never fails
 }
-
-// AbsentRevision returns the lastRefTime for a service that does not exist. It is at
-// least every revision that the service had, and below every one that it will have.
-func (c *Core) AbsentRevision() int64 { return c.store.AbsentRevision(c.clock.Now()) }

@@ -156,28 +156,6 @@ func TestLeaveOfCopy(t *testing.T) {
 	}
 }
 
-func TestAbsentRevision(t *testing.T) {
-	r := newRig(t)
-	r.Open("c1")
-	absent := r.AbsentRevision()
-	if now := r.clock.now.Wall; absent < now-1 || absent > now {
-		t.Errorf("revision %d is not close to the clock %d", absent, now)
-	}
-	r.publish(slot(key("10.0.0.1", 1, "DEFAULT"))) // in the same millisecond
-	first := r.store.View(orders).Revision
-	if first <= absent {
-		t.Errorf("the first revision %d is not above the absent revision %d", first, absent)
-	}
-	r.clock.now.Wall -= 1e6 // the clock is set back
-	r.publish(slot())
-	r.must(r.DeleteService(t.Context(), testCause, orders))
-	if gone := r.AbsentRevision(); gone < first {
-		t.Errorf("the absent revision %d is below the previous revision %d", gone, first)
-	} else if r.publish(slot(key("10.0.0.1", 1, "DEFAULT"))); r.store.View(orders).Revision <= gone {
-		t.Errorf("the new revision %d is not above the absent revision %d", r.store.View(orders).Revision, gone)
-	}
-}
-
 func TestBatchStaysWithinTheLimitOfInstances(t *testing.T) {
 	r := newRig(t)
 	r.cfg.InstanceLimit = 4

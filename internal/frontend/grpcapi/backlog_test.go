@@ -9,9 +9,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
 
 // newSlowRig returns a rig whose input waits for 4 s while isBehind is set.
@@ -84,12 +82,9 @@ func TestEmptyListIsNotNewerThanFirstInstance(t *testing.T) {
 			return r.core.Now()
 		})
 		core := naming.New(naming.DefaultConfig(), r.store, nil, clock, naming.NoHooks{}, slog.New(slog.DiscardHandler))
-		x := call{client: &client{api: &API{core: core, encoder: r.encoder}}, answer: &grpcconn.Message{}}
-		if err := x.lookup(orders, hosts.Filter{}); err != nil {
-			t.Fatal(err)
-		}
-		if want := hosts.Select(r.encoder, r.store.View(orders), hosts.Filter{}).Tail; string(x.answer.Tail) != string(want) {
-			t.Errorf("got %s, want %s", x.answer.Tail, want)
+		list, err := core.ListFor(orders, "", true)
+		if err != nil || list.View == nil {
+			t.Errorf("got %+v with the error %v, want the instance", list, err)
 		}
 	})
 }

@@ -17,7 +17,7 @@ import (
 // Push implements push.Sender. It queues a push for each subscriber, which is sent with the
 // client's next batch.
 func (a *API) Push(view *registry.View, _ registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant, removal bool) time.Duration {
-	n := notification{view: view, removal: removal, now: a.core.Now(), size: hosts.Size(view)}
+	n := notification{removal: removal, now: a.core.Now(), size: hosts.Size(view)}
 	if changed.Wall != 0 {
 		n.changed = new(changed)
 	}
@@ -32,7 +32,6 @@ func (a *API) Push(view *registry.View, _ registry.ServiceKey, subs []*registry.
 
 // notification has the arguments of [API.Push], and the time of the call.
 type notification struct {
-	view    *registry.View
 	changed *command.Instant // nil if there is no change
 	now     command.Instant
 	removal bool
@@ -47,7 +46,6 @@ func (c *client) notify(w *watch, n *notification) {
 	if c.gone || w.sub == nil || w.suspended {
 		return
 	}
-	w.view = n.view
 	w.size = int32(min(n.size, math.MaxInt32))
 	if w.changed == nil {
 		w.changed = n.changed
@@ -70,9 +68,8 @@ type delivery struct {
 	watch    *watch
 	id       uint64
 	sub      *registry.Subscriber
-	view     *registry.View // nil when there is no such service, and once the push is built
-	exists   bool           // there is such a service
-	revision int64
+	list     registry.List   // without its view once the push is built
+	revision int64           // 0 if there is no such service
 	changed  command.Instant // of the oldest change in it; zero if there is none
 	// superseded: an earlier push had not been acknowledged; before is the time of its
 	// change.
@@ -82,18 +79,11 @@ type delivery struct {
 	copied bool
 }
 
-// readView sets the state to be sent, which is the newest one.
-func (d *delivery) readView() {
-	core := d.client.api.core
-	if d.view == nil || d.view.Stale() {
-		d.view = core.Service(d.sub.Service)
-	}
-	if d.view == nil {
-		d.view, d.revision = core.ConfirmAbsent(d.sub.Service)
-	}
-	d.exists = d.view != nil
-	if d.exists {
-		d.revision = d.view.Revision
+// readList sets the state to be sent, which is the newest one.
+func (d *delivery) readList() {
+	d.list = d.client.api.core.List(d.sub.Service)
+	if d.list.View != nil {
+		d.revision = d.list.View.Revision
 	}
 }
 
@@ -147,8 +137,8 @@ func (c *client) nextPush(m *grpcconn.Message, now command.Instant) (d delivery,
 		c.services.batch.end(now)
 		return d, false
 	}
-	d = delivery{client: c, watch: w, sub: w.sub, view: w.view, changed: timeOf(w.changed)}
-	d.readView()
+	d = delivery{client: c, watch: w, sub: w.sub, changed: timeOf(w.changed)}
+	d.readList()
 	if w.sent != 0 {
 		d.superseded = true
 		d.before = timeOf(w.sentChange)
@@ -158,11 +148,11 @@ func (c *client) nextPush(m *grpcconn.Message, now command.Instant) (d delivery,
 	awaited := c.api.deliveries.Get().(*delivery)
 	d.id = c.expectAnswer(awaited, ackTimeout, now)
 	*awaited = d
-	awaited.view = nil // or clients that do not acknowledge would keep old states and their lists in memory
+	awaited.list.View = nil // or clients that do not acknowledge would keep old states and their lists in memory
 	w.sent = d.id
 	w.sentChange = w.changed
 	w.clearPush()
-	w.sentLarge = hosts.IsLarge(d.view)
+	w.sentLarge = hosts.IsLarge(d.list.View)
 	if len(c.streams) > 1 {
 		c.copyPush(w)
 	}
@@ -179,11 +169,6 @@ func (d *delivery) write(m *grpcconn.Message) bool {
 	}
 	m.Type = grpcv2.NotifySubscriber
 	m.ClientIP = c.local
-	if d.view != nil {
-		a.setTail(m, d.view, hosts.Filter{Clusters: d.sub.Clusters})
-	} else {
-		m.Tail = absent(d.revision)
-	}
 	given := func(s string) grpcv2.Optional { return grpcv2.Optional{Value: s, Given: true} }
 	head := grpcv2.ServiceHead{
 		Name: given(d.sub.Service.Name), Group: given(d.sub.Service.Group), Clusters: given(d.sub.Clusters),
@@ -194,6 +179,7 @@ func (d *delivery) write(m *grpcconn.Message) bool {
 		head.Newer = who.newer
 	}
 	m.Buf = grpcv2.AppendNotifyHead(m.Buf, d.id, &head)
+	a.endWithList(m, d.list, hosts.Filter{Clusters: d.sub.Clusters})
 	if who != nil && m.Len() > who.maxMessage() {
 		if !d.copied {
 			d.drop(m.Len(), a.core.Now())
@@ -303,7 +289,7 @@ func (d *delivery) end() bool {
 // record writes the end of a push to the history, once per subscriber and revision. A
 // service that does not exist has no revision to record.
 func (d *delivery) record(kind registry.EventKind, reason phrase.Phrase, now command.Instant) {
-	if !d.exists {
+	if d.revision == 0 {
 		return
 	}
 	took := elapsed(d.changed, now)

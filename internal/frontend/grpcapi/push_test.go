@@ -3,6 +3,7 @@ package grpcapi
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -331,6 +332,7 @@ func TestStatesAreNumbered(t *testing.T) {
 
 // A push contains the same instances as the response to a query, in the format of the client.
 func TestPushesAreLookups(t *testing.T) {
+	times := regexp.MustCompile(`"lastRefTime":\d+`)
 	bubble(t, func(t *testing.T, r *rig) {
 		for _, tt := range []struct{ setup, member string }{
 			{namingSetup, `"allIPs":false`},
@@ -344,8 +346,8 @@ func TestPushesAreLookups(t *testing.T) {
 			asked := c.subscribe(true, "DEFAULT,none")
 			waitForPushes()
 			push := s.one(grpcv2.NotifySubscriber)
-			_, want, _ := strings.Cut(asked.text, `"serviceInfo":`)
-			if _, got, _ := strings.Cut(push.text, `"serviceInfo":`); got != want || !strings.Contains(got, tt.member) || !strings.Contains(got, `"weight":2.5,"healthy":false`) {
+			_, want, _ := strings.Cut(times.ReplaceAllString(asked.text, ""), `"serviceInfo":`)
+			if _, got, _ := strings.Cut(times.ReplaceAllString(push.text, ""), `"serviceInfo":`); got != want || !strings.Contains(got, tt.member) || !strings.Contains(got, `"weight":2.5,"healthy":false`) {
 				t.Errorf("pushed   %s\nanswered %s", got, want)
 			}
 			c.session.Closed(false)

@@ -28,13 +28,15 @@ func (x *call) query() error {
 		return err
 	}
 	x.client.api.core.NoteLookup(keyOf(&q.Service), q.Clusters.Value, x.who.app, x.client.id)
-	if err := x.lookup(keyOf(&q.Service), hosts.Filter{Clusters: q.Clusters.Value, HealthyOnly: q.HealthyOnly}); err != nil {
+	list, err := x.client.api.core.ListFor(keyOf(&q.Service), q.Clusters.Value, false)
+	if err != nil {
 		return err
 	}
 	// Missing clusters are echoed as an empty text here, but not to subscribers.
 	head := x.head(&q.Service, grpcv2.Optional{Value: q.Clusters.Value, Given: true})
 	x.answer.Type = x.route.response
 	x.answer.Buf = grpcv2.AppendQueryHead(x.answer.Buf, &head)
+	x.client.api.endWithList(x.answer, list, hosts.Filter{Clusters: q.Clusters.Value, HealthyOnly: q.HealthyOnly})
 	return nil
 }
 
@@ -110,36 +112,16 @@ func pageFault(number, size int32, total int) string {
 	return fmt.Sprintf("fromIndex(%d) > toIndex(%d)", from, to)
 }
 
-// lookup sets the instances of a service as the end of the answer.
-func (x *call) lookup(key registry.ServiceKey, f hosts.Filter) error {
-	a := x.client.api
-	view, err := a.core.ViewFor(key, f.Clusters)
-	var revision int64
-	if view == nil {
-		view, revision = a.core.ConfirmAbsent(key)
-	}
+// endWithList completes a message about a service after its head. The instances are encoded, and perhaps
+// compressed, once for each view and filter.
+func (a *API) endWithList(m *grpcconn.Message, list registry.List, f hosts.Filter) {
+	m.Buf = grpcv2.AppendListTime(m.Buf, list.Time)
 	switch {
-	case err != nil:
-		return err
-	case view == nil:
-		x.answer.Tail = absent(revision)
+	case list.View == nil:
+		m.Buf = grpcv2.AppendUndatedTail(m.Buf, false, nil)
+	case m.AcceptsGzip && hosts.IsLarge(list.View):
+		m.CompressedTail = hosts.CompressedTail(a.encoder, list.View, f)
 	default:
-		a.setTail(x.answer, view, f)
-	}
-	return nil
-}
-
-// absent returns the end of a message about a service that does not exist.
-func absent(revision int64) []byte {
-	return grpcv2.AppendServiceTail(nil, grpcv2.ServiceTail{LastRefTime: revision}, nil)
-}
-
-// setTail sets the end of a message about a service. It is encoded, and perhaps compressed, once
-// for each view and filter.
-func (a *API) setTail(m *grpcconn.Message, view *registry.View, f hosts.Filter) {
-	if m.AcceptsGzip && hosts.IsLarge(view) {
-		m.CompressedTail = hosts.CompressedTail(a.encoder, view, f)
-	} else {
-		m.Tail = hosts.Select(a.encoder, view, f).Tail
+		m.Tail = hosts.Select(a.encoder, list.View, f).Tail
 	}
 }

@@ -155,7 +155,7 @@ func (s *clientStream) nextCopy(m *grpcconn.Message) bool {
 			continue
 		}
 		d := &delivery{client: c, watch: w, sub: w.sub, copied: true}
-		d.readView()
+		d.readList()
 		// An answer to the copy counts as one to the push, if that still waits for one.
 		d.id = w.sent
 		if d.id == 0 {

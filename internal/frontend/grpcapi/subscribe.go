@@ -78,12 +78,14 @@ func (x *call) subscribe() error {
 		return err
 	}
 	// The state is read after the subscription began, so that no change is missed between.
-	if err := x.lookup(key, hosts.Filter{Clusters: q.Clusters.Value}); err != nil {
+	list, err := x.client.api.core.ListFor(key, q.Clusters.Value, q.Subscribe)
+	if err != nil {
 		return err
 	}
 	head := x.head(&q.Service, q.Clusters)
 	x.answer.Type = x.route.response
 	x.answer.Buf = grpcv2.AppendSubscribeHead(x.answer.Buf, &head)
+	x.client.api.endWithList(x.answer, list, hosts.Filter{Clusters: q.Clusters.Value})
 	return nil
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // watch is a client's subscription to one service and the state of its pushes. The client's mutex guards the
-// fields below client. A server has hundreds of thousands, so the fields fill exactly 80 bytes.
+// fields below client. A server has hundreds of thousands, so the fields must fit into 80 bytes.
 type watch struct {
 	client  *client // never changes
 	service *registry.ServiceKey
@@ -20,8 +20,6 @@ type watch struct {
 	sub *registry.Subscriber
 	// caller has made or renewed the subscription.
 	caller *auth.Caller
-	// view is the state of the queued push, or an older one.
-	view *registry.View
 	// changed is the time of the first change since the last push; nil if there is none. Watches share it.
 	changed *command.Instant
 	// sent is the ID of the push that has not been acknowledged, 0 if there is none. sentChange is the time of its change.
@@ -49,7 +47,6 @@ func (w *watch) sendable() bool { return w.calls == 0 && (w.sent == 0 || !w.sent
 func (w *watch) clearPush() {
 	w.queued = false
 	w.removal = false
-	w.view = nil
 	w.changed = nil
 }
 

@@ -105,7 +105,7 @@ func TestSelect(t *testing.T) {
 			view := viewOf(t, tt.info, list...)
 			for range 2 { // the second result comes from the cache
 				got := Select(e, view, tt.filter)
-				if want := fmt.Sprintf(`"hosts":%s,"lastRefTime":%d,"reachProtectionThreshold":%t}}`, got.Array, view.Revision, tt.protected); string(got.Tail) != want {
+				if want := fmt.Sprintf(`"hosts":%s,"reachProtectionThreshold":%t}}`, got.Array, tt.protected); string(got.Tail) != want {
 					t.Errorf("got the tail\n%s\nwant\n%s", got.Tail, want)
 				}
 				if compressed := CompressedTail(e, view, tt.filter); !bytes.Equal(compressed, gzippart.Append(nil, got.Tail)) {
@@ -124,7 +124,7 @@ func TestSelect(t *testing.T) {
 
 // Metadata may contain the text that follows the array in the encoded message.
 func TestListArray(t *testing.T) {
-	m, err := registry.ParseMetadata(`{"a":",\"lastRefTime\":1"}`)
+	m, err := registry.ParseMetadata(`{"a":",\"reachProtectionThreshold\":1"}`)
 	if err != nil {
 		t.Fatal(err)
 	}

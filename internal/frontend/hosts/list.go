@@ -23,7 +23,7 @@ type List struct {
 	// Array is a JSON array.
 	Array []byte
 	// Tail is the end of a gRPC message with the array in it, as
-	// [grpcv2.AppendServiceTail] builds it; nil if the service does not exist. Array is a part
+	// [grpcv2.AppendUndatedTail] builds it; nil if the service does not exist. Array is a part
 	// of Tail, so both protocols share the memory.
 	Tail []byte
 	// Protected is set if too few instances are healthy, so that all are listed as
@@ -92,8 +92,7 @@ func (c *choice) appendTail(b []byte, view *registry.View) []byte {
 		sel = registry.Select(view, registry.Query{Clusters: c.clusters, HealthyOnly: c.healthyOnly, Policy: registry.PolicyV2})
 	}
 	b = slices.Grow(b, int(registry.EncodedSize(sel.Instances, view.Grouped)))
-	tail := grpcv2.ServiceTail{LastRefTime: view.Revision, Protected: sel.Protected}
-	return grpcv2.AppendServiceTail(b, tail, func(b []byte) []byte {
+	return grpcv2.AppendUndatedTail(b, sel.Protected, func(b []byte) []byte {
 		for n, i := range sel.Instances {
 			if n > 0 {
 				b = append(b, ',')
@@ -104,9 +103,9 @@ func (c *choice) appendTail(b []byte, view *registry.View) []byte {
 	})
 }
 
-// listOf returns the List for a tail of [grpcv2.AppendServiceTail].
+// listOf returns the List for a tail of [grpcv2.AppendUndatedTail].
 func listOf(tail []byte) List {
-	const before, after = `"hosts":`, `,"lastRefTime":`
+	const before, after = `"hosts":`, `,"reachProtectionThreshold":`
 	end := bytes.LastIndex(tail, []byte(after))
 	return List{Array: tail[len(before):end:end], Tail: tail, Protected: bytes.HasSuffix(tail, []byte("true}}"))}
 }

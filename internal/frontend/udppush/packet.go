@@ -131,7 +131,7 @@ type form struct {
 // edition builds the packets of one push. Each payload is encoded once per form, and
 // equal payloads share a packet.
 type edition struct {
-	view   *registry.View
+	list   registry.List
 	key    registry.ServiceKey
 	sender *Sender
 	wall   int64
@@ -144,7 +144,7 @@ type edition struct {
 // packet returns the packet for a subscriber, or nil if nothing is sent to it.
 func (e *edition) packet(sub *registry.Subscriber) *packet {
 	f := form{agent: sub.Agent, clusters: sub.Clusters, name: sub.Form}
-	if e.view != nil && e.view.Info.Selector.Type == registry.SelectorLabel {
+	if e.list.View != nil && e.list.View.Info.Selector.Type == registry.SelectorLabel {
 		f.consumer = sub.Addr.Addr()
 	}
 	p, known := e.forms[f]
@@ -156,7 +156,7 @@ func (e *edition) packet(sub *registry.Subscriber) *packet {
 }
 
 func (e *edition) make(sub *registry.Subscriber) *packet {
-	data := e.sender.deps.Payload(e.view, e.key, sub)
+	data := e.sender.deps.Payload(e.list, e.key, sub)
 	if data == nil {
 		return nil
 	}

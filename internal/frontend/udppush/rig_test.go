@@ -109,7 +109,7 @@ func newRig(t testing.TB, cfg Config) *rig {
 	logger := slog.New(slog.NewTextHandler(r.log, nil))
 	r.pusher = push.New(push.DefaultConfig(), r.store, r.clock, r.counts, logger)
 	out.Sink = r.pusher
-	r.sender = New(cfg, Deps{Store: r.store, Clock: r.clock, Payload: listPayload, Later: r.pusher.Schedule, Observer: r.counts}, logger)
+	r.sender = New(cfg, Deps{Store: r.store, Clock: r.clock, List: r.list, Payload: listPayload, Later: r.pusher.Schedule, Observer: r.counts}, logger)
 	return r
 }
 
@@ -174,8 +174,13 @@ func (r *rig) subscribe(name string, to netip.AddrPort, agent, clusters string) 
 	return r.store.Subscriber(serviceKey(name), key)
 }
 
+func (r *rig) list(key registry.ServiceKey) registry.List {
+	return r.store.List(key, r.clock.Now().RevisionTime())
+}
+
 // listPayload is what the v1 API gives, in short.
-func listPayload(view *registry.View, key registry.ServiceKey, sub *registry.Subscriber) []byte {
+func listPayload(given registry.List, key registry.ServiceKey, sub *registry.Subscriber) []byte {
+	view := given.View
 	type host struct {
 		IP       string  `json:"ip"`
 		Port     int32   `json:"port"`
@@ -189,7 +194,7 @@ func listPayload(view *registry.View, key registry.ServiceKey, sub *registry.Sub
 		LastRefTime int64  `json:"lastRefTime"`
 	}{Name: key.Grouped(), Clusters: sub.Clusters}
 	if view != nil {
-		list.LastRefTime = view.Revision
+		list.LastRefTime = given.Time
 		for _, i := range view.Instances {
 			h := host{IP: i.IP, Port: i.Port, Weight: i.Weight}
 			for _, v := range i.Metadata.All() {

@@ -49,16 +49,18 @@ type Observer interface {
 }
 
 // Payload returns the state of a service as JSON, in the form that the subscriber's own
-// look-up would get; nil if there is nothing to send. view is nil if the service does not
-// exist. It is called once per push for all subscribers with the same agent, clusters and
+// look-up would get; nil if there is nothing to send. It is
+// called once per push for all subscribers with the same agent, clusters and
 // form, and with the same address if a label selector depends on it. The bytes must not
 // change afterwards.
-type Payload func(view *registry.View, key registry.ServiceKey, sub *registry.Subscriber) []byte
+type Payload func(list registry.List, key registry.ServiceKey, sub *registry.Subscriber) []byte
 
 // Deps are the dependencies of a [Sender]. All but History and NeedPermit are required.
 type Deps struct {
-	Store   *registry.Store
-	Clock   Clock
+	Store *registry.Store
+	Clock Clock
+	// List returns the current list of a service. It is naming.Core.List.
+	List    func(registry.ServiceKey) registry.List
 	Payload Payload
 	// Later pushes the current state of a service to one subscriber after a delay. It
 	// is push.Pusher.Schedule.
@@ -201,12 +203,12 @@ const answerGrace = 5 * time.Millisecond
 
 // Push implements push.Sender. It encodes and queues packets and never waits for the
 // network.
-func (s *Sender) Push(view *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant, _ bool) (backlog time.Duration) {
+func (s *Sender) Push(_ *registry.View, key registry.ServiceKey, subs []*registry.Subscriber, changed command.Instant, _ bool) (backlog time.Duration) {
 	now := s.deps.Clock.Now()
-	e := edition{view: view, key: key, sender: s, wall: now.Wall, forms: map[form]*packet{}, made: map[[sha256.Size]byte]*packet{}}
+	e := edition{list: s.deps.List(key), key: key, sender: s, wall: now.Wall, forms: map[form]*packet{}, made: map[[sha256.Size]byte]*packet{}}
 	revision := s.deps.Store.Floor()
-	if view != nil {
-		revision = view.Revision
+	if e.list.View != nil {
+		revision = e.list.View.Revision
 	}
 	list := make([]delivery, 0, len(subs))
 	for _, sub := range subs {

@@ -250,9 +250,9 @@ func TestEncodedOnce(t *testing.T) {
 	inMemory(t, func(t *testing.T, r *rig, w *wire) {
 		var calls atomic.Int64
 		plain := r.sender.deps.Payload
-		r.sender.deps.Payload = func(view *registry.View, key registry.ServiceKey, sub *registry.Subscriber) []byte {
+		r.sender.deps.Payload = func(list registry.List, key registry.ServiceKey, sub *registry.Subscriber) []byte {
 			calls.Add(1)
-			return plain(view, key, sub)
+			return plain(list, key, sub)
 		}
 		for n := range 300 {
 			agent := javaAgent
@@ -284,7 +284,7 @@ func TestEncodedOnce(t *testing.T) {
 
 func TestOnePayloadPerForm(t *testing.T) {
 	inMemory(t, func(t *testing.T, r *rig, w *wire) {
-		r.sender.deps.Payload = func(_ *registry.View, _ registry.ServiceKey, sub *registry.Subscriber) []byte {
+		r.sender.deps.Payload = func(_ registry.List, _ registry.ServiceKey, sub *registry.Subscriber) []byte {
 			return []byte("form " + sub.Form)
 		}
 		r.subscribe("a", endpoint(1), javaAgent, "")
@@ -311,7 +311,7 @@ func TestLabelSelectorPayloadPerConsumer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.sender.deps.Payload = func(_ *registry.View, _ registry.ServiceKey, sub *registry.Subscriber) []byte {
+		r.sender.deps.Payload = func(_ registry.List, _ registry.ServiceKey, sub *registry.Subscriber) []byte {
 			return []byte(`{"for":"` + sub.Addr.Addr().String() + `"}`)
 		}
 		r.apply(&registry.CreateService{Meta: r.meta(), Service: serviceKey("a"), Info: registry.ServiceInfo{Selector: selector}})
@@ -340,7 +340,7 @@ func TestSizeLimitByAgent(t *testing.T) {
 		stop := r.run()
 		// Compression must not help: these texts are as good as random.
 		size := 5000
-		r.sender.deps.Payload = func(_ *registry.View, key registry.ServiceKey, _ *registry.Subscriber) []byte {
+		r.sender.deps.Payload = func(_ registry.List, key registry.ServiceKey, _ *registry.Subscriber) []byte {
 			if key.Name != "large" {
 				return []byte("{}")
 			}

@@ -88,6 +88,8 @@ type Store struct {
 	// revision from before a restart. New services begin above it, so that no revision is
 	// used twice.
 	floor atomic.Int64
+	// listFloor is the least time of a list in this run, and latestList the highest so far; see [Store.List].
+	listFloor, latestList atomic.Int64
 }
 
 // shard holds the services with the same hash. No two shards are locked together. With a
@@ -115,9 +117,11 @@ type shard struct {
 	// audiences counts the calls of [Store.Audience]. It needs no lock.
 	audiences atomic.Uint32
 	changes   atomic.Uint64 // see [Store.Changes]
+	// absentTime is the least time of the next list of a service that does not exist. The read lock is enough to raise it.
+	absentTime atomic.Int64
 }
 
-// service is one service with its instances. Its shard's lock guards it, except used and view.
+// service is one service with its instances. Its shard's lock guards it, except used, view and listTime.
 type service struct {
 	key       ServiceKey
 	used      atomic.Bool // it has instances; beside the key, because lists read both
@@ -133,6 +137,7 @@ type service struct {
 	emptiedAt time.Duration        // when it last became empty
 	brake     *brakeState          // nil before anybody was to be removed
 	view      atomic.Pointer[View] // nil when it must be built anew
+	listTime  atomic.Int64         // the least time of its next list
 }
 
 // NewStore returns an empty store whose events go to sink.
@@ -219,22 +224,7 @@ func (s *Store) Check(c Command) error {
 }
 
 // RaiseFloor makes all later revisions of new services greater than r.
-func (s *Store) RaiseFloor(r int64) {
-	for {
-		old := s.floor.Load()
-		if r <= old || s.floor.CompareAndSwap(old, r) {
-			return
-		}
-	}
-}
-
-// AbsentRevision returns a revision for a service that does not exist. It is at least the
-// last revision that the service had, and below the first that it will have. It is close
-// to the revision time where possible.
-func (s *Store) AbsentRevision(now command.Instant) int64 {
-	s.RaiseFloor(now.RevisionTime() - 1)
-	return s.floor.Load()
-}
+func (s *Store) RaiseFloor(r int64) { raise(&s.floor, r) }
 
 // Changes returns a number that grows with each change of a service, an instance, an owner or a subscription.
 func (s *Store) Changes() (n uint64) {
@@ -331,6 +321,7 @@ func (svc *service) changed(m *Meta) int64 {
 func (svc *service) dropView() {
 	if old := svc.view.Swap(nil); old != nil {
 		old.stale.Store(true)
+		svc.listTime.Add(1)
 	}
 }
 
@@ -338,6 +329,7 @@ func (svc *service) dropView() {
 // does not exist.
 func (s *Store) newService(sh *shard, key ServiceKey, info *ServiceInfo, m Meta) *service {
 	svc := &service{info: info, revision: s.floor.Load()}
+	svc.listTime.Store(sh.absentTime.Load() + 1)
 	svc.key, svc.grouped = key.clone(sh.interner.intern(key.Namespace))
 	sh.services[svc.key] = svc
 	s.names.add(svc)
@@ -364,6 +356,7 @@ func (s *Store) dropService(sh *shard, svc *service, m Meta) {
 	s.counts.services.Add(-1)
 	rev := svc.changed(&m)
 	s.RaiseFloor(rev)
+	raise(&sh.absentTime, svc.listTime.Load())
 	s.emit(sh, Event{Kind: ServiceRemoved, At: m.At, Cause: m.Cause, Service: svc.key, Revision: rev})
 }
 

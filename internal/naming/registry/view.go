@@ -18,7 +18,7 @@ type View struct {
 	Clusters  []*Cluster
 	Instances []*Instance
 	// Revision increases with every change of the service. It is the revision time
-	// (see command.Instant) where possible. Clients get it as lastRefTime.
+	// (see command.Instant) where possible.
 	Revision int64
 	// Changed is the wall time of the latest change, in milliseconds.
 	Changed int64
@@ -137,6 +137,11 @@ func (s *Store) View(key ServiceKey) *View {
 	if svc == nil {
 		return nil
 	}
+	return svc.currentView()
+}
+
+// currentView needs the read lock of the shard.
+func (svc *service) currentView() *View {
 	if v := svc.view.Load(); v != nil {
 		return v
 	}

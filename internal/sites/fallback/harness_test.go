@@ -156,7 +156,7 @@ func (s *testSite) register(ip, cluster string, weight float64) {
 // wantList asks for the clusters of the service orders, and checks the available instances a second later.
 func (s *testSite) wantList(clusters, want string) {
 	s.t.Helper()
-	_, _ = s.core.ViewFor(serviceKey("orders"), clusters)
+	_, _ = s.core.ListFor(serviceKey("orders"), clusters, false)
 	time.Sleep(time.Second)
 	if got := s.list(clusters); got != want {
 		s.t.Errorf("%s lists %q for the clusters %q, want %q", s.name, got, clusters, want)

@@ -16,6 +16,7 @@
 //
 //	raft/, raft.begun                         consensus, logfile
 //	ephemeral, ephemeral-damaged-TIME         recovery
+//	list-time                                 recovery
 //	history/, pushes/, audit/                 history
 //	before-restore-TIME, restoring, restored  state
 //	backup-folder, last-backup                backups

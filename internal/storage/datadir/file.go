@@ -28,7 +28,17 @@ func TempPattern(name string) string { return name + tempMark + "*" }
 // WriteFile atomically replaces the file at path with the output of write. After a crash
 // the file has either the old or the new content. The content is synced before the rename,
 // and the directory after it. If write fails, the old file is kept.
-func WriteFile(path string, write func(io.Writer) error) (err error) {
+func WriteFile(path string, write func(io.Writer) error) error { return writeFile(path, 64<<10, write) }
+
+// WriteText is [WriteFile] for a short text. It needs no large buffer.
+func WriteText(path, text string) error {
+	return writeFile(path, len(text), func(w io.Writer) error {
+		_, err := io.WriteString(w, text)
+		return err
+	})
+}
+
+func writeFile(path string, bufferSize int, write func(io.Writer) error) (err error) {
 	dir, name := filepath.Split(path)
 	f, err := os.CreateTemp(dir, TempPattern(name)) // mode 0600
 	if err != nil {
@@ -41,7 +51,7 @@ func WriteFile(path string, write func(io.Writer) error) (err error) {
 			err = Explain("write", path, err)
 		}
 	}()
-	buf := bufio.NewWriterSize(f, 64<<10)
+	buf := bufio.NewWriterSize(f, bufferSize)
 	if err := write(buf); err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func (s *testServer) checkShown(t *testing.T, after string) {
 		for _, key := range keys {
 			view := s.store.View(key)
 			for _, text := range [][]byte{
-				encoded(t, s.api.describeDom(view)), s.api.appendLookup(nil, view, &values.Lookup{Key: key}, nil, 1),
+				encoded(t, s.api.describeDom(view)), s.api.appendLookup(nil, s.store.List(key, 0), &values.Lookup{Key: key}, nil, 1),
 			} {
 				if !json.Valid(text) || !utf8.Valid(text) {
 					t.Errorf("%s: shown as %q", after, text)

@@ -33,7 +33,7 @@ func TestPayloadMatchesRecording(t *testing.T) {
 	s := newTestServer(t)
 	s.ok(t, "regService", "serviceName=svc&ip=1.1.1.1&port=1")
 	s.ok(t, "regService", "serviceName=svc&ip=1.1.1.1&port=2")
-	got := string(s.api.Payload(s.store.View(key("svc")), key("svc"), &registry.Subscriber{}))
+	got := string(s.api.Payload(s.store.List(key("svc"), 0), key("svc"), &registry.Subscriber{}))
 	if variable.ReplaceAllString(got, "") != variable.ReplaceAllString(want, "") {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
@@ -43,7 +43,7 @@ func TestPayloadOfDeletedService(t *testing.T) {
 	s := newTestServer(t)
 	sub := &registry.Subscriber{SubscriberKey: registry.SubscriberKey{Clusters: "a,b"}}
 	want := `{"dom":"svc","cacheMillis":10000,"clusters":"a,b","hosts":[]}`
-	if got := string(s.api.Payload(nil, key("svc"), sub)); got != want {
+	if got := string(s.api.Payload(registry.List{}, key("svc"), sub)); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

@@ -31,13 +31,13 @@ func (a *API) srvIPXT(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	view, err := a.core.ViewFor(q.Key, q.Clusters)
-	if view == nil && err == nil {
+	list, err := a.core.ListFor(q.Key, q.Clusters, false)
+	if list.View == nil && err == nil {
 		err = missing("dom not found: %s", shown(q.Key))
 	}
 	var clusters []string
 	if err == nil {
-		clusters, err = clustersOf(view, q.Clusters)
+		clusters, err = clustersOf(list.View, q.Clusters)
 	}
 	switch {
 	case err != nil:
@@ -45,7 +45,7 @@ func (a *API) srvIPXT(x *httpd.Exchange) {
 	case q.IsCheck:
 		x.JSON(200, []byte("{}"))
 	default:
-		x.Scratch = a.appendLookup(x.Scratch[:0], view, &q, clusters, cacheMillis)
+		x.Scratch = a.appendLookup(x.Scratch[:0], list, &q, clusters, cacheMillis)
 		x.JSON(200, x.Scratch)
 	}
 }
@@ -75,7 +75,8 @@ func clusterNames(text string) []string {
 }
 
 // appendLookup appends the answer to a look-up. The members are in the order of 0.9.
-func (a *API) appendLookup(b []byte, view *registry.View, q *values.Lookup, clusters []string, cacheMillis int64) []byte {
+func (a *API) appendLookup(b []byte, list registry.List, q *values.Lookup, clusters []string, cacheMillis int64) []byte {
+	view := list.View
 	b = append(b, `{"metadata":`...)
 	b = view.Info.Metadata.AppendJSON(b)
 	b = append(b, `,"dom":`...)
@@ -86,9 +87,9 @@ func (a *API) appendLookup(b []byte, view *registry.View, q *values.Lookup, clus
 	b = append(b, a.hosts(view, clusters, q.HealthyOnly)...)
 	b = append(b, `,"checksum":"`...)
 	b = appendChecksum(b, view)
-	b = strconv.AppendInt(b, view.Revision, 10) // 0.9 appends the time
+	b = strconv.AppendInt(b, list.Time, 10) // 0.9 appends the time
 	b = append(b, `","lastRefTime":`...)
-	b = strconv.AppendInt(b, view.Revision, 10)
+	b = strconv.AppendInt(b, list.Time, 10)
 	b = append(b, `,"env":`...)
 	b = registry.AppendJSONString(b, q.Env)
 	b = append(b, `,"clusters":`...)

@@ -45,13 +45,13 @@ func (a *API) subscribe(x *httpd.Exchange, q *values.Lookup) (int64, error) {
 
 // Payload returns the content of a UDP packet for a subscriber that srvIPXT added: the
 // answer to its look-up. The caller owns the memory. The packet has no grouped name,
-// because some clients would store the list under it and not find it. view is nil if
-// the service does not exist any more. For a disabled service the answer has no hosts
-// member, and clients ignore it.
-func (a *API) Payload(view *registry.View, key registry.ServiceKey, sub *registry.Subscriber) []byte {
+// because some clients would store the list under it and not find it. For a disabled
+// service the answer has no hosts member, and clients ignore it.
+func (a *API) Payload(list registry.List, key registry.ServiceKey, sub *registry.Subscriber) []byte {
+	view := list.View
 	millis := a.core.Switches().DefaultPushCacheMillis
 	if view != nil && !view.Info.Disabled {
-		return a.appendLookup(nil, view, &values.Lookup{Clusters: sub.Clusters}, clusterNames(sub.Clusters), millis)
+		return a.appendLookup(nil, list, &values.Lookup{Clusters: sub.Clusters}, clusterNames(sub.Clusters), millis)
 	}
 	b := append([]byte(nil), `{"dom":`...)
 	b = registry.AppendJSONString(b, shown(key))

@@ -49,7 +49,7 @@ func FuzzRequest(f *testing.F) {
 		for _, ns := range s.store.ServiceNamespaces() {
 			keys, _ := s.store.Services(ns, "", 0, 10)
 			for _, key := range keys {
-				payload := s.api.Payload(s.store.View(key), key, subscriber("Nacos-Java-Client:v1.4.2", ""))
+				payload := s.api.Payload(s.store.List(key, 0), key, subscriber("Nacos-Java-Client:v1.4.2", ""))
 				if !json.Valid(payload) || !utf8.Valid(payload) {
 					t.Errorf("%s %s?%q %q: listed as %q", method, path, query, form, payload)
 				}

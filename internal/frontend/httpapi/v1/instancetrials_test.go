@@ -23,7 +23,7 @@ func TestBothSpellingsRead(t *testing.T) {
 	s := newTestServer(t)
 	s.ok(t, "POST", "/instance", "serviceName=orders&ip=1.1.1.1&port=1&metadata=a=1")
 	s.list(t, "serviceName=orders&udpPort=50000&clientIP=127.0.0.1", "User-Agent", "Nacos-Java-Client:v1.4.1")
-	lastBeat := regexp.MustCompile(`"lastBeat":\d+`)
+	times := regexp.MustCompile(`"last(Beat|RefTime)":\d+`)
 	for path, params := range map[string]string{
 		"/instance/list":       "",
 		"/instance":            "&ip=1.1.1.1&port=1",
@@ -37,7 +37,7 @@ func TestBothSpellingsRead(t *testing.T) {
 			if got.status != http.StatusOK || !strings.Contains(got.body, "1.1.1.1") && !strings.Contains(got.body, "orders") {
 				t.Errorf("%s of %s: got %d %s", path, name, got.status, got.body)
 			}
-			return lastBeat.ReplaceAllString(strings.ReplaceAll(got.body, "DEFAULT_GROUP@@", ""), "")
+			return times.ReplaceAllString(strings.ReplaceAll(got.body, "DEFAULT_GROUP@@", ""), "")
 		}
 		if bare, grouped := read("orders"), read("DEFAULT_GROUP@@orders"); bare != grouped {
 			t.Errorf("%s: the name without its group gives\n%s\nand with its group\n%s", path, bare, grouped)

@@ -28,28 +28,25 @@ func (a *API) list(x *httpd.Exchange) {
 		a.failInstance(x, err)
 		return
 	}
-	view, err := a.core.ViewFor(q.Key, q.Clusters)
+	list, err := a.core.ListFor(q.Key, q.Clusters, false)
 	if err != nil {
 		a.failInstance(x, err)
 		return
 	}
-	var revision int64
-	if view == nil {
-		view, revision = a.core.ConfirmAbsent(q.Key)
-	}
-	if view == nil {
-		x.Scratch = appendMissing(x.Scratch[:0], q.Key, q.Clusters, cacheMillis, revision)
+	if list.View == nil {
+		x.Scratch = appendMissing(x.Scratch[:0], q.Key, q.Clusters, cacheMillis, list.Time)
 		x.JSON(200, x.Scratch)
 		return
 	}
-	a.answer(x, view, &q, cacheMillis)
+	a.answer(x, list, &q, cacheMillis)
 }
 
-func (a *API) answer(x *httpd.Exchange, view *registry.View, q *values.Lookup, cacheMillis int64) {
+func (a *API) answer(x *httpd.Exchange, list registry.List, q *values.Lookup, cacheMillis int64) {
+	view := list.View
 	f := form{packet: q.UDPPort > 0, modern: a.isModern(), grouped: x.Agent().GroupedNames(), healthyOnly: q.HealthyOnly}
 	f.inClusters(view, q.Clusters)
 	l := listing{
-		view: view, hosts: a.hostsOf(view, f), grouped: f.grouped,
+		view: view, time: list.Time, hosts: a.hostsOf(view, f), grouped: f.grouped,
 		cacheMillis: cacheMillis, clusters: q.Clusters, env: q.Env,
 	}
 	switch {

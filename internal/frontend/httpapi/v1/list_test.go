@@ -1,8 +1,8 @@
 package v1
 
 import (
+	"encoding/json"
 	"log/slog"
-	"strings"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
@@ -24,7 +24,11 @@ func TestEmptyListIsNotNewerThanFirstInstance(t *testing.T) {
 	hooks := afterLookup{event: func() { s.call(t, "POST", "/instance", "serviceName=orders&ip=10.0.0.1&port=80") }}
 	s.api.core = naming.New(naming.DefaultConfig(), s.store, nil, httpapitest.Stopped{}, hooks, slog.New(slog.DiscardHandler))
 	s.start(t)
-	if got := s.call(t, "GET", "/instance/list", "serviceName=orders"); !strings.Contains(got.body, "10.0.0.1") {
-		t.Errorf("got %s, want the instance", got.body)
+	var empty struct{ LastRefTime int64 }
+	if err := json.Unmarshal([]byte(s.call(t, "GET", "/instance/list", "serviceName=orders").body), &empty); err != nil {
+		t.Fatal(err)
+	}
+	if first := s.api.core.List(key("orders")); first.View == nil || first.Time <= empty.LastRefTime {
+		t.Errorf("the next list is %+v, want the instance and a time after %d", first, empty.LastRefTime)
 	}
 }

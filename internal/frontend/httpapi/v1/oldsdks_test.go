@@ -73,7 +73,7 @@ func TestPollsAndPushesHaveTheSameHosts(t *testing.T) {
 				s.ok(t, "POST", "/instance", "serviceName=orders&ip=10.0.0.7&port=8080&healthy=false")
 				polled := hostsIn(t, []byte(s.call(t, "GET", tt.path, poll, "User-Agent", tt.agent).body))
 				service := key("orders")
-				pushed := hostsIn(t, s.api.Payload(s.store.View(service), service, s.store.Subscribers(service)[0]))
+				pushed := hostsIn(t, s.api.Payload(s.store.List(service, 0), service, s.store.Subscribers(service)[0]))
 				if polled != pushed || !strings.Contains(polled, "10.0.0.7") {
 					t.Errorf("polled %s\npushed %s", polled, pushed)
 				}

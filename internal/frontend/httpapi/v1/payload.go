@@ -10,6 +10,7 @@ import (
 // listing is the result of a look-up, sent in an HTTP answer or a UDP packet.
 type listing struct {
 	view        *registry.View
+	time        int64 // see [registry.List]
 	hosts       encodedHosts
 	grouped     bool // whether dom includes the group
 	packet      bool // whether the listing is for a UDP packet, which omits the fields of 2.x
@@ -60,7 +61,7 @@ func (l *listing) appendSettings(b []byte) []byte {
 	b = append(b, `,"cacheMillis":`...)
 	b = strconv.AppendInt(b, l.cacheMillis, 10)
 	b = append(b, `,"lastRefTime":`...)
-	b = strconv.AppendInt(b, l.view.Revision, 10)
+	b = strconv.AppendInt(b, l.time, 10)
 	b = append(b, `,"checksum":"`...)
 	b = append(b, l.hosts.checksum...)
 	b = append(b, `","useSpecifiedURL":false,"clusters":`...)
@@ -93,42 +94,43 @@ func beginMissing(b []byte, key registry.ServiceKey, clusters string, cacheMilli
 }
 
 // appendMissing appends the answer for a service that does not exist.
-func appendMissing(b []byte, key registry.ServiceKey, clusters string, cacheMillis, revision int64) []byte {
+func appendMissing(b []byte, key registry.ServiceKey, clusters string, cacheMillis, listTime int64) []byte {
 	b = beginMissing(b, key, clusters, cacheMillis)
 	b = append(b, `,"checksum":"","lastRefTime":`...)
-	b = strconv.AppendInt(b, revision, 10)
+	b = strconv.AppendInt(b, listTime, 10)
 	b = appendModernFields(b, key, false)
 	return append(b, '}')
 }
 
 // Payload returns the content of a UDP packet that tells a subscriber about a service:
-// the same list as in a look-up by that subscriber. The caller owns the memory. view is
-// nil if the service does not exist any more. For a disabled service the list has no
+// the same list as in a look-up by that subscriber. The caller owns the memory.
+// For a disabled service the list has no
 // hosts member, and clients ignore it.
-func (a *API) Payload(view *registry.View, key registry.ServiceKey, sub *registry.Subscriber) []byte {
+func (a *API) Payload(list registry.List, key registry.ServiceKey, sub *registry.Subscriber) []byte {
+	view := list.View
 	cacheMillis := a.core.Switches().DefaultPushCacheMillis
 	switch {
 	case view == nil:
 		return append(beginMissing(nil, key, sub.Clusters, cacheMillis), '}')
 	case view.Info.Disabled:
-		return appendDisabled(nil, view, cacheMillis)
+		return appendDisabled(nil, list, cacheMillis)
 	}
 	modern := a.isModern() && sub.Form != a.older.subscriberForm
 	f := form{packet: true, modern: modern, grouped: httpd.ParseAgent(sub.Agent, "").GroupedNames()}
 	f.inClusters(view, sub.Clusters)
 	l := listing{
-		view: view, hosts: a.hostsOf(view, f), grouped: f.grouped, packet: true,
+		view: view, time: list.Time, hosts: a.hostsOf(view, f), grouped: f.grouped, packet: true,
 		cacheMillis: cacheMillis, clusters: sub.Clusters,
 	}
 	return l.append(make([]byte, 0, l.size()))
 }
 
 // appendDisabled appends what 1.4.8 pushes for a disabled service.
-func appendDisabled(b []byte, view *registry.View, cacheMillis int64) []byte {
+func appendDisabled(b []byte, list registry.List, cacheMillis int64) []byte {
 	b = append(b, `{"name":`...)
-	b = registry.AppendJSONString(b, view.Grouped)
+	b = registry.AppendJSONString(b, list.View.Grouped)
 	b = append(b, `,"lastRefTime":`...)
-	b = strconv.AppendInt(b, view.Revision, 10)
+	b = strconv.AppendInt(b, list.Time, 10)
 	b = append(b, `,"cacheMillis":`...)
 	b = strconv.AppendInt(b, cacheMillis, 10)
 	return append(b, '}')

@@ -46,7 +46,7 @@ func TestPayloadsMatchRecordings(t *testing.T) {
 	const java = "Nacos-Java-Client:v1.4.1"
 	check := func(key registry.ServiceKey, agent, clusters string, packet recordedPacket) {
 		t.Helper()
-		got := s.api.Payload(s.store.View(key), key, subscriber(agent, clusters))
+		got := s.api.Payload(s.store.List(key, 0), key, subscriber(agent, clusters))
 		if want := strings.ReplaceAll(packet.Packet.Data, "{svc}", key.Name); withoutTimes(string(got)) != withoutTimes(want) {
 			t.Errorf("%s %q:\ngot  %s\nwant %s", agent, clusters, got, want)
 		}
@@ -74,7 +74,7 @@ func TestPayloadsMatchRecordings(t *testing.T) {
 	s.ok(t, "POST", "/instance", "serviceName=svc-e&ip=1.1.1.1&port=8080&healthy=false")
 	s.ok(t, "POST", "/instance", "serviceName=svc-e&ip=1.1.1.1&port=2&enabled=false")
 	s.ok(t, "POST", "/instance", "serviceName=svc-e&ip=1.1.1.1&port=3&weight=0")
-	got := s.api.Payload(s.store.View(key("svc-e")), key("svc-e"), subscriber(java, ""))
+	got := s.api.Payload(s.store.List(key("svc-e"), 0), key("svc-e"), subscriber(java, ""))
 	// The recorded order of the hosts is random, so each host is searched for.
 	want := strings.ReplaceAll(recorded.Mixed[0].Packet.Data, "{svc}", "svc-e")
 	for _, host := range strings.SplitAfter(want, "},{") {
@@ -97,7 +97,7 @@ func subscriber(agent, clusters string) *registry.Subscriber {
 
 func TestPayloadOfDeletedService(t *testing.T) {
 	s := newTestAPI(t, httpapitest.Stopped{})
-	got := string(s.api.Payload(nil, key("gone"), subscriber("Nacos-Go-Client:v1.1.4", "a,b")))
+	got := string(s.api.Payload(registry.List{}, key("gone"), subscriber("Nacos-Go-Client:v1.1.4", "a,b")))
 	if want := `{"name":"DEFAULT_GROUP@@gone","clusters":"a,b","cacheMillis":10000,"hosts":[]}`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -113,7 +113,7 @@ func TestDisabledService(t *testing.T) {
 		t.Fatal(err)
 	}
 	want(t, "list", s.call(t, "GET", "/instance/list", "serviceName=off"), 500, "caused: service is disabled now.;")
-	got := string(s.api.Payload(s.store.View(key("off")), key("off"), subscriber("", "")))
+	got := string(s.api.Payload(s.store.List(key("off"), 0), key("off"), subscriber("", "")))
 	if strings.Contains(got, "hosts") || !json.Valid([]byte(got)) {
 		t.Errorf("payload: got %s, want no hosts member, so that clients keep their list", got)
 	}

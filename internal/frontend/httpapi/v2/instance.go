@@ -139,23 +139,16 @@ func (a *API) list(x *httpd.Exchange) {
 		a.Fail(x, err)
 		return
 	}
-	view, err := a.Core.ViewFor(key, filter.Clusters)
+	given, err := a.Core.ListFor(key, filter.Clusters, false)
 	if err != nil {
 		a.Fail(x, err)
 		return
 	}
-	a.answerList(x, key, view, filter)
+	a.answerList(x, key, given, filter)
 }
 
-func (a *API) answerList(x *httpd.Exchange, key registry.ServiceKey, view *registry.View, filter hosts.Filter) {
-	var revision int64
-	if view == nil {
-		view, revision = a.Core.ConfirmAbsent(key)
-	}
-	list := hosts.Select(a.Encoder, view, filter)
-	if view != nil {
-		revision = view.Revision
-	}
+func (a *API) answerList(x *httpd.Exchange, key registry.ServiceKey, given registry.List, filter hosts.Filter) {
+	list := hosts.Select(a.Encoder, given.View, filter)
 	b := append(modern.BeginAnswer(x.Scratch[:0]), '{')
 	b = modern.AppendText(b, "name", key.Grouped())
 	b = modern.AppendText(b, "groupName", key.Group)
@@ -163,10 +156,10 @@ func (a *API) answerList(x *httpd.Exchange, key registry.ServiceKey, view *regis
 	b = strconv.AppendInt(append(b, `,"cacheMillis":`...), a.Core.Switches().DefaultPushCacheMillis, 10)
 	b = append(b, `,"hosts":`...)
 	hostsAt := len(b)
-	b = strconv.AppendInt(append(b, `,"lastRefTime":`...), revision, 10)
+	b = strconv.AppendInt(append(b, `,"lastRefTime":`...), given.Time, 10)
 	b = append(b, `,"checksum":"","allIPs":false,"reachProtectionThreshold":`...)
 	b = strconv.AppendBool(b, list.Protected)
-	a.DataWithList(x, append(b, `,"valid":true}`...), hostsAt, view, list)
+	a.DataWithList(x, append(b, `,"valid":true}`...), hostsAt, given.View, list)
 }
 
 // catalog answers GET /catalog/instances with a page of instances, including disabled

@@ -107,14 +107,14 @@ func (a *API) list(x *httpd.Exchange) {
 		return
 	}
 	values.NoteLookup(x, a.Core, l.key, l.clusters)
-	view, err := a.Core.ViewFor(l.key, l.clusters)
+	given, err := a.Core.ListFor(l.key, l.clusters, false)
 	if err != nil {
 		a.Fail(x, err)
 		return
 	}
-	list := hosts.Select(a.Encoder, view, hosts.Filter{Clusters: l.clusters})
+	list := hosts.Select(a.Encoder, given.View, hosts.Filter{Clusters: l.clusters})
 	b := modern.BeginAnswer(x.Scratch[:0])
-	a.DataWithList(x, b, len(b), view, list)
+	a.DataWithList(x, b, len(b), given.View, list)
 }
 
 // adminList answers GET /admin/ns/instance/list: all instances of one cluster, or of all clusters.
