@@ -171,6 +171,31 @@ func TestMoveWithoutV1(t *testing.T) {
 	}
 }
 
+// The gray releases of G/app change in Rollcall while no mirror runs.
+func TestWayBackAfterGrayReleases(t *testing.T) {
+	t.Parallel()
+	for command, content := range map[string]string{"abort": "normal", "promote": "trial"} {
+		t.Run(command, func(t *testing.T) {
+			t.Parallel()
+			m := newMoveFromV3(t, func(*http.Request) (int, string) { return 0, "" })
+			m.publish(m.old, configPathV3, "content=normal")
+			m.publish(m.old, configPathV3, "content=trial&tag=blue")
+			post(t, m.old, configPathV3, url.Values{"groupName": {"G"}, "dataId": {"other"}, "content": {"normal"}})
+			m.target.want(m.target.from, exitOK)
+			m.target.want("config "+command+" G/app", exitOK)
+			post(t, m.new, configPathV3, url.Values{"groupName": {"G"}, "dataId": {"other"}, "content": {"trial"}, "tag": {"red"}})
+
+			mirror := start(t, m.mirrorBack()...)
+			defer mirror.interrupt()
+			m.awaitInOld("config get G/app --json", "tag_blue", false)
+			m.awaitInOld("config get G/app", content, true)
+			waittest.Until(t, "the mirror blames neither side for G/other", func() bool {
+				return strings.Contains(mirror.stderr.String(), "differs in gray release tag_red, and the histories do not show")
+			})
+		})
+	}
+}
+
 func TestMirrorChecksWritesAtItsStart(t *testing.T) {
 	t.Parallel()
 	m := newMoveFromV3(t, func(r *http.Request) (int, string) {

@@ -172,7 +172,7 @@ func (s *session) nacosPublish(ctx context.Context, f *changeFlags, d *draft, cu
 	if version.ConfigAttributes == (opsv1.ConfigAttributes{}) && d.DataKey == "" {
 		options := []sdk.PublishOption{sdk.WithType(typ)}
 		if d.ifUnchanged {
-			options = append(options, sdk.IfMD5(current.MD5))
+			options = append(options, sdk.IfMD5(s.nacosCondition(ctx, current)))
 		}
 		return &o, s.withSDK(ctx, func(ctx context.Context, client *sdk.Client) error {
 			return client.Publish(ctx, sdk.Key(d.ConfigKey), d.Content, options...)
@@ -185,6 +185,14 @@ func (s *session) nacosPublish(ctx context.Context, f *changeFlags, d *draft, cu
 	}
 	version.Type = typ
 	return &o, s.Nacos().PublishConfig(ctx, d.ConfigKey, &version)
+}
+
+// nacosCondition returns the checksum with which a publish replaces current, and no other content.
+func (s *session) nacosCondition(ctx context.Context, current *opsv1.Config) string {
+	if current.MD5 == "" {
+		return ""
+	}
+	return s.Nacos().Condition(ctx, current.ConfigKey, current.MD5)
 }
 
 func (s *session) nacosPublishAll(ctx context.Context, f *changeFlags, drafts []*draft, current snapshot) (outcomes []opsv1.ConfigOutcome, err error) {

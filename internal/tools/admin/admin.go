@@ -112,11 +112,12 @@ type Server struct {
 	mu          sync.Mutex
 	found       dialect
 	cipherTexts map[release]cipherText // as they were read last
+	grays       map[Key]grayHistory    // as they were read last
 }
 
 // New returns a server that is reached through send.
 func New(name string, send Caller) *Server {
-	return &Server{Name: name, send: send, cipherTexts: make(map[release]cipherText)}
+	return &Server{Name: name, send: send, cipherTexts: make(map[release]cipherText), grays: make(map[Key]grayHistory)}
 }
 
 // dialect asks the server what it is, until it has answered once.

@@ -50,7 +50,7 @@ func TestListReadsAllEntries(t *testing.T) {
 
 // nacosWith returns a Nacos 1.x whose details of configurations come from a function.
 func nacosWith(detail func(tenant string) ([]byte, error)) *Server {
-	return &Server{Name: "old", found: nacos1, send: func(_ context.Context, r Request) ([]byte, error) {
+	return &Server{Name: "old", found: nacos1, grays: map[Key]grayHistory{}, send: func(_ context.Context, r Request) ([]byte, error) {
 		switch {
 		case r.Query.Has("show"):
 			return detail(r.Query.Get("tenant"))

@@ -83,6 +83,12 @@ func (s *Server) restoreCipherTexts(ctx context.Context, key Key, c Config) erro
 	return nil
 }
 
+// isStoredAs reports whether a content that a client has got belongs to the row of v. If both contents are
+// equal, Nacos has decrypted nothing, and only the checksum of the row is outdated.
+func (v *Version) isStoredAs(served string) bool {
+	return checksum(served) == v.storedSum || served == v.Content
+}
+
 // forgetCipherText makes the next read of a version ask the server, because it is about to change.
 func (s *Server) forgetCipherText(r release) {
 	s.mu.Lock()
@@ -100,7 +106,7 @@ func (s *Server) cipherTextOf(ctx context.Context, r release, v *Version) (ciphe
 	s.mu.Lock()
 	known := s.cipherTexts[r]
 	s.mu.Unlock()
-	if checksum(known.content) == v.storedSum || v.storedSum == "" && known.shown == v.Content {
+	if v.isStoredAs(known.content) || v.storedSum == "" && known.shown == v.Content {
 		return known, nil
 	}
 	if s.ReadAsClient == nil {
@@ -115,7 +121,7 @@ func (s *Server) cipherTextOf(ctx context.Context, r release, v *Version) (ciphe
 		if err != nil {
 			return cipherText{}, err
 		}
-		isCurrent := served.Content != "" && (v.storedSum == "" || checksum(served.Content) == v.storedSum)
+		isCurrent := served.Content != "" && (v.storedSum == "" || v.isStoredAs(served.Content))
 		lacksKey := served.DataKey == "" && v.DataKey != "" // Nacos 2.5.1 with Derby serves none after a restart
 		if isCurrent && !lacksKey {
 			stored := cipherText{served.Content, served.DataKey, v.Content}

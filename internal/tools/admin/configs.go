@@ -48,6 +48,9 @@ type Version struct {
 
 	number   int64 // in Rollcall
 	priority int   // of a gray release in Nacos
+	// rowSum is the column md5 of Nacos, with which a conditional publish is compared. It is outdated if
+	// somebody has edited the content in the database or in an SQL file.
+	rowSum string
 	// storedSum is the checksum of the cipher text if Content is the decrypted text.
 	storedSum string
 	// clearText is the decrypted text if Content is a cipher text of Nacos.
@@ -105,10 +108,12 @@ func (v *Version) equal(other *Version) bool {
 		a.Schema = b.Schema
 	}
 	a.Tags, b.Tags = sortedList(a.Tags), sortedList(b.Tags)
-	ruleA := v.Gray
-	ruleB := other.Gray
-	ruleA.Addresses, ruleB.Addresses = sortedList(ruleA.Addresses), sortedList(ruleB.Addresses)
-	return v.sameContent(other) && a == b && ruleA == ruleB
+	return v.sameContent(other) && a == b && sameRule(v.Gray, other.Gray)
+}
+
+func sameRule(a, b opsv1.GrayRule) bool {
+	a.Addresses, b.Addresses = sortedList(a.Addresses), sortedList(b.Addresses)
+	return a == b
 }
 
 // sortedList returns the canonical form of a list with commas.
@@ -140,7 +145,7 @@ func (s *Server) Configs(ctx context.Context, namespaces []string, unlisted bool
 		return nil, err
 	}
 	if unlisted && d != rnacos {
-		all, err := s.configsOf(ctx, d, "*")
+		all, err := s.configsOf(ctx, d, AllNamespaces)
 		if !hasStatus(err, http.StatusBadRequest) { // newer versions may refuse the pattern
 			return all, err
 		}
@@ -163,6 +168,9 @@ func (s *Server) configsOf(ctx context.Context, d dialect, namespace string) ([]
 	return s.nacosConfigs(ctx, d, namespace)
 }
 
+// AllNamespaces stands for all namespaces in [Server.CountConfigs]. Some servers refuse it.
+const AllNamespaces = "*"
+
 // CountConfigs returns the number of configurations in a namespace. It is cheaper than listing
 // them.
 func (s *Server) CountConfigs(ctx context.Context, namespace string) (int, error) {
@@ -174,6 +182,9 @@ func (s *Server) CountConfigs(ctx context.Context, namespace string) (int, error
 		var answer opsv1.Configs
 		err := s.get(ctx, operatorAPI+"/configs", values("namespace", namespace, "limit", "1"), &answer)
 		return answer.Total, err
+	}
+	if d == rnacos && namespace == AllNamespaces {
+		return 0, refuse("r-nacos counts only the configurations of one namespace")
 	}
 	var answer struct{ TotalCount int }
 	path, query := searchOf(d, tenantsOf(d, namespace)[0])
@@ -256,6 +267,19 @@ func (s *Server) History(ctx context.Context, key Key) ([]Version, error) {
 	default:
 		return s.nacosHistory(ctx, d, key)
 	}
+}
+
+// WithoutEnded returns c without the gray releases that the server had, and has ended since c got them. c is
+// from another server. Only Rollcall knows the contents and times of ended releases.
+func (s *Server) WithoutEnded(ctx context.Context, key Key, c Config) (Config, error) {
+	d, err := s.dialect(ctx)
+	if err != nil || d != rollcall {
+		return c, err
+	}
+	versions, err := s.rollcallVersions(ctx, key, maxHistory)
+	c.Versions = maps.Clone(c.Versions)
+	maps.DeleteFunc(c.Versions, func(name string, v Version) bool { return hasEnded(versions, name, &v) })
+	return c, err
 }
 
 // CompareKeys orders keys by namespace, group and data ID.

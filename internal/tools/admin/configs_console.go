@@ -29,6 +29,22 @@ func (r *row) config(namespace string) opsv1.Config {
 // ConfigDetail returns a configuration with all attributes. If it does not exist, the result has no
 // MD5, and Nacos 3.x also returns an error.
 func (s *Server) ConfigDetail(ctx context.Context, key Key) (opsv1.Config, error) {
+	found, err := s.consoleRow(ctx, key)
+	return found.config(key.Namespace), err
+}
+
+// Condition returns the checksum that a conditional publish needs to replace the content whose checksum is sum.
+// Nacos compares with its column md5, which may be outdated. The result is sum if the content has changed, is
+// encrypted, or cannot be read.
+func (s *Server) Condition(ctx context.Context, key Key, sum string) string {
+	found, err := s.consoleRow(ctx, key)
+	if err != nil || found.EncryptedDataKey != "" || checksum(found.Content) != sum {
+		return sum
+	}
+	return cmp.Or(found.MD5, sum)
+}
+
+func (s *Server) consoleRow(ctx context.Context, key Key) (row, error) {
 	found := row{Group: key.Group, DataID: key.DataID}
 	answer, err := s.first(ctx, "configurations",
 		request(http.MethodGet, configsV1, nonEmpty("show", "all", "tenant", tenantOf(key), "group", key.Group, "dataId", key.DataID)),
@@ -36,7 +52,7 @@ func (s *Server) ConfigDetail(ctx context.Context, key Key) (opsv1.Config, error
 	if len(answer) > 0 {
 		err = s.decode(answer, &found)
 	}
-	return found.config(key.Namespace), err
+	return found, err
 }
 
 // Search selects configurations of one namespace. Group and DataID are patterns of Nacos, in which *

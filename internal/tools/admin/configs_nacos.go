@@ -65,7 +65,7 @@ type row struct {
 func (r *row) version(d dialect) Version {
 	v := Version{
 		Content: r.Content, DataKey: r.EncryptedDataKey, ConfigAttributes: r.attributes(),
-		Partial: d != nacos1, Original: r.original(), storedSum: r.decryptedSum(),
+		Partial: d != nacos1, Original: r.original(), rowSum: r.MD5, storedSum: r.decryptedSum(),
 	}
 	v.Type = knownType(r.Type)
 	return v
@@ -117,7 +117,7 @@ func ipOf(text string) string {
 // searchOf returns the request that lists a tenant, which may be *.
 func searchOf(d dialect, tenant string) (path string, query url.Values) {
 	search := "accurate"
-	if tenant == "*" {
+	if tenant == AllNamespaces {
 		search = "blur"
 	}
 	switch d {
@@ -146,7 +146,7 @@ func (s *Server) nacosConfigs(ctx context.Context, d dialect, namespace string) 
 			return nil, err
 		}
 		for _, e := range entries {
-			if d == nacos3 && tenant == "*" && e.NamespaceID == "" {
+			if d == nacos3 && tenant == AllNamespaces && e.NamespaceID == "" {
 				continue // 3.x serves no row of the empty tenant, and may have stopped updating them
 			}
 			key := Key{Namespace: cmp.Or(e.Tenant, e.NamespaceID, Public), Group: cmp.Or(e.Group, e.GroupName), DataID: e.DataID}
@@ -208,6 +208,7 @@ func (s *Server) locate(ctx context.Context, d dialect, key Key) (*row, string, 
 func (s *Server) nacosConfig(ctx context.Context, d dialect, key Listed, hint Config) (Config, error) {
 	r, tenant, err := s.locate(ctx, d, key.Key)
 	if r == nil || err != nil {
+		s.forgetGrayHistory(key.Key)
 		return Config{}, err // Nacos serves no gray version without a normal one
 	}
 	c := Config{Versions: map[string]Version{"": r.version(d)}, Copied: r.CreateUser == copySource, Revision: r.ModifyTime}
@@ -220,9 +221,6 @@ func (s *Server) nacosConfig(ctx context.Context, d dialect, key Listed, hint Co
 			return Config{}, err
 		}
 		c.Hidden = other != nil && other.Content != r.Content
-	}
-	if err := s.readBeta(ctx, d, key.Key, tenant, c); err != nil {
-		return Config{}, err
 	}
 	if err := s.readReleases(ctx, d, key.Key, tenant, &c, hint); err != nil {
 		return Config{}, err

@@ -134,6 +134,16 @@ func (s *Server) rollcallHistory(ctx context.Context, key Key) (past []Version, 
 	return past, nil
 }
 
+// hasEnded reports whether a history, newest first, has the version v of a gray release, and ends that release
+// after v was written.
+func hasEnded(history []opsv1.ConfigVersion, name string, v *Version) bool {
+	own := slices.DeleteFunc(slices.Clone(history), func(old opsv1.ConfigVersion) bool { return old.Gray == nil || old.Gray.Name != name })
+	if len(own) == 0 || own[0].Change != opsv1.ConfigDeleted || own[0].Time < v.Original.Time {
+		return false
+	}
+	return slices.ContainsFunc(own, func(old opsv1.ConfigVersion) bool { return old.MD5 == v.MD5() && sameRule(old.Gray.GrayRule, v.Gray) })
+}
+
 func (v *Version) change() opsv1.ConfigChange {
 	change := opsv1.ConfigChange{Content: v.Content, DataKey: v.DataKey, Delete: v.Deleted, Original: &v.Original}
 	switch {

@@ -61,8 +61,7 @@ func (s *Server) nacosWrite(ctx context.Context, d dialect, c *Change) error {
 	}
 	var refusal error // of a gray release, which does not hold up the others
 	for _, name := range names {
-		have, had := c.Have.Versions[name]
-		want, wanted := c.Want.Versions[name]
+		_, wanted := c.Want.Versions[name]
 		switch {
 		case !wanted:
 		case name != "":
@@ -70,16 +69,47 @@ func (s *Server) nacosWrite(ctx context.Context, d dialect, c *Change) error {
 				refusal = err
 				err = nil
 			}
-		case had:
-			err = w.publish(ctx, &want, c.label(), have.MD5())
 		default:
-			err = w.publish(ctx, &want, c.label(), "0") // no content has this checksum
+			err = w.replace(ctx, c)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return refusal
+}
+
+// conditionOf returns the checksum with which a publish replaces the normal version of c, and no other.
+func conditionOf(c Config) string {
+	v, exists := c.Versions[""]
+	if !exists {
+		return "0" // no content has this checksum
+	}
+	return cmp.Or(v.rowSum, v.MD5()) // Nacos accepts any checksum for a row without one
+}
+
+// replace publishes the normal version of a change, unless somebody else has changed it.
+func (w *writer) replace(ctx context.Context, c *Change) error {
+	want := c.Want.Versions[""]
+	condition := conditionOf(c.Have)
+	err := w.publish(ctx, &want, c.label(), condition)
+	isMismatch := Refused(err) && strings.Contains(err.Error(), "Cas publish fail")
+	if isMismatch && w.dialect == nacos3 && c.Namespace == Public && w.stillHas(ctx, c.Key, condition) {
+		// Nacos 3 keeps a second row of each configuration in public, and applies the condition to that row first.
+		return refuse(`%w. Its database has another row for this configuration, with an empty tenant_id and a different md5. `+
+			"To make both rows equal, publish the new content in the Nacos console", err)
+	}
+	return err
+}
+
+// stillHas reports whether the row of a configuration is known to meet a condition.
+func (w *writer) stillHas(ctx context.Context, key Key, condition string) bool {
+	r, _, err := w.server.locate(ctx, w.dialect, key)
+	var now Config
+	if r != nil {
+		now.Versions = map[string]Version{"": r.version(w.dialect)}
+	}
+	return err == nil && conditionOf(now) == condition
 }
 
 // remove deletes the normal version, or ends a gray release.
@@ -163,9 +193,6 @@ func (w *writer) post(ctx context.Context, path string, form url.Values, header 
 	case Refused(err) && !unknownPath(err) && len(r.Body) > maxForm:
 		return refuse("the request has %d bytes, but the default limit of Nacos is %d; raise server.tomcat.max-http-form-post-size in Nacos: %w",
 			len(r.Body), maxForm, err)
-	case w.key.Get("namespaceId") == Public && hasStatus(err, http.StatusInternalServerError):
-		return refuse(`%w. Nacos 3 may have conflicting rows for this configuration in the "public" and the empty
-namespace. To fix them, publish the configuration once in the Nacos console`, err)
 	case err == nil && strings.TrimSpace(string(answer)) != "true":
 		return refuse("%s answered %.200q, so %s was not published", w.server.Name, answer, w.key.Get("dataId"))
 	default:

@@ -95,13 +95,21 @@ func (s *Server) readBeta(ctx context.Context, d dialect, key Key, tenant string
 	return nil
 }
 
-// readReleases adds the other gray releases to c that its history or hint names.
+// readReleases adds the beta release to c, and the other gray releases that its history or hint names.
 func (s *Server) readReleases(ctx context.Context, d dialect, key Key, tenant string, c *Config, hint Config) error {
-	ended, err := s.releasesInHistory(ctx, d, key, tenant)
+	past, err := s.readGrayHistory(ctx, d, key, tenant)
 	if err != nil {
 		return err
 	}
-	names := slices.Collect(maps.Keys(ended))
+	if !past.lacksBeta {
+		if err := s.readBeta(ctx, d, key, tenant, *c); err != nil {
+			return err
+		}
+		_, hasBeta := c.Versions[betaName]
+		past.lacksBeta = d == nacos3 && !hasBeta
+	}
+	s.keepGrayHistory(key, past)
+	names := slices.Collect(maps.Keys(past.ended))
 	for name, v := range hint.Versions {
 		if v.Gray.Percent == 0 { // Nacos has no percentages
 			names = append(names, v.nameInNacos(name))
@@ -112,10 +120,10 @@ func (s *Server) readReleases(ctx context.Context, d dialect, key Key, tenant st
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		hasEnded, inHistory := ended[name]
+		isOver, inHistory := past.ended[name]
 		switch {
 		case name == "" || name == betaName:
-		case d == nacos3 && !hasEnded:
+		case d == nacos3 && !isOver:
 			err = s.readReleaseV3(ctx, key, name, inHistory, c)
 		case d != nacos3 && strings.HasPrefix(name, tagPrefix):
 			err = s.readTaggedV1(ctx, key, tenant, name, c)
@@ -128,22 +136,54 @@ func (s *Server) readReleases(ctx context.Context, d dialect, key Key, tenant st
 	return nil
 }
 
-// releasesInHistory returns the names of the gray releases in the history, and whether each has ended.
-func (s *Server) releasesInHistory(ctx context.Context, d dialect, key Key, tenant string) (ended map[string]bool, err error) {
+// grayHistory is what the history of a configuration says about its gray releases. It holds until a row is
+// added or expires.
+type grayHistory struct {
+	newest json.Number // the ID of the newest row
+	rows   int
+	// ended has the names of the releases, and whether each has ended. It is never changed.
+	ended map[string]bool
+	// lacksBeta is true if Nacos 3 has said that there is no beta release. It logs an error each time that it
+	// says so, and adds a row when a release begins.
+	lacksBeta bool
+}
+
+func (s *Server) readGrayHistory(ctx context.Context, d dialect, key Key, tenant string) (grayHistory, error) {
 	rows, err := s.historyRows(ctx, d, key, tenant)
 	if err != nil {
-		return nil, err
+		return grayHistory{}, err
 	}
-	ended = make(map[string]bool)
+	past := grayHistory{rows: len(rows), ended: make(map[string]bool)}
+	if len(rows) > 0 {
+		past.newest = rows[0].ID
+	}
+	s.mu.Lock()
+	known, ok := s.grays[key]
+	s.mu.Unlock()
+	if ok && known.newest == past.newest && known.rows == past.rows {
+		return known, nil
+	}
 	for _, r := range slices.Backward(rows) {
 		if r.PublishType == "gray" && r.GrayName == "" { // 3.x has the name only in the details
 			if r, err = s.historyRow(ctx, d, key, tenant, r.ID); err != nil {
-				return nil, err
+				return grayHistory{}, err
 			}
 		}
-		ended[r.GrayName] = strings.TrimSpace(r.OpType) == "D"
+		past.ended[r.GrayName] = strings.TrimSpace(r.OpType) == "D"
 	}
-	return ended, nil
+	return past, nil
+}
+
+func (s *Server) keepGrayHistory(key Key, past grayHistory) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.grays[key] = past
+}
+
+func (s *Server) forgetGrayHistory(key Key) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.grays, key)
 }
 
 func (s *Server) readTaggedV1(ctx context.Context, key Key, tenant, name string, c *Config) error {

@@ -184,7 +184,7 @@ func (s *Server) Instances(ctx context.Context, name sdk.Service) ([]sdk.Instanc
 
 func (s *Server) instancesOf(ctx context.Context, d dialect, name sdk.Service, cluster string) (instances []sdk.Instance, err error) {
 	type entry struct {
-		IP, ClusterName             string
+		InstanceID, IP, ClusterName string
 		Port                        uint16
 		Weight                      float64
 		Healthy, Enabled, Ephemeral bool
@@ -200,7 +200,7 @@ func (s *Server) instancesOf(ctx context.Context, d dialect, name sdk.Service, c
 	}
 	for _, e := range entries {
 		instances = append(instances, sdk.Instance{
-			IP: e.IP, Port: e.Port, Cluster: cmp.Or(e.ClusterName, sdk.DefaultCluster), Weight: e.Weight,
+			ID: e.InstanceID, IP: e.IP, Port: e.Port, Cluster: cmp.Or(e.ClusterName, sdk.DefaultCluster), Weight: e.Weight,
 			Healthy: e.Healthy, Enabled: e.Enabled, Ephemeral: e.Ephemeral, Metadata: e.Metadata,
 		})
 	}

@@ -27,6 +27,7 @@ type ConfigStore interface {
 	ConfigLister
 	Config(ctx context.Context, key admin.Listed, hint admin.Config) (admin.Config, error)
 	History(ctx context.Context, key admin.Key) ([]admin.Version, error)
+	WithoutEnded(ctx context.Context, key admin.Key, c admin.Config) (admin.Config, error)
 	// Write makes changes. After an error, some of them may have been made.
 	Write(ctx context.Context, changes ...admin.Change) error
 }
@@ -48,9 +49,6 @@ const (
 	// listPeriod is the shortest pause between two listings while the numbers of configurations
 	// stay the same.
 	listPeriod = 5 * time.Second
-	// sweepSize is how many configurations are compared each countPeriod without a cause. No
-	// server pushes changes of attributes and gray releases, and no list shows them.
-	sweepSize = 10
 	// retryPause is the time until a failed comparison is repeated.
 	retryPause = 2 * time.Second
 )
@@ -87,6 +85,7 @@ type entry struct {
 	// The rest belongs to the worker that has the key.
 	source, receiver admin.Config // when both agreed last
 	missingSince     time.Time    // at the source
+	refusals         int          // since both agreed last
 }
 
 // NewConfigs returns a mirror of the configurations in the namespaces; nil means all. It deletes
@@ -114,7 +113,7 @@ func (m *Configs) Run(ctx context.Context) {
 		}
 	}
 	var l lister
-	var sweep []admin.Key
+	var s sweep
 	ticker := time.NewTicker(countPeriod)
 	defer ticker.Stop()
 	for {
@@ -123,14 +122,8 @@ func (m *Configs) Run(ctx context.Context) {
 			return
 		}
 		m.noteListing(side, err)
-		if len(sweep) == 0 {
-			m.mu.Lock()
-			sweep = slices.Collect(maps.Keys(m.entries))
-			m.mu.Unlock()
-		}
-		for n := 0; n < sweepSize && len(sweep) > 0 && err == nil && m.queue.length() < sweepSize; n++ {
-			m.queue.add(sweep[0])
-			sweep = sweep[1:]
+		if err == nil {
+			s.advance(m.queue, m.keys)
 		}
 		select {
 		case <-ticker.C:
@@ -138,6 +131,13 @@ func (m *Configs) Run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// keys returns the configurations that either side has.
+func (m *Configs) keys() []admin.Key {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Collect(maps.Keys(m.entries))
 }
 
 // follow compares each configuration that a side reports, until ctx ends. While the side reports
@@ -199,8 +199,10 @@ func (m *Configs) noteFailure(side *ConfigSide) {
 // lister finds new configurations. Servers before Nacos 3 do not push them, so it counts them
 // often, and lists a namespace when its number has changed.
 type lister struct {
-	counts [2]map[string]int // of the source and the receiver
-	due    time.Time         // of the next complete listing
+	counts       [2]map[string]int // of the source and the receiver
+	totals       [2]int            // of all namespaces, when they were counted last
+	refusesTotal [2]bool           // since the last complete listing
+	due          time.Time         // of the next complete listing
 }
 
 // poll returns the side that failed with its error.
@@ -212,12 +214,29 @@ func (l *lister) poll(ctx context.Context, m *Configs) (*ConfigSide, error) {
 		if side == &m.to && m.receiverFollowed.Load() {
 			continue
 		}
-		if err := l.count(ctx, m, n, side.Store); err != nil {
+		if err := l.countAll(ctx, m, n, side.Store); err != nil {
 			l.due = time.Time{}
 			return side, err
 		}
 	}
 	return nil, nil
+}
+
+// countAll is count with one request for all namespaces, as long as their total stays the same.
+func (l *lister) countAll(ctx context.Context, m *Configs, side int, store ConfigLister) error {
+	if m.namespaces != nil || len(l.counts[side]) < 2 || l.refusesTotal[side] {
+		return l.count(ctx, m, side, store)
+	}
+	total, err := store.CountConfigs(ctx, admin.AllNamespaces)
+	switch {
+	case admin.Refused(err):
+		l.refusesTotal[side] = true
+	case err != nil || total == l.totals[side]:
+		return err
+	default:
+		l.totals[side] = total
+	}
+	return l.count(ctx, m, side, store)
 }
 
 // count lists the namespaces of a side in which the number of configurations has changed.
@@ -268,6 +287,7 @@ func (l *lister) listAll(ctx context.Context, m *Configs) (*ConfigSide, error) {
 		}
 	}
 	l.counts = counts
+	l.refusesTotal = [2]bool{}
 	l.due = time.Now().Add(max(listPeriod, 20*time.Since(began)))
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/backoff"
 	"github.com/rollcall-registry/rollcall/internal/cmdline"
 	"github.com/rollcall-registry/rollcall/internal/tools/admin"
 	"github.com/rollcall-registry/rollcall/internal/tools/framework"
@@ -27,7 +28,7 @@ func (m *Configs) compare(ctx context.Context, key admin.Key) {
 	case ctx.Err() != nil:
 	case admin.Refused(err):
 		m.obstacles.set(t, Obstacle{Name: key.String(), Registry: side.Name, Text: err.Error()})
-		m.queue.addAfter(key, listPeriod)
+		m.retry(key, e)
 	case err != nil: // the listing reports that a server is away
 		m.noteFailure(side)
 		m.queue.addAfter(key, retryPause)
@@ -36,6 +37,13 @@ func (m *Configs) compare(ctx context.Context, key admin.Key) {
 	default:
 		m.obstacles.set(t)
 	}
+}
+
+// retry compares a configuration again that a server has not taken. The pauses grow, because some refusals last,
+// such as that of a kind of gray release that Nacos lacks.
+func (m *Configs) retry(key admin.Key, e *entry) {
+	e.refusals++
+	m.queue.addAfter(key, backoff.Policy{First: retryPause, Max: sweepPeriod}.After(e.refusals))
 }
 
 func equal(a, b admin.Config) bool { return len(admin.Differences(a, b)) == 0 }
@@ -92,7 +100,7 @@ func (m *Configs) copy(ctx context.Context, key admin.Key, e *entry) (side *Conf
 	case framework.Writes(key) && (edited || !e.agreed && want.Exists()):
 		return m.merge(ctx, key, e, want, have, edited)
 	case edited:
-		return &m.to, describeConflict(key, want, have), nil
+		return &m.to, describeConflict(key, want, have, e.agreed || have.Edited), nil
 	}
 	if !want.Exists() {
 		rest, mass := m.deletionWaits(e)
@@ -154,7 +162,9 @@ func (m *Configs) write(ctx context.Context, e *entry, c admin.Change) (side *Co
 	if !unchanged && isBetween(now, c.Have, c.Want) { // a part was written, which is no edit of the receiver
 		m.agree(c.Key, e, c.Want, now)
 	}
-	m.queue.addAfter(c.Key, retryPause)
+	if failure == nil {
+		m.retry(c.Key, e)
+	}
 	return &m.to, "after the write, the stored configuration still differs in " + strings.Join(admin.Differences(c.Want, now), ", "), failure
 }
 
@@ -176,6 +186,7 @@ func isBetween(c, a, b admin.Config) bool {
 func (m *Configs) agree(key admin.Key, e *entry, source, receiver admin.Config) {
 	e.source = source
 	e.receiver = receiver
+	e.refusals = 0
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	e.agreed = true
@@ -216,11 +227,11 @@ func (m *Configs) isEditedByHistory(ctx context.Context, key admin.Key, want, ha
 	switch {
 	case admin.Refused(err):
 		return true, nil, nil
-	case have.Copied:
+	case err != nil || have.Copied:
 		return len(theirs) == 0, &m.from, err
-	default:
-		return !isBehind(have, ours, want, theirs), &m.from, err
 	}
+	rest, err := m.from.Store.WithoutEnded(ctx, key, have)
+	return !equal(rest, want) && !isBehind(rest, ours, want, theirs), &m.from, err
 }
 
 // isBehind reports whether a receiver has only missed changes of the source: the source once had the
@@ -243,8 +254,10 @@ func isBehind(have admin.Config, ours []admin.Version, want admin.Config, theirs
 	return false
 }
 
-func describeConflict(key admin.Key, want, have admin.Config) string {
+// describeConflict words a conflict. isCertain is true if the receiver is known to have been edited.
+func describeConflict(key admin.Key, want, have admin.Config, isCertain bool) string {
 	advice := "; choose a side with `" + cmdline.Format("mirror resolve", nil, key.String()) + "`"
+	differences := strings.Join(admin.Differences(want, have), ", ")
 	switch {
 	case !have.Exists():
 		return "conflict: the configuration was deleted in this registry" + advice
@@ -252,8 +265,10 @@ func describeConflict(key admin.Key, want, have admin.Config) string {
 		return "conflict: the configuration was imported earlier, but no longer exists in the source" + advice
 	case !want.Exists():
 		return "conflict: the configuration was created or edited in this registry, but does not exist in the source" + advice
+	case isCertain:
+		return "conflict: the configuration was edited in this registry, and differs in " + differences + advice
 	default:
-		return "conflict: the configuration was edited in this registry, and differs in " + strings.Join(admin.Differences(want, have), ", ") + advice
+		return "conflict: the configuration differs in " + differences + ", and the histories do not show which registry is outdated" + advice
 	}
 }
 

@@ -119,6 +119,10 @@ func (s *memoryStore) History(_ context.Context, key admin.Key) ([]admin.Version
 	return slices.Clone(s.past[key.DataID]), nil
 }
 
+func (s *memoryStore) WithoutEnded(_ context.Context, _ admin.Key, c admin.Config) (admin.Config, error) {
+	return c, nil
+}
+
 func (s *memoryStore) Write(_ context.Context, changes ...admin.Change) error {
 	s.store(changes[0].DataID+"="+changes[0].Want.Versions[""].Content, !changes[0].ByOperator)
 	return nil

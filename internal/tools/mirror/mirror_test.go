@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -126,6 +128,31 @@ func TestCopiesFollowTheirOriginals(t *testing.T) {
 	await(t, old, "orders", "1 3 ")
 	if s := m.Status(); s.Sides[1].Copies != 1 || s.Sides[0].Copies != 0 || !s.Sides[0].Connected {
 		t.Errorf("status = %+v", s)
+	}
+}
+
+func TestCopyKeepsChosenID(t *testing.T) {
+	t.Parallel()
+	from, to := servertest.New(t), servertest.New(t)
+	fresh := client(t, to)
+	original := register(t, client(t, from), "orders", 1, func(i *rollcall.Instance) { i.ID = "first" })
+	start(t, from, to, mirror.Config{})
+	watch, err := fresh.Watch(t.Context(), rollcall.Service{Name: "orders"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer watch.Close()
+	awaitID := func(id string) {
+		waittest.Until(t, "the copy has the ID "+id, func() bool {
+			return slices.ContainsFunc(slices.Collect(watch.Snapshot().All()), func(i *rollcall.Instance) bool { return strings.HasPrefix(i.ID, id) })
+		})
+	}
+	awaitID("first")
+	for chosen, listed := range map[string]string{"second": "second", "": "127.0.0.1#1#"} {
+		if err := original.Update(t.Context(), func(i *rollcall.Instance) { i.ID = chosen }); err != nil {
+			t.Fatal(err)
+		}
+		awaitID(listed)
 	}
 }
 

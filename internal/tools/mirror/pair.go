@@ -2,7 +2,9 @@ package mirror
 
 import (
 	"context"
+	"fmt"
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -189,7 +191,7 @@ func wanted(originals, here listing, origin string, hidesCopies bool) map[addres
 // copyOf returns the copy of an instance, which names its origin.
 func copyOf(original *rollcall.Instance, origin string) rollcall.Instance {
 	instance := *original
-	instance.ID = ""
+	instance.ID = chosenID(original)
 	instance.Healthy = true
 	instance.Metadata = maps.Clone(original.Metadata)
 	if instance.Metadata == nil {
@@ -197,6 +199,14 @@ func copyOf(original *rollcall.Instance, origin string) rollcall.Instance {
 	}
 	instance.Metadata[rollcall.MirroredFrom] = origin
 	return instance
+}
+
+// chosenID returns the ID of an instance, or "" if its registry has computed the ID from the address.
+func chosenID(i *rollcall.Instance) string {
+	if strings.HasPrefix(i.ID, fmt.Sprintf("%s#%d#", i.IP, i.Port)) {
+		return ""
+	}
+	return i.ID
 }
 
 // count returns the number of copies on a side.
@@ -234,6 +244,9 @@ func valuesOf(from *rollcall.Instance) func(*rollcall.Instance) {
 		i.Enabled = from.Enabled
 		i.Healthy = from.Healthy
 		i.Metadata = maps.Clone(from.Metadata)
+		if chosenID(i) != chosenID(from) { // registries compute different IDs for the same instance
+			i.ID = chosenID(from)
+		}
 	}
 }
 
