@@ -178,8 +178,10 @@ type ApplicationCall struct {
 // ApplicationChanges is the answer of GET /rollcall/v1/applications/changes.
 type ApplicationChanges struct {
 	// Changes has the newest first.
-	Changes    []ApplicationChange `json:"changes"`
-	Unanswered []Unanswered        `json:"unanswered,omitempty"`
+	Changes []ApplicationChange `json:"changes"`
+	// Truncated is true if there may be older changes, which GET /rollcall/v1/history has.
+	Truncated  bool         `json:"truncated,omitempty"`
+	Unanswered []Unanswered `json:"unanswered,omitempty"`
 	// Damaged is above 0 if a history file that was read is damaged, so that changes may be missing.
 	Damaged int `json:"damaged,omitempty"`
 }
@@ -203,8 +205,10 @@ type Timeline struct {
 	// lowest and the last are kept.
 	Points []TimelinePoint `json:"points"`
 	// Marks has the newest publishes and problems, oldest first.
-	Marks      []TimelineMark `json:"marks"`
-	Unanswered []Unanswered   `json:"unanswered,omitempty"`
+	Marks []TimelineMark `json:"marks"`
+	// MarksTruncated is true if older marks may be missing. GET /rollcall/v1/history has all publishes.
+	MarksTruncated bool         `json:"marksTruncated,omitempty"`
+	Unanswered     []Unanswered `json:"unanswered,omitempty"`
 	// Damaged is above 0 if a history file that was read is damaged, so that changes may be missing.
 	Damaged int `json:"damaged,omitempty"`
 }

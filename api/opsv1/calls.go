@@ -8,9 +8,12 @@ type Calls struct {
 	Total    int            `json:"total,omitempty"` // on all pages
 	// Callers call the service in the request, and Callees are what its instances call. Those
 	// with the most clients come first.
-	Callers    []Caller     `json:"callers,omitempty"`
-	Callees    []Callee     `json:"callees,omitempty"`
-	Unanswered []Unanswered `json:"unanswered,omitempty"`
+	Callers []Caller `json:"callers,omitempty"`
+	Callees []Callee `json:"callees,omitempty"`
+	// TotalCallers and TotalCallees count them on all pages.
+	TotalCallers int          `json:"totalCallers,omitempty"`
+	TotalCallees int          `json:"totalCallees,omitempty"`
+	Unanswered   []Unanswered `json:"unanswered,omitempty"`
 }
 
 // CallsSummary counts the neighbours of a service.

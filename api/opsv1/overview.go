@@ -11,6 +11,8 @@ type Overview struct {
 	Members     int   `json:"members"` // servers of the cluster; 1 for a standalone one
 	// Warnings are the states that need an operator's attention, the most urgent first.
 	Warnings []Warning `json:"warnings"`
+	// WarningsTruncated is true if there may be more warnings. GET /rollcall/v1/problems has all of their problems.
+	WarningsTruncated bool `json:"warningsTruncated,omitempty"`
 	// Clients are the connected gRPC clients by SDK.
 	Clients []ClientCount `json:"clients"`
 	// Minutes are the minutes of the last hour, or since the server started, oldest first. The

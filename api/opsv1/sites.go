@@ -112,6 +112,8 @@ type SitePlan struct {
 	Differences []SiteDifference `json:"differences"`
 	// Revoked has up to 1,000 entries for what was revoked at this site and is valid at the primary.
 	Revoked []SiteRevocation `json:"revoked,omitempty"`
+	// TotalRevoked counts them all.
+	TotalRevoked int `json:"totalRevoked,omitempty"`
 	// Own describes the configurations that only this site has. Only a promotion sets it.
 	Own *SiteOwn `json:"own,omitempty"`
 	// Refusal says why a promotion needs force. It is empty if it does not.

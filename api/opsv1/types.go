@@ -127,6 +127,10 @@ type Event struct {
 	Count uint64 `json:"count,omitempty"`
 	// RepeatOf is set if these requests have repeated an earlier entry, which Count leaves out. It is the Seq of that entry.
 	RepeatOf uint64 `json:"repeatOf,omitempty"`
+	// FirstRepeat and LastRepeat are the times of the first and the last repeat. With RepeatOf, Time is LastRepeat.
+	// Entries that v0.7.0 has recorded have neither, and their Time is when they were counted.
+	FirstRepeat int64 `json:"firstRepeat,omitempty"`
+	LastRepeat  int64 `json:"lastRepeat,omitempty"`
 	// Members are the members of a cluster that recorded the entry, as host:port for
 	// clients. All of them record the changes that they share.
 	Members []string `json:"members,omitempty"`
@@ -144,6 +148,9 @@ type History struct {
 	// Damaged is the number of damaged entries that were skipped.
 	Damaged    int          `json:"damaged,omitempty"`
 	Unanswered []Unanswered `json:"unanswered,omitempty"`
+	// Inapplicable names the parameters of the query, such as service, that hide requests in the audit trail,
+	// because the entries of requests have no such field.
+	Inapplicable []string `json:"inapplicable,omitempty"`
 }
 
 // Owner is one owner of an instance. An instance is removed with its last owner.
@@ -269,6 +276,8 @@ type Explanation struct {
 	// newest first. HistoryPartial is true if not all stored events were searched.
 	History        []Event `json:"history"`
 	HistoryPartial bool    `json:"historyPartial,omitempty"`
+	// HistoryTruncated is true if there are older events, which GET /rollcall/v1/history has.
+	HistoryTruncated bool `json:"historyTruncated,omitempty"`
 	// Fetches are the last versions of configurations that the address of the instance in Change
 	// read in the ten minutes before it was removed or marked unhealthy, newest first.
 	Fetches []Event `json:"fetches,omitempty"`

@@ -1,9 +1,20 @@
 package cli
 
 import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 func TestChangesOfInstancesAreInTheAuditTrail(t *testing.T) {
@@ -18,5 +29,82 @@ func TestChangesOfInstancesAreInTheAuditTrail(t *testing.T) {
 		step{trail, exitOK, `ip="127.0.0.1" port="1"`},
 		step{trail, exitOK, `service="stock" ip="127.0.0.1" port="2"`},
 		step{trail, exitOK, `service="orders" instance="`},
+		step{"history --kind audit --ip 127.0.0.1", exitOK, "logged in"},
+		step{"history --ip 127.0.0.2", exitOK, "--kind audit shows the requests"},
+		step{"history --kind audit orders", exitOK, "warning: the audit trail cannot select requests by service"},
 	)
+}
+
+func TestHistorySaysThatItIsCut(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	for _, content := range []string{"a: 1", "a: 2", "a: 3"} {
+		w.pipe(content, "config publish o.yaml", exitOK)
+	}
+	for limit, isCut := range map[int]bool{1: true, 2: true, 3: false, 4: false} {
+		command := fmt.Sprint("history --kind config-changed --limit ", limit)
+		rows := min(limit, 3)
+		if got := w.run(command, exitOK); strings.Contains(got.stderr, "raise --limit") != isCut || strings.Count(got.stdout, "o.yaml") != rows {
+			t.Errorf("%s: got %+v, want %d rows and a note: %t", command, got, rows, isCut)
+		}
+		if got := w.run(command+" --json", exitOK); strings.Contains(got.stdout, `"truncated"`) != isCut || strings.Count(got.stdout, `"seq"`) != rows {
+			t.Errorf("%s --json: got %+v, want %d events and truncated: %t", command, got, rows, isCut)
+		}
+	}
+}
+
+func TestCountHasTheTimeOfItsLastRepeat(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("a: 1", "config publish o.yaml", exitOK)
+	reads := func(since int64) []opsv1.Event {
+		var answer opsv1.History
+		got := w.run(fmt.Sprint("history --json --kind config-read --since ", since), exitOK)
+		if err := json.Unmarshal([]byte(got.stdout), &answer); err != nil {
+			t.Fatal(err)
+		}
+		return answer.Events
+	}
+	var whole opsv1.Event
+	waittest.Until(t, "a read is repeated in a later millisecond", func() bool {
+		w.run("config get o.yaml", exitOK)
+		for _, e := range reads(1) {
+			whole = e
+		}
+		return whole.LastRepeat > whole.Time
+	})
+	w.run("history --kind config-read", exitOK, " times), last at ")
+	w.run(fmt.Sprint("history --kind config-read --since ", whole.Time+1), exitOK, "of an earlier entry")
+	if got := reads(whole.Time + 1); len(got) != 1 || got[0].Time < whole.LastRepeat || got[0].Time != got[0].LastRepeat || got[0].RepeatOf != whole.Seq {
+		t.Errorf("got %+v, want only the repeats of %+v", got, whole)
+	}
+}
+
+func TestDoctorReportsAFullPartOfTheTrail(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t, func(c *server.Config) {
+		c.Audit.TotalBytes = 1 << 20
+		c.Audit.MaxAge = 180 * 24 * time.Hour
+	})
+	doctor := func() string { return run(t, Process{Environ: w.environ}, "doctor").stdout }
+	if got := doctor(); strings.Contains(got, "audit trail") {
+		t.Errorf("doctor objects to an empty trail:\n%s", got)
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 800 {
+		query := url.Values{"text": {"password"}}
+		for _, name := range []string{"dataId", "group", "name"} {
+			for range 9 { // random names cannot be compressed much
+				query.Set(name, query.Get(name)+strconv.FormatUint(random.Uint64(), 36))
+			}
+		}
+		answer, err := http.Get(w.server.URL() + "/rollcall/v1/configs?" + query.Encode())
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer.Body.Close()
+	}
+	waittest.Until(t, "doctor reports the part", func() bool {
+		return strings.Contains(doctor(), `audit trail: The part "reads" of the audit trail is full`)
+	})
 }

@@ -52,8 +52,8 @@ func DoctorCommand(p *program.Process) *cobra.Command {
 it also tests the network path.
 
 The checks cover services that are down, harmful configuration versions, authentication, company
-login, passwords, keys, tokens, members, disks, backups, certificates, ports, proxies and clocks.
-On the server's machine, add --data-dir to also check the file permissions.
+login, passwords, keys, tokens, members, disks, the audit trail, backups, certificates, ports,
+proxies and clocks. On the server's machine, add --data-dir to also check the file permissions.
 
 Only administrators see keys and tokens. The exit code is 1 if a finding needs action.`,
 		Example: `  rollcall doctor --server registry.example:8848 --user nacos --password-file ~/.password
@@ -94,6 +94,7 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		{"members", d.needsProblems(d.checkMembers)},
 		{"nacos-generation", one(d.checkGeneration)},
 		{"disk", d.needsProblems(fixed(fine("the disk is writable and has free space")))},
+		{"audit trail", fixed()},
 		{"configurations", d.needsProblems(d.checkConfigs)},
 		{"backups", d.checkBackups},
 		{"certificate", one(d.checkCertificate)},

@@ -36,7 +36,8 @@ type page struct {
 	next    string
 	// position is where the histories of a cluster continue after the page; empty for a
 	// standalone server.
-	position string
+	position     string
+	inapplicable []string // see [opsv1.History]
 }
 
 // cursorAfter returns the cursor of the next page, or "" if there is none.
@@ -55,7 +56,8 @@ type feed struct {
 	seq    uint64 // of the newest entry of a standalone server that was read
 	// position is the place after the newest entry of a cluster; empty for a standalone
 	// server.
-	position string
+	position     string
+	inapplicable []string // of the last page
 }
 
 func eventPage(ctx context.Context, c *remote.Client, q url.Values) (page, error) {
@@ -65,7 +67,7 @@ func eventPage(ctx context.Context, c *remote.Client, q url.Values) (page, error
 	}
 	c.NoteUnanswered(answer.Unanswered)
 	c.NoteDamage(answer.Damaged)
-	p := page{next: cursorAfter(answer.Next, answer.Position), position: answer.Position}
+	p := page{next: cursorAfter(answer.Next, answer.Position), position: answer.Position, inapplicable: answer.Inapplicable}
 	for i := range answer.Events {
 		e := &answer.Events[i]
 		p.entries = append(p.entries, entry{seq: e.Seq, time: e.Time, event: e})
@@ -123,6 +125,7 @@ func (f *feed) newest(ctx context.Context, limit, size int) ([]entry, error) {
 			return nil, err
 		}
 		all = append(all, p.entries...)
+		f.inapplicable = p.inapplicable
 		cursor = p.next
 		if cursor == "" || len(all) >= limit {
 			return all[:min(len(all), limit)], nil
@@ -256,11 +259,28 @@ func (e *entry) row(w io.Writer, shown entryColumns) {
 	if after := e.afterFetch(); after != "" {
 		why = after + "; " + why
 	}
-	if e.event != nil && e.event.Count > 1 {
-		why += fmt.Sprintf(" (%d times)", e.event.Count)
+	if e.event != nil {
+		why += describeRepeats(e.event)
 	}
 	table.Row(w, slices.Concat([]string{table.Stamp(e.time), kind}, table.Optional(shown.namespace, e.namespace()),
 		[]string{name, about}, table.Optional(shown.member, e.member()), []string{why})...)
+}
+
+// describeRepeats returns what follows the cause of an entry that stands for repeated requests.
+func describeRepeats(e *opsv1.Event) string {
+	switch {
+	case e.RepeatOf != 0 && e.LastRepeat == 0:
+		return fmt.Sprintf(" (repeats of an earlier entry: %d, at some time before this row)", e.Count)
+	case e.RepeatOf != 0 && e.Count > 1:
+		return fmt.Sprintf(" (repeats of an earlier entry: %d, since %s)", e.Count, table.Stamp(e.FirstRepeat))
+	case e.RepeatOf != 0:
+		return " (a repeat of an earlier entry)"
+	case e.Count > 1 && e.LastRepeat != 0:
+		return fmt.Sprintf(" (%d times), last at %s", e.Count, table.Stamp(e.LastRepeat))
+	case e.Count > 1:
+		return fmt.Sprintf(" (%d times)", e.Count)
+	}
+	return ""
 }
 
 // member returns the member of a cluster that recorded the entry, or the number of members if

@@ -23,10 +23,11 @@ func followHistory(ctx context.Context, c *remote.Client, f *historyFlags) error
 			return err
 		}
 	}
-	entries, err := latest(ctx, feeds, f.limit)
+	entries, isCut, err := lastRows(ctx, c, feeds, f.limit)
 	if err != nil {
 		return err
 	}
+	noteOmissions(c, feeds[0], isCut)
 	inCluster := feeds[0].position != ""
 	if !inCluster {
 		c.Servers = c.Servers[:1] // each standalone server has its own history

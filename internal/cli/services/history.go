@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
 // historyFlags holds the filters of `rollcall history`.
@@ -43,7 +45,7 @@ The list includes new configuration versions. If an instance fails within ten mi
 fetched a version, that version is shown with the failure.
 
 --kind audit shows administrators the audit trail: logins, reads, exports, backups and changes.
---actor and --config include its records too.
+--actor and --config include its records too. There, --ip is the address of the caller.
 
 --since and --until accept a duration such as 15m (15 minutes ago), a time such as
 2006-01-02T15:04:05Z, or a Unix time in milliseconds.`,
@@ -60,7 +62,7 @@ fetched a version, that version is shown with the failure.
 	flags.Lookup("service").Hidden = true
 	flags.StringVarP(&f.group, "group", "g", "", "Only events of this group.")
 	flags.StringVar(&f.cluster, "cluster", "", "Only events of instances in this cluster.")
-	flags.StringVar(&f.ip, "ip", "", "Only events of instances with this address, as IP or IP:PORT.")
+	flags.StringVar(&f.ip, "ip", "", "Only events of instances with this address, as IP or IP:PORT. In the audit trail, only requests from this IP.")
 	flags.StringVar(&f.port, "port", "", "Only events of instances with this port.")
 	flags.StringVar(&f.actor, "actor", "", "Only actions and refused requests of this `user`. For a token, use token:NAME.")
 	flags.StringVar(&f.config, "config", "", "Only changes, reads and fetches of the configuration with this `name`.")
@@ -171,12 +173,44 @@ func (f *historyFlags) feeds(c *remote.Client) []*feed {
 	return feeds
 }
 
+// lastRows returns the entries of the last rows, oldest first, and whether there are older ones.
+func lastRows(ctx context.Context, c *remote.Client, feeds []*feed, limit int) (entries []entry, isCut bool, err error) {
+	rowsOf := mergeMarks
+	if c.JSON {
+		rowsOf = func(entries []entry) []entry { return entries }
+	}
+	entries, err = latest(ctx, feeds, min(limit, math.MaxInt-1)+1)
+	if err == nil && len(rowsOf(entries)) < len(entries) {
+		entries, err = latest(ctx, feeds, 2*len(entries)) // a row has at most two entries
+	}
+	extra := len(rowsOf(entries)) - limit
+	for range extra {
+		isPair := len(rowsOf(entries[:2])) == 1
+		entries = entries[1:]
+		if isPair {
+			entries = entries[1:]
+		}
+	}
+	return entries, extra > 0, err
+}
+
+// noteOmissions says which entries the output lacks, and how to get them.
+func noteOmissions(c *remote.Client, events *feed, isCut bool) {
+	if isCut {
+		fmt.Fprintln(c.Notes, "note: older events are not shown; raise --limit")
+	}
+	for _, name := range events.inapplicable {
+		if name == "ip" {
+			name = "host name"
+		}
+		fmt.Fprintln(c.Notes, table.Printable("warning: the audit trail cannot select requests by "+name+", so they are not shown; omit that filter, and search the output"))
+	}
+}
+
 // showHistory prints the latest entries, oldest first.
 func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
-	entries, err := latest(ctx, f.feeds(c), f.limit)
-	if err == nil && !c.JSON && len(mergeMarks(entries)) < len(entries) {
-		entries, err = latest(ctx, f.feeds(c), 2*len(entries)) // a row has at most two entries
-	}
+	feeds := f.feeds(c)
+	entries, isCut, err := lastRows(ctx, c, feeds, f.limit)
 	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() && c.Login != nil && c.Namespace == "" && f.service == "" {
 		return fmt.Errorf("%w; --%s shows the history of one namespace", err, remote.FlagNamespace)
 	}
@@ -192,22 +226,27 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 	if len(entries) == 0 {
 		hint = namesakeHintOf(ctx, c, f.service, f.group)
 	}
+	if len(entries) == 0 && f.ip != "" && f.service == "" && f.config == "" && f.showsAllChanges() {
+		fmt.Fprintln(c.Notes, "note: --kind audit shows the requests from this address")
+	}
 	if len(entries) == 0 && f.service == "" && c.Namespace != "" {
 		c.NoteMatchesElsewhere(ctx, func(everywhere *remote.Client) []string {
 			found, _ := latest(ctx, f.feeds(everywhere), f.limit) // they are only a hint
 			return namespacesOf(found, func(e entry) string { return e.namespace() })
 		})
 	}
-	err = c.Show(historyAnswerOf(entries), func(w io.Writer) {
+	answer := historyAnswerOf(entries)
+	answer.Truncated = isCut
+	err = c.Show(answer, func(w io.Writer) {
 		if len(entries) == 0 {
 			fmt.Fprintf(w, "no events match%s\n", hint)
 			return
 		}
 		rows := mergeMarks(entries)
-		rows = rows[max(len(rows)-f.limit, 0):]
 		entryRows(w, rows, historyColumns(c, f, rows))
 		noteLink(w, rows)
 	})
+	noteOmissions(c, feeds[0], isCut)
 	if err != nil || len(entries) > 0 || f.service == "" || strings.Contains(c.Namespace, "*") {
 		return err
 	}
@@ -241,6 +280,8 @@ func (f *historyFlags) noteHiddenRefusals(ctx context.Context, c *remote.Client)
 type historyAnswer struct {
 	Events []*opsv1.Event `json:"events"`
 	Pushes []*opsv1.Push  `json:"pushes,omitempty"`
+	// Truncated is true if --limit has left out older entries.
+	Truncated bool `json:"truncated,omitempty"`
 }
 
 func historyAnswerOf(entries []entry) historyAnswer {

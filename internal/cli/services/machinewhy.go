@@ -35,7 +35,7 @@ func (m *machine) explain(ctx context.Context, c *remote.Client) error {
 		return err
 	}
 	q := remote.Query("namespace", m.namespace, "ip", m.host, "port", m.port)
-	changes, err := latest(ctx, []*feed{{read: eventPage, client: c, query: q}}, machineChanges)
+	changes, isCut, err := lastRows(ctx, c, []*feed{{read: eventPage, client: c, query: q}}, machineChanges)
 	if err != nil {
 		return err
 	}
@@ -43,6 +43,7 @@ func (m *machine) explain(ctx context.Context, c *remote.Client) error {
 	linkFetches(ctx, c, changes)
 	isRunning := slices.ContainsFunc(processes, func(p machineProcess) bool { return p.State != opsv1.InstanceMissing })
 	answer := machineExplanation{append([]machineProcess{}, processes...), append([]opsv1.Incident{}, problems...), marks, historyAnswerOf(changes)}
+	answer.Truncated = isCut
 	err = c.Show(answer, func(w io.Writer) {
 		for i := range problems {
 			c.PrintIncident(w, &problems[i], now)
@@ -58,6 +59,9 @@ func (m *machine) explain(ctx context.Context, c *remote.Client) error {
 		if len(changes) > 0 {
 			fmt.Fprintln(w)
 			entryRows(w, changes, historyColumns(c, &historyFlags{}, changes))
+		}
+		if isCut {
+			fmt.Fprintf(w, "and older changes; see `%s`\n", c.Hint("history", []string{"--ip", m.host}))
 		}
 	})
 	if err != nil || isRunning {

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -23,21 +24,38 @@ func (in *Inspector) History(ctx context.Context, f history.Filter, from Positio
 	if in.cfg.Others == nil {
 		page, err := c.read(ctx, pageQuestion{Filter: f, Position: from}, in.self().ID)
 		in.markFreshFetches(page.Entries)
-		return opsv1.History{Events: fold(page.Entries, &f), Next: page.next(), Damaged: page.Damaged}, err
+		return opsv1.History{Events: fold(page.Entries, &f), Next: page.next(), Damaged: page.Damaged, Inapplicable: f.Inapplicable()}, err
 	}
 	all, err := c.readAll(ctx, in, f, from)
 	in.markFreshFetches(all.entries)
 	return opsv1.History{
-		Events: emptyIfNil(fold(in.visibleEvents(all.entries), &f)),
-		Next:   all.next(), Position: all.position.String(), Damaged: all.damaged, Unanswered: all.unanswered,
+		Events: emptyIfNil(fold(in.visibleEvents(all.entries), &f)), Inapplicable: f.Inapplicable(),
+		Next: all.next(), Position: all.position.String(), Damaged: all.damaged, Unanswered: all.unanswered,
 	}, err
 }
 
 func fold(events []opsv1.Event, f *history.Filter) []opsv1.Event {
-	if !f.OldestFirst { // a follower continues after the last entry that it got, so it would get the repeats twice
-		events = foldRepeats(events)
+	if f.OldestFirst { // a follower continues after the last entry that it got, so the entries keep their places
+		dateRepeats(events)
+		return foldActions(events)
+	}
+	events = foldRepeats(events)
+	if dateRepeats(events) {
+		slices.SortStableFunc(events, func(a, b opsv1.Event) int { return cmp.Compare(b.Time, a.Time) })
 	}
 	return foldActions(events)
+}
+
+// dateRepeats gives each entry that counts repeats the time of the last one, and reports whether there is such an entry.
+// Until the pages of the members are merged, it needs the time at which it was stored.
+func dateRepeats(events []opsv1.Event) (found bool) {
+	for i := range events {
+		if e := &events[i]; e.RepeatOf != 0 && e.LastRepeat != 0 {
+			e.Time = e.LastRepeat
+			found = true
+		}
+	}
+	return found
 }
 
 // foldRepeats merges an entry and the later entry that counts its repeats, if the page has both.
@@ -47,17 +65,19 @@ func foldRepeats(events []opsv1.Event) []opsv1.Event {
 		seq    uint64
 	}
 	placeOf := func(e *opsv1.Event, seq uint64) place { return place{strings.Join(e.Members, ","), seq} }
-	unfolded := map[place]uint64{} // counts of repeats
+	unfolded := map[place]opsv1.Event{} // the entries that count repeats
 	for i := range events {
 		e := &events[i]
 		if e.RepeatOf != 0 {
-			unfolded[placeOf(e, e.RepeatOf)] = e.Count
-		} else if count, ok := unfolded[placeOf(e, e.Seq)]; ok {
-			e.Count = 1 + count
+			unfolded[placeOf(e, e.RepeatOf)] = *e
+		} else if repeats, ok := unfolded[placeOf(e, e.Seq)]; ok {
+			e.Count = 1 + repeats.Count
+			e.FirstRepeat = repeats.FirstRepeat
+			e.LastRepeat = repeats.LastRepeat
 			delete(unfolded, placeOf(e, e.Seq))
 		}
 	}
-	return slices.DeleteFunc(events, func(e opsv1.Event) bool { return e.RepeatOf != 0 && unfolded[placeOf(&e, e.RepeatOf)] == 0 })
+	return slices.DeleteFunc(events, func(e opsv1.Event) bool { return e.RepeatOf != 0 && unfolded[placeOf(&e, e.RepeatOf)].Count == 0 })
 }
 
 // foldActions merges the entries of each action on an address into one entry with a count. The history

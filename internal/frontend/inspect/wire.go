@@ -135,7 +135,7 @@ func wireEvent(r *history.Record) opsv1.Event {
 	out := opsv1.Event{
 		Seq: r.Seq, Time: e.At.Wall, Kind: string(e.Kind), Revision: e.Revision,
 		Service: wireService(e.Service), Cause: wireCause(e.Cause), Detail: e.Detail, DetailCode: wireCode(e.DetailCode), Lost: r.Count,
-		Count: r.Repeat.Count, RepeatOf: r.Repeat.Of,
+		Count: r.Repeat.Count, RepeatOf: r.Repeat.Of, FirstRepeat: r.Repeat.First, LastRepeat: r.Repeat.Last,
 	}
 	if c := r.Config; c.DataID != "" {
 		out.Config = &opsv1.EventConfig{

@@ -48,33 +48,21 @@ func (r *Recorder) addRefusal(cause command.Cause, namespace string, why phrase.
 
 // ConfigsRead records that an answer had the contents of some versions, and of unlisted further ones.
 func (r *Recorder) ConfigsRead(cause command.Cause, listed []history.ConfigVersion, unlisted int) {
-	window := shortWindow
-	if len(listed) > manyReads {
-		window = longWindow
-	}
 	for i, version := range listed {
 		if i == len(listed)-1 {
 			version.Unlisted = unlisted
 		}
-		r.addCounted(reads, history.Note{Kind: history.ConfigRead, Cause: cause, Detail: describe(version), Config: version}, window, nil)
+		r.addCounted(reads, history.Note{Kind: history.ConfigRead, Cause: cause, Detail: describe(version), Config: version}, readWindow, nil)
 	}
 }
 
-// manyReads is the number of contents above which an answer is a list, such as the mirror reads again and again.
-const manyReads = 10
-
 // ConfigsSearched records a search of contents. detail must not have the text that was looked for.
 func (r *Recorder) ConfigsSearched(cause command.Cause, detail string) {
-	r.addCounted(reads, history.Note{Kind: history.ConfigsSearched, Cause: cause, Detail: detail}, shortWindow, nil)
+	r.addCounted(reads, history.Note{Kind: history.ConfigsSearched, Cause: cause, Detail: detail}, longWindow, nil)
 }
 
-// Exported records an export of configurations or of the whole state.
+// Exported records an export of configurations or of the whole state, or a copy for another site.
 func (r *Recorder) Exported(cause command.Cause, detail string) {
-	r.addCounted(reads, history.Note{Kind: history.Exported, Cause: cause, Detail: detail}, shortWindow, nil)
-}
-
-// Followed records that another site has asked for a copy of the data.
-func (r *Recorder) Followed(cause command.Cause, detail string) {
 	r.addCounted(reads, history.Note{Kind: history.Exported, Cause: cause, Detail: detail}, longWindow, nil)
 }
 

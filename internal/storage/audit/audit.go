@@ -126,13 +126,13 @@ func (r *Recorder) ConfigsChanged(events []catalog.Event) {
 	}
 }
 
-// partOfChange returns where a new version is recorded. Only SDKs use gRPC, and Dubbo publishes metadata with each
-// registration, also over HTTP. A version without an address is the server's own work, such as a copy from the primary site.
+// partOfChange returns where a new version is recorded. Dubbo publishes metadata with each registration.
+// A version without an address is the server's own work, such as a copy from the primary site.
 func partOfChange(e *catalog.Event) part {
 	switch {
 	case e.Op == catalog.Erased:
 		return changes
-	case e.Author.API == "grpc", !e.Author.From.IsValid():
+	case !e.Author.From.IsValid():
 		return historyOnly
 	case e.Author.API != "operator" && e.Key.WrittenByFramework():
 		return clients

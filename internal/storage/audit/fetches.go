@@ -52,7 +52,7 @@ func (r *Recorder) ConfigFetched(f configs.Fetch) {
 	version := configVersion(f.Key, f.Number, f.Gray)
 	detail := describe(version)
 	if where == clients && f.Peer.IsValid() && f.Peer != from {
-		detail += ", over a connection from " + f.Peer.String()
+		detail += history.OverConnection + f.Peer.String()
 	}
 	cause := command.Cause{Kind: command.CauseRequest, Op: "read", From: from, Actor: f.User, Detail: fmt.Sprintf("%.128s", f.App)}
 	r.add(where, history.Note{Kind: history.ConfigFetched, At: now.Wall, Cause: cause, Detail: detail, Config: version})

@@ -14,8 +14,10 @@ const (
 	// Equal notes within shortWindow are counted. longWindow is for those that programs repeat without end.
 	shortWindow = time.Minute
 	longWindow  = time.Hour
+	// readWindow is for reads of one version. A repeat discloses nothing new, and one program may repeat thousands.
+	readWindow = 24 * time.Hour
 	// maxSeries limits the different notes of one part that are counted at a time. Further ones are written one by one.
-	maxSeries = 20_000
+	maxSeries = 50_000
 )
 
 // repeats counts equal notes. The first of them is written at once, so that a crash loses only a count.
@@ -69,10 +71,12 @@ func (r *repeats) count(first uint64, n history.Note) {
 	later := r.unwritten[first]
 	if later == nil {
 		later = clone(n)
-		later.Repeat.Of = first
+		later.Repeat = history.Repeat{Of: first, First: n.At}
 		r.unwritten[first] = later
 	}
 	later.Repeat.Count++
+	later.Repeat.First = min(later.Repeat.First, n.At) // the wall clock may be set back
+	later.Repeat.Last = max(later.Repeat.Last, n.At)
 }
 
 // clone returns a note that shares no memory with a request.
@@ -87,7 +91,7 @@ func clone(n history.Note) *history.Note {
 }
 
 // endBefore writes the counts of the series that end before a time, and forgets those series. The records get the
-// present wall time, because the histories of members are merged by time.
+// present wall time, because the histories of members are merged by time. Readers are shown the time of the last repeat.
 func (r *repeats) endBefore(limit time.Time, wall int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -109,15 +113,14 @@ func (r *repeats) endBefore(limit time.Time, wall int64) {
 	}
 }
 
-// addUnwritten gives the records whose repeats are still being counted their count so far.
-func (r *repeats) addUnwritten(records []history.Record) {
+// uncounted implements [history.Filter.Uncounted].
+func (r *repeats) uncounted(seq uint64) history.Repeat {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for i := range records {
-		if later := r.unwritten[records[i].Seq]; later != nil {
-			records[i].Repeat.Count = 1 + later.Repeat.Count
-		}
+	if later := r.unwritten[seq]; later != nil {
+		return later.Repeat
 	}
+	return history.Repeat{}
 }
 
 // quota limits the different notes in each minute. The lock of [repeats] guards it.

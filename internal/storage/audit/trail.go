@@ -26,6 +26,18 @@ const (
 
 func allParts() []part { return []part{changes, versions, reads, logins, refusals, clients} }
 
+// longestWindow returns how long the repeats of a record in the part are counted at most.
+func (p part) longestWindow() time.Duration {
+	switch p {
+	case reads:
+		return readWindow
+	case logins:
+		return longWindow
+	default:
+		return shortWindow
+	}
+}
+
 // Dirs returns the folders of a trail in dir.
 func Dirs(dir string) (dirs []string) {
 	for _, p := range allParts() {
@@ -46,6 +58,7 @@ const (
 type Trail struct {
 	history *history.Log
 	parts   map[part]*history.Log
+	maxAge  time.Duration
 	log     *slog.Logger
 	repeats *repeats
 
@@ -60,11 +73,11 @@ type Trail struct {
 // NewTrail adds an audit trail in dir to a history that is not open yet.
 func NewTrail(cfg Config, dir string, h *history.Log, log *slog.Logger) (_ *Trail, err error) {
 	cfg = cmp.Or(cfg, DefaultConfig())
-	t := &Trail{history: h, parts: map[part]*history.Log{}, log: log.With("component", "audit"), unlogged: make(chan struct{}, 1)}
+	t := &Trail{history: h, parts: map[part]*history.Log{}, maxAge: cfg.MaxAge, log: log.With("component", "audit"), unlogged: make(chan struct{}, 1)}
 	t.repeats = newRepeats(t.write)
 	share := cfg.TotalBytes / int64(len(allParts()))
 	for _, p := range allParts() {
-		if t.parts[p], err = h.AddTrail(filepath.Join(dir, string(p)), share, cfg.MaxAge); err != nil {
+		if t.parts[p], err = h.AddTrail(filepath.Join(dir, string(p)), share, cfg.MaxAge, p.longestWindow()+2*sweepInterval); err != nil {
 			return nil, err
 		}
 	}
@@ -87,11 +100,28 @@ func (t *Trail) write(p part, n history.Note) uint64 {
 // Query is [history.Log.Query]. Newest first, the counts include the repeats that are not written yet. A reader
 // who follows the history gets those repeats as a later record.
 func (t *Trail) Query(ctx context.Context, f history.Filter) (history.Page, error) {
-	page, err := t.history.Query(ctx, f)
 	if f.Trails && !f.OldestFirst {
-		t.repeats.addUnwritten(page.Records)
+		f.Uncounted = t.repeats.uncounted
 	}
-	return page, err
+	return t.history.Query(ctx, f)
+}
+
+// Shortage is a part of the trail that is full long before its records reach their maximum age.
+type Shortage struct {
+	Part string
+	// Reach is how far back the part reaches, and MaxAge how far it should.
+	Reach, MaxAge time.Duration
+}
+
+// Shortages returns the full parts that reach back less than half of the maximum age. It does no I/O.
+func (t *Trail) Shortages() (list []Shortage) {
+	for _, p := range allParts() {
+		reach, isFull := t.parts[p].Reach()
+		if isFull && reach < t.maxAge/2 {
+			list = append(list, Shortage{string(p), reach, t.maxAge})
+		}
+	}
+	return list
 }
 
 // Stats holds metrics of all parts together.
@@ -120,7 +150,7 @@ func (t *Trail) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
-			t.repeats.endBefore(time.Now().Add(longWindow), t.clock.Now().Wall)
+			t.repeats.endBefore(time.Now().Add(readWindow), t.clock.Now().Wall)
 			t.logNewRecords(lasting)
 			return nil
 		case now := <-sweep.C:
@@ -158,7 +188,7 @@ func (t *Trail) logNewRecords(ctx context.Context) {
 
 func (t *Trail) logRecord(ctx context.Context, r *history.Record) {
 	e := &r.Event
-	attrs := append(make([]slog.Attr, 0, 10), slog.Uint64("seq", r.Seq), slog.Time("at", time.UnixMilli(e.At.Wall)))
+	attrs := append(make([]slog.Attr, 0, 10), slog.Uint64("seq", r.Seq), slog.Time("at", time.UnixMilli(cmp.Or(r.Repeat.Last, e.At.Wall))))
 	addText := func(key, text string) {
 		if text != "" {
 			attrs = append(attrs, slog.String(key, text))

@@ -91,6 +91,10 @@ func parseReduced(line []byte, metadataKey string) (Record, error) {
 			rec.Repeat.Count = uint64(max(f.integer(), 0))
 		case fieldRepeatOf:
 			rec.Repeat.Of = uint64(max(f.integer(), 0))
+		case fieldFirstRepeat:
+			rec.Repeat.First = f.integer()
+		case fieldLastRepeat:
+			rec.Repeat.Last = f.integer()
 		case fieldCount:
 			rec.Count = uint64(max(f.integer(), 0))
 		default:

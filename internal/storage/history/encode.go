@@ -50,6 +50,8 @@ func appendNote(b []byte, seq uint64, e *registry.Event, count uint64, extra *no
 	b = appendNonEmpty(b, `,"`+fieldDetailCode+`":`, string(e.DetailCode))
 	b = appendNonZero(b, `,"`+fieldRepeats+`":`, int64(extra.repeat.Count))
 	b = appendNonZero(b, `,"`+fieldRepeatOf+`":`, int64(extra.repeat.Of))
+	b = appendNonZero(b, `,"`+fieldFirstRepeat+`":`, extra.repeat.First)
+	b = appendNonZero(b, `,"`+fieldLastRepeat+`":`, extra.repeat.Last)
 	if count > 0 {
 		b = append(b, `,"`+fieldCount+`":`...)
 		b = strconv.AppendUint(b, count, 10)

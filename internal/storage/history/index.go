@@ -150,7 +150,7 @@ func (f *Filter) indexTest() func(*index) bool {
 	services := f.serviceTerms(f.Services...)
 	return func(x *index) bool {
 		switch {
-		case len(kinds) == 0 && x.has(lost):
+		case f.wantsLost() && x.has(lost):
 			return true
 		case !x.hasAny(kinds), !x.hasAny(namespace), !x.hasAny(actor), !x.hasAny(address), !x.hasAny(dataID):
 			return false

@@ -28,6 +28,8 @@ type Log struct {
 
 	trails  []*Log // see [Log.AddTrail]
 	isTrail bool
+	// countDelay is the longest time between a record of a trail and the record that counts its repeats.
+	countDelay time.Duration
 
 	wake   chan struct{} // signals a waiting record; capacity 1
 	full   chan struct{} // signals that FlushBytes are waiting; capacity 1

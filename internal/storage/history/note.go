@@ -3,6 +3,7 @@ package history
 import (
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -85,6 +86,9 @@ type Repeat struct {
 	Count uint64
 	// Of is the sequence number of the record that was repeated, which Count leaves out; 0 if it is this record.
 	Of uint64
+	// First and Last are the wall times of the first and the last repeat. The record itself may have been written
+	// much later. Both are 0 in records of v0.7.0.
+	First, Last int64
 }
 
 // noteFields are the fields of a note that an event lacks.
@@ -115,6 +119,26 @@ func (l *Log) Note(n Note, trail *Log) uint64 {
 // asksFor reports whether f is narrow enough for a kind that has too many records for the list of all changes.
 func (f *Filter) asksFor(kind Kind) bool {
 	return f.OnlyTrails || f.Actor != "" || f.DataID != "" || slices.Contains(f.Kinds, kind)
+}
+
+// OverConnection precedes the address at the end of the detail of a fetch whose client has stated another address.
+const OverConnection = ", over a connection from "
+
+// forTrail returns the filter for a trail. A trail has no instances, so an address without a service, cluster
+// and port selects the requests that came from it, if f asks for more than the list of all changes.
+func (f Filter) forTrail() Filter {
+	caller, err := netip.ParseAddr(f.IP)
+	asksForMore := len(f.Kinds) > 0 || f.asksFor(ConfigRead)
+	if err == nil && asksForMore && f.Service == "" && f.Cluster == "" && f.Port == 0 {
+		f.caller = caller.Unmap().WithZone("")
+		f.IP = ""
+	}
+	return f
+}
+
+func (f *Filter) matchesCaller(e *registry.Event) bool {
+	return !f.caller.IsValid() || e.Kind == Lost || f.caller == e.Cause.From.Unmap().WithZone("") ||
+		e.Kind == ConfigFetched && strings.HasSuffix(e.Detail, OverConnection+f.caller.String())
 }
 
 // matchesConfig is [Filter.matches] for a record about a configuration.

@@ -22,17 +22,17 @@ const (
 )
 
 // Filter selects records. A zero field matches all records. Without Kinds and DataID, records of kind
-// [Lost] always match, because the missing records might have matched.
+// [Lost] always match, because the missing records might have matched. With OnlyTrails, they match in spite of Kinds.
 type Filter struct {
 	Namespace, Group, Service string
 	Cluster                   string
-	IP                        string // in any spelling
+	IP                        string // in any spelling; in a trail, the address of the caller
 	Port                      int32
 	ClientID                  registry.ClientID // the connection that owned the instance
 	Subscriber                netip.AddrPort    // the receiver of a push
 	Actor                     string            // the user who caused it
 	Kinds                     []registry.EventKind
-	Since, Until              time.Time // by the wall clock, both included, to the millisecond
+	Since, Until              time.Time // by the wall clock, both included, to the millisecond; see [Record.isWithin]
 	// Services is sorted, and limits the records of services to these names.
 	Services []string `json:",omitempty"`
 	// Configs adds the records about configurations: the changes in Namespace and Group unless
@@ -57,6 +57,10 @@ type Filter struct {
 	// MetadataKey, if set, reduces the metadata of instances to this entry. Its value is empty if the metadata
 	// has only other entries. Metadata is most of the cost of a record.
 	MetadataKey string `json:",omitempty"`
+	// Uncounted, if set, returns the repeats of a record that no later record counts yet. The results include them.
+	Uncounted func(seq uint64) Repeat `json:"-"`
+
+	caller netip.Addr // see [Filter.forTrail]
 }
 
 // Page is a page of results.
@@ -89,12 +93,16 @@ func (l *Log) Query(ctx context.Context, f Filter) (Page, error) {
 func (f *Filter) limit() int { return cmp.Or(min(max(f.Limit, 0), MaxLimit), DefaultLimit) }
 
 func (l *Log) query(ctx context.Context, f Filter) (Page, error) {
+	if l.isTrail {
+		f = f.forTrail()
+	}
 	limit := f.limit()
 	m := newMatcher(&f)
 	var page Page
 	room := cmp.Or(f.MaxBytes, math.MaxInt)
 	s := scan{after: f.After, before: f.Before, backwards: !f.OldestFirst, budget: queryBudget, wants: f.indexTest()}
-	s.since, s.until = f.window()
+	since, until := f.window(0)
+	s.since, s.until = f.window(l.countDelay)
 	if s.before == 0 {
 		s.before = math.MaxUint64
 	}
@@ -105,7 +113,12 @@ func (l *Log) query(ctx context.Context, f Filter) (Page, error) {
 		rec, err := parseReduced(line, f.MetadataKey)
 		if err != nil {
 			page.Damaged++
-		} else if f.matches(&rec) {
+			return true
+		}
+		if f.Uncounted != nil {
+			rec.addRepeats(f.Uncounted(rec.Seq), since)
+		}
+		if rec.isWithin(since, until) && f.matches(&rec) {
 			page.Records = append(page.Records, rec)
 			room -= len(line)
 		}
@@ -118,29 +131,51 @@ func (l *Log) query(ctx context.Context, f Filter) (Page, error) {
 	return page, err
 }
 
-// window returns Since and Until in milliseconds since the epoch.
-func (f *Filter) window() (since, until int64) {
+// window returns Since and Until in milliseconds since the epoch, with a margin before and after.
+func (f *Filter) window(margin time.Duration) (since, until int64) {
 	since, until = math.MinInt64, math.MaxInt64
 	if !f.Since.IsZero() {
-		since = f.Since.UnixMilli()
+		since = f.Since.Add(-margin).UnixMilli()
 	}
 	if !f.Until.IsZero() {
-		until = f.Until.UnixMilli()
+		until = f.Until.Add(margin).UnixMilli()
 	}
 	return since, until
 }
+
+// addRepeats adds the repeats that no later record counts yet. A record from before since then stands only for them.
+func (r *Record) addRepeats(later Repeat, since int64) {
+	switch {
+	case later.Count == 0:
+	case r.Event.At.Wall < since:
+		r.Repeat = later
+	default:
+		r.Repeat = Repeat{Count: 1 + later.Count, First: later.First, Last: later.Last}
+	}
+}
+
+// isWithin reports whether a record may stand for something that happened between two times, both included.
+func (r *Record) isWithin(since, until int64) bool {
+	if r.Repeat.Of != 0 && r.Repeat.Last != 0 {
+		return r.Repeat.Last >= since && r.Repeat.First <= until
+	}
+	return r.Event.At.Wall >= since && r.Event.At.Wall <= until
+}
+
+// wantsLost reports whether the records of kind [Lost] match, whatever else f selects.
+func (f *Filter) wantsLost() bool { return len(f.Kinds) == 0 || f.OnlyTrails }
 
 // matches applies the filter, except for the time and the sequence numbers.
 func (f *Filter) matches(r *Record) bool {
 	e := &r.Event
 	switch {
-	case IsAccess(e.Kind) && !f.OnlyTrails && !(f.Trails && f.asksFor(e.Kind)):
+	case IsAccess(e.Kind) && !f.OnlyTrails && !(f.Trails && f.asksFor(e.Kind)), !f.matchesCaller(e):
 		return false
 	case IsAboutConfig(e.Kind):
 		return f.matchesConfig(r)
 	case f.DataID != "":
 		return false
-	case e.Kind == Lost && len(f.Kinds) == 0:
+	case e.Kind == Lost && f.wantsLost():
 		return true
 	}
 	isInEveryNamespace := f.mayLackNamespace(e.Kind) && e.Service.Namespace == "" // such as a wrong password
@@ -182,6 +217,7 @@ type matcher struct {
 	needles   [][]byte
 	namespace []byte // a needle that some kinds may lack
 	ip        string // canonical; empty for any
+	caller    []byte // a needle for all kinds
 	// services has the names as JSON text, up to their first quote. It is empty for any.
 	services map[string]bool
 
@@ -196,6 +232,9 @@ func newMatcher(f *Filter) *matcher {
 		m.configNeedle = appendAddr([]byte(`"`+fieldFrom+`":`), ip.Unmap())
 	} else {
 		m.configNeedle = appendNonEmpty(nil, `"`+fieldConfigID+`":`, f.DataID)
+	}
+	if f.caller.IsValid() {
+		m.caller = f.caller.AppendTo(nil)
 	}
 	for _, k := range f.Kinds {
 		text := registry.AppendJSONString(nil, string(k))
@@ -228,10 +267,13 @@ func newMatcher(f *Filter) *matcher {
 }
 
 func (m *matcher) maybe(line []byte, h head) bool {
-	if len(m.kinds) == 0 && string(h.kind) == string(Lost) {
+	if m.filter.wantsLost() && string(h.kind) == string(Lost) {
 		return true
 	}
 	if len(m.kinds) > 0 && !slices.Contains(m.kinds, string(h.kind)) {
+		return false
+	}
+	if !bytes.Contains(line, m.caller) {
 		return false
 	}
 	if IsAboutConfig(Kind(h.kind)) {

@@ -102,11 +102,13 @@ const (
 	fieldConfigCopyOf    = "co"
 	fieldConfigUnlisted  = "cu"
 
-	fieldDetail     = "x" // detail of the event
-	fieldDetailCode = "xc"
-	fieldCount      = "n"  // missing records
-	fieldRepeats    = "rn" // see [Repeat]
-	fieldRepeatOf   = "ro"
+	fieldDetail      = "x" // detail of the event
+	fieldDetailCode  = "xc"
+	fieldCount       = "n"  // missing records
+	fieldRepeats     = "rn" // see [Repeat]
+	fieldRepeatOf    = "ro"
+	fieldFirstRepeat = "rf"
+	fieldLastRepeat  = "rl"
 	// "z" is the checksum; see line.go.
 )
 

@@ -53,15 +53,19 @@ func (w *writer) expired(now time.Time) (victim *segment, pinned bool) {
 	if len(w.segments) < 2 {
 		return nil, false
 	}
-	var total int64
-	for _, s := range w.segments {
-		total += s.size
-	}
 	oldest := w.segments[0]
-	if total <= w.cfg.TotalBytes && now.Sub(oldest.touched) <= w.cfg.MaxAge {
+	if w.diskBytes() <= w.cfg.TotalBytes && now.Sub(oldest.touched) <= w.cfg.MaxAge {
 		return nil, false
 	}
 	return oldest, oldest.last > w.floor
+}
+
+// diskBytes returns the size of all segments. The caller holds mu.
+func (l *Log) diskBytes() (total int64) {
+	for _, s := range l.segments {
+		total += s.size
+	}
+	return total
 }
 
 // logPinned logs, at most once per repeatLogInterval, that s is kept for recovery.

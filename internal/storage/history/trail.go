@@ -21,8 +21,8 @@ const (
 )
 
 // AddTrail returns a new trail of l in dir. Call it before [Log.Open]. The trail is opened, run and queried through l.
-// dir and its parent are created with the first record.
-func (l *Log) AddTrail(dir string, totalBytes int64, maxAge time.Duration) (*Log, error) {
+// dir and its parent are created with the first record. The count of a record's repeats must follow within countDelay.
+func (l *Log) AddTrail(dir string, totalBytes int64, maxAge, countDelay time.Duration) (*Log, error) {
 	cfg := l.cfg
 	cfg.Dir = dir
 	cfg.BacklogBytes = trailBacklogBytes
@@ -36,9 +36,21 @@ func (l *Log) AddTrail(dir string, totalBytes int64, maxAge time.Duration) (*Log
 	}
 	trail.log = l.log.With("trail", dir)
 	trail.isTrail = true
+	trail.countDelay = countDelay
 	trail.floor = math.MaxUint64
 	l.trails = append(l.trails, trail)
 	return trail, nil
+}
+
+// Reach returns the age of the oldest file of a trail, and whether the trail has filled its share of the disk.
+// The size of a full trail varies by two files, because it compresses and deletes whole ones.
+func (l *Log) Reach() (age time.Duration, isFull bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.segments) < 2 {
+		return 0, false
+	}
+	return time.Since(l.segments[0].touched), l.diskBytes()+2*l.cfg.SegmentBytes > l.cfg.TotalBytes
 }
 
 // openTrails opens the trails, and returns their highest sequence number.

@@ -18,7 +18,7 @@ func withTrails(t *testing.T, dir string) *testLog {
 	l, err := New(cfg, discard())
 	must(t, err)
 	for _, name := range []string{"a", "b"} {
-		_, err := l.AddTrail(filepath.Join(dir, "audit", name), 32<<10, time.Hour)
+		_, err := l.AddTrail(filepath.Join(dir, "audit", name), 32<<10, time.Hour, time.Minute)
 		must(t, err)
 	}
 	must(t, l.Open(0))

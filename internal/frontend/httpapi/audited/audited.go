@@ -90,7 +90,7 @@ func record(recorder *audit.Recorder, d decision, x *httpd.Exchange) {
 	case export:
 		recorder.Exported(cause, detail)
 	case follow:
-		recorder.Followed(cause, "copy for another site")
+		recorder.Exported(cause, "copy for another site")
 	case backup:
 		recorder.BackupMade(cause, detail)
 	case change:
