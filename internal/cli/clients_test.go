@@ -69,7 +69,7 @@ func TestClientsArePaged(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	got := run(t, Process{}, "clients", "--sdk", "go", "--limit", "1500", "-s", server.URL)
-	if got.code != exitOK || strings.Count(got.stdout, "\n") != 1502 || !strings.HasSuffix(got.stdout, "and 3500 more\n") {
+	if got.code != exitOK || strings.Count(got.stdout, "\n") != 1502 || !strings.HasSuffix(got.stdout, "and 3500 more; raise --limit\n") {
 		t.Errorf("code %d, %d lines", got.code, strings.Count(got.stdout, "\n"))
 	}
 	if text := strings.Join(asked, ", "); text != "0+1000 go, 1000+500 go" {

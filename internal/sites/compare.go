@@ -216,6 +216,7 @@ func (c *comparison) compareExtras(e extras) {
 		return
 	}
 	revocations := accounts.Revocations(e.Accounts, c.selected.Admin)
+	c.plan.TotalRevoked = len(revocations)
 	for _, r := range revocations[:min(len(revocations), maxDifferences)] {
 		c.plan.Revoked = append(c.plan.Revoked, opsv1.SiteRevocation(r))
 	}

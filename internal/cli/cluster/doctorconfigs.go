@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -37,7 +38,7 @@ func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
 	for i, key := range h.Unencrypted[:min(len(h.Unencrypted), maxNamed)] {
 		more := ""
 		if i == maxNamed-1 && h.UnencryptedTotal > maxNamed {
-			more = fmt.Sprintf(" (other affected configurations: %d)", h.UnencryptedTotal-maxNamed)
+			more = fmt.Sprintf(" (other affected configurations: %d; `rollcall config list -n '*' cipher- --json` marks them)", h.UnencryptedTotal-maxNamed)
 		}
 		found = append(found, action("Only SDKs encrypt configurations. "+
 			"Publish this configuration with an SDK that has an encryption plug-in, or remove cipher- from its name.",
@@ -46,7 +47,7 @@ func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
 	for i, l := range h.Looping[:min(len(h.Looping), maxNamed)] {
 		more := ""
 		if i == maxNamed-1 && h.LoopingTotal > maxNamed {
-			more = fmt.Sprintf(" (other affected listeners: %d)", h.LoopingTotal-maxNamed)
+			more = fmt.Sprintf(" (other affected listeners: %d; `rollcall config status -n '*'` lists them first)", h.LoopingTotal-maxNamed)
 		}
 		client := fmt.Sprintf("the client %q", l.Address)
 		if l.App != "" {
@@ -54,14 +55,22 @@ func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
 		}
 		found = append(found, note("", "%s fetches %s again and again%s", client, l.ConfigKey, more))
 	}
-	for _, r := range h.Refused[:min(len(h.Refused), maxNamed)] {
-		if now.Sub(time.UnixMilli(r.Time)) < recentRefusal {
-			found = append(found, action(fmt.Sprintf("If the application needs this configuration, grant one of the user's roles read permission on %s:%s:config/%s.", r.Namespace, r.Group, r.DataID),
-				"the user %q at %q may not read %s (attempts: %d)", r.User, r.Address, r.ConfigKey, r.Count))
-		}
-	}
+	found = append(found, refusalFindings(h.Refused, now)...)
 	if len(found) == 0 && h.Configs > 0 {
 		found = append(found, fine("%d configurations use %d%% of configs.max-total", h.Configs, 100*h.Bytes/max(h.MaxBytes, 1)))
+	}
+	return found
+}
+
+// refusalFindings names the first of the recent refusals, and counts the others.
+func refusalFindings(refused []opsv1.RefusedRead, now time.Time) (found []finding) {
+	recent := slices.DeleteFunc(slices.Clone(refused), func(r opsv1.RefusedRead) bool { return now.Sub(time.UnixMilli(r.Time)) >= recentRefusal })
+	for _, r := range recent[:min(len(recent), maxNamed)] {
+		found = append(found, action(fmt.Sprintf("If the application needs this configuration, grant one of the user's roles read permission on %s:%s:config/%s.", r.Namespace, r.Group, r.DataID),
+			"the user %q at %q may not read %s (attempts: %d)", r.User, r.Address, r.ConfigKey, r.Count))
+	}
+	if rest := len(recent) - maxNamed; rest > 0 {
+		found = append(found, action("`rollcall history --kind access-refused` lists them.", "other refused reads: at least %d", rest))
 	}
 	return found
 }

@@ -142,6 +142,9 @@ func (s *status) readAll(ctx context.Context, c *remote.Client) error {
 			s.Warnings = append(s.Warnings, w.Text)
 		}
 	}
+	if all.WarningsTruncated {
+		s.Warnings = append(s.Warnings, "there may be more warnings; see `rollcall problems`")
+	}
 	s.Cluster = &opsv1.Members{}
 	return c.Get(ctx, "/members", nil, s.Cluster)
 }

@@ -89,7 +89,7 @@ func (s *session) writeErasure(w io.Writer, e *opsv1.ConfigErasure) {
 		fmt.Fprintf(w, "  %s %d%s\n", s.name(d.ConfigKey), d.Version, remark)
 	}
 	if unlisted := e.TotalDuplicates - len(e.Duplicates); unlisted > 0 {
-		fmt.Fprintf(w, "  and %d more\n", unlisted)
+		fmt.Fprintf(w, "  and %d more, which are listed when you have erased these\n", unlisted)
 	}
 	fmt.Fprintln(w, "\nVersions with different content may contain the same password.")
 	if len(e.Sites) > 0 {

@@ -168,7 +168,7 @@ func describeNamesakes(w io.Writer, namesakes []opsv1.ConfigListener, why string
 		table.Row(w, l.Namespace, l.Group, cmp.Or(l.Application, l.App, "-"), l.Address)
 	}
 	if len(namesakes) > maxNamesakes {
-		fmt.Fprintln(w, "and more")
+		fmt.Fprintln(w, "and more; `rollcall config status -n '*'` lists all listeners")
 	}
 	if why != "" {
 		fmt.Fprintf(w, "\nnote: %s\n", why)

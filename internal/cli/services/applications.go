@@ -181,6 +181,8 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 		opsv1.Application
 		Changes []opsv1.ApplicationChange `json:"changes"`
 		Damaged int                       `json:"damaged,omitempty"`
+		// ChangesTruncated is true if there may be older changes.
+		ChangesTruncated bool `json:"changesTruncated,omitempty"`
 	}
 	a := &answer.Application
 	// Requests that arrive together can share the server's scan of the registry.
@@ -205,6 +207,7 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 	}
 	answer.Changes = latest.Changes
 	answer.Damaged = latest.Damaged
+	answer.ChangesTruncated = latest.Truncated
 	c.NoteDamage(latest.Damaged)
 	c.NoteUnanswered(a.Unanswered)
 	return c.Show(answer, func(w io.Writer) {
@@ -228,6 +231,9 @@ func showApplication(ctx context.Context, c *remote.Client, name string, f *appl
 			fmt.Fprintf(w, "\nunidentified configuration listeners at these addresses: %d; to identify them, start Java with -Dproject.name=NAME\n", a.UnlinkedListeners)
 		}
 		changeRows(w, latest.Changes)
+		if latest.Truncated {
+			fmt.Fprintf(w, "and older changes; see `%s`\n", c.Hint("history", nil))
+		}
 	})
 }
 

@@ -56,6 +56,7 @@ application name that they report, or by their address.`,
 				callRows(w, s.String(), &all, isPartial)
 			} else {
 				callCounts(w, all.Services)
+				printRest(w, all.Total-len(all.Services))
 			}
 		})
 		if err != nil || len(all.Callers)+len(all.Callees) > 0 {
@@ -108,6 +109,7 @@ func callRows(w io.Writer, service string, all *opsv1.Calls, isPartial bool) {
 		for _, c := range all.Callers {
 			table.Row(w, c.Name, strconv.Itoa(c.Clients))
 		}
+		printRest(w, all.TotalCallers-len(all.Callers))
 	}
 	fmt.Fprintln(w)
 	if len(all.Callees) == 0 {
@@ -119,4 +121,5 @@ func callRows(w io.Writer, service string, all *opsv1.Calls, isPartial bool) {
 		c := &all.Callees[i]
 		table.Row(w, nameOf(c.Service), c.Namespace, strconv.Itoa(c.Clients), strconv.Itoa(c.Instances), strconv.Itoa(c.Healthy))
 	}
+	printRest(w, all.TotalCallees-len(all.Callees))
 }

@@ -191,7 +191,7 @@ func showClients(c *remote.Client, all *opsv1.Clients, empty string) error {
 				table.Age(v.SinceSeen), lag(v.Pushes.Lag), joined(appOf(v), clientRemarks(v)),
 			})...)
 		}
-		more(w, all.Total-len(all.Clients))
+		printRest(w, all.Total-len(all.Clients))
 	})
 }
 
@@ -343,7 +343,7 @@ func registered(w io.Writer, v *opsv1.Client) {
 	for _, i := range v.Instances {
 		table.Row(w, table.HostPort(i.IP, i.Port), i.Cluster, i.Namespace, nameOf(i.Service))
 	}
-	more(w, v.Registered-len(v.Instances))
+	printRest(w, v.Registered-len(v.Instances))
 }
 
 func subscribed(w io.Writer, v *opsv1.Client) {
@@ -360,7 +360,7 @@ func subscribed(w io.Writer, v *opsv1.Client) {
 		}
 		table.Row(w, nameOf(s.Service), s.Namespace, s.Clusters, at, lag(s.Lag), subscriptionRemarks(s))
 	}
-	more(w, v.Subscribed-len(v.Subscriptions))
+	printRest(w, v.Subscribed-len(v.Subscriptions))
 }
 
 func subscriptionRemarks(s *opsv1.ClientSubscription) string {
@@ -375,11 +375,5 @@ func subscriptionRemarks(s *opsv1.ClientSubscription) string {
 		return s.Problem
 	default:
 		return ""
-	}
-}
-
-func more(w io.Writer, n int) {
-	if n > 0 {
-		fmt.Fprintf(w, "and %d more\n", n)
 	}
 }

@@ -87,9 +87,15 @@ func explain(ctx context.Context, c *remote.Client, s serviceName, q url.Values)
 		}
 		fmt.Fprintln(w, strings.ReplaceAll(table.Printable(plainCause(e.Summary)), ". ", ".\n"))
 		candidateRows(w, &e)
+		if e.Omitted > 0 {
+			fmt.Fprintf(w, "and %d more; see `%s`\n", e.Omitted, c.Hint("instances", nil, s.String()))
+		}
 		instanceEntryRows(w, e.Candidates)
 		subscriberRows(w, &e)
 		historyRows(w, &e)
+		if e.HistoryTruncated {
+			fmt.Fprintf(w, "and older changes; see `%s`\n", c.Hint("history", nil, s.String()))
+		}
 	})
 	aboutOne := q["ip"] != nil
 	if !e.Exists && len(e.Elsewhere) == 0 {
@@ -112,9 +118,6 @@ func candidateRows(w io.Writer, e *opsv1.Explanation) {
 	for i := range e.Candidates {
 		c := &e.Candidates[i]
 		instanceRow(w, &c.InstanceState, plainVerdict(c.Verdict), remarks(&c.InstanceState))
-	}
-	if e.Omitted > 0 {
-		fmt.Fprintf(w, "and %d more\n", e.Omitted)
 	}
 }
 

@@ -115,7 +115,7 @@ func writeOwn(w io.Writer, plan *opsv1.SitePlan) {
 		fmt.Fprintln(w, "  "+table.Printable(name))
 	}
 	if more := own.Count - len(own.Names); more > 0 {
-		fmt.Fprintf(w, "  and %d more\n", more)
+		fmt.Fprintf(w, "  and %d more; `rollcall config list -n '*' --json` marks them as onlyHere\n", more)
 	}
 }
 
@@ -136,6 +136,9 @@ func writeRevoked(w io.Writer, plan *opsv1.SitePlan) {
 			here = "becomes valid again"
 		}
 		table.Row(w, r.Kind, strings.Join(r.Names, " "), here, program.CommandLine(commands[r.Kind], []string{"--server", plan.URL}, r.Names...))
+	}
+	if more := plan.TotalRevoked - len(plan.Revoked); more > 0 {
+		fmt.Fprintf(w, "and %d more; revoke these, and run the command again\n", more)
 	}
 }
 
@@ -272,7 +275,7 @@ func writeDifferences(w io.Writer, plan *opsv1.SitePlan) {
 		shown++
 	}
 	if more := plan.Added + plan.Replaced + plan.Removed - shown; more > 0 {
-		fmt.Fprintf(w, "and %d more\n", more)
+		fmt.Fprintf(w, "and %d more; --json lists up to 1,000\n", more)
 	}
 	fmt.Fprintf(w, "%d to add, %d to replace, %d to remove\n", plan.Added, plan.Replaced, plan.Removed)
 }

@@ -131,6 +131,7 @@ func (in *Inspector) Overview(ctx context.Context) opsv1.Overview {
 	}
 	out.Unanswered = missing
 	out.Warnings = append(out.Warnings, in.problemWarnings()...)
+	out.WarningsTruncated = len(out.Warnings) >= maxWarnings
 	if !in.isAdmin() { // they name users and their permissions
 		out.Warnings = slices.DeleteFunc(out.Warnings, func(w opsv1.Warning) bool { return w.Kind == opsv1.WarnLogin })
 	}

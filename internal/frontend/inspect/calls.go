@@ -100,6 +100,8 @@ func (in *Inspector) neighbours(calls []naming.Call, q *CallsQuery) opsv1.Calls 
 	slices.SortFunc(out.Callees, func(a, b opsv1.Callee) int {
 		return cmp.Or(cmp.Compare(b.Clients, a.Clients), compareService(a.Service, b.Service))
 	})
+	out.TotalCallers = len(out.Callers)
+	out.TotalCallees = len(out.Callees)
 	out.Callers = paging.Slice(out.Callers, q.Offset, q.Limit)
 	out.Callees = paging.Slice(out.Callees, q.Offset, q.Limit)
 	return out

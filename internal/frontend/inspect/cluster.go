@@ -142,6 +142,7 @@ func (in *Inspector) explainInCluster(ctx context.Context, q *Question, out *ops
 		other := &answers[n].answer
 		m.add(p.PeerName, historyPage[opsv1.Event]{Entries: other.History}, Position{})
 		out.HistoryPartial = out.HistoryPartial || other.HistoryPartial
+		out.HistoryTruncated = out.HistoryTruncated || other.HistoryTruncated
 		if other.Change != nil && (out.Change == nil || other.Change.Time > out.Change.Time) {
 			out.Change = other.Change
 		}
@@ -153,6 +154,7 @@ func (in *Inspector) explainInCluster(ctx context.Context, q *Question, out *ops
 		}
 	}
 	m.run(explainHistory)
+	out.HistoryTruncated = out.HistoryTruncated || m.next() != nil
 	out.History = emptyIfNil(m.out)
 }
 

@@ -44,7 +44,8 @@ func (in *Inspector) explain(ctx context.Context, q *Question) (opsv1.Explanatio
 	if err != nil {
 		return out, err
 	}
-	out.History = wireEvents(past.records)
+	out.History = wireEvents(past.records[:min(len(past.records), explainHistory)])
+	out.HistoryTruncated = len(past.records) > explainHistory
 	out.HistoryPartial = past.partial
 	if past.change != nil {
 		change := wireEvent(past.change)

@@ -55,6 +55,7 @@ func (in *Inspector) LatestChanges(ctx context.Context, key application.Key, lim
 			last = &folded{index: len(out.Changes), services: map[string]bool{}}
 			out.Changes = append(out.Changes, opsv1.ApplicationChange{Event: *c.event(), Application: app.Name, Services: btoi(e.Instance != nil)})
 		default:
+			out.Truncated = true
 			return read < maxFolded && oldest-e.At.Wall <= foldTime
 		}
 		oldest = e.At.Wall
@@ -65,6 +66,7 @@ func (in *Inspector) LatestChanges(ctx context.Context, key application.Key, lim
 		}
 		return read < maxFolded
 	})
+	out.Truncated = out.Truncated || read >= maxFolded
 	out.Unanswered = sc.reader.unanswered
 	out.Damaged = sc.reader.damaged
 	return out, true, err

@@ -20,7 +20,7 @@ const (
 
 // past is what the history says about a question.
 type past struct {
-	records   []history.Record // newest first
+	records   []history.Record // newest first; one more than an explanation carries, if there are so many
 	partial   bool             // not all of the stored history was searched
 	change    *history.Record  // see [opsv1.Explanation.Change]; may be nil
 	elsewhere []opsv1.Service
@@ -34,7 +34,7 @@ func (in *Inspector) readPast(ctx context.Context, q *Question, now *opsv1.Expla
 		Namespace: q.Service.Namespace, Group: q.Service.Group, Service: q.Service.Name,
 		IP: q.Instance.IP, Port: q.Instance.Port, Cluster: q.Instance.Cluster,
 	}
-	if p.records, p.partial, err = in.newest(ctx, f, explainHistory); err != nil {
+	if p.records, p.partial, err = in.newest(ctx, f, explainHistory+1); err != nil {
 		return p, err
 	}
 	if now.Exists && (len(now.Candidates) > 0 || !q.aboutOne()) {

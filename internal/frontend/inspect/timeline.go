@@ -129,7 +129,9 @@ func (in *Inspector) Timeline(ctx context.Context, key application.Key, since ti
 		return out, false, err
 	}
 	out, err = cached.update(ctx, sc, since.UnixMilli())
-	out.Marks = emptyIfNil(slices.Concat(out.Marks, in.problemMarks(sc, out.From)))
+	problems := in.problemMarks(sc, out.From)
+	out.MarksTruncated = max(len(out.Marks), len(problems)) >= maxMarks
+	out.Marks = emptyIfNil(slices.Concat(out.Marks, problems))
 	slices.SortStableFunc(out.Marks, func(a, b opsv1.TimelineMark) int { return cmp.Compare(a.Time, b.Time) })
 	return out, true, err
 }
