@@ -58,14 +58,12 @@ stage_integration() {
   GOGC='' run integration "${integration[@]}" # the memory budgets assume the server's own setting
 }
 
-# drive NAME PACKAGE ARGUMENT... runs tests with real clients. These clients have fixed timeouts of a few seconds, which a
-# busy machine can exceed. So a failed test runs once more, and the summary shows both runs. A wrong answer fails both times.
+# drive NAME PACKAGE ARGUMENT... runs tests with real clients. If a test is repeated, the summary shows both runs.
 drive() {
-  local name=$1 package=$2
-  shift 2
-  echo "== $name: go test $package $*"
-  bin/gotestsum --format testname --jsonfile "$results/$name.json" --rerun-fails=1 --packages "$package" -- \
-    -count=1 -vet=off -timeout 40m "$@" -rollcall "$program" || failed+=" $name"
+  local name=$1
+  shift
+  echo "== $name: go test $*"
+  scripts/rerun.sh "$results/$name.json" "$@" -rollcall "$program" || failed+=" $name"
 }
 
 stage_clients() {

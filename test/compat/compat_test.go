@@ -136,9 +136,13 @@ type bench struct {
 }
 
 // client starts the driver's program against a server.
-func (b *bench) client(t *testing.T, s *server, namespace string) *client {
+func (b *bench) client(t *testing.T, s *server, namespace string, env ...string) *client {
 	t.Helper()
-	return b.clientAt(t, s.addr, namespace)
+	c := startClient(t, b.driver.name, b.command, s.addr, namespace, env...)
+	if testing.Short() { // the other scenarios kill and cut off providers
+		t.Cleanup(s.reportLosses) // before the client is killed
+	}
+	return c
 }
 
 // clientAt starts the driver's program against an address.

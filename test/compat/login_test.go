@@ -124,7 +124,7 @@ func signed(t *testing.T, b *bench) {
 	if err := json.Unmarshal([]byte(s.call("POST", "/rollcall/v1/access-keys", url.Values{"user": {"sdk"}})), &key); err != nil {
 		t.Fatal(err)
 	}
-	c := startClient(t, b.driver.name, b.command, s.addr, p.namespace, "SDK_ACCESS_KEY="+key.ID, "SDK_SECRET_KEY="+key.Secret)
+	c := b.client(t, s, p.namespace, "SDK_ACCESS_KEY="+key.ID, "SDK_SECRET_KEY="+key.Secret)
 	inst := b.driver.fullInstance(p, 8080)
 	c.do("register", inst)
 	c.lookup(p.service, p.group, requestWait, "the instance", only(inst.addr()))

@@ -4,6 +4,7 @@ package compat
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"io"
 	"math/rand/v2"
@@ -18,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/test/losstest"
 	"github.com/rollcall-registry/rollcall/test/processtest"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -31,9 +33,10 @@ type server struct {
 	addr    string // the same after a restart
 	process *processtest.Process
 
-	flags []string // additional flags
-	env   []string // additional environment variables
-	token string   // access token for calls
+	flags   []string // additional flags
+	env     []string // additional environment variables
+	token   string   // access token for calls
+	checked bool     // for losses
 }
 
 // serve runs a server with an empty data directory until the test ends.
@@ -124,7 +127,7 @@ func (s *server) call(method, path string, params url.Values) string {
 func (s *server) send(method, path string, params url.Values, content string) string {
 	s.t.Helper()
 	client := http.Client{Timeout: requestWait}
-	req, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.addr+path+"?"+params.Encode(), strings.NewReader(content))
+	req, err := http.NewRequestWithContext(context.WithoutCancel(s.t.Context()), method, "http://"+s.addr+path+"?"+params.Encode(), strings.NewReader(content))
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -195,6 +198,18 @@ func (s *server) history(p place, addr string) []opsv1.Event {
 		}
 	}
 	return out
+}
+
+// reportLosses marks a failed test if the server has removed an instance of a running client. Only the first call
+// does that, because the end of a test kills its clients one by one.
+func (s *server) reportLosses() {
+	if !s.t.Failed() || s.checked {
+		return
+	}
+	s.checked = true
+	var h opsv1.History
+	s.ask("/rollcall/v1/history", url.Values{"kind": {"removed"}, "limit": {"1000"}}, &h)
+	losstest.Check(s.t, h.Events)
 }
 
 // hasEvent reports whether events contain one of these kinds.

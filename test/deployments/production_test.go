@@ -3,6 +3,7 @@
 package deployments
 
 import (
+	"encoding/json"
 	"flag"
 	"os"
 	"os/exec"
@@ -12,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/test/losstest"
 	"github.com/rollcall-registry/rollcall/test/processtest"
 	"github.com/rollcall-registry/rollcall/test/tooltest"
 	"github.com/rollcall-registry/rollcall/test/waittest"
@@ -59,6 +62,7 @@ func TestProduction(t *testing.T) {
 		site.publish(t, a.name, readFile(t, configFile(a.name)))
 	}
 
+	defer site.reportLosses(t) // while the applications run
 	site.members[0].Stop(syscall.SIGKILL)
 	site.awaitWrites(t)
 	host := newMachine(t, "10.0.0.11")
@@ -173,6 +177,22 @@ func (site *production) publish(t *testing.T, application, content string) {
 func (site *production) awaitWrites(t *testing.T) {
 	t.Helper()
 	site.publish(t, "probe", "written: true\n")
+}
+
+// reportLosses marks a failed test if the cluster has removed an instance of a running application.
+func (site *production) reportLosses(t *testing.T) {
+	if !t.Failed() {
+		return
+	}
+	out, err := site.shell("rollcall history --kind removed -n prod --json").Output()
+	if err != nil {
+		t.Fatalf("read the history: %v", err)
+	}
+	var history opsv1.History
+	if err := json.Unmarshal(out, &history); err != nil {
+		t.Fatalf("read the history: %v\n%s", err, out)
+	}
+	losstest.Check(t, history.Events)
 }
 
 // slowMachine raises timeouts of 1 to 3 s, which a JVM on a busy machine spends on loading classes.
