@@ -107,6 +107,21 @@ install_slapd() {
   unpack slapd slapd "${libraries[@]}"
 }
 
+install_haproxy() {
+  has haproxy && return
+  update_apt
+  mapfile -t libraries < <(LC_ALL=C apt-cache depends haproxy | awk '$1 == "Depends:" && $2 ~ /^lib(jemalloc|lua|opentracing)/ {print $2}')
+  from_apt "${libraries[@]}"
+  unpack haproxy haproxy
+  ln -sf ../haproxy/usr/sbin/haproxy "$tools/bin/haproxy"
+}
+
+# The tests find the module for TCP beside the program.
+install_nginx() {
+  [ -d "$tools/nginx" ] || unpack nginx nginx libnginx-mod-stream
+  ln -sf ../nginx/usr/sbin/nginx "$tools/bin/nginx"
+}
+
 install_oidc() {
   npm install --loglevel error --no-audit --no-fund --ignore-scripts --prefix "$tools/oidc" oidc-provider@9.16.1
 }
@@ -128,7 +143,7 @@ install_rclone() { pinned rclone 1.73.3 rclone github.com/rclone/rclone; }
 install_goreleaser() { pinned goreleaser 2.11.2 goreleaser github.com/goreleaser/goreleaser/v2; }
 install_actionlint() { pinned actionlint 1.7.12 actionlint github.com/rhysd/actionlint/cmd/actionlint; }
 
-[ $# -gt 0 ] || set -- system java browser promtool slapd oidc python golangci helm rclone goreleaser actionlint
+[ $# -gt 0 ] || set -- system java browser promtool slapd haproxy nginx oidc python golangci helm rclone goreleaser actionlint
 for name; do
   "install_$name"
 done
