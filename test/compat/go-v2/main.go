@@ -83,6 +83,7 @@ type driver struct {
 	param  vo.NacosClientParam
 	naming naming_client.INamingClient
 	out    *printer
+	redo   *redoWatch
 
 	configs *configs
 }
@@ -135,13 +136,14 @@ func (d *driver) connect(host, port, namespace string) error {
 	}
 	d.configs = &configs{param: d.param, out: d.out}
 	d.naming, err = clients.NewNamingClient(d.param)
+	d.redo = watchRedo()
 	return err
 }
 
 func (d *driver) obey(o *order, a *answer) error {
 	switch o.Op {
 	case "register":
-		return done(d.naming.RegisterInstance(o.wanted(o.instance)))
+		return d.redo.last(o.Service, 1, func() (bool, error) { return d.naming.RegisterInstance(o.wanted(o.instance)) })
 	case "batch":
 		param := vo.BatchRegisterInstanceParam{ServiceName: o.Service, GroupName: o.Group}
 		for _, inst := range o.Batch {
@@ -149,9 +151,10 @@ func (d *driver) obey(o *order, a *answer) error {
 		}
 		return done(d.naming.BatchRegisterInstance(param))
 	case "deregister":
-		return done(d.naming.DeregisterInstance(vo.DeregisterInstanceParam{
+		param := vo.DeregisterInstanceParam{
 			Ip: o.IP, Port: o.Port, Cluster: o.Cluster, ServiceName: o.Service, GroupName: o.Group, Ephemeral: !o.Persistent,
-		}))
+		}
+		return d.redo.last(o.Service, 0, func() (bool, error) { return d.naming.DeregisterInstance(param) })
 	case "update":
 		return done(d.naming.UpdateInstance(vo.UpdateInstanceParam(o.wanted(o.instance))))
 	case "lookup":
