@@ -34,6 +34,7 @@ type client struct {
 	lastID      int
 	answers     map[int]line
 	changes     []change            // in the order of the SDK's calls
+	lastChanges map[string]change   // by service
 	contents    map[string][]string // what the listener of each configuration got, in order
 	output      []string            // the last lines that are not part of the protocol
 	outputLines int                 // the number of such lines
@@ -58,7 +59,7 @@ func startClient(t *testing.T, name string, command []string, addr, namespace st
 	last := strings.LastIndexByte(addr, ':')
 	host, port := addr[:last], addr[last+1:]
 	args := append(slices.Clone(command[1:]), host, port, namespace)
-	c := &client{t: t, name: name, cmd: exec.Command(command[0], args...), answers: map[int]line{}, contents: map[string][]string{}}
+	c := &client{t: t, name: name, cmd: exec.Command(command[0], args...), answers: map[int]line{}, lastChanges: map[string]change{}, contents: map[string][]string{}}
 	c.cmd.Dir = t.TempDir() // for caches and logs of the SDK
 	// Otherwise all Node.js clients of the machine share one configuration client, on a fixed port.
 	_, nodePort, _ := strings.Cut(freeAddr(t), ":")
@@ -110,7 +111,8 @@ func (c *client) handleLine(text []byte) {
 	case l.DataID != "":
 		c.contents[l.DataID] = append(c.contents[l.DataID], l.Text)
 	case l.Service != "":
-		c.changes = append(c.changes, change{at: now, service: l.Service, hosts: l.Hosts})
+		c.lastChanges[l.Service] = change{at: now, service: l.Service, hosts: l.Hosts}
+		c.changes = append(c.changes, c.lastChanges[l.Service])
 	default:
 		c.answers[l.ID] = l
 	}
@@ -176,8 +178,8 @@ func (c *client) batch(p place, members ...Instance) {
 	}
 }
 
-// send sends a command with the next ID and returns the answer.
-func (c *client) send(o order) line {
+// post sends a command with the next ID, and returns that ID. It does not wait for the answer.
+func (c *client) post(o order) int {
 	c.t.Helper()
 	c.mu.Lock()
 	c.lastID++
@@ -191,15 +193,35 @@ func (c *client) send(o order) line {
 	if _, err := c.in.Write(append(text, '\n')); err != nil {
 		c.t.Fatalf("%s: send %s: %v", c.name, o.Op, err)
 	}
+	return id
+}
+
+// answerTo returns the answer to a command, and whether it has arrived.
+func (c *client) answerTo(id int) (line, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l, ok := c.answers[id]
+	return l, ok
+}
+
+// send sends a command and returns the answer.
+func (c *client) send(o order) line {
+	c.t.Helper()
+	id := c.post(o)
 	var l line
-	eventually(c.t, orderTimeout, c.name+" to answer "+o.Op, func() bool {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		var ok bool
-		l, ok = c.answers[id]
+	eventually(c.t, orderTimeout, c.name+" to answer "+o.Op, func() (ok bool) {
+		l, ok = c.answerTo(id)
 		return ok
 	})
 	return l
+}
+
+// insist repeats a command until it succeeds. On a busy machine, the first calls of an SDK can time out.
+func (c *client) insist(op string, inst Instance) {
+	c.t.Helper()
+	if !holds(readyTimeout, func() bool { return c.try(op, inst).Error == "" }) {
+		c.do(op, inst)
+	}
 }
 
 // do sends a command and returns the answer. The test fails if it is an error.

@@ -90,7 +90,7 @@ func (e *editor) lagOf(c *client) (all lag) {
 	defer e.mu.Unlock()
 	for _, dataID := range labDataIDs() {
 		if l := lagOfContent(dataID, c.lastContent(dataID), e.contents[dataID]); len(l.what) > 0 {
-			all.add(l.since, l.what[0])
+			all.add(l.since, l.guarantee, l.what[0])
 		}
 	}
 	return all

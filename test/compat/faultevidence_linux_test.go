@@ -25,15 +25,19 @@ func (r *faultRun) readiness() string {
 	return "all members are ready"
 }
 
-// lastLists says when a subscriber last got lists, and which members have right ones.
+// lastLists says when a subscriber last got the lists that are wrong, and which members have right ones.
 func (r *faultRun) lastLists(p *program) string {
 	var lines []string
-	for _, service := range []string{steadyService, changingService} {
-		lines = append(lines, fmt.Sprintf("its last list of %s came at %s", service, p.latest(service).at.Format(timeOfDay)))
+	visits := r.visitsByService()
+	for _, service := range p.services {
+		last := p.latest(service)
+		if len(lagOfList(last.hosts, visits[service]).what) > 0 {
+			lines = append(lines, fmt.Sprintf("its last list of %s came at %s", service, last.at.Format(timeOfDay)))
+		}
 	}
 	for _, h := range r.hosts {
 		state := "is right"
-		if l := r.lagOfMember(r.current[h]); len(l.what) > 0 {
+		if l := r.lagOfMember(h, visits); len(l.what) > 0 {
 			state = "is wrong too: " + strings.Join(l.what, "; ")
 		}
 		lines = append(lines, h.name+" "+state)
@@ -64,18 +68,26 @@ func (r *faultRun) knownListeners() string {
 func (r *faultRun) printHistories(addrs []string) {
 	addrs = slices.Compact(slices.Sorted(slices.Values(addrs)))
 	for _, addr := range addrs[:min(len(addrs), maxHistories)] {
-		ip, port, _ := strings.Cut(addr, ":")
-		var history opsv1.History
-		if err := r.inquire("/rollcall/v1/history", url.Values{"namespace": {labNamespace}, "ip": {ip}, "port": {port}, "limit": {"30"}}, &history); err != nil {
+		events, err := r.historyOf(addr)
+		if err != nil {
 			r.t.Logf("history of %s: %v", addr, err)
 			continue
 		}
 		text := "history of " + addr + ":"
-		for _, e := range slices.Backward(history.Events) {
+		for _, e := range events {
 			text += fmt.Sprintf("\n%s at %v: %s in %s, client %s: %s", time.UnixMilli(e.Time).Format(timeOfDay), e.Members, e.Kind, e.Service.Service, e.Client, e.Cause.Text)
 		}
 		r.t.Log(text)
 	}
+}
+
+// historyOf returns the last events of an instance at all members, oldest first.
+func (r *faultRun) historyOf(addr string) ([]opsv1.Event, error) {
+	ip, port, _ := strings.Cut(addr, ":")
+	var history opsv1.History
+	err := r.inquire("/rollcall/v1/history", url.Values{"namespace": {labNamespace}, "ip": {ip}, "port": {port}, "limit": {"30"}}, &history)
+	slices.Reverse(history.Events)
+	return history.Events, err
 }
 
 // inquire decodes the answer of the first member that gives one.
@@ -97,7 +109,14 @@ func (r *faultRun) keepLogs() {
 	for _, h := range r.hosts {
 		r.must(os.WriteFile(filepath.Join(dir, h.name+".log"), h.process.Output(), 0o600))
 	}
+	var clients []*client
 	for _, p := range r.programs {
+		clients = append(clients, p.client)
+	}
+	for _, q := range r.quiet {
+		clients = append(clients, q.client)
+	}
+	for _, p := range clients {
 		if err := os.CopyFS(filepath.Join(dir, p.name), os.DirFS(p.cmd.Dir)); err != nil {
 			r.t.Logf("the logs of %s are incomplete: %v", p.name, err)
 		}

@@ -15,23 +15,32 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/test/processtest"
 )
 
-// lab is a cluster of three members with login. Each has a network namespace of its own. The
-// namespace of the test has the clients, and routes and filters the packets of all.
+// lab is a server or a cluster with login. Each member has a network namespace of its own. The
+// namespace of the test routes and filters the packets of all, and has the clients without a machine.
 type lab struct {
-	t     *testing.T
-	hosts []*labHost
-	rules int // number of the last nftables table
+	t        *testing.T
+	commands map[string][]string // of the drivers, by name
+	machines map[int]labMachine  // by number; the members are the first
+	hosts    []*labHost
+	rules    int // number of the last nftables table
+}
+
+// labMachine is a network namespace with one address.
+type labMachine struct {
+	ip      string
+	network *os.File
 }
 
 // labHost is the machine of one member.
 type labHost struct {
 	*server
-	name, ip string
-	network  *os.File // its network namespace
-	onStart  func()   // called before each start
+	labMachine
+	name    string
+	onStart func() // called before each start
 }
 
 const (
@@ -40,23 +49,27 @@ const (
 	clusterPort  = "7848"
 )
 
-// newLab starts the cluster, and creates the user sdk. The process must have an empty network namespace.
-func newLab(t *testing.T, bin string) *lab {
-	l := &lab{t: t}
+// newLab starts the members with further flags, and creates the user sdk. One member is a standalone
+// server. The process must have an empty network namespace.
+func newLab(t *testing.T, programs prepared, members int, flags ...string) *lab {
+	l := &lab{t: t, commands: programs.Commands, machines: map[int]labMachine{}}
 	l.run("ip", "link", "set", "lo", "up")
 	if err := os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	secret := secretFile(t)
 	var servers []*server
-	for n := range labMembers {
-		h := l.addHost(n + 1)
+	for n := range members {
+		h := &labHost{labMachine: l.machine(n + 1), name: fmt.Sprint("member ", n+1), onStart: func() {}}
+		l.hosts = append(l.hosts, h)
 		h.server = &server{t: t, addr: h.ip + ":8848", process: processtest.New(t)}
-		h.process.Binary = bin
+		h.process.Binary = programs.Binary
 		h.process.Env = []string{"ROLLCALL_ADMIN_PASSWORD=" + adminPassword}
-		h.process.Flags = []string{
+		h.process.Flags = append([]string{
 			"--listen", h.addr, "--data-dir", filepath.Join(t.TempDir(), "data"), "--auth", "on", "--login-token-ttl", "240h",
-			"--cluster-listen", h.ip + ":" + clusterPort, "--cluster-secret-file", secret,
+		}, flags...)
+		if members > 1 {
+			h.process.Flags = append(h.process.Flags, "--cluster-listen", h.ip+":"+clusterPort, "--cluster-secret-file", secret)
 		}
 		if n > 0 {
 			h.process.Flags = append(h.process.Flags, "--join", l.hosts[0].ip+":"+clusterPort)
@@ -66,7 +79,9 @@ func newLab(t *testing.T, bin string) *lab {
 		h.logIn()
 		servers = append(servers, h.server)
 	}
-	awaitVoters(t, servers)
+	if members > 1 {
+		awaitVoters(t, servers)
+	}
 	first := l.hosts[0]
 	first.call("POST", "/rollcall/v1/users", url.Values{"name": {"sdk"}, "password": {userPassword}})
 	first.call("POST", "/rollcall/v1/roles", url.Values{"role": {"sdks"}, "user": {"sdk"}})
@@ -74,40 +89,70 @@ func newLab(t *testing.T, bin string) *lab {
 	return l
 }
 
-// addHost creates a network namespace with a link to that of the test. The addresses are from the
-// range that is reserved for tests of networks.
-func (l *lab) addHost(number int) *labHost {
-	h := &labHost{name: fmt.Sprint("member ", number), ip: fmt.Sprintf("198.18.%d.2", number), onStart: func() {}}
+// labIP returns the address of a machine. It is from the range that is reserved for tests of networks.
+func labIP(number int) string { return fmt.Sprintf("198.18.%d.2", number) }
+
+// machine returns the machine with a number. The first call creates it, with a link to the namespace of the test.
+func (l *lab) machine(number int) labMachine {
+	if m, ok := l.machines[number]; ok {
+		return m
+	}
+	m := labMachine{ip: labIP(number)}
 	router := fmt.Sprintf("198.18.%d.1", number)
-	link := fmt.Sprint("member", number)
+	link := fmt.Sprint("machine", number)
 	l.onOwnThread(func() {
 		l.must(unix.Unshare(unix.CLONE_NEWNET))
-		h.network = l.threadNetwork()
+		m.network = l.threadNetwork()
 	})
-	l.t.Cleanup(func() { _ = h.network.Close() })
-	l.run("ip", "link", "add", link, "type", "veth", "peer", "name", "eth0", "netns", fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), h.network.Fd()))
+	l.t.Cleanup(func() { _ = m.network.Close() })
+	l.run("ip", "link", "add", link, "type", "veth", "peer", "name", "eth0", "netns", fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), m.network.Fd()))
 	l.run("ip", "address", "add", router+"/24", "dev", link)
 	l.run("ip", "link", "set", link, "up")
-	l.on(h, func() {
-		l.run("ip", "address", "add", h.ip+"/24", "dev", "eth0")
+	l.on(m, func() {
+		l.run("ip", "address", "add", m.ip+"/24", "dev", "eth0")
 		l.run("ip", "link", "set", "lo", "up")
 		l.run("ip", "link", "set", "eth0", "up")
 		l.run("ip", "route", "add", "default", "via", router)
 	})
-	l.hosts = append(l.hosts, h)
-	return h
+	l.machines[number] = m
+	return m
+}
+
+// client starts a driver that logs in as the user sdk. role begins its name.
+func (l *lab) client(role, driver, servers string, env ...string) *client {
+	env = append([]string{"SDK_USERNAME=sdk", "SDK_PASSWORD=" + userPassword}, env...)
+	return startClient(l.t, fmt.Sprintf("%s (%s)", role, driver), l.commands[driver], servers, labNamespace, env...)
+}
+
+const labGroup = "DEFAULT_GROUP"
+
+func labInstance(service, ip string, port int) Instance {
+	return Instance{Service: service, Group: labGroup, Cluster: "DEFAULT", IP: ip, Port: port, Weight: 1, Enabled: true, Healthy: true}
+}
+
+// removals returns the removals of instances of a service that the members have recorded. All members must run.
+func (l *lab) removals(service string) []opsv1.Event {
+	query := place{namespace: labNamespace, service: service}.params()
+	query.Set("kind", "removed")
+	query.Set("limit", "1000")
+	var history opsv1.History
+	l.hosts[0].ask("/rollcall/v1/history", query, &history)
+	if len(history.Unanswered) > 0 {
+		l.t.Errorf("the history is incomplete: %+v", history.Unanswered)
+	}
+	return history.Events
 }
 
 // start starts the member of a host, and does not wait for it.
 func (l *lab) start(h *labHost) {
 	h.onStart()
-	l.on(h, h.process.Start)
+	l.on(h.labMachine, h.process.Start)
 }
 
-// on calls do so that the processes that it starts run on a host.
-func (l *lab) on(h *labHost, do func()) {
+// on calls do so that the processes that it starts run on a machine.
+func (l *lab) on(m labMachine, do func()) {
 	l.onOwnThread(func() {
-		l.must(unix.Setns(int(h.network.Fd()), unix.CLONE_NEWNET))
+		l.must(unix.Setns(int(m.network.Fd()), unix.CLONE_NEWNET))
 		do()
 	})
 }

@@ -20,43 +20,76 @@ const (
 	changingService = "changing"
 )
 
-// lookEvery is how often the test asks each member for its lists.
-const lookEvery = 200 * time.Millisecond
+// The test asks each member for these two lists every lookEvery, and for quietLooks of the others in turn.
+const (
+	lookEvery  = 200 * time.Millisecond
+	quietLooks = 3
+)
 
-// program is a client that registers instances, subscribes to both services, and listens to configurations.
-type program struct {
+// caller is a client whose calls the test does not wait for.
+type caller struct {
 	*client
+	waiting int       // ID of the command that has no answer yet; 0 if there is none
+	again   time.Time // when a failed call is repeated
+}
+
+// pursue sends the open call of a visit, notes its answer, or repeats it. It reports whether the call has succeeded.
+func (c *caller) pursue(v *visit) bool {
+	now := time.Now()
+	if c.waiting == 0 {
+		if now.After(c.again) {
+			c.waiting = c.post(order{Op: v.openCall(), Instance: v.Instance})
+		}
+		return false
+	}
+	answer, ok := c.answerTo(c.waiting)
+	if !ok {
+		return false
+	}
+	c.waiting = 0
+	switch {
+	case answer.Error != "":
+		c.again = now.Add(time.Second)
+	case v.registered.IsZero():
+		v.registered = now
+	default:
+		v.left = now
+	}
+	return answer.Error == ""
+}
+
+// enter registers an instance, and waits for the answer.
+func (c *client) enter(inst Instance) *visit {
+	c.insist("register", inst)
+	return &visit{Instance: inst, registered: time.Now()}
+}
+
+// program is a client that registers instances, subscribes to services, and listens to configurations.
+type program struct {
+	caller
 	driver   *driver
-	steady   visit
+	steady   *visit
+	services []string // to which it subscribes
 	visiting bool     // it registers instances of changingService
 	restless bool     // it changes them every few seconds
 	visits   []*visit // of changingService, oldest first
-	waiting  int      // ID of the command that has no answer yet; 0 if there is none
 	due      time.Time
 }
 
 // newProgram starts a driver, which registers its steady instance.
-func newProgram(l *lab, number int, d *driver, command []string) *program {
-	name := fmt.Sprintf("client %d (%s)", number, d.name)
-	c := startClient(l.t, name, command, l.addresses(), labNamespace, "SDK_USERNAME=sdk", "SDK_PASSWORD="+userPassword)
-	p := &program{client: c, driver: d, visiting: d.grpc && number > 1, restless: number%3 != 0}
-	p.steady.Instance = Instance{
-		Service: steadyService, Group: "DEFAULT_GROUP", Cluster: "DEFAULT", IP: fmt.Sprint("198.19.0.", number), Port: 1, Weight: 1, Enabled: true, Healthy: true,
+func newProgram(l *lab, number int, d *driver) *program {
+	c := l.client(fmt.Sprint("client ", number), d.name, l.addresses())
+	return &program{
+		caller: caller{client: c}, driver: d, visiting: d.grpc && number > 1, restless: number%3 != 0,
+		steady: c.enter(labInstance(steadyService, fmt.Sprint("198.19.0.", number), 1)),
 	}
-	c.do("register", p.steady.Instance)
-	p.steady.registered = time.Now()
-	if number == 1 { // some SDKs ignore an empty list
-		lasting := p.newVisit()
-		c.do("register", lasting.Instance)
-		lasting.registered = time.Now()
-	}
-	return p
 }
 
-// subscribe subscribes to both services, and listens to the configurations.
-func (p *program) subscribe() {
-	for _, service := range []string{steadyService, changingService} {
-		p.do("subscribe", Instance{Service: service, Group: p.steady.Group})
+// subscribe subscribes to services, and listens to the configurations.
+func (p *program) subscribe(services []string) {
+	p.services = services
+	for _, service := range services {
+		p.insist("subscribe", Instance{Service: service, Group: labGroup})
 	}
 	for _, dataID := range labDataIDs() {
 		p.config("listen", dataID, "")
@@ -66,44 +99,24 @@ func (p *program) subscribe() {
 // step registers or deregisters an instance of changingService if that is due, and repeats calls
 // that have failed. It does not wait for the SDK. Without busy, it only completes what it has begun.
 func (p *program) step(random *rand.Rand, busy bool) {
-	if p.waiting != 0 && !p.takeAnswer(random) || !p.visiting || time.Now().Before(p.due) {
-		return
-	}
 	last := p.lastVisit()
-	switch {
-	case last != nil && last.registered.IsZero():
-		p.post("register", last.Instance)
-	case last != nil && !last.leaving.IsZero() && last.left.IsZero():
-		p.post("deregister", last.Instance)
-	case !busy:
+	switch now := time.Now(); {
+	case p.isCalling():
+		if p.pursue(last) {
+			p.due = now.Add(p.pause(random, last))
+		}
+	case !p.visiting || !busy || now.Before(p.due):
 	case last != nil && last.left.IsZero():
-		last.leaving = time.Now()
-		p.post("deregister", last.Instance)
+		last.leaving = now
 	default:
-		p.post("register", p.newVisit().Instance)
+		p.visits = append(p.visits, &visit{Instance: labInstance(changingService, p.steady.IP, 1000+len(p.visits))})
 	}
-}
-
-func (p *program) newVisit() *visit {
-	next := &visit{Instance: p.steady.Instance}
-	next.Service = changingService
-	next.Port = 1000 + len(p.visits)
-	p.visits = append(p.visits, next)
-	return next
 }
 
 // isCalling reports whether a registration or deregistration has begun and not succeeded.
 func (p *program) isCalling() bool {
 	last := p.lastVisit()
-	return last != nil && (last.registered.IsZero() || !last.leaving.IsZero() && last.left.IsZero())
-}
-
-// instancesOf returns all instances that the client has had in a service.
-func (p *program) instancesOf(service string) []*visit {
-	if service == steadyService {
-		return []*visit{&p.steady}
-	}
-	return p.visits
+	return last != nil && last.openCall() != ""
 }
 
 func (p *program) lastVisit() *visit {
@@ -113,57 +126,30 @@ func (p *program) lastVisit() *visit {
 	return p.visits[len(p.visits)-1]
 }
 
-// post sends a command, and does not wait for its answer.
-func (p *program) post(op string, inst Instance) {
-	p.mu.Lock()
-	p.lastID++
-	p.waiting = p.lastID
-	p.mu.Unlock()
-	if err := json.NewEncoder(p.in).Encode(order{ID: p.waiting, Op: op, Instance: inst}); err != nil {
-		p.t.Fatalf("%s: send %s: %v", p.name, op, err)
-	}
-}
-
-// takeAnswer notes the answer to the last command, and reports whether there is one.
-func (p *program) takeAnswer(random *rand.Rand) bool {
-	p.mu.Lock()
-	answer, ok := p.answers[p.waiting]
-	p.mu.Unlock()
-	if !ok {
-		return false
-	}
-	p.waiting = 0
-	now := time.Now()
-	switch last := p.lastVisit(); {
-	case answer.Error != "":
-		p.due = now.Add(time.Second)
-	case last.registered.IsZero():
-		last.registered = now
-		p.due = now.Add(p.pause(random, time.Minute))
-	default:
-		last.left = now
-		p.due = now.Add(p.pause(random, 10*time.Second))
-	}
-	return true
-}
-
 // pause returns the time until the next change.
-func (p *program) pause(random *rand.Rand, longest time.Duration) time.Duration {
-	if p.restless {
-		longest = 4 * time.Second
+func (p *program) pause(random *rand.Rand, last *visit) time.Duration {
+	switch {
+	case p.restless:
+		return randomTime(random, time.Second, 5*time.Second)
+	case last.left.IsZero():
+		return randomTime(random, time.Second, time.Minute)
 	}
-	return time.Second + time.Duration(random.Int64N(int64(longest)))
+	return randomTime(random, time.Second, 10*time.Second)
+}
+
+func randomTime(random *rand.Rand, least, most time.Duration) time.Duration {
+	return least + time.Duration(random.Int64N(int64(most-least)))
 }
 
 // latest returns the last list that the listener of a service has got.
-func (p *program) latest(service string) change {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return lists(p.changes).latest(service)
+func (c *client) latest(service string) change {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.lastChanges[service]
 }
 
 // lists returns what the listener of a service has got.
-func (p *program) lists(service string) lists { return p.since(service, time.Time{}) }
+func (c *client) lists(service string) lists { return c.since(service, time.Time{}) }
 
 // lookups records the answers of one process of a member to look-ups over HTTP. It is safe for
 // concurrent use.
@@ -178,18 +164,22 @@ type lookups struct {
 }
 
 // run asks until ctx ends.
-func (o *lookups) run(ctx context.Context) {
+func (o *lookups) run(ctx context.Context, quiet []string) {
 	web := newWeb()
 	defer web.CloseIdleConnections()
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
-	for {
+	for round := 0; ; round++ {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
 		}
-		for _, service := range []string{steadyService, changingService} {
+		services := []string{steadyService, changingService}
+		for n := range min(quietLooks, len(quiet)) {
+			services = append(services, quiet[(round*quietLooks+n)%len(quiet)])
+		}
+		for _, service := range services {
 			body, err := o.host.try(ctx, web, http.MethodGet, "/nacos/v1/ns/instance/list", url.Values{"serviceName": {service}, "namespaceId": {labNamespace}})
 			var answer struct{ Hosts []Instance }
 			if err == nil && json.Unmarshal(body, &answer) == nil {

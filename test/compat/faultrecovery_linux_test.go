@@ -38,18 +38,22 @@ func observerKinds() []string {
 type observer struct {
 	kind, name string
 	bound      time.Duration
-	lag        func() lag
+	// lag compares the observer with the instances of each service, or with the configurations.
+	lag func(visits map[string][]*visit) lag
 	// evidence returns what helps to find the cause of a lag.
 	evidence func() string
 }
 
 func (r *faultRun) observers() (all []observer) {
 	for _, h := range r.hosts {
-		all = append(all, observer{memberLists, h.name, pushedBound, func() lag { return r.lagOfMember(r.current[h]) }, r.readiness})
+		ofMember := func(visits map[string][]*visit) lag { return r.lagOfMember(h, visits) }
+		all = append(all, observer{memberLists, h.name, pushedBound, ofMember, r.readiness})
 	}
 	for _, p := range r.programs {
-		subscriber := observer{polledLists, p.name, polledBound, func() lag { return r.lagOfLists(p.latest) }, func() string { return r.lastLists(p) }}
-		listener := observer{polledListeners, p.name, polledBound, func() lag { return r.editor.lagOf(p.client) }, r.knownListeners}
+		ofLists := func(visits map[string][]*visit) lag { return r.lagOfSubscriber(p, visits) }
+		ofConfigs := func(map[string][]*visit) lag { return r.editor.lagOf(p.client) }
+		subscriber := observer{polledLists, p.name, polledBound, ofLists, func() string { return r.lastLists(p) }}
+		listener := observer{polledListeners, p.name, polledBound, ofConfigs, r.knownListeners}
 		if p.driver.grpc {
 			subscriber.kind = pushedLists
 			subscriber.bound = pushedBound + p.driver.redo
@@ -61,26 +65,29 @@ func (r *faultRun) observers() (all []observer) {
 	return all
 }
 
-func (r *faultRun) lagOfMember(o *lookups) lag {
-	l := r.lagOfLists(o.latest)
-	if _, last := o.count(); time.Since(last) > 5*lookEvery {
-		l.add(last, "does not answer")
+func (r *faultRun) lagOfMember(h *labHost, visits map[string][]*visit) (all lag) {
+	o := r.current[h]
+	for _, service := range r.services() {
+		all.merge(service, lagOfList(o.latest(service).hosts, visits[service]))
 	}
-	return l
+	if _, last := o.count(); time.Since(last) > 5*lookEvery {
+		all.add(last, clusterRecovers, "does not answer")
+	}
+	return all
 }
 
-// lagOfLists returns what is wrong with the last lists of an observer.
-func (r *faultRun) lagOfLists(latest func(service string) change) (all lag) {
-	for _, service := range []string{steadyService, changingService} {
-		var visits []*visit
-		for _, p := range r.programs {
-			visits = append(visits, p.instancesOf(service)...)
+// lagOfSubscriber returns what is wrong with the lists of the last events of a client's listeners. The test
+// never asks the SDK for a list: the Java SDK can have the right one without having told its listeners.
+func (r *faultRun) lagOfSubscriber(p *program, visits map[string][]*visit) (all lag) {
+	for _, service := range p.services {
+		l := lagOfList(p.latest(service).hosts, visits[service])
+		isWrong := func(h *labHost) bool {
+			return len(lagOfList(r.current[h].latest(service).hosts, visits[service]).what) > 0
 		}
-		l := lagOfList(latest(service).hosts, visits)
-		for _, what := range l.what {
-			all.add(l.since, service+" "+what)
+		if len(l.what) > 0 && !slices.ContainsFunc(r.hosts, isWrong) {
+			l.guarantee = listenersFollow
 		}
-		all.instances = append(all.instances, l.instances...)
+		all.merge(service, l)
 	}
 	return all
 }
@@ -101,7 +108,8 @@ func (r *faultRun) newRecovery() *recovery {
 }
 
 // measure follows the observers from the end of the faults. First nothing changes, because a later push
-// would hide a lost one. Then further changes show who gets no more pushes. It returns what is still wrong
+// would hide a lost one. Then further changes show who gets no more pushes; the quiet services stay as they are.
+// It returns what is still wrong
 // after settleLimit; empty if nothing is.
 func (m *recovery) measure() (wrong string) {
 	wrong = m.settle()
@@ -140,9 +148,10 @@ func (m *recovery) settle() (wrong string) {
 // observe measures all observers, and reports those that exceed their bound. It returns one thing that is
 // wrong; empty if nothing is.
 func (m *recovery) observe() (wrong string) {
+	visits := m.visitsByService()
 	for n, o := range m.watched {
 		now := time.Now()
-		l := o.lag()
+		l := o.lag(visits)
 		if len(l.what) == 0 {
 			continue
 		}
@@ -150,13 +159,18 @@ func (m *recovery) observe() (wrong string) {
 		wrong = o.name + ": " + what
 		delay := l.delay(m.ended, now)
 		if delay > o.bound && m.longest[n] <= o.bound && !m.unbounded {
-			m.report(finding{late, o.name, o.kind, now}, fmt.Sprintf("wrong for %v: %s\n%s", o.bound, what, o.evidence()))
+			m.report(finding{l.guarantee, o.name, o.kind, now}, fmt.Sprintf("wrong for %v: %s\n%s", o.bound, what, o.evidence()))
 			m.suspects = append(m.suspects, l.instances...)
 		}
 		m.longest[n] = max(m.longest[n], delay)
 	}
 	if n := slices.IndexFunc(m.programs, (*program).isCalling); n >= 0 {
 		wrong = "a call of " + m.programs[n].name + " has not succeeded"
+	}
+	for _, q := range m.quiet {
+		if q.openCall() != "" {
+			wrong = "a call of " + q.name + " has not succeeded"
+		}
 	}
 	return wrong
 }

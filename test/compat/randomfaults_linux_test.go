@@ -2,16 +2,11 @@ package compat
 
 import (
 	"context"
-	"encoding/json"
 	"flag"
 	"math/rand/v2"
-	"os"
-	"os/exec"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -22,41 +17,21 @@ var (
 	faultsOnly = flag.String("faults", "", "regular expression for the names of the random faults")
 )
 
-// preparedVariable passes the prepared programs to the test in its network namespace.
-const preparedVariable = "COMPAT_PREPARED"
-
-// prepared are the programs of a run. They are built outside its network namespace, because that
-// needs downloads.
-type prepared struct {
-	Binary   string
-	Commands map[string][]string // by the name of the driver
-}
-
 // TestRandomFaults lets three members suffer random faults while real SDKs use them, and judges
 // the lists and configurations that they get. `make test-faults` runs it.
 func TestRandomFaults(t *testing.T) {
 	if *faultsFor == 0 {
 		t.Skip("no duration given: run `make test-faults`")
 	}
-	text := os.Getenv(preparedVariable)
-	if text == "" {
-		runInOwnNetwork(t, prepareFaults(t))
-		return
-	}
-	var programs prepared
-	if err := json.Unmarshal([]byte(text), &programs); err != nil {
-		t.Fatal(err)
-	}
-	newFaultRun(t, programs).play()
+	inOwnNetwork(t, func() prepared { return prepareFaults(t) }, func(programs prepared) { newFaultRun(t, programs).play() })
 }
 
 // prepareFaults builds the server and the drivers. A missing tool fails the test, because a run
 // without some clients would prove less than it seems to.
 func prepareFaults(t *testing.T) prepared {
 	if tool := (&driver{tools: []string{"ip", "nft"}}).missing(); tool != "" {
-		t.Fatalf("the faults need %s, which is not installed; install iproute2 and nftables", tool)
+		t.Fatalf("the faults need %s, which is not installed; run scripts/install-tools.sh system long", tool)
 	}
-	programs := prepared{Binary: rollcall(t), Commands: map[string][]string{}}
 	for _, d := range chosen(t) {
 		if tool := d.missing(); tool != "" {
 			t.Fatalf("%s needs %s, which is not installed; install it, or choose other SDKs", d.name, tool)
@@ -64,57 +39,29 @@ func prepareFaults(t *testing.T) prepared {
 		if !d.logsIn {
 			t.Fatalf("%s cannot log in; choose other SDKs", d.name)
 		}
-		programs.Commands[d.name] = d.command(t)
 	}
-	return programs
-}
-
-// runInOwnNetwork runs this test again in an empty network namespace.
-func runInOwnNetwork(t *testing.T, programs prepared) {
-	text, err := json.Marshal(programs)
-	if err != nil {
-		t.Fatal(err)
-	}
-	args := []string{"-test.v", "-test.run=^" + t.Name() + "$"}
-	flag.Visit(func(f *flag.Flag) {
-		if !strings.HasPrefix(f.Name, "test.") {
-			args = append(args, "-"+f.Name+"="+f.Value.String())
-		}
-	})
-	cmd := exec.CommandContext(t.Context(), os.Args[0], args...)
-	cmd.Env = append(os.Environ(), preparedVariable+"="+string(text))
-	cmd.Stdout = os.Stdout
-	cmd.Stderr = os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
-	if os.Geteuid() != 0 {
-		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
-		cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{HostID: os.Geteuid(), Size: 1}}
-		cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}}
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatalf("create a network namespace: %v; run the test as root, or allow user namespaces", err)
-	}
-	if err := cmd.Wait(); err != nil {
-		t.Fatalf("the run has failed: %v", err)
-	}
+	return prepare(t, chosen(t))
 }
 
 // faultRun is one run of TestRandomFaults.
 type faultRun struct {
 	*lab
 	seed uint64
-	// The faults have a source of their own, so that they depend only on the seed.
-	plan, load *rand.Rand
-	deck       []labFault // the faults that have not had their turn
-	programs   []*program
-	lookups    []*lookups // of all processes, oldest first
-	current    map[*labHost]*lookups
-	editor     *editor
-	looking    sync.WaitGroup // for the look-ups and the editor
-	began      time.Time
-	faults     map[string]int // how often each has begun
-	findings   map[finding]bool
-	delays     map[string][]time.Duration // of each round, by the kind of observer
+	// The faults and the crashes have sources of their own, so that they depend only on the seed.
+	plan, crashes, load *rand.Rand
+	deck                []labFault // the faults that have not had their turn
+	programs            []*program
+	quiet               []*quietProvider
+	crash               *crash     // of this round; may be nil
+	guests              []*visit   // the instances of processes other than programs and quiet providers, and those that keep lists from being empty
+	lookups             []*lookups // of all processes, oldest first
+	current             map[*labHost]*lookups
+	editor              *editor
+	looking             sync.WaitGroup // for the look-ups and the editor
+	began               time.Time
+	faults              map[string]int // how often each has begun
+	findings            map[finding]bool
+	delays              map[string][]time.Duration // of each round, by the kind of observer
 }
 
 // newFaultRun starts the cluster and the clients, and waits until all lists are complete.
@@ -125,7 +72,8 @@ func newFaultRun(t *testing.T, programs prepared) *faultRun {
 	}
 	t.Logf("seed %d", seed)
 	r := &faultRun{
-		lab: newLab(t, programs.Binary), seed: seed, plan: rand.New(rand.NewPCG(seed, 0)), load: rand.New(rand.NewPCG(seed, 1)),
+		lab: newLab(t, programs, labMembers), seed: seed,
+		plan: rand.New(rand.NewPCG(seed, 0)), load: rand.New(rand.NewPCG(seed, 1)), crashes: rand.New(rand.NewPCG(seed, 3)),
 		current: map[*labHost]*lookups{}, faults: map[string]int{}, findings: map[finding]bool{}, delays: map[string][]time.Duration{},
 	}
 	r.editor = newEditor(r.lab)
@@ -133,15 +81,26 @@ func newFaultRun(t *testing.T, programs prepared) *faultRun {
 	t.Cleanup(r.looking.Wait)
 	for _, d := range chosen(t) {
 		for range copies(d) {
-			r.programs = append(r.programs, newProgram(r.lab, len(r.programs)+1, d, programs.Commands[d.name]))
+			r.programs = append(r.programs, newProgram(r.lab, len(r.programs)+1, d))
 		}
+		for range quietCopies(d) {
+			r.quiet = append(r.quiet, newQuietProvider(r.lab, len(r.quiet)+1, d))
+		}
+	}
+	first := r.programs[0]
+	for _, service := range append(r.quietServices(), changingService) { // some SDKs ignore an empty list
+		r.guests = append(r.guests, first.enter(labInstance(service, first.steady.IP, 2)))
 	}
 	for _, h := range r.hosts {
 		r.watch(h)
 		h.onStart = func() { r.watch(h) }
 	}
 	for _, p := range r.programs {
-		p.subscribe()
+		if p.driver.grpc {
+			p.subscribe(r.services())
+		} else { // it polls each service, and would wait for a hung member once for each
+			p.subscribe([]string{steadyService, changingService})
+		}
 	}
 	start := r.newRecovery()
 	start.unbounded = true
@@ -164,6 +123,33 @@ func copies(d *driver) int {
 	return 1
 }
 
+func (r *faultRun) quietServices() (names []string) {
+	for _, q := range r.quiet {
+		names = append(names, q.Service)
+	}
+	return names
+}
+
+func (r *faultRun) services() []string {
+	return append(r.quietServices(), steadyService, changingService)
+}
+
+// visitsByService returns the instances by which the lists are judged.
+func (r *faultRun) visitsByService() map[string][]*visit {
+	all := map[string][]*visit{}
+	for _, p := range r.programs {
+		all[steadyService] = append(all[steadyService], p.steady)
+		all[changingService] = append(all[changingService], p.visits...)
+	}
+	for _, q := range r.quiet {
+		all[q.Service] = append(all[q.Service], &q.visit)
+	}
+	for _, v := range r.guests {
+		all[v.Service] = append(all[v.Service], v)
+	}
+	return all
+}
+
 // watch begins to record the look-ups of the next process of a host.
 func (r *faultRun) watch(h *labHost) {
 	if before := r.current[h]; before != nil {
@@ -173,10 +159,11 @@ func (r *faultRun) watch(h *labHost) {
 	o := &lookups{host: h, stop: cancel, seen: map[string]lists{}}
 	r.current[h] = o
 	r.lookups = append(r.lookups, o)
-	r.looking.Go(func() { o.run(ctx) })
+	quiet := r.quietServices()
+	r.looking.Go(func() { o.run(ctx, quiet) })
 }
 
-// play runs rounds of faults until the time is over. A third of them have two faults that overlap.
+// play runs rounds of faults until the time is over.
 func (r *faultRun) play() {
 	defer r.printCounts()
 	defer func() {
@@ -186,27 +173,48 @@ func (r *faultRun) play() {
 	}()
 	for time.Since(r.began) < *faultsFor {
 		r.pass(r.seconds(1, 2, 3))
-		victims := r.plan.Perm(labMembers)
-		ends := []func(){r.begin(r.hosts[victims[0]])}
-		if r.plan.IntN(3) == 0 {
-			r.pass(r.seconds(1, 5, 15))
-			ends = append(ends, r.begin(r.hosts[victims[1]]))
-		}
-		// The longer times outlast the timeouts for lost members and for clients that were sent away.
-		r.pass(r.seconds(4, 12, 25, 40, 60))
-		for n, end := range ends {
-			if n > 0 {
-				r.pass(r.seconds(0, 3, 10))
-			}
-			end()
-		}
+		r.disturb()
 		wrong := r.newRecovery().measure()
 		r.judge()
 		if wrong != "" {
-			r.report(finding{unsettled, "after " + settleLimit.String(), "the run ends", time.Now()}, wrong)
+			r.report(finding{clusterRecovers, "after " + settleLimit.String(), "the run ends", time.Now()}, wrong)
 			return
 		}
 		r.judgeHistory()
+	}
+}
+
+// disturb runs the faults of one round. A third of the rounds have two faults that overlap, and in a
+// quarter a provider crashes.
+func (r *faultRun) disturb() {
+	victims := r.plan.Perm(labMembers)
+	if r.crashes.IntN(4) == 0 {
+		r.crash = r.newCrash()
+	}
+	ends := []func(){r.begin(r.hosts[victims[0]])}
+	if r.crash != nil {
+		r.crash.due = time.Now().Add(randomTime(r.crashes, 0, 8*time.Second))
+	}
+	if r.plan.IntN(3) == 0 {
+		r.pass(r.seconds(1, 5, 15))
+		ends = append(ends, r.begin(r.hosts[victims[1]]))
+	}
+	// The longer times outlast the timeouts for lost members and for clients that were sent away.
+	r.pass(r.seconds(4, 12, 25, 40, 60))
+	for n, end := range ends {
+		if n > 0 {
+			r.pass(r.seconds(0, 3, 10))
+		}
+		end()
+	}
+	for _, q := range r.quiet {
+		q.changes = nil
+	}
+	if r.crash != nil {
+		r.crash.kill()
+		r.t.Logf("%s end of the process of %s", r.crash.leaving.Format(timeOfDay), r.crash.addr())
+		r.crash.left = time.Now().Add(crashLimit)
+		r.crash = nil
 	}
 }
 
@@ -230,6 +238,9 @@ func (r *faultRun) begin(victim *labHost) (end func()) {
 	r.faults[f.name]++
 	r.t.Logf("%s begin of %q at %s", time.Now().Format(timeOfDay), f.name, victim.name)
 	endFault := f.begin(r.lab, victim)
+	for _, q := range r.quiet {
+		q.schedule(r.load)
+	}
 	return func() {
 		r.t.Logf("%s end of %q at %s", time.Now().Format(timeOfDay), f.name, victim.name)
 		endFault()
@@ -249,5 +260,11 @@ func (r *faultRun) work(busy bool) {
 	r.editor.paused.Store(!busy)
 	for _, p := range r.programs {
 		p.step(r.load, busy)
+	}
+	for _, q := range r.quiet {
+		q.step(r.load)
+	}
+	if r.crash != nil && time.Now().After(r.crash.due) {
+		r.crash.kill()
 	}
 }
