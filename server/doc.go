@@ -15,7 +15,7 @@
 //   - durable log (consensus.Log.Run): 1,024 commands in progress
 //   - server clock, expiry, memory, disk space, certificate (health.Clock.Run, budget.Budget.Run, health.Expirer.Run,
 //     datadir.Dir.WatchSpace, certs.Set.Run): one goroutine each
-//   - log lines and counts of the audit trail (audit.Trail.Run): one goroutine; 20,000 counted records in each part
+//   - log lines and counts of the audit trail (audit.Trail.Run): one goroutine; 50,000 counted records in each part
 //   - history with its trails, and history of pushes (history.Log.Run): a backlog limit in bytes. On overflow, the oldest
 //     entries are dropped and the gap is recorded
 //   - snapshots of ephemeral instances, and the time of lists (recovery.Snapshotter.Run, ListBound.Run): one goroutine each
