@@ -9,6 +9,9 @@ rule_files:
 scrape_configs:
   # The servers. Their metrics need no login.
   - job_name: rollcall
+    # If the servers use TLS. The file has their certificate, or its authority.
+    #scheme: https
+    #tls_config: {ca_file: cert.pem}
     static_configs:
       - targets: ["127.0.0.1:8848"]
 
@@ -20,6 +23,8 @@ scrape_configs:
       # /nacos/prometheus for all of them, which needs the permission 'r *'
       - url: http://127.0.0.1:8848/nacos/prometheus/namespaceId/public
         refresh_interval: 1m
+        # If the servers use TLS, also write https:// in the URL.
+        #tls_config: {ca_file: cert.pem}
         # If clients have to log in, the output of
         # rollcall tokens add prometheus --allow 'r public:*:*' --ttl 8760h
         #authorization: {type: Bearer, credentials_file: rollcall-token}

@@ -134,6 +134,9 @@ func (d *driver) connect(host, port, namespace string) error {
 		},
 		ServerConfigs: servers,
 	}
+	if ca := os.Getenv("SDK_CA_FILE"); ca != "" {
+		d.param.ClientConfig.TLSCfg = constant.TLSConfig{Appointed: true, Enable: true, CaFile: ca}
+	}
 	d.configs = &configs{param: d.param, out: d.out}
 	d.naming, err = clients.NewNamingClient(d.param)
 	d.redo = watchRedo()

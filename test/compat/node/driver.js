@@ -10,6 +10,7 @@ const [ prefix, host, port, namespace ] = process.argv.slice(2);
 const sdk = path.join(prefix, 'node_modules', 'nacos-naming');
 const version = require(path.join(sdk, 'package.json')).version;
 const { NacosNamingClient } = require(sdk);
+const ssl = Boolean(process.env.SDK_CA_FILE);
 
 const print = object => process.stdout.write(JSON.stringify(object) + '\n');
 const talk = (...args) => console.error(...args);
@@ -55,7 +56,7 @@ function configs() {
     const { NacosConfigClient } = require(path.join(prefix, 'node_modules', 'nacos'));
     const { SDK_USERNAME: username, SDK_PASSWORD: password, SDK_ACCESS_KEY: accessKey, SDK_SECRET_KEY: secretKey } = process.env;
     const credentials = { ...(username && { username, password }), ...(accessKey && { accessKey, secretKey }) };
-    configClient = new NacosConfigClient({ serverAddr: `${host}:${port}`, namespace, ...credentials });
+    configClient = new NacosConfigClient({ serverAddr: `${host}:${port}`, namespace, ssl, ...credentials });
     configClient.on('error', talk);
   }
   return configClient;
@@ -86,7 +87,7 @@ const orders2 = {
 async function main() {
   const { SDK_USERNAME: username, SDK_PASSWORD: password, SDK_ACCESS_KEY: accessKey, SDK_SECRET_KEY: secretKey } = process.env;
   const client = new NacosNamingClient({
-    logger, serverList: `${host}:${port}`, namespace: namespace || undefined, username, password, accessKey, secretKey,
+    logger, serverList: `${host}:${port}`, namespace: namespace || undefined, username, password, accessKey, secretKey, ssl,
   });
   client.on('error', talk);
   client._hostReactor.on('error', talk);

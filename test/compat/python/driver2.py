@@ -13,7 +13,7 @@ OUT, sys.stdout = sys.stdout, sys.stderr  # standard output is only for the prot
 
 from v2.nacos import (  # noqa: E402
     BatchRegisterInstanceParam, ClientConfigBuilder, ConfigParam, DeregisterInstanceParam, ListInstanceParam,
-    NacosConfigService, NacosNamingService, RegisterInstanceParam, SubscribeServiceParam,
+    NacosConfigService, NacosNamingService, RegisterInstanceParam, SubscribeServiceParam, TLSConfig,
 )
 
 
@@ -55,6 +55,9 @@ class Driver:
         for name, value in credentials.items():
             if value:
                 getattr(builder, name)(value)
+        if ca_file := os.environ.get("SDK_CA_FILE"):
+            builder.tls_config(TLSConfig(
+                enabled=True, ca_file=ca_file, cert_file=os.environ["SDK_CERT_FILE"], key_file=os.environ["SDK_KEY_FILE"]))
         return (builder.server_address(address).namespace_id(namespace)
                 .log_dir(here + "/log").cache_dir(here + "/cache").load_cache_at_start(False).build())
 

@@ -1,0 +1,243 @@
+package compat
+
+import (
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/test/processtest"
+	"github.com/rollcall-registry/rollcall/test/tooltest"
+)
+
+// TestProductionClients connects each client of the table "TLS and access keys" in docs/compatibility.md to the cluster of
+// the guide "In production". That cluster refuses clear text, and its applications have an access key with few rights.
+func TestProductionClients(t *testing.T) {
+	all := chosen(t)
+	site := newProduction(t)
+	for _, d := range all {
+		if slices.Contains([]string{"go-v2", "node-2.6", "python-3.2"}, d.name) {
+			t.Run(d.name, func(t *testing.T) { site.connectSDK(t, d) })
+		}
+	}
+	if *sdks == "all" {
+		t.Run("spring-2021", site.connectSpring)
+		t.Run("prometheus", site.connectPrometheus)
+	}
+}
+
+// production is the cluster of the guide on loopback addresses, and the shell of its operator.
+type production struct {
+	guide   string
+	home    string
+	servers []string // host:port
+	exports string   // the lines of the guide that set variables
+}
+
+func newProduction(t *testing.T) *production {
+	t.Helper()
+	tooltest.Path(t, "openssl")
+	tooltest.Path(t, "age-keygen")
+	site := &production{home: t.TempDir()}
+	bin := rollcall(t)
+	if err := os.Symlink(bin, site.path("rollcall")); err != nil {
+		t.Fatal(err)
+	}
+	network := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(254), rand.IntN(256))
+	local := strings.NewReplacer("10.0.0.", network, "/etc/rollcall", site.path("secrets"), "/etc/shop", site.path("secrets"),
+		"/mnt/backups/rollcall", t.TempDir(), "https://alerts.example.com", "http://"+freeAddr(t))
+	site.guide = local.Replace(contentsOf(t, "../../docs/cluster.md")[0])
+
+	site.paste(t, site.block(t, "mkdir -m 700 secrets"))
+	publicKey := strings.TrimSpace(site.paste(t, "chmod 400 secrets/*; age-keygen -y backup.key"))
+	var members []*processtest.Process
+	for _, n := range []string{"1", "2", "3"} {
+		own := strings.NewReplacer("listen: "+network+"1", "listen: "+network+n, "/var/lib/rollcall", t.TempDir(), "age1...", publicKey)
+		member := processtest.New(t, "--config", site.write(t, n+".yaml", own.Replace(site.block(t, "mode: only"))))
+		member.Binary = bin
+		member.Start()
+		members = append(members, member)
+		site.servers = append(site.servers, network+n+":8848")
+	}
+	for _, member := range members {
+		member.Await()
+	}
+	site.exports = strings.Join(regexp.MustCompile(`(?m)^export .*\n`).FindAllString(site.block(t, "export ROLLCALL_CA_FILE"), -1), "")
+	site.await(t, "rollcall login --password-file secrets/admin-password nacos; rollcall members | grep -cE '(leader|voter) +up'", "3\n")
+	site.paste(t, site.block(t, "rollcall keys add"))
+	return site
+}
+
+// block returns the code block of the guide that contains part.
+func (site *production) block(t *testing.T, part string) string {
+	t.Helper()
+	for _, match := range regexp.MustCompile("(?ms)^```\\w+\n(.*?)^```").FindAllStringSubmatch(site.guide, -1) {
+		if strings.Contains(match[1], part) {
+			return match[1]
+		}
+	}
+	t.Fatalf("the guide has no block with %q", part)
+	return ""
+}
+
+func (site *production) path(name string) string { return filepath.Join(site.home, name) }
+
+func (site *production) write(t *testing.T, name, content string) (path string) {
+	t.Helper()
+	if err := os.WriteFile(site.path(name), []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return site.path(name)
+}
+
+func (site *production) shell(script string) (string, error) {
+	cmd := exec.Command("sh", "-ec", site.exports+script)
+	cmd.Dir = site.home
+	cmd.Env = []string{"PATH=" + site.home + ":" + os.Getenv("PATH"), "HOME=" + site.home}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+// paste runs commands of the operator, and returns their output.
+func (site *production) paste(t *testing.T, script string) string {
+	t.Helper()
+	out, err := site.shell(script)
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+	return out
+}
+
+// await repeats commands of the operator until their output contains want.
+func (site *production) await(t *testing.T, script, want string) {
+	t.Helper()
+	awaitText(t, script, want, func() (string, error) { return site.shell(script) })
+}
+
+func awaitText(t *testing.T, what, want string, read func() (string, error)) {
+	t.Helper()
+	for deadline := time.Now().Add(readyTimeout); ; time.Sleep(500 * time.Millisecond) {
+		got, err := read()
+		if err == nil && strings.Contains(got, want) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("%s: got %q and %v, want %q", what, got, err, want)
+		}
+	}
+}
+
+func awaitPage(t *testing.T, address, want string) {
+	t.Helper()
+	awaitText(t, address, want, func() (string, error) {
+		client := http.Client{Timeout: requestWait}
+		resp, err := client.Get("http://" + address)
+		if err != nil {
+			return "", err
+		}
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		return string(body), err
+	})
+}
+
+func (site *production) publish(t *testing.T, group, dataID, content string) {
+	t.Helper()
+	site.paste(t, fmt.Sprintf("rollcall config publish -n prod --group %s %s %s", group, dataID, site.write(t, dataID, content)))
+}
+
+// start runs a program until the test ends, and logs its output after a failure.
+func (site *production) start(t *testing.T, args ...string) {
+	t.Helper()
+	var output strings.Builder
+	cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
+	cmd.Dir = t.TempDir()
+	cmd.Stdout = &output
+	cmd.Stderr = &output
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = cmd.Wait() // the context has killed it
+		if t.Failed() {
+			t.Log(output.String())
+		}
+	})
+}
+
+// connectSDK lets an SDK register, look up, read and listen. Its driver has the settings of the table.
+func (site *production) connectSDK(t *testing.T, d *driver) {
+	if tool := d.missing(); tool != "" {
+		tooltest.Missing(t, tool)
+	}
+	site.paste(t, "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=client -keyout client-key.pem -out client.pem")
+	key := regexp.MustCompile(`accessKey=(.*)\nsecretKey=(.*)`).FindStringSubmatch(site.paste(t, "cat secrets/shop.key"))
+	ca := site.path("secrets/cert.pem")
+	c := startClient(t, d.name, d.command(t), strings.Join(site.servers, ","), "prod", "SDK_ACCESS_KEY="+key[1], "SDK_SECRET_KEY="+key[2],
+		"SDK_CA_FILE="+ca, "NODE_EXTRA_CA_CERTS="+ca, "SDK_CERT_FILE="+site.path("client.pem"), "SDK_KEY_FILE="+site.path("client-key.pem"))
+
+	p := d.place(d.name)
+	inst := d.fullInstance(p, 8080)
+	c.do("register", inst)
+	c.lookup(p.service, p.group, readyTimeout, "the instance", only(inst.addr()))
+
+	dataID := d.name + ".txt"
+	site.publish(t, configGroup, dataID, "first")
+	eventually(t, readyTimeout, "the first content", func() bool { return c.configOp("get", dataID, "", "").Text == "first" })
+	c.config("listen", dataID, "")
+	site.publish(t, configGroup, dataID, "second")
+	c.awaitContent(dataID, "second", readyTimeout)
+	site.await(t, "rollcall keys", "in use")
+}
+
+// connectSpring starts an application of Spring Cloud Alibaba 2021 with the options and properties of the guide.
+func (site *production) connectSpring(t *testing.T) {
+	tooltest.Path(t, "mvn")
+	spring := &driver{name: "spring-2021", prepare: func(t *testing.T, parent string) []string {
+		dir := cached(t, parent, contentsOf(t, "spring2021/*"), func(dir string) {
+			execute(t, "mvn", "-q", "-B", "-f", "spring2021/pom.xml", "-DoutputDirectory="+dir, "dependency:copy-dependencies")
+			execute(t, "javac", "-cp", dir+"/*", "-d", dir, "spring2021/Greeter.java")
+		})
+		return []string{"java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Duser.home=.", "-cp", dir + ":" + dir + "/*"}
+	}}
+	// On a busy machine, loading the classes takes longer than the SDK waits.
+	patience := strings.Fields(`-Dnacos.remote.client.grpc.timeout=60000 -Dnacos.remote.client.grpc.server.check.timeout=60000
+		-Dnacos.remote.client.grpc.health.timeout=60000 -Dspring.cloud.nacos.config.timeout=60000`)
+	java := slices.Concat(spring.command(t), patience, strings.Fields(site.block(t, "-Dnacos.")))
+	address := freeAddr(t)
+	host, port, _ := strings.Cut(address, ":")
+	properties := site.write(t, "guide.properties", site.block(t, "discovery.namespace=")+"spring.config.import=nacos:greeter.properties\n")
+
+	site.publish(t, "DEFAULT_GROUP", "greeter.properties", "greeting=hello")
+	site.start(t, append(java, "greeter.Greeter", "--spring.application.name=greeter", "--spring.config.additional-location=file:"+properties,
+		"--server.address="+host, "--server.port="+port, "--spring.cloud.nacos.discovery.ip="+host)...)
+	awaitPage(t, address, "hello")
+	site.await(t, "rollcall instances -n prod greeter", address)
+	site.publish(t, "DEFAULT_GROUP", "greeter.properties", "greeting=welcome")
+	awaitPage(t, address, "welcome")
+}
+
+// connectPrometheus runs the shipped prometheus.yaml with the lines that it has as comments.
+func (site *production) connectPrometheus(t *testing.T) {
+	prometheus := tooltest.Path(t, "prometheus")
+	settings := regexp.MustCompile(`(?m)^( +)#(\w)`).ReplaceAllString(contentsOf(t, "../../deploy/prometheus/prometheus.yaml")[0], "$1$2")
+	settings = strings.NewReplacer(
+		`"127.0.0.1:8848"`, `"`+strings.Join(site.servers, `", "`)+`"`, "http://127.0.0.1:8848", "https://"+site.servers[0],
+		"cert.pem", "secrets/cert.pem", "alerts.yaml", source(t, "../../deploy/prometheus/alerts.yaml"),
+	).Replace(settings)
+	site.paste(t, "rollcall tokens add prometheus --allow 'r public:*:*' > rollcall-token")
+	site.paste(t, "rollcall register discovered "+site.servers[0]+" --persistent")
+	address := freeAddr(t)
+	site.start(t, prometheus, "--config.file", site.write(t, "prometheus.yaml", settings), "--web.listen-address", address, "--storage.tsdb.path", "data")
+	awaitPage(t, address+"/api/v1/query?query="+url.QueryEscape(`sum(up{job="rollcall"})`), `"3"]`)
+	awaitPage(t, address+"/api/v1/targets", `"__meta_serviceName":"discovered"`)
+}
