@@ -48,10 +48,11 @@ func (p *production) rotateAccounts() {
 	p.paste(steps[0] + " > new-token")
 	p.expectOverlap("--token-file old-token", "--token-file new-token", steps[1])
 
-	steps = p.rotation("Access key", 2)
+	steps = p.rotation("Access key", 3)
 	const onlyID = " | sed -n s/accessKey=//p"
 	oldKey, newKey := p.paste(steps[0]+onlyID), p.paste(steps[0]+onlyID)
-	p.paste(strings.Replace(steps[1], "OLD_KEY", oldKey, 1))
+	p.await(steps[1], "none")
+	p.paste(strings.Replace(steps[2], "OLD_KEY", oldKey, 1))
 	if keys := p.paste("rollcall keys"); strings.Contains(keys, oldKey) || !strings.Contains(keys, newKey) {
 		p.t.Errorf("want only the access key %s, got:\n%s", newKey, keys)
 	}

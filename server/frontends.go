@@ -108,7 +108,8 @@ func (s *Server) newNamingAPIs(c *workers) *namingAPIs {
 
 // newHTTP creates the HTTP server with the routes of all front-ends.
 func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
-	operators := s.newOperatorAPI(c)
+	inspector := newInspector(c)
+	operators := s.newOperatorAPI(c, inspector)
 	prometheus := integration.New(integration.Deps{Core: c.core, Servers: c.members.Addresses})
 	hasNamespace := func(id string) bool {
 		_, ok := c.store.NamespaceByID(id)
@@ -119,7 +120,7 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 		Store: c.configs, Verdicts: c.problems.Verdicts, ApplicationOf: c.clientNames().ApplicationOf,
 		Sites: c.site.ConfigSites, Reach: func() configops.Reach { return c.site.Reach() }, Log: s.logger,
 	})
-	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, s.generationSetting(c.cores).InForce, s.logger)
+	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, inspector.AddKeyUses, s.generationSetting(c.cores).InForce, s.logger)
 	loginRoutes := logins.Routes()
 	authorize := account.Authorize(c.users.authorizer)
 	identify := account.Identify(c.users.authorizer)
@@ -164,9 +165,9 @@ func (s *Server) standalone(c *components) cluster.Standalone {
 	return cluster.Standalone{Membership: c.members, Version: s.version, Auth: s.cfg.Auth.Enabled, Clients: c.grpc.Count}
 }
 
-func (s *Server) newOperatorAPI(c *components) *ops.API {
+func (s *Server) newOperatorAPI(c *components, inspector *inspect.Inspector) *ops.API {
 	return ops.New(ops.Config{
-		Inspector: newInspector(c), Notifier: c.notifier, Triage: c.triageDesk(),
+		Inspector: inspector, Notifier: c.notifier, Triage: c.triageDesk(),
 		Naming: c.core, Traffic: c.traffic, Probe: c.checker.ProbeNow, Configs: c.configs,
 		Durable: durableData{c.log, c.backups}, Backups: c.backups, Settings: c.keeper, Members: s.operatorMembers(c), Self: s.operatorSelf(c),
 		GivenGeneration: s.cfg.NacosGeneration, Restored: c.audit.Restored, KeepRevoked: c.users.service.KeepRevoked, SiteNote: c.siteState.RestoreNote,
@@ -187,6 +188,7 @@ func newInspector(c *components) *inspect.Inspector {
 		Changes: c.trail, Feed: c.feed, Activity: c.observer.Activity, Agents: c.grpc.Agents, OwnProblems: c.warner().AllProblems, Problems: c.problems.List,
 		DescribeClient: c.clientNames().DescribeClient,
 		Monitor:        c.problems, Configs: c.configs,
+		Authorizer: c.users.required, KeyConnections: c.grpc.KeyConnections,
 		Others:  c.others(),
 		Members: func() int { return len(c.members.Members()) },
 		Self:    func() inspect.PeerName { return inspect.PeerName{ID: c.dir.ID(), Server: c.members.Self().Address()} },

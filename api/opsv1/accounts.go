@@ -91,6 +91,10 @@ type Permission struct {
 // AccessKeys is the answer of GET /rollcall/v1/access-keys.
 type AccessKeys struct {
 	AccessKeys []AccessKey `json:"accessKeys"`
+	// UsesKnownSince is the latest start of a member that has answered. Members forget the uses of keys when they stop.
+	UsesKnownSince int64 `json:"usesKnownSince,omitempty"`
+	// Unanswered are the members whose clients are unknown.
+	Unanswered []Unanswered `json:"unanswered,omitempty"`
 }
 
 // AccessKey signs requests as a user. The secret is only in the answer that created it.
@@ -99,6 +103,34 @@ type AccessKey struct {
 	Secret string `json:"secret,omitempty"`
 	User   string `json:"user"`
 	Region string `json:"region,omitempty"`
+	// Use is only in lists. Servers up to v0.7.0 send none.
+	Use *KeyUse `json:"use,omitempty"`
+}
+
+// KeyUse says whether clients sign with an access key.
+type KeyUse struct {
+	// State is "in-use", "unused", or "unknown" if no client was found but a member has not answered.
+	State string `json:"state"`
+	// Last is the latest known use. An open connection is a use.
+	Last int64 `json:"last,omitempty"`
+	// Clients have an open gRPC connection that has signed with the key, or have signed an HTTP request within two minutes.
+	Clients []KeyClient `json:"clients,omitempty"`
+	// MoreClients is set if Clients has only the first 100.
+	MoreClients bool `json:"moreClients,omitempty"`
+}
+
+// Values of [KeyUse.State].
+const (
+	KeyInUse      = "in-use"
+	KeyUnused     = "unused"
+	KeyUseUnknown = "unknown"
+)
+
+// KeyClient stands for the processes of one application at one IP address.
+type KeyClient struct {
+	Address     string `json:"address"`
+	Application string `json:"application,omitempty"`
+	Protocol    string `json:"protocol"` // "grpc" or "http"
 }
 
 // Tokens is the answer of GET /rollcall/v1/tokens.

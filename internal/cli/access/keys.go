@@ -17,15 +17,6 @@ import (
 
 // KeysCommand returns `rollcall keys`.
 func KeysCommand(p *program.Process) *cobra.Command {
-	remove := remote.Command(p, &cobra.Command{
-		Use:     "delete ID",
-		Short:   "Delete an access key",
-		Example: `  rollcall keys delete ID`,
-		Args:    program.Args(1, 1),
-	}, func(ctx context.Context, c *remote.Client, args []string) error {
-		return submitRevocation(ctx, c, http.MethodDelete, "/access-keys/"+url.PathEscape(args[0]), nil, "deleted access key "+args[0])
-	})
-	remote.Guard(remove)
 	rotate := remote.Command(p, &cobra.Command{
 		Use:   "rotate",
 		Short: "Rotate the key that signs sessions",
@@ -40,9 +31,11 @@ stay valid until the next rotation.`,
 	return listing(p, &cobra.Command{
 		Use:   "keys",
 		Short: "List, add and delete access keys; rotate the signing key",
+		Long: `List the access keys with their last use on any member. A key is in use while a gRPC connection that
+signed with it is open, and for two minutes after an HTTP request. Members forget the uses when they stop.`,
 		Example: `  rollcall keys
   rollcall keys add billing`,
-	}, "List the access keys", listKeys, addKeyCommand(p), remove, rotate)
+	}, "List the access keys", listKeys, addKeyCommand(p), deleteKeyCommand(p), rotate)
 }
 
 func addKeyCommand(p *program.Process) *cobra.Command {
@@ -64,15 +57,40 @@ secret is shown only once.`,
 	})
 }
 
+func deleteKeyCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "delete ID",
+		Short: "Delete an access key",
+		Long: `Delete an access key. If clients use the key, or a member cannot tell, the command prints a warning.
+On a terminal, it then asks before it deletes the key.`,
+		Example: `  rollcall keys delete ID`,
+		Args:    program.Args(1, 1),
+	}
+	confirmed := cmd.Flags().Bool("yes", false, "Do not ask before deleting a key that is in use.")
+	return remote.Guard(remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		id := args[0]
+		if warnOfUse(ctx, c, id) && !*confirmed {
+			if err := confirmDeletion(p); err != nil {
+				return err
+			}
+		}
+		return submitRevocation(ctx, c, http.MethodDelete, "/access-keys/"+url.PathEscape(id), nil, "deleted access key "+id)
+	}))
+}
+
 func listKeys(ctx context.Context, c *remote.Client) error {
 	var list opsv1.AccessKeys
 	if err := c.Get(ctx, "/access-keys", nil, &list); err != nil {
 		return err
 	}
+	c.NoteUnanswered(list.Unanswered)
+	if list.UsesKnownSince != 0 && len(list.AccessKeys) > 0 && !c.JSON {
+		fmt.Fprintf(c.Notes, "note: uses are known since %s, the latest start of a server\n", c.Time(list.UsesKnownSince))
+	}
 	return c.Show(list, func(w io.Writer) {
-		table.Row(w, "ACCESS KEY", "USER", "REGION")
+		table.Row(w, "ACCESS KEY", "USER", "REGION", "LAST USE", "CLIENTS")
 		for _, k := range list.AccessKeys {
-			table.Row(w, k.ID, k.User, k.Region)
+			table.Row(w, k.ID, k.User, k.Region, describeUse(c, k.Use), nameKeyClients(k.Use, maxNamedApps))
 		}
 	})
 }

@@ -61,6 +61,10 @@ type Config struct {
 	Monitor *detect.Monitor
 	// Configs adds configurations and listeners to the answers about applications; may be nil.
 	Configs *configs.Store
+	// Authorizer knows the uses of access keys; nil if authentication is off.
+	Authorizer *auth.Authorizer
+	// KeyConnections returns the open gRPC connections by the access keys that they have signed with.
+	KeyConnections func() map[string][]naming.Connection
 	// Others reaches the other members of the cluster; nil on a standalone server.
 	Others members.Cluster
 	// Self returns this member of the cluster; nil on a standalone server.

@@ -38,6 +38,7 @@ type question struct {
 	Clients     []string              `json:"clients,omitempty"`
 	Calls       bool                  `json:"calls,omitempty"`
 	Overview    bool                  `json:"overview,omitempty"`
+	KeyUses     bool                  `json:"keyUses,omitempty"`
 	Client      *clientQuestion       `json:"client,omitempty"`
 
 	// AsTable asks for Calls as a [callTable]. Members of v0.7.0 send a plain list without it. Remove in v0.9.0.
@@ -175,6 +176,8 @@ func (in *Inspector) answer(ctx context.Context, q *question) (any, error) {
 		return in.callsForPeer(ctx)
 	case q.Overview:
 		return in.Overview(ctx), nil
+	case q.KeyUses:
+		return in.ownKeyUses()
 	case q.Client != nil:
 		c, _, err := in.Client(ctx, q.Client.ID, q.Client.Offset, q.Client.Limit)
 		return c, err

@@ -1,11 +1,13 @@
 package account
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"slices"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
@@ -18,6 +20,7 @@ import (
 // API serves the calls for users and their rights. Create it with [New].
 type API struct {
 	generation func() int
+	addKeyUses KeyUses
 
 	accounts   *auth.Accounts
 	guard      *auth.Guard
@@ -26,9 +29,15 @@ type API struct {
 	log        *slog.Logger
 }
 
+// KeyUses adds to a list of access keys what all members know about their uses.
+type KeyUses func(context.Context, *opsv1.AccessKeys) error
+
 // New returns an API. generation returns the nacos-generation in force.
-func New(accounts *auth.Accounts, guard *auth.Guard, authorizer *auth.Authorizer, providers Providers, generation func() int, logger *slog.Logger) *API {
-	return &API{accounts: accounts, guard: guard, authorizer: authorizer, providers: providers, generation: generation, log: logger.With("component", "auth")}
+func New(accounts *auth.Accounts, guard *auth.Guard, authorizer *auth.Authorizer, providers Providers, keyUses KeyUses, generation func() int, logger *slog.Logger) *API {
+	return &API{
+		accounts: accounts, guard: guard, authorizer: authorizer, providers: providers, addKeyUses: keyUses, generation: generation,
+		log: logger.With("component", "auth"),
+	}
 }
 
 const (

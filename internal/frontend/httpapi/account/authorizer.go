@@ -20,6 +20,10 @@ const resourcePassword httpd.Resource = "console/user/password"
 func Authorize(authorizer *auth.Authorizer) httpd.AuthorizeFunc {
 	return func(x *httpd.Exchange, need auth.Access) (auth.Caller, *httpd.Denial) {
 		caller, refusal := decide(authorizer, x, need)
+		if caller.AccessKey() != "" {
+			app := cmp.Or(x.Header("Client-AppName"), x.Params().Optional("app", ""))
+			caller.NoteKeyRequest(auth.KeyClient{Address: x.Client(), App: app})
+		}
 		if refusal == nil {
 			return caller, nil
 		}

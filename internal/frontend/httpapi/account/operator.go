@@ -52,7 +52,7 @@ func (a *API) operatorRoutes() []httpd.Route {
 		change("POST", "/permissions", a.givePermission),
 		change("DELETE", "/permissions", a.takePermission),
 
-		get("/access-keys", a.listAccessKeys),
+		get("/access-keys", opswire.Reply(a.log, a.listAccessKeys)),
 		change("POST", "/access-keys", a.newAccessKey),
 		change("DELETE", "/access-keys/{id}", a.removeAccessKey),
 
@@ -220,17 +220,22 @@ func (a *API) takePermission(x *httpd.Exchange) (any, error) {
 	return opsv1.Done{}, a.accounts.DropPermission(x.Context(), cause(x, "delete permission"), permissionOf(x))
 }
 
-func (a *API) listAccessKeys(x *httpd.Exchange) {
+func wireKey(k auth.AccessKey) opsv1.AccessKey {
+	return opsv1.AccessKey{ID: k.ID, Secret: k.Secret, User: k.User, Region: k.Region}
+}
+
+func (a *API) listAccessKeys(x *httpd.Exchange) (any, error) {
 	list := opsv1.AccessKeys{AccessKeys: []opsv1.AccessKey{}}
 	for _, k := range a.accounts.AccessKeys() {
-		list.AccessKeys = append(list.AccessKeys, opsv1.AccessKey(k))
+		list.AccessKeys = append(list.AccessKeys, wireKey(k))
 	}
-	opswire.Answer(x, 200, list)
+	err := a.addKeyUses(x.Context(), &list)
+	return list, err
 }
 
 func (a *API) newAccessKey(x *httpd.Exchange) (any, error) {
 	key, err := a.accounts.CreateAccessKey(x.Context(), cause(x, "create access key"), param(x, "user"), param(x, "region"))
-	return opsv1.AccessKey(key), err
+	return wireKey(key), err
 }
 
 func (a *API) removeAccessKey(x *httpd.Exchange) (any, error) {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/auth/authtest"
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -52,7 +53,8 @@ func newEmptyRig(t *testing.T, providers Providers) *rig {
 	logger := slog.New(slog.DiscardHandler)
 	guard, accounts := auth.New(auth.DefaultConfig(), dir, soleLog{log}, auth.Providers{}, time.Now)
 	audit := authtest.Refusals(func(cause command.Cause, _ phrase.Phrase) { r.refusals = append(r.refusals, cause) })
-	r.API = New(accounts, guard, auth.NewAuthorizer(guard, audit, logger), providers, func() int { return 2 }, logger)
+	noUses := func(context.Context, *opsv1.AccessKeys) error { return nil }
+	r.API = New(accounts, guard, auth.NewAuthorizer(guard, audit, logger), providers, noUses, func() int { return 2 }, logger)
 	return r
 }
 

@@ -34,8 +34,8 @@ function section(title, create, onCreate, head, rows) {
     ${rows.length ? html`<table class="plain"><thead><tr>${head.map((h) => html`<th>${h}</th>`)}<td></td></tr></thead><tbody>${rows}</tbody></table>` : html`<p class="card muted">${t('none')}</p>`}</section>`
 }
 
-function removal(act, title, path, params, words) {
-  return () => act({ title, action: t('delete'), danger: true, command: () => rollcall(words), run: () => send('DELETE', path, params) })
+function removal(act, title, path, params, words, body) {
+  return () => act({ title, body, action: t('delete'), danger: true, command: () => rollcall(words), run: () => send('DELETE', path, params) })
 }
 
 function users(all, act) {
@@ -113,6 +113,46 @@ function keys(all, act) {
       secret(t('key.created'), `accessKey: ${key.id}`, `secretKey: ${key.secret}`)
     },
   })
-  return section(t('keys'), t('key.create'), create, [t('key'), t('user')], all.accessKeys.map((k) => html`<tr><td><code>${plain(k.id)}</code></td><td>${plain(k.user)}</td>
-    <td class="number"><button class="danger" @click=${removal(act, t('key.delete', { key: plain(k.id) }), `access-keys/${encodeURIComponent(k.id)}`, {}, ['keys', 'delete', k.id])}>${t('delete')}</button></td></tr>`))
+  const remove = async (k) => {
+    const now = await get('access-keys').then((list) => list.accessKeys.find((other) => other.id === k.id), () => undefined) // the page may be old
+    removal(act, t('key.delete', { key: plain(k.id) }), `access-keys/${encodeURIComponent(k.id)}`, {}, ['keys', 'delete', k.id], () => keyWarning(now?.use))()
+  }
+  const rows = all.accessKeys.map((k) => html`<tr><td><code>${plain(k.id)}</code></td><td>${plain(k.user)}</td><td>${lastUse(k.use, all.usesKnownSince)}</td>
+    <td class="number"><button class="danger" @click=${() => remove(k)}>${t('delete')}</button></td></tr>`)
+  return section(t('keys'), t('key.create'), create, [t('key'), t('user'), t('key.use')], rows)
+}
+
+/** @typedef {{ state: string, last?: number, clients?: { address: string, application?: string }[], moreClients?: boolean }} KeyUse */
+
+/**
+ * Shows the last use of an access key.
+ * @param {KeyUse | undefined} use
+ * @param {number} since the time since which uses are known
+ */
+function lastUse(use, since) {
+  if (use?.state === 'in-use') return html`${mark('ok', t('key.inUse'))} <span class="muted">${keyClients(use, 5)}</span>`
+  const last = use?.last ? t('key.last', { time: when(use.last) }) : ''
+  if (use?.state === 'unused') return last || t('key.unused', { time: when(since) })
+  return html`${mark('warn', t('key.unknown'))} <span class="muted">${last}</span>`
+}
+
+/**
+ * Names the first clients of an access key.
+ * @param {KeyUse} use
+ * @param {number} limit
+ */
+function keyClients(use, limit) {
+  const names = [...new Set(use.clients?.map((c) => c.application ? `${plain(c.application)} (${c.address})` : c.address))]
+  const clients = names.slice(0, limit).join(', ')
+  return names.length > limit || use.moreClients ? t('key.more', { clients }) : clients
+}
+
+/**
+ * Warns before the deletion of an access key that is not known to be unused.
+ * @param {KeyUse | undefined} use
+ */
+function keyWarning(use) {
+  if (use?.state === 'unused') return nothing
+  const text = use?.state === 'in-use' ? t('key.delete.inUse', { clients: keyClients(use, 20) }) : t('key.delete.unknown')
+  return html`<p class="banner warn" role="alert">${text}</p>`
 }
