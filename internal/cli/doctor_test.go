@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 func TestDoctor(t *testing.T) {
@@ -100,6 +101,24 @@ func TestDoctor(t *testing.T) {
 				t.Errorf("%s: no %q in\n%s%s", tt.name, text, out.stdout, out.stderr)
 			}
 		}
+	}
+}
+
+func TestDoctorIsNotRefused(t *testing.T) {
+	t.Parallel()
+	admin := keyAdmin{t, servertest.New(t, withKeyAdmin)}
+	p := Process{Environ: admin.environ()}
+	if out := run(t, p, "doctor", "--grpc", "off"); !strings.Contains(out.stdout, "clients have to log in") {
+		t.Fatalf("doctor: %+v", out)
+	}
+	run(t, Process{}, "tokens", "--server", admin.server.URL()) // a later refusal shows that the trail is current
+	var refusals string
+	waittest.Until(t, "the trail has the refusal of tokens", func() bool {
+		refusals = run(t, p, "history", "--kind", "access-refused", "--json").stdout
+		return strings.Contains(refusals, "/tokens")
+	})
+	if n := strings.Count(refusals, `"op":`); n != 1 {
+		t.Errorf("got %d refusals, want only that of tokens:\n%s", n, refusals)
 	}
 }
 

@@ -16,12 +16,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/textvalue"
 )
 
-// checkAuthentication asks for a list without credentials.
+// checkAuthentication asks without credentials who it is. The audit trail records the refusals of all other routes.
 func (d *doctor) checkAuthentication(ctx context.Context) finding {
 	anybody := *d.Client
 	anybody.Login = nil
-	_, err := anybody.Read(ctx, http.MethodGet, remote.OperatorAPI+"/overview", nil)
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Denied() {
+	var self opsv1.Self
+	err := anybody.Get(ctx, "/self", nil, &self)
+	refused, isRefused := errors.AsType[*remote.StatusError](err)
+	if isRefused && refused.Denied() || self.Auth { // a client certificate may have logged in
 		d.guarded = true
 		return fine("clients have to log in")
 	}
