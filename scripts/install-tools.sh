@@ -90,14 +90,14 @@ install_browser() {
 }
 
 install_promtool() {
-  has promtool && return
+  has promtool && has prometheus && return
   update_apt
-  local package=prometheus
+  local packages=(prometheus)
   if apt-cache show promtool 2>/dev/null | grep '^Package:' >/dev/null; then
-    package=promtool # newer distributions have split the package
+    packages+=(promtool) # newer distributions have split the package
   fi
-  unpack prometheus $package
-  ln -sf ../prometheus/usr/bin/promtool "$tools/bin/promtool"
+  unpack prometheus "${packages[@]}"
+  ln -sf ../prometheus/usr/bin/{prometheus,promtool} "$tools/bin/"
 }
 
 install_slapd() {
