@@ -20,6 +20,7 @@ import (
 // offline implements a gRPC connection without a socket.
 type offline struct{}
 
+func (o offline) Via() netip.Addr              { return o.Peer().Addr() }
 func (offline) Peer() netip.AddrPort           { return netip.MustParseAddrPort("127.0.0.1:50001") }
 func (offline) Local() netip.AddrPort          { return netip.MustParseAddrPort("127.0.0.1:9848") }
 func (offline) Certificate() *x509.Certificate { return nil }

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/naming/replica"
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
@@ -104,6 +105,7 @@ func (s *Server) newBase(dir *datadir.Dir, first *firstRestore) (_ *base, err er
 
 func (s *Server) newHost() (h host, err error) {
 	h.clock = health.NewClock(s.cfg.Health, s.logger)
+	h.waits = new(reconnect.Clock)
 	h.hostLoad = metrics.NewHostLoad()
 	h.budget = budget.New(budget.Limits{
 		Bodies: s.cfg.HTTP.MaxBodyMemory, Messages: s.cfg.GRPCConn.MaxMessageMemory, Answers: s.cfg.HTTP.MaxAnswerMemory, Work: s.cfg.workMemory(),
@@ -152,7 +154,7 @@ func (s *Server) addWorkers(below *grpcFrontend) (_ *workers, err error) {
 	c := &workers{grpcFrontend: below}
 	c.snapshotter = recovery.New(s.cfg.Recovery, c.dir.Path(ephemeralFile), c.store, c.history, c.clock, c.grpc.Away, s.logger)
 	c.listBound = &recovery.ListBound{Path: c.dir.Path(listTimeFile), Store: c.store, Now: c.core.ListTime, Log: s.logger.With("component", "recovery")}
-	c.snapshotter.Excused = c.grpc.Excused
+	c.snapshotter.Waits = c.waits
 	if c.log.IsClustered() {
 		probes := cluster.NewProbeAssignment(c.dir.ID())
 		c.checker = health.NewChecker(s.cfg.Health, c.store, c.core, probes.IsOwn, s.logger)
@@ -161,6 +163,7 @@ func (s *Server) addWorkers(below *grpcFrontend) (_ *workers, err error) {
 	} else {
 		c.checker = health.NewChecker(s.cfg.Health, c.store, c.core, nil, s.logger)
 		c.expirer = health.NewExpirer(c.core.Expire, health.ExpireTimeout, s.logger)
+		c.expirer.Postpone = c.waits.IsOverloaded
 	}
 	c.backups, err = s.newBackups(c.cores)
 	return c, err
@@ -268,7 +271,7 @@ func (s *Server) newNode(c *grpcFrontend, probes *cluster.ProbeAssignment, check
 	return cluster.NewNode(cluster.Deps{
 		ID: c.dir.ID(), Membership: c.members, Link: c.link, Store: c.store, Core: c.core, Replica: c.replica, Clock: c.clock,
 		Clients: grpcClients{c.grpc}, Probes: probes, ReassignProbes: checker.Reassign,
-		ReconnectTime: s.cfg.Recovery.ReconnectTime, Version: s.version, Auth: s.cfg.Auth.Enabled,
+		ReconnectTime: s.cfg.Recovery.ReconnectTime, Waits: c.waits, Version: s.version, Auth: s.cfg.Auth.Enabled,
 		IsBehind: c.configs.IsBehind, IsOverloaded: c.clock.IsOverloaded, Settings: s.settingsOfMember(c.cores),
 		HostStats: func() cluster.HostStats { return monitoring.HostStats(c.hostLoad, c.dir) },
 	}, s.logger)

@@ -38,7 +38,7 @@ func (s *Server) newGRPC(c *cores, encoder *naming.Encoder, rate *admission.Rate
 	deps := grpcapi.Deps{
 		Core: c.core, Configs: c.configs, Encoder: encoder, Later: c.pusher.Schedule, Observer: c.observer.GRPC(),
 		MaxPushDelay: s.cfg.Push.MaxWindow, History: c.pushSink(), Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime,
-		AwaitInput: socket.Yield, Authorize: c.users.required, Audit: c.audit.RegistrationRequested, Log: s.logger,
+		Waits: c.waits, Host: c.clock, AwaitInput: socket.Yield, Authorize: c.users.required, Audit: c.audit.RegistrationRequested, Log: s.logger,
 	}
 	if c.log.IsClustered() {
 		deps.Servers = c.members.Addresses

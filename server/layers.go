@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/replica"
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/notify"
@@ -49,6 +50,7 @@ type base struct {
 // host has the clock, the budget of requests, the certificates and the measurements of this process.
 type host struct {
 	clock    *health.Clock
+	waits    *reconnect.Clock // for clients that reconnect
 	budget   *budget.Budget
 	certs    *certs.Set
 	tls      *portmux.TLS // nil without TLS

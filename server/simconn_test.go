@@ -36,6 +36,7 @@ func newSimConn(client *simClient, run *simRun) *simConn {
 	return c
 }
 
+func (c *simConn) Via() netip.Addr                { return c.peer.Addr() }
 func (c *simConn) Peer() netip.AddrPort           { return c.peer }
 func (c *simConn) Local() netip.AddrPort          { return netip.AddrPort{} }
 func (c *simConn) Certificate() *x509.Certificate { return nil }

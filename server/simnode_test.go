@@ -101,11 +101,11 @@ func TestMemberTellsWhetherItHasAClient(t *testing.T) {
 		conn := client.registerAt(follower)
 		instance := client.instance()
 		owner := follower.components.store.ConnectionsOf(simService(), instance.Key())[0]
-		if !leader.components.link.HasClient(t.Context(), owner) {
+		if hasClient, _ := leader.components.link.HasClient(t.Context(), owner); !hasClient {
 			t.Error("an open connection counts as closed")
 		}
 		conn.close()
-		if leader.components.link.HasClient(t.Context(), owner) {
+		if hasClient, _ := leader.components.link.HasClient(t.Context(), owner); hasClient {
 			t.Error("a closed connection counts as open")
 		}
 	})

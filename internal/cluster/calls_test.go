@@ -76,20 +76,20 @@ func TestHasClient(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *testCluster) {
 		c.first.core.Open("open")
 		run := c.first.link.Self()
-		check := func(what string, client registry.ClientID, run registry.MemberRun, want bool) {
+		check := func(what string, client registry.ClientID, run registry.MemberRun, want, wantKnown bool) {
 			t.Helper()
 			owner := registry.Owner{Kind: registry.OwnerConnection, Client: client, Run: run}
-			if got := c.leader.link.HasClient(t.Context(), owner); got != want {
-				t.Errorf("%s: HasClient = %v", what, got)
+			if got, isKnown := c.leader.link.HasClient(t.Context(), owner); got != want || isKnown != wantKnown {
+				t.Errorf("%s: HasClient = %v, %v", what, got, isKnown)
 			}
 		}
-		check("an open connection", "open", run, true)
-		check("a closed connection", "closed", run, false)
-		check("a connection of an earlier run", "open", registry.MemberRun{Member: run.Member, Epoch: run.Epoch - 1}, false)
+		check("an open connection", "open", run, true, true)
+		check("a closed connection", "closed", run, false, true)
+		check("a connection of an earlier run", "open", registry.MemberRun{Member: run.Member, Epoch: run.Epoch - 1}, false, true)
 
 		c.first.isolate()
 		began := time.Now()
-		check("a member that does not answer", "open", run, false)
+		check("a member that does not answer", "open", run, false, false)
 		if took := time.Since(began); took >= 3*time.Second {
 			t.Errorf("the answer took %v, and the client has given up", took)
 		}

@@ -16,14 +16,14 @@ const (
 )
 
 // HasClient implements [replica.Log].
-func (l *Link) HasClient(ctx context.Context, owner registry.Owner) bool {
+func (l *Link) HasClient(ctx context.Context, owner registry.Owner) (hasClient, isKnown bool) {
 	if _, runs := memberOf(l.Members(), owner.Run); !runs {
-		return false
+		return false, true
 	}
 	ctx, cancel := context.WithTimeout(ctx, hasClientTimeout)
 	defer cancel()
 	answer, err := l.log.Call(ctx, owner.Run.Member, callHasClient, []byte(owner.Client))
-	return err == nil && string(answer) == "true"
+	return err == nil && string(answer) == "true", err == nil || isStopped(err)
 }
 
 // answerHasClient handles [callHasClient].

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -62,6 +63,9 @@ type Clock interface {
 // LeaderTasks performs the leader's tasks while this member is the leader. [LeaderTasks.Expire]
 // must not be called concurrently; the other methods may.
 type LeaderTasks struct {
+	// Waits measures the waits for clients. It may be replaced before the first call of Expire.
+	Waits *reconnect.Clock
+
 	store *registry.Store
 	clock Clock
 	peers Peers
@@ -77,6 +81,9 @@ type LeaderTasks struct {
 	// from reading the log, not from clients.
 	loaded  atomic.Pointer[time.Duration]
 	overdue overdueLeases
+	// lacksMajority and majoritySince are for other goroutines. The latter is a copy of since.
+	lacksMajority atomic.Bool
+	majoritySince atomic.Pointer[time.Time]
 
 	called      time.Time     // when Expire was last called
 	calledAt    time.Duration // the same on the lease clock
@@ -88,12 +95,12 @@ type LeaderTasks struct {
 	drains      registry.DrainTimer
 }
 
-// NewLeaderTasks returns the leader's tasks. reconnect is how long the instances of a lost
+// NewLeaderTasks returns the leader's tasks. reconnectTime is how long the instances of a lost
 // member's connections wait for their clients. away selects the clients that have not
 // reconnected to this member.
-func NewLeaderTasks(store *registry.Store, clock Clock, peers Peers, reconnect time.Duration, away func([]registry.ClientID) []registry.ClientID, logger *slog.Logger) *LeaderTasks {
+func NewLeaderTasks(store *registry.Store, clock Clock, peers Peers, reconnectTime time.Duration, away func([]registry.ClientID) []registry.ClientID, logger *slog.Logger) *LeaderTasks {
 	return &LeaderTasks{
-		store: store, clock: clock, peers: peers, reconnect: reconnect, away: away, log: logger.With("component", "member"),
+		Waits: new(reconnect.Clock), store: store, clock: clock, peers: peers, reconnect: reconnectTime, away: away, log: logger.With("component", "member"),
 		started: time.Now(), silent: map[registry.MemberRun]*silence{},
 	}
 }
@@ -108,20 +115,24 @@ func (t *LeaderTasks) Expire(ctx context.Context) error {
 	endDrains := t.drains.Overdue(t.store, now)
 	if term == 0 {
 		t.term = 0
+		t.majoritySince.Store(nil)
 		t.store.Prune(now)
 		t.watchRuns()
 		return nil
 	}
 	if term != t.term {
 		t.term = term
-		t.since = time.Now()
+		t.lacksMajority.Store(false)
+		t.beginOffice()
 		t.gaps = gaps{takeover: now.Lease, unanswered: map[string]time.Time{}}
 		t.proposeAgain()
 	}
 	members := t.peers.Members()
 	due := t.store.Overdue(now)
 	commands := append(due.Others, t.lostMembers(ctx, members, now)...)
-	commands = append(commands, t.expireLeases(ctx, members, due.Leases)...)
+	if !t.Waits.IsOverloaded() { // otherwise heartbeats may be waiting at a member
+		commands = append(commands, t.expireLeases(ctx, members, due.Leases)...)
+	}
 	commands = append(commands, endDrains...)
 	if len(commands) == 0 {
 		return nil
@@ -131,6 +142,12 @@ func (t *LeaderTasks) Expire(ctx context.Context) error {
 		t.proposeAgain()
 	}
 	return err
+}
+
+// beginOffice records that this member leads a working majority from now on at the earliest.
+func (t *LeaderTasks) beginOffice() {
+	t.since = time.Now()
+	t.majoritySince.Store(new(t.since))
 }
 
 // noteCall records a call of Expire. After a pause of this process, the silence of others says

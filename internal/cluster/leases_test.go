@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -40,6 +41,7 @@ type trio struct {
 	dropping bool
 	// elections is added to the term of the leader.
 	elections uint64
+	load      reconnect.Load
 	// declared has the states of lost members that the log has got, in order.
 	declared []registry.RunState
 }
@@ -133,6 +135,9 @@ func (m *trioMember) Call(ctx context.Context, id, path string, body []byte) ([]
 	if to.answer != nil {
 		return to.answer, nil
 	}
+	if path == callAway {
+		return to.tasks.answerAway(ctx, body)
+	}
 	if path != callHeard {
 		return nil, errors.New("no such call")
 	}
@@ -187,6 +192,8 @@ func (c *trio) run(d time.Duration, each func(elapsed time.Duration)) (healthy, 
 		}
 		for _, m := range c.members {
 			if m.runs() {
+				m.tasks.Waits.NoteCluster(c.load, c.leader != noLeader && !m.tasks.lacksMajority.Load())
+				m.tasks.Waits.Advance(0, false)
 				ctx, cancel := context.WithTimeout(c.t.Context(), ExpireTimeout)
 				if err := m.tasks.Expire(ctx); err != nil && !errors.Is(err, errDropped) {
 					c.t.Fatal(err)

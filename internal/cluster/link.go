@@ -92,6 +92,11 @@ func (l *Link) Members() []Member {
 
 // Propose implements [Peers].
 func (l *Link) Propose(ctx context.Context, term uint64, commands []registry.Command) error {
+	for _, c := range commands {
+		if lost, ok := c.(*registry.MemberLost); ok && l.log.CheckCommand(registry.DatedName) == nil { // no member of v0.7.0. Remove that check in v0.9.0.
+			lost.Date.Proposed = l.LogTime()
+		}
+	}
 	asLeader := func(ctx context.Context, encoded ...[]byte) []command.Result {
 		return l.log.ProposeAsLeader(ctx, term, encoded...)
 	}
@@ -118,7 +123,6 @@ func (l *Link) propose(ctx context.Context, commands []registry.Command, send fu
 		return allPending()
 	}
 	encoded := make([][]byte, len(commands))
-	hasOldMember := l.log.CheckCommand(registry.EntriesName) != nil // a member of v0.6.0. Remove in v0.9.0.
 	for i, c := range commands {
 		registry.LimitTime(c, now)
 		if encoded[i], err = registry.EncodeReplicated(c); err != nil {
@@ -126,9 +130,6 @@ func (l *Link) propose(ctx context.Context, commands []registry.Command, send fu
 			results := allPending()
 			results[i] = command.Result{Err: err} // final: it will never be applied
 			return results
-		}
-		if hasOldMember {
-			encoded[i] = registry.WithoutEntries(encoded[i])
 		}
 	}
 	return send(ctx, encoded...)

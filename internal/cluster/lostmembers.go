@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
@@ -15,12 +16,6 @@ const (
 	// detachAfter is how long after the last report of a member its clients may take
 	// over their instances with new connections to other members.
 	detachAfter = 5 * time.Second
-	// stoppedAfter is how long after the last report of a stopped member the instances of its
-	// connections become unhealthy. Its clients notice at once that it is gone.
-	stoppedAfter = 15 * time.Second
-	// unreachableAfter is the same for a member that is cut off or hangs. Its clients leave only
-	// when it asks them to, or when their calls time out.
-	unreachableAfter = 30 * time.Second
 	// runsEvery is how often the runs of members are checked.
 	runsEvery = time.Second
 )
@@ -94,10 +89,13 @@ func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 		return nil
 	}
 	t.runsChecked = time.Now()
-	if !t.hasWorkingMajority(members) {
-		// Clients have no member to go to, so their time to reconnect begins when they have one.
-		t.since = time.Now()
-		clear(t.silent)
+	lastSeen := t.lastSeen
+	if t.lacksMajority.Load() { // only a report ends that
+		lastSeen = func(m Member) time.Time { return m.Seen }
+	}
+	t.lacksMajority.Store(!hasWorkingMajority(members, lastSeen))
+	if t.lacksMajority.Load() {
+		t.beginOffice()
 	}
 	t.updateSilent(members, t.lastSeen)
 	if time.Since(t.since) < detachAfter {
@@ -107,17 +105,21 @@ func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 	defer cancel()
 	var commands []registry.Command
 	for run, s := range t.silent {
-		state := t.stateOf(ctx, members, run, s)
+		state, reason := t.stateOf(ctx, members, run, s)
 		// RunLost is proposed repeatedly until the connections are removed.
-		if state == 0 || state == s.state && state != registry.RunLost {
+		if state <= s.state && state != registry.RunLost {
 			continue
 		}
-		s.state = state
-		lost := &registry.MemberLost{Run: run, State: state, Meta: registry.Meta{At: now, Cause: command.Cause{Kind: command.CauseDisconnect}.Because(
-			phrase.New("member-lost", "the client was connected to a member that no longer answers"))}}
+		lost := &registry.MemberLost{Run: run, State: state, Meta: registry.Meta{At: now, Cause: command.Cause{Kind: command.CauseDisconnect}.Because(reason)}}
+		lost.Date.Idle = time.Since(s.since).Milliseconds()
 		if state == registry.RunSilent {
-			lost.Present = t.reconnectedClients(ctx, members, run)
+			var isKnown bool
+			lost.Present, isKnown = t.reconnectedClients(ctx, members, run)
+			if !isKnown {
+				continue
+			}
 		}
+		s.state = state
 		commands = append(commands, lost)
 	}
 	return commands
@@ -125,14 +127,14 @@ func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 
 // hasWorkingMajority reports whether most voters report and can store changes. A leader stays in
 // office without them, as long as they answer its heartbeats.
-func (t *LeaderTasks) hasWorkingMajority(members []Member) bool {
+func hasWorkingMajority(members []Member, lastSeen func(Member) time.Time) bool {
 	var voters, working int
 	for _, m := range members {
 		if m.Observer {
 			continue
 		}
 		voters++
-		if !m.Impaired && (m.Self || time.Since(t.lastSeen(m)) < detachAfter) {
+		if !m.Impaired && (m.Self || time.Since(lastSeen(m)) < detachAfter) {
 			working++
 		}
 	}
@@ -140,17 +142,20 @@ func (t *LeaderTasks) hasWorkingMajority(members []Member) bool {
 }
 
 // stateOf returns the state of the connections of a silent run; 0 if it is too early to say.
-func (t *LeaderTasks) stateOf(ctx context.Context, members []Member, run registry.MemberRun, s *silence) registry.RunState {
+func (t *LeaderTasks) stateOf(ctx context.Context, members []Member, run registry.MemberRun, s *silence) (registry.RunState, phrase.Phrase) {
 	m, runs := memberOf(members, run)
-	switch silent := t.runsChecked.Sub(s.since); {
-	case silent >= t.reconnect:
-		return registry.RunLost
-	case silent >= unreachableAfter, silent >= stoppedAfter && (!runs || s.state == registry.RunSilent || t.hasStopped(ctx, m)):
-		return registry.RunSilent
-	case silent >= detachAfter || !runs:
-		return registry.RunDetached
+	waited := t.Waits.Waited(s.since)
+	isStopped := !runs || s.state < registry.RunSilent && waited >= reconnect.StoppedAfter && t.hasStopped(ctx, m)
+	wait := reconnect.Decide(reconnect.End{ServerStopped: isStopped, ServerUnreachable: !isStopped}, t.reconnect)
+	switch {
+	case waited >= wait.Close:
+		return registry.RunLost, wait.Reason
+	case waited >= wait.Unhealthy:
+		return registry.RunSilent, wait.Reason
+	case time.Since(s.since) >= detachAfter || !runs:
+		return registry.RunDetached, wait.Reason
 	}
-	return 0
+	return 0, wait.Reason
 }
 
 // hasStopped reports whether the process of a silent member has ended.

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -63,8 +64,47 @@ func TestNewLeaderWaitsForProvisionalChanges(t *testing.T) {
 		c.run(time.Minute, nil)
 		c.leader = 1
 		healthy, listed := c.run(time.Minute, nil)
-		expectSeconds(t, "healthy", healthy, 5)
-		expectSeconds(t, "listed", listed, 5)
+		expectSeconds(t, "healthy", healthy, 15)
+		expectSeconds(t, "listed", listed, 45)
+	})
+}
+
+func TestOutageDoesNotStartTheWaitAgain(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.state = killed
+		c.run(25*time.Second, nil)
+		c.members[1].state = impaired
+		c.run(time.Minute, nil)
+		c.members[1].state = working
+		_, listed := c.run(time.Minute, nil)
+		expectSeconds(t, "listed", listed, 20)
+	})
+}
+
+func TestOverloadDoesNotCount(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.state = killed
+		c.load = reconnect.Load{IsBusy: true, IsStalled: true}
+		healthy, listed := c.run(10*time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 300+15)
+		expectSeconds(t, "listed", listed, 300+45)
+	})
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t)
+		c.register(registry.Owner{})
+		c.load = reconnect.Load{IsBusy: true, IsStalled: true}
+		healthy, _ := c.run(10*time.Minute, nil)
+		expectSeconds(t, "healthy without heartbeats", healthy, 300)
+	})
+}
+
+// The client may be connected to the member that answers too late.
+func TestLateAnswerMarksNobodyUnhealthy(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.state = killed
+		c.members[1].state = portClosed
+		healthy, _ := c.run(time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 45)
 	})
 }
 
@@ -168,7 +208,7 @@ func TestStatesOfLostMemberAreDeclaredOnceAndInOrder(t *testing.T) {
 		c.wantDeclared("at first")
 		c.run(3*time.Second, nil)
 		c.wantDeclared("when clients may take over", registry.RunDetached)
-		c.run(stoppedAfter-detachAfter, nil)
+		c.run(reconnect.StoppedAfter-detachAfter, nil)
 		c.wantDeclared("when clients should have reconnected", registry.RunSilent)
 		m.state = frozen
 		c.run(time.Minute, nil)
@@ -180,7 +220,7 @@ func TestStatesOfLostMemberAreDeclaredOnceAndInOrder(t *testing.T) {
 func TestStateIsDeclaredAgainInANewTerm(t *testing.T) {
 	withConnection(t, func(_ *testing.T, c *trio, m *trioMember) {
 		m.state = killed
-		c.run(stoppedAfter+2*time.Second, nil)
+		c.run(reconnect.StoppedAfter+2*time.Second, nil)
 		c.wantDeclared("in the first term", registry.RunDetached, registry.RunSilent)
 		c.elections++
 		c.run(detachAfter-time.Second, nil)

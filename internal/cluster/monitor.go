@@ -48,6 +48,8 @@ type status struct {
 	Overloaded bool   `json:"overloaded,omitempty"`
 	Behind     bool   `json:"behind,omitempty"`
 	Damage     string `json:"damage,omitempty"`
+	// Waiting is [Node.keepsClientsWaiting].
+	Waiting bool `json:"waiting,omitempty"`
 	Settings
 }
 
@@ -148,6 +150,7 @@ func (n *Node) ownStatus() status {
 		HostStats: n.hostStats(), Version: n.version, Auth: n.auth, Clients: n.clients.Count(),
 		HasLeader: n.log.HasLeader(), Applied: n.log.Stats().Applied, Offset: n.link.Time.Clock.Offset(), Symptom: n.log.Symptom(),
 		Behind: n.isBehind(), Overloaded: n.isOverloaded(), Damage: n.log.Damage(), Settings: n.settings(),
+		Waiting: n.keepsClientsWaiting(),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/naming/replica"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
@@ -55,6 +56,8 @@ type Deps struct {
 	ReassignProbes func()
 	// ReconnectTime is how long the instances of a lost member's connections wait for their clients.
 	ReconnectTime time.Duration
+	// Waits measures the waits for clients. The node tells it about the cluster.
+	Waits *reconnect.Clock
 	// Version is the version of the program. Auth is true if clients must log in.
 	Version string
 	Auth    bool
@@ -80,6 +83,7 @@ type Node struct {
 	core           *naming.Core
 	replica        *replica.Replica
 	clients        Clients
+	waits          *reconnect.Clock
 	reassignProbes func()
 	probing        *ProbeAssignment
 	version        string
@@ -91,7 +95,8 @@ type Node struct {
 	balancing      chan struct{} // requests for [Node.Balance]; capacity 1
 	logger         *slog.Logger
 
-	called atomic.Pointer[time.Time] // see lastContact
+	called       atomic.Pointer[time.Time] // see lastContact
+	overloadedAt atomic.Pointer[time.Time] // see wasOverloaded
 }
 
 // NewNode returns the node of this member, and registers its answers to the others. Call it before
@@ -101,9 +106,11 @@ func NewNode(d Deps, logger *slog.Logger) *Node {
 		Membership: d.Membership, Tasks: NewLeaderTasks(d.Store, d.Clock, d.Link, d.ReconnectTime, d.Clients.Away, logger),
 		id: d.ID, link: d.Link, core: d.Core, replica: d.Replica, clients: d.Clients, reassignProbes: d.ReassignProbes,
 		version: d.Version, auth: d.Auth, hostStats: d.HostStats, balancing: make(chan struct{}, 1),
-		isBehind: d.IsBehind, isOverloaded: d.IsOverloaded,
+		isBehind: d.IsBehind, isOverloaded: d.IsOverloaded, waits: d.Waits,
 		settings: d.Settings, probing: d.Probes, logger: logger.With("component", "cluster"),
 	}
+	n.Tasks.Waits = d.Waits
+	n.Handle(callQuorum, n.Tasks.answerQuorum)
 	n.Handle(callHeard, n.Tasks.answerHeard)
 	n.Handle(callAway, n.Tasks.answerAway)
 	n.Handle(callTime, d.Link.Time.answerClusterTime)
@@ -152,7 +159,7 @@ func (n *Node) Open(ctx context.Context, restore func() error) error {
 // Run does the work of a member that serves clients, until ctx ends.
 func (n *Node) Run(ctx context.Context) error {
 	var tasks sync.WaitGroup
-	for _, task := range []func(context.Context){n.redirectClients, n.refuseBeats, n.assignProbes, n.watchMembers, n.balanceClients} {
+	for _, task := range []func(context.Context){n.redirectClients, n.refuseBeats, n.assignProbes, n.watchMembers, n.balanceClients, n.informWaits} {
 		tasks.Go(func() { task(ctx) })
 	}
 	tasks.Wait()

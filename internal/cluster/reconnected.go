@@ -19,14 +19,15 @@ const callAway = "away"
 const maxClients = 50_000
 
 // reconnectedClients returns the clients of a lost member that are connected to another one, but have not
-// registered their instances there yet. SDKs for Python do that up to 30 s later.
-func (t *LeaderTasks) reconnectedClients(ctx context.Context, members []Member, lost registry.MemberRun) []registry.ClientID {
+// registered their instances there yet. SDKs for Python do that up to 30 s later. isKnown is false if a running member has
+// not answered in time.
+func (t *LeaderTasks) reconnectedClients(ctx context.Context, members []Member, lost registry.MemberRun) (_ []registry.ClientID, isKnown bool) {
 	clients := slices.DeleteFunc(t.store.ClientsOf(lost), func(id registry.ClientID) bool {
 		return len(t.store.ClientInstances(id)) == 0 // all its instances are registered elsewhere
 	})
 	clients = clients[:min(len(clients), maxClients)]
 	if len(clients) == 0 {
-		return nil
+		return nil, true
 	}
 	connected := map[registry.ClientID]bool{}
 	add := func(away []registry.ClientID) {
@@ -39,11 +40,12 @@ func (t *LeaderTasks) reconnectedClients(ctx context.Context, members []Member, 
 	add(t.notReconnected(clients))
 	question, err := json.Marshal(clients)
 	if err != nil {
-		return nil
+		return nil, true
 	}
-	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
+	isKnown = true
+	ctx, cancel := context.WithTimeout(ctx, 2*shortTimeout)
 	defer cancel()
-	var mu sync.Mutex // guards connected
+	var mu sync.Mutex // guards connected and isKnown
 	var asking sync.WaitGroup
 	for _, m := range members {
 		if m.Self || m.Run == lost || time.Since(t.lastSeen(m)) > detachAfter {
@@ -55,18 +57,19 @@ func (t *LeaderTasks) reconnectedClients(ctx context.Context, members []Member, 
 			if err == nil {
 				err = json.Unmarshal(answer, &away)
 			}
+			mu.Lock()
+			defer mu.Unlock()
 			if err != nil {
 				t.log.Debug("a member did not report which clients are connected to it", "member", m.Run.Member, "err", err)
+				isKnown = isKnown && isStopped(err)
 				return
 			}
 			slices.Sort(away)
-			mu.Lock()
-			defer mu.Unlock()
 			add(away)
 		})
 	}
 	asking.Wait()
-	return slices.DeleteFunc(clients, func(id registry.ClientID) bool { return !connected[id] })
+	return slices.DeleteFunc(clients, func(id registry.ClientID) bool { return !connected[id] }), isKnown
 }
 
 // notReconnected returns the clients that have not reconnected to this member, sorted.

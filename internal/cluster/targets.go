@@ -16,14 +16,25 @@ const (
 	// hasLeaderTimeout limits that call.
 	hasLeaderTimeout = time.Second
 	// overloadPatience replaces [RedirectAfter] on a member that is short of processor time. With
-	// [redirectSeconds], its clients still register elsewhere before [unreachableAfter].
+	// [redirectSeconds], its clients still register elsewhere before [reconnect.UnreachableAfter].
 	overloadPatience = 12 * time.Second
+	// overloadMemory is how long a member counts as overloaded after it last was. Its clients would come back in that time.
+	overloadMemory = time.Minute
+	// needsRoom is the body of [callHasLeader] from an overloaded member. Its clients would overload a busy member too.
+	needsRoom = "room"
 )
 
 // answerHasLeader handles [callHasLeader].
-func (n *Node) answerHasLeader(context.Context, []byte) ([]byte, error) {
+func (n *Node) answerHasLeader(_ context.Context, body []byte) ([]byte, error) {
 	n.called.Store(new(time.Now()))
-	return json.Marshal(n.drainedAt.Load() == nil && n.IsCurrent())
+	hasRoom := string(body) != needsRoom || !n.wasOverloaded()
+	return json.Marshal(n.drainedAt.Load() == nil && n.IsCurrent() && hasRoom)
+}
+
+// wasOverloaded reports whether this member has lately been short of processor time.
+func (n *Node) wasOverloaded() bool {
+	at := n.overloadedAt.Load()
+	return at != nil && time.Since(*at) < overloadMemory
 }
 
 // lastContact returns when this member last had a leader or was asked for its state by another member.
@@ -58,7 +69,10 @@ func (o others) best() []string {
 }
 
 // otherMembers asks the other members whether they are current.
-func (n *Node) otherMembers(ctx context.Context) others {
+func (n *Node) otherMembers(ctx context.Context) others { return n.askOthers(ctx, nil) }
+
+// askOthers is [Node.otherMembers] with a body for the call.
+func (n *Node) askOthers(ctx context.Context, body []byte) others {
 	var current, unknown []string
 	var voters, silent, staying int
 	var mu sync.Mutex // guards current, unknown, silent and staying
@@ -73,7 +87,7 @@ func (n *Node) otherMembers(ctx context.Context) others {
 		asking.Go(func() {
 			limited, cancel := context.WithTimeout(ctx, hasLeaderTimeout)
 			defer cancel()
-			text, err := n.log.Call(limited, m.ID, callHasLeader, nil)
+			text, err := n.log.Call(limited, m.ID, callHasLeader, body)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil && m.Role != consensus.RoleObserver {
@@ -122,7 +136,8 @@ func (o *outage) note(found others, lastContact time.Time) {
 //
 // The members of a cluster are often short of processor time together. Then calls between them time
 // out, each is current only for moments, and clients that move add to the load. So an overloaded
-// member keeps its clients unless it is cut off, or another member is current, for a long time.
+// member keeps its clients unless it is cut off, or another member is current and has
+// room, for a long time.
 func (o *outage) targets(found others, overloaded bool) []string {
 	switch {
 	case !overloaded, time.Since(o.cutOff) >= overloadPatience:

@@ -47,6 +47,7 @@ const (
 	CauseBrake      CauseKind = "brake"             // mass expiry held or released
 	CauseRestore    CauseKind = "restore"           // a backup replaced the durable state
 	CauseOverruled  CauseKind = "overruled"         // the log of a cluster replaced a provisional change of this member
+	CauseRepair     CauseKind = "repair"            // a member corrected the log of a cluster from what its client had registered
 	CauseStart      CauseKind = "start"             // the server created it when it started
 )
 

@@ -61,6 +61,8 @@ func (s *Sources) registerCluster(m *metrics.Metrics) {
 	m.Gauge("cluster_members", "Members of the cluster.", func() float64 { return float64(len(s.Log.Members())) })
 	m.Gauge("cluster_provisional_changes", "Changes on this member that are not committed to the log yet.",
 		func() float64 { return float64(s.Replica.Pending()) })
+	m.Counter("repairs_total", "Times that this member has corrected the cluster's data from what its gRPC clients have registered. It grows only after faults.",
+		func() float64 { return float64(s.Replica.Repairs()) })
 }
 
 // memberProblems returns a sample for each problem of a member. One kind of each alert is always

@@ -44,18 +44,18 @@ type Replica interface {
 	// These return when the store lists the change: after its commit, or provisionally after [CommitTimeout].
 	Register(ctx context.Context, cmd *registry.Register) error
 	Publish(ctx context.Context, cmd *registry.Publish, endsDrains bool) (released []*registry.Instance, err error)
+	Leave(ctx context.Context, client registry.ClientID, service registry.ServiceKey, commands []*registry.Deregister) error
 	Deregister(ctx context.Context, commands []*registry.Deregister) (last registry.Result, err error)
 
 	// These make changes for which nobody waits.
 	MarkHealthy(cmd *registry.Beat)
 	Propose(cmd registry.Command)
 
-	// These follow the life of a gRPC connection. NoteRequest returns [ConnectionClosed] after its end.
+	// These follow the life of a gRPC connection. Publish and Leave return [ConnectionClosed] after its end.
 	Connect(id registry.ClientID)
-	NoteRequest(id registry.ClientID) error
 	Detach(cmd *registry.DetachClient)
 	Disconnect(cmd *registry.CloseClient)
-	IsInUse(ctx context.Context, connection registry.Owner) bool
+	IsGone(ctx context.Context, connection registry.Owner) bool
 	// Pending returns the number of changes that are not committed yet.
 	Pending() int
 
@@ -63,7 +63,6 @@ type Replica interface {
 	HasLeader() bool
 	SendsBeatsElsewhere() bool
 	RestoredAt() time.Duration
-	MemberLostAt() time.Time
 }
 
 // ConnectionClosed returns the refusal of a request on a connection that has ended.

@@ -9,9 +9,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// A client that reconnects after a server has stopped leaves orphans under its former connection. If it
-// deregisters an instance with the new connection, these must end, too. The protocol does not link the
-// two connections, so the metadata decides which orphans are the client's.
+// A client that reconnects leaves orphans: the registrations of its former connection. Its requests on the new
+// connection must end them too. The protocol does not link the two connections, so the metadata decides which orphans
+// are the client's.
 
 // orphans collects the deregistrations of the orphans that one request ends.
 type orphans struct {
@@ -19,66 +19,116 @@ type orphans struct {
 	cause    command.Cause
 	service  registry.ServiceKey
 	asking   registry.ClientID
-	isUsed   map[registry.ClientID]bool // the answers of [Core.hasClient]
+	gone     map[registry.ClientID]bool // the answers of [Core.isGone]
 	commands []*registry.Deregister
 }
 
-// add deregisters an instance for another connection, unless that has a client. It may ask another member.
-func (o *orphans) add(ctx context.Context, owner registry.Owner, instance registry.InstanceKey, detail string) {
-	if owner.Kind != registry.OwnerConnection || owner.Client == o.asking {
+// isGone reports whether another connection has ended. It may ask another member.
+func (o *orphans) isGone(ctx context.Context, owner registry.Owner) bool {
+	if o.gone == nil {
+		o.gone = map[registry.ClientID]bool{}
+	}
+	if _, asked := o.gone[owner.Client]; !asked {
+		o.gone[owner.Client] = o.core.isGone(ctx, owner)
+	}
+	return o.gone[owner.Client]
+}
+
+// add deregisters an instance for another connection, if that can be a former one of the asking client. A newer
+// connection is that of the next process at the address, unless its time shows that the clock was set back.
+// add returns the command, or nil.
+func (o *orphans) add(ctx context.Context, owner registry.Owner, instance registry.InstanceKey, cause command.Cause) *registry.Deregister {
+	m := o.core.meta(cause)
+	isNewer := o.asking.IsOlderThan(owner.Client) && !owner.Client.BeginsAfter(m.At.RevisionTime()+time.Second.Milliseconds())
+	if isNewer || !o.isGone(ctx, owner) {
+		return nil
+	}
+	cmd := &registry.Deregister{Meta: m, Service: o.service, Owner: owner, Instance: instance}
+	o.commands = append(o.commands, cmd)
+	return cmd
+}
+
+// others returns the registrations of an instance by other connections.
+func (o *orphans) others(instance registry.InstanceKey) []registry.Registration {
+	all := o.core.store.Registrations(registry.InstanceRef{Service: o.service, Instance: instance})
+	return slices.DeleteFunc(all, func(r registry.Registration) bool { return r.Owner.Client == "" || r.Owner.Client == o.asking })
+}
+
+// addDeregistered adds the orphans that the deregistration of an instance ends, and returns its farewell.
+func (o *orphans) addDeregistered(ctx context.Context, i *registry.Instance, wasRegistered bool) registry.Farewell {
+	key := i.Key().Identity()
+	others := o.others(key)
+	farewell := registry.FarewellOf(i)
+	switch {
+	case wasRegistered:
+	case slices.ContainsFunc(others, func(r registry.Registration) bool { return i.SharesEntry(&r.Instance) }):
+		farewell.Scope = registry.SameEntries
+	default:
+		farewell.Scope = registry.AllEntries
+	}
+	isLast := farewell.Scope == registry.AllIfLast && !slices.ContainsFunc(others, func(r registry.Registration) bool {
+		return !r.Instance.IsCopy() && !o.isGone(ctx, r.Owner)
+	})
+	cause := o.cause
+	cause.Detail = "the client reconnected and deregistered the instance"
+	for _, r := range others {
+		if farewell.Ends(&r.Instance, isLast) {
+			o.add(ctx, r.Owner, key, cause)
+		}
+	}
+	return farewell
+}
+
+// predecessors returns the connections whose instances a batch is about to take over. The value is true if the batch
+// replaces all their instances in the service. A single registration with other metadata may be another program's.
+func (o *orphans) predecessors(batch []registry.Instance) (found map[registry.Owner]bool) {
+	for n := range batch {
+		for _, p := range o.core.store.Predecessors(o.service, &batch[n], o.asking) {
+			if found == nil {
+				found = map[registry.Owner]bool{}
+			}
+			found[p.Owner] = found[p.Owner] || p.SharesEntry || len(batch) > 1
+		}
+	}
+	return found
+}
+
+// addReplaced adds what a registered batch has left of its predecessors. That is the rest of their batches, which the Java SDK
+// deregisters by leaving it out. It is also their former metadata, if the log still takes them for connected.
+func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, predecessors map[registry.Owner]bool) {
+	if len(predecessors) == 0 {
 		return
 	}
-	if o.isUsed == nil {
-		o.isUsed = map[registry.ClientID]bool{}
+	registered := make(map[registry.InstanceKey]*registry.Instance, len(batch))
+	for n := range batch {
+		registered[batch[n].Key().Identity()] = &batch[n]
 	}
-	if _, asked := o.isUsed[owner.Client]; !asked {
-		o.isUsed[owner.Client] = o.core.hasClient(ctx, owner)
-	}
-	if !o.isUsed[owner.Client] {
-		o.cause.Detail = detail
-		o.commands = append(o.commands, &registry.Deregister{Meta: o.core.meta(o.cause), Service: o.service, Owner: owner, Instance: instance})
-	}
-}
-
-// addDeregistered adds the orphans that share an entry with a deregistered instance. If the connection has not
-// registered the instance and no entry matches, the request is about the whole address. spared reports whether
-// another connection has only other entries.
-func (o *orphans) addDeregistered(ctx context.Context, i *registry.Instance, wasRegistered bool) (spared bool) {
-	key := i.Key().Identity()
-	all := o.core.store.Registrations(registry.InstanceRef{Service: o.service, Instance: key})
-	matches := func(r registry.Registration) bool { return r.Owner.Client != "" && i.SharesEntry(&r.Instance) }
-	namesEntry := wasRegistered || slices.ContainsFunc(all, matches)
-	for _, r := range all {
-		if !namesEntry || matches(r) {
-			o.add(ctx, r.Owner, key, "the client reconnected and deregistered the instance")
-		} else if r.Owner.Client != "" && !r.Instance.IsCopy() {
-			spared = true
-		}
-	}
-	return spared
-}
-
-// addReplaced adds the orphans that a registration takes over, but that the log still takes for connected. A client
-// reconnects seconds before the leader gives up on its member. Its former metadata would stay as a second entry.
-func (o *orphans) addReplaced(ctx context.Context, i *registry.Instance) {
-	rivals, shared := o.core.store.Rivals(o.service, i, o.asking)
-	for _, rival := range rivals {
-		if !shared && !i.IsCopy() && !o.core.store.IsDetached(rival.Client) && o.core.replica.HasLeader() {
-			o.add(ctx, rival, i.Key().Identity(), "the client reconnected and registered the instance again")
+	// Other members would lose an instance if its orphan ended before its new registration is committed.
+	isCommitted := o.core.replica == nil || o.core.replica.Pending() == 0
+	leftOut := o.cause
+	leftOut.Detail = "the client reconnected and deregistered the instance"
+	replaced := command.Cause{Kind: command.CauseDisconnect, API: o.cause.API, From: o.cause.From, Detail: "the client reconnected and registered the instance again"}
+	for owner, replacesAll := range predecessors {
+		for _, instance := range o.core.store.InstancesOf(owner.Client, o.service) {
+			orphan, ok := o.core.store.Registration(registry.RegistrationKey{Service: o.service, Instance: instance, Kind: owner.Kind, Client: owner.Client})
+			switch successor := registered[instance]; {
+			case !ok:
+			case successor == nil && replacesAll:
+				if cmd := o.add(ctx, owner, instance, leftOut); cmd != nil { // as for a batch of the connection itself
+					cmd.EndsOverride = true
+					cmd.KeepsValues = true
+				}
+			case successor != nil && isCommitted && !successor.Covers(&orphan.Instance):
+				o.add(ctx, owner, instance, replaced)
+			}
 		}
 	}
 }
 
-// hasClient reports whether a client still uses a connection.
-func (c *Core) hasClient(ctx context.Context, owner registry.Owner) bool {
+// isGone reports whether a connection is known to have ended.
+func (c *Core) isGone(ctx context.Context, owner registry.Owner) bool {
 	if c.replica == nil {
-		return !c.store.IsDetached(owner.Client)
+		return c.store.IsDetached(owner.Client)
 	}
-	return c.replica.IsInUse(ctx, owner)
-}
-
-// LostMemberWithin reports whether the leader has recently given up on another member that had
-// clients with instances.
-func (c *Core) LostMemberWithin(d time.Duration) bool {
-	return c.replica != nil && time.Since(c.replica.MemberLostAt()) < d
+	return c.replica.IsGone(ctx, owner)
 }

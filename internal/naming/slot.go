@@ -3,6 +3,7 @@ package naming
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -41,24 +42,17 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 		Meta: c.meta(cause), Service: s.Service, Client: s.Client, Instances: s.Instances, Kind: registry.KindEphemeral,
 	}
 	former := orphans{core: c, cause: cause, service: s.Service, asking: s.Client}
+	predecessors := former.predecessors(s.Instances)
 	if c.replica != nil {
-		replaced := former
-		replaced.cause = command.Cause{Kind: command.CauseDisconnect, API: cause.API, From: cause.From}
-		for n := range s.Instances {
-			replaced.addReplaced(ctx, &s.Instances[n])
-		}
 		shared := *cmd // only what goes through the log is allocated
 		released, err = c.replica.Publish(ctx, &shared, true)
-		// Other members would lose the instance if the orphans ended before its new registration is committed.
-		if len(replaced.commands) > 0 && c.replica.Pending() == 0 {
-			former.commands = replaced.commands
-		}
 	} else {
 		released, err = c.publishStandalone(ctx, cmd)
 	}
 	if err != nil {
 		return released, err
 	}
+	former.addReplaced(ctx, s.Instances, predecessors)
 	for _, i := range released {
 		former.addDeregistered(ctx, i, true)
 	}
@@ -144,18 +138,16 @@ func (c *Core) admitBatch(s *Slot) error {
 // Leave deregisters all instances of a connection in a service; for their overrides see [Core.keepsValues]. named
 // are instances that the client may have registered with a former connection.
 func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.ServiceKey, client registry.ClientID, named ...registry.Instance) error {
-	if err := c.noteRequest(client); err != nil {
-		return err
+	if !c.store.HasClient(client) {
+		return ConnectionClosed(client)
 	}
 	former := orphans{core: c, cause: cause, service: key, asking: client}
 	var own []*registry.Deregister
 	leave := func(i *registry.Instance, isRegistered bool) {
 		before := len(former.commands)
-		if spared := former.addDeregistered(ctx, i, isRegistered); spared && !isRegistered {
-			return // other members would take the command for the end of the whole instance
-		}
+		farewell := former.addDeregistered(ctx, i, isRegistered)
 		owner := registry.Owner{Kind: registry.OwnerConnection, Client: client}
-		cmd := &registry.Deregister{Meta: c.meta(cause), Service: key, Owner: owner, Instance: i.Key().Identity()}
+		cmd := &registry.Deregister{Meta: c.meta(cause), Service: key, Owner: owner, Instance: i.Key().Identity(), Farewell: farewell}
 		cmd.EndsOverride = c.endsOverride(cmd, len(former.commands)-before)
 		cmd.KeepsValues = c.keepsValues(key, cmd.Instance)
 		own = append(own, cmd)
@@ -171,19 +163,12 @@ func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.Serv
 			leave(&named[n], false)
 		}
 	}
-	_, err := c.deregisterEphemeral(ctx, append(former.commands, own...)...)
-	return err
-}
-
-// noteRequest returns an error if a connection that is about to deregister instances is closed.
-func (c *Core) noteRequest(client registry.ClientID) error {
+	commands := append(former.commands, own...)
 	if c.replica != nil {
-		return c.replica.NoteRequest(client)
+		return c.replica.Leave(ctx, client, key, slices.Clone(commands)) // the copy keeps the list of a standalone server on the stack
 	}
-	if !c.store.HasClient(client) {
-		return ConnectionClosed(client)
-	}
-	return nil
+	_, err := c.deregisterStandalone(ctx, commands)
+	return err
 }
 
 // endsOverride reports whether the deregistration of a connection ends the override of its instance, together with a
@@ -198,7 +183,7 @@ func (c *Core) endsOverride(cmd *registry.Deregister, orphans int) bool {
 	if isRegistered {
 		return others == 1
 	}
-	return others == 0 || orphans > 0
+	return others == 0 || orphans > 0 && cmd.Farewell.Scope == registry.AllEntries
 }
 
 // Open opens a connection, so that it can register and subscribe.
@@ -220,11 +205,19 @@ func (c *Core) Close(cause command.Cause, client registry.ClientID) {
 	_, _ = c.store.Apply(cmd) // it never fails
 }
 
-// Detach ends the subscriptions of a connection but keeps its instances, because its client
-// was asked to move to another server. The instances belong to the new connection once the
-// client registers them there. [Core.Close] removes those that are left.
-func (c *Core) Detach(cause command.Cause, client registry.ClientID) {
-	cmd := &registry.DetachClient{Meta: c.meta(cause), Client: client}
+// Absence describes the client of a detached connection.
+type Absence struct {
+	// Idle is the time since its last sign of life.
+	Idle time.Duration
+	// Unhealthy is true if it has been away for so long that its instances become unhealthy.
+	Unhealthy bool
+}
+
+// Detach ends the subscriptions of a connection but keeps its instances, because its client is expected to connect
+// again. The instances belong to the new connection once the client registers them there. [Core.Close] removes those that are left.
+func (c *Core) Detach(cause command.Cause, client registry.ClientID, absence Absence) {
+	cmd := &registry.DetachClient{Meta: c.meta(cause), Client: client, Unhealthy: absence.Unhealthy}
+	cmd.Date.Idle = absence.Idle.Milliseconds()
 	if c.replica != nil {
 		c.replica.Detach(cmd)
 		return

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -205,10 +204,14 @@ func (m *member) ProposeAll(_ context.Context, commands []registry.Command) []co
 	return results
 }
 
-func (m *member) HasClient(_ context.Context, connection registry.Owner) bool {
-	return slices.ContainsFunc(m.cluster.members[:], func(other *member) bool {
-		return m.HasLeader() && other.HasLeader() && other.replica.HasClient(connection.Client)
-	})
+func (m *member) HasClient(_ context.Context, connection registry.Owner) (hasClient, isKnown bool) {
+	for _, other := range m.cluster.members {
+		if other.Self() == connection.Run {
+			isKnown = m.HasLeader() && other.HasLeader()
+			return isKnown && other.replica.HasClient(connection.Client), isKnown
+		}
+	}
+	return false, true
 }
 
 // peers implements [cluster.Peers] for a member.

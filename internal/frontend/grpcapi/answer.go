@@ -36,12 +36,7 @@ func (c *client) Answer(ctx context.Context, request *grpcv2.Payload, answer *gr
 	x := c.api.calls.Get().(*call)
 	*x = call{ctx: ctx, client: c, who: c.identity.Load(), Payload: request, answer: answer}
 	kind := x.dispatch()
-	took := time.Since(started)
-	c.api.observer.Answered(kind, int(x.code), took)
-	// Such a call has waited for locks or a processor. Lists of names also wait for memory.
-	if took >= behindDelay && !c.Blocks(request) && kind != grpcv2.ServiceList {
-		c.api.backlog.note(took)
-	}
+	c.api.observer.Answered(kind, int(x.code), time.Since(started))
 	*x = call{}
 	c.api.calls.Put(x)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
@@ -48,14 +49,25 @@ type Deps struct {
 	// Ready returns why the server does not answer; nil means that it always does. With
 	// [ErrStopping] it accepts no new clients.
 	Ready func() error
-	// ReconnectTime is how long the instances of a client that was asked to go to another
-	// server wait for it. With 0 they end with the connection.
+	// ReconnectTime limits how long the instances of a detached connection wait for its client. With 0 they end with
+	// the connection.
 	ReconnectTime time.Duration
+	// Waits measures those waits. The API advances it.
+	Waits *reconnect.Clock
+	Host  Host
 	// AwaitInput, if set, returns when the transport has got to all data that arrived before the call.
 	AwaitInput func()
 	// Authorize checks every request that needs credentials; nil allows all.
 	Authorize *auth.Authorizer
 	Log       *slog.Logger
+}
+
+// Host says whether the server gets to run. Its methods must not block.
+type Host interface {
+	// Paused reports whether the server did not run until a moment ago.
+	Paused() bool
+	// IsOverloaded reports whether the server is short of processor time.
+	IsOverloaded() bool
 }
 
 // A Limit returns why a client address must wait before its next request, or "" if it need
@@ -114,15 +126,18 @@ type API struct {
 	deliveries sync.Pool // *delivery
 
 	reconnectTime time.Duration
-	awaitInput    func() // may be nil
+	awaitInput    func()
+	waits         *reconnect.Clock
+	host          Host
+	proxies       *proxies
 	backlog       backlog
 
 	// mu is no RWMutex, at which each new connection would wait until a reader has had its turn on a busy processor.
 	mu      sync.Mutex
 	clients map[registry.ClientID]*client
-	// away has the clients that have gone to another server. The value is the time on the lease clock
-	// until which their instances stay, less [API.Excused].
-	away map[registry.ClientID]time.Duration
+	away    map[registry.ClientID]awaited
+	// lastID is the time in the latest ID of a client.
+	lastID int64
 }
 
 // New returns an API without clients. It starts nothing; cfg must be valid.
@@ -131,12 +146,16 @@ func New(cfg Config, limit Limit, p Deps) *API {
 		cfg: cfg, core: p.Core, encoder: p.Encoder, configs: p.Configs, later: p.Later, observer: p.Observer,
 		results: newPushResults(p.History), pace: pushPace{maxDelay: p.MaxPushDelay, cores: runtime.GOMAXPROCS(0)}, awaitInput: p.AwaitInput,
 		ready: p.Ready, servers: p.Servers, sharing: p.Sharing, limit: limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
-		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]time.Duration{}, shedding: make(chan shed, 1), audit: p.Audit,
+		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]awaited{}, shedding: make(chan shed, 1), audit: p.Audit,
+		waits: p.Waits, host: p.Host, proxies: newProxies(),
 	}
 	a.calls.New = func() any { return new(call) }
 	a.deliveries.New = func() any { return new(delivery) }
 	a.fuzzies.init(a.serviceFuzzyModule())
 	a.configFuzzies.init(a.configFuzzyModule())
+	if a.awaitInput == nil {
+		a.awaitInput = func() {}
+	}
 	if a.ready == nil {
 		a.ready = func() error { return nil }
 	}
@@ -148,20 +167,22 @@ func (a *API) Accept(conn grpcconn.Conn) grpcconn.Session { return a.newClient(c
 
 // newClient adds a client that uses a connection.
 func (a *API) newClient(conn grpcconn.Conn) *client {
-	c := &client{api: a, conn: conn, peer: conn.Peer(), since: a.core.Now()}
+	c := &client{api: a, conn: conn, peer: conn.Peer(), via: conn.Via(), since: a.core.Now(), openedAt: time.Now()}
 	c.local = conn.Local().Addr().String()
 	c.touch(c.since)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	c.id = a.newID(c.peer, c.since.Wall)
+	c.id = a.newID(c.peer, c.since.RevisionTime())
 	a.clients[c.id] = c
 	return c
 }
 
 // newID returns the ID of a client, <milliseconds>_<address>_<port>. It contains no #, which
-// marks the IDs of HTTP clients in Nacos. The caller holds a.mu.
+// marks the IDs of HTTP clients in Nacos. The times never fall, because they tell a client's new connection from its
+// former one. The caller holds a.mu.
 func (a *API) newID(peer netip.AddrPort, millis int64) registry.ClientID {
-	for ; ; millis++ {
+	a.lastID = max(a.lastID, millis)
+	for millis = a.lastID; ; millis++ {
 		id := registry.ClientID(fmt.Sprintf("%d_%s_%d", millis, peer.Addr().WithZone(""), peer.Port()))
 		if a.clients[id] == nil {
 			return id
@@ -202,8 +223,9 @@ func (a *API) Run(ctx context.Context) error {
 	others.Go(func() { a.watchConfigs(ctx) })
 	others.Go(func() { a.shedClients(ctx) })
 	others.Go(func() { a.results.run(ctx) })
+	others.Go(func() { a.judgeProxies(ctx) })
 	defer others.Wait()
-	a.backlog.tick(a.core.Now().Lease)
+	a.waits.Advance(0, false)
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
 	recheck := time.NewTicker(recheckInterval)

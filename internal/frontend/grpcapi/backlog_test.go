@@ -45,7 +45,7 @@ func TestInstancesOutlastAConnectionThatWasKeptWaiting(t *testing.T) {
 		}
 		expect(12, "1 2 3")
 		c.session.Closed(false)
-		expect(300, "1 2 3")
+		expect(240, "1 2 3")
 		isBehind.Store(false)
 		expect(15, "1 2 3")
 		expect(60, "2")
@@ -87,15 +87,4 @@ func TestEmptyListIsNotNewerThanFirstInstance(t *testing.T) {
 			t.Errorf("got %+v with the error %v, want the instance", list, err)
 		}
 	})
-}
-
-func TestWaitsAreLongerWhileBehind(t *testing.T) {
-	for wait, want := range map[time.Duration]time.Duration{time.Millisecond: 0, behindDelay: 800 * time.Millisecond, giveUpDelay: time.Second} {
-		var b backlog
-		b.note(wait)
-		b.tick(time.Second)
-		if got := time.Duration(b.excused.Load()); got != want {
-			t.Errorf("calls wait %v: %v of a second are excused, want %v", wait, got, want)
-		}
-	}
 }

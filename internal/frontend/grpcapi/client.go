@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
-	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -20,13 +19,15 @@ import (
 // transport's [grpcconn.Session]. If a proxy lets several clients share a connection, the
 // first one is the session and passes the calls of the others on; see [client.clientOf].
 type client struct {
-	api    *API
-	conn   grpcconn.Conn
-	id     registry.ClientID
-	peer   netip.AddrPort
-	local  string // the address that the client connected to
-	since  command.Instant
-	active atomic.Int64 // when the client last sent anything, on the lease clock
+	api      *API
+	conn     grpcconn.Conn
+	id       registry.ClientID
+	peer     netip.AddrPort
+	via      netip.Addr // the TCP peer, which is a proxy if a PROXY header has named peer
+	local    string     // the address that the client connected to
+	since    command.Instant
+	openedAt time.Time
+	active   atomic.Int64 // when the client last sent anything, on the lease clock
 	// identity is how the client describes itself in its setup; nil while it is not
 	// registered.
 	identity atomic.Pointer[identity]
@@ -36,6 +37,10 @@ type client struct {
 	// shared is set when several clients use the connection.
 	shared atomic.Pointer[sharedConn]
 	warned atomic.Bool // whether clients that cannot be distinguished were logged
+	// instanceIP is the address of the first ephemeral instance that the client has registered; nil before.
+	instanceIP atomic.Pointer[string]
+	// hasDeregistered is set when the client first leaves a service.
+	hasDeregistered atomic.Bool
 	// moving is the time on the lease clock until which the client counts as asked to move to another
 	// server; 0 if it was not asked.
 	moving atomic.Int64
@@ -44,9 +49,9 @@ type client struct {
 	// the lease clock; 0 if it has not.
 	firstCheck atomic.Int64
 
-	// probed is when the client was sent a ClientDetectionRequest, on the lease clock less [API.Excused]; 0
-	// if there is none without a sign of life since. Only [API.Run] uses it.
-	probed time.Duration
+	// probedAt is when the client was sent a ClientDetectionRequest; zero if there is none without a sign of life since.
+	// Only [API.Run] uses it.
+	probedAt time.Time
 
 	mu       sync.Mutex
 	gone     bool             // the client has left and cannot register again
@@ -83,6 +88,9 @@ func (c *client) cause(op string) command.Cause {
 	return command.Cause{Kind: command.CauseRequest, API: "grpc", Op: op, From: c.peer.Addr()}
 }
 
+// closedByPeer is the detail of the cause of a connection that the client or its proxy has closed.
+const closedByPeer = "by the client"
+
 // Closed implements grpcconn.Session. When the server stops, the instances of its
 // clients stay, so that the clients find them when both are back.
 func (c *client) Closed(stopping bool) {
@@ -90,7 +98,7 @@ func (c *client) Closed(stopping bool) {
 		if stopping {
 			c.api.forget(each)
 		} else {
-			each.leave("", "by the client")
+			each.leave("", closedByPeer)
 		}
 	}
 }
@@ -115,44 +123,14 @@ func (c *client) leave(op, why string) bool {
 	c.leaveConnection()
 	c.api.fuzzies.dropAll(c)
 	c.api.configFuzzies.dropAll(c)
-	if who != nil && who.naming {
-		c.release(who, command.Cause{Kind: command.CauseDisconnect, API: "grpc", Op: op, From: c.peer.Addr(), Detail: why})
+	if who != nil {
+		cause := command.Cause{Kind: command.CauseDisconnect, API: "grpc", Op: op, From: c.peer.Addr(), Detail: why}
+		c.api.depart(c, who, c.describeEnd(who, cause))
 	}
 	for _, request := range pending {
 		request.finished(disconnected)
 	}
 	return true
-}
-
-// release removes what the client registered and subscribed to. If it was asked to go to
-// another server, its instances stay until it is back; see [API.Reset]. So do the copies of a
-// mirror, because their originals go on running while the mirror restarts.
-func (c *client) release(who *identity, cause command.Cause) {
-	now := c.api.core.Now().Lease
-	if until := time.Duration(c.moving.Load()); until > now || who.isMirror() {
-		c.api.core.Detach(cause, c.id)
-		c.api.awaitReturn(c.id, now+c.api.reconnectTime)
-		return
-	}
-	if c.api.backlog.mayHaveGivenUp(now) {
-		c.api.core.Detach(cause, c.id)
-		c.api.awaitReturn(c.id, now+min(giveUpTime, c.api.reconnectTime))
-		return
-	}
-	// The Go SDK keeps its connection until it reaches the other server, however long that takes.
-	wasAsked := c.moving.Load() != 0
-	if wasAsked || c.mayReconnect(now) {
-		c.api.core.Detach(cause, c.id)
-		c.api.awaitReturn(c.id, now+redoTime)
-		return
-	}
-	c.api.core.Close(cause, c.id)
-}
-
-// isMirror reports whether the client is `rollcall mirror`.
-func (who *identity) isMirror() bool {
-	_, hasLabel := who.labels.Get("app_" + opsv1.MirrorLabel)
-	return hasLabel
 }
 
 // hasLeft reports whether the client has left.
@@ -205,13 +183,13 @@ func (c *client) checkSilence(now command.Instant) {
 		// client's stream is the only sign.
 		c.evict("the client closed its gRPC stream on a shared proxy connection")
 	case silence < cfg.ProbeAfter:
-		c.probed = 0
-	case c.probed == 0:
-		c.probed = max(now.Lease-c.api.Excused(), 1)
+		c.probedAt = time.Time{}
+	case c.probedAt.IsZero():
+		c.probedAt = time.Now()
 		if !c.send(&serverRequest{kind: grpcv2.ClientDetection, write: grpcv2.AppendClientDetection, timeout: cfg.ProbeTimeout}) {
 			c.timeOut("the client sent nothing for " + cfg.ProbeAfter.String() + " and could not be probed")
 		}
-	case now.Lease-c.api.Excused()-c.probed >= cfg.ProbeTimeout:
+	case c.api.waits.WaitedHere(c.probedAt) >= cfg.ProbeTimeout && !c.api.host.Paused():
 		c.timeOut("no answer to a probe for " + cfg.ProbeTimeout.String())
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 )
 
 // Config sets how long clients may be silent.
@@ -43,7 +45,7 @@ func (c Config) Validate() error {
 
 const (
 	// tick is how often silent clients and unanswered requests are checked.
-	tick = time.Second
+	tick = reconnect.Tick
 	// ackTimeout is how long a client may take to acknowledge a push. Source: Nacos
 	// PushConstants.DEFAULT_PUSH_TASK_TIMEOUT.
 	ackTimeout = 5 * time.Second

@@ -3,10 +3,10 @@ package grpcapi
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -47,10 +47,6 @@ func (a *API) Away(before []registry.ClientID) []registry.ClientID {
 	return away
 }
 
-// redoTime is how long the SDKs for Java and Rust may take to register again after they
-// reconnect. They check every 3 s whether that is needed.
-const redoTime = 5 * time.Second
-
 // mayRegisterAgain reports whether c may be a client that has reconnected, but has yet to
 // register its instances again.
 func (c *client) mayRegisterAgain(now command.Instant) bool {
@@ -65,7 +61,7 @@ func (c *client) mayRegisterAgain(now command.Instant) bool {
 	case "rollcall-go", "go":
 		return false // they register as soon as they are connected
 	case "java", "rust":
-		if now.Lease-c.since.Lease >= redoTime {
+		if now.Lease-c.since.Lease >= reconnect.RedoTime("java") { // Rust checks as often, once it is connected
 			return false
 		}
 	}

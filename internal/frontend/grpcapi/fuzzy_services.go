@@ -49,6 +49,9 @@ func (a *API) serviceExists(r auth.Resource) bool {
 // Emit implements registry.Sink. It notes services that may have got their first instance
 // or lost their last one.
 func (a *API) Emit(e *registry.Event) {
+	if e.Kind == registry.OwnerAdded && e.Owner.Kind == registry.OwnerConnection {
+		a.waits.NoteReturn()
+	}
 	if e.Kind == registry.InstanceRegistered || e.Kind == registry.InstanceRemoved {
 		a.fuzzies.note(serviceResource(e.Service))
 	}

@@ -112,6 +112,7 @@ func TestFuzzyWatch(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 		provider.session.Closed(false)
+		time.Sleep(verdictTime)
 		got := s.tell()
 		slices.Sort(got)
 		if len(got) != 13 || got[0] != "DELETE_SERVICE public@@g@@s00" || got[12] != "DELETE_SERVICE public@@g@@s99" {

@@ -9,14 +9,12 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
-	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // A client that is asked to go to another server closes its connection and registers its
-// instances there. Until then they stay listed, for [Parts.ReconnectTime] at most, so that
+// instances there. Until then they stay listed, for [Deps.ReconnectTime] at most, so that
 // nobody sees a gap.
 
 // Reset asks a client to reconnect to the server at redirect, host:port, or to any other
@@ -57,43 +55,6 @@ func (c *client) askToMove(ctx context.Context, redirect string) (silent bool) {
 	case <-ctx.Done():
 		return false
 	}
-}
-
-// awaitReturn keeps the instances of a client that has left for another server until a
-// time on the lease clock.
-func (a *API) awaitReturn(id registry.ClientID, until time.Duration) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.away[id] = until - a.Excused()
-}
-
-// endWaits removes the instances of clients that have not come back in time.
-func (a *API) endWaits(now command.Instant) {
-	var late []registry.ClientID
-	a.mu.Lock()
-	for id, until := range a.away {
-		if now.Lease-a.Excused() >= until {
-			late = append(late, id)
-			delete(a.away, id)
-		}
-	}
-	a.mu.Unlock()
-	cause := command.Cause{Kind: command.CauseDisconnect, API: "grpc"}.Because(
-		phrase.New("client-not-back", "the client did not reconnect in time"))
-	for _, id := range late {
-		a.core.Close(cause, id)
-	}
-}
-
-// A Java client whose server hangs may queue several attempts to reconnect, and then gives up a
-// new, working connection for yet another one. So the instances of its new connections that end
-// within unsettledFor after the loss of a member stay for [redoTime].
-const unsettledFor = time.Minute
-
-// mayReconnect reports whether a client whose connection has ended is likely to register its
-// instances again with a new one.
-func (c *client) mayReconnect(now time.Duration) bool {
-	return now-c.since.Lease < unsettledFor && c.isJava() && c.api.core.LostMemberWithin(unsettledFor)
 }
 
 // Count returns the number of [API.Connections].

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -233,7 +234,7 @@ func TestInstancesStayWhileTheirClientMovesLate(t *testing.T) {
 			c.call(grpcv2.HealthCheck, "{}")
 		}
 		c.session.Closed(false)
-		time.Sleep(redoTime - time.Second)
+		time.Sleep(reconnect.RedoTime("java") - time.Second)
 		if r.listed() != "1" {
 			t.Error("the instance was removed before its client could register again")
 		}

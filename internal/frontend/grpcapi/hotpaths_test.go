@@ -38,6 +38,7 @@ func (asleep) End(grpcconn.Status) {}
 // idler is a transport connection that does nothing by itself.
 type idler struct{}
 
+func (i idler) Via() netip.Addr     { return i.Peer().Addr() }
 func (idler) Peer() netip.AddrPort  { return netip.MustParseAddrPort("10.0.0.7:50001") }
 func (idler) Local() netip.AddrPort { return netip.MustParseAddrPort("10.9.9.9:8848") }
 func (idler) Close(grpcconn.Status) {}

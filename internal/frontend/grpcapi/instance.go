@@ -21,6 +21,7 @@ func (x *call) instance() error {
 		x.slot[0] = i
 		return x.publish("register", key, x.slot[:])
 	}, func(key registry.ServiceKey, i *grpcv2.Instance) error {
+		x.client.hasDeregistered.Store(true)
 		if i == nil {
 			return x.client.api.core.Leave(x.ctx, x.cause("deregister"), key, x.client.id)
 		}
@@ -141,6 +142,12 @@ func (x *call) batch() error {
 
 func (x *call) publish(op string, key registry.ServiceKey, instances []registry.Instance) error {
 	_, err := x.client.api.core.Publish(x.ctx, x.cause(op), naming.Slot{Service: key, Client: x.client.id, Instances: instances})
+	switch {
+	case len(instances) == 0:
+		x.client.hasDeregistered.Store(true)
+	case err == nil && x.client.instanceIP.Load() == nil:
+		x.client.instanceIP.Store(new(strings.Clone(registry.CanonicalIP(instances[0].IP))))
+	}
 	return err
 }
 

@@ -224,7 +224,7 @@ func TestClosedConnection(t *testing.T) {
 		time.Sleep(time.Second)
 		seen.take()
 		c.session.Closed(false)
-		time.Sleep(50 * time.Millisecond)
+		time.Sleep(verdictTime + 50*time.Millisecond) // its instance has another address than its peer
 		if got := seen.one(grpcv2.NotifySubscriber); got.ports() != "" {
 			t.Errorf("subscribers got %v", got)
 		}

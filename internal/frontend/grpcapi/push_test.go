@@ -74,7 +74,7 @@ func TestSubscribeAgain(t *testing.T) {
 			t.Errorf("subscribers %+v", got)
 		}
 		other.session.Closed(false)
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(verdictTime + 10*time.Millisecond)
 		if got := s.one(grpcv2.NotifySubscriber); got.ports() != "" || !strings.Contains(got.text, `"clusters":"b"`) {
 			t.Errorf("got %v", got)
 		}

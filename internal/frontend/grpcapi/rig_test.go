@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/json"
@@ -21,6 +22,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
@@ -32,6 +34,9 @@ func (c bubbleClock) Now() command.Instant {
 	now := time.Now()
 	return command.Instant{Wall: now.UnixMilli(), Lease: now.Sub(c.start)}
 }
+
+func (bubbleClock) Paused() bool       { return false }
+func (bubbleClock) IsOverloaded() bool { return false }
 
 // history records the events of a store and of pushes.
 type history struct {
@@ -136,6 +141,7 @@ func newRig(t testing.TB, change ...func(*Deps)) *rig {
 		Configs: r.configs,
 		Core:    core, Encoder: naming.NewEncoder(1<<20, r.store.HasSubscribers), Later: pusher.Schedule, Observer: r.observed, History: r.history,
 		Ready: func() error { return r.notReady }, ReconnectTime: 45 * time.Second, Log: log,
+		Waits: new(reconnect.Clock), Host: clock,
 	}
 	for _, f := range change {
 		f(&deps)
@@ -164,6 +170,7 @@ type connection struct {
 	r       *rig
 	session grpcconn.Session
 	peer    netip.AddrPort
+	via     netip.Addr // of a proxy that sends a PROXY header
 	mu      sync.Mutex
 	closed  *grpcconn.Status // by the server
 	// unwritten holds the Written functions of responses while holdBack is set; see write.
@@ -172,6 +179,7 @@ type connection struct {
 }
 
 func (c *connection) Peer() netip.AddrPort           { return c.peer }
+func (c *connection) Via() netip.Addr                { return cmp.Or(c.via, c.peer.Addr()) }
 func (c *connection) Certificate() *x509.Certificate { return nil }
 func (c *connection) Local() netip.AddrPort          { return netip.MustParseAddrPort("10.9.9.9:8848") }
 

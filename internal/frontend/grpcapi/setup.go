@@ -154,6 +154,7 @@ func (c *client) register(who *identity) bool {
 		c.api.core.Open(c.id)
 	}
 	c.identity.Store(who)
+	c.api.proxies.add(c)
 	return true
 }
 

@@ -10,7 +10,7 @@ import (
 // Config configures the detection of failed instances. Start from [DefaultConfig]. The
 // settings for expiry and the brake are in package registry.
 type Config struct {
-	PauseGrace time.Duration `config:"health.pause-grace" scope:"member" help:"How long to suspend expiry after the server process has frozen for more than a second. This gives clients time to send a heartbeat. Between 0 and 10m."`
+	PauseGrace time.Duration `config:"health.pause-grace" scope:"member" help:"How long to suspend expiry after the server process has frozen for more than a second. This gives clients time to send a heartbeat. After a shorter pause, expiry is suspended for as long as the pause. Between 0 and 10m."`
 
 	ProbeConcurrency int            `config:"health.probe-concurrency" scope:"member" help:"Maximum number of probes of persistent instances at the same time. Each needs a file descriptor. Between 1 and 4096."`
 	ProbeRate        int            `config:"health.probe-rate" scope:"member" help:"Maximum number of probes that start in a second. At this limit, each persistent instance is probed less often. Between 1 and 100000."`

@@ -32,6 +32,8 @@ var ErrNoLeader = errors.New("the cluster has no leader")
 type Expirer struct {
 	// BeforeTick, if set before Run, is called before each tick. Simulations block it for a pause.
 	BeforeTick func()
+	// Postpone, if set before Run, reports whether heartbeats may be late because of the server. Nothing expires meanwhile.
+	Postpone func() bool
 
 	expire  func(context.Context) error
 	timeout time.Duration
@@ -73,7 +75,9 @@ func (e *Expirer) Run(ctx context.Context) error {
 			if e.BeforeTick != nil {
 				e.BeforeTick()
 			}
-			e.tick(ctx)
+			if e.Postpone == nil || !e.Postpone() {
+				e.tick(ctx)
+			}
 		}
 	}
 }

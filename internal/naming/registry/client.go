@@ -26,6 +26,8 @@ type client struct {
 	// detached is set if the connection ended with a restart or a hand-over (see [DetachClient]),
 	// and its instances wait for the client to reconnect.
 	detached atomic.Bool
+	// lastHeard is the last sign of life of a detached connection. Only [Committed] uses it.
+	lastHeard Tick
 	// publishing is held while a [Publish] runs. It is taken before all other locks.
 	publishing sync.Mutex
 
@@ -126,10 +128,10 @@ func (cs *clients) lockOpen(id ClientID) *client {
 // addRecord records that the connection owns r, whose latest registration is its own. The
 // caller holds the locks of the shard and of the connection.
 func (c *client) addRecord(r *record) {
-	if r.top.number != 0 {
+	if r.top.place != 0 {
 		return // it has been added
 	}
-	r.top.number = c.records.add(r)
+	r.top.place = c.records.add(r)
 	if c.first == nil {
 		c.first = r.svc
 	}

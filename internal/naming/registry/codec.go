@@ -51,11 +51,13 @@ var logCommands = command.Table[Command]{
 }
 
 // CommandNames returns the names of all commands that [DecodeCommand] knows.
-func CommandNames() []string { return append(logCommands.Names(), EntriesName) }
+func CommandNames() []string { return append(logCommands.Names(), EntriesName, DatedName) }
 
 // CommandName returns the name of an encoded command, or "" if data is none.
 func CommandName(data []byte) string {
 	switch {
+	case len(data) > 0 && data[0] == datePrefix:
+		return DatedName
 	case len(data) > 0 && data[0] == entriesPrefix:
 		return EntriesName
 	case len(data) > 0 && data[0] == compactRegister:
@@ -86,8 +88,8 @@ const (
 	behindName = `","body":`
 )
 
-// EncodeCommand returns the stored form of a durable command: one JSON object, after a byte for [EntriesName]. It fails
-// for local commands.
+// EncodeCommand returns the stored form of a durable command: one JSON object, after the prefixes of [DatedName] and
+// [EntriesName]. It fails for local commands.
 func EncodeCommand(c Command) ([]byte, error) {
 	prefix := appendPrefix(nil, c)
 	if d, ok := c.(*Deregister); ok && d.EndsOverride {
@@ -107,12 +109,32 @@ func EncodeCommand(c Command) ([]byte, error) {
 // DecodeCommand decodes the results of [EncodeCommand] and [EncodeReplicated], including those
 // of earlier versions.
 func DecodeCommand(data []byte) (Command, error) {
+	date, farewell, data, err := cutDate(data)
+	if err != nil {
+		return nil, err
+	}
 	data, withEntries := bytes.CutPrefix(data, []byte{entriesPrefix})
 	c, err := decodeCommand(data)
-	if err == nil && !withEntries && concernsEntries(c) {
-		metaOf(c).withoutEntries = true
+	if err != nil {
+		return nil, err
 	}
-	return c, err
+	if m := metaOf(c); m != nil {
+		m.Date = date
+		m.withoutEntries = !withEntries && concernsEntries(c)
+	}
+	if d, ok := c.(*Deregister); ok {
+		d.Farewell = farewell
+	}
+	return c, nil
+}
+
+// appendPrefix appends what precedes the encoding of a command.
+func appendPrefix(b []byte, c Command) []byte {
+	b = appendDate(b, c)
+	if concernsEntries(c) {
+		return append(b, entriesPrefix)
+	}
+	return b
 }
 
 func decodeCommand(data []byte) (Command, error) {

@@ -15,7 +15,7 @@ type Committed struct {
 	// time, because each entry has the time of its proposal.
 	now        int64
 	sweptAt    int64 // the value of now at the last sweep
-	tombstones map[InstanceRef]tombstone
+	tombstones map[InstanceRef][]tombstone
 	// overridden has the time of the last change of each override. applying is that of the present entry.
 	overridden map[InstanceRef]Tick
 	applying   Tick
@@ -23,7 +23,7 @@ type Committed struct {
 
 // NewCommitted returns the state of an empty log.
 func NewCommitted() *Committed {
-	c := &Committed{tombstones: map[InstanceRef]tombstone{}, overridden: map[InstanceRef]Tick{}}
+	c := &Committed{tombstones: map[InstanceRef][]tombstone{}, overridden: map[InstanceRef]Tick{}}
 	c.store = NewStore(DefaultConfig(), overrideTimes{c})
 	return c
 }
@@ -55,9 +55,15 @@ func (c *Committed) Apply(cmd Command, at int64) (Result, error) {
 	case *ExpireLease:
 		return c.expire(cmd)
 	case *DropOverride:
-		if c.isOverriddenAfter(InstanceRef{cmd.Service, cmd.Target.identity()}, at, cmd.Age) {
+		if c.isOverriddenAfter(InstanceRef{cmd.Service, cmd.Target.identity()}, cmd.Date, at, cmd.Age) {
 			return Result{Outdated: true}, nil
 		}
+	case *DetachClient:
+		return c.detach(cmd, cmd.Meta, at, cmd.Client)
+	case *MemberLost:
+		return c.detach(cmd, cmd.Meta, at, c.ClientsOf(cmd.Run)...)
+	case *CloseClient:
+		c.buryConnection(cmd)
 	case *ChangeInstances:
 		return c.changeInstances(cmd, cmd)
 	case *TakeOut:
@@ -68,59 +74,14 @@ func (c *Committed) Apply(cmd Command, at int64) (Result, error) {
 	return c.store.Apply(cmd)
 }
 
-func (c *Committed) register(cmd *Register, at int64) (Result, error) {
-	key := cmd.RegistrationKey()
-	if key.Kind == OwnerHTTP {
-		if cmd.Changed == 0 {
-			cmd.Changed = TickOf(at - cmd.Age)
-		}
-		if c.isChangedAfter(key.Ref(), cmd.Changed) {
-			return Result{Outdated: true}, nil
-		}
-		delete(c.tombstones, key.Ref())
-	}
-	if err := c.store.Register(cmd); err != nil {
-		return Result{}, err
-	}
-	if key.Kind == OwnerConnection {
-		// A member that was cut off may have removed the instance and told its subscribers, with a revision of its
-		// own. When these subscribers move to another member, they accept only a list with a higher revision.
-		c.service(key.Service).advance(cmd.At.RevisionTime())
-	}
-	cmd.stored = c.ownership(key).base
-	return Result{}, nil
-}
-
-func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
-	ref := cmd.RegistrationKey().Ref()
-	cmd.EndsOverride = cmd.EndsOverride && !c.isOverriddenAfter(ref, at, cmd.Age)
-	if cmd.Owner.Kind == OwnerHTTP {
-		requested := TickOf(at - cmd.Age)
-		if c.isChangedAfter(ref, requested) {
-			if cmd.EndsOverride { // it was meant for the registration that has ended, and not for the later one
-				_, _ = c.store.Apply(cmd.DropOverride()) // never fails
-			}
-			return Result{Outdated: true}, nil
-		}
-		c.tombstones[ref] = tombstone{changed: requested}
-	}
-	result, err := c.store.Apply(cmd)
-	if svc := c.service(cmd.Service); svc != nil && result.Unknown && cmd.Age > 0 {
-		// A member may have listed the registration provisionally. Its subscribers that have moved accept only a list
-		// with a higher revision than the one that they got there.
-		svc.changed(&cmd.Meta)
-	}
-	return result, err
-}
-
 func (c *Committed) expire(cmd *ExpireLease) (Result, error) {
 	key := cmd.RegistrationKey()
 	h := c.ownership(key)
-	if h == nil || h.changed() != cmd.Changed {
+	if h == nil || h.changed != cmd.Changed {
 		return Result{Outdated: true}, nil
 	}
 	if cmd.Remove {
-		c.tombstones[key.Ref()] = tombstone{changed: cmd.Changed, expired: TickOf(c.now)}
+		c.bury(key.Ref(), tombstone{changed: cmd.Changed, expired: TickOf(c.now)})
 	}
 	return c.store.Apply(cmd)
 }
@@ -136,12 +97,6 @@ func (c *Committed) changeInstances(whole Command, cmd *ChangeInstances) (Result
 		cmd.Changes[i].Requires = ""
 	}
 	return result, nil
-}
-
-// isOverriddenAfter reports whether an override was changed after a delayed request. The request was made age
-// milliseconds before at.
-func (c *Committed) isOverriddenAfter(ref InstanceRef, at, age int64) bool {
-	return age > 0 && c.overridden[ref].isLater(TickOf(at-age), TickOf(c.now))
 }
 
 // record returns the record of an instance, or nil.
@@ -183,6 +138,15 @@ func (c *Committed) InstancesOfClient(id ClientID) []InstanceRef {
 		refs = append(refs, InstanceRef{r.svc.key, r.key()})
 	}
 	return refs
+}
+
+// CountInstances returns the number of instances of a connection.
+func (c *Committed) CountInstances(id ClientID) int {
+	owner := c.store.clients.get(id)
+	if owner == nil {
+		return 0
+	}
+	return owner.records.len()
 }
 
 // ClientsOf is like [Store.ClientsOf].

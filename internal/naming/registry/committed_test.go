@@ -60,7 +60,7 @@ func TestTombstonesGoByTime(t *testing.T) {
 		after time.Duration
 		want  int
 	}{{TombstoneTTL - time.Second, 2}, {TombstoneTTL + sweepInterval, 1}, {expiryMemory - time.Second, 1}, {expiryMemory + sweepInterval, 0}} {
-		apply(NewBarrier(w.meta()), 24*time.Hour+step.after)
+		apply(&DetachClient{Meta: w.meta()}, 24*time.Hour+step.after)
 		loaded, _ := reloaded(t, c)
 		if len(c.tombstones) != step.want || !reflect.DeepEqual(loaded.tombstones, c.tombstones) {
 			t.Errorf("after %v the tombstones are %v, and %v in a snapshot; want %d", step.after, c.tombstones, loaded.tombstones, step.want)

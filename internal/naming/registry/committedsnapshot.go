@@ -44,7 +44,7 @@ func (c *Committed) Snapshot() func(io.Writer) error {
 		sortEntries(services)
 		sortEntries(shown)
 		sortEntries(overrides)
-		slices.SortFunc(left, func(a, b entry) int {
+		slices.SortStableFunc(left, func(a, b entry) int {
 			return cmp.Or(a.Left.compare(b.Left.ServiceKey), a.Left.Instance.compare(b.Left.Instance))
 		})
 		registered.sort()
@@ -72,18 +72,21 @@ func (svc *service) shown() *shownEntry {
 func (c *Committed) detachedEntries() (entries []entry) {
 	for id, owner := range c.store.clients.byID {
 		if owner.detached.Load() && owner.records.len() > 0 {
-			entries = append(entries, entry{Detached: &Owner{Kind: OwnerConnection, Client: id, Run: owner.at()}})
+			connection := Owner{Kind: OwnerConnection, Client: id, Run: owner.at()}
+			entries = append(entries, entry{Detached: &detachedEntry{connection, owner.lastHeard}})
 		}
 	}
 	slices.SortFunc(entries, func(a, b entry) int { return cmp.Compare(a.Detached.Client, b.Detached.Client) })
 	return entries
 }
 
-// leftEntries returns the tombstones that have not run out, in no order.
+// leftEntries returns the tombstones that have not run out. Only those of one instance have an order.
 func (c *Committed) leftEntries() (entries []entry) {
-	for ref, t := range c.tombstones {
-		if t.isKept(TickOf(c.now)) {
-			entries = append(entries, entry{Left: &leftEntry{ServiceKey: ref.Service, Instance: ref.Instance, At: t.changed, Expired: t.expired}})
+	for ref := range c.tombstones {
+		for t := range c.tombstonesOf(ref) {
+			entries = append(entries, entry{Left: &leftEntry{
+				ServiceKey: ref.Service, Instance: ref.Instance, At: t.changed, Expired: t.expired, Client: t.client, Farewell: t.farewell,
+			}})
 		}
 	}
 	return entries
@@ -105,7 +108,9 @@ func LoadCommitted(snap *Snapshot) *Committed {
 		case e.Override != nil:
 			c.overridden[InstanceRef{e.Override.ServiceKey, e.Override.Target.identity()}] = e.Override.Changed
 		case e.Left != nil:
-			c.tombstones[InstanceRef{e.Left.ServiceKey, e.Left.Instance}] = tombstone{changed: e.Left.At, expired: e.Left.Expired}
+			ref := InstanceRef{e.Left.ServiceKey, e.Left.Instance}
+			left := tombstone{changed: e.Left.At, expired: e.Left.Expired, client: e.Left.Client, farewell: e.Left.Farewell}
+			c.tombstones[ref] = append(c.tombstones[ref], left)
 		}
 	}
 	return c

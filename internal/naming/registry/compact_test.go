@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"bytes"
 	"net/netip"
 	"reflect"
 	"testing"
@@ -30,7 +31,17 @@ func replicatedChanges() []Command {
 		&Register{Service: key, Instance: Instance{IP: "10.0.0.1", Port: 1, Weight: 1}, Meta: Meta{Cause: command.Cause{From: netip.MustParseAddr("10.0.0.1")}}},
 		&Deregister{Meta: m, Service: key, Owner: connection, Instance: at("10.0.0.1", 1), Age: 5},
 		&Deregister{Service: key, Instance: at("10.0.0.1", 1)},
+		&Register{Meta: Meta{Date: Date{Proposed: wall0, Idle: 3}}, Service: key, Owner: connection, Instance: full},
+		&Deregister{Meta: Meta{Date: Date{Proposed: wall0}}, Service: key, Owner: connection, Instance: at("10.0.0.1", 1), Farewell: FarewellOf(&full)},
 	}
+}
+
+func withoutPrefixes(t *testing.T, data []byte) []byte {
+	_, _, rest, err := cutDate(data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return bytes.TrimPrefix(rest, []byte{entriesPrefix})
 }
 
 func TestReplicatedRoundTrip(t *testing.T) {
@@ -39,7 +50,7 @@ func TestReplicatedRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if first := WithoutEntries(data)[0]; first != compactRegister && first != compactDeregister {
+		if first := withoutPrefixes(t, data)[0]; first != compactRegister && first != compactDeregister {
 			t.Errorf("%+v was encoded as %s", c, data)
 		}
 		metaOf(c).At.Lease = 0
@@ -61,7 +72,7 @@ func TestReplicatedRoundTrip(t *testing.T) {
 func TestReplicatedAsJSON(t *testing.T) {
 	for _, c := range append(durableCommands(), &Register{Instance: Instance{IP: "10.0.0.1", App: "\xff"}}) {
 		data, err := EncodeReplicated(c)
-		if err != nil || WithoutEntries(data)[0] != '{' {
+		if err != nil || withoutPrefixes(t, data)[0] != '{' {
 			t.Errorf("%+v was encoded as %q, %v", c, data, err)
 		}
 	}

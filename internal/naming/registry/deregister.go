@@ -17,8 +17,10 @@ type Deregister struct {
 	Service  ServiceKey  `json:"service"`
 	Owner    Owner       `json:"owner"`
 	Instance InstanceKey `json:"instance"`
-	// Age is the time since the command was proposed to the cluster, in milliseconds.
+	// Age is the time from the request to its proposal in a cluster, in milliseconds.
 	Age int64 `json:"age,omitempty"`
+	// Farewell is set if the command is the request of its connection. Only a command with a [Date] carries it.
+	Farewell Farewell `json:"-"`
 	// EndsOverride also ends the override of the instance, unless the result has KeepsOverride. Overrides are durable, so
 	// only a command of the log may set it. The log has such a command under another name, which v0.4.0 does not know.
 	EndsOverride bool `json:"-"`
@@ -95,7 +97,7 @@ func (sh *shard) rememberDeregistered(c *Deregister, r *record) {
 // release removes an owner, and the instance with its last owner.
 func (s *Store) release(sh *shard, r *record, m Meta, owner Owner) {
 	if h := r.ownershipOf(owner); h.client != nil {
-		h.client.removeRecord(r, h.number)
+		h.client.removeRecord(r, h.place)
 	}
 	r.svc.countOwner(owner.Kind, -1)
 	if owner.Kind == OwnerDurable {

@@ -9,17 +9,8 @@ import "slices"
 type DetachClient struct {
 	Meta
 	Client ClientID `json:"client"`
-}
-
-// NewBarrier returns a command of a cluster that has no effect. A member that has applied it has also applied
-// its own earlier proposals, and all that was committed before. It detaches no connection, because v0.4.0 knows no other
-// command without an effect.
-func NewBarrier(m Meta) Command { return &DetachClient{Meta: m} }
-
-// IsBarrier reports whether a command is from [NewBarrier].
-func IsBarrier(c Command) bool {
-	detach, ok := c.(*DetachClient)
-	return ok && detach.Client == ""
+	// Unhealthy also marks the instances as unhealthy. In a log, only a command with a [Date] may set it.
+	Unhealthy bool `json:"unhealthy,omitempty"`
 }
 
 func (c *DetachClient) apply(s *Store) (Result, error) {
@@ -36,6 +27,9 @@ func (c *DetachClient) apply(s *Store) (Result, error) {
 		s.eachRecord(batch, func(sh *shard, r *record) { s.yieldToSuccessors(sh, r, c.Meta, owner) })
 	}
 	s.EndSubscriptions(c.Client, c.Meta)
+	if c.Unhealthy {
+		return s.Apply(&MarkClientUnhealthy{Meta: c.Meta, Client: c.Client})
+	}
 	return Result{}, nil
 }
 

@@ -64,8 +64,8 @@ func (i *Instance) hasEntry(entry *Instance) bool {
 // SharesEntry reports whether both instances have an entry with the same metadata.
 func (i *Instance) SharesEntry(other *Instance) bool { return other.AnyEntry(i.hasEntry) }
 
-// covers reports whether the instance has all entries of other.
-func (i *Instance) covers(other *Instance) bool {
+// Covers reports whether the instance has all entries of other.
+func (i *Instance) Covers(other *Instance) bool {
 	return !other.AnyEntry(func(entry *Instance) bool { return !i.hasEntry(entry) })
 }
 
@@ -233,7 +233,7 @@ func (r *record) entryStatuses() []EntryStatus {
 // hasOtherEntry reports whether a connected client has registered an entry that i lacks.
 func (r *record) hasOtherEntry(i *Instance) bool {
 	return slices.ContainsFunc(r.ownerships(), func(h ownership) bool {
-		return h.client != nil && !h.isDetached() && !h.base.IsCopy() && !i.covers(h.base)
+		return h.client != nil && !h.isDetached() && !h.base.IsCopy() && !i.Covers(h.base)
 	})
 }
 

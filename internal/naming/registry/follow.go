@@ -47,7 +47,8 @@ func (s *Store) setRegistration(sh *shard, ref InstanceRef, want *Registration, 
 	if r != nil {
 		have = r.ownershipOf(want.Owner)
 	}
-	differs := have == nil || !sameRegistration(have.base, &want.Instance) || have.changed() != 0 && have.changed() != want.Changed
+	isRenewed := have != nil && have.kind == OwnerHTTP && have.changed != 0 && have.changed != want.Changed
+	differs := have == nil || isRenewed || !sameRegistration(have.base, &want.Instance)
 	if differs && want.Owner.Kind.ephemeral() {
 		c := want.Command(ref.Service, m)
 		c.remembered = true
@@ -57,9 +58,7 @@ func (s *Store) setRegistration(sh *shard, ref InstanceRef, want *Registration, 
 	if have == nil {
 		return
 	}
-	if have.kind == OwnerHTTP {
-		have.number = uint32(want.Changed)
-	}
+	have.changed = want.Changed
 	if have.healthy != want.Instance.Healthy {
 		have.healthy = want.Instance.Healthy
 		s.refresh(sh, r, m, "", want.Owner)
@@ -119,9 +118,9 @@ func (s *Store) Announce(ref InstanceRef, m Meta) {
 	s.emitAbsent(sh, InstanceRenewed, ref.Service.Clone(), ref.Instance.clone(), m)
 }
 
-// FollowClient marks a connection as detached if it is so in c.
-func (s *Store) FollowClient(c *Committed, id ClientID) {
+// SetDetached sets whether a connection is detached, and leaves its instances alone.
+func (s *Store) SetDetached(id ClientID, detached bool) {
 	if listed := s.clients.get(id); listed != nil {
-		listed.detached.Store(c.IsDetached(id))
+		listed.detached.Store(detached)
 	}
 }

@@ -277,3 +277,31 @@ func (i *Instance) Lease() (timeout, remove time.Duration) {
 func wantsSerial(m Metadata) bool {
 	return strings.EqualFold(m.getRare(KeyIDGenerator), "snowflake")
 }
+
+// Clone returns a copy of the instance and its entries that shares no memory with it.
+func (i *Instance) Clone() *Instance {
+	var entries []Instance
+	for original := range i.Entries() {
+		entry := *original
+		entry.IP = strings.Clone(entry.IP)
+		entry.Cluster = strings.Clone(entry.Cluster)
+		entry.App = strings.Clone(entry.App)
+		entry.Metadata = Metadata(strings.Clone(string(entry.Metadata)))
+		entry.Rare = rareOf(strings.Clone(entry.OwnID()), entry.Metadata, nil)
+		entry.Healthy = i.Healthy
+		entries = append(entries, entry)
+	}
+	return new(instanceOf(entries))
+}
+
+// SameValues reports whether two registrations of an instance give callers the same entries, apart from health and order.
+func (i *Instance) SameValues(other *Instance) bool {
+	if i == other {
+		return true
+	}
+	return len(i.several()) == len(other.several()) && !i.AnyEntry(func(a *Instance) bool {
+		return !other.AnyEntry(func(b *Instance) bool {
+			return a.Metadata == b.Metadata && a.Weight == b.Weight && a.Enabled == b.Enabled && a.OwnID() == b.OwnID()
+		})
+	})
+}

@@ -50,7 +50,7 @@ func checkStore(t reporter, s *Store) {
 					if h.client.closed {
 						t.Errorf("%s: %v belongs to the closed connection %s", key, r.key(), h.client.id)
 					}
-					if place := int(h.number); place == 0 || place > len(h.client.records.places) || h.client.records.places[place-1] != r {
+					if place := int(h.place); place == 0 || place > len(h.client.records.places) || h.client.records.places[place-1] != r {
 						t.Errorf("%s: the connection %s does not know that it holds %v", key, h.client.id, r.key())
 					}
 				}
@@ -177,14 +177,14 @@ func checkService(t reporter, s *Store, sh *shard, key ServiceKey, svc *service)
 func checkWheel(t reporter, s *Store, sh *shard) {
 	t.Helper()
 	w := &sh.wheel
-	for slot := range w.slots {
+	ticks := map[*record]int64{}
+	for tick := w.at; tick < w.at+wheelSlots; tick++ {
+		slot := tick % wheelSlots
 		for at := &w.slots[slot]; *at != nil; at = &(*at).timer.next {
 			r := *at
-			if r.timer.prev != at || r.timer.tick%wheelSlots != int64(slot) {
+			ticks[r] = tick
+			if r.timer.prev != at {
 				t.Errorf("slot %d: the links of %v are broken", slot, r.key())
-			}
-			if r.timer.tick < w.at || r.timer.tick >= w.at+wheelSlots {
-				t.Errorf("slot %d: %v waits for tick %d at tick %d", slot, r.key(), r.timer.tick, w.at)
 			}
 			if sh.services[r.svc.key] != r.svc || r.svc.find(r.key()) != r {
 				t.Errorf("slot %d: %v was removed from the service", slot, r.key())
@@ -201,8 +201,8 @@ func checkWheel(t reporter, s *Store, sh *shard) {
 					due = min(due, time.Duration(r.lastBeat.Load())+timeout)
 				}
 			}
-			if waits && (r.timer.prev == nil || r.timer.tick > max(int64(due/wheelTick), w.at)) {
-				t.Errorf("%s: %v is due at %v and waits for tick %d", key, r.key(), due, r.timer.tick)
+			if waits && (r.timer.prev == nil || ticks[r] > max(int64(due/wheelTick), w.at)) {
+				t.Errorf("%s: %v is due at %v and waits for tick %d", key, r.key(), due, ticks[r])
 			}
 		}
 	}

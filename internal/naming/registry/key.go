@@ -90,6 +90,9 @@ func (k InstanceKey) compare(o InstanceKey) int {
 	return cmp.Or(strings.Compare(k.IP, o.IP), cmp.Compare(k.Port, o.Port), strings.Compare(k.Cluster, o.Cluster))
 }
 
+// Compare orders the identities of two keys.
+func (k InstanceKey) Compare(o InstanceKey) int { return k.identity().compare(o.identity()) }
+
 // Identity returns k as it is compared: with its canonical address and port.
 func (k InstanceKey) Identity() InstanceKey { return k.identity() }
 

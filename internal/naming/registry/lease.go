@@ -30,7 +30,7 @@ func (c *ExpireLease) apply(s *Store) (Result, error) {
 	}
 	h := r.ownershipOfKind(OwnerHTTP)
 	switch {
-	case h == nil || h.changed() != c.Changed:
+	case h == nil || h.changed != c.Changed:
 	case c.Remove:
 		if len(r.below()) == 0 {
 			sh.rememberExpired(r, c.At.Lease)
@@ -140,7 +140,7 @@ func (s *Store) Expiry(l Lease, at command.Instant, silence time.Duration) *Expi
 	}
 	return &ExpireLease{
 		Meta:    Meta{At: at, Cause: command.Cause{Kind: command.CauseBeatLost, Detail: timeout.String() + " without a beat"}},
-		Service: l.Service, Instance: l.Instance, Changed: h.changed(), Remove: removes,
+		Service: l.Service, Instance: l.Instance, Changed: h.changed, Remove: removes,
 	}
 }
 

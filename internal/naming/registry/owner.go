@@ -34,11 +34,17 @@ func (k OwnerKind) String() string {
 // ClientID names a gRPC connection. It begins with the time of the connection in milliseconds, and an underscore.
 type ClientID string
 
-// isOlderThan reports whether a connection is known to have begun before another one.
-func (id ClientID) isOlderThan(other ClientID) bool {
+// IsOlderThan reports whether a connection is known to have begun before another one.
+func (id ClientID) IsOlderThan(other ClientID) bool {
 	begun, ok := id.begun()
 	otherBegun, otherOK := other.begun()
 	return ok && otherOK && begun < otherBegun
+}
+
+// BeginsAfter reports whether a connection has a time after the given one, in milliseconds.
+func (id ClientID) BeginsAfter(millis int64) bool {
+	begun, ok := id.begun()
+	return ok && begun > millis
 }
 
 func (id ClientID) begun() (millis int64, ok bool) {
@@ -52,11 +58,16 @@ func (id ClientID) Hash() uint64 {
 	if id == "" {
 		return 0
 	}
-	hash := uint64(14695981039346656037) // FNV-1a
-	for i := range len(id) {
-		hash = (hash ^ uint64(id[i])) * 1099511628211
+	return stableHash(string(id)) | 1
+}
+
+// stableHash returns the FNV-1a hash of a text. The log and snapshots contain such hashes.
+func stableHash(text string) uint64 {
+	hash := uint64(14695981039346656037)
+	for i := range len(text) {
+		hash = (hash ^ uint64(text[i])) * 1099511628211
 	}
-	return hash | 1
+	return hash
 }
 
 // Owner keeps an instance alive. Client and Run are set for connections only.

@@ -34,19 +34,9 @@ type ownership struct {
 	client  *client   // the owner's connection; nil for the other kinds of owner
 	kind    OwnerKind
 	healthy bool
-	agent   agent // what an HTTP owner calls itself
-	// number is a [Tick] for an HTTP owner in a cluster: when it registered. For a
-	// connection it is the record's place in client.records. One field serves both, because
-	// it is stored for every instance.
-	number uint32
-}
-
-// changed returns when an HTTP owner in a cluster registered; 0 for other owners.
-func (h *ownership) changed() Tick {
-	if h.kind == OwnerConnection {
-		return 0
-	}
-	return Tick(h.number)
+	agent   agent  // what an HTTP owner calls itself
+	place   uint32 // of the record in client.records
+	changed Tick   // when an ephemeral owner in a cluster registered; 0 if that is not known
 }
 
 func (h *ownership) owner() Owner {
@@ -236,4 +226,15 @@ func (r *record) shareBase(o *Override) {
 	if o == nil && len(r.below()) == 0 {
 		r.top.base = r.inst
 	}
+}
+
+// anyOwner reports whether f is true for a registration of the instance.
+func (r *record) anyOwner(f func(*ownership) bool) bool {
+	below := r.below()
+	for i := range below {
+		if f(&below[i]) {
+			return true
+		}
+	}
+	return f(&r.top)
 }

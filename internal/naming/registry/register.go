@@ -30,13 +30,15 @@ type Register struct {
 	// nothing if the instance was deregistered less than [DeregisteredMemory] ago. Fields
 	// that a beat does not carry are as before the instance expired.
 	FromBeat bool `json:"-"`
-	// Changed is when an HTTP client made the registration, in a cluster. A proposal
-	// has its age in milliseconds instead, until it gets its place in the log.
+	// Changed is when the client made the registration, in a cluster. A proposal has Age instead, until it gets its
+	// place in the log: the milliseconds from the request to the proposal.
 	Changed Tick  `json:"changed,omitempty"`
 	Age     int64 `json:"age,omitempty"`
 	// remembered: the command repeats a registration that a snapshot or another store has. A missing serial number
 	// stays missing, and the other owners stay.
 	remembered bool
+	// staysDetached is true if the log knows that the connection has ended after the registration.
+	staysDetached bool
 	// stored is the instance as another store has it, or nil. Stores share it if they can, to save memory.
 	stored *Instance
 	// wasShared is [record.isShared] before the command. If stored is set, that store has decided it.
@@ -136,7 +138,7 @@ func (s *Store) CompleteBeat(c *Register) bool {
 // kind of the service.
 func (c *Register) register(s *Store, sh *shard) error {
 	key := c.Instance.Key().identity()
-	h := ownership{kind: c.Owner.Kind, healthy: c.Instance.Healthy, number: uint32(c.Changed)}
+	h := ownership{kind: c.Owner.Kind, healthy: c.Instance.Healthy, changed: c.Changed}
 	if h.kind == OwnerHTTP {
 		h.agent = s.agents.number(c.Agent)
 	}
@@ -145,7 +147,6 @@ func (c *Register) register(s *Store, sh *shard) error {
 		if h.client == nil {
 			return clientClosed(c.Owner.Client)
 		}
-		h.number = 0
 		defer h.client.mu.Unlock()
 	}
 	svc := sh.services[c.Service]
@@ -172,10 +173,11 @@ func (c *Register) register(s *Store, sh *shard) error {
 	if c.Provisional || c.remembered {
 		return nil // only a new, final registration replaces other owners
 	}
-	if h.client.at() != (MemberRun{}) {
+	if h.client.at() != (MemberRun{}) && !c.staysDetached {
 		h.client.detached.Store(false) // the client is connected after all
+		h.client.lastHeard = 0
 	}
-	if !h.client.detached.Load() {
+	if !h.client.detached.Load() && c.Cause.Kind != command.CauseRepair {
 		s.replaceDetached(sh, svc.records[i], c.Meta, c.wasShared)
 	}
 	return nil
@@ -228,7 +230,7 @@ func (s *Store) renew(sh *shard, r *record, key InstanceKey, h ownership, c *Reg
 			h.healthy = before.healthy
 		}
 		if h.client != nil && h.client == before.client {
-			h.number = before.number
+			h.place = before.place
 		}
 	} else {
 		r.svc.countOwner(h.kind, 1)
@@ -423,7 +425,7 @@ func (s *Store) refresh(sh *shard, r *record, m Meta, kind EventKind, owner Owne
 	e.Instance = r.inst
 	r.shareBase(over)
 	s.scheduleCheck(sh, r)
-	if same && kind == InstanceUpdated {
+	if same && kind == InstanceUpdated && m.Cause.Kind != command.CauseRepair { // the history has every repair
 		e.Kind = InstanceRenewed
 	}
 	if e.Kind != "" && !(flipped && e.Kind == InstanceRenewed) {

@@ -43,7 +43,7 @@ func (r *Registration) Command(service ServiceKey, m Meta) *Register {
 }
 
 func (h *ownership) registration() Registration {
-	r := Registration{Owner: h.owner(), Instance: *h.base, Changed: h.changed(), stored: h.base}
+	r := Registration{Owner: h.owner(), Instance: *h.base, Changed: h.changed, stored: h.base}
 	r.Instance.Healthy = h.healthy
 	return r
 }
@@ -160,3 +160,7 @@ func (s *Store) ConnectionsOf(service ServiceKey, instance InstanceKey) (owners 
 	}
 	return owners
 }
+
+// Stored returns the instance as the store has it, so that a caller can keep it without a copy. It must not be changed, and
+// its health is not that of the owner.
+func (r *Registration) Stored() *Instance { return r.stored }

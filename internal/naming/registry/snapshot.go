@@ -23,8 +23,8 @@ type entry struct {
 	Shown *shownEntry `json:"shown,omitempty"`
 	// Detached is a connection in a cluster whose instances other connections may take over. Snapshots keep
 	// the name that the first releases have given it.
-	Detached *Owner `json:"away,omitempty"`
-	// Left is a recently ended HTTP registration in a cluster.
+	Detached *detachedEntry `json:"away,omitempty"`
+	// Left is a recently ended registration in a cluster.
 	Left *leftEntry `json:"left,omitempty"`
 }
 
@@ -71,13 +71,20 @@ type shownEntry struct {
 	Revision int64    `json:"revision"`
 }
 
-// leftEntry records when an HTTP client ended its registration.
+type detachedEntry struct {
+	Owner
+	LastHeard Tick `json:"lastHeard,omitempty"`
+}
+
+// leftEntry records when a client ended its registration.
 type leftEntry struct {
 	ServiceKey
 	Instance InstanceKey `json:"instance"`
-	// At and Expired are the fields of a [tombstone].
-	At      Tick `json:"at"`
-	Expired Tick `json:"expired,omitempty"`
+	// The other fields are those of a [tombstone].
+	At      Tick     `json:"at"`
+	Expired Tick     `json:"expired,omitempty"`
+	Client  ClientID `json:"client,omitempty"`
+	Farewell
 }
 
 // healthEntry lists the persistent instances of a service that are unhealthy. Health is
@@ -348,5 +355,5 @@ func (l *lineWriter) registration(key ServiceKey, h *ownership) {
 		_, l.err = l.out.Write(appendInstanceLine(l.out.AvailableBuffer(), key, h))
 		return
 	}
-	l.entry(&entry{Instance: &instanceEntry{ServiceKey: key, Owner: h.owner(), Healthy: h.healthy, Changed: h.changed(), Instance: h.base}})
+	l.entry(&entry{Instance: &instanceEntry{ServiceKey: key, Owner: h.owner(), Healthy: h.healthy, Changed: h.changed, Instance: h.base}})
 }

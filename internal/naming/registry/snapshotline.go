@@ -37,7 +37,7 @@ func appendInstanceLine(b []byte, key ServiceKey, h *ownership) []byte {
 		}
 	}
 	b = appendFlag(b, `},"healthy":`, h.healthy)
-	if changed := h.changed(); changed != 0 {
+	if changed := h.changed; changed != 0 {
 		b = append(b, `,"changed":`...)
 		b = strconv.AppendUint(b, uint64(changed), 10)
 	}

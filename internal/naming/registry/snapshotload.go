@@ -106,7 +106,7 @@ func (s *Store) load(e *entry, m Meta) {
 	case e.Shown != nil:
 		s.loadShown(e.Shown, m)
 	case e.Detached != nil:
-		c := &client{id: e.Detached.Client, run: &e.Detached.Run}
+		c := &client{id: e.Detached.Client, run: &e.Detached.Run, lastHeard: e.Detached.LastHeard}
 		c.detached.Store(true)
 		s.clients.open(c)
 	case e.Override != nil:

@@ -170,6 +170,8 @@ type Meta struct {
 	// increases the revision of the service by one and not to the present time. Otherwise clients
 	// that change to another member would ignore its list, although that has later changes.
 	Provisional bool `json:"-"`
+	// Date is set when a member proposes the command.
+	Date Date `json:"-"`
 	// withoutEntries is set for a command in the form of v0.6.0; see [EntriesName].
 	withoutEntries bool
 }
@@ -192,6 +194,10 @@ type Result struct {
 	// Outdated is true if [Committed] has a later change of the same registration or override, and keeps it.
 	// It is also true if the guard of a [TakeOut] no longer holds.
 	Outdated bool
+	// Late is true if a later change has prevented the command or a part of it.
+	Late bool
+	// HasOthers is true if the effect of a registration or deregistration on [Committed] may depend on other owners.
+	HasOthers bool
 }
 
 // Apply applies a command. An error is an *[command.Error], and the state is then unchanged.

@@ -15,7 +15,7 @@ func (r *record) isShared() bool {
 	}
 	sources := r.sources()
 	first := sources[0].base
-	return slices.ContainsFunc(sources[1:], func(h ownership) bool { return !first.covers(h.base) || !h.base.covers(first) })
+	return slices.ContainsFunc(sources[1:], func(h ownership) bool { return !first.Covers(h.base) || !h.base.Covers(first) })
 }
 
 // replaceDetached lets the latest registration of an instance replace those of detached connections. wasShared is
@@ -36,7 +36,7 @@ func (s *Store) replaceDetached(sh *shard, r *record, m Meta, wasShared bool) {
 // connection is no successor. Neither is an older one, which may be that of a process that has vanished.
 func (s *Store) yieldToSuccessors(sh *shard, r *record, m Meta, owner Owner) {
 	successors := slices.DeleteFunc(r.ownerships(), func(h ownership) bool {
-		return h.of(owner) || h.isDetached() || h.owner().Client.isOlderThan(owner.Client)
+		return h.of(owner) || h.isDetached() || h.owner().Client.IsOlderThan(owner.Client)
 	})
 	switch {
 	case len(successors) == 0 || r.ownershipOf(owner) == nil:
@@ -66,20 +66,48 @@ func (s *Store) releaseEntries(sh *shard, r *record, m Meta, owner Owner, succes
 	}
 }
 
-// Rivals returns the other connections that have registered an entry for the address of i that i lacks. If shared is
-// true, they are different clients, whose entries stay beside i. Otherwise i replaces those that are detached.
-func (s *Store) Rivals(service ServiceKey, i *Instance, client ClientID) (rivals []Owner, shared bool) {
+// Bystanders returns the other connections whose entries stay beside i when a connection registers it, although they
+// may be detached.
+func (s *Store) Bystanders(service ServiceKey, i *Instance, client ClientID) (bystanders []Owner) {
+	s.eachOtherSource(service, i, client, func(h ownership, isShared bool) {
+		if isShared && !i.Covers(h.base) {
+			bystanders = append(bystanders, h.owner())
+		}
+	})
+	return bystanders
+}
+
+// Predecessor is a connection whose instance a registration takes over, if the connection has ended.
+type Predecessor struct {
+	Owner
+	// SharesEntry is true if it has registered an entry with the same metadata.
+	SharesEntry bool
+}
+
+// Predecessors returns the other connections that the client of a connection may have used for i before. Copies have none.
+func (s *Store) Predecessors(service ServiceKey, i *Instance, client ClientID) (predecessors []Predecessor) {
+	s.eachOtherSource(service, i, client, func(h ownership, isShared bool) {
+		sharesEntry := i.SharesEntry(h.base)
+		if (sharesEntry || !isShared) && !i.IsCopy() && !h.base.IsCopy() {
+			predecessors = append(predecessors, Predecessor{h.owner(), sharesEntry})
+		}
+	})
+	return predecessors
+}
+
+// eachOtherSource calls f for the other connections that have entries at the address of i, with [record.isShared].
+func (s *Store) eachOtherSource(service ServiceKey, i *Instance, client ClientID, f func(h ownership, isShared bool)) {
 	sh := s.shard(service)
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
 	r := sh.services[service].find(i.Key().identity())
 	if r == nil || len(r.below()) == 0 && r.top.owner().Client == client {
-		return nil, false
+		return
 	}
+	isShared := r.isShared()
 	for _, h := range r.sources() {
-		if h.client.id != client && !i.covers(h.base) {
-			rivals = append(rivals, h.owner())
+		if h.client.id != client {
+			f(h, isShared)
 		}
 	}
-	return rivals, r.isShared()
 }

@@ -2,7 +2,7 @@ package registry
 
 import "time"
 
-// Tick is a time on the log's own clock, in units of 16 ms. It orders the changes that HTTP clients make of
+// Tick is a time on the log's own clock, in units of 16 ms. It orders the changes that clients make of
 // one instance through different members of a cluster: a delayed change must not replace a later one. 0 means
 // that the time is not known.
 //

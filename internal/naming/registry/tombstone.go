@@ -1,13 +1,11 @@
 package registry
 
 import (
+	"iter"
 	"maps"
+	"slices"
 	"time"
 )
-
-// An HTTP client may use any member, so its changes can reach the log in the wrong order. Each change
-// therefore has a time on the log's clock, and the log ignores a change that is older than the last
-// one. A tombstone keeps that time when the registration has ended.
 
 const (
 	// TombstoneTTL is how long after a change its tombstone makes the log ignore older changes.
@@ -17,12 +15,17 @@ const (
 	expiryMemory = time.Hour
 	// sweepInterval is the time between two deletions of what has run out.
 	sweepInterval = 10 * time.Second
+	// maxTombstones limits the tombstones of the connections of one instance. The oldest go first.
+	maxTombstones = 8
 )
 
-// tombstone records the end of the registration of an HTTP client.
+// tombstone keeps the time of a client's last request when its registration has ended.
 type tombstone struct {
 	changed Tick // when the client last registered or deregistered
-	expired Tick // when the registration expired; 0 if the client has deregistered
+	expired Tick // when the registration of an HTTP client expired; 0 if the client has deregistered
+	// client and farewell are zero for an HTTP client.
+	client   ClientID
+	farewell Farewell
 }
 
 func (t tombstone) isKept(now Tick) bool {
@@ -32,13 +35,48 @@ func (t tombstone) isKept(now Tick) bool {
 	return now == 0 || t.changed.Age(now) <= TombstoneTTL
 }
 
+// tombstonesOf yields the tombstones of an instance that have not run out, oldest first.
+func (c *Committed) tombstonesOf(ref InstanceRef) iter.Seq[tombstone] {
+	return func(yield func(tombstone) bool) {
+		for _, t := range c.tombstones[ref] {
+			if t.isKept(TickOf(c.now)) && !yield(t) {
+				return
+			}
+		}
+	}
+}
+
+// bury adds a tombstone. It replaces that of the same owner and entries.
+func (c *Committed) bury(ref InstanceRef, added tombstone) {
+	list := slices.DeleteFunc(c.tombstones[ref], func(t tombstone) bool {
+		return !t.isKept(TickOf(c.now)) || t.client == added.client && slices.Equal(t.farewell.Entries, added.farewell.Entries)
+	})
+	if len(list) > maxTombstones {
+		oldest := slices.IndexFunc(list, func(t tombstone) bool { return t.client != "" })
+		list = slices.Delete(list, oldest, oldest+1)
+	}
+	c.tombstones[ref] = append(list, added)
+}
+
+// dropTombstones removes some tombstones of an instance.
+func (c *Committed) dropTombstones(ref InstanceRef, drop func(tombstone) bool) {
+	list := slices.DeleteFunc(c.tombstones[ref], drop)
+	if len(list) == 0 {
+		delete(c.tombstones, ref)
+		return
+	}
+	c.tombstones[ref] = list
+}
+
 // LastChange returns when an HTTP client last registered or deregistered an instance; 0 if that is not known.
 func (c *Committed) LastChange(ref InstanceRef) Tick {
 	if h := c.ownership(ref.httpRegistration()); h != nil {
-		return h.changed()
+		return h.changed
 	}
-	if t := c.tombstones[ref]; t.isKept(TickOf(c.now)) {
-		return t.changed
+	for t := range c.tombstonesOf(ref) {
+		if t.client == "" {
+			return t.changed
+		}
 	}
 	return 0
 }
@@ -60,7 +98,9 @@ func (c *Committed) sweep() {
 		return
 	}
 	c.sweptAt = c.now
-	maps.DeleteFunc(c.tombstones, func(_ InstanceRef, t tombstone) bool { return !t.isKept(TickOf(c.now)) })
+	for ref := range c.tombstones {
+		c.dropTombstones(ref, func(t tombstone) bool { return !t.isKept(TickOf(c.now)) })
+	}
 	maps.DeleteFunc(c.overridden, func(ref InstanceRef, _ Tick) bool { return !c.HasOverride(ref) })
 	for i := range c.store.shards { // only expiry and heartbeats read these fields
 		sh := &c.store.shards[i]

@@ -22,19 +22,14 @@ type wheel struct {
 type timer struct {
 	next *record
 	prev **record // what points to the record; nil when it is in no slot
-	tick int64
 }
 
-// schedule makes advance visit r when it is due. A record that is scheduled for an
-// earlier time stays there.
+// schedule makes advance visit r when it is due.
 func (w *wheel) schedule(r *record, due time.Duration) {
 	tick := min(max(int64(due/wheelTick), w.at), w.at+wheelSlots-1)
-	if r.timer.prev != nil && r.timer.tick <= tick {
-		return
-	}
 	w.unschedule(r)
 	slot := &w.slots[tick%wheelSlots]
-	r.timer = timer{next: *slot, prev: slot, tick: tick}
+	r.timer = timer{next: *slot, prev: slot}
 	if r.timer.next != nil {
 		r.timer.next.timer.prev = &r.timer.next
 	}

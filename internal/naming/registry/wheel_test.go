@@ -34,8 +34,9 @@ func TestWheel(t *testing.T) {
 		{749 * time.Millisecond, nil},
 		{750 * time.Millisecond, []string{"c"}}, // the whole tick is visited, possibly early
 		{750 * time.Millisecond, nil},
-		{1000 * time.Millisecond, []string{"a", "b"}}, // scheduling b later did not move it
-		{500 * time.Millisecond, nil},                 // an earlier time has no effect
+		{1000 * time.Millisecond, []string{"a"}},
+		{500 * time.Millisecond, nil}, // an earlier time has no effect
+		{2 * time.Second, []string{"b"}},
 		{63 * time.Second, nil},
 		{64 * time.Second, []string{"d"}}, // visited when the wheel's range ends
 		{10 * time.Hour, nil},

@@ -36,14 +36,11 @@ func (r *State) ApplyPart(cmd registry.Command) (registry.Result, error) {
 // apply applies a command to the committed state, and lets the listed state follow. The caller holds mu, as for
 // all functions below.
 func (r *State) apply(cmd registry.Command, at int64) (registry.Result, error) {
+	r.isVerified = false
 	switch c := cmd.(type) {
 	case *registry.DetachClient:
 		return r.applyToConnections(c, at, c.Meta, c.Client)
 	case *registry.MemberLost:
-		if c.Run != r.self() {
-			ago := max(r.clock.Now().Wall-c.At.Wall, 0) // the log's clock is not known during a replay
-			r.memberLostAt = time.Now().Add(-time.Duration(ago) * time.Millisecond)
-		}
 		return r.applyToConnections(c, at, c.Meta, slices.Concat(r.committed.ClientsOf(c.Run), r.store.ClientsOf(c.Run))...)
 	}
 	result, err := r.committed.Apply(cmd, at)
@@ -64,9 +61,9 @@ func (r *State) follow(cmd registry.Command, result registry.Result, at int64) {
 	}
 	switch c := cmd.(type) {
 	case *registry.Register:
-		r.followRegister(c, at)
+		r.followRegister(c, result, at)
 	case *registry.ExpireLease:
-		r.keepLiveRegistrations(c.RegistrationKey().Ref(), c.Meta)
+		r.keepBeating(c.RegistrationKey().Ref(), c.Meta)
 		r.followInstance(c, c.RegistrationKey().Ref(), c.Meta)
 	case *registry.SetHealth:
 		r.followInstance(c, registry.InstanceRef{Service: c.Service, Instance: c.Instance.Identity()}, c.Meta)
@@ -79,33 +76,32 @@ func (r *State) follow(cmd registry.Command, result registry.Result, at int64) {
 	}
 }
 
-func (r *State) followRegister(c *registry.Register, at int64) {
+func (r *State) followRegister(c *registry.Register, result registry.Result, at int64) {
 	key := c.RegistrationKey()
 	if key.Kind == registry.OwnerHTTP {
 		c.At.Lease = max(c.At.Lease-r.logAge(at), 0) // a member that catches up has not heard from the client
 	}
-	if len(r.provisional.of(key.Ref())) > 0 { // the log takes committed orphans over by itself
-		r.supersede(key, registeredLater, at-c.Age, r.bystanders(c))
+	if c.Date == (registry.Date{}) && len(r.provisional.of(key.Ref())) > 0 {
+		r.supersede(c, at-c.Age)
 	}
 	r.stopKeeping(key, c.Meta)
-	m := c.Meta
-	isWithdrawn := r.isClosed(c.Owner)
-	if isWithdrawn {
-		m.Cause = connectionEnded()
-	}
-	if p := r.provisional.find(key); p != nil && p.wanted == nil {
-		isWithdrawn = true
-		m.Cause = p.meta.Cause
-	}
 	// A withdrawn registration still takes the instance from detached connections. The instance then goes, and m
 	// has the reason.
-	if isWithdrawn {
+	m := c.Meta
+	switch p := r.provisional.find(key); {
+	case p != nil && p.wanted == nil:
+		m.Cause = p.meta.Cause
 		r.overlay(key.Ref(), m)
-	} else {
+	case r.isClosed(c.Owner):
+		m.Cause = connectionEnded()
+		r.overlay(key.Ref(), m)
+	case result.HasOthers && key.Kind != registry.OwnerDurable: // their times have decided about their order and their end
+		r.overlay(key.Ref(), m)
+	default:
 		r.followInstance(c, key.Ref(), m)
 	}
 	if key.Kind == registry.OwnerConnection {
-		r.store.FollowClient(r.committed, key.Client)
+		r.followConnection(key.Client, m)
 	}
 	if r.isOwn(c.Owner) {
 		r.reportEnd(key.Client, registry.Meta{At: r.clock.Now(), Cause: connectionEnded()})
@@ -115,24 +111,24 @@ func (r *State) followRegister(c *registry.Register, at int64) {
 func (r *State) followDeregister(c *registry.Deregister, result registry.Result, at int64) {
 	key := c.RegistrationKey()
 	endsOverride := c.EndsOverride && !result.KeepsOverride
-	bystanders := r.bystanders(c)
 	c.EndsOverride = false
-	switch p := r.provisional.find(key); {
-	case key.Kind == registry.OwnerHTTP && !result.Outdated && c.Age < registry.TombstoneTTL.Milliseconds():
-		r.stopKeeping(key, c.Meta) // the log accepts an older deregistration even if the kept registration is later
-	case key.Kind != registry.OwnerConnection, p != nil && p.wanted == nil:
-	case r.requesting[key] > 0:
-		r.stopKeeping(key, c.Meta)
-	default: // another member may have taken the connection for ended, because it could not reach this one
-		r.keepLiveRegistrations(key.Ref(), c.Meta)
+	if c.Date == (registry.Date{}) {
+		r.supersede(c, at-c.Age)
+		r.announce(c, result)
 	}
 	if !result.Outdated {
-		r.followInstance(c, key.Ref(), c.Meta)
+		if c.Age < registry.TombstoneTTL.Milliseconds() { // the log accepts an older one even if the kept registration is later
+			r.stopKeeping(key, c.Meta)
+		}
+		isVouched := r.vouchedBatch(key) != nil && !r.connections[key.Client].wants.isBusy(key.Service)
+		if !isVouched && r.provisional.find(key) == nil {
+			_, _ = r.store.Apply(c) // never fails
+		}
+		if isVouched || result.HasOthers || len(r.provisional.of(key.Ref())) > 0 {
+			r.overlay(key.Ref(), c.Meta)
+		}
+		r.store.FollowService(r.committed, key.Service, c.Meta)
 	}
-	if result.Unknown && c.Age > 0 { // the committed state has a new revision
-		r.store.Announce(key.Ref(), c.Meta)
-	}
-	r.supersede(key, deregisteredLater, at-c.Age, bystanders)
 	if endsOverride {
 		_, _ = r.store.Apply(c.DropOverride()) // never fails
 	}
@@ -161,8 +157,10 @@ func (r *State) applyToConnections(cmd registry.Command, at int64, m registry.Me
 		instances = append(instances, r.committed.InstancesOfClient(id)...)
 	}
 	result, err := r.committed.Apply(cmd, at)
+	for _, id := range connections {
+		r.overrule(id)
+	}
 	for _, ref := range instances {
-		r.keepLiveRegistrations(ref, m)
 		r.overlay(ref, m)
 	}
 	for _, id := range connections {
@@ -171,18 +169,17 @@ func (r *State) applyToConnections(cmd registry.Command, at int64, m registry.Me
 	return result, err
 }
 
-// overlay lists an instance as the committed state has it, overlaid with its provisional changes.
+// overlay lists an instance as the committed state has it, except where this member knows better from its clients.
 func (r *State) overlay(ref registry.InstanceRef, m registry.Meta) {
 	list := slices.DeleteFunc(r.committed.Registrations(ref), func(have registry.Registration) bool {
 		return r.isClosed(have.Owner) || r.provisional.find(have.Key(ref.Service)) != nil
 	})
+	list = r.vouch(ref, list)
 	for _, p := range r.provisional.of(ref) {
-		switch {
-		case p.wanted == nil:
-		case p.supersededBy != 0:
-			list = append(list, *p.wanted)
-		default:
+		if p.wanted != nil {
 			list = slices.Insert(list, 0, *p.wanted)
+		} else if p.isLeaderless {
+			list = slices.DeleteFunc(list, func(have registry.Registration) bool { return r.mayBeOrphanOf(p, &have) })
 		}
 	}
 	r.store.SetRegistrations(ref, list, m)

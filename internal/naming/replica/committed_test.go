@@ -44,7 +44,8 @@ func snapshotText(t testing.TB, r *State) string {
 }
 
 // expectSnapshotsOfTheLog checks that the snapshot of each member is that of a replay of the same entries. A member
-// without provisional changes must also list the same registrations, apart from those of its closed connections.
+// without provisional changes must also list the same registrations, apart from those of its closed connections and
+// those that wait for a repair.
 func (c *testCluster) expectSnapshotsOfTheLog() {
 	c.t.Helper()
 	for _, m := range c.members {
@@ -59,10 +60,15 @@ func (c *testCluster) expectSnapshotsOfTheLog() {
 	}
 }
 
+func (m *testMember) awaitsRepair(id registry.ClientID) bool {
+	r := m.replica
+	return r.hasClient(id) && (r.doubts[id] != nil || !r.isVerified && len(r.differences(id)) > 0)
+}
+
 func (m *testMember) expectListsCommitted() {
 	describe := func(list []registry.Registration) (text string) {
 		for _, r := range list {
-			if !m.replica.isClosed(r.Owner) {
+			if !m.replica.isClosed(r.Owner) && !m.awaitsRepair(r.Owner.Client) {
 				text += fmt.Sprintln(r.Owner, r.Instance.Metadata, r.Instance.Healthy, r.Changed)
 			}
 		}

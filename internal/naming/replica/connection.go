@@ -4,9 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // connectionState says whether a connection to this member has a client.
@@ -14,35 +13,29 @@ type connectionState uint8
 
 const (
 	inUse connectionState = iota
-	// detached: the connection has ended, and its instances wait for the client to register elsewhere.
+	// detached: the connection has ended, and its instances wait for the client to register again.
 	detached
-	// overdue: it is detached, and its client is not back in time. This member may not have applied the client's new
-	// registrations yet, so the connection is closed in the order of the log; see [Replica.closeOverdue].
-	overdue
+	// closing: it is detached, and its client is not back in time. This member may not have applied the client's new
+	// registrations yet, so the connection is closed in the order of the log.
+	closing
 )
 
 // connection is what the replica knows of the connection of a client.
 type connection struct {
-	state      connectionState
-	detachedAt time.Time // when the state ceased to be inUse
-	// confirmedAt is when its client last changed a registration or answered a probe.
-	confirmedAt time.Time
-	probedAt    time.Time // when the last probe was sent
+	state connectionState
+	// heardAt is when its client last changed a registration or answered a probe.
+	heardAt time.Time
+	// leftAt is the last sign of life of the client of a detached connection. It does not date registrations, because an SDK
+	// may still acknowledge pushes on its former connection while it deregisters on the next one.
+	leftAt time.Time
+	wants  wants
+	// isSilent is true if the client has let a probe time out since heardAt.
+	isSilent bool
+	// isUnhealthy is true if it has been detached for so long that its instances are unhealthy.
+	isUnhealthy bool
 	// isKnownElsewhere is true if other members may have the connection although the committed state lacks it. A
 	// snapshot leaves out the connections that have deregistered all their instances.
 	isKnownElsewhere bool
-	// withheld waits for the members of v0.6.0 to go. Remove in v0.9.0.
-	withheld map[registry.ServiceKey]withheldBatch
-}
-
-func (c *connection) isDetached() bool { return c.state != inUse }
-
-// leave records that the client no longer uses the connection.
-func (c *connection) leave(state connectionState) {
-	if c.state == inUse {
-		c.detachedAt = time.Now()
-	}
-	c.state = state
 }
 
 // Connect records a new connection of a client to this member.
@@ -53,54 +46,73 @@ func (r *Replica) Connect(id registry.ClientID) {
 	r.store.OpenClientAt(id, r.self())
 }
 
-// NoteRequest records that a connection is about to change registrations. It returns an error if the
-// connection is closed.
-func (r *Replica) NoteRequest(id registry.ClientID) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	conn := r.connections[id]
-	if conn == nil || conn.state == overdue {
-		return naming.ConnectionClosed(id)
-	}
-	conn.confirmedAt = time.Now()
-	return nil
-}
-
-// Detach ends the subscriptions of a connection whose client was asked to move to
-// another member, and allows that member to take over its instances.
+// Detach ends the subscriptions of a connection whose client is expected to connect again, and allows the new connection
+// to take over its instances.
 func (r *Replica) Detach(c *registry.DetachClient) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.store.EndSubscriptions(c.Client, c.Meta)
-	if r.hasClient(c.Client) {
-		r.connections[c.Client].leave(detached)
+	conn := r.connections[c.Client]
+	switch {
+	case conn == nil:
+	case conn.state == inUse:
+		r.keepUnrepaired(c.Client)
+		conn.state = detached
+		conn.wants = wants{}
+		conn.leftAt = later(conn.heardAt, time.Now().Add(-time.Duration(c.Date.Idle)*time.Millisecond))
+		r.relist(c.Client, c.Meta)
 		r.reportEnd(c.Client, c.Meta)
+	case c.Unhealthy && conn.state == detached:
+		conn.isUnhealthy = true
+		r.enqueue(c, conn.leftAt)
 	}
 }
 
-// Disconnect removes the registrations and subscriptions of a closed connection: on this member at
-// once, and on the others through the log.
+// keepUnrepaired makes provisional changes of the registrations that wait for a repair when their connection is detached.
+func (r *State) keepUnrepaired(id registry.ClientID) {
+	m := r.repairMeta()
+	conn := r.connections[id]
+	for service, b := range conn.wants.batches {
+		for _, want := range b.instances {
+			key := connectionKey(id, service, want)
+			listed, isListed := r.store.Registration(key)
+			_, isCommitted := r.committed.Registration(key)
+			if isListed && !isCommitted && r.vouchedBatch(key) != nil {
+				r.provisional.put(&provisionalChange{key: key, wanted: &listed, kind: b.kind, takeHealth: true, meta: m, requestedAt: conn.heardAt})
+			}
+		}
+	}
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// Disconnect removes the registrations and subscriptions of a closed connection: on this member at once, and on the
+// others through the log. Those of a detached connection go through the log on this member too.
 func (r *Replica) Disconnect(c *registry.CloseClient) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	conn := r.connections[c.Client]
-	if conn == nil {
+	if conn == nil || conn.state == closing {
 		return
 	}
-	if r.clock.Paused() { // the client has probably given up on this member
-		conn.leave(overdue)
-		r.contact.pausedAt = time.Now()
-	}
 	instances := r.store.ClientInstances(c.Client)
-	if r.stopping || conn.isDetached() && len(instances) > 0 {
-		conn.leave(overdue)
+	if r.stopping || conn.state == detached && len(instances) > 0 {
+		conn.state = closing
 		r.store.EndSubscriptions(c.Client, c.Meta)
+		if !r.stopping {
+			r.enqueue(c, time.Now())
+		}
 		return
 	}
 	r.withdrawAll(c, instances)
 	delete(r.connections, c.Client)
 	if conn.isKnownElsewhere {
-		r.enqueue(&registry.CloseClient{Meta: c.Meta, Client: c.Client})
+		r.enqueue(&registry.CloseClient{Meta: c.Meta, Client: c.Client}, time.Now())
 	} else {
 		r.reportEnd(c.Client, c.Meta)
 	}
@@ -110,17 +122,13 @@ func (r *Replica) Disconnect(c *registry.CloseClient) {
 }
 
 // withdrawAll withdraws the provisional registrations of a closed connection, which has the given instances. The
-// caller holds mu, as for all functions below.
+// caller holds mu, as for all functions below without a lock of their own.
 func (r *State) withdrawAll(c *registry.CloseClient, instances map[registry.ServiceKey][]registry.InstanceKey) {
 	for service, keys := range instances {
 		for _, instance := range keys {
 			key := registry.RegistrationKey{Service: service, Instance: instance, Kind: registry.OwnerConnection, Client: c.Client}
-			switch p := r.provisional.find(key); {
-			case p == nil:
-			case p.kept:
-				r.provisional.remove(p)
-			default:
-				r.withdraw(p.key, c.Meta, p.requestedAt)
+			if p := r.provisional.find(key); p != nil && p.wanted != nil {
+				r.withdraw(p.key, &p.wanted.Instance, c.Meta, p.requestedAt)
 			}
 		}
 	}
@@ -133,9 +141,9 @@ func (r *State) reportEnd(id registry.ClientID, m registry.Meta) {
 	switch {
 	case r.hasClient(id) || !r.committed.HasClient(id):
 	case conn == nil:
-		r.enqueue(&registry.CloseClient{Meta: m, Client: id})
+		r.enqueue(&registry.CloseClient{Meta: m, Client: id}, time.Now())
 	case !r.committed.IsDetached(id):
-		r.enqueue(&registry.DetachClient{Meta: m, Client: id})
+		r.enqueue(&registry.DetachClient{Meta: m, Client: id, Unhealthy: conn.isUnhealthy}, conn.leftAt)
 	}
 }
 
@@ -150,11 +158,11 @@ func (r *State) endConnection(c *registry.CloseClient) {
 	}
 }
 
-// followConnection lets a listed connection follow the committed state. The log does not close the connections
-// that this member has.
+// followConnection lets a listed connection follow the committed state. The log neither closes nor detaches the
+// connections that this member's clients use.
 func (r *State) followConnection(id registry.ClientID, m registry.Meta) {
 	if r.committed.HasClient(id) || r.connections[id] != nil {
-		r.store.FollowClient(r.committed, id)
+		r.store.SetDetached(id, r.committed.IsDetached(id) && !r.hasClient(id))
 		return
 	}
 	if len(r.store.ClientInstances(id)) == 0 { // otherwise [Replica.Adopt] has yet to propose them
@@ -162,21 +170,12 @@ func (r *State) followConnection(id registry.ClientID, m registry.Meta) {
 	}
 }
 
-// closeOverdue proposes to close the overdue connections, once the log has had time to get the new registrations
-// of their clients. Run calls it every second.
-func (r *Replica) closeOverdue() {
-	hasLeader := r.log.HasLeader()
-	isComplete := hasLeader && r.log.IsComplete()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.contact.note(hasLeader, isComplete)
-	if r.stopping || !r.contact.hasSettled() {
-		return
-	}
-	for id, conn := range r.connections {
-		if conn.state == overdue {
-			r.enqueue(&registry.CloseClient{Client: id, Meta: registry.Meta{At: r.clock.Now(), Cause: connectionEnded().Because(
-				phrase.New("client-not-back", "the client did not reconnect in time"))}})
+// relist calls [State.overlay] for each listed instance of a connection.
+func (r *State) relist(id registry.ClientID, m registry.Meta) {
+	m.Provisional = true // other members make no change now
+	for service, instances := range r.store.ClientInstances(id) {
+		for _, instance := range instances {
+			r.overlay(registry.InstanceRef{Service: service, Instance: instance}, m)
 		}
 	}
 }
@@ -200,7 +199,7 @@ func (r *State) isClosed(owner registry.Owner) bool {
 // hasClient reports whether a connection to this member is neither closed nor detached.
 func (r *State) hasClient(id registry.ClientID) bool {
 	conn := r.connections[id]
-	return conn != nil && !conn.isDetached()
+	return conn != nil && conn.state == inUse
 }
 
 // HasClient reports whether a client uses a connection to this member.
@@ -210,10 +209,20 @@ func (r *Replica) HasClient(id registry.ClientID) bool {
 	return r.hasClient(id)
 }
 
-// IsInUse reports whether a client uses a connection to any member. It may ask that member.
-func (r *Replica) IsInUse(ctx context.Context, connection registry.Owner) bool {
-	if connection.Run == r.connectionOwner(connection.Client).Run {
-		return r.HasClient(connection.Client)
+// IsGone reports whether a connection to any member is known to have ended. It may ask that member. The silence of a
+// member proves nothing: the log applies a deregistration to its connections once the leader has detached them.
+func (r *Replica) IsGone(ctx context.Context, connection registry.Owner) bool {
+	if connection.Run == r.self() {
+		return !r.HasClient(connection.Client)
 	}
-	return r.log.HasClient(ctx, connection)
+	if r.store.IsDetached(connection.Client) {
+		return true
+	}
+	hasClient, isKnown := r.log.HasClient(ctx, connection)
+	return !hasClient && (isKnown || r.hasOldMember())
+}
+
+// connectionEnded returns the cause of changes that follow from the end of a connection.
+func connectionEnded() command.Cause {
+	return command.Cause{Kind: command.CauseDisconnect, API: "grpc"}
 }

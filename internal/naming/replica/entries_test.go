@@ -1,9 +1,7 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -51,8 +49,8 @@ func TestEntries(t *testing.T) {
 		"two clients":       {"a has x: x", "b2 has y: x y", "a has z: y z", "b2 closes: z"},
 		"reconnection":      {"a has x y: x y", "a2 has x y: x y", "a detaches: x y", "a2 has x: x"},
 		"one client":        {"a has x y: x y", "a detaches: x y", "a2 has z: z"},
-		"detached neighbor": {"a has x: x", "b has y: x y", "a detaches: x y", "b detaches: x y", "b2 has y: x y", "b2 has z: x z", "b2 leaves: x", "a closes:"},
-		"part of a batch":   {"a has x y: x y", "b has z: x y z", "a detaches: x y z", "a2 has x: y z x", "a2 has w: y z w"},
+		"detached neighbor": {"a has x: x", "b has y: x y", "a detaches: x y", "b detaches: x y", "b2 has y: x y", "b2 has z: x z", "b2 leaves:"},
+		"part of a batch":   {"a has x y: x y", "b has z: x y z", "a detaches: x y z", "a2 has x: z x", "a2 has w: z w"},
 		"named orphan":      {"a has x: x", "b has y: x y", "a detaches: x y", "b detaches: x y", "b2 leaves y: x", "a2 leaves unknown:"},
 		"HTTP":              {"a has x: x", "http beats h: h", "b has y: x y", "http beats h: x y", "a detaches: x y", "b closes: h"},
 		"copies":            {"m copies x y: x y", "a has z: z", "m copies x w: z", "a leaves: x w"},
@@ -101,7 +99,7 @@ func entryStep(t *testing.T, c *rig, client registry.ClientID, verb string, prot
 		c.Open(client)
 		err = c.Leave(t.Context(), testCause, orders, client, batch...)
 	case "detaches":
-		c.Detach(testCause, client)
+		c.Detach(testCause, client, naming.Absence{})
 	case "closes":
 		c.Close(testCause, client)
 	}
@@ -199,7 +197,7 @@ func TestEarlyReconnectionLeavesNoOutdatedEntry(t *testing.T) {
 	withTwoMembers(t, func(t *testing.T, lost, other *testMember, _ registry.InstanceKey) {
 		publishEntries(t, lost.rig(t), "before", entry("old"))
 		other.catchUp()
-		lost.link(false)
+		lost.cluster.members = lost.cluster.members[1:] // it has stopped
 		publishEntries(t, other.rig(t), "after", entry("new"))
 		expectProtocols(t, other.rig(t), "new")
 	})
@@ -210,28 +208,8 @@ func TestProvisionalOrphanOfNeighborStays(t *testing.T) {
 		m.link(false)
 		publishEntries(t, m.rig(t), "a", entry("x"))
 		publishEntries(t, m.rig(t), "b", entry("y"))
-		m.Detach(testCause, "a")
+		m.Detach(testCause, "a", naming.Absence{})
 		publishEntries(t, m.rig(t), "b", entry("z"))
 		expectProtocols(t, m.rig(t), "x z")
-	})
-}
-
-// Remove in v0.9.0, except for the effect of released commands.
-func TestEntriesWithOldMember(t *testing.T) {
-	withTwoMembers(t, func(t *testing.T, m, other *testMember, _ registry.InstanceKey) {
-		m.replica.checkCommand = func(string) error { return errors.New("a member of v0.6.0") }
-		publishEntries(t, m.rig(t), "gone", entry("w"))
-		publishEntries(t, m.rig(t), "a", entry("x"), entry("y"))
-		m.Detach(testCause, "gone")
-		m.cluster.settle()
-		expectProtocols(t, other.rig(t), "y")
-		if slices.ContainsFunc(m.cluster.log, func(e testEntry) bool { return strings.Contains(string(e.command), "entries") }) {
-			t.Error("the log has entries that the old member would drop")
-		}
-		m.replica.checkCommand = nil
-		m.cluster.settle()
-		expectProtocols(t, other.rig(t), "y x")
-		m.installFrom(other)
-		expectProtocols(t, m.rig(t), "y x")
 	})
 }

@@ -138,26 +138,12 @@ func TestLostMemberKeepsUncommittedInstances(t *testing.T) {
 		added := key("10.0.0.2", 2, "DEFAULT")
 		m.connectWith(t, "client", registration(k, generation(1)).Instance)
 		m.linked = false
-		if err := m.replica.Register(t.Context(), m.registerFor("client", added)); err != nil {
-			t.Fatal(err)
-		}
-		m.Detach(testCause, "client")
+		publishEntries(t, m.rig(t), "client", registration(k, generation(1)).Instance, registration(added, generation(1)).Instance)
+		m.Detach(testCause, "client", naming.Absence{})
 		leader.decide(&registry.MemberLost{Meta: leader.meta(testCause), Run: m.run, State: registry.RunLost})
 		m.catchUp()
 		if m.generation(added) != 1 {
 			t.Error("the instance is removed before its client could register it elsewhere")
-		}
-	})
-}
-
-func TestLossOfAMemberIsRemembered(t *testing.T) {
-	withTwoMembers(t, func(t *testing.T, m, leader *testMember, _ registry.InstanceKey) {
-		before := leader.LostMemberWithin(time.Minute)
-		leader.decide(&registry.MemberLost{Meta: leader.meta(testCause), Run: m.run, State: registry.RunDetached})
-		during := leader.LostMemberWithin(time.Minute)
-		time.Sleep(time.Minute)
-		if after := leader.LostMemberWithin(time.Minute); before || !during || after {
-			t.Errorf("LostMemberWithin = %v before the loss, %v after it, and %v a minute later", before, during, after)
 		}
 	})
 }
@@ -183,7 +169,7 @@ func TestKeptRegistrationDoesNotUndoARequest(t *testing.T) {
 			var behind []registry.Command
 			m.cluster.next = func(*testMember) registry.Command { // the request has its place in the log
 				m.applyNext()
-				behind = m.replica.nextProposal(0).commands
+				behind = m.replica.nextProposal().commands
 				return nil
 			}
 			if _, err := m.Publish(t.Context(), testCause, naming.Slot{Service: orders, Client: "client", Instances: instances}); err != nil {

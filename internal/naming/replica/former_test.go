@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -17,8 +18,7 @@ func TestDeregistrationAfterReconnect(t *testing.T) {
 	for _, quorum := range []bool{true, false} {
 		for _, again := range []bool{true, false} {
 			t.Run(fmt.Sprintf("quorum=%v/registered again=%v", quorum, again), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					c := newTestCluster(t, 3)
+				withCluster(t, 3, func(t *testing.T, c *testCluster) {
 					i := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)).Instance
 					c.members[0].connectWith(t, "before", i)
 					c.settle()
@@ -47,8 +47,7 @@ func TestDeregistrationAfterReconnect(t *testing.T) {
 // successor has registered at another member, which may be unreachable.
 func TestDeregistrationSparesOtherClients(t *testing.T) {
 	for _, reachable := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
-			c := newTestCluster(t, 2)
+		withCluster(t, 2, func(t *testing.T, c *testCluster) {
 			k := key("10.0.0.1", 1, "DEFAULT")
 			old := c.members[0]
 			successor := c.members[1]
@@ -94,8 +93,7 @@ func TestLateRegistration(t *testing.T) {
 		}, 2},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := newTestCluster(t, 2)
+			withCluster(t, 2, func(t *testing.T, c *testCluster) {
 				isolated := c.members[0]
 				other := c.members[1]
 				other.registerHTTP(registration(k, generation(1)))
@@ -114,8 +112,7 @@ func TestLateRegistration(t *testing.T) {
 // TestAdoptProposesPersistentHealth checks that the first member passes on the health that it saved
 // as a standalone server, which is not in its log.
 func TestAdoptProposesPersistentHealth(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		first := c.members[0]
 		k := key("10.0.0.1", 1, "DEFAULT")
 		durable := registry.Owner{Kind: registry.OwnerDurable}
@@ -166,7 +163,7 @@ func testReturningMember(t *testing.T, provisional bool, connection string, bySn
 	time.Sleep(5 * time.Second)
 	other.ProposeAll(t.Context(), []registry.Command{&registry.MemberLost{Meta: other.meta(testCause), Run: isolated.run, State: registry.RunDetached}})
 	if connection == "moved" {
-		isolated.Detach(testCause, "before")
+		isolated.Detach(testCause, "before", naming.Absence{})
 	}
 	other.connectWith(t, "after", i)
 	if err := other.Leave(t.Context(), testCause, orders, "after", i); err != nil {

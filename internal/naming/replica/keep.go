@@ -6,22 +6,24 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// The leader decides that an HTTP client has expired, or that a member is lost with all its
-// connections. It may be wrong, because it cannot hear a member that is cut off. A member that still
-// hears the client therefore keeps the registration as a provisional change, and proposes it again.
+// The leader decides that an HTTP client has expired. It may be wrong, because it cannot hear a member that is cut off. A
+// member that still gets heartbeats therefore keeps the registration as a provisional change, and proposes it again.
 
-// keepLiveRegistrations keeps the listed registrations of an instance whose clients this member hears, after the
-// log has decided against them. The caller holds mu, and has not changed the listed state yet.
-func (r *State) keepLiveRegistrations(ref registry.InstanceRef, m registry.Meta) {
-	for _, p := range r.provisional.of(ref) {
+// keepBeating keeps the listed registration of an HTTP client that this member hears, after the log has decided against
+// it. The caller holds mu, and has not changed the listed state yet.
+func (r *State) keepBeating(ref registry.InstanceRef, m registry.Meta) {
+	key := registry.RegistrationKey{Service: ref.Service, Instance: ref.Instance, Kind: registry.OwnerHTTP}
+	if p := r.provisional.find(key); p != nil {
 		r.proposeAgain(p)
+		return
 	}
-	for _, listed := range r.store.Registrations(ref) {
-		key := listed.Key(ref.Service)
-		if r.provisional.find(key) == nil && r.hearsClient(key, &listed) && r.isInDoubt(key, &listed) {
-			r.provisional.put(newKeptChange(key, listed, m))
-			r.notify()
-		}
+	listed, isListed := r.store.Registration(key)
+	committed, isCommitted := r.committed.Registration(key)
+	isExpired := !isCommitted || listed.Instance.Healthy && !committed.Instance.Healthy
+	isLatest := r.committed.LastChange(ref) == listed.Changed // the client may have registered again at another member
+	if isListed && isExpired && isLatest && r.hasRecentBeat(key, &listed.Instance) {
+		r.provisional.put(newKeptChange(key, listed, m))
+		r.notify()
 	}
 }
 
@@ -34,28 +36,19 @@ func (r *State) stopKeeping(key registry.RegistrationKey, m registry.Meta) {
 	}
 }
 
-// hearsClient reports whether this member knows that the client of a listed registration runs. Heartbeats count
-// only for the latest registration: the client may have registered again at another member.
-func (r *State) hearsClient(key registry.RegistrationKey, listed *registry.Registration) bool {
-	if key.Kind == registry.OwnerHTTP {
-		return r.hasRecentBeat(key, &listed.Instance) && r.committed.LastChange(key.Ref()) == listed.Changed
-	}
-	return r.hasClient(key.Client)
-}
-
-// isInDoubt reports whether the log has ended a listed registration, marked it as unhealthy, or lets other
-// connections take it over.
-func (r *State) isInDoubt(key registry.RegistrationKey, listed *registry.Registration) bool {
-	committed, ok := r.committed.Registration(key)
-	return !ok || listed.Instance.Healthy && !committed.Instance.Healthy || r.committed.IsDetached(key.Client)
-}
-
-// hasRecentBeat reports whether this member has received a heartbeat of an instance within its
-// timeout.
-func (r *State) hasRecentBeat(key registry.RegistrationKey, i *registry.Instance) bool {
+// lastBeat returns when this member last heard the HTTP client of a registration; zero if it has not.
+func (r *State) lastBeat(key registry.RegistrationKey) time.Time {
 	state, ok := r.store.LeaseState(registry.Lease{Service: key.Service, Instance: key.Instance})
+	if !ok || state.Heard <= r.restoredAt.Lease {
+		return time.Time{}
+	}
+	return time.Now().Add(-r.clock.Age(state.Heard))
+}
+
+// hasRecentBeat reports whether this member has received a heartbeat of an instance within its timeout.
+func (r *State) hasRecentBeat(key registry.RegistrationKey, i *registry.Instance) bool {
 	timeout, _ := i.Lease()
-	return ok && state.Heard > r.restoredAt.Lease && r.clock.Age(state.Heard) < timeout
+	return time.Since(r.lastBeat(key)) < timeout
 }
 
 // newKeptChange returns a provisional change that keeps a listed registration.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/test/seedtest"
 )
@@ -51,7 +52,7 @@ func (m *testMember) applyNext() {
 
 // proposeNext is like [testMember.work], but does not catch up.
 func (m *testMember) proposeNext() {
-	next := m.replica.nextProposal(0)
+	next := m.replica.nextProposal()
 	m.replica.finishProposal(next, m.ProposeAll(m.cluster.t.Context(), next.commands))
 }
 
@@ -82,7 +83,7 @@ func TestLateCommitKeepsMovedClient(t *testing.T) {
 			s.second.connectWith(s.t, "second", s.instance)
 			time.Sleep(time.Second)
 			s.drain(s.first)
-			s.second.Detach(testCause, "second")
+			s.second.Detach(testCause, "second", naming.Absence{})
 			s.second.proposeNext()
 			s.drain(s.second)
 		},
@@ -144,14 +145,14 @@ func TestLateCommitOfEndedRegistrationHasTrueCause(t *testing.T) {
 // committed and applied at random times.
 func TestRandomMovesKeepInstance(t *testing.T) {
 	kinds := []string{"move", "move", "commit", "commit", "commit", "apply", "apply", "apply", "apply", "propose", "propose", "wait", "wait", "speed", "away"}
-	for seed := range uint64(seedtest.Count(200)) {
-		random := rand.New(rand.NewPCG(seed, 0))
+	for seed := range uint64(seedtest.Count(100)) {
+		var random *rand.Rand
 		var at *testMember // nil between two connections
 		var id registry.ClientID
 		var steps []string
 		move := func(s *moving, m *testMember) {
 			if at != nil {
-				at.Detach(testCause, id)
+				at.Detach(testCause, id, naming.Absence{})
 				at = nil
 				return
 			}
@@ -160,6 +161,9 @@ func TestRandomMovesKeepInstance(t *testing.T) {
 			at.connectWith(s.t, id, s.instance)
 		}
 		withSlowMembers(t, func(s *moving) {
+			random = rand.New(rand.NewPCG(seed, 0))
+			at = nil
+			steps = nil
 			for range 120 {
 				s.expectSnapshotsOfTheLog()
 				m := s.members[random.IntN(len(s.members))]

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"testing"
-	"testing/synctest"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -11,8 +10,7 @@ import (
 // TestChangeReplacesProvisionalOne checks that a provisional change that is proposed late does not
 // undo a later change of the same registration.
 func TestChangeReplacesProvisionalOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		m := c.members[0]
 		k := key("10.0.0.1", 1, "DEFAULT")
 		m.linked = false
@@ -30,13 +28,12 @@ func TestChangeReplacesProvisionalOne(t *testing.T) {
 // TestClosedConnectionIsProposedAtOnce checks that other members do not have to wait for the
 // periodic search for forgotten connections.
 func TestClosedConnectionIsProposedAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		m := c.members[0]
 		k := key("10.0.0.1", 1, "DEFAULT")
 		m.connectWith(t, "client", registration(k, generation(1)).Instance)
 		m.Close(testCause, "client")
-		next := m.replica.nextProposal(0)
+		next := m.replica.nextProposal()
 		m.replica.finishProposal(next, m.ProposeAll(t.Context(), next.commands))
 		c.members[1].catchUp()
 		c.expect(k, 0)

@@ -3,10 +3,10 @@ package replica
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -19,8 +19,7 @@ type moving struct {
 }
 
 func withMovingClient(t *testing.T, test func(*moving)) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 3)
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
 		c.members[2].linked = false
 		test(&moving{
 			testCluster: c, t: t, first: c.members[0], second: c.members[1], isolated: c.members[2],
@@ -33,7 +32,7 @@ func withMovingClient(t *testing.T, test func(*moving)) {
 func (s *moving) pass(m *testMember, id registry.ClientID) {
 	m.connectWith(s.t, id, s.instance)
 	time.Sleep(time.Second)
-	m.Detach(testCause, id)
+	m.Detach(testCause, id, naming.Absence{})
 	m.work()
 }
 
@@ -57,7 +56,7 @@ func (s *moving) catchUpSlowly() {
 	m.linked = true
 	m.slow = true
 	for ; m.applied < len(s.log); m.applied++ {
-		next := m.replica.nextProposal(0)
+		next := m.replica.nextProposal()
 		m.replica.finishProposal(next, m.ProposeAll(s.t.Context(), next.commands))
 		s.expectListed(m, fmt.Sprint("before entry ", m.applied))
 		m.replica.Apply(s.log[m.applied].command, uint64(m.applied+1), s.log[m.applied].at)
@@ -162,7 +161,7 @@ func TestSnapshotDoesNotSupersede(t *testing.T) {
 func TestCommitAfterMoveKeepsInstance(t *testing.T) {
 	withMovingClient(t, func(s *moving) {
 		s.first.Open("first")
-		s.first.Detach(testCause, "first")
+		s.first.Detach(testCause, "first", naming.Absence{})
 		late := &registry.Register{Meta: s.first.meta(testCause), Service: orders, Owner: s.first.replica.connectionOwner("first"), Instance: s.instance}
 		s.second.ProposeAll(s.t.Context(), []registry.Command{late})
 		s.settle()
@@ -170,21 +169,6 @@ func TestCommitAfterMoveKeepsInstance(t *testing.T) {
 		s.first.Close(testCause, "first")
 		s.settle()
 		s.expect(s.instance.Key(), 0)
-	})
-}
-
-// TestMovedClientWaitsForOtherMembers: the time to reconnect ends while no member has a leader. The
-// member with the client's present connection finds the leader last.
-func TestMovedClientWaitsForOtherMembers(t *testing.T) {
-	withMovingClient(t, func(s *moving) {
-		s.pass(s.first, "first")
-		s.first.linked = false
-		s.isolated.connectWith(s.t, "last", s.instance)
-		s.first.Close(testCause, "first")
-		s.first.replica.closeOverdue()
-		time.Sleep(10 * time.Second)
-		s.first.link(true)
-		s.expectListed(s.first, "10 s after the partition")
 	})
 }
 
@@ -200,6 +184,7 @@ func (s *moving) work(seconds int) {
 
 func TestMovedClientThatNeverReturnsIsRemoved(t *testing.T) {
 	withMovingClient(t, func(s *moving) {
+		s.hasOldMember = true // otherwise the member proposes the registration. Remove in v0.9.0.
 		s.pass(s.isolated, "only")
 		s.isolated.linked = true
 		s.second.linked = false
@@ -209,7 +194,7 @@ func TestMovedClientThatNeverReturnsIsRemoved(t *testing.T) {
 			s.t.Error("the registration of a connection that has ended was proposed")
 		}
 		s.settle()
-		s.work(int(proposeTime.Seconds()))
+		s.work(int(moveTime.Seconds()))
 		s.expect(s.instance.Key(), 0)
 	})
 }

@@ -3,12 +3,10 @@ package replica
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // notify wakes Run.
@@ -19,89 +17,59 @@ func (r *State) notify() {
 	}
 }
 
-// Run proposes provisional changes until they are committed. It returns when ctx ends. probe
-// confirms the connections of this member; with nil they need no confirmation.
+// maxProposalTimeout limits how long a proposal waits for its commit.
+const maxProposalTimeout = 16 * time.Second
+
+// Run proposes provisional changes until they are committed, and repairs the log. It returns when ctx ends. With a nil
+// probe, all connected clients count as alive.
 func (r *Replica) Run(ctx context.Context, probe Prober) error {
 	r.probe = probe
 	ticker := time.NewTicker(retryInterval)
 	defer ticker.Stop()
-	var last attempt
+	timeout := retryInterval
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-r.wake:
 		case <-ticker.C:
-			r.closeOverdue()
-			r.proposeWithheld()
+			r.noteCompleteness()
 		}
 		for r.log.HasLeader() && ctx.Err() == nil {
-			next := r.nextProposal(last.commitLatency())
-			r.sendProbes(next.unconfirmed)
+			r.verify()
+			next := r.nextProposal()
+			r.sendProbes(next.probes)
 			if len(next.commands) == 0 {
 				break
 			}
-			last = r.sendProposal(ctx, next, last.nextTimeout())
+			began := time.Now()
+			r.sendProposal(ctx, next, timeout)
+			// With a fixed timeout, a slow log would get the same changes again and again, which would keep it slow.
+			timeout = min(max(2*time.Since(began), retryInterval), maxProposalTimeout)
 		}
-		last.committed = false // its latency must not extend signs of life while Run is idle
 	}
 }
 
-// maxProposalTimeout limits how long a proposal waits for its commit.
-const maxProposalTimeout = 16 * time.Second
-
-// attempt is the outcome of a proposal.
-type attempt struct {
-	took      time.Duration
-	committed bool // all commands were committed, without a loss of the leader or a pause
-}
-
-// nextTimeout returns how long the next proposal waits for its commit. With a fixed timeout, a slow log
-// would get the same changes again and again, which would keep it slow.
-func (a attempt) nextTimeout() time.Duration {
-	return min(max(2*a.took, retryInterval), maxProposalTimeout)
-}
-
-// commitLatency returns how long the commit took, or 0 if there was none.
-func (a attempt) commitLatency() time.Duration {
-	if !a.committed {
-		return 0
-	}
-	return a.took
-}
-
-// sendProposal proposes changes, and waits up to timeout for their commit. It gives up sooner after a
-// partition or a pause, so that the log drops changes that clients may have undone at other members.
-func (r *Replica) sendProposal(ctx context.Context, next proposal, timeout time.Duration) attempt {
-	began := time.Now()
+// sendProposal proposes changes, and waits up to timeout for their commit.
+func (r *Replica) sendProposal(ctx context.Context, next proposal, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
-	var interrupted bool
-	var watching sync.WaitGroup
-	watching.Go(func() {
-		interrupted = r.awaitInterruption(ctx)
-		cancel()
-	})
-	outcomes := r.log.ProposeAll(ctx, next.commands)
-	cancel()
-	watching.Wait()
-	r.finishProposal(next, outcomes)
-	pending := slices.ContainsFunc(outcomes, func(o command.Result) bool { return o.Pending })
-	return attempt{took: time.Since(began), committed: !pending && !interrupted}
+	defer cancel()
+	defer r.abandonOnFault(ctx, cancel)()
+	r.finishProposal(next, r.log.ProposeAll(ctx, next.commands))
 }
 
-// awaitInterruption returns true when this member has lost its leader or has been paused, and false
-// when ctx ends before that.
-func (r *Replica) awaitInterruption(ctx context.Context) bool {
-	for {
-		began := time.Now()
-		running := sleep.For(ctx, retryInterval)
-		if !r.log.HasLeader() || time.Since(began) > retryInterval+confirmedFor {
-			return true
-		}
-		if !running {
-			return false
-		}
+// date returns the date of a command that is proposed now. heardAt is the last sign of life of its client.
+func (r *Replica) date(heardAt time.Time) registry.Date {
+	if r.hasOldMember() {
+		return registry.Date{}
 	}
+	return registry.Date{Proposed: r.log.LogTime(), Idle: time.Since(heardAt).Milliseconds()}
+}
+
+// queuedCommand is a command for which no caller waits.
+type queuedCommand struct {
+	registry.Command
+	heardAt time.Time // when its client made the request, or was last heard
 }
 
 // Propose queues a command for the log and does not wait for it. It drops the command if the queue is full.
@@ -109,88 +77,108 @@ func (r *Replica) Propose(c registry.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.queued) < maxProvisional {
-		r.enqueue(c)
+		r.enqueue(c, time.Now())
 	}
 }
 
 // enqueue queues a command for the log. The caller holds mu.
-func (r *State) enqueue(c registry.Command) {
-	r.queued = append(r.queued, c)
+func (r *State) enqueue(c registry.Command, heardAt time.Time) {
+	r.queued = append(r.queued, queuedCommand{c, heardAt})
 	r.notify()
 }
 
-// proposal is what the replica proposes at once: first some queued commands, then one command for each of some
-// provisional changes.
+// proposal is what the replica proposes at once: some queued commands, then one command for each of some
+// provisional changes, and then repairs.
 type proposal struct {
 	commands []registry.Command
-	queued   int // how many of the commands are from the queue
+	queued   []queuedCommand
 	changes  []*provisionalChange
-	// unconfirmed are the connections that must answer a probe before their registrations are proposed.
-	unconfirmed []registry.ClientID
+	repairs  []repair
+	probes   []registry.ClientID
+	// madeAt and logTime are the time at which it was made, on the member's and the log's clock.
+	madeAt  time.Time
+	logTime int64
 }
 
-// nextProposal takes the commands that are due. commitLatency is that of the previous proposal if it
-// has just been committed, and otherwise 0.
-func (r *Replica) nextProposal(commitLatency time.Duration) (next proposal) {
+// nextProposal takes the commands that are due.
+func (r *Replica) nextProposal() proposal {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	next.queued = min(len(r.queued), maxProposal)
-	next.commands = slices.Clone(r.queued[:next.queued])
-	r.queued = slices.Delete(r.queued, 0, next.queued)
-	r.proposing = next.queued
-	for _, c := range next.commands {
-		if drop, ok := c.(*registry.DropOverride); ok {
-			drop.Age = r.clock.Age(drop.At.Lease).Milliseconds()
-		}
+	next := proposal{madeAt: time.Now(), logTime: r.log.LogTime()}
+	r.proposing = min(len(r.queued), maxProposal)
+	next.queued = slices.Clone(r.queued[:r.proposing])
+	r.queued = slices.Delete(r.queued, 0, r.proposing)
+	for _, q := range next.queued {
+		next.commands = append(next.commands, r.dated(q))
 	}
 	for _, changes := range r.provisional.byInstance {
 		if len(next.commands) >= maxProposal {
-			r.notify()
 			break
 		}
 		for _, p := range changes {
-			if time.Since(p.proposedAt) < retryInterval {
+			conn := r.connections[p.key.Client]
+			isClosing := p.wanted != nil && conn != nil && conn.state == closing
+			if isClosing || time.Since(p.proposedAt) < retryInterval || r.withholdFromOldMembers(p) {
 				continue
 			}
-			c := r.commandFor(p, commitLatency, &next)
-			if c != nil {
-				p.proposedAt = time.Now()
-				p.mayBeInLog = true
-				next.commands = append(next.commands, c)
-				next.changes = append(next.changes, p)
-			}
+			p.proposedAt = time.Now()
+			p.mayBeInLog = true
+			next.commands = append(next.commands, r.commandFor(p))
+			next.changes = append(next.changes, p)
 		}
 	}
+	r.addRepairs(&next)
 	return next
 }
 
-// commandFor returns the command that proposes a provisional change, or nil if the change must wait. The caller
-// holds mu.
-func (r *Replica) commandFor(p *provisionalChange, commitLatency time.Duration, next *proposal) registry.Command {
-	key := p.key
-	age := time.Since(p.requestedAt).Milliseconds()
-	conn := r.connections[key.Client]
-	isOrphan := conn != nil && conn.isDetached()
-	switch {
-	case p.kept && r.requesting[key] > 0: // it would undo the request
-		return nil
-	case p.wanted == nil:
-		owner := registry.Owner{Kind: key.Kind, Client: key.Client}
-		return &registry.Deregister{Meta: p.meta, Service: key.Service, Instance: key.Instance, Owner: owner, Age: age, EndsOverride: p.endsOverride, KeepsValues: p.keepsValues}
-	case isOrphan && p.supersededBy == deregisteredLater: // the connection was detached after that request
-		r.deregisterOrphan(key, conn.confirmedAt)
-		return nil
-	case isOrphan && (p.supersededBy == registeredLater || r.isAbandoned(conn)), r.isStale(p):
-		return registry.NewBarrier(p.meta)
-	case isOrphan, conn != nil && !r.isConfirmed(key.Client, commitLatency, next):
-		return nil
+// dated returns a queued command with its date, if its effect depends on one.
+func (r *Replica) dated(q queuedCommand) registry.Command {
+	date := r.date(q.heardAt)
+	switch c := q.Command.(type) {
+	case *registry.DropOverride:
+		c.Date = date
+		c.Age = time.Since(q.heardAt).Milliseconds()
+	case *registry.DetachClient:
+		c.Date = date
+		c.Unhealthy = c.Unhealthy && date != registry.Date{}
+	case *registry.CloseClient:
+		c.Date = date
 	}
-	c := p.wanted.Command(key.Service, p.meta)
+	return q.Command
+}
+
+// commandFor returns the command that proposes a provisional change. The caller holds mu.
+func (r *Replica) commandFor(p *provisionalChange) registry.Command {
+	key := p.key
+	m := p.meta
+	m.Date = r.date(r.lastHeard(p))
+	age := time.Since(p.requestedAt).Milliseconds()
+	if p.wanted == nil {
+		return &registry.Deregister{
+			Meta: m, Service: key.Service, Instance: key.Instance, Owner: registry.Owner{Kind: key.Kind, Client: key.Client}, Age: age,
+			Farewell: p.farewell, EndsOverride: p.endsOverride, KeepsValues: p.keepsValues,
+		}
+	}
+	c := p.wanted.Command(key.Service, m)
 	c.Kind = p.kind
 	c.TakeHealth = p.takeHealth
 	c.Age = age
 	return c
 }
+
+// lastHeard returns the last sign of life of the client of a provisional change. The caller holds mu.
+func (r *Replica) lastHeard(p *provisionalChange) time.Time {
+	if conn := r.connections[p.key.Client]; conn != nil {
+		return conn.heardAt
+	}
+	if p.key.Kind != registry.OwnerHTTP {
+		return p.requestedAt
+	}
+	return later(p.requestedAt, r.lastBeat(p.key))
+}
+
+// maxClockStep is how far a commit may advance this member's log clock without making its dates doubtful.
+const maxClockStep = 50 * time.Millisecond
 
 // finishProposal ends the provisional changes whose proposals are committed. Queued commands that were not
 // committed return to the queue.
@@ -198,26 +186,29 @@ func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.proposing = 0
-	for i, c := range done.commands[:done.queued] {
+	for i, q := range done.queued {
 		if outcomes[i].Pending {
-			r.queued = append(r.queued, c)
+			r.queued = append(r.queued, q)
 		}
 	}
+	// The log's clock of a member that was down lags until the member has heard from the leader.
+	clockStep := time.Duration(r.log.LogTime()-done.logTime)*time.Millisecond - time.Since(done.madeAt)
 	for i, p := range done.changes {
-		_, isCommitted := r.committed.Registration(p.key)
-		wasBarrier := registry.IsBarrier(done.commands[done.queued+i])
+		outcome := outcomes[len(done.queued)+i]
+		result, _ := outcome.Value.(registry.Result)
 		switch {
-		case outcomes[done.queued+i].Pending:
+		case outcome.Pending:
 		case r.provisional.find(p.key) != p, p.proposedAt.IsZero(): // it was replaced, or must be proposed again
-		case wasBarrier && isCommitted && p.key.Kind == registry.OwnerHTTP: // so propose the stale change itself
-			p.caughtUp = true
+		case result.Late && clockStep > maxClockStep:
 			r.proposeAgain(p)
-		case wasBarrier && p.supersededBy == 0:
-			r.endProvisional(p)
-			// Subscribers that have moved to other members would ignore their lists as older than this member's.
-			r.enqueue(registry.NewRevision(p.key.Ref(), registry.Meta{At: r.clock.Now(), Cause: connectionEnded()}))
 		default:
+			if outcome.Err != nil && r.hasClient(p.key.Client) {
+				r.connections[p.key.Client].wants.refuse(p.key.Service)
+			}
 			r.endProvisional(p)
 		}
+	}
+	for _, batch := range done.repairs {
+		r.finishRepair(batch, outcomes[batch.from:batch.to])
 	}
 }

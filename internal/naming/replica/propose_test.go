@@ -53,8 +53,7 @@ func runWithSlowLog(t *testing.T, m *testMember, delay time.Duration) *slowLog {
 }
 
 func TestSlowLogIsNotFlooded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		log := runWithSlowLog(t, c.members[0], 3*time.Second)
 		time.Sleep(time.Minute)
 		synctest.Wait()
@@ -69,8 +68,7 @@ func TestSlowLogIsNotFlooded(t *testing.T) {
 // TestSlowCommitsDoNotOutdateProbes keeps the log busy with other commands, each of which takes longer
 // than the answer to a probe is valid.
 func TestSlowCommitsDoNotOutdateProbes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		m := c.members[0]
 		m.replica.Propose(&registry.CloseClient{Client: "another"})
 		runWithSlowLog(t, m, 3*time.Second)
@@ -90,7 +88,9 @@ func TestSlowCommitsDoNotOutdateProbes(t *testing.T) {
 // changes. The log sends them again as long as somebody waits for them.
 func TestProposalEndsWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log := runWithSlowLog(t, newTestCluster(t, 1).members[0], time.Hour)
+		c := newTestCluster(t, 1)
+		c.hasOldMember = true // Remove in v0.9.0.
+		log := runWithSlowLog(t, c.members[0], time.Hour)
 		time.Sleep(17500 * time.Millisecond) // the attempt that waits longest has begun
 		if !log.waiting.Load() {
 			t.Fatal("nothing is being proposed")

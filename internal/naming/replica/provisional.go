@@ -20,14 +20,13 @@ type provisionalChange struct {
 	takeHealth   bool
 	endsOverride bool
 	keepsValues  bool
-	// kept is true if no client has requested wanted; see [State.keepLiveRegistrations].
+	farewell     registry.Farewell
+	// isLeaderless is true if the member had no leader at the time of the request; see [State.mayBeOrphanOf].
+	isLeaderless bool
+	// kept is true if no client has requested wanted; see [State.keepBeating].
 	kept bool
 	// mayBeInLog is true if the log has the registration, or a proposal of it has left this member.
-	mayBeInLog bool
-	// supersededBy is a later request of another connection for the same instance.
-	supersededBy laterRequest
-	// caughtUp is true if this member has applied a barrier for the change; see [Replica.isStale].
-	caughtUp    bool
+	mayBeInLog  bool
 	meta        registry.Meta
 	requestedAt time.Time // when the client requested the change
 	proposedAt  time.Time // when the change was last proposed; zero if it is due at once
@@ -85,7 +84,7 @@ func (r *Replica) applyProvisionally(changes []registrationChange, requestedAt t
 	defer r.mu.Unlock()
 	defer r.notify()
 	for _, c := range changes {
-		p := &provisionalChange{key: c.RegistrationKey().Clone(), requestedAt: requestedAt, mayBeInLog: proposed}
+		p := &provisionalChange{key: c.RegistrationKey().Clone(), requestedAt: requestedAt, mayBeInLog: proposed, isLeaderless: !r.log.HasLeader()}
 		if r.provisional.find(p.key) == nil && r.provisional.count+len(r.queued) >= maxProvisional {
 			return command.Refusal(command.Unavailable, "", "",
 				phrase.New("no-leader", "the cluster has no leader, and this member cannot buffer any more changes"))
@@ -95,7 +94,12 @@ func (r *Replica) applyProvisionally(changes []registrationChange, requestedAt t
 			return err
 		}
 		r.addProvisional(p)
-		r.supersedeLocally(p, bystanders)
+		r.discardEarlier(p, bystanders)
+		if p.isLeaderless && p.farewell.Scope != 0 {
+			m := p.meta
+			m.Provisional = true
+			r.overlay(p.key.Ref(), m)
+		}
 	}
 	return nil
 }
@@ -114,6 +118,7 @@ func (r *State) list(c registrationChange, p *provisionalChange) error {
 			return err
 		}
 		listed, _ := r.store.Registration(p.key)
+		listed.Changed = 0 // the log dates it
 		p.wanted = &listed
 		p.meta = c.Meta
 		p.kind = c.Kind
@@ -126,6 +131,7 @@ func (r *State) list(c registrationChange, p *provisionalChange) error {
 		p.meta = c.Meta
 		p.endsOverride = c.EndsOverride && !result.KeepsOverride
 		p.keepsValues = c.KeepsValues
+		p.farewell = c.Farewell
 	}
 	return nil
 }
@@ -141,48 +147,96 @@ func (r *State) addProvisional(p *provisionalChange) {
 	r.provisional.put(p)
 }
 
-// withdraw replaces a registration whose client has gone by a provisional deregistration. The deregistration counts
-// from knownUntil, the last time at which the registration is known to have been wanted. It therefore supersedes
+// withdraw replaces the registration of i, whose client has gone, by a provisional deregistration. The deregistration counts
+// from knownUntil, the last time at which the registration is known to have been wanted. It therefore ends
 // nothing that the client has registered elsewhere since. The caller updates the listed state.
-func (r *State) withdraw(key registry.RegistrationKey, m registry.Meta, knownUntil time.Time) {
-	r.addProvisional(&provisionalChange{key: key, meta: m, requestedAt: knownUntil})
+func (r *State) withdraw(key registry.RegistrationKey, i *registry.Instance, m registry.Meta, knownUntil time.Time) {
+	r.addProvisional(&provisionalChange{key: key, meta: m, requestedAt: knownUntil, farewell: registry.FarewellOf(i)})
 	r.notify()
+}
+
+// mayBeOrphanOf reports whether a provisional deregistration may be about a registration that its client has made earlier at
+// another member. A member without a leader cannot learn whether that connection has ended, so it stops listing the
+// registration until the log has decided.
+func (r *State) mayBeOrphanOf(p *provisionalChange, have *registry.Registration) bool {
+	isElsewhere := have.Owner.Kind == registry.OwnerConnection && !r.isOwn(have.Owner)
+	return isElsewhere && !p.key.Client.IsOlderThan(have.Owner.Client) && p.farewell.Ends(&have.Instance, false)
+}
+
+// bystanders returns the connections of the other clients that share the instance of a request, which replaces none
+// of their registrations. The listed state must not have the request yet.
+func (r *State) bystanders(c registrationChange) []registry.Owner {
+	key := c.RegistrationKey()
+	requested, isKnown := r.store.Registration(key)
+	if register, ok := c.(*registry.Register); ok {
+		requested.Instance = register.Instance
+	} else if !isKnown {
+		return nil
+	}
+	return r.store.Bystanders(key.Service, &requested.Instance, key.Client)
+}
+
+// discardEarlier drops the changes of ended connections that the log cannot know, when a request for the same
+// instance has become the provisional change by. Otherwise they would fill the memory while clients go from member
+// to member.
+func (r *State) discardEarlier(by *provisionalChange, bystanders []registry.Owner) {
+	if !r.hasClient(by.key.Client) {
+		return
+	}
+	for _, p := range r.provisional.of(by.key.Ref()) {
+		if p.key.Kind != registry.OwnerConnection || p.kept || p.mayBeInLog || r.hasClient(p.key.Client) {
+			continue
+		}
+		if p.wanted != nil && slices.Contains(bystanders, p.wanted.Owner) {
+			continue
+		}
+		r.discard(p)
+		r.overlay(p.key.Ref(), r.movedMeta())
+	}
 }
 
 // discard removes a provisional change that a later one makes needless. A deregistration still ends its override.
 func (r *State) discard(p *provisionalChange) {
 	r.provisional.remove(p)
 	if p.endsOverride {
-		r.enqueueDrop(&registry.DropOverride{Meta: p.meta, Service: p.key.Service, Target: p.key.Instance, KeepsValues: p.keepsValues})
+		r.enqueueDrop(&registry.DropOverride{Meta: p.meta, Service: p.key.Service, Target: p.key.Instance, KeepsValues: p.keepsValues}, p.requestedAt)
 	}
 }
 
 // enqueueDrop queues the end of an override, in place of an earlier one. A program that keeps restarting while
 // there is no leader therefore does not fill the queue.
-func (r *State) enqueueDrop(drop *registry.DropOverride) {
-	r.queued = slices.DeleteFunc(r.queued, func(c registry.Command) bool {
-		earlier, ok := c.(*registry.DropOverride)
-		return ok && earlier.Target == drop.Target && earlier.Service == drop.Service && earlier.KeepsValues == drop.KeepsValues && earlier.At.Lease <= drop.At.Lease
+func (r *State) enqueueDrop(drop *registry.DropOverride, requestedAt time.Time) {
+	r.queued = slices.DeleteFunc(r.queued, func(q queuedCommand) bool {
+		earlier, ok := q.Command.(*registry.DropOverride)
+		return ok && earlier.Target == drop.Target && earlier.Service == drop.Service && earlier.KeepsValues == drop.KeepsValues && !q.heardAt.After(requestedAt)
 	})
-	r.enqueue(drop)
+	r.enqueue(drop, requestedAt)
 }
 
 // endProvisional ends a provisional change about which the log has decided. The member then lists the committed
 // state, which differs from the change if the log has a newer one.
 func (r *State) endProvisional(p *provisionalChange) {
 	r.provisional.remove(p)
+	r.isVerified = false
 	m := p.meta
-	_, isCommitted := r.committed.Registration(p.key)
-	switch {
-	case p.supersededBy != 0:
-		m = r.movedMeta()
-	case isCommitted != (p.wanted != nil): // the instance comes or goes, and the request is not the cause of that
-		m.At.Wall = r.clock.Now().Wall
-		m.Cause = command.Cause{Kind: command.CauseOverruled}.Because(
-			phrase.New("overruled", "an unreplicated change on this member was overwritten by the cluster's data"))
-	}
 	m.Provisional = true // other members do not make this change
+	_, isCommitted := r.committed.Registration(p.key)
+	if isCommitted != (p.wanted != nil) { // the instance comes or goes, and the request is not the cause of that
+		m = r.overruledMeta()
+	}
 	r.overlay(p.key.Ref(), m)
+}
+
+// overruledMeta returns the time and the cause of a change with which this member gives way to the log.
+func (r *State) overruledMeta() registry.Meta {
+	return registry.Meta{At: r.clock.Now(), Provisional: true, Cause: command.Cause{Kind: command.CauseOverruled}.Because(
+		phrase.New("overruled", "an unreplicated change on this member was overwritten by the cluster's data"))}
+}
+
+// movedMeta returns the time and the cause of the end of a provisional registration that its client has made again.
+func (r *State) movedMeta() registry.Meta {
+	return registry.Meta{At: r.clock.Now(), Provisional: true, Cause: connectionEnded().Because(
+		phrase.New("client-moved", "the client reconnected and registered the instance again"))}
 }
 
 // proposeAgain makes a provisional change due at once. The result of a proposal that is on its way no longer

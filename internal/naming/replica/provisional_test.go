@@ -40,7 +40,7 @@ func TestQueuedCommandIsPendingUntilItsCommit(t *testing.T) {
 	withTwoMembers(t, func(t *testing.T, m, _ *testMember, _ registry.InstanceKey) {
 		m.replica.Propose(&registry.CloseClient{Client: "client"})
 		queued := m.replica.Pending()
-		next := m.replica.nextProposal(0)
+		next := m.replica.nextProposal()
 		proposed := m.replica.Pending()
 		m.replica.sendProposal(t.Context(), next, time.Second)
 		if committed := m.replica.Pending(); queued != 1 || proposed != 1 || committed != 0 {
@@ -54,7 +54,7 @@ func TestProvisionalChangeIsProposedOncePerInterval(t *testing.T) {
 		m.slow = true
 		m.registerHTTP(registration(k, generation(1)))
 		for i, want := range []int{1, 0, 1, 0} {
-			if got := len(m.replica.nextProposal(0).commands); got != want {
+			if got := len(m.replica.nextProposal().commands); got != want {
 				t.Errorf("proposal %d has %d commands, want %d", i, got, want)
 			}
 			time.Sleep(retryInterval / 2)

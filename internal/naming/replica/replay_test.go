@@ -2,7 +2,6 @@ package replica
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -12,8 +11,7 @@ import (
 // registered over HTTP and expired. The member must neither list it nor propose it again,
 // although it has applied the registration only just now.
 func TestReplayKeepsExpiredInstancesAway(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 1)
+	withCluster(t, 1, func(t *testing.T, c *testCluster) {
 		m := c.members[0]
 		key := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
 		expire := func(port int32) {

@@ -23,8 +23,8 @@ type Log interface {
 	// IsComplete reports whether all members have contact with a leader. It must not block.
 	IsComplete() bool
 	// HasClient asks another member whether a client uses one of its connections, and blocks until the
-	// answer or the end of ctx. It returns false if that member has restarted or does not answer.
-	HasClient(ctx context.Context, connection registry.Owner) bool
+	// answer or the end of ctx. A member that has stopped or restarted is known to have no client.
+	HasClient(ctx context.Context, connection registry.Owner) (hasClient, isKnown bool)
 }
 
 // LogPosition is the part of the log that a [State] needs. Its methods must not block.
@@ -35,11 +35,9 @@ type LogPosition interface {
 	LogTime() int64
 }
 
-// Clock is a [naming.Clock] that notices when the process does not run. Its methods must not block.
+// Clock is a [naming.Clock] that knows when the process did not run. Its methods must not block.
 type Clock interface {
 	naming.Clock
-	// Paused reports whether this member did not run until a moment ago.
-	Paused() bool
 	// Age returns the time since a time of the lease clock, including the pauses of this member.
 	Age(lease time.Duration) time.Duration
 }
@@ -59,18 +57,17 @@ const (
 //  1. A member's committed state depends on the log alone.
 //  2. The member lists that state, except where it knows better from its own clients, and proposes each
 //     difference until the log has decided.
-//  3. A registration whose client has left is listed but never proposed, until a later registration or the end of
-//     its connection replaces it.
+//  3. Each proposal has the time at which the member heard its client, and the log lets the later one win.
 //
 // Use a Replica when the log has been replayed. It is safe for concurrent use.
 //
 // # Terms
 //
 //   - The committed state is a [registry.Committed]. Only [State.Apply] and snapshots change it.
-//   - A provisional change is a difference of rule 2; see provisionalChange.
+//   - A provisional change is one that the member has acknowledged without a commit.
 //   - The listed state is the store that clients read: the committed state, overlaid with the provisional changes.
-//   - A connection is detached if it has ended, but its client is expected to register elsewhere.
-//   - An orphan is a registration of a detached connection.
+//   - A connection is detached if it has ended, but its client is expected to register again.
+//   - A repair proposes again what a connected client has registered, because the log differs.
 //
 // # Example
 //
@@ -90,8 +87,11 @@ type Replica struct {
 	log   Log
 	probe Prober // the argument of Run, whose goroutine alone uses it
 
-	checkCommand func(name string) error // see [New]; for members of v0.6.0. Remove in v0.9.0.
+	// These serve members of v0.7.0. Remove in v0.9.0.
+	checkCommand func(name string) error // see [New]
+	completeAt   time.Time               // since when all members have had a leader; only Run uses it
 
+	repairs        atomic.Int64
 	beatsElsewhere atomic.Bool // see SendBeatsElsewhere
 }
 
@@ -106,20 +106,19 @@ type State struct {
 	committed   *registry.Committed
 	provisional provisionalChanges
 	connections map[registry.ClientID]*connection // to this member, until they are closed
-	// requesting counts the requests of this member's connections that wait for their commit.
-	requesting map[registry.RegistrationKey]int
-	// queued are commands that no caller waits for. They are proposed until they are committed.
-	queued []registry.Command
+	doubts      map[registry.ClientID]*doubt
+	// isVerified is true if nothing has changed since the connections were compared with the log, at verifiedAt.
+	isVerified bool
+	verifiedAt time.Time
+	// queued commands are proposed until they are committed.
+	queued []queuedCommand
 	// proposing is the number of commands that have left the queue and are being proposed.
 	proposing int
 	// restoredAt is when this member last replayed an entry or installed a snapshot.
 	// Heartbeat times up to then come from reading the log, not from clients.
 	restoredAt command.Instant
-	contact    contact
 	// stopping is set by [Replica.Stop].
 	stopping bool
-	// memberLostAt is the time of the latest [registry.MemberLost] about another member.
-	memberLostAt time.Time
 }
 
 // NewState returns a state that lists the given store, which must be empty.
@@ -130,7 +129,7 @@ func NewState(store *registry.Store, clock Clock) *State {
 		wake:        make(chan struct{}, 1),
 		committed:   registry.NewCommitted(),
 		connections: map[registry.ClientID]*connection{},
-		requesting:  map[registry.RegistrationKey]int{},
+		doubts:      map[registry.ClientID]*doubt{},
 	}
 }
 
@@ -159,6 +158,13 @@ func (r *Replica) Pending() int {
 	return r.provisional.count + len(r.queued) + r.proposing
 }
 
+// HasProvisional reports whether this member has acknowledged a change that is not committed yet.
+func (r *Replica) HasProvisional() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.provisional.count > 0
+}
+
 // Stop prepares the shutdown of this member: instances of connections that close from
 // now on stay registered, because their clients reconnect to another member.
 func (r *Replica) Stop() {
@@ -182,11 +188,4 @@ func (r *Replica) RestoredAt() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.restoredAt.Lease
-}
-
-// MemberLostAt returns when the leader last gave up on another member that had clients with instances.
-func (r *Replica) MemberLostAt() time.Time {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.memberLostAt
 }

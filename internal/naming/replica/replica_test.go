@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -41,6 +42,8 @@ type testCluster struct {
 	// that member has applied it; nil for none.
 	next   func(of *testMember) registry.Command
 	replay replay
+	// hasOldMember makes the members behave as beside one of v0.7.0. Remove in v0.9.0.
+	hasOldMember bool
 }
 
 type testEntry struct {
@@ -73,7 +76,7 @@ func newTestCluster(t testing.TB, size int) *testCluster {
 		clock := bubbleClock{c.start}
 		m.store = store
 		m.run = registry.MemberRun{Member: fmt.Sprint("m", n), Epoch: 1}
-		m.replica = New(NewState(store, clock), m, nil)
+		m.replica = New(NewState(store, clock), m, c.checkCommand)
 		m.durable.Log = commandtest.Log(naming.NewStateMachine(store, clock).Apply)
 		deps := naming.MemberDeps{
 			Replica: m.replica, Sync: func(ctx context.Context) error { return m.syncLog(ctx) }, Others: new(memberstest.Cluster).Add(m.run.Member, ""),
@@ -83,6 +86,27 @@ func newTestCluster(t testing.TB, size int) *testCluster {
 		c.members = append(c.members, m)
 	}
 	return c
+}
+
+func (c *testCluster) checkCommand(string) error {
+	if c.hasOldMember {
+		return errors.New("a member is old")
+	}
+	return nil
+}
+
+// withCluster runs a test in virtual time: in a cluster of this release, and in one with an old member.
+func withCluster(t *testing.T, size int, test func(*testing.T, *testCluster)) {
+	t.Helper()
+	for name, hasOldMember := range map[string]bool{"current": false, "old member": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newTestCluster(t, size)
+				c.hasOldMember = hasOldMember
+				test(t, c)
+			})
+		})
+	}
 }
 
 // Emit implements [registry.Sink].
@@ -103,10 +127,14 @@ func (m *testMember) Self() registry.MemberRun { return m.run }
 func (m *testMember) LogTime() int64 { return m.cluster.now() }
 
 // HasClient implements [Log].
-func (m *testMember) HasClient(_ context.Context, connection registry.Owner) bool {
-	return slices.ContainsFunc(m.cluster.members, func(other *testMember) bool {
-		return m.linked && other.linked && other.replica.HasClient(connection.Client)
-	})
+func (m *testMember) HasClient(_ context.Context, connection registry.Owner) (hasClient, isKnown bool) {
+	for _, other := range m.cluster.members {
+		if other.run == connection.Run {
+			isKnown = m.linked && other.linked
+			return isKnown && other.replica.HasClient(connection.Client), isKnown
+		}
+	}
+	return false, true // it has stopped
 }
 
 // ProposeAll implements [Log].
@@ -136,12 +164,15 @@ func (m *testMember) ProposeAll(_ context.Context, commands []registry.Command) 
 }
 
 func (m *testMember) encode(c registry.Command) []byte {
+	if lost, ok := c.(*registry.MemberLost); ok && !m.cluster.hasOldMember {
+		lost.Date.Proposed = m.cluster.now()
+	}
 	data, err := registry.EncodeCommand(c)
 	if err != nil {
 		m.cluster.t.Fatal(err)
 	}
-	if m.replica.hasMemberWithoutEntries() {
-		return registry.WithoutEntries(data)
+	if m.cluster.hasOldMember && registry.CommandName(data) == registry.DatedName {
+		m.cluster.t.Errorf("an old member cannot apply %+v", c)
 	}
 	return data
 }
@@ -161,14 +192,14 @@ func (m *testMember) catchUp() []command.Result {
 
 // work does what [Replica.Run] does every second.
 func (m *testMember) work() {
+	m.replica.noteCompleteness()
 	if !m.linked {
 		return
 	}
 	m.catchUp()
-	m.replica.closeOverdue()
-	m.replica.proposeWithheld()
-	next := m.replica.nextProposal(0)
-	m.replica.sendProbes(next.unconfirmed)
+	m.replica.verify()
+	next := m.replica.nextProposal()
+	m.replica.sendProbes(next.probes)
 	m.replica.finishProposal(next, m.ProposeAll(m.cluster.t.Context(), next.commands))
 }
 
@@ -213,8 +244,7 @@ func (m *testMember) installFrom(source *testMember) {
 // TestSnapshotKeepsLiveInstances: a member that was declared lost learns that only from a
 // snapshot. It must keep the instances whose clients it hears from.
 func TestSnapshotKeepsLiveInstances(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		away := c.members[1]
 		leader := c.members[0]
 		http := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1))
@@ -245,85 +275,17 @@ func TestSnapshotKeepsLiveInstances(t *testing.T) {
 	})
 }
 
-// TestOverdueConnectionsWaitForLeader: they are closed when there is a leader. Until then they must
-// not fill the queue.
-func TestOverdueConnectionsWaitForLeader(t *testing.T) {
-	withTwoMembers(t, func(t *testing.T, m, _ *testMember, k registry.InstanceKey) {
-		m.connectWith(t, "overdue", registration(k, generation(1)).Instance)
-		m.Detach(testCause, "overdue")
-		m.work()
-		m.linked = false
-		m.Close(testCause, "overdue")
-		for range 3 {
-			m.replica.closeOverdue()
-		}
-		if n := m.replica.Pending(); n != 0 {
-			t.Errorf("without a leader, %d commands wait, want none", n)
-		}
-		time.Sleep(rejoinTime)
-		m.link(true)
-		if left := m.store.ClientsOf(m.run); len(left) != 0 {
-			t.Errorf("with a leader, the connections %v are still open", left)
-		}
-	})
-}
-
-// TestPausedMemberKeepsClientsThatMoved: the clients of a member that did not run have gone to
-// another one. It must not remove their instances when it notices that they are gone.
-func TestPausedMemberKeepsClientsThatMoved(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
-		paused := c.members[0]
-		other := c.members[1]
-		instance := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)).Instance
-		paused.connectWith(t, "before", instance)
-		paused.replica.clock = pausedClock{bubbleClock{c.start}}
-		other.connectWith(t, "after", instance)
-		paused.Close(testCause, "before")
-		if got := paused.generation(instance.Key()); got != 1 {
-			t.Errorf("the member lists generation %d, want 1", got)
-		}
-		paused.replica.clock = bubbleClock{c.start}
-		c.settle()
-		c.expect(instance.Key(), 1)
-		other.Close(testCause, "after")
-		c.settle()
-		c.expect(instance.Key(), 0)
-	})
-}
-
-// TestPausedMemberWaitsForClientsThatMove: a Java client closes its old connection at once, but
-// registers over the new one up to three seconds later.
-func TestPausedMemberWaitsForClientsThatMove(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
-		paused := c.members[0]
-		instance := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)).Instance
-		paused.connectWith(t, "before", instance)
-		paused.replica.clock = pausedClock{bubbleClock{c.start}}
-		paused.Close(testCause, "before")
-		paused.replica.clock = bubbleClock{c.start}
-		time.Sleep(3 * time.Second)
-		paused.work()
-		c.members[1].catchUp()
-		c.expect(instance.Key(), 1)
-		c.settle()
-		c.expect(instance.Key(), 0)
-	})
-}
-
 // TestLonelyMemberKeepsClientsThatMoved: a member without a leader asks its clients to go to
 // another one. It cannot see that they have registered there, so it must keep their instances.
 func TestLonelyMemberKeepsClientsThatMoved(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		lonely := c.members[0]
 		other := c.members[1]
 		instance := registration(key("10.0.0.1", 1, "DEFAULT"), generation(1)).Instance
 		lonely.connectWith(t, "before", instance)
 		c.settle()
 		lonely.linked = false
-		lonely.Detach(testCause, "before")
+		lonely.Detach(testCause, "before", naming.Absence{})
 		other.connectWith(t, "after", instance)
 		lonely.Close(testCause, "before")
 		if got := lonely.generation(instance.Key()); got != 1 {
@@ -444,8 +406,7 @@ func (m *testMember) expiryOf(k registry.InstanceKey, remove bool) registry.Comm
 // member that has not heard of the client's latest registration. That must not restore
 // the earlier registration.
 func TestHeartbeatKeepsNewerRegistration(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 3)
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
 		k := key("10.0.0.1", 1, "DEFAULT")
 		old := registration(k, generation(1))
 		latest := registration(k, generation(2))
@@ -471,8 +432,7 @@ func TestHeartbeatKeepsNewerRegistration(t *testing.T) {
 // TestSnapshotEndsOutdatedRegistration: a heartbeat shows that a client lives, but not that
 // this member has its latest registration.
 func TestSnapshotEndsOutdatedRegistration(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		away := c.members[1]
 		leader := c.members[0]
 		k := key("10.0.0.1", 1, "DEFAULT")
@@ -497,8 +457,7 @@ func TestSnapshotEndsOutdatedRegistration(t *testing.T) {
 // TestHeartbeatMemoryIsCopied reuses the memory of a heartbeat that makes an instance
 // healthy again, as the HTTP server does.
 func TestHeartbeatMemoryIsCopied(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 1)
+	withCluster(t, 1, func(t *testing.T, c *testCluster) {
 		m := c.members[0]
 		k := key("10.0.0.1", 1, "DEFAULT")
 		m.registerHTTP(registration(k, generation(1)))
@@ -518,21 +477,20 @@ func TestHeartbeatMemoryIsCopied(t *testing.T) {
 
 // replicaSeeds is the number of random runs of each test with replicas. A fault that is
 // found in a thousand runs only deserves a test of its own.
-const replicaSeeds = 100
+const replicaSeeds = 50
 
 // TestReplicasAgree changes HTTP clients at random members, which randomly lose contact
 // with the leader. In the end, all members must list the latest registration of each.
 func TestReplicasAgree(t *testing.T) {
 	for seed := range uint64(seedtest.Count(replicaSeeds)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { runReplicas(t, seed) })
+			withCluster(t, 3, func(t *testing.T, c *testCluster) { runReplicas(t, c, seed) })
 		})
 	}
 }
 
-func runReplicas(t *testing.T, seed uint64) {
+func runReplicas(t *testing.T, c *testCluster, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
-	c := newTestCluster(t, 3)
 	k := key("10.0.0.1", 1, "DEFAULT")
 	alive := false
 	current := 0
@@ -616,14 +574,13 @@ func runReplicas(t *testing.T, seed uint64) {
 func TestConnectionsAgree(t *testing.T) {
 	for seed := range uint64(seedtest.Count(replicaSeeds)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { runConnections(t, seed) })
+			withCluster(t, 3, func(t *testing.T, c *testCluster) { runConnections(t, c, seed) })
 		})
 	}
 }
 
-func runConnections(t *testing.T, seed uint64) {
+func runConnections(t *testing.T, c *testCluster, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 1))
-	c := newTestCluster(t, 3)
 	k := key("10.0.0.1", 1, "DEFAULT")
 	type connection struct {
 		at *testMember
@@ -659,7 +616,7 @@ func runConnections(t *testing.T, seed uint64) {
 		on := open[n]
 		open = append(open[:n:n], open[n+1:]...)
 		if len(open) > 0 && random.IntN(2) == 0 {
-			on.at.Detach(testCause, on.id)
+			on.at.Detach(testCause, on.id, naming.Absence{})
 			detached = append(detached, on)
 			note("connection %s is detached", on.id)
 			return
@@ -734,8 +691,7 @@ func runConnections(t *testing.T, seed uint64) {
 // TestConnectionsWithoutLeaderLeaveOneChangePerInstance: clients connect, register and go for as long as
 // there is no leader. The log must learn only of the last deregistration of each instance, and once of the end of its drain.
 func TestConnectionsWithoutLeaderLeaveOneChangePerInstance(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		m := c.members[0]
 		publish := func(client registry.ClientID, ports ...int32) {
 			t.Helper()
@@ -781,58 +737,7 @@ func TestConnectionsWithoutLeaderLeaveOneChangePerInstance(t *testing.T) {
 	})
 }
 
-// TestRevisionsWithoutLeader: a subscriber of a member that was cut off moves to another one. It
-// would ignore a list with a lower revision than that of its last one, so the changes that only
-// the first member made must not raise the revision above that of later changes of the others.
-func TestRevisionsWithoutLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
-		isolated := c.members[0]
-		other := c.members[1]
-		publish := func(m *testMember, client registry.ClientID, port int32) {
-			t.Helper()
-			m.Open(client)
-			slot := naming.Slot{Service: orders, Client: client, Instances: []registry.Instance{registration(key("10.0.0.1", port, "DEFAULT"), generation(1)).Instance}}
-			if _, err := m.Publish(t.Context(), testCause, slot); err != nil {
-				t.Fatal(err)
-			}
-		}
-		revision := func(m *testMember) int64 { return m.store.View(orders).Revision }
-		publish(isolated, "provider", 1)
-		publish(isolated, "steady", 2)
-		other.catchUp()
-		isolated.link(false)
-		time.Sleep(3 * time.Second)
-		publish(other, "provider again", 1)
-		time.Sleep(17 * time.Second)
-		isolated.Close(testCause, "provider") // its connection has timed out
-		if shown, next := revision(isolated), revision(other); shown >= next {
-			t.Errorf("the member that was cut off shows revision %d, the other one %d", shown, next)
-		}
-
-		time.Sleep(time.Second)
-		c.settle()
-		c.expect(key("10.0.0.1", 1, "DEFAULT"), 1)
-		if a, b := revision(isolated), revision(other); a < b {
-			t.Errorf("after the partition, the revision is %d, and that of the other member %d", a, b)
-		}
-		before := revision(isolated)
-		publish(other, "new", 3)
-		isolated.catchUp()
-		if a, b := revision(isolated), revision(other); a != b || a <= before {
-			t.Errorf("after another change, the revisions are %d and %d, want one above %d", a, b, before)
-		}
-	})
-}
-
-func (bubbleClock) Paused() bool { return false }
-
 func (c bubbleClock) Age(lease time.Duration) time.Duration { return c.Now().Lease - lease }
-
-// pausedClock is the clock of a member that has just woken up.
-type pausedClock struct{ bubbleClock }
-
-func (pausedClock) Paused() bool { return true }
 
 // clusterLog is the [naming.Log] of a member, for tests whose durable commands must reach the others.
 type clusterLog struct{ *testMember }

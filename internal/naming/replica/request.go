@@ -14,98 +14,82 @@ type registrationChange interface {
 	RegistrationKey() registry.RegistrationKey
 }
 
-// change applies the registrations and deregistrations of a request, and returns the first refusal. Commands that
-// are not committed within CommitTimeout become provisional changes. The result is that of the last committed command.
-func (r *Replica) change(ctx context.Context, changes ...registrationChange) (last registry.Result, err error) {
-	requestedAt := time.Now()
-	if !r.log.HasLeader() || !r.beginRequest(changes) {
-		return last, r.applyProvisionally(changes, requestedAt, false)
-	}
-	defer r.endRequest(changes)
-	commands := make([]registry.Command, len(changes))
-	for i, c := range changes {
-		commands[i] = c
+// maxAttempts limits how often a request is proposed while its client waits. The second attempt loses only against
+// a concurrent request.
+const maxAttempts = 3
+
+// change applies the registrations and deregistrations of a request, and returns the first refusal. The result is that
+// of the last command. A command that loses against another one is proposed again with a new date, up to attempts times in
+// all. Commands that are not committed within CommitTimeout become provisional changes.
+func (r *Replica) change(ctx context.Context, attempts int, changes ...registrationChange) (last registry.Result, err error) {
+	if !r.log.HasLeader() || r.replacesProvisional(changes) {
+		return last, r.applyProvisionally(changes, time.Now(), false)
 	}
 	ctx, cancel := context.WithTimeout(ctx, naming.CommitTimeout)
 	defer cancel()
-	var uncommitted []registrationChange
-	for i, result := range r.log.ProposeAll(ctx, commands) {
-		switch {
-		case result.Pending:
-			uncommitted = append(uncommitted, changes[i])
-		case result.Err == nil:
-			last, _ = result.Value.(registry.Result)
-		case err == nil:
-			err = result.Err
+	for attempt := 1; len(changes) > 0; attempt++ {
+		requestedAt := time.Now()
+		date := r.date(requestedAt)
+		commands := make([]registry.Command, len(changes))
+		for i, c := range changes {
+			registry.SetDate(c, date)
+			commands[i] = c
 		}
+		var pending, late []registrationChange
+		for i, outcome := range r.log.ProposeAll(ctx, commands) {
+			result, _ := outcome.Value.(registry.Result)
+			switch {
+			case outcome.Pending:
+				pending = append(pending, changes[i])
+			case outcome.Err != nil:
+				return last, outcome.Err
+			case result.Late && attempt < attempts:
+				late = append(late, changes[i])
+			}
+			if attempt == 1 {
+				last = result
+			}
+		}
+		if len(pending) > 0 {
+			return last, r.applyProvisionally(append(late, pending...), requestedAt, true)
+		}
+		changes = late
 	}
-	if err != nil || len(uncommitted) == 0 {
-		return last, err
-	}
-	return last, r.applyProvisionally(uncommitted, requestedAt, true)
+	return last, nil
 }
 
-// beginRequest records that changes are proposed. It returns false if one of their registrations has a provisional
-// change, whose next proposal would undo the request.
-func (r *Replica) beginRequest(changes []registrationChange) bool {
+// replacesProvisional reports whether one of the registrations has a provisional change, which a request must replace.
+func (r *Replica) replacesProvisional(changes []registrationChange) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range changes {
 		if r.provisional.find(c.RegistrationKey()) != nil {
-			return false
+			return true
 		}
 	}
-	r.countRequests(changes, 1)
-	return true
+	return false
 }
 
-func (r *Replica) endRequest(changes []registrationChange) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.countRequests(changes, -1)
-}
-
-// countRequests adds n to [State.requesting] for each change of a connection. The caller holds mu.
-func (r *Replica) countRequests(changes []registrationChange, n int) {
-	for _, c := range changes {
-		key := c.RegistrationKey()
-		if key.Kind != registry.OwnerConnection {
-			continue
-		}
-		switch count := r.requesting[key] + n; {
-		case count == 0:
-			delete(r.requesting, key)
-		case n < 0: // an assignment also replaces the key in the map, and the memory of this request is about to be reused
-			r.requesting[key.Clone()] = count
-		default:
-			r.requesting[key] = count
-		}
-	}
-}
-
-// Register registers an instance for an HTTP client or a connection.
+// Register registers an instance for an HTTP client.
 func (r *Replica) Register(ctx context.Context, c *registry.Register) error {
-	if c.FromBeat && !r.store.CompleteBeat(c) {
-		return nil
-	}
-	if c.Owner.Kind == registry.OwnerConnection {
-		if err := r.NoteRequest(c.Owner.Client); err != nil {
-			return err
+	attempts := maxAttempts
+	if c.FromBeat {
+		attempts = 1 // a heartbeat must not undo a concurrent deregistration
+		if !r.store.CompleteBeat(c) {
+			return nil
 		}
-		c.Owner = r.connectionOwner(c.Owner.Client)
 	}
-	_, err := r.change(ctx, c)
+	_, err := r.change(ctx, attempts, c)
 	return err
 }
 
 // Publish applies a [registry.Publish]. It returns the instances that it deregistered. If endsDrains is true,
 // their drains end too, except those of copies.
 func (r *Replica) Publish(ctx context.Context, c *registry.Publish, endsDrains bool) (released []*registry.Instance, err error) {
-	if err := r.NoteRequest(c.Client); err != nil {
+	verdicts, err := r.beginRequest(c)
+	if err != nil {
 		return nil, err
 	}
-	r.setWithheld(c, nil)
-	withheld := r.withholdEntries(c)
 	owner := r.connectionOwner(c.Client)
 	changes := make([]registrationChange, 0, len(c.Instances))
 	listed := make(map[registry.InstanceKey]bool, len(c.Instances))
@@ -122,19 +106,27 @@ func (r *Replica) Publish(ctx context.Context, c *registry.Publish, endsDrains b
 		cmd := &registry.Deregister{Meta: c.Meta, Service: c.Service, Owner: owner, Instance: i}
 		if have, ok := r.store.Registration(cmd.RegistrationKey()); ok {
 			released = append(released, &have.Instance)
+			cmd.Farewell = registry.FarewellOf(&have.Instance)
 			cmd.EndsOverride = endsDrains && !have.Instance.IsCopy()
 			cmd.KeepsValues = cmd.EndsOverride
 		}
 		changes = append(changes, cmd)
 	}
-	if len(changes) == 0 {
-		return nil, nil
-	}
-	_, err = r.change(ctx, changes...)
-	if err == nil && withheld != nil {
-		r.setWithheld(c, withheld)
-	}
+	_, err = r.change(ctx, maxAttempts, changes...)
+	r.endRequest(c, verdicts, err == nil)
 	return released, err
+}
+
+// Leave applies the deregistrations with which a connection leaves a service.
+func (r *Replica) Leave(ctx context.Context, client registry.ClientID, service registry.ServiceKey, commands []*registry.Deregister) error {
+	nothing := &registry.Publish{Service: service, Client: client}
+	verdicts, err := r.beginRequest(nothing)
+	if err != nil {
+		return err
+	}
+	_, err = r.Deregister(ctx, r.forOldMembers(commands))
+	r.endRequest(nothing, verdicts, err == nil)
+	return err
 }
 
 // Deregister applies deregistrations, and returns the result of the last one.
@@ -143,5 +135,53 @@ func (r *Replica) Deregister(ctx context.Context, commands []*registry.Deregiste
 	for i, cmd := range commands {
 		changes[i] = cmd
 	}
-	return r.change(ctx, changes...)
+	return r.change(ctx, maxAttempts, changes...)
+}
+
+// beginRequest records that a connection is about to change its instances in a service. It returns the verdicts of
+// its [wants], or an error if the connection is closed.
+func (r *Replica) beginRequest(c *registry.Publish) (verdicts uint32, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	conn := r.connections[c.Client]
+	if conn == nil || conn.state == closing {
+		return 0, naming.ConnectionClosed(c.Client)
+	}
+	r.hear(c.Client)
+	conn.wants.beginRequest(c.Service)
+	return conn.wants.verdicts, nil
+}
+
+// endRequest records the end of a request, and what the connection wants if the request is acknowledged.
+func (r *Replica) endRequest(c *registry.Publish, verdicts uint32, isAcknowledged bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.hasClient(c.Client) {
+		if conn := r.connections[c.Client]; conn != nil {
+			conn.wants = wants{}
+		}
+		return
+	}
+	r.isVerified = false
+	record := &r.connections[c.Client].wants
+	record.endRequest(c.Service)
+	if !isAcknowledged {
+		return
+	}
+	instances := make([]*registry.Instance, len(c.Instances))
+	for n := range c.Instances {
+		requested := &c.Instances[n]
+		listed, ok := r.store.Registration(connectionKey(c.Client, c.Service, requested))
+		if ok && listed.Stored().Healthy == requested.Healthy && listed.Instance.SameValues(requested) {
+			instances[n] = listed.Stored()
+		} else {
+			instances[n] = requested.Clone()
+		}
+	}
+	record.set(c.Service, batch{instances: instances, kind: c.Kind, verdicts: verdicts})
+}
+
+// connectionKey returns the key of the registration of an instance by a connection.
+func connectionKey(id registry.ClientID, service registry.ServiceKey, i *registry.Instance) registry.RegistrationKey {
+	return registry.RegistrationKey{Service: service, Instance: i.Key().Identity(), Kind: registry.OwnerConnection, Client: id}
 }

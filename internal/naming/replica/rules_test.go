@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -14,8 +13,7 @@ import (
 // withTwoMembers runs a test in virtual time. k is the key of an instance that is not registered.
 func withTwoMembers(t *testing.T, test func(t *testing.T, m, other *testMember, k registry.InstanceKey)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		test(t, c.members[0], c.members[1], key("10.0.0.1", 1, "DEFAULT"))
 	})
 }
@@ -123,8 +121,7 @@ func TestSnapshotLeavesOutProvisionalChanges(t *testing.T) {
 
 // A member that has only a snapshot must ignore a delayed registration like all others.
 func TestSnapshotRemembersDeregistrations(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 3)
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
 		isolated, source, behind := c.members[0], c.members[1], c.members[2]
 		k := key("10.0.0.1", 1, "DEFAULT")
 		isolated.link(false)
@@ -234,7 +231,7 @@ func TestQueuedCommandIsProposedAgain(t *testing.T) {
 		m.registerHTTP(registration(k, generation(1)))
 		m.replica.Propose(&registry.SetHealth{Meta: m.meta(testCause), Service: orders, Instance: k, Kind: registry.OwnerHTTP})
 		m.linked = false
-		m.replica.sendProposal(t.Context(), m.replica.nextProposal(0), time.Second)
+		m.replica.sendProposal(t.Context(), m.replica.nextProposal(), time.Second)
 		m.cluster.settle()
 		m.cluster.expect(k, -1)
 	})

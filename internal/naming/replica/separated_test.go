@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -56,7 +57,7 @@ func TestEndOfAMovedClientReachesItsFormerMember(t *testing.T) {
 					s.first.connectWith(s.t, "first", s.instance)
 					s.second.catchUp()
 					s.separate()
-					s.first.Detach(testCause, "first")
+					s.first.Detach(testCause, "first", naming.Absence{})
 					time.Sleep(time.Second)
 					s.pass(s.isolated, "between")
 					end(s)
@@ -95,32 +96,20 @@ func TestLateEndOfAFormerConnectionSparesMovedClient(t *testing.T) {
 	})
 }
 
-func TestClientThatStaysAwayIsRemovedSoonWhenAllMembersAreBack(t *testing.T) {
-	withMovingClient(t, func(s *moving) {
-		s.first.connectWith(s.t, "first", s.instance)
-		s.separate()
-		s.first.Detach(testCause, "first")
-		s.first.Close(testCause, "first") // its time to reconnect is over
-		s.first.replica.closeOverdue()
-		s.settle()
-		s.expectListed(s.first, "while other members may have its registration")
-		s.expectSoon(0)
-	})
-}
-
 // A subscriber that has got the provisional list and has moved ignores lists without a higher revision.
 func TestProvisionalRegistrationThatEndsRaisesTheRevision(t *testing.T) {
 	for name, end := range map[string]func(*moving){
 		"deregistered": func(s *moving) { s.leave(s.first, "client") },
 		"closed":       func(s *moving) { s.first.Close(testCause, "client") },
-		"abandoned":    func(s *moving) { s.first.Detach(testCause, "client") },
+		"abandoned":    func(s *moving) { s.first.Detach(testCause, "client", naming.Absence{}) },
 		"never back": func(s *moving) {
-			s.first.Detach(testCause, "client")
+			s.first.Detach(testCause, "client", naming.Absence{})
 			s.first.Close(testCause, "client")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withMovingClient(t, func(s *moving) {
+				s.hasOldMember = true // whose lists have the time of their revision. Remove in v0.9.0.
 				s.first.registerHTTP(registration(key("10.0.0.2", 2, "DEFAULT")))
 				s.second.catchUp()
 				s.separate()

@@ -3,6 +3,7 @@ package replica
 import (
 	"io"
 	"slices"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -56,11 +57,18 @@ func (r *State) install(snap *registry.Snapshot) {
 		}
 	}
 	r.committed = committed
+	r.isVerified = false
 	now := r.clock.Now()
 	m := registry.Meta{At: now, Cause: command.Cause{Kind: command.CauseRestore}, Provisional: true}
 	listed := r.store.Instances()
 	for _, ref := range listed {
-		r.keepLiveRegistrations(ref, m)
+		r.keepBeating(ref, m)
+		for _, have := range r.store.Registrations(ref) {
+			want, _ := committed.Registration(have.Key(ref.Service))
+			if have.Instance.Healthy && !want.Instance.Healthy {
+				r.overrule(have.Owner.Client)
+			}
+		}
 	}
 	r.store.Reconcile(snap, m)
 	for _, ref := range committed.Instances() { // before the removals, so that no list is empty in between
@@ -116,6 +124,6 @@ func (r *Replica) adopt(key registry.RegistrationKey, listed registry.Registrati
 			r.provisional.put(newKeptChange(key, listed, m))
 		}
 	case listed.Instance.Healthy != committed.Instance.Healthy:
-		r.enqueue(&registry.SetHealth{Meta: m, Service: key.Service, Instance: key.Instance, Healthy: listed.Instance.Healthy, Kind: key.Kind})
+		r.enqueue(&registry.SetHealth{Meta: m, Service: key.Service, Instance: key.Instance, Healthy: listed.Instance.Healthy, Kind: key.Kind}, time.Now())
 	}
 }

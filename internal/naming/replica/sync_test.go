@@ -46,8 +46,7 @@ func TestAttemptReplacesOnlyTheRefusalsOfAMemberThatIsBehind(t *testing.T) {
 }
 
 func TestServiceToRegisterInCatchesUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 2)
+	withCluster(t, 2, func(t *testing.T, c *testCluster) {
 		c.members[0].registerHTTP(registration(key("10.0.0.1", 80, "DEFAULT")))
 		behind := c.members[1]
 		behind.linked = false

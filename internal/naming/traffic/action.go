@@ -271,7 +271,8 @@ func (c *Controller) addTargets(plan *Plan, targets []Target) error {
 		if err != nil {
 			return err
 		}
-		if !change.IsZero() {
+		// In a cluster, a repeated drain renews its time. Otherwise an earlier deregistration that is late would end it.
+		if !change.IsZero() || plan.order.Action == Drain && c.others != nil {
 			plan.command.Changes = append(plan.command.Changes, change)
 		}
 		if change.IsZero() && !plan.marksChange(t) {

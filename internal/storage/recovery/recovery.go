@@ -16,6 +16,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
@@ -26,12 +27,8 @@ import (
 // clients after a start.
 type Config struct {
 	SnapshotInterval time.Duration `config:"recovery.snapshot-interval" scope:"member" help:"How often the ephemeral instances are saved to disk, if they have changed. Changes between snapshots are recovered from the history."`
-	ReconnectTime    time.Duration `config:"recovery.reconnect-time" scope:"cluster" help:"How long a gRPC client's instances stay listed while the client reconnects. This applies after a server restart, the failure of a member, or a redirect to another member. After a restart, the instances become unhealthy at 15s, unless a new connection from the client's IP address may still register them."`
+	ReconnectTime    time.Duration `config:"recovery.reconnect-time" scope:"cluster" help:"How long a gRPC client's instances stay listed while the client reconnects. This applies after a server restart, the failure of a member, or a redirect to another member, and limits all other waits for a client. After a restart, the instances become unhealthy at 15s, unless a new connection from the client's IP address may still register them."`
 }
-
-// unhealthyAfter is how long after a start the instances of a gRPC client that has not
-// reconnected are marked unhealthy. It equals the time for an HTTP client without heartbeats.
-const unhealthyAfter = registry.DefaultBeatTimeout
 
 // DefaultConfig takes a snapshot each minute and waits 45 s, longer than the
 // slowest SDK needs to register again (Python: about 30 s).
@@ -64,8 +61,8 @@ type head struct {
 // Snapshotter writes the snapshots and restores from them. Call New, [Snapshotter.Open],
 // [State.Restore] and [Snapshotter.Run], in this order.
 type Snapshotter struct {
-	// Excused, if set before Run, returns how much time since the start does not count in the wait for clients.
-	Excused func() time.Duration
+	// Waits measures the wait for clients. It may be replaced before Run.
+	Waits *reconnect.Clock
 
 	cfg     Config
 	path    string
@@ -86,7 +83,7 @@ type Snapshotter struct {
 // register again only up to 30 s later; their instances stay healthy meanwhile. If away is nil,
 // all clients count as away.
 func New(cfg Config, path string, st *registry.Store, l *history.Log, clock naming.Clock, away func([]registry.ClientID) []registry.ClientID, log *slog.Logger) *Snapshotter {
-	return &Snapshotter{cfg: cfg, path: path, store: st, history: l, clock: clock, away: away, log: log.With("component", "recovery")}
+	return &Snapshotter{Waits: new(reconnect.Clock), cfg: cfg, path: path, store: st, history: l, clock: clock, away: away, log: log.With("component", "recovery")}
 }
 
 // Open reads the snapshot and opens the history. Of a damaged snapshot, it uses the entries
@@ -147,7 +144,7 @@ func (m *State) Restore(ctx context.Context) error {
 func (k *Snapshotter) Run(ctx context.Context) error {
 	ticker := time.NewTicker(k.cfg.SnapshotInterval)
 	defer ticker.Stop()
-	began := k.clientTime()
+	began := time.Now()
 	clients := time.NewTimer(k.awaitClients(0))
 	defer clients.Stop()
 	for {
@@ -155,7 +152,7 @@ func (k *Snapshotter) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return k.save()
 		case <-clients.C:
-			if next := k.awaitClients(k.clientTime() - began); next > 0 {
+			if next := k.awaitClients(k.Waits.Waited(began)); next > 0 {
 				clients.Reset(next)
 			}
 			continue
@@ -171,27 +168,18 @@ func (k *Snapshotter) Run(ctx context.Context) error {
 	}
 }
 
-// clientTime returns the time on the clock by which clients are waited for.
-func (k *Snapshotter) clientTime() time.Duration {
-	now := k.clock.Now().Lease
-	if k.Excused != nil {
-		now -= k.Excused()
-	}
-	return now
-}
-
 // awaitClients handles the restored gRPC clients after they had the time waited to register
 // again: first it marks the instances of clients that are away as unhealthy, later it removes
 // all instances that were not registered again. It returns the time until the next call, or 0
-// if there is none. waited is measured by the lease clock, which does not count pauses of the
-// server.
+// if there is none.
 func (k *Snapshotter) awaitClients(waited time.Duration) (next time.Duration) {
 	if len(k.clients) == 0 {
 		return 0
 	}
-	due := min(unhealthyAfter, k.cfg.ReconnectTime)
-	if waited >= k.cfg.ReconnectTime {
-		m := k.notReconnected(k.cfg.ReconnectTime)
+	wait := reconnect.Decide(reconnect.End{ServerStopped: true}, k.cfg.ReconnectTime)
+	due := wait.Unhealthy
+	if waited >= wait.Close {
+		m := k.notReconnected(wait.Close)
 		for _, id := range k.clients {
 			_, _ = k.store.Apply(&registry.CloseClient{Meta: m, Client: id}) // never refused
 		}
@@ -207,13 +195,13 @@ func (k *Snapshotter) awaitClients(waited time.Duration) (next time.Duration) {
 		for _, id := range away {
 			_, _ = k.store.Apply(&registry.MarkClientUnhealthy{Meta: m, Client: id}) // never refused
 		}
-		due = k.cfg.ReconnectTime
+		due = wait.Close
 	}
 	return max(due-waited, clientsTick)
 }
 
 // clientsTick is the minimum time between two calls of awaitClients. Without it, they would
-// follow without a pause while the lease clock stands still.
+// follow without a pause while the clock of the waits stands still.
 const clientsTick = 250 * time.Millisecond
 
 func (k *Snapshotter) notReconnected(within time.Duration) registry.Meta {

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
@@ -193,7 +194,7 @@ func TestRevisionsIncrease(t *testing.T) {
 	})
 }
 
-// TestReconnectTime checks that instances of gRPC clients become unhealthy after unhealthyAfter
+// TestReconnectTime checks that instances of gRPC clients become unhealthy after reconnect.StoppedAfter
 // and are removed after ReconnectTime if no client registers them again.
 func TestReconnectTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -217,15 +218,15 @@ func TestReconnectTime(t *testing.T) {
 			}
 			return ports
 		}
-		time.Sleep(unhealthyAfter - time.Millisecond)
+		time.Sleep(reconnect.StoppedAfter - time.Millisecond)
 		if got := healthy(); !slices.Equal(got, []int32{1, 2, 3, 4}) {
-			t.Errorf("healthy just before %v: %v, want all", unhealthyAfter, got)
+			t.Errorf("healthy just before %v: %v, want all", reconnect.StoppedAfter, got)
 		}
 		time.Sleep(2 * time.Millisecond)
 		if got := healthy(); !slices.Equal(got, []int32{2, 3}) {
-			t.Errorf("healthy after %v: %v, want 2, which came back, and 3, which beats", unhealthyAfter, got)
+			t.Errorf("healthy after %v: %v, want 2, which came back, and 3, which beats", reconnect.StoppedAfter, got)
 		}
-		time.Sleep(after.cfg.ReconnectTime - unhealthyAfter - 2*time.Millisecond)
+		time.Sleep(after.cfg.ReconnectTime - reconnect.StoppedAfter - 2*time.Millisecond)
 		for port := range int32(4) {
 			if !after.has(port + 1) {
 				t.Errorf("%d went before the reconnect time", port+1)
@@ -593,19 +594,26 @@ func TestConfig(t *testing.T) {
 	}
 }
 
-func TestExcusedTimeDoesNotCount(t *testing.T) {
+func TestOverloadDoesNotCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := open(t, t.TempDir(), startTime.Wall).run()
 		h.register(connected("c1"), 1)
 		after := open(t, h.killed(), startTime.Wall)
-		began := time.Now()
-		after.Excused = func() time.Duration { return min(time.Since(began), time.Minute) }
+		after.Waits.Advance(0, false)
 		after.run()
-		time.Sleep(time.Minute + unhealthyAfter - time.Second)
+		pass := func(d time.Duration, load reconnect.Load) {
+			after.Waits.NoteCluster(load, true)
+			for range d / reconnect.Tick {
+				time.Sleep(reconnect.Tick)
+				after.Waits.Advance(0, false)
+			}
+		}
+		pass(time.Minute, reconnect.Load{IsStalled: true})
+		pass(reconnect.StoppedAfter-2*time.Second, reconnect.Load{})
 		if !after.has(1) || !after.store.View(orders).Instances[0].Healthy {
 			t.Errorf("got\n%swant a healthy instance", after.state())
 		}
-		time.Sleep(after.cfg.ReconnectTime)
+		pass(after.cfg.ReconnectTime, reconnect.Load{})
 		if after.has(1) {
 			t.Error("the instance has outlasted the reconnect time")
 		}

@@ -72,6 +72,8 @@ type Conn interface {
 	// Peer is the address of the client or of a proxy before it; invalid if the
 	// connection has no IP address.
 	Peer() netip.AddrPort
+	// Via is the address of the TCP peer. It differs from Peer if a proxy has named the client in a PROXY header.
+	Via() netip.Addr
 	// Local is the address that the client connected to.
 	Local() netip.AddrPort
 	// Certificate returns the certificate that the client showed and the server has

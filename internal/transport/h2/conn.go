@@ -109,6 +109,9 @@ const tableSize = 4 << 10
 // Peer implements grpcconn.Conn, as do the methods below.
 func (c *conn) Peer() netip.AddrPort { return c.peer }
 
+// Via implements [grpcconn.Conn].
+func (c *conn) Via() netip.Addr { return socket.Via(c.nc).Addr() }
+
 // Local returns the address that the client connected to.
 func (c *conn) Local() netip.AddrPort { return socket.AddrPort(c.nc.LocalAddr()) }
 

@@ -103,6 +103,9 @@ type proxiedConn struct {
 
 func (c *proxiedConn) RemoteAddr() net.Addr { return c.client }
 
+// ProxyAddr returns the address of the proxy.
+func (c *proxiedConn) ProxyAddr() net.Addr { return c.Conn.RemoteAddr() }
+
 // SyscallConn returns the socket, if the connection has one. Nothing that was read
 // from it is buffered here.
 func (c *proxiedConn) SyscallConn() (syscall.RawConn, error) {

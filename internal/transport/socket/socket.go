@@ -35,3 +35,17 @@ func AddrPort(a net.Addr) netip.AddrPort {
 	ap := tcp.AddrPort()
 	return netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port())
 }
+
+// Via returns the address of the TCP peer of a connection. That is a proxy if the remote address comes from a PROXY header.
+func Via(c net.Conn) netip.AddrPort {
+	for {
+		switch layer := c.(type) {
+		case interface{ ProxyAddr() net.Addr }:
+			return AddrPort(layer.ProxyAddr())
+		case interface{ NetConn() net.Conn }:
+			c = layer.NetConn()
+		default:
+			return AddrPort(c.RemoteAddr())
+		}
+	}
+}

@@ -370,6 +370,7 @@ export default {
   "cause.brake": "protection against mass removal",
   "cause.restore": "backup restored",
   "cause.overruled": "overruled by the cluster",
+  "cause.repair": "repaired by the client's member",
   "cause.start": "server start",
   "detail.by the client": "the process crashed, stopped or disconnected",
   "detail.not registered for TIME": "the client did not complete the connection setup within {time}",

@@ -370,6 +370,7 @@ export default {
   "cause.brake": "批量移除保护",
   "cause.restore": "恢复备份",
   "cause.overruled": "被集群否决",
+  "cause.repair": "由客户端所在节点修复",
   "cause.start": "服务端启动",
   "detail.by the client": "进程崩溃、停止或断开了连接",
   "detail.not registered for TIME": "{time} 内未完成连接注册",

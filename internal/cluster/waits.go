@@ -1,0 +1,91 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
+)
+
+const (
+	// callQuorum is the path of the call that asks the leader for how many milliseconds it has had a working majority.
+	callQuorum = "quorum"
+	// loadMemory is how long the last known load of a member counts while it does not answer in time.
+	loadMemory = 30 * time.Second
+)
+
+// informWaits tells the clock of the waits for clients what goes on in the cluster, until ctx ends.
+func (n *Node) informWaits(ctx context.Context) {
+	wasCutOff := false
+	for sleep.For(ctx, reconnect.Tick) {
+		members := n.link.Members()
+		contacts := n.monitor.all()
+		hasQuorum := n.log.HasLeader() && (!n.log.IsLeader() || !n.Tasks.lacksMajority.Load())
+		n.waits.NoteCluster(loadOf(contacts), hasQuorum)
+		if n.isLosingClients(members, contacts) {
+			n.waits.NoteLoss()
+		}
+		if n.isOverloaded() {
+			n.overloadedAt.Store(new(time.Now()))
+		}
+		wasCutOff = !hasQuorum || wasCutOff && !n.confirmQuorum(ctx)
+	}
+}
+
+// loadOf returns the load of the members. A late answer says nothing, so the one before it counts.
+func loadOf(contacts map[string]contact) (load reconnect.Load) {
+	for _, c := range contacts {
+		if time.Since(c.answered) < loadMemory && !isStopped(c.err) && c.status.Overloaded {
+			load.IsBusy = true
+			load.IsStalled = load.IsStalled || c.status.Waiting
+		}
+	}
+	return load
+}
+
+// keepsClientsWaiting reports whether this member is late with the calls or the changes of its clients.
+func (n *Node) keepsClientsWaiting() bool {
+	return n.waits.IsStalled(0) || n.isBehind() || n.replica.HasProvisional()
+}
+
+// isLosingClients reports whether the log has connections of another member that is drained, silent or gone.
+func (n *Node) isLosingClients(members []Member, contacts map[string]contact) bool {
+	return slices.ContainsFunc(n.Tasks.store.MemberRuns(), func(run registry.MemberRun) bool {
+		m, runs := memberOf(members, run)
+		isSilent := time.Since(m.Seen) >= detachAfter || isStopped(contacts[run.Member].err)
+		return !runs || !m.Self && (m.Drained || m.Impaired || isSilent)
+	})
+}
+
+// confirmQuorum asks the leader since when the cluster has had a quorum, after this member had no leader. It reports whether
+// it has got an answer.
+func (n *Node) confirmQuorum(ctx context.Context) bool {
+	if n.log.IsLeader() {
+		return true // it has been elected since
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	answer, err := n.log.Call(ctx, n.log.Leader(), callQuorum, nil)
+	var millis int64
+	if err != nil || json.Unmarshal(answer, &millis) != nil {
+		_, isAnswer := errors.AsType[*peer.CallError](err) // of a member of v0.7.0. Remove in v0.9.0.
+		return isAnswer
+	}
+	n.waits.ConfirmQuorum(time.Now().Add(-time.Duration(millis) * time.Millisecond))
+	return true
+}
+
+// answerQuorum handles [callQuorum].
+func (t *LeaderTasks) answerQuorum(context.Context, []byte) ([]byte, error) {
+	since := t.majoritySince.Load()
+	if since == nil || t.peers.LeaderTerm() == 0 {
+		return json.Marshal(0)
+	}
+	return json.Marshal(time.Since(*since).Milliseconds())
+}

@@ -1,0 +1,165 @@
+package reconnect
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestDecide(t *testing.T) {
+	for name, tt := range map[string]struct {
+		end              End
+		unhealthy, close time.Duration // in seconds
+	}{
+		"by its client":               {End{SDK: "java"}, 0, 0},
+		"by an unknown client":        {End{}, 0, 0},
+		"stopped server":              {End{ServerStopped: true}, 15, 45},
+		"unreachable server":          {End{ServerUnreachable: true}, 30, 45},
+		"redirect":                    {End{SDK: "java", Redirected: true}, 15, 45},
+		"redirect of Python":          {End{SDK: "python", Redirected: true}, 45, 45},
+		"redirect during a stall":     {End{SDK: "go", Redirected: true, Stalled: true}, 15, 45},
+		"mirror":                      {End{SDK: "rollcall-go", Mirror: true, Redirected: true}, 45, 45},
+		"stall":                       {End{SDK: "java", Stalled: true}, 20, 20},
+		"stall and proxy":             {End{SDK: "java", Stalled: true, ProxyEnded: true}, 20, 20},
+		"proxy":                       {End{SDK: "java", ProxyEnded: true}, 10, 10},
+		"proxy of Rust":               {End{SDK: "rust", ProxyEnded: true}, 20, 20},
+		"proxy of an unknown SDK":     {End{ProxyEnded: true}, 45, 45},
+		"after a loss":                {End{SDK: "java", Unsettled: true}, 5, 5},
+		"after a loss, with Python":   {End{SDK: "python", Unsettled: true}, 45, 45},
+		"after a loss, with Go's SDK": {End{SDK: "go", Unsettled: true}, 5, 5},
+	} {
+		got := Decide(tt.end, 45*time.Second)
+		if got.Unhealthy != tt.unhealthy*time.Second || got.Close != tt.close*time.Second || (got.Reason.Text == "") != (tt.close == 0) {
+			t.Errorf("%s: got %+v, want %d s and %d s with a reason", name, got, tt.unhealthy, tt.close)
+		}
+		for _, limit := range []time.Duration{0, 3 * time.Second} {
+			if got := Decide(tt.end, limit); got.Close > limit || got.Unhealthy > got.Close {
+				t.Errorf("%s: got %+v with a reconnect time of %v", name, got, limit)
+			}
+		}
+	}
+}
+
+func TestProxyEnded(t *testing.T) {
+	provider := func(self, instance string) Departure {
+		return Departure{Self: self, Others: []string{instance}, IsNaming: true}
+	}
+	for name, tt := range map[string]struct {
+		gone      []Departure
+		remaining int
+		want      bool
+	}{
+		"two providers":                    {[]Departure{provider("a", "a"), provider("b", "b")}, 0, true},
+		"most providers":                   {[]Departure{provider("a", "a"), provider("b", "b")}, 1, true},
+		"half of the providers":            {[]Departure{provider("a", "a"), provider("b", "b")}, 2, false},
+		"a provider and a listener":        {[]Departure{provider("a", "a"), {Self: "b", IsNaming: true}}, 0, true},
+		"a provider and a configuration":   {[]Departure{provider("a", "a"), {Self: "b"}}, 0, true},
+		"providers on one machine":         {[]Departure{provider("m", "a"), provider("m", "b")}, 0, true},
+		"one process with two frameworks":  {[]Departure{provider("a", "a"), provider("a", "a"), {Self: "a"}}, 0, false},
+		"one container with a mapped port": {[]Departure{provider("a", "host"), {Self: "a"}}, 0, false},
+		"one batch":                        {[]Departure{{Self: "a", Others: []string{"b", "c"}, IsNaming: true}}, 0, false},
+	} {
+		if got := ProxyEnded(tt.gone, tt.remaining); got != tt.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
+// run advances a clock for some seconds, and calls each before every tick.
+func run(c *Clock, seconds int, delay time.Duration, isBusy bool, each ...func()) {
+	for range seconds {
+		time.Sleep(Tick)
+		for _, f := range each {
+			f()
+		}
+		c.Advance(delay, isBusy)
+	}
+}
+
+func TestWaited(t *testing.T) {
+	for name, tt := range map[string]struct {
+		fault      func(*Clock)
+		want, here time.Duration // in seconds
+	}{
+		"no fault":            {func(c *Clock) { run(c, 30, 0, false) }, 30, 30},
+		"a busy server":       {func(c *Clock) { run(c, 30, time.Second, true) }, 30, 30},
+		"clients that return": {func(c *Clock) { run(c, 30, 0, false, c.NoteReturn) }, 30, 30},
+		"clients that return to a busy server": {func(c *Clock) {
+			run(c, 30, 0, true, c.NoteReturn)
+			run(c, 10, 0, true)
+		}, 6, 40},
+		"a stall": {func(c *Clock) {
+			run(c, 10, stallDelay, false)
+			run(c, 30, 0, false)
+		}, 11, 11},
+		"an endless stall": {func(c *Clock) { run(c, 400, stallDelay, true) }, 100, 100},
+		"stalls without a calm between them": {func(c *Clock) {
+			for range 20 {
+				run(c, 1, stallDelay, true)
+				run(c, 29, 0, false)
+			}
+		}, 300, 300},
+		"a stall after a calm": {func(c *Clock) {
+			run(c, 300, stallDelay, true)
+			run(c, 100, 0, false)
+			run(c, 200, stallDelay, true)
+		}, 100, 100},
+		"a stall of another member": {func(c *Clock) {
+			c.NoteCluster(Load{IsBusy: true, IsStalled: true}, true)
+			run(c, 30, 0, false)
+		}, 0, 30},
+		"a pause": {func(c *Clock) {
+			time.Sleep(time.Hour)
+			run(c, 10, 0, false)
+		}, 11, 11},
+		"no quorum": {func(c *Clock) {
+			c.NoteCluster(Load{}, false)
+			run(c, 600, 0, false)
+		}, 0, 600},
+		"a link that flaps": {func(c *Clock) {
+			leads := time.Now().Add(-time.Hour)
+			for range 5 {
+				c.NoteCluster(Load{}, false)
+				run(c, 3, 0, false)
+				c.NoteCluster(Load{}, true)
+				c.ConfirmQuorum(leads)
+				run(c, 4, 0, false)
+			}
+		}, 35, 35},
+		"a member that finds the new leader late": {func(c *Clock) {
+			c.NoteCluster(Load{}, false)
+			run(c, 30, 0, false)
+			c.ConfirmQuorum(time.Now().Add(-20 * time.Second))
+		}, 20, 30},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var c Clock
+			c.Advance(0, false)
+			since := time.Now()
+			tt.fault(&c)
+			if got, here := c.Waited(since), c.WaitedHere(since); got != tt.want*time.Second || here != tt.here*time.Second {
+				t.Errorf("%s: waited %v, and %v here; want %d s and %d s", name, got, here, tt.want, tt.here)
+			}
+			if got := c.Waited(time.Now()); got != 0 {
+				t.Errorf("%s: a wait that begins now has lasted %v", name, got)
+			}
+		})
+	}
+}
+
+func TestOverloadIsReportedWhileItCounts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c Clock
+		c.Advance(0, false)
+		for _, step := range []struct {
+			seconds int
+			delay   time.Duration
+			want    bool
+		}{{5, time.Second, false}, {1, stallDelay, true}, {19, 0, true}, {1, 0, false}, {280, stallDelay, true}, {1, stallDelay, false}} {
+			run(&c, step.seconds, step.delay, true)
+			if got := c.IsOverloaded(); got != step.want {
+				t.Errorf("after %d s with a delay of %v: IsOverloaded = %v", step.seconds, step.delay, got)
+			}
+		}
+	})
+}

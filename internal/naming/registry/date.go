@@ -1,0 +1,71 @@
+package registry
+
+import "encoding/binary"
+
+// DatedName is the name in the log of all commands with a [Date].
+const DatedName = "dated"
+
+// datePrefix is the first byte of those commands. No other command begins with it.
+const datePrefix byte = 6
+
+// Date is the time at which a member proposed a command. The ages in the command count back from it, so a command that is
+// delayed on its way to the leader does not become newer. Commands of v0.7.0 and earlier have none: their ages count
+// back from the time of their entry.
+type Date struct {
+	// Proposed is in milliseconds on the log's clock; 0 if the command has no date.
+	Proposed int64
+	// Idle is the time since the last sign of life of the client, in milliseconds.
+	Idle int64
+}
+
+// SetDate sets the date of a command of the log.
+func SetDate(c Command, date Date) { metaOf(c).Date = date }
+
+func (d Date) isSet() bool { return d.Proposed != 0 }
+
+// before returns the time that lies age milliseconds before the proposal. at is the time of the entry, which no
+// proposal can follow.
+func (d Date) before(age, at int64) int64 {
+	if !d.isSet() {
+		return at - age
+	}
+	return min(d.Proposed, at) - age
+}
+
+// appendDate appends the date of a command and its [Farewell], if it has a date.
+func appendDate(b []byte, c Command) []byte {
+	m := metaOf(c)
+	if m == nil || !m.Date.isSet() {
+		return b
+	}
+	var farewell Farewell
+	if d, ok := c.(*Deregister); ok {
+		farewell = d.Farewell
+	}
+	b = append(b, datePrefix, byte(farewell.Scope))
+	b = binary.AppendVarint(b, m.Date.Proposed)
+	b = binary.AppendVarint(b, m.Date.Idle)
+	b = binary.AppendUvarint(b, uint64(len(farewell.Entries)))
+	for _, hash := range farewell.Entries {
+		b = binary.AppendUvarint(b, hash)
+	}
+	return b
+}
+
+// cutDate reads what [appendDate] wrote, and returns the rest of the command.
+func cutDate(data []byte) (date Date, farewell Farewell, rest []byte, err error) {
+	if len(data) < 2 || data[0] != datePrefix {
+		return date, farewell, data, nil
+	}
+	r := compactReader{data: data, at: 2}
+	farewell.Scope = Scope(data[1])
+	date.Proposed = r.number()
+	date.Idle = r.number()
+	for n := r.unsigned(); n > 0 && !r.failed; n-- {
+		farewell.Entries = append(farewell.Entries, r.unsigned())
+	}
+	if r.failed || !date.isSet() || farewell.Scope > AllEntries {
+		return Date{}, Farewell{}, nil, errCompact
+	}
+	return date, farewell, data[r.at:], nil
+}

@@ -1,0 +1,214 @@
+package registry
+
+import "slices"
+
+// A client may use any member, so its requests can reach the log in the wrong order. Each request therefore has the time
+// at which its member heard it, and the later request wins. HTTP clients are compared with HTTP clients, and
+// connections with connections. A tombstone keeps the time when a registration has ended.
+//
+// A connection's registration counts from the last sign of life of its client. So a client that has lost against
+// another one, but is still connected, wins when its member proposes the registration again.
+
+func (c *Committed) register(cmd *Register, at int64) (Result, error) {
+	key := cmd.RegistrationKey()
+	heard := TickOf(cmd.Date.before(cmd.Date.Idle, at))
+	switch {
+	case key.Kind == OwnerHTTP && cmd.Changed == 0:
+		cmd.Changed = TickOf(cmd.Date.before(cmd.Age, at))
+	case key.Kind == OwnerConnection && cmd.Date.isSet():
+		cmd.Changed = heard
+		cmd.staysDetached = c.CountInstances(key.Client) > 0 && c.isLater(c.store.clients.get(key.Client).lastHeard, heard)
+	}
+	if c.isLate(cmd, key, heard) {
+		return Result{Outdated: true, Late: true}, nil
+	}
+	result := Result{HasOthers: c.hasOthers(key)}
+	if key.Kind == OwnerHTTP {
+		c.dropTombstones(key.Ref(), func(t tombstone) bool { return t.client == "" })
+	}
+	if err := c.store.Register(cmd); err != nil {
+		return Result{}, err
+	}
+	if result.HasOthers && cmd.Date.isSet() {
+		result.Late = c.yieldPlace(key.Ref(), cmd.Meta)
+	}
+	if key.Kind == OwnerConnection && !cmd.Date.isSet() {
+		// Subscribers of members of v0.7.0 accept only a list with a higher revision when they move.
+		c.service(key.Service).advance(cmd.At.RevisionTime())
+	}
+	cmd.stored = c.ownership(key).base
+	if cmd.staysDetached {
+		c.endDeregistered(key.Ref(), cmd.Meta)
+		result.HasOthers = true
+	}
+	return result, nil
+}
+
+// isLate reports whether a later request has decided against a registration. heard is the last sign of life of its client.
+func (c *Committed) isLate(cmd *Register, key RegistrationKey, heard Tick) bool {
+	switch {
+	case key.Kind == OwnerHTTP && c.isChangedAfter(key.Ref(), cmd.Changed):
+		return true
+	case !cmd.Date.isSet():
+		return false
+	}
+	if own := c.ownership(key); own != nil { // the requests of other connections have left it alone
+		return key.Kind == OwnerConnection && c.isLater(own.changed, heard)
+	}
+	isTooOld := heard.Age(TickOf(c.now)) > TombstoneTTL // its tombstone may have run out
+	return isTooOld || key.Kind == OwnerConnection && (c.isReplacedAfter(cmd, key, heard) || c.isEndedAfter(cmd, key, heard))
+}
+
+// isReplacedAfter reports whether a connection has made a later registration that would have replaced that of cmd.
+func (c *Committed) isReplacedAfter(cmd *Register, key RegistrationKey, heard Tick) bool {
+	r := c.record(key.Ref())
+	return r != nil && r.anyOwner(func(h *ownership) bool {
+		if h.client == nil || !c.isLater(h.changed, heard) {
+			return false
+		}
+		takesOver := !r.isShared() && !h.base.IsCopy() && !cmd.Instance.IsCopy()
+		return takesOver || h.base.SharesEntry(&cmd.Instance)
+	})
+}
+
+// isEndedAfter reports whether a connection has made a later deregistration that would have ended the registration of cmd.
+func (c *Committed) isEndedAfter(cmd *Register, key RegistrationKey, heard Tick) bool {
+	for t := range c.tombstonesOf(key.Ref()) {
+		if c.isLater(t.changed, heard) && t.farewell.Ends(&cmd.Instance, !c.hasConnectedClient(key.Ref())) {
+			return true
+		}
+	}
+	return false
+}
+
+// yieldPlace moves the registration that was applied last behind those that were requested later, because readers see
+// the first one. It reports whether there are any.
+func (c *Committed) yieldPlace(ref InstanceRef, m Meta) bool {
+	list := c.store.Registrations(ref)
+	place := 0
+	for place+1 < len(list) && c.isLater(list[place+1].Changed, list[place].Changed) {
+		list[place], list[place+1] = list[place+1], list[place]
+		place++
+	}
+	if place > 0 {
+		c.store.SetRegistrations(ref, list, m)
+	}
+	return place > 0
+}
+
+func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
+	key := cmd.RegistrationKey()
+	ref := key.Ref()
+	requested := TickOf(cmd.Date.before(cmd.Age, at))
+	sparesOverride := cmd.EndsOverride && c.isOverriddenAfter(ref, cmd.Date, at, cmd.Age)
+	cmd.EndsOverride = cmd.EndsOverride && !sparesOverride
+	isOwnRequest := cmd.Farewell.Scope != 0
+	switch {
+	case key.Kind == OwnerHTTP && c.isChangedAfter(ref, requested):
+		if cmd.EndsOverride { // it was meant for the registration that has ended, and not for the later one
+			_, _ = c.store.Apply(cmd.DropOverride()) // never fails
+		}
+		return Result{Outdated: true, Late: true}, nil
+	case key.Kind == OwnerHTTP:
+		c.bury(ref, tombstone{changed: requested})
+	case isOwnRequest:
+		c.bury(ref, tombstone{changed: requested, client: key.Client, farewell: cmd.Farewell})
+	case cmd.Date.isSet() && c.isHeardAfter(c.ownership(key), requested):
+		cmd.EndsOverride = false
+		return Result{Outdated: true, Late: true}, nil
+	}
+	hasOthers := c.hasOthers(key)
+	result, err := c.store.Apply(cmd)
+	result.HasOthers = hasOthers
+	result.Late = sparesOverride
+	if isOwnRequest {
+		c.endDeregistered(ref, cmd.Meta)
+	}
+	if svc := c.service(cmd.Service); svc != nil && result.Unknown && cmd.Age > 0 && !cmd.Date.isSet() {
+		svc.changed(&cmd.Meta) // see register
+	}
+	return result, err
+}
+
+// detach applies a command that may detach connections. The date in m says when their clients were last heard.
+func (c *Committed) detach(cmd Command, m Meta, at int64, connections ...ClientID) (Result, error) {
+	result, err := c.store.Apply(cmd)
+	if !m.Date.isSet() {
+		return result, err
+	}
+	heard := TickOf(m.Date.before(m.Date.Idle, at))
+	for _, id := range connections {
+		if !c.IsDetached(id) {
+			continue
+		}
+		connection := c.store.clients.get(id)
+		if !c.isLater(connection.lastHeard, heard) {
+			connection.lastHeard = heard
+		}
+		for _, ref := range c.InstancesOfClient(id) {
+			c.endDeregistered(ref, m)
+		}
+	}
+	return result, err
+}
+
+// endDeregistered removes the registrations of detached connections that a newer connection has deregistered since their
+// last sign of life. The member that got the request may have taken those connections for connected.
+func (c *Committed) endDeregistered(ref InstanceRef, m Meta) {
+	for t := range c.tombstonesOf(ref) {
+		r := c.record(ref)
+		if r == nil {
+			return
+		}
+		for _, h := range r.ownerships() {
+			isFormer := h.isDetached() && !t.client.IsOlderThan(h.client.id) && !c.isHeardAfter(&h, t.changed)
+			if isFormer && t.farewell.Ends(h.base, !c.hasConnectedClient(ref)) {
+				_, _ = c.store.Apply(&Deregister{Meta: m, Service: ref.Service, Instance: ref.Instance, Owner: h.owner()}) // never fails
+			}
+		}
+	}
+}
+
+// buryConnection leaves tombstones for the recent registrations of a connection that is about to be closed. They have the
+// times of the registrations, because the client may have gone elsewhere long before its member noticed.
+func (c *Committed) buryConnection(cmd *CloseClient) {
+	connection := c.store.clients.get(cmd.Client)
+	if connection == nil || !cmd.Date.isSet() {
+		return
+	}
+	for r := range connection.records.all() {
+		h := r.ownershipOf(Owner{Kind: OwnerConnection, Client: cmd.Client})
+		if h.changed != 0 && h.changed.Age(TickOf(c.now)) <= TombstoneTTL {
+			c.bury(InstanceRef{r.svc.key, r.key()}, tombstone{changed: h.changed, client: cmd.Client, farewell: FarewellOf(h.base)})
+		}
+	}
+}
+
+// isOverriddenAfter reports whether an override was changed after a request, which was made age milliseconds before its proposal.
+func (c *Committed) isOverriddenAfter(ref InstanceRef, date Date, at, age int64) bool {
+	if date.isSet() && !c.HasOverride(ref) { // its time may have been swept
+		return false
+	}
+	return (date.isSet() || age > 0) && c.isLater(c.overridden[ref], TickOf(date.before(age, at)))
+}
+
+// isHeardAfter reports whether the log knows of a sign of life of a connection after a time. h may be nil.
+func (c *Committed) isHeardAfter(h *ownership, t Tick) bool {
+	return h != nil && h.client != nil && (c.isLater(h.changed, t) || c.isLater(h.client.lastHeard, t))
+}
+
+func (c *Committed) isLater(t, u Tick) bool { return t.isLater(u, TickOf(c.now)) }
+
+// hasOthers reports whether the instance of a registration has another owner.
+func (c *Committed) hasOthers(key RegistrationKey) bool {
+	r := c.record(key.Ref())
+	return r != nil && r.anyOwner(func(h *ownership) bool { return !h.of(key.owner()) })
+}
+
+// hasConnectedClient reports whether a connection that is not detached has registered an instance, other than as a copy.
+func (c *Committed) hasConnectedClient(ref InstanceRef) bool {
+	r := c.record(ref)
+	return r != nil && slices.ContainsFunc(r.ownerships(), func(h ownership) bool {
+		return h.client != nil && !h.isDetached() && !h.base.IsCopy()
+	})
+}

@@ -1,0 +1,290 @@
+package replica
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/backoff"
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
+)
+
+const (
+	// verifyEvery is the time between two comparisons of all connections with the log, while the log changes.
+	verifyEvery = 2 * time.Second
+	// probeEvery is how long a client may take to answer a probe.
+	probeEvery = 3 * time.Second
+	// maxRepairPause limits the pause between the repairs of a batch that have no effect.
+	maxRepairPause = time.Minute
+)
+
+// Prober sends a request to the client of a connection, and calls answered if the client is still
+// there. It must not block. answered may be called on any goroutine.
+type Prober func(id registry.ClientID, answered func())
+
+// doubt is a connection whose record differs from the log, and that waits for a sign of life. Its client may have
+// deregistered at another member.
+type doubt struct {
+	probedAt time.Time // zero before the first probe
+	isHeard  bool
+}
+
+// repair is the proposal of a batch.
+type repair struct {
+	record   *wants
+	batch    *batch
+	verdicts uint32 // of the record at that time
+	from, to int    // its commands in the proposal
+}
+
+// Repairs returns how many batches and connections this member has corrected in the log.
+func (r *Replica) Repairs() int64 { return r.repairs.Load() }
+
+// verify compares the connections of this member with the log, if that is due.
+func (r *Replica) verify() {
+	r.mu.Lock()
+	if r.isVerified || r.stopping || time.Since(r.verifiedAt) < verifyEvery {
+		r.mu.Unlock()
+		return
+	}
+	r.isVerified = true
+	r.verifiedAt = time.Now()
+	r.closeStrayConnections()
+	all := slices.Collect(maps.Keys(r.connections))
+	r.mu.Unlock()
+	for _, id := range all {
+		r.mu.Lock() // for one connection at a time, so that the log is not delayed
+		if r.hasClient(id) && len(r.differences(id)) > 0 {
+			r.doubt(id)
+		}
+		r.mu.Unlock()
+	}
+}
+
+// closeStrayConnections reports the end of the connections of this run that the log still takes for connected. The
+// caller holds mu, as for all functions below without a lock of their own.
+func (r *Replica) closeStrayConnections() {
+	if len(r.queued) > 0 { // their ends may be on the way
+		r.isVerified = false
+		return
+	}
+	for _, id := range r.committed.ClientsOf(r.self()) {
+		r.reportEnd(id, r.repairMeta())
+	}
+	r.repairs.Add(int64(len(r.queued)))
+}
+
+// difference is a service in which the log differs from the record of a connection.
+type difference struct {
+	batch   *batch // nil if the log has all that the connection wants
+	surplus []registry.InstanceKey
+}
+
+// differences returns the services that need a repair now. It leaves out changes that are under way.
+func (r *State) differences(id registry.ClientID) (found map[registry.ServiceKey]difference) {
+	record := &r.connections[id].wants
+	add := func(service registry.ServiceKey, d difference) {
+		if found == nil {
+			found = map[registry.ServiceKey]difference{}
+		}
+		found[service] = d
+	}
+	known := 0
+	isDetached := r.committed.IsDetached(id)
+	for service, b := range record.batches {
+		present, differs := r.compare(id, service, b)
+		known += present
+		switch {
+		case !differs && !isDetached && b.verdicts == record.verdicts:
+			b.pause = 0
+		case record.isBusy(service) || time.Now().Before(b.retryAt):
+			r.isVerified = false
+		default:
+			add(service, difference{batch: b})
+		}
+	}
+	if known == r.committed.CountInstances(id) {
+		return found
+	}
+	for _, ref := range r.committed.InstancesOfClient(id) {
+		key := registry.RegistrationKey{Service: ref.Service, Instance: ref.Instance, Kind: registry.OwnerConnection, Client: id}
+		if record.batches[ref.Service].find(ref.Instance) == nil && !record.isBusy(ref.Service) && r.provisional.find(key) == nil {
+			d := found[ref.Service]
+			d.surplus = append(d.surplus, ref.Instance)
+			add(ref.Service, d)
+		}
+	}
+	return found
+}
+
+// compare returns how many instances of a batch the log has, and whether one is missing or different.
+func (r *State) compare(id registry.ClientID, service registry.ServiceKey, b *batch) (present int, differs bool) {
+	for _, want := range b.instances {
+		key := connectionKey(id, service, want)
+		have, ok := r.committed.Registration(key)
+		if ok {
+			present++
+		}
+		if (!ok || !have.Stored().SameValues(want)) && r.provisional.find(key) == nil {
+			differs = true
+		}
+	}
+	return present, differs
+}
+
+// doubt begins the repair of a connection.
+func (r *State) doubt(id registry.ClientID) {
+	if r.doubts[id] == nil {
+		r.doubts[id] = &doubt{}
+		r.notify()
+	}
+}
+
+// overrule records that the log has taken a connection for ended. It has no effect unless a client uses the connection.
+func (r *State) overrule(id registry.ClientID) {
+	if r.hasClient(id) {
+		r.connections[id].wants.verdicts++
+		r.doubt(id)
+	}
+}
+
+// hear records a sign of life of the client of a connection.
+func (r *State) hear(id registry.ClientID) {
+	conn := r.connections[id]
+	conn.heardAt = time.Now()
+	conn.isSilent = false
+	if d := r.doubts[id]; d != nil {
+		d.isHeard = true
+		r.notify()
+	}
+}
+
+// vouch adds to the registrations of an instance those that this member keeps listing although the log has ended or
+// changed them, because their clients are connected.
+func (r *State) vouch(ref registry.InstanceRef, list []registry.Registration) []registry.Registration {
+	for place, listed := range r.store.Registrations(ref) {
+		key := listed.Key(ref.Service)
+		b := r.vouchedBatch(key)
+		if b == nil {
+			continue
+		}
+		n := slices.IndexFunc(list, func(have registry.Registration) bool { return have.Owner == listed.Owner })
+		want := b.find(ref.Instance)
+		record := &r.connections[key.Client].wants
+		isChanged := n >= 0 && !list[n].Instance.SameValues(want) && !record.isBusy(ref.Service)
+		switch {
+		case n < 0:
+			list = slices.Insert(list, min(place, len(list)), listed)
+			r.doubt(key.Client)
+		case isChanged && listed.Instance.SameValues(want):
+			list[n] = listed
+			r.doubt(key.Client)
+		case b.verdicts != record.verdicts:
+			list[n].Instance.Healthy = want.Healthy
+		}
+	}
+	return list
+}
+
+// vouchedBatch returns the batch that wants a registration, if this member lists it whatever the log says; otherwise nil.
+func (r *State) vouchedBatch(key registry.RegistrationKey) *batch {
+	conn := r.connections[key.Client]
+	if conn == nil || conn.state != inUse || conn.isSilent || r.provisional.find(key) != nil {
+		return nil
+	}
+	b := conn.wants.batches[key.Service]
+	if b.find(key.Instance) == nil || b.isRefused {
+		return nil
+	}
+	return b
+}
+
+// addRepairs adds the repairs of the connections that have shown life to a proposal, and the probes of the others.
+func (r *Replica) addRepairs(next *proposal) {
+	for id, d := range r.doubts {
+		isHeard := d.isHeard || r.probe == nil || naming.IsCopier(registry.Owner{Client: id})
+		switch {
+		case !r.hasClient(id):
+			delete(r.doubts, id)
+		case isHeard && len(next.commands) >= maxProposal:
+		case isHeard:
+			if !d.isHeard {
+				r.hear(id)
+			}
+			delete(r.doubts, id)
+			r.addRepair(next, id)
+		case time.Since(d.probedAt) >= probeEvery:
+			if conn := r.connections[id]; !d.probedAt.IsZero() && !conn.isSilent {
+				conn.isSilent = true
+				r.relist(id, r.overruledMeta())
+			}
+			d.probedAt = time.Now()
+			next.probes = append(next.probes, id)
+		}
+	}
+}
+
+// addRepair adds the commands that make the log agree with the record of a connection.
+func (r *Replica) addRepair(next *proposal, id registry.ClientID) {
+	owner := r.connectionOwner(id)
+	record := &r.connections[id].wants
+	m := r.repairMeta()
+	m.Date = r.date(r.connections[id].heardAt)
+	for service, d := range r.differences(id) {
+		done := repair{record: record, batch: d.batch, verdicts: record.verdicts, from: len(next.commands)}
+		if d.batch != nil {
+			for _, i := range d.batch.instances {
+				next.commands = append(next.commands, &registry.Register{Meta: m, Service: service, Owner: owner, Instance: *i, Kind: d.batch.kind, TakeHealth: true})
+			}
+		}
+		for _, instance := range d.surplus {
+			next.commands = append(next.commands, &registry.Deregister{Meta: m, Service: service, Owner: owner, Instance: instance})
+		}
+		done.to = len(next.commands)
+		next.repairs = append(next.repairs, done)
+	}
+}
+
+// finishRepair records the outcomes of the commands of a repair. The next comparison shows whether it has worked.
+func (r *Replica) finishRepair(done repair, outcomes []command.Result) {
+	r.isVerified = false
+	if slices.ContainsFunc(outcomes, func(o command.Result) bool { return o.Pending }) {
+		return
+	}
+	isRefused := slices.ContainsFunc(outcomes, func(o command.Result) bool { return o.Err != nil })
+	if !isRefused {
+		r.repairs.Add(1)
+	}
+	b := done.batch
+	if b == nil {
+		return
+	}
+	b.isRefused = isRefused
+	b.verdicts = max(b.verdicts, done.verdicts)
+	if b.verdicts != done.record.verdicts {
+		return // the log has overruled this member again, so the repair has not failed
+	}
+	b.retryAt = time.Now().Add(b.pause)
+	b.pause = backoff.Policy{First: verifyEvery, Max: maxRepairPause}.Next(b.pause)
+}
+
+func (r *State) repairMeta() registry.Meta {
+	why := phrase.New("repair", "the cluster's data differed from what the client had registered at its member")
+	return registry.Meta{At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseRepair, API: "grpc"}.Because(why)}
+}
+
+// sendProbes probes connections. The caller must not hold mu.
+func (r *Replica) sendProbes(connections []registry.ClientID) {
+	for _, id := range connections {
+		r.probe(id, func() {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			if r.hasClient(id) {
+				r.hear(id)
+			}
+		})
+	}
+}

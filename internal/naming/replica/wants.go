@@ -1,0 +1,79 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// wants records what the client of a connection has registered. Only its own acknowledged requests change the record.
+// The zero value is empty.
+type wants struct {
+	batches map[registry.ServiceKey]*batch
+	// busy has a service for each request that has no answer yet. The record may differ from the log in these services.
+	// The strings are request memory.
+	busy []registry.ServiceKey
+	// verdicts counts how often the log has taken the connection for ended, and so may have marked its instances as unhealthy.
+	verdicts uint32
+}
+
+// batch has the instances that a connection registers in one service.
+type batch struct {
+	instances []*registry.Instance // sorted by key; shared with the store
+	kind      registry.Kind        // see [registry.Register]
+	// verdicts is that of the connection when the batch was last proposed. The batch needs a repair if there are more.
+	verdicts uint32
+	// isRefused is true if the log has refused the last proposal.
+	isRefused bool
+	// The next repair waits until retryAt. pause grows while repairs have no effect.
+	retryAt time.Time
+	pause   time.Duration
+}
+
+func (w *wants) isBusy(service registry.ServiceKey) bool { return slices.Contains(w.busy, service) }
+
+func (w *wants) beginRequest(service registry.ServiceKey) { w.busy = append(w.busy, service) }
+
+func (w *wants) endRequest(service registry.ServiceKey) {
+	if n := slices.Index(w.busy, service); n >= 0 {
+		w.busy = slices.Delete(w.busy, n, n+1)
+	}
+}
+
+// set replaces the batch of a service.
+func (w *wants) set(service registry.ServiceKey, b batch) {
+	if len(b.instances) == 0 {
+		delete(w.batches, service)
+		return
+	}
+	slices.SortFunc(b.instances, func(a, b *registry.Instance) int { return a.Key().Compare(b.Key()) })
+	if w.batches == nil {
+		w.batches = map[registry.ServiceKey]*batch{}
+	}
+	if w.batches[service] == nil {
+		w.batches[service.Clone()] = new(batch)
+	}
+	*w.batches[service] = b
+}
+
+// find returns the instance with a key, or nil. b may be nil.
+func (b *batch) find(key registry.InstanceKey) *registry.Instance {
+	if b == nil {
+		return nil
+	}
+	n, found := slices.BinarySearchFunc(b.instances, key, func(i *registry.Instance, key registry.InstanceKey) int {
+		return i.Key().Compare(key)
+	})
+	if !found {
+		return nil
+	}
+	return b.instances[n]
+}
+
+// refuse records that the log has refused a registration in a service.
+func (w *wants) refuse(service registry.ServiceKey) {
+	if b := w.batches[service]; b != nil {
+		b.isRefused = true
+	}
+}
