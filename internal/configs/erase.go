@@ -2,6 +2,7 @@ package configs
 
 import (
 	"context"
+	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -23,7 +24,24 @@ func (s *Store) PlanErase(ctx context.Context, e catalog.Erase) (catalog.Erasure
 	if err := budget.Reserve(ctx, versionBytes*int64(usage.Configs+usage.OldVersions)); err != nil {
 		return catalog.Erasure{}, err
 	}
+	e.Versions = withoutDeletions(s.catalog.Get(e.Key), e.Versions)
 	return s.catalog.PlanErase(&e)
+}
+
+// withoutDeletions leaves out the versions that never had a content, such as the end of a gray release, so that people
+// can name a run of versions. If no other version remains, it keeps them, and the catalog refuses them. c may be nil.
+func withoutDeletions(c *catalog.Config, numbers []int64) []int64 {
+	if c == nil {
+		return numbers
+	}
+	kept := slices.DeleteFunc(slices.Clone(numbers), func(number int64) bool {
+		v := c.Version(number)
+		return v != nil && v.Op == catalog.Deleted
+	})
+	if len(kept) == 0 {
+		return numbers
+	}
+	return kept
 }
 
 // Erase removes the contents of old versions from all members of this site. It sets e.At. The caller checks that the
@@ -33,6 +51,7 @@ func (s *Store) Erase(ctx context.Context, e catalog.Erase) (catalog.Erasure, er
 	if err != nil {
 		return plan, err
 	}
+	e.Versions = withoutDeletions(plan.Config, e.Versions)
 	e.At = s.Now().UnixMilli()
 	_, err = s.propose(ctx, &e)
 	return plan, err

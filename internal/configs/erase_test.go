@@ -10,6 +10,25 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
 )
 
+func TestEraseSkipsDeletions(t *testing.T) {
+	store, _ := configstest.New(configs.Unlimited{}, configs.DefaultConfig(), configs.Options{})
+	configstest.Publish(t, store, key("a"), "hush")
+	if _, err := store.WriteOne(t.Context(), catalog.Change{Key: key("a"), Action: catalog.Delete}, catalog.Author{}); err != nil {
+		t.Fatal(err)
+	}
+	configstest.Publish(t, store, key("a"), "hush again")
+	configstest.Publish(t, store, key("a"), "mended")
+	for _, refused := range [][]int64{{2}, {1, 2, 9}, {1, 2, 3, 4}} {
+		if _, err := store.Erase(t.Context(), catalog.Erase{Key: key("a"), Versions: refused}); err == nil {
+			t.Errorf("the versions %v were erased", refused)
+		}
+	}
+	plan, err := store.Erase(t.Context(), catalog.Erase{Key: key("a"), Versions: []int64{1, 2, 3}})
+	if c := store.Peek(key("a")); err != nil || len(plan.Versions) != 2 || !c.Version(1).IsErased() || !c.Version(3).IsErased() {
+		t.Errorf("got %+v, %v; want the versions 1 and 3 to be erased", plan, err)
+	}
+}
+
 func TestErase(t *testing.T) { synctest.Test(t, testErase) }
 
 func testErase(t *testing.T) {

@@ -28,6 +28,7 @@ func eraseCommand(p *program.Process) *cobra.Command {
 		Short: "Erase the contents of old versions, such as a leaked password",
 		Long: `Erase the contents of old versions from all members and later backups. This needs an administrator,
 and cannot be undone. Author, time and message stay. A version that is being served is refused.
+Versions without content, such as the end of a gray release, are skipped.
 
 Without --yes, the command shows a preview and exits with 1. The preview names other versions with
 equal content. Run the command at each site, because version numbers differ between sites.
