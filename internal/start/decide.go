@@ -47,6 +47,8 @@ type Step struct {
 	Detail string `json:"detail,omitempty"`
 	// Ambiguous is true if a restore from the location has to name a line.
 	Ambiguous bool `json:"ambiguous,omitempty"`
+	// HasData is true if a member joins with data of its own.
+	HasData bool `json:"hasData,omitempty"`
 	// Clustered is true if a member of a cluster holds.
 	Clustered bool `json:"clustered,omitempty"`
 }
@@ -72,7 +74,7 @@ func withData(disk Disk, backups Survey, peers Peers, settings Settings) Step {
 	case len(later) > 0 && !peers.Running:
 		return Step{Action: Hold, Backups: []Backup{newest(later)}, Clustered: settings.Clustered}
 	case settings.Clustered:
-		return Step{Action: Join}
+		return Step{Action: Join, HasData: true}
 	}
 	return Step{Action: Serve, Detail: backups.Unreadable}
 }

@@ -130,6 +130,15 @@ type row struct {
 	cases      []facts
 }
 
+func TestMemberWithDataCopiesNothing(t *testing.T) {
+	for hasData, want := range map[bool]string{true: "rejoins its cluster with its own data", false: "copies the data"} {
+		step := Decide(Disk{HasData: hasData}, Survey{}, Peers{Running: true}, Settings{Clustered: true})
+		if got := step.Words().String(); !strings.Contains(got, want) {
+			t.Errorf("with data: %v: got %q, want %q", hasData, got, want)
+		}
+	}
+}
+
 func TestDecide(t *testing.T) {
 	for _, r := range table() {
 		for i, f := range r.cases {

@@ -88,6 +88,9 @@ func (s Step) needsKey() bool {
 }
 
 func (s Step) joinWords() Words {
+	if s.HasData {
+		return Words{Summary: problem.Textf("The server rejoins its cluster with its own data.", "服务端将使用自己的数据重新加入集群。")}
+	}
 	words := Words{Summary: problem.Textf("The server joins its cluster, and copies the data from the other members.", "服务端将加入集群，并从集群获取数据。"), Cause: s.cause()}
 	if len(s.Backups) > 0 {
 		words.Advice = problem.Textf("A joining server never restores a backup. If all members have lost their disks, start them with the same --join and --bootstrap-expect, and add --restore or --restore-if-empty.",
