@@ -99,7 +99,7 @@ func TestPages(t *testing.T) {
 		{"/docs/missing.md", 404, "no such page", ""},
 		{"/docs/zh-CN/missing.md", 404, "没有这个页面", ""},
 
-		{"/docs/search?q=STOP+the+server", 200, `backups.md#restore">Backups › Restore</a></h2>`, "tokens.md#"},
+		{"/docs/search?q=STOP+the+server", 200, `backups.md#restore">Backups › Restore</a></h2>`, `class="partial"`},
 		{"/docs/search?q=stop+the+server", 200, "<mark>Stop the server</mark>", "zh-CN/backups.md#"},
 		{"/docs/search?q=%3Cfile%3E", 200, "<mark>&lt;FILE&gt;</mark>", "<file>"},
 		{"/docs/search?q=restore+nothing", 200, "No section has all", ""},
@@ -136,13 +136,13 @@ func TestSearchSplitsQueries(t *testing.T) {
 		query, headings string
 		partial         bool
 	}{
-		{"配置回滚", "撤销", false},
-		{"如何回滚配置？", "撤销", false},
+		{"配置回滚", "撤销 发布", false},
+		{"如何回滚配置？", "撤销 发布", false},
 		{"钉钉告警", "钉钉", false},
 		{"钉钉的Webhook", "钉钉", false},
 		{"钉", "钉钉", false},
 		{"快速回滚配置", "撤销 发布", true},
-		{"How do I add a token?", "Add a token", false},
+		{"How do I add a token?", "Add a token Tokens", false},
 		{"logins zebra", "Add a token", true},
 		{"斑马", "", false},
 		{"？", "", false},
@@ -155,6 +155,18 @@ func TestSearchSplitsQueries(t *testing.T) {
 		if got := strings.Join(headings, " "); got != tt.headings || partial != tt.partial {
 			t.Errorf("%s finds %q (partial: %v), want %q (%v)", tt.query, got, partial, tt.headings, tt.partial)
 		}
+	}
+}
+
+func TestFullMatchHidesNoOthers(t *testing.T) {
+	pages := fstest.MapFS{"operations.md": {Data: []byte("# Operations\n\n## Ports\n\nOpen these ports.\n\n## Limits\n\nA firewall may leave ports open.\n\n## Logs\n\nText.\n")}}
+	b, err := readBook(pages, fstest.MapFS{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	results, partial := b.search("ports open firewall", "en")
+	if partial || len(results) != 2 || results[0].Heading != "Limits" || results[1].Heading != "Ports" {
+		t.Errorf("got %+v (partial: %v), want Limits and then Ports", results, partial)
 	}
 }
 

@@ -30,15 +30,26 @@ type result struct {
 	score   float64
 }
 
+// rank orders the results whose scores cannot be compared. A lower rank comes first.
+func (r *result) rank() (rank int) {
+	if r.missing > 0 {
+		rank += 2
+	}
+	if r.Foreign {
+		rank++
+	}
+	return rank
+}
+
 // piece is a part of an excerpt.
 type piece struct {
 	Text   string
 	Marked bool
 }
 
-// search returns the best sections that have all parts of a query. If there is none, it returns the best ones
-// that have some, and reports that they are partial. Readers of Chinese also get the English pages that have
-// no translation, after the others.
+// search returns the best sections for a query: first those that have all its parts, then those that have some.
+// partial is true if none has all. Readers of Chinese also get the English pages that have no translation, after
+// the Chinese ones that match as fully.
 func (b *book) search(text, language string) (results []result, partial bool) {
 	q := parseQuery(text)
 	results = b.match(q, language)
@@ -48,21 +59,12 @@ func (b *book) search(text, language string) (results []result, partial bool) {
 		return nil, false
 	}
 	partial = !slices.ContainsFunc(results, func(r result) bool { return r.missing == 0 })
-	if !partial {
-		results = slices.DeleteFunc(results, func(r result) bool { return r.missing > 0 })
-	}
 	for i := range results {
 		r := &results[i]
 		r.score = score(r, q, weights) * b.importance(r.Path, language)
 	}
 	slices.SortFunc(results, func(a, b result) int {
-		if a.Foreign != b.Foreign {
-			if a.Foreign {
-				return 1
-			}
-			return -1
-		}
-		return cmp.Or(cmp.Compare(b.score, a.score), cmp.Compare(a.Path, b.Path), cmp.Compare(a.Anchor, b.Anchor))
+		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(b.score, a.score), cmp.Compare(a.Path, b.Path), cmp.Compare(a.Anchor, b.Anchor))
 	})
 	results = results[:min(len(results), maxResults)]
 	for i := range results {

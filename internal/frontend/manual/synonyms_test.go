@@ -21,6 +21,7 @@ func TestSearchKnowsTheWordsOfOperators(t *testing.T) {
 		{"How do I revert a config?", "en", []string{"changing-configurations.md", "config-commands.md"}},
 		{"offline", "en", []string{"deploy.md", "traffic.md"}},
 		{"graceful shutdown", "en", []string{"deploy.md"}},
+		{"监控指标", chinese, []string{"zh-CN/operations.md"}},
 		{"实例下线", chinese, []string{"zh-CN/deploy.md", "zh-CN/traffic.md"}},
 		{"如何优雅停机", chinese, []string{"zh-CN/deploy.md"}},
 		{"下线 Nacos", chinese, []string{"zh-CN/moving.md"}},
