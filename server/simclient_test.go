@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -156,7 +157,7 @@ func (c *simClient) end(orderly bool) {
 			c.deregistered.set(replica != nil && replica.Pending() == 0 && conn.run.healthy.lasts(simCatchUp))
 		}
 		c.conn = nil
-		conn.abandon(orderly)
+		c.abandon(conn, orderly)
 	} else if orderly && !c.usesGRPC() {
 		i := c.instance()
 		run := c.request(func(ctx context.Context, run *simRun) error {
@@ -193,7 +194,7 @@ func (c *simClient) request(do func(context.Context, *simRun) error) *simRun {
 				time.Sleep(time.Second)
 			}
 		}
-		run := c.dial(s)
+		run := s.dial(c.machine)
 		if run == nil {
 			continue
 		}
@@ -205,15 +206,6 @@ func (c *simClient) request(do func(context.Context, *simRun) error) *simRun {
 		}
 	}
 	return nil
-}
-
-// dial returns the server of a machine. If that does not answer, it returns nil after the timeout.
-func (c *simClient) dial(s *simMachine) *simRun {
-	run, refused := s.reach(c.machine)
-	if run == nil && !refused {
-		time.Sleep(simTimeout)
-	}
-	return run
 }
 
 // beat registers the instance, or sends a heartbeat if it has.
@@ -267,8 +259,8 @@ func (c *simClient) stayConnected() (pause time.Duration) {
 	}
 	s := c.world.machines[c.next]
 	c.next = (c.next + 1) % len(c.world.machines)
-	if run := c.dial(s); run != nil {
-		conn := newSimConn(c, run)
+	if run := s.dial(c.machine); run != nil {
+		conn := newSimConn(c.origin(), run)
 		if conn.call(grpcv2.InstanceType, c.instanceRequest(grpcv2.Register)) {
 			c.conn = conn
 			c.due = time.Now().Add(simBeat)
@@ -287,9 +279,22 @@ func (c *simClient) stayConnected() (pause time.Duration) {
 	return 100 * time.Millisecond
 }
 
+func (c *simClient) origin() simOrigin {
+	return simOrigin{world: c.world, machine: c.machine, ip: netip.AddrFrom4([4]byte{10, 1, 0, byte(c.number)}), sdk: simJava}
+}
+
+// abandon ends the use of a connection; see [simConn.linger].
+func (c *simClient) abandon(conn *simConn, closes bool) {
+	c.lingering.Add(1)
+	c.world.clients.Go(func() {
+		defer c.lingering.Add(-1)
+		conn.linger(closes)
+	})
+}
+
 func (c *simClient) leaveFormer(closes bool) {
 	for _, conn := range c.former {
-		conn.abandon(closes)
+		c.abandon(conn, closes)
 	}
 	c.former = nil
 }

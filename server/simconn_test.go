@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"crypto/x509"
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -14,24 +15,38 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
 
+const simJava, simGo = "Nacos-Java-Client:v2.5.1", "Nacos-Go-Client:v2.3.5"
+
+// simOrigin describes the program that opens a connection.
+type simOrigin struct {
+	world   *world
+	machine int // or outside
+	ip      netip.Addr
+	sdk     string
+}
+
 // simConn is a client's connection to the gRPC API of a server, in place of HTTP/2. The server calls
 // the methods of [grpcconn.Conn] and [grpcconn.Stream]; one goroutine at a time calls the others.
 type simConn struct {
-	client  *simClient
+	simOrigin
 	run     *simRun
 	peer    netip.AddrPort
 	session grpcconn.Session
 	frames  grpcconn.Frames
 	woken   chan struct{} // capacity 1
 	closed  atomic.Bool   // by the server
+	// onPush gets the JSON object of each pushed list. It is nil for a client without subscriptions.
+	onPush func(service string, list []byte)
+
+	redirected atomic.Bool // the server has asked the client to move
+	hungUp     since       // the server has learned that the client has closed the connection
 }
 
-func newSimConn(client *simClient, run *simRun) *simConn {
-	ip := netip.AddrFrom4([4]byte{10, 1, 0, byte(client.number)})
-	c := &simConn{client: client, run: run, peer: netip.AddrPortFrom(ip, 1+rand.N[uint16](65535)), woken: make(chan struct{}, 1)}
+func newSimConn(origin simOrigin, run *simRun) *simConn {
+	c := &simConn{simOrigin: origin, run: run, peer: netip.AddrPortFrom(origin.ip, 1+rand.N[uint16](65535)), woken: make(chan struct{}, 1)}
 	c.session = run.components.grpc.Accept(c)
 	c.frames = c.session.Open(c)
-	setup := grpcv2.SetupRequest{ClientVersion: "Nacos-Java-Client:v2.5.1", Labels: map[string]string{"source": "sdk", "module": "naming"}}
+	setup := grpcv2.SetupRequest{ClientVersion: origin.sdk, Labels: map[string]string{"source": "sdk", "module": "naming"}}
 	c.frames.Received(c.payload(grpcv2.ConnectionSetup, setup.Append(nil)))
 	return c
 }
@@ -59,37 +74,43 @@ func (c *simConn) Wake() {
 func (c *simConn) payload(kind string, body []byte) *grpcv2.Payload {
 	var p grpcv2.Payload
 	if err := p.Unmarshal(grpcv2.AppendPayload(nil, &grpcv2.Head{Type: kind, ClientIP: c.peer.Addr().String()}, body)); err != nil {
-		c.client.world.t.Error(err)
+		c.world.t.Error(err)
 	}
 	return &p
 }
 
 // carries reports whether messages arrive.
 func (c *simConn) carries() bool {
-	run, _ := c.run.machine.reach(c.client.machine)
+	run, _ := c.run.machine.reach(c.machine)
 	return run == c.run && !c.closed.Load()
 }
 
 // isReset reports whether the client has learned that the connection has ended.
 func (c *simConn) isReset() bool {
-	run, refused := c.run.machine.reach(c.client.machine)
+	run, refused := c.run.machine.reach(c.machine)
 	return refused || run != nil && !c.carries()
 }
 
 // call makes a unary call, and reports whether it succeeded.
 func (c *simConn) call(kind string, body []byte) bool {
+	_, ok := c.ask(kind, body)
+	return ok
+}
+
+// ask is like call, and also returns the answer.
+func (c *simConn) ask(kind string, body []byte) (_ grpcv2.Answer, ok bool) {
 	if !c.carries() {
 		if !c.isReset() {
 			time.Sleep(simTimeout)
 		}
-		return false
+		return grpcv2.Answer{}, false
 	}
-	ctx, cancel := context.WithTimeout(c.client.world.ctx, simTimeout)
+	ctx, cancel := context.WithTimeout(c.world.ctx, simTimeout)
 	defer cancel()
 	m := newMessage()
 	c.session.Answer(ctx, c.payload(kind, body), m)
 	answer, err := grpcv2.ReadAnswer(takeBody(m))
-	return err == nil && answer.OK() && c.carries()
+	return answer, err == nil && answer.OK() && c.carries()
 }
 
 func newMessage() *grpcconn.Message {
@@ -112,30 +133,42 @@ func (c *simConn) serve(d time.Duration) (moveTo string, asked bool) {
 	case <-time.After(d):
 	}
 	for m := newMessage(); c.carries() && c.frames.Next(m); m = newMessage() {
-		request, _ := grpcv2.ReadServerRequest(takeBody(m))
+		body := takeBody(m)
+		if m.Type == grpcv2.NotifySubscriber {
+			push, _ := grpcv2.ReadNotify(body) // onPush reports a list that cannot be read
+			c.onPush(push.Name, push.Info)
+		}
+		request, _ := grpcv2.ReadServerRequest(body)
 		c.frames.Received(c.payload(strings.TrimSuffix(m.Type, "Request")+"Response", grpcv2.AppendAck(nil, request.RequestID)))
 		if m.Type == grpcv2.ConnectReset {
 			moveTo = net.JoinHostPort(request.Host, request.Port)
 			asked = true
+			c.redirected.Store(true)
 		}
 	}
 	return moveTo, asked
 }
 
-// abandon ends the use of the connection. If the client closes it, the server learns that as soon as
-// the network allows. Otherwise the server has to find out by itself.
-func (c *simConn) abandon(closes bool) {
-	w := c.client.world
-	c.client.lingering.Add(1)
-	w.clients.Go(func() {
-		defer c.client.lingering.Add(-1)
-		for w.ctx.Err() == nil && !c.run.ended.Load() {
-			if c.closed.Load() || closes && c.carries() {
-				c.frames.Ended()
-				c.session.Closed(false)
-				return
-			}
-			time.Sleep(500 * time.Millisecond)
+// linger waits until the server has ended a connection that the client no longer uses. If the client closes
+// it, the server learns that as soon as the network allows. Otherwise the server has to find out by itself.
+func (c *simConn) linger(closes bool) {
+	for c.world.ctx.Err() == nil && !c.run.ended.Load() {
+		if c.closed.Load() || closes && c.carries() {
+			c.hungUp.set(!c.closed.Load())
+			c.close()
+			return
 		}
-	})
+		time.Sleep(500 * time.Millisecond)
+	}
+}
+
+// close ends the connection at once.
+func (c *simConn) close() {
+	c.frames.Ended()
+	c.session.Closed(false)
+}
+
+// String names the connection in a history.
+func (c *simConn) String() string {
+	return fmt.Sprintf("connection %d to machine %d", c.peer.Port(), c.run.machine.number)
 }

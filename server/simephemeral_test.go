@@ -3,7 +3,6 @@ package server
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"time"
 
@@ -18,11 +17,6 @@ const (
 	simCatchUp = 5 * time.Second
 	// simSteady is how long a client must have reached a majority before its instance must be listed.
 	simSteady = 20 * time.Second
-	// An instance must be gone simExpiry after its client has died and the faults have last changed.
-	// One of gRPC may take simExpiryGRPC: its member notices the silence after 25 s, and waits 45 s more
-	// if it has asked the client to move. While a member is silent, all may take simExpirySilent,
-	// because Java clients wait for such a member.
-	simExpiry, simExpiryGRPC, simExpirySilent = 60 * time.Second, 75 * time.Second, 100 * time.Second
 	// simRevisions is how far the revisions of members may differ. When they are ahead of the time,
 	// because a clock was wrong, each change raises them by one, and members make some changes alone.
 	simRevisions = 1000
@@ -44,7 +38,7 @@ func runEphemeral(w *world, random *rand.Rand) []invariant {
 		e.clients = append(e.clients, c)
 		w.spawn(c.step)
 	}
-	w.onEvent = e.checkEvent
+	w.onEvents = append(w.onEvents, e.checkEvent)
 	return []invariant{
 		{name: "a live instance stays listed while its client reaches a majority", always: e.liveAreListed},
 		{name: "a live instance stays healthy while its client reaches a majority", always: e.unhealthy.err},
@@ -136,25 +130,9 @@ func (e *ephemeral) liveAreListed() error {
 }
 
 func (e *ephemeral) deadExpire() error {
-	w := e.world
-	anySilent := slices.ContainsFunc(w.machines, (*simMachine).isSilent)
-	// A new leader does not know the heartbeats of a member that it cannot ask, so it counts from its election.
-	changed := w.changed
-	if w.elected.After(changed) && !anySilent && slices.ContainsFunc(w.machines, func(s *simMachine) bool {
-		open, _ := w.net.Path(w.lastLeader.address(), s.address())
-		return !open
-	}) {
-		changed = w.elected
-	}
 	for _, c := range e.clients {
 		state := c.state.Load()
-		limit := simExpiry
-		if anySilent {
-			limit = simExpirySilent
-		} else if c.usesGRPC() {
-			limit = simExpiryGRPC
-		}
-		if state.alive || time.Since(state.since) < limit || time.Since(changed) < limit || !w.majority.lasts(limit) {
+		if state.alive || !e.world.mustHaveLeft(state.since, c.usesGRPC()) {
 			continue
 		}
 		for run, view := range e.healthyViews() {

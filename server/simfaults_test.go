@@ -37,6 +37,8 @@ func simFaults() []fault {
 		{name: "shutdowns in a partition", begin: shutDownInPartition},
 		{name: "separated members", begin: separateMembers},
 		{name: "packet loss", begin: losePackets},
+		{name: "short stalls", begin: stallBriefly},
+		{name: "flapping link", begin: flap},
 		{name: "clients that move twice", begin: sendThroughIsolated},
 
 		{name: "full disk", begin: fillDisk},
@@ -87,6 +89,7 @@ func formAroundFirst(w *world) {
 func formFromStandalone(w *world) {
 	w.machines[0].start()
 	w.after(20*time.Second, func() {
+		w.disturbed.Store(true)
 		w.machines[0].stop()
 		formAroundFirst(w)
 	})

@@ -75,6 +75,15 @@ func (s *simMachine) reach(from int) (run *simRun, refused bool) {
 	return run, run == nil
 }
 
+// dial is like reach. If the server does not answer, it returns nil after the timeout.
+func (s *simMachine) dial(from int) *simRun {
+	run, refused := s.reach(from)
+	if run == nil && !refused {
+		time.Sleep(simTimeout)
+	}
+	return run
+}
+
 // isSilent reports whether some member of a majority can neither hear the member of the machine, nor tell
 // that it has stopped.
 func (s *simMachine) isSilent() bool {
@@ -99,6 +108,7 @@ type simRun struct {
 	ended           atomic.Bool // the process is gone, although its goroutines may still be stopping
 	lostProvisional atomic.Bool // it ended with changes that only it had
 	healthy         since       // /readyz reports no problem
+	current         since       // see [world.isCurrent]
 	paused, hung    gate        // hung stops the disk
 	full            atomic.Int32
 	voter           bool
@@ -135,7 +145,7 @@ func (s *simMachine) launch(cluster ClusterConfig) *simRun {
 	}
 	server.network = run.host
 	server.diskFault = run.diskFault
-	server.platform = &simulation{sink: run, listen: run.listen, adapt: func(p *components) {
+	server.platform = &simulation{sink: run, listen: run.listen, skipsProblems: w.skipsProblems, adapt: func(p *components) {
 		run.components = p
 		p.clock.Skew(func() time.Duration { return time.Duration(s.skew.Load()) })
 		p.clock.BeforeTick = run.paused.wait
@@ -291,8 +301,11 @@ func (r *simRun) get(path string) string {
 
 // Emit implements [registry.Sink].
 func (r *simRun) Emit(e *registry.Event) {
-	if !r.ended.Load() {
-		r.machine.world.onEvent(r, e)
+	if r.ended.Load() {
+		return
+	}
+	for _, onEvent := range r.machine.world.onEvents {
+		onEvent(r, e)
 	}
 }
 

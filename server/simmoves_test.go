@@ -53,6 +53,56 @@ func losePackets(w *world, _ *simMachine, random *rand.Rand) (end func()) {
 	return func() { ended = true }
 }
 
+// stallBriefly stalls the connections that one member has opened to another, or to all others, for 0.3 to 3 s.
+// It does so again and again, and the stalls overlap. Most are too short for anybody to give up.
+func stallBriefly(w *world, _ *simMachine, random *rand.Rand) (end func()) {
+	ended := false
+	var stall func()
+	stall = func() {
+		if ended {
+			return
+		}
+		order := random.Perm(len(w.machines))
+		leader := w.leader()
+		if random.IntN(3) == 0 && leader != nil { // its connections carry the log
+			n := slices.Index(order, leader.number)
+			order[0], order[n] = order[n], order[0]
+		}
+		dialer, targets := order[0], order[1:pick(random, 2, 2, 2, len(order))]
+		length := between(random, 300*time.Millisecond, pick(random, 1500*time.Millisecond, 3*time.Second))
+		w.logf("the connections of machine %d to %v stall for %v", dialer, targets, length)
+		w.after(length, w.net.Drop(func(from, to string) bool {
+			a, _ := parseHost(from)
+			b, _ := parseHost(to)
+			return betweenMembers(from, to) && a == dialer && slices.Contains(targets, b)
+		}))
+		pause := between(random, 0, 2*time.Second)
+		if random.IntN(15) == 0 {
+			pause = length + 2*simFollow // some guarantees need members that are current for a while
+		}
+		w.after(pause, stall)
+	}
+	stall()
+	return func() { ended = true }
+}
+
+// flap cuts a member off from the others in a fixed rhythm, for some seconds each time.
+func flap(w *world, victim *simMachine, random *rand.Rand) (end func()) {
+	down := between(random, time.Second, 6*time.Second)
+	up := between(random, time.Second, 6*time.Second)
+	w.logf("the link is down for %v and up for %v", down, up)
+	ended := false
+	var cut func()
+	cut = func() {
+		if !ended {
+			w.after(down, isolateMember(w, victim, random))
+			w.after(down+up, cut)
+		}
+	}
+	cut()
+	return func() { ended = true }
+}
+
 // sendThroughIsolated isolates a member, and sends the gRPC clients of the others to it again and
 // again. It sends them on. In the end it catches up over a slow link.
 func sendThroughIsolated(w *world, victim *simMachine, random *rand.Rand) (end func()) {

@@ -29,22 +29,16 @@ func withFollower(t *testing.T, test func(t *testing.T, leader, follower *simRun
 // registerAt connects the client to a member over gRPC, and registers its instance.
 func (c *simClient) registerAt(run *simRun) *simConn {
 	c.world.t.Helper()
-	conn := newSimConn(c, run)
+	conn := newSimConn(c.origin(), run)
 	if !conn.call(grpcv2.InstanceType, c.instanceRequest(grpcv2.Register)) {
 		c.world.t.Fatal("the registration has failed")
 	}
 	return conn
 }
 
-// close ends the connection at once.
-func (c *simConn) close() {
-	c.frames.Ended()
-	c.session.Closed(false)
-}
-
 // wantMove serves a connection until its member sends the client to another member.
 func (c *simConn) wantMove(within time.Duration) {
-	t := c.client.world.t
+	t := c.world.t
 	t.Helper()
 	for end := time.Now().Add(within); time.Now().Before(end); {
 		moveTo, asked := c.serve(100 * time.Millisecond)

@@ -14,6 +14,8 @@ type simulation struct {
 	adapt func(*components) // is called before the tasks start
 	// listen runs for as long as the sockets for clients would be open.
 	listen func(context.Context) error
+	// skipsProblems leaves out the monitor of problems, which no client needs.
+	skipsProblems bool
 }
 
 func (s *simulation) prepare(_ context.Context, c *components) ([]registry.Sink, error) {
@@ -28,6 +30,8 @@ func (s *simulation) openSockets(context.Context, *taskGroup, *components) (Addr
 	return Addrs{}, []task{{"simulated clients", s.listen}}, nil
 }
 
-func (*simulation) selectTasks(all []task) []task {
-	return slices.DeleteFunc(all, func(t task) bool { return t.name == memoryWatchTask || t.name == udpPushTask })
+func (s *simulation) selectTasks(all []task) []task {
+	return slices.DeleteFunc(all, func(t task) bool {
+		return t.name == memoryWatchTask || t.name == udpPushTask || s.skipsProblems && t.name == "problems"
+	})
 }

@@ -23,10 +23,12 @@ import (
 //
 //	go test ./server -run TestSimulation -sim.first 17 -sim.runs 1 -count 5 -v
 var (
-	simFirst = flag.Int("sim.first", 1, "first seed of the simulation")
-	simRuns  = flag.Int("sim.runs", len(simFaults()), "number of simulated clusters; by default, each fault comes alone once")
-	simOnly  = flag.String("sim.faults", "", "regular expression for the names of the faults to simulate")
-	simLevel = flag.Int("sim.log", int(slog.LevelWarn), "lowest level of the members' log: -4 debug, 0 info, 4 warnings")
+	simFirst  = flag.Int("sim.first", 1, "first seed of the simulation")
+	simRuns   = flag.Int("sim.runs", len(simFaults()), "number of simulated clusters; by default, each fault comes alone once")
+	simOnly   = flag.String("sim.faults", "", "regular expression for the names of the faults to simulate")
+	simLoads  = flag.String("sim.workloads", "", "regular expression for the names of the workloads to run")
+	simStrict = flag.Bool("sim.strict", false, "fail if a guarantee is broken that the servers do not keep yet")
+	simLevel  = flag.Int("sim.log", int(slog.LevelWarn), "lowest level of the members' log: -4 debug, 0 info, 4 warnings")
 )
 
 const (
@@ -47,14 +49,28 @@ type invariant struct {
 	settled func() error
 	// finally is called once, when the cluster has settled for the last time.
 	finally func() error
+	// notKeptYet is set if the servers are known to break the invariant. That is only logged, except with -sim.strict.
+	notKeptYet bool
 }
 
 // A workload starts clients with [world.spawn] and returns the invariants that they rely on. The
 // clients make changes only while [world.busy] is set, so that the cluster can settle.
 type workload func(w *world, random *rand.Rand) []invariant
 
-func simWorkloads() []workload {
-	return []workload{watchMembers, runEphemeral, runPersistent, runLedger, runNamespaces, runConfigs}
+type namedWorkload struct {
+	name  string
+	start workload
+}
+
+func simWorkloads() []namedWorkload {
+	return []namedWorkload{
+		{"ephemeral", runEphemeral},
+		{"persistent", runPersistent},
+		{"ledger", runLedger},
+		{"namespaces", runNamespaces},
+		{"configs", runConfigs},
+		{"lists", runLists},
+	}
 }
 
 func TestSimulation(t *testing.T) {
@@ -64,9 +80,13 @@ func TestSimulation(t *testing.T) {
 	if len(faults) == 0 {
 		t.Fatalf("no fault matches %q", only)
 	}
+	loads := regexp.MustCompile(*simLoads)
+	if !slices.ContainsFunc(simWorkloads(), func(l namedWorkload) bool { return loads.MatchString(l.name) }) {
+		t.Fatalf("no workload matches %q", loads)
+	}
 	for seed := *simFirst; seed < *simFirst+simSeeds("sim.runs", *simRuns); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			peertest.InVirtualTime(t, func(t *testing.T) { simulate(t, seed, faults) })
+			peertest.InVirtualTime(t, func(t *testing.T) { simulate(t, seed, faults, loads) })
 		})
 	}
 }
@@ -85,7 +105,7 @@ func simSeeds(name string, count int) int {
 	return seedtest.Count(count)
 }
 
-func simulate(t *testing.T, seed int, faults []fault) {
+func simulate(t *testing.T, seed int, faults []fault, loads *regexp.Regexp) {
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
 	skews := make([]time.Duration, pick(random, 3, 3, 3, 5))
 	for i := range skews {
@@ -95,8 +115,13 @@ func simulate(t *testing.T, seed int, faults []fault) {
 	w := prepareWorld(ctx, t, skews...)
 	defer w.clients.Wait()
 	defer cancel()
-	for _, start := range simWorkloads() {
-		w.invariants = append(w.invariants, start(w, fork(random))...)
+	w.skipsProblems = !loads.MatchString("problems") // their monitor takes a fifth of the processor time
+	w.invariants = watchMembers(w, fork(random))     // it always runs, because it replaces refused members
+	for _, load := range simWorkloads() {
+		own := fork(random) // a seed has the same faults with any selection of workloads
+		if loads.MatchString(load.name) {
+			w.invariants = append(w.invariants, load.start(w, own)...)
+		}
 	}
 
 	formation := pick(random, simFormations()...)
@@ -137,6 +162,7 @@ func (w *world) schedule(f fault, after time.Duration, random *rand.Rand) {
 		}
 		w.logf("begin of %q at machine %d, %s, for %v", f.name, victim.number, role, duration)
 		w.faults++
+		w.disturbed.Store(true)
 		end := f.begin(w, victim, random)
 		w.after(duration, func() {
 			w.logf("end of %q at machine %d", f.name, victim.number)
@@ -187,7 +213,11 @@ func (w *world) check(which func(*invariant) func() error) {
 		i := &w.invariants[n]
 		if holds := which(i); holds != nil {
 			if err := holds(); err != nil {
-				w.t.Errorf("%s BROKEN: %s: %v", simTime(), i.name, err)
+				report := w.t.Errorf
+				if i.notKeptYet && !*simStrict {
+					report = w.t.Logf
+				}
+				report("%s BROKEN: %s: %v", simTime(), i.name, err)
 				*i = invariant{}
 			}
 		}

@@ -22,6 +22,8 @@ type world struct {
 	net      *peertest.Network
 	machines []*simMachine
 	busy     atomic.Bool // clients make changes
+	// disturbed is set from the first fault or restart on.
+	disturbed atomic.Bool
 	// While shutdowns is positive, gRPC clients end in order and stay away.
 	shutdowns atomic.Int32
 	// majority is since when most voters have worked and reached each other quickly.
@@ -29,9 +31,11 @@ type world struct {
 	// While slowDisks is set, each write to a log takes simSlowWrite.
 	slowDisks atomic.Bool
 	// Workloads set these before the first server starts.
-	onEvent    func(*simRun, *registry.Event) // gets the events of all servers; it must not block
-	answers    func(port int32) bool          // says how probes of persistent instances end
-	writeProbe func(*simRun) bool             // see [configWorkload.writeProbe]
+	onEvents   []func(*simRun, *registry.Event) // get the events of all servers; they must not block
+	answers    func(port int32) bool            // says how probes of persistent instances end
+	writeProbe func(*simRun) bool               // see [configWorkload.writeProbe]
+	// skipsProblems is that of [simulation].
+	skipsProblems bool
 
 	clients, servers sync.WaitGroup
 	invariants       []invariant
@@ -51,7 +55,7 @@ type step struct {
 // prepareWorld returns a world whose servers do not run yet. Each machine has one of the clock errors.
 // The servers stop at the end of the test, the clients when ctx ends.
 func prepareWorld(ctx context.Context, t *testing.T, skews ...time.Duration) *world {
-	w := &world{t: t, ctx: ctx, net: peertest.New(), onEvent: func(*simRun, *registry.Event) {}, answers: func(int32) bool { return true }}
+	w := &world{t: t, ctx: ctx, net: peertest.New(), answers: func(int32) bool { return true }, writeProbe: func(*simRun) bool { return false }}
 	for i, skew := range skews {
 		s := &simMachine{world: w, number: i, dir: w.newDir()}
 		s.skew.Store(int64(skew))
@@ -96,7 +100,9 @@ func (w *world) await(what string, is func() bool) {
 }
 
 // simTime returns the virtual time in the format of the members' log.
-func simTime() string { return time.Now().UTC().Format("04:05.000") }
+func simTime() string { return clockOf(time.Now()) }
+
+func clockOf(t time.Time) string { return t.UTC().Format("04:05.000") }
 
 func (w *world) logf(format string, args ...any) {
 	fmt.Fprintln(w.t.Output(), simTime(), fmt.Sprintf(format, args...))
@@ -178,6 +184,25 @@ func (w *world) observe() {
 	for _, s := range w.machines {
 		s.inMajority.Store(inMajority&(1<<s.number) != 0)
 	}
+	for _, s := range w.machines {
+		if run := s.run.Load(); run != nil {
+			run.current.set(w.isCurrent(run))
+		}
+	}
+}
+
+// isCurrent reports whether a member has a leader and is not behind. The member notices a fault only after
+// seconds, so its own opinion is not enough: it must also reach a leader that can commit.
+func (w *world) isCurrent(run *simRun) bool {
+	c := run.components
+	if c.node == nil {
+		return true
+	}
+	return run.works() && c.node.IsCurrent() && !c.log.IsLate() && slices.ContainsFunc(w.serving(), func(leader *simRun) bool {
+		there, _ := w.net.Path(run.machine.address(), leader.machine.address())
+		back, _ := w.net.Path(leader.machine.address(), run.machine.address())
+		return leader.components.log.IsLeader() && leader.machine.inMajority.Load() && (leader == run || there && back)
+	})
 }
 
 // isMajority reports whether the machines with the bits of set are a majority of working voters that

@@ -1,0 +1,414 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+type providerKind string
+
+const (
+	overHTTP     providerKind = "http"
+	overGRPC     providerKind = "grpc"
+	inBatches    providerKind = "batch"
+	onSharedPort providerKind = "shared"
+)
+
+// simPort is the port of a provider, and the first one of a batch.
+const simPort = 80
+
+// simProvider is a program that registers, changes its metadata, deregisters, ends and starts again. Its requests
+// often follow each other quickly, and go to different members.
+type simProvider struct {
+	*listedService
+	name   string
+	kind   providerKind
+	random *rand.Rand
+	client simSDK // only its origin is used over HTTP
+	// prompted has the time of its next change, if the other provider of its port has chosen one. Its capacity is 1.
+	prompted chan time.Time
+
+	// These belong to the goroutine of the provider.
+	running bool
+	want    simWish
+	unsent  bool // no member has acknowledged want
+	actAt   time.Time
+	beatAt  time.Time
+
+	// mu guards these.
+	requests  []*simRequest
+	drains    []*simRequest // by an operator
+	conn      *simConn      // as of its last step
+	connected since         // conn carries messages, and has the last request
+	// safeAt is when it was last connected to a current member, and the log had its last request. That was
+	// requests[safeRequest].
+	safeAt      time.Time
+	safeRequest int
+}
+
+// simWish is what a provider registers. Without ports, it deregisters simPort with that version of its metadata.
+type simWish struct {
+	version int
+	ports   []int32
+}
+
+func (w simWish) has(e simEntry) bool {
+	return w.version == e.version && slices.Contains(w.ports, e.port)
+}
+
+// simRequest is a request that has reached a member.
+type simRequest struct {
+	simWish
+	what  string
+	run   *simRun
+	conn  *simConn // nil over HTTP
+	began time.Time
+
+	// mu guards these.
+	acknowledged bool
+	// settled is since when the request is known to be provisional no longer. The log then has it at or before
+	// index. That is 0 if its member has ended before, so that the request may be lost.
+	settled time.Time
+	index   uint64
+	until   time.Time             // when the next request began or the process ended; zero before
+	missing map[*simRun]time.Time // since when members have lacked its entries
+}
+
+func (r *simRequest) String() string {
+	return fmt.Sprintf("%q at machine %d at %s", r.what, r.run.machine.number, clockOf(r.began))
+}
+
+func (r *simRequest) settle(index uint64) {
+	r.settled = time.Now()
+	r.index = index
+}
+
+func (r *simRequest) deregisters() bool { return len(r.ports) == 0 }
+
+func newSimProvider(s *listedService, name string, kind providerKind, random *rand.Rand) *simProvider {
+	p := &simProvider{listedService: s, name: name, kind: kind, random: random, want: simWish{version: 1}, prompted: make(chan time.Time, 1)}
+	origin := simOrigin{world: s.world, machine: random.IntN(len(s.world.machines)+1) + outside, ip: s.ip, sdk: pick(random, simJava, simGo)}
+	p.client = simSDK{simOrigin: origin, random: random, redo: p.redo, notef: p.notef}
+	return p
+}
+
+func (p *simProvider) notef(format string, args ...any) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.note(historyLine{actor: p.name, format: format, args: args})
+}
+
+func (p *simProvider) step() (pause time.Duration) {
+	pause = time.Second
+	if p.world.busy.Load() {
+		select {
+		case p.actAt = <-p.prompted:
+		default:
+		}
+		if !time.Now().Before(p.actAt) {
+			if !p.isLost() {
+				p.act()
+			}
+			p.actAt = time.Now().Add(p.nextPause())
+		}
+		pause = min(pause, time.Until(p.actAt))
+	}
+	switch {
+	case !p.running:
+	case p.kind != overHTTP:
+		p.shareConnection()
+		p.client.keep(pause)
+		p.shareConnection()
+		return 0
+	case p.unsent:
+		p.send()
+	case len(p.want.ports) > 0 && !time.Now().Before(p.beatAt):
+		p.beat()
+		return simTimeError // a heartbeat can register, so the next request must be clearly later
+	}
+	return pause
+}
+
+// isLost reports whether the provider's own member lacks what its connection has registered. The provider then keeps
+// still, because its next request would hide whether the servers repair that.
+func (p *simProvider) isLost() bool {
+	p.mu.Lock()
+	r := p.last()
+	p.mu.Unlock()
+	if r == nil || r.deregisters() || r.conn == nil || r.conn != p.client.conn {
+		return false
+	}
+	view, _ := r.run.components.core.View(p.key) // no service is disabled
+	isOwn := func(e simEntry) bool { return e.provider == p.name }
+	return view == nil || !slices.ContainsFunc(simEntries(view.Instances...), isOwn)
+}
+
+func (p *simProvider) shareConnection() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.conn = p.client.conn
+}
+
+// nextPause is mostly short. The long pauses give the guarantees the time that they allow.
+func (p *simProvider) nextPause() time.Duration {
+	if p.random.IntN(4) == 0 {
+		return between(p.random, simFollow+2*time.Second, 15*time.Second)
+	}
+	return between(p.random, 0, pick(p.random, 200*time.Millisecond, 1500*time.Millisecond))
+}
+
+// act makes a random change.
+func (p *simProvider) act() {
+	registered := p.running && len(p.want.ports) > 0
+	switch choice := p.random.IntN(20); {
+	case !registered:
+		p.running = true
+		p.promptOthers()
+		p.request(p.nextWish(p.random.IntN(2)))
+	case choice < 6:
+		p.request(simWish{version: p.want.version})
+	case choice < 8 && p.kind != overHTTP:
+		p.end(true)
+	case choice == 8 && p.world.disturbed.Load() && p.random.IntN(2) == 0:
+		p.end(false)
+	case choice > 16 && (p.kind == overHTTP || p.kind == overGRPC):
+		p.drain()
+	case p.kind == inBatches:
+		p.request(p.nextWish(p.random.IntN(2)))
+	default:
+		p.request(p.nextWish(1))
+	}
+}
+
+// promptOthers lets the other provider of a shared port make a change within a second, as two frameworks of one
+// process react to the same event.
+func (p *simProvider) promptOthers() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, other := range p.providers {
+		if other == p || other.conn == nil {
+			continue
+		}
+		select {
+		case other.prompted <- time.Now().Add(between(p.random, 0, time.Second)):
+			other.conn.Wake()
+		default:
+		}
+	}
+}
+
+// nextWish returns a registration whose metadata is a number of versions newer.
+func (p *simProvider) nextWish(newer int) simWish {
+	wish := simWish{version: p.want.version + newer, ports: []int32{simPort}}
+	if p.kind == inBatches {
+		wish.ports = pick(p.random, []int32{simPort, simPort + 1, simPort + 2}, []int32{simPort, simPort + 2}, []int32{simPort + 1})
+	}
+	return wish
+}
+
+func (p *simProvider) request(wish simWish) {
+	p.want = wish
+	p.unsent = true
+	if p.kind != overHTTP && (p.client.conn == nil || p.random.IntN(6) == 0) {
+		p.mu.Lock()
+		p.conn = nil
+		p.mu.Unlock()
+		p.client.changeMember()
+	}
+	p.send()
+}
+
+// end ends the process without a deregistration.
+func (p *simProvider) end(closes bool) {
+	p.notef("ends; it closes its connections: %v", closes)
+	p.running = false
+	p.mu.Lock()
+	p.conn = nil
+	p.safeAt = time.Time{}
+	p.outdateLast()
+	p.mu.Unlock()
+	p.client.end(closes)
+}
+
+// last returns the latest request, or nil. The caller holds mu, as for outdateLast.
+func (p *simProvider) last() *simRequest {
+	if len(p.requests) == 0 {
+		return nil
+	}
+	return p.requests[len(p.requests)-1]
+}
+
+func (p *simProvider) outdateLast() {
+	if r := p.last(); r != nil && r.until.IsZero() {
+		r.until = time.Now()
+	}
+}
+
+// redo repeats the last request, unless the new connection has had one, or it is an acknowledged deregistration.
+func (p *simProvider) redo() {
+	p.mu.Lock()
+	isRegistered := p.last() != nil && p.last().conn == p.client.conn
+	p.mu.Unlock()
+	if p.unsent || len(p.want.ports) > 0 && !isRegistered {
+		p.send()
+	}
+}
+
+// send sends what the provider wants. Over HTTP it tries the members in turn.
+func (p *simProvider) send() {
+	r := simRequest{simWish: p.want, what: fmt.Sprintf("register %s%d at %v", p.name, p.want.version, p.want.ports)}
+	if r.deregisters() {
+		r.what = fmt.Sprintf("deregister %s%d", p.name, p.want.version)
+	}
+	if p.kind == overHTTP {
+		p.unsent = !p.atAnyMember(func(run *simRun) bool {
+			r.run = run
+			return p.record(r, &p.requests, func() bool { return p.callHTTP(run, p.sendHTTP) })
+		})
+		p.beatAt = time.Now().Add(simBeat)
+	} else if conn := p.client.conn; conn != nil {
+		r.run = conn.run
+		r.conn = conn
+		p.unsent = !p.record(r, &p.requests, p.sendGRPC)
+	}
+}
+
+// record makes a request with call, and appends it to a list. It reports whether the request was acknowledged.
+func (p *simProvider) record(request simRequest, list *[]*simRequest, call func() bool) bool {
+	r := &request
+	r.began = time.Now()
+	p.mu.Lock()
+	if list == &p.requests {
+		p.outdateLast()
+	}
+	*list = append(*list, r)
+	p.mu.Unlock()
+	p.notef("asks machine %d: %s", r.run.machine.number, r.what)
+
+	acknowledged := call()
+	time.Sleep(time.Millisecond) // the member raises its index only after it has answered
+	index, provisional := r.run.logState()
+	p.notef("has its answer; success: %v, the member has provisional changes: %v", acknowledged, provisional)
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r.acknowledged = acknowledged
+	if provisional || r.run.ended.Load() {
+		p.unsettled = append(p.unsettled, r)
+	} else {
+		r.settle(index)
+	}
+	return acknowledged
+}
+
+func (p *simProvider) metadata() map[string]string {
+	return map[string]string{"provider": p.name, "version": strconv.Itoa(p.want.version)}
+}
+
+func (p *simProvider) sendGRPC() bool {
+	service := &grpcv2.ServiceName{Namespace: p.key.Namespace, Group: p.key.Group, Name: p.key.Name}
+	instance := grpcv2.Published{
+		IP: p.ip.String(), Port: simPort, Cluster: registry.DefaultCluster, Metadata: p.metadata(), Weight: 1, Healthy: true, Enabled: true, Ephemeral: true,
+	}
+	var ok bool
+	switch {
+	case len(p.want.ports) == 0:
+		_, ok = p.client.ask(grpcv2.InstanceType, grpcv2.AppendInstanceRequest(nil, service, grpcv2.Deregister, &instance))
+	case p.kind == inBatches:
+		var batch []grpcv2.Published
+		for _, port := range p.want.ports {
+			instance.Port = uint16(port)
+			batch = append(batch, instance)
+		}
+		_, ok = p.client.ask(grpcv2.BatchInstance, grpcv2.AppendBatchRequest(nil, service, batch))
+	default:
+		_, ok = p.client.ask(grpcv2.InstanceType, grpcv2.AppendInstanceRequest(nil, service, grpcv2.Register, &instance))
+	}
+	return ok
+}
+
+func (p *simProvider) registration() naming.Registration {
+	return naming.Registration{Service: p.key, Agent: "Nacos-Go-Client:v1.1.6", Instance: registry.Instance{
+		IP: p.ip.String(), Port: simPort, Cluster: registry.DefaultCluster, Weight: 1, Healthy: true, Enabled: true, Ephemeral: true,
+		Metadata: registry.NewMetadata(p.metadata()),
+	}}
+}
+
+func (p *simProvider) sendHTTP(ctx context.Context, core *naming.Core) error {
+	r := p.registration()
+	if len(p.want.ports) == 0 {
+		return core.Deregister(ctx, httpCause(), r.Service, r.Instance.Key(), true)
+	}
+	return core.Register(ctx, httpCause(), r)
+}
+
+func (p *simProvider) beat() {
+	r := p.registration()
+	p.atAnyMember(func(run *simRun) bool {
+		p.notef("sends a heartbeat to machine %d", run.machine.number)
+		return p.callHTTP(run, func(ctx context.Context, core *naming.Core) error {
+			answer, err := core.Beat(ctx, httpCause(), r.Service, r.Instance.Key(), func() (naming.Registration, error) { return r, nil })
+			if answer.Unnamed {
+				core.Introduce(r.Service, r.Instance.Key(), r.Agent)
+			}
+			return err
+		})
+	})
+	p.beatAt = time.Now().Add(simBeat)
+}
+
+// drain drains the instance at a random member, as a script for deployments does between the provider's requests.
+func (p *simProvider) drain() {
+	run, _ := pick(p.random, p.world.machines...).reach(p.client.machine)
+	if run == nil || !run.current.lasts(0) {
+		return // it needs a leader, and the provider would answer no probe while it waits for one
+	}
+	r := p.registration()
+	p.record(simRequest{what: "drain", run: run}, &p.drains, func() bool {
+		return p.callHTTP(run, func(ctx context.Context, core *naming.Core) error {
+			change := naming.Change{Drain: &registry.Drain{Since: core.Now().Wall}}
+			return core.Patch(ctx, httpCause(), naming.Patch{Service: r.Service, Instance: r.Instance.Key(), Change: change})
+		})
+	})
+}
+
+// atAnyMember calls try with a random member, and with the following ones until it succeeds.
+func (p *simProvider) atAnyMember(try func(*simRun) bool) bool {
+	machines := p.world.machines
+	first := p.random.IntN(len(machines))
+	for n := range machines {
+		run := machines[(first+n)%len(machines)].dial(p.client.machine)
+		if run != nil && try(run) {
+			return true
+		}
+	}
+	return false
+}
+
+// callHTTP reports whether a call has succeeded, and its answer has arrived.
+func (p *simProvider) callHTTP(run *simRun, call func(context.Context, *naming.Core) error) bool {
+	ctx, cancel := context.WithTimeout(p.world.ctx, simTimeout)
+	defer cancel()
+	err := call(ctx, run.components.core)
+	still, _ := run.machine.reach(p.client.machine)
+	return err == nil && still == run
+}
+
+// sampleConnection updates connected and safeAt. The caller holds mu.
+func (p *simProvider) sampleConnection() {
+	r := p.last()
+	isConnected := r != nil && r.acknowledged && p.conn != nil && r.conn == p.conn && p.conn.carries()
+	p.connected.set(isConnected)
+	if isConnected && r.index > 0 && r.run.current.lasts(0) {
+		p.safeAt = time.Now()
+		p.safeRequest = len(p.requests) - 1
+	}
+}
