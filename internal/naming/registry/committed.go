@@ -55,7 +55,7 @@ func (c *Committed) Apply(cmd Command, at int64) (Result, error) {
 	case *ExpireLease:
 		return c.expire(cmd)
 	case *DropOverride:
-		if c.isOverriddenAfter(InstanceRef{cmd.Service, cmd.Target.identity()}, cmd.Date, at, cmd.Age) {
+		if c.isOverriddenAfter(InstanceRef{cmd.Service, cmd.Target.identity()}, Date{}, at, cmd.Age) {
 			return Result{Outdated: true}, nil
 		}
 	case *DetachClient:

@@ -15,8 +15,9 @@ const (
 	expiryMemory = time.Hour
 	// sweepInterval is the time between two deletions of what has run out.
 	sweepInterval = 10 * time.Second
-	// maxTombstones limits the tombstones of the connections of one instance. The oldest go first.
-	maxTombstones = 8
+	// maxTombstones limits the tombstones of the connections of one instance. It is far above what
+	// programs that restart in a loop leave, and only keeps the search short.
+	maxTombstones = 256
 )
 
 // tombstone keeps the time of a client's last request when its registration has ended.

@@ -50,6 +50,13 @@ func TestLaterRequestWins(t *testing.T) {
 			m.Open("2_b")
 			m.mustLeave(t, "2_b", old.Instance)
 		}, 0},
+		"gRPC, a deregistration that its client's next request replaces": {overGRPC("1_a", old), func(t *testing.T, m *testMember) {
+			m.linked = false
+			m.Open("2_b")
+			m.mustLeave(t, "2_b", old.Instance)
+			publishEntries(t, m.rig(t), "2_b", latest.Instance)
+			m.link(true)
+		}, 2},
 		"gRPC, crash": {overGRPC("1_a", old), func(t *testing.T, m *testMember) {
 			m.connectWith(t, "2_b", latest.Instance)
 			m.Close(testCause, "2_b")

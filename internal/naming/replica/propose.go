@@ -135,7 +135,7 @@ func (r *Replica) nextProposal() proposal {
 func (r *Replica) dated(q queuedCommand) registry.Command {
 	date := r.date(q.heardAt)
 	switch c := q.Command.(type) {
-	case *registry.DropOverride:
+	case *registry.Deregister:
 		c.Date = date
 		c.Age = time.Since(q.heardAt).Milliseconds()
 	case *registry.DetachClient:
@@ -149,20 +149,14 @@ func (r *Replica) dated(q queuedCommand) registry.Command {
 
 // commandFor returns the command that proposes a provisional change. The caller holds mu.
 func (r *Replica) commandFor(p *provisionalChange) registry.Command {
-	key := p.key
-	m := p.meta
-	m.Date = r.date(r.lastHeard(p))
-	age := time.Since(p.requestedAt).Milliseconds()
 	if p.wanted == nil {
-		return &registry.Deregister{
-			Meta: m, Service: key.Service, Instance: key.Instance, Owner: registry.Owner{Kind: key.Kind, Client: key.Client}, Age: age,
-			Farewell: p.farewell, EndsOverride: p.endsOverride, KeepsValues: p.keepsValues,
-		}
+		return r.dated(queuedCommand{p.deregistration(), p.requestedAt})
 	}
-	c := p.wanted.Command(key.Service, m)
+	c := p.wanted.Command(p.key.Service, p.meta)
+	c.Date = r.date(r.lastHeard(p))
 	c.Kind = p.kind
 	c.TakeHealth = p.takeHealth
-	c.Age = age
+	c.Age = time.Since(p.requestedAt).Milliseconds()
 	return c
 }
 

@@ -195,22 +195,33 @@ func (r *State) discardEarlier(by *provisionalChange, bystanders []registry.Owne
 	}
 }
 
-// discard removes a provisional change that a later one makes needless. A deregistration still ends its override.
+// discard removes a provisional change that a later one replaces. A deregistration is queued, because it also ends an
+// override, and late registrations of other connections.
 func (r *State) discard(p *provisionalChange) {
 	r.provisional.remove(p)
-	if p.endsOverride {
-		r.enqueueDrop(&registry.DropOverride{Meta: p.meta, Service: p.key.Service, Target: p.key.Instance, KeepsValues: p.keepsValues}, p.requestedAt)
+	if p.wanted != nil {
+		return
 	}
+	latest := p.deregistration()
+	// A program that keeps restarting while there is no leader must not fill the queue.
+	r.queued = slices.DeleteFunc(r.queued, func(q queuedCommand) bool {
+		earlier, ok := q.Command.(*registry.Deregister)
+		if !ok || earlier.Instance != latest.Instance || earlier.Service != latest.Service || earlier.Owner.Kind != latest.Owner.Kind {
+			return false
+		}
+		endsNoMore := !earlier.EndsOverride || latest.EndsOverride && earlier.KeepsValues == latest.KeepsValues
+		isCovered := slices.Equal(earlier.Farewell.Entries, latest.Farewell.Entries) || time.Since(q.heardAt) > registry.TombstoneTTL
+		return endsNoMore && isCovered && !q.heardAt.After(p.requestedAt)
+	})
+	r.enqueue(latest, p.requestedAt)
 }
 
-// enqueueDrop queues the end of an override, in place of an earlier one. A program that keeps restarting while
-// there is no leader therefore does not fill the queue.
-func (r *State) enqueueDrop(drop *registry.DropOverride, requestedAt time.Time) {
-	r.queued = slices.DeleteFunc(r.queued, func(q queuedCommand) bool {
-		earlier, ok := q.Command.(*registry.DropOverride)
-		return ok && earlier.Target == drop.Target && earlier.Service == drop.Service && earlier.KeepsValues == drop.KeepsValues && !q.heardAt.After(requestedAt)
-	})
-	r.enqueue(drop, requestedAt)
+// deregistration returns the command of a change without wanted.
+func (p *provisionalChange) deregistration() *registry.Deregister {
+	return &registry.Deregister{
+		Meta: p.meta, Service: p.key.Service, Instance: p.key.Instance, Owner: registry.Owner{Kind: p.key.Kind, Client: p.key.Client},
+		Farewell: p.farewell, EndsOverride: p.endsOverride, KeepsValues: p.keepsValues,
+	}
 }
 
 // endProvisional ends a provisional change about which the log has decided. The member then lists the committed
