@@ -70,6 +70,9 @@ func (in *Inspector) configsOf(ctx context.Context, s *survey, a *surveyedApp) (
 		used.unlinked += btoi(name == "" && slices.ContainsFunc(listens, func(l *configs.ListenStatus) bool { return !l.Key.WrittenByFramework() }))
 		// Other namespaces have applications of the same name.
 		isElsewhere := hosts[ip] == "" && (first.Key.Namespace != a.key.Namespace || len(client.AtAddress) > 0)
+		if name != "" && name != a.key.Name && hosts[ip] != "" {
+			dropLinksByAddress(found, listens)
+		}
 		if name != a.key.Name || isElsewhere {
 			continue
 		}
@@ -87,6 +90,16 @@ func (in *Inspector) configsOf(ctx context.Context, s *survey, a *surveyedApp) (
 	}
 	used.configs = in.wireConfigs(found)
 	return used
+}
+
+// dropLinksByAddress removes the configurations that only a neighbour listens to. The monitor links them by their
+// address while the neighbour has not registered yet, and corrects that later.
+func dropLinksByAddress(found map[catalog.Key]opsv1.ApplicationConfig, ofNeighbour []*configs.ListenStatus) {
+	for _, l := range ofNeighbour {
+		if c := found[l.Key]; c.ByAddress && len(c.Listeners) == 0 {
+			delete(found, l.Key)
+		}
+	}
 }
 
 // byListener groups listens by their listener. It leaves out those of Rollcall's own commands.
