@@ -106,6 +106,7 @@ func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 	var commands []registry.Command
 	for run, s := range t.silent {
 		state, reason := t.stateOf(ctx, members, run, s)
+		commands = append(commands, t.overdueConnections(run, now)...)
 		// RunLost is proposed repeatedly until the connections are removed.
 		if state <= s.state && state != registry.RunLost {
 			continue
@@ -121,6 +122,19 @@ func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 		}
 		s.state = state
 		commands = append(commands, lost)
+	}
+	return commands
+}
+
+// overdueConnections returns the commands that close the connections which a silent member has detached, and whose wait is
+// over. The loss of their member does not start that wait again. This member cannot judge the time before its own start.
+func (t *LeaderTasks) overdueConnections(run registry.MemberRun, now command.Instant) (commands []registry.Command) {
+	cause := command.Cause{Kind: command.CauseDisconnect, API: "grpc"}.Because(phrase.New("client-not-back", "the client did not reconnect in time"))
+	for _, id := range t.store.ClientsOf(run) {
+		d := t.store.Deadline(id)
+		if d != nil && t.Waits.Waited(later(d.Since, t.started)) >= d.Wait && len(t.store.ClientInstances(id)) > 0 {
+			commands = append(commands, &registry.CloseClient{Meta: registry.Meta{At: now, Cause: cause}, Client: id})
+		}
 	}
 	return commands
 }

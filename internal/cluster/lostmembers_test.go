@@ -81,6 +81,16 @@ func TestOutageDoesNotStartTheWaitAgain(t *testing.T) {
 	})
 }
 
+func TestLossOfAMemberKeepsTheDeadlineOfItsDetachedConnection(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		c.members[0].store.SetDeadline("c", registry.Deadline{Since: time.Now(), Wait: 45 * time.Second})
+		c.run(30*time.Second, nil)
+		m.state = killed
+		_, listed := c.run(time.Minute, nil)
+		expectSeconds(t, "listed", listed, 15)
+	})
+}
+
 func TestOverloadDoesNotCount(t *testing.T) {
 	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
 		m.state = killed

@@ -209,6 +209,8 @@ func (c *Core) Close(cause command.Cause, client registry.ClientID) {
 type Absence struct {
 	// Idle is the time since its last sign of life.
 	Idle time.Duration
+	// Wait is how long the server will wait for it.
+	Wait time.Duration
 	// Unhealthy is true if it has been away for so long that its instances become unhealthy.
 	Unhealthy bool
 }
@@ -216,7 +218,7 @@ type Absence struct {
 // Detach ends the subscriptions of a connection but keeps its instances, because its client is expected to connect
 // again. The instances belong to the new connection once the client registers them there. [Core.Close] removes those that are left.
 func (c *Core) Detach(cause command.Cause, client registry.ClientID, absence Absence) {
-	cmd := &registry.DetachClient{Meta: c.meta(cause), Client: client, Unhealthy: absence.Unhealthy}
+	cmd := &registry.DetachClient{Meta: c.meta(cause), Client: client, Unhealthy: absence.Unhealthy, Wait: absence.Wait}
 	cmd.Date.Idle = absence.Idle.Milliseconds()
 	if c.replica != nil {
 		c.replica.Detach(cmd)

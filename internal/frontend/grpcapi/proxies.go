@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
@@ -63,7 +64,7 @@ func (a *API) depart(c *client, who *identity, e ended) {
 	counts := e.cause.Detail == closedByPeer && !c.hasWithdrawn()
 	switch waits := a.proxies.remove(c, who, &e, counts); {
 	case waits:
-		a.detach(e)
+		a.core.Detach(e.cause, e.id, naming.Absence{Idle: time.Since(e.heardAt)}) // so that a new connection can deregister its instances
 	case who.naming:
 		a.release(e)
 	}

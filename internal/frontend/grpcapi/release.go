@@ -53,15 +53,10 @@ func (a *API) release(e ended) {
 		a.core.Close(e.cause, e.id)
 		return
 	}
-	a.detach(e)
+	a.core.Detach(e.cause, e.id, naming.Absence{Idle: time.Since(e.heardAt), Wait: wait.Close})
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.away[e.id] = awaited{wait, e.at}
-}
-
-// detach lets other connections take over the instances of one that has ended. Further calls have no effect.
-func (a *API) detach(e ended) {
-	a.core.Detach(e.cause, e.id, naming.Absence{Idle: time.Since(e.heardAt)})
 }
 
 // endWaits marks or removes the instances of clients that have not come back in time.

@@ -1,6 +1,9 @@
 package registry
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // DetachClient is a local command: a connection ended because its client was asked to go
 // to another server. Its subscriptions end. Its instances stay until a connection
@@ -11,6 +14,29 @@ type DetachClient struct {
 	Client ClientID `json:"client"`
 	// Unhealthy also marks the instances as unhealthy. In a log, only a command with a [Date] may set it.
 	Unhealthy bool `json:"unhealthy,omitempty"`
+	// Wait is how long the connection's member will wait for the client; 0 if that is not known. It changes no state.
+	Wait time.Duration `json:"wait,omitempty"`
+}
+
+// Deadline is the wait of a detached connection, as a member has learned it from the log.
+type Deadline struct {
+	Since time.Time
+	Wait  time.Duration
+}
+
+// SetDeadline records the deadline of a connection, so that a leader can keep it when the connection's member is lost.
+func (s *Store) SetDeadline(id ClientID, d Deadline) {
+	if c := s.clients.get(id); c != nil {
+		c.deadline.CompareAndSwap(nil, &d)
+	}
+}
+
+// Deadline returns the first value of [Store.SetDeadline], or nil.
+func (s *Store) Deadline(id ClientID) *Deadline {
+	if c := s.clients.get(id); c != nil {
+		return c.deadline.Load()
+	}
+	return nil
 }
 
 func (c *DetachClient) apply(s *Store) (Result, error) {

@@ -47,23 +47,24 @@ func (r *Replica) Connect(id registry.ClientID) {
 }
 
 // Detach ends the subscriptions of a connection whose client is expected to connect again, and allows the new connection
-// to take over its instances.
+// to take over its instances. Further calls tell the log how the wait goes on.
 func (r *Replica) Detach(c *registry.DetachClient) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.store.EndSubscriptions(c.Client, c.Meta)
 	conn := r.connections[c.Client]
 	switch {
-	case conn == nil:
+	case conn == nil, conn.state == closing:
+		return
 	case conn.state == inUse:
 		r.keepUnrepaired(c.Client)
 		conn.state = detached
 		conn.wants = wants{}
 		conn.leftAt = later(conn.heardAt, time.Now().Add(-time.Duration(c.Date.Idle)*time.Millisecond))
 		r.relist(c.Client, c.Meta)
-		r.reportEnd(c.Client, c.Meta)
-	case c.Unhealthy && conn.state == detached:
-		conn.isUnhealthy = true
+	}
+	conn.isUnhealthy = c.Unhealthy
+	if r.committed.HasClient(c.Client) {
 		r.enqueue(c, conn.leftAt)
 	}
 }
