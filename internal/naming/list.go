@@ -13,11 +13,16 @@ import (
 const subscriptionLead = 250 * time.Millisecond
 
 // ListTime returns the time of a list that is given now. It is 0 if lists must take their time from earlier lists
-// and from revisions. That is so on a member that has not learned the time of the cluster, because its machine may be
-// ahead: subscribers that move on would then ignore the lists of the other members.
+// and from revisions.
+//
+// A member that has not learned the time of the cluster cannot use its machine's clock. That may be ahead, and subscribers
+// that move on would then ignore the lists of the other members. So the member continues from the lists of its last run.
 func (c *Core) ListTime() int64 {
-	if c.IsClustered() && (!c.dates.KnowsTime() || c.dates.HasOldMember()) {
+	switch {
+	case c.IsClustered() && c.dates.HasOldMember():
 		return 0
+	case c.IsClustered() && !c.dates.KnowsTime():
+		return c.store.ResumedListTime(c.clock.Now().Lease)
 	}
 	return c.clock.Now().RevisionTime()
 }

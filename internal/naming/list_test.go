@@ -1,6 +1,9 @@
 package naming
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 type fixedDates struct{ knowsTime, hasOldMember bool }
 
@@ -38,5 +41,18 @@ func TestTimeOfLists(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The other members may have given lists for a moment longer, and their subscribers come here.
+func TestRestartedMemberContinuesTheTimeOfItsLists(t *testing.T) {
+	r := newRig(t)
+	r.replica = struct{ Replica }{}
+	r.dates = fixedDates{}
+	const before = 5_000_000_000_000
+	r.store.ResumeLists(before)
+	r.clock.now.Lease = 30 * time.Second
+	if got := r.List(orders).Time - before; got != 30_001 {
+		t.Errorf("30 s after the start, a list is dated %d ms after the last one", got)
 	}
 }

@@ -1,6 +1,9 @@
 package registry
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // List is the state of a service as a server gives it to a caller.
 type List struct {
@@ -34,6 +37,14 @@ func (s *Store) LatestListTime() int64 { return s.latestList.Load() }
 func (s *Store) ResumeLists(latest int64) {
 	raise(&s.listFloor, latest+1)
 	raise(&s.latestList, latest)
+}
+
+// ResumedListTime returns the time of [Store.ResumeLists] plus the time for which this run has lasted; 0 if there is none.
+func (s *Store) ResumedListTime(running time.Duration) int64 {
+	if floor := s.listFloor.Load(); floor != 0 {
+		return floor + running.Milliseconds()
+	}
+	return 0
 }
 
 // raise sets n to least if it is lower, and returns its value.
