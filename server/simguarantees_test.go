@@ -25,16 +25,21 @@ const (
 // mustHaveLeft has the limits of "stopped providers leave" during faults. It reports whether an entry that nobody
 // has wanted since a time must be gone.
 //
-// The limit is 60 s. An entry of gRPC may take 75 s: its member notices the silence after 25 s, and waits 45 s more
-// if it has asked the client to move. While a member is silent, all may take 100 s, because Java clients wait for
-// such a member. Each step of a fault and each loss of the majority starts the time again.
+// An entry of gRPC may take 80 s: its member notices the silence after 25 s, and waits 45 s more if it has asked the
+// client to move. The rest is for reports and commits. Only time with a quorum counts, and no fault starts the time again.
+// But a leader knows nothing about the time before its own start.
+//
+// An HTTP instance may take 60 s, or 100 s while a member is silent, because Java clients wait for such a member. Each
+// step of a fault and each loss of the majority starts that time again.
 func (w *world) mustHaveLeft(stopped time.Time, usesGRPC bool) bool {
+	if usesGRPC {
+		first, _ := slices.BinarySearchFunc(w.withQuorum, stopped, time.Time.Compare)
+		return len(w.withQuorum)-first >= 80 && w.leaderStarted.Before(w.withQuorum[len(w.withQuorum)-80])
+	}
 	limit := 60 * time.Second
 	anySilent := slices.ContainsFunc(w.machines, (*simMachine).isSilent)
 	if anySilent {
 		limit = 100 * time.Second
-	} else if usesGRPC {
-		limit = 75 * time.Second
 	}
 	if time.Since(stopped) < limit || time.Since(w.changed) < limit || !w.majority.lasts(limit) {
 		return false
@@ -71,18 +76,18 @@ func moveTime(requests []*simRequest, present *simConn) time.Duration {
 func (l *listWorkload) guarantees() []invariant {
 	return []invariant{
 		{
-			name: "running providers are listed", notKeptYet: true,
+			name:   "running providers are listed",
 			always: l.eachProvider((*simProvider).isListedInTime), settled: l.eachProvider((*simProvider).isListed),
 		},
-		{name: "the later request wins", notKeptYet: true, always: l.eachProvider((*simProvider).laterRequestWins)},
-		{name: "the later request wins, for drains", notKeptYet: true, always: l.eachProvider((*simProvider).laterDrainWins)},
-		{name: "listeners follow their member", notKeptYet: true, always: l.listenersFollow(false), settled: l.listenersAreJudged},
+		{name: "the later request wins", always: l.eachProvider((*simProvider).laterRequestWins)},
+		{name: "the later request wins, for drains", always: l.eachProvider((*simProvider).laterDrainWins)},
+		{name: "listeners follow their member", always: l.listenersFollow(false), settled: l.listenersAreJudged},
 		{name: "listeners follow their member, in each entry of an address", notKeptYet: true, always: l.listenersFollow(true)},
 		{
 			name:   "stopped providers leave",
 			always: l.eachProvider((*simProvider).leavesInTime), settled: l.eachProvider((*simProvider).hasLeft),
 		},
-		{name: "a move makes no gap", notKeptYet: true, always: l.gap.err},
+		{name: "a move makes no gap", always: l.gap.err},
 		{name: "no repair without a fault", settled: l.noRepairs},
 	}
 }

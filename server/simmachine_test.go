@@ -104,6 +104,7 @@ type simRun struct {
 	stop       context.CancelFunc
 	done       chan struct{} // closed when Run has returned err
 	err        error
+	started    time.Time
 
 	ended           atomic.Bool // the process is gone, although its goroutines may still be stopping
 	lostProvisional atomic.Bool // it ended with changes that only it had
@@ -133,7 +134,7 @@ func (w *world) addresses() (all []string) {
 func (s *simMachine) launch(cluster ClusterConfig) *simRun {
 	w := s.world
 	ctx, cancel := context.WithCancel(context.Background())
-	run := &simRun{machine: s, host: w.net.Host(s.address()), stop: cancel, done: make(chan struct{})}
+	run := &simRun{started: time.Now(), machine: s, host: w.net.Host(s.address()), stop: cancel, done: make(chan struct{})}
 	cfg := DefaultConfig()
 	cfg.DataDir = s.dir
 	cfg.Cluster = cluster

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 )
 
 type providerKind string
@@ -373,9 +374,12 @@ func (p *simProvider) drain() {
 	}
 	r := p.registration()
 	p.record(simRequest{what: "drain", run: run}, &p.drains, func() bool {
-		return p.callHTTP(run, func(ctx context.Context, core *naming.Core) error {
-			change := naming.Change{Drain: &registry.Drain{Since: core.Now().Wall}}
-			return core.Patch(ctx, httpCause(), naming.Patch{Service: r.Service, Instance: r.Instance.Key(), Change: change})
+		return p.callHTTP(run, func(ctx context.Context, _ *naming.Core) error {
+			plan, err := run.components.traffic.PlanInstances(ctx, traffic.Order{Action: traffic.Drain}, r.Service, []registry.InstanceKey{r.Instance.Key()})
+			if err != nil {
+				return err
+			}
+			return run.components.traffic.Carry(ctx, httpCause(), plan, true)
 		})
 	})
 }

@@ -43,7 +43,10 @@ type world struct {
 	changed          time.Time // when the last step ran
 	lastLeader       *simMachine
 	elected          time.Time // when lastLeader took over
-	faults           int       // number of faults that last
+	// withQuorum has the seconds in which a leader has been current for a while. leaderStarted is the latest start of such a leader.
+	withQuorum    []time.Time
+	leaderStarted time.Time
+	faults        int // number of faults that last
 }
 
 // step is a scheduled part of a fault.
@@ -187,7 +190,20 @@ func (w *world) observe() {
 	for _, s := range w.machines {
 		if run := s.run.Load(); run != nil {
 			run.current.set(w.isCurrent(run))
+			w.noteQuorum(run)
 		}
+	}
+}
+
+// noteQuorum records the present second if a member leads a quorum. A new leader first waits 5 s for the others.
+func (w *world) noteQuorum(run *simRun) {
+	isNoted := len(w.withQuorum) > 0 && time.Since(w.withQuorum[len(w.withQuorum)-1]) < time.Second
+	if isNoted || !run.current.lasts(5*time.Second) || !run.components.log.IsLeader() || time.Since(w.elected) < 5*time.Second {
+		return
+	}
+	w.withQuorum = append(w.withQuorum, time.Now())
+	if run.started.After(w.leaderStarted) {
+		w.leaderStarted = run.started
 	}
 }
 
