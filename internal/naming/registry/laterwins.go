@@ -1,6 +1,10 @@
 package registry
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+)
 
 // A client may use any member, so its requests can reach the log in the wrong order. Each request therefore has the time
 // at which its member heard it, and the later request wins. HTTP clients are compared with HTTP clients, and
@@ -66,20 +70,25 @@ func (c *Committed) isReplacedAfter(cmd *Register, key RegistrationKey, heard Ti
 		if h.client == nil || !c.isLater(h.changed, heard) {
 			return false
 		}
-		takesOver := !r.isShared() && !h.base.IsCopy() && !cmd.Instance.IsCopy()
+		takesOver := !cmd.isRepair() && !r.isShared() && !h.base.IsCopy() && !cmd.Instance.IsCopy()
 		return takesOver || h.base.SharesEntry(&cmd.Instance)
 	})
 }
 
 // isEndedAfter reports whether a connection has made a later deregistration that would have ended the registration of cmd.
 func (c *Committed) isEndedAfter(cmd *Register, key RegistrationKey, heard Tick) bool {
+	isLast := !cmd.isRepair() && !c.hasConnectedClient(key.Ref())
 	for t := range c.tombstonesOf(key.Ref()) {
-		if c.isLater(t.changed, heard) && t.farewell.Ends(&cmd.Instance, !c.hasConnectedClient(key.Ref())) {
+		if c.isLater(t.changed, heard) && t.farewell.Ends(&cmd.Instance, isLast) {
 			return true
 		}
 	}
 	return false
 }
+
+// isRepair reports whether the client of a registration has shown life since the log lost it. Connections with other
+// metadata are then other clients of the instance, and neither replaces the other.
+func (c *Register) isRepair() bool { return c.Cause.Kind == command.CauseRepair }
 
 // yieldPlace moves the registration that was applied last behind those that were requested later, because readers see
 // the first one. It reports whether there are any.
@@ -142,7 +151,7 @@ func (c *Committed) detach(cmd Command, m Meta, at int64, connections ...ClientI
 			continue
 		}
 		connection := c.store.clients.get(id)
-		if !c.isLater(connection.lastHeard, heard) {
+		if _, isFromItsMember := cmd.(*DetachClient); isFromItsMember || connection.lastHeard == 0 { // the leader only estimates
 			connection.lastHeard = heard
 		}
 		for _, ref := range c.InstancesOfClient(id) {

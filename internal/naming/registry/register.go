@@ -177,7 +177,7 @@ func (c *Register) register(s *Store, sh *shard) error {
 		h.client.detached.Store(false) // the client is connected after all
 		h.client.lastHeard = 0
 	}
-	if !h.client.detached.Load() && c.Cause.Kind != command.CauseRepair {
+	if !h.client.detached.Load() && !c.isRepair() {
 		s.replaceDetached(sh, svc.records[i], c.Meta, c.wasShared)
 	}
 	return nil
