@@ -203,7 +203,8 @@ func noteOmissions(c *remote.Client, events *feed, isCut bool) {
 		if name == "ip" {
 			name = "host name"
 		}
-		fmt.Fprintln(c.Notes, table.Printable("warning: the audit trail cannot select requests by "+name+", so they are not shown; omit that filter, and search the output"))
+		const warning = "warning: the audit trail cannot select requests by %s, so they are not shown; omit that filter, and search the output\n"
+		fmt.Fprintf(c.Notes, warning, table.Printable(name))
 	}
 }
 

@@ -124,13 +124,17 @@ func (f *Filter) asksFor(kind Kind) bool {
 // OverConnection precedes the address at the end of the detail of a fetch whose client has stated another address.
 const OverConnection = ", over a connection from "
 
-// forTrail returns the filter for a trail. A trail has no instances, so an address without a service, cluster
-// and port selects the requests that came from it, if f asks for more than the list of all changes.
+// SelectsCaller reports whether IP selects the requests that came from that address. It does so in the trails, which
+// have no instances, if f names no service, cluster or port, and asks for more than the list of all changes.
+func (f *Filter) SelectsCaller() bool {
+	_, err := netip.ParseAddr(f.IP)
+	return err == nil && f.Service == "" && f.Cluster == "" && f.Port == 0 && slices.ContainsFunc(AuditKinds(), f.asksFor)
+}
+
+// forTrail returns the filter for a trail.
 func (f Filter) forTrail() Filter {
-	caller, err := netip.ParseAddr(f.IP)
-	asksForMore := len(f.Kinds) > 0 || f.asksFor(ConfigRead)
-	if err == nil && asksForMore && f.Service == "" && f.Cluster == "" && f.Port == 0 {
-		f.caller = caller.Unmap().WithZone("")
+	if f.SelectsCaller() {
+		f.caller = netip.MustParseAddr(f.IP).Unmap().WithZone("")
 		f.IP = ""
 	}
 	return f
