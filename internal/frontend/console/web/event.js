@@ -66,8 +66,17 @@ export function state(e) {
   if (i?.enabled === false) parts.push(t('disabled'))
   if (e.config?.change || e.kind === 'config fetched' || e.kind === 'config read') parts.push(...configChange(e.config))
   else if (e.detail) parts.push(plain(serverText(e.detail, e.detailCode)))
-  if (e.count > 1) parts.push(t('history.times', { n: e.count }))
+  if (e.count > 1 || e.repeatOf) parts.push(repeats(e))
   return parts.join(' · ')
+}
+
+/**
+ * repeats describes an entry that stands for repeated requests.
+ * @param {{ count: number, repeatOf?: number, firstRepeat?: number, lastRepeat?: number }} e
+ */
+function repeats({ count: n, repeatOf, firstRepeat, lastRepeat }) {
+  if (!repeatOf) return lastRepeat ? t('history.times.last', { n, time: when(lastRepeat) }) : t('history.times', { n })
+  return firstRepeat ? t('history.repeats.since', { n, time: when(firstRepeat) }) : t('history.repeats.before', { n })
 }
 
 // configChange returns what an entry says besides the configuration and its version.

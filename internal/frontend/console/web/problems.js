@@ -5,6 +5,7 @@
 import { html, nothing } from './lit/lit-html.js'
 import { namespaceName, readAbout } from './about.js'
 import { get, send } from './api.js'
+import { rollcall } from './commands.js'
 import { configLink, messageField, placeOf, versionLabel } from './configs/common.js'
 import { askAboutDifference } from './configs/difference.js'
 import { serverCause } from './errors.js'
@@ -13,7 +14,7 @@ import { manualLink } from './manual.js'
 import { may } from './rights.js'
 import { link, serviceLink } from './route.js'
 import { decisions } from './silences.js'
-import { ask, name, place, plain, say } from './ui.js'
+import { ask, name, place, plain, restByCommand, say } from './ui.js'
 import { textOf } from './widgets.js'
 
 // Problems open with the passing of time, so no event announces them.
@@ -107,7 +108,7 @@ export function noteList(answer) {
   const total = answer.totalNoteIncidents ?? answer.totalNotes
   const more = total - notes.length
   return html`<details class="notes"><summary>${t('problems.notes', { n: total })}</summary>
-    <ul class="problems">${notes.map((p) => item(p, answer.time, true))}${more ? html`<li>${t('and.more', { n: more })}</li>` : nothing}</ul></details>`
+    <ul class="problems">${notes.map((p) => item(p, answer.time, true))}${more ? html`<li>${restByCommand(more, rollcall(['problems'], { notes: true }))}</li>` : nothing}</ul></details>`
 }
 
 // The IDs that Nacos generates, and short IDs where they cannot be other words: "namespace ID", and "by namespace: ID 2, ID 1".
@@ -172,7 +173,7 @@ function servicesOf({ services, totalServices = 0 }) {
   if (!services?.length) return nothing
   const more = totalServices - services.length
   return html`<details class="notes"><summary>${t('problems.services', { n: totalServices })}</summary>
-    ${services.map((s) => html`<p><a href=${serviceLink(s)}>${name(s.service)}</a> ${place(s)}</p>`)}${more ? html`<p>${t('and.more', { n: more })}</p>` : nothing}</details>`
+    ${services.map((s) => html`<p><a href=${serviceLink(s)}>${name(s.service)}</a> ${place(s)}</p>`)}${more ? html`<p><a href=${link('services', [], { namespace: services[0].namespace, problems: true })}>${t('and.more', { n: more })}</a></p>` : nothing}</details>`
 }
 
 /**

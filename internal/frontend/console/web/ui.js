@@ -58,6 +58,15 @@ export function damageNote(damaged) {
   return damaged ? html`<p class="fault" role="status">${t('history.damaged')}</p>` : nothing
 }
 
+/**
+ * Says how many entries a list leaves out, and which command lists them.
+ * @param {number} n
+ * @param {string} line
+ */
+export function restByCommand(n, line) {
+  return html`${t('and.more', { n })} · <code>${plain(line)}</code>`
+}
+
 export function tile(label, value, note = nothing, href, sign = '') {
   const body = html`<span class="label">${label}</span><strong>${typeof value === 'number' ? number(value) : value}</strong><span class="note">${note}</span>`
   return href ? html`<a class="tile ${sign}" href=${href}>${body}</a>` : html`<div class="tile">${body}</div>`

@@ -4,6 +4,7 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { causeText, kind, state, subject, time } from '../event.js'
 import { t } from '../i18n.js'
+import { link } from '../route.js'
 import { damageNote, endpoint, plain } from '../ui.js'
 import { appLabel } from './common.js'
 
@@ -11,10 +12,11 @@ import { appLabel } from './common.js'
  * @param {Changes} answer
  * @param {boolean} withApplication whether the lines name their applications
  */
-export function changeList({ changes, damaged }, withApplication) {
+export function changeList({ changes, damaged, truncated }, withApplication) {
   if (!changes.length) return html`${damageNote(damaged)}<p class="card muted">${t('app.changes.none')}</p>`
   return html`${damageNote(damaged)}<ul class="card lines changes">${changes.map((c) => html`
-    <li title=${causeText(c.cause)}><span>${kind(c)} ${what(c, withApplication)}</span>${time(c.time)}</li>`)}</ul>`
+    <li title=${causeText(c.cause)}><span>${kind(c)} ${what(c, withApplication)}</span>${time(c.time)}</li>`)}
+    ${truncated ? html`<li><a href=${link('history')}>${t('why.all')}</a></li>` : nothing}</ul>`
 }
 
 /**

@@ -11,7 +11,7 @@ import { t, when } from '../i18n.js'
 import { maintained } from '../instance.js'
 import { Poller } from '../poller.js'
 import { may, mayChange } from '../rights.js'
-import { ask, endpoint, mark, name, plain, say } from '../ui.js'
+import { ask, endpoint, mark, name, plain, restByCommand, say } from '../ui.js'
 
 const few = 5 // rows that are shown at first
 /** @type {Record<string, string>} */
@@ -68,7 +68,7 @@ export class MaintenanceCard {
       <thead><tr><th>${t('address')}</th><th class="wide">${t('namespace')}</th><th>${t('maintenance.reason')}</th><th class="wide">${t('maintenance.since')}</th><th class="wide">${t('maintenance.until')}</th><td></td></tr></thead>
       <tbody>${shown.map((entry) => 'state' in entry ? this.#instancesRow(entry) : this.#markRow(entry))}</tbody></table>
       ${shown.length < entries.length ? html`<p><button @click=${showAll}>${t('traffic.all', { n: entries.length })}</button></p>` : nothing}
-      ${omitted ? html`<p class="muted">${t('and.more', { n: omitted })}</p>` : nothing}`
+      ${omitted ? html`<p class="muted">${restByCommand(omitted, rollcall(['maintenance'], { namespace: 'NAMESPACE' }))}</p>` : nothing}`
   }
 
   /** @param {Maintenance} m */

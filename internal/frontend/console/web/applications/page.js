@@ -5,6 +5,7 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { namespaceName } from '../about.js'
 import { get } from '../api.js'
+import { rollcall } from '../commands.js'
 import { configLink } from '../configs/common.js'
 import { causeText } from '../event.js'
 import { short, t } from '../i18n.js'
@@ -12,7 +13,7 @@ import { Poller } from '../poller.js'
 import { incidentList, ProblemReader } from '../problems.js'
 import { may } from '../rights.js'
 import { link, serviceLink } from '../route.js'
-import { endpoint, fault, mark, name, place, plain } from '../ui.js'
+import { endpoint, fault, mark, name, place, plain, restByCommand } from '../ui.js'
 import { available } from '../widgets.js'
 import { changeAddress } from './address.js'
 import { changeList } from './changes.js'
@@ -99,7 +100,7 @@ function instances(a, showAll, done) {
       <td class="address fit">${[plain(endpoint(i)), ...i.ports.slice(1, few)].join(', ')}</td><td>${processState(i)}</td><td>${name(i.version ?? '')}</td>
       <td>${i.state === 'missing' ? nothing : used.flatMap((c) => c.listeners.filter((h) => h.ip === i.ip).slice(0, 1).map((h) => versionAt(c, h)))}</td>
       <td class="number">${mayChange && i.services ? html`${button(i, i.drained ? 'undrain' : 'drain')} ${button(i, i.disabled ? 'enable' : 'disable')}` : nothing}</td></tr>`)}</tbody></table>
-    ${rest > 0 ? html`<p class="more">${showAll ? html`<button @click=${showAll}>${t('app.instances.all', { n: a.summary.processes.total })}</button>` : t('and.more', { n: rest })}</p>` : nothing}`
+    ${rest > 0 ? html`<p class="more">${showAll ? html`<button @click=${showAll}>${t('app.instances.all', { n: a.summary.processes.total })}</button>` : restByCommand(rest, listAll(a.summary))}</p>` : nothing}`
 }
 
 /** @param {Process} i */
@@ -151,5 +152,13 @@ function services(a) {
   const rest = a.summary.services - a.services.length
   return html`<details id="app-services" class="card" ?open=${a.services.length <= 3}><summary><h2>${t('services.count', { n: a.summary.services })}</h2></summary>
     <ul class="lines">${a.services.map((s) => html`<li><a href=${serviceLink(s)}>${name(s.service)}</a><span>${available(s)}</span></li>`)}
-      ${rest > 0 ? html`<li class="muted">${t('and.more', { n: rest })}</li>` : nothing}</ul></details>`
+      ${rest > 0 ? html`<li class="muted">${restByCommand(rest, listAll(a.summary))}</li>` : nothing}</ul></details>`
+}
+
+/**
+ * Returns the command that lists all processes and services of an application.
+ * @param {App} app
+ */
+function listAll(app) {
+  return rollcall(['applications', app.application], { namespace: app.namespace, group: app.group, services: true, limit: Math.max(app.processes.total, app.services) })
 }

@@ -8,6 +8,7 @@ import { stepChart } from '../chart.js'
 import { configLink } from '../configs/common.js'
 import { short, t } from '../i18n.js'
 import { Poller } from '../poller.js'
+import { link } from '../route.js'
 import { damageNote, fault, mark, name, plain } from '../ui.js'
 
 const periods = ['1h', '24h']
@@ -61,7 +62,7 @@ export class TimelineCard {
 }
 
 /** @param {Timeline} timeline */
-function chart({ from, to, points, marks }) {
+function chart({ from, to, points, marks, marksTruncated }) {
   const last = points[points.length - 1]
   const all = [...points, { ...last, time: to }]
   const healthy = all.map((p) => p.healthy)
@@ -70,7 +71,8 @@ function chart({ from, to, points, marks }) {
   const events = marks.map((m) => ({ time: m.time, color: m.config ? 'c3' : 'c1', label: m.config ? `${plain(m.config.dataId)} v${m.config.version}` : plain(m.application ?? '') }))
   return html`${stepChart(summary, all.map((p) => p.time), series, events)}
     ${marks.length ? html`<details class="notes"><summary>${summary} · ${t('timeline.marks', { n: marks.length })}</summary>
-      <ul class="lines">${marks.toReversed().map(markLine)}</ul></details>` : html`<p class="muted">${summary}</p>`}`
+      <ul class="lines">${marks.toReversed().map(markLine)}
+        ${marksTruncated ? html`<li><a href=${link('history')}>${t('why.all')}</a></li>` : nothing}</ul></details>` : html`<p class="muted">${summary}</p>`}`
 }
 
 /** @param {Mark} m */

@@ -16,12 +16,12 @@ export type AppDetails = {
 }
 export type Call = { from: number, to: number }
 export type AppMap = { applications: App[], calls: Call[], total: number, affected: number }
-export type Changes = { changes: Change[], damaged?: number }
+export type Changes = { changes: Change[], truncated?: boolean, damaged?: number }
 export type Change = Service & {
   time: number, kind: string, cause: Cause, detail?: string, instance?: Address, config?: ConfigKey & { version: number }, application?: string, services?: number,
 }
 export type Mark = { time: number, config?: ConfigKey & { version: number }, application?: string, severity?: string }
-export type Timeline = { from: number, to: number, points: { time: number, healthy: number, unhealthy: number }[], marks: Mark[], damaged?: number }
+export type Timeline = { from: number, to: number, points: { time: number, healthy: number, unhealthy: number }[], marks: Mark[], marksTruncated?: boolean, damaged?: number }
 export type Maintenance = { ip: string, port?: number, namespace?: string, author?: string, reason?: string, since: number, until?: number }
 export type OutOfTraffic = {
   state: string, action: string, instances: (Service & Address & { cluster: string })[], absent?: boolean, byClient?: boolean, author?: string, since?: number, until?: number,

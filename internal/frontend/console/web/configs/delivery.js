@@ -4,11 +4,12 @@
 /** @import { Shown, Tab } from './page.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { get, send } from '../api.js'
+import { rollcall } from '../commands.js'
 import { short, t } from '../i18n.js'
 import { sdk } from '../instance.js'
 import { wayBack } from '../problems.js'
 import { siteDelivery } from '../sites.js'
-import { ask, mark, name, plain, say } from '../ui.js'
+import { ask, mark, name, plain, restByCommand, say } from '../ui.js'
 import { ratio, textOf } from '../widgets.js'
 import { configLink, messageField, placeOf, ruleText, versionLabel } from './common.js'
 import { askAboutDifference } from './difference.js'
@@ -92,7 +93,8 @@ export function listeners(shown) {
       return html`${lost}<p class="muted">${t('delivery.count', { n: status.current, all: status.total })} · ${t('delivery.why')}</p>
         <table class="plain"><thead><tr><th>${t('app')}</th><th>${t('address')}</th><th>${t('state')}</th><th>${t('version')}</th><th>${t('since')}</th><th>${t('sdk')}</th></tr></thead>
         <tbody>${status.listeners.map(row)}</tbody></table>
-        ${status.total > status.listeners.length ? html`<p class="muted">${t('and.more', { n: status.total - status.listeners.length })}</p>` : nothing}`
+        ${status.total > status.listeners.length ? html`<p class="muted">${restByCommand(status.total - status.listeners.length,
+          rollcall(['config', 'status', shown.key.dataId], { namespace: shown.key.namespace, group: shown.key.group, limit: status.total }))}</p>` : nothing}`
     },
   }
 }

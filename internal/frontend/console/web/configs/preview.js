@@ -40,7 +40,8 @@ export class Preview {
     const summary = Object.entries(counts).map(([change, n]) => t(`preview.${change}`, { n })).join(' · ')
     return html`<section class="preview"><p><strong>${t('preview')}</strong> <span class="muted">${summary || t('import.nothing')}</span></p>
       <ul>${list.slice(0, mostShown).map((o) => this.#entry(o))}${list.length > mostShown ? html`<li>${t('and.more', { n: list.length - mostShown })}</li>` : nothing}
-        ${leftOut?.slice(0, mostShown).map((entry) => html`<li><span class="badge bad">${t('import.left')}</span> ${name(entry.name)} <small>${plain(serverText(entry.reason, entry.reasonCode))}</small></li>`)}</ul></section>`
+        ${leftOut?.slice(0, mostShown).map((entry) => html`<li><span class="badge bad">${t('import.left')}</span> ${name(entry.name)} <small>${plain(serverText(entry.reason, entry.reasonCode))}</small></li>`)}
+      ${leftOut && leftOut.length > mostShown ? html`<li>${t('and.more', { n: leftOut.length - mostShown })}</li>` : nothing}</ul></section>`
   }
 
   stop() {

@@ -2,12 +2,12 @@ import { html, nothing, svg } from '../lit/lit-html.js'
 import { namespace as chosen } from '../about.js'
 import { get, ofService } from '../api.js'
 import { mapTabs } from '../applications/map.js'
-import { ofService as command, rollcall } from '../commands.js'
+import { ofService as command, rollcall, serviceName } from '../commands.js'
 import { t } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { mayReadAll } from '../rights.js'
 import { link, rewrite, serviceLink } from '../route.js'
-import { command as shown, fault, health, name, plain, search } from '../ui.js'
+import { command as shown, fault, health, name, plain, restByCommand, search } from '../ui.js'
 
 const most = 12 // neighbours on each side, until more are asked for
 const rows = 100 // services in the list
@@ -62,7 +62,7 @@ export default function calls(to, update) {
         <section class="chooser">${search(text, t('services.search'), find)}
           ${!list.total ? html`<p class="muted">${t(text ? 'services.none' : 'calls.none')}</p>` : nothing}
           <ul>${(list.services ?? []).map((o) => entry(o, s, text))}</ul>
-          ${list.total > rows ? html`<p class="muted">${t('and.more', { n: list.total - rows })}</p>` : nothing}</section>
+          ${list.total > rows ? html`<p class="muted">${t('and.more.search', { n: list.total - rows })}</p>` : nothing}</section>
         ${graph ? neighbours(s, graph, own, all, () => { all = true; update() }) : list.total ? html`<p class="empty">${t('calls.choose')}</p>` : nothing}
       </div>${shown(s ? command('calls', s) : rollcall(['calls']))}` : nothing}`,
   }
@@ -84,6 +84,7 @@ function entry(o, chosen, text) {
 function neighbours(s, graph, own, all, showAll) {
   const callers = graph.callers ?? []
   const callees = graph.callees ?? []
+  const unlisted = (graph.totalCallers ?? 0) + (graph.totalCallees ?? 0) - callers.length - callees.length
   const cut = (list) => all ? list : list.slice(0, most)
   const left = cut(callers).map((c) => node(c.services?.length ? callsLink(c.services[0]) : undefined, c.name,
     c.services?.length > 1 ? t('calls.provides', { n: c.totalServices ?? c.services.length }) : t('clients.count', { n: c.clients }), c.clients))
@@ -92,15 +93,15 @@ function neighbours(s, graph, own, all, showAll) {
   const more = (list) => !all && list.length > most ? html`<li class="rest"><button @click=${showAll}>${t('and.more', { n: list.length - most })}</button></li>` : nothing
   const sizes = [left, right].map((list, i) => list.length + ([callers, callees][i].length > list.length ? 1 : 0))
   return html`<section class="graph" aria-label=${plain(s.service)}>
-    <div class="side callers"><h2>${t('calls.callers', { n: callers.length })}</h2>
+    <div class="side callers"><h2>${t('calls.callers', { n: graph.totalCallers ?? callers.length })}</h2>
       ${callers.length ? html`<ul>${left.map((n) => n.item)}${more(callers)}</ul>` : html`<p class="muted">${t('subscribers.empty')}</p>`}</div>
     ${edges(left, sizes[0], Math.max(...sizes), false)}
     <div class="centre"><a href=${serviceLink(s)}><strong>${name(s.service)}</strong>
       <span>${own ? html`${t('count.instances', { n: own.summary.instances })}<br>${health(own.summary)}` : t('health.empty')}</span></a></div>
     ${edges(right, sizes[1], Math.max(...sizes), true)}
-    <div class="side callees"><h2>${t('calls.callees', { n: callees.length })}</h2>
+    <div class="side callees"><h2>${t('calls.callees', { n: graph.totalCallees ?? callees.length })}</h2>
       ${callees.length ? html`<ul>${right.map((n) => n.item)}${more(callees)}</ul>` : html`<p class="muted">${t(mayReadAll() ? 'calls.nothing' : 'calls.nothing.visible')}</p>`}</div>
-  </section>`
+  </section>${all && unlisted > 0 ? html`<p class="muted">${restByCommand(unlisted, rollcall(['calls', serviceName(s)], { namespace: s.namespace, limit: 10_000 }))}</p>` : nothing}`
 }
 
 function node(href, title, note, clients, sign = '') {

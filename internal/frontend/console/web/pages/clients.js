@@ -1,6 +1,7 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { namespace } from '../about.js'
 import { get } from '../api.js'
+import { rollcall } from '../commands.js'
 import { changeAddress } from '../applications/address.js'
 import { configLink } from '../configs/common.js'
 import { serverText } from '../errors.js'
@@ -10,7 +11,7 @@ import { sdk } from '../instance.js'
 import { may, mayChange } from '../rights.js'
 import { instanceLink, link, rewrite, serviceLink } from '../route.js'
 import { Rows } from '../rows.js'
-import { endpoint, fault, mark, name, place, plain } from '../ui.js'
+import { endpoint, fault, mark, name, place, plain, restByCommand } from '../ui.js'
 
 const pause = 5e3 // between updates
 const protocols = ['grpc', 'http', 'udp']
@@ -121,8 +122,8 @@ async function listenersAt(c) {
 
 function details(c, listeners) {
   const fact = (label, value) => value && value !== nothing ? html`<div><dt>${label}</dt><dd>${value}</dd></div>` : nothing
-  const list = (title, items, total) => html`<section><h2>${title}</h2><ul class="card lines">${items}
-    ${total > items.length ? html`<li class="muted">${t('and.more', { n: total - items.length })}</li>` : total ? nothing : html`<li class="muted">${t('none')}</li>`}</ul></section>`
+  const list = (title, items, total, line = rollcall(['clients', c.id], { limit: total })) => html`<section><h2>${title}</h2><ul class="card lines">${items}
+    ${total > items.length ? html`<li class="muted">${restByCommand(total - items.length, line)}</li>` : total ? nothing : html`<li class="muted">${t('none')}</li>`}</ul></section>`
   return html`<section class="card"><dl class="facts">
       ${fact(t('sdk'), html`${plain(sdk(c.agent || t('unknown')))}<small>${c.protocol}</small>`)}
       ${fact(t('address'), plain(c.address ?? ''))}${fact(t('client.member'), plain(c.member ?? ''))}
@@ -136,5 +137,6 @@ function details(c, listeners) {
         <a href=${serviceLink(s)}>${name(s.service)}</a> ${place(s)}</span><small>${plain(serverText(s.refused || s.problem || '', s.refusedCode ?? s.problemCode))}</small></li>`), c.subscribed)}
     </div>
     ${listeners?.total ? list(t('client.configs'), listeners.listeners.map((l) => html`<li><span><a href=${configLink(l)}>${name(l.dataId)}</a> ${place(l)}</span>
-      <span>${l.current ? mark('ok', t('learned.acknowledged')) : mark('warn', t('delivery.late'))}${l.version ? `v${l.version}` : nothing}</span></li>`), listeners.total) : nothing}`
+      <span>${l.current ? mark('ok', t('learned.acknowledged')) : mark('warn', t('delivery.late'))}${l.version ? `v${l.version}` : nothing}</span></li>`), listeners.total,
+    rollcall(['config', 'status'], { namespace: '*', ip: listeners.listeners[0]?.address, limit: listeners.total })) : nothing}`
 }

@@ -19,7 +19,7 @@ const kinds = [
   'backup restored', 'history started', 'history stopped', 'history lost',
 ]
 const quiet = kinds.filter((k) => !k.endsWith('subscribed') && k !== 'config fetched') // subscriptions are too many to show by default
-// Only administrators get these kinds. Like fetches, they are shown by default for one user.
+// Only administrators get these kinds. Like fetches, they are shown by default for one user, configuration or address.
 const accesses = ['logged in', 'config read', 'configs searched', 'exported', 'backup made', 'change requested']
 const ages = ['15m', '1h', '24h', '168h']
 
@@ -41,13 +41,17 @@ export default function history(to, update) {
   let events
   let next
   let error
+  let isCut = false // new entries have pushed old ones off the page, so the cursor would skip these
   let isDamaged = false
+  /** @type {string[]} */
+  let inapplicable = []
   const where = () => service ? { namespace, group, service } : { ...query.service && { namespace: '*', group: '*' }, ...scope() }
   const read = async (extra) => {
     const asked = query
-    const usual = query.actor ? [...quiet, ...accesses, 'config fetched'] : quiet
+    const usual = query.actor || query.dataId || query.ip && !service && !query.service ? [...quiet, ...accesses, 'config fetched'] : quiet
     const answer = await get('history', { ...where(), ...query, ...query.ip && { port: query.port, ...parseAddress(query.ip) }, kind: query.kind === 'all' ? '' : query.kind || usual.join(), limit: page, ...extra })
     isDamaged ||= asked === query && answer.damaged > 0
+    if (asked === query) inapplicable = answer.inapplicable ?? []
     return asked === query ? answer : undefined // the filter has changed meanwhile
   }
   // New entries are added on top; those that are there stay as they are.
@@ -60,8 +64,11 @@ export default function history(to, update) {
       }
       const known = new Set(events?.map(identity))
       const fresh = answer.events.filter((e) => !known.has(identity(e)))
-      if (events && fresh.length < answer.events.length) events = [...fresh, ...events].slice(0, most)
-      else {
+      if (events && fresh.length < answer.events.length) {
+        isCut ||= fresh.length + events.length > most
+        events = [...fresh, ...events].slice(0, most)
+      } else {
+        isCut = false
         events = answer.events
         next = following(answer)
       }
@@ -115,10 +122,11 @@ export default function history(to, update) {
       </form>
       ${fault(error)}
       ${damageNote(isDamaged)}
+      ${inapplicable.length ? html`<p class="fault" role="status">${t('history.inapplicable')}</p>` : nothing}
       ${events?.length === 0 ? html`<p class="empty">${t('history.none')}</p>` : nothing}
       ${events?.length ? html`<table class="plain history"><thead><tr><th>${t('time')} (${zone()})</th><th>${t('kind')}</th><th>${t('history.what')}</th><th>${t('cause')}</th></tr></thead>
         <tbody>${events.map((e) => html`<tr><td>${time(e.time)}</td><td>${kind(e)}</td><td>${subject(e)} <small>${state(e)}</small></td><td class="muted">${cause(e.cause)}</td></tr>`)}</tbody></table>` : nothing}
-      ${more(next, older)}`,
+      ${isCut ? html`<p class="muted" role="status">${t('history.cut', { n: most })}</p>` : more(next, older)}`,
   }
   return self
 }

@@ -111,7 +111,8 @@ function form(s, instance, suggested, suggest) {
 
 function troubled(services) {
   return services.length ? html`<section><h2>${t('why.troubled')}</h2><ul class="card lines">${services.map((o) => html`<li>
-    <span><a href=${link('why', [o.namespace, o.group, o.service])}>${name(o.service)}</a> ${place(o)}</span><span>${health(o)}</span></li>`)}</ul></section>` : nothing
+    <span><a href=${link('why', [o.namespace, o.group, o.service])}>${name(o.service)}</a> ${place(o)}</span><span>${health(o)}</span></li>`)}
+    ${services.length === most ? html`<li><a href=${link('services', [], { problems: true })}>${t('applications.more')}</a></li>` : nothing}</ul></section>` : nothing
 }
 
 function content(s, instance, e) {
@@ -126,7 +127,7 @@ function content(s, instance, e) {
     <div class="columns">
       <section><h2>${t('why.timeline')}</h2>${timeline(e)}
         <p><a href=${serviceLink(s, { tab: 'history', ip: instance.ip && endpointOf(instance) })}>${t('why.all')}</a></p></section>
-      <section><h2>${t('why.told')}</h2>${told(e.subscribers)}</section>
+      <section><h2>${t('why.told')}</h2>${told(s, e.subscribers)}</section>
     </div>
     ${alone || !e.candidates.length ? nothing : candidates(s, e)}
     ${command(rollcall(['why', ...words], { namespace: s.namespace === 'public' ? '' : s.namespace }))}`
@@ -187,10 +188,10 @@ function timeline(e) {
     <p>${cause(event.cause)}</p><p class="muted">${state(event)}</p></div></li>`)}</ol>`
 }
 
-function told(subscribers) {
+function told(s, subscribers) {
   if (!subscribers.length) return html`<p class="muted">${t('subscribers.empty')}</p>`
   return html`<ul class="told">${subscribers.slice(0, most).map((r) => html`<li><span>${plain(r.app || sdk(r.agent ?? ''))} <small>${r.address}</small></span> <span>${learned(r)}</span></li>`)}</ul>
-    ${subscribers.length > most ? html`<p class="muted">${t('and.more', { n: subscribers.length - most })}</p>` : nothing}`
+    ${subscribers.length > most ? html`<p class="muted"><a href=${serviceLink(s, { tab: 'subscribers' })}>${t('and.more', { n: subscribers.length - most })}</a></p>` : nothing}`
 }
 
 // candidates shows for each instance whether a look-up returns it, and why.
@@ -200,5 +201,5 @@ function candidates(s, e) {
     <tbody>${e.candidates.map((c) => html`<tr>
       <td><a class="address" href=${instanceLink(s, c)}>${plain(endpoint(c))}</a></td>
       <td>${c.kept ? t('yes') : t('no')}</td><td class="wide">${plain(verdict(c.verdict))}</td></tr>`)}</tbody></table>
-    ${e.omitted ? html`<p class="muted">${t('and.more', { n: e.omitted })}</p>` : nothing}</section>`
+    ${e.omitted ? html`<p class="muted"><a href=${serviceLink(s)}>${t('and.more', { n: e.omitted })}</a></p>` : nothing}</section>`
 }
