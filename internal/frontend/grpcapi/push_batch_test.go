@@ -105,13 +105,13 @@ func TestBatches(t *testing.T) {
 				r.pace.addBatch(r.core.Now().Lease)
 			}
 		}
-		deregister := func(service string) {
-			provider.callAbout(service, grpcv2.InstanceType, `"type":"deregisterInstance"`)
+		disable := func(service string) { // the push for a deregistration would wait for the provider's return
+			provider.callAbout(service, grpcv2.InstanceType, `"type":"registerInstance","instance":{"ip":"10.1.1.1","port":1,"enabled":false}`)
 		}
 
-		deregister("a")
+		disable("a")
 		expect("on a quiet server", "a:")
-		deregister("b")
+		disable("b")
 		expect("again on a quiet server", "b:")
 
 		time.Sleep(time.Second)
@@ -128,7 +128,7 @@ func TestBatches(t *testing.T) {
 		other, _ := r.join()
 		other.registerIn("a", 3)
 		time.Sleep(20 * time.Millisecond)
-		deregister("c")
+		disable("c")
 		time.Sleep(20 * time.Millisecond)
 		third, _ := r.join()
 		third.registerIn("a", 4)

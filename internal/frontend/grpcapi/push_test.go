@@ -310,7 +310,7 @@ func TestStatesAreNumbered(t *testing.T) {
 		waitForPushes()
 		s.ack(s.one(grpcv2.NotifySubscriber)) // the first push of a subscription repeats the state
 		other.instance(grpcv2.Deregister, `{"ip":"10.1.1.1","port":1}`)
-		time.Sleep(10 * time.Millisecond)
+		waitForPushes()
 		push = s.one(grpcv2.NotifySubscriber)
 		check("deregistered", push)
 		s.ack(push)

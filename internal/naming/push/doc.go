@@ -12,7 +12,7 @@
 //
 // For example, with the defaults and cheap pushes, a service that changes every 4 ms is pushed at 0,
 // 10, 30, 70, 150 and 310 ms, and then every 200 ms. The last state of a service is always pushed, at
-// most MaxWindow and one push after its change. The deregistration of the last provider of a Dubbo protocol always
+// most MaxWindow and one push after its change. The deregistration of the last provider of a service or protocol always
 // waits that long, because the provider may be about to register again.
 //
 // No change is lost: a service is marked as pushed before its state is read, so a change during a push

@@ -4,23 +4,24 @@ import (
 	"maps"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// When a rule changes their parameters, all providers of a Dubbo interface deregister and register again. Consumers
-// that get the list in between fail their calls with "No provider available". Nacos hides that gap, because it delays
-// every push. Rollcall delays only the push that would take the last provider of a protocol away.
+// Dubbo changes a registration by deregistering and registering again: the providers of an interface when a rule changes
+// their parameters, and an application when it has a new revision. Consumers that get the list in between fail their calls
+// with "No provider available". Nacos hides that gap, because it delays every push. Rollcall delays only the push that
+// would take the last provider of a service away, or the last one of a protocol.
 
+// protocolOf returns "" for an entry that names no protocol.
 func protocolOf(entry *registry.Instance) string {
 	protocol, _ := entry.Metadata.Get("protocol")
 	return protocol
 }
 
-// noteWithdrawn records the protocols that a provider of a Dubbo interface has deregistered.
+// noteWithdrawn records the protocols that a provider has deregistered.
 func (s *service) noteWithdrawn(e *registry.Event) {
-	if e.Before == nil || e.Cause.Kind != command.CauseRequest || !application.IsInterface(s.key) {
+	if e.Before == nil || e.Cause.Kind != command.CauseRequest {
 		return
 	}
 	for entry := range e.Before.Entries() {
@@ -39,9 +40,6 @@ func (s *service) noteWithdrawn(e *registry.Event) {
 // holdForProviders begins a merge window if a withdrawn protocol has no provider left. The window ends
 // Config.MaxWindow after the first change.
 func (p *Pusher) holdForProviders(s *service) {
-	if !application.IsInterface(s.key) {
-		return
-	}
 	p.mu.Lock()
 	missing := maps.Clone(s.withdrawn)
 	p.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 )
 
 // A provider withdraws registrations at 1000 ms, and is back at 1200 ms. Each word is a port and a protocol.
-func TestLastDubboProviderMayRegisterAgain(t *testing.T) {
+func TestLastProviderMayRegisterAgain(t *testing.T) {
 	for _, tt := range []struct {
 		name, service, all, between string
 		cause                       command.CauseKind
@@ -22,7 +22,9 @@ func TestLastDubboProviderMayRegisterAgain(t *testing.T) {
 		{"entry of a port", "providers:Stock::", "1dubbo 1tri", "1tri", command.CauseRequest, ms(1500)},
 		{"another provider stays", "providers:Stock::", "1dubbo 2dubbo", "2dubbo", command.CauseRequest, ms(1000, 1200)},
 		{"crash", "providers:Stock::", "1dubbo", "", command.CauseDisconnect, ms(1000, 1200)},
-		{"not Dubbo", "stock", "1dubbo", "", command.CauseRequest, ms(1000, 1200)},
+		{"last instance of an application", "stock", "1", "", command.CauseRequest, ms(1500)},
+		{"another instance stays", "stock", "1 2", "2", command.CauseRequest, ms(1000, 1200)},
+		{"crash of an application", "stock", "1", "", command.CauseDisconnect, ms(1000, 1200)},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			bubble(t, func(t *testing.T, h *rig, r *recorder) {
