@@ -102,6 +102,7 @@ func scenarios() []scenario {
 		{name: "joining", run: joining, needs: func(d *driver) bool { return d.name != "rust-0.8" }, without: "tries only one random server at its start"},
 		{name: "several", run: several},
 		{name: "batch", short: true, run: batch, needs: func(d *driver) bool { return d.batches }, without: "has no batch registration"},
+		{name: "shared-address", short: true, run: sharedAddress, needs: func(d *driver) bool { return d.batches }, without: "has no batch registration"},
 		{name: "persistent", run: persistent, needs: func(d *driver) bool { return d.persists }, without: "has no persistent instances"},
 		{name: "login", run: login, needs: func(d *driver) bool { return d.logsIn }, without: "has no login"},
 		{name: "revoked", run: revoked, needs: func(d *driver) bool { return d.logsIn && !d.renewsOnly }, without: "has no login, or logs in again only when its session is about to end"},

@@ -174,12 +174,14 @@ func (d *delivery) write(m *grpcconn.Message) bool {
 		Name: given(d.sub.Service.Name), Group: given(d.sub.Service.Group), Clusters: given(d.sub.Clusters),
 		CacheMillis: a.core.Switches().DefaultPushCacheMillis,
 	}
+	filter := hosts.Filter{Clusters: d.sub.Clusters}
 	who := c.identity.Load()
 	if who != nil {
 		head.Newer = who.newer
+		filter.ForJava = who.isSDK("Java")
 	}
 	m.Buf = grpcv2.AppendNotifyHead(m.Buf, d.id, &head)
-	a.endWithList(m, d.list, hosts.Filter{Clusters: d.sub.Clusters})
+	a.endWithList(m, d.list, filter)
 	if who != nil && m.Len() > who.maxMessage() {
 		if !d.copied {
 			d.drop(m.Len(), a.core.Now())

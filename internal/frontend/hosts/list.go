@@ -16,6 +16,8 @@ type Filter struct {
 	// Clusters are comma-separated names, as in the request; empty means all clusters.
 	Clusters    string
 	HealthyOnly bool
+	// ForJava is set if the Java SDK gets the list; see [markShared].
+	ForJava bool
 }
 
 // List is the answer to a look-up. Its bytes are shared and must not be changed.
@@ -79,17 +81,21 @@ type choice struct {
 	clusters    []string // sorted; nil means all
 	healthyOnly bool
 	nobody      bool // the view has none of the requested clusters
+	marksShared bool // see [markShared]
 }
 
 func choose(view *registry.View, f Filter) choice {
 	clusters, some := inView(view, f.Clusters)
-	return choice{clusters: clusters, healthyOnly: f.HealthyOnly, nobody: !some}
+	return choice{clusters: clusters, healthyOnly: f.HealthyOnly, nobody: !some, marksShared: f.ForJava && view.HasSharedAddress()}
 }
 
 func (c *choice) appendTail(b []byte, view *registry.View) []byte {
 	var sel registry.Selection
 	if !c.nobody {
 		sel = registry.Select(view, registry.Query{Clusters: c.clusters, HealthyOnly: c.healthyOnly, Policy: registry.PolicyV2})
+	}
+	if c.marksShared {
+		sel.Instances = markShared(&sel, view.Grouped)
 	}
 	b = slices.Grow(b, int(registry.EncodedSize(sel.Instances, view.Grouped)))
 	return grpcv2.AppendUndatedTail(b, sel.Protected, func(b []byte) []byte {
@@ -133,11 +139,11 @@ func inView(view *registry.View, text string) (clusters []string, some bool) {
 }
 
 // keys are the cache keys of the forms of one encoding.
-type keys struct{ all, healthy, nobody string }
+type keys struct{ all, healthy, marked, markedHealthy, nobody string }
 
 var (
-	plainKeys      = keys{"hosts", "hosts healthy", "hosts of nobody"}
-	compressedKeys = keys{"gzip tail", "gzip tail healthy", "gzip tail of nobody"}
+	plainKeys      = keys{"hosts", "hosts healthy", "marked hosts", "marked hosts healthy", "hosts of nobody"}
+	compressedKeys = keys{"gzip tail", "gzip tail healthy", "marked gzip tail", "marked gzip tail healthy", "gzip tail of nobody"}
 )
 
 // key returns the cache key of a choice within its view.
@@ -146,7 +152,12 @@ func (c *choice) key(of keys) string {
 		return of.nobody
 	}
 	name := of.all
-	if c.healthyOnly {
+	switch {
+	case c.marksShared && c.healthyOnly:
+		name = of.markedHealthy
+	case c.marksShared:
+		name = of.marked
+	case c.healthyOnly:
 		name = of.healthy
 	}
 	if c.clusters == nil {

@@ -25,7 +25,23 @@ type View struct {
 	// Encodings belongs to the cache of encoded lists; see naming.Encoder.
 	Encodings Encodings
 	stale     atomic.Bool
+	sharing   atomic.Int32 // 0 until HasSharedAddress has computed it; then 1 for true and -1 for false
 	listSize  atomic.Int64 // 0 until ListSize has computed it
+}
+
+// HasSharedAddress reports whether an address and port have several entries, in one cluster or in several.
+func (v *View) HasSharedAddress() bool {
+	if known := v.sharing.Load(); known != 0 {
+		return known > 0
+	}
+	for n, i := range v.Instances {
+		if i.HasSeveralEntries() || n > 0 && i.Port == v.Instances[n-1].Port && i.IP == v.Instances[n-1].IP {
+			v.sharing.Store(1)
+			return true
+		}
+	}
+	v.sharing.Store(-1)
+	return false
 }
 
 // ListSize returns about the length of an answer with all instances, in bytes. It can be far

@@ -1,0 +1,86 @@
+package hosts
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// viewOfEntries returns a view with entries of one address. Each word is a cluster and metadata, a letter each.
+func viewOfEntries(t *testing.T, words []string, change ...func(*registry.Instance)) *registry.View {
+	t.Helper()
+	key := registry.ServiceKey{Namespace: "public", Group: "g", Name: "orders"}
+	store := registry.NewStore(registry.DefaultConfig(), naming.Sinks{})
+	store.OpenClient("provider")
+	batch := []registry.Instance{{IP: "10.0.0.2", Port: 80, Cluster: "A", Weight: 1, Healthy: true, Enabled: true}}
+	for _, word := range words {
+		entry := batch[0]
+		entry.IP = "10.0.0.1"
+		entry.Cluster = word[:1]
+		entry.Metadata = registry.NewMetadata(map[string]string{"v": word[1:]})
+		for _, f := range change {
+			f(&entry)
+		}
+		batch = append(batch, entry)
+	}
+	if _, err := store.Apply(&registry.Publish{Service: key, Client: "provider", Instances: registry.GroupEntries(batch)}); err != nil {
+		t.Fatal(err)
+	}
+	return store.View(key)
+}
+
+// comparedByJava returns the last entry of each address.
+func comparedByJava(t *testing.T, array []byte) map[string]string {
+	t.Helper()
+	var entries []json.RawMessage
+	if err := json.Unmarshal(array, &entries); err != nil {
+		t.Fatal(err)
+	}
+	last := map[string]string{}
+	for _, entry := range entries {
+		var host struct{ IP string }
+		if err := json.Unmarshal(entry, &host); err != nil {
+			t.Fatal(err)
+		}
+		last[host.IP] = string(entry)
+	}
+	return last
+}
+
+func TestJavaSeesEachChangeOfASharedAddress(t *testing.T) {
+	states := [][]string{{"A1"}, {"A2"}, {"B2"}, {"A1", "A2"}, {"A3", "A2"}, {"A1", "A3", "A2"}, {"A1", "B2"}, {"A2", "B2"}, {"A1", "A2", "B2"}}
+	e := naming.NewEncoder(naming.DefaultEncoderBudget, func(registry.ServiceKey) bool { return true })
+	for _, f := range []Filter{{ForJava: true}, {ForJava: true, HealthyOnly: true}, {ForJava: true, Clusters: "B,A,C"}} {
+		for n, before := range states {
+			for m, after := range states {
+				first := comparedByJava(t, Select(e, viewOfEntries(t, before), f).Array)
+				second := comparedByJava(t, Select(e, viewOfEntries(t, after), f).Array)
+				if got, want := !maps.Equal(first, second), n != m; got != want {
+					t.Errorf("%+v: from %v to %v, the listener is called: %t, want %t", f, before, after, got, want)
+				}
+			}
+		}
+	}
+}
+
+func TestOtherListsHaveNoMark(t *testing.T) {
+	e := naming.NewEncoder(naming.DefaultEncoderBudget, func(registry.ServiceKey) bool { return true })
+	ownID := func(i *registry.Instance) { i.Rare = &registry.Rare{ID: "chosen"} }
+	for name, view := range map[string]*registry.View{
+		"one entry":  viewOfEntries(t, []string{"A1"}),
+		"its own ID": viewOfEntries(t, []string{"A1", "A2"}, ownID),
+	} {
+		if java, other := Select(e, view, Filter{ForJava: true}).Array, Select(e, view, Filter{}).Array; !bytes.Equal(java, other) {
+			t.Errorf("%s: Java gets\n%s\nwant\n%s", name, java, other)
+		}
+	}
+	view := viewOfEntries(t, []string{"A1", "A2"})
+	Select(e, view, Filter{ForJava: true})
+	if other := Select(e, view, Filter{}).Array; bytes.Contains(other, []byte("orders#")) {
+		t.Errorf("another SDK gets %s, want the plain IDs", other)
+	}
+}
