@@ -17,8 +17,7 @@ const (
 	// InstanceUpdated: something other than the health of an instance changed.
 	InstanceUpdated EventKind = "updated"
 	// InstanceRenewed: an instance was registered again, or its health was set again, without
-	// any change. Subscribers are still notified, because clients of 1.x wait for it. The
-	// history does not contain it.
+	// any change. The history does not contain it.
 	InstanceRenewed EventKind = "renewed"
 	// InstanceRemoved: an instance lost its last owner.
 	InstanceRemoved EventKind = "removed"
@@ -98,9 +97,10 @@ type Event struct {
 	Subscription *Subscriber
 }
 
-// ChangesView reports whether subscribers of the service must be told.
+// ChangesView reports whether subscribers of the service must be told. Clients of 1.x wait for a push after a
+// renewal. gRPC clients do not, and they repeat their registrations most when the server is busiest.
 func (e *Event) ChangesView() bool {
-	return e.Revision != 0 || e.Kind == InstanceRenewed
+	return e.Revision != 0 || e.Kind == InstanceRenewed && e.Owner.Kind != OwnerConnection
 }
 
 // Sink receives the events of a [Store].
