@@ -52,8 +52,7 @@ func TestClusterTimeFollowsTheListsOfAnEarlierRun(t *testing.T) {
 }
 
 func TestOldMemberIsNoticed(t *testing.T) {
-	names := registry.CommandNames()
-	for unknown, want := range map[string]bool{"": false, names[len(names)-1]: true} {
+	for unknown, want := range map[string]bool{"": false, registry.DatedName: true} {
 		s := &TimeSync{CheckCommand: func(name string) error {
 			if name == unknown {
 				return errors.New("unknown")

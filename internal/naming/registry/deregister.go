@@ -28,12 +28,6 @@ type Deregister struct {
 	KeepsValues bool `json:"keepsValues,omitempty"`
 }
 
-// NewRevision returns a command of a cluster that changes no instance, but lets all members push the list of the
-// service with a new revision. It is the deregistration by no connection, because v0.4.0 knows no other such command.
-func NewRevision(ref InstanceRef, m Meta) Command {
-	return &Deregister{Meta: m, Service: ref.Service, Instance: ref.Instance, Owner: Owner{Kind: OwnerConnection}, Age: 1}
-}
-
 // DropOverride returns the command that ends the override of the instance.
 func (c *Deregister) DropOverride() *DropOverride {
 	return &DropOverride{Meta: c.Meta, Service: c.Service, Target: c.Instance, KeepsValues: c.KeepsValues}

@@ -110,14 +110,6 @@ func (s *Store) FollowService(c *Committed, key ServiceKey, m Meta) {
 	}
 }
 
-// Announce makes the store push the list of an instance's service again, although the list has not changed.
-func (s *Store) Announce(ref InstanceRef, m Meta) {
-	sh := s.shard(ref.Service)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	s.emitAbsent(sh, InstanceRenewed, ref.Service.Clone(), ref.Instance.clone(), m)
-}
-
 // SetDetached sets whether a connection is detached, and leaves its instances alone.
 func (s *Store) SetDetached(id ClientID, detached bool) {
 	if listed := s.clients.get(id); listed != nil {

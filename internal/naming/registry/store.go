@@ -166,9 +166,8 @@ func (s *Store) shard(key ServiceKey) *shard {
 type Meta struct {
 	At    command.Instant `json:"at"`
 	Cause command.Cause   `json:"cause"`
-	// Provisional is set for a change that only this member of a cluster makes for now. It
-	// increases the revision of the service by one and not to the present time. Otherwise clients
-	// that change to another member would ignore its list, although that has later changes.
+	// Provisional is set for a change that only this member of a cluster makes for now. It increases the revision
+	// of the service by one and not to the present time, so that the revision stays close to that of the other members.
 	Provisional bool `json:"-"`
 	// Date is set when a member proposes the command.
 	Date Date `json:"-"`
@@ -298,18 +297,6 @@ func (s *Store) newCluster(name string) *Cluster {
 		return s.cluster
 	}
 	return NewCluster(strings.Clone(name))
-}
-
-// advanceStep is the least difference, in milliseconds, for which [service.advance] raises a
-// revision. The list is encoded again each time.
-const advanceStep = 1000
-
-// advance raises the revision of the service to r if it is much lower, without a change.
-func (svc *service) advance(r int64) {
-	if svc.revision <= r-advanceStep {
-		svc.revision = r
-		svc.dropView()
-	}
 }
 
 // changed gives the service a new revision and drops its view.
