@@ -87,6 +87,7 @@ install_long() {
 
 install_browser() {
   has chromium-headless-shell || has chromium || has google-chrome || from_apt chromium-headless-shell || from_apt chromium
+  [ -f /usr/share/fonts/truetype/dejavu/DejaVuSansMono-Bold.ttf ] || from_apt fonts-dejavu-core
 }
 
 install_promtool() {

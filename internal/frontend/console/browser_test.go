@@ -5,8 +5,10 @@ package console_test
 import (
 	"context"
 	"fmt"
+	"html"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -26,6 +28,42 @@ const patience = 3 * time.Minute
 // the program if it is not on the PATH. Without Chromium the test is skipped.
 func browser(t testing.TB) context.Context {
 	t.Helper()
+	return browserWith(t, fixedFonts(t)...)
+}
+
+// fixedFonts returns the environment in which Chromium has only the DejaVu fonts, so that a page has the same layout
+// on all machines. It returns nil if they are not where Debian installs them.
+func fixedFonts(t testing.TB) []string {
+	t.Helper()
+	const folder = "/usr/share/fonts/truetype/dejavu/"
+	dir := t.TempDir()
+	for _, name := range []string{"DejaVuSans", "DejaVuSerif", "DejaVuSansMono"} {
+		for _, file := range []string{name + ".ttf", name + "-Bold.ttf"} {
+			font, err := os.ReadFile(folder + file)
+			if err != nil {
+				t.Logf("the browser uses the fonts of this machine: %v", err)
+				return nil
+			}
+			if err := os.WriteFile(filepath.Join(dir, file), font, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	config := fmt.Sprintf(`<fontconfig><dir>%[1]s</dir><cachedir>%[1]s/cache</cachedir>
+		<alias><family>monospace</family><prefer><family>DejaVu Sans Mono</family></prefer></alias>
+		<alias><family>serif</family><prefer><family>DejaVu Serif</family></prefer></alias>
+		<match><edit name="family" mode="append_last"><string>DejaVu Sans</string></edit></match>
+		</fontconfig>`, html.EscapeString(dir))
+	path := filepath.Join(dir, "fonts.conf")
+	if err := os.WriteFile(path, []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return []string{"FONTCONFIG_FILE=" + path}
+}
+
+// browserWith is [browser] with further environment variables, and without fixed fonts.
+func browserWith(t testing.TB, env ...string) context.Context {
+	t.Helper()
 	path := os.Getenv("CHROMIUM")
 	// The headless shell has the same engine, and takes less processor time.
 	for _, name := range []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"} {
@@ -40,7 +78,7 @@ func browser(t testing.TB) context.Context {
 		chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()), chromedp.NoFirstRun, chromedp.NoDefaultBrowserCheck,
 		chromedp.Headless, chromedp.DisableGPU, chromedp.Flag("disable-quic", true),
 		chromedp.Flag("disable-background-networking", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true),
-		chromedp.Flag("disable-dev-shm-usage", true), chromedp.Flag("lang", "en"),
+		chromedp.Flag("disable-dev-shm-usage", true), chromedp.Flag("lang", "en"), chromedp.Env(env...),
 	}
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // Chromium refuses to run as root with it

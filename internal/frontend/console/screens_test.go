@@ -30,7 +30,7 @@ func TestScreenshots(t *testing.T) {
 	if folder == "" {
 		t.Skip("ROLLCALL_SCREENSHOTS is not set")
 	}
-	chromium := browser(t)
+	chromium := browserWith(t) // the pictures need Inter and a Chinese font
 	t.Run("fleet", func(t *testing.T) {
 		f := newFleet(t, servertest.OwnHost())
 		c := camera{newTab(t, chromium, f.url(), "status of 403", "status of 503"), folder}

@@ -136,7 +136,13 @@ func testEditorMasks(t *testing.T, chromium context.Context) {
 		p.size(width, 900, "light")
 		for _, font := range []string{"monospace", "serif", "sans-serif", ""} {
 			p.script(`document.body.style.fontFamily = %q`, font)
-			p.until(`[...document.querySelectorAll('.marks')].every((e) => e.scrollWidth <= e.clientWidth && e.scrollHeight <= e.clientHeight)`)
+			// A font can be higher than its line, which adds to scrollHeight and hides nothing.
+			cut := evaluate[string](p, `[...document.querySelectorAll('.marks')]
+				.filter((e) => e.scrollWidth > e.clientWidth || e.scrollHeight > e.clientHeight + 2)
+				.map((e) => e.scrollWidth + 'x' + e.scrollHeight + ' in ' + e.clientWidth + 'x' + e.clientHeight).join()`)
+			if cut != "" {
+				t.Errorf("at a width of %d with the font %q, the badges need %s", width, font, cut)
+			}
 		}
 	}
 
