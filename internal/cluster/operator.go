@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
@@ -55,8 +56,13 @@ func (n *Node) Remove(ctx context.Context, id string) error {
 	return n.log.RemoveMember(ctx, id)
 }
 
-// drainPace is how many clients per second are asked to move to other members.
-const drainPace = 500
+const (
+	// drainPace is how many clients per second are asked to move to other members.
+	drainPace = 500
+	// drainTime is how long a drain asks clients that return. A load balancer needs some checks of /readyz to drop a
+	// member. One without checks sends a share of the clients back in each round.
+	drainTime = 30 * time.Second
+)
 
 // Drain moves the clients of a member, and the leadership if it has it, to other members.
 func (n *Node) Drain(ctx context.Context, id string) (opsv1.MemberDrained, error) {
@@ -96,11 +102,19 @@ func (n *Node) drain(ctx context.Context) (opsv1.MemberDrained, error) {
 	}
 	n.markDrained(true)
 	n.log.HandOver()
-	asked := n.clients.HandOver(ctx, Handover{Servers: servers, PerSecond: drainPace, Evict: true})
-	if asked > 0 {
-		sleep.For(ctx, settleTime)
+	return n.sendAllAway(ctx, Handover{Servers: servers, PerSecond: drainPace, Evict: true, EvictSilent: true}), nil
+}
+
+// sendAllAway repeats a handover until no client comes back, for up to [drainTime] more than one handover takes. The
+// pause before each repetition lets the clients register their instances again.
+func (n *Node) sendAllAway(ctx context.Context, h Handover) opsv1.MemberDrained {
+	asking, cancel := context.WithTimeout(ctx, drainTime+time.Duration(n.clients.Count()/h.PerSecond)*time.Second)
+	defer cancel()
+	asked := n.clients.HandOver(asking, h)
+	for asked > 0 && sleep.For(ctx, settleTime) && n.clients.Count() > 0 && asking.Err() == nil {
+		n.clients.HandOver(asking, h)
 	}
-	return opsv1.MemberDrained{Clients: asked, Remaining: n.clients.Count()}, nil
+	return opsv1.MemberDrained{Clients: asked, Remaining: n.clients.Count()}
 }
 
 // answerDrain handles [callDrain].

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -37,6 +38,51 @@ func TestDrain(t *testing.T) {
 					if m.Drained != (m.ID == c.leader.id) {
 						t.Errorf("member %s is listed as drained: %v", m.ID, m.Drained)
 					}
+				}
+			})
+		})
+	}
+}
+
+// balancedClients stands for clients that know only a load balancer, which sends some of them back.
+type balancedClients struct {
+	*testNode
+	returning func(asked int) int
+}
+
+func (c balancedClients) HandOver(ctx context.Context, h Handover) int {
+	asked := c.testNode.HandOver(ctx, h)
+	back := c.returning(asked)
+	time.AfterFunc(time.Second, func() { c.connect(back) })
+	return asked
+}
+
+func TestDrainBehindALoadBalancer(t *testing.T) {
+	for name, tt := range map[string]struct {
+		returning func(asked int, drained time.Duration) int
+		remaining int
+	}{
+		"that checks nothing": {func(asked int, _ time.Duration) int { return asked / 3 }, 0},
+		"that needs 15 s for its checks": {func(asked int, drained time.Duration) int {
+			if drained < 15*time.Second {
+				return asked
+			}
+			return 0
+		}, 0},
+		"that always picks the member": {func(asked int, _ time.Duration) int { return asked }, 100},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *testCluster) {
+				c.first.connect(100)
+				began := time.Now()
+				clients := balancedClients{c.first, func(asked int) int { return tt.returning(asked, time.Since(began)) }}
+				draining := &Node{Membership: c.first.Membership, core: c.first.core, clients: clients}
+				drained, err := draining.drain(t.Context())
+				if err != nil || drained.Clients != 100 || drained.Remaining != tt.remaining {
+					t.Errorf("drain = %+v, %v; want 100 clients, of which %d remain", drained, err, tt.remaining)
+				}
+				if took := time.Since(began); took > drainTime+2*settleTime {
+					t.Errorf("the drain took %v", took)
 				}
 			})
 		})

@@ -54,13 +54,14 @@ majority.`,
 		Short: "Move clients and leadership away from a member before a restart",
 		Long: `Prepare a member for a restart. The member hands over its leadership, and redirects its gRPC clients
 to other members. Clients that ignore the redirect are disconnected. The command waits until the
-clients have left, and fails if any of them reconnect to the member.
+clients have left. It asks those that return again, and fails if some still return after 30 s.
 
 You may shorten the ID to its first characters. Without an ID, the command drains the member at
 --server. To take an application out of traffic, use "rollcall drain".`,
 		Example: "  rollcall members drain --server 10.0.0.1:8848",
 		Args:    program.Args(0, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
+		c.ExtendTimeout(time.Minute) // the server repeats the drain for clients that return
 		return changeMember(ctx, c, args, http.MethodPost, "/drain", "drained")
 	})
 	return remote.ListCommand(p, cmd, "List the members of a cluster", listMembers, remove, drain, recoverCommand(p))
@@ -232,8 +233,8 @@ func changeMember(ctx context.Context, c *remote.Client, args []string, method, 
 		fmt.Fprintln(w)
 	})
 	if err == nil && drained.Remaining > 0 {
-		err = fmt.Errorf("%s still connected to member %.8s. Nacos clients connect only to the servers in their own settings. "+
-			"Configure the clients with the addresses of all members, or with a load balancer that checks /readyz", countClients(drained.Remaining, "is", "are"), id)
+		err = fmt.Errorf("%s still connected to member %.8s: Nacos clients connect only to the servers in their own settings. "+
+			"If they use a load balancer, take the member out of it. Otherwise give them the addresses of all members. Then drain the member again", countClients(drained.Remaining, "is", "are"), id)
 	}
 	return err
 }
