@@ -34,7 +34,7 @@ func (a *API) drainRoutes() []httpd.Route {
 		instances(traffic.Drain),
 		instances(traffic.Undrain),
 		listOf(namespaceTarget, "/maintenance", a.reply(a.maintenance)),
-		httpd.Get(base+"/restart", httpd.LoggedIn, sameOrigin(a.reply(a.restart))),
+		httpd.Get(base+"/restart", httpd.LoggedIn, opswire.Serve(a.log, a.restart)),
 		httpd.Change("POST", base+"/restart/keep-alive", httpd.LoggedIn, opswire.Serve(a.log, a.keepRestartAlive)),
 	}
 }

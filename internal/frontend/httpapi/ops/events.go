@@ -45,7 +45,6 @@ func (a *API) events(x *httpd.Exchange) (any, error) {
 		return nil, opswire.NewRefusal(503, err)
 	}
 	defer leave()
-	x.SetHeader("Cache-Control", "no-store")
 	x.SetHeader("X-Accel-Buffering", "no") // nginx would delay the events
 	var gone error                         // why the stream ended, if the reader is the reason
 	checked := x.Received()

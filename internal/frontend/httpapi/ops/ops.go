@@ -95,29 +95,13 @@ func (a *API) Groups() []httpd.Group {
 	}}
 }
 
-// Routes returns the routes of the API. Changes, backups and exports refuse requests from pages of
-// other origins: a browser sends such requests even if the page cannot read the answer.
+// Routes returns the routes of the API.
 func (a *API) Routes() []httpd.Route {
-	routes := a.routes()
-	for i := range routes {
-		if r := &routes[i]; r.Action == httpd.Write || r.Resource == httpd.Secrets || r.Resource == resourceExport {
-			r.Handler = sameOrigin(r.Handler)
-		}
-	}
-	return slices.Concat(routes, a.applicationRoutes(), a.drainRoutes(), a.triageRoutes(), a.StatusRoutes())
+	return slices.Concat(a.routes(), a.applicationRoutes(), a.drainRoutes(), a.triageRoutes(), a.StatusRoutes())
 }
 
-// sameOrigin returns a handler that refuses requests from web pages of other origins, and calls h for
-// all others.
-func sameOrigin(h httpd.Handler) httpd.Handler {
-	return func(x *httpd.Exchange) {
-		if err := x.CheckOrigin(); err != nil {
-			opswire.NewRefusal(403, err).Send(x)
-			return
-		}
-		h(x)
-	}
-}
+// serve is [API.reply] for changes and secrets; see [opswire.Serve].
+func (a *API) serve(h opswire.Handler) httpd.Handler { return opswire.Serve(a.log, h) }
 
 // reply returns the handler of a route that answers with the result of h.
 func (a *API) reply(h opswire.Handler) httpd.Handler { return opswire.Reply(a.log, h) }
@@ -129,10 +113,10 @@ func (a *API) routes() []httpd.Route {
 		lists.OneService.Mark(on(serviceTarget, httpd.Get(base+"/instances/counts", httpd.Naming, a.reply(a.instanceCounts)))),
 		lists.AllNames.Mark(listOf(groupTarget, "/addresses", a.reply(a.addresses))),
 		httpd.Get(base+"/problems", httpd.LoggedIn, a.reply(a.problems)),
-		httpd.Change("POST", base+"/notify/test", resourceNotify, a.reply(a.testNotifications)),
+		httpd.Change("POST", base+"/notify/test", resourceNotify, a.serve(a.testNotifications)),
 		httpd.Get(base+"/about", httpd.LoggedIn, a.reply(a.about)),
-		on(serviceTarget, httpd.Change("PATCH", base+"/instances", httpd.Naming, a.reply(a.changeInstances))),
-		on(serviceTarget, httpd.Change("DELETE", base+"/instances", httpd.Naming, a.reply(a.deregister))),
+		on(serviceTarget, httpd.Change("PATCH", base+"/instances", httpd.Naming, a.serve(a.changeInstances))),
+		on(serviceTarget, httpd.Change("DELETE", base+"/instances", httpd.Naming, a.serve(a.deregister))),
 		on(serviceTarget, httpd.Get(base+"/service", httpd.Naming, a.reply(a.settings))),
 		on(serviceTarget, httpd.Change("POST", base+"/service", httpd.Naming, a.changeService("create service", a.createService))),
 		on(serviceTarget, httpd.Change("PATCH", base+"/service", httpd.Naming, a.changeService("update service", a.updateService))),
@@ -140,34 +124,34 @@ func (a *API) routes() []httpd.Route {
 		on(serviceTarget, httpd.Change("PATCH", base+"/cluster", httpd.Naming, a.changeService("update cluster", a.updateCluster))),
 		lists.ClientsOfService.Mark(on(serviceTarget, httpd.Get(base+"/subscribers", httpd.Naming, a.reply(a.subscribers)))),
 		listOf(everything, "/overview", a.reply(a.overview)),
-		on(serviceTarget, httpd.Change("DELETE", base+"/override", httpd.Naming, a.reply(a.endOverride))),
+		on(serviceTarget, httpd.Change("DELETE", base+"/override", httpd.Naming, a.serve(a.endOverride))),
 		lists.AllClients.Mark(listOf(withinTarget, "/clients", a.reply(a.clients))),
 		lists.AllClients.Mark(listOf(everything, "/clients/{id}", a.reply(a.client))),
 		lists.AllClients.Mark(listOf(withinTarget, "/calls", a.reply(a.calls))),
 		on(everything, httpd.Get(base+"/members", httpd.Naming, a.reply(a.members))),
-		httpd.Change("DELETE", base+"/members/{id}", resourceMembers, a.reply(a.removeMember)),
-		httpd.Change("POST", base+"/members/{id}/drain", resourceMembers, a.reply(a.drainMember)),
+		httpd.Change("DELETE", base+"/members/{id}", resourceMembers, a.serve(a.removeMember)),
+		httpd.Change("POST", base+"/members/{id}/drain", resourceMembers, a.serve(a.drainMember)),
 		httpd.Get(base+"/settings", resourceMembers, a.reply(a.settingsInForce)),
-		httpd.Change("POST", base+"/settings/apply", resourceMembers, opswire.Serve(a.log, a.applySettings)),
+		httpd.Change("POST", base+"/settings/apply", resourceMembers, a.serve(a.applySettings)),
 		lists.PageOfHistory.Mark(listOf(historyTarget, "/history", a.reply(a.history))),
 		lists.PastState.Mark(listOf(historyTarget, "/past", a.reply(a.past))),
-		listOf(historyTarget, "/events", sameOrigin(a.reply(a.events))),
+		listOf(historyTarget, "/events", a.serve(a.events)),
 		lists.PageOfHistory.Mark(listOf(historyTarget, "/pushes", a.reply(a.pushes))),
 		on(serviceTarget, httpd.Get(base+"/explain", httpd.Naming, a.reply(a.explain))),
 		httpd.Get(base+"/namespaces", resourceNamespaces, a.reply(a.namespaces)),
-		httpd.Change("POST", base+"/namespaces", resourceNamespaces, a.reply(a.createNamespace)),
-		httpd.Change("PUT", base+"/namespaces/{id}", resourceNamespaces, a.reply(a.updateNamespace)),
-		httpd.Change("DELETE", base+"/namespaces/{id}", resourceNamespaces, a.reply(a.deleteNamespace)),
+		httpd.Change("POST", base+"/namespaces", resourceNamespaces, a.serve(a.createNamespace)),
+		httpd.Change("PUT", base+"/namespaces/{id}", resourceNamespaces, a.serve(a.updateNamespace)),
+		httpd.Change("DELETE", base+"/namespaces/{id}", resourceNamespaces, a.serve(a.deleteNamespace)),
 		httpd.Get(base+"/switches", resourceSwitches, a.reply(a.switches)),
-		httpd.Change("PUT", base+"/switches/{name}", resourceSwitches, a.reply(a.setSwitch)),
+		httpd.Change("PUT", base+"/switches/{name}", resourceSwitches, a.serve(a.setSwitch)),
 		openAPIRoute(),
-		httpd.Get(base+"/backup", httpd.Secrets, a.reply(a.backup)),
-		httpd.Get(base+"/backups", resourceExport, a.reply(a.storedBackups)),
+		httpd.Get(base+"/backup", httpd.Secrets, a.serve(a.backup)),
+		httpd.Get(base+"/backups", resourceExport, a.serve(a.storedBackups)),
 		on(everything, httpd.Get(base+"/backups/status", httpd.Naming, a.reply(a.backupStatus))),
-		httpd.Get(base+"/export", resourceExport, a.reply(a.export)),
+		httpd.Get(base+"/export", resourceExport, a.serve(a.export)),
 		{
 			Methods: []string{"POST"}, Path: base + "/restore", Resource: httpd.Secrets, Action: httpd.Write,
-			Handler: a.reply(a.restore), MaxBodyBytes: maxBackup,
+			Handler: a.serve(a.restore), MaxBodyBytes: maxBackup,
 		},
 	}
 }

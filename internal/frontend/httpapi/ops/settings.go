@@ -32,7 +32,7 @@ func (a *API) settingsOf(x *httpd.Exchange, key registry.ServiceKey) (any, error
 
 // changeService returns a handler that changes a service, and answers with its new settings.
 func (a *API) changeService(action string, change func(x *httpd.Exchange, cause command.Cause, key registry.ServiceKey) error) httpd.Handler {
-	return a.reply(func(x *httpd.Exchange) (any, error) {
+	return a.serve(func(x *httpd.Exchange) (any, error) {
 		key, err := requiredService(x.Params())
 		if err != nil {
 			return nil, err
