@@ -116,6 +116,9 @@ type VersionVerdict struct {
 	// of one application have failed, until clients keep running with it. It is harmful if it is the suspected
 	// cause of an open problem. If it is neither, and clients are missing, the state is unknown.
 	State string `json:"state"`
+	// Tentative is true while a version is suspect only because of clients that may be reconnecting, as after the
+	// restart of a proxy. That lasts at most 30 s after they have left.
+	Tentative bool `json:"tentative,omitempty"`
 	// Fetched counts the clients that changed to this content. Failed says how many of them stopped
 	// listening or lost their instance within 2 minutes. An instance that an operator stopped does not
 	// count.

@@ -34,6 +34,8 @@ type ListenState struct {
 	MD5     catalog.MD5
 	Since   int64
 	Changed bool
+	// Resumed is true if it has only reconnected; see [Resumed].
+	Resumed bool
 	// Left is when it stopped listening, or 0. Moved is true if this member gave it a reason to use another.
 	Left  int64
 	Moved bool
@@ -45,6 +47,7 @@ type journal struct {
 	entries   []*entry
 	ended     []ListenState
 	readers   []Reader
+	resumed   []*Listener   // see [Listener.MayResume]
 	published chan struct{} // see [Store.Published]
 }
 
@@ -112,7 +115,7 @@ func stateOf(e *entry, now time.Time, hasEnded bool) ListenState {
 	l := e.listener
 	state := ListenState{
 		Key: e.topic.key().Canonical(), Listener: l.id, Address: l.client.Address, App: l.client.App,
-		MD5: e.known, Since: e.since, Changed: e.flags&changedContent != 0,
+		MD5: e.known, Since: e.since, Changed: e.flags&changedContent != 0, Resumed: l.hasResumed(),
 	}
 	if len(l.entries) <= maxDataIDs {
 		for tp := range l.entries {
@@ -168,14 +171,19 @@ func (s *Store) EachListener(visit func(address, app string, keys []catalog.Key)
 		if l.client.App == problem.ToolApp {
 			continue
 		}
-		keys = keys[:0]
 		t.mu.Lock()
-		for tp, e := range l.entries {
-			if e.flags&unproven == 0 {
-				keys = append(keys, tp.key().Canonical())
-			}
-		}
+		keys = l.allowedKeys(keys[:0])
 		t.mu.Unlock()
 		visit(l.client.Address, l.client.App, keys)
 	}
+}
+
+// allowedKeys appends the canonical keys that the client has been allowed to read. The caller holds the table's lock.
+func (l *Listener) allowedKeys(keys []catalog.Key) []catalog.Key {
+	for tp, e := range l.entries {
+		if e.flags&unproven == 0 {
+			keys = append(keys, tp.key().Canonical())
+		}
+	}
+	return keys
 }

@@ -44,6 +44,8 @@ type Listener struct {
 	syncing int               // listens that wait for sync
 	poll    *poll             // nil for a connection
 	moved   bool              // see CloseMoved
+	// hasNotRead is set by MayResume. cameWithContent is true if the client had a current content before it read any.
+	hasNotRead, cameWithContent bool
 	// refused and unproven count the entries with these flags.
 	refused, unproven int
 }
@@ -136,9 +138,11 @@ func (l *Listener) register(keys []Known) (differs bool, err error) {
 			}
 			e = t.add(l, k.Key)
 		}
+		isFirst := e.since == 0
 		t.admit(e)
 		t.setContent(e, k.MD5, now)
 		if s.wanted(e) == e.known {
+			l.cameWithContent = l.cameWithContent || isFirst && k.MD5 != catalog.MD5{} && time.Since(l.created) < resumeTime
 			e.settle()
 			t.setReports(e, 0)
 		} else {

@@ -37,7 +37,7 @@ func (s *failureTimer) confirms(v *opsv1.VersionVerdict) bool {
 	case s.since.IsZero():
 		s.since = time.Now()
 	}
-	return v.State == opsv1.VerdictHarmful || time.Since(s.since) >= timeToConfirm(v)
+	return v.State == opsv1.VerdictHarmful || !v.Tentative && time.Since(s.since) >= timeToConfirm(v)
 }
 
 // timeToConfirm returns how long a suspect version gets before a command gives up.

@@ -8,6 +8,23 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
 
+func TestClientsMayReconnect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := &opsv1.VersionVerdict{State: opsv1.VerdictSuspect, Tentative: true, Fetched: 1, Failed: 1, Failures: []opsv1.ClientFailure{{}}}
+		var s failureTimer
+		for range 10 {
+			if s.confirms(v) || !s.isPending() {
+				t.Fatal("the command does not wait while the verdict is tentative")
+			}
+			time.Sleep(confirmTime)
+		}
+		v.Tentative = false
+		if !s.confirms(v) {
+			t.Error("the command still waits after the clients have stayed away")
+		}
+	})
+}
+
 func TestClientThatStillListensMayRegisterAgain(t *testing.T) {
 	for name, tt := range map[string]struct {
 		listening    int

@@ -95,6 +95,8 @@ func (x *call) configQuery() error {
 	} else if !reader.TagRequired {
 		if x.byListener(l, key) {
 			l.Fetched(key, found.Version)
+		} else {
+			l.NoteRead()
 		}
 		x.client.recoverListen(l, key, found.Version)
 	}

@@ -215,7 +215,9 @@ func (x *call) listener() (*configs.Listener, error) {
 		}
 		l = c.api.configs.NewListener(*x.reader(), repeat, c.noticesWaiting)
 		c.configs.listener.Store(l)
-		c.configs.read.Store(nil)
+		if c.configs.read.Swap(nil) == nil {
+			l.MayResume()
+		}
 	}
 	return l, nil
 }

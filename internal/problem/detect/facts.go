@@ -49,6 +49,7 @@ type fact struct {
 	Listen  *judge.Listen  `json:"listen,omitempty"`
 	Use     *judge.Use     `json:"use,omitempty"`
 	Attempt *judge.Attempt `json:"attempt,omitempty"`
+	Resume  *judge.Resume  `json:"resume,omitempty"`
 
 	at int64 // when this member saw it; not sent
 }
@@ -62,6 +63,8 @@ func (m *Monitor) applyFact(f fact) bool {
 		return m.judge.RecordUse(*f.Use)
 	case f.Attempt != nil:
 		return m.judge.RecordAttempt(*f.Attempt)
+	case f.Resume != nil:
+		return m.judge.RecordResume(*f.Resume)
 	case f.Listen != nil:
 		m.judge.RecordListen(*f.Listen)
 		return true
@@ -108,11 +111,14 @@ func (m *Monitor) collect(now int64) {
 	for _, l := range m.cfg.Configs.TakeListens() {
 		m.addOwnFact(fact{Listen: &judge.Listen{
 			Key: l.Key, Run: m.run, ID: l.Listener, IP: l.Address, App: l.App, DataIDs: l.DataIDs,
-			MD5: l.MD5, Since: l.Since, Changed: l.Changed, Left: l.Left, Moved: l.Moved,
+			MD5: l.MD5, Since: l.Since, Changed: l.Changed, Resumed: l.Resumed, Left: l.Left, Moved: l.Moved,
 		}}, now)
 	}
 	for _, r := range m.cfg.Configs.TakeReaders() {
 		m.addOwnFact(fact{Attempt: &judge.Attempt{Listener: judge.Listener{IP: r.Address, App: r.App, Keys: r.Keys}, Since: r.Since, Left: r.Left}}, now)
+	}
+	for _, r := range m.cfg.Configs.TakeResumed() {
+		m.addOwnFact(fact{Resume: &judge.Resume{Listener: judge.Listener{IP: r.Address, App: r.App, Keys: r.Keys}, Since: r.Since}}, now)
 	}
 	m.collectDemands(now)
 	if isDue(&m.usesRead, now, usesEvery) {

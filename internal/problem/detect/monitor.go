@@ -33,7 +33,7 @@ const (
 // Config connects a [Monitor] to the rest of the server.
 type Config struct {
 	Registry Registry
-	// Configs has the listeners. Only the monitor may call its TakeListens and TakeReaders, and read its Published.
+	// Configs has the listeners. Only the monitor may call its Take methods, and read its Published.
 	Configs *configs.Store
 	// Source reports the problems of other components. The other members are told of them.
 	Source problem.Source

@@ -235,7 +235,8 @@ func (p *process) read(store *configs.Store, key catalog.Key) *catalog.Version {
 // listen listens to the configurations. A process that starts reads them first.
 func (p *process) listen() {
 	store := p.member.configs
-	if p.contents == nil {
+	isStart := p.contents == nil
+	if isStart {
 		for _, name := range p.list("config") {
 			p.contents = append(p.contents, configs.Known{Key: configNamed(name), MD5: p.read(store, configNamed(name)).Sum()})
 		}
@@ -254,6 +255,9 @@ func (p *process) listen() {
 		return
 	}
 	p.listener = store.NewListener(p.client(), 0, func() {})
+	if !isStart {
+		p.listener.MayResume()
+	}
 	if _, err := p.listener.Listen(context.Background(), p.contents); err != nil {
 		p.rig.t.Fatal(err)
 	}
@@ -345,6 +349,40 @@ func (p *process) disconnect(cause command.Cause) {
 	}
 	p.unlisten()
 	r.running = slices.DeleteFunc(r.running, func(other *process) bool { return other == p })
+}
+
+// reconnect ends the connections of processes, as the restart of a proxy does. Their instances are removed meanwhile,
+// unless the option instances is "stay". They listen and register again after some time each.
+func (s *scenario) reconnect(processes []*process, options map[string]string) {
+	ended := command.Cause{Kind: command.CauseDisconnect, API: "grpc", From: netip.MustParseAddr("10.9.9.9"), Detail: "by the client"}
+	var old []registry.ClientID
+	closeOld := func() {
+		for _, id := range old {
+			s.apply(&registry.CloseClient{Meta: s.meta(ended), Client: id})
+		}
+	}
+	for _, p := range processes {
+		old = append(old, p.connections...)
+		p.unlisten()
+	}
+	if options["instances"] != "stay" {
+		closeOld()
+	}
+	s.pass(s.duration(cmp.Or(options["after"], "1s")))
+	if name := options["meanwhile"]; name != "" {
+		want := map[string]string{"tentative": "suspect | tentative", "suspect": "suspect | not tentative"}[name]
+		s.check([]string{"verdict", processes[0].options["config"]}, want)
+	}
+	for _, p := range processes {
+		p.connect()
+	}
+	s.pass(s.duration(cmp.Or(options["registers"], "3s")))
+	for _, p := range processes {
+		p.register()
+	}
+	if options["instances"] == "stay" {
+		closeOld()
+	}
 }
 
 // kill ends the process as SIGKILL does. If no member sees that, its instances wait for it to come back.

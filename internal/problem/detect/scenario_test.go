@@ -265,6 +265,9 @@ func (s *scenario) verdict(m *member, name string) string {
 	}
 	v := verdicts[0]
 	text := fmt.Sprintf("%s, %d of %d failed, %d missing, %d others, back to %d", v.State, v.Failed, v.Fetched, v.Missing, v.Others, v.RollbackTo)
+	if v.Tentative {
+		text += "; tentative"
+	}
 	for _, app := range v.Applications {
 		text += fmt.Sprintf("; %s has lost %d of %d", app.Name, app.Failed, app.Fetched)
 	}
@@ -311,6 +314,8 @@ func (s *scenario) act(verb string, all []string) {
 		s.start(s.number(words[0]), words[1], options)
 	case "stop":
 		s.stop(s.selected(words, options))
+	case "reconnect":
+		s.reconnect(s.selected(words, options), options)
 	case "kill", "hang", "deregister", "register", "disable", "enable", "fail", "mend", "remove":
 		for _, p := range s.selected(words, options) {
 			s.actOn(verb, p)

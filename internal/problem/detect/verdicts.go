@@ -58,6 +58,7 @@ func (m *Monitor) verdict(t *judge.Tally) opsv1.VersionVerdict {
 		out.State = opsv1.VerdictHarmful
 	case t.IsFailing():
 		out.State = opsv1.VerdictSuspect
+		out.Tentative = t.IsTentative()
 	case t.Missing > 0:
 		out.State = opsv1.VerdictUnknown
 	}

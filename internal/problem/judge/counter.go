@@ -107,7 +107,7 @@ func (n *counter) countSameClient(s *sameClient) {
 		n.countFetcher(l, s)
 	}
 	for _, l := range s.newcomers {
-		if cmp.Or(n.goneAt(l), n.Now)-l.Since >= youngTime {
+		if !l.Resumed && cmp.Or(n.goneAt(l), n.Now)-l.Since >= youngTime {
 			name, _ := application.OfClient(n.client(l))
 			n.group(name).isProven = true
 		}
@@ -149,6 +149,7 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 		g.fail(Failure{
 			IP: l.IP, App: l.App, Fetched: l.Since, At: departed.Left.At, Departure: departed.Left, Service: a.serviceKey(a.mainService()),
 			app: a, isWeak: hasOutlived || n.isHostLost(departed, l.Key),
+			mayReturn: departed.Left.How == Disconnected && n.mayBeReconnecting(l, departed.Left.At),
 		})
 	case gone != 0:
 		n.countGone(l, s, g, lives)
@@ -168,10 +169,23 @@ func (n *counter) countGone(l *Listen, s *sameClient, g *Group, hasInstance bool
 	case hasInstance && n.Now-gone > noticeTime && (hasLeft || !n.Unsettled):
 		// Its instance runs, or it would have timed out by now. Timeouts wait while a member is lost.
 	case hasLeft:
-		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: gone, app: n.appNamed(l.Key.Namespace, l.App)})
+		mayReturn := hasInstance && n.isConnected(l.IP, g.Name) || n.mayBeReconnecting(l, gone)
+		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: gone, app: n.appNamed(l.Key.Namespace, l.App), mayReturn: mayReturn})
 	case n.Now-gone > silentAfter:
 		g.Missing++
 	}
+}
+
+// mayBeReconnecting reports whether a client whose connection has ended at a time is still expected back. One that
+// left right after its fetch is not.
+func (n *counter) mayBeReconnecting(l *Listen, gone int64) bool {
+	return gone-l.Since > reactionTime && n.Now-gone < returnTime
+}
+
+// isConnected reports whether an application has an instance of a connection at an address. A crash would have ended
+// the instance at once, unless the server expects its client back.
+func (n *counter) isConnected(ip, name string) bool {
+	return slices.ContainsFunc(n.hosts.at(ip), func(inst *instance) bool { return inst.Up && inst.Clients != nil && inst.app.Key.Name == name })
 }
 
 // successor removes and returns the newcomer that is the same client as a listener that has gone. It
@@ -180,7 +194,7 @@ func (n *counter) successor(l *Listen, s *sameClient) *Listen {
 	gone := n.goneAt(l)
 	i := slices.IndexFunc(s.newcomers, func(next *Listen) bool {
 		wasSentAway := !l.hasLeft()
-		return gone != 0 && next.Since >= gone-returnTime && (wasSentAway || next.Since <= gone+returnTime)
+		return gone != 0 && next.Since >= gone-returnTime && (wasSentAway || next.Resumed || next.Since <= gone+returnTime)
 	})
 	if i < 0 {
 		return nil

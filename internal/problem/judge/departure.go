@@ -56,6 +56,8 @@ type Departure struct {
 	Preceded bool `json:"preceded,omitempty"`
 	// Unconfirmed marks a departure while the cluster was unsettled: the instance may still run.
 	Unconfirmed bool `json:"doubtful,omitempty"`
+
+	hasResumed bool // see [Judge.RecordResume]
 }
 
 // IsLoss reports whether the instance has left without a word.

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
@@ -100,12 +101,25 @@ func (j *Judge) arrive(inst *instance, at int64) {
 	a.Last = nil
 	a.AcceptedAt = 0
 	a.noteArrival(inst, at)
+	hasResumed := j.noteComeback(inst, at)
 	// An instance that was only disabled, or was looking for a member, has not been restarted.
 	if inst.Left == nil || inst.Left.IsLoss() && !inst.Left.Unconfirmed {
 		inst.Started = at
 	}
 	inst.Up = true
 	inst.Left = nil
+	if hasResumed {
+		j.continueRun(inst)
+	}
+}
+
+// formerAt returns the instance that has last left the address of one that arrives, or else that one.
+func (a *app) formerAt(inst *instance) *instance {
+	if inst.Left != nil {
+		return inst
+	}
+	upTo := a.Instances.upTo(inst.address())
+	return cmp.Or(upTo[:len(upTo)-1].find(inst.address()), inst)
 }
 
 // depart records that an instance is no longer available.

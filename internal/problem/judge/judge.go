@@ -36,10 +36,11 @@ type Judge struct {
 	restoredAt int64
 
 	// Indexes of the instances.
-	hosts    hosts
-	clients  map[uint64]*instance // by [registry.ClientID.Hash]
-	relays   map[uint64]bool      // the clients that register for others
-	departed int                  // the number of known instances that are not up
+	hosts     hosts
+	clients   map[uint64]*instance // by [registry.ClientID.Hash]
+	relays    map[uint64]bool      // the clients that register for others
+	departed  int                  // the number of known instances that are not up
+	comebacks map[*instance]comeback
 	// isLoaded is true from [Load] until [Judge.Sync] has found out which instances are still registered.
 	isLoaded bool
 
@@ -65,6 +66,7 @@ func New() *Judge {
 		hosts:      hosts{seed: maphash.MakeSeed()},
 		clients:    map[uint64]*instance{},
 		relays:     map[uint64]bool{},
+		comebacks:  map[*instance]comeback{},
 		watches:    map[catalog.Key]*watch{},
 		answeredAt: map[string]int64{},
 		alarms:     map[Publication]*Suspect{},

@@ -32,6 +32,8 @@ type Listen struct {
 	MD5     catalog.MD5 `json:"md5"`
 	Since   int64       `json:"since"`
 	Changed bool        `json:"changed,omitempty"`
+	// Resumed is true if the client has only reconnected with the content.
+	Resumed bool `json:"resumed,omitempty"`
 	// Left is when it stopped listening, or 0. Moved is true if its member sent it away.
 	Left  int64 `json:"left,omitempty"`
 	Moved bool  `json:"moved,omitempty"`

@@ -36,10 +36,7 @@ func (a *app) noteArrival(inst *instance, at int64) {
 		return
 	}
 	a.Shortage.ChangedAt = at
-	former := inst
-	if upTo := a.Instances.upTo(inst.address()); inst.Left == nil {
-		former = cmp.Or(upTo[:len(upTo)-1].find(inst.address()), inst)
-	}
+	former := a.formerAt(inst)
 	former.Missing = false
 	if former.Left == nil || former.Left.IsLoss() {
 		a.Shortage.Lost = max(a.Shortage.Lost-1, 0)

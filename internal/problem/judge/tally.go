@@ -15,6 +15,8 @@ const (
 	noticeTime = 30 * second
 	// returnTime is how long a client may need to connect again.
 	returnTime = 10 * second
+	// reactionTime is how soon after a fetch the end of a connection is taken for a crash at once.
+	reactionTime = 2 * second
 	// clockSlack is how far the times of two members may differ.
 	clockSlack = second
 	// MaxFailures limits the failed clients that a [Tally] names.
@@ -56,6 +58,21 @@ func (t *Tally) IsFailing() bool {
 	return slices.ContainsFunc(t.Groups, func(g *Group) bool { return g.Failing })
 }
 
+// IsTentative reports whether the clients are failing only if those that may be reconnecting stay away.
+func (t *Tally) IsTentative() bool {
+	return t.IsFailing() && !slices.ContainsFunc(t.Groups, (*Group).isSurelyFailing)
+}
+
+func (g *Group) isSurelyFailing() bool {
+	sure := 0
+	for i := range g.Failures {
+		if !g.Failures[i].mayReturn {
+			sure++
+		}
+	}
+	return g.Failing && 2*sure >= g.Fetched
+}
+
 // Group counts the clients of one application.
 type Group struct {
 	// Name is empty for the clients whose application is not known.
@@ -83,4 +100,6 @@ type Failure struct {
 	app *app
 	// isWeak is true if the whole host was lost, or if only the address links the client to app and it still listens.
 	isWeak bool
+	// mayReturn is true while the client may only have lost its connection, as when a proxy restarts.
+	mayReturn bool
 }

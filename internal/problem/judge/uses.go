@@ -148,7 +148,7 @@ func (j *Judge) linkListen(l *Listen) {
 		}
 	}
 	// A starting client of 1.x adds its keys one by one, and each new list of keys is a new listener.
-	if l.hasLeft() && !l.Changed && l.Left-l.Since >= second {
+	if l.hasLeft() && !l.Changed && !l.Resumed && l.Left-l.Since >= second {
 		j.RecordAttempt(Attempt{Listener: listener, Since: l.Since, Left: l.Left})
 	}
 }
