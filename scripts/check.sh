@@ -5,7 +5,7 @@
 #   race         the short tests of every package, with the race detector
 #   full         the short and the long tests, with all their seeds
 #   integration  the packages that have tests with the build tag "integration"
-#   clients      official SDKs, and Spring Cloud and Dubbo against the cluster of the guide "In production"
+#   clients      official SDKs, the restart of a proxy, and Spring Cloud and Dubbo against the cluster of the guide "In production"
 #   long         what `make test-long` adds; not run by default
 #
 # `make check STAGES="race full"` chooses stages. The results of the tests stay in bin/results.
@@ -74,6 +74,13 @@ stage_clients() {
     return
   fi
   drive clients-sdks ./test/compat -short -parallel 6 -run='^TestSDKs$' -args -sdk $sdks
+
+  if scripts/isolate.sh true; then
+    drive clients-proxies ./test/compat -short -run='^TestProxyRestart$' -args -sdk $sdks
+  else
+    echo "missing tool: Linux with user namespaces" | tee "$results/clients-proxies.log"
+    [ "${CI:-}" != true ] || failed+=" clients-proxies"
+  fi
 
   if ! { command -v mvn >/dev/null && scripts/isolate.sh true; }; then
     echo "missing tool: Maven, or Linux with user namespaces" | tee "$results/clients-shop.log"
