@@ -10,20 +10,24 @@ import (
 type labFault struct {
 	name  string
 	begin func(l *lab, victim *labHost) (end func())
+	// round replaces begin for a fault that has a round of its own.
+	round func(*faultRun)
 }
 
 func labFaults() []labFault {
 	return []labFault{
-		{"isolated member", isolateMember},
-		{"isolated machine", isolateMachine},
-		{"separated members", func(l *lab, _ *labHost) func() { return l.drop("forward", "meta l4proto tcp") }},
-		{"broken link", breakLink},
-		{"closed port", closePort},
-		{"loss of 10 %", losePackets(10)},
-		{"loss of 30 %", losePackets(30)},
-		{"kill", stopWith(syscall.SIGKILL)},
-		{"restart", stopWith(syscall.SIGTERM)},
-		{"pause", pauseMember},
+		{name: "isolated member", begin: isolateMember},
+		{name: "isolated machine", begin: isolateMachine},
+		{name: "separated members", begin: func(l *lab, _ *labHost) func() { return l.drop("forward", "meta l4proto tcp") }},
+		{name: "broken link", begin: breakLink},
+		{name: "closed port", begin: closePort},
+		{name: "loss of 10 %", begin: losePackets(10)},
+		{name: "loss of 30 %", begin: losePackets(30)},
+		{name: "kill", begin: stopWith(syscall.SIGKILL)},
+		{name: "restart", begin: stopWith(syscall.SIGTERM)},
+		{name: "pause", begin: pauseMember},
+		{name: "proxy HAProxy", round: restartProxy("haproxy")},
+		{name: "proxy nginx", round: restartProxy("nginx")},
 	}
 }
 

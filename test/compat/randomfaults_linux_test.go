@@ -29,8 +29,8 @@ func TestRandomFaults(t *testing.T) {
 // prepareFaults builds the server and the drivers. A missing tool fails the test, because a run
 // without some clients would prove less than it seems to.
 func prepareFaults(t *testing.T) prepared {
-	if tool := (&driver{tools: []string{"ip", "nft"}}).missing(); tool != "" {
-		t.Fatalf("the faults need %s, which is not installed; run scripts/install-tools.sh system long", tool)
+	if tool := (&driver{tools: []string{"ip", "nft", "haproxy", "nginx"}}).missing(); tool != "" {
+		t.Fatalf("the faults need %s, which is not installed; run scripts/install-tools.sh system long haproxy nginx", tool)
 	}
 	for _, d := range chosen(t) {
 		if tool := d.missing(); tool != "" {
@@ -72,7 +72,7 @@ func newFaultRun(t *testing.T, programs prepared) *faultRun {
 	}
 	t.Logf("seed %d", seed)
 	r := &faultRun{
-		lab: newLab(t, programs, labMembers), seed: seed,
+		lab: newLab(t, programs, labMembers, proxyProtocolFlags()...), seed: seed,
 		plan: rand.New(rand.NewPCG(seed, 0)), load: rand.New(rand.NewPCG(seed, 1)), crashes: rand.New(rand.NewPCG(seed, 3)),
 		current: map[*labHost]*lookups{}, faults: map[string]int{}, findings: map[finding]bool{}, delays: map[string][]time.Duration{},
 	}
@@ -188,6 +188,12 @@ func (r *faultRun) play() {
 // quarter a provider crashes.
 func (r *faultRun) disturb() {
 	victims := r.plan.Perm(labMembers)
+	if r.nextFault().round != nil {
+		f := r.takeFault()
+		r.t.Logf("%s round of %q", time.Now().Format(timeOfDay), f.name)
+		f.round(r)
+		return
+	}
 	if r.crashes.IntN(4) == 0 {
 		r.crash = r.newCrash()
 	}
@@ -197,7 +203,9 @@ func (r *faultRun) disturb() {
 	}
 	if r.plan.IntN(3) == 0 {
 		r.pass(r.seconds(1, 5, 15))
-		ends = append(ends, r.begin(r.hosts[victims[1]]))
+		if r.nextFault().round == nil {
+			ends = append(ends, r.begin(r.hosts[victims[1]]))
+		}
 	}
 	// The longer times outlast the timeouts for lost members and for clients that were sent away.
 	r.pass(r.seconds(4, 12, 25, 40, 60))
@@ -222,8 +230,8 @@ func (r *faultRun) seconds(choices ...int) time.Duration {
 	return time.Duration(choices[r.plan.IntN(len(choices))]) * time.Second
 }
 
-// begin starts the next fault. Each has its turn before one is repeated.
-func (r *faultRun) begin(victim *labHost) (end func()) {
+// nextFault returns the fault whose turn it is. Each has its turn before one is repeated.
+func (r *faultRun) nextFault() labFault {
 	if len(r.deck) == 0 {
 		only, err := regexp.Compile(*faultsOnly)
 		r.must(err)
@@ -233,9 +241,20 @@ func (r *faultRun) begin(victim *labHost) (end func()) {
 		}
 		r.plan.Shuffle(len(r.deck), func(a, b int) { r.deck[a], r.deck[b] = r.deck[b], r.deck[a] })
 	}
-	f := r.deck[0]
+	return r.deck[0]
+}
+
+// takeFault returns the next fault, and ends its turn.
+func (r *faultRun) takeFault() labFault {
+	f := r.nextFault()
 	r.deck = r.deck[1:]
 	r.faults[f.name]++
+	return f
+}
+
+// begin starts the next fault.
+func (r *faultRun) begin(victim *labHost) (end func()) {
+	f := r.takeFault()
 	r.t.Logf("%s begin of %q at %s", time.Now().Format(timeOfDay), f.name, victim.name)
 	endFault := f.begin(r.lab, victim)
 	for _, q := range r.quiet {
