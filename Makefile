@@ -83,7 +83,7 @@ fuzz: ## run each fuzz target (FUZZTIME=10s)
 	@scripts/fuzz.sh
 
 compat: ## drive the program with the official SDKs (SDK=go-v1,java-1.4)
-	$(TRIAL) -parallel 12 ./test/compat -sdk $(or $(SDK),all)
+	$(TRIAL) -timeout 90m -parallel 12 ./test/compat -sdk $(or $(SDK),all)
 
 compat-config: ## let all SDKs use configurations for ten minutes (SDK)
 	$(TRIAL) -parallel 40 ./test/compat -sdk $(or $(SDK),all) -run 'TestSDKs/each/.*/^config$$' -config-for 10m
