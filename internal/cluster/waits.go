@@ -23,12 +23,15 @@ const (
 // informWaits tells the clock of the waits for clients what goes on in the cluster, until ctx ends.
 func (n *Node) informWaits(ctx context.Context) {
 	wasCutOff := false
+	serving := n.Tasks.store.MemberRuns()
 	for sleep.For(ctx, reconnect.Tick) {
 		members := n.link.Members()
 		contacts := n.monitor.all()
 		hasQuorum := n.log.HasLeader() && (!n.log.IsLeader() || !n.Tasks.lacksMajority.Load())
 		n.waits.NoteCluster(loadOf(contacts), hasQuorum)
-		if n.isLosingClients(members, contacts) {
+		before := serving
+		serving = servingRuns(members, contacts)
+		if slices.ContainsFunc(before, func(run registry.MemberRun) bool { return !slices.Contains(serving, run) }) {
 			n.waits.NoteLoss()
 		}
 		if n.isOverloaded() {
@@ -54,13 +57,15 @@ func (n *Node) keepsClientsWaiting() bool {
 	return n.waits.IsStalled(0) || n.isBehind() || n.replica.HasProvisional()
 }
 
-// isLosingClients reports whether the log has connections of another member that is drained, silent or gone.
-func (n *Node) isLosingClients(members []Member, contacts map[string]contact) bool {
-	return slices.ContainsFunc(n.Tasks.store.MemberRuns(), func(run registry.MemberRun) bool {
-		m, runs := memberOf(members, run)
-		isSilent := time.Since(m.Seen) >= detachAfter || isStopped(contacts[run.Member].err)
-		return !runs || !m.Self && (m.Drained || m.Impaired || isSilent)
-	})
+// servingRuns returns the runs of the members that keep their clients.
+func servingRuns(members []Member, contacts map[string]contact) (runs []registry.MemberRun) {
+	for _, m := range members {
+		isSilent := time.Since(m.Seen) >= detachAfter || isStopped(contacts[m.Run.Member].err)
+		if m.Self || !m.Drained && !m.Impaired && !isSilent {
+			runs = append(runs, m.Run)
+		}
+	}
+	return runs
 }
 
 // confirmQuorum asks the leader since when the cluster has had a quorum, after this member had no leader. It reports whether

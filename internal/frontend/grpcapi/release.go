@@ -29,14 +29,15 @@ type awaited struct {
 func (c *client) describeEnd(who *identity, cause command.Cause) ended {
 	a := c.api
 	now := a.core.Now()
+	sdk := naming.ParseSDK(who.version).Name
 	movingUntil := time.Duration(c.moving.Load())
 	return ended{id: c.id, cause: cause, at: time.Now(), heardAt: time.Now().Add(-c.silence(now)), how: reconnect.End{
-		SDK:        naming.ParseSDK(who.version).Name,
+		SDK:        sdk,
 		Redirected: movingUntil > now.Lease,
 		Mirror:     who.isMirror(),
 		Stalled:    a.waits.IsStalled(a.CallDelay()),
 		// The Go SDK keeps its connection after a redirect until it reaches the other server, however long that takes.
-		Unsettled: movingUntil != 0 || a.host.Paused() || a.waits.IsUnsettled(now.Lease-c.since.Lease),
+		Unsettled: movingUntil != 0 || a.host.Paused() || a.waits.IsUnsettled(sdk, now.Lease-c.since.Lease),
 	}}
 }
 

@@ -161,15 +161,17 @@ func TestRedirectedProviderBecomesUnhealthy(t *testing.T) {
 	}
 }
 
-func TestNewConnectionAfterTheLossOfAMember(t *testing.T) {
+func TestEndAfterTheLossOfAMember(t *testing.T) {
 	bubble(t, func(_ *testing.T, r *rig) {
-		old := r.provider(pythonSDK, "10.0.0.7", 1)
+		old := r.provider(javaSDK, "10.0.0.7", 1)
+		oldPython := r.provider(pythonSDK, "10.0.0.7", 3)
 		for range 60 {
 			time.Sleep(time.Second)
 			old.call(grpcv2.HealthCheck, "{}")
+			oldPython.call(grpcv2.HealthCheck, "{}")
 		}
 		r.waits.NoteLoss()
-		closeAll(old, r.provider(javaSDK, "10.0.0.7", 2), r.provider(pythonSDK, "10.0.0.7", 3), r.provider("", "10.0.0.7", 4))
+		closeAll(old, r.provider(javaSDK, "10.0.0.7", 2), oldPython, r.provider("", "10.0.0.7", 4))
 		r.expectAfter(4*time.Second, "2 3 4")
 		r.expectAfter(36*time.Second, "3 4")
 		r.expectAfter(time.Minute, "")

@@ -209,9 +209,12 @@ func (c *Clock) NoteLoss() {
 	c.lostAt = time.Now()
 }
 
-// IsUnsettled reports whether a connection of the given age may be one that its client opened after the loss of a member.
-func (c *Clock) IsUnsettled(age time.Duration) bool {
+// IsUnsettled reports whether the client of a connection may have closed it because of the loss of a member. That holds
+// for the connections that are new. The Python SDK also closes an old one if it had left another open at the lost member,
+// and so may an SDK that is not known.
+func (c *Clock) IsUnsettled(sdk string, age time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return age < unsettledFor && time.Since(c.lostAt) < unsettledFor
+	sinceLoss := time.Since(c.lostAt)
+	return age < unsettledFor && sinceLoss < unsettledFor || RedoTime(sdk) == slowRedo && sinceLoss < StoppedAfter
 }

@@ -44,6 +44,8 @@ const (
 	proxyTime = 5 * time.Second
 	// stallTime is the same after a stall. The Java SDK first repeats its health check.
 	stallTime = 15 * time.Second
+	// slowRedo is the [RedoTime] of the Python SDK, which checks every 30 s, and of SDKs that are not known.
+	slowRedo = 45 * time.Second
 )
 
 // RedoTime returns how long an SDK may take to register again once its server is reachable.
@@ -53,8 +55,8 @@ func RedoTime(sdk string) time.Duration {
 		return 5 * time.Second
 	case "rust": // it reconnects only with its next health check
 		return 15 * time.Second
-	default: // Python checks every 30 s
-		return 45 * time.Second
+	default:
+		return slowRedo
 	}
 }
 
