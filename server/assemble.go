@@ -153,7 +153,10 @@ func (s *Server) addGRPC(below *cores) *grpcFrontend {
 func (s *Server) addWorkers(below *grpcFrontend) (_ *workers, err error) {
 	c := &workers{grpcFrontend: below}
 	c.snapshotter = recovery.New(s.cfg.Recovery, c.dir.Path(ephemeralFile), c.store, c.history, c.clock, c.grpc.Away, s.logger)
-	c.listBound = &recovery.ListBound{Path: c.dir.Path(listTimeFile), Store: c.store, Now: c.core.ListTime, Log: s.logger.With("component", "recovery")}
+	c.listBound = &recovery.ListBound{
+		Path: c.dir.Path(listTimeFile), Store: c.store, Now: c.core.ListTime, Machine: c.clock.Machine,
+		Log: s.logger.With("component", "recovery"),
+	}
 	c.snapshotter.Waits = c.waits
 	if c.log.IsClustered() {
 		probes := cluster.NewProbeAssignment(c.dir.ID())

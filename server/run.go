@@ -109,9 +109,8 @@ func (s *Server) start(ctx context.Context, group *taskGroup, c *components, fir
 	// 6. The generation and the ephemeral instances complete the state. A member keeps both in the log, so it first
 	// needs the time of the cluster, and the task that proposes their changes.
 	restoreEphemeral := func() error { return saved.Restore(ctx) }
-	latestList := c.listBound.Open()
+	c.listBound.Open()
 	if c.node != nil {
-		c.link.Time.ResumeLists(latestList)
 		c.link.Time.Start(ctx)
 		group.start(task{"cluster time", c.link.Time.Run})
 		group.start(task{"provisional changes", func(ctx context.Context) error { return c.replica.Run(ctx, c.grpc.Probe) }})

@@ -198,7 +198,7 @@ func (p *simProvider) laterRequestWins(m *memberSample) error {
 	listed := p.entriesAt(m)
 	for _, e := range listed {
 		replaces := func(earlier, later *simRequest) bool {
-			return earlier.conn == later.conn && m.hasApplied(later) || p.returnsAfter(m, e, later)
+			return earlier.conn == later.conn && m.hasApplied(later) || p.returnsAfter(m, e, later) && !p.wasListedOn(m.before, earlier.conn)
 		}
 		earlier, later := p.undoing(func(r *simRequest) bool { return r.has(e) }, replaces)
 		if earlier != nil {
@@ -245,6 +245,14 @@ func (p *simProvider) returnsAfter(m *memberSample, e simEntry, r *simRequest) b
 	}
 	named := simWish{version: r.version, ports: []int32{simPort}}
 	return named.has(e) && !slices.ContainsFunc(p.entriesAt(m.before), named.has)
+}
+
+// wasListedOn reports whether a member listed an entry of a connection. The log keeps the entry while the connection
+// is open, and lets the connection change it.
+func (p *simProvider) wasListedOn(m *memberSample, conn *simConn) bool {
+	return conn != nil && slices.ContainsFunc(p.requests, func(r *simRequest) bool {
+		return r.conn == conn && slices.ContainsFunc(p.entriesAt(m), r.has)
+	})
 }
 
 // laterDrainWins checks that a deregistration ends the drains before it, and none after it. Over gRPC it need not end

@@ -33,7 +33,7 @@ type Link struct {
 // together.
 func NewLink(id string, log *state.Log, store *registry.Store, clock WallClock, founders int, logger *slog.Logger) *Link {
 	l := &Link{id: id, log: log, logger: logger.With("component", "cluster")}
-	l.Time = &TimeSync{Clock: clock, Peers: l, HighestRevision: store.HighestRevision, Founders: founders, Log: l.logger}
+	l.Time = &TimeSync{Clock: clock, Peers: l, HighestRevision: store.HighestRevision, LatestList: store.LatestListTime, Founders: founders, Log: l.logger}
 	return l
 }
 

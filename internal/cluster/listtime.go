@@ -13,18 +13,15 @@ import (
 // exceeds the reserve of recovery.ListBound, which is a member's lead after a crash.
 const listSlack = 4 * time.Second
 
-// ResumeLists notes the latest time that a list of an earlier run may have had. Call it before [TimeSync.Start].
-func (s *TimeSync) ResumeLists(latest int64) { s.earlierLists = latest }
-
 // KnowsTime implements [naming.ListDates].
 func (s *TimeSync) KnowsTime() bool { return s.synced.Load() }
 
 // listTime returns how far the lists of this member have come.
 func (s *TimeSync) listTime() int64 {
 	if !s.synced.Load() {
-		return s.earlierLists
+		return s.LatestList()
 	}
-	return max(s.earlierLists, s.Clock.Now().RevisionTime())
+	return max(s.LatestList(), s.Clock.Now().RevisionTime())
 }
 
 // advancePastLists moves the revision time of the leader to the time of a member's lists, if that is clearly later.

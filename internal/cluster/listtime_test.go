@@ -32,11 +32,11 @@ func TestClusterTimeFollowsTheListsOfAnEarlierRun(t *testing.T) {
 				Clock: &stoppedClock{wall: machines}, HighestRevision: func() int64 { return 0 }, Log: slog.New(slog.DiscardHandler),
 				Peers: &lateFounders{remoteLeader: remoteLeader{wall: func() int64 { return machines }}},
 			}
-			leader.ResumeLists(tt.leader)
+			leader.LatestList = func() int64 { return tt.leader }
 			leader.Start(t.Context())
 			// The clock of its machine must not count.
 			follower := &TimeSync{Clock: &stoppedClock{wall: machines + 5*hour}, Peers: &directLeader{leader: leader}}
-			follower.ResumeLists(tt.follower)
+			follower.LatestList = func() int64 { return tt.follower }
 			if follower.KnowsTime() {
 				t.Error("the follower knows the time before its start")
 			}
@@ -65,3 +65,5 @@ func TestOldMemberIsNoticed(t *testing.T) {
 		}
 	}
 }
+
+func noLists() int64 { return 0 }

@@ -43,7 +43,7 @@ func TestOvertakenTimeIsIgnored(t *testing.T) {
 	const before, after = 1_000_000, 9_000_000
 	clock := &stoppedClock{wall: before}
 	leader := &remoteLeader{}
-	s := &TimeSync{Clock: clock, Peers: leader}
+	s := &TimeSync{LatestList: noLists, Clock: clock, Peers: leader}
 	leader.wall = func() int64 {
 		leader.wall = func() int64 { return after }
 		s.Follow(t.Context())
@@ -78,7 +78,7 @@ func TestFirstLeaderWaitsForFounders(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			clock := &stoppedClock{wall: fast}
 			peers := &lateFounders{remoteLeader{wall: func() int64 { return right }}, time.Now().Add(delay)}
-			s := &TimeSync{Clock: clock, Peers: peers, Founders: 3, HighestRevision: func() int64 { return 0 }}
+			s := &TimeSync{LatestList: noLists, Clock: clock, Peers: peers, Founders: 3, HighestRevision: func() int64 { return 0 }}
 			s.Start(t.Context())
 			if clock.wall != want {
 				t.Errorf("founders listed after %v: the time is %d, want %d", delay, clock.wall, want)
@@ -100,7 +100,7 @@ func TestAdoptedTimeAllowsForTheWayOfTheAnswer(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			clock := &stoppedClock{wall: own}
-			s := &TimeSync{Clock: clock, Peers: &remoteLeader{wall: func() int64 {
+			s := &TimeSync{LatestList: noLists, Clock: clock, Peers: &remoteLeader{wall: func() int64 {
 				time.Sleep(tt.trip)
 				return tt.leader
 			}}}
@@ -116,7 +116,7 @@ func TestStartingLeaderPassesTheLatestRevision(t *testing.T) {
 	const machines, revision = 1_000_000, 9_000_000
 	clock := &stoppedClock{wall: machines}
 	peers := &lateFounders{remoteLeader: remoteLeader{wall: func() int64 { return machines }}}
-	s := &TimeSync{Clock: clock, Peers: peers, HighestRevision: func() int64 { return revision }}
+	s := &TimeSync{LatestList: noLists, Clock: clock, Peers: peers, HighestRevision: func() int64 { return revision }}
 	s.Start(t.Context())
 	if now := clock.Now(); now.Wall != machines || now.RevisionTime() < revision {
 		t.Errorf("the time is %+v, want the wall time %d and a revision time of at least %d", now, machines, revision)
@@ -127,7 +127,7 @@ func TestLeaderSetsOnlyTheWallTimeBackAtOnce(t *testing.T) {
 	const machines, ahead = 1_000_000, 9_000_000
 	clock := &stoppedClock{wall: ahead}
 	peers := &lateFounders{remoteLeader: remoteLeader{wall: func() int64 { return machines }}}
-	s := &TimeSync{Clock: clock, Peers: peers, Log: slog.New(slog.DiscardHandler)}
+	s := &TimeSync{LatestList: noLists, Clock: clock, Peers: peers, Log: slog.New(slog.DiscardHandler)}
 	s.followMajority(t.Context())
 	s.slowRevisions()
 	if now, want := clock.Now(), ahead-maxSetBack.Milliseconds(); now.Wall != machines || now.RevisionTime() != want {

@@ -81,6 +81,8 @@ type TimeSync struct {
 	Peers TimePeers
 	// HighestRevision returns the highest revision of any service.
 	HighestRevision func() int64
+	// LatestList returns the highest time that a list of this member may have had, also in an earlier run.
+	LatestList func() int64
 	// Founders is the number of members that start a new cluster together.
 	Founders int
 	Log      *slog.Logger
@@ -90,7 +92,6 @@ type TimeSync struct {
 	started atomic.Bool // Start has returned
 	synced  atomic.Bool // the clock has the time of the cluster
 
-	earlierLists int64       // see ResumeLists
 	advanced     atomic.Bool // the revision time has jumped, and the other members have not been told
 	hasOldMember atomic.Bool // Remove in v0.9.0.
 
@@ -186,7 +187,7 @@ func (s *TimeSync) advancePastRevisions() {
 	if latest > now.RevisionTime() {
 		s.Clock.SetWall(now.Wall, latest-now.Wall)
 	}
-	s.advancePastLists(s.earlierLists)
+	s.advancePastLists(s.LatestList())
 }
 
 // slowRevisions moves the revision time one step towards the wall time, if this member is the leader.

@@ -115,7 +115,7 @@ func TestNewLeaderPassesTheLatestRevision(t *testing.T) {
 func TestTimeComesThroughAnotherMember(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *testCluster) {
 		clock := &stoppedClock{wall: 1_000_000}
-		starting := &TimeSync{Clock: clock, Peers: leaderOutOfReach{c.first.link}}
+		starting := &TimeSync{LatestList: noLists, Clock: clock, Peers: leaderOutOfReach{c.first.link}}
 		if _, err := starting.answerClusterTime(t.Context(), nil); err == nil {
 			t.Error("a member passes on the time of its own machine")
 		}
@@ -152,7 +152,7 @@ func TestMembersAdoptACorrectionAtOnce(t *testing.T) {
 
 func TestMemberPassesOnOnlyTheTimeOfTheCluster(t *testing.T) {
 	for _, started := range []bool{false, true} {
-		s := &TimeSync{Clock: &stoppedClock{}}
+		s := &TimeSync{LatestList: noLists, Clock: &stoppedClock{}}
 		s.started.Store(started)
 		s.synced.Store(!started)
 		if _, err := s.answerClusterTime(t.Context(), nil); err == nil {
@@ -164,7 +164,7 @@ func TestMemberPassesOnOnlyTheTimeOfTheCluster(t *testing.T) {
 func TestOnlyTheFirstAnswerAboutTheTimeMayBeSlow(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *testCluster) {
 		defer c.network.Delay(2*timeTimeout, func(from, _ string) bool { return from == c.first.id+":1" })()
-		s := &TimeSync{Clock: &stoppedClock{}, Peers: c.first.link}
+		s := &TimeSync{LatestList: noLists, Clock: &stoppedClock{}, Peers: c.first.link}
 		if first, second := s.Follow(t.Context()), s.Follow(t.Context()); !first || second {
 			t.Errorf("the first slow answer is adopted: %v, and the second: %v", first, second)
 		}

@@ -15,14 +15,14 @@ const subscriptionLead = 250 * time.Millisecond
 // ListTime returns the time of a list that is given now. It is 0 if lists must take their time from earlier lists
 // and from revisions.
 //
-// A member that has not learned the time of the cluster cannot use its machine's clock. That may be ahead, and subscribers
-// that move on would then ignore the lists of the other members. So the member continues from the lists of its last run.
+// A member that has not learned the time of the cluster corrects its machine's clock as it did in its last run.
+// Subscribers that move between it and the other members would otherwise ignore the lists of one side.
 func (c *Core) ListTime() int64 {
 	switch {
 	case c.IsClustered() && c.dates.HasOldMember():
 		return 0
 	case c.IsClustered() && !c.dates.KnowsTime():
-		return c.store.ResumedListTime(c.clock.Now().Lease)
+		return c.store.ResumedListTime(c.clock.Now().Wall)
 	}
 	return c.clock.Now().RevisionTime()
 }

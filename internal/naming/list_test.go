@@ -1,9 +1,6 @@
 package naming
 
-import (
-	"testing"
-	"time"
-)
+import "testing"
 
 type fixedDates struct{ knowsTime, hasOldMember bool }
 
@@ -50,9 +47,9 @@ func TestRestartedMemberContinuesTheTimeOfItsLists(t *testing.T) {
 	r.replica = struct{ Replica }{}
 	r.dates = fixedDates{}
 	const before = 5_000_000_000_000
-	r.store.ResumeLists(before)
-	r.clock.now.Lease = 30 * time.Second
-	if got := r.List(orders).Time - before; got != 30_001 {
-		t.Errorf("30 s after the start, a list is dated %d ms after the last one", got)
+	r.store.ResumeLists(before, before-r.clock.now.Wall)
+	r.clock.now.Wall += 30_000
+	if got := r.List(orders).Time - before; got != 30_000 {
+		t.Errorf("30 s after the last list of the earlier run, a list is dated %d ms after it", got)
 	}
 }

@@ -99,6 +99,12 @@ func (c *Clock) SetWall(wall, ahead int64) {
 	c.agreed.Store(&agreedTime{origin: wall - mono.Milliseconds(), ahead: ahead})
 }
 
+// Machine returns the time of the machine's clock, in milliseconds since the Unix epoch.
+func (c *Clock) Machine() int64 {
+	wall, _ := c.read()
+	return wall
+}
+
 // Offset returns how far the wall time is ahead of the machine's clock.
 func (c *Clock) Offset() time.Duration {
 	agreed := c.agreed.Load()

@@ -7,8 +7,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -27,35 +25,37 @@ const (
 )
 
 // ListBound keeps a time on disk that no list has exceeded, so that the time of lists does not fall after a restart,
-// even if the clock was set back. No list waits for the disk. Call [ListBound.Open] before [ListBound.Run].
+// even if the clock was set back. No list waits for the disk. The file also has the lead of the lists over the
+// machine's clock. Call [ListBound.Open] before [ListBound.Run].
 type ListBound struct {
 	Path  string
 	Store *registry.Store
 	// Now returns the time of a list that is given now; see naming.Core.ListTime.
 	Now func() int64
-	Log *slog.Logger
+	// Machine returns the time of the machine's clock, in milliseconds.
+	Machine func() int64
+	Log     *slog.Logger
 
 	stored     int64
 	hasFailure bool // the last write has failed
 }
 
-// Open makes the store date its lists after the stored bound, and returns that bound; 0 if there is none.
-func (b *ListBound) Open() int64 {
+// Open makes the store date its lists after the stored bound.
+func (b *ListBound) Open() {
 	text, err := os.ReadFile(b.Path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return 0
+		return
 	}
-	var bound int64
+	var bound, lead int64
 	if err == nil {
-		bound, err = strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+		_, err = fmt.Sscan(string(text), &bound, &lead)
 	}
 	if err != nil {
 		b.Log.Warn("cannot read the time of the last instance lists. If the clock was set back, restart clients that keep outdated lists", "path", b.Path, "err", err)
-		return 0
+		return
 	}
 	b.stored = bound
-	b.Store.ResumeLists(bound)
-	return bound
+	b.Store.ResumeLists(bound, max(lead, bound-b.Machine()))
 }
 
 // Run keeps the bound ahead of the lists until ctx ends. Then it gives up the reserve, so no list may follow.
@@ -94,7 +94,7 @@ func (b *ListBound) reserve(latest int64) {
 // write stores a bound. After a failure, the next attempt comes when that bound would have been renewed.
 func (b *ListBound) write(bound int64) {
 	b.stored = bound
-	err := datadir.WriteText(b.Path, fmt.Sprintln(bound))
+	err := datadir.WriteText(b.Path, fmt.Sprintln(bound, b.Now()-b.Machine()))
 	if err != nil && !b.hasFailure {
 		b.Log.Warn("cannot store the time of instance lists; it is needed only after a restart with a clock that was set back", "err", err)
 	}

@@ -16,7 +16,8 @@ import (
 func openBound(path string) *ListBound {
 	b := &ListBound{
 		Path: path, Store: registry.NewStore(registry.DefaultConfig(), naming.Sinks(nil)),
-		Now: func() int64 { return time.Now().UnixMilli() }, Log: slog.New(slog.DiscardHandler),
+		Now:     func() int64 { return time.Now().UnixMilli() },
+		Machine: func() int64 { return time.Now().Add(-time.Hour).UnixMilli() }, Log: slog.New(slog.DiscardHandler),
 	}
 	b.Open()
 	return b
@@ -57,6 +58,11 @@ func TestListTimeSurvivesARestart(t *testing.T) {
 		synctest.Wait()
 		if next := restarted(); next != given+1 {
 			t.Errorf("after a stop, the next list is %d ms later than the last, want 1", next-given)
+		}
+
+		time.Sleep(24 * time.Hour)
+		if got := openBound(path).Store.ResumedListTime(b.Machine()); got != b.Now() {
+			t.Errorf("a day later, the resumed time is wrong by %d ms", got-b.Now())
 		}
 	})
 }
