@@ -145,7 +145,7 @@ func (c *simClient) end(orderly bool) {
 		listed := run.view()[c.number]
 		// An earlier generation has other metadata, so a server may take it for another client of the port. Its entry ends by itself.
 		isOtherEntry := c.usesGRPC() && max(listed, -listed) != c.state.Load().generation
-		if listed != 0 && !isOtherEntry && c.lingering.Load() == 0 {
+		if listed != 0 && !isOtherEntry && c.lingering.Load() == 0 && !c.awaitsLeader(run) {
 			c.stays.reportf("machine %d lists %v after it has acknowledged the deregistration", run.machine.number, c)
 		}
 	}
@@ -167,6 +167,20 @@ func (c *simClient) end(orderly bool) {
 			checkGone(run)
 		}
 	}
+}
+
+// awaitsLeader reports whether the client's entry at a member is that of a connection to a machine that the member
+// cannot ask. The deregistration then takes effect when the leader detaches that connection.
+func (c *simClient) awaitsLeader(run *simRun) bool {
+	i := c.instance()
+	ref := registry.InstanceRef{Service: simService(), Instance: i.Key().Identity()}
+	isConnected := func(r registry.Registration) bool { return !run.components.store.IsDetached(r.Owner.Client) }
+	isSilent := func(s *simMachine) bool {
+		open, _ := c.world.net.Path(run.machine.address(), s.address())
+		return !open || s.isSilent()
+	}
+	return c.usesGRPC() && run.components.link.HasLeader() &&
+		slices.ContainsFunc(run.components.store.Registrations(ref), isConnected) && slices.ContainsFunc(c.world.machines, isSilent)
 }
 
 func (c *simClient) metadata() map[string]string {

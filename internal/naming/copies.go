@@ -88,7 +88,7 @@ func (c *Core) DropAbandonedCopies(ctx context.Context, owner registry.Owner) (g
 	if len(copies) == 0 {
 		return true
 	}
-	if !c.isGone(ctx, owner) {
+	if !c.isGone(ctx, owner, false) {
 		return false
 	}
 	cause := command.Cause{Kind: command.CauseDisconnect, Detail: "the server that copied this instance from another site is down"}

@@ -19,6 +19,7 @@ type orphans struct {
 	cause    command.Cause
 	service  registry.ServiceKey
 	asking   registry.ClientID
+	named    map[registry.ClientID]bool // the connections that have the entry that the request deregisters
 	gone     map[registry.ClientID]bool // the answers of [Core.isGone]
 	commands []*registry.Deregister
 }
@@ -29,7 +30,7 @@ func (o *orphans) isGone(ctx context.Context, owner registry.Owner) bool {
 		o.gone = map[registry.ClientID]bool{}
 	}
 	if _, asked := o.gone[owner.Client]; !asked {
-		o.gone[owner.Client] = o.core.isGone(ctx, owner)
+		o.gone[owner.Client] = o.core.isGone(ctx, owner, o.named[owner.Client])
 	}
 	return o.gone[owner.Client]
 }
@@ -58,10 +59,16 @@ func (o *orphans) others(instance registry.InstanceKey) []registry.Registration 
 func (o *orphans) addDeregistered(ctx context.Context, i *registry.Instance, wasRegistered bool) registry.Farewell {
 	key := i.Key().Identity()
 	others := o.others(key)
+	o.named = map[registry.ClientID]bool{}
+	for _, r := range others {
+		if i.SharesEntry(&r.Instance) {
+			o.named[r.Owner.Client] = true
+		}
+	}
 	farewell := registry.FarewellOf(i)
 	switch {
 	case wasRegistered:
-	case slices.ContainsFunc(others, func(r registry.Registration) bool { return i.SharesEntry(&r.Instance) }):
+	case len(o.named) > 0:
 		farewell.Scope = registry.SameEntries
 	default:
 		farewell.Scope = registry.AllEntries
@@ -125,10 +132,10 @@ func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, pr
 	}
 }
 
-// isGone reports whether a connection is known to have ended.
-func (c *Core) isGone(ctx context.Context, owner registry.Owner) bool {
+// isGone reports whether a connection is known to have ended. For isNamed see [Replica].
+func (c *Core) isGone(ctx context.Context, owner registry.Owner, isNamed bool) bool {
 	if c.replica == nil {
 		return c.store.IsDetached(owner.Client)
 	}
-	return c.replica.IsGone(ctx, owner)
+	return c.replica.IsGone(ctx, owner, isNamed)
 }

@@ -212,7 +212,10 @@ func (r *Replica) HasClient(id registry.ClientID) bool {
 
 // IsGone reports whether a connection to any member is known to have ended. It may ask that member. The silence of a
 // member proves nothing: the log applies a deregistration to its connections once the leader has detached them.
-func (r *Replica) IsGone(ctx context.Context, connection registry.Owner) bool {
+//
+// Without a leader that may take for ever. So silence is enough then if isNamed is true: a client is deregistering
+// the very entry that the connection has.
+func (r *Replica) IsGone(ctx context.Context, connection registry.Owner, isNamed bool) bool {
 	if connection.Run == r.self() {
 		return !r.HasClient(connection.Client)
 	}
@@ -220,7 +223,7 @@ func (r *Replica) IsGone(ctx context.Context, connection registry.Owner) bool {
 		return true
 	}
 	hasClient, isKnown := r.log.HasClient(ctx, connection)
-	return !hasClient && (isKnown || r.hasOldMember())
+	return !hasClient && (isKnown || isNamed && !r.log.HasLeader() || r.hasOldMember())
 }
 
 // connectionEnded returns the cause of changes that follow from the end of a connection.

@@ -124,6 +124,39 @@ func TestRequestAtAMemberWhoseClockLags(t *testing.T) {
 	}
 }
 
+// The earlier request arrives second, and its date is right.
+func TestLaggingClockDoesNotLetAnEarlierRequestWin(t *testing.T) {
+	withCurrentMembers(t, func(_ *testing.T, m, other *testMember, k registry.InstanceKey) {
+		m.replica.log = laggingLog{m, 10 * time.Second}
+		other.registerHTTP(registration(k, generation(1)))
+		time.Sleep(20 * time.Second)
+		other.linked = false
+		other.registerHTTP(registration(k, generation(2)))
+		time.Sleep(time.Second)
+		m.registerHTTP(registration(k, generation(3)))
+		other.linked = true
+		other.proposeNext()
+		m.cluster.settle()
+		m.cluster.expect(k, 3)
+	})
+}
+
+func TestMemberWithoutALeaderEndsTheDeregisteredEntry(t *testing.T) {
+	for former, want := range map[int]int{1: 0, 2: 2} { // by the generation of the former connection
+		withCurrentMembers(t, func(t *testing.T, silent, m *testMember, k registry.InstanceKey) {
+			silent.connectWith(t, "1_a", registration(k, generation(former)).Instance)
+			m.cluster.settle()
+			silent.linked = false
+			m.linked = false
+			m.connectWith(t, "2_b", registration(k, generation(1)).Instance)
+			m.mustLeave(t, "2_b")
+			if got := m.generation(k); got != want {
+				t.Errorf("the member lists generation %d, want %d", got, want)
+			}
+		})
+	}
+}
+
 // The former connection's member does not answer, so only the log can end its entry.
 func TestDeregistrationReachesASilentMembersConnection(t *testing.T) {
 	for name, tt := range map[string]struct {

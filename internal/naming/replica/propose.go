@@ -95,16 +95,14 @@ type proposal struct {
 	changes  []*provisionalChange
 	repairs  []repair
 	probes   []registry.ClientID
-	// madeAt and logTime are the time at which it was made, on the member's and the log's clock.
-	madeAt  time.Time
-	logTime int64
+	made     reading
 }
 
 // nextProposal takes the commands that are due.
 func (r *Replica) nextProposal() proposal {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	next := proposal{madeAt: time.Now(), logTime: r.log.LogTime()}
+	next := proposal{made: r.readClocks()}
 	r.proposing = min(len(r.queued), maxProposal)
 	next.queued = slices.Clone(r.queued[:r.proposing])
 	r.queued = slices.Delete(r.queued, 0, r.proposing)
@@ -174,6 +172,20 @@ func (r *Replica) lastHeard(p *provisionalChange) time.Time {
 // maxClockStep is how far a commit may advance this member's log clock without making its dates doubtful.
 const maxClockStep = 50 * time.Millisecond
 
+// reading is a moment on the member's clock and on the log's.
+type reading struct {
+	at      time.Time
+	logTime int64
+}
+
+func (r *Replica) readClocks() reading { return reading{time.Now(), r.log.LogTime()} }
+
+// hasLagged reports whether the log's clock was behind at a reading. That is so after a restart, until the member has
+// heard from the leader. A command with such a date could lose against an earlier one, so it is proposed again.
+func (r *Replica) hasLagged(then reading) bool {
+	return time.Duration(r.log.LogTime()-then.logTime)*time.Millisecond-time.Since(then.at) > maxClockStep
+}
+
 // finishProposal ends the provisional changes whose proposals are committed. Queued commands that were not
 // committed return to the queue.
 func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
@@ -185,15 +197,13 @@ func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 			r.queued = append(r.queued, q)
 		}
 	}
-	// The log's clock of a member that was down lags until the member has heard from the leader.
-	clockStep := time.Duration(r.log.LogTime()-done.logTime)*time.Millisecond - time.Since(done.madeAt)
+	hasLagged := r.hasLagged(done.made)
 	for i, p := range done.changes {
 		outcome := outcomes[len(done.queued)+i]
-		result, _ := outcome.Value.(registry.Result)
 		switch {
 		case outcome.Pending:
 		case r.provisional.find(p.key) != p, p.proposedAt.IsZero(): // it was replaced, or must be proposed again
-		case result.Late && clockStep > maxClockStep:
+		case hasLagged && outcome.Err == nil:
 			r.proposeAgain(p)
 		default:
 			if outcome.Err != nil && r.hasClient(p.key.Client) {

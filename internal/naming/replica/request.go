@@ -28,22 +28,24 @@ func (r *Replica) change(ctx context.Context, attempts int, changes ...registrat
 	ctx, cancel := context.WithTimeout(ctx, naming.CommitTimeout)
 	defer cancel()
 	for attempt := 1; len(changes) > 0; attempt++ {
-		requestedAt := time.Now()
-		date := r.date(requestedAt)
+		requested := r.readClocks()
+		date := r.date(requested.at)
 		commands := make([]registry.Command, len(changes))
 		for i, c := range changes {
 			registry.SetDate(c, date)
 			commands[i] = c
 		}
 		var pending, late []registrationChange
-		for i, outcome := range r.log.ProposeAll(ctx, commands) {
+		outcomes := r.log.ProposeAll(ctx, commands)
+		hasLagged := r.hasLagged(requested)
+		for i, outcome := range outcomes {
 			result, _ := outcome.Value.(registry.Result)
 			switch {
 			case outcome.Pending:
 				pending = append(pending, changes[i])
 			case outcome.Err != nil:
 				return last, outcome.Err
-			case result.Late && attempt < attempts:
+			case (result.Late || hasLagged) && attempt < attempts:
 				late = append(late, changes[i])
 			}
 			if attempt == 1 {
@@ -51,7 +53,7 @@ func (r *Replica) change(ctx context.Context, attempts int, changes ...registrat
 			}
 		}
 		if len(pending) > 0 {
-			return last, r.applyProvisionally(append(late, pending...), requestedAt, true)
+			return last, r.applyProvisionally(append(late, pending...), requested.at, true)
 		}
 		changes = late
 	}
