@@ -81,8 +81,7 @@ func (l *listWorkload) guarantees() []invariant {
 		},
 		{name: "the later request wins", always: l.eachProvider((*simProvider).laterRequestWins)},
 		{name: "the later request wins, for drains", always: l.eachProvider((*simProvider).laterDrainWins)},
-		{name: "listeners follow their member", always: l.listenersFollow(false), settled: l.listenersAreJudged},
-		{name: "listeners follow their member, in each entry of an address", notKeptYet: true, always: l.listenersFollow(true)},
+		{name: "listeners follow their member", always: l.listenersFollow, settled: l.listenersAreJudged},
 		{
 			name:   "stopped providers leave",
 			always: l.eachProvider((*simProvider).leavesInTime), settled: l.eachProvider((*simProvider).hasLeft),
@@ -280,39 +279,28 @@ func (p *simProvider) laterDrainWins(m *memberSample) error {
 }
 
 // listenersFollow checks that a listener has been told its member's list, when that and the subscription are
-// simFollow old. Without allEntries, it compares only the last entry of each address for a Java listener.
-func (l *listWorkload) listenersFollow(allEntries bool) func() error {
-	return func() error {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		for _, s := range l.subscribers {
-			if !s.connected.lasts(simFollow) || l.samples[s.subscribedOn.run] == nil {
-				continue
-			}
-			for service, list := range l.samples[s.subscribedOn.run].lists {
-				cache := s.caches[service]
-				if time.Since(list.since) >= simFollow && s.differs(cache, list.entries, allEntries) {
-					return service.failuref(cache.toldAt, s, "%s has %v, and its machine %d lists %v",
-						s.name, cache.told, s.subscribedOn.run.machine.number, list.entries)
-				}
+// simFollow old.
+func (l *listWorkload) listenersFollow() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range l.subscribers {
+		if !s.connected.lasts(simFollow) || l.samples[s.subscribedOn.run] == nil {
+			continue
+		}
+		for service, list := range l.samples[s.subscribedOn.run].lists {
+			cache := s.caches[service]
+			if time.Since(list.since) >= simFollow && !sameEntries(forCallers(cache.told), forCallers(list.entries)) {
+				return service.failuref(cache.toldAt, s, "%s has %v, and its machine %d lists %v",
+					s.name, cache.told, s.subscribedOn.run.machine.number, list.entries)
 			}
 		}
-		return nil
 	}
+	return nil
 }
 
-// differs reports whether the listener has another list than a member. A difference that only the other entries of
-// an address show to a Java listener counts with allEntries, and any other one without.
-func (s *simSubscriber) differs(cache *sdkCache, listed []simEntry, allEntries bool) bool {
-	told := forCallers(cache.told)
-	listed = forCallers(listed)
-	if len(told) == len(listed) && !slices.ContainsFunc(told, func(e simEntry) bool { return !slices.Contains(listed, e) }) {
-		return false
-	}
-	if s.client.sdk == simJava && sameLastEntries(told, listed) {
-		return allEntries && !cache.blind // a member does not know the lists of an earlier subscription
-	}
-	return !allEntries
+// sameEntries reports whether two lists differ at most in their order.
+func sameEntries(a, b []simEntry) bool {
+	return len(a) == len(b) && !slices.ContainsFunc(a, func(e simEntry) bool { return !slices.Contains(b, e) })
 }
 
 // forCallers returns a list without drained entries. If none is healthy, the protect threshold shows all as healthy.

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
@@ -31,16 +32,24 @@ type sdkCache struct {
 	lastRefTime int64
 	told        []simEntry // the list of the last event
 	toldAt      time.Time
-	// blind is set if the last event is from an earlier subscription, and the answer to the present one differed
-	// from it only in entries that the Java SDK does not compare.
-	blind bool
+	lastEntries map[int32]javaEntry // by port
+}
+
+// javaEntry is what the Java SDK compares.
+type javaEntry struct {
+	simEntry
+	instanceID string
 }
 
 // takeJava follows the Java SDK. It stores every list, but tells its listener nothing about an older one. It
 // compares a list with the stored one, and only by the last entry of each address.
-func (c *sdkCache) takeJava(list []simEntry, lastRefTime int64) (tells bool) {
-	tells = c.toldAt.IsZero() || lastRefTime >= c.lastRefTime && !sameLastEntries(c.stored, list)
-	c.stored = list
+func (c *sdkCache) takeJava(list []simEntry, instanceIDs []string, lastRefTime int64) (tells bool) {
+	last := map[int32]javaEntry{}
+	for n, e := range list {
+		last[e.port] = javaEntry{e, instanceIDs[n]}
+	}
+	tells = c.toldAt.IsZero() || lastRefTime >= c.lastRefTime && !maps.Equal(c.lastEntries, last)
+	c.lastEntries = last
 	c.lastRefTime = lastRefTime
 	return tells
 }
@@ -56,15 +65,14 @@ func (c *sdkCache) takeGo(list []simEntry, lastRefTime int64) (tells bool) {
 	return tells
 }
 
-func sameLastEntries(a, b []simEntry) bool {
-	byPort := func(list []simEntry) map[int32]simEntry {
-		last := map[int32]simEntry{}
-		for _, e := range list {
-			last[e.port] = e
-		}
-		return last
+// instanceIDs returns the IDs in the JSON object of a list.
+func instanceIDs(object []byte) (ids []string) {
+	const key = `"instanceId":"`
+	for _, rest := range strings.Split(string(object), key)[1:] {
+		id, _, _ := strings.Cut(rest, `"`)
+		ids = append(ids, id)
 	}
-	return maps.Equal(byPort(a), byPort(b))
+	return ids
 }
 
 func newSimSubscriber(l *listWorkload, number int, sdk string, random *rand.Rand) *simSubscriber {
@@ -132,18 +140,16 @@ func (s *simSubscriber) take(service *listedService, object []byte, isAnswer boo
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	cache := s.caches[service]
-	take := cache.takeGo
-	if s.client.sdk == simJava {
-		take = cache.takeJava
-	}
 	step := info.LastRefTime - cache.lastRefTime
-	tells := take(list, info.LastRefTime)
+	var tells bool
+	if s.client.sdk == simJava {
+		tells = cache.takeJava(list, instanceIDs(object), info.LastRefTime)
+	} else {
+		tells = cache.takeGo(list, info.LastRefTime)
+	}
 	if tells {
 		cache.told = list
 		cache.toldAt = time.Now()
-		cache.blind = false
-	} else if isAnswer && s.client.sdk == simJava {
-		cache.blind = sameLastEntries(cache.told, list) && !slices.Equal(cache.told, list)
 	}
 	service.note(historyLine{
 		listener: s, actor: "  the listener", format: "gets %v, lastRefTime %+d; pushed: %v, event: %v",

@@ -23,12 +23,11 @@ import (
 //
 //	go test ./server -run TestSimulation -sim.first 17 -sim.runs 1 -count 5 -v
 var (
-	simFirst  = flag.Int("sim.first", 1, "first seed of the simulation")
-	simRuns   = flag.Int("sim.runs", len(simFaults()), "number of simulated clusters; by default, each fault comes alone once")
-	simOnly   = flag.String("sim.faults", "", "regular expression for the names of the faults to simulate")
-	simLoads  = flag.String("sim.workloads", "", "regular expression for the names of the workloads to run")
-	simStrict = flag.Bool("sim.strict", false, "fail if a guarantee is broken that the servers do not keep yet")
-	simLevel  = flag.Int("sim.log", int(slog.LevelWarn), "lowest level of the members' log: -4 debug, 0 info, 4 warnings")
+	simFirst = flag.Int("sim.first", 1, "first seed of the simulation")
+	simRuns  = flag.Int("sim.runs", len(simFaults()), "number of simulated clusters; by default, each fault comes alone once")
+	simOnly  = flag.String("sim.faults", "", "regular expression for the names of the faults to simulate")
+	simLoads = flag.String("sim.workloads", "", "regular expression for the names of the workloads to run")
+	simLevel = flag.Int("sim.log", int(slog.LevelWarn), "lowest level of the members' log: -4 debug, 0 info, 4 warnings")
 )
 
 const (
@@ -49,8 +48,6 @@ type invariant struct {
 	settled func() error
 	// finally is called once, when the cluster has settled for the last time.
 	finally func() error
-	// notKeptYet is set if the servers are known to break the invariant. That is only logged, except with -sim.strict.
-	notKeptYet bool
 }
 
 // A workload starts clients with [world.spawn] and returns the invariants that they rely on. The
@@ -213,11 +210,7 @@ func (w *world) check(which func(*invariant) func() error) {
 		i := &w.invariants[n]
 		if holds := which(i); holds != nil {
 			if err := holds(); err != nil {
-				report := w.t.Errorf
-				if i.notKeptYet && !*simStrict {
-					report = w.t.Logf
-				}
-				report("%s BROKEN: %s: %v", simTime(), i.name, err)
+				w.t.Errorf("%s BROKEN: %s: %v", simTime(), i.name, err)
 				*i = invariant{}
 			}
 		}

@@ -22,6 +22,9 @@ const (
 	// boundLinger is how long the bound follows the clock after the start or the last list. It is then ahead of the
 	// next list already, and an idle server still writes nothing.
 	boundLinger = time.Minute
+	// maxDowntime limits how much of the time since the last run is added to the bound. Other members may have given
+	// lists in that time, but a wrong clock must not move the time of the cluster far ahead.
+	maxDowntime = 10 * time.Minute
 )
 
 // ListBound keeps a time on disk that no list has exceeded, so that the time of lists does not fall after a restart,
@@ -55,7 +58,9 @@ func (b *ListBound) Open() {
 		return
 	}
 	b.stored = bound
-	b.Store.ResumeLists(bound, max(lead, bound-b.Machine()))
+	machine := b.Machine()
+	downtime := max(machine+lead-bound, 0)
+	b.Store.ResumeLists(bound+min(downtime, maxDowntime.Milliseconds()), bound+downtime-machine)
 }
 
 // Run keeps the bound ahead of the lists until ctx ends. Then it gives up the reserve, so no list may follow.

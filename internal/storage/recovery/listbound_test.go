@@ -13,11 +13,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-func openBound(path string) *ListBound {
+func openBound(path string) *ListBound { return openBoundWithClock(path, 0) }
+
+// openBoundWithClock opens a bound on a machine whose clock is wrong by skew.
+func openBoundWithClock(path string, skew time.Duration) *ListBound {
 	b := &ListBound{
 		Path: path, Store: registry.NewStore(registry.DefaultConfig(), naming.Sinks(nil)),
 		Now:     func() int64 { return time.Now().UnixMilli() },
-		Machine: func() int64 { return time.Now().Add(-time.Hour).UnixMilli() }, Log: slog.New(slog.DiscardHandler),
+		Machine: func() int64 { return time.Now().Add(skew).UnixMilli() }, Log: slog.New(slog.DiscardHandler),
 	}
 	b.Open()
 	return b
@@ -26,12 +29,12 @@ func openBound(path string) *ListBound {
 func TestListTimeSurvivesARestart(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "list-time")
 	synctest.Test(t, func(t *testing.T) {
-		b := openBound(path)
+		b := openBoundWithClock(path, -time.Hour)
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		go func() { _ = b.Run(ctx) }()
 		// A server that starts now, with a clock that was set back.
-		restarted := func() int64 { return openBound(path).Store.List(orders, 1).Time }
+		restarted := func() int64 { return openBoundWithClock(path, -2*time.Hour).Store.List(orders, 1).Time }
 		var given int64
 		for _, pause := range []time.Duration{0, time.Second, 2900 * time.Millisecond, 7 * time.Second, 20 * time.Second} {
 			time.Sleep(pause)
@@ -61,8 +64,12 @@ func TestListTimeSurvivesARestart(t *testing.T) {
 		}
 
 		time.Sleep(24 * time.Hour)
-		if got := openBound(path).Store.ResumedListTime(b.Machine()); got != b.Now() {
+		later := openBoundWithClock(path, -time.Hour).Store
+		if got := later.ResumedListTime(b.Machine()); got != b.Now() {
 			t.Errorf("a day later, the resumed time is wrong by %d ms", got-b.Now())
+		}
+		if got := later.LatestListTime() - given; got != maxDowntime.Milliseconds() {
+			t.Errorf("a day later, the bound has moved by %d ms, want %v", got, maxDowntime)
 		}
 	})
 }
