@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -29,7 +30,7 @@ func markShared(sel *registry.Selection, grouped string) []*registry.Instance {
 	var earlier []byte
 	for _, entries := range places {
 		last := entries[len(entries)-1]
-		if len(entries) == 1 || marked[last].OwnID() != "" || marked[last].Serial > 0 {
+		if len(entries) == 1 || !hasComputedID(marked[last], grouped) {
 			continue
 		}
 		earlier = earlier[:0]
@@ -39,6 +40,11 @@ func markShared(sel *registry.Selection, grouped string) []*registry.Instance {
 		marked[last] = withID(marked[last], fmt.Sprintf("%s#%08x", marked[last].ID(grouped), crc32.ChecksumIEEE(earlier)))
 	}
 	return marked
+}
+
+// hasComputedID reports whether the ID of an entry consists of its address and a name. Clients differ in that name.
+func hasComputedID(entry *registry.Instance, grouped string) bool {
+	return strings.HasPrefix(entry.ID(grouped), fmt.Sprintf("%s#%d#", entry.IP, entry.Port))
 }
 
 // withID returns a copy of an entry with another ID.

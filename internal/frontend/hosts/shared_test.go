@@ -67,6 +67,15 @@ func TestJavaSeesEachChangeOfASharedAddress(t *testing.T) {
 	}
 }
 
+// The ID of a client that names the service in its instance is computed from that name.
+func TestIDFromTheClientsServiceNameIsMarked(t *testing.T) {
+	e := naming.NewEncoder(naming.DefaultEncoderBudget, func(registry.ServiceKey) bool { return true })
+	view := viewOfEntries(t, []string{"A1", "A2"}, func(i *registry.Instance) { i.Rare = &registry.Rare{ID: i.ID("orders")} })
+	if list := Select(e, view, Filter{ForJava: true}).Array; !bytes.Contains(list, []byte("#A#orders#")) {
+		t.Errorf("Java gets %s, want a checksum in the last ID", list)
+	}
+}
+
 func TestOtherListsHaveNoMark(t *testing.T) {
 	e := naming.NewEncoder(naming.DefaultEncoderBudget, func(registry.ServiceKey) bool { return true })
 	ownID := func(i *registry.Instance) { i.Rare = &registry.Rare{ID: "chosen"} }
