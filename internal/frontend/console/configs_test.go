@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
@@ -242,6 +243,22 @@ func testCompareWith(t *testing.T, chromium context.Context) {
 	p.fill("dialog [name=namespace]", "public")
 	p.see("dialog [name=other]", "No configuration matches")
 	p.until(`!document.querySelector('dialog .difference')`)
+}
+
+// testTabInEditor passes through the editor with Tab, which indents only after another key.
+func testTabInEditor(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	put(t, s, "a.txt", "first")
+	p := newTab(t, chromium, s.URL()+"/#/config/public/DEFAULT_GROUP/a.txt")
+	p.seeCode(".editor", "first")
+	const content = `document.querySelector('.editor .code').shadowRoot.querySelector('.cm-content')`
+	p.script(content + `.focus()`)
+	p.do(chromedp.KeyEvent(kb.Tab))
+	p.until(`!%s.matches(':focus') && %[1]s.textContent === 'first'`, content)
+
+	p.script(content + `.focus()`)
+	p.do(chromedp.KeyEvent(kb.Home), chromedp.KeyEvent(kb.Tab))
+	p.seeCode(".editor", "  first")
 }
 
 // testLargeContent edits the end of a content of nearly 10 MiB that has a line of 1 MB.

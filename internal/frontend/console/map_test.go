@@ -106,14 +106,13 @@ func testOldFigures(t *testing.T, chromium context.Context) {
 	p.script("%s; window.answers = 'held'", holdAnswers)
 	clients[0].Close()
 	p.see(".problems", "app-00 (namespace Workshop)")
-	p.see(".outdated .age", "Figures are")
+	p.until(`document.querySelector('main.outdated')`)
 	p.see(".state", "Figures are")
-	p.until(`document.querySelector('p.age').getBoundingClientRect().bottom <= document.querySelector('.head').getBoundingClientRect().top`)
 	p.see(".tiles", "10/10")
 
 	p.script(`window.answers = 'fail'`)
 	p.see(".fault", "")
-	p.see(".outdated .age", "Figures are")
+	p.see(".state", "Figures are")
 
 	p.script(`window.answers = ''`)
 	p.see(".tiles", "9/10")

@@ -80,6 +80,7 @@ func TestConsole(t *testing.T) {
 		"choose gray clients":       testGrayClients,
 		"find and read":             testFindAndRead,
 		"create in one group":       testOneGroup,
+		"tab in the editor":         testTabInEditor,
 		"large content":             testLargeContent,
 		"backups":                   testBackups,
 		"rules":                     testRules,

@@ -183,7 +183,7 @@ func testFindAndRead(t *testing.T, chromium context.Context) {
 	p.open("#/history?namespace=*")
 	p.see(".history", "mysql.yaml")
 	p.fill("main input[name=dataId]", "orders.yaml")
-	p.until(`document.querySelectorAll('.history tbody tr').length === 1`)
+	p.until(`document.querySelector('.history')?.textContent.includes('mysql.yaml') === false`)
 	p.see(".history", "orders.yaml")
 
 	p.click("header .find", "")
@@ -227,6 +227,8 @@ func testOneGroup(t *testing.T, chromium context.Context) {
 		await send('POST', 'users', {}, { name: 'pia', password: %q })
 		await send('POST', 'roles', {}, { role: 'pay', user: 'pia' })
 		await send('POST', 'permissions', {}, { role: 'pay', action: 'rw', resource: 'public:PAY:config/*' })
+		await send('POST', 'namespaces', {}, { id: 'prod' })
+		await send('POST', 'permissions', {}, { role: 'pay', action: 'r', resource: 'prod:SHOP:config/*' })
 		return true
 	})()`, module("api.js"), password))
 	p.click("#user-menu button", "Log out")
@@ -243,4 +245,7 @@ func testOneGroup(t *testing.T, chromium context.Context) {
 	p.review()
 	p.confirm("Publish")
 	p.see("h1", "a.txt")
+
+	p.open("#/compare?from=public&to=prod")
+	p.see("#compare", "No permission to read it in prod")
 }

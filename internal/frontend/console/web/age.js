@@ -1,7 +1,6 @@
 // Knows whether the figures on the page are old, so that the page does not call them live.
 
 const mostAge = 15e3 // ms, of figures that are read regularly
-const grace = 1500 // ms that an answer may take when the figures are known to have changed
 const longestRead = 10e3 // ms after which any answer is overdue
 
 /** @type {Set<Figures>} */
@@ -17,8 +16,6 @@ export function noteFailure() {
 export class Figures {
   /** When the last successful read began, or 0. The clock goes on while the computer sleeps. */
   read = 0
-  #doubted = 0
-  #lastDoubt = 0
   #reading = 0
   #hasFailed = false
   #isDropped = false
@@ -27,12 +24,6 @@ export class Figures {
   /** @param {boolean} isPolled is false if events announce each change, so that the figures do not age by themselves */
   constructor(isPolled) {
     this.#lifetime = isPolled ? mostAge : Infinity
-  }
-
-  /** Notes that the figures have changed on the server. */
-  doubt() {
-    this.#lastDoubt = Date.now()
-    this.#doubted ||= this.#lastDoubt
   }
 
   /**
@@ -48,7 +39,6 @@ export class Figures {
     this.#reading = 0
     if (this.#hasFailed) return false
     this.read = began
-    this.#doubted = this.#lastDoubt > began ? this.#lastDoubt : 0
     return true
   }
 
@@ -60,7 +50,7 @@ export class Figures {
   /** Whether the figures are probably wrong. */
   get isOutdated() {
     const isOverdue = this.#reading > 0 && Date.now() - this.#reading > longestRead
-    return this.#hasFailed || isOverdue || this.#doubted > 0 && Date.now() - this.#doubted > grace
+    return this.#hasFailed || isOverdue
   }
 
   get isOld() {

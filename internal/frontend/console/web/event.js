@@ -66,7 +66,7 @@ export function state(e) {
   if (i?.enabled === false) parts.push(t('disabled'))
   if (e.config?.change || e.kind === 'config fetched' || e.kind === 'config read') parts.push(...configChange(e.config))
   else if (e.detail) parts.push(plain(serverText(e.detail, e.detailCode)))
-  if (e.count > 1 || e.repeatOf) parts.push(repeats(e))
+  if (e.count > 1 || e.repeatOf) parts.push(e.config && !parts.length ? `· ${repeats(e)}` : repeats(e)) // it follows the version
   return parts.join(' · ')
 }
 

@@ -106,7 +106,6 @@ export class Refresher {
   }
 
   request() {
-    this.#figures.doubt()
     if (this.#running) {
       this.#again = true
       return

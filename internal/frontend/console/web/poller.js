@@ -57,7 +57,6 @@ export class Poller {
 
   /** Runs the job at once, because a problem has opened or ended, or the user has done something. */
   now() {
-    this.#figures.doubt()
     this.#want(0)
   }
 

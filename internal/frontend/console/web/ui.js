@@ -10,9 +10,9 @@ export { plain }
 // name shows a text from a client. Right-to-left text in it does not change the order of the text
 // around it.
 export function name(text) {
-  // A long name, such as that of a Dubbo interface, may wrap after its dots and colons.
+  // A long name, such as that of a Dubbo interface, may wrap after its dots and colons, and between the words of a class name.
   const shown = plain(text)
-  return html`<bdi>${shown.length > 40 && shown.length < 400 ? shown.split(/(?<=[.:])/).map((part) => html`${part}<wbr>`) : shown}</bdi>`
+  return html`<bdi>${shown.length > 40 && shown.length < 400 ? shown.split(/(?<=[.:])|(?<=[a-z])(?=[A-Z])/).map((part) => html`${part}<wbr>`) : shown}</bdi>`
 }
 
 // place shows the group and the namespace of a service, except DEFAULT_GROUP, public and the chosen namespace.
@@ -31,19 +31,29 @@ export function mark(kind, text) {
   return html`<span class="mark ${kind}">${text}</span>`
 }
 
-// health shows how many instances of a service get no traffic, for each reason.
+// health says in few words why instances of a service get no traffic. The bar beside it says how many do.
 export function health(s) {
-  if (s.instances === 0 && s.openProblem) return html`<span class="badge bad">${t('health.down')}</span> ${mark('bad', t('health.empty'))}`
+  if (s.instances === 0 && s.openProblem) return mark('bad', t('health.down'))
   if (s.instances === 0) return s.missing ? mark('bad', t('health.missing', { n: s.missing })) : mark('off', t('health.empty'))
-  const unhealthy = s.instances - s.healthy
-  return html`${s.problems === s.instances ? html`<span class="badge bad">${t('health.down')}</span>` : nothing}
-    ${unhealthy ? mark(s.problems === s.instances ? 'bad' : 'warn', t('health.unhealthy', { n: unhealthy })) : nothing}
-    ${s.missing ? mark('warn', t('health.missing', { n: s.missing })) : nothing}
+  return html`${failures(s)}
     ${s.disabled ? mark('off', t('health.disabled', { n: s.disabled })) : nothing}
     ${s.drained ? mark('off', t('health.drained', { n: s.drained })) : nothing}
-    ${s.openProblem === 'service-degraded' ? html`<span class="badge warn">${t('health.degraded')}</span>` : nothing}
-    ${s.problems || s.missing || s.openProblem ? nothing : mark('ok', t('health.all'))}
     ${s.expiryHeld ? mark('warn', t('health.held')) : nothing}`
+}
+
+/**
+ * Shows what has failed in a service that has instances.
+ * @param {{ instances: number, healthy: number, problems: number, missing?: number, openProblem?: string }} s
+ */
+function failures(s) {
+  if (s.problems === s.instances) return mark('bad', t('health.down'))
+  const unhealthy = s.instances - s.healthy
+  if (unhealthy || s.missing) {
+    return html`${unhealthy ? mark('warn', t('health.unhealthy', { n: unhealthy })) : nothing}
+      ${s.missing ? mark('warn', t('health.missing', { n: s.missing })) : nothing}`
+  }
+  if (s.openProblem === 'service-degraded') return mark('warn', t('health.degraded'))
+  return s.problems || s.openProblem ? nothing : mark('ok', t('health.all'))
 }
 
 export function fault(error) {

@@ -62,20 +62,22 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
   }
   /** @type {(label: string, isChosen: boolean, choose: () => void) => unknown} */
   const segment = (label, isChosen, choose) => html`<button type="button" aria-pressed=${isChosen} @click=${() => { choose(); preview() }}>${label}</button>`
+  /** @type {(label: string, segments: unknown) => unknown} */
+  const choice = (label, segments) => html`<div class="switch">${label}<div class="segments" role="group" aria-label=${label}>${segments}</div></div>`
   const target = () => {
     if (process) {
-      return html`<div class="segments" role="group" aria-label=${t('address')}>
+      return choice(t('address'), html`
         ${segment(t('address.process', { address: plain(process) }), address === process, () => { address = process; isLimitedToHome = true })}
-        ${segment(t('address.machine', { address: plain(ip) }), address === ip, () => { address = ip; isLimitedToHome = false })}</div>`
+        ${segment(t('address.machine', { address: plain(ip) }), address === ip, () => { address = ip; isLimitedToHome = false })}`)
     }
     return html`<label>${t('address.field')}<input name="address" value=${ip} required autofocus autocomplete="off" spellcheck="false" placeholder="10.0.0.7"
       @input=${(/** @type {FieldEvent} */ event) => { address = event.target.value.trim(); preview(typingPause) }}></label>`
   }
-  const scope = () => html`<div class="segments" role="group" aria-label=${t('namespace')}>
+  const scope = () => choice(t('namespace'), html`
       ${mustLimit() ? nothing : segment(t('namespace.all'), !within(), () => { isLimitedToHome = false })}
-      ${segment(t('address.only', { namespace: namespaceName(home) }), !!within(), () => { isLimitedToHome = true })}</div>`
-  const duration = () => html`<div class="segments" role="group" aria-label=${t('address.lifetime')}>
-      ${segment(t('address.until.limit'), !isKept, () => { isKept = false })}${segment(t('address.until.ended'), isKept, () => { isKept = true })}</div>
+      ${segment(t('address.only', { namespace: namespaceName(home) }), !!within(), () => { isLimitedToHome = true })}`)
+  const duration = () => html`${choice(t('address.lifetime'), html`
+      ${segment(t('address.until.limit'), !isKept, () => { isKept = false })}${segment(t('address.until.ended'), isKept, () => { isKept = true })}`)}
     ${isKept ? html`<div class="fields">
       <label>${t('maintenance.reason')}<input name="reason" maxlength="500" autocomplete="off" .value=${reason} @input=${(/** @type {FieldEvent} */ event) => { reason = event.target.value }}></label>
       <label>${t('address.limit')}<input name="limit" autocomplete="off" placeholder="2h" .value=${limit} @input=${(/** @type {FieldEvent} */ event) => { limit = event.target.value }}></label></div>`
@@ -93,7 +95,7 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
       redraw = draw
       return html`${target()}
         ${home === '*' ? nothing : scope()}
-        <div class="segments" role="group" aria-label=${t('actions')}>${actions.map((a) => segment(t(a), a === action, () => { action = a }))}</div>
+        ${choice(t('actions'), actions.map((a) => segment(t(a), a === action, () => { action = a })))}
         ${action === 'drain' ? duration() : nothing}
         <p class="muted">${t(isMaintenance() ? 'address.maintain' : `address.${action}`)}</p>
         ${action === 'disable' ? lifetime(true) : nothing}
@@ -124,15 +126,18 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
 }
 
 /**
- * Draws the processes that an action changes. Their services unfold.
+ * Draws the applications that an action changes, each with its ports. Their services unfold.
  * @param {AddressChange} plan
  */
 function planList(plan) {
-  const processes = [...Map.groupBy(plan.instances, (i) => JSON.stringify([i.namespace, i.group, i.application, i.port])).values()]
+  const sorted = plan.instances.toSorted((a, b) => a.application.localeCompare(b.application) || a.port - b.port)
+  const processes = [...Map.groupBy(sorted, (i) => JSON.stringify([i.namespace, i.application])).values()]
+  /** @type {(list: AddressChange['instances']) => string} */
+  const addresses = (list) => [endpoint(list[0]), ...[...new Set(list.map((i) => i.port))].slice(1)].join(', ')
   return html`${processes.length ? html`<div class="preview"><ul>${processes.map((list) => html`<li><details>
-      <summary><strong>${name(list[0].application)}</strong> <span class="address">${plain(endpoint(list[0]))}</span> ${place(list[0])}
+      <summary><strong>${name(list[0].application)}</strong> <span class="address">${plain(addresses(list))}</span> ${place({ namespace: list[0].namespace })}
         <span class="badge">${t('services.count', { n: list.length })}</span> ${list.some((i) => i.last) ? mark('bad', t('address.last.one')) : nothing}</summary>
-      ${list.map((i) => html`<p class="data">${name(i.service)}</p>`)}</details></li>`)}</ul></div>` : html`<p>${t('address.nothing')}</p>`}
+      ${list.map((i) => html`<p class="data">${name(i.service)} ${place({ group: i.group })}</p>`)}</details></li>`)}</ul></div>` : html`<p>${t('address.nothing')}</p>`}
     ${plan.ended?.map((m) => html`<p>${t('address.mark.ends', { address: plain(maintained(m)) })} <small>${aboutMark(m)}</small></p>`)}
     ${plan.maintenance?.map((m) => html`<p class="banner warn">${t('address.mark.stays', { address: plain(maintained(m)) })} ${aboutMark(m)}</p>`)}
     ${plan.elsewhere ? html`<p class="banner warn">${t('address.elsewhere', { n: plan.elsewhere })}</p>` : nothing}

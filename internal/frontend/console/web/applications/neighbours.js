@@ -53,12 +53,12 @@ export function neighbours(m, chosen, linkOf) {
     ${note ? html`<li class="note">${note}</li>` : nothing}</ul>`
 
   return html`<div class="map neighbours ${row === flatRow ? 'flat' : ''}">
-    <div id="callers"><h3>${t('calls.callers', { n: chosen.callers + (chosen.hiddenCallers ?? 0) })}</h3>
+    <div id="callers"><h2>${t('calls.callers', { n: chosen.callers + (chosen.hiddenCallers ?? 0) })}</h2>
       ${side(callers, callerNote(chosen, m.affected, chosen.hiddenCallers), chosen.down)}</div>
     ${lines(callers, false)}
     <div class="chosen" .style=${`--above: ${centre}px`}>${box(chosen, callees.some((a) => a.down))}</div>
     ${lines(callees, true)}
-    <div id="callees"><h3>${calleeTitle(chosen, chosen.hiddenCallees)}</h3>
+    <div id="callees"><h2>${calleeTitle(chosen, chosen.hiddenCallees)}</h2>
       ${side(callees, calleeNote(chosen, chosen.hiddenCallees))}</div></div>`
 }
 

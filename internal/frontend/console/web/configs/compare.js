@@ -99,6 +99,18 @@ export default function compare(route, update) {
   /** @param {'from' | 'to'} side */
   const menu = (side) => html`<label>${t(`compare.${side}`)}<select name=${side} .value=${query[side]} @change=${(/** @type {FieldEvent} */ event) => set({ [side]: event.target.value })}>
     ${namespaceOptions(query[side], (id) => may('r', 'config', id))}</select></label>`
+  /** @type {(pair: Pair) => string | undefined} Returns the namespace in which the user cannot see whether the configuration exists. */
+  const hiddenIn = ({ key, from, to }) => {
+    const lacking = from ? query.to : query.from
+    return from && to || may('r', 'config', lacking, key.group, key.dataId) ? undefined : lacking
+  }
+  /** @param {Pair} pair */
+  const state = (pair) => {
+    const hidden = hiddenIn(pair)
+    if (hidden) return mark('off', t('compare.unknown', { namespace: namespaceName(hidden) }))
+    if (same(pair)) return mark('ok', t('compare.same'))
+    return pair.from && pair.to ? mark('warn', t('compare.different')) : mark('off', t('compare.only', { namespace: namespaceName(pair.key.namespace) }))
+  }
   /** @param {Config} [c] */
   const cell = (c) => c ? html`<a href=${configLink(c)}>${versionLabel(c)}</a>` : '–'
   /** @param {Pair[]} list */
@@ -110,9 +122,9 @@ export default function compare(route, update) {
       <tbody>${list.slice(0, limit).map((p) => html`<tr>
         ${writable ? html`<td class="pick"><input type="checkbox" aria-label=${t('pick', { what: plain(p.key.dataId) })} ?disabled=${!p.from} .checked=${picked.has(p.id)} @change=${() => pick([p], !picked.has(p.id))}></td>` : nothing}
         <td>${name(p.key.dataId)}<br><small>${name(p.key.group)}</small></td>
-        <td>${same(p) ? mark('ok', t('compare.same')) : p.from && p.to ? mark('warn', t('compare.different')) : mark('off', t('compare.only', { namespace: namespaceName(p.key.namespace) }))}</td>
+        <td>${state(p)}</td>
         <td class="fit">${cell(p.from)}</td><td class="fit">${cell(p.to)}</td>
-        <td class="number"><button @click=${() => look(p).catch((e) => say(e.message))}>${t('difference')}</button></td></tr>`)}</tbody></table>
+        <td class="number"><button ?disabled=${!!hiddenIn(p)} @click=${() => look(p).catch((e) => say(e.message))}>${t('difference')}</button></td></tr>`)}</tbody></table>
       ${list.length > limit ? html`<p class="more"><button @click=${() => { limit += page; update() }}>${t('and.more', { n: list.length - limit })}</button></p>` : nothing}`
   }
   const copyPicked = () => copy((pairs ?? []).flatMap((p) => picked.has(p.id) && p.from || []), query.to, () => set({}))
@@ -123,6 +135,7 @@ export default function compare(route, update) {
     turn: (/** @type {Route} */ next) => set({ search: '', same: '', ...complete(next.query) }),
     stop: () => refresher.stop(),
     render() {
+      const compared = pairs?.filter((p) => !hiddenIn(p)) ?? []
       const list = pairs?.filter((p) => query.same || !same(p))
       return html`<nav class="path" aria-label=${t('path')}><a href=${link('configs')}>${t('configs')}</a></nav>
         <div class="head"><h1 tabindex="-1">${t('compare.title')}</h1>
@@ -130,7 +143,7 @@ export default function compare(route, update) {
         <div class="filters">${menu('from')}<button aria-label=${t('compare.swap')} title=${t('compare.swap')} @click=${() => set({ from: query.to, to: query.from })}>⇄</button>${menu('to')}
           ${search(query.search ?? '', t('configs.search'), (/** @type {string} */ text) => set({ search: text }))}
           <label class="check"><input type="checkbox" .checked=${!!query.same} @change=${() => set({ same: query.same ? '' : 'true' })}>${t('compare.show')}</label>
-          <output>${pairs ? t('compare.count', { n: pairs.filter((p) => !same(p)).length, all: pairs.length }) : nothing}</output></div>
+          <output>${pairs ? t('compare.count', { n: compared.filter((p) => !same(p)).length, all: compared.length }) : nothing}</output></div>
         ${fault(error)}${!list ? nothing : list.length ? table(list) : html`<p class="empty">${t('difference.none')}</p>`}`
     },
   }

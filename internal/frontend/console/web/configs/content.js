@@ -80,7 +80,8 @@ export default function content(shown, query, update) {
           ${editor()}
           <p class="status" role="status">${edit.problem
             ? html`<button class="link fault" @click=${() => edit.editor?.goTo(edit.problem?.line ?? 1)}>${edit.problem.message}</button>`
-            : edit.latest ? html`${bytes(edit.latest.size)} · MD5 ${edit.latest.md5}` : nothing}</p>
+            : edit.latest ? html`${bytes(edit.latest.size)} · MD5 ${edit.latest.md5}` : nothing}
+            ${shown.writable ? html`<span class="leave">${t('edit.leave')}</span>` : nothing}</p>
         </section>
         <div class="aside">${shown.isNew ? nothing : deliverySummary(shown)}${attributeFields(edit, shown.writable, set)}</div>
       </div>`,

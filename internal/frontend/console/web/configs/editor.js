@@ -64,7 +64,7 @@ function basics(label) {
   const phrases = ['Find', 'Replace', 'next', 'previous', 'all', 'match case', 'regexp', 'by word', 'replace', 'replace all', 'close', '$ unchanged lines']
   return [
     theme, cm.lineNumbers(), cm.highlightSpecialChars(), cm.syntaxHighlighting(colours),
-    cm.EditorView.contentAttributes.of({ 'aria-label': label }),
+    cm.EditorView.contentAttributes.of({ 'aria-label': label, 'tabindex': '0' }),
     cm.EditorState.phrases.of(Object.fromEntries(phrases.map((phrase) => [phrase, t(`editor.${phrase}`)]))),
   ]
 }
@@ -82,6 +82,8 @@ export class Editor {
   #language = new cm.Compartment()
   #masks = new cm.Compartment()
   #isRevealed = false
+  /** Whether the user has clicked or typed since the focus came. Until then, Tab moves on instead of indenting. */
+  #isEditing = false
   #type = ''
   #original = ''
   #start = cm.Text.empty
@@ -95,6 +97,10 @@ export class Editor {
     const root = host.attachShadow({ mode: 'open' })
     this.#options = options
     this.#view = new cm.EditorView({ parent: root, root })
+    const content = this.#view.contentDOM
+    content.addEventListener('pointerdown', () => { this.#isEditing = true })
+    content.addEventListener('keydown', ({ key }) => { this.#isEditing ||= key !== 'Tab' && key !== 'Shift' })
+    content.addEventListener('blur', () => { this.#isEditing = false })
   }
 
   /**
@@ -114,7 +120,8 @@ export class Editor {
           { key: 'Mod-f', run: () => { this.search(); return true } },
           // These keys find the next or previous match, and open the search panel if there is no query yet.
           ...['F3', 'Mod-g'].map((key) => ({ key, run: () => this.#beforeSearch('to'), shift: () => this.#beforeSearch('from') })),
-          { key: 'Mod-s', run: () => { onSave(); return true } }, { key: 'Tab', run: cm.indentMore, shift: cm.indentLess },
+          { key: 'Mod-s', run: () => { onSave(); return true } },
+          { key: 'Tab', run: (view) => this.#isEditing && cm.indentMore(view), shift: (view) => this.#isEditing && cm.indentLess(view) },
           ...cm.defaultKeymap, ...cm.searchKeymap, ...cm.historyKeymap,
         ]),
         cm.EditorView.updateListener.of((update) => {

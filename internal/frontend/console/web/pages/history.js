@@ -5,22 +5,25 @@ import { t, zone } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { link, rewrite } from '../route.js'
 import { scope } from '../session.js'
-import { damageNote, fault, more } from '../ui.js'
+import { damageNote, fault, more, name } from '../ui.js'
 import { parseAddress } from './why.js'
 
 const page = 100 // entries
 const most = 2000 // entries on the page; with new ones, the oldest are removed
 
-const kinds = [
-  'registered', 'updated', 'removed', 'healthy', 'unhealthy', 'owner added', 'owner removed', 'override set', 'override dropped',
-  'maintenance began', 'maintenance ended', 'deregistration ignored',
-  'service created', 'service updated', 'service removed', 'cluster updated', 'expiry held', 'expiry released', 'subscribed', 'unsubscribed',
-  'namespace created', 'namespace updated', 'namespace removed', 'switch set', 'setting changed', 'config changed', 'config fetched', 'account changed', 'access refused',
-  'backup restored', 'history started', 'history stopped', 'history lost',
-]
-const quiet = kinds.filter((k) => !k.endsWith('subscribed') && k !== 'config fetched') // subscriptions are too many to show by default
+const kinds = {
+  instances: ['registered', 'updated', 'removed', 'healthy', 'unhealthy', 'owner added', 'owner removed', 'override set', 'override dropped',
+    'maintenance began', 'maintenance ended', 'deregistration ignored', 'expiry held', 'expiry released'],
+  services: ['service created', 'service updated', 'service removed', 'cluster updated', 'subscribed', 'unsubscribed'],
+  configs: ['config changed', 'config fetched', 'config read', 'configs searched', 'exported'],
+  access: ['account changed', 'logged in', 'access refused', 'change requested'],
+  server: ['namespace created', 'namespace updated', 'namespace removed', 'switch set', 'setting changed', 'backup made', 'backup restored',
+    'history started', 'history stopped', 'history lost'],
+}
 // Only administrators get these kinds. Like fetches, they are shown by default for one user, configuration or address.
 const accesses = ['logged in', 'config read', 'configs searched', 'exported', 'backup made', 'change requested']
+// Subscriptions are too many to show by default.
+const quiet = Object.values(kinds).flat().filter((k) => !k.endsWith('subscribed') && k !== 'config fetched' && !accesses.includes(k))
 const ages = ['15m', '1h', '24h', '168h']
 
 // views shows the tabs of the history: the list of changes, and the registry in the past.
@@ -116,7 +119,8 @@ export default function history(to, update) {
         ${service ? nothing : html`${field('service')}${field('dataId')}`}${field('ip')}${field('actor')}
         <label>${t('kind')}<select name="kind" @change=${set}><option value="">${t('history.quiet')}</option><option value="all" ?selected=${query.kind === 'all'}>${t('all')}</option>
           <option value="audit" ?selected=${query.kind === 'audit'}>${t('history.audit')}</option>
-          ${[...kinds, ...accesses].map((k) => html`<option value=${k} ?selected=${k === query.kind}>${t(`kind.${k}`)}</option>`)}</select></label>
+          ${Object.entries(kinds).map(([group, list]) => html`<optgroup label=${t(`history.of.${group}`)}>
+            ${list.map((k) => html`<option value=${k} ?selected=${k === query.kind}>${t(`kind.${k}`)}</option>`)}</optgroup>`)}</select></label>
         <label>${t('history.since')}<select name="since" @change=${set}><option value="">${t('history.always')}</option>
           ${ages.map((a) => html`<option value=${a} ?selected=${a === query.since}>${t(`history.${a}`)}</option>`)}</select></label>
       </form>
@@ -124,8 +128,9 @@ export default function history(to, update) {
       ${damageNote(isDamaged)}
       ${inapplicable.length ? html`<p class="fault" role="status">${t('history.inapplicable')}</p>` : nothing}
       ${events?.length === 0 ? html`<p class="empty">${t('history.none')}</p>` : nothing}
-      ${events?.length ? html`<table class="plain history"><thead><tr><th>${t('time')} (${zone()})</th><th>${t('kind')}</th><th>${t('history.what')}</th><th>${t('cause')}</th></tr></thead>
-        <tbody>${events.map((e) => html`<tr><td>${time(e.time)}</td><td>${kind(e)}</td><td>${subject(e)} <small>${state(e)}</small></td><td class="muted">${cause(e.cause)}</td></tr>`)}</tbody></table>` : nothing}
+      ${events?.length ? html`<table class="plain history"><thead><tr><th>${t('time')} (${zone()})</th><th>${t('kind')}</th><th>${t('history.what')}</th><th>${t('user')}</th><th>${t('cause')}</th></tr></thead>
+        <tbody>${events.map((e) => html`<tr><td>${time(e.time)}</td><td>${kind(e)}</td><td>${subject(e)} <small>${state(e)}</small></td>
+          <td class="fit">${name(e.cause.actor ?? '')}</td><td class="muted">${cause({ ...e.cause, actor: '' })}</td></tr>`)}</tbody></table>` : nothing}
       ${isCut ? html`<p class="muted" role="status">${t('history.cut', { n: most })}</p>` : more(next, older)}`,
   }
   return self
