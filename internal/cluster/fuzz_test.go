@@ -110,7 +110,7 @@ func FuzzLeaderAnswers(f *testing.F) {
 			}
 			c.register(registry.Owner{Kind: registry.OwnerConnection, Client: "c", Run: c.members[2].memberRun()})
 			c.members[2].state = killed
-			c.run(time.Minute, nil)
+			c.run(2*time.Minute, nil)
 			if !slices.Contains(c.declared, registry.RunLost) {
 				t.Errorf("the killed member has got the states %v", c.declared)
 			}

@@ -113,6 +113,12 @@ func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 		}
 		lost := &registry.MemberLost{Run: run, State: state, Meta: registry.Meta{At: now, Cause: command.Cause{Kind: command.CauseDisconnect}.Because(reason)}}
 		lost.Date.Idle = time.Since(s.since).Milliseconds()
+		if state == registry.RunLost && t.Waits.Waited(s.since) < 2*t.reconnect {
+			if closes, isAwaited := t.closeAllButReconnected(ctx, members, lost); isAwaited {
+				commands = append(commands, closes...)
+				continue
+			}
+		}
 		if state == registry.RunSilent {
 			var isKnown bool
 			lost.Present, isKnown = t.reconnectedClients(ctx, members, run)
@@ -124,6 +130,18 @@ func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 		commands = append(commands, lost)
 	}
 	return commands
+}
+
+// closeAllButReconnected returns the commands that replace lost while a client has reconnected and is about to register.
+// The Python SDK skips a registration for another 30 s if it is just changing members again. isAwaited is false if there is no such client.
+func (t *LeaderTasks) closeAllButReconnected(ctx context.Context, members []Member, lost *registry.MemberLost) (closes []registry.Command, isAwaited bool) {
+	present, _ := t.reconnectedClients(ctx, members, lost.Run)
+	for _, id := range t.store.ClientsOf(lost.Run) {
+		if _, isPresent := slices.BinarySearch(present, id); !isPresent {
+			closes = append(closes, &registry.CloseClient{Meta: registry.Meta{At: lost.At, Cause: lost.Cause}, Client: id})
+		}
+	}
+	return closes, len(present) > 0
 }
 
 // overdueConnections returns the commands that close the connections which a silent member has detached, and whose wait is

@@ -55,8 +55,8 @@ func awayExcept(client registry.ClientID) func([]registry.ClientID) []registry.C
 }
 
 // TestConnectedClientsStayHealthy: a member crashes, and two of its three clients connect to
-// others at once, but do not register their instances there. These must stay healthy until they
-// are removed with the third.
+// others at once, but do not register their instances there. These must stay healthy, and
+// for at most twice as long as the third stays listed.
 func TestConnectedClientsStayHealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := bubbleClock{time.Now()}
@@ -86,7 +86,7 @@ func TestConnectedClientsStayHealthy(t *testing.T) {
 			}
 			return ports
 		}
-		for second := range 50 {
+		for second := range 95 {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			_ = k.Expire(ctx) // retried, like in health.Expirer
 			cancel()
@@ -94,12 +94,15 @@ func TestConnectedClientsStayHealthy(t *testing.T) {
 			switch {
 			case second < 15:
 				want = []int32{0, 1, 2}
-			case second < 45:
+			case second < 90:
 				want = []int32{1, 2}
 			}
-			changing := second >= 15 && second <= 17 || second >= 45 && second <= 47
+			changing := second >= 15 && second <= 17 || second >= 90 && second <= 92
 			if got := healthy(); !changing && !slices.Equal(got, want) {
 				t.Errorf("after %d s, the healthy instances are %v, want %v", second, got, want)
+			}
+			if second == 48 && len(store.View(key).Instances) != 2 {
+				t.Errorf("after %d s, the instance of the client that has gone is still listed", second)
 			}
 			time.Sleep(time.Until(clock.start.Add(time.Duration(second+1) * time.Second)))
 		}

@@ -54,7 +54,8 @@ func loadOf(contacts map[string]contact) (load reconnect.Load) {
 
 // keepsClientsWaiting reports whether this member is late with the calls or the changes of its clients.
 func (n *Node) keepsClientsWaiting() bool {
-	return n.waits.IsStalled(0) || n.isBehind() || n.replica.HasProvisional()
+	hasNoClients := n.replica.SendsBeatsElsewhere() && n.clients.Count() == 0
+	return !hasNoClients && (n.waits.IsStalled(0) || n.isBehind() || n.replica.HasProvisional())
 }
 
 // servingRuns returns the runs of the members that keep their clients.

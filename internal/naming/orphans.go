@@ -124,12 +124,25 @@ func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, pr
 				if cmd := o.add(ctx, owner, instance, leftOut); cmd != nil { // as for a batch of the connection itself
 					cmd.EndsOverride = true
 					cmd.KeepsValues = true
+				} else if o.core.IsClustered() {
+					o.addFarewell(&orphan.Instance, leftOut)
 				}
 			case successor != nil && isCommitted && !successor.Covers(&orphan.Instance):
 				o.add(ctx, owner, instance, replaced)
 			}
 		}
 	}
+}
+
+// addFarewell adds a deregistration of the entries of i by the asking connection. Its tombstone ends them when the log
+// detaches a former connection that has them.
+func (o *orphans) addFarewell(i *registry.Instance, cause command.Cause) {
+	farewell := registry.FarewellOf(i)
+	farewell.Scope = registry.SameEntries
+	owner := registry.Owner{Kind: registry.OwnerConnection, Client: o.asking}
+	o.commands = append(o.commands, &registry.Deregister{
+		Meta: o.core.meta(cause), Service: o.service, Owner: owner, Instance: i.Key().Identity(), Farewell: farewell,
+	})
 }
 
 // isGone reports whether a connection is known to have ended. For isNamed see [Replica].

@@ -209,7 +209,7 @@ func (c *Core) Close(cause command.Cause, client registry.ClientID) {
 type Absence struct {
 	// Idle is the time since its last sign of life.
 	Idle time.Duration
-	// Wait is how long the server will wait for it.
+	// Wait is how long the server will wait for it; 0 if that is not decided yet.
 	Wait time.Duration
 	// Unhealthy is true if it has been away for so long that its instances become unhealthy.
 	Unhealthy bool

@@ -101,7 +101,13 @@ func (r *faultRun) wasDelayed(h *labHost, v *visit) bool {
 	if err != nil {
 		r.t.Logf("history of %s: %v", v.addr(), err)
 	}
-	return isDelay(slices.DeleteFunc(events, func(e opsv1.Event) bool { return !slices.Contains(e.Members, h.addr) }))
+	if isDelay(slices.DeleteFunc(slices.Clone(events), func(e opsv1.Event) bool { return !slices.Contains(e.Members, h.addr) })) {
+		return true
+	}
+	for _, e := range events {
+		r.t.Logf("history of %s: %s at %v: %s, %s; %s", v.addr(), time.UnixMilli(e.Time).Format(timeOfDay), e.Members, e.Kind, e.Cause.Text, e.Client)
+	}
+	return false
 }
 
 // judgeHistory reports the removals of steady instances that the members have recorded, with their

@@ -178,11 +178,14 @@ func (a *API) newClient(conn grpcconn.Conn) *client {
 }
 
 // newID returns the ID of a client, <milliseconds>_<address>_<port>. It contains no #, which
-// marks the IDs of HTTP clients in Nacos. The times never fall, because they tell a client's new connection from its
-// former one. The caller holds a.mu.
+// marks the IDs of HTTP clients in Nacos. The times tell a client's new connection from its former one. So they do not
+// follow a standalone server's clock back. Those of a member must return to the time of its cluster. The caller holds a.mu.
 func (a *API) newID(peer netip.AddrPort, millis int64) registry.ClientID {
-	a.lastID = max(a.lastID, millis)
-	for millis = a.lastID; ; millis++ {
+	if !a.core.IsClustered() {
+		millis = max(a.lastID, millis)
+		a.lastID = millis
+	}
+	for ; ; millis++ {
 		id := registry.ClientID(fmt.Sprintf("%d_%s_%d", millis, peer.Addr().WithZone(""), peer.Port()))
 		if a.clients[id] == nil {
 			return id

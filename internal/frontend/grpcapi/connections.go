@@ -50,6 +50,10 @@ func (a *API) Away(before []registry.ClientID) []registry.ClientID {
 // mayRegisterAgain reports whether c may be a client that has reconnected, but has yet to
 // register its instances again.
 func (c *client) mayRegisterAgain(now command.Instant) bool {
+	age := now.Lease - c.since.Lease
+	if age >= reconnect.LongestRedoCheck {
+		return false
+	}
 	who := c.identity.Load()
 	if who == nil {
 		return true
@@ -61,7 +65,7 @@ func (c *client) mayRegisterAgain(now command.Instant) bool {
 	case "rollcall-go", "go":
 		return false // they register as soon as they are connected
 	case "java", "rust":
-		if now.Lease-c.since.Lease >= reconnect.RedoTime("java") { // Rust checks as often, once it is connected
+		if age >= reconnect.RedoTime("java") { // Rust checks as often, once it is connected
 			return false
 		}
 	}

@@ -156,7 +156,7 @@ func (c *client) mistakesForThisServer(server string) bool {
 
 func (c *client) isJava() bool {
 	who := c.identity.Load()
-	return who != nil && naming.ParseSDK(who.version).Name == "java"
+	return who != nil && who.isSDK("Java")
 }
 
 // evictAfter evicts a client that is still connected after a time.

@@ -22,7 +22,8 @@ const (
 // called. The lease clock is the monotonic time since [NewClock], without the time in which the
 // server did not run. At most a second of each pause counts. After a pause the lease clock stands
 // still for Config.PauseGrace, so that all clients can send a heartbeat before leases continue to
-// run. The grace is no longer than the pause, or short pauses could stop all expiry. Changes of the wall clock do not affect it, and it never runs backwards.
+// run. The grace is no longer than the pause, or short pauses could stop all expiry. Changes of the
+// wall clock do not affect the lease clock, and it never runs backwards.
 //
 // The lease clock advances only while [Clock.Run] runs. Now can be called concurrently; it
 // takes no lock and does not allocate.

@@ -44,7 +44,9 @@ const (
 	proxyTime = 5 * time.Second
 	// stallTime is the same after a stall. The Java SDK first repeats its health check.
 	stallTime = 15 * time.Second
-	// slowRedo is the [RedoTime] of the Python SDK, which checks every 30 s, and of SDKs that are not known.
+	// LongestRedoCheck is how long any connected SDK may take to register again. The Python SDK checks every 30 s.
+	LongestRedoCheck = 35 * time.Second
+	// slowRedo is the [RedoTime] of the Python SDK, and of SDKs that are not known.
 	slowRedo = 45 * time.Second
 )
 

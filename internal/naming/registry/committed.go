@@ -54,7 +54,7 @@ func (c *Committed) Apply(cmd Command, at int64) (Result, error) {
 		return c.deregister(cmd, at)
 	case *ExpireLease:
 		return c.expire(cmd)
-	case *DropOverride:
+	case *DropOverride: // only the commands of v0.7.0 and earlier have an age
 		if c.isOverriddenAfter(InstanceRef{cmd.Service, cmd.Target.identity()}, Date{}, at, cmd.Age) {
 			return Result{Outdated: true}, nil
 		}

@@ -14,19 +14,20 @@ const datePrefix byte = 6
 type Date struct {
 	// Proposed is in milliseconds on the log's clock; 0 if the command has no date.
 	Proposed int64
-	// Idle is the time since the last sign of life of the client, in milliseconds.
+	// Idle is the time since the last sign of life of the client, in milliseconds. It is known before the proposal.
 	Idle int64
 }
 
 // SetDate sets the date of a command of the log.
 func SetDate(c Command, date Date) { metaOf(c).Date = date }
 
-func (d Date) isSet() bool { return d.Proposed != 0 }
+// IsSet reports whether a command has a date.
+func (d Date) IsSet() bool { return d.Proposed != 0 }
 
 // before returns the time that lies age milliseconds before the proposal. at is the time of the entry, which no
 // proposal can follow.
 func (d Date) before(age, at int64) int64 {
-	if !d.isSet() {
+	if !d.IsSet() {
 		return at - age
 	}
 	return min(d.Proposed, at) - age
@@ -35,7 +36,7 @@ func (d Date) before(age, at int64) int64 {
 // appendDate appends the date of a command and its [Farewell], if it has a date.
 func appendDate(b []byte, c Command) []byte {
 	m := metaOf(c)
-	if m == nil || !m.Date.isSet() {
+	if m == nil || !m.Date.IsSet() {
 		return b
 	}
 	var farewell Farewell
@@ -64,7 +65,7 @@ func cutDate(data []byte) (date Date, farewell Farewell, rest []byte, err error)
 	for n := r.unsigned(); n > 0 && !r.failed; n-- {
 		farewell.Entries = append(farewell.Entries, r.unsigned())
 	}
-	if r.failed || !date.isSet() || farewell.Scope > AllEntries {
+	if r.failed || !date.IsSet() || farewell.Scope > AllEntries {
 		return Date{}, Farewell{}, nil, errCompact
 	}
 	return date, farewell, data[r.at:], nil

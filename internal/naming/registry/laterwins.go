@@ -19,7 +19,7 @@ func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 	switch {
 	case key.Kind == OwnerHTTP && cmd.Changed == 0:
 		cmd.Changed = TickOf(cmd.Date.before(cmd.Age, at))
-	case key.Kind == OwnerConnection && cmd.Date.isSet():
+	case key.Kind == OwnerConnection && cmd.Date.IsSet():
 		cmd.Changed = heard
 		cmd.staysDetached = c.CountInstances(key.Client) > 0 && c.isLater(c.store.clients.get(key.Client).lastHeard, heard)
 	}
@@ -33,10 +33,10 @@ func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 	if err := c.store.Register(cmd); err != nil {
 		return Result{}, err
 	}
-	if result.HasOthers && cmd.Date.isSet() {
+	if result.HasOthers && cmd.Date.IsSet() {
 		result.Late = c.yieldPlace(key.Ref(), cmd.Meta)
 	}
-	if key.Kind == OwnerConnection && !cmd.Date.isSet() {
+	if key.Kind == OwnerConnection && !cmd.Date.IsSet() {
 		// Subscribers of members of v0.7.0 accept only a list with a higher revision when they move.
 		c.service(key.Service).advance(cmd.At.RevisionTime())
 	}
@@ -53,7 +53,7 @@ func (c *Committed) isLate(cmd *Register, key RegistrationKey, heard Tick) bool 
 	switch {
 	case key.Kind == OwnerHTTP && c.isChangedAfter(key.Ref(), cmd.Changed):
 		return true
-	case !cmd.Date.isSet():
+	case !cmd.Date.IsSet():
 		return false
 	}
 	if own := c.ownership(key); own != nil { // the requests of other connections have left it alone
@@ -87,8 +87,9 @@ func (c *Committed) isEndedAfter(cmd *Register, key RegistrationKey, heard Tick)
 }
 
 // isRepair reports whether the client of a registration has shown life since the log lost it. Connections with other
-// metadata are then other clients of the instance, and neither replaces the other.
-func (c *Register) isRepair() bool { return c.Cause.Kind == command.CauseRepair }
+// metadata are then other clients of the instance, and neither replaces the other. Without a date, a repair is an ordinary
+// registration, as it is for members of v0.7.0.
+func (c *Register) isRepair() bool { return c.Date.IsSet() && c.Cause.Kind == command.CauseRepair }
 
 // yieldPlace moves the registration that was applied last behind those that were requested later, because readers see
 // the first one. It reports whether there are any.
@@ -122,7 +123,7 @@ func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
 		c.bury(ref, tombstone{changed: requested})
 	case isOwnRequest:
 		c.bury(ref, tombstone{changed: requested, client: key.Client, farewell: cmd.Farewell})
-	case cmd.Date.isSet() && c.isHeardAfter(c.ownership(key), requested):
+	case cmd.Date.IsSet() && c.isHeardAfter(c.ownership(key), requested):
 		cmd.EndsOverride = false
 		return Result{Outdated: true, Late: true}, nil
 	}
@@ -133,7 +134,7 @@ func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
 	if isOwnRequest {
 		c.endDeregistered(ref, cmd.Meta)
 	}
-	if svc := c.service(cmd.Service); svc != nil && result.Unknown && cmd.Age > 0 && !cmd.Date.isSet() {
+	if svc := c.service(cmd.Service); svc != nil && result.Unknown && cmd.Age > 0 && !cmd.Date.IsSet() {
 		svc.changed(&cmd.Meta) // see register
 	}
 	return result, err
@@ -142,7 +143,7 @@ func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
 // detach applies a command that may detach connections. The date in m says when their clients were last heard.
 func (c *Committed) detach(cmd Command, m Meta, at int64, connections ...ClientID) (Result, error) {
 	result, err := c.store.Apply(cmd)
-	if !m.Date.isSet() {
+	if !m.Date.IsSet() {
 		return result, err
 	}
 	heard := TickOf(m.Date.before(m.Date.Idle, at))
@@ -182,7 +183,7 @@ func (c *Committed) endDeregistered(ref InstanceRef, m Meta) {
 // times of the registrations, because the client may have gone elsewhere long before its member noticed.
 func (c *Committed) buryConnection(cmd *CloseClient) {
 	connection := c.store.clients.get(cmd.Client)
-	if connection == nil || !cmd.Date.isSet() {
+	if connection == nil || !cmd.Date.IsSet() {
 		return
 	}
 	for r := range connection.records.all() {
@@ -195,10 +196,10 @@ func (c *Committed) buryConnection(cmd *CloseClient) {
 
 // isOverriddenAfter reports whether an override was changed after a request, which was made age milliseconds before its proposal.
 func (c *Committed) isOverriddenAfter(ref InstanceRef, date Date, at, age int64) bool {
-	if date.isSet() && !c.HasOverride(ref) { // its time may have been swept
+	if date.IsSet() && !c.HasOverride(ref) { // its time may have been swept
 		return false
 	}
-	return (date.isSet() || age > 0) && c.isLater(c.overridden[ref], TickOf(date.before(age, at)))
+	return (date.IsSet() || age > 0) && c.isLater(c.overridden[ref], TickOf(date.before(age, at)))
 }
 
 // isHeardAfter reports whether the log knows of a sign of life of a connection after a time. h may be nil.

@@ -85,7 +85,7 @@ func (r *State) followRegister(c *registry.Register, result registry.Result, at 
 	if key.Kind == registry.OwnerHTTP {
 		c.At.Lease = max(c.At.Lease-r.logAge(at), 0) // a member that catches up has not heard from the client
 	}
-	if c.Date == (registry.Date{}) && len(r.provisional.of(key.Ref())) > 0 {
+	if !c.Date.IsSet() && len(r.provisional.of(key.Ref())) > 0 {
 		r.supersede(c, at-c.Age)
 	}
 	r.stopKeeping(key, c.Meta)
@@ -116,7 +116,7 @@ func (r *State) followDeregister(c *registry.Deregister, result registry.Result,
 	key := c.RegistrationKey()
 	endsOverride := c.EndsOverride && !result.KeepsOverride
 	c.EndsOverride = false
-	if c.Date == (registry.Date{}) {
+	if !c.Date.IsSet() {
 		r.supersede(c, at-c.Age)
 		r.announce(c, result)
 	}
@@ -162,7 +162,7 @@ func (r *State) applyToConnections(cmd registry.Command, at int64, m registry.Me
 	}
 	result, err := r.committed.Apply(cmd, at)
 	for _, id := range connections {
-		r.overrule(id)
+		r.noteDetachment(id)
 	}
 	for _, ref := range instances {
 		r.overlay(ref, m)

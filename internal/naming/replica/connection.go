@@ -28,7 +28,9 @@ type connection struct {
 	// leftAt is the last sign of life of the client of a detached connection. It does not date registrations, because an SDK
 	// may still acknowledge pushes on its former connection while it deregisters on the next one.
 	leftAt time.Time
-	wants  wants
+	// wait is how long the member waits for the client of a detached connection; 0 until that is decided.
+	wait  time.Duration
+	wants wants
 	// isSilent is true if the client has let a probe time out since heardAt.
 	isSilent bool
 	// isUnhealthy is true if it has been detached for so long that its instances are unhealthy.
@@ -63,6 +65,7 @@ func (r *Replica) Detach(c *registry.DetachClient) {
 		conn.leftAt = later(conn.heardAt, time.Now().Add(-time.Duration(c.Date.Idle)*time.Millisecond))
 		r.relist(c.Client, c.Meta)
 	}
+	conn.wait = max(conn.wait, c.Wait)
 	conn.isUnhealthy = c.Unhealthy
 	if r.committed.HasClient(c.Client) {
 		r.enqueue(c, conn.leftAt)
@@ -93,7 +96,7 @@ func later(a, b time.Time) time.Time {
 }
 
 // Disconnect removes the registrations and subscriptions of a closed connection: on this member at once, and on the
-// others through the log. Those of a detached connection go through the log on this member too.
+// others through the log. Those of a connection whose client was awaited go through the log on this member too.
 func (r *Replica) Disconnect(c *registry.CloseClient) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -102,7 +105,7 @@ func (r *Replica) Disconnect(c *registry.CloseClient) {
 		return
 	}
 	instances := r.store.ClientInstances(c.Client)
-	if r.stopping || conn.state == detached && len(instances) > 0 {
+	if r.stopping || conn.wait > 0 && len(instances) > 0 {
 		conn.state = closing
 		r.store.EndSubscriptions(c.Client, c.Meta)
 		if !r.stopping {
@@ -144,7 +147,7 @@ func (r *State) reportEnd(id registry.ClientID, m registry.Meta) {
 	case conn == nil:
 		r.enqueue(&registry.CloseClient{Meta: m, Client: id}, time.Now())
 	case !r.committed.IsDetached(id):
-		r.enqueue(&registry.DetachClient{Meta: m, Client: id, Unhealthy: conn.isUnhealthy}, conn.leftAt)
+		r.enqueue(&registry.DetachClient{Meta: m, Client: id, Unhealthy: conn.isUnhealthy, Wait: conn.wait}, conn.leftAt)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestSubscriptionsEndEvenIfInstancesStay(t *testing.T) {
 		if err := m.Subscribe(t.Context(), testCause, s); err != nil {
 			t.Fatal(err)
 		}
-		m.Detach(testCause, "client", naming.Absence{})
+		m.Detach(testCause, "client", naming.Absence{Wait: time.Minute})
 		if subscribers := m.CountSubscribers(orders); subscribers != 0 || m.generation(k) != 1 {
 			t.Errorf("the member has %d subscribers and generation %d, want none and 1", subscribers, m.generation(k))
 		}
@@ -77,7 +77,7 @@ func TestProposedRegistrationIsEndedThroughTheLog(t *testing.T) {
 func TestDetachedConnectionBecomesUnhealthyAndIsClosed(t *testing.T) {
 	withTwoMembers(t, func(t *testing.T, m, _ *testMember, k registry.InstanceKey) {
 		m.connectWith(t, "client", registration(k, generation(1)).Instance)
-		m.Detach(testCause, "client", naming.Absence{})
+		m.Detach(testCause, "client", naming.Absence{Wait: time.Minute})
 		m.cluster.settle()
 		m.cluster.expect(k, 1)
 		m.Detach(testCause, "client", naming.Absence{Unhealthy: true})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -99,7 +100,7 @@ func entryStep(t *testing.T, c *rig, client registry.ClientID, verb string, prot
 		c.Open(client)
 		err = c.Leave(t.Context(), testCause, orders, client, batch...)
 	case "detaches":
-		c.Detach(testCause, client, naming.Absence{})
+		c.Detach(testCause, client, naming.Absence{Wait: time.Minute})
 	case "closes":
 		c.Close(testCause, client)
 	}
@@ -208,7 +209,7 @@ func TestProvisionalOrphanOfNeighborStays(t *testing.T) {
 		m.link(false)
 		publishEntries(t, m.rig(t), "a", entry("x"))
 		publishEntries(t, m.rig(t), "b", entry("y"))
-		m.Detach(testCause, "a", naming.Absence{})
+		m.Detach(testCause, "a", naming.Absence{Wait: time.Minute})
 		publishEntries(t, m.rig(t), "b", entry("z"))
 		expectProtocols(t, m.rig(t), "x z")
 	})

@@ -139,7 +139,7 @@ func TestLostMemberKeepsUncommittedInstances(t *testing.T) {
 		m.connectWith(t, "client", registration(k, generation(1)).Instance)
 		m.linked = false
 		publishEntries(t, m.rig(t), "client", registration(k, generation(1)).Instance, registration(added, generation(1)).Instance)
-		m.Detach(testCause, "client", naming.Absence{})
+		m.Detach(testCause, "client", naming.Absence{Wait: time.Minute})
 		leader.decide(&registry.MemberLost{Meta: leader.meta(testCause), Run: m.run, State: registry.RunLost})
 		m.catchUp()
 		if m.generation(added) != 1 {

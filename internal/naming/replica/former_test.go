@@ -163,7 +163,7 @@ func testReturningMember(t *testing.T, provisional bool, connection string, bySn
 	time.Sleep(5 * time.Second)
 	other.ProposeAll(t.Context(), []registry.Command{&registry.MemberLost{Meta: other.meta(testCause), Run: isolated.run, State: registry.RunDetached}})
 	if connection == "moved" {
-		isolated.Detach(testCause, "before", naming.Absence{})
+		isolated.Detach(testCause, "before", naming.Absence{Wait: time.Minute})
 	}
 	other.connectWith(t, "after", i)
 	if err := other.Leave(t.Context(), testCause, orders, "after", i); err != nil {

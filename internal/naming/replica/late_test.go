@@ -83,7 +83,7 @@ func TestLateCommitKeepsMovedClient(t *testing.T) {
 			s.second.connectWith(s.t, "second", s.instance)
 			time.Sleep(time.Second)
 			s.drain(s.first)
-			s.second.Detach(testCause, "second", naming.Absence{})
+			s.second.Detach(testCause, "second", naming.Absence{Wait: time.Minute})
 			s.second.proposeNext()
 			s.drain(s.second)
 		},
@@ -152,7 +152,7 @@ func TestRandomMovesKeepInstance(t *testing.T) {
 		var steps []string
 		move := func(s *moving, m *testMember) {
 			if at != nil {
-				at.Detach(testCause, id, naming.Absence{})
+				at.Detach(testCause, id, naming.Absence{Wait: time.Minute})
 				at = nil
 				return
 			}

@@ -157,6 +157,42 @@ func TestMemberWithoutALeaderEndsTheDeregisteredEntry(t *testing.T) {
 	}
 }
 
+func TestSmallerBatchReachesASilentMembersConnection(t *testing.T) {
+	withCurrentMembers(t, func(t *testing.T, silent, other *testMember, k registry.InstanceKey) {
+		leftOut := registration(k, generation(1)).Instance
+		kept := leftOut
+		kept.Port++
+		silent.Open("1_a")
+		if _, err := silent.Publish(t.Context(), testCause, naming.Slot{Service: orders, Client: "1_a", Instances: []registry.Instance{leftOut, kept}}); err != nil {
+			t.Fatal(err)
+		}
+		silent.cluster.settle()
+		silent.linked = false
+		time.Sleep(3 * time.Second)
+		other.connectWith(t, "2_b", kept)
+		time.Sleep(2 * time.Second)
+		lost := &registry.MemberLost{Meta: other.meta(testCause), Run: silent.run, State: registry.RunDetached}
+		lost.Date = registry.Date{Proposed: other.LogTime(), Idle: 5000}
+		other.decide(lost)
+		if other.generation(k) != 0 || other.generation(kept.Key()) != 1 {
+			t.Errorf("the instance that was left out has generation %d, and the other one %d; want 0 and 1", other.generation(k), other.generation(kept.Key()))
+		}
+	})
+}
+
+// A connection through a proxy is detached until the server knows whether the proxy has ended.
+func TestCrashBehindAProxyNeedsNoLeader(t *testing.T) {
+	withCurrentMembers(t, func(t *testing.T, m, _ *testMember, k registry.InstanceKey) {
+		m.connectWith(t, "1_a", registration(k, generation(1)).Instance)
+		m.linked = false
+		m.Detach(testCause, "1_a", naming.Absence{})
+		m.Close(testCause, "1_a")
+		if m.generation(k) != 0 {
+			t.Error("the member still lists the instance")
+		}
+	})
+}
+
 // The former connection's member does not answer, so only the log can end its entry.
 func TestDeregistrationReachesASilentMembersConnection(t *testing.T) {
 	for name, tt := range map[string]struct {
@@ -199,7 +235,7 @@ func TestDeregistrationTakesEffectAtAMemberThatIsCutOff(t *testing.T) {
 		cutOff.catchUp()
 		cutOff.linked = false
 		time.Sleep(time.Second)
-		other.Detach(testCause, "1_a", naming.Absence{})
+		other.Detach(testCause, "1_a", naming.Absence{Wait: time.Minute})
 		cutOff.Open("2_b")
 		cutOff.mustLeave(t, "2_b", i)
 		if cutOff.generation(k) != 0 {
@@ -214,7 +250,7 @@ func TestOldRegistrationCreatesNoEntry(t *testing.T) {
 	withCurrentMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
 		m.linked = false
 		m.connectWith(t, "1_a", registration(k, generation(1)).Instance)
-		m.Detach(testCause, "1_a", naming.Absence{})
+		m.Detach(testCause, "1_a", naming.Absence{Wait: time.Minute})
 		other.Open("2_b")
 		other.mustLeave(t, "2_b", registration(k).Instance)
 		time.Sleep(2 * registry.TombstoneTTL)
@@ -242,8 +278,8 @@ func TestBatchReplacesTheBatchOfItsFormerConnection(t *testing.T) {
 	t.Run("standalone", func(t *testing.T) {
 		r := newRig(t)
 		run(t, r, r, func() {
-			r.Detach(testCause, "1_a", naming.Absence{})
-			r.Detach(testCause, "1_neighbor", naming.Absence{})
+			r.Detach(testCause, "1_a", naming.Absence{Wait: time.Minute})
+			r.Detach(testCause, "1_neighbor", naming.Absence{Wait: time.Minute})
 		})
 	})
 	withTwoMembers(t, func(t *testing.T, killed, other *testMember, _ registry.InstanceKey) {

@@ -15,7 +15,7 @@ import (
 //
 // While the cluster has such a member, commands have no date, and a late registration would undo a deregistration.
 // So this member proposes no registration that may be outdated. It lists the provisional registration of a detached
-// connection, an orphan, until a request of another connection supersedes it or the client has had time to make one.
+// connection until a request of another connection supersedes it or the client has had time to make one.
 
 const (
 	// confirmedFor is how long a sign of life counts. Clients take longer to give up a connection.
@@ -69,8 +69,9 @@ func (r *Replica) withholdFromOldMembers(p *provisionalChange) bool {
 	return true
 }
 
-// supersede ends the orphans that a committed request without a date has replaced or deregistered. at is the time of the
-// request on the log's clock. The caller holds mu, and has not changed the listed state yet.
+// supersede ends the registrations of detached connections that a committed request without a date has replaced or
+// deregistered. at is the time of the request on the log's clock. The caller holds mu, and has not changed
+// the listed state yet.
 func (r *State) supersede(by registrationChange, at int64) {
 	request := by.RegistrationKey()
 	if request.Client == "" || naming.IsCopier(registry.Owner{Client: request.Client}) || len(r.connections) == 0 {

@@ -32,7 +32,7 @@ func withMovingClient(t *testing.T, test func(*moving)) {
 func (s *moving) pass(m *testMember, id registry.ClientID) {
 	m.connectWith(s.t, id, s.instance)
 	time.Sleep(time.Second)
-	m.Detach(testCause, id, naming.Absence{})
+	m.Detach(testCause, id, naming.Absence{Wait: time.Minute})
 	m.work()
 }
 
@@ -161,7 +161,7 @@ func TestSnapshotDoesNotSupersede(t *testing.T) {
 func TestCommitAfterMoveKeepsInstance(t *testing.T) {
 	withMovingClient(t, func(s *moving) {
 		s.first.Open("first")
-		s.first.Detach(testCause, "first", naming.Absence{})
+		s.first.Detach(testCause, "first", naming.Absence{Wait: time.Minute})
 		late := &registry.Register{Meta: s.first.meta(testCause), Service: orders, Owner: s.first.replica.connectionOwner("first"), Instance: s.instance}
 		s.second.ProposeAll(s.t.Context(), []registry.Command{late})
 		s.settle()

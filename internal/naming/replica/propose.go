@@ -138,7 +138,7 @@ func (r *Replica) dated(q queuedCommand) registry.Command {
 		c.Age = time.Since(q.heardAt).Milliseconds()
 	case *registry.DetachClient:
 		c.Date = date
-		c.Unhealthy = c.Unhealthy && date != registry.Date{}
+		c.Unhealthy = c.Unhealthy && date.IsSet()
 	case *registry.CloseClient:
 		c.Date = date
 	}

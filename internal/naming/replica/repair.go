@@ -34,10 +34,10 @@ type doubt struct {
 
 // repair is the proposal of a batch.
 type repair struct {
-	record   *wants
-	batch    *batch
-	verdicts uint32 // of the record at that time
-	from, to int    // its commands in the proposal
+	record      *wants
+	batch       *batch
+	detachments uint32 // of the record at that time
+	from, to    int    // its commands in the proposal
 }
 
 // Repairs returns how many batches and connections this member has corrected in the log.
@@ -98,7 +98,7 @@ func (r *State) differences(id registry.ClientID) (found map[registry.ServiceKey
 		present, differs := r.compare(id, service, b)
 		known += present
 		switch {
-		case !differs && !isDetached && b.verdicts == record.verdicts:
+		case !differs && !isDetached && b.detachments == record.detachments:
 			b.pause = 0
 		case record.isBusy(service) || time.Now().Before(b.retryAt):
 			r.isVerified = false
@@ -143,10 +143,10 @@ func (r *State) doubt(id registry.ClientID) {
 	}
 }
 
-// overrule records that the log has taken a connection for ended. It has no effect unless a client uses the connection.
-func (r *State) overrule(id registry.ClientID) {
+// noteDetachment records that the log has taken a connection for ended. It has no effect unless a client uses the connection.
+func (r *State) noteDetachment(id registry.ClientID) {
 	if r.hasClient(id) {
-		r.connections[id].wants.verdicts++
+		r.connections[id].wants.detachments++
 		r.doubt(id)
 	}
 }
@@ -182,7 +182,7 @@ func (r *State) vouch(ref registry.InstanceRef, list []registry.Registration) []
 		case isChanged && listed.Instance.SameValues(want):
 			list[n] = listed
 			r.doubt(key.Client)
-		case b.verdicts != record.verdicts:
+		case b.detachments != record.detachments:
 			list[n].Instance.Healthy = want.Healthy
 		}
 	}
@@ -234,7 +234,7 @@ func (r *Replica) addRepair(next *proposal, id registry.ClientID) {
 	m := r.repairMeta()
 	m.Date = r.date(r.connections[id].heardAt)
 	for service, d := range r.differences(id) {
-		done := repair{record: record, batch: d.batch, verdicts: record.verdicts, from: len(next.commands)}
+		done := repair{record: record, batch: d.batch, detachments: record.detachments, from: len(next.commands)}
 		if d.batch != nil {
 			for _, i := range d.batch.instances {
 				next.commands = append(next.commands, &registry.Register{Meta: m, Service: service, Owner: owner, Instance: *i, Kind: d.batch.kind, TakeHealth: true})
@@ -263,9 +263,9 @@ func (r *Replica) finishRepair(done repair, outcomes []command.Result) {
 		return
 	}
 	b.isRefused = isRefused
-	b.verdicts = max(b.verdicts, done.verdicts)
-	if b.verdicts != done.record.verdicts {
-		return // the log has overruled this member again, so the repair has not failed
+	b.detachments = max(b.detachments, done.detachments)
+	if b.detachments != done.record.detachments {
+		return // the log has detached the connection again, so the repair has not failed
 	}
 	b.retryAt = time.Now().Add(b.pause)
 	b.pause = backoff.Policy{First: verifyEvery, Max: maxRepairPause}.Next(b.pause)

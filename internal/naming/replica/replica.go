@@ -67,7 +67,10 @@ const (
 //   - A provisional change is one that the member has acknowledged without a commit.
 //   - The listed state is the store that clients read: the committed state, overlaid with the provisional changes.
 //   - A connection is detached if it has ended, but its client is expected to register again.
-//   - A repair proposes again what a connected client has registered, because the log differs.
+//   - The record of a connection ([wants]) has what its client has registered.
+//   - A repair proposes a record again, because the log differs. Until the client shows a sign of life, which is a
+//     registration or the answer to a probe, the connection is in doubt. The member vouches for it meanwhile: it lists the record.
+//   - A farewell ([registry.Farewell]) says which entries of its client's former connections a deregistration ends.
 //
 // # Example
 //

@@ -285,7 +285,7 @@ func TestLonelyMemberKeepsClientsThatMoved(t *testing.T) {
 		lonely.connectWith(t, "before", instance)
 		c.settle()
 		lonely.linked = false
-		lonely.Detach(testCause, "before", naming.Absence{})
+		lonely.Detach(testCause, "before", naming.Absence{Wait: time.Minute})
 		other.connectWith(t, "after", instance)
 		lonely.Close(testCause, "before")
 		if got := lonely.generation(instance.Key()); got != 1 {
@@ -616,7 +616,7 @@ func runConnections(t *testing.T, c *testCluster, seed uint64) {
 		on := open[n]
 		open = append(open[:n:n], open[n+1:]...)
 		if len(open) > 0 && random.IntN(2) == 0 {
-			on.at.Detach(testCause, on.id, naming.Absence{})
+			on.at.Detach(testCause, on.id, naming.Absence{Wait: time.Minute})
 			detached = append(detached, on)
 			note("connection %s is detached", on.id)
 			return

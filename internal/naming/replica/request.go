@@ -88,7 +88,7 @@ func (r *Replica) Register(ctx context.Context, c *registry.Register) error {
 // Publish applies a [registry.Publish]. It returns the instances that it deregistered. If endsDrains is true,
 // their drains end too, except those of copies.
 func (r *Replica) Publish(ctx context.Context, c *registry.Publish, endsDrains bool) (released []*registry.Instance, err error) {
-	verdicts, err := r.beginRequest(c)
+	detachments, err := r.beginRequest(c)
 	if err != nil {
 		return nil, err
 	}
@@ -115,24 +115,25 @@ func (r *Replica) Publish(ctx context.Context, c *registry.Publish, endsDrains b
 		changes = append(changes, cmd)
 	}
 	_, err = r.change(ctx, maxAttempts, changes...)
-	r.endRequest(c, verdicts, err == nil)
+	r.endRequest(c, detachments, err == nil)
 	return released, err
 }
 
 // Leave applies the deregistrations with which a connection leaves a service.
 func (r *Replica) Leave(ctx context.Context, client registry.ClientID, service registry.ServiceKey, commands []*registry.Deregister) error {
 	nothing := &registry.Publish{Service: service, Client: client}
-	verdicts, err := r.beginRequest(nothing)
+	detachments, err := r.beginRequest(nothing)
 	if err != nil {
 		return err
 	}
-	_, err = r.Deregister(ctx, r.forOldMembers(commands))
-	r.endRequest(nothing, verdicts, err == nil)
+	_, err = r.Deregister(ctx, commands)
+	r.endRequest(nothing, detachments, err == nil)
 	return err
 }
 
 // Deregister applies deregistrations, and returns the result of the last one.
 func (r *Replica) Deregister(ctx context.Context, commands []*registry.Deregister) (registry.Result, error) {
+	commands = r.forOldMembers(commands)
 	changes := make([]registrationChange, len(commands))
 	for i, cmd := range commands {
 		changes[i] = cmd
@@ -140,9 +141,9 @@ func (r *Replica) Deregister(ctx context.Context, commands []*registry.Deregiste
 	return r.change(ctx, maxAttempts, changes...)
 }
 
-// beginRequest records that a connection is about to change its instances in a service. It returns the verdicts of
+// beginRequest records that a connection is about to change its instances in a service. It returns the detachments of
 // its [wants], or an error if the connection is closed.
-func (r *Replica) beginRequest(c *registry.Publish) (verdicts uint32, err error) {
+func (r *Replica) beginRequest(c *registry.Publish) (detachments uint32, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	conn := r.connections[c.Client]
@@ -151,11 +152,11 @@ func (r *Replica) beginRequest(c *registry.Publish) (verdicts uint32, err error)
 	}
 	r.hear(c.Client)
 	conn.wants.beginRequest(c.Service)
-	return conn.wants.verdicts, nil
+	return conn.wants.detachments, nil
 }
 
 // endRequest records the end of a request, and what the connection wants if the request is acknowledged.
-func (r *Replica) endRequest(c *registry.Publish, verdicts uint32, isAcknowledged bool) {
+func (r *Replica) endRequest(c *registry.Publish, detachments uint32, isAcknowledged bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.hasClient(c.Client) {
@@ -180,7 +181,7 @@ func (r *Replica) endRequest(c *registry.Publish, verdicts uint32, isAcknowledge
 			instances[n] = requested.Clone()
 		}
 	}
-	record.set(c.Service, batch{instances: instances, kind: c.Kind, verdicts: verdicts})
+	record.set(c.Service, batch{instances: instances, kind: c.Kind, detachments: detachments})
 }
 
 // connectionKey returns the key of the registration of an instance by a connection.

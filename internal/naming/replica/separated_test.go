@@ -57,7 +57,7 @@ func TestEndOfAMovedClientReachesItsFormerMember(t *testing.T) {
 					s.first.connectWith(s.t, "first", s.instance)
 					s.second.catchUp()
 					s.separate()
-					s.first.Detach(testCause, "first", naming.Absence{})
+					s.first.Detach(testCause, "first", naming.Absence{Wait: time.Minute})
 					time.Sleep(time.Second)
 					s.pass(s.isolated, "between")
 					end(s)
@@ -101,9 +101,9 @@ func TestProvisionalRegistrationThatEndsRaisesTheRevision(t *testing.T) {
 	for name, end := range map[string]func(*moving){
 		"deregistered": func(s *moving) { s.leave(s.first, "client") },
 		"closed":       func(s *moving) { s.first.Close(testCause, "client") },
-		"abandoned":    func(s *moving) { s.first.Detach(testCause, "client", naming.Absence{}) },
+		"abandoned":    func(s *moving) { s.first.Detach(testCause, "client", naming.Absence{Wait: time.Minute}) },
 		"never back": func(s *moving) {
-			s.first.Detach(testCause, "client", naming.Absence{})
+			s.first.Detach(testCause, "client", naming.Absence{Wait: time.Minute})
 			s.first.Close(testCause, "client")
 		},
 	} {

@@ -66,7 +66,7 @@ func (r *State) install(snap *registry.Snapshot) {
 		for _, have := range r.store.Registrations(ref) {
 			want, _ := committed.Registration(have.Key(ref.Service))
 			if have.Instance.Healthy && !want.Instance.Healthy {
-				r.overrule(have.Owner.Client)
+				r.noteDetachment(have.Owner.Client)
 			}
 		}
 	}

@@ -14,16 +14,16 @@ type wants struct {
 	// busy has a service for each request that has no answer yet. The record may differ from the log in these services.
 	// The strings are request memory.
 	busy []registry.ServiceKey
-	// verdicts counts how often the log has taken the connection for ended, and so may have marked its instances as unhealthy.
-	verdicts uint32
+	// detachments counts how often the log has taken the connection for ended, and so may have marked its instances as unhealthy.
+	detachments uint32
 }
 
 // batch has the instances that a connection registers in one service.
 type batch struct {
 	instances []*registry.Instance // sorted by key; shared with the store
 	kind      registry.Kind        // see [registry.Register]
-	// verdicts is that of the connection when the batch was last proposed. The batch needs a repair if there are more.
-	verdicts uint32
+	// detachments is that of the connection when the batch was last proposed. The batch needs a repair if there are more.
+	detachments uint32
 	// isRefused is true if the log has refused the last proposal.
 	isRefused bool
 	// The next repair waits until retryAt. pause grows while repairs have no effect.

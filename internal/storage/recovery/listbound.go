@@ -24,7 +24,7 @@ const (
 	boundLinger = time.Minute
 	// maxDowntime limits how much of the time since the last run is added to the bound. Other members may have given
 	// lists in that time, but a wrong clock must not move the time of the cluster far ahead.
-	maxDowntime = 10 * time.Minute
+	maxDowntime = time.Hour
 )
 
 // ListBound keeps a time on disk that no list has exceeded, so that the time of lists does not fall after a restart,
@@ -59,8 +59,8 @@ func (b *ListBound) Open() {
 	}
 	b.stored = bound
 	machine := b.Machine()
-	downtime := max(machine+lead-bound, 0)
-	b.Store.ResumeLists(bound+min(downtime, maxDowntime.Milliseconds()), bound+downtime-machine)
+	resumed := bound + min(max(machine+lead-bound, 0), maxDowntime.Milliseconds())
+	b.Store.ResumeLists(resumed, resumed-machine)
 }
 
 // Run keeps the bound ahead of the lists until ctx ends. Then it gives up the reserve, so no list may follow.

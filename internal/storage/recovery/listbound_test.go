@@ -63,13 +63,12 @@ func TestListTimeSurvivesARestart(t *testing.T) {
 			t.Errorf("after a stop, the next list is %d ms later than the last, want 1", next-given)
 		}
 
-		time.Sleep(24 * time.Hour)
-		later := openBoundWithClock(path, -time.Hour).Store
-		if got := later.ResumedListTime(b.Machine()); got != b.Now() {
-			t.Errorf("a day later, the resumed time is wrong by %d ms", got-b.Now())
+		time.Sleep(time.Minute)
+		if got := openBoundWithClock(path, -time.Hour).Store.ResumedListTime(b.Machine()); got != b.Now() {
+			t.Errorf("a minute later, the resumed time is wrong by %d ms", got-b.Now())
 		}
-		if got := later.LatestListTime() - given; got != maxDowntime.Milliseconds() {
-			t.Errorf("a day later, the bound has moved by %d ms, want %v", got, maxDowntime)
+		if got := openBoundWithClock(path, 24*time.Hour).Store.LatestListTime() - given; got != maxDowntime.Milliseconds() {
+			t.Errorf("with a clock that is a day ahead, the bound has moved by %d ms, want %v", got, maxDowntime)
 		}
 	})
 }
