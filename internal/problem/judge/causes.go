@@ -65,7 +65,7 @@ func (j *Judge) updateSuspicion(t *Tally) {
 
 // blame adds the version of t to the evidence of each application that has failed with it.
 func blame(t *Tally, g *Group, found map[*app][]*Suspect) {
-	strong := slices.DeleteFunc(slices.Clone(g.Failures), func(f Failure) bool { return f.isWeak })
+	strong := slices.DeleteFunc(slices.Clone(g.Failures), func(f Failure) bool { return f.isWeak || f.mayReturn })
 	if 2*len(strong) < g.Fetched {
 		return
 	}

@@ -179,7 +179,7 @@ func (n *counter) countGone(l *Listen, s *sameClient, g *Group, hasInstance bool
 // mayBeReconnecting reports whether a client whose connection has ended at a time is still expected back. One that
 // left right after its fetch is not.
 func (n *counter) mayBeReconnecting(l *Listen, gone int64) bool {
-	return gone-l.Since > reactionTime && n.Now-gone < returnTime
+	return gone-l.Since > reactionTime && n.Now-gone < graceTime
 }
 
 // isConnected reports whether an application has an instance of a connection at an address. A crash would have ended

@@ -17,6 +17,8 @@ const (
 	returnTime = 10 * second
 	// reactionTime is how soon after a fetch the end of a connection is taken for a crash at once.
 	reactionTime = 2 * second
+	// graceTime is how long any later end is not. It is over before the problem of the application is sent.
+	graceTime = 8 * second
 	// clockSlack is how far the times of two members may differ.
 	clockSlack = second
 	// MaxFailures limits the failed clients that a [Tally] names.
