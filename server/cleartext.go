@@ -14,11 +14,13 @@ import (
 func recordClearText(authorizer *auth.Authorizer) func(from netip.Addr, path string) {
 	return func(from netip.Addr, path string) {
 		cause := command.Cause{Kind: command.CauseRequest, From: from}
-		why := phrase.New("tls-required", "the request was sent without TLS, which this server requires: turn on TLS in the client")
+		why := phrase.New("tls-required", "the request was sent without TLS, which this server requires: turn on TLS in the client",
+			"请求未使用 TLS，而服务端要求 TLS。请在客户端启用 TLS。")
 		if strings.HasSuffix(path, "/login") {
 			cause.Op = "login"
 			why = phrase.New("login-without-tls",
-				"the login was sent without TLS, which this server requires: give the application an access key instead of a password, or use https://")
+				"the login was sent without TLS, which this server requires: give the application an access key instead of a password, or use https://",
+				"登录请求未使用 TLS，而服务端要求 TLS。请让应用改用 AccessKey 代替密码，或使用 https://。")
 		}
 		authorizer.Record(cause, auth.Refuse(auth.NoCredentials, why))
 	}

@@ -83,7 +83,7 @@ func (k *Keeper) Apply(ctx context.Context, id string, confirmed bool, cause com
 	applied := opsv1.Settings{Recorded: true, Settings: []opsv1.Setting{}}
 	if err := k.deps.Log.Sync(ctx); err != nil {
 		return applied, command.Refusal(command.Unavailable, "", "",
-			phrase.New("no-leader", "this member has no contact with a leader; try again or ask another member"))
+			phrase.New("no-leader", "this member has no contact with a leader; try again or ask another member", "集群当前没有 Leader，请稍后重试。"))
 	}
 	before := k.deps.State.record.Load()
 	voter, err := k.offerOfVoter(ctx, id)

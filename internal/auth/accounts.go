@@ -196,7 +196,7 @@ func (a *Accounts) AddRole(ctx context.Context, cause command.Cause, role, user 
 		return err
 	}
 	if strings.TrimSpace(role) == "" {
-		return invalid("role", role, phrase.New("blank", "it is blank"))
+		return invalid("role", role, phrase.New("blank", "it is blank", "不能为空。"))
 	}
 	return a.propose(ctx, cause, &AddRole{Role: role, User: name})
 }

@@ -147,9 +147,10 @@ func (c Caller) Check(action Action, r Resource) *Error {
 	case c.May(action, r):
 		return nil
 	case c.by == nil:
-		return Refuse(NoCredentials, phrase.New("no-credentials", "the request has no credentials"))
+		return Refuse(NoCredentials, phrase.New("no-credentials", "the request has no credentials", "请求没有携带凭据，请登录。"))
 	case c.Rights() == nil:
-		return Refuse(BadToken, phrase.New("token-revoked", "the credentials or sessions of user %q were revoked", c.id.Name))
+		return Refuse(BadToken, phrase.New("token-revoked", "the credentials or sessions of user %q were revoked",
+			"令牌已被吊销，请重新登录。", c.id.Name))
 	}
 	return c.by.guard.forbid(c.id, r, action)
 }
@@ -186,7 +187,7 @@ func (c Caller) CheckPasswordChange(user, oldPassword string, from netip.Addr) *
 	_, err := c.by.guard.checkPassword(Credentials{User: c.id.Name, Password: oldPassword, Address: from}, true)
 	refusal, _ := errors.AsType[*Error](err)
 	if err != nil && (refusal == nil || refusal.Reason != Throttled) {
-		return Refuse(Forbidden, phrase.New("old-password-wrong", "oldPassword is not the current password"))
+		return Refuse(Forbidden, phrase.New("old-password-wrong", "oldPassword is not the current password", "当前密码不正确。"))
 	}
 	return refusal
 }

@@ -139,26 +139,29 @@ func clip(value string) string {
 func checkText(field, text string, limit int) error {
 	switch {
 	case len(text) > limit:
-		return invalid(field, text, phrase.New("longer-than", "it is longer than %{limit}d bytes", limit))
+		return invalid(field, text, phrase.New("longer-than", "it is longer than %{limit}d bytes", "最多 {limit} 字节。", limit))
 	case !utf8.ValidString(text) || strings.Map(printable, text) != text:
-		return invalid(field, text, phrase.New("not-printable", "it has control characters, or is not UTF-8"))
+		return invalid(field, text, phrase.New("not-printable", "it has control characters, or is not UTF-8", "包含控制字符，或不是 UTF-8 编码。"))
 	}
 	return nil
 }
 
 // invalid returns the error for a bad value of a parameter.
 func invalid(field, value string, why phrase.Phrase) *Error {
-	return RefuseField(Invalid, field, phrase.New("value-invalid", "%{field}s %{name}q is not valid: %{cause}s", field, clip(value), why))
+	return RefuseField(Invalid, field, phrase.New("value-invalid", "%{field}s %{name}q is not valid: %{cause}s",
+		"{field}“{name}”无效：{cause}", field, clip(value), why))
 }
 
 func notFound(field, value string) *Error {
-	return RefuseField(NotFound, field, phrase.New("account-not-found", "%{field}s %{name}q does not exist", field, clip(value)))
+	return RefuseField(NotFound, field, phrase.New("account-not-found", "%{field}s %{name}q does not exist",
+		"{field}“{name}”不存在。", field, clip(value)))
 }
 
 func roleNotFound(role string) *Error {
-	return RefuseField(NotFound, "role", phrase.New("role-not-found", "role %{role}q does not exist", clip(role)))
+	return RefuseField(NotFound, "role", phrase.New("role-not-found", "role %{role}q does not exist",
+		"角色 {role} 不存在，请先将其添加给用户。", clip(role)))
 }
 
 func exists(field, value string) *Error {
-	return RefuseField(Exists, field, phrase.New("account-exists", "%{field}s %{name}q exists already", field, clip(value)))
+	return RefuseField(Exists, field, phrase.New("account-exists", "%{field}s %{name}q exists already", "{field}“{name}”已存在。", field, clip(value)))
 }

@@ -187,7 +187,8 @@ func (g *Guard) identify(c Credentials) (Identity, error) {
 		return Identity{}, refuse(NoCredentials, "no user is assigned to the client certificate %q: log in, or have an administrator assign a user", subject)
 	}
 	return Identity{}, Refuse(NoCredentials, phrase.New("no-credentials", "the request has no credentials: "+
-		`log in, use an access key, or send a token as "Authorization: Bearer TOKEN"; if the client has a password, look for its refused login`))
+		`log in, use an access key, or send a token as "Authorization: Bearer TOKEN"; if the client has a password, look for its refused login`,
+		"请求没有携带凭据，请登录。"))
 }
 
 // rightsOf returns the current rights of an identity, or nil if its credential has been revoked or
@@ -218,9 +219,10 @@ func (g *Guard) forbid(id Identity, r Resource, action Action) *Error {
 		return refuse(Forbidden, "a Nacos token does not allow administration: log in to Rollcall")
 	}
 	if r.Kind == KindAdmin {
-		return Refuse(Forbidden, phrase.New("not-administrator", "user %{user}q is not an administrator", id.Name))
+		return Refuse(Forbidden, phrase.New("not-administrator", "user %{user}q is not an administrator", "{user} 不是管理员。", id.Name))
 	}
-	refusal := Refuse(Forbidden, phrase.New("no-permission", "user %{user}q has no permission %{action}q on %{resource}s", id.Name, action, r))
+	refusal := Refuse(Forbidden, phrase.New("no-permission", "user %{user}q has no permission %{action}q on %{resource}s",
+		"{user} 没有 {resource} 的 {action} 权限。", id.Name, action, r))
 	refusal.namespace = fmt.Sprintf("%.*s", maxText, r.Namespace) // a bounded copy of a request's text
 	return refusal
 }
@@ -228,7 +230,7 @@ func (g *Guard) forbid(id Identity, r Resource, action Action) *Error {
 // identifyToken verifies a session token. It caches the result of the signature check.
 func (g *Guard) identifyToken(token string) (Identity, error) {
 	if len(token) > maxToken {
-		return Identity{}, Refuse(BadToken, phrase.New("token-invalid", "the token is longer than %d bytes", maxToken))
+		return Identity{}, Refuse(BadToken, phrase.New("token-invalid", "the token is longer than %d bytes", "令牌无效，请重新登录。", maxToken))
 	}
 	s, known := g.tokens.get(token)
 	if !known {
@@ -242,11 +244,11 @@ func (g *Guard) identifyToken(token string) (Identity, error) {
 		return Identity{}, errUnknownKey()
 	}
 	if !g.now().Before(s.expires) {
-		return Identity{}, Refuse(TokenExpired, phrase.New("token-expired", "the token has expired: log in again"))
+		return Identity{}, Refuse(TokenExpired, phrase.New("token-expired", "the token has expired: log in again", "令牌已过期，请重新登录。"))
 	}
 	user, ok := g.dir.user(s.user)
 	if !ok || user.Generation != s.generation {
-		return Identity{}, Refuse(BadToken, phrase.New("token-revoked", "the token was revoked: log in again"))
+		return Identity{}, Refuse(BadToken, phrase.New("token-revoked", "the token was revoked: log in again", "令牌已被吊销，请重新登录。"))
 	}
 	g.sessionEnds.extend(user, s.expires)
 	id := Identity{Name: s.user, method: bySession, generation: s.generation}
@@ -268,10 +270,12 @@ func (g *Guard) identifyMachine(token string) (Identity, error) {
 		m = g.dir.machineToken(sum[:])
 	}
 	if m == nil {
-		return Identity{}, Refuse(BadToken, phrase.New("token-invalid", "the token is not valid: it was removed, or never existed"))
+		return Identity{}, Refuse(BadToken, phrase.New("token-invalid", "the token is not valid: it was removed, or never existed",
+			"令牌无效，请重新登录。"))
 	}
 	if m.expired(g.now()) {
-		return Identity{}, Refuse(TokenExpired, phrase.New("token-expired", "the token %q expired on %s", m.Name, time.UnixMilli(m.Expires).UTC().Format(time.DateOnly)))
+		return Identity{}, Refuse(TokenExpired, phrase.New("token-expired", "the token %q expired on %s",
+			"令牌已过期，请重新登录。", m.Name, time.UnixMilli(m.Expires).UTC().Format(time.DateOnly)))
 	}
 	return Identity{Name: m.identity, method: byToken, machine: m}, nil
 }

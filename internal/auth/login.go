@@ -90,7 +90,7 @@ func (g *Guard) checkPassword(c Credentials, login bool) (User, error) {
 }
 
 func errBadCredentials() *Error {
-	return Refuse(BadCredentials, phrase.New("bad-credentials", "unknown user or wrong password"))
+	return Refuse(BadCredentials, phrase.New("bad-credentials", "unknown user or wrong password", "用户不存在或密码错误"))
 }
 
 // becomeFamiliar records that the password of an attempt has worked from its address.
@@ -112,7 +112,8 @@ func (g *Guard) fingerprint(user User, text string) string {
 }
 
 func throttled(wait time.Duration) *Error {
-	refusal := Refuse(Throttled, phrase.New("login-throttled", "too many failed logins from this address: try again in %{seconds}d s", int(wait.Seconds())+1))
+	refusal := Refuse(Throttled, phrase.New("login-throttled", "too many failed logins from this address: try again in %{seconds}d s",
+		"登录失败次数过多，请 {seconds} 秒后再试。", int(wait.Seconds())+1))
 	refusal.RetryAfter = wait
 	return refusal
 }

@@ -29,11 +29,12 @@ func UserName(text string) (string, error) { return checkName("username", text) 
 // checkName is [UserName] for any parameter with such a name.
 func checkName(field, text string) (string, error) {
 	if len(text) > maxUserName {
-		return "", invalid(field, text[:32]+"…", phrase.New("longer-than", "it is longer than %{limit}d bytes", maxUserName))
+		return "", invalid(field, text[:32]+"…", phrase.New("longer-than", "it is longer than %{limit}d bytes", "最多 {limit} 字节。", maxUserName))
 	}
 	name, err := precis.UsernameCasePreserved.String(text)
 	if err != nil || name == "" || strings.HasPrefix(name, machineIdentity) {
-		return "", invalid(field, text, phrase.New("name-characters", "use letters, digits and punctuation, without spaces"))
+		return "", invalid(field, text, phrase.New("name-characters", "use letters, digits and punctuation, without spaces",
+			"只能使用字母、数字和标点，不能包含空格。"))
 	}
 	return name, nil
 }
@@ -56,9 +57,10 @@ func HashPassword(password string) (string, error) {
 	password = trimPassword(password)
 	switch {
 	case password == "":
-		return "", RefuseField(Invalid, "password", phrase.New("password-empty", "the password is empty"))
+		return "", RefuseField(Invalid, "password", phrase.New("password-empty", "the password is empty", "密码不能为空。"))
 	case len(password) > maxPassword:
-		return "", RefuseField(Invalid, "password", phrase.New("password-too-long", "the password has %d bytes, and the limit is %{limit}d", len(password), maxPassword))
+		return "", RefuseField(Invalid, "password", phrase.New("password-too-long", "the password has %d bytes, and the limit is %{limit}d",
+			"密码最多 {limit} 字节。", len(password), maxPassword))
 	}
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), hashCost)
 	if err != nil {
@@ -72,7 +74,8 @@ func CheckPasswordLength(password string, minimum int) error {
 	if utf8.RuneCountInString(trimPassword(password)) >= minimum {
 		return nil
 	}
-	why := phrase.New("password-too-short", "the password needs at least %{limit}d characters (login.min-password-length)", minimum)
+	why := phrase.New("password-too-short", "the password needs at least %{limit}d characters (login.min-password-length)",
+		"密码至少需要 {limit} 个字符。", minimum)
 	return RefuseField(Invalid, "password", why)
 }
 

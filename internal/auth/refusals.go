@@ -46,7 +46,7 @@ func (a *Authorizer) Record(cause command.Cause, refusal *Error) {
 // recorded returns the text for the audit trail. It leaves out the time to wait, so that repeats are equal.
 func (e *Error) recorded() phrase.Phrase {
 	if e.Reason == Throttled {
-		return phrase.New("logins-limited", "too many login attempts")
+		return phrase.New("logins-limited", "too many login attempts", "登录尝试过多")
 	}
 	return e.Phrase()
 }

@@ -26,7 +26,7 @@ func ParseAction(text string) (Action, error) {
 	case "rw", "wr":
 		return Read | Write, nil
 	}
-	return 0, invalid("action", text, phrase.New("action-invalid", `it must be "r", "w" or "rw"`))
+	return 0, invalid("action", text, phrase.New("action-invalid", `it must be "r", "w" or "rw"`, "应为 r、w 或 rw。"))
 }
 
 // String returns the wire form.
@@ -138,7 +138,8 @@ const maxPattern = 1024
 // contain colons; ":naming/" or ":config/" separates them.
 func parsePattern(text string) (pattern, error) {
 	if len(text) > maxPattern {
-		return pattern{}, invalid("resource", text[:32]+"…", phrase.New("longer-than", "it is longer than %{limit}d bytes", maxPattern))
+		return pattern{}, invalid("resource", text[:32]+"…", phrase.New("longer-than", "it is longer than %{limit}d bytes",
+			"最多 {limit} 字节。", maxPattern))
 	}
 	if text == all {
 		return pattern{all, all, all, bothKinds}, nil
@@ -148,7 +149,8 @@ func parsePattern(text string) (pattern, error) {
 	}
 	namespace, rest, found := strings.Cut(text, ":")
 	if !found {
-		return pattern{}, invalid("resource", text, phrase.New("resource-invalid", "it must look like NAMESPACE:GROUP:naming/SERVICE or NAMESPACE:GROUP:config/NAME, with * for all"))
+		return pattern{}, invalid("resource", text, phrase.New("resource-invalid", "it must look like NAMESPACE:GROUP:naming/SERVICE or NAMESPACE:GROUP:config/NAME, with * for all",
+			"应写成“命名空间:分组:naming/服务”或“命名空间:分组:config/名称”的形式，* 表示全部。"))
 	}
 	if namespace == "" {
 		namespace = publicNamespace
@@ -168,7 +170,8 @@ func parsePattern(text string) (pattern, error) {
 	if group, service, ok := strings.Cut(rest, ":"+drainPrefix); ok && group != "" && service != "" {
 		return pattern{namespace, group, service, 1 << KindDrain}, nil
 	}
-	return pattern{}, invalid("resource", text, phrase.New("resource-invalid", "it must look like NAMESPACE:GROUP:naming/SERVICE or NAMESPACE:GROUP:config/NAME, with * for all"))
+	return pattern{}, invalid("resource", text, phrase.New("resource-invalid", "it must look like NAMESPACE:GROUP:naming/SERVICE or NAMESPACE:GROUP:config/NAME, with * for all",
+		"应写成“命名空间:分组:naming/服务”或“命名空间:分组:config/名称”的形式，* 表示全部。"))
 }
 
 // covers reports whether the pattern includes all of r. Only a "*" of the pattern matches a "*" or

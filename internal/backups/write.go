@@ -74,7 +74,8 @@ func modifiedAt(ctx context.Context, store location.Reader, name string) (time.T
 	}
 	i := slices.IndexFunc(files, func(f location.File) bool { return f.Name == name })
 	if i < 0 {
-		return time.Time{}, phrase.Errorf("backup-missing", "%{location}s does not have the leader's newest backup", store)
+		return time.Time{}, phrase.Errorf("backup-missing", "%{location}s does not have the leader's newest backup",
+			"{location} 中没有 Leader 最新的备份。", store)
 	}
 	return files[i].Modified, nil
 }

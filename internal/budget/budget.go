@@ -167,12 +167,14 @@ func (b *Budget) refuse(kind Kind, size int64) error {
 	b.noteShortage(kind)
 	if size > b.room {
 		return unavailable(phrase.New("memory-short", "the request needs about %{needed}s of memory, and the server has %{left}s left; split the request, or give the server more memory",
+			"该请求约需 {needed} 内存，服务端只剩 {left}。请拆分请求，或为服务端增加内存。",
 			mebibytes(size), mebibytes(b.room)))
 	}
 	if kinds[kind].setting == "" {
-		return unavailable(phrase.New("busy", "the server is %s; try again", kinds[kind].overload))
+		return unavailable(phrase.New("busy", "the server is %s; try again", "服务端繁忙或正在停止，请稍后重试。", kinds[kind].overload))
 	}
-	return unavailable(phrase.New("busy", "the server is %s (%s); try again", kinds[kind].overload, kinds[kind].setting))
+	return unavailable(phrase.New("busy", "the server is %s (%s); try again",
+		"服务端繁忙或正在停止，请稍后重试。", kinds[kind].overload, kinds[kind].setting))
 }
 
 func unavailable(why phrase.Phrase) *command.Error {

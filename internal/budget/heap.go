@@ -36,7 +36,8 @@ func (b *Budget) CheckGrowth() error {
 }
 
 // ErrExhausted is the error of [Budget.CheckBuffers].
-var ErrExhausted = phrase.Errorf("busy", "the server is short of memory, because too many clients are sending requests or not reading responses; try again")
+var ErrExhausted = phrase.Errorf("busy", "the server is short of memory, because too many clients are sending requests or not reading responses; try again",
+	"服务端繁忙或正在停止，请稍后重试。")
 
 // CheckBuffers returns [ErrExhausted] if a transport must not give a connection more than its first,
 // small buffer. The smallest buffers are not counted as [Buffers], but tens of thousands of slow
@@ -101,6 +102,7 @@ func (b *Budget) measured(limit, live int64) {
 		b.room = max(limit/100*usableShare-b.stored, limit/20)
 		if b.stored > limit/100*storedShare {
 			full = unavailable(phrase.New("memory-full", "the server refuses new data, because stored data uses %{used}s of the %{limit}s memory limit. Remove data, or give the server more memory",
+				"数据已占用 {used}（内存上限 {limit}），服务端不再存储新数据。请删除数据，或增加内存。",
 				mebibytes(b.stored), mebibytes(limit)))
 		}
 	}

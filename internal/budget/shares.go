@@ -108,7 +108,8 @@ func (b *Budget) end(t *Transfer) {
 // change replaces the memory of t, or refuses.
 func (b *Budget) change(t *Transfer, own int64, parts []part) error {
 	if t.ended {
-		return unavailable(phrase.New("busy", "the server is short of memory, and cancelled this transfer because the client was too slow"))
+		return unavailable(phrase.New("busy", "the server is short of memory, and cancelled this transfer because the client was too slow",
+			"服务端繁忙或正在停止，请稍后重试。"))
 	}
 	exceeded, ok := b.try(t, own, parts, fullShare)
 	if ok {
@@ -117,9 +118,11 @@ func (b *Budget) change(t *Transfer, own int64, parts []part) error {
 	err := b.refuse(t.kind, (&Transfer{own: own, parts: parts}).size())
 	switch exceeded {
 	case oneAddress:
-		return unavailable(phrase.New("busy", "%v. The client %s has reached its memory quota", err, t.client.Address))
+		return unavailable(phrase.New("busy", "%v. The client %s has reached its memory quota",
+			"服务端繁忙或正在停止，请稍后重试。", err, t.client.Address))
 	case allStrangers, oneStranger:
-		return unavailable(phrase.New("busy", "%v. Requests get only a small memory quota until they are authenticated. Send the credentials in a header or in the query, not in the body", err))
+		return unavailable(phrase.New("busy", "%v. Requests get only a small memory quota until they are authenticated. Send the credentials in a header or in the query, not in the body",
+			"服务端繁忙或正在停止，请稍后重试。", err))
 	default:
 		return err
 	}

@@ -147,7 +147,8 @@ func (t *LeaderTasks) closeAllButReconnected(ctx context.Context, members []Memb
 // overdueConnections returns the commands that close the connections which a silent member has detached, and whose wait is
 // over. The loss of their member does not start that wait again. This member cannot judge the time before its own start.
 func (t *LeaderTasks) overdueConnections(run registry.MemberRun, now command.Instant) (commands []registry.Command) {
-	cause := command.Cause{Kind: command.CauseDisconnect, API: "grpc"}.Because(phrase.New("client-not-back", "the client did not reconnect in time"))
+	cause := command.Cause{Kind: command.CauseDisconnect, API: "grpc"}.Because(phrase.New("client-not-back", "the client did not reconnect in time",
+		"客户端未按时重连"))
 	for _, id := range t.store.ClientsOf(run) {
 		d := t.store.Deadline(id)
 		if d != nil && t.Waits.Waited(later(d.Since, t.started)) >= d.Wait && len(t.store.ClientInstances(id)) > 0 {

@@ -39,7 +39,7 @@ func CheckKey(key catalog.Key) error {
 
 func checkName(param, name string, limit int) error {
 	if isBlank(name) {
-		return command.Refusal(command.ValueMissing, param, name, phrase.New("value-missing", "%{field}s is missing", param))
+		return command.Refusal(command.ValueMissing, param, name, phrase.New("value-missing", "%{field}s is missing", "请填写{field}。", param))
 	}
 	if err := checkLength(param, name, limit); err != nil {
 		return err
@@ -47,7 +47,8 @@ func checkName(param, name string, limit int) error {
 	for _, r := range name {
 		if !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-.:", r) {
 			return command.Refusal(command.InvalidConfigName, param, name,
-				phrase.New("config-name-invalid", "%{field}s %{name}q contains %{character}q; use letters, digits and _ - . :", param, name, r))
+				phrase.New("config-name-invalid", "%{field}s %{name}q contains %{character}q; use letters, digits and _ - . :",
+					"{field}“{name}”包含“{character}”，只能使用字母、数字和 _ - . :", param, name, r))
 		}
 	}
 	return nil
@@ -58,7 +59,8 @@ func checkLength(param, value string, limit int) error {
 	if len(value) > limit {
 		if n := utf8.RuneCountInString(value); n > limit {
 			return command.Refusal(command.ValueTooLong, param, strconv.Itoa(limit),
-				phrase.New("value-too-long", "%{field}s has %{n}d characters, and the limit is %{limit}d", param, n, limit))
+				phrase.New("value-too-long", "%{field}s has %{n}d characters, and the limit is %{limit}d",
+					"{field}有 {n} 个字符，最多 {limit} 个。", param, n, limit))
 		}
 	}
 	return nil
@@ -172,7 +174,8 @@ func (s *Store) checkValues(c *catalog.Change) error {
 func (s *Store) checkContent(content string) error {
 	if int64(len(content)) > s.cfg.MaxContent {
 		return command.Refusal(command.ContentTooLarge, "content", strconv.FormatInt(s.cfg.MaxContent, 10),
-			phrase.New("content-too-large", "the content has %{n}d bytes, and the limit is %{limit}d (configs.max-content)", len(content), s.cfg.MaxContent))
+			phrase.New("content-too-large", "the content has %{n}d bytes, and the limit is %{limit}d (configs.max-content)",
+				"配置内容有 {n} 字节，最多 {limit} 字节（configs.max-content）。", len(content), s.cfg.MaxContent))
 	}
 	return CheckText(content)
 }
@@ -182,11 +185,13 @@ func CheckText(content string) error {
 	switch {
 	case isBlank(content):
 		return command.Refusal(command.ValueMissing, "content", "",
-			phrase.New("content-blank", "the content is blank, and most SDKs treat blank content as a missing configuration. Add a comment, or delete the configuration"))
+			phrase.New("content-blank", "the content is blank, and most SDKs treat blank content as a missing configuration. Add a comment, or delete the configuration",
+				"配置内容不能为空白。请添加注释，或删除该配置。"))
 	case utf8.ValidString(content):
 		return nil
 	case strings.HasPrefix(content, "\xff\xfe") || strings.HasPrefix(content, "\xfe\xff"):
-		return command.Refusal(command.InvalidArgument, "content", "", phrase.New("content-utf16", "the content is UTF-16; save it as UTF-8"))
+		return command.Refusal(command.InvalidArgument, "content", "", phrase.New("content-utf16", "the content is UTF-16; save it as UTF-8",
+			"配置内容是 UTF-16 编码，请另存为 UTF-8。"))
 	}
 	line := 1
 	for l := range strings.Lines(content) {
@@ -196,7 +201,8 @@ func CheckText(content string) error {
 		line++
 	}
 	return command.Refusal(command.InvalidArgument, "content", "",
-		phrase.New("content-not-utf8", "line %{line}d of the content is not valid UTF-8; convert the content to UTF-8 (it may be GBK)", line))
+		phrase.New("content-not-utf8", "line %{line}d of the content is not valid UTF-8; convert the content to UTF-8 (it may be GBK)",
+			"配置内容的第 {line} 行不是 UTF-8 编码，请从 GBK 等编码转换。", line))
 }
 
 // checkTags returns ValueTooLong for "config_tags" if there are too many, and for "tag" if one is
@@ -207,7 +213,7 @@ func checkTags(tags *string) error {
 	}
 	if n := strings.Count(strings.TrimRight(*tags, ","), ",") + 1; n > maxTags {
 		return command.Refusal(command.ValueTooLong, "config_tags", strconv.Itoa(maxTags),
-			phrase.New("too-many-tags", "there are %{n}d tags, and the limit is %{limit}d", n, maxTags))
+			phrase.New("too-many-tags", "there are %{n}d tags, and the limit is %{limit}d", "有 {n} 个标签，最多 {limit} 个。", n, maxTags))
 	}
 	for tag := range strings.SplitSeq(*tags, ",") {
 		if err := checkTexts(text{"tag", &tag, maxTagsEntry}); err != nil {
@@ -235,17 +241,21 @@ func checkRule(r *catalog.Rule) error {
 		return CheckTag(r.Tag)
 	case catalog.Rule{Label: r.Label}:
 		if name, value, _ := strings.Cut(r.Label, "="); name == "" || value == "" {
-			return invalid("label", r.Label, phrase.New("gray-label-invalid", "the label %{label}.64q is not of the form key=value", r.Label))
+			return invalid("label", r.Label, phrase.New("gray-label-invalid", "the label %{label}.64q is not of the form key=value",
+				"标签“{label}”不是 key=value 的形式。", r.Label))
 		}
 		return checkTexts(text{"label", &r.Label, maxLabel})
 	case catalog.Rule{Percent: r.Percent, Cutoff: r.Cutoff}:
 		if r.Cutoff < 0 || r.Cutoff > catalog.MaxCutoff {
-			return invalid("cutoff", strconv.Itoa(r.Cutoff), phrase.New("gray-cutoff-invalid", "the optional field cutoff, which fine-tunes the percentage of a gray release, is %{n}d; give a number from 1 to %{most}d, or omit the field", r.Cutoff, catalog.MaxCutoff))
+			return invalid("cutoff", strconv.Itoa(r.Cutoff), phrase.New("gray-cutoff-invalid", "the optional field cutoff, which fine-tunes the percentage of a gray release, is %{n}d; give a number from 1 to %{most}d, or omit the field",
+				"分界值应为 1 到 {most}，而不是 {n}。", r.Cutoff, catalog.MaxCutoff))
 		}
 		if r.Percent < 1 || r.Percent > 100 {
-			return invalid("percent", strconv.Itoa(r.Percent), phrase.New("gray-percent-invalid", "the percentage is %{n}d; give a number from 1 to 100", r.Percent))
+			return invalid("percent", strconv.Itoa(r.Percent), phrase.New("gray-percent-invalid", "the percentage is %{n}d; give a number from 1 to 100",
+				"百分比应为 1 到 100，而不是 {n}。", r.Percent))
 		}
 		return nil
 	}
-	return invalid("gray", "", phrase.New("gray-rule-missing", "a gray release needs exactly one of these rules: addresses, a tag, a label or a percentage"))
+	return invalid("gray", "", phrase.New("gray-rule-missing", "a gray release needs exactly one of these rules: addresses, a tag, a label or a percentage",
+		"请填写灰度规则，百分比至少为 1。"))
 }

@@ -67,9 +67,11 @@ func (s *Store) checkDataKey(c *catalog.Change) error {
 		return nil
 	}
 	return command.Refusal(command.InvalidArgument, "encryptedDataKey", "", phrase.New("data-key-outdated",
-		"the content does not look encrypted, but has the encryptedDataKey of version %{version}d. Publish with an SDK that has the encryption plugin. To store clear text instead, leave out encryptedDataKey", first.Number))
+		"the content does not look encrypted, but has the encryptedDataKey of version %{version}d. Publish with an SDK that has the encryption plugin. To store clear text instead, leave out encryptedDataKey",
+		"内容看起来没有加密，却带有版本 {version} 的 encryptedDataKey；请用装有加密插件的 SDK 发布，或去掉 encryptedDataKey 以存储明文", first.Number))
 }
 
 // errClearText is the warning of a version that has a data key and readable settings. Such a version is stored
 // under every policy, because a plugin may encrypt only the values.
-var errClearText = phrase.Errorf("data-key-clear-text", "the content has an encryptedDataKey, but looks like clear text; clients will try to decrypt it")
+var errClearText = phrase.Errorf("data-key-clear-text", "the content has an encryptedDataKey, but looks like clear text; clients will try to decrypt it",
+	"内容带有 encryptedDataKey，但看起来是明文；客户端会尝试解密它")

@@ -111,5 +111,6 @@ func (s *State) awaits(key catalog.Key) bool {
 // errNoCopy replaces "not found" for a key that the site awaits.
 func errNoCopy() error {
 	return command.Refusal(command.Unavailable, "", "",
-		phrase.New("site-has-no-copy", "this site has no copy of its primary site yet, so it cannot tell whether the configuration exists; see `rollcall sites`"))
+		phrase.New("site-has-no-copy", "this site has no copy of its primary site yet, so it cannot tell whether the configuration exists; see `rollcall sites`",
+			"本站点还没有主站点的数据副本，请运行 `rollcall sites` 查看原因。"))
 }

@@ -24,5 +24,6 @@ func (s *Store) CheckNamespaceDeletion(ctx context.Context, namespace string) er
 		return nil
 	}
 	return command.Refusal(command.NamespaceNotEmpty, "namespace", namespace,
-		phrase.New("namespace-has-configs", "the namespace %{namespace}s has configurations (%{n}d), such as %s; delete them first", namespace, len(found.Configs), found.Configs[0].Key.DataID))
+		phrase.New("namespace-has-configs", "the namespace %{namespace}s has configurations (%{n}d), such as %s; delete them first",
+			"命名空间 {namespace} 还有 {n} 个配置，请先删除。", namespace, len(found.Configs), found.Configs[0].Key.DataID))
 }

@@ -208,7 +208,8 @@ func (s *Store) SnapshotMemory() int64 {
 func CheckChangeCount(count int) error {
 	if count > MaxChanges {
 		return command.Refusal(command.LimitExceeded, "", "",
-			phrase.New("too-many-changes", "there are %{n}d changes, and the limit for one request is %{limit}d; split them", count, MaxChanges))
+			phrase.New("too-many-changes", "there are %{n}d changes, and the limit for one request is %{limit}d; split them",
+				"本次操作有 {n} 项变更，最多 {limit} 项，请拆分。", count, MaxChanges))
 	}
 	return nil
 }

@@ -57,7 +57,8 @@ func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
 	m := newMatcher(&q)
 	if m.content.compiled.LongestSearch() > MaxSearchText {
 		return Found{}, command.Refusal(command.InvalidArgument, "content", "",
-			phrase.New("search-too-long", "the text to search for has more than %{limit}d bytes; search for a part of it", MaxSearchText))
+			phrase.New("search-too-long", "the text to search for has more than %{limit}d bytes; search for a part of it",
+				"搜索的文本最多 {limit} 字节，请只输入其中一部分。", MaxSearchText))
 	}
 	if len(m.tagPatterns) > maxTagPatterns {
 		return Found{}, command.Refuse(command.InvalidArgument, "tags", "", "more than %d tags have a wildcard; search for fewer", maxTagPatterns)

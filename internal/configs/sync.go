@@ -152,7 +152,8 @@ func (s *Store) syncUntilCurrent(ctx context.Context) {
 // errAskOthers is the error for a poll on a member that is behind while another one may be current.
 func errAskOthers() error {
 	return command.Refusal(command.Unavailable, "", "",
-		phrase.New("member-outdated", "this member is behind, so its configurations may be outdated; ask another member or try again"))
+		phrase.New("member-outdated", "this member is behind, so its configurations may be outdated; ask another member or try again",
+			"该节点落后于集群，配置可能不是最新的。请访问其他节点或重试。"))
 }
 
 // errBehind replaces "not found" while the member is not known to be current.
@@ -178,5 +179,6 @@ func (s *Store) refuseBehind(consequence string) error {
 	if s.opts.Cluster != nil {
 		why = s.opts.Cluster.WhyBehind()
 	}
-	return command.Refusal(command.Unavailable, "", "", phrase.New("member-behind", "%{cause}s, so %s; try again or ask another member", why, consequence))
+	return command.Refusal(command.Unavailable, "", "", phrase.New("member-behind", "%{cause}s, so %s; try again or ask another member",
+		"该节点无法确认自己拥有最新的配置，请重试或访问其他节点。服务端原始信息：{cause}", why, consequence))
 }

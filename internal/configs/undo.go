@@ -61,7 +61,8 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 		return undo, command.Refuse(command.InvalidArgument, "namespace", "", "namespace: a rollback to a time needs exactly one namespace")
 	case r.Since.After(now):
 		return undo, command.Refusal(command.InvalidArgument, "to", since,
-			phrase.New("time-in-future", "to: %{time}s is in the future. A time without a zone is read as UTC, so add your offset, such as +08:00", since))
+			phrase.New("time-in-future", "to: %{time}s is in the future. A time without a zone is read as UTC, so add your offset, such as +08:00",
+				"{time} 是将来的时间。", since))
 	case r.Since.UTC().Year() < earliestYear:
 		return undo, command.Refuse(command.InvalidArgument, "to", since, "to: %s is too long ago; write a time such as 2006-01-02T15:04:05Z or an age such as 1h, not a version", since)
 	}

@@ -42,7 +42,8 @@ var ErrDoubtful = errors.New("the content has a likely mistake")
 
 // ErrUnchecked is the result of a syntax check of content that is too large for it. Such content is
 // stored under every policy, with this text as its warning.
-var ErrUnchecked = phrase.Errorf("syntax-unchecked", "the syntax was not checked, because the content has too many lines or values")
+var ErrUnchecked = phrase.Errorf("syntax-unchecked", "the syntax was not checked, because the content has too many lines or values",
+	"内容的行数或值太多，没有检查语法")
 
 // Request is a set of changes that take effect together or not at all.
 type Request struct {
@@ -159,7 +160,8 @@ func (s *Store) prepare(ctx context.Context, r *Request) error {
 		}
 		if refusal, ok := errors.AsType[*command.Error](err); ok {
 			if len(r.Changes) > 1 {
-				refusal = command.Refusal(refusal.Code, refusal.Param, refusal.Value, phrase.New("in-config", "%{name}.600s: %{cause}v", c.Key, refusal))
+				refusal = command.Refusal(refusal.Code, refusal.Param, refusal.Value, phrase.New("in-config", "%{name}.600s: %{cause}v",
+					"{name}：{cause}", c.Key, refusal))
 			}
 			return &InvalidChange{Key: c.Key.Canonical(), Refusal: refusal, Syntax: cause}
 		}

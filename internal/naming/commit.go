@@ -121,6 +121,6 @@ func (e *LastInstancesError) Phrase() phrase.Phrase {
 		names = append(names, "…")
 	}
 	return phrase.New("last-instances", "nothing was changed, because these services (%{count}d) would lose their last available instance: %s. "+
-		"To continue anyway, confirm the action (confirm=true)",
+		"To continue anyway, confirm the action (confirm=true)", "未做任何修改：此操作会使 {count} 个服务失去最后一个可用实例，请先确认。",
 		len(e.Services), strings.Join(names, ", "))
 }

@@ -131,7 +131,8 @@ func (c *Core) DeleteNamespace(ctx context.Context, cause command.Cause, id stri
 	})
 	if len(inUse) > 0 {
 		return command.Refusal(command.NamespaceNotEmpty, "namespaceId", id,
-			phrase.New("namespace-has-services", "namespace %{namespace}s is not empty: delete its services first (%{n}d, such as %s)", id, len(inUse), inUse[0].Grouped()))
+			phrase.New("namespace-has-services", "namespace %{namespace}s is not empty: delete its services first (%{n}d, such as %s)",
+				"命名空间 {namespace} 还有 {n} 个服务，请先删除。", id, len(inUse), inUse[0].Grouped()))
 	}
 	return c.propose(ctx, &registry.DeleteNamespace{Meta: c.meta(cause), ID: id})
 }

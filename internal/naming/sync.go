@@ -92,13 +92,15 @@ func (c *Core) trySync(ctx context.Context) error {
 	}
 	if !c.replica.HasLeader() {
 		return command.Refusal(command.Unavailable, "", "",
-			phrase.New("no-leader", "this member has no leader, so it cannot know whether its data is current; try another member"))
+			phrase.New("no-leader", "this member has no leader, so it cannot know whether its data is current; try another member",
+				"集群当前没有 Leader，请稍后重试。"))
 	}
 	ctx, cancel := context.WithTimeout(ctx, CommitTimeout)
 	defer cancel()
 	if c.syncLog(ctx) != nil {
 		return command.Refusal(command.Unavailable, "", "",
-			phrase.New("busy", "this member has not caught up with the cluster in time; try again, or try another member"))
+			phrase.New("busy", "this member has not caught up with the cluster in time; try again, or try another member",
+				"服务端繁忙或正在停止，请稍后重试。"))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
@@ -142,7 +143,7 @@ func headline(topics []topic, l language) string {
 		}
 	}
 	var parts []string
-	add := func(typ, one, several, zh string) {
+	add := func(typ, one, several string, zh phrase.Chinese) {
 		switch n := count[typ]; {
 		case n == 1:
 			parts = append(parts, l.format(one, zh, n))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
@@ -97,7 +98,7 @@ func (l language) of(t problem.Text) string {
 	return shorten(t.EN, maxText)
 }
 
-func (l language) format(en, zh string, args ...any) string {
+func (l language) format(en string, zh phrase.Chinese, args ...any) string {
 	return l.of(problem.Textf(en, zh, args...))
 }
 

@@ -1,23 +1,28 @@
 // Package phrase gives an English text a code and named values, so that programs need not read
 // the text and the console can translate it.
 //
-// A call of [New] or [Errorf] states the code, the format and the values once. The code and the
-// format must be literals: a test of the console finds them in the source, and checks that each
-// code has a Chinese text with the same values. Codes are stored and are part of the operator API,
-// so a released code keeps its meaning and its values.
+// A call of [New] or [Errorf] states the code, the English format, the Chinese text and the values.
+// The first three must be literals: TestCodes finds them in the source, and checks that both languages
+// have the same values. Codes are stored and are part of the operator API, so a released code keeps its
+// meaning and its values.
 //
 // The package is pure, and safe for concurrent use.
 //
 // # Design
 //
-// The English text stays beside the rule that it explains, and is shown if a code is unknown. Neither go vet
-// nor the test checks the types of the arguments. Errors of libraries get their code where the library is
-// called. Fixed texts of Nacos and of released servers are matched where they are received.
+// Both texts stay beside the rule that they explain. A [Phrase] does not carry the Chinese text: stored history
+// and older members have only codes, so the console needs a table by code anyway. `make generate` writes that
+// table from the calls. The console shows the English text if a code is unknown.
+//
+// Neither go vet nor the test checks the types of the arguments. Errors of libraries get their code where the
+// library is called. Fixed texts of Nacos and of released servers are matched where they are received.
 //
 // The JSON field is errorCode, because released commands read "code" as a number of Nacos. Members ignore
 // codes when they compare their data. A code adds 50 to 150 bytes to a history entry, so lost heartbeats have
 // none.
 package phrase
+
+//go:generate go test -run ^TestCodes$ . -update
 
 import (
 	"encoding/json"
@@ -37,6 +42,10 @@ type Phrase struct {
 // be compared and stored like the text.
 type Code string
 
+// Chinese is the Chinese text that follows the English one in a call. A variable of another type is not
+// assignable to it, so a call that leaves the text out does not compile.
+type Chinese string
+
 // fields is the content of a [Code].
 type fields struct {
 	Code   string            `json:"code"`
@@ -53,13 +62,17 @@ const maxValue = 600
 // New formats a text like [fmt.Sprintf]. A verb with a name, such as %{limit}d or %{name}.64q,
 // also makes its argument a value of the code. The argument with the name cause is nested if it
 // is an error that has a code. Argument indexes and * are not supported.
-func New(code, format string, args ...any) Phrase {
+//
+// The Chinese text names each value in braces:
+//
+//	phrase.New("role-given", "gave %{user}s the role %{role}s", "授予 {user} 角色 {role}", user, role)
+func New(code, format string, _ Chinese, args ...any) Phrase {
 	err := newError(code, format, args)
 	return Phrase{Text: err.Error(), Code: err.code}
 }
 
 // Errorf is like [New], but the error wraps the arguments of %w, as that of [fmt.Errorf] does.
-func Errorf(code, format string, args ...any) error { return newError(code, format, args) }
+func Errorf(code, format string, _ Chinese, args ...any) error { return newError(code, format, args) }
 
 // Plain returns a text without a code.
 func Plain(text string) Phrase { return Phrase{Text: text} }
@@ -84,13 +97,13 @@ func Of(err error) Phrase {
 	}
 	switch {
 	case errors.Is(err, syscall.ENOSPC):
-		return New("disk-full", "%{error}s", p.Text)
+		return New("disk-full", "%{error}s", "磁盘空间不足（{error}）。", p.Text)
 	case errors.Is(err, syscall.EACCES):
-		return New("file-permission", "%{error}s", p.Text)
+		return New("file-permission", "%{error}s", "没有文件权限（{error}）。", p.Text)
 	case errors.Is(err, syscall.EROFS):
-		return New("file-system-read-only", "%{error}s", p.Text)
+		return New("file-system-read-only", "%{error}s", "文件系统是只读的（{error}）。", p.Text)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return New("connection-refused", "%{error}s", p.Text)
+		return New("connection-refused", "%{error}s", "连接被拒绝（{error}）。", p.Text)
 	}
 	return p
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // Text is a text in English and in Chinese.
@@ -17,7 +19,7 @@ type Text struct {
 // Textf formats a text in both languages with the same arguments. Use indexes, as in %[2]s, where
 // the languages differ in their order. A [Text] and a [time.Duration] are inserted in the language
 // of the format.
-func Textf(en, zh string, args ...any) Text {
+func Textf(en string, zh phrase.Chinese, args ...any) Text {
 	const usualArgs = 8 // a constant capacity keeps the copies off the heap
 	enArgs := append(make([]any, 0, usualArgs), args...)
 	zhArgs := append(make([]any, 0, usualArgs), args...)
@@ -31,7 +33,7 @@ func Textf(en, zh string, args ...any) Text {
 		}
 	}
 	// A Chinese format has a space after a name in Latin letters, which a wide parenthesis makes needless.
-	return Text{EN: fmt.Sprintf(en, enArgs...), ZH: strings.ReplaceAll(fmt.Sprintf(zh, zhArgs...), "） ", "）")}
+	return Text{EN: fmt.Sprintf(en, enArgs...), ZH: strings.ReplaceAll(fmt.Sprintf(string(zh), zhArgs...), "） ", "）")}
 }
 
 // chineseDuration words a duration. From a second on, it is rounded to seconds.

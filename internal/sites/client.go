@@ -148,9 +148,11 @@ func statusError(base string, status int, body io.Reader) error {
 	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return &SilentError{fmt.Sprintf("%s is unavailable (status %d): %s", base, status, why)}
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return phrase.Errorf("site-token-refused", "%{url}s refuses the token: %s; site-token-file needs a token from `rollcall tokens add --allow 'r follow' sites`", base, why)
+		return phrase.Errorf("site-token-refused", "%{url}s refuses the token: %s; site-token-file needs a token from `rollcall tokens add --allow 'r follow' sites`",
+			"{url} 拒绝了令牌。site-token-file 需要由 `rollcall tokens add --allow 'r follow' sites` 创建的令牌。", base, why)
 	case http.StatusNotFound, http.StatusNotImplemented:
-		return phrase.Errorf("site-unsupported", "%{url}s does not support sites. Check the address. If that server runs an earlier release of Rollcall, upgrade it", base)
+		return phrase.Errorf("site-unsupported", "%{url}s does not support sites. Check the address. If that server runs an earlier release of Rollcall, upgrade it",
+			"{url} 不支持站点功能。请检查地址，或升级该服务端。", base)
 	}
 	return fmt.Errorf("%s answers with status %d: %s", base, status, why)
 }
@@ -190,7 +192,8 @@ func (b *watchedBody) explain(err error) error {
 		err = request.Err
 	}
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
-		return phrase.Errorf("site-untrusted", "%{url}s has a certificate that this site does not trust; set site-ca: %w", b.base, err)
+		return phrase.Errorf("site-untrusted", "%{url}s has a certificate that this site does not trust; set site-ca: %w",
+			"本站点不信任 {url} 的证书，请设置 site-ca。", b.base, err)
 	}
 	if errors.Is(err, http.ErrSchemeMismatch) {
 		return fmt.Errorf("%s does not use TLS: %w", b.base, err)

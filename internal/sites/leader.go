@@ -254,7 +254,8 @@ func (s *Site) asFollower(r *record) (record, *bundle) {
 func (s *Site) watchFormerPrimary(ctx context.Context, r *record) {
 	var now link
 	if other, err := s.findPrimary(ctx, r, ""); err == nil {
-		why := phrase.New("site-two-primaries", "site %{site}s at %{url}s is a primary too, so two sites accept changes independently", other.Site, other.url)
+		why := phrase.New("site-two-primaries", "site %{site}s at %{url}s is a primary too, so two sites accept changes independently",
+			"站点 {site}（{url}）也是主站点，两边都在接受变更。", other.Site, other.url)
 		now = link{
 			Site: other.Site, URL: other.url, State: opsv1.LinkWaiting, Contact: s.deps.Now(),
 			Detail: why.Text, DetailCode: why.Code,

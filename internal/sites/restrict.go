@@ -84,7 +84,8 @@ func (s *State) restrict() {
 			return nil
 		case isNew:
 			return command.Refusal(command.Unavailable, "", key.String(),
-				phrase.New("site-has-no-copy", "this site has no copy of its primary site %s yet, so it cannot create %s; see `rollcall sites`", primary, key))
+				phrase.New("site-has-no-copy", "this site has no copy of its primary site %s yet, so it cannot create %s; see `rollcall sites`",
+					"本站点还没有主站点的数据副本，请运行 `rollcall sites` 查看原因。", primary, key))
 		}
 		return catalog.ErrReadOnly(key, primary)
 	})
@@ -103,5 +104,6 @@ func (s *State) CheckNamespace(id string) error {
 		return nil
 	}
 	return command.Refusal(command.InvalidArgument, "namespaceId", id,
-		phrase.New("site-read-only", "namespace %s is read-only at this site; change it at the primary site %{site}s", id, primary))
+		phrase.New("site-read-only", "namespace %s is read-only at this site; change it at the primary site %{site}s",
+			"这些数据在本站点是只读的，请到主站点 {site} 修改。", id, primary))
 }

@@ -157,7 +157,8 @@ func (r *reader) list(ctx context.Context, data []byte) ([]entry, error) {
 	// leaves room for the metadata.
 	entries := bytes.Count(data, []byte("PK\x01\x02"))
 	if entries > r.limits.Entries+1 {
-		return nil, phrase.Errorf("archive-too-many-entries", "%w: it has %{n}d entries, and the limit is %{limit}d; split it", ErrTooLarge, entries, r.limits.Entries)
+		return nil, phrase.Errorf("archive-too-many-entries", "%w: it has %{n}d entries, and the limit is %{limit}d; split it",
+			"压缩包有 {n} 个文件，最多 {limit} 个，请拆分。", ErrTooLarge, entries, r.limits.Entries)
 	}
 	directory := nameCopies*int64(len(data)) + entryBytes*int64(entries)
 	if err := budget.Reserve(ctx, directory); err != nil {
@@ -165,7 +166,7 @@ func (r *reader) list(ctx context.Context, data []byte) ([]entry, error) {
 	}
 	z, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
-		return nil, phrase.Errorf("archive-not-zip", "%w: it is not a ZIP file, or it is incomplete", ErrUnreadable)
+		return nil, phrase.Errorf("archive-not-zip", "%w: it is not a ZIP file, or it is incomplete", "这不是 ZIP 文件，或文件不完整。", ErrUnreadable)
 	}
 	unpacked, err := r.declaredSize(z, len(data))
 	if err != nil {
@@ -185,12 +186,12 @@ func (r *reader) list(ctx context.Context, data []byte) ([]entry, error) {
 		switch parts := strings.Split(name, "/"); {
 		case strings.HasSuffix(name, "/") || f.Mode().IsDir():
 		case IsSystemFile(name):
-			why := phrase.New("entry-of-system", "the operating system added it")
+			why := phrase.New("entry-of-system", "the operating system added it", "操作系统生成的文件")
 			r.Skipped = append(r.Skipped, Skipped{Name: name, Reason: why.Text, ReasonCode: why.Code, Harmless: true})
 		case parts[0] == "" || slices.Contains(parts, ".."):
-			r.skip(name, phrase.New("entry-outside", "its path points outside the archive"))
+			r.skip(name, phrase.New("entry-outside", "its path points outside the archive", "路径指向压缩包之外"))
 		case !f.Mode().IsRegular():
-			r.skip(name, phrase.New("entry-not-file", "it is not a regular file"))
+			r.skip(name, phrase.New("entry-not-file", "it is not a regular file", "不是普通文件"))
 		default:
 			files = append(files, entry{f, path.Clean(name)})
 		}
@@ -276,11 +277,11 @@ func (r *reader) candidates(files []entry, root string, metadata *entry) (found 
 		switch err := configs.CheckKey(catalog.Key{Group: group, DataID: dataID}); {
 		case metadata != nil && f.File == metadata.File:
 		case !inside || strings.Count(name, "/") != 1:
-			r.skip(f.name, phrase.New("entry-path-invalid", "its path is not GROUP/DATAID"))
+			r.skip(f.name, phrase.New("entry-path-invalid", "its path is not GROUP/DATAID", "路径不是“分组/Data ID”的形式"))
 		case err != nil:
 			r.skip(f.name, phrase.Of(err))
 		case byName[name].File != nil:
-			r.skip(f.name, phrase.New("entry-twice", "an earlier entry has the same name"))
+			r.skip(f.name, phrase.New("entry-twice", "an earlier entry has the same name", "与前面的文件同名"))
 		default:
 			byName[name] = f
 			found = append(found, Config{Group: group, DataID: dataID})
@@ -312,9 +313,11 @@ func (r *reader) described(ctx context.Context, metadata string, found []Config,
 	for _, c := range items {
 		switch name := c.entryName(); {
 		case listed[name]:
-			r.skip(name, phrase.New("entry-listed-twice", ".metadata.yml lists it twice; the first entry is used"))
+			r.skip(name, phrase.New("entry-listed-twice", ".metadata.yml lists it twice; the first entry is used",
+				".metadata.yml 两次列出该文件，以第一项为准"))
 		case byName[name].File == nil:
-			r.skip(name, phrase.New("entry-without-file", ".metadata.yml lists it, but there is no such file"))
+			r.skip(name, phrase.New("entry-without-file", ".metadata.yml lists it, but there is no such file",
+				".metadata.yml 列出了该文件，但文件不存在"))
 		default:
 			listed[name] = true
 			both = append(both, c)
@@ -322,7 +325,7 @@ func (r *reader) described(ctx context.Context, metadata string, found []Config,
 	}
 	for _, c := range found {
 		if name := c.entryName(); !listed[name] {
-			r.skip(byName[name].name, phrase.New("entry-unlisted", ".metadata.yml does not list it"))
+			r.skip(byName[name].name, phrase.New("entry-unlisted", ".metadata.yml does not list it", ".metadata.yml 中没有列出该文件"))
 		}
 	}
 	return both, nil
@@ -331,7 +334,8 @@ func (r *reader) described(ctx context.Context, metadata string, found []Config,
 // add unpacks the content of c.
 func (r *reader) add(ctx context.Context, c Config, f entry) (err error) {
 	if f.UncompressedSize64 > uint64(r.limits.Content) {
-		r.skip(f.name, phrase.New("entry-too-large", "it has %{n}d bytes, and the limit is %{limit}d", f.UncompressedSize64, r.limits.Content))
+		r.skip(f.name, phrase.New("entry-too-large", "it has %{n}d bytes, and the limit is %{limit}d",
+			"有 {n} 字节，最多 {limit} 字节", f.UncompressedSize64, r.limits.Content))
 		return nil
 	}
 	if c.Content, err = r.text(ctx, f, r.limits.Content); err != nil {
@@ -341,7 +345,7 @@ func (r *reader) add(ctx context.Context, c Config, f entry) (err error) {
 		c.DataKey = key
 	}
 	if strings.TrimSpace(c.Content) == "" {
-		r.skip(f.name, phrase.New("entry-empty", "it is empty"))
+		r.skip(f.name, phrase.New("entry-empty", "it is empty", "内容为空"))
 	} else {
 		r.Configs = append(r.Configs, c)
 	}
@@ -355,10 +359,12 @@ func (r *reader) text(ctx context.Context, f entry, limit int64) (string, error)
 	}
 	r.unpacked += int64(f.UncompressedSize64)
 	if r.unpacked > r.limits.Total {
-		return "", phrase.Errorf("archive-too-large", "%w: it unpacks to more than %{limit}d bytes; split it", ErrTooLarge, r.limits.Total)
+		return "", phrase.Errorf("archive-too-large", "%w: it unpacks to more than %{limit}d bytes; split it",
+			"解压后超过 {limit} 字节，请拆分。", ErrTooLarge, r.limits.Total)
 	}
 	if f.Flags&1 != 0 {
-		return "", phrase.Errorf("archive-encrypted", "%w: %{name}.300q is encrypted; pack it without a password", ErrUnreadable, f.name)
+		return "", phrase.Errorf("archive-encrypted", "%w: %{name}.300q is encrypted; pack it without a password",
+			"{name} 已加密，请不带密码重新打包。", ErrUnreadable, f.name)
 	}
 	var text string
 	err := budget.Compute(ctx, budget.Cost{Input: int64(f.UncompressedSize64 + f.CompressedSize64)}, func() (err error) {
@@ -378,7 +384,8 @@ func (r *reader) text(ctx context.Context, f entry, limit int64) (string, error)
 	for line := range strings.Lines(text) {
 		number++
 		if !utf8.ValidString(line) {
-			return "", phrase.Errorf("archive-not-utf8", "%w: line %{line}d of %{name}.300q; save the file as UTF-8", ErrEncoding, number, f.name)
+			return "", phrase.Errorf("archive-not-utf8", "%w: line %{line}d of %{name}.300q; save the file as UTF-8",
+				"{name} 的第 {line} 行不是 UTF-8 编码，请将文件另存为 UTF-8。", ErrEncoding, number, f.name)
 		}
 	}
 	return text, nil

@@ -79,7 +79,8 @@ func (e *Erase) versionsIn(c *Config) (named []*Version, err error) {
 		}
 		if !c.isOld(v) {
 			return nil, command.Refusal(command.ConfigConflict, "version", fmt.Sprint(number), phrase.New("version-is-served",
-				"version %{version}d of %s is being served; first publish another version, end its gray release, or delete the configuration", number, c.Key))
+				"version %{version}d of %s is being served; first publish another version, end its gray release, or delete the configuration",
+				"v{version} 正在生效。请先发布新版本、结束灰度或删除该配置。", number, c.Key))
 		}
 		named = append(named, v)
 	}
@@ -117,7 +118,8 @@ func (k Key) CheckKept(v *Version) error {
 		return nil
 	}
 	return command.Refusal(command.ConfigNotFound, "version", fmt.Sprint(v.Number),
-		phrase.New("version-erased", "an administrator has erased the content of version %{version}d of %s; choose another version", v.Number, k))
+		phrase.New("version-erased", "an administrator has erased the content of version %{version}d of %s; choose another version",
+			"v{version} 的内容已被管理员擦除，请选择其他版本。", v.Number, k))
 }
 
 // hasErased reports whether c, which may be nil, has an erased version.

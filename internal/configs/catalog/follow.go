@@ -225,5 +225,6 @@ func (c *Catalog) checkWritable(config *Config) error {
 // ErrReadOnly returns the error for a change of a key that belongs to the primary site.
 func ErrReadOnly(key Key, primary string) error {
 	return command.Refusal(command.InvalidArgument, "", key.String(),
-		phrase.New("site-read-only", "%s is read-only at this site; change it at the primary site %{site}s", key, primary))
+		phrase.New("site-read-only", "%s is read-only at this site; change it at the primary site %{site}s",
+			"这些数据在本站点是只读的，请到主站点 {site} 修改。", key, primary))
 }

@@ -98,11 +98,13 @@ func (c *Catalog) plan(w *Write) (*plan, error) {
 func (l Limits) check(before, after Usage) error {
 	if l.Configs > 0 && after.Configs > l.Configs && after.Configs > before.Configs {
 		return command.Refusal(command.LimitExceeded, "", "",
-			phrase.New("too-many-configs", "there would be %{n}d configurations, and the limit is %{limit}d; delete some or raise configs.max-count", after.Configs, l.Configs))
+			phrase.New("too-many-configs", "there would be %{n}d configurations, and the limit is %{limit}d; delete some or raise configs.max-count",
+				"配置将达到 {n} 个，最多 {limit} 个。请删除一些，或调高 configs.max-count。", after.Configs, l.Configs))
 	}
 	if l.Bytes > 0 && after.Bytes > l.Bytes && after.Bytes > before.Bytes {
 		return command.Refusal(command.LimitExceeded, "", "",
-			phrase.New("configs-too-large", "all configurations together would have %{n}d bytes, and the limit is %{limit}d; delete some or raise configs.max-total", after.Bytes, l.Bytes))
+			phrase.New("configs-too-large", "all configurations together would have %{n}d bytes, and the limit is %{limit}d; delete some or raise configs.max-total",
+				"全部配置将达到 {n} 字节，最多 {limit} 字节。请删除一些，或调高 configs.max-total。", after.Bytes, l.Bytes))
 	}
 	return nil
 }
@@ -189,7 +191,8 @@ func (p *plan) checkPromotion(c *Config, change *Change, current *Version) error
 			"a promotion might undo version %d of %s, which may have been published after the gray release began. The history is too short to tell", newer.Number, c.Key)
 	}
 	return command.Refusal(command.ConfigConflict, "", c.Key.String(),
-		phrase.New("promotion-undoes", "version %{version}d of %s was published after the gray release began, and a promotion would undo that version", newer.Number, c.Key))
+		phrase.New("promotion-undoes", "version %{version}d of %s was published after the gray release began, and a promotion would undo that version",
+			"v{version} 发布于灰度开始之后，转为正式版本会撤销它。", newer.Number, c.Key))
 }
 
 func (change *Change) checkConditions(key Key, gray string, current *Version) error {
@@ -198,15 +201,18 @@ func (change *Change) checkConditions(key Key, gray string, current *Version) er
 	}
 	switch want := change.IfVersion; {
 	case change.IfMD5 != "" && current != nil && change.IfMD5 != current.MD5.String():
-		return conflict(phrase.New("config-content-changed", "the content of %{name}s does not match the MD5 in the request; read it again", key))
+		return conflict(phrase.New("config-content-changed", "the content of %{name}s does not match the MD5 in the request; read it again",
+			"其他人刚刚修改了 {name}，请重新打开后再操作。", key))
 	case want == nil, current == nil && *want == 0, current != nil && *want == current.Number:
 		return nil
 	case current == nil:
-		return conflict(phrase.New("config-gone", "%{name}s does not exist, but version %d was expected", key, *want))
+		return conflict(phrase.New("config-gone", "%{name}s does not exist, but version %d was expected",
+			"{name} 已不存在，请重新打开后再操作。", key, *want))
 	case *want == 0:
-		return conflict(phrase.New("config-exists", "%{name}s exists already", key))
+		return conflict(phrase.New("config-exists", "%{name}s exists already", "{name} 已存在。", key))
 	default:
-		return conflict(phrase.New("config-version-changed", "%{name}s is at version %{version}d, but version %d was expected; read it again", key, current.Number, *want))
+		return conflict(phrase.New("config-version-changed", "%{name}s is at version %{version}d, but version %d was expected; read it again",
+			"其他人刚刚修改了 {name}（当前为 v{version}），请重新打开后再操作。", key, current.Number, *want))
 	}
 }
 
@@ -222,12 +228,13 @@ func (c *Config) Release(name string) (*Version, error) {
 	}
 	switch {
 	case len(names) == 0:
-		return nil, command.Refusal(command.ConfigNotFound, "gray", name, phrase.New("gray-not-found", "%s has no gray release", c.Key))
+		return nil, command.Refusal(command.ConfigNotFound, "gray", name, phrase.New("gray-not-found", "%s has no gray release",
+			"该灰度发布已经结束。", c.Key))
 	case name == "":
 		return nil, command.Refuse(command.InvalidArgument, "gray", name, "%s has several gray releases; specify one of %s", c.Key, strings.Join(names, ", "))
 	}
 	return nil, command.Refusal(command.ConfigNotFound, "gray", name,
-		phrase.New("gray-not-found", "%s has no gray release %q, only %s", c.Key, name, strings.Join(names, ", ")))
+		phrase.New("gray-not-found", "%s has no gray release %q, only %s", "该灰度发布已经结束。", c.Key, name, strings.Join(names, ", ")))
 }
 
 // act makes the versions of a change. gray is the name of the release that it concerns.
@@ -236,7 +243,8 @@ func (p *plan) act(c *Config, change *Change, gray string) error {
 	case Publish:
 		if gray != "" && c.Live(gray) == nil && len(c.Gray) >= MaxGray {
 			return command.Refusal(command.LimitExceeded, "gray", gray,
-				phrase.New("too-many-grays", "%s has %{limit}d gray releases, which is the limit; promote or abort one first", c.Key, MaxGray))
+				phrase.New("too-many-grays", "%s has %{limit}d gray releases, which is the limit; promote or abort one first",
+					"灰度发布已达到 {limit} 个的上限，请先结束一个。", c.Key, MaxGray))
 		}
 		p.publish(c, change, &Version{
 			Gray: change.Gray, Content: change.Content, MD5: Sum(change.Content), DataKey: p.dataKey(c, change),
@@ -328,10 +336,12 @@ func (c *Config) published(number int64) (*Version, error) {
 	v := c.Version(number)
 	switch {
 	case v == nil:
-		return nil, command.Refusal(command.ConfigNotFound, "version", fmt.Sprint(number), phrase.New("version-not-found", "%s has no version %{version}d", c.Key, number))
+		return nil, command.Refusal(command.ConfigNotFound, "version", fmt.Sprint(number), phrase.New("version-not-found", "%s has no version %{version}d",
+			"版本 v{version} 不存在或已被清理。", c.Key, number))
 	case v.Op == Deleted:
 		return nil, command.Refusal(command.InvalidArgument, "version", fmt.Sprint(number),
-			phrase.New("version-is-deletion", "version %{version}d of %s is a deletion; choose a version with content", number, c.Key))
+			phrase.New("version-is-deletion", "version %{version}d of %s is a deletion; choose a version with content",
+				"v{version} 是删除记录，请选择有内容的版本。", number, c.Key))
 	}
 	return v, nil
 }

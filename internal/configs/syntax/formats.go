@@ -27,7 +27,8 @@ func checkJSON(text string) *Error {
 		case !ok:
 			return nil
 		case !strings.HasPrefix(fault.Error(), "invalid character"):
-			return errorAt(text, len(text), phrase.New("json-incomplete", "the text ends before the value is complete"))
+			return errorAt(text, len(text), phrase.New("json-incomplete", "the text ends before the value is complete",
+				"内容不完整，有括号或引号没有闭合"))
 		}
 		offset := int(fault.Offset) - 1
 		return errorAt(text, offset, jsonReason(fault, data, offset))
@@ -39,25 +40,26 @@ func jsonReason(fault *json.SyntaxError, data []byte, offset int) phrase.Phrase 
 	afterComma := bytes.HasSuffix(bytes.TrimRight(data[:offset], " \t\r\n"), []byte(","))
 	switch message := fault.Error(); {
 	case strings.Contains(message, "in string escape"), strings.Contains(message, "hexadecimal"):
-		return phrase.New("json-escape", `unknown escape in a string; write a backslash as \\`)
+		return phrase.New("json-escape", `unknown escape in a string; write a backslash as \\`, "字符串中有无效的转义，反斜杠请写成 \\\\")
 	case strings.Contains(message, "in string literal"):
-		return phrase.New("json-line-break", `a string has a line break or tab; close it with ", or write \n or \t`)
+		return phrase.New("json-line-break", `a string has a line break or tab; close it with ", or write \n or \t`,
+			"字符串中有换行或 Tab，请补上引号，或写成 \\n、\\t")
 	case afterComma && (data[offset] == '}' || data[offset] == ']'):
-		return phrase.New("json-trailing-comma", "a comma comes before the closing bracket; remove it")
+		return phrase.New("json-trailing-comma", "a comma comes before the closing bracket; remove it", "右括号前多了逗号，请删除")
 	case strings.Contains(message, "object key string"):
-		return phrase.New("json-key-expected", "a key in double quotes is expected")
+		return phrase.New("json-key-expected", "a key in double quotes is expected", "此处应为带双引号的键")
 	case strings.Contains(message, "after object key:value"), strings.Contains(message, "after array element"):
-		return phrase.New("json-comma-expected", "a comma or the closing bracket is expected")
+		return phrase.New("json-comma-expected", "a comma or the closing bracket is expected", "缺少英文逗号或右括号")
 	case strings.Contains(message, "after object key"):
-		return phrase.New("json-colon-expected", "a colon is expected after the key")
+		return phrase.New("json-colon-expected", "a colon is expected after the key", "键后面缺少英文冒号")
 	case strings.Contains(message, "after top-level"):
-		return phrase.New("text-after-end", "there is more text after the value")
+		return phrase.New("text-after-end", "there is more text after the value", "文档结束后还有多余的内容")
 	case strings.Contains(message, "numeric"):
-		return phrase.New("json-number", "the number is malformed")
+		return phrase.New("json-number", "the number is malformed", "数字格式有误")
 	case strings.Contains(message, "depth"):
-		return phrase.New("nested-too-deeply", "values are nested too deeply")
+		return phrase.New("nested-too-deeply", "values are nested too deeply", "嵌套层数过多")
 	default:
-		return phrase.New("json-value-expected", "a value is expected; put a text in double quotes")
+		return phrase.New("json-value-expected", "a value is expected; put a text in double quotes", "此处缺少值，文本需要加双引号")
 	}
 }
 
@@ -103,12 +105,12 @@ func checkTOML(text string) *Error {
 			return nil
 		}
 		// The library's messages quote keys and values.
-		reason := phrase.New("unexpected-character", "unexpected or missing character, or invalid value")
+		reason := phrase.New("unexpected-character", "unexpected or missing character, or invalid value", "字符有误或缺失")
 		switch message := err.Error(); {
 		case strings.Contains(message, "already"):
-			reason = phrase.New("toml-duplicate", "a key or table is defined twice")
+			reason = phrase.New("toml-duplicate", "a key or table is defined twice", "键或表重复定义")
 		case strings.Contains(message, "nest"):
-			reason = phrase.New("nested-too-deeply", "values are nested too deeply")
+			reason = phrase.New("nested-too-deeply", "values are nested too deeply", "嵌套层数过多")
 		}
 		offset := 0
 		if fault, ok := errors.AsType[*toml.DecodeError](err); ok {
@@ -132,7 +134,8 @@ func parseTOML(text string) *Error {
 	if !ok {
 		return nil
 	}
-	return errorAt(text, cap(data)-cap(fault.Highlight), phrase.New("unexpected-character", "unexpected or missing character")) // Highlight is a part of data
+	return errorAt(text, cap(data)-cap(fault.Highlight), phrase.New("unexpected-character", "unexpected or missing character",
+		"字符有误或缺失")) // Highlight is a part of data
 }
 
 var (
@@ -155,7 +158,7 @@ func checkXML(text string) *Error {
 		token, err := decoder.Token()
 		switch {
 		case errors.Is(err, io.EOF) && roots == 0:
-			return errorAt(text, start, phrase.New("xml-no-root", "there is no root element"))
+			return errorAt(text, start, phrase.New("xml-no-root", "there is no root element", "缺少根元素"))
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
@@ -168,15 +171,16 @@ func checkXML(text string) *Error {
 				roots++
 			}
 			if roots > 1 {
-				return errorAt(text, start, phrase.New("xml-second-root", "there is a second root element"))
+				return errorAt(text, start, phrase.New("xml-second-root", "there is a second root element", "根元素只能有一个"))
 			} else if depth > MaxDepth {
-				return errorAt(text, start, phrase.New("nested-too-deeply", "elements are nested more than %d deep", MaxDepth))
+				return errorAt(text, start, phrase.New("nested-too-deeply", "elements are nested more than %d deep", "嵌套层数过多", MaxDepth))
 			}
 		case xml.EndElement:
 			depth--
 		case xml.CharData:
 			if rest := bytes.TrimLeft(token, " \t\r\n"); depth == 0 && len(rest) > 0 {
-				return errorAt(text, len(text)-len(strings.TrimLeft(text[start:], " \t\r\n")), phrase.New("xml-text-outside", "there is text outside the root element"))
+				return errorAt(text, len(text)-len(strings.TrimLeft(text[start:], " \t\r\n")), phrase.New("xml-text-outside", "there is text outside the root element",
+					"根元素之外有多余的内容"))
 			}
 		case xml.Directive:
 			for _, match := range entityName.FindAllSubmatch(token, MaxItems) {
@@ -190,14 +194,14 @@ func checkXML(text string) *Error {
 func xmlReason(err error) phrase.Phrase {
 	switch message := err.Error(); {
 	case strings.Contains(message, "closed by"), strings.Contains(message, "unexpected end element"):
-		return phrase.New("xml-end-tag", "the end tag does not match the start tag")
+		return phrase.New("xml-end-tag", "the end tag does not match the start tag", "结束标签与开始标签不匹配")
 	case strings.Contains(message, "character entity"):
-		return phrase.New("xml-entity", "unknown entity; write & as &amp;")
+		return phrase.New("xml-entity", "unknown entity; write & as &amp;", "未知的实体，& 请写成 &amp;")
 	case strings.Contains(message, "unexpected EOF"):
-		return phrase.New("xml-incomplete", "the text ends before all elements are closed")
+		return phrase.New("xml-incomplete", "the text ends before all elements are closed", "内容不完整，有标签没有闭合")
 	case strings.Contains(message, "attribute"):
-		return phrase.New("xml-attribute", "an attribute needs a name, = and a quoted value")
+		return phrase.New("xml-attribute", "an attribute needs a name, = and a quoted value", "属性应写成 name=\"value\"")
 	default:
-		return phrase.New("unexpected-character", "unexpected character")
+		return phrase.New("unexpected-character", "unexpected character", "字符有误或缺失")
 	}
 }

@@ -55,13 +55,15 @@ func (m *misreadings) check(n, key *yaml.Node, name uint64) {
 	case yaml.SequenceNode:
 		for i, item := range n.Content {
 			if n.Style == yaml.FlowStyle && isPlain(item) && wideComma.MatchString(item.Value) {
-				m.warn(item, phrase.New("yaml-wide-comma", "a full-width comma does not separate items, so this is read as one item; use an ASCII comma"))
+				m.warn(item, phrase.New("yaml-wide-comma", "a full-width comma does not separate items, so this is read as one item; use an ASCII comma",
+					"全角逗号不能分隔列表项，所以这里会被读成一项；请使用英文逗号"))
 			}
 			m.check(item, key, maphash.Comparable(m.seed, [2]uint64{name, uint64(i)}))
 		}
 	case yaml.MappingNode:
 		if n.Style == yaml.FlowStyle && len(n.Content) == 2 && isEmpty(n.Content[1]) {
-			m.warn(n, phrase.New("yaml-braces", "a value in braces is read as a mapping with one key and no value. If you mean a string, put the value in quotes"))
+			m.warn(n, phrase.New("yaml-braces", "a value in braces is read as a mapping with one key and no value. If you mean a string, put the value in quotes",
+				"花括号中的值会被读成映射，这里只有一个键而没有值；如果它是文本，请加上引号"))
 		}
 		for pair := range slices.Chunk(n.Content, 2) {
 			if pair[0].Tag != "!!merge" { // merged values are meant to be overridden
@@ -89,7 +91,8 @@ func (m *misreadings) extend(name uint64, key *yaml.Node) uint64 {
 // checkRepeat warns of a property that has two values, because dots spell it in two ways.
 func (m *misreadings) checkRepeat(n *yaml.Node, name uint64) {
 	if earlier := m.values[name]; earlier != nil && earlier.Value != n.Value {
-		m.warn(n, phrase.New("spring-repeated", "line %{line}d sets the same property, and Spring uses only one of the values; remove one of the lines", earlier.Line))
+		m.warn(n, phrase.New("spring-repeated", "line %{line}d sets the same property, and Spring uses only one of the values; remove one of the lines",
+			"第 {line} 行设置了同一个属性，Spring 只会采用其中一个值，请删除另一个", earlier.Line))
 	}
 	m.values[name] = n
 }
@@ -104,7 +107,8 @@ func (m *misreadings) checkSwallowedItem(n *yaml.Node) {
 		return
 	}
 	if line := m.line(n.Line); strings.HasSuffix(line, before) && !strings.HasSuffix(line, n.Value) {
-		m.warn(n, phrase.New("yaml-swallowed-item", "the next line is read as a continuation of this string, not as a list item; check its indentation"))
+		m.warn(n, phrase.New("yaml-swallowed-item", "the next line is read as a continuation of this string, not as a list item; check its indentation",
+			"下一行会被读成这段文本的一部分，而不是列表项；请检查它的缩进"))
 	}
 }
 
@@ -115,7 +119,8 @@ func (m *misreadings) checkCutSecret(n, key *yaml.Node) {
 		return
 	}
 	if n.Value != "" && strings.HasSuffix(m.line(n.Line), n.Value+" "+n.LineComment) {
-		m.warn(n, phrase.New("yaml-cut-value", "# after a space begins a comment, so the value ends there. Put the whole value in quotes. If the comment is intended, add a space after the # to silence this warning"))
+		m.warn(n, phrase.New("yaml-cut-value", "# after a space begins a comment, so the value ends there. Put the whole value in quotes. If the comment is intended, add a space after the # to silence this warning",
+			"空格后的 # 表示注释，所以值到此为止；请给整个值加上引号，或在注释的 # 后加一个空格"))
 	}
 }
 
@@ -176,11 +181,13 @@ func misreadKey(key *yaml.Node) (reason phrase.Phrase) {
 	case hasSpecialEnd(key.Value):
 		return specialSpace()
 	case read.tag == "!!bool" && !strings.EqualFold(key.Value, read.text):
-		return phrase.New("spring-key-boolean", "Spring reads this key as true or false; put it in quotes")
+		return phrase.New("spring-key-boolean", "Spring reads this key as true or false; put it in quotes",
+			"Spring 会把该键读成 true 或 false，请加上引号")
 	case isRewrittenNumber(key.Value):
 		return rewrittenNumber()
 	case tightItem.MatchString(key.Value):
-		return phrase.New("yaml-meant-item", "this is read as a key that begins with a dash, and not as an item of a list; put a space after the dash")
+		return phrase.New("yaml-meant-item", "this is read as a key that begins with a dash, and not as an item of a list; put a space after the dash",
+			"这里会被读成以短横线开头的键，而不是列表项；请在短横线后加一个空格")
 	}
 	return reason
 }
@@ -190,7 +197,8 @@ func misreadValue(n, key *yaml.Node) (reason phrase.Phrase) {
 	value := n.Value
 	switch {
 	case n.Style == yaml.DoubleQuotedStyle && brokenPath.MatchString(value):
-		return phrase.New("yaml-path-escape", `between double quotes, \t and \n in a path are read as a tab and a line break; use single quotes`)
+		return phrase.New("yaml-path-escape", `between double quotes, \t and \n in a path are read as a tab and a line break; use single quotes`,
+			"在双引号中，路径里的 \\t 和 \\n 会被读成 Tab 和换行，请改用单引号")
 	case !isPlain(n):
 		return reason
 	case value == "":
@@ -198,17 +206,21 @@ func misreadValue(n, key *yaml.Node) (reason phrase.Phrase) {
 	case hasStraySpace(value):
 		return specialSpace()
 	case wideQuotes.MatchString(value):
-		return phrase.New("yaml-wide-quotes", "typographic quotes are read as a part of the value; use ASCII quotes")
+		return phrase.New("yaml-wide-quotes", "typographic quotes are read as a part of the value; use ASCII quotes",
+			"中文引号会被读成值的一部分，请使用英文引号")
 	case strings.EqualFold(value, "no") && placeKey.MatchString(key.Value):
-		return phrase.New("spring-value-boolean", "Spring reads this value as false; put it in quotes")
+		return phrase.New("spring-value-boolean", "Spring reads this value as false; put it in quotes", "Spring 会把该值读成 false，请加上引号")
 	case isRewrittenBoolean(value) && namesSecret(key):
-		return phrase.New("spring-rewritten-boolean", "Spring reads this as a boolean, so the application gets the text true or false; put it in quotes")
+		return phrase.New("spring-rewritten-boolean", "Spring reads this as a boolean, so the application gets the text true or false; put it in quotes",
+			"Spring 会把它读成布尔值，应用得到的是文本 true 或 false，请加上引号")
 	case !strings.Contains("0123456789+-.", value[:1]):
 		return reason
 	case sexagesimal.MatchString(value):
-		return phrase.New("spring-base-60", "Spring reads digits with colons as a number in base 60, so that 12:30 becomes 750; put the value in quotes")
+		return phrase.New("spring-base-60", "Spring reads digits with colons as a number in base 60, so that 12:30 becomes 750; put the value in quotes",
+			"Spring 会把带冒号的数字读成六十进制数，例如 12:30 变成 750，请加上引号")
 	case octal.MatchString(value) && !octalKey.MatchString(key.Value):
-		return phrase.New("spring-octal", "Spring reads digits after a leading 0 as an octal number, so that 0123 becomes 83; put the value in quotes, or leave out the 0")
+		return phrase.New("spring-octal", "Spring reads digits after a leading 0 as an octal number, so that 0123 becomes 83; put the value in quotes, or leave out the 0",
+			"Spring 会把以 0 开头的数字读成八进制数，例如 0123 变成 83，请加上引号或去掉开头的 0")
 	case longHex.MatchString(value), isOverflow(value), isRewrittenNumber(value) && textKey.MatchString(key.Value):
 		return rewrittenNumber()
 	}
@@ -220,15 +232,18 @@ func misreadNothing(n, key *yaml.Node) (reason phrase.Phrase) {
 	comment := key.LineComment + n.LineComment
 	switch {
 	case n.Anchor != "":
-		return phrase.New("yaml-meant-ampersand", "& begins an anchor, so the value is empty. If the & is part of the value, put the value in quotes")
+		return phrase.New("yaml-meant-ampersand", "& begins an anchor, so the value is empty. If the & is part of the value, put the value in quotes",
+			"& 表示锚点，所以该值为空；如果它是值的一部分，请加上引号")
 	case colour.MatchString(comment), word.MatchString(comment) && secretKey.MatchString(key.Value):
-		return phrase.New("yaml-meant-hash", "# begins a comment, so the value is empty. If the # is part of the value, put the value in quotes")
+		return phrase.New("yaml-meant-hash", "# begins a comment, so the value is empty. If the # is part of the value, put the value in quotes",
+			"# 表示注释，所以该值为空；如果它是值的一部分，请加上引号")
 	}
 	return reason
 }
 
 func rewrittenNumber() phrase.Phrase {
-	return phrase.New("spring-rewritten-number", "Spring reads this as a number and reformats it, so that 1.10 becomes 1.1; put it in quotes")
+	return phrase.New("spring-rewritten-number", "Spring reads this as a number and reformats it, so that 1.10 becomes 1.1; put it in quotes",
+		"Spring 会把它读成数字并改变写法，例如 1.10 变成 1.1，请加上引号")
 }
 
 // isOverflow reports whether a text such as the short hash 12e34567 is read as infinity.
@@ -273,7 +288,8 @@ func isRewrittenNumber(text string) bool {
 const specialSpaces = "\u00a0\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u200a\u200b\u202f\u205f\u2060\u3000\ufeff"
 
 func specialSpace() phrase.Phrase {
-	return phrase.New("special-space", "a special space, such as U+00A0 or U+3000 from a web page or a chat, is read as text; replace it with an ordinary space")
+	return phrase.New("special-space", "a special space, such as U+00A0 or U+3000 from a web page or a chat, is read as text; replace it with an ordinary space",
+		"此处有特殊空格（例如从网页或聊天中复制来的 U+00A0、U+3000），它会被当成文本，请换成普通空格")
 }
 
 func isSpecialSpace(r rune) bool { return r >= utf8.RuneSelf && strings.ContainsRune(specialSpaces, r) }

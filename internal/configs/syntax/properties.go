@@ -16,7 +16,8 @@ func checkProperties(text string) *Error {
 	for start := 0; start < len(text); {
 		line, next := cutLine(text, start)
 		if warning == nil && isConflictMarker(line) {
-			warning = errorAt(text, start, phrase.New("conflict-marker", "this is a conflict marker of git, which Java reads as a key; resolve the conflict"))
+			warning = errorAt(text, start, phrase.New("conflict-marker", "this is a conflict marker of git, which Java reads as a key; resolve the conflict",
+				"这是 git 的冲突标记，Java 会把它读成键，请先解决冲突"))
 			warning.warning = true
 		}
 		trimmed := strings.TrimLeft(line, " \t\f")
@@ -38,7 +39,8 @@ func checkProperties(text string) *Error {
 		}
 		empty = empty && trimmed == ""
 		if !escape.scan(trimmed, offset) || escape.missing > 0 && (!continued || start == len(text)) {
-			return errorAt(text, escape.offset, phrase.New("properties-escape", `\u needs four hexadecimal digits; write a backslash as \\`))
+			return errorAt(text, escape.offset, phrase.New("properties-escape", `\u needs four hexadecimal digits; write a backslash as \\`,
+				"\\u 后面需要四位十六进制数，反斜杠请写成 \\\\"))
 		}
 	}
 	return warning

@@ -43,7 +43,8 @@ func (e *Error) Error() string { return e.Phrase().Text }
 
 // Phrase returns the text of Error with its code.
 func (e *Error) Phrase() phrase.Phrase {
-	return phrase.New("syntax-error", "invalid %{format}s at line %{line}d, column %{column}d: %{cause}s", e.Format, e.Line, e.Column, e.Reason)
+	return phrase.New("syntax-error", "invalid %{format}s at line %{line}d, column %{column}d: %{cause}s",
+		"{format} 第 {line} 行第 {column} 列有语法错误：{cause}", e.Format, e.Line, e.Column, e.Reason)
 }
 
 // Position returns Line and Column.
@@ -61,7 +62,8 @@ func (w *Warning) Error() string { return w.Phrase().Text }
 
 // Phrase returns the text of Error with its code.
 func (w *Warning) Phrase() phrase.Phrase {
-	return phrase.New("syntax-warning", "%{format}s at line %{line}d, column %{column}d: %{cause}s", w.Format, w.Line, w.Column, w.Reason)
+	return phrase.New("syntax-warning", "%{format}s at line %{line}d, column %{column}d: %{cause}s",
+		"{format} 第 {line} 行第 {column} 列可能有误：{cause}", w.Format, w.Line, w.Column, w.Reason)
 }
 
 // Unwrap returns [configs.ErrDoubtful].

@@ -115,7 +115,8 @@ func findTab(text string) *Error {
 			break
 		}
 	}
-	return warningAt(found.Line, max(column, 1), phrase.New("spring-tab", "Spring cannot read a tab in this place; use a space"))
+	return warningAt(found.Line, max(column, 1), phrase.New("spring-tab", "Spring cannot read a tab in this place; use a space",
+		"Spring 无法读取此处的 Tab，请使用空格"))
 }
 
 // findEscapedQuote warns of \' between double quotes, by parsing the text with an unknown escape there.
@@ -124,7 +125,8 @@ func findEscapedQuote(text string) *Error {
 	if found == nil || found.Reason.Code.Name() != "yaml-escape" {
 		return nil
 	}
-	return warningAt(found.Line, found.Column, phrase.New("spring-escaped-quote", `Spring cannot read \' between double quotes; leave out the backslash`))
+	return warningAt(found.Line, found.Column, phrase.New("spring-escaped-quote", `Spring cannot read \' between double quotes; leave out the backslash`,
+		"Spring 无法读取双引号中的 \\'，请去掉反斜杠"))
 }
 
 // lineOf returns the line of text with a number from 1, or "".
@@ -202,7 +204,7 @@ func yamlError(text string, decoder *yaml.Decoder, err error) *Error {
 		mark = "context_mark" // where the key or the quotation began
 	case "yaml-reserved-character":
 		if runeAt(text, field("parser", part, mark, "index")) == '\t' {
-			reason = phrase.New("yaml-tab", "a tab indents the line; use spaces")
+			reason = phrase.New("yaml-tab", "a tab indents the line; use spaces", "缩进请用空格，而不是 Tab")
 		}
 	}
 	return &Error{Line: field("parser", part, mark, "line") + 1, Column: field("parser", part, mark, "column") + 1, Reason: reason}
@@ -213,29 +215,32 @@ func yamlReason(message string) phrase.Phrase {
 	has := func(part string) bool { return strings.Contains(message, part) }
 	switch {
 	case has("anchor '"):
-		return phrase.New("yaml-unknown-anchor", "an alias refers to an unknown anchor; quote a text that begins with *")
+		return phrase.New("yaml-unknown-anchor", "an alias refers to an unknown anchor; quote a text that begins with *",
+			"别名引用了不存在的锚点；以 * 开头的文本需要加引号")
 	case has("control characters"), has("UTF-"), has("Unicode character") && !has("escape"):
-		return phrase.New("yaml-character", "%s", message)
+		return phrase.New("yaml-character", "%s", "此处有控制字符或无效的字符", message)
 	case has("did not find expected alphabetic or numeric character"):
-		return phrase.New("yaml-anchor-name", "an anchor or alias has no valid name; quote a text that begins with & or *")
+		return phrase.New("yaml-anchor-name", "an anchor or alias has no valid name; quote a text that begins with & or *",
+			"以 * 或 & 开头的文本需要加引号")
 	case has("found unknown escape character"):
-		return phrase.New("yaml-escape", `unknown escape between double quotes; write a backslash as \\, or use single quotes`)
+		return phrase.New("yaml-escape", `unknown escape between double quotes; write a backslash as \\, or use single quotes`,
+			"双引号中有无效的转义，反斜杠请写成 \\\\")
 	case has("found character that cannot start any token"):
-		return phrase.New("yaml-reserved-character", "a value begins with a reserved character; put it in quotes")
+		return phrase.New("yaml-reserved-character", "a value begins with a reserved character; put it in quotes", "值以保留字符开头，请加上引号")
 	case has("could not find expected ':'"):
-		return phrase.New("yaml-colon-expected", "%s", message)
+		return phrase.New("yaml-colon-expected", "%s", "缺少英文冒号和其后的空格", message)
 	case has("found unexpected end of stream"):
-		return phrase.New("yaml-quote-open", "%s", message)
+		return phrase.New("yaml-quote-open", "%s", "引号没有闭合", message)
 	case has("did not find expected comment or line break"):
-		return phrase.New("yaml-line-end-expected", "%s", message)
+		return phrase.New("yaml-line-end-expected", "%s", "此处应为注释或换行", message)
 	case has("mapping values are not allowed"):
-		return phrase.New("yaml-colon-unexpected", "%s", message)
+		return phrase.New("yaml-colon-unexpected", "%s", "此处不能出现冒号，请检查缩进，或给值加上引号", message)
 	case has("found a tab character"):
-		return phrase.New("yaml-tab", "%s", message)
+		return phrase.New("yaml-tab", "%s", "缩进请用空格，而不是 Tab", message)
 	case has("did not find expected key"), has("did not find expected '-' indicator"):
-		return phrase.New("yaml-indentation", "%s", message)
+		return phrase.New("yaml-indentation", "%s", "缩进不一致，或此处缺少键", message)
 	case has("did not find expected ',' or"):
-		return phrase.New("yaml-comma-expected", "%s", message)
+		return phrase.New("yaml-comma-expected", "%s", "缺少英文逗号或右括号", message)
 	}
 	return phrase.Plain(message)
 }

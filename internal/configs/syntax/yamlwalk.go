@@ -40,13 +40,14 @@ func (w *yamlWalk) warn(at *yaml.Node, reason phrase.Phrase) {
 func (w *yamlWalk) size(n *yaml.Node, depth int, inList bool) (int, *Error) {
 	switch {
 	case depth > MaxDepth:
-		return 0, errorIn(n, phrase.New("nested-too-deeply", "values are nested more than %d deep", MaxDepth))
+		return 0, errorIn(n, phrase.New("nested-too-deeply", "values are nested more than %d deep", "嵌套层数过多", MaxDepth))
 	case n.Kind == yaml.AliasNode && w.sizes[n.Alias] == 0:
-		return 0, errorIn(n, phrase.New("yaml-alias-cycle", "an alias refers to a value that contains it"))
+		return 0, errorIn(n, phrase.New("yaml-alias-cycle", "an alias refers to a value that contains it", "别名引用了包含它自身的值"))
 	case n.Kind == yaml.AliasNode:
 		return w.sizes[n.Alias], nil
 	case depth > springDepth+1: // the document has depth 0
-		w.warn(n, phrase.New("spring-depth", "Spring cannot read values that are nested more than %{limit}d deep", springDepth))
+		w.warn(n, phrase.New("spring-depth", "Spring cannot read values that are nested more than %{limit}d deep",
+			"Spring 无法读取嵌套超过 {limit} 层的值", springDepth))
 	}
 	w.checkNode(n)
 	if n.Kind == yaml.MappingNode {
@@ -57,7 +58,7 @@ func (w *yamlWalk) size(n *yaml.Node, depth int, inList bool) (int, *Error) {
 	total := 1
 	for i, child := range n.Content {
 		if isKey := n.Kind == yaml.MappingNode && i%2 == 0; !isKey && child.Tag == "!!merge" {
-			w.warn(child, phrase.New("spring-merge-value", "Spring cannot read << as a value; put it in quotes"))
+			w.warn(child, phrase.New("spring-merge-value", "Spring cannot read << as a value; put it in quotes", "Spring 无法把 << 读成值，请加上引号"))
 		}
 		size, err := w.size(child, depth+1, inList || n.Kind == yaml.SequenceNode)
 		if err != nil {
@@ -65,7 +66,8 @@ func (w *yamlWalk) size(n *yaml.Node, depth int, inList bool) (int, *Error) {
 		}
 		total += size
 		if total > maxExpanded {
-			return 0, errorIn(child, phrase.New("yaml-aliases-too-large", "aliases expand to more than %{limit}d values", maxExpanded))
+			return 0, errorIn(child, phrase.New("yaml-aliases-too-large", "aliases expand to more than %{limit}d values",
+				"别名展开后超过 {limit} 个值", maxExpanded))
 		}
 	}
 	if n.Anchor != "" {
@@ -80,14 +82,18 @@ func (w *yamlWalk) checkNode(n *yaml.Node) {
 	case n.Kind == yaml.DocumentNode && len(n.Content) == 1:
 		w.checkMeantKey(n.Content[0])
 	case isPlain(n) && strings.HasPrefix(n.Value, atSign):
-		w.warn(n, phrase.New("spring-at-sign", "Spring cannot read a value that begins with @. Maven does not replace @placeholders@ in configurations from the server. Put the value in quotes"))
+		w.warn(n, phrase.New("spring-at-sign", "Spring cannot read a value that begins with @. Maven does not replace @placeholders@ in configurations from the server. Put the value in quotes",
+			"Spring 无法读取以 @ 开头的值，Maven 也不会替换服务端下发的内容，请加上引号"))
 	case isPlain(n) && strings.HasPrefix(strings.TrimLeft(n.Value, "+-"), "._") && strings.Trim(n.Value, "+-._") == "":
-		w.warn(n, phrase.New("spring-number", "Spring treats this value as a number and cannot parse it; put it in quotes"))
+		w.warn(n, phrase.New("spring-number", "Spring treats this value as a number and cannot parse it; put it in quotes",
+			"Spring 会把该值当成数字而无法读取，请加上引号"))
 	case n.Style&yaml.TaggedStyle == 0 || tagFits(n):
 	case n.Kind == yaml.ScalarNode && !strings.HasPrefix(n.Tag, "!!"):
-		w.warn(n, phrase.New("spring-unknown-tag", "! begins a tag, which Spring does not know. If the ! is part of the value, put the value in quotes"))
+		w.warn(n, phrase.New("spring-unknown-tag", "! begins a tag, which Spring does not know. If the ! is part of the value, put the value in quotes",
+			"! 表示标签，Spring 无法识别；如果它是值的一部分，请加上引号"))
 	default:
-		w.warn(n, phrase.New("spring-tag", "Spring cannot read a value with this tag. The tag may be valid for another program, such as ShardingSphere"))
+		w.warn(n, phrase.New("spring-tag", "Spring cannot read a value with this tag. The tag may be valid for another program, such as ShardingSphere",
+			"Spring 无法读取带此标签的值；ShardingSphere 等程序有自己的标签"))
 	}
 }
 
@@ -123,7 +129,8 @@ var (
 // checkMeantKey warns of a text at the beginning of a line that looks like a key with its value.
 func (w *yamlWalk) checkMeantKey(n *yaml.Node) {
 	if isPlain(n) && meantKey.MatchString(n.Value) && !address.MatchString(n.Value) {
-		w.warn(n, phrase.New("yaml-meant-key", `this is read as a single string, not as a key and a value; put an ASCII colon and a space after the key`))
+		w.warn(n, phrase.New("yaml-meant-key", `this is read as a single string, not as a key and a value; put an ASCII colon and a space after the key`,
+			"这一行会被读成一段文本，而不是键和值；键后面需要英文冒号和一个空格"))
 	}
 }
 
@@ -137,7 +144,8 @@ func (w *yamlWalk) checkKeys(mapping *yaml.Node, inList bool) *Error {
 			w.checkMeantKey(value)
 		}
 		if mapping.Style&yaml.FlowStyle != 0 && isPlain(value) && strings.HasSuffix(value.Value, ":") {
-			w.warn(value, phrase.New("spring-colon", "Spring cannot read a value that ends with a colon here; put it in quotes"))
+			w.warn(value, phrase.New("spring-colon", "Spring cannot read a value that ends with a colon here; put it in quotes",
+				"Spring 无法读取此处以冒号结尾的值，请加上引号"))
 		}
 		if key.Tag == "!!merge" {
 			w.checkMerge(value)
@@ -148,18 +156,20 @@ func (w *yamlWalk) checkKeys(mapping *yaml.Node, inList bool) *Error {
 			asRead = resolve(asRead.text)
 		}
 		if asRead.tag == "!!null" || inList && asRead.tag != "!!str" {
-			w.warn(key, phrase.New("spring-key-not-text", "Spring cannot read this key, because it is not a string; put it in quotes"))
+			w.warn(key, phrase.New("spring-key-not-text", "Spring cannot read this key, because it is not a string; put it in quotes",
+				"该键不是文本，Spring 无法读取，请加上引号"))
 		}
 		if key.Kind != yaml.ScalarNode {
 			continue
 		}
 		asWritten := scalar{asRead.tag, key.Value}
 		if first := written[asWritten]; first != 0 {
-			return errorIn(key, phrase.New("yaml-duplicate", "duplicate key; it is also in line %{line}d", first))
+			return errorIn(key, phrase.New("yaml-duplicate", "duplicate key; it is also in line %{line}d", "键与第 {line} 行重复", first))
 		}
 		written[asWritten] = key.Line
 		if first := read[asRead]; first != 0 {
-			w.warn(key, phrase.New("spring-duplicate", "Spring treats this key as a duplicate of the key in line %{line}d; put both keys in quotes", first))
+			w.warn(key, phrase.New("spring-duplicate", "Spring treats this key as a duplicate of the key in line %{line}d; put both keys in quotes",
+				"Spring 会认为该键与第 {line} 行的键相同，请给两者加上引号", first))
 		}
 		read[asRead] = key.Line
 	}
@@ -174,7 +184,8 @@ func (w *yamlWalk) checkMerge(value *yaml.Node) {
 	}
 	for _, n := range merged {
 		if followAlias(n).Kind != yaml.MappingNode {
-			w.warn(value, phrase.New("spring-merge", "Spring cannot read this: << needs a mapping or a list of mappings"))
+			w.warn(value, phrase.New("spring-merge", "Spring cannot read this: << needs a mapping or a list of mappings",
+				"<< 的值必须是映射或映射的列表"))
 			return
 		}
 	}

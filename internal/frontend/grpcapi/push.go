@@ -207,7 +207,7 @@ func (d *delivery) drop(size int, now command.Instant) {
 	a.log.Warn("a push is larger than the client accepts", "service", d.sub.Service.Grouped(), "namespace", d.sub.Service.Namespace,
 		"bytes", size, "client_id", c.id, "agent", d.sub.Agent)
 	a.observer.PushEnded(TooLarge, elapsed(d.changed, now))
-	d.record(registry.PushFailed, phrase.New("push-too-large", "the push exceeds the client's size limit"), now)
+	d.record(registry.PushFailed, phrase.New("push-too-large", "the push exceeds the client's size limit", "数据超过了客户端能接收的大小"), now)
 }
 
 // elapsed returns the time since a change, 0 without one.
@@ -231,10 +231,10 @@ func (d *delivery) finished(how outcome) {
 		d.record(registry.PushAcknowledged, phrase.Phrase{}, now)
 	case refused, timedOut:
 		result := Failed
-		reason := phrase.New("push-unacknowledged", "not acknowledged within 5s")
+		reason := phrase.New("push-unacknowledged", "not acknowledged within 5s", "5 秒内未收到确认")
 		if how == refused {
 			result = Refused
-			reason = phrase.New("push-refused", "the client reported an error")
+			reason = phrase.New("push-refused", "the client reported an error", "客户端报告处理失败")
 		}
 		a.observer.PushEnded(result, took)
 		d.record(registry.PushFailed, reason, now)

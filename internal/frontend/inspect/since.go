@@ -52,10 +52,11 @@ func (in *Inspector) Past(ctx context.Context, q *PastQuery) (opsv1.Past, error)
 	}
 	switch now := in.cfg.Naming.Now().Wall; {
 	case out.At > now:
-		return out, &PastError{phrase.New("time-in-future", "at: %{time}s is in the future", stamp(out.At))}
+		return out, &PastError{phrase.New("time-in-future", "at: %{time}s is in the future", "{time} 是将来的时间。", stamp(out.At))}
 	case out.At < out.From:
 		out.Unanswered = changes.unanswered
-		return out, &PastError{phrase.New("time-before-history", "at: the history begins at %{time}s; choose a later time", stamp(out.From))}
+		return out, &PastError{phrase.New("time-before-history", "at: the history begins at %{time}s; choose a later time",
+			"历史始于 {time}，请选择更晚的时间。", stamp(out.From))}
 	}
 	if err := changes.choose(ctx, q.At, own); err != nil {
 		return out, err
@@ -173,7 +174,8 @@ func (s *pastOf) compare(is bool) {
 }
 
 func tooMany(most int) error {
-	return &PastError{phrase.New("too-many-changes-since", "at: more than %{limit}d instances have changed since that time; choose a later time, or one service", most)}
+	return &PastError{phrase.New("too-many-changes-since", "at: more than %{limit}d instances have changed since that time; choose a later time, or one service",
+		"此后变化的实例超过 {limit} 个，请选择更晚的时间或单个服务。", most)}
 }
 
 func (t *trace) difference() opsv1.Difference {

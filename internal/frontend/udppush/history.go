@@ -12,13 +12,14 @@ import (
 func failureReason(outcome string) phrase.Phrase {
 	switch outcome {
 	case Failed:
-		return phrase.New("push-sent-twice", "sent twice and not acknowledged")
+		return phrase.New("push-sent-twice", "sent twice and not acknowledged", "已发送两次，仍未收到确认")
 	case Unsent:
-		return phrase.New("push-unsent", "the operating system refused to send the packet")
+		return phrase.New("push-unsent", "the operating system refused to send the packet", "操作系统拒绝发送")
 	case TooLarge:
-		return phrase.New("push-datagram-too-large", "too large for a UDP push; the client gets the change at its next poll")
+		return phrase.New("push-datagram-too-large", "too large for a UDP push; the client gets the change at its next poll",
+			"数据对该客户端或 UDP 报文来说过大，客户端改为轮询")
 	case Overflow:
-		return phrase.New("push-given-up", "dropped, because too many pushes were waiting for an acknowledgement")
+		return phrase.New("push-given-up", "dropped, because too many pushes were waiting for an acknowledgement", "未确认的推送过多，已放弃较早的推送")
 	default:
 		return phrase.Phrase{}
 	}

@@ -67,7 +67,7 @@ func New(cfg Config, certificates *certs.Set, logger *slog.Logger) (d *Directory
 // Verify implements [auth.PasswordVerifier]. Its errors are for anonymous callers, so they tell
 // nothing about the directory and its users.
 func (d *Directory) Verify(ctx context.Context, name, password string) (person auth.Person, err error) {
-	wrong := auth.Refuse(auth.BadCredentials, phrase.New("bad-credentials", "unknown user or wrong password"))
+	wrong := auth.Refuse(auth.BadCredentials, phrase.New("bad-credentials", "unknown user or wrong password", "用户不存在或密码错误"))
 	if password == "" {
 		return person, wrong // many directories accept it as an anonymous bind
 	}
@@ -82,7 +82,7 @@ func (d *Directory) Verify(ctx context.Context, name, password string) (person a
 		return person, errBusy()
 	}
 	unavailable := auth.Refuse(auth.Unavailable, phrase.New("ldap-unavailable",
-		"the LDAP directory cannot be used now: try again. Administrators can see the cause with `rollcall doctor`"))
+		"the LDAP directory cannot be used now: try again. Administrators can see the cause with `rollcall doctor`", "LDAP 暂时不可用，请稍后重试。"))
 	if at := d.failedAt.Load(); at != nil && time.Since(*at) < retryPause {
 		return person, unavailable
 	}
@@ -116,7 +116,8 @@ func (d *Directory) Verify(ctx context.Context, name, password string) (person a
 }
 
 func errBusy() error {
-	return auth.Refuse(auth.Unavailable, phrase.New("ldap-unavailable", "too many logins are waiting for the LDAP directory: try again"))
+	return auth.Refuse(auth.Unavailable, phrase.New("ldap-unavailable", "too many logins are waiting for the LDAP directory: try again",
+		"LDAP 暂时不可用，请稍后重试。"))
 }
 
 // Lookup returns a person without checking a password. Its errors are for administrators.

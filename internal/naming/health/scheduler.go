@@ -169,11 +169,12 @@ func verdict(t *target, f *runningProbe) phrase.Phrase {
 	what := string(f.probe.Check.Type) + " " + f.probe.Address()
 	switch f.result.Outcome {
 	case probe.Up:
-		return phrase.New("probe-answered", "%{probe}s answered %{n}d times in a row", what, t.streak)
+		return phrase.New("probe-answered", "%{probe}s answered %{n}d times in a row", "{probe} 连续 {n} 次响应正常", what, t.streak)
 	case probe.Refused:
-		return phrase.New("probe-failed", "%{probe}s: %{cause}v", what, f.result.Detail)
+		return phrase.New("probe-failed", "%{probe}s: %{cause}v", "{probe}：{cause}", what, f.result.Detail)
 	default:
-		return phrase.New("probe-failed-repeatedly", "%{probe}s: %{cause}s, %{n}d times in a row", what, f.result.Detail, t.streak)
+		return phrase.New("probe-failed-repeatedly", "%{probe}s: %{cause}s, %{n}d times in a row",
+			"{probe}：{cause}，连续 {n} 次", what, f.result.Detail, t.streak)
 	}
 }
 

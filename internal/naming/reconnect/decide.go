@@ -67,26 +67,30 @@ func Decide(e End, reconnectTime time.Duration) Wait {
 	redo := RedoTime(e.SDK)
 	within := func(d time.Duration) time.Duration { return min(d, reconnectTime) }
 	healthy := func(d time.Duration, reason phrase.Phrase) Wait { return Wait{Unhealthy: d, Close: d, Reason: reason} }
-	lost := phrase.New("member-lost", "the client was connected to a member that no longer answers")
+	lost := phrase.New("member-lost", "the client was connected to a member that no longer answers", "客户端所连的节点已无响应")
 	switch {
 	case e.ServerStopped:
 		return Wait{Unhealthy: within(StoppedAfter), Close: reconnectTime, Reason: lost}
 	case e.ServerUnreachable:
 		return Wait{Unhealthy: within(UnreachableAfter), Close: reconnectTime, Reason: lost}
 	case e.Mirror:
-		return healthy(reconnectTime, phrase.New("client-not-back", "the client did not reconnect in time"))
+		return healthy(reconnectTime, phrase.New("client-not-back", "the client did not reconnect in time", "客户端未按时重连"))
 	case e.Redirected:
-		reason := phrase.New("not-back-after-redirect", "the client did not register again after a redirect to another server")
+		reason := phrase.New("not-back-after-redirect", "the client did not register again after a redirect to another server",
+			"客户端被重定向到其他服务端后未重新注册")
 		return Wait{Unhealthy: within(max(StoppedAfter, proxyTime+redo)), Close: reconnectTime, Reason: reason}
 	case e.Stalled:
 		d := within(stallTime + redo)
-		return healthy(d, phrase.New("not-back-after-stall", "the server was overloaded, and the client did not reconnect within %{duration}s", d))
+		return healthy(d, phrase.New("not-back-after-stall", "the server was overloaded, and the client did not reconnect within %{duration}s",
+			"服务端过载，客户端未在 {duration} 内重连", d))
 	case e.ProxyEnded:
 		d := within(proxyTime + redo)
-		return healthy(d, phrase.New("not-back-after-proxy", "most connections of its proxy or NAT address ended together, and the client did not reconnect within %{duration}s", d))
+		return healthy(d, phrase.New("not-back-after-proxy", "most connections of its proxy or NAT address ended together, and the client did not reconnect within %{duration}s",
+			"其代理或 NAT 地址的多数连接同时断开，客户端未在 {duration} 内重连", d))
 	case e.Unsettled:
 		d := within(redo)
-		return healthy(d, phrase.New("not-back-after-fault", "the connection ended soon after a fault of a server, and the client did not reconnect within %{duration}s", d))
+		return healthy(d, phrase.New("not-back-after-fault", "the connection ended soon after a fault of a server, and the client did not reconnect within %{duration}s",
+			"连接在服务端故障后不久断开，客户端未在 {duration} 内重连", d))
 	}
 	return Wait{}
 }

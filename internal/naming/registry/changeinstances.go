@@ -72,7 +72,8 @@ func (c *ChangeInstances) applyWithLimit(s *Store, sharesLimit func(*Mark) bool)
 	}
 	if counted > MaxMarks {
 		return Result{}, command.Refusal(command.LimitExceeded, "", "",
-			phrase.New("too-many-marks", "%{limit}d addresses are in maintenance, which is the limit; end some with `rollcall undrain`", MaxMarks))
+			phrase.New("too-many-marks", "%{limit}d addresses are in maintenance, which is the limit; end some with `rollcall undrain`",
+				"已有 {limit} 个地址处于维护中，已达上限；请用 `rollcall undrain` 结束其中一些。", MaxMarks))
 	}
 	for _, e := range changes {
 		sh := s.shard(e.Service)
@@ -87,5 +88,6 @@ func (c *ChangeInstances) applyWithLimit(s *Store, sharesLimit func(*Mark) bool)
 // InstanceMissing returns the refusal of a change whose instance is not registered.
 func InstanceMissing(key ServiceKey, target InstanceKey) error {
 	return command.Refusal(command.InstanceNotFound, "instance", target.IP,
-		phrase.New("instance-not-found", "there is no instance %{ip}s, port %{port}d, in cluster %s of %s, namespace %s", target.IP, target.Port, target.Cluster, key.Grouped(), key.Namespace))
+		phrase.New("instance-not-found", "there is no instance %{ip}s, port %{port}d, in cluster %s of %s, namespace %s",
+			"实例 {ip}（端口 {port}）已不存在。", target.IP, target.Port, target.Cluster, key.Grouped(), key.Namespace))
 }

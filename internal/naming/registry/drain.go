@@ -43,7 +43,8 @@ func (d *Drain) RestartID() string {
 // RestartInProgress returns the refusal of a restart that finds the drain of another one.
 func RestartInProgress(held *Drain) error {
 	return command.Refusal(command.RestartInProgress, "", "", phrase.New("restart-in-progress",
-		"another restart of %{address}s is in progress, started by %{author}s; try again when it has finished", held.Restart.Address, held.Author))
+		"another restart of %{address}s is in progress, started by %{author}s; try again when it has finished",
+		"{author} 发起的另一次重启正在处理 {address}，请等它结束后再试。", held.Restart.Address, held.Author))
 }
 
 // Extend returns the drain that results when next is added to d, which may be nil. Of two plain drains, the later limit

@@ -38,7 +38,7 @@ func (t *DrainTimer) Overdue(s *Store, now command.Instant) []Command {
 		return nil
 	}
 	slices.Sort(passed)
-	cause := command.Cause{Kind: command.CauseExpiry}.Because(phrase.New("drain-over", "the time limit of the drain has passed"))
+	cause := command.Cause{Kind: command.CauseExpiry}.Because(phrase.New("drain-over", "the time limit of the drain has passed", "摘流的时限已到"))
 	return []Command{&EndDrains{Meta: Meta{At: now, Cause: cause}, Limits: passed}}
 }
 

@@ -227,7 +227,7 @@ func (s *Store) cleanEmptied(sh *shard, at command.Instant) {
 		svc.queued = false
 		if empty {
 			s.dropService(sh, svc, Meta{At: at, Cause: command.Cause{Kind: command.CauseExpiry}.Because(
-				phrase.New("service-empty", "empty for %{duration}s", memory))})
+				phrase.New("service-empty", "empty for %{duration}s", "已 {duration} 没有实例", memory))})
 		}
 		return true
 	})
@@ -245,7 +245,7 @@ func (sh *shard) expiredOverrides(due Due, at command.Instant, memory time.Durat
 				continue
 			}
 			due = append(due, DropOverride{Service: svc, Target: key, Meta: Meta{At: at, Cause: command.Cause{Kind: command.CauseExpiry}.Because(
-				phrase.New("instance-gone", "its instance has been gone for %{duration}s", memory))}})
+				phrase.New("instance-gone", "its instance has been gone for %{duration}s", "实例已消失 {duration}", memory))}})
 		}
 	}
 	return due

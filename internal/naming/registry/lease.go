@@ -167,7 +167,7 @@ func (s *Store) overdueServices(sh *shard, at command.Instant, due *Overdue) {
 	for _, svc := range sh.reviewEmptied(at) {
 		if at.Lease >= svc.emptiedAt+memory {
 			due.Others = append(due.Others, &CleanService{Service: svc.key, Meta: Meta{At: at, Cause: command.Cause{Kind: command.CauseExpiry}.Because(
-				phrase.New("service-empty", "empty for %{duration}s", memory))}})
+				phrase.New("service-empty", "empty for %{duration}s", "已 {duration} 没有实例", memory))}})
 		}
 	}
 }

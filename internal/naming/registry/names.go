@@ -38,7 +38,8 @@ func CheckServiceV1(key ServiceKey) error {
 	grouped := key.Grouped()
 	if !only(grouped, "@.:_-") {
 		return command.Refusal(command.InvalidServiceName, "serviceName", grouped,
-			phrase.New("service-name-invalid", "dom name can only have these characters: 0-9a-zA-Z-._:, current: %{name}s", grouped))
+			phrase.New("service-name-invalid", "dom name can only have these characters: 0-9a-zA-Z-._:, current: %{name}s",
+				"名称“{name}”无效，只能包含以下字符：0-9a-zA-Z-._:", grouped))
 	}
 	return nil
 }
@@ -53,7 +54,8 @@ func checkLengths(key ServiceKey) error {
 	} {
 		if n := utf8.RuneCountInString(f.value); n > f.max {
 			return command.Refusal(command.InvalidArgument, f.param, f.value,
-				phrase.New("value-too-long", "Param '%{field}s' is illegal, it has %{n}d characters and may have %{limit}d.", f.param, n, f.max))
+				phrase.New("value-too-long", "Param '%{field}s' is illegal, it has %{n}d characters and may have %{limit}d.",
+					"{field}有 {n} 个字符，最多 {limit} 个。", f.param, n, f.max))
 		}
 	}
 	return nil
@@ -93,7 +95,8 @@ func CheckCluster(name string) error {
 	}
 	if n := utf8.RuneCountInString(name); n > maxCluster {
 		return command.Refusal(command.InvalidArgument, "clusterName", name,
-			phrase.New("value-too-long", "Param '%{field}s' is illegal, it has %{n}d characters and may have %{limit}d.", "clusterName", n, maxCluster))
+			phrase.New("value-too-long", "Param '%{field}s' is illegal, it has %{n}d characters and may have %{limit}d.",
+				"{field}有 {n} 个字符，最多 {limit} 个。", "clusterName", n, maxCluster))
 	}
 	return nil
 }
@@ -146,7 +149,7 @@ const (
 func CheckWeight(w float64) error {
 	if math.IsNaN(w) || w < 0 || w > maxWeight {
 		return command.Refusal(command.InvalidWeight, "weight", "",
-			phrase.New("weight-invalid", "instance format invalid: The weights range from 0.0 to 10000.0"))
+			phrase.New("weight-invalid", "instance format invalid: The weights range from 0.0 to 10000.0", "权重应在 0 到 10000 之间。"))
 	}
 	return nil
 }
@@ -170,7 +173,8 @@ func CheckIP(ip string) error {
 	}
 	if n := utf8.RuneCountInString(ip); n > maxIP {
 		return command.Refusal(command.InvalidArgument, "ip", ip,
-			phrase.New("value-too-long", "Param '%{field}s' is illegal, it has %{n}d characters and may have %{limit}d.", "ip", n, maxIP))
+			phrase.New("value-too-long", "Param '%{field}s' is illegal, it has %{n}d characters and may have %{limit}d.",
+				"{field}有 {n} 个字符，最多 {limit} 个。", "ip", n, maxIP))
 	}
 	for _, r := range ip {
 		if unicode.IsSpace(r) || invisible(r) || (r >= 0x4e00 && r <= 0x9fa5) || r == utf8.RuneError {

@@ -63,7 +63,7 @@ func (c *CreateNamespace) apply(s *Store) (Result, error) {
 	defer s.namespaces.mu.Unlock()
 	if _, ok := s.namespaces.byID[c.Namespace.ID]; ok || c.Namespace.ID == DefaultNamespace {
 		return Result{}, command.Refusal(command.NamespaceExists, "namespaceId", c.Namespace.ID,
-			phrase.New("namespace-exists", "namespace %{name}s exists", c.Namespace.ID))
+			phrase.New("namespace-exists", "namespace %{name}s exists", "命名空间 {name} 已存在。", c.Namespace.ID))
 	}
 	if s.namespaces.byID == nil {
 		s.namespaces.byID = map[string]Namespace{}
@@ -109,5 +109,6 @@ func (c *DeleteNamespace) apply(s *Store) (Result, error) {
 }
 
 func namespaceNotFound(id string) *command.Error {
-	return command.Refusal(command.NamespaceNotFound, "namespaceId", id, phrase.New("namespace-not-found", "namespace %{name}s does not exist", id))
+	return command.Refusal(command.NamespaceNotFound, "namespaceId", id, phrase.New("namespace-not-found", "namespace %{name}s does not exist",
+		"命名空间 {name} 不存在。", id))
 }

@@ -151,7 +151,8 @@ func parseLabels(expression string) ([]string, error) {
 		c, okC := strings.CutPrefix(consumer, "CONSUMER.label.")
 		p, okP := strings.CutPrefix(provider, "PROVIDER.label.")
 		if !okC || !okP || c == "" || c != p {
-			return nil, command.Refusal(command.InvalidSelector, "selector", expression, phrase.New("selector-invalid", "parse expression failed!"))
+			return nil, command.Refusal(command.InvalidSelector, "selector", expression, phrase.New("selector-invalid", "parse expression failed!",
+				"选择器应写成 CONSUMER.label.zone = PROVIDER.label.zone 的形式。"))
 		}
 		labels = append(labels, c)
 	}

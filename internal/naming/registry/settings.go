@@ -28,7 +28,7 @@ func (c *CreateService) check(svc *service) error {
 // ServiceExists returns the refusal of [CreateService] for a grouped name.
 func ServiceExists(grouped string) error {
 	return command.Refusal(command.ServiceExists, "serviceName", grouped,
-		phrase.New("service-exists", "specified service already exists, serviceName : %{name}s", grouped))
+		phrase.New("service-exists", "specified service already exists, serviceName : %{name}s", "服务 {name} 已存在。", grouped))
 }
 
 func (c *CreateService) apply(s *Store) (Result, error) {
@@ -137,7 +137,8 @@ func (c *DeleteService) check(svc *service) error {
 
 func serviceNotEmpty(svc *service) error {
 	return command.Refusal(command.ServiceNotEmpty, "serviceName", svc.grouped,
-		phrase.New("service-not-empty", "service %{name}s is not empty, can't be delete. Please unregister instance first", svc.grouped))
+		phrase.New("service-not-empty", "service %{name}s is not empty, can't be delete. Please unregister instance first",
+			"服务 {name} 仍有实例，请先注销。", svc.grouped))
 }
 
 func (c *DeleteService) apply(s *Store) (Result, error) {

@@ -214,7 +214,7 @@ func (s *Store) ClientSubscriptions(id ClientID) []*Subscriber {
 // all subscribers of the shards that have such subscriptions; call it every few seconds.
 func (s *Store) ExpireSubscribers(at command.Instant, ttl time.Duration) {
 	m := Meta{At: at, Cause: command.Cause{Kind: command.CauseExpiry}.Because(
-		phrase.New("not-renewed", "not renewed for %{duration}s", ttl))}
+		phrase.New("not-renewed", "not renewed for %{duration}s", "已 {duration} 未续期", ttl))}
 	expired := func(sub *Subscriber) bool {
 		return sub.Protocol == ProtocolUDP && at.Lease-sub.LastSeen() > ttl
 	}
@@ -347,5 +347,6 @@ func (s *Subscriber) describe() string {
 
 // OtherAddress returns why a subscriber with another address than its requests gets no packets.
 func OtherAddress() phrase.Phrase {
-	return phrase.New("push-other-address", "the push address differs from the client's source address, and is not in push.udp-allow")
+	return phrase.New("push-other-address", "the push address differs from the client's source address, and is not in push.udp-allow",
+		"推送地址与请求来源不一致，且不在 push.udp-allow 中")
 }

@@ -243,7 +243,8 @@ func malformedSwitch(entry, value, format string, args ...any) error {
 
 // wrongType refuses a value that is not of the type of its switch, such as "a number".
 func wrongType(entry, value, want string) error {
-	return command.Refusal(command.InvalidSwitch, entry, value, phrase.New("not-a-number", "Param '%s' is illegal, %{value}q is not %s.", entry, value, want))
+	return command.Refusal(command.InvalidSwitch, entry, value, phrase.New("not-a-number", "Param '%s' is illegal, %{value}q is not %s.",
+		"“{value}”不是该开关接受的数字，或超出范围。", entry, value, want))
 }
 
 func setMillis(field *int64, entry, value string, least int64, tooSmall string) error {
@@ -252,7 +253,7 @@ func setMillis(field *int64, entry, value string, least int64, tooSmall string) 
 		return wrongType(entry, value, "a 64-bit integer")
 	}
 	if tooSmall != "" && n < least {
-		why := phrase.New("value-too-small", "the value must be at least %{least}d", least)
+		why := phrase.New("value-too-small", "the value must be at least %{least}d", "该值不能小于 {least}。", least)
 		why.Text = tooSmall // the wording of Nacos
 		return command.Refusal(command.InvalidSwitch, entry, value, why)
 	}
@@ -299,7 +300,8 @@ func (s *Switches) setPushVersion(value string) error {
 		return malformedSwitch("pushVersion", value, "pushVersion must be type:x.y.z, not %q", value)
 	}
 	if ok, _ := regexp.MatchString("^"+versionPattern+"$", version); !ok {
-		return command.Refusal(command.InvalidSwitch, "pushVersion", value, phrase.New("version-invalid", "illegal version, must match: %s", versionPattern))
+		return command.Refusal(command.InvalidSwitch, "pushVersion", value, phrase.New("version-invalid", "illegal version, must match: %s",
+			"版本号应写成 1.4.0 的形式。", versionPattern))
 	}
 	fields := map[string]*string{
 		"java": &s.PushJavaVersion, "python": &s.PushPythonVersion,

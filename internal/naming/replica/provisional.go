@@ -87,7 +87,8 @@ func (r *Replica) applyProvisionally(changes []registrationChange, requestedAt t
 		p := &provisionalChange{key: c.RegistrationKey().Clone(), requestedAt: requestedAt, mayBeInLog: proposed, isLeaderless: !r.log.HasLeader()}
 		if r.provisional.find(p.key) == nil && r.provisional.count+len(r.queued) >= maxProvisional {
 			return command.Refusal(command.Unavailable, "", "",
-				phrase.New("no-leader", "the cluster has no leader, and this member cannot buffer any more changes"))
+				phrase.New("no-leader", "the cluster has no leader, and this member cannot buffer any more changes",
+					"集群当前没有 Leader，请稍后重试。"))
 		}
 		bystanders := r.bystanders(c)
 		if err := r.list(c, p); err != nil {
@@ -241,13 +242,14 @@ func (r *State) endProvisional(p *provisionalChange) {
 // overruledMeta returns the time and the cause of a change with which this member gives way to the log.
 func (r *State) overruledMeta() registry.Meta {
 	return registry.Meta{At: r.clock.Now(), Provisional: true, Cause: command.Cause{Kind: command.CauseOverruled}.Because(
-		phrase.New("overruled", "an unreplicated change on this member was overwritten by the cluster's data"))}
+		phrase.New("overruled", "an unreplicated change on this member was overwritten by the cluster's data",
+			"该节点曾单独做出变更，集群的最终结果与之不同"))}
 }
 
 // movedMeta returns the time and the cause of the end of a provisional registration that its client has made again.
 func (r *State) movedMeta() registry.Meta {
 	return registry.Meta{At: r.clock.Now(), Provisional: true, Cause: connectionEnded().Because(
-		phrase.New("client-moved", "the client reconnected and registered the instance again"))}
+		phrase.New("client-moved", "the client reconnected and registered the instance again", "客户端已通过新连接重新注册"))}
 }
 
 // proposeAgain makes a provisional change due at once. The result of a proposal that is on its way no longer

@@ -272,7 +272,8 @@ func (r *Replica) finishRepair(done repair, outcomes []command.Result) {
 }
 
 func (r *State) repairMeta() registry.Meta {
-	why := phrase.New("repair", "the cluster's data differed from what the client had registered at its member")
+	why := phrase.New("repair", "the cluster's data differed from what the client had registered at its member",
+		"集群数据与客户端在其节点上注册的内容不一致")
 	return registry.Meta{At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseRepair, API: "grpc"}.Because(why)}
 }
 

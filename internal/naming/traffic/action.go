@@ -75,17 +75,17 @@ func (o *Order) check() error {
 	var why phrase.Phrase
 	switch {
 	case o.For != 0 && o.Action != Drain && o.Action != Maintain:
-		why = phrase.New("limit-unused", "for: this parameter applies only to drains and maintenance")
+		why = phrase.New("limit-unused", "for: this parameter applies only to drains and maintenance", "只有摘流和维护才有时限。")
 	case o.For != 0 && o.For < time.Second:
-		why = phrase.New("limit-short", "for: %{value}v is below the minimum of 1s", o.For)
+		why = phrase.New("limit-short", "for: %{value}v is below the minimum of 1s", "时限 {value} 小于 1s。", o.For)
 	case o.Reason != "" && o.Action != Maintain:
-		why = phrase.New("reason-unused", "reason: this parameter applies only to maintenance")
+		why = phrase.New("reason-unused", "reason: this parameter applies only to maintenance", "只有维护才有原因。")
 	case o.Restart != "" && o.Action != Drain && o.Action != Undrain:
 		why = phrase.Plain("restart: this parameter applies only to drain and undrain")
 	case o.Restart != "" && !isRestartID(o.Restart):
 		why = phrase.Plain("restart: write a random ID of 16 to 64 ASCII characters")
 	case utf8.RuneCountInString(o.Reason) > maxReason || !utf8.ValidString(o.Reason):
-		why = phrase.New("reason-invalid", "reason: write at most %{limit}d characters in UTF-8", maxReason)
+		why = phrase.New("reason-invalid", "reason: write at most %{limit}d characters in UTF-8", "原因最多 {limit} 个字符，且须为 UTF-8。", maxReason)
 	default:
 		return nil
 	}
@@ -163,7 +163,8 @@ func (e *MarkForbiddenError) Error() string { return e.Phrase().Text }
 
 // Phrase returns the text with its code.
 func (e *MarkForbiddenError) Phrase() phrase.Phrase {
-	return phrase.New("mark-forbidden", "maintenance requires write permission for all services, because any service may register at the address. Specify a namespace in which you may write all services, or ask an administrator")
+	return phrase.New("mark-forbidden", "maintenance requires write permission for all services, because any service may register at the address. Specify a namespace in which you may write all services, or ask an administrator",
+		"维护会覆盖在该地址注册的所有实例，因此需要对所有服务的写权限；请指定一个您拥有该权限的命名空间。")
 }
 
 // PlanAddress plans an order for all instances of a machine or a process.
@@ -225,13 +226,15 @@ func (c *Controller) checkMarkAddress(a Address, targets []Target) error {
 	}
 	if _, err := netip.ParseAddr(registry.CanonicalIP(a.IP)); err != nil {
 		return command.Refusal(command.InvalidArgument, "address", "",
-			phrase.New("mark-no-ip", "address: %{address}.64q is not an IP address, and no instance is registered with that name", a.IP))
+			phrase.New("mark-no-ip", "address: %{address}.64q is not an IP address, and no instance is registered with that name",
+				"{address} 不是 IP 地址，也没有实例用这个名称注册。", a.IP))
 	}
 	_, exists := c.store.NamespaceByID(a.Namespace)
 	if a.Namespace == "" || a.Namespace == registry.DefaultNamespace || exists || slices.Contains(c.store.ServiceNamespaces(), a.Namespace) {
 		return nil
 	}
-	return command.Refusal(command.NamespaceNotFound, "namespace", "", phrase.New("mark-no-namespace", "there is no namespace %{namespace}.64q", a.Namespace))
+	return command.Refusal(command.NamespaceNotFound, "namespace", "", phrase.New("mark-no-namespace", "there is no namespace %{namespace}.64q",
+		"命名空间 {namespace} 不存在。", a.Namespace))
 }
 
 // PlanInstances plans an order other than Maintain for instances of one service. An action that takes instances out of
@@ -349,7 +352,8 @@ func (c *Controller) checkTakenOut(plan *Plan) error {
 	for _, step := range plan.Steps {
 		if now := c.instance(step.Service, step.Instance.Key()); now != nil && now.IsAvailable() {
 			return command.Refusal(command.Unavailable, "", "", phrase.New("still-available",
-				"%{ip}s, port %{port}d, is still available in %{service}s, because the instance was registered or changed during this request; try again", now.IP, now.Port, step.Service.Grouped()))
+				"%{ip}s, port %{port}d, is still available in %{service}s, because the instance was registered or changed during this request; try again",
+				"{ip} 的端口 {port} 在 {service} 中仍然可用，因为该实例在此请求期间被重新注册或修改；请重试。", now.IP, now.Port, step.Service.Grouped()))
 		}
 	}
 	return nil

@@ -107,6 +107,7 @@ func checkOneProcess(machine []registry.Ownership, a Address, mayChange Permit) 
 	}
 	return command.Refusal(command.InvalidArgument, "", "", phrase.New("address-ambiguous",
 		"nothing was changed, because %{address}s is registered in several namespaces (%{namespaces}.500s). These may be different processes. Specify one namespace, or * for all",
+		"未做任何修改：{address} 注册在多个命名空间中（{namespaces}），可能是不同的进程。请指定一个命名空间。",
 		a.markKey().Address(), strings.Join(slices.Sorted(maps.Keys(namespaces)), ", ")))
 }
 

@@ -126,7 +126,8 @@ func (p *Plan) CheckWait(wait time.Duration) error {
 		return nil
 	}
 	return command.Refusal(command.InvalidArgument, "", "", phrase.New("limit-within-wait",
-		"for: the drain would expire after %{limit}v, but waiting for the callers takes %{wait}v; give a longer time limit", p.order.For, wait.Round(time.Second)))
+		"for: the drain would expire after %{limit}v, but waiting for the callers takes %{wait}v; give a longer time limit",
+		"摘流将在 {limit} 后结束，但等待需要 {wait}；请设置更长的时限。", p.order.For, wait.Round(time.Second)))
 }
 
 // CountUndrained counts the instances of a drain that was carried out which are registered and no longer drained.

@@ -78,7 +78,7 @@ func invalid(param string, why phrase.Phrase) error {
 
 func checkText(name, text string) error {
 	if len(text) > maxText || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
-		return invalid(name, phrase.New("not-one-line", "it must be one line of up to %{limit}d bytes", maxText))
+		return invalid(name, phrase.New("not-one-line", "it must be one line of up to %{limit}d bytes", "只能有一行，最多 {limit} 字节。", maxText))
 	}
 	return nil
 }
@@ -93,17 +93,21 @@ func (r *Request) check() error {
 	_, portErr := netip.ParseAddrPort(r.Host)
 	switch {
 	case r.SilenceScope == opsv1.SilenceScope{}:
-		return invalid("application", phrase.New("silence-without-scope", "specify an application, a namespace, a host or a kind. To silence everything, use the kind *"))
+		return invalid("application", phrase.New("silence-without-scope", "specify an application, a namespace, a host or a kind. To silence everything, use the kind *",
+			"请指定应用、命名空间、主机或问题类型；类型 * 表示静默全部问题。"))
 	case r.Kind != "" && !slices.ContainsFunc(problem.Kinds(), isKind):
-		return invalid("kind", phrase.New("kind-unknown", "%{value}q is not a problem kind; write for example service-down, harmful-version or member-*", r.Kind))
+		return invalid("kind", phrase.New("kind-unknown", "%{value}q is not a problem kind; write for example service-down, harmful-version or member-*",
+			"“{value}”不是问题类型，请写成 service-down、harmful-version 或 member-* 的形式。", r.Kind))
 	case portErr == nil || strings.ContainsAny(r.Host, "/ ,"):
-		return invalid("host", phrase.New("silence-host-invalid", "%{value}q is not a valid host; use a single address without a port, or a pattern such as 10.0.3.*", r.Host))
+		return invalid("host", phrase.New("silence-host-invalid", "%{value}q is not a valid host; use a single address without a port, or a pattern such as 10.0.3.*",
+			"“{value}”应为一个不带端口的地址，或 10.0.3.* 这样的模式。", r.Host))
 	case strings.TrimSpace(r.Reason) == "":
-		return invalid("reason", phrase.New("silence-without-reason", "give a reason for the silence"))
+		return invalid("reason", phrase.New("silence-without-reason", "give a reason for the silence", "请说明不发送这些问题的原因。"))
 	case r.For < 0 || r.For > maxDuration || r.For == 0 && r.Daily == "":
-		return invalid("for", phrase.New("silence-time-invalid", "give a duration of up to a year, such as 2h, or a daily time range"))
+		return invalid("for", phrase.New("silence-time-invalid", "give a duration of up to a year, such as 2h, or a daily time range",
+			"请指定不超过一年的时长（例如 2h），或每天的时段。"))
 	case r.Daily == "" && r.Zone != "":
-		return invalid("zone", phrase.New("zone-without-daily", "a time zone applies only to a daily silence"))
+		return invalid("zone", phrase.New("zone-without-daily", "a time zone applies only to a daily silence", "时区只用于每天的时段。"))
 	}
 	return nil
 }
@@ -130,7 +134,8 @@ func (d *Desk) Silence(ctx context.Context, user User, r Request) (opsv1.Silence
 	}
 	if len(s.Grants) > maxGrants {
 		return opsv1.Silence{}, command.Refusal(command.LimitExceeded, "", "", phrase.New("silence-too-many-grants",
-			"you have more than %{limit}d separate permissions, which is too many to store with a silence; ask a user with write permission for the whole group", maxGrants))
+			"you have more than %{limit}d separate permissions, which is too many to store with a silence; ask a user with write permission for the whole group",
+			"一条静默规则最多保存创建者的 {limit} 项权限，请让对整个分组有写权限的用户来添加。", maxGrants))
 	}
 	if err := s.prepare(); err != nil {
 		return opsv1.Silence{}, err
@@ -188,7 +193,8 @@ func (d *Desk) EndSilence(ctx context.Context, user User, id int64) error {
 	case i < 0:
 		return ErrNoSilence
 	case !visible[i].MayEnd:
-		return auth.Refuse(auth.Forbidden, phrase.New("silence-end-forbidden", "to end a silence, you need write permission for everything that the silence covers"))
+		return auth.Refuse(auth.Forbidden, phrase.New("silence-end-forbidden", "to end a silence, you need write permission for everything that the silence covers",
+			"结束静默需要对它覆盖的全部内容有写权限。"))
 	}
 	_, err := d.propose(ctx, user, entry{Name: commandEndSilence, ID: id})
 	return err
@@ -245,28 +251,33 @@ func (d *Desk) Resolve(ctx context.Context, user User, target Target, reason str
 // entriesOf returns all entries that a resolution would end, if the user may resolve them.
 func (d *Desk) entriesOf(user User, target Target) ([]*problem.Problem, error) {
 	if target.Name == "" {
-		return nil, invalid("problem", phrase.New("problem-unnamed", "specify an application, a configuration or the ID of a problem"))
+		return nil, invalid("problem", phrase.New("problem-unnamed", "specify an application, a configuration or the ID of a problem",
+			"请指定应用、配置或问题的 ID。"))
 	}
 	open := d.Open()
 	named := filter(open, func(p *problem.Problem) bool { return target.names(p) && mayRead(user.Rights, p) })
 	if len(named) == 0 {
 		return nil, auth.Refuse(auth.NotFound, phrase.New("problem-not-found",
-			"%{name}.128q has no open problem in the namespace %s; `rollcall problems` lists the open problems", target.Name, target.Namespace))
+			"%{name}.128q has no open problem in the namespace %s; `rollcall problems` lists the open problems",
+			"“{name}”没有未结束的问题。", target.Name, target.Namespace))
 	}
 	incidents := problem.Incidents(slices.DeleteFunc(named, func(p *problem.Problem) bool { return !isResolvable(p) }))
 	if len(incidents) == 0 {
-		return nil, invalid("problem", phrase.New("problem-not-resolvable", "this problem ends only when its cause is fixed; silence it instead"))
+		return nil, invalid("problem", phrase.New("problem-not-resolvable", "this problem ends only when its cause is fixed; silence it instead",
+			"该问题只会随其原因消除而结束，请改用静默。"))
 	}
 	if len(incidents) > 1 {
 		return nil, invalid("problem", phrase.New("problem-ambiguous",
-			"%{name}.128q has %{n}d problems; specify the group or a problem ID, such as %{id}s", target.Name, len(incidents), incidents[0].Lead().ID()))
+			"%{name}.128q has %{n}d problems; specify the group or a problem ID, such as %{id}s",
+			"“{name}”有 {n} 个问题，请指定分组或其中一个问题的 ID，例如 {id}。", target.Name, len(incidents), incidents[0].Lead().ID()))
 	}
 	entries := filter(open, func(p *problem.Problem) bool {
 		return p.Incident == incidents[0].Lead().Incident && isResolvable(p)
 	})
 	if slices.ContainsFunc(entries, func(p *problem.Problem) bool { return !mayWrite(user.Rights, p) }) {
 		return nil, auth.Refuse(auth.Forbidden, phrase.New("resolve-forbidden",
-			"to resolve a problem, you need write permission for all affected services and for any suspected configuration"))
+			"to resolve a problem, you need write permission for all affected services and for any suspected configuration",
+			"标记为符合预期需要对该问题的所有服务以及可疑版本所属的配置有写权限。"))
 	}
 	return entries, nil
 }

@@ -88,7 +88,8 @@ func (m *Marks) Apply(data []byte, _ uint64, _ int64) command.Result {
 		d.Detail = "application " + d.Application + " need not run"
 	case len(list) >= maxMarks:
 		return command.Result{Err: command.Refusal(command.LimitExceeded, "", "", phrase.New("too-many-must-run",
-			"the limit of %{limit}d must-run applications is reached; remove some with `rollcall must-run --off`", maxMarks))}
+			"the limit of %{limit}d must-run applications is reached; remove some with `rollcall must-run --off`",
+			"已有 {limit} 个应用被标记为必须运行，请先取消一些标记。", maxMarks))}
 	default:
 		list = append(list, opsv1.MustRun{ApplicationName: e.App, Since: e.Time, By: e.Cause.Actor})
 		d.Detail = "application " + d.Application + " must run"

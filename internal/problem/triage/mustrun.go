@@ -35,14 +35,16 @@ func (d *Desk) SetMustRun(ctx context.Context, user User, app opsv1.ApplicationN
 	}
 	key := keyOf(app)
 	if key.Name == "" || strings.Contains(key.String(), "*") {
-		return invalid("application", phrase.New("must-run-unnamed", "specify one application in one namespace and group, without *"))
+		return invalid("application", phrase.New("must-run-unnamed", "specify one application in one namespace and group, without *",
+			"请指定某个命名空间和分组中的一个应用，不能使用 *。"))
 	}
 	services := d.Services()[key]
 	if len(services) == 0 {
 		services = []string{key.Name}
 	}
 	if slices.ContainsFunc(services, func(name string) bool { return !allowsService(user.Rights, auth.Write, key, name) }) {
-		return auth.Refuse(auth.Forbidden, phrase.New("must-run-forbidden", "must-run needs write permission for all services of the application"))
+		return auth.Refuse(auth.Forbidden, phrase.New("must-run-forbidden", "must-run needs write permission for all services of the application",
+			"设置“必须运行”需要此应用所有服务的写权限。"))
 	}
 	e := markEntry{Name: commandUnmark, Time: d.Now().UnixMilli(), Cause: user.Cause, App: app}
 	if mustRun {

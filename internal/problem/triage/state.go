@@ -169,7 +169,8 @@ func (c *contents) addSilence(s *silence, now int64) ([]Decision, error) {
 	}
 	if len(c.Silences) >= maxSilences || s.By != "" && own >= maxSilencesPerUser {
 		return nil, command.Refusal(command.LimitExceeded, "", "", phrase.New("too-many-silences",
-			"the limit is %{limit}d silences in total and %{own}d per user; end some silences, or combine several with a * pattern", maxSilences, maxSilencesPerUser))
+			"the limit is %{limit}d silences in total and %{own}d per user; end some silences, or combine several with a * pattern",
+			"静默规则最多 {limit} 条，每个用户最多 {own} 条。请结束一些，或使用带 * 的模式。", maxSilences, maxSilencesPerUser))
 	}
 	c.LastID++
 	s.ID = c.LastID
@@ -178,7 +179,7 @@ func (c *contents) addSilence(s *silence, now int64) ([]Decision, error) {
 }
 
 // ErrNoSilence means that a silence does not exist, has ended, or may not be seen.
-var ErrNoSilence = phrase.Errorf("silence-not-found", "there is no such silence; it may have ended")
+var ErrNoSilence = phrase.Errorf("silence-not-found", "there is no such silence; it may have ended", "该静默规则不存在，可能已经结束。")
 
 func (c *contents) endSilence(id, now int64) ([]Decision, error) {
 	i := slices.IndexFunc(c.Silences, func(s *silence) bool { return s.ID == id && !s.hasEnded(now) })

@@ -25,7 +25,8 @@ func parseWindow(daily, zone, offset string) (*window, error) {
 	to, toErr := time.Parse("15:04", strings.Replace(second, "24:00", "00:00", 1))
 	if fromErr != nil || toErr != nil || from.Equal(to) {
 		return nil, command.Refusal(command.InvalidArgument, "daily", "",
-			phrase.New("daily-invalid", "daily: %{value}.64q is not a time range such as 22:00-06:00", daily))
+			phrase.New("daily-invalid", "daily: %{value}.64q is not a time range such as 22:00-06:00",
+				"“{value}”不是时间段，请写成 22:00-06:00 的形式。", daily))
 	}
 	load := func() *time.Location {
 		if location := loadZone(zone); location != nil {
@@ -57,7 +58,8 @@ func offsetOf(zone string, now time.Time) (string, error) {
 	location := loadZone(zone)
 	if location == nil {
 		return "", command.Refusal(command.InvalidArgument, "zone", "",
-			phrase.New("zone-invalid", "zone: %{value}.64q is not a time zone such as Asia/Shanghai, UTC or +08:00", zone))
+			phrase.New("zone-invalid", "zone: %{value}.64q is not a time zone such as Asia/Shanghai, UTC or +08:00",
+				"“{value}”不是时区，请写成 Asia/Shanghai、UTC 或 +08:00 的形式。", zone))
 	}
 	return now.In(location).Format(offsetLayout), nil
 }

@@ -40,7 +40,8 @@ func (c *Copier) Status() []opsv1.FallbackSite {
 			s := &list[slices.Index(c.remotes, r)]
 			if state.err != nil {
 				s.State = opsv1.LinkFailing
-				setDetail(s, phrase.New("site-instances-refused", "its instances cannot be registered: %{cause}v", state.err))
+				setDetail(s, phrase.New("site-instances-refused", "its instances cannot be registered: %{cause}v",
+					"无法注册该站点的实例：{cause}", state.err))
 				continue
 			}
 			s.Services++

@@ -28,7 +28,8 @@ func (r *Recorder) PasswordAccepted(cause command.Cause) {
 // LoginFailed records a refused login, or a request whose password was refused.
 func (r *Recorder) LoginFailed(cause command.Cause, why phrase.Phrase) {
 	if !r.addRefusal(cause, "", why, &r.failedLogins) {
-		why = phrase.New("more-failed-logins", "failed logins beyond %{limit}d different ones in a minute", failedLoginsPerMinute)
+		why = phrase.New("more-failed-logins", "failed logins beyond %{limit}d different ones in a minute",
+			"一分钟内超出 {limit} 种之后的其余登录失败", failedLoginsPerMinute)
 		r.addRefusal(command.Cause{Kind: command.CauseRequest, Op: "login"}, "", why, nil)
 	}
 }
@@ -36,7 +37,8 @@ func (r *Recorder) LoginFailed(cause command.Cause, why phrase.Phrase) {
 // AccessRefused records a refused request.
 func (r *Recorder) AccessRefused(cause command.Cause, namespace string, why phrase.Phrase) {
 	if !r.addRefusal(cause, namespace, why, &r.otherRefusals) {
-		why = phrase.New("more-refusals", "refused requests beyond %{limit}d different ones in a minute", refusalsPerMinute)
+		why = phrase.New("more-refusals", "refused requests beyond %{limit}d different ones in a minute",
+			"一分钟内超出 {limit} 种之后的其余被拒绝请求", refusalsPerMinute)
 		r.addRefusal(command.Cause{Kind: command.CauseRequest, Op: "request"}, "", why, nil)
 	}
 }

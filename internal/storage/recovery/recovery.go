@@ -208,7 +208,7 @@ func (k *Snapshotter) notReconnected(within time.Duration) registry.Meta {
 	return registry.Meta{
 		At: k.clock.Now(),
 		Cause: command.Cause{Kind: command.CauseRestart}.Because(
-			phrase.New("not-reconnected", "not reconnected within %{duration}s", within)),
+			phrase.New("not-reconnected", "not reconnected within %{duration}s", "{duration} 内未重连", within)),
 	}
 }
 

@@ -119,7 +119,8 @@ func (l *Log) Unavailable(err error) error {
 	case errors.Is(err, consensus.ErrUncertain):
 		l.logger.Error("a change to persistent data was not confirmed, and may still take effect", "err", err)
 		refusal := command.Refusal(command.Unavailable, "", "",
-			phrase.New("outcome-unknown", "the outcome of the change is unknown: it was not confirmed in time, and may still take effect"))
+			phrase.New("outcome-unknown", "the outcome of the change is unknown: it was not confirmed in time, and may still take effect",
+				"变更没有及时得到确认，结果未知，仍有可能生效。"))
 		refusal.Uncertain = true
 		return refusal
 	case errors.As(err, &unknown):
@@ -128,13 +129,14 @@ func (l *Log) Unavailable(err error) error {
 	case ownFault(err) != "":
 		why = phrase.Plain(ownFault(err))
 	case errors.Is(err, consensus.ErrNoLeader) && l.IsClustered():
-		why = phrase.New("no-leader", "the cluster has no leader, because most of its voting members do not answer")
+		why = phrase.New("no-leader", "the cluster has no leader, because most of its voting members do not answer",
+			"集群当前没有 Leader，请稍后重试。")
 	case errors.Is(err, consensus.ErrNoLeader):
-		why = phrase.New("busy", "the server is not ready to store the change, try again")
+		why = phrase.New("busy", "the server is not ready to store the change, try again", "服务端繁忙或正在停止，请稍后重试。")
 	case errors.Is(err, consensus.ErrClosed):
-		why = phrase.New("busy", "the server is stopping")
+		why = phrase.New("busy", "the server is stopping", "服务端繁忙或正在停止，请稍后重试。")
 	case errors.Is(err, context.DeadlineExceeded):
-		why = phrase.New("busy", "the server is too busy, try again")
+		why = phrase.New("busy", "the server is too busy, try again", "服务端繁忙或正在停止，请稍后重试。")
 	default:
 		return err
 	}
@@ -169,11 +171,12 @@ func (l *Log) WhyBehind() string {
 
 func (l *Log) checkWritable() error {
 	if l.cfg.ReadOnly() {
-		return refuse(phrase.New("data-read-only", "the server's data directory is read-only"))
+		return refuse(phrase.New("data-read-only", "the server's data directory is read-only", "服务端的数据目录是只读的。"))
 	}
 	return nil
 }
 
 func refuse(why phrase.Phrase) error {
-	return command.Refusal(command.Unavailable, "", "", phrase.New("cannot-store", "persistent data cannot be changed now: %{cause}s", why))
+	return command.Refusal(command.Unavailable, "", "", phrase.New("cannot-store", "persistent data cannot be changed now: %{cause}s",
+		"现在无法修改持久化数据：{cause}", why))
 }

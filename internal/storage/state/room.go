@@ -24,7 +24,8 @@ func (l *Log) CheckRoom(size, stateSize int64) error {
 	}
 	l.refusedGrowth.Store(&refusedGrowth{noRoom, time.Now()})
 	return command.Refusal(command.Unavailable, "", "",
-		phrase.New("disk-short", "the server refuses new data, because %{cause}v. Delete configurations, or give the server a larger disk", noRoom))
+		phrase.New("disk-short", "the server refuses new data, because %{cause}v. Delete configurations, or give the server a larger disk",
+			"磁盘空间不足，服务端不再存储新数据。请删除配置，或扩大磁盘。服务端原始信息：{cause}", noRoom))
 }
 
 // RefusedGrowth returns the latest refusal of [Log.CheckRoom] if it came within a time, or nil.

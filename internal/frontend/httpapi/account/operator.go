@@ -266,7 +266,8 @@ func (a *API) newToken(x *httpd.Exchange) (any, error) {
 	if text := param(x, "ttl"); text != "" {
 		parsed, err := time.ParseDuration(text)
 		if err != nil || parsed <= 0 {
-			return nil, auth.RefuseField(auth.Invalid, "ttl", phrase.New("ttl-invalid", "ttl: write a duration such as 720h"))
+			return nil, auth.RefuseField(auth.Invalid, "ttl", phrase.New("ttl-invalid", "ttl: write a duration such as 720h",
+				"有效时长应写成 720h 的形式。"))
 		}
 		ttl = parsed
 	}

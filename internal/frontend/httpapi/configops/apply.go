@@ -108,7 +108,8 @@ func decodeApply(body, namespace string) (*opsv1.ConfigApply, []catalog.Change, 
 		}
 		r := release{changes[i].Key, changes[i].Gray.Name()}
 		if seen[r] {
-			return nil, nil, opswire.NewRefusal(400, phrase.New("config-twice", "%{name}.600s is in the request twice", r.key))
+			return nil, nil, opswire.NewRefusal(400, phrase.New("config-twice", "%{name}.600s is in the request twice",
+				"{name} 在本次操作中出现了两次，请使用不同的名称。", r.key))
 		}
 		seen[r] = true
 	}

@@ -104,7 +104,8 @@ func (a *API) exportNamed(x *httpd.Exchange) (any, error) {
 	for _, key := range keys {
 		if missing[key] {
 			return nil, opswire.NewRefusal(404,
-				phrase.New("config-not-found", "there is no configuration %{name}s in group %{group}s of namespace %{namespace}s, or you may not read it", key.DataID, key.Group, namespace))
+				phrase.New("config-not-found", "there is no configuration %{name}s in group %{group}s of namespace %{namespace}s, or you may not read it",
+					"命名空间 {namespace} 的分组 {group} 中没有配置 {name}。", key.DataID, key.Group, namespace))
 		}
 	}
 	return nil, sendArchive(x, found)

@@ -167,7 +167,8 @@ func (a *API) publishGray(x *httpd.Exchange) (any, error) {
 			}
 			v := c.Live(change.Gray.Name())
 			if v == nil {
-				return nil, opswire.NewRefusal(404, phrase.New("gray-not-found", "%s has no gray release %.64q; include the content to start a gray release", c.Key, change.Gray.Name()))
+				return nil, opswire.NewRefusal(404, phrase.New("gray-not-found", "%s has no gray release %.64q; include the content to start a gray release",
+					"该灰度发布已经结束。", c.Key, change.Gray.Name()))
 			}
 			change.Content = v.Content
 			change.DataKey = v.DataKey

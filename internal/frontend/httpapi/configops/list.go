@@ -22,7 +22,8 @@ func (p *params) query(rights *auth.Rights) (q configs.Query, text *finder) {
 	name := newFinder(p.text("search"))
 	text = newFinder(p.text("text"))
 	if len(p.text("text")) > configs.MaxSearchText {
-		p.check(phrase.New("search-too-long", "text: it has more than %{limit}d bytes; search for a part of it", configs.MaxSearchText))
+		p.check(phrase.New("search-too-long", "text: it has more than %{limit}d bytes; search for a part of it",
+			"搜索的文本最多 {limit} 字节，请只输入其中一部分。", configs.MaxSearchText))
 	}
 	grayOnly := p.boolean("gray")
 	return configs.Query{

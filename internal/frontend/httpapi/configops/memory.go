@@ -20,7 +20,8 @@ func withBody(x *httpd.Exchange, what string, limit int64, use func(body string)
 	case !errors.Is(err, httpd.ErrBodyTooLarge):
 		return nil, err
 	case size != "":
-		return nil, opswire.NewRefusal(413, phrase.New("body-too-large", "%s has %{n}s bytes, and the limit is %{limit}d", what, size, limit))
+		return nil, opswire.NewRefusal(413, phrase.New("body-too-large", "%s has %{n}s bytes, and the limit is %{limit}d",
+			"内容有 {n} 字节，最多 {limit} 字节。", what, size, limit))
 	default:
 		return nil, refuse(413, "%s has more than the limit of %d bytes", what, limit)
 	}

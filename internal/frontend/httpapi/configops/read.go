@@ -36,7 +36,8 @@ func (a *API) find(x *httpd.Exchange, p *params) (*catalog.Config, error) {
 
 // notFound names the configurations with the same data ID that the caller may read.
 func (a *API) notFound(x *httpd.Exchange, key catalog.Key) error {
-	r := opswire.NewRefusal(404, phrase.New("config-not-found", "there is no configuration %{name}s in group %{group}s of namespace %{namespace}s", key.DataID, key.Group, key.Namespace))
+	r := opswire.NewRefusal(404, phrase.New("config-not-found", "there is no configuration %{name}s in group %{group}s of namespace %{namespace}s",
+		"命名空间 {namespace} 的分组 {group} 中没有配置 {name}。", key.DataID, key.Group, key.Namespace))
 	r.Body.Config = &opsv1.ConfigProblem{Key: new(opsv1.ConfigKey(key))}
 	rights := x.Caller().Rights()
 	found, _ := a.store.Search(x.Context(), configs.Query{AllNamespaces: true, DataID: key.DataID, Filter: func(c *catalog.Config) bool {
@@ -53,7 +54,8 @@ func numbered(c *catalog.Config, number int64) (*catalog.Version, error) {
 		return v, nil
 	}
 	return nil, opswire.NewRefusal(404,
-		phrase.New("version-not-found", "%s has no version %{version}d; the oldest version is %d and the newest is %d", c.Key, number, c.Versions[0].Number, c.Versions[len(c.Versions)-1].Number))
+		phrase.New("version-not-found", "%s has no version %{version}d; the oldest version is %d and the newest is %d",
+			"版本 v{version} 不存在或已被清理。", c.Key, number, c.Versions[0].Number, c.Versions[len(c.Versions)-1].Number))
 }
 
 // get answers GET /config.
@@ -75,7 +77,7 @@ func (a *API) get(x *httpd.Exchange) (any, error) {
 	case gray != "":
 		v = c.Live(gray)
 		if v == nil {
-			return nil, opswire.NewRefusal(404, phrase.New("gray-not-found", "%s has no gray release %.64q", c.Key, gray))
+			return nil, opswire.NewRefusal(404, phrase.New("gray-not-found", "%s has no gray release %.64q", "该灰度发布已经结束。", c.Key, gray))
 		}
 	}
 	if raw {
@@ -85,7 +87,8 @@ func (a *API) get(x *httpd.Exchange) (any, error) {
 		return nil, err
 	}
 	if v.Op == catalog.Deleted && (number == 0 || raw) {
-		return nil, opswire.NewRefusal(404, phrase.New("config-deleted", "%s was deleted with version %{version}d; a rollback brings it back", c.Key, v.Number))
+		return nil, opswire.NewRefusal(404, phrase.New("config-deleted", "%s was deleted with version %{version}d; a rollback brings it back",
+			"该配置已在 v{version} 被删除，可以通过回滚恢复。", c.Key, v.Number))
 	}
 	if !raw {
 		discloseConfig(x, c, v)
@@ -149,7 +152,8 @@ func (a *API) diff(x *httpd.Exchange) (any, error) {
 			return nil, err
 		}
 	} else if from == nil && to.Op != catalog.Created {
-		return nil, opswire.NewRefusal(404, phrase.New("earlier-version-pruned", "the version before version %{version}d of %s is no longer kept", to.Number, c.Key))
+		return nil, opswire.NewRefusal(404, phrase.New("earlier-version-pruned", "the version before version %{version}d of %s is no longer kept",
+			"v{version} 之前的版本已被清理。", to.Number, c.Key))
 	}
 	answer := opsv1.ConfigDiff{ConfigKey: opsv1.ConfigKey(c.Key), To: wireVersion(c, to, false)}
 	if from != nil {
@@ -203,7 +207,8 @@ func unified(x *httpd.Exchange, key catalog.Key, from, to *catalog.Version, used
 	}
 	lines := int64(strings.Count(before, "\n") + strings.Count(after, "\n"))
 	if lines > maxDiffLines {
-		return "", opswire.NewRefusal(413, phrase.New("diff-too-large", "the two versions have %{n}d lines, and the server compares at most %{limit}d", lines, maxDiffLines))
+		return "", opswire.NewRefusal(413, phrase.New("diff-too-large", "the two versions have %{n}d lines, and the server compares at most %{limit}d",
+			"两个版本共有 {n} 行，服务端最多比较 {limit} 行。", lines, maxDiffLines))
 	}
 	size := int64(len(before) + len(after))
 	if err := reserveAnswer(x, used+size+lines); err != nil {

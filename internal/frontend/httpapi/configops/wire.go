@@ -90,7 +90,8 @@ func wireEvent(e *catalog.Event) opsv1.ConfigEvent {
 // unencryptedWarning takes the place of a syntax warning, which such a content never has.
 func unencryptedWarning() phrase.Phrase {
 	return phrase.New("not-encrypted",
-		"the content is stored as it was sent: the name begins with cipher-, but the request has no encryptedDataKey. Only SDKs encrypt configurations")
+		"the content is stored as it was sent: the name begins with cipher-, but the request has no encryptedDataKey. Only SDKs encrypt configurations",
+		"名称以 cipher- 开头，但没有数据密钥。只有 SDK 会加密，因此内容按原样存储。")
 }
 
 func wireOutcome(o *catalog.Outcome, reach Reach) opsv1.ConfigOutcome {

@@ -27,7 +27,8 @@ func unanswered(members []opsv1.Unanswered) string {
 // noService returns the refusal for a service that does not exist, with the services of the same name in other
 // groups and namespaces.
 func (a *API) noService(x *httpd.Exchange, key registry.ServiceKey) error {
-	r := opswire.NewRefusal(404, phrase.New("service-not-found", "there is no service %{name}s in namespace %{namespace}s", key.Grouped(), key.Namespace))
+	r := opswire.NewRefusal(404, phrase.New("service-not-found", "there is no service %{name}s in namespace %{namespace}s",
+		"命名空间 {namespace} 中没有服务 {name}。", key.Grouped(), key.Namespace))
 	r.Body.Elsewhere = a.cfg.Inspector.For(x.Caller().Rights).Namesakes(key)
 	return r
 }

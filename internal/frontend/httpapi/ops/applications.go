@@ -57,7 +57,8 @@ func applicationKey(p *httpd.Params) application.Key {
 // found returns the answer about an application, or the refusal if there is none.
 func found(key application.Key, answer any, ok bool, err error) (any, error) {
 	if err == nil && !ok {
-		return nil, opswire.NewRefusal(404, phrase.New("no-application", "there is no application %{name}.200q in namespace %{namespace}.200s", key.Name, cmp.Or(key.Namespace, "*")))
+		return nil, opswire.NewRefusal(404, phrase.New("no-application", "there is no application %{name}.200q in namespace %{namespace}.200s",
+			"命名空间 {namespace} 中没有应用 {name}。", key.Name, cmp.Or(key.Namespace, "*")))
 	}
 	return answer, err
 }

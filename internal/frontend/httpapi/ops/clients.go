@@ -62,7 +62,8 @@ func (a *API) client(x *httpd.Exchange) (any, error) {
 	case err != nil:
 		return nil, opswire.During("look at the clients", err)
 	case !ok:
-		return nil, opswire.NewRefusal(404, phrase.New("client-not-found", "there is no client %{id}s%s", id, unanswered(out.Unanswered)))
+		return nil, opswire.NewRefusal(404, phrase.New("client-not-found", "there is no client %{id}s%s",
+			"客户端 {id} 不存在或已断开连接。", id, unanswered(out.Unanswered)))
 	default:
 		return out, nil
 	}

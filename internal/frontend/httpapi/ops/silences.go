@@ -42,7 +42,8 @@ func (a *API) silence(x *httpd.Exchange) (any, error) {
 	param := func(name string) string { return strings.TrimSpace(x.Params().Optional(name, "")) }
 	duration, err := textvalue.ParseDuration(cmp.Or(param("for"), "0s"))
 	if err != nil {
-		return nil, opswire.NewRefusal(400, phrase.New("duration-invalid", "for: %{value}.64q is not a duration such as 2h", param("for")))
+		return nil, opswire.NewRefusal(400, phrase.New("duration-invalid", "for: %{value}.64q is not a duration such as 2h",
+			"“{value}”不是时长，请写成 2h 的形式。", param("for")))
 	}
 	return a.cfg.Triage.Silence(x.Context(), triageUser(x, "silence"), triage.Request{
 		SilenceScope: opsv1.SilenceScope{

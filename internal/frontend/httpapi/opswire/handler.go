@@ -73,5 +73,5 @@ func Explain(x *httpd.Exchange, log *slog.Logger, err error) *Refusal {
 		return r
 	}
 	x.LogInternalError(log, err)
-	return NewRefusal(500, phrase.New("internal", "the request failed; the server's log says why"))
+	return NewRefusal(500, phrase.New("internal", "the request failed; the server's log says why", "请求失败，原因见服务端日志。"))
 }

@@ -20,7 +20,8 @@ func Number(p *httpd.Params, name string, most int64) (int64, error) {
 	text := p.Optional(name, "0")
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 0 || n > most {
-		return 0, NewRefusal(400, phrase.New("not-whole-number", "%{field}s: %{value}.64q is not a whole number from 0 to %{most}d", name, text, most))
+		return 0, NewRefusal(400, phrase.New("not-whole-number", "%{field}s: %{value}.64q is not a whole number from 0 to %{most}d",
+			"{field}应为 0 到 {most} 的整数，而不是“{value}”。", name, text, most))
 	}
 	return n, nil
 }
@@ -30,7 +31,8 @@ func Boolean(p *httpd.Params, name string) (bool, error) {
 	text := p.Optional(name, "false")
 	b, err := strconv.ParseBool(text)
 	if err != nil {
-		return false, NewRefusal(400, phrase.New("not-boolean", "%{field}s: %{value}.64q is neither true nor false", name, text))
+		return false, NewRefusal(400, phrase.New("not-boolean", "%{field}s: %{value}.64q is neither true nor false",
+			"{field}应为 true 或 false，而不是“{value}”。", name, text))
 	}
 	return b, nil
 }

@@ -119,7 +119,8 @@ func RefusalOf(err error) *Refusal {
 		return NewRefusal(statusOfCode(refused.Code), refused)
 	}
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		return NewRefusal(503, phrase.New("interrupted", "the server is stopping, or the request took too long; try again"))
+		return NewRefusal(503, phrase.New("interrupted", "the server is stopping, or the request took too long; try again",
+			"服务端正在停止，或请求耗时过长，请稍后重试。"))
 	}
 	return nil
 }

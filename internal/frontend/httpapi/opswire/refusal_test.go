@@ -94,7 +94,7 @@ func TestEveryRefusalHasACode(t *testing.T) {
 		err  error
 		want string
 	}{
-		{command.Refusal(command.Unavailable, "", "", phrase.New("no-leader", "the reason")), "no-leader"},
+		{command.Refusal(command.Unavailable, "", "", phrase.New("no-leader", "the reason", "集群当前没有 Leader，请稍后重试。")), "no-leader"},
 		{command.Refuse(command.Unavailable, "", "", "the reason"), "general-try-again"},
 		{command.Refuse(command.InvalidSyntax, "", "", "the reason"), "general-invalid"},
 		{command.Refuse(command.ServiceNotFound, "", "", "the reason"), "general-not-found"},

@@ -23,7 +23,8 @@ func NewNamespaceID() string {
 func LabelError(param string, fault *naming.LabelFault) *httpd.ParamError {
 	err := &httpd.ParamError{Name: param, Reason: fault.Reason}
 	if fault.Limit > 0 {
-		err.Code = phrase.New("value-too-long", "%{field}s has %{n}d characters but the limit is %{limit}d", param, fault.Length, fault.Limit).Code
+		err.Code = phrase.New("value-too-long", "%{field}s has %{n}d characters but the limit is %{limit}d",
+			"{field}有 {n} 个字符，最多 {limit} 个。", param, fault.Length, fault.Limit).Code
 	}
 	return err
 }

@@ -109,7 +109,7 @@ func exchange(conn net.Conn, req *http.Request) (int, error) {
 // resultOf follows Nacos: after 302 and 503 the instance may recover by itself, so
 // several of them in a row are needed; any other unexpected status counts at once.
 func resultOf(status, want int) Result {
-	detail := phrase.New("probe-status", "status %{status}d, want %{expected}d", status, want)
+	detail := phrase.New("probe-status", "status %{status}d, want %{expected}d", "状态码为 {status}，应为 {expected}", status, want)
 	switch status {
 	case want:
 		return Result{Outcome: Up}

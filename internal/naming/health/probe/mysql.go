@@ -43,7 +43,7 @@ func (p *Prober) mySQL(ctx context.Context, t *Target) Result {
 		return failedMySQL(err)
 	}
 	if strings.EqualFold(command, readOnlyQuery) && strings.EqualFold(second, "ON") {
-		return Result{Down, phrase.New("probe-mysql-replica", "the MySQL server is a read-only replica")}
+		return Result{Down, phrase.New("probe-mysql-replica", "the MySQL server is a read-only replica", "该 MySQL 是只读从库")}
 	}
 	return Result{Outcome: Up}
 }

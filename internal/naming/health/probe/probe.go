@@ -156,7 +156,7 @@ func contains(ranges []netip.Prefix, addr netip.Addr) bool {
 // and less when ctx ends.
 func (p *Prober) Probe(ctx context.Context, t Target) Result {
 	if t.Host == "" { // the net package would take it for this machine
-		return Result{Down, phrase.New("probe-no-address", "the instance has no address")}
+		return Result{Down, phrase.New("probe-no-address", "the instance has no address", "实例没有地址")}
 	}
 	switch t.Check.Type {
 	case registry.CheckHTTP:
@@ -174,9 +174,9 @@ func failed(err error) Result {
 	case errors.Is(err, errDenied):
 		return Result{Denied, phrase.Of(errDenied)}
 	case refused(err):
-		return Result{Refused, phrase.New("probe-refused", "connection refused")}
+		return Result{Refused, phrase.New("probe-refused", "connection refused", "连接被拒绝")}
 	case errors.Is(err, context.DeadlineExceeded), isTimeout(err):
-		return Result{Down, phrase.New("probe-timeout", "no answer in time")}
+		return Result{Down, phrase.New("probe-timeout", "no answer in time", "响应超时")}
 	default:
 		return Result{Down, phrase.Of(err)}
 	}
