@@ -68,6 +68,7 @@ type proposer struct {
 	seq     uint64        // number of the last batch
 	number  uint64        // of the last proposal
 	since   time.Time     // when the first open batch was sent, or its predecessor got its result
+	resend  time.Duration // how long after since the open batches are sent again; only a result or a new leader shortens it
 	sending sending       // the message that is under way
 	peak    int           // the most commands that were pending at once since the last batch was made
 	due     time.Time     // when the next batch is made even if it is not complete; zero if the last one was full
@@ -109,7 +110,7 @@ type openBatch struct {
 func newProposer(member string, epoch uint64, leader func() leadership,
 	send func(context.Context, leadership, *openBatch) error,
 ) *proposer {
-	return &proposer{member: member, epoch: epoch, leader: leader, send: send, wake: make(chan struct{}, 1)}
+	return &proposer{member: member, epoch: epoch, leader: leader, send: send, resend: firstResend, wake: make(chan struct{}, 1)}
 }
 
 // notify wakes the goroutine in run.
@@ -128,6 +129,7 @@ func (p *proposer) leaderChanged() {
 	if p.sending.cancel != nil && p.sending.to != now {
 		p.sending.cancel()
 	}
+	p.resend = firstResend
 	p.mu.Unlock()
 	p.notify()
 }
@@ -263,25 +265,21 @@ func (p *proposer) withdraw(w *proposal) bool {
 
 // run sends batches until ctx ends.
 func (p *proposer) run(ctx context.Context) {
-	resends := backoff.Policy{First: firstResend, Max: lastResend}
-	resend := resends.First
-	timer := time.NewTimer(resend)
+	timer := time.NewTimer(firstResend)
 	defer timer.Stop()
 	for {
 		switch err := p.flush(ctx); {
 		case err != nil:
 			timer.Reset(retryLeader)
-		case p.stalled(resend):
-			resend = resends.Next(resend)
+		case p.stalled():
 			timer.Reset(0)
 		default:
-			timer.Reset(p.idleTime(resend))
+			timer.Reset(p.idleTime())
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-p.wake:
-			resend = resends.First
 			// With few processors, the first of many concurrent callers would get a
 			// batch of its own. Gosched lets the other callers add their commands
 			// first.
@@ -300,14 +298,17 @@ func (p *proposer) isComplete() bool { return p.queued() >= min(p.peak, maxBatch
 // canFill reports whether there are commands and room for another batch. The caller holds mu.
 func (p *proposer) canFill() bool { return p.queued() > 0 && len(p.open) < maxOpenBatches }
 
-// idleTime returns the time until the next batch is due, or longest if none is being collected.
-func (p *proposer) idleTime(longest time.Duration) time.Duration {
+// idleTime returns the time until the next batch is due, or else until the open ones must be sent again.
+func (p *proposer) idleTime() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.canFill() {
-		return longest
+	switch {
+	case p.canFill():
+		return time.Until(p.due)
+	case len(p.open) > 0:
+		return p.resend - time.Since(p.since)
 	}
-	return time.Until(p.due)
+	return firstResend
 }
 
 // flush sends all batches that the current leader has not been sent, in order.
@@ -419,13 +420,14 @@ func (p *proposer) unsent(b *openBatch) {
 }
 
 // stalled reports whether the first open batch has had no result for longer than
-// after. If so, it marks all open batches to be sent again.
-func (p *proposer) stalled(after time.Duration) bool {
+// p.resend. If so, it marks all open batches to be sent again.
+func (p *proposer) stalled() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.open) == 0 || time.Since(p.since) < after {
+	if len(p.open) == 0 || time.Since(p.since) < p.resend {
 		return false
 	}
+	p.resend = backoff.Policy{First: firstResend, Max: lastResend}.Next(p.resend)
 	for _, b := range p.open {
 		b.sent = leadership{}
 	}
@@ -470,6 +472,7 @@ func (p *proposer) end(seq uint64, tell func(*openBatch)) {
 	}
 	p.open = slices.Delete(p.open, 0, n)
 	p.since = time.Now()
+	p.resend = firstResend
 	isOverdue := p.queued() > 0 && !time.Now().Before(p.due)
 	if n > 0 && !isOverdue {
 		// These callers often propose again at once. After a slow commit, the first of them would get a batch of its own.

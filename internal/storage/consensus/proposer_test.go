@@ -131,3 +131,36 @@ func TestOnlyOwnBatchAnswersCallers(t *testing.T) {
 		}
 	})
 }
+
+// TestNewCommandsDoNotHastenResends proposes commands all the time while the leader commits nothing. Each copy of a
+// batch is further work for that leader.
+func TestNewCommandsDoNotHastenResends(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var copies [3]atomic.Int64
+		p := newProposer("a", 1, func() leadership { return leadership{"b", 1} }, func(_ context.Context, _ leadership, b *openBatch) error {
+			if b.seq < uint64(len(copies)) {
+				copies[b.seq].Add(1)
+			}
+			return nil
+		})
+		go p.run(t.Context())
+		keepProposing := func(d time.Duration) {
+			for began := time.Now(); time.Since(began) < d; {
+				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+				_, _ = p.propose(ctx, []byte("x")) // it times out
+				cancel()
+			}
+		}
+		keepProposing(30 * time.Second)
+		if n := copies[1].Load(); n != 6 {
+			t.Errorf("the first batch was sent %d times in 30 s, want 6: at once, and after 1, 3, 7, 15 and 23 s", n)
+		}
+
+		p.skipped(1)
+		before := copies[2].Load()
+		keepProposing(firstResend * 3 / 2)
+		if n := copies[2].Load() - before; n != 1 {
+			t.Errorf("the second batch was sent %d times soon after the first had ended, want 1", n)
+		}
+	})
+}
