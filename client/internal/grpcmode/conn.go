@@ -344,17 +344,22 @@ func (c *conn) check() {
 }
 
 // ping sends a health check. Any answer shows that the connection works, except that the
-// server does not know it.
+// server does not know it. Any other message meanwhile shows that the server is only slow,
+// and a new connection would add to its work.
 func (c *conn) ping() error {
 	if began := c.sending.Load(); began > 0 && c.since()-began > int64(alive) {
 		return broken(c.address, errors.New("the server does not accept acknowledgements"))
 	}
 	ctx, cancel := c.during(context.Background())
 	defer cancel()
+	heard := c.heard.Load()
 	a, err := c.ask(ctx, min(alive, c.cfg.Timeout), c.payload(grpcv2.HealthCheck, grpcv2.AppendBare(nil), nil))
+	_, isLate := errors.AsType[errSlow](err)
 	switch {
 	case c.over() != nil:
 		return c.over()
+	case isLate && c.heard.Load() != heard:
+		return nil
 	case err != nil && wire.KindOf(err) != wire.BadAnswer:
 		return err
 	case err == nil && !a.OK() && kindOf(&a) == wire.Unregistered:

@@ -325,6 +325,41 @@ func TestSlowServer(t *testing.T) {
 	})
 }
 
+// A server that still sends messages is slow, not lost. A new connection would make it register and push everything again.
+func TestLateHealthCheckOfWorkingServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		var delay atomic.Int64
+		server := w.serve(first, grpctest.Script{Negotiates: true, Abilities: []string{}, Answer: func(*grpctest.Peer, grpctest.Frame) (grpctest.Message, bool) {
+			time.Sleep(time.Duration(delay.Load()))
+			return grpctest.Message{}, false
+		}})
+		r := start(t, to(first), on(w))
+		r.connected(t, 1)
+		peer := server.Peers()[0]
+		delay.Store(int64(4 * time.Second))
+		for id := range uint64(5) {
+			if _, err := r.Query(limited(t), service("orders")); wire.KindOf(err) != wire.NotConnected {
+				t.Fatalf("got %v, want a timeout", err)
+			}
+			time.Sleep(time.Second) // the health check has begun
+			if err := peer.Say(grpcv2.ClientDetection, string(grpcv2.AppendClientDetection(nil, id+1))); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(alive)
+			if causes := r.recorded().causes; len(causes) > 0 {
+				t.Fatalf("the client gave up its connection: %v", causes)
+			}
+		}
+		time.Sleep(idle + alive)
+		if len(r.recorded().causes) == 0 {
+			t.Error("the client keeps a connection on which nothing arrives")
+		}
+		delay.Store(0)
+		time.Sleep(time.Minute) // the late answers end
+	})
+}
+
 // A rejected request does not end the connection, unless the error says that the server
 // does not know the connection.
 func TestRefusals(t *testing.T) {
