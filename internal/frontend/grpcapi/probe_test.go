@@ -35,3 +35,24 @@ func TestProbe(t *testing.T) {
 		})
 	}
 }
+
+// A client that does not read gets one probe, however often it is doubted. Probes that fill its queue must not make it
+// count as alive.
+func TestProbeIsNotRepeatedWhileQueued(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c, s := r.join()
+		s.stick(true)
+		var answers atomic.Int64
+		for range 2 * maxRequests {
+			r.Probe(c.id(), func() { answers.Add(1) })
+		}
+		if n := answers.Load(); n != 0 {
+			t.Errorf("a client that does not read has answered %d probes", n)
+		}
+		s.stick(false)
+		s.ack(s.one(grpcv2.ClientDetection))
+		if n := answers.Load(); n != 1 {
+			t.Errorf("%d answers after the client has read again, want 1", n)
+		}
+	})
+}
