@@ -35,7 +35,7 @@ test: bin/gotestsum ## run the short tests; needs only Go (PACKAGES=./its/packag
 	@echo "Long tests and integration tests are skipped; make check runs them."
 	bin/gotestsum --format-hide-empty-pkg --hide-summary skipped -- -short -vet=off -timeout 30m -p $(JOBS) -parallel 8 $(PACKAGES)
 
-check: bin/gotestsum bin/all.work ## run what CI runs (STAGES="lint race full integration clients")
+check: bin/gotestsum bin/all.work ## run what CI runs (STAGES="lint race full integration storm clients")
 	@scripts/check.sh $(STAGES)
 
 tools: ## install the programs that `make check` needs (Debian, Ubuntu)
@@ -101,6 +101,9 @@ test-kubernetes: ## run the Helm chart on a real control plane (STEPS; as root)
 
 test-memory: ## send the worst inputs to a server with 2 GiB (Linux)
 	$(TRIAL) ./test/memory -full
+
+test-storm: build ## restart three members under 30,000 instances, and judge the callers' lists (SEED; Linux)
+	bench/fleet/run.sh 3 $(BIN) -scale 0.3 -start 100s -seed $(or $(SEED),94) -one-login -rest 20s -phases start,rest,fault
 
 examples: ## run all examples, including those in Java and Python
 	$(TRIAL) ./examples -all

@@ -67,6 +67,23 @@ stop_all() {
 	stop "$1" $(members)
 }
 
+# starve SECONDS lets only one member run at a time. Each message between members then waits for a turn, so a change
+# takes half a second or more on a machine of any speed. With longer turns, the cluster would lose its leader.
+starve() {
+	local end=$((SECONDS + $1)) pids pid never
+	exec {never}<> <(:) # waiting for input is more punctual than starting sleep
+	mapfile -t pids < <(cat "$dir"/*.pid)
+	kill -STOP "${pids[@]}"
+	while ((SECONDS < end)); do
+		for pid in "${pids[@]}"; do
+			kill -CONT "$pid"
+			read -rt 0.15 -u "$never" || true
+			kill -STOP "$pid"
+		done
+	done
+	kill -CONT "${pids[@]}"
+}
+
 is_ready() { request "$1" /readyz; }
 
 # start_rollcall starts the members that do not run, and waits until all are ready.

@@ -5,6 +5,7 @@
 #   race         the short tests of every package, with the race detector
 #   full         the short and the long tests, with all their seeds
 #   integration  the packages that have tests with the build tag "integration"
+#   storm        a restart of three starved members under a small fleet
 #   clients      official SDKs, the restart of a proxy, and Spring Cloud and Dubbo against the cluster of the guide "In production"
 #   long         what `make test-long` adds; not run by default
 #
@@ -56,6 +57,16 @@ stage_full() {
 
 stage_integration() {
   GOGC='' run integration "${integration[@]}" # the memory budgets assume the server's own setting
+}
+
+stage_storm() {
+  echo "== storm: bench/fleet/storm.sh"
+  if ! { [ "$(uname)" = Linux ] && command -v curl >/dev/null; }; then
+    echo "missing tool: Linux with curl" | tee "$results/storm.log"
+    [ "${CI:-}" != true ] || failed+=" storm"
+  elif ! { go build -buildvcs=false -o "$program" ./cmd/rollcall && GOGC='' bench/fleet/storm.sh "$program" 2>&1 | tee "$results/storm.log"; }; then
+    failed+=" storm"
+  fi
 }
 
 # drive NAME PACKAGE ARGUMENT... runs tests with real clients. If a test is repeated, the summary shows both runs.
@@ -110,10 +121,10 @@ stage_lint() {
   linter=$!
 }
 
-[ $# -gt 0 ] || set -- lint race full integration clients
+[ $# -gt 0 ] || set -- lint race full integration storm clients
 for stage; do
   if ! declare -F "stage_$stage" >/dev/null; then
-    echo "there is no stage $stage: choose lint, race, full, integration, clients or long" >&2
+    echo "there is no stage $stage: choose lint, race, full, integration, storm, clients or long" >&2
     exit 2
   fi
 done

@@ -113,3 +113,18 @@ func TestKilledProviderIsNoWrongList(t *testing.T) {
 		t.Errorf("got %d departures and %d false removals, want 1 and 0", got.departures.count(), got.falseRemovals.Load())
 	}
 }
+
+// A phase fails if a running provider was unhealthy for a moment, unless the phase has stalled that provider.
+func TestUnhealthyProviderIsWrongList(t *testing.T) {
+	for _, isExcused := range []bool{false, true} {
+		f := newFleet(options{servers: make([]netip.AddrPort, 1), scale: 0.004})
+		f.newProcess(&role{}).excused.Store(isExcused)
+		f.lastID = healthSample - 1
+		s := &subscription{process: f.newProcess(&role{}), service: &service{name: "orders"}}
+		s.receive([]byte(`{"hosts":[{"healthy":false,"pod":"~1"}]}`))
+		s.receive([]byte(`{"hosts":[{"healthy":true,"pod":"~1"}]}`))
+		if got := f.stats().areListsTrue(); got != isExcused {
+			t.Errorf("the provider is excused: %t; the lists are true: %t", isExcused, got)
+		}
+	}
+}

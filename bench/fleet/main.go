@@ -199,7 +199,7 @@ func measure(f *fleet, p phase, meters []*meter) (r result, ok bool) {
 	load, _ := os.ReadFile("/proc/loadavg")
 	average, _, _ := strings.Cut(string(load), " ")
 	add("load", "%s", average)
-	return r, took != never && s.falseRemovals.Load() == 0 && stale == 0
+	return r, took != never && s.areListsTrue() && stale == 0
 }
 
 func printTable(results []result) {
