@@ -120,7 +120,8 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 		Store: c.configs, Verdicts: c.problems.Verdicts, ApplicationOf: c.clientNames().ApplicationOf,
 		Sites: c.site.ConfigSites, Reach: func() configops.Reach { return c.site.Reach() }, Log: s.logger,
 	})
-	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, inspector.AddKeyUses, s.generationSetting(c.cores).InForce, s.logger)
+	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, inspector.AddKeyUses, s.generationSetting(c.cores).InForce,
+		s.logger)
 	loginRoutes := logins.Routes()
 	authorize := account.Authorize(c.users.authorizer)
 	identify := account.Identify(c.users.authorizer)

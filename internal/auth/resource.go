@@ -149,8 +149,9 @@ func parsePattern(text string) (pattern, error) {
 	}
 	namespace, rest, found := strings.Cut(text, ":")
 	if !found {
-		return pattern{}, invalid("resource", text, phrase.New("resource-invalid", "it must look like NAMESPACE:GROUP:naming/SERVICE or NAMESPACE:GROUP:config/NAME, with * for all",
-			"应写成“命名空间:分组:naming/服务”或“命名空间:分组:config/名称”的形式，* 表示全部。"))
+		return pattern{},
+			invalid("resource", text, phrase.New("resource-invalid", "it must look like NAMESPACE:GROUP:naming/SERVICE or NAMESPACE:GROUP:config/NAME, with * for all",
+				"应写成“命名空间:分组:naming/服务”或“命名空间:分组:config/名称”的形式，* 表示全部。"))
 	}
 	if namespace == "" {
 		namespace = publicNamespace
@@ -170,8 +171,9 @@ func parsePattern(text string) (pattern, error) {
 	if group, service, ok := strings.Cut(rest, ":"+drainPrefix); ok && group != "" && service != "" {
 		return pattern{namespace, group, service, 1 << KindDrain}, nil
 	}
-	return pattern{}, invalid("resource", text, phrase.New("resource-invalid", "it must look like NAMESPACE:GROUP:naming/SERVICE or NAMESPACE:GROUP:config/NAME, with * for all",
-		"应写成“命名空间:分组:naming/服务”或“命名空间:分组:config/名称”的形式，* 表示全部。"))
+	return pattern{},
+		invalid("resource", text, phrase.New("resource-invalid", "it must look like NAMESPACE:GROUP:naming/SERVICE or NAMESPACE:GROUP:config/NAME, with * for all",
+			"应写成“命名空间:分组:naming/服务”或“命名空间:分组:config/名称”的形式，* 表示全部。"))
 }
 
 // covers reports whether the pattern includes all of r. Only a "*" of the pattern matches a "*" or

@@ -121,7 +121,8 @@ func (b *Budget) change(t *Transfer, own int64, parts []part) error {
 		return unavailable(phrase.New("busy", "%v. The client %s has reached its memory quota",
 			"服务端繁忙或正在停止，请稍后重试。", err, t.client.Address))
 	case allStrangers, oneStranger:
-		return unavailable(phrase.New("busy", "%v. Requests get only a small memory quota until they are authenticated. Send the credentials in a header or in the query, not in the body",
+		return unavailable(phrase.New("busy",
+			"%v. Requests get only a small memory quota until they are authenticated. Send the credentials in a header or in the query, not in the body",
 			"服务端繁忙或正在停止，请稍后重试。", err))
 	default:
 		return err

@@ -121,7 +121,8 @@ func TestKeysShowTheirUseOnAllMembers(t *testing.T) {
 			return use.State == opsv1.KeyInUse && use.Last > 0 && slices.Equal(use.Clients, []opsv1.KeyClient{want})
 		})
 	}
-	if out := admin.keys(); !strings.Contains(out.stdout, "billing at 127.0.0.1") || !strings.Contains(out.stdout, "none") || !strings.Contains(out.stderr, "uses are known since") {
+	if out := admin.keys(); !strings.Contains(out.stdout, "billing at 127.0.0.1") || !strings.Contains(out.stdout, "none") ||
+		!strings.Contains(out.stderr, "uses are known since") {
 		t.Errorf("keys: %+v", out)
 	}
 	if out := admin.keys("delete", first.ID); !strings.Contains(out.stderr, "warning: the key is in use by shop at 127.0.0.1") || admin.useOf(first).State != "" {

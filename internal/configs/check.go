@@ -247,7 +247,8 @@ func checkRule(r *catalog.Rule) error {
 		return checkTexts(text{"label", &r.Label, maxLabel})
 	case catalog.Rule{Percent: r.Percent, Cutoff: r.Cutoff}:
 		if r.Cutoff < 0 || r.Cutoff > catalog.MaxCutoff {
-			return invalid("cutoff", strconv.Itoa(r.Cutoff), phrase.New("gray-cutoff-invalid", "the optional field cutoff, which fine-tunes the percentage of a gray release, is %{n}d; give a number from 1 to %{most}d, or omit the field",
+			return invalid("cutoff", strconv.Itoa(r.Cutoff), phrase.New("gray-cutoff-invalid",
+				"the optional field cutoff, which fine-tunes the percentage of a gray release, is %{n}d; give a number from 1 to %{most}d, or omit the field",
 				"分界值应为 1 到 {most}，而不是 {n}。", r.Cutoff, catalog.MaxCutoff))
 		}
 		if r.Percent < 1 || r.Percent > 100 {

@@ -67,7 +67,8 @@ func (s *Store) checkDataKey(c *catalog.Change) error {
 		return nil
 	}
 	return command.Refusal(command.InvalidArgument, "encryptedDataKey", "", phrase.New("data-key-outdated",
-		"the content does not look encrypted, but has the encryptedDataKey of version %{version}d. Publish with an SDK that has the encryption plugin. To store clear text instead, leave out encryptedDataKey",
+		"the content does not look encrypted, but has the encryptedDataKey of version %{version}d. Publish with an SDK that has the encryption plugin. "+
+			"To store clear text instead, leave out encryptedDataKey",
 		"内容看起来没有加密，却带有版本 {version} 的 encryptedDataKey；请用装有加密插件的 SDK 发布，或去掉 encryptedDataKey 以存储明文", first.Number))
 }
 

@@ -51,7 +51,8 @@ func (s *State) errAwaited() error {
 
 func errHolding(consequence string) error {
 	return command.Refusal(command.Unavailable, "", "",
-		phrase.New("server-holds", "the server is on hold because its data is older than its backups. As a result, %s. `rollcall settings apply` shows how to restore the newer data",
+		phrase.New("server-holds",
+			"the server is on hold because its data is older than its backups. As a result, %s. `rollcall settings apply` shows how to restore the newer data",
 			"服务端的数据比备份更旧，因此配置为只读，也无法判断某个配置是否存在。请运行 `rollcall settings apply` 查看。", consequence))
 }
 

@@ -232,7 +232,8 @@ func checkAddresses(c *catalog.Change) error {
 		address = strings.TrimSpace(address)
 		if _, err := netip.ParseAddr(address); err != nil && !hostName.MatchString(address) {
 			return command.Refusal(command.InvalidArgument, "addresses", address,
-				phrase.New("gray-address-invalid", "addresses: %{address}.64q is not the address of a client; separate addresses by commas, without ports, ranges or wildcards",
+				phrase.New("gray-address-invalid",
+					"addresses: %{address}.64q is not the address of a client; separate addresses by commas, without ports, ranges or wildcards",
 					"“{address}”不是客户端地址。多个地址请用逗号分隔，不能带端口、网段或通配符。", address))
 		}
 	}

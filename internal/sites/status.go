@@ -136,8 +136,9 @@ func (s *Site) followerLink(r *record, name string, known report) opsv1.SiteLink
 	})
 	if len(links) > 1 {
 		status.LacksAccounts = slices.ContainsFunc(links, func(l opsv1.SiteLink) bool { return l.LacksAccounts })
-		setDetail(&status, phrase.New("site-name-shared", "%{n}d sites have this name, and only the site with the largest lag is shown. Give each site its own name with --site",
-			"有 {n} 个站点使用该名称，这里显示的是最落后的一个。请用 --site 为每个站点设置不同的名称。", len(links)))
+		setDetail(&status,
+			phrase.New("site-name-shared", "%{n}d sites have this name, and only the site with the largest lag is shown. Give each site its own name with --site",
+				"有 {n} 个站点使用该名称，这里显示的是最落后的一个。请用 --site 为每个站点设置不同的名称。", len(links)))
 	}
 	return status
 }
@@ -159,11 +160,13 @@ func (s *Site) contactLink(r *record, name string, c contact) opsv1.SiteLink {
 			"本站点启动以来，该站点还没有请求过变更。"))
 	case s.deps.Now().Sub(c.At) > requestGap:
 		status.State = opsv1.LinkSilent
-		setDetail(&status, phrase.New("site-silent", "the follower is down, cannot reach this site, or has not stored the last changes yet. Run `rollcall sites` at the follower",
-			"该站点已宕机、无法连接本站点，或尚未存储最近的变更。请在该站点运行 `rollcall sites`。"))
+		setDetail(&status,
+			phrase.New("site-silent", "the follower is down, cannot reach this site, or has not stored the last changes yet. Run `rollcall sites` at the follower",
+				"该站点已宕机、无法连接本站点，或尚未存储最近的变更。请在该站点运行 `rollcall sites`。"))
 	case c.Position.Epoch != "" && c.Position.Epoch != r.Epoch:
 		status.State = opsv1.LinkWaiting
-		setDetail(&status, phrase.New("site-other-history", "replication is paused, because one of the two sites was restored, promoted or recreated; run `rollcall sites follow` at the follower",
+		setDetail(&status, phrase.New("site-other-history",
+			"replication is paused, because one of the two sites was restored, promoted or recreated; run `rollcall sites follow` at the follower",
 			"该站点的历史与本站点不同，请在该站点运行 `rollcall sites follow`。"))
 	case current:
 		status.State = opsv1.LinkCurrent

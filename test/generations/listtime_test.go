@@ -1,6 +1,7 @@
 package generations
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -83,7 +84,7 @@ func TestListTimeDoesNotFallWithTheClock(t *testing.T) {
 	first.Stop(t)
 	// The clock was an hour ahead in that run.
 	given := time.Now().Add(time.Hour).UnixMilli()
-	if err := os.WriteFile(filepath.Join(first.DataDir(), "list-time"), strconv.AppendInt(nil, given, 10), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(first.DataDir(), "list-time"), fmt.Appendln(nil, given, 0), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for run := range 2 {

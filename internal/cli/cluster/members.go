@@ -234,7 +234,8 @@ func changeMember(ctx context.Context, c *remote.Client, args []string, method, 
 	})
 	if err == nil && drained.Remaining > 0 {
 		err = fmt.Errorf("%s still connected to member %.8s: Nacos clients connect only to the servers in their own settings. "+
-			"If they use a load balancer, take the member out of it. Otherwise give them the addresses of all members. Then drain the member again", countClients(drained.Remaining, "is", "are"), id)
+			"If they use a load balancer, take the member out of it. Otherwise give them the addresses of all members. Then drain the member again",
+			countClients(drained.Remaining, "is", "are"), id)
 	}
 	return err
 }

@@ -119,7 +119,8 @@ func (m *misreadings) checkCutSecret(n, key *yaml.Node) {
 		return
 	}
 	if n.Value != "" && strings.HasSuffix(m.line(n.Line), n.Value+" "+n.LineComment) {
-		m.warn(n, phrase.New("yaml-cut-value", "# after a space begins a comment, so the value ends there. Put the whole value in quotes. If the comment is intended, add a space after the # to silence this warning",
+		m.warn(n, phrase.New("yaml-cut-value", "# after a space begins a comment, so the value ends there. Put the whole value in quotes. "+
+			"If the comment is intended, add a space after the # to silence this warning",
 			"空格后的 # 表示注释，所以值到此为止；请给整个值加上引号，或在注释的 # 后加一个空格"))
 	}
 }
@@ -219,7 +220,8 @@ func misreadValue(n, key *yaml.Node) (reason phrase.Phrase) {
 		return phrase.New("spring-base-60", "Spring reads digits with colons as a number in base 60, so that 12:30 becomes 750; put the value in quotes",
 			"Spring 会把带冒号的数字读成六十进制数，例如 12:30 变成 750，请加上引号")
 	case octal.MatchString(value) && !octalKey.MatchString(key.Value):
-		return phrase.New("spring-octal", "Spring reads digits after a leading 0 as an octal number, so that 0123 becomes 83; put the value in quotes, or leave out the 0",
+		return phrase.New("spring-octal",
+			"Spring reads digits after a leading 0 as an octal number, so that 0123 becomes 83; put the value in quotes, or leave out the 0",
 			"Spring 会把以 0 开头的数字读成八进制数，例如 0123 变成 83，请加上引号或去掉开头的 0")
 	case longHex.MatchString(value), isOverflow(value), isRewrittenNumber(value) && textKey.MatchString(key.Value):
 		return rewrittenNumber()

@@ -82,7 +82,8 @@ func (w *yamlWalk) checkNode(n *yaml.Node) {
 	case n.Kind == yaml.DocumentNode && len(n.Content) == 1:
 		w.checkMeantKey(n.Content[0])
 	case isPlain(n) && strings.HasPrefix(n.Value, atSign):
-		w.warn(n, phrase.New("spring-at-sign", "Spring cannot read a value that begins with @. Maven does not replace @placeholders@ in configurations from the server. Put the value in quotes",
+		w.warn(n, phrase.New("spring-at-sign",
+			"Spring cannot read a value that begins with @. Maven does not replace @placeholders@ in configurations from the server. Put the value in quotes",
 			"Spring 无法读取以 @ 开头的值，Maven 也不会替换服务端下发的内容，请加上引号"))
 	case isPlain(n) && strings.HasPrefix(strings.TrimLeft(n.Value, "+-"), "._") && strings.Trim(n.Value, "+-._") == "":
 		w.warn(n, phrase.New("spring-number", "Spring treats this value as a number and cannot parse it; put it in quotes",

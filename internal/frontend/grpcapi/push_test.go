@@ -347,7 +347,8 @@ func TestPushesAreLookups(t *testing.T) {
 			waitForPushes()
 			push := s.one(grpcv2.NotifySubscriber)
 			_, want, _ := strings.Cut(times.ReplaceAllString(asked.text, ""), `"serviceInfo":`)
-			if _, got, _ := strings.Cut(times.ReplaceAllString(push.text, ""), `"serviceInfo":`); got != want || !strings.Contains(got, tt.member) || !strings.Contains(got, `"weight":2.5,"healthy":false`) {
+			if _, got, _ := strings.Cut(times.ReplaceAllString(push.text, ""), `"serviceInfo":`); got != want || !strings.Contains(got, tt.member) ||
+				!strings.Contains(got, `"weight":2.5,"healthy":false`) {
 				t.Errorf("pushed   %s\nanswered %s", got, want)
 			}
 			c.session.Closed(false)

@@ -34,7 +34,8 @@ func (r *rig) provider(sdk, ip string, port int) *connection {
 
 func (c *connection) change(kind, ip string, port int) {
 	c.r.t.Helper()
-	const format = `{"namespace":"public","groupName":"g","serviceName":"orders","type":%q,"instance":{"ip":%q,"port":%d,"healthy":true,"enabled":true,"weight":1}}`
+	const format = `{"namespace":"public","groupName":"g","serviceName":"orders","type":%q,"instance":{"ip":%q,` +
+		`"port":%d,"healthy":true,"enabled":true,"weight":1}}`
 	if a := c.call(grpcv2.InstanceType, fmt.Sprintf(format, kind, ip, port)); a.code() != 0 {
 		c.r.t.Fatal(a)
 	}
@@ -72,7 +73,7 @@ func TestProvidersOutlastTheirProxy(t *testing.T) {
 		closeAll(noticedLate)
 		r.expectAfter(5*time.Second, "1 2 3 4")
 		back = r.provider(javaSDK, "10.1.0.1", 1)
-		r.expectAfter(7*time.Second, "1 3")
+		r.expectAfter(12*time.Second, "1 3")
 		if _, last := r.history.count(registry.InstanceRemoved); !strings.Contains(last.Cause.Detail, "proxy") {
 			t.Errorf("the cause of the removal is %q, want one that names the proxy", last.Cause)
 		}

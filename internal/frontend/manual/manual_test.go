@@ -159,7 +159,8 @@ func TestSearchSplitsQueries(t *testing.T) {
 }
 
 func TestFullMatchHidesNoOthers(t *testing.T) {
-	pages := fstest.MapFS{"operations.md": {Data: []byte("# Operations\n\n## Ports\n\nOpen these ports.\n\n## Limits\n\nA firewall may leave ports open.\n\n## Logs\n\nText.\n")}}
+	pages := fstest.MapFS{"operations.md": {Data: []byte("# Operations\n\n## Ports\n\nOpen these ports.\n\n## Limits\n\nA firewall may leave ports " +
+		"open.\n\n## Logs\n\nText.\n")}}
 	b, err := readBook(pages, fstest.MapFS{})
 	if err != nil {
 		t.Fatal(err)

@@ -24,6 +24,8 @@ func movedPages() map[string]string {
 func formerAnchors() map[place][]string {
 	return map[place][]string{
 		{"backups-reference.md", "encrypted-backups"}:          {"rotate-the-key", "更换密钥"},
+		{"cluster-failures.md", "deadlines-for-grpc-clients"}:  {"when-grpc-clients-switch-members", "grpc-客户端切换节点时"},
+		{"cluster-failures.md", "other-guarantees"}:            {"guarantees", "一致性保证"},
 		{"compatibility.md", "versions-of-nacos"}:              {"nacoss-own-tests", "nacos-自己的测试"},
 		{"operations.md", "upgrade"}:                           {"skip-a-release", "跨版本升级", "go-back", "回退"},
 		{"performance.md", "a-fleet-beside-nacos-and-r-nacos"}: {"a-fleet-beside-r-nacos"},

@@ -41,7 +41,7 @@ const (
 	// to, or when their calls time out.
 	UnreachableAfter = 30 * time.Second
 	// proxyTime is how long a client may need to get a connection through a proxy that restarts.
-	proxyTime = 5 * time.Second
+	proxyTime = 10 * time.Second
 	// stallTime is the same after a stall. The Java SDK first repeats its health check.
 	stallTime = 15 * time.Second
 	// LongestRedoCheck is how long any connected SDK may take to register again. The Python SDK checks every 30 s.
@@ -85,12 +85,14 @@ func Decide(e End, reconnectTime time.Duration) Wait {
 			"服务端过载，客户端未在 {duration} 内重连", d))
 	case e.ProxyEnded:
 		d := within(proxyTime + redo)
-		return healthy(d, phrase.New("not-back-after-proxy", "most connections of its proxy or NAT address ended together, and the client did not reconnect within %{duration}s",
-			"其代理或 NAT 地址的多数连接同时断开，客户端未在 {duration} 内重连", d))
+		return healthy(d,
+			phrase.New("not-back-after-proxy", "most connections of its proxy or NAT address ended together, and the client did not reconnect within %{duration}s",
+				"其代理或 NAT 地址的多数连接同时断开，客户端未在 {duration} 内重连", d))
 	case e.Unsettled:
 		d := within(redo)
-		return healthy(d, phrase.New("not-back-after-fault", "the connection ended soon after a fault of a server, and the client did not reconnect within %{duration}s",
-			"连接在服务端故障后不久断开，客户端未在 {duration} 内重连", d))
+		return healthy(d,
+			phrase.New("not-back-after-fault", "the connection ended soon after a fault of a server, and the client did not reconnect within %{duration}s",
+				"连接在服务端故障后不久断开，客户端未在 {duration} 内重连", d))
 	}
 	return Wait{}
 }

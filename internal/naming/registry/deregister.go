@@ -72,7 +72,8 @@ func (s *Store) noteIgnored(sh *shard, r *record, m Meta) {
 	if h == nil || m.Cause.Kind != command.CauseRequest {
 		return
 	}
-	why := phrase.New("deregistration-ignored", "only the gRPC client that registered the instance can deregister it. To stop its traffic, use `rollcall drain` or set enabled=false",
+	why := phrase.New("deregistration-ignored",
+		"only the gRPC client that registered the instance can deregister it. To stop its traffic, use `rollcall drain` or set enabled=false",
 		"只有它的 gRPC 客户端才能注销它；要停止调用，请使用 `rollcall drain` 或设置 enabled=false")
 	s.emit(sh, Event{Kind: DeregistrationIgnored, At: m.At, Cause: m.Cause.Because(why), Service: r.svc.key, Instance: r.inst, Owner: h.owner()})
 }

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"slices"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 )
@@ -171,12 +172,22 @@ func (c *Committed) endDeregistered(ref InstanceRef, m Meta) {
 			return
 		}
 		for _, h := range r.ownerships() {
-			isFormer := h.isDetached() && !t.client.IsOlderThan(h.client.id) && !c.isHeardAfter(&h, t.changed)
+			isFormer := h.isDetached() && !t.client.IsOlderThan(h.client.id) && !c.outlives(&h, t.changed)
 			if isFormer && t.farewell.Ends(h.base, !c.hasConnectedClient(ref)) {
 				_, _ = c.store.Apply(&Deregister{Meta: m, Service: ref.Service, Instance: ref.Instance, Owner: h.owner()}) // never fails
 			}
 		}
 	}
+}
+
+// overlap is how long an SDK may still acknowledge pushes on its former connection while it deregisters on the next one.
+const overlap = 3 * time.Second
+
+// outlives reports whether a detached connection has registered after a request, or was in use for longer than overlap.
+func (c *Committed) outlives(h *ownership, requested Tick) bool {
+	now := TickOf(c.now)
+	isUsed := c.isLater(h.client.lastHeard, requested) && requested.Age(now)-h.client.lastHeard.Age(now) > overlap
+	return isUsed || c.isLater(h.changed, requested)
 }
 
 // buryConnection leaves tombstones for the recent registrations of a connection that is about to be closed. They have the

@@ -193,6 +193,22 @@ func TestCrashBehindAProxyNeedsNoLeader(t *testing.T) {
 	})
 }
 
+func TestLastMessagesOfAFormerConnectionDoNotUndoADeregistration(t *testing.T) {
+	for open, want := range map[time.Duration]int{100 * time.Millisecond: 0, 6 * time.Second: 1} {
+		withCurrentMembers(t, func(t *testing.T, former, next *testMember, k registry.InstanceKey) {
+			i := registration(k, generation(1)).Instance
+			former.connectWith(t, "1_a", i)
+			time.Sleep(10 * time.Second)
+			next.Open("2_b")
+			next.mustLeave(t, "2_b", i)
+			time.Sleep(open)
+			former.Detach(testCause, "1_a", naming.Absence{Wait: time.Minute})
+			former.cluster.settle()
+			former.cluster.expect(k, want)
+		})
+	}
+}
+
 // The former connection's member does not answer, so only the log can end its entry.
 func TestDeregistrationReachesASilentMembersConnection(t *testing.T) {
 	for name, tt := range map[string]struct {

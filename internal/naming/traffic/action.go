@@ -163,7 +163,8 @@ func (e *MarkForbiddenError) Error() string { return e.Phrase().Text }
 
 // Phrase returns the text with its code.
 func (e *MarkForbiddenError) Phrase() phrase.Phrase {
-	return phrase.New("mark-forbidden", "maintenance requires write permission for all services, because any service may register at the address. Specify a namespace in which you may write all services, or ask an administrator",
+	return phrase.New("mark-forbidden", "maintenance requires write permission for all services, because any service may register at the address. "+
+		"Specify a namespace in which you may write all services, or ask an administrator",
 		"维护会覆盖在该地址注册的所有实例，因此需要对所有服务的写权限；请指定一个您拥有该权限的命名空间。")
 }
 

@@ -18,7 +18,7 @@ func describeDeparture(d *judge.Departure) problem.Text {
 	case d.How == judge.Disconnected:
 		return problem.Textf("closed its connection: it crashed or was stopped", "断开了连接：它已崩溃或被停止")
 	case d.How == judge.TimedOut && d.Cause.Kind == command.CauseDisconnect && !d.Cause.From.IsValid():
-		return problem.Textf("did not reconnect after its Rollcall server went down", "在所连的 Rollcall 服务端停止或故障后没有重新连接")
+		return problem.Textf("did not reconnect after its Rollcall server or proxy went down", "在所连的 Rollcall 服务端或代理停止或故障后没有重新连接")
 	case d.How == judge.TimedOut && d.Cause.Kind == command.CauseDisconnect:
 		return problem.Textf("stopped answering on its gRPC connection", "的 gRPC 连接已无响应")
 	case d.How == judge.TimedOut && d.Cause.Kind == command.CauseBeatLost:

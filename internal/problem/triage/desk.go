@@ -93,8 +93,9 @@ func (r *Request) check() error {
 	_, portErr := netip.ParseAddrPort(r.Host)
 	switch {
 	case r.SilenceScope == opsv1.SilenceScope{}:
-		return invalid("application", phrase.New("silence-without-scope", "specify an application, a namespace, a host or a kind. To silence everything, use the kind *",
-			"请指定应用、命名空间、主机或问题类型；类型 * 表示静默全部问题。"))
+		return invalid("application",
+			phrase.New("silence-without-scope", "specify an application, a namespace, a host or a kind. To silence everything, use the kind *",
+				"请指定应用、命名空间、主机或问题类型；类型 * 表示静默全部问题。"))
 	case r.Kind != "" && !slices.ContainsFunc(problem.Kinds(), isKind):
 		return invalid("kind", phrase.New("kind-unknown", "%{value}q is not a problem kind; write for example service-down, harmful-version or member-*",
 			"“{value}”不是问题类型，请写成 service-down、harmful-version 或 member-* 的形式。", r.Kind))

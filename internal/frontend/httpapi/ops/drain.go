@@ -104,8 +104,9 @@ func (a *API) planAddress(x *httpd.Exchange, order traffic.Order, address traffi
 		return plan, nil // the drain of the restart has ended by itself, or the answer names the marks that stay
 	}
 	// The answer is the same if the user may change none, so that it tells nothing about the others.
-	refusal := opswire.NewRefusal(404, phrase.New("nothing-at-address", "no instance is registered at %{address}.200s, or you have no write permission for its service",
-		"{address} 上没有您有权修改的实例。", x.Params().Optional("address", "")))
+	refusal := opswire.NewRefusal(404,
+		phrase.New("nothing-at-address", "no instance is registered at %{address}.200s, or you have no write permission for its service",
+			"{address} 上没有您有权修改的实例。", x.Params().Optional("address", "")))
 	if plan.Forbidden+len(plan.Elsewhere) > 0 {
 		noteRefusal(refusal)
 	}
@@ -262,8 +263,9 @@ func mayEndMark(rights *auth.Rights, mark *opsv1.Maintenance) bool {
 // permitOf returns the services for which a user may give an order.
 func permitOf(rights *auth.Rights, order traffic.Order) (traffic.Permit, error) {
 	if rights.NeedsShortDrain(order.DrainLimit()) {
-		return nil, opswire.NewRefusal(403, phrase.New("only-short-drain", "your permission allows only a drain with a time limit of at most %{limit}v, such as for=2m",
-			"您的权限只允许时限不超过 {limit} 的摘流，例如 for=2m。", auth.MaxDrain))
+		return nil, opswire.NewRefusal(403,
+			phrase.New("only-short-drain", "your permission allows only a drain with a time limit of at most %{limit}v, such as for=2m",
+				"您的权限只允许时限不超过 {limit} 的摘流，例如 for=2m。", auth.MaxDrain))
 	}
 	return func(key registry.ServiceKey) bool {
 		return rights.AllowInstanceChange(auth.Resource{Namespace: key.Namespace, Group: key.Group, Name: key.Name}, order.DrainLimit())
@@ -347,8 +349,9 @@ func (a *API) awaitCallers(x *httpd.Exchange, plan *traffic.Plan, w wait) (*opsv
 		case <-ctx.Done():
 		}
 	}()
-	interrupted := opswire.NewRefusal(503, phrase.New("wait-interrupted", "this server is shutting down and cannot finish the wait. The drain stays active; repeat the call",
-		"此服务器正在停止，无法完成等待。摘流仍然有效，请重试。"))
+	interrupted := opswire.NewRefusal(503,
+		phrase.New("wait-interrupted", "this server is shutting down and cannot finish the wait. The drain stays active; repeat the call",
+			"此服务器正在停止，无法完成等待。摘流仍然有效，请重试。"))
 	if err := plan.CheckWait(w.fixed); err != nil {
 		return nil, err
 	}
