@@ -102,6 +102,19 @@ func TestLoginIssuesATokenThatWorksUntilItExpires(t *testing.T) {
 	}
 }
 
+func TestTokenMayEndWithALineBreak(t *testing.T) {
+	r := newRig(t)
+	token := r.login(t, "eve", "eve-password").Token
+	for _, end := range []string{"\n", "\r\n"} {
+		id, err := r.Identify(Credentials{Token: token + end})
+		if err != nil || id.Name != "eve" {
+			t.Errorf("with %q: Identify = %+v, %v", end, id, err)
+		}
+	}
+	_, err := r.Identify(Credentials{Token: token + "\nx"})
+	wantReason(t, "text after the line break", err, BadToken)
+}
+
 func TestRevocationAppliesAtOnce(t *testing.T) {
 	changes := map[string]Command{
 		"new password": &SetPassword{Name: "eve", Hash: quickHash(t, "other-password")},

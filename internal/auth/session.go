@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -64,6 +65,7 @@ func errUnknownKey() *Error {
 
 // verify checks the algorithm and the signature of a session token.
 func (g *Guard) verify(token string) (session, error) {
+	token = strings.TrimRight(token, "\r\n") // a token from a file ends with a line break, which the parser refuses
 	var c claims
 	unverified, _, err := g.parser.ParseUnverified(token, &c)
 	if err != nil || c.ExpiresAt == nil || unverified.Method == jwt.SigningMethodNone {

@@ -81,11 +81,22 @@ func writeFlags(w io.Writer, flags *pflag.FlagSet) {
 				titles = append(titles, title)
 			}
 		}
-		sections[title].AddFlag(f)
+		sections[title].AddFlag(forHelp(f))
 	})
 	for _, title := range titles {
 		if section := sections[title]; section != nil {
 			fmt.Fprintf(w, "\n%s:\n%s", title, section.FlagUsagesWrapped(helpWidth))
 		}
 	}
+}
+
+// forHelp returns the flag as the help lists it. The library appends "[=true|false]" to the name
+// of a value that has the method IsBoolFlag, so a copy of the flag hides that method.
+func forHelp(f *pflag.Flag) *pflag.Flag {
+	if f.Value.Type() != "bool" {
+		return f
+	}
+	plain := *f
+	plain.Value = struct{ pflag.Value }{f.Value}
+	return &plain
 }
