@@ -125,8 +125,10 @@ func (s *Server) addCores(below *base) (_ *cores, err error) {
 		c.link = cluster.NewLink(c.dir.ID(), c.log, c.store, c.clock, s.cfg.Cluster.Expect, s.logger)
 		c.link.Time.CheckCommand = c.log.CheckCommand // Remove in v0.9.0.
 		c.replica = replica.New(c.replicaState, c.link, c.log.CheckCommand)
-		rest := naming.MemberDeps{Replica: c.replica, Time: c.link.ClusterTime, Sync: c.log.Sync, Unavailable: c.log.Unavailable, Others: c.members,
-			Dates: c.link.Time}
+		rest := naming.MemberDeps{
+			Replica: c.replica, Time: c.link.ClusterTime, Sync: c.log.Sync, Unavailable: c.log.Unavailable, Others: c.members,
+			Dates: c.link.Time,
+		}
 		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, c.namingHooks, rest, s.logger)
 		c.traffic = traffic.New(c.core, c.store, c.members)
 	} else {

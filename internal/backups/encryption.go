@@ -30,7 +30,7 @@ func ParseRecipients(keys []string) (Recipients, error) {
 		if strings.Contains(strings.ToUpper(key), "AGE-SECRET-KEY-") {
 			return nil, fmt.Errorf("key %d is a private key; give its public key, which `age-keygen -y FILE` prints", i+1)
 		}
-		parsed, err := age.ParseRecipients(strings.NewReader(strings.TrimSpace(key)))
+		parsed, err := age.ParseRecipients(strings.NewReader(strings.TrimSpace(key))) //nolint:staticcheck // users have X25519 keys
 		if err != nil {
 			return nil, fmt.Errorf("key %d is not a valid age public key; `age-keygen -y FILE` prints one, which begins with age1", i+1)
 		}

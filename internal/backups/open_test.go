@@ -80,7 +80,7 @@ func TestChangedFileIsRefused(t *testing.T) {
 
 func newIdentity(t *testing.T) *age.X25519Identity {
 	t.Helper()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateX25519Identity() //nolint:staticcheck // users have such keys
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 // newKey writes a private key of age to a file of the workplace, and returns its public key.
 func (w *workplace) newKey(file string) string {
 	w.t.Helper()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateX25519Identity() //nolint:staticcheck // users have such keys
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func TestSettingsApplyEndsEncryption(t *testing.T) {
 	t.Parallel()
 	data := servertest.WithDataDir(t.TempDir())
 	folder := t.TempDir()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateX25519Identity() //nolint:staticcheck // users have such keys
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -49,7 +49,7 @@ func (n *Node) whileOutdated(ctx context.Context, f func(servers []string)) {
 		}
 		var servers []string
 		if time.Since(since.outdated) >= RedirectAfter {
-			isOverloaded := n.wasOverloaded()
+			isOverloaded := n.wasOverloaded() || !since.hasRedirected && n.waits.IsInWave() // its own wave does not stop it
 			var question []byte
 			if isOverloaded {
 				question = []byte(needsRoom)
@@ -57,6 +57,7 @@ func (n *Node) whileOutdated(ctx context.Context, f func(servers []string)) {
 			others := n.askOthers(ctx, question)
 			since.note(others, n.lastContact())
 			servers = since.targets(others, isOverloaded)
+			since.hasRedirected = since.hasRedirected || len(servers) > 0
 		}
 		if n.IsCurrent() {
 			servers = nil

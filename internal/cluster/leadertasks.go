@@ -99,7 +99,8 @@ type LeaderTasks struct {
 // member's connections wait for their clients. away selects the clients that have not
 // reconnected to this member.
 func NewLeaderTasks(store *registry.Store, clock Clock, peers Peers, reconnectTime time.Duration, away func([]registry.ClientID) []registry.ClientID,
-	logger *slog.Logger) *LeaderTasks {
+	logger *slog.Logger,
+) *LeaderTasks {
 	return &LeaderTasks{
 		Waits: new(reconnect.Clock), store: store, clock: clock, peers: peers, reconnect: reconnectTime, away: away, log: logger.With("component", "member"),
 		started: time.Now(), silent: map[registry.MemberRun]*silence{},

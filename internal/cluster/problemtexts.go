@@ -53,8 +53,10 @@ func explainInChinese(kind consensus.SymptomKind) opsv1.MemberProblemTexts {
 		consensus.SymptomLog:     {Text: "该节点有 Leader 所没有的已提交日志，因此停止运行。", Advice: readLog},
 		consensus.SymptomDigest:  {Text: "该节点的持久化数据与其他节点不一致。", Advice: "请比较各节点上 `rollcall export` 的结果，并将此问题作为缺陷上报。"},
 		consensus.SymptomJoin:    {Text: "该节点与其他节点互相拒绝连接。", Advice: "请检查各节点的集群密钥或证书是否一致。"},
-		consensus.SymptomOtherCluster: {Text: "该节点的 join 列表中有不属于本集群的服务端，或另一个集群的服务端在不断连接该节点。",
-			Advice: "请用 `rollcall export` 比较各个集群，选定要保留的一个。先停止其他集群的所有服务端，再移走它们的数据目录，并用 --join 启动。"},
+		consensus.SymptomOtherCluster: {
+			Text:   "该节点的 join 列表中有不属于本集群的服务端，或另一个集群的服务端在不断连接该节点。",
+			Advice: "请用 `rollcall export` 比较各个集群，选定要保留的一个。先停止其他集群的所有服务端，再移走它们的数据目录，并用 --join 启动。",
+		},
 		consensus.SymptomLink:     {Text: "该节点能连接 Leader，但 Leader 无法连接它。", Advice: "请检查节点之间双向的防火墙，以及它的 cluster-advertise。"},
 		consensus.SymptomReplaced: {Text: "该节点的地址上运行着另一个 ID 的服务端。", Advice: "如果该服务端丢失了数据，请移走它的新数据目录，并用 --join 启动。"},
 	}[kind]

@@ -27,7 +27,7 @@ const (
 // answerHasLeader handles [callHasLeader].
 func (n *Node) answerHasLeader(_ context.Context, body []byte) ([]byte, error) {
 	n.called.Store(new(time.Now()))
-	hasRoom := string(body) != needsRoom || !n.wasOverloaded()
+	hasRoom := string(body) != needsRoom || !n.wasOverloaded() && !n.waits.IsInWave()
 	return json.Marshal(n.drainedAt.Load() == nil && n.IsCurrent() && hasRoom)
 }
 
@@ -117,6 +117,7 @@ type outage struct {
 	outdated      time.Time // it is not current
 	cutOff        time.Time // it has no contact with any member
 	othersCurrent time.Time // another member is current
+	hasRedirected bool
 }
 
 func newOutage() outage {

@@ -59,8 +59,10 @@ func startClient(t *testing.T, name string, command []string, addr, namespace st
 	last := strings.LastIndexByte(addr, ':')
 	host, port := addr[:last], addr[last+1:]
 	args := append(slices.Clone(command[1:]), host, port, namespace)
-	c := &client{t: t, name: name, cmd: exec.Command(command[0], args...), answers: map[int]line{}, lastChanges: map[string]change{},
-		contents: map[string][]string{}}
+	c := &client{
+		t: t, name: name, cmd: exec.Command(command[0], args...), answers: map[int]line{}, lastChanges: map[string]change{},
+		contents: map[string][]string{},
+	}
 	c.cmd.Dir = t.TempDir() // for caches and logs of the SDK
 	// Otherwise all Node.js clients of the machine share one configuration client, on a fixed port.
 	_, nodePort, _ := strings.Cut(freeAddr(t), ":")

@@ -49,7 +49,7 @@ func (a *API) serviceExists(r auth.Resource) bool {
 // Emit implements registry.Sink. It notes services that may have got their first instance
 // or lost their last one.
 func (a *API) Emit(e *registry.Event) {
-	if e.Kind == registry.OwnerAdded && e.Owner.Kind == registry.OwnerConnection {
+	if isReturn(e) {
 		a.waits.NoteReturn()
 	}
 	if e.Kind == registry.InstanceRegistered || e.Kind == registry.InstanceRemoved {

@@ -85,3 +85,9 @@ func (a *API) endWaits() {
 		a.core.Close(cause.Because(w.Reason), id)
 	}
 }
+
+// isReturn reports whether a registration has taken an instance over from a former connection.
+func isReturn(e *registry.Event) bool {
+	isRegistration := e.Cause.Kind == command.CauseRequest && e.Cause.Op != "deregister"
+	return e.Kind == registry.OwnerRemoved && e.Owner.Kind == registry.OwnerConnection && isRegistration
+}

@@ -18,6 +18,11 @@ const (
 	busyDelay = 200 * time.Millisecond
 	// returnMemory is how long after the return of a client others may still be on their way.
 	returnMemory = 5 * time.Second
+	// A wave consists of ticks in which at least crowd instances return, with less than waveMemory between them. SDKs
+	// need less than longWave, so a longer wave is limited by the servers, even if none of them notices a delay.
+	crowd      = 50
+	waveMemory = 10 * time.Second
+	longWave   = 6 * time.Second
 	// MaxOverload limits the time that an overload adds to the waits. It ends with calmTime without overload.
 	MaxOverload = 5 * time.Minute
 	calmTime    = time.Minute
@@ -40,7 +45,7 @@ type Load struct {
 //
 // The zero value is ready for use, and counts all time until the first call of Advance. A Clock is safe for concurrent use.
 type Clock struct {
-	returnedAt atomic.Pointer[time.Time] // see NoteReturn
+	returns atomic.Int64 // calls of NoteReturn since the last Advance
 
 	mu          sync.Mutex
 	advancedAt  time.Time
@@ -49,6 +54,9 @@ type Clock struct {
 	lacksQuorum bool
 	stalledAt   time.Time // when calls last waited for stallDelay
 	lostAt      time.Time // see NoteLoss
+	returnedAt  time.Time
+	// waveFrom and waveTo are the first and the latest tick of the last wave.
+	waveFrom, waveTo time.Time
 	// overloadedAt is the latest time of an overload, and spent how long overloads have lasted since the last calm.
 	overloadedAt time.Time
 	spent        time.Duration
@@ -87,6 +95,12 @@ func (c *Clock) Advance(delay time.Duration, isBusy bool) {
 		c.addGap(gap{from, from.Add(paused), ownStall})
 		from = from.Add(paused)
 	}
+	if c.countReturns(now) { // the whole wave has been an overload
+		from = c.waveFrom.Add(-Tick)
+		if len(c.gaps) > 0 && c.gaps[len(c.gaps)-1].to.After(from) {
+			from = c.gaps[len(c.gaps)-1].to
+		}
+	}
 	cause := c.overloadAt(now, isBusy || delay >= busyDelay)
 	switch {
 	case cause != noGap:
@@ -106,15 +120,42 @@ func (c *Clock) Advance(delay time.Duration, isBusy bool) {
 	}
 }
 
+// countReturns notes the returns of the tick that ends now, and reports whether they have made a wave long. The caller holds mu.
+func (c *Clock) countReturns(now time.Time) bool {
+	returns := c.returns.Swap(0)
+	if returns > 0 {
+		c.returnedAt = now
+	}
+	if returns < crowd {
+		return false
+	}
+	wasLong := c.isInLongWave(now)
+	if now.Sub(c.waveTo) >= waveMemory {
+		c.waveFrom = now
+	}
+	c.waveTo = now
+	return !wasLong && c.isInLongWave(now)
+}
+
+func (c *Clock) isInLongWave(now time.Time) bool {
+	return now.Sub(c.waveTo) < waveMemory && c.waveTo.Sub(c.waveFrom) >= longWave
+}
+
+// IsInWave reports whether many clients are returning, to any member.
+func (c *Clock) IsInWave() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Since(c.waveTo) < waveMemory
+}
+
 // overloadAt returns the kind of the present overload. Busy servers alone are none: they must keep calls waiting, or
 // clients must still be returning. The caller holds mu.
 func (c *Clock) overloadAt(now time.Time, isBusy bool) gapCause {
-	returnedAt := c.returnedAt.Load()
-	areReturning := returnedAt != nil && now.Sub(*returnedAt) < returnMemory
+	areReturning := now.Sub(c.returnedAt) < returnMemory
 	switch {
 	case now.Sub(c.stalledAt) < stallMemory:
 		return ownStall
-	case c.cluster.IsStalled, areReturning && (isBusy || c.cluster.IsBusy):
+	case c.cluster.IsStalled, c.isInLongWave(now), areReturning && (isBusy || c.cluster.IsBusy):
 		return overload
 	}
 	return noGap
@@ -149,6 +190,9 @@ func (c *Clock) without(since time.Time, isLeftOut func(gapCause) bool) time.Dur
 	if !c.advancedAt.IsZero() { // the time that Advance has yet to judge may be a gap
 		waited = min(waited, c.advancedAt.Add(Tick).Sub(since))
 	}
+	if isLeftOut(overload) && time.Since(c.waveTo) < returnMemory && !c.isInLongWave(time.Now()) { // and so may a wave that has just begun
+		waited = min(waited, c.waveFrom.Sub(since))
+	}
 	for _, g := range slices.Backward(c.gaps) {
 		if !g.to.After(since) {
 			break
@@ -176,11 +220,7 @@ func (c *Clock) IsOverloaded() bool {
 }
 
 // NoteReturn records that a client has registered an instance again with a new connection. It takes no lock.
-func (c *Clock) NoteReturn() {
-	if last := c.returnedAt.Load(); last == nil || time.Since(*last) >= Tick {
-		c.returnedAt.Store(new(time.Now()))
-	}
-}
+func (c *Clock) NoteReturn() { c.returns.Add(1) }
 
 // NoteCluster records the state of the cluster, as far as this member knows it.
 func (c *Clock) NoteCluster(load Load, hasQuorum bool) {

@@ -1,6 +1,7 @@
 package reconnect
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,7 +10,7 @@ import (
 func TestDecide(t *testing.T) {
 	for name, tt := range map[string]struct {
 		end              End
-		unhealthy, close time.Duration // in seconds
+		unhealthy, close float64 // in seconds
 	}{
 		"by its client":               {End{SDK: "java"}, 0, 0},
 		"by an unknown client":        {End{}, 0, 0},
@@ -29,8 +30,8 @@ func TestDecide(t *testing.T) {
 		"after a loss, with Go's SDK": {End{SDK: "go", Unsettled: true}, 5, 5},
 	} {
 		got := Decide(tt.end, 45*time.Second)
-		if got.Unhealthy != tt.unhealthy*time.Second || got.Close != tt.close*time.Second || (got.Reason.Text == "") != (tt.close == 0) {
-			t.Errorf("%s: got %+v, want %d s and %d s with a reason", name, got, tt.unhealthy, tt.close)
+		if got.Unhealthy.Seconds() != tt.unhealthy || got.Close.Seconds() != tt.close || (got.Reason.Text == "") != (tt.close == 0) {
+			t.Errorf("%s: got %+v, want %v s and %v s with a reason", name, got, tt.unhealthy, tt.close)
 		}
 		for _, limit := range []time.Duration{0, 3 * time.Second} {
 			if got := Decide(tt.end, limit); got.Close > limit || got.Unhealthy > got.Close {
@@ -79,7 +80,7 @@ func run(c *Clock, seconds int, delay time.Duration, isBusy bool, each ...func()
 func TestWaited(t *testing.T) {
 	for name, tt := range map[string]struct {
 		fault      func(*Clock)
-		want, here time.Duration // in seconds
+		want, here float64 // in seconds
 	}{
 		"no fault":            {func(c *Clock) { run(c, 30, 0, false) }, 30, 30},
 		"a busy server":       {func(c *Clock) { run(c, 30, time.Second, true) }, 30, 30},
@@ -88,6 +89,18 @@ func TestWaited(t *testing.T) {
 			run(c, 30, 0, true, c.NoteReturn)
 			run(c, 10, 0, true)
 		}, 6, 40},
+		"a short wave of returns": {func(c *Clock) {
+			run(c, 5, 0, false, slices.Repeat([]func(){c.NoteReturn}, crowd)...)
+			run(c, 25, 0, false)
+		}, 30, 30},
+		"a wave that may become long": {func(c *Clock) {
+			run(c, 12, 0, false)
+			run(c, 5, 0, false, slices.Repeat([]func(){c.NoteReturn}, crowd)...)
+		}, 13, 17},
+		"a long wave of returns": {func(c *Clock) {
+			run(c, 30, 0, false, slices.Repeat([]func(){c.NoteReturn}, crowd)...)
+			run(c, 20, 0, false)
+		}, 11, 50},
 		"a stall": {func(c *Clock) {
 			run(c, 10, stallDelay, false)
 			run(c, 30, 0, false)
@@ -137,8 +150,8 @@ func TestWaited(t *testing.T) {
 			c.Advance(0, false)
 			since := time.Now()
 			tt.fault(&c)
-			if got, here := c.Waited(since), c.WaitedHere(since); got != tt.want*time.Second || here != tt.here*time.Second {
-				t.Errorf("%s: waited %v, and %v here; want %d s and %d s", name, got, here, tt.want, tt.here)
+			if got, here := c.Waited(since), c.WaitedHere(since); got.Seconds() != tt.want || here.Seconds() != tt.here {
+				t.Errorf("%s: waited %v, and %v here; want %v s and %v s", name, got, here, tt.want, tt.here)
 			}
 			if got := c.Waited(time.Now()); got != 0 {
 				t.Errorf("%s: a wait that begins now has lasted %v", name, got)

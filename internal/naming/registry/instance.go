@@ -83,7 +83,7 @@ func (i *Instance) IsAvailable() bool { return i.Healthy && i.Enabled && i.Weigh
 // IsCopy reports whether the instance was copied from another registry, by `rollcall mirror` or as a
 // fallback. A copy never hides the registration of a client, nor answers for its heartbeats.
 func (i *Instance) IsCopy() bool {
-	if text := string(i.Metadata); !strings.Contains(text, mirroredFrom) && !strings.Contains(text, SiteKey) {
+	if !strings.Contains(string(i.Metadata), "rollcall.") {
 		return false // much faster than decoding the keys
 	}
 	for key := range i.Metadata.quotedValues() {

@@ -34,7 +34,8 @@ type KeyUses func(context.Context, *opsv1.AccessKeys) error
 
 // New returns an API. generation returns the nacos-generation in force.
 func New(accounts *auth.Accounts, guard *auth.Guard, authorizer *auth.Authorizer, providers Providers, keyUses KeyUses, generation func() int,
-	logger *slog.Logger) *API {
+	logger *slog.Logger,
+) *API {
 	return &API{
 		accounts: accounts, guard: guard, authorizer: authorizer, providers: providers, addKeyUses: keyUses, generation: generation,
 		log: logger.With("component", "auth"),
