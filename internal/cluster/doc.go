@@ -7,12 +7,13 @@
 //
 // [LeaderTasks] runs on the leader. It decides which HTTP clients have expired, after asking the
 // other members for the heartbeats that they received, and what happens to the instances of
-// clients whose member no longer reports.
+// clients whose member no longer reports. A run is one process of a member, from its start to its stop. A lease is the
+// time for which a heartbeat keeps an HTTP instance.
 //
 // # Wrong clocks
 //
-// The wall time follows the majority of the machines at once, in both directions. Revisions cannot follow it
-// back, because lists are dated by them and SDKs ignore an older list. The log therefore carries the revision time, and
+// The wall time follows the majority of the machines at once, in both directions. The time of lists cannot follow it
+// back, because SDKs ignore an older list. Lists and revisions therefore use the revision time, which never falls.
 // Instant.Ahead is its lead over the wall time. The leader reduces the lead by 1 % of the elapsed time, so 8
 // hours take 33 days. Meanwhile, registrations are stored as JSON instead of in binary form. A new leader
 // raises the lead past the highest revision, and any leader past the lists of all members.

@@ -10,4 +10,5 @@
 // outdated data. That includes invalid parameters, for which the Nacos APIs use the same status.
 //
 // Package replica applies ephemeral changes in a cluster. Package traffic has drains, maintenance and restarts.
+// Package reconnect decides how long the instances of an ended connection stay.
 package naming

@@ -11,6 +11,9 @@
 // accepts, go through the durable log; applying them depends on the log alone. All others
 // are local: they change ephemeral instances and subscribers, and are applied at once.
 //
+// In a cluster, ephemeral changes go through the log too. [Committed] applies them, and lets the later request win. A
+// tombstone is its record of a recent deregistration. A detached connection has ended, but keeps its instances for a while.
+//
 // A [Store] is safe for concurrent use. It is split into shards by the hash of the
 // service. Each shard has one lock and holds everything that belongs to its services, so
 // that each change of a service is one critical section. Instances, service settings and

@@ -15,6 +15,7 @@
 //
 // # Empty servers beside a survivor
 //
+// A survivor is a member that has kept its data while most others have lost theirs.
 // An empty server with bootstrap-expect joins a cluster only while that cluster has a leader. Otherwise two
 // empty members would bind themselves to the third, and wait for ever if its disk is lost too. A member names
 // a lost leader for up to 3 s, so a replacement at a member's address waits that long.

@@ -1,7 +1,8 @@
 // Package recovery restores ephemeral instances after a restart, from a snapshot
 // that is written each minute and the history after it. A restarted server lists the
 // same instances as before and gives their clients time to send a heartbeat or to
-// reconnect. It does not answer before they are restored.
+// reconnect. It does not answer before they are restored. [ListBound] keeps the time of lists
+// from falling after a restart.
 package recovery
 
 import (

@@ -1,4 +1,5 @@
-// Package state connects the domains of a server to its one log.
+// Package state connects the domains of a server to its one log. A domain is a part of the data with its own
+// state machine: services, configurations or accounts.
 //
 // A table of [Domain] values says which commands and which section of a snapshot belong to
 // which state machine. [Log] is the only way for a domain to propose a command, and makes and
