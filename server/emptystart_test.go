@@ -223,7 +223,7 @@ func TestOneFlagEndsTheWaitForALocation(t *testing.T) {
 
 func TestRestoreToNewPlaceStaysEncrypted(t *testing.T) {
 	t.Parallel()
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateX25519Identity() //nolint:staticcheck // users have such keys
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -240,7 +240,7 @@ func TestRestoreToNewPlaceStaysEncrypted(t *testing.T) {
 	automatic := lost
 	automatic.RestoreOptions = RestoreConfig{IfEmpty: true, Identity: cfg.RestoreOptions.Identity}
 	expectCheck(t, automatic, "starts with its existing data")
-	other, _ := age.GenerateX25519Identity()
+	other, _ := age.GenerateX25519Identity() //nolint:staticcheck // users have such keys
 	automatic.Backups.Recipients = []string{other.Recipient().String()}
 	automatic.DataDir = t.TempDir()
 	expectCheck(t, automatic, "matches a backup-recipient")

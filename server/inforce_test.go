@@ -56,7 +56,7 @@ func withEncryptedBackups(t *testing.T) (folder, keyFile string, option func(*Co
 	if testing.Short() {
 		t.Skip("make check runs it: it waits for several elections")
 	}
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateX25519Identity() //nolint:staticcheck // users have such keys
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -114,8 +114,10 @@ func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, pr
 	isCommitted := o.core.replica == nil || o.core.replica.Pending() == 0
 	leftOut := o.cause
 	leftOut.Detail = "the client reconnected and deregistered the instance"
-	replaced := command.Cause{Kind: command.CauseDisconnect, API: o.cause.API, From: o.cause.From,
-		Detail: "the client reconnected and registered the instance again"}
+	replaced := command.Cause{
+		Kind: command.CauseDisconnect, API: o.cause.API, From: o.cause.From,
+		Detail: "the client reconnected and registered the instance again",
+	}
 	for owner, replacesAll := range predecessors {
 		for _, instance := range o.core.store.InstancesOf(owner.Client, o.service) {
 			orphan, ok := o.core.store.Registration(registry.RegistrationKey{Service: o.service, Instance: instance, Kind: owner.Kind, Client: owner.Client})

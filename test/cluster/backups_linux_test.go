@@ -29,7 +29,7 @@ import (
 // newIdentityFile returns a file with a new private key of age, and its public key.
 func newIdentityFile(t *testing.T) (path, recipient string) {
 	t.Helper()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateX25519Identity() //nolint:staticcheck // users have such keys
 	if err != nil {
 		t.Fatal(err)
 	}

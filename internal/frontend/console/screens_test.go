@@ -45,7 +45,7 @@ func TestScreenshots(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = os.RemoveAll(share) })
-		key, err := age.GenerateX25519Identity()
+		key, err := age.GenerateX25519Identity() //nolint:staticcheck // users have such keys
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -54,8 +54,8 @@ func (c *Committed) Apply(cmd Command, at int64) (Result, error) {
 		return c.deregister(cmd, at)
 	case *ExpireLease:
 		return c.expire(cmd)
-	case *DropOverride: // only the commands of v0.7.0 and earlier have an age
-		if c.isOverriddenAfter(InstanceRef{cmd.Service, cmd.Target.identity()}, Date{}, at, cmd.Age) {
+	case *DropOverride:
+		if c.isOverriddenAfter(InstanceRef{cmd.Service, cmd.Target.identity()}, cmd.Date, at, cmd.Age) {
 			return Result{Outdated: true}, nil
 		}
 	case *DetachClient:

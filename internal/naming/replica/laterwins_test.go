@@ -209,6 +209,27 @@ func TestLastMessagesOfAFormerConnectionDoNotUndoADeregistration(t *testing.T) {
 	}
 }
 
+func TestReplacedDeregistrationRemovesNothing(t *testing.T) {
+	withCurrentMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
+		other.registerHTTP(registration(k, generation(1)))
+		m.cluster.settle()
+		var removed removals
+		other.events = &removed
+		m.linked = false
+		time.Sleep(time.Second)
+		if err := m.Deregister(t.Context(), testCause, orders, k, true); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		m.registerHTTP(registration(k, generation(2)))
+		m.cluster.settle()
+		m.cluster.expect(k, 2)
+		if len(removed) > 0 {
+			t.Errorf("another member has removed the instance: %+v", removed[0].Cause)
+		}
+	})
+}
+
 // The former connection's member does not answer, so only the log can end its entry.
 func TestDeregistrationReachesASilentMembersConnection(t *testing.T) {
 	for name, tt := range map[string]struct {

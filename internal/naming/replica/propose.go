@@ -136,6 +136,9 @@ func (r *Replica) dated(q queuedCommand) registry.Command {
 	case *registry.Deregister:
 		c.Date = date
 		c.Age = time.Since(q.heardAt).Milliseconds()
+	case *registry.DropOverride:
+		c.Date = date
+		c.Age = time.Since(q.heardAt).Milliseconds()
 	case *registry.DetachClient:
 		c.Date = date
 		c.Unhealthy = c.Unhealthy && date.IsSet()

@@ -204,6 +204,10 @@ func (r *State) discard(p *provisionalChange) {
 		return
 	}
 	latest := p.deregistration()
+	if p.key.Kind == registry.OwnerHTTP {
+		r.enqueueOverrideEnd(latest, p.requestedAt)
+		return
+	}
 	// A program that keeps restarting while there is no leader must not fill the queue.
 	r.queued = slices.DeleteFunc(r.queued, func(q queuedCommand) bool {
 		earlier, ok := q.Command.(*registry.Deregister)
@@ -215,6 +219,20 @@ func (r *State) discard(p *provisionalChange) {
 		return endsNoMore && isCovered && !q.heardAt.After(p.requestedAt)
 	})
 	r.enqueue(latest, p.requestedAt)
+}
+
+// enqueueOverrideEnd queues what a replaced deregistration of an HTTP client does to its override. The deregistration
+// itself would briefly remove an instance whose next process sends heartbeats to other members.
+func (r *State) enqueueOverrideEnd(c *registry.Deregister, requestedAt time.Time) {
+	if !c.EndsOverride {
+		return
+	}
+	latest := c.DropOverride()
+	r.queued = slices.DeleteFunc(r.queued, func(q queuedCommand) bool {
+		earlier, ok := q.Command.(*registry.DropOverride)
+		return ok && earlier.Target == latest.Target && earlier.Service == latest.Service && earlier.KeepsValues == latest.KeepsValues
+	})
+	r.enqueue(latest, requestedAt)
 }
 
 // deregistration returns the command of a change without wanted.

@@ -11,8 +11,10 @@ import (
 
 func TestMemberRepairsTheLog(t *testing.T) {
 	register := func(m *testMember, k registry.InstanceKey, n int) registry.Command {
-		return &registry.Register{Meta: m.meta(testCause), Service: orders, Owner: m.replica.connectionOwner("client"),
-			Instance: registration(k, generation(n)).Instance}
+		return &registry.Register{
+			Meta: m.meta(testCause), Service: orders, Owner: m.replica.connectionOwner("client"),
+			Instance: registration(k, generation(n)).Instance,
+		}
 	}
 	for name, damage := range map[string]func(m *testMember) registry.Command{
 		"missing": func(m *testMember) registry.Command {
@@ -27,8 +29,10 @@ func TestMemberRepairsTheLog(t *testing.T) {
 			m.replica.mu.Lock()
 			defer m.replica.mu.Unlock()
 			m.replica.connections["stray"] = &connection{}
-			return &registry.Register{Meta: m.meta(testCause), Service: orders, Owner: m.replica.connectionOwner("stray"),
-				Instance: registration(other, generation(1)).Instance}
+			return &registry.Register{
+				Meta: m.meta(testCause), Service: orders, Owner: m.replica.connectionOwner("stray"),
+				Instance: registration(other, generation(1)).Instance,
+			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
