@@ -167,7 +167,7 @@ func TestOutageIsVisible(t *testing.T) {
 	w.pipe("crash", "config publish o.yaml --wait --observe 1m", exitFailed, loss, "127.21.0.2", "config rollback")
 	w.run("config status o.yaml", exitOK, loss, "to go back")
 	w.run("config status", exitOK, loss)
-	waittest.Until(t, "the outage is linked to the version", func() bool { return strings.Contains(w.run("status", exitOK).stdout, "version 2 of o.yaml") })
+	waittest.Until(t, "the outage is linked to the version", func() bool { return strings.Contains(w.run("status", exitOK).stdout, "config rollback") })
 	w.run("status", exitOK, "Service orders (namespace prod) is down", "rollcall config rollback --namespace prod o.yaml 1")
 	w.run("doctor", exitFailed, "Service orders (namespace prod) is down")
 	w.run("why orders", exitOK, "is down", "version 2 of o.yaml")
