@@ -1,10 +1,15 @@
 package replica
 
 import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -227,6 +232,37 @@ func TestReplacedDeregistrationRemovesNothing(t *testing.T) {
 		if len(removed) > 0 {
 			t.Errorf("another member has removed the instance: %+v", removed[0].Cause)
 		}
+	})
+}
+
+// stalledLog leaves its next proposal pending until the caller gives up.
+type stalledLog struct {
+	*testMember
+	isStalled *atomic.Bool
+}
+
+func (l stalledLog) ProposeAll(ctx context.Context, commands []registry.Command) []command.Result {
+	if !l.isStalled.Swap(false) {
+		return l.testMember.ProposeAll(ctx, commands)
+	}
+	<-ctx.Done()
+	return slices.Repeat([]command.Result{{Pending: true}}, len(commands))
+}
+
+// An SDK registers again after a reconnection while its application deregisters.
+func TestSlowRegistrationDoesNotUndoItsConnectionsDeregistration(t *testing.T) {
+	withCurrentMembers(t, func(t *testing.T, m, _ *testMember, k registry.InstanceKey) {
+		var isStalled atomic.Bool
+		isStalled.Store(true)
+		m.replica.log = stalledLog{m, &isStalled}
+		i := registration(k, generation(1)).Instance
+		var registering sync.WaitGroup
+		registering.Go(func() { m.connectWith(t, "1_a", i) })
+		time.Sleep(naming.CommitTimeout / 2)
+		m.mustLeave(t, "1_a", i)
+		registering.Wait()
+		m.cluster.settle()
+		m.cluster.expect(k, 0)
 	})
 }
 

@@ -94,6 +94,7 @@ type Replica struct {
 	checkCommand func(name string) error // see [New]
 	completeAt   time.Time               // since when all members have had a leader; only Run uses it
 
+	requestEnded   *sync.Cond // on mu
 	repairs        atomic.Int64
 	beatsElsewhere atomic.Bool // see SendBeatsElsewhere
 }
@@ -140,7 +141,7 @@ func NewState(store *registry.Store, clock Clock) *State {
 // checkCommand returns an error if a member cannot apply the command with that name; it may be nil.
 func New(state *State, log Log, checkCommand func(name string) error) *Replica {
 	state.position = log
-	return &Replica{State: state, log: log, checkCommand: checkCommand}
+	return &Replica{State: state, log: log, checkCommand: checkCommand, requestEnded: sync.NewCond(&state.mu)}
 }
 
 // self returns this run of this member; zero while the log is replayed.

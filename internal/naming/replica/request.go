@@ -141,12 +141,17 @@ func (r *Replica) Deregister(ctx context.Context, commands []*registry.Deregiste
 	return r.change(ctx, maxAttempts, changes...)
 }
 
-// beginRequest records that a connection is about to change its instances in a service. It returns the detachments of
+// beginRequest records that a connection is about to change its instances in a service. It first waits for the
+// connection's earlier request in that service, which could otherwise undo this one. It returns the detachments of
 // its [wants], or an error if the connection is closed.
 func (r *Replica) beginRequest(c *registry.Publish) (detachments uint32, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	conn := r.connections[c.Client]
+	for conn != nil && conn.wants.isBusy(c.Service) {
+		r.requestEnded.Wait()
+		conn = r.connections[c.Client]
+	}
 	if conn == nil || conn.state == closing {
 		return 0, naming.ConnectionClosed(c.Client)
 	}
@@ -159,6 +164,7 @@ func (r *Replica) beginRequest(c *registry.Publish) (detachments uint32, err err
 func (r *Replica) endRequest(c *registry.Publish, detachments uint32, isAcknowledged bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.requestEnded.Broadcast()
 	if !r.hasClient(c.Client) {
 		if conn := r.connections[c.Client]; conn != nil {
 			conn.wants = wants{}
