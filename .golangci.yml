@@ -2,7 +2,7 @@
 version: "2"
 
 run:
-  build-tags: [cheaphash, grpcnotrace, poison, integration] # those of the tests, to share their build
+  build-tags: [cheaphash, grpcnotrace, integration] # those of the tests, to share their build
   allow-parallel-runners: true # two clones may be checked at the same time
 
 linters:

@@ -10,9 +10,9 @@ export PATH := $(CURDIR)/bin/_tools/bin:$(PATH)
 # With -trimpath, all checkouts on a machine share what one has compiled.
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 
-# Compiling is half of the time of the tests, so tests and linters share one build. It has cheap password hashes, and overwrites
-# the memory of ended requests. The compiler is faster without debug tables, with one thread a package, and with a larger heap.
-export TEST_TAGS := cheaphash,grpcnotrace,poison
+# Compiling is half of the time of the tests, so tests and linters share one build. It has cheap password hashes.
+# The compiler is faster without debug tables, with one thread a package, and with a larger heap.
+export TEST_TAGS := cheaphash,grpcnotrace
 test check test-long lint arch golden api-check: export GOFLAGS := $(GOFLAGS) -tags=$(TEST_TAGS) '-gcflags=all=-dwarf=false -c=1'
 test check test-long lint: export GOGC := 400
 

@@ -39,6 +39,8 @@ const (
 	step = 10_000
 	// threeEntries is the metadata of an instance. It needs no heartbeats, however slow the machine is.
 	threeEntries = `{` + lasting + `,"version":"1.0.0"}`
+	// paddingBytes is the size of an unused field in each request. No item may keep the padding in memory.
+	paddingBytes = 8 << 10
 )
 
 // TestHeapBudgets limits what a server keeps, with all of its components.
@@ -195,9 +197,13 @@ func acknowledge(t *testing.T, stream *grpctest.Stream) {
 func serviceOf(n int) string { return fmt.Sprint("service-", n/connections) }
 func ipOf(n int) string      { return fmt.Sprintf("10.100.%d.%d", n>>8, n&255) }
 
+func padding() string { return strings.Repeat("x", paddingBytes) }
+
 func (c *caller) registerOverHTTP(n int) error {
 	form := url.Values{"serviceName": {serviceOf(n)}, "ip": {ipOf(n)}, "port": {"8080"}, "metadata": {threeEntries}}
-	response, err := c.http.PostForm("http://"+c.address+"/nacos/v1/ns/instance", form)
+	form.Set("padding", padding())
+	query := url.Values{"groupName": {"DEFAULT_GROUP"}, "clusterName": {"DEFAULT"}, "app": {"shop"}, "padding": {padding()}}
+	response, err := c.http.PostForm("http://"+c.address+"/nacos/v1/ns/instance?"+query.Encode(), form)
 	if err != nil {
 		return err
 	}
@@ -225,7 +231,8 @@ func (c *caller) listen(n int) error {
 }
 
 func (c *caller) call(requestType, format string, values ...any) error {
-	answer, err := c.grpc.Try(grpctest.Message{Head: grpcv2.Head{Type: requestType, ClientIP: "127.0.0.1"}, Body: fmt.Sprintf(format, values...)})
+	head := grpcv2.Head{Type: requestType, ClientIP: "127.0.0.1", Headers: map[string]string{"padding": padding()}}
+	answer, err := c.grpc.Try(grpctest.Message{Head: head, Body: fmt.Sprintf(format, values...)})
 	if err == nil && !strings.Contains(string(answer.Body), `"resultCode":200`) {
 		return fmt.Errorf("got %s", answer.Body)
 	}

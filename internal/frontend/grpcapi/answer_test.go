@@ -427,8 +427,8 @@ func (k *typeRecorder) Answered(requestType string, code int, took time.Duration
 	k.counter.Answered(requestType, code, took)
 }
 
-// An observer may keep the type of a request, for example as the key of a counter, although the
-// memory of the request is reused.
+// An observer may keep the type of a request, for example as the key of a counter, without keeping
+// the request in memory.
 func TestObserverMayKeepTypes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		kept := &typeRecorder{}

@@ -246,7 +246,7 @@ func (c *connection) callAs(ctx context.Context, from grpcv2.Head, requestType, 
 	}
 	m := grpcconn.Message{Buf: make([]byte, grpcconn.Headroom)}
 	c.session.Answer(ctx, &p, &m)
-	clear(data) // the request is valid until here
+	clear(data) // exposes a stored string that would keep the request in memory
 	a := read(c.r.t, &m)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -392,7 +392,7 @@ func (s *stream) sayAs(ip, messageType, body string) {
 		s.c.r.t.Fatal(err)
 	}
 	s.frames.Received(&p)
-	clear(data) // the frame is valid until here
+	clear(data) // see callAs
 }
 
 // ack acknowledges a request of the server.

@@ -36,8 +36,8 @@ type Session interface {
 	// for the disk. Only then may a transport call Answer in a goroutine of its own. Blocks
 	// itself must not block.
 	Blocks(*grpcv2.Payload) bool
-	// Answer answers one unary call. The request is valid until it returns. ctx ends when the
-	// client cancels the call or the connection ends.
+	// Answer answers one unary call. The Payload is reused afterwards, but its strings and its body
+	// stay valid. ctx ends when the client cancels the call or the connection ends.
 	Answer(ctx context.Context, request *grpcv2.Payload, answer *Message)
 	// User returns who has last shown valid credentials on the connection. stranger is set if the handler
 	// requires credentials and has seen none. User must not block or take a lock.
@@ -53,7 +53,7 @@ type Session interface {
 
 // Frames is the handler's end of one stream.
 type Frames interface {
-	// Received takes a message of the client, which is valid until it returns. The
+	// Received takes a message of the client, with the lifetime of a request in [Session.Answer]. The
 	// messages of one stream come one after the other; the next one is read when
 	// it returns.
 	Received(*grpcv2.Payload)

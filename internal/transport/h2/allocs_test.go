@@ -74,8 +74,8 @@ func TestAllocations(t *testing.T) {
 			n++
 			skipFrames(t, nc, buf, http2.FrameHeaders, http2.FlagHeadersEndStream)
 		})
-		// The frame of the headers, which x/net/http2 allocates.
-		if most := 1.0; got > most+0.05 {
+		// The frame of the headers, which x/net/http2 allocates, and the copy of the request.
+		if most := 2.0; got > most+0.05 {
 			t.Errorf("%.2f allocations a call, want at most %v", got, most)
 		}
 	})

@@ -289,10 +289,8 @@ func (c *conn) answerInGoroutine(st *stream) {
 		s.blocked <- struct{}{}
 		c.claimWriting()
 	}
-	request := st.keep(st.request)
-	part := st.part
-	st.part = nil
-	st.request = nil
+	request := st.request
+	st.drop()
 	ctx, cancel := s.callContext(st.deadline)
 	c.mu.Lock()
 	c.background++
@@ -301,7 +299,6 @@ func (c *conn) answerInGoroutine(st *stream) {
 	s.workers.do(func() {
 		defer cancel()
 		c.answerNow(ctx, st, request)
-		s.recycleBody(part)
 		<-s.blocked
 	})
 }

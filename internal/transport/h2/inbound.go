@@ -1,6 +1,7 @@
 package h2
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
@@ -15,8 +16,8 @@ const uncountedBytes = maxFrame
 var errNoMemory = grpcconn.Status{Code: resourceExhausted, Message: "too many large messages at once"}
 
 // next reads the next message of the stream from p. It returns nil if the message is not
-// complete, and the rest of p. The message is part of p or of st.part, and valid until that
-// is released. A fault ends the stream.
+// complete, and the rest of p. The message is in st.part, whose memory is never reused, so the
+// handler may keep it. A fault ends the stream.
 func (st *stream) next(p []byte) (message, rest []byte, fault *grpcconn.Status) {
 	if len(st.part) == 0 && len(p) >= prefixLen {
 		size, fault := st.messageSize(p)
@@ -24,7 +25,8 @@ func (st *stream) next(p []byte) (message, rest []byte, fault *grpcconn.Status) 
 			return nil, nil, fault
 		}
 		if whole := prefixLen + size; len(p) >= whole {
-			return p[prefixLen:whole:whole], p[whole:], nil
+			st.part = bytes.Clone(p[:whole])
+			return st.part[prefixLen:], p[whole:], nil
 		}
 	}
 	p = st.add(p, prefixLen)
@@ -50,7 +52,7 @@ func (st *stream) next(p []byte) (message, rest []byte, fault *grpcconn.Status) 
 // add moves bytes from p into the part until that is whole, and returns the rest.
 func (st *stream) add(p []byte, whole int) []byte {
 	if st.part == nil {
-		st.part = st.conn.server.body()
+		st.part = make([]byte, 0, messageMemory)
 	}
 	n := max(min(whole-len(st.part), len(p)), 0)
 	st.part = append(st.part, p[:n]...)
@@ -74,18 +76,7 @@ func (st *stream) grow(need, whole int) bool {
 	return true
 }
 
-// keep copies a message out of the read buffer.
-func (st *stream) keep(message []byte) []byte {
-	if len(st.part) > 0 {
-		return message // it has been copied already
-	}
-	st.conn.keptParts = true
-	var prefix [prefixLen]byte
-	st.part = append(append(st.conn.server.body(), prefix[:]...), message...)
-	return st.part[prefixLen:]
-}
-
-// release returns the memory of the client's message to the pool.
+// release drops the client's message, and releases its memory in the budget.
 func (st *stream) release() {
 	if st.arriving != nil {
 		st.conn.mu.Lock()
@@ -96,13 +87,10 @@ func (st *stream) release() {
 	st.drop()
 }
 
-// drop works like release, for a stream that is closed.
+// drop drops the client's message, but leaves its memory in the budget.
 func (st *stream) drop() {
-	if st.part != nil {
-		st.conn.server.recycleBody(st.part)
-		st.part = nil
-		st.request = nil
-	}
+	st.part = nil
+	st.request = nil
 }
 
 // reserve makes the client's message count as room bytes. It returns false if that much is not available.
@@ -170,22 +158,6 @@ func (st *stream) unreserve() {
 	st.arriving.Release()
 	st.reserved = 0
 	c.loading = c.server.now()
-}
-
-// body returns memory for a message that arrives in pieces.
-func (s *Server) body() []byte {
-	if b, ok := s.bodies.Get().(*[]byte); ok {
-		return *b
-	}
-	return make([]byte, 0, messageMemory)
-}
-
-// recycleBody returns memory to the pool. Nothing may use it afterwards.
-func (s *Server) recycleBody(b []byte) {
-	if cap(b) <= memoryKept {
-		b = b[:0]
-		s.bodies.Put(&b)
-	}
 }
 
 // typeWithin is the length of the beginning of a message that has its type, in bytes.

@@ -15,7 +15,7 @@ import (
 const prefixLen = 5
 
 const (
-	// messageMemory is the initial memory of an outgoing message, in bytes.
+	// messageMemory is the initial memory of an outgoing message, or of one that arrives in pieces, in bytes.
 	messageMemory = 2 << 10
 	// memoryKept is the largest memory that is kept for reuse, in bytes.
 	memoryKept = 64 << 10

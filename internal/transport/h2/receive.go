@@ -338,7 +338,7 @@ func (c *conn) receive(st *stream, p []byte, end bool) {
 	case end:
 		c.halfClose(st)
 	case st.asked:
-		st.request = st.keep(st.request)
+		c.keptParts = true
 	}
 }
 

@@ -47,7 +47,6 @@ type Server struct {
 	readers  sync.Pool // *reader
 	messages sync.Pool // *message
 	chunks   sync.Pool // *chunk
-	bodies   sync.Pool // *[]byte
 }
 
 // New returns a server that passes messages to handler, and counts their memory in a budget. It

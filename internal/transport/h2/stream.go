@@ -31,7 +31,7 @@ type stream struct {
 	deadline    time.Time // zero if there is none
 
 	// Used only by the goroutine that reads.
-	part        []byte // an incomplete or copied message with its prefix
+	part        []byte // what has arrived of the client's message, with its prefix
 	request     []byte // the received message of a unary call
 	asked       bool   // request has been received
 	ignoresData bool   // further data of the client is dropped

@@ -199,7 +199,7 @@ func (c *conn) releaseAnswer() {
 var ErrBodyTooLarge = errors.New("the request body is too large")
 
 // ReadBody reads the whole body of a route with MaxBodyBytes, if it has at most limit bytes. Its
-// memory counts as that of other large bodies. The result stays valid after the handler returns.
+// memory counts as that of other large bodies.
 // [BodyFault] explains all errors but [ErrBodyTooLarge].
 func (x *Exchange) ReadBody(limit int) (string, error) {
 	if x.stream == nil {

@@ -297,7 +297,7 @@ func (c *conn) logPanic(where string, p any) (id string) {
 	id = fmt.Sprintf("%x-%d", c.server.panics.Add(1), c.now.UnixMilli())
 	attrs := []any{"id", id, "where", where, "client_id", c.peer, "panic", fmt.Sprint(p), "stack", string(debug.Stack())}
 	if c.x != nil {
-		attrs = append(attrs, "method", c.x.Method(), "path", c.x.path)
+		attrs = append(attrs, "method", c.x.Method(), "path", c.x.Path())
 	}
 	c.server.log.Error("panic recovered", attrs...)
 	return id

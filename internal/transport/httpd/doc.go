@@ -4,10 +4,8 @@
 // its caller accepts the connections.
 //
 // A handler is a func(*Exchange). An Exchange is one request and its answer. The
-// Exchange and all strings that it returns are valid until the handler returns; then
-// their memory is reused for the next request. Copy what must live longer
-// (strings.Clone, Params.Copy). With the race detector or the build tag poison, the memory is
-// overwritten after each request, so that tests find strings that were kept by mistake.
+// Exchange is reused after the handler returns, but the strings that it has returned stay
+// valid. They share memory with other strings, so code that stores one clones it.
 //
 // The package has its own connection loop and header parser instead of those of
 // net/http; docs/decisions/0002-http-stack.md has the reasons and measurements. An idle

@@ -19,8 +19,7 @@ const (
 )
 
 // Exchange is one request and its answer. It belongs to the goroutine of its
-// connection. Every string and slice that it returns is valid until the handler
-// returns.
+// connection, and is reused after the handler returns. The strings that it returns stay valid.
 type Exchange struct {
 	// Scratch is memory for building an answer body:
 	//	x.Scratch = append(x.Scratch[:0], …)
@@ -35,6 +34,7 @@ type Exchange struct {
 	head      head
 	method    method
 
+	// These fields point into the buffer of head. Exported methods return copies.
 	path, query string // of the request target, as sent
 	inner       string // path without context path and trailing slash, decoded
 	inContext   bool   // path is below the context path
@@ -44,6 +44,7 @@ type Exchange struct {
 	stream       *bodyStream // instead of body on routes with MaxBodyBytes
 	params       Params
 	paramsParsed bool
+	lastAgent    string // saves a copy, because most requests repeat it
 	client       netip.Addr
 	caller       auth.Caller
 	disclosed    []Disclosure
@@ -72,9 +73,6 @@ func newExchange() *Exchange {
 
 // reset prepares x for the next request. It keeps answers that are not yet written.
 func (x *Exchange) reset() {
-	if poison {
-		x.poisonMemory()
-	}
 	x.route = nil
 	x.endpoint = nil
 	x.pathFault = faultNone
@@ -107,38 +105,29 @@ func shrink(b []byte) []byte {
 	return b[:0]
 }
 
-// poisonMemory overwrites the memory behind the strings that the handler was given.
-func (x *Exchange) poisonMemory() {
-	if x.path == "" {
-		return // no head was parsed
-	}
-	for _, b := range [][]byte{x.body, x.params.decoded, x.head.raw} {
-		for i := range b {
-			b[i] = 0xdb
-		}
-	}
-}
+// copy returns a copy of a part of the head.
+func (x *Exchange) copy(s string) string { return x.params.copier.copy(bytesOf(s)) }
 
 // Method returns the request method as sent.
 func (x *Exchange) Method() string {
 	if int(x.method) < len(methodNames) {
 		return methodNames[x.method]
 	}
-	return alias(x.head.part(x.head.method))
+	return string(x.head.part(x.head.method))
 }
 
 // Path returns the path of the request target as sent, with context path and
 // escapes.
-func (x *Exchange) Path() string { return x.path }
+func (x *Exchange) Path() string { return x.copy(x.path) }
 
 // Query returns the query of the request target as sent, without the "?".
-func (x *Exchange) Query() string { return x.query }
+func (x *Exchange) Query() string { return x.copy(x.query) }
 
 // Target returns path and query as sent. The prefixes of the switch limitedUrlMap are
 // compared with it. It allocates if there is a query.
 func (x *Exchange) Target() string {
 	if x.query == "" {
-		return x.path
+		return x.Path()
 	}
 	return x.path + "?" + x.query
 }
@@ -150,7 +139,7 @@ func (x *Exchange) Route() *Route { return x.route }
 func (x *Exchange) PathValue(name string) string {
 	for _, v := range x.vars {
 		if v.name == name {
-			return v.value
+			return x.copy(v.value)
 		}
 	}
 	return ""
@@ -178,19 +167,23 @@ func (x *Exchange) matchPath(segments []string) bool {
 }
 
 // Header returns the first value of a request header, or "" if it was not sent.
-func (x *Exchange) Header(name string) string { return alias(x.head.get(name)) }
+func (x *Exchange) Header(name string) string { return x.params.copier.copy(x.head.get(name)) }
 
 // UserAgent returns the header by which the client identifies itself: User-Agent or
 // Client-Version, see [ParseAgent].
 func (x *Exchange) UserAgent() string {
-	return agentText(alias(x.head.get("User-Agent")), x.Header("Client-Version"))
+	text := agentText(alias(x.head.get("User-Agent")), alias(x.head.get("Client-Version")))
+	if text != x.lastAgent {
+		x.lastAgent = strings.Clone(text)
+	}
+	return x.lastAgent
 }
 
 // Agent returns the client's library and version.
 func (x *Exchange) Agent() Agent { return ParseAgent(x.UserAgent(), "") }
 
-// Body returns the request body after chunk decoding. It is empty on a route with
-// MaxBodyBytes; see [Exchange.BodyReader].
+// Body returns the request body after chunk decoding. The bytes must not be modified, and are valid until
+// the handler returns. They are empty on a route with MaxBodyBytes; see [Exchange.BodyReader].
 func (x *Exchange) Body() []byte { return x.body }
 
 // Peer returns the address at the other end of the connection, or the one named by the

@@ -5,7 +5,6 @@ import (
 	"io"
 	"mime"
 	"mime/multipart"
-	"slices"
 )
 
 // Params returns the parameters of query and form body.
@@ -90,7 +89,7 @@ func (c *conn) readParts() *requestFault {
 	}
 	x.paramsParsed = true
 	x.params.parse(bytesOf(x.query))
-	x.params.decoded = slices.Grow(x.params.decoded, size)
+	values := bytes.NewBuffer(make([]byte, 0, size))
 	parts := multipart.NewReader(bytes.NewReader(x.body), options["boundary"])
 	for {
 		part, err := parts.NextPart()
@@ -100,14 +99,15 @@ func (c *conn) readParts() *requestFault {
 		if err != nil {
 			return refused(400, "the multipart body is malformed")
 		}
-		if f := x.params.addPart(part, x.route.MaxFormBytes > 0); f != nil {
+		if f := x.params.addPart(part, values, x.route.MaxFormBytes > 0); f != nil {
 			return f
 		}
 	}
 }
 
-// addPart adds one field of a multipart body, or a file if files is set.
-func (p *Params) addPart(part *multipart.Part, files bool) *requestFault {
+// addPart adds one field of a multipart body, or a file if files is set. It appends the value to values,
+// which must never be reused.
+func (p *Params) addPart(part *multipart.Part, values *bytes.Buffer, files bool) *requestFault {
 	switch {
 	case part.FormName() == "":
 		return refused(400, "a part of the multipart body has no name")
@@ -116,16 +116,15 @@ func (p *Params) addPart(part *multipart.Part, files bool) *requestFault {
 	case len(p.pairs) >= maxParams:
 		return refused(400, "the multipart body has too many parts")
 	}
-	start := len(p.decoded)
-	value := bytes.NewBuffer(p.decoded)
-	if _, err := value.ReadFrom(part); err != nil {
+	start := values.Len()
+	if _, err := values.ReadFrom(part); err != nil {
 		return refused(400, "the multipart body is malformed")
 	}
-	p.decoded = value.Bytes()
+	value := alias(values.Bytes()[start:])
 	if part.FileName() != "" {
-		p.addExact(part.FormName(), "", p.decoded[start:])
+		p.addExact(part.FormName(), "", value)
 	} else {
-		p.add(part.FormName(), p.decoded[start:])
+		p.add(part.FormName(), value)
 	}
 	return nil
 }

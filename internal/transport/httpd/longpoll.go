@@ -17,7 +17,7 @@ const pollersFactor = 3
 // LongPoll runs wait, the waiting part of a long poll. The context of wait ends when the client
 // disconnects or the server begins to stop.
 //
-// LongPoll first drops the buffers of the request, so the handler must have copied what it needs of
+// LongPoll first drops the buffers of the request, so the handler must have read what it needs of
 // the body and the parameters, and wait must not use x. If too many connections have long polls,
 // LongPoll returns an error for the client instead of running wait. A handler may also hold between the
 // parts of an answer that it streams.

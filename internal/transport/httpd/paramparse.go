@@ -21,7 +21,7 @@ const maxParams = 1024
 // ordinary character. Bytes that are not UTF-8 become U+FFFD, as in Java. Pairs beyond
 // maxParams are dropped.
 //
-// Values without escapes share the memory of data, which must not change until reset.
+// Names without escapes share the memory of data, which must not change until reset.
 func (p *Params) parse(data []byte) {
 	valid := utf8.Valid(data) // then each piece without escapes is valid, too
 	for len(data) > 0 && len(p.pairs) < maxParams {
@@ -39,27 +39,27 @@ func (p *Params) parse(data []byte) {
 		if i := bytes.IndexByte(part, '='); i >= 0 {
 			name, value = part[:i], part[i+1:]
 		}
-		if decoded := p.decode(name, valid); valid && !hasEscapes(value) {
-			p.pairs = append(p.pairs, pair{decoded, alias(value)})
+		if decoded := p.decodeName(name, valid); valid && !hasEscapes(value) {
+			p.pairs = append(p.pairs, pair{decoded, p.copier.copy(value)})
 		} else {
-			p.add(decoded, p.unescape(value))
+			p.add(decoded, p.copier.unescape(value))
 		}
 	}
 }
 
 // add adds a pair whose value may have bytes that are not UTF-8.
-func (p *Params) add(name string, value []byte) {
-	if utf8.Valid(value) {
-		p.pairs = append(p.pairs, pair{name, alias(value)})
+func (p *Params) add(name, value string) {
+	if utf8.ValidString(value) {
+		p.pairs = append(p.pairs, pair{name, value})
 	} else {
 		p.addExact(name, validText(value), value)
 	}
 }
 
 // addExact adds a pair for which [Params.Exact] returns exact instead of text.
-func (p *Params) addExact(name, text string, exact []byte) {
+func (p *Params) addExact(name, text, exact string) {
 	if p.exact == nil {
-		p.exact = map[int][]byte{}
+		p.exact = map[int]string{}
 	}
 	p.exact[len(p.pairs)] = exact
 	p.pairs = append(p.pairs, pair{name, text})
@@ -67,28 +67,17 @@ func (p *Params) addExact(name, text string, exact []byte) {
 
 func hasEscapes(b []byte) bool { return bytes.IndexByte(b, '%') >= 0 || bytes.IndexByte(b, '+') >= 0 }
 
-// unescape decodes b into the memory of p.
-func (p *Params) unescape(b []byte) []byte {
-	start := len(p.decoded)
-	p.decoded = appendUnescaped(p.decoded, b)
-	return p.decoded[start:]
-}
-
-// decode unescapes b. valid reports whether b is known to be UTF-8.
-func (p *Params) decode(b []byte, valid bool) string {
+// decodeName unescapes b. valid reports whether b is known to be UTF-8.
+func (p *Params) decodeName(b []byte, valid bool) string {
 	if valid && !hasEscapes(b) {
 		return alias(b)
 	}
-	return validText(p.unescape(b))
+	return validText(p.copier.unescape(b))
 }
 
-// validText returns b as a string that shares its memory, or a copy with U+FFFD for
-// each byte that is not UTF-8.
-func validText(b []byte) string {
-	if s := alias(b); utf8.ValidString(s) {
-		return s
-	}
-	return strings.Map(func(r rune) rune { return r }, alias(b))
+// validText returns s with U+FFFD for each byte that is not UTF-8.
+func validText(s string) string {
+	return strings.Map(func(r rune) rune { return r }, s)
 }
 
 // appendUnescaped appends b to dst, with valid %XX escapes and + decoded.

@@ -10,32 +10,28 @@ import (
 // Params holds the parameters of one request: first those of the query, then those of a
 // form body. Names are case-sensitive. If a name is repeated, the first value is used.
 //
-// The strings that it returns are valid until the handler returns; Copy returns one
-// that stays valid. Unless a method says otherwise, values are trimmed as by
+// Unless a method says otherwise, values are trimmed as by
 // java.lang.String.trim (all bytes up to U+0020 at both ends), and converted if the
 // request has the parameter "encoding".
 type Params struct {
-	pairs   []pair
-	decoded []byte // memory of the values that had escapes
+	pairs  []pair
+	copier copier
 	// exact has the files, and the values that are not UTF-8, by their index in pairs.
-	exact map[int][]byte
+	exact map[int]string
 
 	recode     encoding.Encoding // named by the parameter "encoding"; nil is UTF-8
 	recodeSeen bool              // recode has been looked up
 }
 
 type pair struct {
-	name, value string
+	name  string // may point into a buffer of the request
+	value string
 }
 
-// reset removes all pairs. It keeps the memory unless a large request grew it.
+// reset removes all pairs.
 func (p *Params) reset() {
 	clear(p.pairs)
 	p.pairs = p.pairs[:0]
-	if cap(p.decoded) > keepBytes {
-		p.decoded = nil
-	}
-	p.decoded = p.decoded[:0]
 	p.exact = nil
 	p.recode = nil
 	p.recodeSeen = false
@@ -45,7 +41,7 @@ func (p *Params) reset() {
 func (p *Params) All() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		for i := range p.pairs {
-			if !yield(p.pairs[i].name, p.pairs[i].value) {
+			if !yield(p.copier.copy(bytesOf(p.pairs[i].name)), p.pairs[i].value) {
 				return
 			}
 		}
@@ -70,8 +66,8 @@ func (p *Params) Exact(name string) (value string, sent bool) {
 		if p.pairs[i].name != name {
 			continue
 		}
-		if b, ok := p.exact[i]; ok {
-			return alias(b), true
+		if exact, ok := p.exact[i]; ok {
+			return exact, true
 		}
 		return p.pairs[i].value, true
 	}
@@ -98,12 +94,6 @@ func (p *Params) Untrimmed(name string) (value string, sent bool) {
 func (p *Params) Get(name string) (value string, sent bool) {
 	value, sent = p.Untrimmed(name)
 	return trim(value), sent
-}
-
-// Copy returns the same as Get, in memory that stays valid after the handler returns.
-func (p *Params) Copy(name string) (value string, sent bool) {
-	value, sent = p.Get(name)
-	return strings.Clone(value), sent
 }
 
 // Optional returns the value of name, or def if it is absent, empty or blank.

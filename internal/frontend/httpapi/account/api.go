@@ -185,8 +185,7 @@ func (a nacosAPI) fail(x *httpd.Exchange, err error) {
 	x.ErrorPage(500, httpd.InternalErrorText)
 }
 
-// required returns the values of required parameters, in memory that stays valid after the
-// handler returns.
+// required returns clones of required parameters; see [param].
 func required(x *httpd.Exchange, names ...string) ([]string, error) {
 	list := make([]string, len(names))
 	for i, name := range names {

@@ -71,7 +71,7 @@ func (a *API) operatorRoutes() []httpd.Route {
 
 func (a *API) answer(h opswire.Handler) httpd.Handler { return opswire.Serve(a.log, h) }
 
-// param returns the value of a parameter, in memory that stays valid after the handler returns.
+// param returns a clone of a parameter, so that a stored name keeps no password in memory.
 func param(x *httpd.Exchange, name string) string {
 	return strings.Clone(x.Params().Optional(name, ""))
 }

@@ -13,7 +13,6 @@ import (
 func AccessOf(t *testing.T, groups []httpd.Group, routes []httpd.Route, method, target string, headers ...string) (asked auth.Access) {
 	t.Helper()
 	hooks := httpd.Hooks{Authorize: func(_ *httpd.Exchange, a auth.Access) (auth.Caller, *httpd.Denial) {
-		a.Resource = a.Resource.Clone() // it is memory of the request
 		asked = a
 		return auth.Caller{}, &httpd.Denial{Status: 403, Reason: "refused by the test"}
 	}}

@@ -22,7 +22,7 @@ const refusedHeader = "X-Refused"
 func LoginServer(tb testing.TB, accounts *authtest.Accounts, groups []httpd.Group, routes []httpd.Route) *httpd.Server {
 	tb.Helper()
 	authorize := func(x *httpd.Exchange, need auth.Access) (auth.Caller, *httpd.Denial) {
-		credentials := auth.Credentials{Token: strings.Clone(x.Header("accessToken"))}
+		credentials := auth.Credentials{Token: x.Header("accessToken")}
 		if x.Route().Resource == httpd.Public && need.Action == 0 {
 			return accounts.Authorizer.Identify(credentials), nil
 		}

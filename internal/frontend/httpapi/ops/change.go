@@ -92,7 +92,7 @@ func instances(p *httpd.Params) ([]registry.InstanceKey, error) {
 		if err != nil || portErr != nil || ip == "" {
 			return nil, invalid("instance: %q is not an instance; write 10.0.0.7:8080, or 10.0.0.7:8080/CLUSTER", value)
 		}
-		list = append(list, registry.InstanceKey{IP: strings.Clone(ip), Port: int32(port), Cluster: strings.Clone(cluster)})
+		list = append(list, registry.InstanceKey{IP: ip, Port: int32(port), Cluster: cluster})
 	}
 	if len(list) == 0 {
 		return nil, invalid("instance: the instance is missing, such as 10.0.0.7:8080")

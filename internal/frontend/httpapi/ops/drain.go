@@ -184,8 +184,7 @@ func (a *API) keepRestartAlive(x *httpd.Exchange) (any, error) {
 	return struct{}{}, nil
 }
 
-// restartID returns a copy of the parameter restart, which may outlive the request.
-func restartID(p *httpd.Params) string { return strings.Clone(p.Optional("restart", "")) }
+func restartID(p *httpd.Params) string { return p.Optional("restart", "") }
 
 // drainInstances answers POST /rollcall/v1/instances/drain and /instances/undrain. Parameters: service, group,
 // namespace; instance, once for each, see [instances]; and those of [readOrder] and [readWait].

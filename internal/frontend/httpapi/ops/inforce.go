@@ -2,7 +2,6 @@ package ops
 
 import (
 	"context"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -28,6 +27,6 @@ func (a *API) applySettings(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	member := strings.Clone(x.Params().Optional("member", ""))
+	member := x.Params().Optional("member", "")
 	return a.cfg.Settings.Apply(x.Context(), member, confirmed, cause(x, "apply settings"))
 }

@@ -35,7 +35,7 @@ func (a *API) namespaces(x *httpd.Exchange) (any, error) {
 // createNamespace answers POST /rollcall/v1/namespaces. Parameters: id (chosen by the
 // server if absent), name (the ID if absent), description.
 func (a *API) createNamespace(x *httpd.Exchange) (any, error) {
-	id, _ := x.Params().Copy("id")
+	id, _ := x.Params().Get("id")
 	n := readNamespace(x.Params(), cmp.Or(id, values.NewNamespaceID()))
 	if err := a.cfg.Naming.CreateNamespace(x.Context(), cause(x, "create namespace"), n); err != nil {
 		return nil, refuseNamespace("create the namespace", err)
@@ -68,9 +68,9 @@ func (a *API) deleteNamespace(x *httpd.Exchange) (any, error) {
 
 // readNamespace reads the parameters name and description.
 func readNamespace(p *httpd.Params, id string) registry.Namespace {
-	name, _ := p.Copy("name")
+	name, _ := p.Get("name")
 	n := registry.Namespace{ID: id, Name: cmp.Or(name, id)}
-	if description, sent := p.Copy("description"); sent {
+	if description, sent := p.Get("description"); sent {
 		n.Description = &description
 	}
 	return n
@@ -95,7 +95,7 @@ func (a *API) switches(x *httpd.Exchange) (any, error) { return a.cfg.Naming.Swi
 // setSwitch answers PUT /rollcall/v1/switches/{name}. Parameter: value.
 func (a *API) setSwitch(x *httpd.Exchange) (any, error) {
 	name := x.PathValue("name")
-	value, _ := x.Params().Copy("value")
+	value, _ := x.Params().Get("value")
 	entry, value := switchEntry(name, value)
 	if registry.IsFlag(entry) { // the core follows Nacos, which takes almost any text for false
 		on, err := textvalue.ParseSwitch(value)

@@ -3,7 +3,6 @@ package ops
 import (
 	"cmp"
 	"context"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
@@ -39,9 +38,9 @@ type Notifier interface {
 
 // testNotifications answers POST /rollcall/v1/notify/test. Parameter: target.
 func (a *API) testNotifications(x *httpd.Exchange) (any, error) {
-	target := strings.Clone(x.Params().Optional("target", ""))
+	target := x.Params().Optional("target", "")
 	user := cmp.Or(x.User(), x.Client().String())
-	results, err := a.cfg.Notifier.Test(x.Context(), target, strings.Clone(user))
+	results, err := a.cfg.Notifier.Test(x.Context(), target, user)
 	if err != nil {
 		return nil, err
 	}

@@ -101,7 +101,7 @@ func readServiceChange(p *httpd.Params, metadata registry.Metadata) (change regi
 		}
 		change.ProtectThreshold = new(float32(share))
 	}
-	if expression, sent := p.Copy("selector"); sent {
+	if expression, sent := p.Get("selector"); sent {
 		kind := registry.SelectorLabel
 		if expression == "" {
 			kind = registry.SelectorNone
@@ -138,7 +138,7 @@ func mergeMetadata(p *httpd.Params, existing registry.Metadata) (merged *registr
 // Without a parameter, its setting stays as it is.
 func (a *API) updateCluster(x *httpd.Exchange, cause command.Cause, key registry.ServiceKey) error {
 	p := x.Params()
-	name, _ := p.Copy("cluster")
+	name, _ := p.Get("cluster")
 	if name == "" {
 		return invalid("cluster: the name of the cluster is missing")
 	}
@@ -178,8 +178,8 @@ func readProbe(p *httpd.Params, checker registry.HealthCheck) (change registry.C
 	if err != nil {
 		return change, err
 	}
-	path, pathSent := p.Copy("path")
-	headers, headersSent := p.Copy("headers")
+	path, pathSent := p.Get("path")
+	headers, headersSent := p.Get("headers")
 	_, portSent := p.Get("port")
 	_, statusSent := p.Get("status")
 	if kind != "" && kind != checker.Type {

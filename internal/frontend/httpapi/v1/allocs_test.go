@@ -11,19 +11,20 @@ import (
 )
 
 // TestAllocations limits the allocations of the most frequent requests. It does not run
-// under the race detector, which makes sync.Pool drop items at random.
+// under the race detector, which makes sync.Pool drop items at random. Fractions are for the
+// copied parameters, whose memory is allocated for several requests at a time.
 func TestAllocations(t *testing.T) {
 	for _, tt := range []struct {
 		name, method, target string
 		most                 float64
 	}{
-		{"light beat", "PUT", benchLightBeat, 0},
-		{"full beat", "PUT", benchFullBeat(), 0},
-		{"list of 1", "GET", listTarget(1, ""), 0},
-		{"list of 10", "GET", listTarget(10, ""), 0},
-		{"list of 10 in a cluster", "GET", listTarget(10, "DEFAULT"), 1},
-		{"list of 10 subscribed", "GET", listTarget(10, "") + "&udpPort=50000", 1},
-		{"register again", "POST", "/nacos/v1/ns/instance?" + benchRegistration + "&ip=10.0.0.1", 1}, // the metadata
+		{"light beat", "PUT", benchLightBeat, 0.05},
+		{"full beat", "PUT", benchFullBeat(), 0.35},
+		{"list of 1", "GET", listTarget(1, ""), 0.05},
+		{"list of 10", "GET", listTarget(10, ""), 0.05},
+		{"list of 10 in a cluster", "GET", listTarget(10, "DEFAULT"), 1.05},
+		{"list of 10 subscribed", "GET", listTarget(10, "") + "&udpPort=50000", 1.05},
+		{"register again", "POST", "/nacos/v1/ns/instance?" + benchRegistration + "&ip=10.0.0.1", 1.15}, // the metadata
 	} {
 		s := newTestAPI(t, httpapitest.Running(time.Now()))
 		for _, n := range []int{1, 10} {

@@ -43,6 +43,7 @@ func Run(t *testing.T, start Start) {
 	for name, test := range map[string]func(*testing.T, Start){
 		"calls":                             calls,
 		"large messages":                    largeMessages,
+		"requests stay valid":               requestsStayValid,
 		"messages over the limit":           overLimit,
 		"unknown methods":                   unknownMethods,
 		"broken messages":                   brokenMessages,
@@ -134,7 +135,7 @@ func (*session) User() (name string, stranger bool) { return "", false }
 func (s *session) Closed(stopping bool) { s.closed <- stopping }
 
 func (f *stream) Received(p *grpcv2.Payload) {
-	f.received <- strings.Clone(p.Type) + " " + string(p.Body)
+	f.received <- p.Type + " " + string(p.Body)
 }
 
 func (f *stream) Next(m *grpcconn.Message) bool {
@@ -237,6 +238,29 @@ func largeMessages(t *testing.T, start Start) {
 		body := strings.Repeat("x", size)
 		if got := c.Call(t, "T", body); string(got.Body) != body {
 			t.Errorf("%d bytes came back as %d", size, len(got.Body))
+		}
+	}
+}
+
+func requestsStayValid(t *testing.T, start Start) {
+	const letters = "abcde"
+	kept := make(chan grpcv2.Payload, len(letters))
+	server := start.start(t, &handler{answer: func(_ *session, _ context.Context, p *grpcv2.Payload, m *grpcconn.Message) {
+		kept <- *p
+		m.Type = "Kept"
+	}})
+	c := grpctest.Dial(t, server.Address)
+	for _, requestType := range []string{"T", blocking} {
+		for _, size := range []int{10, 20 << 10, 70 << 10} {
+			for _, letter := range letters {
+				c.Call(t, requestType, strings.Repeat(string(letter), size))
+			}
+			for _, letter := range letters {
+				p := receive(t, "a request", kept)
+				if p.Type != requestType || string(p.Body) != strings.Repeat(string(letter), size) {
+					t.Errorf("%s with %d times %q became %q with %.20q", requestType, size, letter, p.Type, p.Body)
+				}
+			}
 		}
 	}
 }
