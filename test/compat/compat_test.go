@@ -84,6 +84,7 @@ func scenarios() []scenario {
 		{name: "update", short: true, run: update, needs: func(d *driver) bool { return d.updates }, without: "has no call to update an instance"},
 		{name: "beats", run: beats},
 		{name: "changes", short: true, run: changes},
+		{name: "change-during-subscription", run: changeDuringSubscription, needs: speaksGRPC, without: noConnection},
 		{name: "large", run: large},
 		{name: "compressed", run: compressed, needs: func(d *driver) bool { return d.grpc }, without: "does not use gRPC"},
 		{name: "weights", run: weights},

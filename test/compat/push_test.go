@@ -85,6 +85,38 @@ func changes(t *testing.T, b *bench) {
 	}
 }
 
+// changeDuringSubscription changes each of many services once, while the SDK subscribes to it. Whether the SDK
+// first handles the answer or the push, its listener must get the new list last.
+func changeDuringSubscription(t *testing.T, b *bench) {
+	const services = 400
+	s := serve(t, b.bin)
+	first, added := withoutHeartbeats(9001), withoutHeartbeats(9002)
+	var places []place
+	for n := range services {
+		places = append(places, b.driver.place(fmt.Sprint("early-", n)))
+		s.register(places[n], first)
+	}
+	c := b.client(t, s, places[0].namespace)
+	for n, p := range places {
+		changed := make(chan struct{})
+		time.AfterFunc(time.Duration(n%20)*100*time.Microsecond, func() {
+			defer close(changed)
+			s.register(p, added)
+		})
+		c.do("subscribe", Instance{Service: p.service, Group: p.group})
+		<-changed
+	}
+	for _, p := range places {
+		c.awaitChange(p.service, time.Time{}, requestWait, "the new instance", with(added.addr()))
+	}
+	for _, p := range places {
+		got := c.since(p.service, time.Time{})
+		if !with(added.addr())(got[len(got)-1].hosts) {
+			t.Errorf("%s: the listener got the old list last: %s", p.service, describe(got))
+		}
+	}
+}
+
 // checkAcknowledged checks that the SDK has acknowledged every push. SDKs write the number of a
 // push in different ways; if the server misreads it, it sends the push again.
 func checkAcknowledged(t *testing.T, s *server, p place) {

@@ -177,7 +177,7 @@ func (x *call) byListener(l *configs.Listener, key catalog.Key) bool {
 // listensAfterNotice reports whether the client is an SDK that answers a notice with a listen. An
 // unmarked query before that listen comes from its application.
 func (who *identity) listensAfterNotice() bool {
-	return who.isSDK("Java") || who.isSDK("Go") || who.isSDK("Python") || strings.HasPrefix(who.version, "Rollcall-Go-Client:")
+	return who.isSDK("Java") || who.isSDK("Go") || who.isSDK("Python") || who.isOwnSDK()
 }
 
 // wireKey returns a key for a message of the server. The empty namespace is left out.

@@ -71,7 +71,7 @@ func newCounted(t testing.TB) *counted {
 	})
 	c.session = c.api.Accept(idler{})
 	c.frames = c.session.Open(asleep{})
-	c.say(encoded(grpcv2.ConnectionSetup, namingSetup))
+	c.say(encoded(grpcv2.ConnectionSetup, ownSetup))
 	return c
 }
 
@@ -127,7 +127,7 @@ func (c *counted) fill() {
 	}
 	other := &counted{t: c.t, session: c.api.Accept(idler{}), message: grpcconn.Message{Buf: make([]byte, grpcconn.Headroom)}}
 	other.frames = other.session.Open(asleep{})
-	other.say(encoded(grpcv2.ConnectionSetup, namingSetup))
+	other.say(encoded(grpcv2.ConnectionSetup, ownSetup))
 	other.call(encoded(grpcv2.BatchInstance, body[:len(body)-1]+"]}"))
 }
 

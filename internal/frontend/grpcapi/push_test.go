@@ -53,6 +53,31 @@ func TestSubscription(t *testing.T) {
 	})
 }
 
+func TestChangeJustAfterSubscription(t *testing.T) {
+	for version, delay := range map[string]time.Duration{
+		"Nacos-Java-Client:v2.5.1": welcomeDelay,
+		"Nacos-Go-Client:v2.3.5":   welcomeDelay,
+		ownSDK + "v0.7.0":          0,
+	} {
+		bubble(t, func(t *testing.T, r *rig) {
+			c := r.connect()
+			s := c.open()
+			s.say(grpcv2.ConnectionSetup, fmt.Sprintf(`{"clientVersion":%q,"labels":{"module":"naming"}}`, version))
+			other, _ := r.join()
+			c.subscribe(true, "")
+			other.register(1)
+			if delay > 0 {
+				time.Sleep(delay - time.Millisecond)
+				s.none(version + " may still handle the answer")
+			}
+			time.Sleep(10 * time.Millisecond)
+			if got := s.take(); len(got) == 0 || got[0].ports() != "1" {
+				t.Errorf("%s got %v, want the port 1", version, got)
+			}
+		})
+	}
+}
+
 func TestSubscribeAgain(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		c, s := r.join()
@@ -262,6 +287,8 @@ func TestAnswersComeFirst(t *testing.T) {
 		waitForPushes()
 		s.none("its answer is not written")
 		c.write()
+		s.none("the client may still handle the answers")
+		waitForPushes()
 		got := s.take()
 		if len(got) != 2 {
 			t.Fatalf("got %v, want both pushes", got)
@@ -289,7 +316,9 @@ func TestAnswersComeFirst(t *testing.T) {
 // and Python SDKs ignore states that are not newer.
 func TestStatesAreNumbered(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
-		c, s := r.join()
+		c := r.connect()
+		s := c.open()
+		s.say(grpcv2.ConnectionSetup, ownSetup)
 		other, _ := r.join()
 		var last float64
 		check := func(what string, a answer) {

@@ -433,6 +433,9 @@ func (s *stream) none(when string) {
 
 const namingSetup = `{"clientVersion":"Nacos-Go-Client:v2.3.5","labels":{"source":"sdk","module":"naming","AppName":"shop"}}`
 
+// ownSetup is the setup of a client that gets pushes from the start of a subscription.
+const ownSetup = `{"clientVersion":"Rollcall-Go-Client:v0.7.0","labels":{"source":"sdk","module":"naming","AppName":"shop"}}`
+
 // join connects and registers a client for naming.
 func (r *rig) join() (*connection, *stream) {
 	c := r.connect()

@@ -42,6 +42,9 @@ func (who *identity) isSDK(language string) bool {
 	return official && named && strings.HasPrefix(rest, "-Client")
 }
 
+// isOwnSDK reports whether the client is Rollcall's Go SDK.
+func (who *identity) isOwnSDK() bool { return strings.HasPrefix(who.version, ownSDK) }
+
 // maxMessage returns the largest message that the client accepts, in bytes.
 func (who *identity) maxMessage() int {
 	switch {
@@ -166,7 +169,7 @@ func (c *client) ackSetup(m *grpcconn.Message) {
 	m.Buf = grpcv2.AppendSetupAck(m.Buf, grpcv2.AbilityPersistent, grpcv2.AbilityFuzzyWatch)
 	// The Java SDK reports an ability that the table omits as a network fault.
 	m.Buf = grpcv2.AppendUnsupported(m.Buf, "lock", "mcp", "agent")
-	if c.api.servers != nil && who != nil && strings.HasPrefix(who.version, ownSDK) {
+	if c.api.servers != nil && who != nil && who.isOwnSDK() {
 		m.Buf = grpcv2.AppendServers(m.Buf, c.api.servers())
 	}
 }

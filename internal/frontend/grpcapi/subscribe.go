@@ -3,6 +3,7 @@ package grpcapi
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -127,7 +128,18 @@ func (x *call) beginSubscription(key registry.ServiceKey, clusters string) error
 		return core.Unsubscribe(x.ctx, x.cause("subscribe"), key, before.SubscriberKey)
 	}
 	c.api.later(sub, welcomeDelay, command.Instant{})
+	if !x.who.isOwnSDK() {
+		delayUntilWelcome(x.answer)
+	}
 	return nil
+}
+
+// delayUntilWelcome extends [client.delayUntilWritten] by welcomeDelay. The Nacos SDKs for Java and Go handle
+// an answer and a push in different threads, and acknowledge only the push. If both overlap, a listener can get
+// the older list last. The SDK's cache has the newer one, so no further push of that list repairs the listener.
+func delayUntilWelcome(answer *grpcconn.Message) {
+	allowPushes := answer.Written
+	answer.Written = func() { time.AfterFunc(welcomeDelay, allowPushes) }
 }
 
 // endSubscription ends the client's subscription, if there is one.

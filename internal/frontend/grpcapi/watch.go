@@ -27,8 +27,8 @@ type watch struct {
 	sentChange *command.Instant
 
 	size int32 // estimated length of the list of the last queued push
-	// calls counts the client's calls about the service that have not been answered.
-	// Until then no push is sent, because it could overtake the answer.
+	// calls counts the client's calls about the service whose answers a push could overtake.
+	// No push is sent meanwhile.
 	calls    int32
 	failures int32 // pushes that have failed in a row
 
