@@ -209,16 +209,21 @@ func testRelease(t *testing.T, chromium context.Context) {
 
 	p.open("#/configs?namespace=test")
 	p.see("main .empty", "no configurations")
+	p.importExport()
+	p.see("dialog .preview", "1 new")
+	p.confirm("Import")
+	p.see("#configs", "flags.json")
+	expectContent(t, s, "namespace=test&dataId=flags.json", `{"on": true}`)
+}
+
+// importExport opens the dialog for imports, and chooses an export of the namespace public.
+func (p *tab) importExport() {
 	p.click("main button", "Import")
 	evaluate[bool](p, `fetch('rollcall/v1/configs/export').then((r) => r.blob()).then((zip) => {
 		const chosen = new DataTransfer()
 		chosen.items.add(new File([zip], 'export.zip'))
 		return Object.assign(document.querySelector('dialog input[type=file]'), { files: chosen.files }).dispatchEvent(new Event('change', { bubbles: true }))
 	})`)
-	p.see("dialog .preview", "1 new")
-	p.confirm("Import")
-	p.see("#configs", "flags.json")
-	expectContent(t, s, "namespace=test&dataId=flags.json", `{"on": true}`)
 }
 
 // testCompareWith compares configurations that differ in namespace, group and data ID.

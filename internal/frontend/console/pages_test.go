@@ -70,6 +70,7 @@ func TestConsole(t *testing.T) {
 		"languages":                 testLanguages,
 		"errors":                    testErrors,
 		"accessible at every width": testAccessibility,
+		"rest of lists":             testRestOfLists,
 		"narrow lists":              testNarrowLists,
 		"same name, other group":    testNamesakes,
 		"edit a configuration":      testEdit,
@@ -355,6 +356,30 @@ func testManyInstances(t *testing.T, chromium context.Context) {
 	p.fill("main input[type=search]", "10.1.7.107:")
 	p.see(".filters output", "1 instance")
 	p.see("#instances a", "10.1.7.107:80")
+}
+
+// testRestOfLists opens what shortened lists leave out.
+func testRestOfLists(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	for n := range 9 {
+		register(t, s, "orders", fmt.Sprint("10.0.0.", n+1, ":80"), fmt.Sprint("metadata=version=v", n+1))
+	}
+	for n := range 203 {
+		put(t, s, fmt.Sprintf("app-%03d.yaml", n), "a: 1")
+	}
+	p := newTab(t, chromium, s.URL()+"/#/service/public/DEFAULT_GROUP/orders")
+	p.click(".rollout summary", "more")
+	p.until(`document.querySelector('.rollout').innerText.match(/v\d/g).length === 9`)
+	p.click("#instances thead input", "")
+	p.click("main .actions button", "Disable")
+	p.click("dialog summary", "and 4 more")
+	p.see("dialog .folded[open]", "10.0.0.9:80")
+	p.click("dialog footer button", "Cancel")
+
+	p.open("#/configs?namespace=public")
+	p.importExport()
+	p.click("dialog .preview button", "and 3 more")
+	p.until(`document.querySelectorAll('dialog .preview li').length === 203`)
 }
 
 // testNarrowLists shows long lists in a narrow window, which hides some columns. The names must fit.

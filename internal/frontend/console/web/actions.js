@@ -10,7 +10,7 @@ import { drainedMessage } from './instance.js'
 import { lifetime } from './lifetime.js'
 import { remaining } from './remaining.js'
 import { mayChange } from './rights.js'
-import { ask, endpoint, plain, say } from './ui.js'
+import { ask, endpoint, foldedList, plain, say } from './ui.js'
 
 export function keyOf(i) {
   return `${endpoint(i)}/${i.cluster}`
@@ -53,8 +53,7 @@ async function change(s, shown, values, before, done) {
 
 function list(instances) {
   const few = 5
-  return html`<ul class="targets">${instances.slice(0, few).map((i) => html`<li><code>${plain(endpoint(i))}</code></li>`)}
-    ${instances.length > few ? html`<li>${t('and.more', { n: instances.length - few })}</li>` : ''}</ul>`
+  return foldedList(instances.map((i) => html`<li><code>${plain(endpoint(i))}</code></li>`), few, 'targets')
 }
 
 const about = (instances) => instances.length === 1 ? plain(endpoint(instances[0])) : t('count.instances', { n: instances.length })

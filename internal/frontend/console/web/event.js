@@ -82,5 +82,5 @@ function repeats({ count: n, repeatOf, firstRepeat, lastRepeat }) {
 // configChange returns what an entry says besides the configuration and its version.
 function configChange({ change, gray, copyOf, unlisted }) {
   const what = gray ? t(change === 'deleted' ? 'gray.ended' : 'gray') : change && t(`change.${change}`)
-  return [what, copyOf && t('versions.copy', { version: String(copyOf) }), unlisted && t('and.more', { n: unlisted })].filter(Boolean)
+  return [what, copyOf && t('versions.copy', { version: String(copyOf) }), unlisted && t('and.more.unrecorded', { n: unlisted })].filter(Boolean)
 }

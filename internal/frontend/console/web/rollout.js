@@ -7,7 +7,7 @@ import { get, ofService } from './api.js'
 import { exact, lasting, number, t } from './i18n.js'
 import { Refresher } from './live.js'
 import { shownValue } from './metadata.js'
-import { mark, name, plain } from './ui.js'
+import { foldedList, mark, name, plain } from './ui.js'
 
 const young = 2 * 60e3 // ms for which an instance is marked as new
 const most = 1000 // registrations that are read at once
@@ -80,13 +80,13 @@ export class Rollout {
       this.#key = event.target.value
       this.refresh()
     }
+    const legend = [...top, ...values.slice(shown)].map((v, n) => html`<li class=${n < shown ? colours[n] : ''}><button class="link" ?disabled=${!v.value || shownValue(key, v.value) !== v.value} @click=${() => find(`${key}=${v.value}`)}>${v.value ? name(shownValue(key, v.value)) : t('none')}</button>
+      × ${number(v.instances)} ${v.problems ? mark('warn', t('rollout.problems', { n: v.problems })) : nothing}</li>`)
     return html`<section class="card rollout">
       <label>${t('rollout.by')}<select @change=${choose}>${key ? nothing : html`<option value="">–</option>`}
         ${[...new Set(key ? [key, ...keys] : keys)].sort().map((k) => html`<option value=${k} .selected=${k === key}>${plain(k)}</option>`)}</select></label>
       <div class="shares" aria-hidden="true">${top.map((v, n) => html`<span class=${colours[n]} .style=${`width: ${100 * v.instances / total}%`}></span>`)}</div>
-      <ul class="legend">${top.map((v, n) => html`<li class=${colours[n]}><button class="link" ?disabled=${!v.value || shownValue(key, v.value) !== v.value} @click=${() => find(`${key}=${v.value}`)}>${v.value ? name(shownValue(key, v.value)) : t('none')}</button>
-        × ${number(v.instances)} ${v.problems ? mark('warn', t('rollout.problems', { n: v.problems })) : nothing}</li>`)}</ul>
-      ${values.length > shown ? html`<small>${t('and.more', { n: values.length - shown })}</small>` : nothing}
+      ${foldedList(legend, shown, 'legend')}
     </section>`
   }
 }

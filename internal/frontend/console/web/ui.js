@@ -77,6 +77,25 @@ export function restByCommand(n, line) {
   return html`${t('and.more', { n })} · <code>${plain(line)}</code>`
 }
 
+/**
+ * Draws the first items of a list, and the others behind a count that unfolds them.
+ * @param {unknown[]} items li elements
+ * @param {number} few
+ * @param {string} [className] of the list
+ */
+export function foldedList(items, few, className = '') {
+  return html`<ul class=${className}>${items.slice(0, few)}</ul>${foldedRest(items.slice(few), className)}`
+}
+
+/**
+ * Draws a count of further items, which unfolds them.
+ * @param {unknown[]} rest li elements
+ * @param {string} [className] of the list
+ */
+export function foldedRest(rest, className = '') {
+  return rest.length ? html`<details class="folded"><summary>${t('and.more', { n: rest.length })}</summary><ul class=${className} tabindex="0">${rest}</ul></details>` : nothing
+}
+
 export function tile(label, value, note = nothing, href, sign = '') {
   const body = html`<span class="label">${label}</span><strong>${typeof value === 'number' ? number(value) : value}</strong><span class="note">${note}</span>`
   return href ? html`<a class="tile ${sign}" href=${href}>${body}</a>` : html`<div class="tile">${body}</div>`

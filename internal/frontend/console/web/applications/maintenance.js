@@ -11,7 +11,7 @@ import { t, when } from '../i18n.js'
 import { maintained } from '../instance.js'
 import { Poller } from '../poller.js'
 import { may, mayChange } from '../rights.js'
-import { ask, endpoint, mark, name, plain, restByCommand, say } from '../ui.js'
+import { ask, endpoint, foldedRest, mark, name, plain, restByCommand, say } from '../ui.js'
 
 const few = 5 // rows that are shown at first
 /** @type {Record<string, string>} */
@@ -109,7 +109,7 @@ export class MaintenanceCard {
     ask({
       title: t('traffic.title', { action: t(label), address }),
       action: t(label),
-      body: () => html`<p>${reason(entry)}</p>${entry.byClient ? html`<p class="banner warn">${t('traffic.client.why')}</p>` : nothing}`,
+      body: () => html`<div>${reason(entry)}</div>${entry.byClient ? html`<p class="banner warn">${t('traffic.client.why')}</p>` : nothing}`,
       command: () => entry.instances.map((i) => ofInstances(entry.action, i, [i], {}, words)).join('\n'),
       run: async () => {
         for (const i of entry.instances) await send(method, path, ofService(i), { ...values, instance: keyOf(i) })
@@ -122,7 +122,7 @@ export class MaintenanceCard {
 
 /** @param {OutOfTraffic} entry */
 function reason({ state, instances }) {
-  return html`${mark('off', t(stateTexts[state]))} ${name(instances[0].service)} ${instances.length > 1 ? t('and.more', { n: instances.length - 1 }) : nothing}`
+  return html`${mark('off', t(stateTexts[state]))} ${name(instances[0].service)} ${foldedRest(instances.slice(1).map((i) => html`<li>${name(i.service)}</li>`))}`
 }
 
 /** @param {{ author?: string, byClient?: boolean }} entry */

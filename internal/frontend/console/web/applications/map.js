@@ -135,7 +135,7 @@ function matches(found, select) {
 }
 
 /** @param {number} n how many are left out */
-const more = (n) => n > 0 ? html`<span class="muted">${t('and.more', { n })}</span>` : nothing
+const more = (n) => n > 0 ? html`<span class="muted">${t('and.more.search', { n })}</span>` : nothing
 
 /**
  * @param {Incident} p
@@ -174,13 +174,13 @@ function impact(m, chosen, select, unselected) {
 function table(m, select) {
   const byCallee = Map.groupBy(m.calls, (call) => call.to)
   const byCaller = Map.groupBy(m.calls, (call) => call.from)
-  /** @type {(indexes: number[], total: number) => unknown} */
-  const names = (indexes, total) => html`${indexes.slice(0, few).map((i, n) => html`${n ? ', ' : ''}<a href=${select(m.applications[i])}>${name(m.applications[i].application)}</a>`)}
-    ${total > Math.min(indexes.length, few) ? html`<small>${t('and.more', { n: total - Math.min(indexes.length, few) })}</small>` : nothing}`
+  /** @type {(a: App, indexes: number[], total: number) => unknown} */
+  const names = (a, indexes, total) => html`${indexes.slice(0, few).map((i, n) => html`${n ? ', ' : ''}<a href=${select(m.applications[i])}>${name(m.applications[i].application)}</a>`)}
+    ${total > Math.min(indexes.length, few) ? html`<small><a href=${appLink(a)}>${t('and.more', { n: total - Math.min(indexes.length, few) })}</a></small>` : nothing}`
   return html`<table id="map-table" class="plain">
     <thead><tr><th>${t('app')}</th><th>${t('processes')}</th><th>${t('health')}</th><th>${t('app.callers')}</th><th>${t('app.callees')}</th></tr></thead>
     <tbody>${m.applications.map((a, i) => html`<tr><td><a href=${select(a)}>${name(a.application)}</a> ${place(a)}</td><td class="fit">${appSize(a)}</td>
       <td>${appHealth(a)} ${a.distance ? html`<span class="badge ${a.distance === 1 ? 'warn' : ''}">${t(a.distance === 1 ? 'map.affected' : 'map.affected.indirectly')}</span>` : nothing}</td>
-      <td data-label=${a.callers ? t('app.callers') : nothing}>${names(byCallee.get(i)?.map((call) => call.from) ?? [], a.callers + (a.hiddenCallers ?? 0))}</td>
-      <td data-label=${a.callees ? t('app.callees') : nothing}>${names(byCaller.get(i)?.map((call) => call.to) ?? [], a.callees + (a.hiddenCallees ?? 0))}</td></tr>`)}</tbody></table>`
+      <td data-label=${a.callers ? t('app.callers') : nothing}>${names(a, byCallee.get(i)?.map((call) => call.from) ?? [], a.callers + (a.hiddenCallers ?? 0))}</td>
+      <td data-label=${a.callees ? t('app.callees') : nothing}>${names(a, byCaller.get(i)?.map((call) => call.to) ?? [], a.callees + (a.hiddenCallees ?? 0))}</td></tr>`)}</tbody></table>`
 }

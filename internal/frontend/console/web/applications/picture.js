@@ -6,6 +6,7 @@
 import { html, nothing, svg } from '../lit/lit-html.js'
 import { namespaceName } from '../about.js'
 import { number, t } from '../i18n.js'
+import { link } from '../route.js'
 import { fault, mark, name, place, plain } from '../ui.js'
 import { idOf, stateOf } from './common.js'
 import { apart, boxHeightFor, callId, lastingCalls, layOut, pathOf, tallBox } from './layout.js'
@@ -200,7 +201,7 @@ export function outages({ applications, affected }, linkOf) {
   if (!down.length) return nothing
   const direct = applications.filter((a) => a.distance === 1).length
   const names = down.slice(0, mostNamed).map((a, i) => html`${i ? ', ' : ''}<a href=${linkOf(a)}>${name(a.application)}</a>${place(a) === nothing ? nothing : html` ${place(a)}`}`)
-  return html`<span class="outages">${mark('bad', html`<span>${t('map.down')} ${names}${down.length > mostNamed ? ` ${t('and.more', { n: down.length - mostNamed })}` : nothing}</span>`)}
+  return html`<span class="outages">${mark('bad', html`<span>${t('map.down')} ${names}${down.length > mostNamed ? html` <a href=${link('applications', [], { namespace: '*', problems: true })}>${t('and.more', { n: down.length - mostNamed })}</a>` : nothing}</span>`)}
     ${direct ? html`<span class="impact">${t(affected > direct ? 'map.outage.both' : 'map.outage', { n: direct, indirect: affected - direct })}</span>` : nothing}</span>`
 }
 

@@ -5,7 +5,7 @@ import { html, nothing } from '../lit/lit-html.js'
 import { namespaceName } from '../about.js'
 import { short, t } from '../i18n.js'
 import { link } from '../route.js'
-import { name, plain } from '../ui.js'
+import { foldedList, name, plain } from '../ui.js'
 
 export const types = ['yaml', 'properties', 'json', 'toml', 'xml', 'html', 'text']
 
@@ -50,13 +50,12 @@ export function placeOf(c) {
 }
 
 /**
- * Draws the first few of a list of configurations.
+ * Draws a list of configurations.
  * @param {ConfigKey[]} keys
  */
 export function keyList(keys) {
   const few = 8
-  return html`<ul>${keys.slice(0, few).map((c) => html`<li>${name(c.dataId)} <small>${name(namespaceName(c.namespace))} / ${name(c.group)}</small></li>`)}
-    ${keys.length > few ? html`<li>${t('and.more', { n: keys.length - few })}</li>` : nothing}</ul>`
+  return foldedList(keys.map((c) => html`<li>${name(c.dataId)} <small>${name(namespaceName(c.namespace))} / ${name(c.group)}</small></li>`), few)
 }
 
 /**

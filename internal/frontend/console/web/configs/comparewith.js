@@ -80,7 +80,7 @@ export function compareWith(own) {
     <label class="double">${t('compare.with')}<select name="other" @change=${(/** @type {FieldEvent} */ event) => choose(event.target.value).catch(fail)}>
       <option value="" .selected=${!chosen}>${t(offered?.length === 0 ? 'configs.none' : 'compare.choose')}</option>
       ${offered?.map((c) => html`<option value=${idOf(c)} .selected=${idOf(c) === chosen}>${fullName(c)}</option>`)}
-      ${unlisted ? html`<option disabled>${t('and.more', { n: unlisted })}</option>` : nothing}</select></label></div>`
+      ${unlisted ? html`<option disabled>${t('and.more.search', { n: unlisted })}</option>` : nothing}</select></label></div>`
   ask({
     title: t('compare.one', { name: plain(own.dataId) }), place: placeOf(own), wide: true,
     closed: () => choose(''),

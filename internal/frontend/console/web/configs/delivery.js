@@ -68,7 +68,7 @@ function lostClients(v) {
   return html`<table class="plain"><thead><tr><th>${t('app')}</th><th>${t('address')}</th><th>${t('state')}</th><th>${t('version')}</th><th>${t('since')}</th></tr></thead>
     <tbody>${failures.map((f) => html`<tr><td>${f.app ? name(f.app) : '–'}</td><td class="address">${name(f.address)}</td>
       <td>${mark(isFailing(v) ? 'bad' : 'off', t(f.kind === 'stopped listening' ? 'delivery.gone' : 'delivery.failed'))}</td><td>v${v.version}</td><td>${short(f.time)}</td></tr>`)}</tbody></table>
-    ${v.failed > failures.length ? html`<p class="muted">${t('and.more', { n: v.failed - failures.length })}</p>` : nothing}`
+    ${v.failed > failures.length ? html`<p class="muted">${t('and.more.fetched', { n: v.failed - failures.length })}</p>` : nothing}`
 }
 
 /** @param {Listener} l */

@@ -18,7 +18,7 @@ function duplicateList({ duplicates, totalDuplicates = 0 }) {
   return html`<section class="preview"><p>${t('erase.duplicates')}</p><ul>${duplicates.map((d) => html`
     <li><a href=${configLink(d, { tab: 'versions', version: String(d.version) })} target="_blank">${name(d.dataId)} v${d.version}</a>
       <small>${placeOf(d)}</small> ${d.live ? html`<span class="badge warn">${t('versions.live')}</span>` : nothing}</li>`)}
-    ${unlisted ? html`<li>${t('and.more', { n: unlisted })}</li>` : nothing}</ul></section>`
+    ${unlisted ? html`<li>${t('and.more.erase', { n: unlisted })}</li>` : nothing}</ul></section>`
 }
 
 /**

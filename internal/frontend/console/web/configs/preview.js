@@ -10,7 +10,7 @@ import { fault, name, plain } from '../ui.js'
 import { ofConfig, typeByEnding } from './common.js'
 import { Difference } from './difference.js'
 
-const mostShown = 200 // outcomes
+const page = 200 // outcomes
 const mostUnfolded = 3 // overwrites whose differences are open at first
 /** @type {Record<string, string>} */
 const tones = { updated: 'warn', created: 'ok', skipped: '', unchanged: '' }
@@ -20,6 +20,7 @@ const tones = { updated: 'warn', created: 'ok', skipped: '', unchanged: '' }
 export class Preview {
   /** @type {Map<Outcome, Unfolded>} */
   #unfolded = new Map()
+  #limit = page
   #answer
   #draw
 
@@ -39,14 +40,27 @@ export class Preview {
     const list = outcomes.toSorted((a, b) => order.indexOf(a.change) - order.indexOf(b.change))
     const summary = Object.entries(counts).map(([change, n]) => t(`preview.${change}`, { n })).join(' · ')
     return html`<section class="preview"><p><strong>${t('preview')}</strong> <span class="muted">${summary || t('import.nothing')}</span></p>
-      <ul>${list.slice(0, mostShown).map((o) => this.#entry(o))}${list.length > mostShown ? html`<li>${t('and.more', { n: list.length - mostShown })}</li>` : nothing}
-        ${leftOut?.slice(0, mostShown).map((entry) => html`<li><span class="badge bad">${t('import.left')}</span> ${name(entry.name)} <small>${plain(serverText(entry.reason, entry.reasonCode))}</small></li>`)}
-      ${leftOut && leftOut.length > mostShown ? html`<li>${t('and.more', { n: leftOut.length - mostShown })}</li>` : nothing}</ul></section>`
+      <ul>${list.slice(0, this.#limit).map((o) => this.#entry(o))}${this.#more(list.length)}
+        ${leftOut?.slice(0, this.#limit).map((entry) => html`<li><span class="badge bad">${t('import.left')}</span> ${name(entry.name)} <small>${plain(serverText(entry.reason, entry.reasonCode))}</small></li>`)}
+      ${this.#more(leftOut?.length ?? 0)}</ul></section>`
   }
 
   stop() {
     for (const { difference } of this.#unfolded.values()) difference.stop()
     this.#unfolded.clear()
+  }
+
+  /**
+   * Draws the button for the next page of a list.
+   * @param {number} total
+   */
+  #more(total) {
+    if (total <= this.#limit) return nothing
+    const showMore = () => {
+      this.#limit += page
+      this.#draw()
+    }
+    return html`<li><button type="button" class="link" @click=${showMore}>${t('and.more', { n: total - this.#limit })}</button></li>`
   }
 
   /** @param {Outcome} o */

@@ -82,6 +82,9 @@ export default {
   "more": "Show older",
   "refresh": "Refresh",
   "and.more": "and {n} more",
+  "and.more.erase": "and {n} more, which are listed when you have erased these",
+  "and.more.fetched": "and {n} more; the history lists the clients that fetched this version",
+  "and.more.unrecorded": "and {n} more, whose names were not recorded",
   "and.more.search": "and {n} more; search to find them",
 
   "cancel": "Cancel",
@@ -521,7 +524,7 @@ export default {
   "key.last": "Last used {time}",
   "key.unused": "Not used since the server start at {time}",
   "key.unknown": "Use unknown",
-  "key.more": "{clients} and more",
+  "key.more": "{clients} and more; rollcall keys --json lists up to 100",
   "secret.why": "Copy the secret now. It cannot be shown again.",
   "kind.deregistered": "Deregistered",
 

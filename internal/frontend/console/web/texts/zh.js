@@ -82,6 +82,9 @@ export default {
   "more": "显示更早的记录",
   "refresh": "刷新",
   "and.more": "以及另外 {n} 个",
+  "and.more.erase": "以及另外 {n} 个，擦除上述版本后会列出",
+  "and.more.fetched": "以及另外 {n} 个，获取过该版本的客户端见变更历史",
+  "and.more.unrecorded": "以及另外 {n} 个，未记录名称",
   "and.more.search": "以及另外 {n} 个，可通过搜索查找",
 
   "cancel": "取消",
@@ -521,7 +524,7 @@ export default {
   "key.last": "最近使用于 {time}",
   "key.unused": "服务端于 {time} 启动后未使用",
   "key.unknown": "使用情况未知",
-  "key.more": "{clients} 等",
+  "key.more": "{clients} 等，rollcall keys --json 最多列出 100 个",
   "secret.why": "请立即复制，之后无法再次显示。",
   "kind.deregistered": "注销",
 
