@@ -54,16 +54,29 @@ func TestCodes(t *testing.T) {
 }
 
 // TestTextsWithoutCodes checks the calls of problem.Textf for what the compiler accepts as a Chinese
-// text: an empty or English literal.
+// text: an empty or English literal, or verbs that do not fit the arguments.
 func TestTextsWithoutCodes(t *testing.T) {
 	forEachCall(t, "problem", []string{"Textf"}, func(place string, call *ast.CallExpr) {
 		if len(call.Args) < 2 {
 			t.Fatalf("%s: write the Chinese text after the English one", place)
 		}
 		if _, passedOn := call.Args[1].(*ast.Ident); !passedOn {
-			checkChinese(t, place, literal(t, place, call.Args[1]))
+			chinese := literal(t, place, call.Args[1])
+			checkChinese(t, place, chinese)
+			checkVerbs(t, place, chinese, len(call.Args)-2)
 		}
 	})
+}
+
+// anyArgument fits every verb.
+type anyArgument struct{}
+
+func (anyArgument) Format(fmt.State, rune) {}
+
+func checkVerbs(t *testing.T, place, format string, args int) {
+	if strings.Contains(fmt.Sprintf(format, slices.Repeat([]any{anyArgument{}}, args)...), "%!") {
+		t.Errorf("%s: %q does not fit its %d arguments; use the verbs of the English text", place, format, args)
+	}
 }
 
 func checkChinese(t *testing.T, place, text string) {
