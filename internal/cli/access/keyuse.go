@@ -45,8 +45,11 @@ func nameKeyClients(use *opsv1.KeyUse, limit int) string {
 	}
 	names = slices.Compact(names) // a client may use both protocols
 	shown := strings.Join(names[:min(len(names), limit)], ", ")
-	if len(names) > limit || use.MoreClients {
-		shown += " and more"
+	switch {
+	case len(names) > limit:
+		shown += " and more (see --json)"
+	case use.MoreClients:
+		shown += " and more, which are listed when these have left"
 	}
 	return shown
 }

@@ -116,9 +116,17 @@ func (s *session) wayBack(v *opsv1.VersionVerdict) string {
 	return "there is no earlier version to go back to"
 }
 
+// listFailures prints the failed clients of a version, of which the server names only the first.
+func (s *session) listFailures(w io.Writer, v *opsv1.VersionVerdict) {
+	failureRows(w, v.Failures)
+	if unlisted := v.Failed - len(v.Failures); unlisted > 0 {
+		fmt.Fprintf(w, "and %d more; to see who fetched the version: %s\n", unlisted, s.Hint("history", []string{"--config", s.name(v.ConfigKey)}))
+	}
+}
+
 // explainLoss names the clients that went away, and returns an error with the way back.
 func (s *session) explainLoss(v *opsv1.VersionVerdict) error {
-	_ = (&table.Layout{Width: s.Width}).Print(s.Notes, func(w io.Writer) { failureRows(w, v.Failures) }) // the error below matters more
+	_ = (&table.Layout{Width: s.Width}).Print(s.Notes, func(w io.Writer) { s.listFailures(w, v) }) // the error below matters more
 	if v.Missing > 0 {
 		s.note("note: %s", s.describeMissing(v))
 	}
@@ -139,7 +147,7 @@ func (s *session) describeVerdicts(w io.Writer, verdicts []opsv1.VersionVerdict)
 		default:
 			fmt.Fprintf(w, "\n%s\n", s.paint(red, s.describeLoss(v)+":"))
 			if len(v.Failures) > 0 {
-				failureRows(w, v.Failures)
+				s.listFailures(w, v)
 			}
 			fmt.Fprintf(w, "%s\n\n", s.wayBack(v))
 		}
