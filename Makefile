@@ -96,6 +96,9 @@ test-faults: ## run real SDKs during random faults of a cluster (DURATION, SEED,
 test-deployments: $(if $(BINARY),,build) ## follow docs/deploy.md with Spring Cloud and Dubbo (BINARY, STEPS; Linux, Maven)
 	scripts/test-deployments.sh '$(abspath $(or $(BINARY),$(BIN)))' $(STEPS)
 
+test-production: build ## run Spring Cloud and Dubbo against the production cluster of docs/cluster.md, without reruns (Linux, Maven)
+	TEST=TestProduction scripts/test-deployments.sh '$(abspath $(BIN))'
+
 test-kubernetes: ## run the Helm chart on a real control plane (STEPS; as root)
 	scripts/test-kubernetes.sh $(RELEASED) $(STEPS)
 

@@ -24,6 +24,7 @@ jobs:
           - test-faults
           - test-long
           - test-memory
+          - test-production
           - test-storm
           - vuln
     uses: ./.github/workflows/check.yaml

@@ -54,7 +54,7 @@ func TestProductionGuideInChinese(t *testing.T) {
 // TestProduction runs the shop against three members, all set up as the guide "In production" says.
 func TestProduction(t *testing.T) {
 	if *binary == "" {
-		t.Skip("make check STAGES=clients runs this test")
+		t.Skip("make test-production runs this test")
 	}
 	site := newProduction(t)
 	site.paste(t, site.guide.accessKey)
