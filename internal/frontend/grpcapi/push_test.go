@@ -78,6 +78,24 @@ func TestChangeJustAfterSubscription(t *testing.T) {
 	}
 }
 
+func TestChangeJustAfterOtherClusters(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c, s := r.join()
+		other, _ := r.join()
+		c.subscribe(true, "")
+		waitForPushes()
+		s.ack(s.one(grpcv2.NotifySubscriber))
+		c.subscribe(true, "DEFAULT")
+		other.register(1)
+		time.Sleep(welcomeDelay - time.Millisecond)
+		s.none("the client may still handle the answer")
+		time.Sleep(time.Millisecond)
+		if got := s.one(grpcv2.NotifySubscriber); got.ports() != "1" {
+			t.Errorf("got %v, want the port 1", got)
+		}
+	})
+}
+
 func TestSubscribeAgain(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		c, s := r.join()

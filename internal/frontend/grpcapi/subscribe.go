@@ -124,13 +124,13 @@ func (x *call) beginSubscription(key registry.ServiceKey, clusters string) error
 	if sub == nil || !c.setSubscription(w, sub, x.caller) {
 		return c.closed()
 	}
+	if !x.who.isOwnSDK() {
+		delayUntilWelcome(x.answer)
+	}
 	if before != nil {
 		return core.Unsubscribe(x.ctx, x.cause("subscribe"), key, before.SubscriberKey)
 	}
 	c.api.later(sub, welcomeDelay, command.Instant{})
-	if !x.who.isOwnSDK() {
-		delayUntilWelcome(x.answer)
-	}
 	return nil
 }
 

@@ -8,7 +8,7 @@ import (
 
 // Config limits how long changes are merged.
 type Config struct {
-	MinWindow time.Duration `config:"push.min-window" scope:"member" help:"Minimum pause between two pushes of a service. Changes during the pause are sent together. An isolated change is always pushed at once."`
+	MinWindow time.Duration `config:"push.min-window" scope:"member" help:"Minimum pause between two pushes of a service. Changes during the pause are sent together. An isolated change does not wait for it."`
 	MaxWindow time.Duration `config:"push.max-window" scope:"member" help:"Maximum time that a busy server delays a push to combine changes. A server that is not busy waits for at most 40 % of this time."`
 }
 

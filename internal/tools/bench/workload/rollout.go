@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/tools/bench/fleet"
@@ -69,6 +70,10 @@ func (r *rollout) Prepare(ctx context.Context) (err error) {
 	r.pool.startRenewing(ctx)
 	if missing := r.pool.wait(ctx, r.sees(int64(c.Instances))); missing > 0 {
 		return errors.New("subscribers do not see all instances")
+	}
+	// A change in the first 500 ms of a subscription may wait for the first push.
+	if !sleep.For(ctx, 600*time.Millisecond) {
+		return ctx.Err()
 	}
 	r.watching.Store(true)
 	return nil
