@@ -94,7 +94,7 @@ func (s *Store) resumePoll(client catalog.Client, keys []Known) *Listener {
 	t.mu.Unlock()
 
 	for _, text := range []*string{&id.address, &id.tag, &id.app, &id.program, &id.user} {
-		*text = strings.Clone(*text) // they may point into the request's buffer
+		*text = strings.Clone(*text) // they may be request memory
 	}
 	p := &poll{id: id, ready: make(chan struct{}, 1)}
 	l := s.NewListener(catalog.Client{Address: id.address, Tag: id.tag, App: id.app, Program: id.program, User: id.user}, 0, func() { signal(p.ready) })

@@ -69,7 +69,7 @@ func (r *Request) query() url.Values {
 	return query
 }
 
-// ParseRequest reads a request from its parameters. The texts that param returns must stay valid.
+// ParseRequest reads a request from its parameters.
 func ParseRequest(param func(name string) string) (*Request, error) {
 	r := &Request{
 		Site: param("site"), Mode: Mode(param("mode")), WithAccounts: param("withAccounts") == "true",

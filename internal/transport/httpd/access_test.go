@@ -14,7 +14,6 @@ import (
 func TestAuthorize(t *testing.T) {
 	var asked []auth.Access
 	hooks := httpd.Hooks{Authorize: func(x *httpd.Exchange, a auth.Access) (auth.Caller, *httpd.Denial) {
-		a.Resource = a.Resource.Clone() // it is memory of the request
 		asked = append(asked, a)
 		if x.Header("Authorization") == "" {
 			return auth.Caller{}, &httpd.Denial{Status: 403, Reason: "log in first"}

@@ -124,7 +124,7 @@ func (x *Exchange) Path() string { return x.copy(x.path) }
 func (x *Exchange) Query() string { return x.copy(x.query) }
 
 // Target returns path and query as sent. The prefixes of the switch limitedUrlMap are
-// compared with it. It allocates if there is a query.
+// compared with it.
 func (x *Exchange) Target() string {
 	if x.query == "" {
 		return x.Path()

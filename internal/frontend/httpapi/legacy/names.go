@@ -10,8 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// domOf returns the service in the parameter param, which is required. Like the results
-// of all functions that read parameters, it is valid only while the request is handled.
+// domOf returns the service in the parameter param, which is required.
 func domOf(p *httpd.Params, param string) (registry.ServiceKey, error) {
 	name, err := p.Required(param)
 	if err != nil {

@@ -10,8 +10,7 @@ import (
 
 // Form reads the parameters of a call by the rules of Nacos, which binds them either to
 // the fields of a form or one by one. Values are trimmed, and an empty one counts as
-// missing. Errors are collected; [Form.Err] returns the one to answer with. The strings
-// are only valid while the request is handled.
+// missing. Errors are collected; [Form.Err] returns the one to answer with.
 type Form struct {
 	p     *httpd.Params
 	form  bool  // see NewForm

@@ -21,7 +21,7 @@ func (a *API) Groups() []httpd.Group {
 
 // refuseDisabled refuses requests that an operator has disabled, either by a URL prefix in the switch
 // limitedUrlMap, or by the server status in overriddenServerStatus. It reports whether it has answered
-// the request. An allowed request costs no allocation.
+// the request.
 func (a *API) refuseDisabled(x *httpd.Exchange) bool {
 	switches := a.core.Switches()
 	if len(switches.LimitedURLMap) > 0 {
@@ -46,9 +46,10 @@ func limit(x *httpd.Exchange, limited map[string]int) (status int, found bool) {
 	if isSetSwitch(x) {
 		return 0, false
 	}
+	path, query := x.Path(), x.Query()
 	longest := -1
 	for prefix, code := range limited {
-		if len(prefix) > longest && beginsWith(x, prefix) {
+		if len(prefix) > longest && beginsWith(path, query, prefix) {
 			longest = len(prefix)
 			status = code
 		}
@@ -58,20 +59,20 @@ func limit(x *httpd.Exchange, limited map[string]int) (status int, found bool) {
 
 // beginsWith reports whether path?query of the request begins with prefix. A prefix
 // with the context path also matches requests without it.
-func beginsWith(x *httpd.Exchange, prefix string) bool {
+func beginsWith(path, query, prefix string) bool {
 	const root = "/v1/"
-	if i := strings.Index(prefix, root); i > 0 && strings.HasPrefix(x.Path(), root) {
+	if i := strings.Index(prefix, root); i > 0 && strings.HasPrefix(path, root) {
 		prefix = prefix[i:]
 	}
-	rest, ok := strings.CutPrefix(prefix, x.Path())
+	rest, ok := strings.CutPrefix(prefix, path)
 	if !ok {
-		return strings.HasPrefix(x.Path(), prefix)
+		return strings.HasPrefix(path, prefix)
 	}
 	if rest == "" {
 		return true
 	}
-	query, ok := strings.CutPrefix(rest, "?")
-	return ok && x.Query() != "" && strings.HasPrefix(x.Query(), query)
+	rest, ok = strings.CutPrefix(rest, "?")
+	return ok && query != "" && strings.HasPrefix(query, rest)
 }
 
 func isSetSwitch(x *httpd.Exchange) bool {

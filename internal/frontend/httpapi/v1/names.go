@@ -8,8 +8,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// namespace returns the namespace of a request. Like the results of all functions in
-// this file, it is valid only while the request is handled.
+// namespace returns the namespace of a request.
 func namespace(p *httpd.Params) string {
 	return registry.NamespaceID(p.Optional("namespaceId", ""))
 }

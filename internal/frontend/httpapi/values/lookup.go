@@ -5,7 +5,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// Lookup is a decoded look-up. Its strings are valid only while the request is handled.
+// Lookup is a decoded look-up.
 type Lookup struct {
 	Key         registry.ServiceKey
 	Clusters    string // as in the request: clients use it as a cache key
