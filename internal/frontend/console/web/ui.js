@@ -93,7 +93,7 @@ export function foldedList(items, few, className = '') {
  * @param {string} [className] of the list
  */
 export function foldedRest(rest, className = '') {
-  return rest.length ? html`<details class="folded"><summary>${t('and.more', { n: rest.length })}</summary><ul class=${className} tabindex="0">${rest}</ul></details>` : nothing
+  return rest.length ? html`<details class="folded"><summary>${t('and.more', { n: rest.length })}</summary><ul class=${className}>${rest}</ul></details>` : nothing
 }
 
 export function tile(label, value, note = nothing, href, sign = '') {

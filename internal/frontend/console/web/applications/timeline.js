@@ -70,7 +70,7 @@ function chart({ from, to, points, marks, marksTruncated }) {
   const series = [{ label: t('healthy'), color: 'c0', values: healthy }, { label: t('app.state.unhealthy'), color: 'c2', values: all.map((p) => p.unhealthy) }]
   const events = marks.map((m) => ({ time: m.time, color: m.config ? 'c3' : 'c1', label: m.config ? `${plain(m.config.dataId)} v${m.config.version}` : plain(m.application ?? '') }))
   return html`${stepChart(summary, all.map((p) => p.time), series, events)}
-    ${marks.length ? html`<details class="notes"><summary>${summary} · ${t('timeline.marks', { n: marks.length })}</summary>
+    ${marks.length ? html`<details class="notes"><summary>${summary} · ${t(marksTruncated ? 'timeline.marks.latest' : 'timeline.marks', { n: marks.length })}</summary>
       <ul class="lines">${marks.toReversed().map(markLine)}
         ${marksTruncated ? html`<li><a href=${link('history')}>${t('why.all')}</a></li>` : nothing}</ul></details>` : html`<p class="muted">${summary}</p>`}`
 }

@@ -1,7 +1,7 @@
 // Links and descriptions that all pages about configurations use.
 
 /** @import { ConfigKey, GrayRule, Query, Version } from '../types.js' */
-import { html, nothing } from '../lit/lit-html.js'
+import { html } from '../lit/lit-html.js'
 import { namespaceName } from '../about.js'
 import { short, t } from '../i18n.js'
 import { link } from '../route.js'

@@ -60,7 +60,7 @@ export class Preview {
       this.#limit += page
       this.#draw()
     }
-    return html`<li><button type="button" class="link" @click=${showMore}>${t('and.more', { n: total - this.#limit })}</button></li>`
+    return html`<li><button type="button" @click=${showMore}>${t('and.more', { n: total - this.#limit })}</button></li>`
   }
 
   /** @param {Outcome} o */

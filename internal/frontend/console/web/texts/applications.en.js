@@ -79,6 +79,7 @@ export default {
   "timeline.problem": "Problem",
   "timeline.summary": "{least} to {most} healthy since {time}, now {n}",
   "timeline.marks": "{n} {n:event|events}",
+  "timeline.marks.latest": "the latest {n} {n:event|events}",
   "undrain": "Undrain",
   "undrain.done": "{what} gets traffic again",
   "address.open": "Drain a machine…",

@@ -79,6 +79,7 @@ export default {
   "timeline.problem": "问题",
   "timeline.summary": "自 {time} 起健康进程 {least} 至 {most} 个，当前 {n} 个",
   "timeline.marks": "{n} 个事件",
+  "timeline.marks.latest": "最近 {n} 个事件",
   "undrain": "恢复流量",
   "undrain.done": "已恢复 {what} 的流量",
   "address.open": "按机器摘流…",
