@@ -32,6 +32,39 @@ func TestChangesOfInstancesAreInTheAuditTrail(t *testing.T) {
 		step{"history --kind audit --ip 127.0.0.1", exitOK, "logged in"},
 		step{"history --ip 127.0.0.2", exitOK, "--kind audit shows the requests"},
 		step{"history --kind audit orders", exitOK, "warning: the audit trail cannot select requests by service"},
+		step{"history --kind audit orders --json", exitOK, `"inapplicable"`},
+		step{"history --ip 127.0.0.1", exitOK, "--kind audit shows the requests"},
+		step{"history --kind audit --ip 127.0.0.2", exitOK, "--kind config-fetched shows"},
+	)
+}
+
+func TestHistoryTakesAllNamesOfAConfiguration(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	for _, name := range []string{"o.yaml", "SHOP/o.yaml"} {
+		w.pipe("a: 1", "config publish "+name, exitOK)
+	}
+	for name, want := range map[string]int{"o.yaml": 2, "SHOP/o.yaml": 1, "SHOP@@o.yaml": 1, "prod/SHOP/o.yaml": 1, "public/SHOP/o.yaml": 0} {
+		if got := w.run("history --json --kind config-changed --config "+name, exitOK); strings.Count(got.stdout, `"seq"`) != want {
+			t.Errorf("%s: got %+v, want %d events", name, got, want)
+		}
+	}
+}
+
+func TestHistorySaysWhatOnlyAdministratorsSee(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t, withLogin)
+	password := " --password-file " + passwordFile(t, testPassword)
+	const note = "only administrators see the whole audit trail"
+	runSteps(t, []string{"HOME=" + t.TempDir(), "ROLLCALL_SERVER=" + s.URL()},
+		step{"login nacos" + password, exitOK, ""},
+		step{"users add ann --new-password-file " + passwordFile(t, testPassword), exitOK, ""},
+		step{"roles add readers ann", exitOK, ""},
+		step{"permissions add readers r public:*:*", exitOK, ""},
+		step{"login ann" + password, exitOK, ""},
+		step{"history -n public --config o.yaml", exitOK, note},
+		step{"history -n public --actor nacos", exitOK, note},
+		step{"history -n public --kind config-read", exitOK, note},
 	)
 }
 

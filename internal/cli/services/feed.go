@@ -36,8 +36,8 @@ type page struct {
 	next    string
 	// position is where the histories of a cluster continue after the page; empty for a
 	// standalone server.
-	position     string
-	inapplicable []string // see [opsv1.History]
+	position string
+	gaps     historyGaps
 }
 
 // cursorAfter returns the cursor of the next page, or "" if there is none.
@@ -56,8 +56,8 @@ type feed struct {
 	seq    uint64 // of the newest entry of a standalone server that was read
 	// position is the place after the newest entry of a cluster; empty for a standalone
 	// server.
-	position     string
-	inapplicable []string // of the last page
+	position string
+	gaps     historyGaps // of the last call of newest
 }
 
 func eventPage(ctx context.Context, c *remote.Client, q url.Values) (page, error) {
@@ -67,7 +67,8 @@ func eventPage(ctx context.Context, c *remote.Client, q url.Values) (page, error
 	}
 	c.NoteUnanswered(answer.Unanswered)
 	c.NoteDamage(answer.Damaged)
-	p := page{next: cursorAfter(answer.Next, answer.Position), position: answer.Position, inapplicable: answer.Inapplicable}
+	p := page{next: cursorAfter(answer.Next, answer.Position), position: answer.Position}
+	p.gaps = historyGaps{Damaged: answer.Damaged, Unanswered: answer.Unanswered, Inapplicable: answer.Inapplicable}
 	for i := range answer.Events {
 		e := &answer.Events[i]
 		p.entries = append(p.entries, entry{seq: e.Seq, time: e.Time, event: e})
@@ -83,6 +84,7 @@ func pushPage(ctx context.Context, c *remote.Client, q url.Values) (page, error)
 	c.NoteUnanswered(answer.Unanswered)
 	c.NoteDamage(answer.Damaged)
 	p := page{next: cursorAfter(answer.Next, answer.Position), position: answer.Position}
+	p.gaps = historyGaps{Damaged: answer.Damaged, Unanswered: answer.Unanswered}
 	for i := range answer.Pushes {
 		e := &answer.Pushes[i]
 		p.entries = append(p.entries, entry{seq: e.Seq, time: e.Time, push: e})
@@ -119,13 +121,14 @@ func isAddressAction(e entry) bool {
 // newest reads pages of a size, until it has limit entries or there are no more.
 func (f *feed) newest(ctx context.Context, limit, size int) ([]entry, error) {
 	var all []entry
+	f.gaps = historyGaps{}
 	for cursor := "0"; ; {
 		p, err := f.read(ctx, f.client, f.with("newest", cursor, size))
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, p.entries...)
-		f.inapplicable = p.inapplicable
+		f.gaps.add(p.gaps)
 		cursor = p.next
 		if cursor == "" || len(all) >= limit {
 			return all[:min(len(all), limit)], nil

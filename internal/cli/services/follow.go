@@ -27,7 +27,7 @@ func followHistory(ctx context.Context, c *remote.Client, f *historyFlags) error
 	if err != nil {
 		return err
 	}
-	noteOmissions(c, feeds[0], isCut)
+	f.noteOmissions(c, feeds[0], isCut)
 	inCluster := feeds[0].position != ""
 	if !inCluster {
 		c.Servers = c.Servers[:1] // each standalone server has its own history

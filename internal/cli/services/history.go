@@ -9,7 +9,6 @@ import (
 	"math"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,7 +17,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
 // historyFlags holds the filters of `rollcall history`.
@@ -80,6 +78,9 @@ fetched a version, that version is shown with the failure.
 		if err := f.check(); err != nil {
 			return &program.UsageError{Err: err}
 		}
+		if err := f.splitConfig(ctx, c); err != nil {
+			return err
+		}
 		if f.follow {
 			return followHistory(ctx, c, &f)
 		}
@@ -94,15 +95,14 @@ func completeHistory(p *program.Process, cmd *cobra.Command) {
 	p.CompleteFlag(cmd, "service", func(cmd *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return completeServiceNames(p, cmd, typed)
 	})
-	p.CompleteFlag(cmd, "kind", cobra.FixedCompletions([]cobra.Completion{
+	p.CompleteFlag(cmd, "kind", cobra.FixedCompletions(append([]cobra.Completion{
 		"registered", "updated", "removed", "healthy", "unhealthy", "service-created", "service-updated", "service-removed",
 		"subscribed", "unsubscribed", "expiry-held", "expiry-released", "switch-set", "account-changed", "access-refused",
 		"config-changed", "config-fetched", "owner-added", "owner-removed", "override-set", "override-dropped", "cluster-updated",
 		"maintenance-began", "maintenance-ended", "deregistration-ignored",
 		"namespace-created", "namespace-updated", "namespace-removed", "backup-restored",
 		"setting-changed", "silence-added", "silence-ended", "problem-resolved", "mark-changed", "history-started", "history-stopped", "history-lost",
-		"audit", "logged-in", "config-read", "configs-searched", "exported", "backup-made", "change-requested",
-	}, cobra.ShellCompDirectiveNoFileComp))
+	}, auditKinds()...), cobra.ShellCompDirectiveNoFileComp))
 }
 
 // read adds the arguments to the filters, and separates a port from the address.
@@ -112,10 +112,6 @@ func (f *historyFlags) read(args []string) error {
 			return program.Usagef("history: the argument %q conflicts with a flag; omit --service and --ip", args[i])
 		}
 		*filter = args[i]
-	}
-	if group, dataID, ok := strings.Cut(f.config, "/"); ok {
-		f.group = group
-		f.config = dataID
 	}
 	if _, err := netip.ParseAddr(f.ip); f.ip == "" || err == nil {
 		return nil
@@ -130,6 +126,20 @@ func (f *historyFlags) read(args []string) error {
 	f.ip = at.host
 	f.port = cmp.Or(at.port, f.port)
 	return nil
+}
+
+// splitConfig moves the namespace and the group out of --config, which takes the names of `rollcall config`.
+func (f *historyFlags) splitConfig(ctx context.Context, c *remote.Client) (err error) {
+	parts := strings.SplitN(strings.Replace(f.config, "@@", "/", 1), "/", 3)
+	if len(parts) == 3 {
+		c.Namespace, err = c.ResolveNamespace(ctx, parts[0])
+		parts = parts[1:]
+	}
+	if len(parts) == 2 {
+		f.group = parts[0]
+		f.config = parts[1]
+	}
+	return err
 }
 
 // showsNamespace reports whether the entries are from all namespaces or from several.
@@ -194,20 +204,6 @@ func lastRows(ctx context.Context, c *remote.Client, feeds []*feed, limit int) (
 	return entries, extra > 0, err
 }
 
-// noteOmissions says which entries the output lacks, and how to get them.
-func noteOmissions(c *remote.Client, events *feed, isCut bool) {
-	if isCut {
-		fmt.Fprintln(c.Notes, "note: older events are not shown; raise --limit")
-	}
-	for _, name := range events.inapplicable {
-		if name == "ip" {
-			name = "host name"
-		}
-		const warning = "warning: the audit trail cannot select requests by %s, so they are not shown; omit that filter, and search the output\n"
-		fmt.Fprintf(c.Notes, warning, table.Printable(name))
-	}
-}
-
 // showHistory prints the latest entries, oldest first.
 func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 	feeds := f.feeds(c)
@@ -227,9 +223,6 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 	if len(entries) == 0 {
 		hint = namesakeHintOf(ctx, c, f.service, f.group)
 	}
-	if len(entries) == 0 && f.ip != "" && f.service == "" && f.config == "" && f.showsAllChanges() {
-		fmt.Fprintln(c.Notes, "note: --kind audit shows the requests from this address")
-	}
 	if len(entries) == 0 && f.service == "" && c.Namespace != "" {
 		c.NoteMatchesElsewhere(ctx, func(everywhere *remote.Client) []string {
 			found, _ := latest(ctx, f.feeds(everywhere), f.limit) // they are only a hint
@@ -238,6 +231,9 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 	}
 	answer := historyAnswerOf(entries)
 	answer.Truncated = isCut
+	for _, each := range feeds {
+		answer.add(each.gaps)
+	}
 	err = c.Show(answer, func(w io.Writer) {
 		if len(entries) == 0 {
 			fmt.Fprintf(w, "no events match%s\n", hint)
@@ -247,7 +243,7 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 		entryRows(w, rows, historyColumns(c, f, rows))
 		noteLink(w, rows)
 	})
-	noteOmissions(c, feeds[0], isCut)
+	f.noteOmissions(c, feeds[0], isCut)
 	if err != nil || len(entries) > 0 || f.service == "" || strings.Contains(c.Namespace, "*") {
 		return err
 	}
@@ -259,30 +255,13 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 	return nil
 }
 
-// noteHiddenRefusals tells a user who asks for refusals or the audit trail, and is no administrator, which ones are left out.
-func (f *historyFlags) noteHiddenRefusals(ctx context.Context, c *remote.Client) {
-	wantsTrail := slices.Contains(f.kinds, "audit")
-	if !wantsTrail && !strings.Contains(strings.Join(f.kinds, ","), "refused") {
-		return
-	}
-	var self opsv1.Self
-	if err := c.Get(ctx, "/self", nil, &self); err != nil || !self.Auth || self.Admin {
-		return
-	}
-	if wantsTrail {
-		fmt.Fprintln(c.Notes, "note: only administrators see the whole audit trail.")
-	} else {
-		fmt.Fprintln(c.Notes, "note: only administrators see all refused requests, such as failed logins. "+
-			"You see only permission errors in namespaces where you have full read access.")
-	}
-}
-
 // historyAnswer is the output as JSON.
 type historyAnswer struct {
 	Events []*opsv1.Event `json:"events"`
 	Pushes []*opsv1.Push  `json:"pushes,omitempty"`
 	// Truncated is true if --limit has left out older entries.
 	Truncated bool `json:"truncated,omitempty"`
+	historyGaps
 }
 
 func historyAnswerOf(entries []entry) historyAnswer {
