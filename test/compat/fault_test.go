@@ -99,12 +99,19 @@ func (st *stage) connections() []string {
 func cut(t *testing.T, b *bench) {
 	st := b.stage(t, "cut", 0, 0)
 	for range 3 {
+		before := st.connections()
 		start := time.Now()
 		st.toProvider.each((*faulttest.Proxy).Reset)
-		gone := st.obs.awaitChange(st.service, start, pushWithin, "it is gone", only(st.stable.addr()))
-		back := st.obs.awaitChange(st.service, gone.at, b.driver.recoveryTime(), "it is back", st.both())
-		t.Logf("removed %s after its connection was reset, back %s later",
-			gone.at.Sub(start).Round(time.Millisecond), back.at.Sub(gone.at).Round(time.Millisecond))
+		// An SDK that is back before the server has ruled out the end of a proxy leaves no gap in the list.
+		eventually(t, b.driver.recoveryTime(), "the instance on a new connection", func() bool {
+			now := st.connections()
+			return len(now) == len(before) && !slices.Equal(now, before) && st.there()
+		})
+		t.Logf("back %s after its connection was reset", time.Since(start).Round(time.Millisecond))
+		eventually(t, pushWithin, "the instance in the observer's last list", func() bool {
+			lists := st.obs.since(st.service, time.Time{})
+			return st.both()(lists[len(lists)-1].hosts)
+		})
 	}
 	for i := range 3 {
 		other := withoutHeartbeats(9100 + i)
@@ -123,8 +130,9 @@ func refused(t *testing.T, b *bench) {
 	st := b.stage(t, "refused", 0, 0)
 	start := time.Now()
 	st.proxies((*faulttest.Proxy).Close)
-	st.proxies((*faulttest.Proxy).Reset)
+	st.toProvider.each((*faulttest.Proxy).Reset)
 	st.obs.awaitChange(st.service, start, pushWithin, "it is gone", only(st.stable.addr()))
+	st.toSub.each((*faulttest.Proxy).Reset) // both resets at once would be the end of a proxy, after which instances stay
 	throughout(t, 20*time.Second, "it cannot come back", func() bool { return !st.there() })
 	start = time.Now()
 	st.proxies(func(p *faulttest.Proxy) { p.Open(t) })
