@@ -178,7 +178,7 @@ func (d *delivery) write(m *grpcconn.Message) bool {
 	who := c.identity.Load()
 	if who != nil {
 		head.Newer = who.newer
-		filter.ForJava = who.isSDK("Java")
+		filter.MarkShared = who.comparesLastEntries()
 	}
 	m.Buf = grpcv2.AppendNotifyHead(m.Buf, d.id, &head)
 	a.endWithList(m, d.list, filter)

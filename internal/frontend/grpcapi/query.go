@@ -36,7 +36,8 @@ func (x *call) query() error {
 	head := x.head(&q.Service, grpcv2.Optional{Value: q.Clusters.Value, Given: true})
 	x.answer.Type = x.route.response
 	x.answer.Buf = grpcv2.AppendQueryHead(x.answer.Buf, &head)
-	x.client.api.endWithList(x.answer, list, hosts.Filter{Clusters: q.Clusters.Value, HealthyOnly: q.HealthyOnly, ForJava: x.who.isSDK("Java")})
+	filter := hosts.Filter{Clusters: q.Clusters.Value, HealthyOnly: q.HealthyOnly, MarkShared: x.who.comparesLastEntries()}
+	x.client.api.endWithList(x.answer, list, filter)
 	return nil
 }
 

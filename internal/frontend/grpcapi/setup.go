@@ -45,6 +45,9 @@ func (who *identity) isSDK(language string) bool {
 // isOwnSDK reports whether the client is Rollcall's Go SDK.
 func (who *identity) isOwnSDK() bool { return strings.HasPrefix(who.version, ownSDK) }
 
+// comparesLastEntries reports whether the SDK notices only changes of the last entry of an address.
+func (who *identity) comparesLastEntries() bool { return who.isSDK("Java") || who.isSDK("Rust") }
+
 // maxMessage returns the largest message that the client accepts, in bytes.
 func (who *identity) maxMessage() int {
 	switch {

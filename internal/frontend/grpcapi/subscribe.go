@@ -86,7 +86,7 @@ func (x *call) subscribe() error {
 	head := x.head(&q.Service, q.Clusters)
 	x.answer.Type = x.route.response
 	x.answer.Buf = grpcv2.AppendSubscribeHead(x.answer.Buf, &head)
-	x.client.api.endWithList(x.answer, list, hosts.Filter{Clusters: q.Clusters.Value, ForJava: x.who.isSDK("Java")})
+	x.client.api.endWithList(x.answer, list, hosts.Filter{Clusters: q.Clusters.Value, MarkShared: x.who.comparesLastEntries()})
 	return nil
 }
 

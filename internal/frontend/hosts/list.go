@@ -16,8 +16,8 @@ type Filter struct {
 	// Clusters are comma-separated names, as in the request; empty means all clusters.
 	Clusters    string
 	HealthyOnly bool
-	// ForJava is set if the Java SDK gets the list; see [markShared].
-	ForJava bool
+	// MarkShared is set if the SDK for Java or Rust gets the list; see [markShared].
+	MarkShared bool
 }
 
 // List is the answer to a look-up. Its bytes are shared and must not be changed.
@@ -86,7 +86,7 @@ type choice struct {
 
 func choose(view *registry.View, f Filter) choice {
 	clusters, some := inView(view, f.Clusters)
-	return choice{clusters: clusters, healthyOnly: f.HealthyOnly, nobody: !some, marksShared: f.ForJava && view.HasSharedAddress()}
+	return choice{clusters: clusters, healthyOnly: f.HealthyOnly, nobody: !some, marksShared: f.MarkShared && view.HasSharedAddress()}
 }
 
 func (c *choice) appendTail(b []byte, view *registry.View) []byte {

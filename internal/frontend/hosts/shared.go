@@ -10,8 +10,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// The Java SDK compares only the last entry of each address when it decides whether to call its listeners. It would
-// miss that an earlier entry has come, changed or gone. So in its lists, the ID of the last entry ends with a checksum
+// The SDKs for Java and Rust compare only the last entry of each address before they call their listeners. They would
+// miss that an earlier entry has come, changed or gone. So in their lists, the ID of the last entry ends with a checksum
 // of the earlier ones. That depends on nothing but the list, and so it works whatever list the SDK had before.
 
 // markShared returns the entries of a selection, with that checksum in the last entry of each address that has several.

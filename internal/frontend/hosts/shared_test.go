@@ -54,7 +54,7 @@ func comparedByJava(t *testing.T, array []byte) map[string]string {
 func TestJavaSeesEachChangeOfASharedAddress(t *testing.T) {
 	states := [][]string{{"A1"}, {"A2"}, {"B2"}, {"A1", "A2"}, {"A3", "A2"}, {"A1", "A3", "A2"}, {"A1", "B2"}, {"A2", "B2"}, {"A1", "A2", "B2"}}
 	e := naming.NewEncoder(naming.DefaultEncoderBudget, func(registry.ServiceKey) bool { return true })
-	for _, f := range []Filter{{ForJava: true}, {ForJava: true, HealthyOnly: true}, {ForJava: true, Clusters: "B,A,C"}} {
+	for _, f := range []Filter{{MarkShared: true}, {MarkShared: true, HealthyOnly: true}, {MarkShared: true, Clusters: "B,A,C"}} {
 		for n, before := range states {
 			for m, after := range states {
 				first := comparedByJava(t, Select(e, viewOfEntries(t, before), f).Array)
@@ -71,7 +71,7 @@ func TestJavaSeesEachChangeOfASharedAddress(t *testing.T) {
 func TestIDFromTheClientsServiceNameIsMarked(t *testing.T) {
 	e := naming.NewEncoder(naming.DefaultEncoderBudget, func(registry.ServiceKey) bool { return true })
 	view := viewOfEntries(t, []string{"A1", "A2"}, func(i *registry.Instance) { i.Rare = &registry.Rare{ID: i.ID("orders")} })
-	if list := Select(e, view, Filter{ForJava: true}).Array; !bytes.Contains(list, []byte("#A#orders#")) {
+	if list := Select(e, view, Filter{MarkShared: true}).Array; !bytes.Contains(list, []byte("#A#orders#")) {
 		t.Errorf("Java gets %s, want a checksum in the last ID", list)
 	}
 }
@@ -83,12 +83,12 @@ func TestOtherListsHaveNoMark(t *testing.T) {
 		"one entry":  viewOfEntries(t, []string{"A1"}),
 		"its own ID": viewOfEntries(t, []string{"A1", "A2"}, ownID),
 	} {
-		if java, other := Select(e, view, Filter{ForJava: true}).Array, Select(e, view, Filter{}).Array; !bytes.Equal(java, other) {
+		if java, other := Select(e, view, Filter{MarkShared: true}).Array, Select(e, view, Filter{}).Array; !bytes.Equal(java, other) {
 			t.Errorf("%s: Java gets\n%s\nwant\n%s", name, java, other)
 		}
 	}
 	view := viewOfEntries(t, []string{"A1", "A2"})
-	Select(e, view, Filter{ForJava: true})
+	Select(e, view, Filter{MarkShared: true})
 	if other := Select(e, view, Filter{}).Array; bytes.Contains(other, []byte("orders#")) {
 		t.Errorf("another SDK gets %s, want the plain IDs", other)
 	}
