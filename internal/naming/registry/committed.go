@@ -81,7 +81,7 @@ func (c *Committed) expire(cmd *ExpireLease) (Result, error) {
 		return Result{Outdated: true}, nil
 	}
 	if cmd.Remove {
-		c.bury(key.Ref(), tombstone{changed: cmd.Changed, expired: TickOf(c.now)})
+		c.bury(key.Ref(), tombstone{changed: cmd.Changed, longSince: TickOf(c.now)})
 	}
 	return c.store.Apply(cmd)
 }

@@ -59,7 +59,7 @@ func TestTombstonesGoByTime(t *testing.T) {
 	for _, step := range []struct {
 		after time.Duration
 		want  int
-	}{{TombstoneTTL - time.Second, 2}, {TombstoneTTL + sweepInterval, 1}, {expiryMemory - time.Second, 1}, {expiryMemory + sweepInterval, 0}} {
+	}{{TombstoneTTL - time.Second, 2}, {TombstoneTTL + sweepInterval, 1}, {longTombstoneTTL - time.Second, 1}, {longTombstoneTTL + sweepInterval, 0}} {
 		apply(&DetachClient{Meta: w.meta()}, 24*time.Hour+step.after)
 		loaded, _ := reloaded(t, c)
 		if len(c.tombstones) != step.want || !reflect.DeepEqual(loaded.tombstones, c.tombstones) {

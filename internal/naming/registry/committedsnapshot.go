@@ -85,7 +85,7 @@ func (c *Committed) leftEntries() (entries []entry) {
 	for ref := range c.tombstones {
 		for t := range c.tombstonesOf(ref) {
 			entries = append(entries, entry{Left: &leftEntry{
-				ServiceKey: ref.Service, Instance: ref.Instance, At: t.changed, Expired: t.expired, Client: t.client, Farewell: t.farewell,
+				ServiceKey: ref.Service, Instance: ref.Instance, At: t.changed, Expired: t.longSince, Client: t.client, Farewell: t.farewell,
 			}})
 		}
 	}
@@ -109,7 +109,7 @@ func LoadCommitted(snap *Snapshot) *Committed {
 			c.overridden[InstanceRef{e.Override.ServiceKey, e.Override.Target.identity()}] = e.Override.Changed
 		case e.Left != nil:
 			ref := InstanceRef{e.Left.ServiceKey, e.Left.Instance}
-			left := tombstone{changed: e.Left.At, expired: e.Left.Expired, client: e.Left.Client, farewell: e.Left.Farewell}
+			left := tombstone{changed: e.Left.At, longSince: e.Left.Expired, client: e.Left.Client, farewell: e.Left.Farewell}
 			c.tombstones[ref] = append(c.tombstones[ref], left)
 		}
 	}

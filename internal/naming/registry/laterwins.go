@@ -123,7 +123,11 @@ func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
 	case key.Kind == OwnerHTTP:
 		c.bury(ref, tombstone{changed: requested})
 	case isOwnRequest:
-		c.bury(ref, tombstone{changed: requested, client: key.Client, farewell: cmd.Farewell})
+		left := tombstone{changed: requested, client: key.Client, farewell: cmd.Farewell}
+		if c.hasOthers(key) {
+			left.longSince = TickOf(c.now)
+		}
+		c.bury(ref, left)
 	case cmd.Date.IsSet() && c.isHeardAfter(c.ownership(key), requested):
 		cmd.EndsOverride = false
 		return Result{Outdated: true, Late: true}, nil

@@ -82,7 +82,7 @@ type leftEntry struct {
 	Instance InstanceKey `json:"instance"`
 	// The other fields are those of a [tombstone].
 	At      Tick     `json:"at"`
-	Expired Tick     `json:"expired,omitempty"`
+	Expired Tick     `json:"expired,omitempty"` // longSince
 	Client  ClientID `json:"client,omitempty"`
 	Farewell
 }

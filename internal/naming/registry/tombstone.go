@@ -10,9 +10,10 @@ import (
 const (
 	// TombstoneTTL is how long after a change its tombstone makes the log ignore older changes.
 	TombstoneTTL = 60 * time.Second
-	// expiryMemory is how long the tombstone of an expired registration is kept. It tells a member that was cut
-	// off meanwhile whether the heartbeats that it has received belong to the latest registration.
-	expiryMemory = time.Hour
+	// longTombstoneTTL is how long a tombstone is kept that must outlast a partition. That of an expired registration
+	// tells a member that was cut off whether the heartbeats that it has received belong to the latest registration.
+	// That of an instance with further owners ends the client's former connection; see [Committed.endDeregistered].
+	longTombstoneTTL = time.Hour
 	// sweepInterval is the time between two deletions of what has run out.
 	sweepInterval = 10 * time.Second
 	// maxTombstones limits the tombstones of the connections of one instance. It is far above what
@@ -22,16 +23,16 @@ const (
 
 // tombstone keeps the time of a client's last request when its registration has ended.
 type tombstone struct {
-	changed Tick // when the client last registered or deregistered
-	expired Tick // when the registration of an HTTP client expired; 0 if the client has deregistered
+	changed   Tick // when the client last registered or deregistered
+	longSince Tick // when longTombstoneTTL began; 0 if TombstoneTTL applies
 	// client and farewell are zero for an HTTP client.
 	client   ClientID
 	farewell Farewell
 }
 
 func (t tombstone) isKept(now Tick) bool {
-	if t.expired != 0 {
-		return t.expired.Age(now) <= expiryMemory
+	if t.longSince != 0 {
+		return t.longSince.Age(now) <= longTombstoneTTL
 	}
 	return now == 0 || t.changed.Age(now) <= TombstoneTTL
 }

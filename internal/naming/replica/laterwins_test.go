@@ -301,6 +301,34 @@ func TestDeregistrationReachesASilentMembersConnection(t *testing.T) {
 	}
 }
 
+// The cluster loses its quorum between a deregistration and the detachment of the client's former connection.
+func TestDeregistrationOutlastsAnOutage(t *testing.T) {
+	const outage = 5 * registry.TombstoneTTL
+	for name, tt := range map[string]struct {
+		idle time.Duration // of the former connection when it is detached
+		want int
+	}{
+		"it has ended":                 {outage + time.Second, 0},
+		"it has shown life afterwards": {outage - 10*time.Second, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCurrentMembers(t, func(t *testing.T, silent, other *testMember, k registry.InstanceKey) {
+				i := registration(k, generation(1)).Instance
+				silent.connectWith(t, "1_a", i)
+				silent.linked = false
+				time.Sleep(10 * time.Second)
+				other.connectWith(t, "2_b", i)
+				other.mustLeave(t, "2_b")
+				time.Sleep(outage)
+				other.installFrom(other)
+				silent.Detach(testCause, "1_a", naming.Absence{Idle: tt.idle})
+				other.cluster.settle()
+				other.cluster.expect(k, tt.want)
+			})
+		})
+	}
+}
+
 func TestDeregistrationTakesEffectAtAMemberThatIsCutOff(t *testing.T) {
 	withTwoMembers(t, func(t *testing.T, cutOff, other *testMember, k registry.InstanceKey) {
 		i := registration(k, generation(1)).Instance
