@@ -25,11 +25,12 @@ type editor struct {
 
 	mu       sync.Mutex
 	contents map[string][]published // by data ID, oldest first
+	sent     map[string]time.Time   // when the publish of each content began
 }
 
 // newEditor publishes the first contents.
 func newEditor(l *lab) *editor {
-	e := &editor{hosts: l.hosts, contents: map[string][]published{}}
+	e := &editor{hosts: l.hosts, contents: map[string][]published{}, sent: map[string]time.Time{}}
 	e.paused.Store(true)
 	for _, dataID := range labDataIDs() {
 		params := configParams(dataID)
@@ -69,6 +70,9 @@ func (e *editor) run(ctx context.Context, random *rand.Rand) {
 			continue
 		}
 		params.Set("content", fmt.Sprint(n))
+		e.mu.Lock()
+		e.sent[params.Get("content")] = time.Now()
+		e.mu.Unlock()
 		if _, err := h.try(ctx, web, http.MethodPost, configPath, params); err == nil {
 			e.note(dataID, params.Get("content"))
 		}
@@ -89,7 +93,11 @@ func (e *editor) lagOf(c *client) (all lag) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, dataID := range labDataIDs() {
-		if l := lagOfContent(dataID, c.lastContent(dataID), e.contents[dataID]); len(l.what) > 0 {
+		content := c.lastContent(dataID)
+		if l := lagOfContent(dataID, content, e.contents[dataID]); len(l.what) > 0 {
+			if sent := e.sent[content]; sent.After(l.since) { // the listener has got the content before the editor its answer
+				l.since = sent
+			}
 			all.add(l.since, l.guarantee, l.what[0])
 		}
 	}
