@@ -4,6 +4,7 @@
 package audit
 
 import (
+	"context"
 	"fmt"
 	"hash/maphash"
 	"strconv"
@@ -51,6 +52,9 @@ func (r *Recorder) Open(trail *Trail, noted func(history.Note)) {
 	trail.clock = r.clock
 	trail.noted = noted
 	trail.logged = trail.history.LastSeq()
+	if err := trail.recoverCounts(context.Background()); err != nil {
+		trail.log.Error("the counts of repeated requests from before the start cannot be read", "err", err)
+	}
 	r.trail.Store(trail)
 }
 

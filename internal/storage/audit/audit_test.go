@@ -29,15 +29,18 @@ func (c *fixedClock) Now() command.Instant { return c.now }
 type rig struct {
 	*Recorder
 	t     *testing.T
+	dir   string
 	clock fixedClock
 	trail *Trail
 	notes []history.Note
 	lines bytes.Buffer // of the log
 }
 
-func newRig(t *testing.T) *rig {
-	r := &rig{t: t}
-	dir := t.TempDir()
+func newRig(t *testing.T) *rig { return openRig(t, t.TempDir()) }
+
+func openRig(t *testing.T, dir string) *rig {
+	r := &rig{t: t, dir: dir}
+	r.clock.now.Wall = time.Now().UnixMilli()
 	cfg := history.DefaultConfig(filepath.Join(dir, "history"))
 	cfg.MemoryBytes = 64 << 10
 	cfg.SegmentBytes = 64 << 10
@@ -94,7 +97,7 @@ func TestRepeatsAreCounted(t *testing.T) {
 			t.Errorf("got %+v, want one record that counts 10", got)
 		}
 		time.Sleep(shortWindow + 2*sweepInterval)
-		if got := r.records(""); len(got) != 2 || got[0].Repeat != (history.Repeat{Count: 9, Of: got[1].Seq}) || got[1].Repeat.Count != 0 {
+		if got := r.records(""); len(got) != 2 || got[0].Repeat != (history.Repeat{Count: 9, Of: got[1].Seq, First: r.clock.now.Wall, Last: r.clock.now.Wall}) || got[1].Repeat.Count != 0 {
 			t.Errorf("got %+v, want a record of 9 repeats", got)
 		}
 		cancel()

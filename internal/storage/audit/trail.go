@@ -61,12 +61,13 @@ type Trail struct {
 	maxAge  time.Duration
 	log     *slog.Logger
 	repeats *repeats
+	journal journal // Run owns it
 
 	// [Recorder.Open] sets these.
 	clock Clock
 	noted func(history.Note)
 
-	unlogged chan struct{} // signals that a record waits for its log line; capacity 1
+	unlogged chan struct{} // signals that a record waits for its log line, or a count for the journal; capacity 1
 	logged   uint64        // the last record that has its line; Run owns it
 }
 
@@ -74,7 +75,8 @@ type Trail struct {
 func NewTrail(cfg Config, dir string, h *history.Log, log *slog.Logger) (_ *Trail, err error) {
 	cfg = cmp.Or(cfg, DefaultConfig())
 	t := &Trail{history: h, parts: map[part]*history.Log{}, maxAge: cfg.MaxAge, log: log.With("component", "audit"), unlogged: make(chan struct{}, 1)}
-	t.repeats = newRepeats(t.write)
+	t.repeats = newRepeats(t.write, t.wake)
+	t.journal = journal{path: filepath.Join(dir, journalName), log: t.log}
 	share := cfg.TotalBytes / int64(len(allParts()))
 	for _, p := range allParts() {
 		if t.parts[p], err = h.AddTrail(filepath.Join(dir, string(p)), share, cfg.MaxAge, p.longestWindow()+2*sweepInterval); err != nil {
@@ -89,12 +91,16 @@ func (t *Trail) write(p part, n history.Note) uint64 {
 	seq := t.history.Note(n, t.parts[p])
 	t.noted(n)
 	if p != historyOnly {
-		select {
-		case t.unlogged <- struct{}{}:
-		default:
-		}
+		t.wake()
 	}
 	return seq
+}
+
+func (t *Trail) wake() {
+	select {
+	case t.unlogged <- struct{}{}:
+	default:
+	}
 }
 
 // Query is [history.Log.Query]. Newest first, the counts include the repeats that are not written yet. A reader
@@ -154,8 +160,11 @@ func (t *Trail) Run(ctx context.Context) error {
 			t.logNewRecords(lasting)
 			return nil
 		case now := <-sweep.C:
+			t.journal.add(t.repeats.takeUnsaved(now))
+			t.journal.compact(t.repeats.saved()) // first, so that a count stays in the file until its record is on the disk
 			t.repeats.endBefore(now, t.clock.Now().Wall)
 		case <-unlogged:
+			t.journal.add(t.repeats.takeUnsaved(time.Now()))
 			t.logNewRecords(lasting)
 			unlogged = nil
 			pause = time.After(logPause)

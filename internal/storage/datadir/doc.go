@@ -18,6 +18,7 @@
 //	ephemeral, ephemeral-damaged-TIME         recovery
 //	list-time                                 recovery
 //	history/, pushes/, audit/                 history
+//	audit/counts                              audit
 //	before-restore-TIME, restoring, restored  state
 //	backup-folder, last-backup                backups
 //	problems                                  problem/detect

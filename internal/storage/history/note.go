@@ -45,12 +45,14 @@ const (
 	BackupMade Kind = "backup made"
 	// ChangeRequested: an administrative route has served a request for a change.
 	ChangeRequested Kind = "change requested"
+	// Omitted: the audit trail lacks some requests of this time; Detail says why.
+	Omitted Kind = "records omitted"
 )
 
 // AccessKinds returns the kinds that tell of requests, and not of their effects. They are for administrators,
 // and a [Filter] must ask for them.
 func AccessKinds() []Kind {
-	return []Kind{LoggedIn, ConfigRead, ConfigsSearched, Exported, BackupMade, ChangeRequested}
+	return []Kind{LoggedIn, ConfigRead, ConfigsSearched, Exported, BackupMade, ChangeRequested, Omitted}
 }
 
 // IsAccess reports whether kind is one of [AccessKinds].
@@ -114,6 +116,12 @@ func (l *Log) Note(n Note, trail *Log) uint64 {
 	return l.record(&registry.Event{
 		Kind: n.Kind, At: command.Instant{Wall: n.At}, Service: n.Service, Cause: n.Cause, Detail: n.Detail, DetailCode: n.DetailCode,
 	}, noteFields{n.Config, n.Repeat}, trail)
+}
+
+// Note returns the note from which a record was made.
+func (r *Record) Note() Note {
+	e := &r.Event
+	return Note{Kind: e.Kind, At: e.At.Wall, Service: e.Service, Cause: e.Cause, Detail: e.Detail, DetailCode: e.DetailCode, Config: r.Config, Repeat: r.Repeat}
 }
 
 // asksFor reports whether f is narrow enough for a kind that has too many records for the list of all changes.

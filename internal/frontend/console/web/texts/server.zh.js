@@ -171,6 +171,7 @@ export default {
   'reason-invalid': '原因最多 {limit} 个字符，且须为 UTF-8。',
   'reason-unused': '只有维护才有原因。',
   'repair': '集群数据与客户端在其节点上注册的内容不一致',
+  'repeats-omitted': '重复的请求记录因崩溃而丢失',
   'resolve-forbidden': '标记为符合预期需要对该问题的所有服务以及可疑版本所属的配置有写权限。',
   'resource-invalid': '应写成“命名空间:分组:naming/服务”或“命名空间:分组:config/名称”的形式，* 表示全部。',
   'restart-in-progress': '{author} 发起的另一次重启正在处理 {address}，请等它结束后再试。',
