@@ -123,8 +123,7 @@ func (s *Server) addCores(below *base) (_ *cores, err error) {
 	c.namingHooks = &namingHooks{budget: c.budget, sites: c.siteState}
 	if c.log.IsClustered() {
 		c.link = cluster.NewLink(c.dir.ID(), c.log, c.store, c.clock, s.cfg.Cluster.Expect, s.logger)
-		c.link.Time.CheckCommand = c.log.CheckCommand // Remove in v0.9.0.
-		c.replica = replica.New(c.replicaState, c.link, c.log.CheckCommand)
+		c.replica = replica.New(c.replicaState, c.link)
 		rest := naming.MemberDeps{
 			Replica: c.replica, Time: c.link.ClusterTime, Sync: c.log.Sync, Unavailable: c.log.Unavailable, Others: c.members,
 			Dates: c.link.Time,

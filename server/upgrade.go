@@ -10,7 +10,7 @@ import (
 
 // requiredCommand is a command of the log that came with [consensus.PreviousRelease]. The record of a stopped member
 // has no protocol version, so its commands tell whether the member is too old.
-const requiredCommand = "config/erase"
+const requiredCommand = "dated"
 
 // checkSkippedRelease returns an error if this member skips a release while others still run the old one. It
 // runs before the data directory is migrated, so that the old release can start again.

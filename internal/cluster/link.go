@@ -53,17 +53,6 @@ func (l *Link) Leader() string { return l.log.Leader() }
 // HasLeader reports whether this member has contact with a leader.
 func (l *Link) HasLeader() bool { return l.log.HasLeader() }
 
-// recentReport is the age up to which the report of a member shows that it has a leader. Members report every second,
-// and followers learn of that a second later.
-const recentReport = 3 * time.Second
-
-// IsComplete implements [replica.Log].
-func (l *Link) IsComplete() bool {
-	return !slices.ContainsFunc(l.Members(), func(m Member) bool {
-		return m.Impaired || !m.Self && time.Since(m.Seen) > recentReport
-	})
-}
-
 // LogTime implements [replica.Log].
 func (l *Link) LogTime() int64 { return l.log.Time() }
 
@@ -93,7 +82,7 @@ func (l *Link) Members() []Member {
 // Propose implements [Peers].
 func (l *Link) Propose(ctx context.Context, term uint64, commands []registry.Command) error {
 	for _, c := range commands {
-		if lost, ok := c.(*registry.MemberLost); ok && l.log.CheckCommand(registry.DatedName) == nil { // no member of v0.7.0. Remove that check in v0.9.0.
+		if lost, ok := c.(*registry.MemberLost); ok {
 			lost.Date.Proposed = l.LogTime()
 		}
 	}

@@ -35,7 +35,7 @@ func (s *TimeSync) advancePastLists(latest int64) {
 	}
 }
 
-// hearListTime handles the body of [callTime], which members of v0.7.0 leave empty.
+// hearListTime handles the body of [callTime].
 func (s *TimeSync) hearListTime(body []byte) {
 	if latest, err := strconv.ParseInt(string(body), 10, 64); err == nil {
 		s.advancePastLists(latest)

@@ -2,11 +2,8 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"testing"
-
-	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // directLeader passes calls for the time to a leader.
@@ -48,21 +45,6 @@ func TestClusterTimeFollowsTheListsOfAnEarlierRun(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestOldMemberIsNoticed(t *testing.T) {
-	for unknown, want := range map[string]bool{"": false, registry.DatedName: true} {
-		s := &TimeSync{CheckCommand: func(name string) error {
-			if name == unknown {
-				return errors.New("unknown")
-			}
-			return nil
-		}}
-		s.noteOldMembers()
-		if got := s.HasOldMember(); got != want {
-			t.Errorf("with the unknown command %q, HasOldMember = %t, want %t", unknown, got, want)
-		}
 	}
 }
 

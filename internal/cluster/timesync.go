@@ -86,14 +86,11 @@ type TimeSync struct {
 	// Founders is the number of members that start a new cluster together.
 	Founders int
 	Log      *slog.Logger
-	// CheckCommand, if set, returns an error if a member does not know a command. Remove in v0.9.0.
-	CheckCommand func(name string) error
 
 	started atomic.Bool // Start has returned
 	synced  atomic.Bool // the clock has the time of the cluster
 
-	advanced     atomic.Bool // the revision time has jumped, and the other members have not been told
-	hasOldMember atomic.Bool // Remove in v0.9.0.
+	advanced atomic.Bool // the revision time has jumped, and the other members have not been told
 
 	asked   atomic.Uint64 // number of the last request for the time
 	mu      sync.Mutex    // guards adopted, and orders the changes that other members cause
@@ -103,7 +100,6 @@ type TimeSync struct {
 // Start sets the clock of a starting member. It must return before the member serves clients.
 func (s *TimeSync) Start(ctx context.Context) {
 	defer s.started.Store(true)
-	s.noteOldMembers()
 	s.Clock.SetWall(s.Clock.Now().Wall, 0)
 	ctx, cancel := context.WithTimeout(ctx, firstSync)
 	defer cancel()
@@ -153,7 +149,6 @@ func (s *TimeSync) Run(ctx context.Context) error {
 				s.advancePastRevisions()
 			}
 		}
-		s.noteOldMembers()
 		if s.advanced.Swap(false) {
 			s.askClocks(ctx, s.Peers.Members()) // so that they adopt the new time at once
 		}

@@ -3,14 +3,12 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
-	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 const (
@@ -80,8 +78,7 @@ func (n *Node) confirmQuorum(ctx context.Context) bool {
 	answer, err := n.log.Call(ctx, n.log.Leader(), callQuorum, nil)
 	var millis int64
 	if err != nil || json.Unmarshal(answer, &millis) != nil {
-		_, isAnswer := errors.AsType[*peer.CallError](err) // of a member of v0.7.0. Remove in v0.9.0.
-		return isAnswer
+		return false
 	}
 	n.waits.ConfirmQuorum(time.Now().Add(-time.Duration(millis) * time.Millisecond))
 	return true

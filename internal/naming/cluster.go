@@ -30,8 +30,6 @@ type MemberDeps struct {
 type ListDates interface {
 	// KnowsTime reports whether the clock has the time of the cluster.
 	KnowsTime() bool
-	// HasOldMember reports whether a member runs v0.7.0. Remove in v0.9.0.
-	HasOldMember() bool
 }
 
 // CommitTimeout is how long a change of an ephemeral instance waits for its commit before it

@@ -18,10 +18,7 @@ const subscriptionLead = 250 * time.Millisecond
 // A member that has not learned the time of the cluster corrects its machine's clock as it did in its last run.
 // Subscribers that move between it and the other members would otherwise ignore the lists of one side.
 func (c *Core) ListTime() int64 {
-	switch {
-	case c.IsClustered() && c.dates.HasOldMember():
-		return 0
-	case c.IsClustered() && !c.dates.KnowsTime():
+	if c.IsClustered() && !c.dates.KnowsTime() {
 		return c.store.ResumedListTime(c.clock.Now().Wall)
 	}
 	return c.clock.Now().RevisionTime()
@@ -42,9 +39,6 @@ func (c *Core) ListFor(key registry.ServiceKey, clusters string, isSubscription 
 }
 
 func (c *Core) list(key registry.ServiceKey, lead time.Duration) registry.List {
-	if c.IsClustered() && c.dates.HasOldMember() { // Remove in v0.9.0.
-		return c.listByRevision(key)
-	}
 	now := c.ListTime()
 	if now != 0 {
 		now += lead.Milliseconds()

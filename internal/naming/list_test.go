@@ -2,10 +2,9 @@ package naming
 
 import "testing"
 
-type fixedDates struct{ knowsTime, hasOldMember bool }
+type fixedDates struct{ knowsTime bool }
 
-func (d fixedDates) KnowsTime() bool    { return d.knowsTime }
-func (d fixedDates) HasOldMember() bool { return d.hasOldMember }
+func (d fixedDates) KnowsTime() bool { return d.knowsTime }
 
 func TestTimeOfLists(t *testing.T) {
 	const age = 60_000 // of the revision
@@ -16,7 +15,6 @@ func TestTimeOfLists(t *testing.T) {
 		"standalone":                     {nil, age, age},
 		"member":                         {fixedDates{knowsTime: true}, age, age + subscriptionLead.Milliseconds()},
 		"member without the shared time": {fixedDates{}, 0, 0},
-		"beside v0.7.0":                  {fixedDates{knowsTime: true, hasOldMember: true}, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)

@@ -95,21 +95,22 @@ func (d *downgrade) stopAll() {
 	}
 }
 
-// useCopy gives a member the directory from before its migration.
-func useCopy(t *testing.T, m *member) {
-	t.Helper()
+// useCopy gives a member the directory from before its migration, and returns the content that the directory has.
+// Without a new data format, the member keeps its directory.
+func useCopy(m *member) (content string) {
 	copies, _ := filepath.Glob(filepath.Join(m.Dir, "before-format-*"))
 	if len(copies) == 0 {
-		t.Skip("the data format is that of the released version")
+		return "after the upgrade"
 	}
 	m.Dir = copies[0]
+	return "before the upgrade"
 }
 
 func (d *downgrade) withCopy(t *testing.T) {
 	d.upgradeAll(t)
-	useCopy(t, d.members[0])
+	content := useCopy(d.members[0])
 	d.startAll(t, d.released)
-	awaitContent(t, d.members, "before the upgrade")
+	awaitContent(t, d.members, content)
 }
 
 func (d *downgrade) memberByMember(t *testing.T) {
@@ -153,7 +154,7 @@ func (d *downgrade) withBackup(t *testing.T) {
 func (d *downgrade) withRecovery(t *testing.T) {
 	d.upgradeAll(t)
 	first := d.members[0]
-	useCopy(t, first)
+	content := useCopy(first)
 	var format struct{ ID string }
 	text, err := os.ReadFile(filepath.Join(first.Dir, "format.json"))
 	if err != nil || json.Unmarshal(text, &format) != nil {
@@ -171,5 +172,5 @@ func (d *downgrade) withRecovery(t *testing.T) {
 		m.start()
 		m.Await()
 	}
-	awaitContent(t, d.members, "before the upgrade")
+	awaitContent(t, d.members, content)
 }

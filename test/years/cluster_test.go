@@ -163,10 +163,9 @@ func (c *testCluster) takeNotifications() string {
 
 // A member is the log of all its components.
 
-func (m *member) HasLeader() bool  { return m.cutAt.Load() == nil }
-func (m *member) IsLeader() bool   { return m.place == leader }
-func (m *member) IsComplete() bool { return m.cluster.members[cutOff].HasLeader() }
-func (m *member) LogTime() int64   { return m.cluster.logTime() }
+func (m *member) HasLeader() bool { return m.cutAt.Load() == nil }
+func (m *member) IsLeader() bool  { return m.place == leader }
+func (m *member) LogTime() int64  { return m.cluster.logTime() }
 
 func (*member) IsClustered() bool          { return true }
 func (*member) CheckCommand(string) error  { return nil }

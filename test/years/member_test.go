@@ -73,7 +73,7 @@ func (c *testCluster) newMember(place int, epoch uint64, saved *disk) *member {
 
 	store := registry.NewStore(registry.DefaultConfig(), &m.events)
 	services := replica.NewState(store, clock)
-	m.replica = replica.New(services, m, m.CheckCommand)
+	m.replica = replica.New(services, m)
 	m.core = naming.NewClustered(naming.DefaultConfig(), store, m, clock, naming.NoHooks{}, naming.MemberDeps{
 		Replica: m.replica, Sync: m.Sync, Unavailable: func(err error) error { return err },
 		Others: new(memberstest.Cluster).Add(m.run.Member, m.run.Member),

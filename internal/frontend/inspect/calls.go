@@ -30,7 +30,7 @@ func (in *Inspector) Calls(ctx context.Context, q *CallsQuery) (opsv1.Calls, err
 	if err != nil {
 		return opsv1.Calls{}, err
 	}
-	answers, missing := askOthers[callList](ctx, in, &question{Calls: true, AsTable: true})
+	answers, missing := askOthers[callList](ctx, in, &question{Calls: true})
 	if len(answers) > 0 {
 		calls = addCalls(calls, answers)
 	}

@@ -18,7 +18,7 @@ type historyPage[E any] struct {
 	Cursor  uint64 `json:"cursor"`
 	More    bool   `json:"more"` // there may be entries after the page
 	Damaged int    `json:"damaged,omitempty"`
-	// KnowsCallers is false for members of v0.7.0; see [history.Filter.SelectsCaller]. Remove in v0.9.0.
+	// KnowsCallers is always true. Without it, members of v0.8.0 report the page as incomplete. Remove in v0.10.0.
 	KnowsCallers bool `json:"knowsCallers,omitempty"`
 }
 
@@ -173,9 +173,6 @@ func (c *historyKind[E]) readAll(ctx context.Context, in *Inspector, f history.F
 	m.add(self, own, from)
 	for _, p := range others {
 		m.add(p.PeerName, p.answer, from)
-		if !p.answer.KnowsCallers && needsCallers(&f) {
-			missing = append(missing, opsv1.Unanswered{ID: p.ID, Server: p.Server, Problem: "it runs v0.7.0, which cannot select requests by address"})
-		}
 	}
 	m.run(limit)
 	out := merged[E]{entries: m.out, unanswered: missing, position: Position{Seqs: maps.Clone(from.Seqs), Time: from.Time}}
@@ -195,12 +192,6 @@ func (c *historyKind[E]) readAll(ctx context.Context, in *Inspector, f history.F
 	}
 	out.own = out.position.Seqs[self.ID]
 	return out, nil
-}
-
-// needsCallers reports whether a member of v0.7.0 would leave out records. It finds only fetches by their address.
-// Remove in v0.9.0.
-func needsCallers(f *history.Filter) bool {
-	return f.Trails && f.SelectsCaller() && !slices.Equal(f.Kinds, []history.Kind{history.ConfigFetched})
 }
 
 // source is the page of one member while it is merged.

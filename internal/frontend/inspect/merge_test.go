@@ -186,25 +186,3 @@ func TestRepeatsJoinTheirFirstEntry(t *testing.T) {
 		t.Errorf("got the counts %v, want %v", counts, want)
 	}
 }
-
-// Remove in v0.9.0.
-func TestOldMemberIsMissingFromAQueryByCaller(t *testing.T) {
-	for _, c := range []struct {
-		answer  string
-		filter  history.Filter
-		missing int
-	}{
-		{`{}`, history.Filter{OnlyTrails: true, IP: "10.0.0.7"}, 1},
-		{`{"knowsCallers":true}`, history.Filter{OnlyTrails: true, IP: "10.0.0.7"}, 0},
-		{`{}`, history.Filter{OnlyTrails: true}, 0},
-		{`{}`, history.Filter{IP: "10.0.0.7"}, 0},
-		{`{}`, history.Filter{Kinds: []history.Kind{registry.InstanceRemoved}, IP: "10.0.0.7"}, 0},
-		{`{}`, history.Filter{Kinds: []history.Kind{history.ConfigFetched}, IP: "10.0.0.7"}, 0},
-	} {
-		c.filter.Trails = true
-		got, err := hear(t, []byte(c.answer)).History(t.Context(), c.filter, Position{})
-		if err != nil || len(got.Unanswered) != c.missing {
-			t.Errorf("%+v with the answer %s: missing %v, %v; want %d", c.filter, c.answer, got.Unanswered, err, c.missing)
-		}
-	}
-}

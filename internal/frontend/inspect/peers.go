@@ -41,9 +41,6 @@ type question struct {
 	KeyUses     bool                  `json:"keyUses,omitempty"`
 	Client      *clientQuestion       `json:"client,omitempty"`
 
-	// AsTable asks for Calls as a [callTable]. Members of v0.7.0 send a plain list without it. Remove in v0.9.0.
-	AsTable bool `json:"asTable,omitempty"`
-
 	ApplicationCalls bool `json:"applicationCalls,omitempty"`
 	// SubscribersOf asks for the calls, and for the applications that subscribe to each of these services.
 	SubscribersOf []registry.ServiceKey `json:"subscribersOf,omitempty"`

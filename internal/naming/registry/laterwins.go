@@ -38,7 +38,7 @@ func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 		result.Late = c.yieldPlace(key.Ref(), cmd.Meta)
 	}
 	if key.Kind == OwnerConnection && !cmd.Date.IsSet() {
-		// Subscribers of members of v0.7.0 accept only a list with a higher revision when they move.
+		// Logs of v0.7.0 must replay with the revisions by which that release dated its lists.
 		c.service(key.Service).advance(cmd.At.RevisionTime())
 	}
 	cmd.stored = c.ownership(key).base
@@ -47,6 +47,17 @@ func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 		result.HasOthers = true
 	}
 	return result, nil
+}
+
+// advanceStep is the least difference, in milliseconds, for which [service.advance] raises a revision.
+const advanceStep = 1000
+
+// advance raises the revision of the service to r if it is much lower, without a change.
+func (svc *service) advance(r int64) {
+	if svc.revision <= r-advanceStep {
+		svc.revision = r
+		svc.dropView()
+	}
 }
 
 // isLate reports whether a later request has decided against a registration. heard is the last sign of life of its client.
@@ -89,7 +100,7 @@ func (c *Committed) isEndedAfter(cmd *Register, key RegistrationKey, heard Tick)
 
 // isRepair reports whether the client of a registration has shown life since the log lost it. Connections with other
 // metadata are then other clients of the instance, and neither replaces the other. Without a date, a repair is an ordinary
-// registration, as it is for members of v0.7.0.
+// registration, as in logs of v0.7.0.
 func (c *Register) isRepair() bool { return c.Date.IsSet() && c.Cause.Kind == command.CauseRepair }
 
 // yieldPlace moves the registration that was applied last behind those that were requested later, because readers see

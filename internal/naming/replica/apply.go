@@ -57,7 +57,7 @@ func (r *State) apply(cmd registry.Command, at int64) (registry.Result, error) {
 // follow changes the listed state after the committed state has accepted a command.
 func (r *State) follow(cmd registry.Command, result registry.Result, at int64) {
 	if c, ok := cmd.(*registry.Deregister); ok {
-		r.followDeregister(c, result, at)
+		r.followDeregister(c, result)
 		return
 	}
 	if result.Outdated {
@@ -85,9 +85,6 @@ func (r *State) followRegister(c *registry.Register, result registry.Result, at 
 	if key.Kind == registry.OwnerHTTP {
 		c.At.Lease = max(c.At.Lease-r.logAge(at), 0) // a member that catches up has not heard from the client
 	}
-	if !c.Date.IsSet() && len(r.provisional.of(key.Ref())) > 0 {
-		r.supersede(c, at-c.Age)
-	}
 	r.stopKeeping(key, c.Meta)
 	// A withdrawn registration still takes the instance from detached connections. The instance then goes, and m
 	// has the reason.
@@ -112,14 +109,10 @@ func (r *State) followRegister(c *registry.Register, result registry.Result, at 
 	}
 }
 
-func (r *State) followDeregister(c *registry.Deregister, result registry.Result, at int64) {
+func (r *State) followDeregister(c *registry.Deregister, result registry.Result) {
 	key := c.RegistrationKey()
 	endsOverride := c.EndsOverride && !result.KeepsOverride
 	c.EndsOverride = false
-	if !c.Date.IsSet() {
-		r.supersede(c, at-c.Age)
-		r.announce(c, result)
-	}
 	if !result.Outdated {
 		if c.Age < registry.TombstoneTTL.Milliseconds() { // the log accepts an older one even if the kept registration is later
 			r.stopKeeping(key, c.Meta)

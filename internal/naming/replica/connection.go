@@ -226,7 +226,7 @@ func (r *Replica) IsGone(ctx context.Context, connection registry.Owner, isNamed
 		return true
 	}
 	hasClient, isKnown := r.log.HasClient(ctx, connection)
-	return !hasClient && (isKnown || isNamed && !r.log.HasLeader() || r.hasOldMember())
+	return !hasClient && (isKnown || isNamed && !r.log.HasLeader())
 }
 
 // connectionEnded returns the cause of changes that follow from the end of a connection.

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -82,30 +81,9 @@ func TestDetachedConnectionBecomesUnhealthyAndIsClosed(t *testing.T) {
 		m.cluster.expect(k, 1)
 		m.Detach(testCause, "client", naming.Absence{Unhealthy: true})
 		m.cluster.settle()
-		m.cluster.expect(k, map[bool]int{false: -1, true: 1}[m.cluster.hasOldMember])
+		m.cluster.expect(k, -1)
 		m.Close(testCause, "client")
 		m.cluster.settle()
 		m.cluster.expect(k, 0)
-	})
-}
-
-// pausedLog is the log of a member that stops running whenever it asks for the leader.
-type pausedLog struct{ *testMember }
-
-func (pausedLog) HasLeader() bool {
-	time.Sleep(2 * confirmedFor)
-	return true
-}
-
-// Clients may have left and deregistered elsewhere during the pause.
-func TestPauseInterruptsAProposal(t *testing.T) {
-	withTwoMembers(t, func(t *testing.T, m, _ *testMember, _ registry.InstanceKey) {
-		m.replica.log = pausedLog{m}
-		ctx, cancel := context.WithCancel(t.Context())
-		defer m.replica.abandonOnFault(ctx, cancel)()
-		time.Sleep(time.Minute)
-		if abandons := ctx.Err() != nil; abandons != m.cluster.hasOldMember {
-			t.Errorf("the member abandons its proposal: %v", abandons)
-		}
 	})
 }

@@ -182,23 +182,6 @@ func (s *moving) work(seconds int) {
 	}
 }
 
-func TestMovedClientThatNeverReturnsIsRemoved(t *testing.T) {
-	withMovingClient(t, func(s *moving) {
-		s.hasOldMember = true // otherwise the member proposes the registration. Remove in v0.9.0.
-		s.pass(s.isolated, "only")
-		s.isolated.linked = true
-		s.second.linked = false
-		s.work(15)
-		s.expectListed(s.isolated, "while the client may be at a member without a leader")
-		if s.first.generation(s.instance.Key()) != 0 {
-			s.t.Error("the registration of a connection that has ended was proposed")
-		}
-		s.settle()
-		s.work(int(moveTime.Seconds()))
-		s.expect(s.instance.Key(), 0)
-	})
-}
-
 func TestClientThatMovesAtTheEndOfAFaultHasTimeToRegister(t *testing.T) {
 	withMovingClient(t, func(s *moving) {
 		s.pass(s.isolated, "between")

@@ -33,7 +33,6 @@ func (r *Replica) Run(ctx context.Context, probe Prober) error {
 			return nil
 		case <-r.wake:
 		case <-ticker.C:
-			r.noteCompleteness()
 		}
 		for r.log.HasLeader() && ctx.Err() == nil {
 			r.verify()
@@ -54,15 +53,11 @@ func (r *Replica) Run(ctx context.Context, probe Prober) error {
 func (r *Replica) sendProposal(ctx context.Context, next proposal, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	defer r.abandonOnFault(ctx, cancel)()
 	r.finishProposal(next, r.log.ProposeAll(ctx, next.commands))
 }
 
 // date returns the date of a command that is proposed now. heardAt is the last sign of life of its client.
 func (r *Replica) date(heardAt time.Time) registry.Date {
-	if r.hasOldMember() {
-		return registry.Date{}
-	}
 	return registry.Date{Proposed: r.log.LogTime(), Idle: time.Since(heardAt).Milliseconds()}
 }
 
@@ -116,7 +111,7 @@ func (r *Replica) nextProposal() proposal {
 		for _, p := range changes {
 			conn := r.connections[p.key.Client]
 			isClosing := p.wanted != nil && conn != nil && conn.state == closing
-			if isClosing || time.Since(p.proposedAt) < retryInterval || r.withholdFromOldMembers(p) {
+			if isClosing || time.Since(p.proposedAt) < retryInterval {
 				continue
 			}
 			p.proposedAt = time.Now()
@@ -141,7 +136,6 @@ func (r *Replica) dated(q queuedCommand) registry.Command {
 		c.Age = time.Since(q.heardAt).Milliseconds()
 	case *registry.DetachClient:
 		c.Date = date
-		c.Unhealthy = c.Unhealthy && date.IsSet()
 	case *registry.CloseClient:
 		c.Date = date
 	}

@@ -19,16 +19,12 @@ type slowLog struct {
 	*testMember
 	delay    time.Duration
 	proposed atomic.Int32
-	cutOff   atomic.Bool
-	waiting  atomic.Bool // a caller waits for a commit
 }
 
-func (l *slowLog) HasLeader() bool { return !l.cutOff.Load() }
+func (l *slowLog) HasLeader() bool { return true }
 
 func (l *slowLog) ProposeAll(ctx context.Context, commands []registry.Command) []command.Result {
 	l.proposed.Add(int32(len(commands)))
-	l.waiting.Store(true)
-	defer l.waiting.Store(false)
 	select {
 	case <-ctx.Done():
 		return slices.Repeat([]command.Result{{Pending: true}}, len(commands))
@@ -80,25 +76,6 @@ func TestSlowCommitsDoNotOutdateProbes(t *testing.T) {
 		c.members[1].catchUp()
 		if view := c.members[1].store.View(orders); view == nil || len(view.Instances) != 1 {
 			t.Errorf("the other member lists %+v, want the instance", view)
-		}
-	})
-}
-
-// TestProposalEndsWithoutLeader checks that a slow log does not make a cut-off member insist on its
-// changes. The log sends them again as long as somebody waits for them.
-func TestProposalEndsWithoutLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTestCluster(t, 1)
-		c.hasOldMember = true // Remove in v0.9.0.
-		log := runWithSlowLog(t, c.members[0], time.Hour)
-		time.Sleep(17500 * time.Millisecond) // the attempt that waits longest has begun
-		if !log.waiting.Load() {
-			t.Fatal("nothing is being proposed")
-		}
-		log.cutOff.Store(true)
-		time.Sleep(retryInterval)
-		if log.waiting.Load() {
-			t.Error("the member still waits for its proposal")
 		}
 	})
 }

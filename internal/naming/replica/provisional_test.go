@@ -80,7 +80,7 @@ func TestRecentRegistrationNeedsNoHeartbeatToBeCommitted(t *testing.T) {
 	withTwoMembers(t, func(_ *testing.T, m, _ *testMember, k registry.InstanceKey) {
 		m.linked = false
 		m.registerHTTP(registration(k, generation(1)))
-		time.Sleep(staleAfter - time.Second)
+		time.Sleep(registry.TombstoneTTL - 11*time.Second)
 		m.cluster.settle()
 		m.cluster.expect(k, 1)
 	})

@@ -38,7 +38,7 @@ func TestReplayKeepsExpiredInstancesAway(t *testing.T) {
 		store := registry.NewStore(registry.DefaultConfig(), noEvents{})
 		clock := bubbleClock{time.Now().Add(-time.Second)}
 		restarted := &testMember{cluster: c, store: store, linked: true}
-		restarted.replica = New(NewState(store, clock), restarted, nil)
+		restarted.replica = New(NewState(store, clock), restarted)
 		restarted.catchUp()
 		restarted.run = registry.MemberRun{Member: "m0", Epoch: 2}
 		expect := func(what string, want int) {

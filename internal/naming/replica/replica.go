@@ -20,8 +20,6 @@ type Log interface {
 	ProposeAll(ctx context.Context, commands []registry.Command) []command.Result
 	// HasLeader reports whether this member has contact with a leader. It must not block.
 	HasLeader() bool
-	// IsComplete reports whether all members have contact with a leader. It must not block.
-	IsComplete() bool
 	// HasClient asks another member whether a client uses one of its connections, and blocks until the
 	// answer or the end of ctx. A member that has stopped or restarted is known to have no client.
 	HasClient(ctx context.Context, connection registry.Owner) (hasClient, isKnown bool)
@@ -90,10 +88,6 @@ type Replica struct {
 	log   Log
 	probe Prober // the argument of Run, whose goroutine alone uses it
 
-	// These serve members of v0.7.0. Remove in v0.9.0.
-	checkCommand func(name string) error // see [New]
-	completeAt   time.Time               // since when all members have had a leader; only Run uses it
-
 	requestEnded   *sync.Cond // on mu
 	repairs        atomic.Int64
 	beatsElsewhere atomic.Bool // see SendBeatsElsewhere
@@ -138,10 +132,9 @@ func NewState(store *registry.Store, clock Clock) *State {
 }
 
 // New returns the replica of a state, which is the state machine of log. The log must not run yet.
-// checkCommand returns an error if a member cannot apply the command with that name; it may be nil.
-func New(state *State, log Log, checkCommand func(name string) error) *Replica {
+func New(state *State, log Log) *Replica {
 	state.position = log
-	return &Replica{State: state, log: log, checkCommand: checkCommand, requestEnded: sync.NewCond(&state.mu)}
+	return &Replica{State: state, log: log, requestEnded: sync.NewCond(&state.mu)}
 }
 
 // self returns this run of this member; zero while the log is replayed.

@@ -3,7 +3,6 @@ package replica
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -42,8 +41,6 @@ type testCluster struct {
 	// that member has applied it; nil for none.
 	next   func(of *testMember) registry.Command
 	replay replay
-	// hasOldMember makes the members behave as beside one of v0.7.0. Remove in v0.9.0.
-	hasOldMember bool
 }
 
 type testEntry struct {
@@ -76,7 +73,7 @@ func newTestCluster(t testing.TB, size int) *testCluster {
 		clock := bubbleClock{c.start}
 		m.store = store
 		m.run = registry.MemberRun{Member: fmt.Sprint("m", n), Epoch: 1}
-		m.replica = New(NewState(store, clock), m, c.checkCommand)
+		m.replica = New(NewState(store, clock), m)
 		m.durable.Log = commandtest.Log(naming.NewStateMachine(store, clock).Apply)
 		deps := naming.MemberDeps{
 			Replica: m.replica, Sync: func(ctx context.Context) error { return m.syncLog(ctx) }, Others: new(memberstest.Cluster).Add(m.run.Member, ""),
@@ -88,25 +85,10 @@ func newTestCluster(t testing.TB, size int) *testCluster {
 	return c
 }
 
-func (c *testCluster) checkCommand(string) error {
-	if c.hasOldMember {
-		return errors.New("a member is old")
-	}
-	return nil
-}
-
-// withCluster runs a test in virtual time: in a cluster of this release, and in one with an old member.
+// withCluster runs a test in virtual time.
 func withCluster(t *testing.T, size int, test func(*testing.T, *testCluster)) {
 	t.Helper()
-	for name, hasOldMember := range map[string]bool{"current": false, "old member": true} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := newTestCluster(t, size)
-				c.hasOldMember = hasOldMember
-				test(t, c)
-			})
-		})
-	}
+	synctest.Test(t, func(t *testing.T) { test(t, newTestCluster(t, size)) })
 }
 
 // Emit implements [registry.Sink].
@@ -114,11 +96,6 @@ func (m *testMember) Emit(e *registry.Event) { m.events.Emit(e) }
 
 // HasLeader implements [Log].
 func (m *testMember) HasLeader() bool { return m.linked }
-
-// IsComplete implements [Log].
-func (m *testMember) IsComplete() bool {
-	return !slices.ContainsFunc(m.cluster.members, func(other *testMember) bool { return !other.linked })
-}
 
 // Self implements [Log].
 func (m *testMember) Self() registry.MemberRun { return m.run }
@@ -164,15 +141,12 @@ func (m *testMember) ProposeAll(_ context.Context, commands []registry.Command) 
 }
 
 func (m *testMember) encode(c registry.Command) []byte {
-	if lost, ok := c.(*registry.MemberLost); ok && !m.cluster.hasOldMember {
+	if lost, ok := c.(*registry.MemberLost); ok {
 		lost.Date.Proposed = m.cluster.now()
 	}
 	data, err := registry.EncodeCommand(c)
 	if err != nil {
 		m.cluster.t.Fatal(err)
-	}
-	if m.cluster.hasOldMember && registry.CommandName(data) == registry.DatedName {
-		m.cluster.t.Errorf("an old member cannot apply %+v", c)
 	}
 	return data
 }
@@ -192,7 +166,6 @@ func (m *testMember) catchUp() []command.Result {
 
 // work does what [Replica.Run] does every second.
 func (m *testMember) work() {
-	m.replica.noteCompleteness()
 	if !m.linked {
 		return
 	}

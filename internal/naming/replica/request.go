@@ -133,7 +133,6 @@ func (r *Replica) Leave(ctx context.Context, client registry.ClientID, service r
 
 // Deregister applies deregistrations, and returns the result of the last one.
 func (r *Replica) Deregister(ctx context.Context, commands []*registry.Deregister) (registry.Result, error) {
-	commands = r.forOldMembers(commands)
 	changes := make([]registrationChange, len(commands))
 	for i, cmd := range commands {
 		changes[i] = cmd

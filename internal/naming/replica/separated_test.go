@@ -96,44 +96,6 @@ func TestLateEndOfAFormerConnectionSparesMovedClient(t *testing.T) {
 	})
 }
 
-// A subscriber that has got the provisional list and has moved ignores lists without a higher revision.
-func TestProvisionalRegistrationThatEndsRaisesTheRevision(t *testing.T) {
-	for name, end := range map[string]func(*moving){
-		"deregistered": func(s *moving) { s.leave(s.first, "client") },
-		"closed":       func(s *moving) { s.first.Close(testCause, "client") },
-		"abandoned":    func(s *moving) { s.first.Detach(testCause, "client", naming.Absence{Wait: time.Minute}) },
-		"never back": func(s *moving) {
-			s.first.Detach(testCause, "client", naming.Absence{Wait: time.Minute})
-			s.first.Close(testCause, "client")
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withMovingClient(t, func(s *moving) {
-				s.hasOldMember = true // whose lists have the time of their revision. Remove in v0.9.0.
-				s.first.registerHTTP(registration(key("10.0.0.2", 2, "DEFAULT")))
-				s.second.catchUp()
-				s.separate()
-				time.Sleep(100 * time.Millisecond)
-				s.first.connectWith(s.t, "client", s.instance)
-				seen := s.first.store.View(orders).Revision
-				end(s)
-				time.Sleep(time.Second)
-				var pushed int64
-				s.second.events = sinkFunc(func(e *registry.Event) {
-					if e.ChangesView() {
-						pushed++
-					}
-				})
-				s.settle()
-				s.settle()
-				if got := s.second.store.View(orders).Revision; got <= seen || pushed == 0 {
-					s.t.Errorf("another member has the revision %d after %d pushes, want a push with one above %d", got, pushed, seen)
-				}
-			})
-		})
-	}
-}
-
 type sinkFunc func(*registry.Event)
 
 func (f sinkFunc) Emit(e *registry.Event) { f(e) }

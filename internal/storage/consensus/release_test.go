@@ -19,8 +19,8 @@ import (
 
 // The newest protocol versions of earlier releases.
 const (
-	tooOldVersion   = 3
-	previousVersion = 4
+	tooOldVersion   = 4
+	previousVersion = 5
 )
 
 // releasedHello returns the hello of an earlier release.

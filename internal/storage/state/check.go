@@ -53,7 +53,7 @@ func CheckDir(path, raftDir string) (string, error) {
 }
 
 // previousFormat is the data format of [consensus.PreviousRelease].
-const previousFormat = 6
+const previousFormat = 7
 
 // SkipsRelease reports whether the data directory at path is that of a stopped member of a release before
 // [consensus.PreviousRelease]. It is false for a directory that cannot be opened.
