@@ -137,7 +137,7 @@ func (c *testCluster) newNode(id string, founders []string) *testNode {
 	}
 	membership := NewMembership(log, n.clock)
 	link := NewLink(id, log, n.store, n.clock, len(founders), logger)
-	replica := replica.New(services, link, nil)
+	replica := replica.New(services, link)
 	rest := naming.MemberDeps{Replica: replica, Time: link.ClusterTime, Sync: log.Sync, Unavailable: log.Unavailable, Others: membership}
 	n.Node = NewNode(Deps{
 		ID: id, Membership: membership, Link: link, Store: n.store, Replica: replica, Clock: n.clock, Clients: n,
