@@ -60,7 +60,7 @@ func TestCheckRefusesWhatAReloadRefuses(t *testing.T) {
 	cfg.Cluster.Cert, cfg.Cluster.Key = certstest.NewAuthority(t).Issue(t, 3, end).Write(t, t.TempDir())
 	cfg.TLS.Files.Cert, cfg.TLS.Files.Key = ours.Issue(t, 4, time.Now().Add(-time.Minute)).Write(t, t.TempDir())
 	_, err := server.Check(cfg)
-	wantFaults(t, err, "cluster-cert: no authority in ", "tls.cert: the certificate in ")
+	wantFaults(t, err, "cluster-cert: no authority in ", "tls.cert: in ")
 }
 
 func TestFaultsOfAClusterNameTheirSetting(t *testing.T) {

@@ -11,11 +11,16 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
-// certificateProblems returns one problem for each setting whose renewal is overdue, or whose changed files are refused.
+// certificateProblems returns one problem for each setting whose certificate is invalid, whose renewal is overdue, or
+// whose changed files are refused.
 func (w Warner) certificateProblems() []problem.Problem {
 	now := time.Now()
 	found := map[string]problem.Problem{}
+	invalid := w.Certs.Invalid()
 	for _, e := range w.Certs.Expiries() {
+		if now.After(e.At) {
+			delete(invalid, e.Setting) // the expiry is the reason
+		}
 		if now.Before(e.Overdue) {
 			continue
 		}
@@ -24,6 +29,9 @@ func (w Warner) certificateProblems() []problem.Problem {
 		if !exists || earlier.Severity == problem.Warning && p.Severity == problem.Critical {
 			found[e.Setting] = p
 		}
+	}
+	for setting, reason := range invalid {
+		found[setting] = invalidProblem(setting, reason)
 	}
 	for setting, fault := range w.Certs.Faults() {
 		p, exists := found[setting]
@@ -40,7 +48,7 @@ func expiryProblem(e certs.Expiry, now time.Time) problem.Problem {
 	date := e.At.UTC().Format(time.RFC3339)
 	p := problem.Problem{
 		Kind: opsv1.KindCertificate, Subject: e.Setting, Local: true, Severity: problem.Warning,
-		Summary: problem.Textf("A certificate in %s expires at %s.", "%s 中的证书将于 %s 过期。", e.Setting, date),
+		Summary: problem.Textf("The certificate %q in %s expires at %s.", "证书“%s”（%s）将于 %s 过期。", e.Subject, e.Setting, date),
 		Advice:  problem.Textf("Renew the certificate. The server reloads the files automatically.", "请更新证书，服务端会自动读取新文件。"),
 		Brief:   problem.Brief{Text: "a certificate in " + e.Setting + " is valid until " + date, Time: e.At.UnixMilli()},
 	}
@@ -48,9 +56,19 @@ func expiryProblem(e certs.Expiry, now time.Time) problem.Problem {
 		p.Severity = problem.Critical
 	}
 	if now.After(e.At) {
-		p.Summary = problem.Textf("A certificate in %s expired at %s.", "%s 中的证书已于 %s 过期。", e.Setting, date)
+		p.Summary = problem.Textf("The certificate %q in %s expired at %s.", "证书“%s”（%s）已于 %s 过期。", e.Subject, e.Setting, date)
 	}
 	return p
+}
+
+func invalidProblem(setting, reason string) problem.Problem {
+	return problem.Problem{
+		Kind: opsv1.KindCertificate, Subject: setting, Local: true, Severity: problem.Critical,
+		Summary: problem.Textf("The certificate in %s is not valid, so new TLS connections fail.", "%s 中的证书无效，新的 TLS 连接会失败。", setting),
+		Cause:   problem.Textf("%s.", "%s。", reason),
+		Advice:  problem.Textf("Correct the files. The server reloads them automatically.", "请修正这些文件，服务端会自动重新读取。"),
+		Brief:   problem.Brief{Text: reason},
+	}
 }
 
 func reloadProblem(setting, fault string) problem.Problem {

@@ -54,8 +54,11 @@ func TestNoticeFollowsTheLifetimeOfACertificate(t *testing.T) {
 				wantSeverity(t, "before the notice", w, "")
 				time.Sleep(time.Second)
 				wantSeverity(t, "overdue", w, problem.Warning)
-				time.Sleep(notice / 2)
-				if p := wantSeverity(t, "urgent", w, problem.Critical); !strings.Contains(p.Summary.EN, "expires at") {
+				urgent := min(lifetime/25, 7*day)
+				time.Sleep(notice - urgent - time.Second)
+				wantSeverity(t, "after the latest automatic renewal", w, problem.Warning)
+				time.Sleep(time.Second)
+				if p := wantSeverity(t, "urgent", w, problem.Critical); !strings.Contains(p.Summary.EN, `"CN=a test" in tls.cert expires at`) {
 					t.Errorf("before the expiry: %s", p.Summary.EN)
 				}
 				time.Sleep(notice)
@@ -70,12 +73,12 @@ func TestNoticeFollowsTheLifetimeOfACertificate(t *testing.T) {
 func TestShortCertificateDoesNotHideItsIssuer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		issuer := certstest.NewAuthority(t) // valid for two hours, of which one is left
-		time.Sleep(50 * time.Minute)
-		pair := issuer.IssueFor(t, 1, time.Now(), time.Now().Add(8*time.Minute))
+		time.Sleep(56 * time.Minute)
+		pair := issuer.IssueFor(t, 1, time.Now(), time.Now().Add(200*time.Second))
 		pair.Cert = slices.Concat(pair.Cert, issuer.PEM())
 		w, _ := warnerOf(t, pair)
 		wantSeverity(t, "only the issuer is overdue", w, problem.Critical)
-		time.Sleep(6 * time.Minute)
+		time.Sleep(3 * time.Minute)
 		wantSeverity(t, "both are overdue", w, problem.Critical)
 	})
 }
@@ -93,4 +96,16 @@ func TestRefusedReloadIsAProblem(t *testing.T) {
 	next.Write(t, dir)
 	w.Certs.Reload()
 	wantSeverity(t, "corrected", w, "")
+}
+
+func TestStartWithAnInvalidCertificateIsCritical(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := warnerOf(t, certstest.NewAuthority(t).IssueFor(t, 1, time.Now().Add(time.Hour), time.Now().Add(day)))
+		if p := wantSeverity(t, "before its time", w, problem.Critical); !strings.Contains(p.Cause.EN, "not valid before") {
+			t.Errorf("got the cause %q", p.Cause.EN)
+		}
+		time.Sleep(time.Hour)
+		w.Certs.Reload()
+		wantSeverity(t, "valid", w, "")
+	})
 }

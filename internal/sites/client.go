@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -36,9 +37,10 @@ type Client struct {
 // stops the start of the server. dial may be nil.
 func NewClient(cfg Config, certificates *certs.Set, dial DialFunc) (*Client, error) {
 	files, err := certificates.Load(certs.Source{
-		Cert: certs.File{Setting: "site-cert", Path: cfg.Cert},
-		Key:  certs.File{Setting: "site-key", Path: cfg.Key},
-		CA:   certs.File{Setting: "site-ca", Path: cfg.CA},
+		Cert:  certs.File{Setting: "site-cert", Path: cfg.Cert},
+		Key:   certs.File{Setting: "site-key", Path: cfg.Key},
+		CA:    certs.File{Setting: "site-ca", Path: cfg.CA},
+		Usage: x509.ExtKeyUsageClientAuth,
 	})
 	if err != nil {
 		return nil, err

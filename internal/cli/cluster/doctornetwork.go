@@ -20,7 +20,7 @@ func (d *doctor) checkCertificate(context.Context) finding {
 		return action("Set tls.cert and tls.key, or use a trusted private network.",
 			"passwords and tokens go to %s in clear text", d.server.Host)
 	}
-	expiry := certs.ExpiryOf("tls.cert", d.resp.TLS.PeerCertificates[0])
+	expiry := certs.FirstExpiry("tls.cert", d.resp.TLS.PeerCertificates)
 	end := expiry.At.UTC().Format(time.RFC3339)
 	if time.Now().After(expiry.Overdue) {
 		return summary(action("Renew the certificate. The server reloads the files automatically.", "the certificate expires on %s", end))

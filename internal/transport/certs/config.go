@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"crypto/x509"
 	"errors"
 )
 
@@ -16,7 +17,7 @@ func (c Config) Enabled() bool { return c.Cert != "" }
 
 // Source returns the files for [Set.Load].
 func (c Config) Source() Source {
-	return Source{Cert: File{"tls.cert", c.Cert}, Key: File{"tls.key", c.Key}, CA: File{"tls.client-ca", c.ClientCA}}
+	return Source{Cert: File{"tls.cert", c.Cert}, Key: File{"tls.key", c.Key}, CA: File{"tls.client-ca", c.ClientCA}, Usage: x509.ExtKeyUsageServerAuth}
 }
 
 // Validate reports all faults at once. It reads no file.

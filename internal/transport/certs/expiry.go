@@ -12,16 +12,29 @@ const maxNotice = 14 * 24 * time.Hour
 // Expiry says when a certificate expires, and when people should hear of that.
 type Expiry struct {
 	Setting string
-	// Overdue is when the certificate should have been renewed. Urgent is halfway from there to At.
+	Subject string // of the certificate
+	// Overdue is when most tools have renewed the certificate, and Urgent is when all have.
 	Overdue, Urgent, At time.Time
 }
 
-// ExpiryOf returns the expiry of the certificate of a setting. Tools usually renew a certificate after half or
+// expiryOf returns the expiry of the certificate of a setting. Tools usually renew a certificate after half or
 // two thirds of its lifetime, so the renewal is overdue in the last quarter, but at most 14 days before the end.
-func ExpiryOf(setting string, c *x509.Certificate) Expiry {
-	notice := min(c.NotAfter.Sub(c.NotBefore)/4, maxNotice)
-	return Expiry{Setting: setting, Overdue: c.NotAfter.Add(-notice), Urgent: c.NotAfter.Add(-notice / 2), At: c.NotAfter}
+// Vault Agent waits for up to 95 % of the lifetime, so only the last 4 % are urgent, and at most 7 days.
+func expiryOf(setting string, c *x509.Certificate) Expiry {
+	lifetime := c.NotAfter.Sub(c.NotBefore)
+	return Expiry{
+		Setting: setting, Subject: nameOf(c), At: c.NotAfter,
+		Overdue: c.NotAfter.Add(-min(lifetime/4, maxNotice)),
+		Urgent:  c.NotAfter.Add(-min(lifetime/25, maxNotice/2)),
+	}
 }
+
+// FirstExpiry returns the earliest expiry among the certificates that a client needs of those that a server has sent.
+func FirstExpiry(setting string, sent []*x509.Certificate) Expiry {
+	return expiryOf(setting, slices.MinFunc(newChain(sent, nil, time.Now()).path, compareEnds))
+}
+
+func compareEnds(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 
 // Expiries returns an entry for each certificate that connections depend on, the earliest first. It does no I/O.
 func (s *Set) Expiries() (list []Expiry) {
@@ -29,19 +42,6 @@ func (s *Set) Expiries() (list []Expiry) {
 		list = append(list, f.current.Load().expiries...)
 	}
 	slices.SortStableFunc(list, func(a, b Expiry) int { return a.At.Compare(b.At) })
-	return list
-}
-
-// expiriesOfChain ignores the certificates that had expired before the leaf was issued: files often keep an old
-// cross-signed root, and clients verify the leaf without that root.
-func (s Source) expiriesOfChain(chain []*x509.Certificate) []Expiry {
-	leaf := chain[0]
-	list := []Expiry{ExpiryOf(s.Cert.Setting, leaf)}
-	for _, issuer := range chain[1:] {
-		if issuer.NotAfter.After(leaf.NotBefore) {
-			list = append(list, ExpiryOf(s.Cert.Setting, issuer))
-		}
-	}
 	return list
 }
 
@@ -57,6 +57,6 @@ func (s Source) expiryOfTrust(authorities, chain []*x509.Certificate) Expiry {
 	if s.SharedCA && len(issuers) > 0 {
 		authorities = issuers
 	}
-	last := slices.MaxFunc(authorities, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
-	return ExpiryOf(s.CA.Setting, last)
+	last := slices.MaxFunc(authorities, compareEnds)
+	return expiryOf(s.CA.Setting, last)
 }

@@ -17,6 +17,8 @@ type Source struct {
 	Cert, Key, CA File
 	// SharedCA is set if the other side verifies Cert with the same authorities. A reload then refuses files that would lock this side out.
 	SharedCA bool
+	// Usage is the purpose for which the other side verifies Cert. The zero value means any.
+	Usage x509.ExtKeyUsage
 }
 
 // main returns the file that stands for the source in messages.
@@ -33,6 +35,7 @@ type Files struct {
 	log     *slog.Logger
 	current atomic.Pointer[material]
 	fault   atomic.Pointer[string] // see [Set.Faults]; never nil
+	invalid atomic.Pointer[string] // see [Set.Invalid]; never nil
 
 	reloading sync.Mutex // guards lastError
 	lastError string     // of the last reload; empty if that has succeeded
@@ -48,14 +51,36 @@ func load(source Source, logger *slog.Logger) (*Files, error) {
 		return nil, err
 	}
 	f := &Files{source: source, log: logger}
-	f.current.Store(m)
+	f.use(m)
+	f.judge()
 	f.fault.Store(new(""))
 	for _, e := range m.expiries {
 		if time.Now().After(e.At) {
-			logger.Warn("certificate has expired", "setting", e.Setting, "not_after", e.At)
+			logger.Warn("certificate has expired", "setting", e.Setting, "subject", e.Subject, "not_after", e.At)
 		}
 	}
 	return f, nil
+}
+
+// use makes m the content for new connections.
+func (f *Files) use(m *material) {
+	f.current.Store(m)
+	if root := m.chain.formerRoot; root != nil {
+		f.log.Warn("the chain has an expired certificate, so only clients that trust its subject as a root can connect; remove or replace it",
+			"setting", f.source.Cert.Setting, "subject", nameOf(root))
+	}
+}
+
+// check returns an error if the other side refuses the certificate in use.
+func (f *Files) check() error { return f.source.check(f.current.Load(), nil, time.Now()) }
+
+// judge stores the result of check, which changes with time.
+func (f *Files) judge() {
+	var reason string
+	if err := f.check(); err != nil {
+		reason = err.Error()
+	}
+	f.invalid.Store(&reason)
 }
 
 // Certificate returns the current certificate, or nil if the source has none.
@@ -89,6 +114,7 @@ func (f *Files) reloadIfChanged(requested bool) {
 	f.reloading.Lock()
 	defer f.reloading.Unlock()
 	err := f.reload()
+	f.judge()
 	if err == nil {
 		f.lastError = ""
 		f.fault.Store(new(""))
@@ -112,10 +138,16 @@ func (f *Files) reload() error {
 	if err != nil {
 		return err
 	}
-	if err := f.source.checkRenewal(next); err != nil {
-		return err
+	inUse := f.current.Load()
+	if err := f.source.check(next, inUse, time.Now()); err != nil {
+		if f.source.check(next, inUse, time.Now().Add(interval)) != nil {
+			return err
+		}
+		// The clock of the issuer is a little ahead.
+		f.log.Info("certificate is not valid yet, and will be reloaded at a later check", "path", f.source.Cert.Path)
+		return nil
 	}
-	f.current.Store(next)
+	f.use(next)
 	f.log.Info("certificate reloaded", "path", f.source.main().Path, "names", next.names(), "not_after", next.expiries[0].At)
 	return nil
 }

@@ -41,10 +41,11 @@ type material struct {
 	content content
 	server  *tls.Config
 
-	pair     *tls.Certificate // nil without a certificate
-	chain    []*x509.Certificate
-	roots    *x509.CertPool // nil without authorities
-	expiries []Expiry
+	pair      *tls.Certificate // nil without a certificate
+	chain     chain
+	roots     *x509.CertPool // nil without authorities
+	peerRoots *x509.CertPool // with which the other side verifies pair; nil if they are unknown
+	expiries  []Expiry
 }
 
 func (s Source) parse(c content) (*material, error) {
@@ -55,39 +56,67 @@ func (s Source) parse(c content) (*material, error) {
 			return nil, fmt.Errorf("%s: %w", s.Cert.Setting, err)
 		}
 		m.pair = &pair
-		m.chain = parseCertificates(c.cert)
-		m.expiries = s.expiriesOfChain(m.chain)
 		m.server.Certificates = []tls.Certificate{pair}
 	}
+	var authorities []*x509.Certificate
 	if s.CA.Path != "" {
-		authorities, err := parseAuthorities(s.CA.Path, c.ca)
-		if err != nil {
+		var err error
+		if authorities, err = parseAuthorities(s.CA.Path, c.ca); err != nil {
 			return nil, fmt.Errorf("%s: %w", s.CA.Setting, err)
 		}
 		m.roots = poolOf(authorities)
-		m.expiries = append(m.expiries, s.expiryOfTrust(authorities, m.chain))
 		m.server.ClientAuth = tls.RequireAndVerifyClientCert
 		m.server.ClientCAs = m.roots
+	}
+	if s.SharedCA {
+		m.peerRoots = m.roots
+	}
+	if m.pair != nil {
+		m.chain = newChain(parseCertificates(c.cert), m.peerRoots, time.Now())
+	}
+	for _, certificate := range m.chain.path {
+		m.expiries = append(m.expiries, expiryOf(s.Cert.Setting, certificate))
+	}
+	if m.roots != nil {
+		m.expiries = append(m.expiries, s.expiryOfTrust(authorities, m.chain.all))
 	}
 	return m, nil
 }
 
-// checkRenewal returns an error if the other side would refuse the certificate of next.
-func (s Source) checkRenewal(next *material) error {
-	if next.pair == nil {
+// check returns an error if the other side refuses the certificate of m at a time. inUse is what m replaces, or nil.
+func (s Source) check(m, inUse *material, now time.Time) error {
+	if m.pair == nil {
 		return nil
 	}
-	leaf := next.chain[0]
-	if time.Now().After(leaf.NotAfter) {
-		return fmt.Errorf("%s: the certificate in %s has expired on %s", s.Cert.Setting, s.Cert.Path, leaf.NotAfter.Format(time.RFC3339))
+	var unverified error
+	if m.peerRoots != nil {
+		if unverified = m.chain.verify(m.peerRoots, now); unverified == nil {
+			return nil
+		}
 	}
-	if !s.SharedCA || next.roots == nil {
-		return nil
+	err := m.checkEncoding()
+	if err == nil {
+		err = m.chain.check(s.Usage, now)
 	}
-	_, err := leaf.Verify(x509.VerifyOptions{Roots: next.roots, Intermediates: poolOf(next.chain[1:]), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+	if err == nil && inUse != nil {
+		err = m.chain.checkAfter(inUse.chain, now)
+	}
 	if err != nil {
+		return fmt.Errorf("%s: in %s, %w", s.Cert.Setting, s.Cert.Path, err)
+	}
+	if unverified != nil {
 		return fmt.Errorf("%s: no authority in %s verifies %s, so other members would refuse the certificate; add the missing authority or intermediate: %w",
-			s.Cert.Setting, s.CA.Path, s.Cert.Path, err)
+			s.Cert.Setting, s.CA.Path, s.Cert.Path, unverified)
+	}
+	return nil
+}
+
+// checkEncoding returns an error if the server would send a certificate that cannot be parsed.
+func (m *material) checkEncoding() error {
+	for n, encoded := range m.pair.Certificate {
+		if _, err := x509.ParseCertificate(encoded); err != nil {
+			return fmt.Errorf("certificate number %d is damaged: %w", n+1, err)
+		}
 	}
 	return nil
 }

@@ -24,8 +24,8 @@ type Set struct {
 // NewSet returns an empty set.
 func NewSet(logger *slog.Logger) *Set { return &Set{log: logger.With("component", "certs")} }
 
-// Load reads the files of source and adds them to the set, unless the set already has them. It accepts an expired
-// certificate and logs a warning, so that the server starts and can reload a new one.
+// Load reads the files of source and adds them to the set, unless the set already has them. It accepts an invalid
+// certificate, so that the server starts and can reload a new one; see [Set.Invalid].
 func (s *Set) Load(source Source) (*Files, error) {
 	for _, f := range s.all() {
 		if f.source == source {
@@ -73,20 +73,29 @@ func (s *Set) Run(ctx context.Context) error {
 
 // Faults returns the error of each reload that keeps failing, by the setting of the certificate. It does no I/O.
 func (s *Set) Faults() map[string]string {
-	faults := map[string]string{}
-	for _, f := range s.all() {
-		if fault := *f.fault.Load(); fault != "" {
-			faults[f.source.main().Setting] = fault
-		}
-	}
-	return faults
+	return s.bySetting(func(f *Files) string { return *f.fault.Load() })
 }
 
-// Check returns an error for each certificate that [Set.Load] has accepted, but that a reload would refuse.
+// Invalid returns why the other side refuses a certificate in use, by its setting. It does no I/O.
+func (s *Set) Invalid() map[string]string {
+	return s.bySetting(func(f *Files) string { return *f.invalid.Load() })
+}
+
+func (s *Set) bySetting(textOf func(*Files) string) map[string]string {
+	texts := map[string]string{}
+	for _, f := range s.all() {
+		if text := textOf(f); text != "" {
+			texts[f.source.main().Setting] = text
+		}
+	}
+	return texts
+}
+
+// Check returns an error for each certificate that [Set.Load] has accepted, but that the other side refuses.
 func (s *Set) Check() error {
 	var faults []error
 	for _, f := range s.all() {
-		faults = append(faults, f.source.checkRenewal(f.current.Load()))
+		faults = append(faults, f.check())
 	}
 	return errors.Join(faults...)
 }

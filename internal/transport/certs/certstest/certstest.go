@@ -13,6 +13,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 )
@@ -33,6 +34,22 @@ func NewAuthority(t testing.TB) *Authority {
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	return &Authority{parse(t, sign(t, template, template, key, key)), key}
+}
+
+// Intermediate returns a new authority that a has signed. Both are valid for the same time.
+func (a *Authority) Intermediate(t testing.TB, name string) *Authority {
+	t.Helper()
+	return a.Reissue(t, &Authority{a.cert, newKey(t)}, func(c *x509.Certificate) { c.Subject = pkix.Name{CommonName: name} })
+}
+
+// Reissue returns the authority other with a changed certificate, which a has signed.
+func (a *Authority) Reissue(t testing.TB, other *Authority, change func(*x509.Certificate)) *Authority {
+	t.Helper()
+	template := *other.cert
+	template.RawSubject = nil
+	template.SubjectKeyId = nil
+	change(&template)
+	return &Authority{parse(t, sign(t, &template, a.cert, other.key, a.key)), other.key}
 }
 
 // Pool returns a pool with the authority in it.
@@ -72,6 +89,14 @@ func (a *Authority) IssueFor(t testing.TB, serial int64, notBefore, notAfter tim
 		t.Fatal(err)
 	}
 	return Pair{encode("CERTIFICATE", der), encode("PRIVATE KEY", keyDER)}
+}
+
+// With returns the pair with the certificates of authorities after its own.
+func (p Pair) With(authorities ...*Authority) Pair {
+	for _, a := range authorities {
+		p.Cert = slices.Concat(p.Cert, a.PEM())
+	}
+	return p
 }
 
 // Certificate returns the pair for use in a tls.Config.
