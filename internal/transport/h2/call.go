@@ -42,6 +42,7 @@ type refusal struct {
 	httpStatus int
 	status     grpcconn.Status
 	field      string // an additional encoded header field
+	isPlain    bool   // the answer is useHTTP1 instead
 }
 
 func refuse(httpStatus int, code uint32, message string) *refusal {
@@ -53,6 +54,8 @@ func (h *head) refusalFor(known bool, deadline time.Time, validTime bool) *refus
 	switch {
 	case h.tooLarge:
 		return refuse(431, resourceExhausted, "the header list is too large")
+	case !known && !h.isGRPC() && h.path != "/": // probes of the port ask for "/"
+		return &refusal{isPlain: true}
 	case !h.isGRPC():
 		return refuse(415, invalidArgument, "the content type is not application/grpc")
 	case !validTime:
@@ -87,6 +90,9 @@ func (c *conn) open(h *head) {
 	m, known := methodOf(h.path)
 	deadline, validTime := h.deadline()
 	r := h.refusalFor(known, deadline, validTime)
+	if r != nil && r.isPlain {
+		c.warnOfPlain(h)
+	}
 	c.mu.Lock()
 	switch {
 	case c.sentGoAway:
@@ -119,10 +125,14 @@ func (c *conn) open(h *head) {
 
 // decline answers a request with a status and nothing else. The caller holds c.mu.
 func (c *conn) decline(h *head, r *refusal) {
-	c.appendBlock(h.id, http2.FlagHeadersEndStream, func(b []byte) []byte {
-		b = appendAnswerHead(b, r.httpStatus)
-		return append(appendStatus(b, r.status), r.field...)
-	})
+	if r.isPlain {
+		c.declinePlain(h)
+	} else {
+		c.appendBlock(h.id, http2.FlagHeadersEndStream, func(b []byte) []byte {
+			b = appendAnswerHead(b, r.httpStatus)
+			return append(appendStatus(b, r.status), r.field...)
+		})
+	}
 	if !h.endStream {
 		out := c.buffer()
 		out.b = appendReset(out.b, h.id, http2.ErrCodeNo)

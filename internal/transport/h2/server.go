@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/backoff"
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/transport/admission"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
@@ -27,6 +28,8 @@ type Server struct {
 	monitor   socket.Monitor
 	workers   workers
 	budget    *budget.Budget
+
+	plainWarnings backoff.Gate
 
 	begun time.Time
 	clock atomic.Int64    // see now
