@@ -2,7 +2,6 @@ package server
 
 import (
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/budget"
@@ -111,7 +110,7 @@ func (s *Server) newHost() (h host, err error) {
 		Bodies: s.cfg.HTTP.MaxBodyMemory, Messages: s.cfg.GRPCConn.MaxMessageMemory, Answers: s.cfg.HTTP.MaxAnswerMemory, Work: s.cfg.workMemory(),
 	})
 	h.observer = monitoring.Observer{Metrics: metrics.New(), Activity: &inspect.Activity{}}
-	h.pendingRefused = &atomic.Uint64{}
+	h.refused = &monitoring.EarlyRefusals{}
 	h.certs = s.certs
 	h.tls, err = s.cfg.TLS.load(s.certs)
 	return h, err
@@ -289,7 +288,7 @@ func (c *components) metricSources() *monitoring.Sources {
 		Store: c.store, Encoder: c.encoder, Pusher: c.pusher, Checker: c.checker, Configs: c.configs, Guard: c.users.guard, Site: c.site,
 		Node: c.node, Replica: c.replica,
 		HTTP: c.http, GRPC: c.grpc, GRPCConns: c.conns, UDP: c.udp, Rate: c.rate, TLS: c.tls, Certs: c.certs,
-		PendingRefused: c.pendingRefused.Load,
+		Refused: c.refused,
 	}
 }
 

@@ -39,6 +39,7 @@ func TestClientMetrics(t *testing.T) {
 		`rollcall_connections_refused_total{protocol="grpc",reason="limit"} 0`,
 		`rollcall_connections_refused_total{protocol="http",reason="limit"} 0`,
 		`rollcall_connections_refused_total{protocol="unknown",reason="pending"} 0`,
+		`rollcall_connections_refused_total{protocol="unknown",reason="proxy_header"} 0`,
 		`rollcall_grpc_clients{sdk="java",version="2.5"} 1`,
 		`rollcall_grpc_clients{sdk="other",version="other"} 1`,
 		`rollcall_pushes_sent_total{protocol="grpc"} 2`,

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"sync/atomic"
-
 	"github.com/rollcall-registry/rollcall/internal/activesettings"
 	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/budget"
@@ -56,8 +54,7 @@ type host struct {
 	tls      *portmux.TLS // nil without TLS
 	hostLoad *metrics.HostLoad
 	observer monitoring.Observer
-	// pendingRefused counts connections that were closed before their protocol was known.
-	pendingRefused *atomic.Uint64
+	refused  *monitoring.EarlyRefusals
 }
 
 // storage has what is kept in the data directory.

@@ -167,7 +167,8 @@ func (l *listeners) serve(ctx context.Context, cfg portmux.Config, backends port
 func portConfig(cfg Config, h host) portmux.Config {
 	c := portmux.Config{
 		Timeout: cfg.HTTP.HeaderTimeout, Idle: cfg.HTTP.IdleTimeout, MaxPending: max(cfg.HTTP.MaxConns, 1), TLS: h.tls,
-		Overflow: func() { h.pendingRefused.Add(1) },
+		Overflow:           func() { h.refused.Pending.Add(1) },
+		ProxyHeaderRefused: func() { h.refused.ProxyHeader.Add(1) },
 	}
 	if cfg.HTTP.ProxyProtocol {
 		c.Proxies = cfg.HTTP.TrustedProxies

@@ -165,7 +165,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} refuses {{ $labels.protocol }} connections'
-          description: 'There are more connections than a limit allows. The reason is {{ $labels.reason }}.'
+          description: 'A connection limit is reached, or a PROXY header is invalid. The reason is {{ $labels.reason }}.'
           runbook: /docs/monitoring.md#rollcallconnectionsrefused
       - alert: RollcallUDPRefused
         expr: 'increase(rollcall_udp_refused_total[1h]) > 0'

@@ -1,6 +1,8 @@
 package monitoring
 
 import (
+	"sync/atomic"
+
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/metrics"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -18,8 +20,12 @@ func (s *Sources) registerConnections(m *metrics.Metrics) {
 	m.Gauges("grpc_clients", "Connected clients, by SDK and major.minor version.", []string{"sdk", "version"}, s.clientsBySDK)
 	registerRefused(m, protocolHTTP, s.HTTP.Refused)
 	registerRefused(m, protocolGRPC, s.GRPCConns.Refused)
-	registerRefusal(m, "unknown", "pending", s.PendingRefused)
+	registerRefusal(m, "unknown", "pending", s.Refused.Pending.Load)
+	registerRefusal(m, "unknown", "proxy_header", s.Refused.ProxyHeader.Load)
 }
+
+// EarlyRefusals counts the connections that were closed before their protocol was known, by the reason.
+type EarlyRefusals struct{ Pending, ProxyHeader atomic.Uint64 }
 
 func label(name, value string) metrics.Label { return metrics.Label{Name: name, Value: value} }
 

@@ -68,8 +68,7 @@ type Sources struct {
 	Rate      *admission.Rate
 	TLS       *portmux.TLS // nil without TLS
 	Certs     *certs.Set
-	// PendingRefused counts the connections that were closed before their protocol was known.
-	PendingRefused func() uint64
+	Refused   *EarlyRefusals
 }
 
 // declareSeries creates the series that the alerts in docs/monitoring.md use with the value

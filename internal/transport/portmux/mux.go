@@ -35,6 +35,8 @@ type Config struct {
 	Overflow func()
 	// Proxies are the ranges of trusted proxies. A PROXY header from elsewhere is not read.
 	Proxies []netip.Prefix
+	// ProxyHeaderRefused, if set, is called for each invalid header of a trusted proxy, concurrently.
+	ProxyHeaderRefused func()
 	// TLS, if set, serves clients that begin with a TLS handshake. Without it such a
 	// connection goes to the HTTP/1.1 backend, which refuses it.
 	TLS *TLS
@@ -55,6 +57,8 @@ type Mux struct {
 	tls      *tls.Config // of this port; nil without TLS
 	log      *slog.Logger
 	pending  chan struct{} // holds a token for each connection whose protocol is not known yet
+
+	proxyWarnings backoff.Gate
 }
 
 // The names of the protocols in ALPN.
@@ -159,6 +163,9 @@ func (m *Mux) serve(ctx context.Context, nc net.Conn) {
 	}
 	backend, nc, prefix, err := m.findBackend(ctx, nc)
 	<-m.pending
+	if errors.Is(err, errProxyHeader) {
+		m.reportProxyHeader(nc.RemoteAddr(), err)
+	}
 	if err != nil {
 		m.log.Debug("connection closed", "reason", err, "client_id", nc.RemoteAddr())
 		_ = nc.Close()

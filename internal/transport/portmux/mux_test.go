@@ -229,12 +229,20 @@ func TestProxyHeader(t *testing.T) {
 	v2Long := "\r\n\r\n\x00\r\nQUIT\n\x21\x21\x00\xec" +
 		"\x20\x01\x0d\xb8" + strings.Repeat("\x00", 11) + "\x07" + "\x20\x01\x0d\xb8" + strings.Repeat("\x00", 11) + "\x01" +
 		"\x12\x67\x22\x90" + "\xe0\x00\xc5" + strings.Repeat("x", 197)
-	trust := func(c *Config, _ *Backends) { c.Proxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} }
+	var refused atomic.Int32
+	trust := func(c *Config, _ *Backends) {
+		c.Proxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+		c.ProxyHeaderRefused = func() { refused.Add(1) }
+	}
 	address, arrivals := start(t, trust)
 	for _, tt := range []struct{ header, client string }{
 		{v1, v4Client},
 		{mapped, v4Client},
 		{longest, "[2001:db8:aaaa:bbbb:cccc:dddd:eeee:7]:54711"},
+		{"PROXY TCP6 2001:db8::7 192.0.2.1 4711 8848\r\n", "[2001:db8::7]:4711"},
+		{"PROXY TCP4 192.0.2.7 2001:db8::1 4711 8848\r\n", v4Client},
+		{"PROXY TCP4 192.0.2.7 ::ffff:192.0.2.1 4711 8848\r\n", v4Client},
+		{"PROXY TCP6 192.0.2.7 192.0.2.1 4711 8848\r\n", v4Client},
 		{v2, v4Client},
 		{v2Long, "[2001:db8::7]:4711"},
 		{"PROXY UNKNOWN\r\n", ""},
@@ -265,12 +273,15 @@ func TestProxyHeader(t *testing.T) {
 		}
 	}
 	for _, header := range []string{
-		"PROXY TCP4 nonsense\r\n", "PROXY TCP6 192.0.2.7 192.0.2.1 4711 8848\r\n", "PROXY " + strings.Repeat("x", 200),
+		"PROXY TCP4 nonsense\r\n", "PROXY TCP6 192.0.2 192.0.2.1 4711 8848\r\n", "PROXY " + strings.Repeat("x", 200),
 		"\r\n\r\n\x00\r\nQUIT\n\x21\x11\xff\xff",
 	} {
 		bad := dial(t, address)
 		send(t, bad, header+"GET / HTTP/1.1\r\n\r\n")
 		closed(t, bad, "broken header "+header)
+	}
+	if got := refused.Load(); got != 4 {
+		t.Errorf("%d refused headers were reported, want 4", got)
 	}
 
 	untrusting, arrivals := start(t, nil)

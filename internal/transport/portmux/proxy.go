@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"syscall"
+	"time"
 
 	"github.com/pires/go-proxyproto"
 )
@@ -24,6 +26,8 @@ const (
 	maxProxyV2 = 4 << 10
 )
 
+var errProxyHeader = errors.New("invalid PROXY header")
+
 // proxyHeader reads the PROXY header if the connection begins with one. It returns a
 // connection whose remote address is the client in the header. Bytes after the header
 // stay in s.read.
@@ -34,17 +38,52 @@ func (s *sniffer) proxyHeader() (net.Conn, error) {
 	if err != nil || size == 0 {
 		return s.Conn, err
 	}
-	header, err := proxyproto.Read(bufio.NewReaderSize(bytes.NewReader(s.read[:size]), size))
+	client, err := proxiedClient(s.read[:size])
 	if err != nil {
-		return nil, fmt.Errorf("PROXY header: %w", err)
+		return nil, fmt.Errorf("%w %.*q: %w", errProxyHeader, maxProxyV1, s.read[:size], err)
 	}
 	s.read = bytes.Clone(s.read[size:])
-	if header.Command.IsProxy() {
-		if client, ok := header.SourceAddr.(*net.TCPAddr); ok {
-			return &proxiedConn{s.Conn, client}, nil
-		}
+	if client == nil {
+		return s.Conn, nil
 	}
-	return s.Conn, nil
+	return &proxiedConn{s.Conn, client}, nil
+}
+
+// proxiedClient returns the client in a PROXY header, or nil if the header names none.
+func proxiedClient(raw []byte) (*net.TCPAddr, error) {
+	raw = withOneFamily(raw)
+	header, err := proxyproto.Read(bufio.NewReaderSize(bytes.NewReader(raw), len(raw)))
+	if err != nil || !header.Command.IsProxy() {
+		return nil, err
+	}
+	client, _ := header.SourceAddr.(*net.TCPAddr)
+	return client, nil
+}
+
+// withOneFamily returns a header of version 1 with the family of its source in all fields, and any other header unchanged.
+// nginx mixes IPv4 and IPv6 when it passes on the client of another proxy. The server does not use the destination.
+func withOneFamily(header []byte) []byte {
+	const family, source, destination, count = 1, 2, 3, 6
+	fields := strings.Split(string(header), " ")
+	if len(fields) != count || fields[0] != "PROXY" || fields[family] != "TCP4" && fields[family] != "TCP6" {
+		return header
+	}
+	if strings.Contains(fields[source], ":") {
+		fields[family], fields[destination] = "TCP6", "::"
+	} else {
+		fields[family], fields[destination] = "TCP4", "0.0.0.0"
+	}
+	return []byte(strings.Join(fields, " "))
+}
+
+// reportProxyHeader counts a refused header, and logs at most one a minute.
+func (m *Mux) reportProxyHeader(proxy net.Addr, err error) {
+	if m.cfg.ProxyHeaderRefused != nil {
+		m.cfg.ProxyHeaderRefused()
+	}
+	if m.proxyWarnings.Allow(time.Now(), time.Minute) {
+		m.log.Warn("connection of a trusted proxy refused; check its PROXY settings", "proxy", proxy.String(), "err", err)
+	}
 }
 
 // collectProxyHeader reads until s.read holds the whole PROXY header, and returns
@@ -71,7 +110,7 @@ func proxyHeaderSize(b []byte) (size int, known bool, err error) {
 			return end + 1, true, nil
 		}
 		if len(b) >= maxProxyV1 {
-			return 0, false, fmt.Errorf("the PROXY header has no end within %d bytes", maxProxyV1)
+			return 0, false, fmt.Errorf("%w: it has no end within %d bytes", errProxyHeader, maxProxyV1)
 		}
 		return 0, false, nil
 	case hasSignature(b, proxyproto.SIGV2):
@@ -80,7 +119,7 @@ func proxyHeaderSize(b []byte) (size int, known bool, err error) {
 		}
 		size = proxyV2Start + int(binary.BigEndian.Uint16(b[proxyV2Start-2:]))
 		if size > maxProxyV2 {
-			return 0, false, fmt.Errorf("the PROXY header has %d bytes, more than %d", size, maxProxyV2)
+			return 0, false, fmt.Errorf("%w: it has %d bytes, more than %d", errProxyHeader, size, maxProxyV2)
 		}
 		return size, len(b) >= size, nil
 	default:
