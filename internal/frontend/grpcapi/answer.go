@@ -55,10 +55,11 @@ func (x *call) dispatch() (kind string) {
 		x.fail(grpcv2.ResultFailure, grpcv2.CodeStarting, "Server is starting,please try later.")
 		return other
 	}
+	if x.who != nil || x.Type == grpcv2.ServerCheck { // an unregistered client can make no other request
+		x.client.touch(a.core.Now())
+	}
 	if x.Type == grpcv2.ServerCheck {
-		if x.who == nil { // keeps an unregistered client from being evicted as idle
-			x.client.touch(a.core.Now())
-		}
+		x.client.touchOthers(x.Payload) // nacos_rust_client has no other health check
 		x.answer.Type = grpcv2.ServerCheckResponse
 		x.answer.Buf = grpcv2.AppendServerCheck(x.answer.Buf, string(x.client.id))
 		return grpcv2.ServerCheck
@@ -73,7 +74,6 @@ func (x *call) dispatch() (kind string) {
 		return x.route.request
 	}
 	kind = x.route.request
-	x.client.touch(a.core.Now())
 	allowed, err := x.authorize()
 	if allowed {
 		err = x.route.serve(x)

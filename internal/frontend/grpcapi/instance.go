@@ -108,7 +108,7 @@ func (x *call) batch() error {
 		return err
 	}
 	for _, i := range q.Instances {
-		if err := checkMember(i); err != nil {
+		if err := checkMember(i, keyOf(&q.Service)); err != nil {
 			return err
 		}
 	}
@@ -246,15 +246,23 @@ func checkInstance(i *grpcv2.Instance) error {
 	return registry.CheckPortV2(strconv.Itoa(int(i.Port))) // for the error text of 2.x
 }
 
-// checkMember checks an instance of a batch. It must not name another service.
-func checkMember(i *grpcv2.Instance) error {
+// checkMember checks an instance of a batch. Its service name may have a group only if it names the batch's service, as listed instances do.
+func checkMember(i *grpcv2.Instance, key registry.ServiceKey) error {
 	if i == nil {
 		return command.Refuse(command.RefusedName, "instances", "", "Param 'instances' is illegal, one of them is null.")
 	}
-	if err := registry.CheckServiceNameV2(trimBlank(i.Service)); err != nil {
-		return err
+	if !isGroupedName(i.Service, key) {
+		if err := registry.CheckServiceNameV2(trimBlank(i.Service)); err != nil {
+			return err
+		}
 	}
 	return checkInstance(i)
+}
+
+// isGroupedName reports whether text is group@@service for a service.
+func isGroupedName(text string, key registry.ServiceKey) bool {
+	group, name, ok := registry.ParseGrouped(text)
+	return ok && group == key.Group && name == key.Name
 }
 
 // registrable converts an instance that is registered on its own, and checks it.
@@ -307,7 +315,7 @@ func ownID(i *grpcv2.Instance, out *registry.Instance, key registry.ServiceKey) 
 	if i.ID != "" || isBlank(i.Service) {
 		return i.ID
 	}
-	if group, name, ok := registry.ParseGrouped(i.Service); ok && group == key.Group && name == key.Name {
+	if isGroupedName(i.Service, key) {
 		return ""
 	}
 	return out.ID(i.Service)

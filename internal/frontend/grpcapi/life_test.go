@@ -117,6 +117,44 @@ func TestHealthChecksKeepAClient(t *testing.T) {
 	})
 }
 
+func TestEveryRequestIsASignOfLife(t *testing.T) {
+	for _, kind := range []string{grpcv2.ServerCheck, "UnknownRequest"} {
+		bubble(t, func(t *testing.T, r *rig) {
+			c, s := r.join()
+			c.register(1)
+			for range 20 {
+				time.Sleep(5 * time.Second)
+				c.call(kind, "{}")
+			}
+			s.none("while the client sends " + kind)
+			if r.listed() != "1" {
+				t.Fatalf("a client that sends %s was evicted", kind)
+			}
+			time.Sleep(30 * time.Second)
+			if c.status() == nil {
+				t.Error("the silent client was not evicted")
+			}
+		})
+	}
+}
+
+func TestDeregistrationOverAnotherConnectionIsRecorded(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		owner, _ := r.join()
+		other, _ := r.join()
+		owner.register(1)
+		for n, step := range []struct {
+			by     *connection
+			listed string
+		}{{other, "1"}, {owner, ""}, {other, ""}} {
+			step.by.instance(grpcv2.Deregister, `{"ip":"10.1.1.1","port":1}`)
+			if ignored, _ := r.history.count(registry.DeregistrationIgnored); ignored != 1 || r.listed() != step.listed {
+				t.Errorf("request %d: %d ignored and %q listed, want 1 and %q", n+1, ignored, r.listed(), step.listed)
+			}
+		}
+	})
+}
+
 // A client stays registered when its stream ends. It cannot be probed without one, so it is
 // evicted when it is silent.
 func TestStreamEnds(t *testing.T) {

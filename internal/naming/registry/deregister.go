@@ -54,8 +54,10 @@ func (c *Deregister) apply(s *Store) (Result, error) {
 			return Result{KeepsOverride: true}, nil
 		}
 	case r != nil && c.Owner.Kind == OwnerHTTP:
-		s.noteIgnored(sh, r, c.Meta)
+		s.noteIgnored(sh, r, r.ownershipOfKind(OwnerConnection), c.Meta)
 		return Result{Unknown: true, KeepsOverride: true}, nil
+	case r != nil && c.Owner.Kind == OwnerConnection:
+		s.noteIgnored(sh, r, c.namedOwnership(r), c.Meta)
 	case svc != nil && c.Owner.Kind == OwnerHTTP:
 		s.emitAbsent(sh, InstanceRenewed, svc.key, c.Instance.clone(), c.Meta)
 	}
@@ -65,10 +67,24 @@ func (c *Deregister) apply(s *Store) (Result, error) {
 	return Result{Unknown: h == nil}, nil
 }
 
-// noteIgnored emits an event if an HTTP request has tried to deregister the instance of a gRPC client. Shutdown hooks
-// do that, and the answer of Nacos does not tell them that nothing has happened.
-func (s *Store) noteIgnored(sh *shard, r *record, m Meta) {
-	h := r.ownershipOfKind(OwnerConnection)
+// namedOwnership returns the registration of a connected client that the request of another connection names, or nil.
+func (c *Deregister) namedOwnership(r *record) *ownership {
+	// A cause with a detail belongs to a command that the server has derived from the request.
+	if c.Cause.Detail != "" || c.Farewell.Scope == AllIfLast {
+		return nil
+	}
+	all := r.ownerships()
+	for n := range all {
+		if h := &all[n]; h.client != nil && !h.isDetached() && !h.base.IsCopy() && c.Farewell.Ends(h.base, false) {
+			return h
+		}
+	}
+	return nil
+}
+
+// noteIgnored emits an event if a request has tried to end h, the registration of another gRPC client. h may be nil.
+// Shutdown hooks do that, and the answer of Nacos does not tell them that nothing has happened.
+func (s *Store) noteIgnored(sh *shard, r *record, h *ownership, m Meta) {
 	if h == nil || m.Cause.Kind != command.CauseRequest {
 		return
 	}

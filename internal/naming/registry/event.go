@@ -27,7 +27,7 @@ const (
 	// OwnerAdded and OwnerRemoved: an instance got another owner, or lost one of several.
 	OwnerAdded   EventKind = "owner added"
 	OwnerRemoved EventKind = "owner removed"
-	// DeregistrationIgnored: an HTTP request has tried to deregister the instance of a gRPC client.
+	// DeregistrationIgnored: an HTTP request or another connection has tried to deregister the instance of a gRPC client.
 	DeregistrationIgnored EventKind = "deregistration ignored"
 	// OverrideSet and OverrideDropped: an operator's override of an instance changed, or
 	// ended.

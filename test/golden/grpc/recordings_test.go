@@ -6,6 +6,7 @@ package grpc
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"os"
@@ -49,6 +50,7 @@ func TestRecordings(t *testing.T) {
 				}
 				withOwnAbilities(script)
 				withoutCJKNames(script)
+				withoutListedBatch(script)
 				if !except[script.ID] && !script.Disturbs() {
 					playing.Go(func() { play(t, player, script) })
 				}
@@ -147,6 +149,16 @@ func withoutCallsOf3x(script *Transcript) {
 // withoutCJKNames removes the calls in which Nacos refuses a dataId that Rollcall accepts.
 func withoutCJKNames(script *Transcript) {
 	if n := slices.IndexFunc(script.Messages, func(m *Message) bool { return m.member("dataId") == "配置" }); n >= 0 {
+		script.Messages = slices.Delete(script.Messages, n, n+2)
+	}
+}
+
+// withoutListedBatch removes the call in which Nacos refuses a batch whose instance names its own service with the group.
+func withoutListedBatch(script *Transcript) {
+	n := slices.IndexFunc(script.Messages, func(m *Message) bool {
+		return m.Type == grpcv2.BatchInstance && strings.Contains(fmt.Sprint(m.Body), "serviceName:DEFAULT_GROUP@@{svc}")
+	})
+	if n >= 0 {
 		script.Messages = slices.Delete(script.Messages, n, n+2)
 	}
 }
