@@ -47,7 +47,7 @@ const noLineBehindBoxes = `[...document.querySelectorAll('.map:not(.neighbours) 
 		.every(({ x, y }) => !boxes.some((b) => x > b.left + 2 && x < b.right - 2 && y > b.top + 2 && y < b.bottom - 2))
 })`
 
-// testDenseMap stops one of 45 applications whose calls form a circle.
+// testDenseMap stops one of 45 applications whose calls form a circle, and then four more.
 func testDenseMap(t *testing.T, chromium context.Context) {
 	s := servertest.New(t, keepSilentClients)
 	clients := startRing(t, s, "public", 45)
@@ -71,6 +71,16 @@ func testDenseMap(t *testing.T, chromium context.Context) {
 	p.until(`[...document.querySelectorAll('.neighbours .box strong')].map((e) => e.innerText.trim()).join() === 'app-10,app-15,app-18,app-19,app-20,app-23,app-28'`)
 	p.see("#callees .box.bad", "app-20")
 	p.until(`document.querySelectorAll('.lines-harm path').length === 1 && document.querySelector('.box.affected').ariaCurrent`)
+
+	for _, n := range []int{5, 12, 33, 40} {
+		clients[n].Close()
+	}
+	p.open("#/map?namespace=public")
+	p.see(`#impact a[href^="#/applications?namespace=public"]`, "2 more")
+	p.see(".map-card", "Arrows lead only to app-05")
+	p.script(`[...document.querySelectorAll('svg .box.bad')].at(-1).dispatchEvent(new Event('pointerenter'))`)
+	p.see(".map-card", "Arrows lead only to app-40")
+	p.until(`document.querySelectorAll('.map:not(.neighbours) g > path').length === 3`)
 }
 
 // testCommonPrefix checks which words the map drops from long names.

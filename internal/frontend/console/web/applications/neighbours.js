@@ -6,7 +6,7 @@ import { t } from '../i18n.js'
 import { name, place } from '../ui.js'
 import { calleeNote, calleeTitle, callerNote, stateOf } from './common.js'
 import { rounded } from './layout.js'
-import { arrowheads, describe, noteOf } from './picture.js'
+import { arrowheads, describe, failed, noteOf } from './picture.js'
 
 // These sizes are those of .neighbours in console.css.
 const gap = 72 // between two columns
@@ -68,7 +68,7 @@ export function neighbours(m, chosen, linkOf) {
  * @param {(a: App) => string} linkOf
  */
 export function worstOutage(m, linkOf) {
-  const [worst, ...others] = m.applications.filter((a) => a.down).sort((a, b) => b.callers - a.callers)
+  const [worst, ...others] = failed(m.applications)
   // The indirect callers are counted for all failed applications together.
   return worst ? neighbours({ ...m, affected: others.length ? 0 : m.affected }, worst, linkOf) : nothing
 }

@@ -4,7 +4,7 @@
 /** @import { App, AppMap } from './types.js' */
 /** @import { Layout } from './layout.js' */
 import { html, nothing, svg } from '../lit/lit-html.js'
-import { namespaceName } from '../about.js'
+import { namespace, namespaceName } from '../about.js'
 import { number, t } from '../i18n.js'
 import { link } from '../route.js'
 import { fault, mark, name, place, plain } from '../ui.js'
@@ -73,6 +73,8 @@ export class Picture {
   /** @type {Error | undefined} */
   #error
   #update
+  /** The ID of the failed application that the user has last pointed at. */
+  #pointed = ''
 
   /** @param {Update} update */
   constructor(update) {
@@ -111,9 +113,12 @@ export class Picture {
     if (map !== this.#wanted) this.#accept(map)
     if (!this.#shown) return html`<div class="map">${fault(this.#error)}</div>`
     const { map: { applications, calls }, layout } = this.#shown
+    // The lines of a grid share their lanes, so only those to one application can be followed.
+    const down = failed(applications)
+    const traced = layout.bends ? undefined : down.find((a) => idOf(a) === this.#pointed) ?? down[0]
     const lines = {
       plain: layout.bends ? calls.filter((call) => !applications[call.to].down) : [],
-      harm: calls.filter((call) => applications[call.to].down),
+      harm: calls.filter((call) => traced ? applications[call.to] === traced : applications[call.to].down),
     }
     const isMixed = !!layout.bends && applications.some((a) => a.namespace !== applications[0].namespace)
     const prefix = commonPrefix(applications.map((a) => plain(a.application)))
@@ -126,11 +131,25 @@ export class Picture {
       ${layout.headings.map(({ heading, x, y }) => svg`<text class="heading" x=${x} y=${y}>${heading === apart ? t('map.apart') : namespaceName(heading)}</text>`)}
       ${order.map((i) => {
         const a = applications[i]
-        return svg`<a class="box ${stateOf(a).tone} ${a.distance === 1 ? 'affected' : ''}" href=${linkOf(a)}><title>${describe(a)}</title>${box(a, layout, i, isMixed, prefix)}</a>`
+        return svg`<a class="box ${stateOf(a).tone} ${a.distance === 1 ? 'affected' : ''}" href=${linkOf(a)}
+          @pointerenter=${() => this.#point(a)} @focus=${() => this.#point(a)}><title>${describe(a)}</title>${box(a, layout, i, isMixed, prefix)}</a>`
       })}</svg></div>
-      ${!layout.bends && calls.length ? html`<p class="muted">${t('map.dense')}</p>` : nothing}`
+      ${!layout.bends && calls.length ? html`<p class="muted">${traced && down.length > 1 ? t('map.dense.one', { name: plain(traced.application) }) : t('map.dense')}</p>` : nothing}`
+  }
+
+  /** @param {App} a */
+  #point(a) {
+    if (!a.down) return
+    this.#pointed = idOf(a)
+    this.#update()
   }
 }
+
+/**
+ * Returns the applications that are down, the one with the most callers first.
+ * @param {App[]} applications
+ */
+export const failed = (applications) => applications.filter((a) => a.down).sort((a, b) => b.callers - a.callers)
 
 /** Defines the heads of the arrows. */
 export function arrowheads() {
@@ -197,11 +216,12 @@ function box(a, { centres, widths, boxHeight }, i, withNamespace, prefix) {
  * @param {(a: App) => string} linkOf
  */
 export function outages({ applications, affected }, linkOf) {
-  const down = applications.filter((a) => a.down).sort((a, b) => b.callers - a.callers)
+  const down = failed(applications)
   if (!down.length) return nothing
   const direct = applications.filter((a) => a.distance === 1).length
+  const scope = down.slice(mostNamed).every((a) => a.namespace === namespace) ? namespace : '*'
   const names = down.slice(0, mostNamed).map((a, i) => html`${i ? ', ' : ''}<a href=${linkOf(a)}>${name(a.application)}</a>${place(a) === nothing ? nothing : html` ${place(a)}`}`)
-  return html`<span class="outages">${mark('bad', html`<span>${t('map.down')} ${names}${down.length > mostNamed ? html` <a href=${link('applications', [], { namespace: '*', problems: true })}>${t('and.more', { n: down.length - mostNamed })}</a>` : nothing}</span>`)}
+  return html`<span class="outages">${mark('bad', html`<span>${t('map.down')} ${names}${down.length > mostNamed ? html` <a href=${link('applications', [], { namespace: scope, problems: true })}>${t('and.more', { n: down.length - mostNamed })}</a>` : nothing}</span>`)}
     ${direct ? html`<span class="impact">${t(affected > direct ? 'map.outage.both' : 'map.outage', { n: direct, indirect: affected - direct })}</span>` : nothing}</span>`
 }
 

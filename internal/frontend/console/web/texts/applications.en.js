@@ -68,6 +68,7 @@ export default {
   "map.clear": "Show all applications",
   "map.part": "Showing {n} of {all} applications. Use the search to find more.",
   "map.dense": "Sorted by name. Arrows lead only to applications that are down. Select an application to see all its calls.",
+  "map.dense.one": "Sorted by name. Arrows lead only to {name}. Point at another application that is down to see its callers.",
   "map.apart": "No dependencies on this map",
   "map.legend.call": "Subscribes to",
   "map.legend.warn": "Has lost processes",

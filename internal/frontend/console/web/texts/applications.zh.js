@@ -68,6 +68,7 @@ export default {
   "map.clear": "显示全部应用",
   "map.part": "显示 {all} 个应用中的 {n} 个，其余请搜索",
   "map.dense": "按名称排列，只画出指向不可用应用的箭头。选择一个应用可查看它的全部调用关系。",
+  "map.dense.one": "按名称排列，只画出指向 {name} 的箭头。把指针移到其他不可用的应用上，可查看它的调用方。",
   "map.apart": "在本图中没有调用关系",
   "map.legend.call": "订阅",
   "map.legend.warn": "有进程异常",
