@@ -57,7 +57,11 @@ func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
 	}
 	found = append(found, refusalFindings(h.Refused, now)...)
 	if len(found) == 0 && h.Configs > 0 {
-		found = append(found, fine("%d configurations use %d%% of configs.max-total", h.Configs, 100*h.Bytes/max(h.MaxBytes, 1)))
+		subject := fmt.Sprintf("%d configurations use", h.Configs)
+		if h.Configs == 1 {
+			subject = "1 configuration uses"
+		}
+		found = append(found, fine("%s %d%% of configs.max-total", subject, 100*h.Bytes/max(h.MaxBytes, 1)))
 	}
 	return found
 }

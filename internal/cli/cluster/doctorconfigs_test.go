@@ -23,6 +23,7 @@ func TestConfigFindings(t *testing.T) {
 		},
 		{opsv1.ConfigHealth{Unencrypted: []opsv1.ConfigKey{key}, UnencryptedTotal: 1}, "action: dev/G/a is named cipher-* but has no encryptedDataKey, so it is probably stored in the clear"},
 		{opsv1.ConfigHealth{Configs: 7, Bytes: 79, MaxBytes: 100, MaxConfigs: 10, Refused: []opsv1.RefusedRead{{Time: 1}}}, "ok: 7 configurations use 79% of configs.max-total"},
+		{opsv1.ConfigHealth{Configs: 1, Bytes: 5, MaxBytes: 100, MaxConfigs: 10}, "ok: 1 configuration uses 5% of configs.max-total"},
 		{
 			opsv1.ConfigHealth{Looping: []opsv1.ConfigListener{{ConfigKey: key, Address: "10.0.0.1", App: "\x1b[2J"}}},
 			`note: the client "10.0.0.1" of the application "\x1b[2J" fetches dev/G/a again and again`,
