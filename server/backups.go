@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/backups/location"
+	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/start"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
@@ -52,7 +53,7 @@ func (s *Server) newBackups(c *cores) (*backups.Scheduler, error) {
 	}
 	scheduler := backups.NewScheduler(backups.Deps{
 		Data: backupData{c.log, c.domains}, Log: c.taskLog(), Ledger: c.keeper,
-		Settings: c.inForce.ofBackups, Others: c.others(), Starter: s.starter(), Hold: c.configState.Hold, Host: s.hostName,
+		Settings: c.inForce.ofBackups, Others: c.others(), Starter: s.starter(), Hold: c.configState.Hold, Host: func() string { return s.hostName().EN },
 		DescribeEndOfHold: c.configs.DescribeEndOfHold, Written: c.audit.BackupWritten,
 		IsPromoted: c.siteState.IsPromoted, DataDir: c.dir.Path("."), Getenv: s.getenv, Logger: s.logger,
 	})
@@ -74,13 +75,13 @@ func (s *Server) starter() backups.Starter {
 }
 
 // hostName names this server for operators, also before it listens: by its machine and its address.
-func (s *Server) hostName() string {
+func (s *Server) hostName() problem.Text {
 	address := s.ownAddress()
 	name, err := os.Hostname()
 	if err != nil || strings.HasPrefix(address, name+":") {
-		return address
+		return problem.Untranslated(address)
 	}
-	return name + " at " + address
+	return problem.Textf("%s at %s", "%s（%s）", name, address)
 }
 
 // ownAddress returns the address at which clients reach this server, or will reach it.

@@ -21,14 +21,14 @@ func (s *Server) newNotifier(c *cores, monitor *detect.Monitor) (*notify.Notifie
 	self := func() string { return c.members.Self().Address() }
 	return notify.New(s.cfg.Notify, notify.Deps{
 		State: c.notifyState, Log: c.taskLog(), Versions: c.configs, Self: self, Logger: s.logger,
-		Others: c.others(), InForce: c.inForce.targetNames, Site: c.inForce.namedSite,
+		Others: c.others(), InForce: c.inForce.targetNames, Site: c.inForce.namedSite, NamespaceName: c.namespaceName,
 		Names: func() notify.Names { return c.namesInUse(monitor) },
 		Problems: func() notify.View {
 			list := monitor.List()
 			return notify.View{Open: list.Problems, Ends: list.Ends, Settled: list.Settled, IsMember: c.isMember}
 		},
 		ConsoleURL: func() string {
-			if c.certs != nil {
+			if c.tls != nil {
 				return "https://" + s.ownAddress() + "/"
 			}
 			return "http://" + s.ownAddress() + "/"
@@ -51,6 +51,21 @@ func (c *cores) namesInUse(monitor *detect.Monitor) notify.Names {
 		names[n.ID] = n.Name
 	}
 	return notify.Names{Namespaces: names, Applications: applications}
+}
+
+// namespaceName returns the display name of a namespace, followed by its ID if the name could mean another namespace.
+func (c *cores) namespaceName(id string) string {
+	n, _ := c.core.NamespaceByID(id)
+	isNamesake := func(other registry.Namespace) bool {
+		return other.ID != id && (other.Name == n.Name || other.ID == n.Name)
+	}
+	switch {
+	case n.Name == "" || n.Name == id:
+		return id
+	case slices.ContainsFunc(c.core.Namespaces(), isNamesake):
+		return n.Name + " (" + id + ")"
+	}
+	return n.Name
 }
 
 // isMember reports whether a member has an address for the other members.

@@ -75,7 +75,7 @@ func (s *Server) announceStart(ctx context.Context, c *components, first *firstR
 	host := s.hostName()
 	path := c.dir.Path(announcedFile)
 	remember := func(p *problem.Problem) {
-		announced := announcedWait{Host: host, Since: p.Since, Summary: p.Summary}
+		announced := announcedWait{Host: host.EN, Since: p.Since, Summary: p.Summary}
 		if err := datadir.WriteFile(path, func(w io.Writer) error { return json.NewEncoder(w).Encode(announced) }); err != nil {
 			s.logger.Warn("cannot record that the server-waiting alert was sent, so no recovery message will follow", "err", err)
 		}
@@ -95,20 +95,20 @@ func (s *Server) announceStart(ctx context.Context, c *components, first *firstR
 }
 
 // waitingProblem returns nil unless the server waits.
-func (s *Server) waitingProblem(host string) *problem.Problem {
+func (s *Server) waitingProblem(host problem.Text) *problem.Problem {
 	w := s.waiting.Load()
 	if w == nil {
 		return nil
 	}
 	words := w.step.Words()
-	p := announcedWait{Host: host, Since: w.since, Summary: problem.Textf("%s: %s", "%s：%s", host, words.Summary)}.problem()
+	p := announcedWait{Host: host.EN, Since: w.since, Summary: problem.Textf("%s: %s", "%s：%s", host, words.Summary)}.problem()
 	p.Cause = words.Cause
 	p.Advice = words.Advice
 	return p
 }
 
 // describeStart returns the problems that this start has ended. The server must be ready.
-func (s *Server) describeStart(c *components, first *firstRestore, host string) (started notify.Start) {
+func (s *Server) describeStart(c *components, first *firstRestore, host problem.Text) (started notify.Start) {
 	now := time.Now()
 	summary := problem.Textf("%s has received the data of its cluster, and serves clients.", "%s 已从集群获取数据，正在提供服务。", host)
 	if first.loaded {
@@ -123,7 +123,7 @@ func (s *Server) describeStart(c *components, first *firstRestore, host string) 
 	case err == nil && json.Unmarshal(text, &announced) == nil:
 		started.Announced = announced.problem()
 	case first.loaded, first.due && s.cfg.Restore != "": // the server may have waited with another directory
-		started.Possible = append(started.Possible, announcedWait{Host: host, Since: now, Summary: summary}.problem())
+		started.Possible = append(started.Possible, announcedWait{Host: host.EN, Since: now, Summary: summary}.problem())
 	}
 	return started
 }

@@ -55,7 +55,7 @@ func TestRestoreEndsTheAlertsOfALostDirectory(t *testing.T) {
 	cfg.DataDir = t.TempDir()
 	cfg.Restore = cfg.Backups.To
 	startAlone(t, cfg)
-	chat.await(t, "1 backup restored", "has restored the backup from 2")
+	chat.await(t, "1 backup restored", "has restored the backup from 2", `\nhttp://`)
 	for _, id := range []string{"server-waiting:", "server-holding:data", "backup-conflict:backups"} {
 		pager.await(t, "problem.ended", `"problem":"`+id, `"severity":"note"`, "This closes the alert "+id)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -98,11 +97,11 @@ func (w Warner) limitProblem(setting string, percent int64) problem.Problem {
 		Brief: problem.Brief{Text: fmt.Sprintf("configurations use %d%% of %s; at 100%%, requests that add data are refused", percent, setting)},
 	}
 	if setting == "configs.max-total" {
-		var largest []string
+		var largest []problem.Text
 		for _, n := range w.Configs.LargestNamespaces(3) {
-			largest = append(largest, fmt.Sprintf("%s (%d KiB)", n.Namespace, n.Total()>>10))
+			largest = append(largest, problem.Textf("namespace %s (%d KiB)", "命名空间 %s（%d KiB）", n.Namespace, n.Total()>>10))
 		}
-		p.Cause = problem.Textf("The largest namespaces are %s.", "占用最多的命名空间：%s。", strings.Join(largest, ", "))
+		p.Cause = problem.Textf("The most space is used by %s.", "占用最多的是%s。", problem.WithCommas(largest))
 	}
 	return p
 }

@@ -80,13 +80,13 @@ func (s chatStyle) digest(m *message) (title, text string) {
 		parts[0] = "**" + title + "**"
 	}
 	if shared := sharedBy(topics); shared.EN != "" && m.form != noNames {
-		parts = append(parts, plain(l.of(shared)))
+		parts = append(parts, plain(shorten(m.names.In(l.of(shared)), maxText)))
 	}
 	room := s.limit - footerRoom - len(strings.Join(parts, "\n\n"))
 	shown := topics[:min(len(topics), maxListed)]
 	listed := 0
 	for i := range shown {
-		lines := s.describe(&shown[i], l, m.form, i < maxDetailed)
+		lines := s.describe(&shown[i], m, i < maxDetailed)
 		// Details must not take the room in which other problems are named.
 		reserved := lineRoom * (len(shown) - i - 1)
 		for len(lines) > 1 && len(strings.Join(lines, s.lineBreak)) > room-reserved {
@@ -161,7 +161,8 @@ func headline(topics []topic, l language) string {
 }
 
 // describe returns the lines about a topic, the most important first.
-func (s chatStyle) describe(t *topic, l language, f form, detailed bool) []string {
+func (s chatStyle) describe(t *topic, m *message, detailed bool) []string {
+	l, f := m.language, m.form
 	d := &t.Data
 	summary := d.Summary
 	by := d.By
@@ -175,14 +176,16 @@ func (s chatStyle) describe(t *topic, l language, f form, detailed bool) []strin
 		summary = l.of(describeClosed(t))
 	case t.about != nil:
 		summary = l.of(problem.Join(t.incident.Summary(), t.remark, t.about.Callers.Text()))
-	case d.Message != "" && f == fullText:
+	}
+	summary = m.names.In(summary)
+	if d.Message != "" && f == fullText {
 		summary += l.format(" Message: ", "说明：") + shorten(d.Message, 300)
 	}
 	lines := []string{shorten(plain(label(t.event, by, l)+summary), 2*maxText)}
 	if !detailed || f != fullText {
 		return lines
 	}
-	for _, line := range []string{plain(d.Cause), plain(d.Advice), s.command(d.Command), plain(nameServices(t, l))} {
+	for _, line := range []string{plain(m.names.In(d.Cause)), plain(m.names.In(d.Advice)), s.command(d.Command), plain(nameServices(t, l))} {
 		if line != "" {
 			lines = append(lines, line)
 		}

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
 const formatWebhook = "webhook"
@@ -23,7 +25,8 @@ type message struct {
 	dropped  int
 	site     string
 	language language
-	overview string // the link to the console's first page
+	names    problem.Names // of namespaces, for the sentences of a chat
+	overview string        // the link to the console's first page
 }
 
 // request is a POST of JSON.

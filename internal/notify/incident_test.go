@@ -144,7 +144,7 @@ func TestDigestBeginsWithWhatFailuresShare(t *testing.T) {
 			p.Advice = p.Cause
 		})
 		lines := strings.Split(r.wantText(time.Minute, "payments", "dev-18 "), "\n")
-		if want := "501 of 501 applications lost instances on the host 10.0.0.5. Affected applications per namespace: dev 500, prod 1."; lines[2] != want {
+		if want := "501 of 501 applications lost instances on the host 10.0.0.5. Affected applications: 500 in the namespace dev, 1 in the namespace prod."; lines[2] != want {
 			t.Errorf("the message begins with %q, want %q", lines[2], want)
 		}
 	})
@@ -166,4 +166,24 @@ func TestNewLeaderWaitsForTheProblemsOfALeader(t *testing.T) {
 		r.mu.Unlock()
 		r.want(10 * time.Minute)
 	})
+}
+
+func TestChatNamesANamespaceByItsDisplayName(t *testing.T) {
+	for language, want := range map[string]string{"en": "shop (namespace Live ＠all, group g)", "zh": "shop（命名空间 Live ＠all，分组 g）"} {
+		simulate(t, func(r *rig) {
+			r.adjust = func(d *Deps) { d.NamespaceName = func(string) string { return "Live @all" } }
+			chat := target("slack")
+			chat.Language = language
+			r.start(chat)
+			r.openProblem("prod", "shop")
+			r.change(func(p *problem.Problem) {
+				p.Summary = problem.ServiceName(*p.Service)
+				p.Cause = p.Summary
+				p.Command = "rollcall why shop --namespace prod"
+			})
+			r.wantText(11*time.Second, want+"\n"+want, "--namespace prod", "#/service/prod/")
+			r.end(problem.End{Reason: problem.Recovered}, anyProblem)
+			r.wantText(10*time.Minute, want)
+		})
+	}
 }

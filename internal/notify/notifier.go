@@ -56,6 +56,8 @@ type Deps struct {
 	InForce func() []string
 	// Names returns the names that filters can match. It may be nil.
 	Names func() Names
+	// NamespaceName returns the name of a namespace for chats. It may be nil.
+	NamespaceName problem.Names
 	// Site returns the name of this site for messages, or "" for a cluster that has no name. It may be nil.
 	Site func() string
 	// Self returns the address of this member for clients. ConsoleURL returns the address of its console.

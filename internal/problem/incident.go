@@ -3,7 +3,6 @@ package problem
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -178,14 +177,14 @@ func byCount[K comparable](counts map[K]int, minCount int, compare func(a, b K) 
 func describeNamespaces(counts map[string]int, total int) Text {
 	names := byCount(counts, 1, strings.Compare)
 	if len(names) == 1 {
-		return Textf("All %d applications are in the namespace %s.", "%d 个应用都在命名空间 %s 中。", total, names[0])
+		return Textf("All %d affected applications are in the namespace %s.", "受影响的 %d 个应用都在命名空间 %s 中。", total, names[0])
 	}
-	var parts []string
+	var parts []Text
 	for _, name := range names[:min(len(names), maxNamespaces)] {
-		parts = append(parts, name+" "+strconv.Itoa(counts[name]))
+		parts = append(parts, Textf("%d in the namespace %s", "%d 个在命名空间 %s", counts[name], name))
 	}
 	if len(names) > maxNamespaces {
-		parts = append(parts, "…")
+		parts = append(parts, Untranslated("…"))
 	}
-	return Textf("Affected applications per namespace: %s.", "各命名空间的应用数：%s。", strings.Join(parts, ", "))
+	return Textf("Affected applications: %s.", "受影响的应用：%s。", WithCommas(parts))
 }

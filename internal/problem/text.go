@@ -84,6 +84,17 @@ func Join(texts ...Text) Text {
 	return joined
 }
 
+// WithCommas returns texts with commas between them.
+func WithCommas(items []Text) (list Text) {
+	for n, item := range items {
+		if n > 0 {
+			item = Textf("%s, %s", "%s，%s", list, item)
+		}
+		list = item
+	}
+	return list
+}
+
 // Enumerate returns the first names of a list with total elements, and counts the others. names must not be empty.
 func Enumerate(names []string, total int) Text {
 	first := Text{EN: strings.Join(names, ", "), ZH: strings.Join(names, "、")}

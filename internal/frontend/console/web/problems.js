@@ -111,8 +111,8 @@ export function noteList(answer) {
     <ul class="problems">${notes.map((p) => item(p, answer.time, true))}${more ? html`<li>${restByCommand(more, rollcall(['problems'], { notes: true }))}</li>` : nothing}</ul></details>`
 }
 
-// The IDs that Nacos generates, and short IDs where they cannot be other words: "namespace ID", and "by namespace: ID 2, ID 1".
-const namespaceID = /[\w-]{32,}|(?<=namespace |命名空间 )[\w-]+|(?<=(?:by namespace: |各命名空间的应用数：)(?:[\w-]+ \d+, )*)[\w-]+/g
+// The IDs that Nacos generates, and short IDs where they cannot be other words: "namespace ID".
+const namespaceID = /[\w-]{32,}|(?<=namespace |命名空间 )[\w-]+/g
 
 /**
  * Replaces the IDs of namespaces by their names.
