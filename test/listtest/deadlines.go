@@ -1,0 +1,86 @@
+package listtest
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// checkTimeLimits reports the differences of an observer that have lasted too long.
+func (j *Judge) checkTimeLimits(o *observer) {
+	missing := map[*request]time.Time{}
+	for _, d := range j.differences(o) {
+		switch {
+		case j.outlastsRecovery(o, d), o.subscription != nil && j.lasts(d.Due, FollowTime):
+			j.report(d.Finding)
+		case d.lacks != nil && j.lasts(j.providers[d.Provider].connected, 0):
+			missing[d.lacks] = cmp.Or(o.missing[d.lacks], j.now)
+			if j.mustBeListed(o, d.lacks, missing[d.lacks]) {
+				d.Guarantee = RunningAreListed
+				j.report(d.Finding)
+			}
+		case d.keeps != nil && j.mustHaveLeft(o, d.keeps, d.surplus):
+			d.Guarantee = StoppedLeave
+			j.report(d.Finding)
+		}
+	}
+	o.missing = missing
+}
+
+func (j *Judge) outlastsRecovery(o *observer, d Difference) bool {
+	limit := RecoveryTime + o.Delay
+	return j.lasts(j.calm, limit) && j.lasts(d.Due, limit)
+}
+
+// awaitDeparture sets the time by which a stopped provider must leave, once the faults have ended.
+func (j *Judge) awaitDeparture(p *provider) {
+	r := p.last()
+	if r == nil || r.until.IsZero() || j.calm.IsZero() || !p.leaveBy.IsZero() {
+		return
+	}
+	limit := DepartureLimit
+	if r.HTTP {
+		limit = expiryLimit
+	}
+	p.leaveBy = j.now.Add(limit - RecoveryTime) // outlastsRecovery allows the rest
+}
+
+// mustBeListed has the limit for a connected provider during faults. The entry may be missing for FollowTime although
+// both members are current: a command from the time of a fault can remove it late, and nobody can repair that in advance.
+func (j *Judge) mustBeListed(o *observer, r *request, missing time.Time) bool {
+	conditions := []time.Time{missing, j.providers[r.Provider].connected, r.member.current, o.current}
+	return !slices.ContainsFunc(conditions, func(since time.Time) bool { return !j.lasts(since, FollowTime) })
+}
+
+// mustHaveLeft has the limits for an entry of an ended registration during faults. The member must have been ready for
+// long enough to apply the log.
+func (j *Judge) mustHaveLeft(o *observer, r *request, e Entry) bool {
+	if !j.lasts(o.ready, FollowTime) {
+		return false
+	}
+	if r.HTTP {
+		return j.mustHaveExpired(r.until)
+	}
+	c := j.cluster
+	mayKeepIt := func(r *request) bool { return r.registers(e) && !j.lasts(j.closed[r.Conn], closeTime) }
+	if !c.Disturbed && !slices.ContainsFunc(j.providers[r.Provider].requests, mayKeepIt) {
+		return true
+	}
+	// No fault starts the time again. But a leader knows nothing about the time before its own start.
+	first := len(c.withQuorum) - int(deadLimit/time.Second)
+	return first >= 0 && !c.withQuorum[first].Before(r.until) && c.leaderStarted.Before(c.withQuorum[first])
+}
+
+// mustHaveExpired reports whether an HTTP instance must be gone. Each step of a fault and each loss of the majority
+// starts its time again.
+func (j *Judge) mustHaveExpired(stopped time.Time) bool {
+	c := j.cluster
+	limit := lateExpiryTime + FollowTime
+	from := latest(stopped, c.Changed)
+	if c.Silent {
+		limit = hungExpiryTime + FollowTime
+	} else if c.Unreached { // a new leader does not know the heartbeats of a member that it cannot ask
+		from = latest(from, c.elected)
+	}
+	return j.lasts(from, limit) && j.lasts(c.majority, limit)
+}

@@ -1,0 +1,148 @@
+package listtest
+
+import "slices"
+
+// checkOrder checks that a member shows no effect of a request that a later one has replaced.
+//
+// The later request counts only when the member has applied it. Until then the earlier one may even appear: a lagging
+// member commits its own registration, and then its own deregistration. A request whose member has died with it
+// never counts. A member with provisional changes is not judged, because it learns that one has lost only from its
+// own proposal.
+func (j *Judge) checkOrder(o *observer, service string) {
+	if !o.serves || o.log.Provisional {
+		return
+	}
+	for _, p := range j.byService[service] {
+		listed := o.entriesOf(p)
+		for _, e := range listed {
+			j.checkUndoing(o, p, func(r *request) bool { return r.registers(e) }, func(earlier, later *request) bool {
+				return earlier.Conn == later.Conn && o.hasApplied(later) || p.returnsAfter(o.before, e, later) && !p.wasListedOn(o.before, earlier.Conn)
+			})
+		}
+		if len(listed) > 0 {
+			j.checkDrains(o, p, listed[0])
+			continue
+		}
+		// RunningAreListed covers the missing entries of connections.
+		j.checkUndoing(o, p, (*request).deregisters, func(_, later *request) bool {
+			return later.HTTP && o.hasApplied(later) && !j.lasts(later.began, leaseLimit)
+		})
+	}
+}
+
+// precedes reports whether r was acknowledged before another request began, and the members can tell: the same
+// member has heard both, the log had r by then, or more than the error of their time lies in between.
+func (r *request) precedes(later *request) bool {
+	wasCommitted := r.index > 0 && !r.settled.After(later.began)
+	canTell := r.member == later.member || wasCommitted || later.began.Sub(r.began) > TimeError
+	return !r.acknowledged.IsZero() && r.began.Before(later.began) && canTell
+}
+
+// checkUndoing reports a member's list if later requests have replaced each one that explains it.
+func (j *Judge) checkUndoing(o *observer, p *provider, explains func(*request) bool, replaces func(earlier, later *request) bool) {
+	var earlier, later *request
+	for n, r := range slices.Backward(p.requests) {
+		if !explains(r) {
+			continue
+		}
+		rest := p.requests[n+1:]
+		k := slices.IndexFunc(rest, func(next *request) bool { return r.precedes(next) && replaces(r, next) })
+		if k < 0 {
+			return
+		}
+		if earlier == nil {
+			earlier = r
+			later = rest[k]
+		}
+	}
+	if earlier != nil {
+		j.report(j.finding(LaterRequestWins, o, earlier, "lists %v, so %v has undone %v", o.entriesOf(p), earlier, later))
+	}
+}
+
+// returnsAfter reports whether a member has added an entry after it had applied a deregistration that names it.
+// That is all that can be asked across connections: the protocol does not link them, so an entry that is listed
+// already may be that of another client.
+func (p *provider) returnsAfter(before *snapshot, e Entry, r *request) bool {
+	if before == nil || before.log.Provisional || !r.deregisters() || !before.hasApplied(r) {
+		return false
+	}
+	return slices.ContainsFunc(r.Entries, e.sameVersion) && !slices.ContainsFunc(before.entriesOf(p), e.sameVersion)
+}
+
+// wasListedOn reports whether a member listed an entry of a connection. The log keeps the entry while the connection
+// is open, and lets the connection change it.
+func (p *provider) wasListedOn(before *snapshot, conn int) bool {
+	return conn != 0 && slices.ContainsFunc(p.requests, func(r *request) bool {
+		return r.Conn == conn && slices.ContainsFunc(before.entriesOf(p), r.registers)
+	})
+}
+
+// checkDrains checks that a deregistration ends the drains before it, and none after it. Over gRPC it need not end
+// a drain, because another connection of the provider may keep the instance.
+func (j *Judge) checkDrains(o *observer, p *provider, e Entry) {
+	if len(p.drains) == 0 {
+		return
+	}
+	drain := p.drains[len(p.drains)-1]
+	if e.Drained {
+		endsAll := func(r *request) bool {
+			return r.HTTP && r.deregisters() && o.hasApplied(r) && !slices.ContainsFunc(p.drains, func(d *request) bool { return !d.precedes(r) })
+		}
+		if n := slices.IndexFunc(p.requests, endsAll); n >= 0 {
+			j.report(j.finding(LaterRequestWins, o, drain, "has %v, although %v has ended %v", e, p.requests[n], drain))
+		}
+		return
+	}
+	mayEndIt := func(r *request) bool { return r.deregisters() && !r.precedes(drain) }
+	if o.hasApplied(drain) && !j.lasts(drain.began, drainLimit) && !slices.ContainsFunc(p.requests, mayEndIt) {
+		j.report(j.finding(LaterRequestWins, o, drain, "has %v, although no deregistration is later than %v", e, drain))
+	}
+}
+
+// checkReturns judges the order without a view of the logs. No member may list a provider again after it and a
+// majority have dropped the provider.
+func (j *Judge) checkReturns(o *observer, service string, before, after []Entry) {
+	for _, e := range before {
+		p := j.provider(Provider{service, e.Provider})
+		if o.Machine != "" && p.hasLeftForGood() && !slices.ContainsFunc(after, e.sameAddress) {
+			p.droppedBy = append(p.droppedBy, o)
+		}
+	}
+	for _, e := range after {
+		p := j.provider(Provider{service, e.Provider})
+		if !slices.Contains(p.droppedBy, o) || !p.hasLeftForGood() || slices.ContainsFunc(before, e.sameAddress) {
+			continue
+		}
+		machines := map[string]bool{}
+		for _, m := range p.droppedBy {
+			machines[m.Machine] = true
+		}
+		if len(machines) > len(j.machines)/2 && j.lasts(p.dueAt(), 0) {
+			f := j.finding(LaterRequestWins, o, p.requests[0], "lists %v again after %v", e, p.last())
+			f.isReturn = true
+			j.report(f)
+		}
+	}
+}
+
+// hasLeftForGood reports whether the provider has ended its only registration. After several registrations, neither
+// lists nor histories tell which one a member shows.
+func (p *provider) hasLeftForGood() bool {
+	if p.last() == nil || p.running() != nil {
+		return false
+	}
+	return !slices.ContainsFunc(p.requests[1:], func(r *request) bool { return r.Op == Register })
+}
+
+// apply withdraws a return that was only a delay. A member that lags commits a registration and then the
+// deregistration, both of which it has long acknowledged. The others list the instance in between.
+func (f History) apply(j *Judge) {
+	deregistered := slices.IndexFunc(f.Events, func(e Event) bool { return e.Op == Deregister })
+	isDelay := deregistered >= 0 && !slices.ContainsFunc(f.Events[deregistered:], func(e Event) bool { return e.Op == Register })
+	if isDelay || !j.provider(f.Provider).hasLeftForGood() {
+		j.findings = slices.DeleteFunc(j.findings, func(found Finding) bool {
+			return found.isReturn && found.Provider == f.Provider && j.byName[found.Observer].Machine == f.Machine
+		})
+	}
+}
