@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 const (
@@ -80,6 +81,15 @@ func (c *simClient) String() string {
 	return fmt.Sprintf("client %d (%s, at machine %d)", c.number, [...]string{"HTTP", "gRPC", "HTTP, Java", "gRPC"}[c.number%4], c.machine)
 }
 
+func (c *simClient) id() listtest.Provider {
+	return listtest.Provider{Service: simService().Name, Name: fmt.Sprint("client ", c.number)}
+}
+
+func (c *simClient) setSteady(is bool) {
+	c.steady.set(is)
+	c.record.Add(listtest.Steady{Provider: c.id(), Ended: !c.steady.lasts(simSteady)})
+}
+
 func (c *simClient) reachesMajority() bool {
 	return slices.ContainsFunc(c.world.machines, func(s *simMachine) bool {
 		run, _ := s.reach(c.machine)
@@ -99,6 +109,12 @@ func (c *simClient) begin(generation int) {
 	c.provisionalAt.Store(nil)
 	c.deregistered.set(false)
 	c.state.Store(&clientState{alive: true, generation: generation, since: time.Now()})
+	c.record.Add(listtest.Request{Provider: c.id(), Op: listtest.Register, Entries: clientEntries(new(c.instance())), HTTP: !c.usesGRPC()})
+}
+
+func (c *simClient) noteRegistered() {
+	c.registered.Store(true)
+	c.record.Add(listtest.Answer{Provider: c.id(), OK: true})
 }
 
 // step does what is due. A third of the clients end soon and stay away until their instances must
@@ -138,9 +154,10 @@ func (c *simClient) step() (pause time.Duration) {
 // end ends the program. If it does so in order, it deregisters first.
 func (c *simClient) end(orderly bool) {
 	c.state.Store(&clientState{generation: c.state.Load().generation, since: time.Now()})
+	c.record.Add(listtest.Stop{Provider: c.id()})
 	c.registered.Store(false)
 	c.left.Store(nil)
-	c.steady.set(false)
+	c.setSteady(false)
 	checkGone := func(run *simRun) {
 		listed := run.view()[c.number]
 		// An earlier generation has other metadata, so a server may take it for another client of the port. Its entry ends by itself.
@@ -234,7 +251,7 @@ func (c *simClient) beat(ctx context.Context, run *simRun) error {
 	}
 	err := run.components.core.Register(ctx, httpCause(), r)
 	if still, _ := run.machine.reach(c.machine); err == nil && still == run {
-		c.registered.Store(true)
+		c.noteRegistered()
 		if run.components.replica != nil && run.components.replica.Pending() > 0 {
 			c.provisionalAt.Store(run)
 		}
@@ -278,9 +295,9 @@ func (c *simClient) stayConnected() (pause time.Duration) {
 		if conn.call(grpcv2.InstanceType, c.instanceRequest(grpcv2.Register)) {
 			c.conn = conn
 			c.due = time.Now().Add(simBeat)
-			c.registered.Store(true)
+			c.noteRegistered()
 			if slices.ContainsFunc(c.former, (*simConn).carries) {
-				c.steady.set(false) // the close may be committed before a provisional registration
+				c.setSteady(false) // the close may be committed before a provisional registration
 			}
 			c.leaveFormer(true)
 		} else {

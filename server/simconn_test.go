@@ -13,6 +13,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 const simJava, simGo = "Nacos-Java-Client:v2.5.1", "Nacos-Go-Client:v2.3.5"
@@ -29,6 +30,7 @@ type simOrigin struct {
 // the methods of [grpcconn.Conn] and [grpcconn.Stream]; one goroutine at a time calls the others.
 type simConn struct {
 	simOrigin
+	number  int // in records
 	run     *simRun
 	peer    netip.AddrPort
 	session grpcconn.Session
@@ -37,13 +39,11 @@ type simConn struct {
 	closed  atomic.Bool   // by the server
 	// onPush gets the JSON object of each pushed list. It is nil for a client without subscriptions.
 	onPush func(service string, list []byte)
-
-	redirected atomic.Bool // the server has asked the client to move
-	hungUp     since       // the server has learned that the client has closed the connection
 }
 
 func newSimConn(origin simOrigin, run *simRun) *simConn {
 	c := &simConn{simOrigin: origin, run: run, peer: netip.AddrPortFrom(origin.ip, 1+rand.N[uint16](65535)), woken: make(chan struct{}, 1)}
+	c.number = int(c.world.connections.Add(1))
 	c.session = run.components.grpc.Accept(c)
 	c.frames = c.session.Open(c)
 	setup := grpcv2.SetupRequest{ClientVersion: origin.sdk, Labels: map[string]string{"source": "sdk", "module": "naming"}}
@@ -143,7 +143,7 @@ func (c *simConn) serve(d time.Duration) (moveTo string, asked bool) {
 		if m.Type == grpcv2.ConnectReset {
 			moveTo = net.JoinHostPort(request.Host, request.Port)
 			asked = true
-			c.redirected.Store(true)
+			c.world.record(listtest.Redirect{Conn: c.number})
 		}
 	}
 	return moveTo, asked
@@ -154,7 +154,9 @@ func (c *simConn) serve(d time.Duration) (moveTo string, asked bool) {
 func (c *simConn) linger(closes bool) {
 	for c.world.ctx.Err() == nil && !c.run.ended.Load() {
 		if c.closed.Load() || closes && c.carries() {
-			c.hungUp.set(!c.closed.Load())
+			if !c.closed.Load() {
+				c.world.record(listtest.Close{Conn: c.number})
+			}
 			c.close()
 			return
 		}
@@ -170,5 +172,5 @@ func (c *simConn) close() {
 
 // String names the connection in a history.
 func (c *simConn) String() string {
-	return fmt.Sprintf("connection %d to machine %d", c.peer.Port(), c.run.machine.number)
+	return fmt.Sprintf("connection %d from port %d to machine %d", c.number, c.peer.Port(), c.run.machine.number)
 }

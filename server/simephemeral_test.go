@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 const (
@@ -24,32 +25,31 @@ const (
 
 // ephemeral is the workload of programs that register themselves, end and start again.
 type ephemeral struct {
-	world                              *world
-	clients                            []*simClient
-	removed, unhealthy, stays, returns breach
-	dropped, miscaused                 breach
-	revision                           int64 // the highest that any member has shown
+	world              *world
+	clients            []*simClient
+	record             *simRecord
+	stays, returns     breach
+	dropped, miscaused breach
+	revision           int64 // the highest that any member has shown
 }
 
 func runEphemeral(w *world, random *rand.Rand) []invariant {
 	e := &ephemeral{world: w}
+	e.record = &simRecord{world: w, services: []registry.ServiceKey{simService()}, entries: clientEntries, sampleClients: e.sampleClients}
+	guarantees := e.record.start()
 	for n := range simClients {
 		c := newSimClient(e, n, fork(random))
 		e.clients = append(e.clients, c)
 		w.spawn(c.step)
 	}
 	w.onEvents = append(w.onEvents, e.checkEvent)
-	return []invariant{
-		{name: "a live instance stays listed while its client reaches a majority", always: e.liveAreListed},
-		{name: "a live instance stays healthy while its client reaches a majority", always: e.unhealthy.err},
+	return append(guarantees, []invariant{
 		{name: "a member keeps the instance of a client that it has sent away", always: e.dropped.err},
 		{name: "no removal has a registration as its cause", always: e.miscaused.err},
 		{name: "a deregistered instance is gone", always: e.stays.err},
 		{name: "a deregistered instance does not return", always: e.returns.err},
-		{name: "a dead instance expires in time", always: e.deadExpire},
-		{name: "members list exactly the live instances", settled: e.viewsAreExact},
 		{name: "revisions do not fall", always: e.noteRevisions, finally: e.revisionsContinue},
-	}
+	}...)
 }
 
 func simService() registry.ServiceKey {
@@ -90,73 +90,21 @@ func (e *ephemeral) checkEvent(run *simRun, event *registry.Event) {
 	if event.Kind == registry.InstanceRemoved && event.Cause.Op == "register" {
 		e.miscaused.reportf("machine %d removed %v: %+v", run.machine.number, c, event.Cause)
 	}
-	if !c.steady.lasts(simSteady) || !run.healthy.lasts(simCatchUp) {
-		return
-	}
-	switch event.Kind {
-	case registry.InstanceRemoved:
-		e.removed.reportf("machine %d removed %v: %+v", run.machine.number, c, event.Cause)
-	case registry.InstanceUnhealthy:
-		e.unhealthy.reportf("machine %d marked %v: %+v", run.machine.number, c, event.Cause)
-	default:
-	}
 }
 
-// healthyViews returns the views of the members that have reported health for a while.
-func (e *ephemeral) healthyViews() map[*simRun]map[int]int {
-	views := map[*simRun]map[int]int{}
-	for _, run := range e.world.serving() {
-		if run.healthy.lasts(simCatchUp) {
-			views[run] = run.view()
-		}
-	}
-	return views
+// clientEntries returns the entry of a [simClient], whose version is its generation.
+func clientEntries(i *registry.Instance) []listtest.Entry {
+	generation, _ := i.Metadata.Get("generation")
+	name := fmt.Sprint("client ", i.Port-1)
+	return []listtest.Entry{{Provider: name, Address: name, Version: "/" + generation, Unhealthy: !i.Healthy}}
 }
 
-func (e *ephemeral) liveAreListed() error {
+// sampleClients records which clients are steady. The judge does not learn of their connections.
+func (e *ephemeral) sampleClients() []int {
 	for _, c := range e.clients {
-		c.steady.set(c.registered.Load() && c.reachesMajority())
-	}
-	for run, view := range e.healthyViews() {
-		for _, c := range e.clients {
-			if generation := view[c.number]; generation == 0 && c.steady.lasts(simSteady) {
-				e.removed.reportf("machine %d does not list %v", run.machine.number, c)
-			} else if generation < 0 && c.steady.lasts(simSteady) {
-				e.unhealthy.reportf("machine %d lists %v as unhealthy", run.machine.number, c)
-			}
-		}
-	}
-	return e.removed.err()
-}
-
-func (e *ephemeral) deadExpire() error {
-	for _, c := range e.clients {
-		state := c.state.Load()
-		if state.alive || !e.world.mustHaveLeft(state.since, c.usesGRPC()) {
-			continue
-		}
-		for run, view := range e.healthyViews() {
-			if view[c.number] != 0 {
-				return fmt.Errorf("machine %d lists %v, which died %v ago", run.machine.number, c, time.Since(state.since).Round(time.Second))
-			}
-		}
-	}
-	return nil
-}
-
-// viewsAreExact checks that every member lists the live clients as healthy, each with its latest
-// generation, and no others.
-func (e *ephemeral) viewsAreExact() error {
-	for _, run := range e.world.serving() {
-		view := run.view()
-		for _, c := range e.clients {
-			got, want := view[c.number], 0
-			if state := c.state.Load(); state.alive {
-				want = state.generation
-			}
-			if outdated := got > 0 && got < want; got != want && (!outdated || !c.mayBeOutdated()) {
-				return fmt.Errorf("machine %d lists %v with generation %d, want %d (negative: unhealthy, 0: not listed)", run.machine.number, c, got, want)
-			}
+		c.setSteady(c.registered.Load() && c.reachesMajority())
+		if c.mayBeOutdated() {
+			e.record.Add(listtest.Uncertain{Provider: c.id()})
 		}
 	}
 	return nil

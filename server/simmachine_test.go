@@ -41,6 +41,7 @@ type simMachine struct {
 	dir      string
 	cluster  ClusterConfig // for the next start
 	process  *simRun       // nil while the server is down
+	starts   int           // number of its processes so far
 	holds    int           // number of faults that keep it down
 	outdated bool          // dir is an old copy, which the cluster may refuse
 	wiped    bool          // it has lost its disk at least once
@@ -105,6 +106,7 @@ type simRun struct {
 	done       chan struct{} // closed when Run has returned err
 	err        error
 	started    time.Time
+	number     int // among the processes of its machine
 
 	ended           atomic.Bool // the process is gone, although its goroutines may still be stopping
 	lostProvisional atomic.Bool // it ended with changes that only it had
@@ -134,7 +136,8 @@ func (w *world) addresses() (all []string) {
 func (s *simMachine) launch(cluster ClusterConfig) *simRun {
 	w := s.world
 	ctx, cancel := context.WithCancel(context.Background())
-	run := &simRun{started: time.Now(), machine: s, host: w.net.Host(s.address()), stop: cancel, done: make(chan struct{})}
+	s.starts++
+	run := &simRun{started: time.Now(), number: s.starts, machine: s, host: w.net.Host(s.address()), stop: cancel, done: make(chan struct{})}
 	cfg := DefaultConfig()
 	cfg.DataDir = s.dir
 	cfg.Cluster = cluster
@@ -322,7 +325,7 @@ func (r *simRun) Probe(_ context.Context, t probe.Target) probe.Result {
 // Write implements [io.Writer] for the log of the server.
 func (r *simRun) Write(line []byte) (int, error) {
 	if !r.ended.Load() {
-		r.machine.world.logf("  machine %d: %s", r.machine.number, bytes.TrimSpace(line))
+		fmt.Fprintf(r.machine.world.t.Output(), "%s   machine %d: %s\n", simTime(), r.machine.number, bytes.TrimSpace(line))
 	}
 	return len(line), nil
 }

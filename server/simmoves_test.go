@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // The faults in this file affect only the traffic between members. Clients reach all members, and
@@ -78,7 +80,7 @@ func stallBriefly(w *world, _ *simMachine, random *rand.Rand) (end func()) {
 		}))
 		pause := between(random, 0, 2*time.Second)
 		if random.IntN(15) == 0 {
-			pause = length + 2*simFollow // some guarantees need members that are current for a while
+			pause = length + 2*listtest.FollowTime // some guarantees need members that are current for a while
 		}
 		w.after(pause, stall)
 	}

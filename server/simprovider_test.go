@@ -6,12 +6,14 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 type providerKind string
@@ -43,16 +45,10 @@ type simProvider struct {
 	unsent  bool // no member has acknowledged want
 	actAt   time.Time
 	beatAt  time.Time
+	// registeredOn is the connection of its last request, if that was a registration.
+	registeredOn *simConn
 
-	// mu guards these.
-	requests  []*simRequest
-	drains    []*simRequest // by an operator
-	conn      *simConn      // as of its last step
-	connected since         // conn carries messages, and has the last request
-	// safeAt is when it was last connected to a current member, and the log had its last request. That was
-	// requests[safeRequest].
-	safeAt      time.Time
-	safeRequest int
+	conn atomic.Pointer[simConn] // as of its last step
 }
 
 // simWish is what a provider registers. Without ports, it deregisters simPort with that version of its metadata.
@@ -61,39 +57,6 @@ type simWish struct {
 	ports   []int32
 }
 
-func (w simWish) has(e simEntry) bool {
-	return w.version == e.version && slices.Contains(w.ports, e.port)
-}
-
-// simRequest is a request that has reached a member.
-type simRequest struct {
-	simWish
-	what  string
-	run   *simRun
-	conn  *simConn // nil over HTTP
-	began time.Time
-
-	// mu guards these.
-	acknowledged bool
-	// settled is since when the request is known to be provisional no longer. The log then has it at or before
-	// index. That is 0 if its member has ended before, so that the request may be lost.
-	settled time.Time
-	index   uint64
-	until   time.Time             // when the next request began or the process ended; zero before
-	missing map[*simRun]time.Time // since when members have lacked its entries
-}
-
-func (r *simRequest) String() string {
-	return fmt.Sprintf("%q at machine %d at %s", r.what, r.run.machine.number, clockOf(r.began))
-}
-
-func (r *simRequest) settle(index uint64) {
-	r.settled = time.Now()
-	r.index = index
-}
-
-func (r *simRequest) deregisters() bool { return len(r.ports) == 0 }
-
 func newSimProvider(s *listedService, name string, kind providerKind, random *rand.Rand) *simProvider {
 	p := &simProvider{listedService: s, name: name, kind: kind, random: random, want: simWish{version: 1}, prompted: make(chan time.Time, 1)}
 	origin := simOrigin{world: s.world, machine: random.IntN(len(s.world.machines)+1) + outside, ip: s.ip, sdk: pick(random, simJava, simGo)}
@@ -101,10 +64,12 @@ func newSimProvider(s *listedService, name string, kind providerKind, random *ra
 	return p
 }
 
+func (p *simProvider) id() listtest.Provider {
+	return listtest.Provider{Service: p.key.Name, Name: p.name}
+}
+
 func (p *simProvider) notef(format string, args ...any) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.note(historyLine{actor: p.name, format: format, args: args})
+	p.record.Add(listtest.Note{Service: p.key.Name, Text: p.name + " " + fmt.Sprintf(format, args...)})
 }
 
 func (p *simProvider) step() (pause time.Duration) {
@@ -125,15 +90,15 @@ func (p *simProvider) step() (pause time.Duration) {
 	switch {
 	case !p.running:
 	case p.kind != overHTTP:
-		p.shareConnection()
+		p.shareConnection(p.client.conn)
 		p.client.keep(pause)
-		p.shareConnection()
+		p.shareConnection(p.client.conn)
 		return 0
 	case p.unsent:
 		p.send()
 	case len(p.want.ports) > 0 && !time.Now().Before(p.beatAt):
 		p.beat()
-		return simTimeError // a heartbeat can register, so the next request must be clearly later
+		return listtest.TimeError // a heartbeat can register, so the next request must be clearly later
 	}
 	return pause
 }
@@ -141,27 +106,29 @@ func (p *simProvider) step() (pause time.Duration) {
 // isLost reports whether the provider's own member lacks what its connection has registered. The provider then keeps
 // still, because its next request would hide whether the servers repair that.
 func (p *simProvider) isLost() bool {
-	p.mu.Lock()
-	r := p.last()
-	p.mu.Unlock()
-	if r == nil || r.deregisters() || r.conn == nil || r.conn != p.client.conn {
+	if p.registeredOn == nil || p.registeredOn != p.client.conn {
 		return false
 	}
-	view, _ := r.run.components.core.View(p.key) // no service is disabled
-	isOwn := func(e simEntry) bool { return e.provider == p.name }
-	return view == nil || !slices.ContainsFunc(simEntries(view.Instances...), isOwn)
+	view, _ := p.registeredOn.run.components.core.View(p.key) // no service is disabled
+	return !slices.ContainsFunc(p.record.entriesOf(view), func(e listtest.Entry) bool { return e.Provider == p.name })
 }
 
-func (p *simProvider) shareConnection() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.conn = p.client.conn
+// shareConnection tells the judge and the other provider of its port which connection it uses. conn may be nil.
+func (p *simProvider) shareConnection(conn *simConn) {
+	if p.conn.Swap(conn) == conn {
+		return
+	}
+	fact := listtest.Connection{Provider: p.id()}
+	if conn != nil {
+		fact.Conn = conn.number
+	}
+	p.record.Add(fact)
 }
 
 // nextPause is mostly short. The long pauses give the guarantees the time that they allow.
 func (p *simProvider) nextPause() time.Duration {
 	if p.random.IntN(4) == 0 {
-		return between(p.random, simFollow+2*time.Second, 15*time.Second)
+		return between(p.random, listtest.FollowTime+2*time.Second, 15*time.Second)
 	}
 	return between(p.random, 0, pick(p.random, 200*time.Millisecond, 1500*time.Millisecond))
 }
@@ -192,15 +159,14 @@ func (p *simProvider) act() {
 // promptOthers lets the other provider of a shared port make a change within a second, as two frameworks of one
 // process react to the same event.
 func (p *simProvider) promptOthers() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	for _, other := range p.providers {
-		if other == p || other.conn == nil {
+		conn := other.conn.Load()
+		if other == p || conn == nil {
 			continue
 		}
 		select {
 		case other.prompted <- time.Now().Add(between(p.random, 0, time.Second)):
-			other.conn.Wake()
+			conn.Wake()
 		default:
 		}
 	}
@@ -219,9 +185,7 @@ func (p *simProvider) request(wish simWish) {
 	p.want = wish
 	p.unsent = true
 	if p.kind != overHTTP && (p.client.conn == nil || p.random.IntN(6) == 0) {
-		p.mu.Lock()
-		p.conn = nil
-		p.mu.Unlock()
+		p.shareConnection(nil)
 		p.client.changeMember()
 	}
 	p.send()
@@ -231,82 +195,57 @@ func (p *simProvider) request(wish simWish) {
 func (p *simProvider) end(closes bool) {
 	p.notef("ends; it closes its connections: %v", closes)
 	p.running = false
-	p.mu.Lock()
-	p.conn = nil
-	p.safeAt = time.Time{}
-	p.outdateLast()
-	p.mu.Unlock()
+	p.shareConnection(nil)
+	p.record.Add(listtest.Stop{Provider: p.id()})
 	p.client.end(closes)
-}
-
-// last returns the latest request, or nil. The caller holds mu, as for outdateLast.
-func (p *simProvider) last() *simRequest {
-	if len(p.requests) == 0 {
-		return nil
-	}
-	return p.requests[len(p.requests)-1]
-}
-
-func (p *simProvider) outdateLast() {
-	if r := p.last(); r != nil && r.until.IsZero() {
-		r.until = time.Now()
-	}
 }
 
 // redo repeats the last request, unless the new connection has had one, or it is an acknowledged deregistration.
 func (p *simProvider) redo() {
-	p.mu.Lock()
-	isRegistered := p.last() != nil && p.last().conn == p.client.conn
-	p.mu.Unlock()
-	if p.unsent || len(p.want.ports) > 0 && !isRegistered {
+	if p.unsent || len(p.want.ports) > 0 && p.registeredOn != p.client.conn {
 		p.send()
 	}
 }
 
 // send sends what the provider wants. Over HTTP it tries the members in turn.
 func (p *simProvider) send() {
-	r := simRequest{simWish: p.want, what: fmt.Sprintf("register %s%d at %v", p.name, p.want.version, p.want.ports)}
-	if r.deregisters() {
-		r.what = fmt.Sprintf("deregister %s%d", p.name, p.want.version)
+	r := p.newRequest(listtest.Register, p.want.ports...)
+	if len(p.want.ports) == 0 {
+		r = p.newRequest(listtest.Deregister, simPort)
 	}
 	if p.kind == overHTTP {
 		p.unsent = !p.atAnyMember(func(run *simRun) bool {
-			r.run = run
-			return p.record(r, &p.requests, func() bool { return p.callHTTP(run, p.sendHTTP) })
+			return p.ask(run, r, func() bool { return p.callHTTP(run, p.sendHTTP) })
 		})
 		p.beatAt = time.Now().Add(simBeat)
 	} else if conn := p.client.conn; conn != nil {
-		r.run = conn.run
-		r.conn = conn
-		p.unsent = !p.record(r, &p.requests, p.sendGRPC)
+		r.Conn = conn.number
+		p.registeredOn = nil
+		if r.Op == listtest.Register {
+			p.registeredOn = conn
+		}
+		p.unsent = !p.ask(conn.run, r, p.sendGRPC)
 	}
 }
 
-// record makes a request with call, and appends it to a list. It reports whether the request was acknowledged.
-func (p *simProvider) record(request simRequest, list *[]*simRequest, call func() bool) bool {
-	r := &request
-	r.began = time.Now()
-	p.mu.Lock()
-	if list == &p.requests {
-		p.outdateLast()
+func (p *simProvider) newRequest(op listtest.Op, ports ...int32) listtest.Request {
+	r := listtest.Request{Provider: p.id(), Op: op, HTTP: p.kind == overHTTP}
+	for _, port := range ports {
+		r.Entries = append(r.Entries, listtest.Entry{Provider: p.name, Address: fmt.Sprint(port), Version: strconv.Itoa(p.want.version)})
 	}
-	*list = append(*list, r)
-	p.mu.Unlock()
-	p.notef("asks machine %d: %s", r.run.machine.number, r.what)
+	return r
+}
 
+// ask makes a request with call, and records it. It reports whether the request was acknowledged.
+func (p *simProvider) ask(run *simRun, r listtest.Request, call func() bool) bool {
+	r.Member = run.name()
+	p.record.Add(r)
+	if r.HTTP {
+		p.record.Add(listtest.Uncertain{Provider: r.Provider}) // the member may end while the request is provisional
+	}
 	acknowledged := call()
 	time.Sleep(time.Millisecond) // the member raises its index only after it has answered
-	index, provisional := r.run.logState()
-	p.notef("has its answer; success: %v, the member has provisional changes: %v", acknowledged, provisional)
-
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	r.acknowledged = acknowledged
-	if provisional || r.run.ended.Load() {
-		p.unsettled = append(p.unsettled, r)
-	} else {
-		r.settle(index)
-	}
+	p.record.Add(listtest.Answer{Provider: r.Provider, OK: acknowledged, Log: run.logState()})
 	return acknowledged
 }
 
@@ -373,7 +312,7 @@ func (p *simProvider) drain() {
 		return // it needs a leader, and the provider would answer no probe while it waits for one
 	}
 	r := p.registration()
-	p.record(simRequest{what: "drain", run: run}, &p.drains, func() bool {
+	p.ask(run, p.newRequest(listtest.Drain, simPort), func() bool {
 		return p.callHTTP(run, func(ctx context.Context, _ *naming.Core) error {
 			plan, err := run.components.traffic.PlanInstances(ctx, traffic.Order{Action: traffic.Drain}, r.Service, []registry.InstanceKey{r.Instance.Key()})
 			if err != nil {
@@ -404,15 +343,4 @@ func (p *simProvider) callHTTP(run *simRun, call func(context.Context, *naming.C
 	err := call(ctx, run.components.core)
 	still, _ := run.machine.reach(p.client.machine)
 	return err == nil && still == run
-}
-
-// sampleConnection updates connected and safeAt. The caller holds mu.
-func (p *simProvider) sampleConnection() {
-	r := p.last()
-	isConnected := r != nil && r.acknowledged && p.conn != nil && r.conn == p.conn && p.conn.carries()
-	p.connected.set(isConnected)
-	if isConnected && r.index > 0 && r.run.current.lasts(0) {
-		p.safeAt = time.Now()
-		p.safeRequest = len(p.requests) - 1
-	}
 }

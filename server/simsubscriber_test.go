@@ -7,9 +7,11 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // simSubscriber is a program that listens to all services of [listWorkload] over gRPC, and changes its member now and then.
@@ -18,48 +20,44 @@ type simSubscriber struct {
 	name   string
 	client simSDK
 	moveAt time.Time
+	caches map[*listedService]*sdkCache
 
-	// mu guards these.
-	caches       map[*listedService]*sdkCache
-	subscribedOn *simConn // nil until it has all subscriptions on its connection
-	connected    since    // subscribedOn carries messages
+	subscribedOn atomic.Pointer[simConn] // nil until it has all subscriptions on its connection
 }
 
-// sdkCache is what an SDK keeps of one service, and what it has told its listener. Both SDKs are set to accept
-// empty lists.
+// sdkCache is what an SDK keeps of one service. Both SDKs are set to accept empty lists.
 type sdkCache struct {
-	stored      []simEntry
+	stored      []listtest.Entry
 	lastRefTime int64
-	told        []simEntry // the list of the last event
-	toldAt      time.Time
-	lastEntries map[int32]javaEntry // by port
+	hasTold     bool                 // the listener has had an event
+	lastEntries map[string]javaEntry // by port
 }
 
 // javaEntry is what the Java SDK compares.
 type javaEntry struct {
-	simEntry
+	listtest.Entry
 	instanceID string
 }
 
 // takeJava follows the Java SDK. It stores every list, but tells its listener nothing about an older one. It
 // compares a list with the stored one, and only by the last entry of each address.
-func (c *sdkCache) takeJava(list []simEntry, instanceIDs []string, lastRefTime int64) (tells bool) {
-	last := map[int32]javaEntry{}
+func (c *sdkCache) takeJava(list []listtest.Entry, instanceIDs []string, lastRefTime int64) (tells bool) {
+	last := map[string]javaEntry{}
 	for n, e := range list {
-		last[e.port] = javaEntry{e, instanceIDs[n]}
+		last[e.Address] = javaEntry{e, instanceIDs[n]}
 	}
-	tells = c.toldAt.IsZero() || lastRefTime >= c.lastRefTime && !maps.Equal(c.lastEntries, last)
+	tells = !c.hasTold || lastRefTime >= c.lastRefTime && !maps.Equal(c.lastEntries, last)
 	c.lastEntries = last
 	c.lastRefTime = lastRefTime
 	return tells
 }
 
 // takeGo follows the Go SDK. It drops a list that is not newer than the stored one.
-func (c *sdkCache) takeGo(list []simEntry, lastRefTime int64) (tells bool) {
-	if !c.toldAt.IsZero() && lastRefTime <= c.lastRefTime {
+func (c *sdkCache) takeGo(list []listtest.Entry, lastRefTime int64) (tells bool) {
+	if c.hasTold && lastRefTime <= c.lastRefTime {
 		return false
 	}
-	tells = c.toldAt.IsZero() || !slices.Equal(c.stored, list)
+	tells = !c.hasTold || !slices.Equal(c.stored, list)
 	c.stored = list
 	c.lastRefTime = lastRefTime
 	return tells
@@ -84,18 +82,14 @@ func newSimSubscriber(l *listWorkload, number int, sdk string, random *rand.Rand
 	for _, service := range l.services {
 		s.caches[service] = &sdkCache{}
 	}
+	l.record.Add(listtest.Subscription{Listener: s.name})
 	return s
 }
 
 // noteConnection is called whenever the connection changes.
 func (s *simSubscriber) noteConnection(format string, args ...any) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.subscribedOn = nil
-	s.connected.set(false)
-	for _, service := range s.services {
-		service.note(historyLine{listener: s, actor: "  the listener", format: format, args: args})
-	}
+	s.subscribedOn.Store(nil)
+	s.record.Add(listtest.Subscription{Listener: s.name}, listtest.Note{Observer: s.name, Text: "  the listener " + fmt.Sprintf(format, args...)})
 }
 
 func (s *simSubscriber) step() (pause time.Duration) {
@@ -116,19 +110,19 @@ func (s *simSubscriber) subscribe() {
 		}
 		s.take(service, answer.Info, true)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.subscribedOn = s.client.conn
+	conn := s.client.conn
+	s.subscribedOn.Store(conn)
+	s.record.Add(listtest.Subscription{Listener: s.name, Member: conn.run.name(), Conn: conn.number})
 }
 
 // take hands the JSON object of a list to the SDK. It is the answer to a subscription, or else a push.
 func (s *simSubscriber) take(service *listedService, object []byte, isAnswer bool) {
 	var info grpcv2.ServiceInfo
-	var list []simEntry
+	var list []listtest.Entry
 	err := grpcv2.ReadServiceInfo(object, &info, func(h *grpcv2.Host) {
-		e := simEntry{port: h.Port, unhealthy: !h.Healthy}
+		e := listtest.Entry{Address: fmt.Sprint(h.Port), Unhealthy: !h.Healthy}
 		grpcv2.EachMetadata(h.Metadata, func(key, value string) bool {
-			e.setMetadata(key, value)
+			setMetadata(&e, key, value)
 			return true
 		})
 		list = append(list, e)
@@ -137,8 +131,6 @@ func (s *simSubscriber) take(service *listedService, object []byte, isAnswer boo
 		s.world.t.Errorf("%s BROKEN: %s cannot use the list %q: %v", simTime(), s.name, object, err)
 		return
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	cache := s.caches[service]
 	step := info.LastRefTime - cache.lastRefTime
 	var tells bool
@@ -147,12 +139,10 @@ func (s *simSubscriber) take(service *listedService, object []byte, isAnswer boo
 	} else {
 		tells = cache.takeGo(list, info.LastRefTime)
 	}
+	text := fmt.Sprintf("  the listener gets %v, lastRefTime %+d; pushed: %v, event: %v", list, step, !isAnswer, tells)
+	s.record.Add(listtest.Note{Service: service.key.Name, Observer: s.name, Text: text})
 	if tells {
-		cache.told = list
-		cache.toldAt = time.Now()
+		cache.hasTold = true
+		s.record.Add(listtest.List{Observer: s.name, Service: service.key.Name, Entries: list})
 	}
-	service.note(historyLine{
-		listener: s, actor: "  the listener", format: "gets %v, lastRefTime %+d; pushed: %v, event: %v",
-		args: []any{list, step, !isAnswer, tells},
-	})
 }

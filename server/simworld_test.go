@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // world is one simulated cluster with its clients. Clients use only its constant and atomic fields.
@@ -30,7 +31,10 @@ type world struct {
 	majority since
 	// While slowDisks is set, each write to a log takes simSlowWrite.
 	slowDisks atomic.Bool
+	// connections counts those of gRPC clients.
+	connections atomic.Int32
 	// Workloads set these before the first server starts.
+	judges     []*listtest.Judge
 	onEvents   []func(*simRun, *registry.Event) // get the events of all servers; they must not block
 	answers    func(port int32) bool            // says how probes of persistent instances end
 	writeProbe func(*simRun) bool               // see [configWorkload.writeProbe]
@@ -42,11 +46,7 @@ type world struct {
 	steps            []step    // sorted by time
 	changed          time.Time // when the last step ran
 	lastLeader       *simMachine
-	elected          time.Time // when lastLeader took over
-	// withQuorum has the seconds in which a leader has been current for a while. leaderStarted is the latest start of such a leader.
-	withQuorum    []time.Time
-	leaderStarted time.Time
-	faults        int // number of faults that last
+	faults           int // number of faults that last
 }
 
 // step is a scheduled part of a fault.
@@ -107,8 +107,11 @@ func simTime() string { return clockOf(time.Now()) }
 
 func clockOf(t time.Time) string { return t.UTC().Format("04:05.000") }
 
+// logf describes a step in the log and in the records.
 func (w *world) logf(format string, args ...any) {
-	fmt.Fprintln(w.t.Output(), simTime(), fmt.Sprintf(format, args...))
+	text := fmt.Sprintf(format, args...)
+	fmt.Fprintln(w.t.Output(), simTime(), text)
+	w.record(listtest.Note{Text: text})
 }
 
 // after schedules a step.
@@ -172,9 +175,8 @@ func (w *world) observe() {
 			run.healthy.set(!run.paused.isClosed() && run.get("/readyz") == "ok")
 		}
 	}
-	if leader := w.leader(); leader != nil && leader != w.lastLeader {
+	if leader := w.leader(); leader != nil {
 		w.lastLeader = leader
-		w.elected = time.Now()
 	}
 	// Try all sets of machines: there are at most 32.
 	var inMajority uint
@@ -190,21 +192,9 @@ func (w *world) observe() {
 	for _, s := range w.machines {
 		if run := s.run.Load(); run != nil {
 			run.current.set(w.isCurrent(run))
-			w.noteQuorum(run)
 		}
 	}
-}
-
-// noteQuorum records the present second if a member leads a quorum. A new leader first waits 5 s for the others.
-func (w *world) noteQuorum(run *simRun) {
-	isNoted := len(w.withQuorum) > 0 && time.Since(w.withQuorum[len(w.withQuorum)-1]) < time.Second
-	if isNoted || !run.current.lasts(5*time.Second) || !run.components.log.IsLeader() || time.Since(w.elected) < 5*time.Second {
-		return
-	}
-	w.withQuorum = append(w.withQuorum, time.Now())
-	if run.started.After(w.leaderStarted) {
-		w.leaderStarted = run.started
-	}
+	w.recordCluster()
 }
 
 // isCurrent reports whether a member has a leader and is not behind. The member notices a fault only after
