@@ -136,7 +136,7 @@ func (w *world) record(fact listtest.Fact) {
 
 // recordCluster records what [world.observe] has found.
 func (w *world) recordCluster() {
-	c := listtest.Cluster{Majority: w.majority.lasts(0), Disturbed: w.disturbed.Load(), Changed: w.changed}
+	c := listtest.Cluster{Majority: w.majority.lasts(0), Throttled: w.isQuorumThrottled(), Disturbed: w.disturbed.Load(), Changed: w.changed}
 	for _, s := range w.machines {
 		c.Silent = c.Silent || s.isSilent()
 		if w.lastLeader != nil {
@@ -153,4 +153,18 @@ func (w *world) recordCluster() {
 		}
 	}
 	w.record(c)
+}
+
+// isQuorumThrottled reports whether no member can reach a majority without a slow link.
+func (w *world) isQuorumThrottled() bool {
+	return !slices.ContainsFunc(w.machines, func(from *simMachine) bool {
+		quick := 0
+		for _, to := range w.machines {
+			open, delay := w.net.Path(from.address(), to.address())
+			if to.inMajority.Load() && (to == from || open && delay == 0 && !w.net.IsThrottled(from.address(), to.address())) {
+				quick++
+			}
+		}
+		return from.inMajority.Load() && quick > len(w.machines)/2
+	})
 }

@@ -13,7 +13,7 @@ func (j *Judge) checkTimeLimits(o *observer) {
 		switch {
 		case j.outlastsRecovery(o, d), o.subscription != nil && j.lasts(d.Due, FollowTime):
 			j.report(d.Finding)
-		case d.lacks != nil && j.lasts(j.providers[d.Provider].connected, 0):
+		case d.lacks != nil && j.lasts(j.providers[d.Provider].connected, 0) && !j.awaitsBandwidth(o, d.lacks):
 			missing[d.lacks] = cmp.Or(o.missing[d.lacks], j.now)
 			if j.mustBeListed(o, d.lacks, missing[d.lacks]) {
 				d.Guarantee = RunningAreListed
@@ -50,6 +50,12 @@ func (j *Judge) awaitDeparture(p *provider) {
 func (j *Judge) mustBeListed(o *observer, r *request, missing time.Time) bool {
 	conditions := []time.Time{missing, j.providers[r.Provider].connected, r.member.current, o.current}
 	return !slices.ContainsFunc(conditions, func(since time.Time) bool { return !j.lasts(since, FollowTime) })
+}
+
+// awaitsBandwidth reports whether a request cannot have reached another member yet. The log keeps its order, so on a
+// slow link the request waits for all large entries before it, although no member is behind.
+func (j *Judge) awaitsBandwidth(o *observer, r *request) bool {
+	return j.cluster.Throttled && r.settled.IsZero() && o != r.member
 }
 
 // mustHaveLeft has the limits for an entry of an ended registration during faults. The member must have been ready for

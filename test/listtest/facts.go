@@ -149,6 +149,7 @@ type Cluster struct {
 	Members   []Member  // those that run
 	Leader    string    // the machine of the latest leader
 	Majority  bool      // most voters work, and reach each other quickly
+	Throttled bool      // each such majority has a link of low bandwidth
 	Silent    bool      // a majority can neither hear some member, nor tell that it has stopped
 	Unreached bool      // the leader cannot connect to some machine
 	Disturbed bool      // there has been a fault

@@ -78,6 +78,9 @@ func rules() []rule {
 		{"missing while connected", RunningAreListed, faulty + "list B; {5s|6s}"},
 		{"missing at a member that is behind", RunningAreListed, faulty + "list B; behind {B|C}; 60s"},
 		{"connected to a member that is behind", RunningAreListed, faulty + "list B; behind {A|C}; 60s"},
+		{"provisional on a slow link", RunningAreListed, "inside; {throttle|}; provisional A; register a1; list A a1; 60s"},
+		{"committed on a slow link", RunningAreListed, "inside; throttle; {provisional A|}; register a1; list A a1; 60s"},
+		{"missing at its own member on a slow link", RunningAreListed, "inside; throttle; provisional A; register a1; list A {a1|}; 60s"},
 		{"missing while cut off", RunningAreListed, faulty + "list B; {cut|}; 60s"},
 
 		{"earlier metadata after the faults", LaterRequestWins, listed + "register a2; calm; {9s|10s}"},

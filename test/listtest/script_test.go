@@ -144,6 +144,8 @@ func (s *script) memberStep(verb string, args []string) (known bool) {
 		s.world.Members = slices.DeleteFunc(s.world.Members, isNamed)
 	case "provisional":
 		s.provisional = args
+	case "throttle":
+		s.world.Throttled = true
 	case "silent":
 		s.world.Silent = true
 	default:

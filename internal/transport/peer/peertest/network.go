@@ -74,6 +74,13 @@ func (n *Network) Throttle(rate int, match Match) (restore func()) {
 	return n.add(&rule{match: match, rate: rate})
 }
 
+// IsThrottled reports whether [Network.Throttle] limits the connections from one address to another.
+func (n *Network) IsThrottled(from, to string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.ContainsFunc(n.rules, func(r *rule) bool { return r.rate > 0 && r.match(from, to) })
+}
+
 // transmission returns how long it takes to send a number of bytes. The caller holds mu.
 func (n *Network) transmission(from, to string, size int) (longest time.Duration) {
 	for _, r := range n.rules {
