@@ -89,8 +89,8 @@ func (r *State) followRegister(c *registry.Register, result registry.Result, at 
 	// A withdrawn registration still takes the instance from detached connections. The instance then goes, and m
 	// has the reason.
 	m := c.Meta
-	switch p := r.provisional.find(key); {
-	case p != nil && p.wanted == nil:
+	switch p := r.withdrawalOf(c); {
+	case p != nil:
 		m.Cause = p.meta.Cause
 		r.overlay(key.Ref(), m)
 	case r.isClosed(c.Owner):
@@ -107,6 +107,20 @@ func (r *State) followRegister(c *registry.Register, result registry.Result, at 
 	if r.isOwn(c.Owner) {
 		r.reportEnd(key.Client, registry.Meta{At: r.clock.Now(), Cause: connectionEnded()})
 	}
+}
+
+// withdrawalOf returns the provisional deregistration that keeps a registration from being listed, or nil.
+func (r *State) withdrawalOf(c *registry.Register) *provisionalChange {
+	key := c.RegistrationKey()
+	for _, p := range r.provisional.of(key.Ref()) {
+		if p.wanted != nil {
+			continue
+		}
+		if p.key == key || p.isLeaderless && r.mayBeOrphanOf(p, &registry.Registration{Owner: c.Owner, Instance: c.Instance}) {
+			return p
+		}
+	}
+	return nil
 }
 
 func (r *State) followDeregister(c *registry.Deregister, result registry.Result) {

@@ -141,6 +141,30 @@ func TestLateCommitOfEndedRegistrationHasTrueCause(t *testing.T) {
 	})
 }
 
+// The same holds if the client has deregistered on a later connection, at a member without a leader.
+func TestLateCommitOfDeregisteredEntryHasTrueCause(t *testing.T) {
+	withMovingClient(t, func(s *moving) {
+		s.first.connectWith(s.t, "first", s.instance)
+		s.isolated.catchUp()
+		s.first.Detach(testCause, "first", naming.Absence{Wait: time.Minute})
+		s.first.work()
+		time.Sleep(time.Second)
+		next := registration(s.instance.Key(), generation(2)).Instance
+		s.second.connectWith(s.t, "second", next)
+		s.isolated.connectWith(s.t, "last", next)
+		deregistered := command.Cause{Kind: command.CauseRequest, API: "grpc", Op: "deregister"}
+		if err := s.isolated.Leave(s.t.Context(), deregistered, orders, "last", next); err != nil {
+			s.t.Fatal(err)
+		}
+		var removed removals
+		s.isolated.events = &removed
+		s.isolated.catchUp()
+		if len(removed) != 1 || removed[0].Cause.Op != deregistered.Op {
+			s.t.Errorf("removals = %+v, want one because of the deregistration", removed)
+		}
+	})
+}
+
 // TestRandomMovesKeepInstance sends a running client from member to member, while proposals are
 // committed and applied at random times.
 func TestRandomMovesKeepInstance(t *testing.T) {
