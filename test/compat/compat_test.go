@@ -31,7 +31,9 @@ func TestSDKs(t *testing.T) {
 					tooltest.Missing(t, tool)
 				}
 				b := &bench{driver: d, command: d.command(t), bin: bin}
-				benches = append(benches, b)
+				if d.only == nil {
+					benches = append(benches, b)
+				}
 				t.Parallel() // waits until all SDKs are prepared
 				b.play(t)
 			})
@@ -51,6 +53,9 @@ func TestSDKs(t *testing.T) {
 // play runs all scenarios with one SDK.
 func (b *bench) play(t *testing.T) {
 	for _, s := range scenarios() {
+		if b.driver.only != nil && !slices.Contains(b.driver.only, s.name) {
+			continue
+		}
 		supported := s.needs == nil || s.needs(b.driver)
 		if testing.Short() && !(s.short && supported) {
 			continue

@@ -11,7 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
 
-// beats checks that heartbeats keep an instance healthy for longer than its timeout.
+// beats checks that heartbeats keep an instance healthy for longer than its timeout, or a probe and its timeout.
 func beats(t *testing.T, b *bench) {
 	s := serve(t, b.bin)
 	p := b.driver.place("beats")
@@ -19,7 +19,7 @@ func beats(t *testing.T, b *bench) {
 	inst := b.driver.fullInstance(p, 8080)
 	c.do("register", inst)
 	eventually(t, requestWait, "the registration", func() bool { _, ok := s.candidate(p, inst.addr()); return ok })
-	throughout(t, 22*time.Second, "the instance is healthy", func() bool {
+	throughout(t, 35*time.Second, "the instance is healthy", func() bool {
 		got, ok := s.candidate(p, inst.addr())
 		return ok && got.Healthy
 	})

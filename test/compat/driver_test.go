@@ -56,6 +56,8 @@ type driver struct {
 	// stallsInRedo: the SDK does not try another server if its server stops between a reconnection
 	// and the renewal of its subscriptions.
 	stallsInRedo bool
+	// only names the scenarios of a driver that cannot run most of them. Such a driver takes no part in "across".
+	only []string
 }
 
 // drivers returns all drivers, each with the version of its SDK.
@@ -137,9 +139,19 @@ func drivers() []*driver {
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{
-			name: "rust-0.8", tools: []string{"cargo"}, prepare: prepareRust, updateRegisters: true, stallsInRedo: true, keepsLast: true,
+			name: "rust-0.8", tools: []string{"cargo"}, prepare: prepareRust("rust"), updateRegisters: true, stallsInRedo: true, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true,
 			redo: 30 * time.Second,
+		},
+		{
+			// The client of r-nacos. Its health check is ServerCheckRequest, and it answers no probe. Its listeners
+			// hear only of new and removed addresses. It renews its subscriptions without their namespace.
+			name: "rust-rnacos-0.3", tools: []string{"cargo"}, prepare: prepareRust("rust-rnacos"),
+			groups: true, pushed: true, grpc: true,
+			only: []string{
+				"all-fields", "beats", "large", "special-characters", "paused", "killed",
+				"restart", "data-loss", "cut", "refused", "members", "failover", "change-during-subscription",
+			},
 		},
 	}
 }

@@ -87,10 +87,12 @@ func preparePython(version, program string) func(*testing.T, string) []string {
 	}
 }
 
-// prepareRust builds the driver without optimization. Cargo knows what is up to date.
-func prepareRust(t *testing.T, dir string) []string {
-	execute(t, "cargo", "build", "--quiet", "--locked", "--manifest-path", "rust/Cargo.toml", "--target-dir", dir)
-	return []string{filepath.Join(dir, "debug", "driver")}
+// prepareRust builds a driver without optimization. Cargo knows what is up to date.
+func prepareRust(crate string) func(*testing.T, string) []string {
+	return func(t *testing.T, dir string) []string {
+		execute(t, "cargo", "build", "--quiet", "--locked", "--manifest-path", crate+"/Cargo.toml", "--target-dir", dir)
+		return []string{filepath.Join(dir, "debug", "driver")}
+	}
 }
 
 // prepareJava compiles the driver with the folder of calls for this generation of the SDK.
