@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -166,11 +167,18 @@ func (s *Server) addWorkers(below *grpcFrontend) (_ *workers, err error) {
 		c.expirer = health.NewExpirer(c.node.Expire, cluster.ExpireTimeout, s.logger)
 	} else {
 		c.checker = health.NewChecker(s.cfg.Health, c.store, c.core, nil, s.logger)
-		c.expirer = health.NewExpirer(c.core.Expire, health.ExpireTimeout, s.logger)
-		c.expirer.Postpone = c.waits.IsOverloaded
+		c.expirer = health.NewExpirer(c.expireStandalone, health.ExpireTimeout, s.logger)
 	}
 	c.backups, err = s.newBackups(c.cores)
 	return c, err
+}
+
+// expireStandalone expires no instance while its heartbeats may be waiting. Drains always end on time.
+func (c *cores) expireStandalone(ctx context.Context) error {
+	if c.waits.AreHeartbeatsLate() {
+		return c.core.EndOverdueDrains(ctx)
+	}
+	return c.core.Expire(ctx)
 }
 
 func (s *Server) addAlerting(below *workers) (_ *alerting, err error) {

@@ -39,6 +39,7 @@ func (s *Server) newGRPC(c *cores, encoder *naming.Encoder, rate *admission.Rate
 		Core: c.core, Configs: c.configs, Encoder: encoder, Later: c.pusher.Schedule, Observer: c.observer.GRPC(),
 		MaxPushDelay: s.cfg.Push.MaxWindow, History: c.pushSink(), Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime,
 		Waits: c.waits, Host: c.clock, AwaitInput: socket.Yield, Authorize: c.users.required, Audit: c.audit.RegistrationRequested, Log: s.logger,
+		TrustedProxies: s.cfg.HTTP.TrustedProxies,
 	}
 	if c.log.IsClustered() {
 		deps.Servers = c.members.Addresses
@@ -187,8 +188,8 @@ func newInspector(c *components) *inspect.Inspector {
 	cfg := inspect.Config{
 		Naming: c.core, ConfigCounts: c.configs.Counts, Roster: naming.NewRoster(c.core, c.grpc, waiting),
 		Changes: c.trail, Feed: c.feed, Activity: c.observer.Activity, Agents: c.grpc.Agents, OwnProblems: c.warner().AllProblems, Problems: c.problems.List,
-		DescribeClient: c.clientNames().DescribeClient,
-		Monitor:        c.problems, Configs: c.configs,
+		DescribeClient: c.clientNames().DescribeClient, TimeLeft: c.grpc.TimeLeft,
+		Monitor: c.problems, Configs: c.configs,
 		Authorizer: c.users.required, KeyConnections: c.grpc.KeyConnections,
 		Others:  c.others(),
 		Members: func() int { return len(c.members.Members()) },

@@ -105,6 +105,8 @@ type ApplicationInstance struct {
 	Disabled  int `json:"disabled,omitempty"`
 	// Version is the version of the program, if its metadata has one.
 	Version string `json:"version,omitempty"`
+	// Awaited is set if one of its registrations is awaited.
+	Awaited *Wait `json:"awaited,omitempty"`
 	// Lost and Cause say when and why a missing instance was lost.
 	Lost  int64  `json:"lost,omitempty"`
 	Cause *Cause `json:"cause,omitempty"`
@@ -255,6 +257,9 @@ type AddressChange struct {
 	ElsewhereInstances []ClientInstance `json:"elsewhereInstances,omitempty"`
 	// OthersDrained is the largest number of other drained instances in a service that loses its last available one.
 	OthersDrained int `json:"othersDrained,omitempty"`
+	// Awaited is set if the action would empty services only because their other instances are awaited. It has one
+	// of these instances for each service.
+	Awaited []InterruptedInstance `json:"awaited,omitempty"`
 	// Callers is set if the request had wait=auto or wait=push.
 	Callers *Callers `json:"callers,omitempty"`
 }

@@ -73,6 +73,9 @@ type Restart struct {
 	// LastOf has the services that need the process, because no other instance has been available ever since the restart
 	// began. It is empty with the parameter ended, and v0.6.0 does not send it.
 	LastOf []Service `json:"lastOf"`
+	// Interrupted has one instance for each service whose other instances have all been awaited since the restart began.
+	// Wait until that instance has been back for as long as the drain has waited. LastOf has its service while it is awaited.
+	Interrupted []InterruptedInstance `json:"interrupted,omitempty"`
 }
 
 // RestartInstance is a registered instance with its signs of life.

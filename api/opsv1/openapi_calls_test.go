@@ -78,7 +78,7 @@ var sections = []struct {
 		{id: "getApplicationMap", route: "GET /applications/map", summary: "Show which applications call which, and whom the outage of one affects", params: "namespace.all application.selected group.selected selectedNamespace limit.map local", answer: "ApplicationMap"},
 		{id: "listApplicationChanges", route: "GET /applications/changes", summary: "List the latest changes of the last day, with one entry for all services of a process", params: "namespace.all application.one group.application limit.changes local", answer: "ApplicationChanges"},
 		{id: "getTimeline", route: "GET /applications/timeline", summary: "Show the number of instances over time, with publishes and problems", params: "namespace.all application.one group.application since.timeline local", answer: "Timeline"},
-		{id: "changeAddress", route: "POST /address/{action}", summary: "Drain, disable or mark for maintenance all instances of a machine or a process that the user may change, or undo that", params: "action.address address.whole! namespace.address dryRun confirm.address for.drain reason.maintenance wait.drain restart.drain", answer: "AddressChange"},
+		{id: "changeAddress", route: "POST /address/{action}", summary: "Drain, disable or mark for maintenance all instances of a machine or a process that the user may change, or undo that", params: "action.address address.whole! namespace.address dryRun confirm.address refuseAtOnce for.drain reason.maintenance wait.drain restart.drain", answer: "AddressChange"},
 	}},
 	{"Clients", []call{
 		{id: "listSubscribers", route: "GET /subscribers", summary: "List the subscribers of a service, and whether they know its latest state; late ones first", params: oneService + page + "local", answer: "Subscribers"},
@@ -254,6 +254,7 @@ var parameters = map[string][2]string{
 	"wait.drain":           {"string", "Delay the answer: auto waits for the acknowledgements of the subscribers and for the caches of the callers, push only for the former. A duration of up to 10m waits for that time."},
 	"address.whole":        {"string", "IP for a machine, or IP:PORT for a process."},
 	"namespace.address":    {"string", "Only this namespace; all by default. IP:PORT needs a namespace or * if it is registered in several."},
+	"refuseAtOnce":         {"boolean", "Do not wait up to 50 s for awaited instances before refusing to take the last available instance."},
 	"confirm.address":      {"boolean", "Also take the last available instance from a service."},
 
 	"protectThreshold": {"number", "The share of healthy instances, from 0 to 1, at or below which queries return all as healthy."},

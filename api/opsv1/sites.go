@@ -171,6 +171,10 @@ type ConfigSite struct {
 	Judged int64 `json:"judged,omitempty"`
 	// Failing is set if clients of the site fail with a version that they get now.
 	Failing *SiteFailure `json:"failing,omitempty"`
+	// Awaited counts the clients of the site that have fetched a gray release and may be reconnecting. Returned is when
+	// such a client has last returned, on the clock of the site.
+	Awaited  int   `json:"awaited,omitempty"`
+	Returned int64 `json:"returned,omitempty"`
 }
 
 // SiteFailure counts the clients of a follower that fetched a version, and how many of them went away.

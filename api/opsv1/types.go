@@ -201,6 +201,8 @@ type InstanceState struct {
 	Drained bool `json:"drained,omitempty"`
 	// KeptWeight is the weight that a drained instance has again afterwards. Servers up to v0.5.0 do not send it.
 	KeptWeight *float64 `json:"keptWeight,omitempty"`
+	// Awaited is set while only ended connections keep the instance listed.
+	Awaited *Wait `json:"awaited,omitempty"`
 	// Maintenance is the mark that covers the instance.
 	Maintenance *Maintenance `json:"maintenance,omitempty"`
 }
@@ -217,6 +219,9 @@ type InstanceEntry struct {
 // Instances is the answer of GET /rollcall/v1/instances.
 type Instances struct {
 	Service
+	// Awaited counts the instances of the service that get calls although they are awaited.
+	Awaited int `json:"awaited,omitempty"`
+
 	ExpiryHeld bool            `json:"expiryHeld"`
 	Instances  []InstanceState `json:"instances"`
 	Total      int             `json:"total"` // on all pages

@@ -132,7 +132,7 @@ func (t *LeaderTasks) Expire(ctx context.Context) error {
 	members := t.peers.Members()
 	due := t.store.Overdue(now)
 	commands := append(due.Others, t.lostMembers(ctx, members, now)...)
-	if !t.Waits.IsOverloaded() { // otherwise heartbeats may be waiting at a member
+	if !t.Waits.AreHeartbeatsLate() {
 		commands = append(commands, t.expireLeases(ctx, members, due.Leases)...)
 	}
 	commands = append(commands, endDrains...)

@@ -36,6 +36,8 @@ type ListenState struct {
 	Changed bool
 	// Resumed is true if it has only reconnected; see [Resumed].
 	Resumed bool
+	// Started is true if a gRPC client has read a configuration as it connected.
+	Started bool
 	// Left is when it stopped listening, or 0. Moved is true if this member gave it a reason to use another.
 	Left  int64
 	Moved bool
@@ -115,7 +117,7 @@ func stateOf(e *entry, now time.Time, hasEnded bool) ListenState {
 	l := e.listener
 	state := ListenState{
 		Key: e.topic.key().Canonical(), Listener: l.id, Address: l.client.Address, App: l.client.App,
-		MD5: e.known, Since: e.since, Changed: e.flags&changedContent != 0, Resumed: l.hasResumed(),
+		MD5: e.known, Since: e.since, Changed: e.flags&changedContent != 0, Resumed: l.hasResumed(), Started: l.client.GRPC && !l.hasNotRead,
 	}
 	if len(l.entries) <= maxDataIDs {
 		for tp := range l.entries {

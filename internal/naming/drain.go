@@ -27,8 +27,8 @@ func (c *Core) WallTime(ctx context.Context) (int64, error) {
 	return min(now, agreed.Wall), err
 }
 
-// endOverdueDrains ends the drains and marks of a standalone server whose time limit has passed.
-func (c *Core) endOverdueDrains(ctx context.Context) error {
+// EndOverdueDrains ends the drains and marks of a standalone server whose time limit has passed.
+func (c *Core) EndOverdueDrains(ctx context.Context) error {
 	for _, cmd := range c.drains.Overdue(c.store, c.clock.Now()) {
 		if err := c.propose(ctx, cmd); err != nil {
 			return err

@@ -16,6 +16,15 @@ func (s Sinks) Emit(e *registry.Event) {
 	}
 }
 
+// EmitWait implements [registry.WaitSink].
+func (s Sinks) EmitWait(e *registry.Event) {
+	for _, sink := range s {
+		if receiver, ok := sink.(registry.WaitSink); ok {
+			receiver.EmitWait(e)
+		}
+	}
+}
+
 // EventRelay drops all events until it is opened. A starting server replays its durable log,
 // whose changes happened long ago.
 type EventRelay struct {
@@ -29,5 +38,12 @@ func (g *EventRelay) Open(sinks ...registry.Sink) { g.sink.Store((*Sinks)(&sinks
 func (g *EventRelay) Emit(e *registry.Event) {
 	if sinks := g.sink.Load(); sinks != nil {
 		sinks.Emit(e)
+	}
+}
+
+// EmitWait implements [registry.WaitSink].
+func (g *EventRelay) EmitWait(e *registry.Event) {
+	if sinks := g.sink.Load(); sinks != nil {
+		sinks.EmitWait(e)
 	}
 }

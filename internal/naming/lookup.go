@@ -122,7 +122,7 @@ func (c *Core) Expire(ctx context.Context) error {
 			return err
 		}
 	}
-	return c.endOverdueDrains(ctx)
+	return c.EndOverdueDrains(ctx)
 }
 
 // Probed sets the health of a persistent instance after a probe. In a cluster, it does not wait for the commit.

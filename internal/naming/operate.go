@@ -81,7 +81,8 @@ func (c *Core) clustersAt(key registry.ServiceKey, address registry.InstanceKey)
 }
 
 // Remove deregisters an instance, whoever registered it. removed is false if a
-// connected client keeps it registered; such an instance is left as it is.
+// connected client keeps it registered; such an instance is left as it is. An awaited instance keeps its
+// override, because its client may still return.
 func (c *Core) Remove(ctx context.Context, cause command.Cause, key registry.ServiceKey, target registry.InstanceKey) (removed bool, err error) {
 	if err := c.syncBefore(ctx, removing(c.instance(key, target) != nil)); err != nil {
 		return false, err
@@ -89,12 +90,31 @@ func (c *Core) Remove(ctx context.Context, cause command.Cause, key registry.Ser
 	if c.instance(key, target) == nil {
 		return false, registry.InstanceMissing(key, target)
 	}
-	if c.store.HasOwner(key, target, registry.OwnerConnection) {
-		return false, nil
+	if connections := c.store.ConnectionsOf(key, target); len(connections) > 0 {
+		err := c.endWaits(ctx, cause, registry.InstanceRef{Service: key, Instance: target.Identity()}, connections)
+		if err != nil || c.store.HasOwner(key, target, registry.OwnerConnection) {
+			return false, err
+		}
+		if !c.isListed(key, target) {
+			return true, nil
+		}
 	}
 	removed, err = c.deregisterAnyKind(ctx, cause, key, target)
 	if err == nil && !removed { // another request was faster
 		return false, registry.InstanceMissing(key, target)
 	}
 	return removed, err
+}
+
+// endWaits deregisters an instance for its connections, if all of their clients are awaited.
+func (c *Core) endWaits(ctx context.Context, cause command.Cause, ref registry.InstanceRef, connections []registry.Owner) error {
+	var commands []*registry.Deregister
+	for _, owner := range connections {
+		if c.store.WaitOf(owner.Client) == nil {
+			return nil
+		}
+		commands = append(commands, &registry.Deregister{Meta: c.meta(cause), Service: ref.Service, Instance: ref.Instance, Owner: owner})
+	}
+	_, err := c.deregisterEphemeral(ctx, commands...)
+	return err
 }

@@ -29,6 +29,11 @@ func (c *Core) ServiceNamespaces() []string { return c.store.ServiceNamespaces()
 // Counts returns the numbers of services, instances and subscribers.
 func (c *Core) Counts() registry.Counts { return c.store.Counts() }
 
+// Awaited is [registry.Store.Awaited].
+func (c *Core) Awaited(key registry.ServiceKey) map[registry.InstanceKey]*registry.Wait {
+	return c.store.Awaited(key)
+}
+
 // InstanceStatuses returns the instances of a service with their owners and overrides.
 func (c *Core) InstanceStatuses(key registry.ServiceKey, now command.Instant) []registry.InstanceStatus {
 	return c.store.InstanceStatuses(key, now)

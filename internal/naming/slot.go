@@ -211,6 +211,8 @@ type Absence struct {
 	Idle time.Duration
 	// Wait is how long the server will wait for it; 0 if that is not decided yet.
 	Wait time.Duration
+	// Why is the cause of that wait.
+	Why registry.WaitCause
 	// Unhealthy is true if it has been away for so long that its instances become unhealthy.
 	Unhealthy bool
 }
@@ -218,7 +220,7 @@ type Absence struct {
 // Detach ends the subscriptions of a connection but keeps its instances, because its client is expected to connect
 // again. The instances belong to the new connection once the client registers them there. [Core.Close] removes those that are left.
 func (c *Core) Detach(cause command.Cause, client registry.ClientID, absence Absence) {
-	cmd := &registry.DetachClient{Meta: c.meta(cause), Client: client, Unhealthy: absence.Unhealthy, Wait: absence.Wait}
+	cmd := &registry.DetachClient{Meta: c.meta(cause), Client: client, Unhealthy: absence.Unhealthy, Wait: absence.Wait, Why: absence.Why}
 	cmd.Date.Idle = absence.Idle.Milliseconds()
 	if c.replica != nil {
 		c.replica.Detach(cmd)

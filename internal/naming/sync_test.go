@@ -86,7 +86,7 @@ func TestWhichChangesCatchUp(t *testing.T) {
 		// The plan has caught up.
 		"Commit",
 		// No request asks for a change.
-		"Expire", "InheritGeneration", "DropAbandonedCopies", "Subscribers", "WallTime",
+		"Expire", "EndOverdueDrains", "InheritGeneration", "DropAbandonedCopies", "Subscribers", "WallTime",
 		// The rules themselves.
 		"Attempt", "Sync", "ServiceToRegisterIn",
 	}

@@ -26,9 +26,10 @@ type contact struct {
 	At      time.Time `json:"at"`
 	Current time.Time `json:"current,omitzero"`
 	First   time.Time `json:"first,omitzero"`
-	// Failing is from the request that was received at Judged. Judged is zero for an earlier release.
-	Failing []failingContent `json:"failing,omitempty"`
-	Judged  time.Time        `json:"judged,omitzero"`
+	// Failing and Interrupted are from the request that was received at Judged. Judged is zero for an earlier release.
+	Failing     []failingContent     `json:"failing,omitempty"`
+	Interrupted []interruptedContent `json:"interrupted,omitempty"`
+	Judged      time.Time            `json:"judged,omitzero"`
 }
 
 // rival is a promoted site that has asked this one.
@@ -59,6 +60,7 @@ func (s *Site) noteContact(req *Request, received time.Time, current bool) {
 	}
 	if req.judges {
 		c.Failing = req.failing
+		c.Interrupted = req.interrupted
 		c.Judged = received
 	}
 	s.mu.Lock()

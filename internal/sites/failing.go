@@ -32,38 +32,45 @@ func contentDigest(key catalog.Key, v *catalog.Version) string {
 type failingCache struct {
 	mu   sync.Mutex
 	at   time.Time
-	list []failingContent
+	list []opsv1.VersionVerdict
 }
 
-// recentlyFailing returns a result of [Site.failingContents] that is at most a second old.
-func (s *Site) recentlyFailing() []failingContent {
+// recentVerdicts returns verdicts that are at most a second old.
+func (s *Site) recentVerdicts() []opsv1.VersionVerdict {
 	c := &s.failing
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.at) >= time.Second {
-		c.list = s.failingContents()
+		c.list = s.deps.Verdicts()
 		c.at = time.Now()
 	}
 	return c.list
 }
 
+// judgedDigest returns the digest of the content that a verdict is about, or "" unless it is a copy that clients get now.
+func (s *Site) judgedDigest(verdict *opsv1.VersionVerdict) string {
+	c := s.deps.Configs.Peek(catalog.Key(verdict.ConfigKey))
+	if c == nil || !c.Followed {
+		return ""
+	}
+	judged := c.Version(verdict.Version)
+	live := c.Live(verdict.Gray)
+	if judged == nil || live == nil || judged.MD5 != live.MD5 {
+		return ""
+	}
+	return contentDigest(c.Key, live)
+}
+
 // failingContents returns the copies that clients get now and fail with, gray releases first.
-func (s *Site) failingContents() []failingContent {
+func (s *Site) failingContents(verdicts []opsv1.VersionVerdict) []failingContent {
 	var gray, normal []failingContent
-	for _, verdict := range s.deps.Verdicts() {
-		c := s.deps.Configs.Peek(catalog.Key(verdict.ConfigKey))
-		if c == nil || !c.Followed || !verdict.IsFailing() {
-			continue
-		}
-		judged := c.Version(verdict.Version)
-		live := c.Live(verdict.Gray)
-		if judged == nil || live == nil || judged.MD5 != live.MD5 {
-			continue
-		}
-		content := failingContent{Digest: contentDigest(c.Key, live), Fetched: verdict.Fetched, Failed: verdict.Failed}
-		if live.Gray != nil {
+	for _, verdict := range verdicts {
+		content := failingContent{Digest: s.judgedDigest(&verdict), Fetched: verdict.Fetched, Failed: verdict.Failed}
+		switch {
+		case content.Digest == "" || !verdict.IsFailing():
+		case verdict.Gray != "":
 			gray = append(gray, content)
-		} else {
+		default:
 			normal = append(normal, content)
 		}
 	}

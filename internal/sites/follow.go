@@ -154,7 +154,9 @@ func (p *puller) askForChanges(ctx context.Context, c *comparison, isUnconfirmed
 	req.WithRevisions = s.wantsRevisions()
 	if s.deps.Verdicts != nil {
 		req.judges = true
-		req.failing = s.recentlyFailing()
+		verdicts := s.recentVerdicts()
+		req.failing = s.failingContents(verdicts)
+		req.interrupted = s.interruptedContents(verdicts)
 	}
 	// A request for everything has no position, so only the probe lets the primary check that.
 	if isWhole || !slices.Contains(s.settings().Follow, p.url) {

@@ -38,8 +38,9 @@ type Request struct {
 	// WithRevisions asks for the list of Dubbo revisions.
 	WithRevisions bool
 	// judges is true if the site reports the contents in failing. Earlier releases do not.
-	judges  bool
-	failing []failingContent
+	judges      bool
+	failing     []failingContent
+	interrupted []interruptedContent
 }
 
 // query returns the parameters of r.
@@ -65,6 +66,10 @@ func (r *Request) query() url.Values {
 	}
 	if r.judges {
 		query.Set("failing", formatFailing(r.failing))
+	}
+	if len(r.interrupted) > 0 {
+		text, _ := json.Marshal(r.interrupted) // strings and numbers always encode
+		query.Set("interrupted", string(text))
 	}
 	return query
 }
@@ -98,6 +103,10 @@ func ParseRequest(param func(name string) string) (*Request, error) {
 		var err error
 		r.judges = true
 		if r.failing, err = parseFailing(text); err != nil {
+			return nil, err
+		}
+		r.interrupted, err = parseInterrupted(param("interrupted"))
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -55,6 +55,8 @@ type Deps struct {
 	// Waits measures those waits. The API advances it.
 	Waits *reconnect.Clock
 	Host  Host
+	// TrustedProxies are the networks of the proxies that the settings name.
+	TrustedProxies []netip.Prefix
 	// AwaitInput, if set, returns when the transport has got to all data that arrived before the call.
 	AwaitInput func()
 	// Authorize checks every request that needs credentials; nil allows all.
@@ -132,6 +134,8 @@ type API struct {
 	proxies       *proxies
 	backlog       backlog
 
+	trustedProxies []netip.Prefix
+
 	// mu is no RWMutex, at which each new connection would wait until a reader has had its turn on a busy processor.
 	mu      sync.Mutex
 	clients map[registry.ClientID]*client
@@ -147,7 +151,7 @@ func New(cfg Config, limit Limit, p Deps) *API {
 		results: newPushResults(p.History), pace: pushPace{maxDelay: p.MaxPushDelay, cores: runtime.GOMAXPROCS(0)}, awaitInput: p.AwaitInput,
 		ready: p.Ready, servers: p.Servers, sharing: p.Sharing, limit: limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
 		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]awaited{}, shedding: make(chan shed, 1), audit: p.Audit,
-		waits: p.Waits, host: p.Host, proxies: newProxies(),
+		waits: p.Waits, host: p.Host, proxies: newProxies(), trustedProxies: p.TrustedProxies,
 	}
 	a.calls.New = func() any { return new(call) }
 	a.deliveries.New = func() any { return new(delivery) }

@@ -50,7 +50,7 @@ func (a *API) serviceExists(r auth.Resource) bool {
 // or lost their last one.
 func (a *API) Emit(e *registry.Event) {
 	if isReturn(e) {
-		a.waits.NoteReturn()
+		a.waits.NoteReturn(registry.InstanceRef{Service: e.Service, Instance: e.Instance.Key()})
 	}
 	if e.Kind == registry.InstanceRegistered || e.Kind == registry.InstanceRemoved {
 		a.fuzzies.note(serviceResource(e.Service))

@@ -1,7 +1,6 @@
 package grpcapi
 
 import (
-	"cmp"
 	"context"
 	"net/netip"
 	"sync"
@@ -64,7 +63,7 @@ func (a *API) depart(c *client, who *identity, e ended) {
 	counts := e.cause.Detail == closedByPeer && !c.hasWithdrawn()
 	switch waits := a.proxies.remove(c, who, &e, counts); {
 	case waits:
-		a.core.Detach(e.cause, e.id, naming.Absence{Idle: time.Since(e.heardAt)}) // so that a new connection can deregister its instances
+		a.core.Detach(e.cause, e.id, naming.Absence{Idle: time.Since(e.heardAt), Why: e.how.Cause()}) // so that a new connection can deregister its instances
 	case who.naming:
 		a.release(e)
 	}
@@ -72,14 +71,14 @@ func (a *API) depart(c *client, who *identity, e ended) {
 
 // remove records the end of a client, and reports whether e waits for a verdict. counts is false if the end says nothing about a proxy.
 func (p *proxies) remove(c *client, who *identity, e *ended, counts bool) (waits bool) {
-	var addresses []string
+	departure := reconnect.Departure{Own: who.ip}
 	if ip := c.instanceIP.Load(); ip != nil {
-		addresses = append(addresses, *ip)
+		departure.Registered = *ip
 	}
 	hasHeader := c.via != c.peer.Addr()
-	mayWait := len(addresses) > 0 && (hasHeader || addresses[0] != c.via.WithZone("").String())
+	mayWait := departure.Registered != "" && (hasHeader || departure.Registered != c.via.WithZone("").String())
 	if hasHeader { // the PROXY protocol names the client too
-		addresses = append(addresses, c.peer.Addr().String())
+		departure.Source = c.peer.Addr().String()
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -100,8 +99,7 @@ func (p *proxies) remove(c *client, who *identity, e *ended, counts bool) (waits
 		default:
 		}
 	}
-	self := cmp.Or(who.ip, c.peer.Addr().String())
-	peer.gone = append(peer.gone, reconnect.Departure{Self: self, Others: addresses, IsNaming: who.naming})
+	peer.gone = append(peer.gone, departure)
 	if mayWait {
 		peer.waiting = append(peer.waiting, *e)
 	}

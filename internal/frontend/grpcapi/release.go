@@ -1,6 +1,9 @@
 package grpcapi
 
 import (
+	"cmp"
+	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -32,10 +35,11 @@ func (c *client) describeEnd(who *identity, cause command.Cause) ended {
 	sdk := naming.ParseSDK(who.version).Name
 	movingUntil := time.Duration(c.moving.Load())
 	return ended{id: c.id, cause: cause, at: time.Now(), heardAt: time.Now().Add(-c.silence(now)), how: reconnect.End{
-		SDK:        sdk,
-		Redirected: movingUntil > now.Lease,
-		Mirror:     who.isMirror(),
-		Stalled:    a.waits.IsStalled(a.CallDelay()),
+		SDK:          sdk,
+		Redirected:   movingUntil > now.Lease,
+		ProxyTrusted: slices.ContainsFunc(a.trustedProxies, func(p netip.Prefix) bool { return p.Contains(c.via.WithZone("")) }),
+		Mirror:       who.isMirror(),
+		Stalled:      a.waits.IsStalled(a.CallDelay()),
 		// The Go SDK keeps its connection after a redirect until it reaches the other server, however long that takes.
 		Unsettled: movingUntil != 0 || a.host.Paused() || a.waits.IsUnsettled(sdk, now.Lease-c.since.Lease),
 	}}
@@ -54,7 +58,7 @@ func (a *API) release(e ended) {
 		a.core.Close(e.cause, e.id)
 		return
 	}
-	a.core.Detach(e.cause, e.id, naming.Absence{Idle: time.Since(e.heardAt), Wait: wait.Close})
+	a.core.Detach(e.cause, e.id, naming.Absence{Idle: time.Since(e.heardAt), Wait: wait.Close, Why: e.how.Cause()})
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.away[e.id] = awaited{wait, e.at}
@@ -90,4 +94,18 @@ func (a *API) endWaits() {
 func isReturn(e *registry.Event) bool {
 	isRegistration := e.Cause.Kind == command.CauseRequest && e.Cause.Op != "deregister"
 	return e.Kind == registry.OwnerRemoved && e.Owner.Kind == registry.OwnerConnection && isRegistration
+}
+
+// EmitWait implements [registry.WaitSink].
+func (a *API) EmitWait(e *registry.Event) {
+	if e.Wait != nil {
+		a.waits.NoteWait(registry.InstanceRef{Service: e.Service, Instance: e.Instance.Key()}, e.Wait.Cause)
+	}
+}
+
+// TimeLeft returns how much time the client of a connection to any member has left to return.
+func (a *API) TimeLeft(w *registry.Wait) time.Duration {
+	age := time.Duration(a.core.Now().Wall-w.Since) * time.Millisecond
+	waited := a.waits.Waited(time.Now().Add(-age))
+	return max(cmp.Or(w.Limit, a.reconnectTime)-waited, 0)
 }

@@ -110,6 +110,7 @@ func (in *Inspector) Application(ctx context.Context, key application.Key, limit
 	}
 	slices.SortFunc(a.services, compareKeys)
 	processes, addresses := a.instances()
+	in.addWaits(a, processes, addresses)
 	out = opsv1.Application{
 		Time: in.cfg.Naming.Now().Wall, Summary: a.summary(), Problems: in.problemsOfApp(a.key),
 		Processes: paging.Slice(processes, 0, limit), Instances: paging.Slice(addresses, 0, limit), Services: in.summaries(paging.Slice(a.services, 0, limit)),

@@ -26,7 +26,7 @@ func (in *Inspector) heartbeatsOf(q *serviceQuestion) []opsv1.InstanceState {
 		if !wanted[st.Instance.Key()] {
 			continue
 		}
-		state := wireStatus(&st)
+		state := in.wireStatus(&st)
 		names.fill(&state)
 		state.Metadata, state.Override = nil, nil // all members have them
 		list = append(list, state)

@@ -28,7 +28,7 @@ func (in *Inspector) Explain(ctx context.Context, q Question) (opsv1.Explanation
 		return out, err
 	}
 	in.explainInCluster(ctx, &q, &out)
-	out.Summary = summarize(&q, &out) + whyOverdue(out.Candidates, in.warnings)
+	out.Summary = summarize(&q, &out) + whyAwaited(out.Candidates) + whyOverdue(out.Candidates, in.warnings)
 	in.addFetches(ctx, &out, out.Change)
 	out.Problem = in.ProblemOf(q.Service)
 	if out.Problem == nil {
@@ -97,13 +97,13 @@ func (in *Inspector) present(q *Question) opsv1.Explanation {
 	names := in.agents()
 	for n, inst := range matched {
 		c := opsv1.Candidate{
-			InstanceState: wireStatus(&registry.InstanceStatus{Instance: inst, SinceBeat: -1}),
+			InstanceState: in.wireStatus(&registry.InstanceStatus{Instance: inst, SinceBeat: -1}),
 			Kept:          verdicts[n] == registry.Kept || verdicts[n] == registry.KeptByThreshold,
 			Verdict:       string(verdicts[n]), Shown: selection.Healthy(inst),
 		}
 		if st, ok := standings[inst.Key()]; ok { // else it was removed since the view was made
 			st.Instance = inst
-			c.InstanceState = wireStatus(&st)
+			c.InstanceState = in.wireStatus(&st)
 			names.fill(&c.InstanceState)
 		}
 		out.Candidates = append(out.Candidates, c)

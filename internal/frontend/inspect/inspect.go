@@ -14,6 +14,7 @@ package inspect
 
 import (
 	"context"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/auth"
@@ -45,6 +46,8 @@ type Config struct {
 	Feed *Feed
 	// Activity counts changes and pushes.
 	Activity *Activity
+	// TimeLeft returns the time until an awaited instance is removed.
+	TimeLeft func(*registry.Wait) time.Duration
 	// Agents counts the connected gRPC clients by what they call themselves.
 	Agents func() map[string]int
 	// Members counts the servers of the cluster; nil for a standalone one.

@@ -221,11 +221,12 @@ func (in *Inspector) Instances(ctx context.Context, key registry.ServiceKey, q I
 	statuses := in.cfg.Naming.InstanceStatuses(key, in.cfg.Naming.Now())
 	sortInstances(statuses, q.Order, q.Reverse)
 	for _, st := range statuses {
+		out.Awaited += btoi(st.Wait != nil && st.Instance.IsAvailable())
 		if !q.matches(st.Instance) {
 			continue
 		}
 		if out.Total >= q.Offset && len(out.Instances) < q.Limit {
-			state := wireStatus(&st)
+			state := in.wireStatus(&st)
 			names.fill(&state)
 			out.Instances = append(out.Instances, state)
 		}
@@ -249,7 +250,7 @@ func (in *Inspector) InstanceStates(key registry.ServiceKey, targets []registry.
 	list := make([]opsv1.InstanceState, 0, len(targets))
 	for _, st := range in.cfg.Naming.InstanceStatuses(key, in.cfg.Naming.Now()) {
 		if wanted[st.Instance.Key()] {
-			state := wireStatus(&st)
+			state := in.wireStatus(&st)
 			names.fill(&state)
 			list = append(list, state)
 		}

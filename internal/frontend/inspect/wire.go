@@ -25,7 +25,7 @@ func wireInstance(i *registry.Instance) opsv1.Instance {
 	return out
 }
 
-func wireStatus(st *registry.InstanceStatus) opsv1.InstanceState {
+func (in *Inspector) wireStatus(st *registry.InstanceStatus) opsv1.InstanceState {
 	out := opsv1.InstanceState{Instance: wireInstance(st.Instance), Owners: make([]opsv1.Owner, 0, len(st.Owners))}
 	for _, o := range st.Owners {
 		out.Owners = append(out.Owners, opsv1.Owner{Kind: o.Kind.String(), Client: string(o.Client), Agent: o.Agent, Healthy: o.Healthy})
@@ -51,6 +51,7 @@ func wireStatus(st *registry.InstanceStatus) opsv1.InstanceState {
 		}
 	}
 	out.Maintenance = WireMark(st.Mark)
+	out.Awaited = in.wireWait(st.Wait)
 	if out.Override != nil && out.Override.Weight != nil {
 		out.Override.RegisteredWeight = new(st.RegisteredWeight)
 	}

@@ -32,8 +32,6 @@ var ErrNoLeader = errors.New("the cluster has no leader")
 type Expirer struct {
 	// BeforeTick, if set before Run, is called before each tick. Simulations block it for a pause.
 	BeforeTick func()
-	// Postpone, if set before Run, reports whether heartbeats may be late because of the server. Nothing expires meanwhile.
-	Postpone func() bool
 
 	expire  func(context.Context) error
 	timeout time.Duration
@@ -75,9 +73,7 @@ func (e *Expirer) Run(ctx context.Context) error {
 			if e.BeforeTick != nil {
 				e.BeforeTick()
 			}
-			if e.Postpone == nil || !e.Postpone() {
-				e.tick(ctx)
-			}
+			e.tick(ctx)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package reconnect
 import (
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -45,7 +44,7 @@ type Load struct {
 //
 // The zero value is ready for use, and counts all time until the first call of Advance. A Clock is safe for concurrent use.
 type Clock struct {
-	returns atomic.Int64 // calls of NoteReturn since the last Advance
+	returns returns
 
 	mu          sync.Mutex
 	advancedAt  time.Time
@@ -122,11 +121,11 @@ func (c *Clock) Advance(delay time.Duration, isBusy bool) {
 
 // countReturns notes the returns of the tick that ends now, and reports whether they have made a wave long. The caller holds mu.
 func (c *Clock) countReturns(now time.Time) bool {
-	returns := c.returns.Swap(0)
-	if returns > 0 {
+	count := c.returns.take(now)
+	if count > 0 {
 		c.returnedAt = now
 	}
-	if returns < crowd {
+	if count < crowd {
 		return false
 	}
 	wasLong := c.isInLongWave(now)
@@ -219,8 +218,13 @@ func (c *Clock) IsOverloaded() bool {
 	return !c.overloadedAt.IsZero() && c.overloadedAt.Equal(c.advancedAt) && c.spent <= MaxOverload
 }
 
-// NoteReturn records that a client has registered an instance again with a new connection. It takes no lock.
-func (c *Clock) NoteReturn() { c.returns.Add(1) }
+// AreHeartbeatsLate reports whether heartbeats may be waiting at a server that is stalled. It is limited by [MaxOverload].
+func (c *Clock) AreHeartbeatsLate() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	isStalled := time.Since(c.stalledAt) < stallMemory || c.cluster.IsStalled
+	return isStalled && c.spent <= MaxOverload
+}
 
 // NoteCluster records the state of the cluster, as far as this member knows it.
 func (c *Clock) NoteCluster(load Load, hasQuorum bool) {

@@ -3,6 +3,7 @@ package reconnect
 import (
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
@@ -20,9 +21,31 @@ type End struct {
 	Stalled bool
 	// ProxyEnded is the verdict of [ProxyEnded].
 	ProxyEnded bool
+	// ProxyTrusted is true if the settings trust the TCP peer as a proxy.
+	ProxyTrusted bool
 	// Unsettled is true if the client may have another connection already. SDKs that have just lost a server often open
 	// two connections, and close the first.
 	Unsettled bool
+}
+
+// Cause returns the best explanation for the end of a connection that is detached. It needs no verdict on the proxy.
+func (e End) Cause() registry.WaitCause {
+	switch {
+	case e.ServerStopped, e.ServerUnreachable:
+		return registry.WaitServerLost
+	case e.Mirror:
+		return registry.WaitMirror
+	case e.Redirected:
+		return registry.WaitRedirect
+	case e.Stalled:
+		return registry.WaitStall
+	case e.Unsettled:
+		return registry.WaitAfterFault
+	case e.ProxyTrusted:
+		return registry.WaitTrustedProxy
+	default:
+		return registry.WaitProxy
+	}
 }
 
 // Wait is how long the instances of an ended connection stay. The zero value closes the connection at once.

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 func TestDecide(t *testing.T) {
@@ -43,7 +45,7 @@ func TestDecide(t *testing.T) {
 
 func TestProxyEnded(t *testing.T) {
 	provider := func(self, instance string) Departure {
-		return Departure{Self: self, Others: []string{instance}, IsNaming: true}
+		return Departure{Own: self, Registered: instance}
 	}
 	for name, tt := range map[string]struct {
 		gone      []Departure
@@ -53,12 +55,14 @@ func TestProxyEnded(t *testing.T) {
 		"two providers":                    {[]Departure{provider("a", "a"), provider("b", "b")}, 0, true},
 		"most providers":                   {[]Departure{provider("a", "a"), provider("b", "b")}, 1, true},
 		"half of the providers":            {[]Departure{provider("a", "a"), provider("b", "b")}, 2, false},
-		"a provider and a listener":        {[]Departure{provider("a", "a"), {Self: "b", IsNaming: true}}, 0, true},
-		"a provider and a configuration":   {[]Departure{provider("a", "a"), {Self: "b"}}, 0, true},
+		"a provider and a listener":        {[]Departure{provider("a", "a"), {Own: "b"}}, 0, true},
+		"two PROXY sources":                {[]Departure{{Own: "a", Source: "x"}, {Own: "a", Source: "y"}}, 0, true},
 		"providers on one machine":         {[]Departure{provider("m", "a"), provider("m", "b")}, 0, true},
-		"one process with two frameworks":  {[]Departure{provider("a", "a"), provider("a", "a"), {Self: "a"}}, 0, false},
-		"one container with a mapped port": {[]Departure{provider("a", "host"), {Self: "a"}}, 0, false},
-		"one batch":                        {[]Departure{{Self: "a", Others: []string{"b", "c"}, IsNaming: true}}, 0, false},
+		"one process with two frameworks":  {[]Departure{provider("a", "a"), provider("a", "a"), {Own: "a"}}, 0, false},
+		"one container with a mapped port": {[]Departure{provider("a", "host"), {Own: "a"}}, 0, false},
+		"two workers with a mapped port":   {[]Departure{provider("a", "host"), provider("a", "host"), {Own: "a"}}, 0, false},
+		"one program with a PROXY header":  {[]Departure{{Own: "a", Registered: "b", Source: "c"}, {Own: "a", Source: "c"}}, 0, false},
+		"a client without an own address":  {[]Departure{provider("a", "a"), provider("", "a")}, 0, false},
 	} {
 		if got := ProxyEnded(tt.gone, tt.remaining); got != tt.want {
 			t.Errorf("%s: got %v", name, got)
@@ -77,6 +81,23 @@ func run(c *Clock, seconds int, delay time.Duration, isBusy bool, each ...func()
 	}
 }
 
+// newReturn returns a function that notes the return of another instance with each call.
+func newReturn(c *Clock) func() {
+	var ref registry.InstanceRef
+	return func() {
+		ref.Instance.Port++
+		c.NoteReturn(ref)
+	}
+}
+
+// repeatReturn returns a function that lets the same instance be awaited and return with each call.
+func repeatReturn(c *Clock, cause registry.WaitCause) func() {
+	return func() {
+		c.NoteWait(registry.InstanceRef{}, cause)
+		c.NoteReturn(registry.InstanceRef{})
+	}
+}
+
 func TestWaited(t *testing.T) {
 	for name, tt := range map[string]struct {
 		fault      func(*Clock)
@@ -84,21 +105,23 @@ func TestWaited(t *testing.T) {
 	}{
 		"no fault":            {func(c *Clock) { run(c, 30, 0, false) }, 30, 30},
 		"a busy server":       {func(c *Clock) { run(c, 30, time.Second, true) }, 30, 30},
-		"clients that return": {func(c *Clock) { run(c, 30, 0, false, c.NoteReturn) }, 30, 30},
+		"clients that return": {func(c *Clock) { run(c, 30, 0, false, newReturn(c)) }, 30, 30},
 		"clients that return to a busy server": {func(c *Clock) {
-			run(c, 30, 0, true, c.NoteReturn)
+			run(c, 30, 0, true, newReturn(c))
 			run(c, 10, 0, true)
 		}, 6, 40},
+		"a crash loop on a busy server":       {func(c *Clock) { run(c, 200, 0, true, repeatReturn(c, registry.WaitProxy)) }, 195, 200},
+		"repeated redirects on a busy server": {func(c *Clock) { run(c, 200, 0, true, repeatReturn(c, registry.WaitRedirect)) }, 0, 200},
 		"a short wave of returns": {func(c *Clock) {
-			run(c, 5, 0, false, slices.Repeat([]func(){c.NoteReturn}, crowd)...)
+			run(c, 5, 0, false, slices.Repeat([]func(){newReturn(c)}, crowd)...)
 			run(c, 25, 0, false)
 		}, 30, 30},
 		"a wave that may become long": {func(c *Clock) {
 			run(c, 12, 0, false)
-			run(c, 5, 0, false, slices.Repeat([]func(){c.NoteReturn}, crowd)...)
+			run(c, 5, 0, false, slices.Repeat([]func(){newReturn(c)}, crowd)...)
 		}, 13, 17},
 		"a long wave of returns": {func(c *Clock) {
-			run(c, 30, 0, false, slices.Repeat([]func(){c.NoteReturn}, crowd)...)
+			run(c, 30, 0, false, slices.Repeat([]func(){newReturn(c)}, crowd)...)
 			run(c, 20, 0, false)
 		}, 11, 50},
 		"a stall": {func(c *Clock) {
@@ -175,4 +198,28 @@ func TestOverloadIsReportedWhileItCounts(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestOnlyStallsDelayHeartbeats(t *testing.T) {
+	for name, tt := range map[string]struct {
+		fault func(*Clock)
+		want  bool
+	}{
+		"returns to a busy server": {func(c *Clock) { run(c, 30, time.Second, true, newReturn(c)) }, false},
+		"a stall":                  {func(c *Clock) { run(c, 30, stallDelay, true) }, true},
+		"an endless stall":         {func(c *Clock) { run(c, 400, stallDelay, true) }, false},
+		"a stall of another member": {func(c *Clock) {
+			c.NoteCluster(Load{IsBusy: true, IsStalled: true}, true)
+			run(c, 30, 0, false)
+		}, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var c Clock
+			c.Advance(0, false)
+			tt.fault(&c)
+			if got := c.AreHeartbeatsLate(); got != tt.want {
+				t.Errorf("%s: got %v", name, got)
+			}
+		})
+	}
 }

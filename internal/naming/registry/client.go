@@ -26,6 +26,7 @@ type client struct {
 	// detached is set if the connection ended with a restart or a hand-over (see [DetachClient]),
 	// and its instances wait for the client to reconnect.
 	detached atomic.Bool
+	wait     atomic.Pointer[Wait]     // see [Store.BeginWait]
 	deadline atomic.Pointer[Deadline] // see [Store.SetDeadline]
 	// lastHeard is the last sign of life of a detached connection. Only [Committed] uses it.
 	lastHeard Tick

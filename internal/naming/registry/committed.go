@@ -158,6 +158,9 @@ func (c *Committed) HasClient(id ClientID) bool { return c.store.HasClient(id) }
 // IsDetached reports whether other connections may take over the instances of a connection.
 func (c *Committed) IsDetached(id ClientID) bool { return c.store.IsDetached(id) }
 
+// WaitOf returns the wait of a detached connection. It returns nil if the connection was loaded from a snapshot.
+func (c *Committed) WaitOf(id ClientID) *Wait { return c.store.WaitOf(id) }
+
 // HasOverride reports whether an instance has an override.
 func (c *Committed) HasOverride(ref InstanceRef) bool {
 	return c.store.shard(ref.Service).overlay(ref.Service, ref.Instance) != nil

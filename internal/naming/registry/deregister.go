@@ -91,7 +91,7 @@ func (s *Store) noteIgnored(sh *shard, r *record, h *ownership, m Meta) {
 	why := phrase.New("deregistration-ignored",
 		"only the gRPC client that registered the instance can deregister it. To stop its traffic, use `rollcall drain` or set enabled=false",
 		"只有它的 gRPC 客户端才能注销它；要停止调用，请使用 `rollcall drain` 或设置 enabled=false")
-	s.emit(sh, Event{Kind: DeregistrationIgnored, At: m.At, Cause: m.Cause.Because(why), Service: r.svc.key, Instance: r.inst, Owner: h.owner()})
+	s.emit(sh, Event{Kind: DeregistrationIgnored, At: m.At, Cause: m.Cause.Because(why), Service: r.svc.key, Instance: r.inst, Owner: h.owner(), Wait: r.wait()})
 }
 
 // rememberDeregistered records a deregistration, so that late beats can be ignored. r may
@@ -139,7 +139,7 @@ func (s *Store) remove(sh *shard, r *record, m Meta, owner Owner) {
 	}
 	s.emit(sh, Event{
 		Kind: InstanceRemoved, At: m.At, Cause: m.Cause, Service: svc.key,
-		Instance: r.inst, Before: r.inst, Owner: owner, Revision: svc.changed(&m),
+		Instance: r.inst, Before: r.inst, Owner: owner, Wait: r.wait(), Revision: svc.changed(&m),
 	})
 	sh.noteIfEmpty(svc, m.At, s.cfg.EmptyServiceMemory)
 }

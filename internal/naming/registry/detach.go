@@ -16,6 +16,17 @@ type DetachClient struct {
 	Unhealthy bool `json:"unhealthy,omitempty"`
 	// Wait is how long the connection's member will wait for the client; 0 if that is not known. It changes no state.
 	Wait time.Duration `json:"wait,omitempty"`
+	// Why is the cause of that wait. It changes no state either.
+	Why WaitCause `json:"why,omitempty"`
+}
+
+// AsWait returns the wait that the command begins.
+func (c *DetachClient) AsWait() Wait {
+	w := Wait{Cause: c.Why, Since: c.At.Wall, Limit: c.Wait}
+	if c.Why == WaitServerLost { // the leader has given the member some time to answer
+		w.Since -= c.Date.Idle
+	}
+	return w
 }
 
 // Deadline is the wait of a detached connection, as a member has learned it from the log.
@@ -44,7 +55,10 @@ func (c *DetachClient) apply(s *Store) (Result, error) {
 	if cl == nil {
 		return Result{}, nil
 	}
-	cl.detached.Store(true) // from now on a new registration takes the instance over
+	wasDetached := cl.detached.Swap(true) // from now on a new registration takes the instance over
+	if !wasDetached {
+		cl.wait.Store(nil) // a repair may have ended an earlier wait
+	}
 	cl.mu.Lock()
 	records := cl.allRecords()
 	cl.mu.Unlock()
@@ -52,6 +66,7 @@ func (c *DetachClient) apply(s *Store) (Result, error) {
 	for batch := range slices.Chunk(records, closeBatch) {
 		s.eachRecord(batch, func(sh *shard, r *record) { s.yieldToSuccessors(sh, r, c.Meta, owner) })
 	}
+	s.BeginWait(c.Client, c.AsWait(), c.At)
 	s.EndSubscriptions(c.Client, c.Meta)
 	if c.Unhealthy {
 		return s.Apply(&MarkClientUnhealthy{Meta: c.Meta, Client: c.Client})

@@ -29,6 +29,8 @@ const (
 	OwnerRemoved EventKind = "owner removed"
 	// DeregistrationIgnored: an HTTP request or another connection has tried to deregister the instance of a gRPC client.
 	DeregistrationIgnored EventKind = "deregistration ignored"
+	// WaitChanged: the wait for a connection of an instance has begun, or was cancelled. Only a [WaitSink] gets it.
+	WaitChanged EventKind = "wait changed"
 	// OverrideSet and OverrideDropped: an operator's override of an instance changed, or
 	// ended.
 	OverrideSet     EventKind = "override set"
@@ -83,6 +85,8 @@ type Event struct {
 	Base *Instance
 	// Owner is the owner whose registration changed, for instance events.
 	Owner Owner
+	// Wait is set if the instance is awaited after the change, or was awaited until its removal. The history lacks it.
+	Wait *Wait
 	// Revision is the new revision of the service, 0 when readers see no change.
 	Revision int64
 	// Detail describes events that are about no instance: a switch and its value, the ID

@@ -77,8 +77,12 @@ const mirroredFrom = "rollcall.mirrored-from"
 // SiteKey is the metadata entry of copies from another site. Its value is the name of that site.
 const SiteKey = "rollcall.site"
 
-// IsAvailable reports whether clients send calls to the instance.
-func (i *Instance) IsAvailable() bool { return i.Healthy && i.Enabled && i.Weight > 0 }
+// IsAvailable reports whether clients send calls to the instance. They also do while it is awaited, so this
+// does not prove that the instance runs; see [Store.Awaited].
+func (i *Instance) IsAvailable() bool { return i.Healthy && i.IsInTraffic() }
+
+// IsInTraffic reports whether the instance is available whenever it is healthy.
+func (i *Instance) IsInTraffic() bool { return i.Enabled && i.Weight > 0 }
 
 // IsCopy reports whether the instance was copied from another registry, by `rollcall mirror` or as a
 // fallback. A copy never hides the registration of a client, nor answers for its heartbeats.

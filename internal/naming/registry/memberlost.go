@@ -40,7 +40,7 @@ func (c *MemberLost) apply(s *Store) (Result, error) {
 func (c *MemberLost) applyTo(s *Store, id ClientID) {
 	switch c.State {
 	case RunDetached:
-		_, _ = s.Apply(&DetachClient{Meta: c.Meta, Client: id}) // never fails
+		_, _ = s.Apply(&DetachClient{Meta: c.Meta, Client: id, Why: WaitServerLost}) // never fails
 	case RunSilent:
 		if _, present := slices.BinarySearch(c.Present, id); !present {
 			_, _ = s.Apply(&MarkClientUnhealthy{Meta: c.Meta, Client: id}) // never fails

@@ -13,6 +13,8 @@ type Ownership struct {
 	LastBeat time.Duration
 	// Agent is the client library of an HTTP owner, empty when it is not known.
 	Agent string
+	// Wait is set if the instance is awaited.
+	Wait *Wait
 }
 
 // EachOwnership calls visit for every owner of every instance, in no order. visit is called
@@ -46,7 +48,7 @@ func (s *Store) EachBeating(visit func(Ownership)) {
 }
 
 func (s *Store) describe(r *record, h *ownership) Ownership {
-	d := Ownership{Service: r.svc.key, Instance: r.inst, Owner: h.owner()}
+	d := Ownership{Service: r.svc.key, Instance: r.inst, Owner: h.owner(), Wait: r.wait()}
 	if h.kind == OwnerHTTP {
 		d.LastBeat = time.Duration(r.lastBeat.Load())
 		d.Agent = s.agents.text(h.agent)

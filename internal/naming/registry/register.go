@@ -215,7 +215,7 @@ func (s *Store) insert(sh *shard, svc *service, at int, key InstanceKey, h owner
 	s.scheduleCheck(sh, r)
 	s.emit(sh, Event{
 		Kind: InstanceRegistered, At: c.At, Cause: c.Cause, Service: svc.key,
-		Instance: r.inst, Base: h.base, Owner: c.Owner, Revision: svc.changed(&c.Meta),
+		Instance: r.inst, Base: h.base, Owner: c.Owner, Wait: r.wait(), Revision: svc.changed(&c.Meta),
 	})
 }
 
@@ -407,7 +407,7 @@ func (svc *service) freeSerial(wish int32, serialOf func(*record) int32) int32 {
 // health only.
 func (s *Store) refresh(sh *shard, r *record, m Meta, kind EventKind, owner Owner) {
 	over := s.effectiveOverride(sh, r)
-	e := Event{Kind: kind, At: m.At, Cause: m.Cause, Service: r.svc.key, Owner: owner}
+	e := Event{Kind: kind, At: m.At, Cause: m.Cause, Service: r.svc.key, Owner: owner, Wait: r.wait()}
 	if kind == InstanceUpdated || kind == OwnerAdded {
 		e.Base = r.ownershipOf(owner).base
 	}

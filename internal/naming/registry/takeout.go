@@ -23,7 +23,7 @@ func (c *TakeOut) apply(s *Store) (Result, error) {
 	if err := c.checkRestarts(s); err != nil {
 		return Result{}, err
 	}
-	if len(s.Emptied(&c.ChangeInstances, c.Guarded)) > 0 {
+	if len(s.emptied(&c.ChangeInstances, c.Guarded, false)) > 0 { // members differ in what they know of waits
 		return Result{Outdated: true}, nil
 	}
 	return c.applyWithLimit(s, func(m *Mark) bool { return m.Namespace == c.SetMark.Namespace })
@@ -84,17 +84,27 @@ func NewTakeOut(c *ChangeInstances, guarded []ServiceKey) *TakeOut {
 	return cmd
 }
 
-// Emptied returns those of the given services from which a command would take the last available instance.
-func (s *Store) Emptied(c *ChangeInstances, services []ServiceKey) (emptied []ServiceKey) {
+// Emptied returns those of the given services from which a command would take the last available instance. An awaited
+// instance does not count as one that stays.
+func (s *Store) Emptied(c *ChangeInstances, services []ServiceKey) []ServiceKey {
+	return s.emptied(c, services, true)
+}
+
+func (s *Store) emptied(c *ChangeInstances, services []ServiceKey, skipsAwaited bool) (emptied []ServiceKey) {
 	taken := map[InstanceRef]bool{}
 	for i := range c.Changes {
 		e := &c.Changes[i]
 		taken[InstanceRef{e.Service, e.Target.identity()}] = e.Set.TakesOut()
 	}
 	for _, key := range services {
+		var awaited map[InstanceKey]*Wait
+		if skipsAwaited {
+			awaited = s.Awaited(key)
+		}
 		staysAvailable := func(i *Instance) bool {
+			id := i.Key().identity()
 			isMarked := c.SetMark != nil && c.SetMark.Covers(key, i)
-			return i.IsAvailable() && !isMarked && !taken[InstanceRef{key, i.Key().identity()}]
+			return i.IsAvailable() && !isMarked && !taken[InstanceRef{key, id}] && awaited[id] == nil
 		}
 		view := s.View(key)
 		if view != nil && slices.ContainsFunc(view.Instances, (*Instance).IsAvailable) && !slices.ContainsFunc(view.Instances, staysAvailable) {

@@ -211,6 +211,7 @@ type InstanceStatus struct {
 	SinceBeat time.Duration
 	Override  *Override // nil when there is none
 	Mark      *Mark     // nil when the instance is not in maintenance
+	Wait      *Wait     // nil unless the instance is awaited
 	// RegisteredWeight is the weight without the override and the mark.
 	RegisteredWeight float64
 }
@@ -241,6 +242,7 @@ func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []Instance
 		st.Mark = s.MarkOf(key, r.inst)
 		st.RegisteredWeight = r.registered().Weight
 		st.Entries = r.entryStatuses()
+		st.Wait = r.wait()
 		out[i] = st
 	}
 	return out

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -30,6 +31,7 @@ type connection struct {
 	leftAt time.Time
 	// wait is how long the member waits for the client of a detached connection; 0 until that is decided.
 	wait  time.Duration
+	why   registry.WaitCause
 	wants wants
 	// isSilent is true if the client has let a probe time out since heardAt.
 	isSilent bool
@@ -63,8 +65,10 @@ func (r *Replica) Detach(c *registry.DetachClient) {
 		conn.state = detached
 		conn.wants = wants{}
 		conn.leftAt = later(conn.heardAt, time.Now().Add(-time.Duration(c.Date.Idle)*time.Millisecond))
+		conn.why = c.Why
 		r.relist(c.Client, c.Meta)
 	}
+	r.store.BeginWait(c.Client, c.AsWait(), c.At)
 	conn.wait = max(conn.wait, c.Wait)
 	conn.isUnhealthy = c.Unhealthy
 	if r.committed.HasClient(c.Client) {
@@ -147,7 +151,7 @@ func (r *State) reportEnd(id registry.ClientID, m registry.Meta) {
 	case conn == nil:
 		r.enqueue(&registry.CloseClient{Meta: m, Client: id}, time.Now())
 	case !r.committed.IsDetached(id):
-		r.enqueue(&registry.DetachClient{Meta: m, Client: id, Unhealthy: conn.isUnhealthy, Wait: conn.wait}, conn.leftAt)
+		r.enqueue(&registry.DetachClient{Meta: m, Client: id, Unhealthy: conn.isUnhealthy, Wait: conn.wait, Why: conn.why}, conn.leftAt)
 	}
 }
 
@@ -167,10 +171,24 @@ func (r *State) endConnection(c *registry.CloseClient) {
 func (r *State) followConnection(id registry.ClientID, m registry.Meta) {
 	if r.committed.HasClient(id) || r.connections[id] != nil {
 		r.store.SetDetached(id, r.committed.IsDetached(id) && !r.hasClient(id))
+		r.followWait(id, m.At)
 		return
 	}
 	if len(r.store.ClientInstances(id)) == 0 { // otherwise [Replica.Adopt] has yet to propose them
 		_, _ = r.store.Apply(&registry.CloseClient{Meta: m, Client: id}) // never fails
+	}
+}
+
+// followWait lets the wait for a connection to another member follow the committed state. [Replica.Detach] begins the
+// waits for this member's connections.
+func (r *State) followWait(id registry.ClientID, at command.Instant) {
+	switch {
+	case r.connections[id] != nil:
+	case r.committed.IsDetached(id):
+		w := cmp.Or(r.committed.WaitOf(id), &registry.Wait{Since: at.Wall})
+		r.store.BeginWait(id, *w, at)
+	default:
+		r.store.CancelWait(id, at)
 	}
 }
 

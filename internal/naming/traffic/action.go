@@ -112,6 +112,9 @@ type Plan struct {
 	IsVacant bool
 	// OthersDrained is the largest number of other drained instances in a service that loses its last available one.
 	OthersDrained int
+	// Awaited is set if the plan empties services only because their other instances are awaited. It has one of
+	// these instances for each service.
+	Awaited []Interrupted
 
 	order   Order
 	address Address

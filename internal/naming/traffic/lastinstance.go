@@ -18,7 +18,8 @@ const (
 	SubsetRevision Subset = "revision"
 )
 
-// markLastInstances sets IsLast and LastOf in the steps of a plan that takes instances out of traffic.
+// markLastInstances sets IsLast and LastOf in the steps of a plan that takes instances out of traffic, and
+// [Plan.Awaited]. An awaited instance replaces no other.
 func (c *Controller) markLastInstances(plan *Plan) {
 	taken := map[targetID]bool{}
 	hasInterfaces := false
@@ -26,18 +27,20 @@ func (c *Controller) markLastInstances(plan *Plan) {
 		taken[targetID{step.Service, step.Instance.Key()}] = true
 		hasInterfaces = hasInterfaces || application.IsInterface(step.Service)
 	}
+	mayPass := true
 	for n := range plan.Steps {
 		step := &plan.Steps[n]
 		view := c.store.View(step.Service)
 		if view == nil || !step.Instance.IsAvailable() {
 			continue
 		}
+		awaited := c.store.Awaited(step.Service)
 		isLastWith := func(value func(*registry.Instance) string) bool {
 			return step.Instance.AnyEntry(func(own *registry.Instance) bool {
 				want := value(own)
 				replaces := func(entry *registry.Instance) bool { return entry.IsAvailable() && value(entry) == want }
 				return own.IsAvailable() && !slices.ContainsFunc(view.Instances, func(i *registry.Instance) bool {
-					return !taken[targetID{step.Service, i.Key()}] && i.AnyEntry(replaces)
+					return !taken[targetID{step.Service, i.Key()}] && awaited[i.Key().Identity()] == nil && i.AnyEntry(replaces)
 				})
 			})
 		}
@@ -45,6 +48,13 @@ func (c *Controller) markLastInstances(plan *Plan) {
 		case isLastWith(func(*registry.Instance) string { return "" }):
 			step.IsLast = true
 			plan.OthersDrained = max(plan.OthersDrained, countDrained(view))
+			next := slices.IndexFunc(view.Instances, func(i *registry.Instance) bool {
+				return !taken[targetID{step.Service, i.Key()}] && awaited[i.Key().Identity()] != nil && i.IsInTraffic()
+			})
+			mayPass = mayPass && next >= 0
+			if mayPass {
+				plan.Awaited = append(plan.Awaited, Interrupted{Service: step.Service, Instance: view.Instances[next].Key(), IsAwaited: true})
+			}
 		case application.IsInterface(step.Service) && isLastWith(metadataValue("protocol")):
 			step.LastOf = SubsetProtocol
 		case step.isDubbo() && !hasInterfaces && isLastWith(metadataValue("dubbo.metadata.revision")):
@@ -52,6 +62,10 @@ func (c *Controller) markLastInstances(plan *Plan) {
 		case isLastWith(func(i *registry.Instance) string { return i.Cluster }):
 			step.LastOf = SubsetCluster
 		}
+	}
+	plan.Awaited = slices.Compact(plan.Awaited)
+	if !mayPass {
+		plan.Awaited = nil
 	}
 }
 

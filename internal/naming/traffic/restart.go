@@ -32,6 +32,9 @@ type RestartState struct {
 	// because no other instance has been available since then. Both are set only if sinceEnd is 0.
 	HasStopped bool
 	LastOf     []registry.ServiceKey
+	// Interrupted has one instance for each service whose other instances have all been awaited since the restart began.
+	// LastOf has the service while that instance is awaited.
+	Interrupted []Interrupted
 }
 
 // SignsOfLife says what is known of the program behind an instance.
@@ -76,7 +79,7 @@ func (c *Controller) RestartState(ctx context.Context, id string, a Address, may
 		}
 		signs := SignsOfLife{Target: t}
 		for _, owner := range c.store.ConnectionsOf(t.Service, t.Instance.Key()) {
-			if !c.store.IsDetached(owner.Client) {
+			if c.store.WaitOf(owner.Client) == nil {
 				signs.Connections = append(signs.Connections, owner.Client)
 			}
 		}
@@ -93,21 +96,38 @@ func (c *Controller) RestartState(ctx context.Context, id string, a Address, may
 		}
 	}
 	state.HasStopped = restarts[id].HasStopped
-	state.LastOf = c.servicesThatNeed(registered, restarts[id].Unsteady)
+	state.LastOf, state.Interrupted = c.servicesThatNeed(registered, restarts[id])
 	return state, nil
 }
 
-// servicesThatNeed returns the services in which a process would get calls without its restart, and which have no other
-// available instance or are unsteady.
-func (c *Controller) servicesThatNeed(process []Target, unsteady []registry.ServiceKey) (services []registry.ServiceKey) {
+// servicesThatNeed returns [RestartState.LastOf] and [RestartState.Interrupted]. Only the services count in which a
+// process would get calls without its restart.
+func (c *Controller) servicesThatNeed(process []Target, watched restartReport) (services []registry.ServiceKey, interrupted []Interrupted) {
 	present := watchServices(c.store, process)
 	for _, t := range process {
-		isAlone := !present[t.Service].hasSteadyInstance() || slices.Contains(unsteady, t.Service)
-		if isAlone && c.isAvailableButForRestart(t) {
+		w := present[t.Service]
+		if w == nil || !c.isAvailableButForRestart(t) {
+			continue
+		}
+		delete(present, t.Service) // the process may have another port in the service
+		best, maySuffice := w.judge(t.Service)
+		if !maySuffice || slices.Contains(watched.Unsteady, t.Service) {
+			services = append(services, t.Service)
+			continue
+		}
+		n := slices.IndexFunc(watched.Interrupted, func(i Interrupted) bool { return i.Service == t.Service })
+		if best == nil && n >= 0 {
+			best = &watched.Interrupted[n]
+		}
+		if best == nil {
+			continue
+		}
+		interrupted = append(interrupted, *best)
+		if best.IsAwaited {
 			services = append(services, t.Service)
 		}
 	}
-	return slices.Compact(services)
+	return services, interrupted
 }
 
 // isAvailableButForRestart reports whether only the drain of a restart keeps calls from an instance.
@@ -119,7 +139,7 @@ func (c *Controller) isAvailableButForRestart(t Target) bool {
 	}
 	undrained := *t.Instance
 	undrained.Weight = *cmp.Or(o.Weight, &registered.Weight)
-	return undrained.IsAvailable()
+	return mayServe(&undrained, c.store.Awaited(t.Service)[t.Instance.Key().Identity()])
 }
 
 // restartProbeTime limits the probes of one call of [Controller.RestartState].

@@ -34,6 +34,9 @@ const (
 // Emit implements [registry.Sink]. Restarts need the events to know which instances have stayed available.
 func (c *Controller) Emit(e *registry.Event) { c.restarts.Emit(e) }
 
+// EmitWait implements [registry.WaitSink].
+func (c *Controller) EmitWait(e *registry.Event) { c.restarts.Emit(e) }
+
 // KeepAlive reports that a restart is still running or, with IsLast, that it has exited.
 type KeepAlive struct {
 	ID     string

@@ -132,6 +132,8 @@ type restartReport struct {
 	// no other instance has served for all that time.
 	HasStopped bool                  `json:"hasStopped,omitempty"`
 	Unsteady   []registry.ServiceKey `json:"unsteady,omitempty"`
+	// Interrupted has the results of [serviceWatch.judge] for the other services.
+	Interrupted []Interrupted `json:"interrupted,omitempty"`
 }
 
 func (r restartReport) isRunning() bool { return !r.HasExited && r.Silent < keepAliveTimeout }
@@ -158,8 +160,11 @@ func (t *restartTable) within(scope restartScope) (reports []restartReport) {
 		report := restartReport{Restart: r.Restart, Author: r.author, Watched: time.Since(r.since), Silent: time.Since(r.heard), HasExited: r.hasExited}
 		for key, w := range r.services {
 			report.HasStopped = report.HasStopped || w.hasStopped
-			if !w.hasSteadyInstance() {
+			switch best, maySuffice := w.judge(key); {
+			case !maySuffice:
 				report.Unsteady = append(report.Unsteady, key)
+			case best != nil:
+				report.Interrupted = append(report.Interrupted, *best)
 			}
 		}
 		reports = append(reports, report)

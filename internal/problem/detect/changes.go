@@ -10,7 +10,7 @@ import (
 
 // Emit implements [registry.Sink].
 func (m *Monitor) Emit(e *registry.Event) {
-	c := judge.Change{Kind: e.Kind, At: e.At.Wall, Cause: e.Cause, Service: e.Service, Instance: e.Instance, Client: e.Owner.Client}
+	c := judge.Change{Kind: e.Kind, At: e.At.Wall, Cause: e.Cause, Service: e.Service, Instance: e.Instance, Client: e.Owner.Client, Wait: e.Wait}
 	switch {
 	case e.Kind == registry.Subscribed:
 		m.queue.noteSubscriber(e.Subscription)
@@ -19,12 +19,18 @@ func (m *Monitor) Emit(e *registry.Event) {
 		c.Service.Namespace = strings.Clone(e.Detail)
 	case e.Kind == registry.ServiceRemoved && e.Cause.Kind == command.CauseRequest: // a user has deleted it
 	case e.Instance != nil && (e.Revision != 0 || e.Kind == registry.OwnerAdded): // an instance has changed
+	case e.Kind == registry.OwnerRemoved && e.Wait != nil: // only ended connections are left
 	default:
 		return
 	}
 	c.Cause.Actor = strings.Clone(c.Cause.Actor) // it may be memory of the request
 	c.Cause.Detail = strings.Clone(c.Cause.Detail)
 	m.queue.add(&c)
+}
+
+// EmitWait implements [registry.WaitSink].
+func (m *Monitor) EmitWait(e *registry.Event) {
+	m.queue.add(&judge.Change{Kind: e.Kind, At: e.At.Wall, Service: e.Service, Instance: e.Instance, Wait: e.Wait})
 }
 
 // applyChanges gives the queued changes to the judge.
@@ -61,6 +67,7 @@ func (m *Monitor) readInstances() (found bool) {
 			c.Service = o.Service
 			c.Instance = o.Instance
 			c.Client = o.Owner.Client
+			c.Wait = o.Wait
 			goOn = goOn && yield(&c)
 		})
 	})

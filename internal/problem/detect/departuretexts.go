@@ -15,9 +15,13 @@ import (
 // describeDeparture returns the predicate of a sentence about an instance. Only a person "removes" an instance.
 func describeDeparture(d *judge.Departure) problem.Text {
 	switch {
+	case d.IsLoop:
+		return problem.Textf("has connections that keep ending: it is in a crash loop, or its proxy keeps restarting", "的连接反复断开：它在反复崩溃，或其代理在反复重启")
+	case d.How == judge.Disconnected && d.Waited > 0:
+		return problem.Textf("lost its connection and did not reconnect: it crashed, was stopped, or cannot reach Rollcall", "断开连接后没有重新连接：它已崩溃、被停止，或无法访问 Rollcall")
 	case d.How == judge.Disconnected:
 		return problem.Textf("closed its connection: it crashed or was stopped", "断开了连接：它已崩溃或被停止")
-	case d.How == judge.TimedOut && d.Cause.Kind == command.CauseDisconnect && !d.Cause.From.IsValid():
+	case d.Waited > 0, d.How == judge.TimedOut && d.Cause.Kind == command.CauseDisconnect && !d.Cause.From.IsValid():
 		return problem.Textf("did not reconnect after its Rollcall server or proxy went down", "在所连的 Rollcall 服务端或代理停止或故障后没有重新连接")
 	case d.How == judge.TimedOut && d.Cause.Kind == command.CauseDisconnect:
 		return problem.Textf("stopped answering on its gRPC connection", "的 gRPC 连接已无响应")

@@ -111,7 +111,7 @@ func (m *Monitor) collect(now int64) {
 	for _, l := range m.cfg.Configs.TakeListens() {
 		m.addOwnFact(fact{Listen: &judge.Listen{
 			Key: l.Key, Run: m.run, ID: l.Listener, IP: l.Address, App: l.App, DataIDs: l.DataIDs,
-			MD5: l.MD5, Since: l.Since, Changed: l.Changed, Resumed: l.Resumed, Left: l.Left, Moved: l.Moved,
+			MD5: l.MD5, Since: l.Since, Changed: l.Changed, Resumed: l.Resumed, Started: l.Started, Left: l.Left, Moved: l.Moved,
 		}}, now)
 	}
 	for _, r := range m.cfg.Configs.TakeReaders() {

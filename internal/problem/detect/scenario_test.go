@@ -265,6 +265,12 @@ func (s *scenario) verdict(m *member, name string) string {
 	}
 	v := verdicts[0]
 	text := fmt.Sprintf("%s, %d of %d failed, %d missing, %d others, back to %d", v.State, v.Failed, v.Fetched, v.Missing, v.Others, v.RollbackTo)
+	if v.Awaited > 0 {
+		text += fmt.Sprintf("; %d awaited", v.Awaited)
+	}
+	if v.Returned != 0 {
+		text += "; returned"
+	}
 	if v.Tentative {
 		text += "; tentative"
 	}
@@ -314,6 +320,10 @@ func (s *scenario) act(verb string, all []string) {
 		s.start(s.number(words[0]), words[1], options)
 	case "stop":
 		s.stop(s.selected(words, options))
+	case "await":
+		s.await(s.selected(words, options), options)
+	case "return", "respawn", "expire":
+		s.endWaits(verb, s.selected(words, options))
 	case "reconnect":
 		s.reconnect(s.selected(words, options), options)
 	case "kill", "hang", "deregister", "register", "disable", "enable", "fail", "mend", "remove":

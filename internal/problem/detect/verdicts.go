@@ -51,6 +51,10 @@ func (m *Monitor) verdict(t *judge.Tally) opsv1.VersionVerdict {
 		ProblemConfig: opsv1.ProblemConfig{ConfigKey: opsv1.ConfigKey(v.Key), Version: v.Number, Gray: v.Gray, RollbackTo: v.RollbackTo},
 		State:         opsv1.VerdictFine,
 		Fetched:       t.Fetched, Failed: t.Failed, Missing: t.Missing, Listening: t.Listening, Others: t.Others, OthersFailed: t.OthersFailed,
+		Awaited: len(t.Awaited), Returned: t.ReturnedAt,
+	}
+	for _, c := range t.Awaited[:min(len(t.Awaited), judge.MaxFailures)] {
+		out.AwaitedClients = append(out.AwaitedClients, opsv1.AwaitedClient{Address: c.IP, App: c.App, Since: c.Since})
 	}
 	_, out.Primary = m.primaryOf(v.Key)
 	switch {
@@ -59,7 +63,7 @@ func (m *Monitor) verdict(t *judge.Tally) opsv1.VersionVerdict {
 	case t.IsFailing():
 		out.State = opsv1.VerdictSuspect
 		out.Tentative = t.IsTentative()
-	case t.Missing > 0:
+	case t.Missing > 0, len(t.Awaited) > 0:
 		out.State = opsv1.VerdictUnknown
 	}
 	for _, g := range t.Groups[:min(len(t.Groups), maxVerdictApps)] {
@@ -76,6 +80,10 @@ func wireFailure(f *judge.Failure, app string) opsv1.ClientFailure {
 	if d := f.Departure; d != nil {
 		out.Service = &opsv1.Service{Namespace: f.Service.Namespace, Group: f.Service.Group, Service: f.Service.Name}
 		out.Instance = addressOf(d)
+		if d.IsLoop {
+			out.Cause = "its connections keep ending"
+			return out
+		}
 		out.Cause = d.Cause.String()
 		out.Deregistered = d.How == judge.Deregistered && d.Removed
 		out.Kind = string(registry.InstanceUnhealthy)

@@ -85,7 +85,7 @@ func includes(suspects []*Suspect, publication Publication) bool {
 func (j *Judge) isHostLost(inst *instance, key catalog.Key) (isLost bool) {
 	at := inst.Left.At
 	for _, other := range j.hosts.at(inst.IP) {
-		if other.Up && other.Started < at {
+		if other.isRunning() && other.Started < at {
 			return false
 		}
 		isLostToo := other.Left != nil && other.Left.IsLoss() && max(other.Left.At-at, at-other.Left.At) <= noticeTime
@@ -182,7 +182,7 @@ func (j *Judge) changeBetween(key catalog.Key, since, until int64) (Version, boo
 }
 
 // Tallies returns the tallies of the live versions of a configuration. Call it after a round. For a key
-// without a data ID, it returns the tallies with failed or missing clients in a namespace; an empty
+// without a data ID, it returns the tallies with failed, missing or interrupted clients in a namespace; an empty
 // namespace then stands for all.
 func (j *Judge) Tallies(key catalog.Key) (found []Tally) {
 	selects := func(other catalog.Key) bool {
@@ -201,7 +201,7 @@ func (j *Judge) Tallies(key catalog.Key) (found []Tally) {
 			continue
 		}
 		for _, t := range j.tallies(watched, w, 0) {
-			if t.Failed+t.Missing > 0 || key.DataID != "" && t.Fetched > 0 {
+			if t.Failed+t.Missing+len(t.Awaited) > 0 || t.ReturnedAt != 0 || key.DataID != "" && t.Fetched > 0 {
 				found = append(found, *t)
 				found[len(found)-1].Harmful = suspects[t.Version.Publication] != nil
 				delete(suspects, t.Version.Publication)

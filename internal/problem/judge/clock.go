@@ -23,6 +23,11 @@ func (j *Judge) FollowClock(now int64) {
 			inst.Started = min(inst.Started, now)
 			redate(inst.Left)
 		}
+		for _, log := range a.Waits {
+			log.Since = min(log.Since, now)
+			log.ReturnedAt = min(log.ReturnedAt, now)
+			log.Counted = nil
+		}
 		if s := a.Shortage; s != nil {
 			a.Shortage = &shortage{Since: now, ChangedAt: now, Usual: s.Usual, Lost: s.Lost}
 		}

@@ -20,10 +20,11 @@ type sameClient struct {
 // counter counts the clients of one version.
 type counter struct {
 	*Judge
-	tally   *Tally
-	window  int64 // how long after its fetch the departure of a client counts
-	groups  map[string]*Group
-	claimed map[*instance]bool // the departures that are matched; each explains only one client
+	tally     *Tally
+	window    int64 // how long after its fetch the departure of a client counts
+	groups    map[string]*Group
+	claimed   map[*instance]bool // the departures that are matched; each explains only one client
+	unmatched map[*app]byAddress // see [counter.instancesOf]
 }
 
 // count returns the tally of a live version of c.
@@ -33,7 +34,7 @@ type counter struct {
 // joins at another member, that is the same client; otherwise Missing becomes 1, and Failed stays 2.
 func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 	t := &Tally{Version: j.describe(c, v)}
-	n := counter{Judge: j, tally: t, window: blameWindow, groups: map[string]*Group{}, claimed: map[*instance]bool{}}
+	n := counter{Judge: j, tally: t, window: blameWindow, groups: map[string]*Group{}, claimed: map[*instance]bool{}, unmatched: map[*app]byAddress{}}
 	if v.Gray != nil && v.Gray.Percent > 0 {
 		n.window = rolloutBlameWindow
 	}
@@ -132,7 +133,7 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 	gone := n.goneAt(l)
 	// A client that goes on listening may deregister and register again, as some versions of Spring do.
 	lives := slices.ContainsFunc(n.hosts.at(l.IP), func(inst *instance) bool {
-		return inst.Up && inst.app.Key.Name == name && (inst.Started <= l.Since || gone == 0)
+		return inst.isRunning() && inst.app.Key.Name == name && (inst.Started <= l.Since || gone == 0)
 	})
 	var departed *instance
 	if l.hasLeft() || !lives {
@@ -148,19 +149,25 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 		hasOutlived := basis == application.ByAddress && gone == 0
 		g.fail(Failure{
 			IP: l.IP, App: l.App, Fetched: l.Since, At: departed.Left.At, Departure: departed.Left, Service: a.serviceKey(a.mainService()),
-			app: a, isWeak: hasOutlived || n.isHostLost(departed, l.Key),
-			mayReturn: departed.Left.How == Disconnected && n.mayBeReconnecting(l, departed.Left.At),
+			app: a, isWeak: hasOutlived || departed.Left.Unconfirmed || n.isHostLost(departed, l.Key),
+			mayReturn: departed.Left.How == Disconnected && departed.Left.Waited == 0 && n.mayBeReconnecting(l, departed.Left.At),
 		})
 	case gone != 0:
 		n.countGone(l, s, g, lives)
+	case !lives:
+		n.countWaits(l, g)
 	}
 }
 
 // countGone counts a client that has stopped listening, although no instance has left with it.
 func (n *counter) countGone(l *Listen, s *sameClient, g *Group, hasInstance bool) {
-	last := l
-	for next := n.successor(last, s); next != nil; next = n.successor(last, s) {
-		last = next
+	last, restarts := n.follow(l, s)
+	if restarts >= loopRestarts {
+		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: n.goneAt(l), app: n.appNamed(l.Key.Namespace, l.App)})
+		return
+	}
+	if n.countWaits(l, g) {
+		return
 	}
 	gone := n.goneAt(last)
 	hasLeft := last.hasLeft()
@@ -188,6 +195,22 @@ func (n *counter) isConnected(ip, name string) bool {
 	return slices.ContainsFunc(n.hosts.at(ip), func(inst *instance) bool { return inst.Up && inst.Clients != nil && inst.app.Key.Name == name })
 }
 
+// follow returns the newest listener of a client that has gone, and how often the client has started anew soon after its fetch.
+func (n *counter) follow(l *Listen, s *sameClient) (last *Listen, restarts int) {
+	last = l
+	for next := n.successor(last, s); next != nil; next = n.successor(last, s) {
+		if last.hasLeft() && next.Started && last.Left-l.Since <= n.window {
+			restarts++
+			n.tally.ReturnedAt = max(n.tally.ReturnedAt, next.Since)
+		}
+		last = next
+	}
+	if cmp.Or(n.goneAt(last), n.Now)-last.Since >= youngTime { // it has started well in the end
+		return last, 0
+	}
+	return last, restarts
+}
+
 // successor removes and returns the newcomer that is the same client as a listener that has gone. It
 // returns nil if there is none.
 func (n *counter) successor(l *Listen, s *sameClient) *Listen {
@@ -209,7 +232,7 @@ func (n *counter) successor(l *Listen, s *sameClient) *Listen {
 func (n *counter) claim(l *Listen, name string) (first *instance) {
 	for _, inst := range n.hosts.at(l.IP) {
 		d := inst.Left
-		if d == nil || d.Unconfirmed || n.claimed[inst] || !wasThere(inst, l) || inst.app.Key.Name != name {
+		if d == nil || d.Unconfirmed && d.Waited == 0 || n.claimed[inst] || !wasThere(inst, l) || inst.app.Key.Name != name {
 			continue
 		}
 		if d.At-l.Since <= n.window && (first == nil || d.At < first.Left.At) {

@@ -14,6 +14,8 @@ type Change struct {
 	Instance *registry.Instance
 	// Client is the connection that has registered the instance, if any.
 	Client registry.ClientID
+	// Wait is [registry.Event.Wait].
+	Wait *registry.Wait
 }
 
 // How says how an instance stopped being available.
@@ -56,6 +58,10 @@ type Departure struct {
 	Preceded bool `json:"preceded,omitempty"`
 	// Unconfirmed marks a departure while the cluster was unsettled: the instance may still run.
 	Unconfirmed bool `json:"doubtful,omitempty"`
+	// Waited is how long the server has waited in vain for the client, from At on.
+	Waited int64 `json:"waited,omitempty"`
+	// IsLoop is true if the instance is only awaited, but its connections keep ending.
+	IsLoop bool `json:"loop,omitempty"`
 
 	hasResumed bool // see [Judge.RecordResume]
 }
@@ -71,6 +77,14 @@ func (d *Departure) mayReturn() bool {
 func (j *Judge) departureOf(c *Change) Departure {
 	i := c.Instance
 	d := Departure{How: howOf(c), At: c.At, IP: i.IP, Port: i.Port, Cluster: i.Cluster, Cause: c.Cause, Removed: c.Kind == registry.InstanceRemoved}
+	if c.Wait != nil && d.Removed && (d.How == TimedOut || d.How == Vanished) {
+		d.At = min(c.Wait.Since, c.At)
+		d.Waited = c.At - d.At
+		d.How = TimedOut
+		if c.Wait.Cause.IsProxy() || c.Wait.Cause == registry.WaitAfterFault {
+			d.How = Disconnected
+		}
+	}
 	d.Unconfirmed = j.Unsettled && d.mayReturn()
 	return d
 }
@@ -82,7 +96,7 @@ func takeoverBy(c *Change) Departure {
 
 // howOf classifies a change that has removed an instance or made it unavailable.
 func howOf(c *Change) How {
-	if c.Kind != registry.InstanceRemoved && !c.Instance.Healthy {
+	if c.Kind != registry.InstanceRemoved && !c.Instance.Healthy && c.Wait == nil {
 		return TimedOut
 	}
 	switch cause := &c.Cause; cause.Kind {

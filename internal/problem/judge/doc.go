@@ -13,6 +13,7 @@
 //     services. A process with two ports has two; [application.Group] joins them for counting (processes.go).
 //   - A departure is the moment at which an instance stops being available. It is a loss or a stop (departure.go).
 //   - An instance is young during its first minute. A process that only reconnects continues its run (resume.go).
+//   - An instance is awaited while the server waits for its client to reconnect. It is then unknown (waits.go).
 //   - A list is what a caller gets: the instances of some clusters of a service (services.go). A demand records
 //     that callers ask for a list, and how long they have waited (demands.go).
 //   - A shortage compares an application that has lost instances with its usual size (shortage.go).

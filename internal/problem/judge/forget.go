@@ -42,6 +42,7 @@ func (j *Judge) sweep() {
 	for _, a := range j.apps {
 		j.sweepInstances(a, isCrowded)
 		j.sweepUses(a)
+		j.sweepWaits(a)
 		isRemembered := func(p *providedService) bool { return j.Now-p.Departed <= emptyRetention }
 		if len(a.Instances) == 0 && a.Incident == nil && !j.isMarked(a) && !slices.ContainsFunc(a.Provides, isRemembered) {
 			j.forgetApp(a) // others may provide its services now

@@ -167,6 +167,7 @@ func (ev *evaluation) noteBad(worst Entry) {
 		in.Failures++
 	}
 	in.BadTime += max(ev.Now-cmp.Or(in.LastBad, max(ev.Now-second, worst.Last.At)), 1)
+	in.BadTime = max(in.BadTime, worst.Last.Waited)
 	in.LastBad = ev.Now
 	if !worst.Last.IsLoss() || worst.Severity == problem.Warning && worst.State != ServedElsewhere {
 		in.BadTime = max(in.BadTime, waitTime) // these states begin only after waitTime
@@ -217,6 +218,8 @@ func (ev *evaluation) endOf(e *Entry) *problem.End {
 		return &problem.End{Reason: problem.Resolved}
 	case ev.Now-e.LastBad < recoverTime, !e.IsServed && ev.Now-e.LastBad < forgetTime:
 		return nil
+	case a.up > 0 && !slices.ContainsFunc(a.Instances, (*instance).isRunning):
+		return nil // all instances are awaited
 	case ev.size.isHalf() && a.Incident.Recovering:
 		return nil // new instances come, but half are still missing
 	case !e.IsServed:

@@ -36,6 +36,9 @@ type app struct {
 	Shortage   *shortage `json:"shortage,omitempty"`
 	Incident   *Incident `json:"incident,omitempty"`
 
+	// Waits has the recent waits of its registered instances.
+	Waits map[address]*waitLog `json:"waits,omitempty"`
+
 	// needsRound is true if a round must look at the application.
 	needsRound bool
 	// UsesDubbo is true if it has provided a service of Dubbo, or has listened to one of its rules.
@@ -63,13 +66,15 @@ type instance struct {
 
 func (i *instance) address() address { return address{i.IP, i.Port} }
 
-// uptime returns how long the instance has been available, or was.
+// uptime returns how long the instance is known to have been available.
 func (i *instance) uptime(now int64) int64 {
 	switch {
+	case i.isAwaited():
+		return i.waits().Since - i.Started
 	case i.Up:
 		return now - i.Started
 	case i.Left != nil:
-		return i.Left.At - i.Started
+		return max(i.Left.At-i.Started, 0)
 	}
 	return 0
 }

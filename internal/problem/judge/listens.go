@@ -34,6 +34,8 @@ type Listen struct {
 	Changed bool        `json:"changed,omitempty"`
 	// Resumed is true if the client has only reconnected with the content.
 	Resumed bool `json:"resumed,omitempty"`
+	// Started is true if a gRPC client has read a configuration as it connected, as a new process does.
+	Started bool `json:"started,omitempty"`
 	// Left is when it stopped listening, or 0. Moved is true if its member sent it away.
 	Left  int64 `json:"left,omitempty"`
 	Moved bool  `json:"moved,omitempty"`

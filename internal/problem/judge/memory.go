@@ -120,7 +120,7 @@ func Load(data []byte) (*Judge, error) {
 
 // loadApp links an application that was decoded, and reports whether it is whole.
 func (j *Judge) loadApp(a *app) bool {
-	hasNil := slices.Contains(a.Provides, nil) || slices.Contains(a.Instances, nil)
+	hasNil := slices.Contains(a.Provides, nil) || slices.Contains(a.Instances, nil) || slices.Contains(slices.Collect(maps.Values(a.Waits)), nil)
 	if j.apps[a.Key] != nil || hasNil || !a.Incident.isWhole() {
 		return false
 	}

@@ -41,6 +41,10 @@ func (j *Judge) Apply(c *Change) {
 	case r.cluster == nil:
 	case c.Kind == registry.InstanceRemoved:
 		j.unregister(r, j.departureOf(c))
+	case c.Kind == registry.WaitChanged:
+		if inst, _ := r.instance(); inst != nil {
+			j.noteWait(r, inst, c.Wait, c.At)
+		}
 	case c.Instance.Site() != "":
 		j.unregister(r, takeoverBy(c))
 		r.cluster.addCopy(r.address, c.Instance)
@@ -59,7 +63,7 @@ func (j *Judge) register(r registration, c *Change) {
 	if p == nil {
 		return
 	}
-	isAvailable := c.Instance.IsAvailable()
+	isAvailable := isAvailableAfter(c, inst, wasAvailable)
 	isNew := inst == nil || inst.app != p.app
 	if isNew {
 		j.unregister(r, takeoverBy(c))
@@ -84,6 +88,7 @@ func (j *Judge) register(r registration, c *Change) {
 	case cl.App == "":
 		cl.markEmpty(p.app, &Departure{How: Unready, At: c.At, IP: c.Instance.IP, Port: c.Instance.Port})
 	}
+	j.noteWait(r, inst, c.Wait, c.At)
 	if c.Client != "" && c.Kind != registry.OwnerRemoved {
 		j.noteClient(inst, &part)
 	}
@@ -106,11 +111,10 @@ func (j *Judge) unregister(r registration, d Departure) {
 	inst.registrations--
 	if wasAvailable {
 		j.removeAvailable(r, inst, d)
-		return
+	} else if inst.registrations == 0 && inst.Left != nil {
+		inst.Left.RemovedAt = d.At + d.Waited
 	}
-	if inst.registrations == 0 && inst.Left != nil {
-		inst.Left.RemovedAt = d.At
-	}
+	j.noteWait(r, inst, nil, d.At)
 }
 
 // addAvailable counts a registration of an instance that has become available.
@@ -162,6 +166,7 @@ func (j *Judge) Sync(now int64, all iter.Seq[*Change]) {
 		for _, inst := range a.Instances {
 			if inst.Up && inst.available == 0 {
 				j.depart(inst, new(vanished(inst.address())))
+				delete(a.Waits, inst.address())
 			}
 		}
 		for _, p := range a.Provides {

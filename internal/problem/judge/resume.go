@@ -53,6 +53,7 @@ func (j *Judge) RecordResume(r Resume) bool {
 		if d := inst.Left; d != nil && d.At <= r.Since+clockSlack {
 			d.hasResumed = true
 		}
+		inst.waits().noteResume(r.Since)
 		j.continueRun(inst)
 	}
 	return true

@@ -19,6 +19,8 @@ const (
 	reactionTime = 2 * second
 	// graceTime is how long any later end is not. It is over before the problem of the application is sent.
 	graceTime = 8 * second
+	// loopRestarts is the number of restarts after a fetch that show a crash loop, whatever becomes of the client's instances.
+	loopRestarts = 2
 	// clockSlack is how far the times of two members may differ.
 	clockSlack = second
 	// MaxFailures limits the failed clients that a [Tally] names.
@@ -51,8 +53,17 @@ type Tally struct {
 	Others, OthersFailed int
 	// Groups has the applications with failed clients, the failing ones first.
 	Groups []*Group
+	// Awaited has the clients whose instances are awaited. ReturnedAt is when a client has last returned or restarted, or 0.
+	Awaited    []AwaitedClient
+	ReturnedAt int64
 	// Harmful is true if the version is the suspected cause of an open problem.
 	Harmful bool
+}
+
+// AwaitedClient is a client that has fetched a content, and whose instance is awaited.
+type AwaitedClient struct {
+	IP, App string
+	Since   int64
 }
 
 // IsFailing reports whether the clients of any application are failing.

@@ -17,6 +17,7 @@ func (r *replayer) open(id registry.ClientID) {
 	if !r.clients[id] {
 		r.clients[id] = true
 		r.store.OpenDetachedClient(id)
+		r.store.BeginWait(id, registry.Wait{Cause: registry.WaitServerLost, Since: r.meta.At.Wall}, r.meta.At)
 	}
 }
 

@@ -40,7 +40,7 @@ func (a *API) drainRoutes() []httpd.Route {
 }
 
 // changeAddress answers POST /rollcall/v1/address/{action}. Parameters: address (IP or IP:PORT), namespace
-// (all by default), dryRun, confirm, restart, and those of [readOrder] and [readWait].
+// (all by default), dryRun, confirm, refuseAtOnce, restart, and those of [readOrder] and [readWait].
 func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	p := x.Params()
 	order, orderErr := readOrder(p, traffic.Action(x.PathValue("action")))
@@ -48,11 +48,13 @@ func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	wait, waitErr := readWait(p, order.Action)
 	dryRun, dryRunErr := opswire.Boolean(p, "dryRun")
 	confirmed, confirmErr := opswire.Boolean(p, "confirm")
-	if err := cmp.Or(orderErr, addressErr, waitErr, dryRunErr, confirmErr); err != nil {
+	atOnce, atOnceErr := opswire.Boolean(p, "refuseAtOnce")
+	if err := cmp.Or(orderErr, addressErr, waitErr, dryRunErr, confirmErr, atOnceErr); err != nil {
 		return nil, err
 	}
 	order.Restart = restartID(p)
-	plan, err := a.planAddress(x, order, address, dryRun, confirmed)
+	mayWait := !dryRun && !confirmed && !atOnce
+	plan, err := planAfterWaits(x, mayWait, func() (*traffic.Plan, error) { return a.planAddress(x, order, address, dryRun, confirmed) })
 	if err != nil {
 		return nil, err
 	}
@@ -64,6 +66,7 @@ func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 			answer.ElsewhereInstances = append(answer.ElsewhereInstances, inspect.WireAddress(t.Service, t.Instance.Key()))
 		}
 	}
+	answer.Awaited = wireInterrupted(rights, plan.Awaited)
 	answer.DryRun = dryRun
 	if !dryRun {
 		if err := a.cfg.Traffic.Carry(x.Context(), cause(x, order.Action.AddressOp()), plan, confirmed); err != nil {
@@ -142,6 +145,7 @@ func (a *API) restart(x *httpd.Exchange) (any, error) {
 	answer.OtherRestart = state.HasOtherRestart
 	answer.Vacant = state.IsVacant
 	answer.Stopped = state.HasStopped
+	answer.Interrupted = wireInterrupted(x.Caller().Rights(), state.Interrupted)
 	for _, key := range state.LastOf {
 		answer.LastOf = append(answer.LastOf, opsv1.Service{Namespace: key.Namespace, Group: key.Group, Service: key.Name})
 	}

@@ -1,0 +1,69 @@
+package judge
+
+import (
+	"cmp"
+	"slices"
+)
+
+// countWaits counts a client whose instance is awaited, or has been awaited twice since the fetch. It reports whether it has
+// counted the client.
+func (n *counter) countWaits(l *Listen, g *Group) bool {
+	for _, inst := range n.instancesOf(l, g.Name) {
+		log := inst.waits()
+		if log == nil || !inst.Up || n.claimed[inst] {
+			continue
+		}
+		if log.ReturnedAt > l.Since {
+			n.tally.ReturnedAt = max(n.tally.ReturnedAt, log.ReturnedAt)
+		}
+		a := inst.app
+		failure := Failure{IP: l.IP, App: l.App, Fetched: l.Since, app: a}
+		switch again := log.secondGuess(l.Since-clockSlack, l.Since+n.window); {
+		case again != 0:
+			failure.At = again
+			failure.Service = a.serviceKey(a.mainService())
+			failure.Departure = &Departure{How: Disconnected, At: again, IP: inst.IP, Port: inst.Port, IsLoop: true}
+			g.fail(failure)
+		case inst.isAwaited() && log.Since-l.Since <= n.window:
+			n.tally.Awaited = append(n.tally.Awaited, AwaitedClient{IP: l.IP, App: a.Key.Name, Since: log.Since})
+			if l.hasLeft() {
+				failure.At = l.Left
+				failure.mayReturn = true
+				g.fail(failure)
+			}
+		default:
+			continue
+		}
+		n.claimed[inst] = true
+		return true
+	}
+	return false
+}
+
+// instancesOf returns the instances that may belong to the process of a listener. name is its application.
+//
+// Only the name links a listener to an instance that is registered with another address. Each such listener that has
+// gone then gets the next of the application's interrupted instances.
+func (n *counter) instancesOf(l *Listen, name string) byAddress {
+	atHost := byAddress(n.hosts.at(l.IP)).where(func(inst *instance) bool { return inst.app.Key.Name == name })
+	a := n.appNamed(l.Key.Namespace, name)
+	if len(atHost) > 0 || a == nil || n.goneAt(l) == 0 {
+		return atHost
+	}
+	rest, isListed := n.unmatched[a]
+	if !isListed {
+		rest = a.interrupted()
+	}
+	next := min(len(rest), 1)
+	n.unmatched[a] = rest[next:]
+	return rest[:next]
+}
+
+// interrupted returns the available instances with recent waits: the awaited ones first, and then the latest to return.
+func (a *app) interrupted() []*instance {
+	list := a.Instances.where(func(inst *instance) bool { return inst.Up && inst.waits() != nil })
+	slices.SortStableFunc(list, func(x, y *instance) int {
+		return cmp.Or(cmp.Compare(y.waits().Since, x.waits().Since), cmp.Compare(y.waits().ReturnedAt, x.waits().ReturnedAt))
+	})
+	return list
+}
