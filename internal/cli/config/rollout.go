@@ -92,6 +92,8 @@ type rollout struct {
 	status       opsv1.ConfigStatus // the last one
 	// judgedAtEnd has [opsv1.ConfigSite.Judged] of each site at the end of the current step; nil before that.
 	judgedAtEnd map[string]int64
+	// watch is the observation of the latest step that was watched, or nil.
+	watch *observation
 
 	result struct {
 		opsv1.ConfigKey
@@ -341,6 +343,11 @@ func (r *rollout) observe(ctx context.Context, deadline time.Time, done func(*ro
 
 // explainWait returns an error that says what a step still waits for.
 func (r *rollout) explainWait(unanswered []opsv1.Unanswered) error {
+	if r.watch != nil && len(unanswered) == 0 {
+		if err := r.watch.checkDeadline(); err != nil {
+			return err
+		}
+	}
 	n := r.status.Releases[rolloutRelease]
 	switch {
 	case len(unanswered) == 0 && r.result.undecided:

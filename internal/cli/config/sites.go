@@ -130,7 +130,9 @@ func (s *session) describeSites(w io.Writer, status *opsv1.ConfigStatus) {
 			colour = yellow
 		}
 		fmt.Fprintln(w, s.paint(colour, "Site "+describeSite(site)+"."))
-		if v := site.Failing; v != nil {
+		if site.Awaited > 0 {
+			fmt.Fprintln(w, s.paint(yellow, fmt.Sprintf("That site is waiting for %s to reconnect.", count(site.Awaited, "client"))))
+		} else if v := site.Failing; v != nil {
 			fmt.Fprintln(w, s.paint(red, fmt.Sprintf("%d of %s at that site stopped after fetching version %d.", v.Failed, count(v.Fetched, "client"), v.Version)))
 		}
 	}
@@ -182,7 +184,7 @@ func (r *rollout) haveSitesReported() bool {
 // siteHarm returns a [*harmError] if the clients of a follower site fail with the content of a rollout.
 func (r *rollout) siteHarm() error {
 	for _, site := range r.watchedSites() {
-		if v := site.Failing; v != nil && v.Gray == rolloutRelease {
+		if v := site.Failing; v != nil && v.Gray == rolloutRelease && site.Awaited == 0 {
 			return &harmError{fmt.Sprintf("%d of %s at site %s failed with the new content", v.Failed, count(v.Fetched, "client"), table.Printable(site.Site))}
 		}
 	}

@@ -137,7 +137,9 @@ func (st *stepper) runSteps(ctx context.Context) error {
 			// With few clients, a larger share may select no further client. The selected clients may
 			// also have left.
 			st.say("%d%%: this step selects no additional clients", st.percent)
-			continue
+			if !slices.ContainsFunc(st.rollouts, func(r *rollout) bool { return r.interruptions().awaited > 0 }) {
+				continue
+			}
 		}
 		if err := st.watchStep(ctx); err != nil {
 			return err
@@ -203,14 +205,13 @@ func (st *stepper) watchTime() time.Duration {
 // passed.
 func (st *stepper) watchStep(ctx context.Context) error {
 	end := time.Now().Add(st.watchTime())
-	deadline := end.Add(goneAfter + st.flags.waitTimeout)
 	progress := time.Now()
 	for _, r := range st.rollouts {
-		r.judgedAtEnd = nil
+		r.beginWatch(st.watchTime())
 	}
 	for pause := pollBackoff.First; ; pause = pollBackoff.Next(pause) {
-		isOver := time.Now().After(end)
-		isQuiet, err := st.observe(ctx, deadline, func(r *rollout) bool { return isOver && r.haveSitesReported() && !r.result.undecided })
+		deadline := slices.MaxFunc(st.rollouts, func(a, b *rollout) int { return a.watch.deadline.Compare(b.watch.deadline) }).watch.deadline
+		isQuiet, err := st.observe(ctx, deadline, (*rollout).isQuiet)
 		if err != nil {
 			return err
 		}

@@ -55,16 +55,22 @@ func (s *failureTimer) isPending() bool { return !s.since.IsZero() }
 func worstVerdict(verdicts []opsv1.VersionVerdict, outcomes []opsv1.ConfigOutcome) (worst *opsv1.VersionVerdict) {
 	for i := range verdicts {
 		v := &verdicts[i]
-		isAwaited := func(o opsv1.ConfigOutcome) bool { return o.ConfigKey == v.ConfigKey && o.Gray == v.Gray }
-		if v.State == opsv1.VerdictFine || !slices.ContainsFunc(outcomes, isAwaited) {
+		if v.State == opsv1.VerdictFine || !isAbout(v, outcomes) {
 			continue
 		}
-		if v.IsFailing() {
+		if v.IsFailing() && !v.Tentative {
 			return v
 		}
-		worst = v
+		if worst == nil || !worst.IsFailing() {
+			worst = v
+		}
 	}
 	return worst
+}
+
+// isAbout reports whether a verdict is about one of the outcomes.
+func isAbout(v *opsv1.VersionVerdict, outcomes []opsv1.ConfigOutcome) bool {
+	return slices.ContainsFunc(outcomes, func(o opsv1.ConfigOutcome) bool { return o.ConfigKey == v.ConfigKey && o.Gray == v.Gray })
 }
 
 // describeMissing says how many clients of a version were lost with their member.
@@ -81,7 +87,16 @@ func (s *session) checkMissing(v *opsv1.VersionVerdict, f *changeFlags) error {
 		s.note("note: %s", s.describeMissing(v))
 		return nil
 	}
-	return fmt.Errorf("the change is stored, but its effect is unknown: %s. Check that the clients still run; %s", s.describeMissing(v), s.wayBack(v))
+	return s.explainUnknown(s.describeMissing(v), v)
+}
+
+// explainUnknown returns the error for a change whose effect is unknown. v may be nil.
+func (s *session) explainUnknown(why string, v *opsv1.VersionVerdict) error {
+	err := fmt.Errorf("the change is stored, but its effect is unknown: %s. Check that the clients still run", why)
+	if v == nil {
+		return err
+	}
+	return fmt.Errorf("%w; %s", err, s.wayBack(v))
 }
 
 // describeLoss says how many clients of a version went away.
@@ -140,8 +155,13 @@ func (s *session) describeVerdicts(w io.Writer, verdicts []opsv1.VersionVerdict)
 		if v.Missing > 0 {
 			fmt.Fprintf(w, "%s. Check that these clients still run.\n", s.paint(yellow, s.describeMissing(v)))
 		}
+		if v.Awaited > 0 {
+			var awaited interruptions
+			awaited.addVerdict(v)
+			fmt.Fprintln(w, s.paint(yellow, fmt.Sprintf("The effect of version %d is unknown: the server is waiting for %s to reconnect.", v.Version, &awaited)))
+		}
 		switch {
-		case v.Failed == 0 && !v.IsFailing():
+		case v.Failed == 0 && !v.IsFailing(), v.Failed <= v.Awaited && v.Tentative:
 		case !v.IsFailing():
 			fmt.Fprintf(w, "%s. The version now has %s.\n", s.describeLoss(v), count(v.Listening, "listener"))
 		default:

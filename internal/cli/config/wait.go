@@ -171,7 +171,7 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 		case err != nil && (isFinal(err) || late):
 			return fmt.Errorf("the change is stored, but its delivery could not be checked: %w", err)
 		case err != nil: // another member may answer, or this one later
-		case suspect.isPending():
+		case suspect.isPending() && d.Verdict.Awaited == 0 && !late:
 			pause = pollBackoff.First
 		case isDelivered(status) && status.Total < f.minListeners:
 			if late {
@@ -181,11 +181,13 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 			s.note("no client listens")
 			return nil
 		case isDelivered(status):
-			s.note("up to date after %v: %d of %s", time.Since(start).Round(time.Millisecond), status.Current, count(status.Total, "listener"))
+			if status.Total > 0 {
+				s.note("up to date after %v: %d of %s", time.Since(start).Round(time.Millisecond), status.Current, count(status.Total, "listener"))
+			}
 			if len(outcomes) == 1 && len(status.Verdicts) == 0 {
 				return nil // no application has changed to it
 			}
-			return s.observeClients(ctx, outcomes, f, d)
+			return s.observeClients(ctx, outcomes, status.Verdicts, f, d)
 		case late:
 			return fmt.Errorf("the change is stored, but %w", s.explainDelay(d, f.waitTimeout))
 		case status.ConfigCount != shown:
@@ -201,13 +203,19 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 
 // observeClients fails if the clients that have fetched outcomes go away within the time of --observe.
 // If a member is lost meanwhile, it waits until the clients of that member have had time to come back.
-func (s *session) observeClients(ctx context.Context, outcomes []opsv1.ConfigOutcome, f *changeFlags, d *delivery) error {
+// verdicts are those at the end of the delivery.
+func (s *session) observeClients(ctx context.Context, outcomes []opsv1.ConfigOutcome, verdicts []opsv1.VersionVerdict, f *changeFlags, d *delivery) error {
 	var suspect failureTimer
-	end := time.Now().Add(f.observe)
-	extend := sync.OnceFunc(func() { end = time.Now().Add(max(time.Until(end), goneAfter)) })
-	for time.Now().Before(end) || suspect.isPending() {
-		pause := min(maxPause/2, time.Until(end))
-		if suspect.isPending() {
+	suspect.confirms(d.Verdict)
+	watch := s.newObservation(f.observe, f.waitTimeout)
+	watch.update(interruptionsOf(verdicts, outcomes))
+	extend := sync.OnceFunc(func() { watch.extend(goneAfter) })
+	for !watch.isOver() || suspect.isPending() {
+		if err := watch.checkDeadline(); err != nil {
+			return s.explainUnknown(err.Error(), d.Verdict)
+		}
+		pause := min(maxPause/2, time.Until(watch.end))
+		if suspect.isPending() || watch.isWaiting {
 			pause = maxPause / 4
 		}
 		if !sleep.For(ctx, pause) {
@@ -218,7 +226,7 @@ func (s *session) observeClients(ctx context.Context, outcomes []opsv1.ConfigOut
 			s.note("note: %v", err)
 			return nil
 		}
-		if err != nil && time.Now().After(end) {
+		if err != nil && watch.isOver() {
 			return fmt.Errorf("the change is delivered, but the state of its clients is unknown: %w", err)
 		}
 		if err != nil {
@@ -233,6 +241,7 @@ func (s *session) observeClients(ctx context.Context, outcomes []opsv1.ConfigOut
 		if suspect.confirms(d.Verdict) {
 			return s.explainLoss(d.Verdict)
 		}
+		watch.update(interruptionsOf(list.Verdicts, outcomes))
 	}
 	return s.checkMissing(d.Verdict, f)
 }

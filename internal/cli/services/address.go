@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // addressAction is the form of drain, undrain, disable and enable that has only an address.
@@ -95,16 +97,12 @@ func (a *addressAction) run(ctx context.Context, c *remote.Client, action, addre
 	}
 	send := func(dryRun bool) (done opsv1.AddressChange, err error) {
 		form := remote.Query("address", address, "namespace", a.namespace(c), "dryRun", strconv.FormatBool(dryRun), "confirm", strconv.FormatBool(a.yes))
+		form.Set("refuseAtOnce", "true") // the command waits, so that it can say why
 		maps.Copy(form, options)
 		err = c.Submit(ctx, http.MethodPost, "/address/"+action, form, &done)
 		return done, err
 	}
-	change, err = send(a.dryRun)
-	refused, isRefused := errors.AsType[*remote.StatusError](err)
-	needsConsent := isRefused && refused.Status == http.StatusConflict && !refused.HasCode("restart-in-progress")
-	if needsConsent {
-		change, err = send(true) // to show the instances
-	}
+	change, needsConsent, err := a.sendAfterWaits(ctx, c, send)
 	if err != nil {
 		return change, err
 	}
@@ -126,6 +124,35 @@ func (a *addressAction) run(ctx context.Context, c *remote.Client, action, addre
 		return change, fmt.Errorf("%d of the instances at %s stayed unchanged, because you have no write permission for their services", change.Forbidden, a.at)
 	}
 	return change, nil
+}
+
+// sendAfterWaits sends the action. If only awaited instances cause its refusal, it waits for them and tries again. With
+// needsConsent, the action was refused, and change is the answer of a dry run.
+func (a *addressAction) sendAfterWaits(ctx context.Context, c *remote.Client, send func(dryRun bool) (opsv1.AddressChange, error),
+) (change opsv1.AddressChange, needsConsent bool, err error) {
+	began := time.Now()
+	isNoted := false
+	for {
+		if len(change.Awaited) == 0 {
+			change, err = send(a.dryRun)
+			refused, isRefused := errors.AsType[*remote.StatusError](err)
+			if !isRefused || refused.Status != http.StatusConflict || refused.HasCode("restart-in-progress") {
+				return change, false, err
+			}
+		}
+		change, err = send(true)
+		isFinal := len(change.Awaited) == 0 && slices.ContainsFunc(change.Instances, isLast)
+		if err != nil || isFinal || time.Since(began) >= awaitedPatience {
+			return change, true, err
+		}
+		if len(change.Awaited) > 0 && !isNoted {
+			isNoted = true
+			fmt.Fprintf(c.Notes, "waiting up to %v for %s to reconnect, because no other instance is available\n", awaitedPatience, describeInterrupted(change.Awaited))
+		}
+		if !sleep.For(ctx, restartPoll) {
+			return change, false, context.Cause(ctx)
+		}
+	}
 }
 
 // maxNamedServices limits the services that an error names. The table above it has all.
@@ -151,7 +178,9 @@ func isLast(i opsv1.AddressInstance) bool { return i.Last }
 
 // predictRefusal says after a dry run why the real run would not succeed.
 func (a *addressAction) predictRefusal(c *remote.Client, change *opsv1.AddressChange) {
-	if !a.yes && slices.ContainsFunc(change.Instances, isLast) {
+	if !a.yes && len(change.Awaited) > 0 {
+		fmt.Fprintf(c.Notes, "warning: without --yes, this command would be refused unless %s reconnects\n", describeInterrupted(change.Awaited))
+	} else if !a.yes && slices.ContainsFunc(change.Instances, isLast) {
 		fmt.Fprintf(c.Notes, "warning: %s is the last available instance of %s. Without --yes, this command would be refused\n", a.at, describeLast(change.Instances))
 	}
 	if change.Forbidden > 0 {
@@ -163,6 +192,9 @@ func (a *addressAction) predictRefusal(c *remote.Client, change *opsv1.AddressCh
 func (a *addressAction) askForConsent(c *remote.Client, address string, change *opsv1.AddressChange) error {
 	refusal := fmt.Sprintf("was changed, because %s is the last available instance of %s. To continue anyway, run `%s`",
 		a.at, describeLast(change.Instances), a.lineWithConsent(c, address))
+	if len(change.Awaited) > 0 {
+		return fmt.Errorf("%s did not reconnect within %v. Nothing %s", describeInterrupted(change.Awaited), awaitedPatience, refusal)
+	}
 	switch change.OthersDrained {
 	case 0:
 		return errors.New("nothing " + refusal)

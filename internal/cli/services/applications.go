@@ -248,8 +248,11 @@ func processAddress(p *opsv1.ApplicationProcess) string {
 	return address
 }
 
-// causeOf returns why a missing process was lost, or "".
+// causeOf returns why a missing process was lost, or why a process is awaited, or "".
 func causeOf(p *opsv1.ApplicationProcess) string {
+	if p.Awaited != nil {
+		return describeWait(p.Awaited)
+	}
 	if p.Cause == nil {
 		return ""
 	}

@@ -78,5 +78,8 @@ func remarks(i *opsv1.InstanceState) string {
 	if i.Override != nil {
 		words = append(words, "overridden")
 	}
+	if i.Awaited != nil {
+		words = append(words, describeWait(i.Awaited))
+	}
 	return strings.Join(words, ", ")
 }

@@ -22,7 +22,8 @@ func DeregisterCommand(p *program.Process) *cobra.Command {
 		Short: "Deregister an instance",
 		Long: `Deregister an ephemeral or persistent instance, on Rollcall or Nacos.
 If an HTTP client still sends heartbeats, the next one registers the instance again.
-An instance of a gRPC client stays registered while the client is connected.`,
+An instance of a gRPC client stays registered while the client is connected. If the server is
+waiting for that client to reconnect, the command ends the wait, and keeps the instance's drain.`,
 		Example: `  rollcall deregister orders 10.0.0.7:8080`,
 		Args:    program.Args(2, 2),
 	}

@@ -57,7 +57,7 @@ It shows no owners or heartbeats.` + machineHelp,
 	return program.Subcommands(remote.SDKCommand(p, cmd, "http", run), listInstancesCommand(p))
 }
 
-// noteLeftOut says what a look-up lacks: disabled and drained instances, and recent changes if the member has
+// noteLeftOut says what a look-up lacks: disabled and drained instances, waits, and recent changes if the member has
 // no leader. Only Rollcall tells.
 func noteLeftOut(ctx context.Context, c *remote.Client, s serviceName, filter *instanceFilter) {
 	all, err := fetchInstances(ctx, c, s, "")
@@ -67,6 +67,9 @@ func noteLeftOut(ctx context.Context, c *remote.Client, s serviceName, filter *i
 	noteLeaderless(c, all.Leaderless)
 	count := map[string]int{}
 	for _, i := range slices.DeleteFunc(all.Instances, filter.drops) {
+		if i.Awaited != nil {
+			fmt.Fprintf(c.Notes, "note: %s is %s\n", table.Printable(table.HostPort(i.IP, i.Port)), describeWait(i.Awaited))
+		}
 		if !i.Enabled {
 			count["disabled"]++
 		} else if i.Drained {

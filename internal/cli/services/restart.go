@@ -125,7 +125,8 @@ func (r *restart) replaceProcess(ctx context.Context, change *opsv1.AddressChang
 	} else if err := r.wait.pause(ctx, r.client, change.Callers); err != nil {
 		return err
 	}
-	before, err := r.lookPatiently(ctx)
+	observe, _ := r.wait.duration(change.Callers)
+	before, err := r.lookAfterWaits(ctx, observe)
 	if err != nil {
 		return err
 	}
@@ -174,8 +175,12 @@ func (r *restart) checkNotLast(ctx context.Context, state *opsv1.Restart) error 
 		return nil
 	}
 	services := table.Printable(nameOf(state.LastOf[0])) + andMore(len(state.LastOf)-1)
-	refusal := fmt.Errorf("no other instance of %s stayed available during the wait, so callers need %s; see `%s`",
-		services, r.whole.at, r.client.Hint("history", nil))
+	return r.refuse(ctx, fmt.Sprintf("no other instance of %s stayed available during the wait", services))
+}
+
+// refuse ends the drain, and returns an error that says why callers need the process.
+func (r *restart) refuse(ctx context.Context, why string) error {
+	refusal := fmt.Errorf("%s, so callers need %s; see `%s`", why, r.whole.at, r.client.Hint("history", nil))
 	return errors.Join(refusal, r.undrain(ctx))
 }
 
