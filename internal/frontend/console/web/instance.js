@@ -1,6 +1,7 @@
 // Descriptions of an instance.
 
 import { html, nothing } from './lit/lit-html.js'
+import { serverText } from './errors.js'
 import { lasting, t, when } from './i18n.js'
 import { shownValue } from './metadata.js'
 import { siteBadge } from './sites.js'
@@ -10,9 +11,13 @@ import { endpoint, mark, plain } from './ui.js'
 export function standing(i) {
   const marks = []
   const reasons = []
+  if (i.awaited) {
+    marks.push(mark('warn', t('awaited')))
+    reasons.push(aboutWait(i.awaited))
+  }
   if (!i.healthy) {
     marks.push(mark('bad', t('unhealthy')))
-    reasons.push(reason(i))
+    if (!i.awaited) reasons.push(reason(i))
   }
   if (!i.enabled) {
     marks.push(mark('off', t('disabled')))
@@ -30,6 +35,14 @@ export function standing(i) {
   if (!marks.length) return html`${mark('ok', t('healthy'))}${siteBadge(i)}`
   const text = reasons.join(' · ')
   return html`${marks}${text ? html`<small title=${text}>${text}</small>` : nothing}`
+}
+
+/**
+ * Says when an awaited instance will leave, and since when and why it is awaited.
+ * @param {import('./types.js').Wait} wait
+ */
+export function aboutWait({ since, leavesIn, reason, reasonCode }) {
+  return t('awaited.about', { left: lasting(leavesIn, 0), time: when(since), reason: plain(serverText(reason, reasonCode)) })
 }
 
 /**

@@ -11,19 +11,24 @@ import { t } from './i18n.js'
  * @param {Instance[]} instances those that the action takes out
  */
 export function remaining(s, instances) {
-  const lost = instances.filter((i) => i.healthy && i.enabled && i.weight > 0).length
+  const lost = instances.filter((i) => i.healthy && i.enabled && i.weight > 0 && !i.awaited).length
   /** @type {ServiceSummary | undefined} */
   let summary
+  let awaited = 0
   let asked = false
   /** @param {() => void} draw */
   return (draw) => {
     if (!asked) {
       asked = true
       // If this fails, so will the action, which shows the error.
-      get('instances', { ...ofService(s), limit: 1 }).then((answer) => { summary = answer.summary; draw() }, () => {})
+      get('instances', { ...ofService(s), limit: 1 }).then((answer) => {
+        summary = answer.summary
+        awaited = answer.awaited ?? 0
+        draw()
+      }, () => {})
     }
     if (!summary) return html`<p class="banner">…</p>`
-    const n = Math.max(0, summary.instances - summary.problems - lost)
+    const n = Math.max(0, summary.instances - summary.problems - awaited - lost)
     return html`<p class="banner ${n ? '' : 'bad'}" role="status">${n ? t('remaining', { n, all: summary.instances }) : t('remaining.none')}</p>`
   }
 }

@@ -17,6 +17,7 @@ export function verdict(text) {
 // finding returns the key of the sentence about an instance.
 export function finding(c) {
   if (!c.kept) return 'sum.dropped'
+  if (c.awaited) return 'sum.awaited'
   if (!c.healthy) return c.shownHealthy ? 'sum.unhealthy.shown' : 'sum.unhealthy'
   return c.weight === 0 ? 'sum.drained' : 'sum.kept'
 }

@@ -18,7 +18,8 @@ export type Grant = { resource: string, action: string }
 export type Service = { namespace: string, group: string, service: string }
 export type ServiceSummary = Service & { instances: number, missing?: number, healthy: number, problems: number, disabled: number, drained: number }
 export type Address = { ip: string, port: number, cluster: string }
-export type Instance = Address & { healthy: boolean, enabled: boolean, weight: number }
+export type Instance = Address & { healthy: boolean, enabled: boolean, weight: number, awaited?: Wait }
+export type Wait = { since: number, leavesIn: number, reason: string, reasonCode?: Phrase }
 export type InstanceCounts = { key?: string, keys: string[], values: { value: string, instances: number, problems: number }[] }
 export type Client = { id: string, address?: string, ip?: string, app?: string, application?: string, agent?: string }
 
@@ -50,7 +51,7 @@ export type Silence = {
   id: number, namespace?: string, group?: string, application?: string, host?: string, kind?: string,
   until?: number, daily?: string, zone?: string, by?: string, reason: string, mayEnd: boolean,
 }
-export type Verdict = ProblemConfig & { state: string, fetched: number, failed: number, missing?: number, failures?: { address: string, app?: string, kind: string, time: number }[] }
+export type Verdict = ProblemConfig & { state: string, fetched: number, failed: number, missing?: number, awaited?: number, tentative?: boolean, failures?: { address: string, app?: string, kind: string, time: number }[] }
 export type ConfigSite = { site: string, state: string }
 export type SiteLink = ConfigSite & { url?: string, detail?: string, detailCode?: Phrase, lastContact: number, lagMillis?: number, services?: number }
 export type Sites = { site: string, primary?: SiteLink, followers: SiteLink[], fallback?: SiteLink[], warning?: string, warningCode?: Phrase }

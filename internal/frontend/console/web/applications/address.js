@@ -142,6 +142,7 @@ function planList(plan) {
     ${plan.maintenance?.map((m) => html`<p class="banner warn">${t('address.mark.stays', { address: plain(maintained(m)) })} ${aboutMark(m)}</p>`)}
     ${plan.elsewhere ? html`<p class="banner warn">${t('address.elsewhere', { n: plan.elsewhere })}</p>` : nothing}
     ${plan.instances.some((i) => i.lastOf) ? html`<p class="banner warn">${t('address.last.subset')}</p>` : nothing}
+    ${plan.awaited ? html`<p class="banner warn">${t('awaited.others')}</p>` : nothing}
     ${plan.otherPorts ? html`<p class="banner warn">${t('address.other.ports', { ports: plan.otherPorts.join(', ') })}</p>` : nothing}
     ${plan.instances.some((i) => i.mirroredFrom) ? html`<p class="banner warn">${t('address.mirrored')}</p>` : nothing}
     ${plan.forbidden ? html`<p class="banner warn">${t('address.forbidden', { n: plan.forbidden })}</p>` : nothing}`

@@ -9,6 +9,7 @@ import { rollcall } from '../commands.js'
 import { configLink } from '../configs/common.js'
 import { causeText } from '../event.js'
 import { short, t } from '../i18n.js'
+import { aboutWait } from '../instance.js'
 import { Poller } from '../poller.js'
 import { incidentList, ProblemReader } from '../problems.js'
 import { may } from '../rights.js'
@@ -105,6 +106,7 @@ function instances(a, showAll, done) {
 
 /** @param {Process} i */
 function processState(i) {
+  if (i.awaited) return html`${mark('warn', t('awaited'))} <small>${aboutWait(i.awaited)}</small>`
   const isPartial = i.state === 'available' && i.available < i.services
   return html`${mark(isPartial ? 'warn' : tones[i.state], t(`app.state.${i.state}`))}
     ${isPartial ? html`<small>${t('app.state.partial', { n: i.available, all: i.services })}</small>` : nothing}

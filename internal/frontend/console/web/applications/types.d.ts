@@ -7,7 +7,7 @@ export type Size = { total: number, available: number, unhealthy: number, stoppe
 export type App = AppName & { processes: Size, services: number, callers: number, callees: number, down?: boolean, severity?: string, recovering?: boolean, silenced?: boolean, mustRun?: boolean, distance?: number, hiddenCallers?: number, hiddenCallees?: number }
 export type Apps = { applications: App[], total: number, namespaces: number, processes: Size }
 export type Cause = { text: string, kind: string, op?: string, actor?: string }
-export type Process = { ip: string, port: number, ports: number[], state: string, services: number, available: number, drained?: number, disabled?: number, version?: string, lost?: number, cause?: Cause }
+export type Process = { ip: string, port: number, ports: number[], state: string, services: number, available: number, drained?: number, disabled?: number, version?: string, lost?: number, cause?: Cause, awaited?: import('../types.js').Wait }
 export type Listener = { ip: string, version: number, current: boolean, gray?: string, refused?: boolean }
 export type AppConfig = ConfigKey & { version: number, time?: number, user?: string, byAddress?: boolean, listeners: Listener[] }
 export type AppDetails = {
@@ -29,7 +29,7 @@ export type OutOfTraffic = {
 export type MaintenanceList = { maintenance: Maintenance[], outOfTraffic?: OutOfTraffic[], omitted?: number }
 export type AddressChange = {
   instances: (Service & Address & { application: string, last?: boolean, lastOf?: string, mirroredFrom?: string })[], unchanged: number, forbidden?: number,
-  maintenance?: Maintenance[], ended?: Maintenance[], otherPorts?: number[], elsewhere?: number, asWeight?: boolean,
+  maintenance?: Maintenance[], ended?: Maintenance[], awaited?: unknown[], otherPorts?: number[], elsewhere?: number, asWeight?: boolean,
   callers?: { pending: number, unanswered?: string[], remainingMillis: number },
 }
 export type Point = { x: number, y: number }

@@ -28,11 +28,13 @@ export function deliverySummary({ key, status }) {
   const apps = countByApplication(status).sort(([, a], [, b]) => (b.total - b.current) - (a.total - a.current))
   const late = status.listeners.filter((l) => !l.current).slice(0, few)
   const losses = lossesOf(status)
-  const unknown = status.verdicts?.filter((v) => v.state === 'unknown') ?? []
+  const unknown = status.verdicts?.filter((v) => v.state === 'unknown' && v.missing) ?? []
+  const awaited = status.verdicts?.filter((v) => v.awaited) ?? []
   const complete = status.current === status.total && !status.unanswered && !status.verdicts?.some((v) => v.state !== 'fine')
   return html`<section class="card delivery"><h2>${t('delivery')}</h2>
     ${losses.map((v) => html`<p>${mark(isFailing(v) ? 'bad' : 'off', lossText(v))}</p>`)}
     ${unknown.map((v) => html`<p>${mark('warn', t('delivery.missing', { n: v.missing ?? 0, version: String(v.version) }))}</p>`)}
+    ${awaited.map((v) => html`<p>${mark('warn', t('delivery.awaited', { n: v.awaited ?? 0, version: String(v.version) }))}</p>`)}
     <p role="status">${status.total ? mark(complete ? 'ok' : 'warn', t('delivery.count', { n: status.current, all: status.total })) : mark('off', t('delivery.none'))}</p>
     ${apps.length ? html`<ul class="lines">${apps.slice(0, few).map(([app, count]) => html`<li><span>${app ? name(app) : t('unknown')}</span>${progress(count)}</li>`)}</ul>` : nothing}
     ${late.length ? html`<p class="muted">${t('delivery.late')}</p><ul class="lines">${late.map((l) => html`<li><span class="address">${name(l.address)}</span><small>${held(l)}</small></li>`)}</ul>` : nothing}
@@ -41,7 +43,7 @@ export function deliverySummary({ key, status }) {
 }
 
 /** @param {Status} [status] */
-const lossesOf = (status) => status?.verdicts?.filter((v) => v.failed) ?? []
+const lossesOf = (status) => status?.verdicts?.filter((v) => v.failed > (v.tentative ? v.awaited ?? 0 : 0)) ?? []
 
 /** @param {Verdict} v */
 const isFailing = (v) => v.state === 'suspect' || v.state === 'harmful'

@@ -102,7 +102,7 @@ function list(s, rows, picked, pick, pickAll, rollout, header) {
       <td class="number wide" title=${i.override?.weight === undefined ? nothing : t('by.operator')}>${number(i.weight, 2)}${i.override?.weight === undefined ? nothing : html`<small>${t('overridden.short')}</small>`}</td>
       <td class="wider" title=${pairs(i.metadata).map(plain).join('\n')}><div class="chips">${pairs(i.metadata).sort((a, b) => counted(b) - counted(a)).slice(0, 8).map((pair) => html`<bdi>${plain(pair)}</bdi>`)}
         ${pairs(i.metadata).length > 8 ? html`<a href=${instanceLink(s, i)}>${t('and.more', { n: pairs(i.metadata).length - 8 })}</a>` : nothing}</div></td>
-      <td class="wide" title=${plain(keeper(i))}>${plain(keeper(i))}<small>${i.sinceBeat === undefined ? t(i.ephemeral ? 'connected' : 'probed') : ago(i.sinceBeat)}</small></td>
+      <td class="wide" title=${plain(keeper(i))}>${plain(keeper(i))}<small>${i.sinceBeat === undefined ? t(i.awaited ? 'awaited.client' : i.ephemeral ? 'connected' : 'probed') : ago(i.sinceBeat)}</small></td>
       <td class="wide">${rollout.age(i)}</td>
       ${writable ? html`<td class="act wide"><button @click=${() => enable(s, [i], !i.enabled)}>${t(i.enabled ? 'disable' : 'enable')}</button></td>` : nothing}</tr>`)}
   </table>`

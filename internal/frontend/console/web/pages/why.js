@@ -136,7 +136,7 @@ function content(s, instance, e) {
 // tone returns the colour of the answer.
 function tone(instance, e) {
   const fine = e.candidates.filter((c) => finding(c) === 'sum.kept').length
-  if (!fine) return 'bad'
+  if (!fine) return e.candidates.some((c) => c.awaited && c.healthy) ? 'warn' : 'bad'
   return fine < e.candidates.length ? 'warn' : 'ok'
 }
 
