@@ -2,7 +2,6 @@ package naming
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -79,23 +78,20 @@ func (c *Core) isListed(key registry.ServiceKey, target registry.InstanceKey) bo
 
 // proposeGuarded proposes a change unless it empties one of the guarded services. Of two concurrent changes that
 // would do so together, it refuses one: a cluster checks when it applies the entry, and a standalone server holds a lock.
-// The log counts awaited instances as available, so a member also holds the lock while there are any.
 func (c *Core) proposeGuarded(ctx context.Context, cmd *registry.ChangeInstances, guarded []registry.ServiceKey) error {
 	if !cmd.TakesOut() {
 		return c.propose(ctx, cmd)
 	}
 	takeOut := registry.NewTakeOut(cmd, guarded)
-	if !c.IsClustered() {
+	if !c.IsClustered() && len(guarded) > 0 {
 		takeOut.Guarded = nil
-	}
-	needsLock := func(key registry.ServiceKey) bool { return !c.IsClustered() || len(c.store.Awaited(key)) > 0 }
-	if slices.ContainsFunc(guarded, needsLock) {
 		c.takingOut.Lock()
 		defer c.takingOut.Unlock()
 	}
 	if emptied := c.store.Emptied(cmd, guarded); len(emptied) > 0 {
 		return &LastInstancesError{Services: emptied}
 	}
+	c.store.DiscountAwaited(takeOut)
 	result, err := c.proposeForResult(ctx, takeOut)
 	if err != nil || !result.Outdated {
 		return err

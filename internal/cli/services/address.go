@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +19,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
-	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // addressAction is the form of drain, undrain, disable and enable that has only an address.
@@ -126,35 +124,6 @@ func (a *addressAction) run(ctx context.Context, c *remote.Client, action, addre
 	return change, nil
 }
 
-// sendAfterWaits sends the action. If only awaited instances cause its refusal, it waits for them and tries again. With
-// needsConsent, the action was refused, and change is the answer of a dry run.
-func (a *addressAction) sendAfterWaits(ctx context.Context, c *remote.Client, send func(dryRun bool) (opsv1.AddressChange, error),
-) (change opsv1.AddressChange, needsConsent bool, err error) {
-	began := time.Now()
-	isNoted := false
-	for {
-		if len(change.Awaited) == 0 {
-			change, err = send(a.dryRun)
-			refused, isRefused := errors.AsType[*remote.StatusError](err)
-			if !isRefused || refused.Status != http.StatusConflict || refused.HasCode("restart-in-progress") {
-				return change, false, err
-			}
-		}
-		change, err = send(true)
-		isFinal := len(change.Awaited) == 0 && slices.ContainsFunc(change.Instances, isLast)
-		if err != nil || isFinal || time.Since(began) >= awaitedPatience {
-			return change, true, err
-		}
-		if len(change.Awaited) > 0 && !isNoted {
-			isNoted = true
-			fmt.Fprintf(c.Notes, "waiting up to %v for %s to reconnect, because no other instance is available\n", awaitedPatience, describeInterrupted(change.Awaited))
-		}
-		if !sleep.For(ctx, restartPoll) {
-			return change, false, context.Cause(ctx)
-		}
-	}
-}
-
 // maxNamedServices limits the services that an error names. The table above it has all.
 const maxNamedServices = 5
 
@@ -193,7 +162,7 @@ func (a *addressAction) askForConsent(c *remote.Client, address string, change *
 	refusal := fmt.Sprintf("was changed, because %s is the last available instance of %s. To continue anyway, run `%s`",
 		a.at, describeLast(change.Instances), a.lineWithConsent(c, address))
 	if len(change.Awaited) > 0 {
-		return fmt.Errorf("%s did not reconnect within %v. Nothing %s", describeInterrupted(change.Awaited), awaitedPatience, refusal)
+		return fmt.Errorf("%s did not reconnect in time, or did not stay. Nothing %s", describeInterrupted(change.Awaited), refusal)
 	}
 	switch change.OthersDrained {
 	case 0:

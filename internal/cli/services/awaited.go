@@ -2,17 +2,23 @@ package services
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // awaitedPatience is how long a guard waits for awaited instances. By default, the server waits for at most 90 s.
 const awaitedPatience = 2 * time.Minute
+
+// returnWatch is how long an instance that has returned must stay, because a restart after a crash looks the same.
+const returnWatch = 10 * time.Second
 
 // describeWait says since when and why an instance is awaited, and when it will leave.
 func describeWait(w *opsv1.Wait) string {
@@ -28,6 +34,53 @@ func describeInterrupted(list []opsv1.InterruptedInstance) string {
 		address = table.HostPort(first.IP, first.Port)
 	}
 	return table.Printable(address+" of "+nameOf(first.Service)) + andMore(len(list)-1)
+}
+
+// sender sends an action on an address.
+type sender func(dryRun bool) (opsv1.AddressChange, error)
+
+// sendAfterWaits sends the action. If only awaited instances cause its refusal, it waits for them and tries once more. With
+// needsConsent, the action was refused, and change is the answer of a dry run.
+func (a *addressAction) sendAfterWaits(ctx context.Context, c *remote.Client, send sender) (change opsv1.AddressChange, needsConsent bool, err error) {
+	change, needsConsent, err = a.try(send)
+	if err != nil || !needsConsent {
+		return change, needsConsent, err
+	}
+	if len(change.Awaited) > 0 {
+		fmt.Fprintf(c.Notes, "waiting up to %v for %s to reconnect and stay for %v, because no other instance is available\n",
+			awaitedPatience, describeInterrupted(change.Awaited), returnWatch)
+	}
+	pollWhile := func(limit time.Duration, goesOn func() bool) {
+		for began := time.Now(); err == nil && goesOn() && time.Since(began) < limit; {
+			if !sleep.For(ctx, restartPoll) {
+				err = context.Cause(ctx)
+				return
+			}
+			next, askErr := send(true)
+			if askErr == nil || isRefusal(askErr) { // otherwise a server may be restarting
+				change = next
+				err = askErr
+			}
+		}
+	}
+	isClear := func() bool { return !slices.ContainsFunc(change.Instances, isLast) }
+	pollWhile(awaitedPatience, func() bool { return len(change.Awaited) > 0 })
+	pollWhile(returnWatch, isClear)
+	if err != nil || !isClear() {
+		return change, true, err
+	}
+	return a.try(send)
+}
+
+// try is like [addressAction.sendAfterWaits], but does not wait.
+func (a *addressAction) try(send sender) (change opsv1.AddressChange, needsConsent bool, err error) {
+	change, err = send(a.dryRun)
+	refused, isRefused := errors.AsType[*remote.StatusError](err)
+	needsConsent = isRefused && refused.Status == http.StatusConflict && !refused.HasCode("restart-in-progress")
+	if needsConsent {
+		change, err = send(true) // to show the instances
+	}
+	return change, needsConsent, err
 }
 
 // lookAfterWaits returns the state of the process once no awaited instance decides whether a service needs the process. An

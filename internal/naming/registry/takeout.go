@@ -23,7 +23,7 @@ func (c *TakeOut) apply(s *Store) (Result, error) {
 	if err := c.checkRestarts(s); err != nil {
 		return Result{}, err
 	}
-	if len(s.emptied(&c.ChangeInstances, c.Guarded, false)) > 0 { // members differ in what they know of waits
+	if len(s.emptied(&c.ChangeInstances, c.Guarded, false)) > 0 { // see [Store.DiscountAwaited]
 		return Result{Outdated: true}, nil
 	}
 	return c.applyWithLimit(s, func(m *Mark) bool { return m.Namespace == c.SetMark.Namespace })
@@ -82,6 +82,23 @@ func NewTakeOut(c *ChangeInstances, guarded []ServiceKey) *TakeOut {
 		}
 	}
 	return cmd
+}
+
+// DiscountAwaited lets the guard of a command ignore the instances that are awaited now, although the log knows no waits.
+// The guard ignores each instance that a change takes out. So each awaited instance gets such a change, with a
+// requirement that it does not meet, and the log skips that change after the guard.
+func (s *Store) DiscountAwaited(c *TakeOut) {
+	if !c.SkipMissing {
+		return
+	}
+	for _, service := range c.Guarded {
+		for key := range s.Awaited(service) {
+			change := InstanceChange{Service: service, OverrideChange: OverrideChange{Target: key, Set: Override{Enabled: new(false)}}, Requires: RequirePersistent}
+			if change.isMissing(s) {
+				c.Changes = append(c.Changes, change)
+			}
+		}
+	}
 }
 
 // Emptied returns those of the given services from which a command would take the last available instance. An awaited

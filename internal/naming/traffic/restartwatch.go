@@ -10,8 +10,8 @@ import (
 // loopRegistrations is the number of repeated HTTP registrations that show a crash loop. One may be a change of metadata.
 const loopRegistrations = 2
 
-// loopWaits is the same for waits that may have been crashes.
-const loopWaits = 2
+// crashWaits is the same for waits that may have been crashes.
+const crashWaits = 2
 
 // serviceWatch follows one service during a restart. A supervisor may keep starting a release that crashes, so it is not
 // enough that another instance is available at the end of the wait.
@@ -122,7 +122,7 @@ func (w *serviceWatch) judge(service registry.ServiceKey) (best *Interrupted, ma
 	for key, other := range w.steady {
 		next := Interrupted{Service: service, Instance: key, IsAwaited: other.isAwaited}
 		switch {
-		case other.guesses >= loopWaits, other.registrations >= loopRegistrations && !w.repeatsRegistration:
+		case other.guesses >= crashWaits, other.registrations >= loopRegistrations && !w.repeatsRegistration:
 			continue
 		case other.isAwaited:
 		case other.returnedAt.IsZero():

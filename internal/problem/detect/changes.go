@@ -19,7 +19,7 @@ func (m *Monitor) Emit(e *registry.Event) {
 		c.Service.Namespace = strings.Clone(e.Detail)
 	case e.Kind == registry.ServiceRemoved && e.Cause.Kind == command.CauseRequest: // a user has deleted it
 	case e.Instance != nil && (e.Revision != 0 || e.Kind == registry.OwnerAdded): // an instance has changed
-	case e.Kind == registry.OwnerRemoved && e.Wait != nil: // only ended connections are left
+	case e.Kind == registry.OwnerRemoved && (e.Wait != nil || !e.Instance.Healthy): // a wait may have begun or ended
 	default:
 		return
 	}

@@ -143,6 +143,8 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 	g.Fetched++
 
 	switch {
+	case departed != nil && departed.Left.How == Stopped && departed.Left.WasAwaited: // the client had gone before the stop
+		n.countGone(l, s, g, false)
 	case departed != nil && departed.Left.How == Stopped: // an operator's stop is no failure
 	case departed != nil:
 		a := departed.app
@@ -161,7 +163,7 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 
 // countGone counts a client that has stopped listening, although no instance has left with it.
 func (n *counter) countGone(l *Listen, s *sameClient, g *Group, hasInstance bool) {
-	last, restarts := n.follow(l, s)
+	last, restarts := n.follow(l, s, hasInstance)
 	if restarts >= loopRestarts {
 		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: n.goneAt(l), app: n.appNamed(l.Key.Namespace, l.App)})
 		return
@@ -178,6 +180,8 @@ func (n *counter) countGone(l *Listen, s *sameClient, g *Group, hasInstance bool
 	case hasLeft:
 		mayReturn := hasInstance && n.isConnected(l.IP, g.Name) || n.mayBeReconnecting(l, gone)
 		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: gone, app: n.appNamed(l.Key.Namespace, l.App), mayReturn: mayReturn})
+	case !hasInstance && n.appNamed(l.Key.Namespace, g.Name).hasExpiredWait(gone): // its instance had another address
+		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: gone, app: n.appNamed(l.Key.Namespace, g.Name), isWeak: true})
 	case n.Now-gone > silentAfter:
 		g.Missing++
 	}
@@ -196,9 +200,9 @@ func (n *counter) isConnected(ip, name string) bool {
 }
 
 // follow returns the newest listener of a client that has gone, and how often the client has started anew soon after its fetch.
-func (n *counter) follow(l *Listen, s *sameClient) (last *Listen, restarts int) {
+func (n *counter) follow(l *Listen, s *sameClient, hasInstance bool) (last *Listen, restarts int) {
 	last = l
-	for next := n.successor(last, s); next != nil; next = n.successor(last, s) {
+	for next := n.successor(last, s, hasInstance); next != nil; next = n.successor(last, s, hasInstance) {
 		if last.hasLeft() && next.Started && last.Left-l.Since <= n.window {
 			restarts++
 			n.tally.ReturnedAt = max(n.tally.ReturnedAt, next.Since)
@@ -212,12 +216,12 @@ func (n *counter) follow(l *Listen, s *sameClient) (last *Listen, restarts int) 
 }
 
 // successor removes and returns the newcomer that is the same client as a listener that has gone. It
-// returns nil if there is none.
-func (n *counter) successor(l *Listen, s *sameClient) *Listen {
+// returns nil if there is none. A client whose instance has stayed may take any time to restart.
+func (n *counter) successor(l *Listen, s *sameClient, hasInstance bool) *Listen {
 	gone := n.goneAt(l)
 	i := slices.IndexFunc(s.newcomers, func(next *Listen) bool {
 		wasSentAway := !l.hasLeft()
-		return gone != 0 && next.Since >= gone-returnTime && (wasSentAway || next.Resumed || next.Since <= gone+returnTime)
+		return gone != 0 && next.Since >= gone-returnTime && (wasSentAway || next.Resumed || hasInstance && next.Started || next.Since <= gone+returnTime)
 	})
 	if i < 0 {
 		return nil
@@ -233,6 +237,9 @@ func (n *counter) claim(l *Listen, name string) (first *instance) {
 	for _, inst := range n.hosts.at(l.IP) {
 		d := inst.Left
 		if d == nil || d.Unconfirmed && d.Waited == 0 || n.claimed[inst] || !wasThere(inst, l) || inst.app.Key.Name != name {
+			continue
+		}
+		if inst.hasWaits() { // its client may still return
 			continue
 		}
 		if d.At-l.Since <= n.window && (first == nil || d.At < first.Left.At) {

@@ -9,22 +9,23 @@ import (
 // counted the client.
 func (n *counter) countWaits(l *Listen, g *Group) bool {
 	for _, inst := range n.instancesOf(l, g.Name) {
-		log := inst.waits()
-		if log == nil || !inst.Up || n.claimed[inst] {
+		if !inst.hasWaits() {
 			continue
 		}
+		log := inst.waits()
 		if log.ReturnedAt > l.Since {
 			n.tally.ReturnedAt = max(n.tally.ReturnedAt, log.ReturnedAt)
 		}
 		a := inst.app
 		failure := Failure{IP: l.IP, App: l.App, Fetched: l.Since, app: a}
 		switch again := log.secondGuess(l.Since-clockSlack, l.Since+n.window); {
-		case again != 0:
+		case again != 0 && !n.claimed[inst]:
+			n.claimed[inst] = true
 			failure.At = again
 			failure.Service = a.serviceKey(a.mainService())
 			failure.Departure = &Departure{How: Disconnected, At: again, IP: inst.IP, Port: inst.Port, IsLoop: true}
 			g.fail(failure)
-		case inst.isAwaited() && log.Since-l.Since <= n.window:
+		case log.Since != 0 && log.Since-l.Since <= n.window: // several workers may share the instance
 			n.tally.Awaited = append(n.tally.Awaited, AwaitedClient{IP: l.IP, App: a.Key.Name, Since: log.Since})
 			if l.hasLeft() {
 				failure.At = l.Left
@@ -34,7 +35,6 @@ func (n *counter) countWaits(l *Listen, g *Group) bool {
 		default:
 			continue
 		}
-		n.claimed[inst] = true
 		return true
 	}
 	return false
@@ -54,16 +54,32 @@ func (n *counter) instancesOf(l *Listen, name string) byAddress {
 	if !isListed {
 		rest = a.interrupted()
 	}
-	next := min(len(rest), 1)
-	n.unmatched[a] = rest[next:]
-	return rest[:next]
+	n.unmatched[a] = rest
+	if len(rest) > 1 { // the last instance also stands for further workers
+		n.unmatched[a] = rest[1:]
+	}
+	return rest[:min(len(rest), 1)]
 }
 
-// interrupted returns the available instances with recent waits: the awaited ones first, and then the latest to return.
+// interrupted returns the instances with recent waits: the awaited ones first, and then the latest to return.
 func (a *app) interrupted() []*instance {
-	list := a.Instances.where(func(inst *instance) bool { return inst.Up && inst.waits() != nil })
+	list := a.Instances.where((*instance).hasWaits)
 	slices.SortStableFunc(list, func(x, y *instance) int {
 		return cmp.Or(cmp.Compare(y.waits().Since, x.waits().Since), cmp.Compare(y.waits().ReturnedAt, x.waits().ReturnedAt))
 	})
 	return list
+}
+
+// hasWaits reports whether an instance has recent waits, and has not left for another reason.
+func (i *instance) hasWaits() bool {
+	log := i.waits()
+	return log != nil && (i.Up || log.IsLoss)
+}
+
+// hasExpiredWait reports whether an application has lost an instance whose wait began when a listener went away.
+func (a *app) hasExpiredWait(gone int64) bool {
+	return a != nil && slices.ContainsFunc(a.Instances, func(inst *instance) bool {
+		d := inst.Left
+		return d != nil && d.Waited > 0 && max(d.At-gone, gone-d.At) <= returnTime
+	})
 }

@@ -60,6 +60,8 @@ type Departure struct {
 	Unconfirmed bool `json:"doubtful,omitempty"`
 	// Waited is how long the server has waited in vain for the client, from At on.
 	Waited int64 `json:"waited,omitempty"`
+	// WasAwaited is true if the instance was awaited when it left.
+	WasAwaited bool `json:"awaited,omitempty"`
 	// IsLoop is true if the instance is only awaited, but its connections keep ending.
 	IsLoop bool `json:"loop,omitempty"`
 
@@ -77,7 +79,8 @@ func (d *Departure) mayReturn() bool {
 func (j *Judge) departureOf(c *Change) Departure {
 	i := c.Instance
 	d := Departure{How: howOf(c), At: c.At, IP: i.IP, Port: i.Port, Cluster: i.Cluster, Cause: c.Cause, Removed: c.Kind == registry.InstanceRemoved}
-	if c.Wait != nil && d.Removed && (d.How == TimedOut || d.How == Vanished) {
+	d.WasAwaited = c.Wait != nil
+	if d.WasAwaited && d.Removed && (d.How == TimedOut || d.How == Vanished) {
 		d.At = min(c.Wait.Since, c.At)
 		d.Waited = c.At - d.At
 		d.How = TimedOut

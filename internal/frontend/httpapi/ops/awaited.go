@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -14,19 +15,32 @@ import (
 )
 
 const (
-	// awaitedPatience is how long a request waits for awaited instances before it is refused. It outlasts the default of
+	// requestPatience is how long a request waits for awaited instances before it is refused. It outlasts the default of
 	// recovery.reconnect-time, but not the 60 s after which proxies give up.
-	awaitedPatience = 50 * time.Second
-	awaitedPoll     = 500 * time.Millisecond
+	requestPatience = 50 * time.Second
+	// returnWatch is how long an instance that has returned must stay, because a restart after a crash looks the same.
+	returnWatch = 10 * time.Second
+	awaitedPoll = 500 * time.Millisecond
 )
 
-// planAfterWaits returns the result of newPlan. With mayWait, it plans again while only awaited instances cause a refusal.
+// planAfterWaits returns the result of newPlan. With mayWait, it plans again while only awaited instances cause a refusal,
+// and for returnWatch afterwards. It does not wait a second time.
 func planAfterWaits(x *httpd.Exchange, mayWait bool, newPlan func() (*traffic.Plan, error)) (*traffic.Plan, error) {
 	began := time.Now()
-	for {
+	var clearSince time.Time
+	for isFirst := true; ; isFirst = false {
 		plan, err := newPlan()
-		if err != nil || !mayWait || len(plan.Awaited) == 0 || time.Since(began) >= awaitedPatience {
+		if err != nil || !mayWait || time.Since(began) >= requestPatience {
 			return plan, err
+		}
+		switch isRefused := slices.ContainsFunc(plan.Steps, func(s traffic.Step) bool { return s.IsLast }); {
+		case len(plan.Awaited) > 0 && clearSince.IsZero():
+		case isFirst, isRefused:
+			return plan, nil
+		case clearSince.IsZero():
+			clearSince = time.Now()
+		case time.Since(clearSince) >= returnWatch:
+			return plan, nil
 		}
 		select {
 		case <-time.After(awaitedPoll):
