@@ -145,7 +145,7 @@ func (s *sentences) kept(c *opsv1.Candidate, unanswered []opsv1.Unanswered) {
 		if o.Client == "" {
 			continue
 		}
-		who := "of a client that has not reconnected since the server restarted"
+		who := "of a client that has not reconnected"
 		if len(unanswered) > 0 {
 			who = "to a member that did not answer"
 		}

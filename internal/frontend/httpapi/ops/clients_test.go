@@ -252,7 +252,7 @@ func TestRecalledClients(t *testing.T) {
 		t.Errorf("the HTTP client: %+v, before %+v", address, before.Clients[1])
 	}
 	why := ask[opsv1.Explanation](r, "explain", "service=orders", "ip=10.0.0.5")
-	if !strings.Contains(why.Summary, "of a client that has not reconnected since the server restarted.") {
+	if !strings.Contains(why.Summary, "of a client that has not reconnected.") {
 		t.Errorf("got %s", why.Summary)
 	}
 	beat()
