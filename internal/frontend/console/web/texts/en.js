@@ -201,7 +201,7 @@ export default {
   "persistent": "persistent",
   "ephemeral": "ephemeral",
   "owner.http": "HTTP client",
-  "owner.connection": "connected client",
+  "owner.connection": "gRPC client",
   "entry.of": "Entry {place} of {total}",
   "owner.durable": "persistent",
   "overridden": "Changed by operators",

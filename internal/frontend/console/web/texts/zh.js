@@ -201,7 +201,7 @@ export default {
   "persistent": "持久化实例",
   "ephemeral": "临时实例",
   "owner.http": "HTTP 客户端",
-  "owner.connection": "已连接的客户端",
+  "owner.connection": "gRPC 客户端",
   "entry.of": "第 {place} 个条目，共 {total} 个",
   "owner.durable": "持久",
   "overridden": "运维人员修改过",
