@@ -9,6 +9,14 @@ type Phrase struct {
 	Cause *Phrase `json:"cause,omitempty"`
 }
 
+// Notice tells a person about the limits of an answer or of a change.
+type Notice struct {
+	Text string  `json:"text"`
+	Code *Phrase `json:"textCode,omitempty"`
+	// Warning is true if the reader may have to act.
+	Warning bool `json:"warning,omitempty"`
+}
+
 // StateHeader tells programs why a server answers with status 503 and a plain text.
 const StateHeader = "X-Rollcall-State"
 

@@ -86,6 +86,8 @@ type Cause struct {
 	Op         string  `json:"op,omitempty"`
 	From       string  `json:"from,omitempty"` // address of the client
 	Actor      string  `json:"actor,omitempty"`
+	AccessKey  string  `json:"accessKey,omitempty"` // the ID of the key in a fetch, a read or a refused request
+	Peer       string  `json:"peer,omitempty"`      // the address of a fetch's connection, if the client has stated another one
 	Detail     string  `json:"detail,omitempty"`
 	DetailCode *Phrase `json:"detailCode,omitempty"`
 }
@@ -151,6 +153,8 @@ type History struct {
 	// Inapplicable names the parameters of the query, such as service, that hide requests in the audit trail,
 	// because the entries of requests have no such field.
 	Inapplicable []string `json:"inapplicable,omitempty"`
+	// Notices say which requests the audit trail lacks. Only the first page has all of them.
+	Notices []Notice `json:"notices,omitempty"`
 }
 
 // Owner is one owner of an instance. An instance is removed with its last owner.

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/members/memberstest"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // values parses settings such as "backup-to=a notify.targets=x,y". The others have their defaults.
@@ -87,7 +88,7 @@ func newRig(t *testing.T, settings ...string) *rig {
 func (r *rig) start(i int, settings string) {
 	state := NewState(Local{
 		Own: values(settings), Defaults: values(""), Show: func(_ string, value []string) string { return fmt.Sprint(value) },
-		Noted: func(_ int64, _ command.Cause, text string) { r.notes = append(r.notes, text) },
+		Noted: func(_ int64, _ command.Cause, what phrase.Phrase) { r.notes = append(r.notes, what.Text) },
 	})
 	for _, entry := range r.entries {
 		state.Apply(entry, 0, 0)

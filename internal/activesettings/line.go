@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // The record also has the line of backups: their ID, and the doubts about it. Package backups owns its content.
@@ -46,7 +47,7 @@ func (s *State) replaceLine(c *replacement) error {
 	}
 	r.Line = c.Line
 	s.install(&r)
-	s.local.Noted(c.At, c.Cause, c.Note)
+	s.local.Noted(c.At, c.Cause, phrase.Plain(c.Note))
 	return nil
 }
 

@@ -8,7 +8,9 @@ import (
 	"maps"
 	"sync/atomic"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // CommandPrefix begins the names of the commands of this package.
@@ -48,7 +50,7 @@ type Local struct {
 	// Show returns a value as people may see it.
 	Show func(name string, value []string) string
 	// Noted is told of each setting that changes, with a time in milliseconds. It must not block.
-	Noted func(at int64, cause command.Cause, text string)
+	Noted func(at int64, cause command.Cause, what phrase.Phrase)
 }
 
 // State is the record of the settings in force. It is a state machine of the log.
@@ -116,12 +118,23 @@ func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
 	c.Next.Line = before.Line
 	s.install(&c.Next)
 	for _, d := range s.changes(before, &c.Next) {
-		s.local.Noted(c.At, c.Cause, fmt.Sprintf("%s is now %s, and was %s", d.Name, d.Own, d.InForce))
+		s.local.Noted(c.At, c.Cause, s.describeChange(d))
 	}
 	if c.Next.AllowPlain && !before.AllowPlain {
-		s.local.Noted(c.At, c.Cause, "turning off backup encryption was confirmed")
+		s.local.Noted(c.At, c.Cause, phrase.New("plain-backups-confirmed", "turning off backup encryption was confirmed", "已确认关闭备份加密"))
 	}
 	return command.Result{}
+}
+
+// describeChange returns the history's text for a result of [State.changes].
+func (s *State) describeChange(d opsv1.Setting) phrase.Phrase {
+	switch s.local.Show(d.Name, nil) {
+	case d.InForce:
+		return phrase.New("setting-set", "%{name}s is now %{value}s, and was %s", "{name} 设为 {value}，原来未设置", d.Name, d.Own, d.InForce)
+	case d.Own:
+		return phrase.New("setting-unset", "%{name}s is now %s, and was %{old}s", "{name} 不再设置，原为 {old}", d.Name, d.Own, d.InForce)
+	}
+	return phrase.New("setting-changed", "%{name}s is now %{value}s, and was %{old}s", "{name} 改为 {value}，原为 {old}", d.Name, d.Own, d.InForce)
 }
 
 // Snapshot returns a function that writes the record, or nil if there is none.

@@ -74,7 +74,7 @@ func (a *Accounts) commit(ctx context.Context, cause command.Cause, c Command) e
 // Initialize creates the first administrator and a signing key if they are missing. It reports
 // whether it created the administrator.
 func (a *Accounts) Initialize(ctx context.Context, admin, password string) (created bool, err error) {
-	cause := command.Cause{Kind: command.CauseStart, Op: "first start"}
+	cause := command.Cause{Kind: command.CauseStart, Op: command.OpFirstStart}
 	if _, ok := a.signingKey(""); !ok {
 		if err := a.propose(ctx, cause, &AddSigningKey{NewSigningKey(a.now())}); err != nil {
 			return false, err

@@ -24,7 +24,7 @@ type Audit interface {
 	// LoggedIn is for a new session, and PasswordAccepted for a request with a password instead of a session.
 	LoggedIn(cause command.Cause)
 	PasswordAccepted(cause command.Cause)
-	// LoginFailed is for a refused login or password. The cause names the user only if that user exists.
+	// LoginFailed is for a refused login or password. The cause names the user only if that user exists or has existed.
 	LoginFailed(cause command.Cause, why phrase.Phrase)
 	// AccessRefused is for all other refusals. namespace is empty unless a permission in a namespace is missing.
 	AccessRefused(cause command.Cause, namespace string, why phrase.Phrase)
@@ -150,7 +150,7 @@ func (c Caller) Check(action Action, r Resource) *Error {
 		return Refuse(NoCredentials, phrase.New("no-credentials", "the request has no credentials", "请求没有携带凭据，请登录。"))
 	case c.Rights() == nil:
 		return Refuse(BadToken, phrase.New("token-revoked", "the credentials or sessions of user %q were revoked",
-			"令牌已被吊销，请重新登录。", c.id.Name))
+			"令牌已被吊销，请重新登录。", c.id.Name)).of(c.id.Name, c.AccessKey())
 	}
 	return c.by.guard.forbid(c.id, r, action)
 }
@@ -178,11 +178,14 @@ func (c Caller) CheckPasswordChange(user, oldPassword string, from netip.Addr) *
 	case c.id.method == byPassword:
 		return nil
 	case c.by != nil && c.by.guard.dir.Source(c.id.Name) != "":
-		return refuse(Forbidden, "you log in with your company account: change the password at your company's identity provider")
+		return Refuse(Forbidden, phrase.New("password-at-provider", "you log in with your company account: change the password at your company's identity provider",
+			"您使用企业账号登录，请到企业的身份提供方修改密码。"))
 	case c.id.method != bySession:
-		return refuse(Forbidden, "to change a password, log in with that password or as an administrator")
+		return Refuse(Forbidden, phrase.New("password-needs-login", "to change a password, log in with that password or as an administrator",
+			"要修改密码，请使用该密码登录，或以管理员身份登录。")).of(c.id.Name, c.AccessKey())
 	case oldPassword == "":
-		return refuse(Forbidden, "to change your own password, send the current one as oldPassword")
+		return Refuse(Forbidden, phrase.New("old-password-missing", "to change your own password, send the current one as oldPassword",
+			"修改自己的密码时，需要提供当前密码。"))
 	}
 	_, err := c.by.guard.checkPassword(Credentials{User: c.id.Name, Password: oldPassword, Address: from}, true)
 	refusal, _ := errors.AsType[*Error](err)

@@ -76,7 +76,15 @@ type Error struct {
 	namespace  string // of the resource, for a missing permission
 	unknownKey bool   // see [errUnknownKey]
 	isLogin    bool   // see [Guard.asFailedLogin]
-	user       string // of a failed login
+	user       string // whose credentials were refused, if known
+	accessKey  string // the ID of a key that exists or has existed
+}
+
+// of notes for the audit trail whose credentials a new refusal is about. The caller is not told.
+func (e *Error) of(user, accessKey string) *Error {
+	e.user = user
+	e.accessKey = accessKey
+	return e
 }
 
 func (e *Error) Error() string { return e.Text }

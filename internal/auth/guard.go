@@ -184,7 +184,9 @@ func (g *Guard) identify(c Credentials) (Identity, error) {
 		if user, ok := g.dir.userOfCertificate(subject); ok {
 			return Identity{Name: user, method: byCertificate, credential: subject}, nil
 		}
-		return Identity{}, refuse(NoCredentials, "no user is assigned to the client certificate %q: log in, or have an administrator assign a user", subject)
+		return Identity{}, Refuse(NoCredentials, phrase.New("certificate-without-user",
+			"no user is assigned to the client certificate %{subject}q: log in, or have an administrator assign a user",
+			"客户端证书 {subject} 没有对应的用户。请登录，或请管理员为其指定用户。", subject))
 	}
 	return Identity{}, Refuse(NoCredentials, phrase.New("no-credentials", "the request has no credentials: "+
 		`log in, use an access key, or send a token as "Authorization: Bearer TOKEN"; if the client has a password, look for its refused login`,
@@ -215,8 +217,13 @@ func (g *Guard) Allow(id Identity, r Resource, action Action) error {
 // forbid counts and returns the refusal for a missing permission.
 func (g *Guard) forbid(id Identity, r Resource, action Action) *Error {
 	g.refused[Forbidden].Add(1)
+	return missingPermission(id, r, action).of(id.Name, id.accessKey())
+}
+
+func missingPermission(id Identity, r Resource, action Action) *Error {
 	if r.Kind == KindAdmin && id.method == byNacosToken {
-		return refuse(Forbidden, "a Nacos token does not allow administration: log in to Rollcall")
+		return Refuse(Forbidden, phrase.New("nacos-token-not-administrator", "a Nacos token does not allow administration: log in to Rollcall",
+			"Nacos 令牌不能用于管理操作，请登录 Rollcall。"))
 	}
 	if r.Kind == KindAdmin {
 		return Refuse(Forbidden, phrase.New("not-administrator", "user %{user}q is not an administrator", "{user} 不是管理员。", id.Name))
@@ -244,11 +251,11 @@ func (g *Guard) identifyToken(token string) (Identity, error) {
 		return Identity{}, errUnknownKey()
 	}
 	if !g.now().Before(s.expires) {
-		return Identity{}, Refuse(TokenExpired, phrase.New("token-expired", "the token has expired: log in again", "令牌已过期，请重新登录。"))
+		return Identity{}, Refuse(TokenExpired, phrase.New("token-expired", "the token has expired: log in again", "令牌已过期，请重新登录。")).of(s.user, "")
 	}
 	user, ok := g.dir.user(s.user)
 	if !ok || user.Generation != s.generation {
-		return Identity{}, Refuse(BadToken, phrase.New("token-revoked", "the token was revoked: log in again", "令牌已被吊销，请重新登录。"))
+		return Identity{}, Refuse(BadToken, phrase.New("token-revoked", "the token was revoked: log in again", "令牌已被吊销，请重新登录。")).of(s.user, "")
 	}
 	g.sessionEnds.extend(user, s.expires)
 	id := Identity{Name: s.user, method: bySession, generation: s.generation}
@@ -270,12 +277,13 @@ func (g *Guard) identifyMachine(token string) (Identity, error) {
 		m = g.dir.machineToken(sum[:])
 	}
 	if m == nil {
+		name, _ := g.dir.formerOwner(MachineToken{Hash: HashToken(token)}.fingerprint())
 		return Identity{}, Refuse(BadToken, phrase.New("token-invalid", "the token is not valid: it was removed, or never existed",
-			"令牌无效，请重新登录。"))
+			"令牌无效，请重新登录。")).of(name, "")
 	}
 	if m.expired(g.now()) {
 		return Identity{}, Refuse(TokenExpired, phrase.New("token-expired", "the token %q expired on %s",
-			"令牌已过期，请重新登录。", m.Name, time.UnixMilli(m.Expires).UTC().Format(time.DateOnly)))
+			"令牌已过期，请重新登录。", m.Name, time.UnixMilli(m.Expires).UTC().Format(time.DateOnly))).of(m.identity, "")
 	}
 	return Identity{Name: m.identity, method: byToken, machine: m}, nil
 }

@@ -46,11 +46,13 @@ func (r *keyRecord) forgetClients(now time.Time) {
 }
 
 // AccessKey returns the ID of the access key that the caller has signed with, or "".
-func (c Caller) AccessKey() string {
-	if c.id.method != byAccessKey {
+func (c Caller) AccessKey() string { return c.id.accessKey() }
+
+func (id Identity) accessKey() string {
+	if id.method != byAccessKey {
 		return ""
 	}
-	return c.id.credential
+	return id.credential
 }
 
 // NoteKeyUse records that the caller's access key, if it has one, is used now.

@@ -30,7 +30,7 @@ type Login struct {
 func (g *Guard) Login(c Credentials) (Login, error) {
 	if c.User == "" || trimPassword(c.Password) == "" {
 		g.failed.Add(1)
-		return Login{}, g.asFailedLogin(c.User, refuse(NoCredentials, "username and password are required"))
+		return Login{}, g.asFailedLogin(c.User, Refuse(NoCredentials, phrase.New("login-incomplete", "username and password are required", "需要用户名和密码。")))
 	}
 	user, err := g.checkPassword(c, true)
 	if err != nil {

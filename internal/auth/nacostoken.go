@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // nacosTokens verifies the session tokens of a Nacos server whose address this one has taken over.
@@ -67,10 +69,13 @@ func (g *Guard) verifyNacos(token string) (session, error) {
 	name, _ := UserName(c.Subject)
 	user, ok := g.dir.user(name)
 	if !ok {
-		return session{}, refuse(BadToken, "the Nacos token is for the user %q, who does not exist here", c.Subject)
+		return session{}, Refuse(BadToken, phrase.New("nacos-token-without-user", "the Nacos token is for the user %{user}q, who does not exist here",
+			"该 Nacos 令牌属于用户 {user}，但这里没有该用户。", c.Subject))
 	}
 	if user.Source != "" { // the key of Nacos must not bypass the provider
-		return session{}, refuse(BadToken, "a Nacos token is valid only for a local user, and %q logs in through %s: log in again", user.Name, user.Source)
+		return session{}, Refuse(BadToken, phrase.New("nacos-token-not-local",
+			"a Nacos token is valid only for a local user, and %{user}q logs in through %{source}s: log in again",
+			"Nacos 令牌只对本地用户有效，而 {user} 通过 {source} 登录。请重新登录。", user.Name, user.Source))
 	}
 	s := session{user: user.Name, generation: g.nacos.generation(user), expires: c.ExpiresAt.Time}
 	if g.nacos.until.Before(s.expires) {

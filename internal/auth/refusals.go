@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"net/netip"
@@ -36,6 +37,8 @@ func (a *Authorizer) Record(cause command.Cause, refusal *Error) {
 		cause.Actor = refusal.user
 		a.audit.LoginFailed(cause, refusal.recorded())
 	case refusal.Reason != Unavailable:
+		cause.Actor = cmp.Or(cause.Actor, refusal.user)
+		cause.AccessKey = refusal.accessKey
 		a.audit.AccessRefused(cause, refusal.namespace, refusal.recorded())
 	}
 	if refusal.unknownKey && a.unknownKeys.note(cause.From, "", a.guard.now()) {
@@ -51,7 +54,7 @@ func (e *Error) recorded() phrase.Phrase {
 	return e.Phrase()
 }
 
-// asFailedLogin marks the refusal of a password for [Authorizer.Record]. It adds the name only if the user exists,
+// asFailedLogin marks the refusal of a password for [Authorizer.Record]. It adds the name only if the user exists or has existed,
 // because people type passwords into the field for the name.
 func (g *Guard) asFailedLogin(name string, err error) error {
 	refusal, ok := errors.AsType[*Error](err)
@@ -63,6 +66,8 @@ func (g *Guard) asFailedLogin(name string, err error) error {
 	name, _ = UserName(name)
 	if user, exists := g.dir.user(name); exists {
 		marked.user = user.Name
+	} else {
+		marked.user, _ = g.dir.formerOwner(nameFingerprint(name))
 	}
 	return &marked
 }

@@ -38,6 +38,7 @@ type RefusedClient struct {
 // copies what it keeps of client.
 func (a *Authorizer) NoteRefused(client RefusedClient, refusal *Error) {
 	if refusal.IsFinal() && !refusal.unknownKey { // unknown keys have a problem of their own
+		client.User = cmp.Or(client.User, refusal.user)
 		a.refusedClients.note(client, refusal.Text, a.guard.now())
 	}
 }

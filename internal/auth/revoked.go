@@ -97,20 +97,23 @@ func (doc *document) credentials() map[string]string {
 
 // revoking makes a change that may revoke credentials or rights, and records what it has revoked.
 func (a *Accounts) revoking(ctx context.Context, cause command.Cause, c Command) error {
-	if done, err := a.revokeHere(ctx, cause, c); done {
+	entriesOf := func(doc *document) []string { return slices.AppendSeq(doc.ownerEntries(), maps.Keys(doc.revocable())) }
+	if here := a.onlyHere(c); here != nil {
+		c = here
+		entriesOf = (*document).ownerEntries // the command records its fingerprints itself
+	}
+	gone := setOf(entriesOf(a.document()))
+	if err := a.commit(ctx, cause, c); err != nil {
 		return err
 	}
-	gone := a.document().revocable()
-	if err := a.propose(ctx, cause, c); err != nil {
-		return err
-	}
-	for fingerprint := range a.document().revocable() {
-		delete(gone, fingerprint)
+	for _, entry := range entriesOf(a.document()) {
+		delete(gone, entry)
 	}
 	if len(gone) > 0 {
 		record := &Revoke{Fingerprints: slices.Sorted(maps.Keys(gone))}
 		_ = a.commit(ctx, cause, record) // the change itself has succeeded, and the log reports its failures
 	}
+	a.log.SyncOthers(ctx)
 	return nil
 }
 

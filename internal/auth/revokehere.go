@@ -2,12 +2,9 @@ package auth
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // The accounts of a follower are read-only, but its administrator must be able to lock somebody out
@@ -79,18 +76,18 @@ func (c *RevokeHere) apply(d *Directory) error {
 // passwordFingerprint stays the same when the sessions of the user end.
 func (u User) passwordFingerprint() string { return fingerprintOf("password", u.Name, u.Hash) }
 
-// revokeHere carries out c at a follower. done is false if c needs no special form.
-func (a *Accounts) revokeHere(ctx context.Context, cause command.Cause, c Command) (done bool, err error) {
+// onlyHere returns the form of c for a follower, or nil if c needs no special form.
+func (a *Accounts) onlyHere(c Command) *RevokeHere {
 	here := asRevocation(c)
 	a.mu.RLock()
 	following := a.following
 	readOnly := a.checkWritable(c) != nil
 	a.mu.RUnlock()
 	if here == nil || !readOnly || here.User != "" && here.User == following.Admin {
-		return false, nil
+		return nil
 	}
 	here.Generation = a.firstGeneration()
-	return true, a.propose(ctx, cause, here)
+	return here
 }
 
 // revokedOnlyHere returns the fingerprints that doc has as revoked and the primary does not.

@@ -9,6 +9,8 @@ import (
 	"encoding/json"
 	"strings"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // sealed is the content of a text from [Guard.Seal].
@@ -37,7 +39,7 @@ func (g *Guard) Seal(purpose string, value any, ttl time.Duration) (string, erro
 
 // Unseal decodes a text that was sealed for the same purpose into the pointer value.
 func (g *Guard) Unseal(purpose, text string, value any) error {
-	notOurs := refuse(BadToken, "this server cannot verify the login attempt: log in again")
+	notOurs := Refuse(BadToken, phrase.New("login-unverified", "this server cannot verify the login attempt: log in again", "服务端无法验证这次登录，请重新登录。"))
 	id, encoded, _ := strings.Cut(text, ".")
 	key, ok := g.dir.signingKey(id)
 	data, err := base64.RawURLEncoding.DecodeString(encoded)
@@ -53,7 +55,7 @@ func (g *Guard) Unseal(purpose, text string, value any) error {
 		return notOurs
 	}
 	if g.now().Unix() >= content.Expires {
-		return refuse(TokenExpired, "this login has taken too long: start it again")
+		return Refuse(TokenExpired, phrase.New("login-too-slow", "this login has taken too long: start it again", "登录耗时过长，请重新开始。"))
 	}
 	return nil
 }

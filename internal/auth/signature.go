@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // Signature is the signature of a request with an access key.
@@ -64,15 +66,34 @@ const signatureAge = 15 * time.Minute
 
 // verifySignature returns the access key that signed a request for a service.
 func (g *Guard) verifySignature(s Signature, service string, now time.Time) (AccessKey, error) {
-	bad := refuse(BadCredentials, "the access key is unknown or the signature is wrong")
 	key, ok := g.dir.accessKey(s.AccessKey)
 	if !ok {
-		return AccessKey{}, bad
+		return AccessKey{}, g.refuseUnknownKey(s.AccessKey)
 	}
+	if refusal := s.check(key, service, now); refusal != nil {
+		return AccessKey{}, refusal.of(key.User, key.ID)
+	}
+	return key, nil
+}
+
+func errBadSignature() *Error {
+	return Refuse(BadCredentials, phrase.New("signature-wrong", "the access key is unknown or the signature is wrong", "访问密钥不存在，或签名不正确。"))
+}
+
+// refuseUnknownKey names the key only if it has existed, because people mix up the ID and the secret.
+func (g *Guard) refuseUnknownKey(id string) *Error {
+	if user, wasRevoked := g.dir.formerOwner(AccessKey{ID: id}.fingerprint()); wasRevoked {
+		return errBadSignature().of(user, strings.Clone(id))
+	}
+	return errBadSignature()
+}
+
+// check returns nil if key has made the signature, recently and for the service.
+func (s Signature) check(key AccessKey, service string, now time.Time) *Error {
 	millis, signed, _ := strings.Cut(s.Data, "@@")
 	sent, err := strconv.ParseInt(millis, 10, 64)
 	if err != nil {
-		return AccessKey{}, bad
+		return errBadSignature()
 	}
 	secrets := []string{key.Secret}
 	if s.Version == "v4" {
@@ -80,15 +101,17 @@ func (g *Guard) verifySignature(s Signature, service string, now time.Time) (Acc
 	}
 	signedAfter := func(prefix string) bool { return signedWithAny(secrets, prefix+s.Data, s.Value) }
 	if !slices.ContainsFunc(s.prefixes, signedAfter) && !signedAfter("") {
-		return AccessKey{}, bad
+		return errBadSignature()
 	}
 	if age := now.Sub(time.UnixMilli(sent)); age > signatureAge || age < -signatureAge {
-		return AccessKey{}, refuse(TokenExpired, "the request was signed %s ago by the client's clock: synchronize the clocks of client and server", age.Round(time.Second))
+		return Refuse(TokenExpired, phrase.New("signature-old", "the request was signed %{age}s ago by the client's clock: synchronize the clocks of client and server",
+			"按客户端的时钟，请求的签名时间与现在相差 {age}。请同步客户端和服务端的时钟。", age.Round(time.Second)))
 	}
 	if signed != "" && service != "" && signed != service && !strings.HasSuffix(signed, "@@"+service) {
-		return AccessKey{}, refuse(BadCredentials, "the request was signed for a different service, %q", signed)
+		return Refuse(BadCredentials, phrase.New("signature-of-other-service", "the request was signed for a different service, %{service}q",
+			"请求的签名属于另一个服务 {service}。", signed))
 	}
-	return key, nil
+	return nil
 }
 
 // signedWithAny reports whether value is the Base64 form of the HMAC-SHA1 of data with one of the

@@ -34,7 +34,14 @@ func TestChangesOfInstancesAreInTheAuditTrail(t *testing.T) {
 		step{"history --kind audit orders", exitOK, "warning: the audit trail cannot select requests by service"},
 		step{"history --kind audit orders --json", exitOK, `"inapplicable"`},
 		step{"history --ip 127.0.0.1", exitOK, "--kind audit shows the requests"},
-		step{"history --kind audit --ip 127.0.0.2", exitOK, "--kind config-fetched shows"},
+		step{"history --kind audit --ip 127.0.0.2", exitOK, "repeated fetches are not listed"},
+		step{"history --config db.yaml", exitOK, "repeated fetches are not listed"},
+		step{"history --actor nacos --json", exitOK, "only-first-fetches"},
+		step{"namespaces add dev", exitOK, ""},
+		step{"drain --force 127.0.0.1:1", exitOK, ""},
+		step{trail, exitOK, "POST /rollcall/v1/address/drain by"},
+		step{trail, exitOK, `namespace="dev"`},
+		step{"history --wide --kind account-changed", exitOK, "first start of the server"},
 	)
 }
 
@@ -140,4 +147,5 @@ func TestDoctorReportsAFullPartOfTheTrail(t *testing.T) {
 	waittest.Until(t, "doctor reports the part", func() bool {
 		return strings.Contains(doctor(), `audit trail: The part "reads" of the audit trail is full`)
 	})
+	w.run("history --config db.yaml", exitOK, `warning: the part "reads" of the audit trail is full`)
 }

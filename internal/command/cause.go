@@ -20,6 +20,8 @@ type Cause struct {
 	From netip.Addr `json:"from,omitzero"`
 	// Actor is the user who was logged in.
 	Actor string `json:"actor,omitempty"`
+	// AccessKey is the ID of the key in the request. Only records of the audit trail have it; commands do not.
+	AccessKey string `json:"-"`
 	// Detail holds specifics, such as "15s without a beat".
 	Detail     string      `json:"detail,omitempty"`
 	DetailCode phrase.Code `json:"detailCode,omitempty"`
@@ -51,6 +53,9 @@ const (
 	CauseStart      CauseKind = "start"             // the server created it when it started
 )
 
+// OpFirstStart is the [Cause.Op] of what a server without data creates.
+const OpFirstStart = "first start"
+
 // OpTimeout is the [Cause.Op] of a connection that the server has closed because its client did not answer.
 const OpTimeout = "timeout"
 
@@ -80,6 +85,9 @@ func (c Cause) String() string {
 	}
 	if c.From.IsValid() {
 		b.WriteString(" from " + c.From.String())
+	}
+	if c.AccessKey != "" {
+		b.WriteString(" with key " + c.AccessKey)
 	}
 	if c.Detail != "" {
 		b.WriteString(": " + c.Detail)

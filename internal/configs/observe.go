@@ -18,8 +18,8 @@ type Fetch struct {
 	Gray      string
 	Published int64 // tells versions with one number apart, which a restore can cause
 	// These are the fields of [catalog.Client].
-	Address, App, User string
-	Peer               netip.Addr
+	Address, App, User, AccessKey string
+	Peer                          netip.Addr
 }
 
 // fetchFilter remembers recent hashes in fixed memory. A hash is forgotten when another one takes its place.
@@ -50,12 +50,14 @@ func (s *Store) noteFetch(c *catalog.Config, v *catalog.Version, client *catalog
 	hash := s.fetchHash(client.Address, v.ID)
 	isNew := s.fetches.add(hash)
 	if client.User != "" {
-		isNew = s.userFetches.add(hash + maphash.String(s.seed, client.User) + uint64(v.At))
+		// A thief may state the address of the application, so the connection and the key count too.
+		caller := maphash.String(s.seed, client.User) + maphash.String(s.seed, client.AccessKey) + maphash.Comparable(s.seed, client.Peer.As16())
+		isNew = s.userFetches.add(hash + caller + uint64(v.At))
 	}
 	if isNew {
 		s.opts.Fetched(Fetch{
 			Key: c.Key, Number: v.Number, Gray: v.GrayName(), Published: v.At,
-			Address: strings.Clone(client.Address), App: strings.Clone(client.App), User: client.User, Peer: client.Peer,
+			Address: strings.Clone(client.Address), App: strings.Clone(client.App), User: client.User, AccessKey: client.AccessKey, Peer: client.Peer,
 		})
 	}
 }

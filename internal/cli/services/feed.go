@@ -68,7 +68,7 @@ func eventPage(ctx context.Context, c *remote.Client, q url.Values) (page, error
 	c.NoteUnanswered(answer.Unanswered)
 	c.NoteDamage(answer.Damaged)
 	p := page{next: cursorAfter(answer.Next, answer.Position), position: answer.Position}
-	p.gaps = historyGaps{Damaged: answer.Damaged, Unanswered: answer.Unanswered, Inapplicable: answer.Inapplicable}
+	p.gaps = historyGaps{Damaged: answer.Damaged, Unanswered: answer.Unanswered, Inapplicable: answer.Inapplicable, Notices: answer.Notices}
 	for i := range answer.Events {
 		e := &answer.Events[i]
 		p.entries = append(p.entries, entry{seq: e.Seq, time: e.Time, event: e})

@@ -90,6 +90,9 @@ func configWords(v *opsv1.Event) (about, why string) {
 	if v.Cause.Actor != "" {
 		what += ", as user " + v.Cause.Actor
 	}
+	if v.Cause.AccessKey != "" {
+		what += " with key " + v.Cause.AccessKey
+	}
 	return v.Cause.From, what
 }
 

@@ -16,6 +16,7 @@ type historyGaps struct {
 	Damaged      int                `json:"damaged,omitempty"`
 	Unanswered   []opsv1.Unanswered `json:"unanswered,omitempty"`
 	Inapplicable []string           `json:"inapplicable,omitempty"`
+	Notices      []opsv1.Notice     `json:"notices,omitempty"`
 }
 
 // add adds the gaps of another page or feed.
@@ -25,6 +26,9 @@ func (g *historyGaps) add(other historyGaps) {
 		if !slices.ContainsFunc(g.Unanswered, func(known opsv1.Unanswered) bool { return known.ID == member.ID }) {
 			g.Unanswered = append(g.Unanswered, member)
 		}
+	}
+	if g.Notices == nil {
+		g.Notices = other.Notices // the first page has all
 	}
 	if other.Inapplicable != nil {
 		g.Inapplicable = other.Inapplicable // all pages of a query have the same
@@ -43,9 +47,10 @@ func (f *historyFlags) noteOmissions(c *remote.Client, events *feed, isCut bool)
 		const warning = "warning: the audit trail cannot select requests by %s, so they are not shown; omit that filter, and search the output\n"
 		fmt.Fprintf(c.Notes, warning, table.Printable(name))
 	}
+	c.PrintNotices(events.gaps.Notices)
 	switch {
-	case f.service != "":
-	case slices.Contains(f.kinds, "audit") && (f.ip != "" || f.config != ""):
+	case f.service != "", len(events.gaps.Notices) > 0:
+	case slices.Contains(f.kinds, "audit") && (f.ip != "" || f.config != ""): // a server up to v0.8.0
 		fmt.Fprintln(c.Notes, "note: the audit trail has only each user's first fetch of a version; --kind config-fetched shows recent fetches by address")
 	case f.ip != "" && f.config == "" && f.showsAllChanges():
 		fmt.Fprintln(c.Notes, "note: --kind audit shows the requests from this address")
@@ -54,7 +59,7 @@ func (f *historyFlags) noteOmissions(c *remote.Client, events *feed, isCut bool)
 
 // auditKinds returns the values of --kind that select only records of the audit trail.
 func auditKinds() []string {
-	return []string{"audit", "logged-in", "config-read", "configs-searched", "exported", "backup-made", "change-requested"}
+	return []string{"audit", "logged-in", "config-read", "configs-searched", "exported", "backup-made", "change-requested", "records-omitted"}
 }
 
 // includesTrail reports whether the filters select records of the audit trail.

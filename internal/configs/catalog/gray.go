@@ -88,7 +88,9 @@ type Client struct {
 	// ID (of the connection), App, Program (such as "Nacos-Java-Client:v2.5.1") and User identify
 	// the client for operators. They select nothing.
 	ID, App, Program, User string
-	// Peer is the address of a gRPC connection, which the client cannot choose.
+	// AccessKey is the ID of the key that has signed the request, if any.
+	AccessKey string
+	// Peer is the address of the connection, which the client cannot choose.
 	Peer netip.Addr
 }
 

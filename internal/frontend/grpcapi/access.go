@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // RequestTypes returns the types of requests that clients may make, sorted.
@@ -144,7 +145,7 @@ func (x *call) recordRefusal(refusal *auth.Error) {
 		resource := x.refusedResource()
 		c.noteRefused(resource, refusal)
 		if resource.Name != "" && refusal.Reason != auth.Forbidden { // that reason names the resource itself
-			cause.Op += " for " + keep(resource.String())
+			cause = cause.Because(phrase.New("asked-for", "asked for %{resource}s", "请求的资源：{resource}", keep(resource.String())))
 		}
 	}
 	c.api.authorizer.Record(cause, refusal)

@@ -28,12 +28,12 @@ func readsWait(a *API, _ *grpcv2.Payload) bool { return a.configs.ReadsWait() }
 func (x *call) reader() *catalog.Client {
 	c := x.client
 	who := x.who
-	if r := c.configs.reader.Load(); r != nil && r.User == x.caller.Name() { // each call has its own credentials
+	if r := c.configs.reader.Load(); r != nil && r.User == x.caller.Name() && r.AccessKey == x.caller.AccessKey() { // each call has its own credentials
 		return r
 	}
 	r := &catalog.Client{
 		Address: cmp.Or(who.ip, c.peer.Addr().String()), GRPC: true, Labels: who.labels.Map(),
-		ID: string(c.id), Program: who.version, User: x.caller.Name(), Peer: c.peer.Addr(),
+		ID: string(c.id), Program: who.version, User: x.caller.Name(), AccessKey: x.caller.AccessKey(), Peer: c.peer.Addr(),
 	}
 	if who.app != noApp {
 		r.App = who.app

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
@@ -24,17 +25,20 @@ func (in *Inspector) History(ctx context.Context, f history.Filter, from Positio
 	if in.cfg.Others == nil {
 		page, err := c.read(ctx, pageQuestion{Filter: f, Position: from}, in.self().ID)
 		in.markFreshFetches(page.Entries)
-		return opsv1.History{Events: fold(page.Entries, &f), Next: page.next(), Damaged: page.Damaged, Inapplicable: f.Inapplicable()}, err
+		return opsv1.History{
+			Events: fold(page.Entries, &f), Next: page.next(), Damaged: page.Damaged, Inapplicable: f.Inapplicable(), Notices: trailNotices(&f, page.Gaps),
+		}, err
 	}
 	all, err := c.readAll(ctx, in, f, from)
 	in.markFreshFetches(all.entries)
 	return opsv1.History{
-		Events: emptyIfNil(fold(in.visibleEvents(all.entries), &f)), Inapplicable: f.Inapplicable(),
+		Events: emptyIfNil(fold(in.visibleEvents(all.entries), &f)), Inapplicable: f.Inapplicable(), Notices: trailNotices(&f, all.gaps),
 		Next: all.next(), Position: all.position.String(), Damaged: all.damaged, Unanswered: all.unanswered,
 	}, err
 }
 
 func fold(events []opsv1.Event, f *history.Filter) []opsv1.Event {
+	wordStarts(events)
 	if f.OldestFirst { // a follower continues after the last entry that it got, so the entries keep their places
 		dateRepeats(events)
 		return foldActions(events)
@@ -44,6 +48,22 @@ func fold(events []opsv1.Event, f *history.Filter) []opsv1.Event {
 		slices.SortStableFunc(events, func(a, b opsv1.Event) int { return cmp.Compare(b.Time, a.Time) })
 	}
 	return foldActions(events)
+}
+
+// wordStarts words the causes of the changes that a starting server has made. It follows the merge, in which members
+// of all releases recognize one change by the same text.
+func wordStarts(events []opsv1.Event) {
+	for i := range events {
+		switch c := &events[i].Cause; {
+		case c.Kind != string(command.CauseStart):
+		case c.Op == "":
+			c.Text = "server start"
+		case c.Op == command.OpFirstStart:
+			c.Text = "first start of the server"
+		default:
+			c.Text = "server start (" + c.Op + ")"
+		}
+	}
 }
 
 // dateRepeats gives each entry that counts repeats the time of the last one, and reports whether there is such an entry.
@@ -176,7 +196,7 @@ func ChangeKinds() []registry.EventKind {
 		history.AccountChanged, history.AccessRefused, history.SettingChanged, history.ConfigChanged, history.ConfigFetched, history.BackupRestored,
 		history.SilenceAdded, history.SilenceEnded, history.ProblemResolved, history.MarkChanged,
 		history.LoggedIn, history.ConfigRead, history.ConfigsSearched, history.Exported, history.BackupMade, history.ChangeRequested,
-		history.Started, history.Stopped, history.Lost,
+		history.Started, history.Stopped, history.Lost, history.Omitted,
 	}
 }
 

@@ -13,7 +13,8 @@ import (
 
 // historyPage is a page of the history of one member. E is the type of its entries.
 type historyPage[E any] struct {
-	Entries []E `json:"entries"`
+	Entries []E           `json:"entries"`
+	Gaps    []history.Gap `json:"gaps,omitempty"`
 	// Cursor is the last record that was looked at; 0 if there was none.
 	Cursor  uint64 `json:"cursor"`
 	More    bool   `json:"more"` // there may be entries after the page
@@ -103,7 +104,7 @@ func (c *historyKind[E]) read(ctx context.Context, q pageQuestion, self string) 
 	q.Position.narrow(&q.Filter, self)
 	q.Filter.Visible = c.visible
 	page, err := c.history.Query(ctx, q.Filter)
-	return historyPage[E]{Entries: c.wire(page.Records, &q), Cursor: page.Cursor, More: page.Truncated, Damaged: page.Damaged}, err
+	return historyPage[E]{Entries: c.wire(page.Records, &q), Cursor: page.Cursor, More: page.Truncated, Damaged: page.Damaged, Gaps: page.Gaps}, err
 }
 
 // readForPeer is read for another member. It shortens the page if it is too large.
@@ -151,6 +152,7 @@ type merged[E any] struct {
 	position   Position
 	own        uint64 // where this member's history continues
 	damaged    int
+	gaps       []history.Gap
 	unanswered []opsv1.Unanswered
 }
 
@@ -182,6 +184,7 @@ func (c *historyKind[E]) readAll(ctx context.Context, in *Inspector, f history.F
 	for i := range m.sources {
 		s := &m.sources[i]
 		out.damaged += s.page.Damaged
+		out.gaps = append(out.gaps, s.page.Gaps...)
 		out.more = out.more || s.page.More || s.at < len(s.marks)
 		if seq := s.next(f.OldestFirst); seq != 0 {
 			out.position.Seqs[s.ID] = seq

@@ -90,6 +90,17 @@ func WireMark(m *registry.Mark) *opsv1.Maintenance {
 
 func wireCode(c phrase.Code) *opsv1.Phrase { return phrase.Decode[opsv1.Phrase](c) }
 
+func wireNote(p phrase.Phrase) opsv1.Notice {
+	return opsv1.Notice{Text: p.Text, Code: wireCode(p.Code)}
+}
+
+func wireWarning(p phrase.Phrase) opsv1.Notice {
+	return opsv1.Notice{Text: p.Text, Code: wireCode(p.Code), Warning: true}
+}
+
+// noticeTime formats a time in milliseconds. The console shows the value "moment" of a notice in the reader's time zone.
+func noticeTime(millis int64) string { return time.UnixMilli(millis).UTC().Format(time.RFC3339) }
+
 // refusedCode returns the code of [registry.Subscriber.Refused].
 func refusedCode(refused string) *opsv1.Phrase {
 	if refused == "" {
@@ -100,7 +111,7 @@ func refusedCode(refused string) *opsv1.Phrase {
 
 func wireCause(c command.Cause) opsv1.Cause {
 	out := opsv1.Cause{
-		Text: c.String(), Kind: string(c.Kind), API: c.API, Op: c.Op, Actor: c.Actor,
+		Text: c.String(), Kind: string(c.Kind), API: c.API, Op: c.Op, Actor: c.Actor, AccessKey: c.AccessKey,
 		Detail: c.Detail, DetailCode: wireCode(c.DetailCode),
 	}
 	if c.From.IsValid() {
@@ -138,6 +149,7 @@ func wireEvent(r *history.Record) opsv1.Event {
 		Service: wireService(e.Service), Cause: wireCause(e.Cause), Detail: e.Detail, DetailCode: wireCode(e.DetailCode), Lost: r.Count,
 		Count: r.Repeat.Count, RepeatOf: r.Repeat.Of, FirstRepeat: r.Repeat.First, LastRepeat: r.Repeat.Last,
 	}
+	out.Cause.Peer = r.Peer()
 	if c := r.Config; c.DataID != "" {
 		out.Config = &opsv1.EventConfig{
 			ConfigKey: opsv1.ConfigKey{Namespace: c.Namespace, Group: c.Group, DataID: c.DataID}, Version: c.Version,

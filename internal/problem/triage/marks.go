@@ -85,14 +85,14 @@ func (m *Marks) Apply(data []byte, _ uint64, _ int64) command.Result {
 		return command.Result{}
 	case isMarked:
 		list = slices.DeleteFunc(list, func(mark opsv1.MustRun) bool { return mark.ApplicationName == e.App })
-		d.Detail = "application " + d.Application + " need not run"
+		d.Detail = phrase.New("need-not-run", "application %{name}s need not run", "应用 {name} 不再必须运行", d.Application)
 	case len(list) >= maxMarks:
 		return command.Result{Err: command.Refusal(command.LimitExceeded, "", "", phrase.New("too-many-must-run",
 			"the limit of %{limit}d must-run applications is reached; remove some with `rollcall must-run --off`",
 			"已有 {limit} 个应用被标记为必须运行，请先取消一些标记。", maxMarks))}
 	default:
 		list = append(list, opsv1.MustRun{ApplicationName: e.App, Since: e.Time, By: e.Cause.Actor})
-		d.Detail = "application " + d.Application + " must run"
+		d.Detail = phrase.New("must-run", "application %{name}s must run", "应用 {name} 必须运行", d.Application)
 	}
 	m.current.Store(newMarkSet(list))
 	m.decided(d)

@@ -1,13 +1,12 @@
 package triage
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/wildcard"
 )
@@ -89,21 +88,26 @@ func selects(scope *opsv1.SilenceScope, p *problem.Problem) bool {
 	return scope.Host == "" || len(p.Hosts) > 0 && len(p.Hosts) < problem.MaxHosts && !slices.ContainsFunc(p.Hosts, isElsewhere)
 }
 
-// String describes the silence for the history.
-func (s *silence) String() string {
-	var parts []string
-	for _, field := range fieldsOf(&s.SilenceScope) {
-		if field.value != "" {
-			parts = append(parts, field.name+" "+field.value)
-		}
-	}
+// describe describes the silence for the history.
+func (s *silence) describe() phrase.Phrase {
+	fields := fieldsOf(&s.SilenceScope)
 	if s.Daily != "" {
-		parts = append(parts, "daily "+s.Daily+" "+s.Zone)
+		fields = append(fields, field{"daily", s.Daily + " " + s.Zone})
 	}
 	if s.Until != 0 {
-		parts = append(parts, "until "+time.UnixMilli(s.Until).UTC().Format(time.RFC3339))
+		fields = append(fields, field{"until", time.UnixMilli(s.Until).UTC().Format(time.RFC3339)})
 	}
-	return fmt.Sprintf("silence %d (%s): %s", s.ID, strings.Join(parts, ", "), s.Reason)
+	var scope phrase.Phrase
+	for _, f := range fields {
+		switch {
+		case f.value == "":
+		case scope.Text == "":
+			scope = phrase.New("silence-field", "%{field}s %{value}s", "{field}：{value}", f.name, f.value)
+		default:
+			scope = phrase.New("silence-fields", "%{cause}s, %{field}s %{value}s", "{cause}，{field}：{value}", scope, f.name, f.value)
+		}
+	}
+	return phrase.New("silence", "silence %{id}d (%{cause}s): %{reason}s", "静默规则 {id}（{cause}）：{reason}", s.ID, scope, s.Reason)
 }
 
 // field is a parameter of a request.

@@ -61,7 +61,7 @@ type Decision struct {
 	Cause command.Cause
 	// Namespace, Group and Application say what it concerns. They may be empty or patterns.
 	Namespace, Group, Application string
-	Detail                        string
+	Detail                        phrase.Phrase
 }
 
 // DecisionKind is the kind of a [Decision].
@@ -193,7 +193,7 @@ func (c *contents) endSilence(id, now int64) ([]Decision, error) {
 }
 
 func (s *silence) decision(kind DecisionKind) Decision {
-	d := Decision{Kind: kind, Namespace: s.Namespace, Group: s.Group, Application: s.Application, Detail: s.String()}
+	d := Decision{Kind: kind, Namespace: s.Namespace, Group: s.Group, Application: s.Application, Detail: s.describe()}
 	if d.Application != "" && d.Group == "" {
 		d.Group = "DEFAULT_GROUP" // it concerns every group, and people look for it in this one
 	}
@@ -202,12 +202,14 @@ func (s *silence) decision(kind DecisionKind) Decision {
 
 func (c *contents) resolve(resolutions []problem.Resolution) (decisions []Decision) {
 	for _, r := range resolutions {
-		d := Decision{Kind: Resolved, Namespace: r.Namespace, Group: r.Group, Application: r.Application, Detail: "application " + r.Application}
+		d := Decision{Kind: Resolved, Namespace: r.Namespace, Group: r.Group, Application: r.Application}
+		d.Detail = phrase.New("resolved-application", "application %{name}s", "应用 {name}", r.Application)
 		if v := r.Config; v != nil {
-			d = Decision{Kind: Resolved, Namespace: v.Namespace, Detail: fmt.Sprintf("version %d of %s", v.Version, problem.ConfigName(*v).EN)}
+			d = Decision{Kind: Resolved, Namespace: v.Namespace}
+			d.Detail = phrase.New("resolved-version", "version %{version}d of %{name}s", "{name} 的版本 {version}", v.Version, problem.ConfigName(*v).EN)
 		}
 		if r.Reason != "" {
-			d.Detail += ": " + r.Reason
+			d.Detail = phrase.New("resolved-because", "%{cause}s: %{reason}s", "{cause}：{reason}", d.Detail, r.Reason)
 		}
 		decisions = append(decisions, d)
 	}

@@ -152,7 +152,7 @@ func TestSilenceEnds(t *testing.T) {
 		t.Errorf("the second end gives %v", err)
 	}
 	last := r.decisions[len(r.decisions)-1]
-	if len(r.decisions) != 3 || last.Kind != SilenceEnded || last.Cause.Actor != "root" || !strings.Contains(last.Detail, "silence 2 (namespace prod") {
+	if len(r.decisions) != 3 || last.Kind != SilenceEnded || last.Cause.Actor != "root" || !strings.Contains(last.Detail.Text, "silence 2 (namespace prod") {
 		t.Errorf("the history gets %+v", r.decisions)
 	}
 }
@@ -283,7 +283,7 @@ func TestResolve(t *testing.T) {
 			t.Fatalf("%s: got %+v, %+v and %v", name, resolved, got, err)
 		}
 		got[1].Config = nil
-		if !slices.Equal(got, want) || r.decisions[0].Detail != "application shop: retired" {
+		if !slices.Equal(got, want) || r.decisions[0].Detail.Text != "application shop: retired" {
 			t.Errorf("%s: got %+v and %+v, want %+v", name, got, r.decisions, want)
 		}
 	}

@@ -63,9 +63,15 @@ func (r *Recorder) ConfigsSearched(cause command.Cause, detail string) {
 	r.addCounted(reads, history.Note{Kind: history.ConfigsSearched, Cause: cause, Detail: detail}, longWindow, nil)
 }
 
-// Exported records an export of configurations or of the whole state, or a copy for another site.
+// Exported records an export of configurations or of the whole state.
 func (r *Recorder) Exported(cause command.Cause, detail string) {
 	r.addCounted(reads, history.Note{Kind: history.Exported, Cause: cause, Detail: detail}, longWindow, nil)
+}
+
+// CopiedToSite records that another site has asked for a copy.
+func (r *Recorder) CopiedToSite(cause command.Cause) {
+	detail := phrase.New("copy-for-site", "copy for another site", "复制到其他站点")
+	r.addCounted(reads, history.Note{Kind: history.Exported, Cause: cause, Detail: detail.Text, DetailCode: detail.Code}, longWindow, nil)
 }
 
 // BackupMade records that a backup was downloaded or written.

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
@@ -68,12 +69,13 @@ func (r *Recorder) AccountChanged(c auth.Change) {
 // AccountsCopied records that the accounts were replaced by those of a primary site.
 func (r *Recorder) AccountsCopied(primary string) {
 	cause := command.Cause{Kind: command.CauseRequest, API: "site", Op: "copy"}
-	r.add(changes, history.Note{Kind: history.AccountChanged, At: r.clock.Now().Wall, Cause: cause, Detail: "accounts copied from the primary site " + primary})
+	detail := phrase.New("accounts-copied", "accounts copied from the primary site %{site}s", "从主站点 {site} 复制账号", primary)
+	r.add(changes, history.Note{Kind: history.AccountChanged, At: r.clock.Now().Wall, Cause: cause, Detail: detail.Text, DetailCode: detail.Code})
 }
 
 // SettingChanged records that another value of a setting has come into force.
-func (r *Recorder) SettingChanged(at int64, cause command.Cause, detail string) {
-	r.add(changes, history.Note{Kind: history.SettingChanged, At: at, Cause: cause, Detail: detail})
+func (r *Recorder) SettingChanged(at int64, cause command.Cause, detail phrase.Phrase) {
+	r.add(changes, history.Note{Kind: history.SettingChanged, At: at, Cause: cause, Detail: detail.Text, DetailCode: detail.Code})
 }
 
 // ProblemDecided records a silence, its end, or a resolution.
@@ -83,7 +85,7 @@ func (r *Recorder) ProblemDecided(d triage.Decision) {
 		triage.Marked: history.MarkChanged,
 	}
 	service := registry.ServiceKey{Namespace: d.Namespace, Group: d.Group, Name: d.Application}
-	r.add(changes, history.Note{Kind: kinds[d.Kind], At: d.Time, Cause: d.Cause, Detail: d.Detail, Service: service})
+	r.add(changes, history.Note{Kind: kinds[d.Kind], At: d.Time, Cause: d.Cause, Detail: d.Detail.Text, DetailCode: d.Detail.Code, Service: service})
 }
 
 func (r *Recorder) add(p part, note history.Note) {
@@ -148,8 +150,9 @@ func partOfChange(e *catalog.Event) part {
 // configurations that have changed with it.
 func (r *Recorder) Restored(cause command.Cause, made int64, replaced []configs.Replaced) {
 	now := r.clock.Now().Wall
-	detail := fmt.Sprintf("backup of %s; configurations changed: %d", time.UnixMilli(made).UTC().Format(time.RFC3339), len(replaced))
-	r.add(changes, history.Note{Kind: history.BackupRestored, At: now, Cause: cause, Detail: detail})
+	detail := phrase.New("backup-restored", "backup of %{made}s; configurations changed: %{n}d", "{made} 的备份；变更的配置：{n} 个",
+		time.UnixMilli(made).UTC().Format(time.RFC3339), len(replaced))
+	r.add(changes, history.Note{Kind: history.BackupRestored, At: now, Cause: cause, Detail: detail.Text, DetailCode: detail.Code})
 	for i, c := range replaced[:min(len(replaced), maxChangeNotes)] {
 		version := configVersion(c.Key, c.Version, "")
 		version.Unlisted = unlisted(i, len(replaced))

@@ -9,12 +9,12 @@ import (
 // Config sets how much of the audit trail is kept.
 type Config struct {
 	MaxAge     time.Duration `config:"audit.max-age" scope:"member" help:"Age at which files of the audit trail are deleted."`
-	TotalBytes int64         `config:"audit.total" scope:"member" unit:"bytes" help:"Maximum size of the audit trail. Each of its six parts gets a sixth."`
+	TotalBytes int64         `config:"audit.total" scope:"member" unit:"bytes" help:"Maximum size of the audit trail. Each of its seven parts gets a seventh."`
 }
 
 const minTotalBytes = 1 << 20
 
-// DefaultConfig keeps 180 days, and over a million records in each part.
+// DefaultConfig keeps 180 days, and about a million records in each part.
 func DefaultConfig() Config { return Config{MaxAge: 180 * 24 * time.Hour, TotalBytes: 300 << 20} }
 
 // Validate reports all faults at once. The zero Config stands for the default.

@@ -124,7 +124,8 @@ func (r *repeats) saved() (counts []history.Repeat) {
 // clone returns a note that shares no memory with a request.
 func clone(n history.Note) history.Note {
 	for _, text := range []*string{
-		&n.Detail, &n.Cause.Op, &n.Cause.Actor, &n.Cause.Detail, &n.Service.Namespace, &n.Config.Namespace, &n.Config.Group, &n.Config.DataID,
+		&n.Detail, &n.Cause.Op, &n.Cause.Actor, &n.Cause.AccessKey, &n.Cause.Detail,
+		&n.Service.Namespace, &n.Config.Namespace, &n.Config.Group, &n.Config.DataID,
 	} {
 		*text = strings.Clone(*text)
 	}

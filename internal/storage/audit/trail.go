@@ -15,16 +15,17 @@ import (
 type part string
 
 const (
-	historyOnly part = ""         // not in the trail
-	changes     part = "changes"  // accounts, settings, backups, restores, and administrative requests
-	versions    part = "configs"  // new versions of configurations
-	reads       part = "reads"    // reads, searches and exports
-	logins      part = "logins"   // successful logins
-	refusals    part = "refusals" // failed logins and refused requests
-	clients     part = "clients"  // first fetches, Dubbo's metadata, and registrations by operators
+	historyOnly part = ""          // not in the trail
+	changes     part = "changes"   // accounts, settings, backups, restores, and administrative requests
+	versions    part = "configs"   // new versions of configurations
+	reads       part = "reads"     // reads, searches and exports
+	logins      part = "logins"    // successful logins
+	refusals    part = "refusals"  // failed logins and refused requests
+	clients     part = "clients"   // first fetches, Dubbo's metadata, and registrations by operators
+	addresses   part = "addresses" // first fetches from a user's further addresses
 )
 
-func allParts() []part { return []part{changes, versions, reads, logins, refusals, clients} }
+func allParts() []part { return []part{changes, versions, reads, logins, refusals, clients, addresses} }
 
 // longestWindow returns how long the repeats of a record in the part are counted at most.
 func (p part) longestWindow() time.Duration {
@@ -104,12 +105,16 @@ func (t *Trail) wake() {
 }
 
 // Query is [history.Log.Query]. Newest first, the counts include the repeats that are not written yet. A reader
-// who follows the history gets those repeats as a later record.
+// who follows the history gets those repeats as a later record. A first page has the gaps of the trail.
 func (t *Trail) Query(ctx context.Context, f history.Filter) (history.Page, error) {
 	if f.Trails && !f.OldestFirst {
 		f.Uncounted = t.repeats.uncounted
 	}
-	return t.history.Query(ctx, f)
+	page, err := t.history.Query(ctx, f)
+	if err == nil && f.After == 0 && f.Before == 0 {
+		page.Gaps, err = t.gaps(ctx, &f)
+	}
+	return page, err
 }
 
 // Shortage is a part of the trail that is full long before its records reach their maximum age.
@@ -208,6 +213,7 @@ func (t *Trail) logRecord(ctx context.Context, r *history.Record) {
 	if e.Cause.From.IsValid() {
 		addText("address", e.Cause.From.String())
 	}
+	addText("access_key", e.Cause.AccessKey)
 	addText("api", e.Cause.API)
 	addText("op", e.Cause.Op)
 	addText("detail", e.Detail)

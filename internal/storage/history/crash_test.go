@@ -245,13 +245,13 @@ func TestSequenceNumbersGrow(t *testing.T) {
 		want    uint64
 		how     string
 	}{
-		{"first start", 0, false, 0, 1, endedNever},
-		{"crash", 5, false, 0, 5 + crashSeqGap + 1, endedByCrash},
-		{"crash with a snapshot", 5, false, 3, 5 + crashSeqGap + 1, endedByCrash},
-		{"crash that lost what a snapshot knows", 5, false, 8, 8 + crashSeqGap + 1, endedByCrash},
-		{"history deleted, snapshot kept", 0, false, 8, 8 + crashSeqGap + 1, endedByCrash},
-		{"orderly stop", 5, true, 6, 7, endedCleanly},
-		{"orderly stop, then an older history put back", 5, true, 9, 9 + crashSeqGap + 1, endedByCrash},
+		{"first start", 0, false, 0, 1, "first start"},
+		{"crash", 5, false, 0, 5 + crashSeqGap + 1, "after a crash"},
+		{"crash with a snapshot", 5, false, 3, 5 + crashSeqGap + 1, "after a crash"},
+		{"crash that lost what a snapshot knows", 5, false, 8, 8 + crashSeqGap + 1, "after a crash"},
+		{"history deleted, snapshot kept", 0, false, 8, 8 + crashSeqGap + 1, "after a crash"},
+		{"orderly stop", 5, true, 6, 7, "after an orderly stop"},
+		{"orderly stop, then an older history put back", 5, true, 9, 9 + crashSeqGap + 1, "after a crash"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

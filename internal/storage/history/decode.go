@@ -207,6 +207,8 @@ func parseCause(c *command.Cause, f field) {
 		}
 	case fieldActor:
 		c.Actor = f.text
+	case fieldAccessKey:
+		c.AccessKey = f.text
 	case fieldCauseDetail:
 		c.Detail = f.text
 	case fieldCauseCode:

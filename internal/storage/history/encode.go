@@ -151,6 +151,7 @@ func appendCause(b []byte, c *command.Cause) []byte {
 		b = appendAddr(b, c.From)
 	}
 	b = appendNonEmpty(b, `,"`+fieldActor+`":`, c.Actor)
+	b = appendNonEmpty(b, `,"`+fieldAccessKey+`":`, c.AccessKey)
 	b = appendNonEmpty(b, `,"`+fieldCauseDetail+`":`, c.Detail)
 	return appendNonEmpty(b, `,"`+fieldCauseCode+`":`, string(c.DetailCode))
 }

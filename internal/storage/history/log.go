@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // crashSeqGap is added to the sequence numbers after a crash. Numbers of lost records are
@@ -134,11 +135,12 @@ func (l *Log) doneUpTo() uint64 {
 }
 
 // note records an event of the history itself.
-func (l *Log) note(kind registry.EventKind, detail string) {
+func (l *Log) note(kind registry.EventKind, detail phrase.Phrase) {
 	l.Emit(&registry.Event{
-		Kind:   kind,
-		At:     command.Instant{Wall: time.Now().UnixMilli()},
-		Detail: detail,
+		Kind:       kind,
+		At:         command.Instant{Wall: time.Now().UnixMilli()},
+		Detail:     detail.Text,
+		DetailCode: detail.Code,
 	})
 }
 

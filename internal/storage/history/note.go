@@ -132,6 +132,21 @@ func (f *Filter) asksFor(kind Kind) bool {
 // OverConnection precedes the address at the end of the detail of a fetch whose client has stated another address.
 const OverConnection = ", over a connection from "
 
+// Peer returns the address that follows [OverConnection], or "".
+func (r *Record) Peer() string {
+	if r.Event.Kind != ConfigFetched {
+		return ""
+	}
+	_, peer, _ := strings.Cut(r.Event.Detail, OverConnection)
+	return peer
+}
+
+// AsksTrailFor reports whether f looks for records of a kind in the trails.
+func (f *Filter) AsksTrailFor(kind Kind) bool {
+	isSelected := len(f.Kinds) == 0 || slices.Contains(f.Kinds, kind)
+	return f.Trails && f.Service == "" && f.asksFor(kind) && isSelected && (f.DataID == "" || IsAboutConfig(kind))
+}
+
 // SelectsCaller reports whether IP selects the requests that came from that address. It does so in the trails, which
 // have no instances, if f names no service, cluster or port, and asks for more than the list of all changes.
 func (f *Filter) SelectsCaller() bool {

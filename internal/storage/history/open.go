@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
 
@@ -27,24 +28,25 @@ func (l *Log) Open(floor uint64) error {
 	l.mu.Lock()
 	l.floor = floor
 	last := max(ending.seq, floor, copied)
+	how := phrase.New("started-after-stop", "after an orderly stop", "正常停止之后")
 	switch {
 	case last == 0:
-		ending.how = endedNever
-	case ending.how != endedCleanly || ending.seq < last:
-		ending.how = endedByCrash
+		how = phrase.New("started-first", "first start", "首次启动")
+	case !ending.isClean || ending.seq < last:
+		how = phrase.New("started-after-crash", "after a crash", "崩溃之后")
 		last += crashSeqGap
 	}
 	l.next = last + 1
 	l.onDisk = last
 	l.mu.Unlock()
-	l.note(Started, ending.how)
+	l.note(Started, how)
 	return nil
 }
 
 // ending describes the end of the newest segment.
 type ending struct {
-	seq uint64
-	how string // endedCleanly, or empty
+	seq     uint64
+	isClean bool // the last record is of kind [Stopped]
 }
 
 func (l *Log) openSegments() (ending, error) {
@@ -73,7 +75,7 @@ func (l *Log) openSegments() (ending, error) {
 		if err != nil {
 			return ending{}, err
 		}
-		end = ending{seq: max(end.seq, found.seq), how: found.how}
+		end = ending{seq: max(end.seq, found.seq), isClean: found.isClean}
 		if newest.size > 0 {
 			break
 		}
@@ -108,7 +110,7 @@ func (l *Log) repairEnd(s *segment) (ending, error) {
 		}
 		end = ending{seq: h.seq}
 		if string(h.kind) == string(Stopped) {
-			end.how = endedCleanly
+			end.isClean = true
 		}
 	}
 	var complete int64

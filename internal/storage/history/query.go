@@ -72,6 +72,17 @@ type Page struct {
 	Cursor    uint64
 	// Damaged is the number of damaged lines that were skipped.
 	Damaged int
+	// Gaps are added by the owner of the trails.
+	Gaps []Gap
+}
+
+// Gap says that a trail may lack records that a query has asked for.
+type Gap struct {
+	Trail string `json:"trail"`
+	// IsFull is true if the trail has deleted its oldest records, and false if it has never stored some.
+	IsFull bool `json:"isFull,omitempty"`
+	// Until is the wall time at which the gap ends.
+	Until int64 `json:"until"`
 }
 
 // Query returns a page of the records that match f. The work per call is limited, so a

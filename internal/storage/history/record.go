@@ -33,13 +33,6 @@ const (
 	Lost registry.EventKind = "history lost"
 )
 
-// The details of [Started].
-const (
-	endedNever   = "first start"
-	endedCleanly = "after an orderly stop"
-	endedByCrash = "after a crash"
-)
-
 // The member names of records on disk. They are part of the file format: the meaning of a
 // name never changes. Members with a zero value are omitted, except the sequence number,
 // time and kind.
@@ -83,6 +76,7 @@ const (
 	fieldOp          = "op"
 	fieldFrom        = "f"
 	fieldActor       = "by"
+	fieldAccessKey   = "ak"
 	fieldCauseDetail = "cd"
 	fieldCauseCode   = "cc"
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
 
@@ -126,7 +127,7 @@ func (w *writer) waitForBatch(ctx context.Context) {
 // finish writes the remaining records, the last one of kind [Stopped], and closes the file.
 func (w *writer) finish() error {
 	if !w.isTrail {
-		w.note(Stopped, "")
+		w.note(Stopped, phrase.Phrase{})
 	}
 	if err := w.flush(); err != nil {
 		return err

@@ -31,7 +31,7 @@ func Authorize(authorizer *auth.Authorizer) httpd.AuthorizeFunc {
 		// page. The history does not need these requests.
 		if loggedOut := refusal.Reason == auth.NoCredentials || refusal.Reason == auth.TokenExpired; x.Route().Path != selfPath || !loggedOut {
 			authorizer.Record(command.Cause{
-				Kind: command.CauseRequest, API: "http", Op: x.Method() + " " + x.Route().Path, From: x.Client(), Actor: caller.Name(),
+				Kind: command.CauseRequest, API: "http", Op: x.Operation(), From: x.Client(), Actor: caller.Name(),
 			}, refusal)
 		}
 		if resource, isRepeated := repeatedResource(x, need); isRepeated {

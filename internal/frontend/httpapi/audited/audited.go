@@ -90,7 +90,7 @@ func record(recorder *audit.Recorder, d decision, x *httpd.Exchange) {
 	case export:
 		recorder.Exported(cause, detail)
 	case follow:
-		recorder.Exported(cause, "copy for another site")
+		recorder.CopiedToSite(cause)
 	case backup:
 		recorder.BackupMade(cause, detail)
 	case change:
@@ -120,7 +120,7 @@ func hasAny(x *httpd.Exchange, names ...string) bool {
 }
 
 func causeOf(x *httpd.Exchange) command.Cause {
-	return command.Cause{Kind: command.CauseRequest, API: "http", Op: x.Method() + " " + x.Route().Path, From: x.Client(), Actor: x.User()}
+	return command.Cause{Kind: command.CauseRequest, API: "http", Op: x.Operation(), From: x.Client(), Actor: x.User(), AccessKey: x.Caller().AccessKey()}
 }
 
 // recordedParameters say what a request is about. All others are left out, because a search text, metadata
@@ -139,6 +139,9 @@ const (
 func describe(x *httpd.Exchange, contentCount int) string {
 	var words []string
 	add := func(name, value string) {
+		if name == "customNamespaceId" {
+			name = "namespace"
+		}
 		if value != "" {
 			words = append(words, fmt.Sprintf("%s=%.*q", name, maxValue, value))
 		}

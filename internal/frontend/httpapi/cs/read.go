@@ -14,7 +14,10 @@ import (
 
 // reader describes the caller for the choice of a gray version.
 func (c call) reader() catalog.Client {
-	client := catalog.Client{Address: c.x.StatedClientText(), App: c.x.Header("Client-AppName"), User: c.x.User()}
+	client := catalog.Client{
+		Address: c.x.StatedClientText(), App: c.x.Header("Client-AppName"),
+		User: c.x.User(), AccessKey: c.x.Caller().AccessKey(), Peer: c.x.Client(),
+	}
 	if !c.client { // the route of 3.x knows no tags
 		client.Tag = c.x.Header("Vipserver-Tag")
 	}

@@ -1,0 +1,37 @@
+package inspect
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
+	"github.com/rollcall-registry/rollcall/internal/storage/history"
+)
+
+// trailNotices says what the answer to a query may lack, given the gaps in the audit trails of all members.
+func trailNotices(f *history.Filter, gaps []history.Gap) (notices []opsv1.Notice) {
+	slices.SortFunc(gaps, func(a, b history.Gap) int { return cmp.Compare(b.Until, a.Until) })
+	for i, gap := range gaps {
+		isAlike := func(later history.Gap) bool { return later.Trail == gap.Trail && later.IsFull == gap.IsFull }
+		if !slices.ContainsFunc(gaps[:i], isAlike) {
+			notices = append(notices, wireWarning(describeGap(gap)))
+		}
+	}
+	if f.AsksTrailFor(history.ConfigFetched) {
+		notices = append(notices, wireNote(phrase.New("only-first-fetches",
+			"repeated fetches are not listed. The audit trail keeps a logged-in user's first fetch of each version and, since v0.9.0, "+
+				"the first fetch of a configuration from each address",
+			"重复的配置获取不会列出。审计日志保留已登录用户对每个版本的首次获取；自 v0.9.0 起，还保留从每个地址对一个配置的首次获取。")))
+	}
+	return notices
+}
+
+func describeGap(gap history.Gap) phrase.Phrase {
+	if gap.IsFull {
+		return phrase.New("trail-part-full", "the part %{part}q of the audit trail is full, so records before %{moment}s may be missing. The server's log has them",
+			"审计日志的 {part} 部分已满，{moment} 之前的记录可能缺失。服务端日志中仍有这些记录。", gap.Trail, noticeTime(gap.Until))
+	}
+	return phrase.New("trail-part-incomplete", "the part %{part}q of the audit trail could not record all requests, last at %{moment}s, so this list may be incomplete",
+		"审计日志的 {part} 部分未能记录所有请求（最近一次在 {moment}），因此列表可能不完整。", gap.Trail, noticeTime(gap.Until))
+}
