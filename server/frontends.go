@@ -121,7 +121,7 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 		Store: c.configs, Verdicts: c.problems.Verdicts, ApplicationOf: c.clientNames().ApplicationOf,
 		Sites: c.site.ConfigSites, Reach: func() configops.Reach { return c.site.Reach() }, Log: s.logger,
 	})
-	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, inspector.AddKeyUses, s.generationSetting(c.cores).InForce,
+	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, inspector, s.generationSetting(c.cores).InForce,
 		s.logger)
 	loginRoutes := logins.Routes()
 	authorize := account.Authorize(c.users.authorizer)
@@ -191,6 +191,7 @@ func newInspector(c *components) *inspect.Inspector {
 		DescribeClient: c.clientNames().DescribeClient, TimeLeft: c.grpc.TimeLeft,
 		Monitor: c.problems, Configs: c.configs,
 		Authorizer: c.users.required, KeyConnections: c.grpc.KeyConnections,
+		LoggedOut: c.grpc.LoggedOut, LinkedSites: c.site.LinkedSites, AccountFollowers: c.site.AccountFollowers,
 		Others:  c.others(),
 		Members: func() int { return len(c.members.Members()) },
 		Self:    func() inspect.PeerName { return inspect.PeerName{ID: c.dir.ID(), Server: c.members.Self().Address()} },

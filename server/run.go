@@ -247,6 +247,7 @@ func (s *Server) beginChanges(ctx context.Context, c *components, first *firstRe
 		}
 	}
 	c.openEvents(moreSinks...)
+	c.users.authorizer.BeginKeyUses()
 	if first.loaded {
 		c.audit.RestoredAtStart(first.file)
 	}

@@ -75,6 +75,13 @@ type Done struct {
 	Warning string `json:"warning,omitempty"`
 }
 
+// Revoked is the answer to a change that takes access away.
+type Revoked struct {
+	Done
+	// Notices name the ways in that remain, and the clients that were cut off. Servers up to v0.8.0 send none.
+	Notices []Notice `json:"notices,omitempty"`
+}
+
 // Permissions is the answer of GET /rollcall/v1/permissions.
 type Permissions struct {
 	Permissions []Permission `json:"permissions"`
@@ -95,6 +102,8 @@ type AccessKeys struct {
 	UsesKnownSince int64 `json:"usesKnownSince,omitempty"`
 	// Unanswered are the members whose clients are unknown.
 	Unanswered []Unanswered `json:"unanswered,omitempty"`
+	// UnknownSites are the follower sites that accept the keys too. Only they know their clients.
+	UnknownSites []string `json:"unknownSites,omitempty"`
 }
 
 // AccessKey signs requests as a user. The secret is only in the answer that created it.
@@ -109,7 +118,7 @@ type AccessKey struct {
 
 // KeyUse says whether clients sign with an access key.
 type KeyUse struct {
-	// State is "in-use", "unused", or "unknown" if no client was found but a member has not answered.
+	// State is "in-use", "unused", or "unknown" if no client was found but Notices have a warning.
 	State string `json:"state"`
 	// Last is the latest known use. An open connection is a use.
 	Last int64 `json:"last,omitempty"`
@@ -117,6 +126,18 @@ type KeyUse struct {
 	Clients []KeyClient `json:"clients,omitempty"`
 	// MoreClients is set if Clients has only the first 100.
 	MoreClients bool `json:"moreClients,omitempty"`
+	// Applications count all clients, the largest application first. Servers up to v0.8.0 send none.
+	Applications []KeyApplication `json:"applications,omitempty"`
+	// Total is the sum of their clients.
+	Total int `json:"total,omitempty"`
+	// Notices say since when and where the use is known.
+	Notices []Notice `json:"notices,omitempty"`
+}
+
+// KeyApplication counts the addresses from which an application signs with a key.
+type KeyApplication struct {
+	Name    string `json:"name"` // empty for clients that state none
+	Clients int    `json:"clients"`
 }
 
 // Values of [KeyUse.State].

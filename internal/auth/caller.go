@@ -141,6 +141,15 @@ func (c Caller) Rights() *Rights {
 	return nil
 }
 
+// IsLoggedOut reports whether the caller has lost its access with the sessions of its user, or with that user.
+func (c Caller) IsLoggedOut() bool {
+	if c.by == nil || c.Rights() != nil {
+		return false
+	}
+	hasOwnCredential := c.id.method == byAccessKey || c.id.method == byCertificate
+	return !hasOwnCredential || !c.by.guard.dir.HasUser(c.id.Name)
+}
+
 // Check is like [Caller.May], but counts and returns the refusal.
 func (c Caller) Check(action Action, r Resource) *Error {
 	switch {

@@ -51,6 +51,8 @@ type AccessKey struct {
 	User   string `json:"user"`
 	// Region is set for clients that derive their key from a region ID.
 	Region string `json:"region,omitempty"`
+
+	created int64 // Unix milliseconds. It is not stored, so it is 0 for a key from a snapshot, a backup or another site
 }
 
 // MachineToken is a long-lived token for a program. It has its own permissions and no user.

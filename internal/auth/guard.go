@@ -288,7 +288,9 @@ func (g *Guard) identifyMachine(token string) (Identity, error) {
 	return Identity{Name: m.identity, method: byToken, machine: m}, nil
 }
 
-func (m *machine) expired(now time.Time) bool { return m.Expires != 0 && now.UnixMilli() >= m.Expires }
+func (t MachineToken) expired(now time.Time) bool {
+	return t.Expires != 0 && now.UnixMilli() >= t.Expires
+}
 
 // HashToken returns the hash that is stored for a machine token. One round of SHA-256 is enough,
 // because the token is random.

@@ -3,6 +3,7 @@ package auth
 import (
 	"maps"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -12,7 +13,7 @@ const (
 	// requestInUse is how long a key is in use after an HTTP request. A running SDK sends one at least every 30 s.
 	requestInUse = 2 * time.Minute
 	// MaxKeyClients limits the HTTP clients that are remembered for one key.
-	MaxKeyClients = 128
+	MaxKeyClients = 2000
 )
 
 // KeyUse is what this server has seen of an access key since its start.
@@ -30,18 +31,19 @@ type KeyClient struct {
 
 // keyUses records the uses of access keys. They are only in memory, because a request must not write to the log.
 type keyUses struct {
+	mu    sync.Mutex // also guards the values of byKey
 	since time.Time
-
-	mu    sync.Mutex // guards byKey and its values
 	byKey map[string]*keyRecord
 }
 
 type keyRecord struct {
 	last    time.Time
+	swept   time.Time                // when forgetClients last ran
 	clients map[KeyClient]*time.Time // the last request of each
 }
 
 func (r *keyRecord) forgetClients(now time.Time) {
+	r.swept = now
 	maps.DeleteFunc(r.clients, func(_ KeyClient, at *time.Time) bool { return now.Sub(*at) >= requestInUse })
 }
 
@@ -94,7 +96,9 @@ func (r *keyRecord) noteClient(client KeyClient, now time.Time) {
 		*at = now
 		return
 	}
-	r.forgetClients(now)
+	if now.Sub(r.swept).Abs() >= time.Second {
+		r.forgetClients(now)
+	}
 	if len(r.clients) < MaxKeyClients {
 		client.App = strings.Clone(client.App)
 		r.clients[client] = new(now)
@@ -109,11 +113,21 @@ func (a *Authorizer) KeyUses() (uses map[string]KeyUse, since time.Time) {
 	uses = make(map[string]KeyUse, len(a.keyUses.byKey))
 	for key, r := range a.keyUses.byKey {
 		r.forgetClients(now)
-		use := KeyUse{Last: r.last}
-		for client := range r.clients {
-			use.Clients = append(use.Clients, client)
-		}
-		uses[key] = use
+		uses[key] = KeyUse{Last: r.last, Clients: slices.Collect(maps.Keys(r.clients))}
 	}
 	return uses, a.keyUses.since
+}
+
+// BeginKeyUses notes that the server accepts clients from now on. A start may take longer than a client's pause.
+func (a *Authorizer) BeginKeyUses() {
+	a.keyUses.mu.Lock()
+	defer a.keyUses.mu.Unlock()
+	a.keyUses.since = a.guard.now()
+}
+
+// KnowsClients reports whether servers that record uses since a time have seen all running clients of a key:
+// the key is younger, or each client has had the time to send a request.
+func (a *Authorizer) KnowsClients(key string, since time.Time) bool {
+	k, _ := a.guard.dir.accessKey(key)
+	return k.created >= since.UnixMilli() || a.guard.now().Sub(since) >= requestInUse
 }

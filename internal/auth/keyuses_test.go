@@ -48,3 +48,20 @@ func TestKeyUses(t *testing.T) {
 	signer("new").NoteKeyUse()
 	expect("a deleted key", time.Time{}, 0)
 }
+
+func TestClientsOfAKeyAreUnknownAfterAStart(t *testing.T) {
+	r := newRig(t)
+	start := r.time
+	apply(t, r.dir, &AddAccessKey{AccessKey{ID: "old", User: "eve"}}, &AddAccessKey{AccessKey{ID: "new", User: "eve", created: start.UnixMilli() + 1}})
+	a := r.authorizer()
+	for _, tt := range []struct {
+		key   string
+		after time.Duration
+		want  bool
+	}{{"old", requestInUse - time.Second, false}, {"old", requestInUse, true}, {"new", time.Second, true}} {
+		r.time = start.Add(tt.after)
+		if got := a.KnowsClients(tt.key, start); got != tt.want {
+			t.Errorf("%s key after %v: got %t", tt.key, tt.after, got)
+		}
+	}
+}

@@ -19,6 +19,9 @@ func (m StateMachine) Apply(data []byte, _ uint64, _ int64) command.Result {
 	if err != nil {
 		return command.Result{Err: err, Unreadable: true}
 	}
+	if key, ok := change.Command.(*AddAccessKey); ok {
+		key.created = change.At.Wall
+	}
 	if err := m.Directory.Apply(change.Command); err != nil {
 		return command.Result{Err: err}
 	}

@@ -38,8 +38,8 @@ func TestChangesOfInstancesAreInTheAuditTrail(t *testing.T) {
 		step{"history --config db.yaml", exitOK, "repeated fetches are not listed"},
 		step{"history --actor nacos --json", exitOK, "only-first-fetches"},
 		step{"namespaces add dev", exitOK, ""},
-		step{"drain --force 127.0.0.1:1", exitOK, ""},
-		step{trail, exitOK, "POST /rollcall/v1/address/drain by"},
+		step{"undrain 127.0.0.1:1", exitOK, ""},
+		step{trail, exitOK, "POST /rollcall/v1/address/undrain by"},
 		step{trail, exitOK, `namespace="dev"`},
 		step{"history --wide --kind account-changed", exitOK, "first start of the server"},
 	)

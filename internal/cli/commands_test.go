@@ -427,7 +427,7 @@ func TestCompletion(t *testing.T) {
 			"service-removed\nsubscribed\nunsubscribed\nexpiry-held\nexpiry-released\nswitch-set\naccount-changed\naccess-refused\nconfig-changed\nconfig-fetched\n" +
 			"owner-added\nowner-removed\noverride-set\noverride-dropped\ncluster-updated\nmaintenance-began\nmaintenance-ended\nderegistration-ignored\nnamespace-created\nnamespace-updated\nnamespace-removed\n" +
 			"backup-restored\nsetting-changed\nsilence-added\nsilence-ended\nproblem-resolved\nmark-changed\nhistory-started\nhistory-stopped\nhistory-lost\n" +
-			"audit\nlogged-in\nconfig-read\nconfigs-searched\nexported\nbackup-made\nchange-requested\n:4\n"},
+			"audit\nlogged-in\nconfig-read\nconfigs-searched\nexported\nbackup-made\nchange-requested\nrecords-omitted\n:4\n"},
 		{[]string{"why", "orders", "--api", ""}, "v1\nv2\nv3\ngrpc\n:4\n"},
 		{[]string{"list", "-s", "127.0.0.1:1", ""}, ":1\n"},
 	} {

@@ -68,21 +68,27 @@ func (a keyAdmin) useOf(key opsv1.AccessKey) opsv1.KeyUse {
 func signOverHTTP(t *testing.T, s *servertest.Server, key opsv1.AccessKey) {
 	t.Helper()
 	waittest.Until(t, "a signed request is accepted", func() bool {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL()+"/nacos/v1/cs/configs?tenant=dev&group=g&dataId=a", http.NoBody)
-		if err != nil {
-			t.Fatal(err)
-		}
-		req.Header.Set("Client-AppName", "billing")
-		for name, value := range authtest.ConfigHeaders(key.ID, key.Secret, "dev+g+") {
-			req.Header.Set(name, value)
-		}
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		return resp.StatusCode == http.StatusNotFound
+		return fetchStatus(t, s, "a", authtest.ConfigHeaders(key.ID, key.Secret, "dev+g+")) == http.StatusNotFound
 	})
+}
+
+// fetchStatus asks for a configuration of dev/g as the application billing.
+func fetchStatus(t *testing.T, s *servertest.Server, dataID string, headers map[string]string) int {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL()+"/nacos/v1/cs/configs?tenant=dev&group=g&dataId="+dataID, http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header.Set("Client-AppName", "billing")
+	for name, value := range headers {
+		req.Header.Set(name, value)
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	return resp.StatusCode
 }
 
 // signOverGRPC connects the application shop, which signs with each key in turn.
@@ -134,7 +140,7 @@ func TestKeysShowTheirUseOnAllMembers(t *testing.T) {
 		use := admin.useOf(second)
 		return use.State == opsv1.KeyUnused && use.Last > 0
 	})
-	if out := admin.keys("delete", second.ID); strings.Contains(out.stderr, "in use") {
+	if out := admin.keys("delete", second.ID); strings.Contains(out.stderr, "in use") || !strings.Contains(out.stderr, "uses are known since") {
 		t.Errorf("delete an unused key: %+v", out)
 	}
 
@@ -145,5 +151,47 @@ func TestKeysShowTheirUseOnAllMembers(t *testing.T) {
 	}
 	if out := run(t, Process{Environ: admin.environ()}, "keys", "delete", idle.ID); !strings.Contains(out.stderr, "warning: it is unknown") {
 		t.Errorf("delete a key with a member down: %+v", out)
+	}
+}
+
+func TestUseOfAKeyIsUnknownAfterARestart(t *testing.T) {
+	t.Parallel()
+	dir := servertest.WithDataDir(t.TempDir())
+	admin := keyAdmin{t, servertest.New(t, withKeyAdmin, dir)}
+	key := admin.add()
+	signOverHTTP(t, admin.server, key)
+	admin.server.Stop(t)
+
+	admin.server = servertest.New(t, withKeyAdmin, dir)
+	if use := admin.useOf(key); use.State != opsv1.KeyUseUnknown {
+		t.Errorf("got %+v, want an unknown use", use)
+	}
+	if out := admin.keys("delete", key.ID); !strings.Contains(out.stderr, "warning: a server started less than two minutes ago") {
+		t.Errorf("delete: %+v", out)
+	}
+}
+
+func TestUseOfAKeyAtAFollowerIsUnknown(t *testing.T) {
+	t.Parallel()
+	for copiesAccounts, want := range map[bool]string{true: opsv1.KeyUseUnknown, false: opsv1.KeyUnused} {
+		admin := keyAdmin{t, servertest.New(t, withKeyAdmin)}
+		key := admin.add()
+		token := run(t, Process{Environ: admin.environ()}, "tokens", "add", "west", "--allow", "r follow").stdout
+		servertest.New(t, withKeyAdmin, func(c *server.Config) {
+			c.Sites.Name = "west"
+			c.Sites.Follow = []string{admin.server.URL()}
+			c.Sites.TokenFile = textfiletest.Save(t, token)
+			c.Sites.FollowAccounts = copiesAccounts
+		})
+		waittest.Until(t, "west follows", func() bool {
+			return strings.Contains(run(t, Process{Environ: admin.environ()}, "sites").stdout, "current")
+		})
+		runSteps(t, admin.environ(), step{"history --config db.yaml", exitOK, "also ask at: west"})
+		if use := admin.useOf(key); use.State != want {
+			t.Errorf("got %+v, want %s", use, want)
+		}
+		if out := admin.keys("delete", key.ID); strings.Contains(out.stderr, "warning: the clients at the follower site west") != copiesAccounts {
+			t.Errorf("delete a key that is %s: %+v", want, out)
+		}
 	}
 }

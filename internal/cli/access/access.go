@@ -16,16 +16,24 @@ import (
 
 // submitChange submits a change and prints a confirmation.
 func submitChange(ctx context.Context, c *remote.Client, method, path string, form url.Values, done string) error {
-	var answer opsv1.Done
+	_, err := submit(ctx, c, method, path, form, done)
+	return err
+}
+
+// submit is like [submitChange], and returns the notices that it has printed.
+func submit(ctx context.Context, c *remote.Client, method, path string, form url.Values, done string) ([]opsv1.Notice, error) {
+	var answer opsv1.Revoked
 	if err := c.Submit(ctx, method, path, form, &answer); err != nil {
-		return err
+		return nil, err
 	}
-	return c.Show(answer, func(w io.Writer) {
+	err := c.Show(answer, func(w io.Writer) {
 		fmt.Fprintln(w, done)
 		if answer.Warning != "" {
 			fmt.Fprintf(w, "warning: the password is weak: %s\n", answer.Warning)
 		}
 	})
+	c.PrintNotices(answer.Notices)
+	return answer.Notices, err
 }
 
 // listing returns a command that lists objects, with list and subs as its subcommands.

@@ -32,7 +32,9 @@ stay valid until the next rotation.`,
 		Use:   "keys",
 		Short: "List, add and delete access keys; rotate the signing key",
 		Long: `List the access keys with their last use on any member. A key is in use while a gRPC connection that
-signed with it is open, and for two minutes after an HTTP request. Members forget the uses when they stop.`,
+signed with it is open, and for two minutes after an HTTP request. Members forget the uses when they stop.
+The use is unknown for two minutes after a member's start, while a member does not answer, and if a
+follower site accepts the key too.`,
 		Example: `  rollcall keys
   rollcall keys add billing`,
 	}, "List the access keys", listKeys, addKeyCommand(p), deleteKeyCommand(p), rotate)
@@ -61,8 +63,9 @@ func deleteKeyCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete ID",
 		Short: "Delete an access key",
-		Long: `Delete an access key. If clients use the key, or a member cannot tell, the command prints a warning.
-On a terminal, it then asks before it deletes the key.`,
+		Long: `Delete an access key. If clients use the key, or its use is unknown, the command prints a warning.
+On a terminal, it then asks before it deletes the key. The command also says since when and where the
+use is known, and which credentials of the user stay valid.`,
 		Example: `  rollcall keys delete ID`,
 		Args:    program.Args(1, 1),
 	}
@@ -83,14 +86,15 @@ func listKeys(ctx context.Context, c *remote.Client) error {
 	if err := c.Get(ctx, "/access-keys", nil, &list); err != nil {
 		return err
 	}
-	c.NoteUnanswered(list.Unanswered)
-	if list.UsesKnownSince != 0 && len(list.AccessKeys) > 0 && !c.JSON {
-		fmt.Fprintf(c.Notes, "note: uses are known since %s, the latest start of a server\n", c.Time(list.UsesKnownSince))
+	if c.JSON {
+		c.NoteUnanswered(list.Unanswered)
+	} else {
+		noteKnowledge(c, &list, list.AccessKeys...)
 	}
 	return c.Show(list, func(w io.Writer) {
 		table.Row(w, "ACCESS KEY", "USER", "REGION", "LAST USE", "CLIENTS")
 		for _, k := range list.AccessKeys {
-			table.Row(w, k.ID, k.User, k.Region, describeUse(c, k.Use), nameKeyClients(k.Use, maxNamedApps))
+			table.Row(w, k.ID, k.User, k.Region, describeUse(c, k.Use), nameKeyClients(k.Use, maxNamed))
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,10 +31,46 @@ func describeUse(c *remote.Client, use *opsv1.KeyUse) string {
 	return c.Time(use.Last) + " or later"
 }
 
-// nameKeyClients returns the first clients of a key, at most limit.
+// maxNamed limits the clients that are named one by one, and the applications in a table.
+const maxNamed = 5
+
+// countKeyClients returns the number of clients of a key, and of its first applications.
+func countKeyClients(use *opsv1.KeyUse, limit int) string {
+	var counts []string
+	for _, app := range use.Applications[:min(len(use.Applications), limit)] {
+		counts = append(counts, fmt.Sprintf("%s (%d)", cmp.Or(app.Name, "unnamed"), app.Clients))
+	}
+	text := fmt.Sprintf("%d clients: %s", use.Total, strings.Join(counts, ", "))
+	if more := len(use.Applications) - limit; more > 0 {
+		text += fmt.Sprintf(" and %d more (see --json)", more)
+	}
+	return text
+}
+
+// noteKnowledge says since when and where the uses of keys are known.
+func noteKnowledge(c *remote.Client, list *opsv1.AccessKeys, keys ...opsv1.AccessKey) {
+	var notices []opsv1.Notice
+	for _, key := range keys {
+		for _, n := range cmp.Or(key.Use, &opsv1.KeyUse{}).Notices {
+			if !slices.ContainsFunc(notices, func(other opsv1.Notice) bool { return other.Text == n.Text }) {
+				notices = append(notices, n)
+			}
+		}
+	}
+	c.PrintNotices(notices)
+	if len(notices) == 0 && len(keys) > 0 && list.UsesKnownSince != 0 { // a server of v0.8.0
+		c.NoteUnanswered(list.Unanswered)
+		fmt.Fprintf(c.Notes, "note: uses are known since %s, the latest start of a server\n", c.Time(list.UsesKnownSince))
+	}
+}
+
+// nameKeyClients returns the first clients of a key or, if they are many, the first applications; at most limit.
 func nameKeyClients(use *opsv1.KeyUse, limit int) string {
 	if use == nil {
 		return ""
+	}
+	if use.Total > maxNamed {
+		return countKeyClients(use, limit)
 	}
 	var names []string
 	for _, c := range use.Clients {
@@ -68,9 +105,12 @@ func warnOfUse(ctx context.Context, c *remote.Client, id string) (warned bool) {
 	if i < 0 {
 		return false
 	}
-	c.NoteUnanswered(list.Unanswered)
+	defer noteKnowledge(c, &list, list.AccessKeys[i])
 	switch use := list.AccessKeys[i].Use; {
 	case use != nil && use.State == opsv1.KeyUnused:
+		if use.Last != 0 {
+			fmt.Fprintf(c.Notes, "note: the key was last used at %s\n", c.Time(use.Last))
+		}
 		return false
 	case use != nil && use.State == opsv1.KeyInUse:
 		fmt.Fprintf(c.Notes, "warning: the key is in use by %s. Without it, these clients are refused until they restart with another key\n",

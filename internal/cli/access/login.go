@@ -125,6 +125,7 @@ logout".`,
 				fmt.Fprintf(w, "there is no session for %s\n", c.Server())
 			} else {
 				fmt.Fprintf(w, "logged %s out of %s\n", user, c.Server())
+				fmt.Fprintln(c.Notes, "note: copies of the session stay valid until they expire; `rollcall users logout` revokes them")
 			}
 		})
 	})

@@ -40,7 +40,9 @@ has no permissions; see "rollcall roles add".`,
 --new-password-file. Administrators can change any password. Other users can change only their own,
 and must enter their current password.
 
-The change logs the user out everywhere. The user's clients get no updates until they log in again.
+The change ends the user's sessions, whose clients get no updates until they log in again. The user's
+access keys and certificates stay valid.
+
 To rotate the credentials of applications without an interruption, add a second user, switch the
 applications to that user, and then delete the old user.`,
 		Example: `  rollcall users password alice`,
@@ -57,15 +59,16 @@ applications to that user, and then delete the old user.`,
 			}
 			form.Set("oldPassword", old)
 		}
-		return endSessions(ctx, c, name, http.MethodPut, userPath(name)+"/password", form, "changed the password of "+name)
+		return submitRevocation(ctx, c, http.MethodPut, userPath(name)+"/password", form, "changed the password of "+name)
 	})
 	logout := remote.Command(p, &cobra.Command{
 		Use:     "logout NAME",
 		Short:   "End all sessions of a user",
+		Long:    `End all sessions of a user. The password, access keys and certificates stay valid.`,
 		Example: `  rollcall users logout alice`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
-		return endSessions(ctx, c, args[0], http.MethodDelete, userPath(args[0])+"/sessions", nil, "ended the sessions of "+args[0])
+		return submitRevocation(ctx, c, http.MethodDelete, userPath(args[0])+"/sessions", nil, "ended the sessions of "+args[0])
 	})
 	remove := remote.Command(p, &cobra.Command{
 		Use:     "delete NAME",
@@ -73,7 +76,7 @@ applications to that user, and then delete the old user.`,
 		Example: `  rollcall users delete alice`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
-		return endSessions(ctx, c, args[0], http.MethodDelete, userPath(args[0]), nil, "deleted user "+args[0])
+		return submitRevocation(ctx, c, http.MethodDelete, userPath(args[0]), nil, "deleted user "+args[0])
 	})
 	remote.Guard(remove)
 	return listing(p, &cobra.Command{

@@ -485,6 +485,7 @@ func testLogin(t *testing.T, chromium context.Context) {
 	p.confirm("Grant access")
 	p.see("main .grant", "Development")
 	p.see("main code", "dev:*:*")
+	deleteOneOfTwoKeys(p)
 	p.click("#user-menu button", "Log out")
 	p.see("dialog.login.first h2", "Log in")
 	p.fill("dialog.login input[name=username]", "alice")
@@ -494,6 +495,18 @@ func testLogin(t *testing.T, chromium context.Context) {
 	p.open("#/services")
 	p.see(".welcome", "No service")
 	p.until(`!document.querySelector('main .fault') && !document.querySelector('a[href="#/access"]')`)
+}
+
+func deleteOneOfTwoKeys(p *tab) {
+	for range 2 {
+		key := evaluate[string](p, `fetch('rollcall/v1/access-keys?user=alice', { method: 'POST' }).then((r) => r.json()).then((key) => key.id)`)
+		p.see("main code", key)
+	}
+	p.click("main section:last-of-type td button", "Delete")
+	p.see("dialog p", "Uses are known since")
+	p.click("dialog footer button", "Delete")
+	p.see("dialog p", "access keys of alice stay valid")
+	p.confirm("Close")
 }
 
 func testSettings(t *testing.T, chromium context.Context) {

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 )
 
@@ -46,12 +47,29 @@ func (a *API) KeyConnections() map[string][]naming.Connection {
 	now := a.core.Now()
 	for _, c := range a.snapshot() {
 		for _, caller := range c.signers.renew() {
-			conn := naming.Connection{ID: c.id, Peer: c.peer}
-			if who := c.identity.Load(); who != nil {
-				conn = c.describe(who, now)
-			}
-			byKey[caller.AccessKey()] = append(byKey[caller.AccessKey()], conn)
+			byKey[caller.AccessKey()] = append(byKey[caller.AccessKey()], c.connection(now))
 		}
 	}
 	return byKey
+}
+
+// LoggedOut returns the open connections that have lost the login of a user, and have signed with no valid access key.
+func (a *API) LoggedOut(user string) (list []naming.Connection) {
+	now := a.core.Now()
+	isValid := func(signer auth.Caller) bool { return signer.Rights() != nil }
+	for _, c := range a.snapshot() {
+		caller := c.caller.Load()
+		if caller != nil && caller.Name() == user && caller.IsLoggedOut() && !slices.ContainsFunc(c.signers.renew(), isValid) {
+			list = append(list, c.connection(now))
+		}
+	}
+	return list
+}
+
+// connection describes the client, also before its setup.
+func (c *client) connection(now command.Instant) naming.Connection {
+	if who := c.identity.Load(); who != nil {
+		return c.describe(who, now)
+	}
+	return naming.Connection{ID: c.id, Peer: c.peer}
 }

@@ -26,13 +26,14 @@ func (in *Inspector) History(ctx context.Context, f history.Filter, from Positio
 		page, err := c.read(ctx, pageQuestion{Filter: f, Position: from}, in.self().ID)
 		in.markFreshFetches(page.Entries)
 		return opsv1.History{
-			Events: fold(page.Entries, &f), Next: page.next(), Damaged: page.Damaged, Inapplicable: f.Inapplicable(), Notices: trailNotices(&f, page.Gaps),
+			Events: fold(page.Entries, &f), Next: page.next(), Damaged: page.Damaged, Inapplicable: f.Inapplicable(),
+			Notices: in.trailNotices(&f, page.Gaps),
 		}, err
 	}
 	all, err := c.readAll(ctx, in, f, from)
 	in.markFreshFetches(all.entries)
 	return opsv1.History{
-		Events: emptyIfNil(fold(in.visibleEvents(all.entries), &f)), Inapplicable: f.Inapplicable(), Notices: trailNotices(&f, all.gaps),
+		Events: emptyIfNil(fold(in.visibleEvents(all.entries), &f)), Inapplicable: f.Inapplicable(), Notices: in.trailNotices(&f, all.gaps),
 		Next: all.next(), Position: all.position.String(), Damaged: all.damaged, Unanswered: all.unanswered,
 	}, err
 }

@@ -68,6 +68,12 @@ type Config struct {
 	Authorizer *auth.Authorizer
 	// KeyConnections returns the open gRPC connections by the access keys that they have signed with.
 	KeyConnections func() map[string][]naming.Connection
+	// LoggedOut returns the open gRPC connections that have lost the login of a user.
+	LoggedOut func(user string) []naming.Connection
+	// LinkedSites returns the names of the followers or of the primary; it may be nil.
+	LinkedSites func() []string
+	// AccountFollowers returns the names of the sites that copy the accounts of this one.
+	AccountFollowers func(context.Context) []string
 	// Others reaches the other members of the cluster; nil on a standalone server.
 	Others members.Cluster
 	// Self returns this member of the cluster; nil on a standalone server.

@@ -39,6 +39,7 @@ type question struct {
 	Calls       bool                  `json:"calls,omitempty"`
 	Overview    bool                  `json:"overview,omitempty"`
 	KeyUses     bool                  `json:"keyUses,omitempty"`
+	LoggedOut   *string               `json:"loggedOut,omitempty"`
 	Client      *clientQuestion       `json:"client,omitempty"`
 
 	ApplicationCalls bool `json:"applicationCalls,omitempty"`
@@ -173,6 +174,8 @@ func (in *Inspector) answer(ctx context.Context, q *question) (any, error) {
 		return in.callsForPeer(ctx)
 	case q.Overview:
 		return in.Overview(ctx), nil
+	case q.LoggedOut != nil:
+		return in.ownLoggedOut(*q.LoggedOut)
 	case q.KeyUses:
 		return in.ownKeyUses()
 	case q.Client != nil:

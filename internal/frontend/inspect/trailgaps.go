@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
 // trailNotices says what the answer to a query may lack, given the gaps in the audit trails of all members.
-func trailNotices(f *history.Filter, gaps []history.Gap) (notices []opsv1.Notice) {
+func (in *Inspector) trailNotices(f *history.Filter, gaps []history.Gap) (notices []opsv1.Notice) {
 	slices.SortFunc(gaps, func(a, b history.Gap) int { return cmp.Compare(b.Until, a.Until) })
 	for i, gap := range gaps {
 		isAlike := func(later history.Gap) bool { return later.Trail == gap.Trail && later.IsFull == gap.IsFull }
@@ -24,7 +25,22 @@ func trailNotices(f *history.Filter, gaps []history.Gap) (notices []opsv1.Notice
 				"the first fetch of a configuration from each address",
 			"重复的配置获取不会列出。审计日志保留已登录用户对每个版本的首次获取；自 v0.9.0 起，还保留从每个地址对一个配置的首次获取。")))
 	}
+	if f.AsksTrailFor(history.ConfigFetched) || f.AsksTrailFor(history.ConfigRead) || len(f.Kinds) == 1 && f.AsksTrailFor(history.AccessRefused) {
+		notices = append(notices, in.otherTrails()...)
+	}
 	return notices
+}
+
+func (in *Inspector) otherTrails() []opsv1.Notice {
+	var sites []string
+	if in.cfg.LinkedSites != nil {
+		sites = in.cfg.LinkedSites()
+	}
+	if len(sites) == 0 {
+		return nil
+	}
+	return []opsv1.Notice{wireNote(phrase.New("trail-per-site", "each site has its own audit trail; also ask at: %{sites}s",
+		"每个站点都有自己的审计日志，请同时在以下站点查询：{sites}", auth.ListNames(sites)))}
 }
 
 func describeGap(gap history.Gap) phrase.Phrase {

@@ -6,7 +6,7 @@ import { t } from './i18n.js'
 import { noteUnanswered } from './unanswered.js'
 
 // Relative to the page, so that the console also works below /nacos/ and behind proxies.
-const base = new URL('rollcall/v1/', document.baseURI)
+export const base = new URL('rollcall/v1/', document.baseURI)
 
 // Refusal is the error of a request that the server refused. Its message is the server's.
 export class Refusal extends Error {

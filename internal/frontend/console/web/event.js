@@ -31,6 +31,8 @@ export function causeText(c) {
   if (c.kind !== 'request') parts.push(has(key) ? t(key) : c.kind)
   if (c.actor) parts.push(t('cause.actor', { user: plain(c.actor) }))
   if (c.from) parts.push(t('cause.from', { address: c.from }))
+  if (c.peer) parts.push(t('cause.peer', { address: c.peer }))
+  if (c.accessKey) parts.push(t('cause.key', { key: plain(c.accessKey) }))
   if (c.op) parts.push(has(`op.${c.op}`) ? t(`op.${c.op}`) : plain(c.op))
   if (c.api) parts.push(has(`api.${c.api}`) ? t(`api.${c.api}`) : plain(c.api))
   if (c.detail) parts.push(detailText(c))

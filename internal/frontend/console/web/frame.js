@@ -11,8 +11,9 @@ import { languageButtons } from './language.js'
 import * as live from './live.js'
 import { may, mayReadAll } from './rights.js'
 import { link } from './route.js'
+import { confirmChange } from './notices.js'
 import { logout, self, setPassword } from './session.js'
-import { ask, mark, plain, say } from './ui.js'
+import { ask, mark, plain } from './ui.js'
 import { unanswered } from './unanswered.js'
 
 const manyNamespaces = 8 // with more, the switcher has a filter
@@ -124,7 +125,7 @@ function changePassword() {
       const response = await setPassword(form.get('oldPassword'), password)
       const answer = await response.json().catch(() => ({}))
       if (!response.ok) throw new Refusal(response.status, answer)
-      say(t(answer.warning ? 'password.weak' : 'saved'))
+      confirmChange(answer)
     },
   })
 }

@@ -20,7 +20,7 @@ import (
 // API serves the calls for users and their rights. Create it with [New].
 type API struct {
 	generation func() int
-	addKeyUses KeyUses
+	clients    Clients
 
 	accounts   *auth.Accounts
 	guard      *auth.Guard
@@ -29,15 +29,20 @@ type API struct {
 	log        *slog.Logger
 }
 
-// KeyUses adds to a list of access keys what all members know about their uses.
-type KeyUses func(context.Context, *opsv1.AccessKeys) error
+// Clients knows the clients of all members.
+type Clients interface {
+	// AddKeyUses adds the uses to a list of access keys.
+	AddKeyUses(context.Context, *opsv1.AccessKeys) error
+	// DescribeLockout returns what a revocation has left open and whom it has cut off.
+	DescribeLockout(context.Context, auth.Remaining) []opsv1.Notice
+}
 
 // New returns an API. generation returns the nacos-generation in force.
-func New(accounts *auth.Accounts, guard *auth.Guard, authorizer *auth.Authorizer, providers Providers, keyUses KeyUses, generation func() int,
+func New(accounts *auth.Accounts, guard *auth.Guard, authorizer *auth.Authorizer, providers Providers, clients Clients, generation func() int,
 	logger *slog.Logger,
 ) *API {
 	return &API{
-		accounts: accounts, guard: guard, authorizer: authorizer, providers: providers, addKeyUses: keyUses, generation: generation,
+		accounts: accounts, guard: guard, authorizer: authorizer, providers: providers, clients: clients, generation: generation,
 		log: logger.With("component", "auth"),
 	}
 }

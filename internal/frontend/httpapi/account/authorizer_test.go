@@ -135,7 +135,7 @@ func TestRefusalsAreRecorded(t *testing.T) {
 	for _, cause := range r.refusals {
 		got = append(got, cause.API+"|"+cause.Op+"|"+cause.Actor)
 	}
-	want := []string{"http|GET " + selfPath + "|", "http|GET /v2/who|", "http|DELETE /rollcall/v1/users/{name}|alice", "http|login|alice", "operator|login|nacos"}
+	want := []string{"http|GET " + selfPath + "|", "http|GET /v2/who|", "http|DELETE /rollcall/v1/users/NAME|alice", "http|login|alice", "operator|login|nacos"}
 	if !slices.Equal(got, want) {
 		t.Errorf("recorded %q, want %q", got, want)
 	}

@@ -71,6 +71,14 @@ func (a *API) operatorRoutes() []httpd.Route {
 
 func (a *API) answer(h opswire.Handler) httpd.Handler { return opswire.Serve(a.log, h) }
 
+// revoked returns the answer to a change that takes access away. left is from before the change.
+func (a *API) revoked(x *httpd.Exchange, left auth.Remaining, err error) (opsv1.Revoked, error) {
+	if err != nil {
+		return opsv1.Revoked{}, err
+	}
+	return opsv1.Revoked{Notices: a.clients.DescribeLockout(x.Context(), left)}, nil
+}
+
 // param returns a clone of a parameter, so that a stored name keeps no password in memory.
 func param(x *httpd.Exchange, name string) string {
 	return strings.Clone(x.Params().Optional(name, ""))
@@ -172,19 +180,28 @@ func (a *API) newPassword(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	name := pathValue(x, "name")
+	left := a.guard.Remaining(&auth.SetPassword{Name: name})
 	if hash != "" {
-		return opsv1.Done{}, a.accounts.SetPasswordHash(x.Context(), cause(x, "set password"), pathValue(x, "name"), hash)
+		err = a.accounts.SetPasswordHash(x.Context(), cause(x, "set password"), name, hash)
+		return a.revoked(x, left, err)
 	}
-	warning, err := a.accounts.SetPassword(x.Context(), cause(x, "set password"), pathValue(x, "name"), password(x, "password"))
-	return opsv1.Done{Warning: warning}, err
+	weakness, err := a.accounts.SetPassword(x.Context(), cause(x, "set password"), name, password(x, "password"))
+	answer, err := a.revoked(x, left, err)
+	answer.Warning = weakness
+	return answer, err
 }
 
 func (a *API) removeUser(x *httpd.Exchange) (any, error) {
-	return opsv1.Done{}, a.accounts.DeleteUser(x.Context(), cause(x, "delete user"), pathValue(x, "name"))
+	left := a.guard.Remaining(&auth.RemoveUser{Name: pathValue(x, "name")})
+	err := a.accounts.DeleteUser(x.Context(), cause(x, "delete user"), pathValue(x, "name"))
+	return a.revoked(x, left, err)
 }
 
 func (a *API) endSessions(x *httpd.Exchange) (any, error) {
-	return opsv1.Done{}, a.accounts.RevokeTokens(x.Context(), cause(x, "end sessions"), pathValue(x, "name"))
+	left := a.guard.Remaining(&auth.RevokeTokens{Name: pathValue(x, "name")})
+	err := a.accounts.RevokeTokens(x.Context(), cause(x, "end sessions"), pathValue(x, "name"))
+	return a.revoked(x, left, err)
 }
 
 func (a *API) giveRole(x *httpd.Exchange) (any, error) {
@@ -197,7 +214,9 @@ func (a *API) takeRole(x *httpd.Exchange) (any, error) {
 	if _, sent := x.Params().Get("user"); sent && param(x, "user") == "" {
 		return nil, &auth.Error{Reason: auth.Invalid, Field: "user", Text: "the parameter user is empty. Specify the user who should lose the role, or omit the parameter to delete the whole role"}
 	}
-	return opsv1.Done{}, a.accounts.DropRole(x.Context(), cause(x, "delete role"), param(x, "role"), param(x, "user"))
+	left := a.guard.Remaining(&auth.DropRole{Role: param(x, "role"), User: param(x, "user")})
+	err := a.accounts.DropRole(x.Context(), cause(x, "delete role"), param(x, "role"), param(x, "user"))
+	return a.revoked(x, left, err)
 }
 
 func (a *API) listPermissions(x *httpd.Exchange) {
@@ -217,7 +236,9 @@ func (a *API) givePermission(x *httpd.Exchange) (any, error) {
 }
 
 func (a *API) takePermission(x *httpd.Exchange) (any, error) {
-	return opsv1.Done{}, a.accounts.DropPermission(x.Context(), cause(x, "delete permission"), permissionOf(x))
+	left := a.guard.Remaining(&auth.DropPermission{Permission: permissionOf(x)})
+	err := a.accounts.DropPermission(x.Context(), cause(x, "delete permission"), permissionOf(x))
+	return a.revoked(x, left, err)
 }
 
 func wireKey(k auth.AccessKey) opsv1.AccessKey {
@@ -229,7 +250,7 @@ func (a *API) listAccessKeys(x *httpd.Exchange) (any, error) {
 	for _, k := range a.accounts.AccessKeys() {
 		list.AccessKeys = append(list.AccessKeys, wireKey(k))
 	}
-	err := a.addKeyUses(x.Context(), &list)
+	err := a.clients.AddKeyUses(x.Context(), &list)
 	return list, err
 }
 
@@ -239,7 +260,9 @@ func (a *API) newAccessKey(x *httpd.Exchange) (any, error) {
 }
 
 func (a *API) removeAccessKey(x *httpd.Exchange) (any, error) {
-	return opsv1.Done{}, a.accounts.DeleteAccessKey(x.Context(), cause(x, "delete access key"), pathValue(x, "id"))
+	left := a.guard.Remaining(&auth.DropAccessKey{ID: pathValue(x, "id")})
+	err := a.accounts.DeleteAccessKey(x.Context(), cause(x, "delete access key"), pathValue(x, "id"))
+	return a.revoked(x, left, err)
 }
 
 func wireToken(t auth.MachineToken) opsv1.Token {
@@ -289,7 +312,9 @@ func (a *API) newToken(x *httpd.Exchange) (any, error) {
 }
 
 func (a *API) removeToken(x *httpd.Exchange) (any, error) {
-	return opsv1.Done{}, a.accounts.DeleteToken(x.Context(), cause(x, "delete token"), pathValue(x, "name"))
+	left := a.guard.Remaining(&auth.DropToken{Name: pathValue(x, "name")})
+	err := a.accounts.DeleteToken(x.Context(), cause(x, "delete token"), pathValue(x, "name"))
+	return a.revoked(x, left, err)
 }
 
 func (a *API) listCertificates(x *httpd.Exchange) {
@@ -310,7 +335,9 @@ func (a *API) mapCertificate(x *httpd.Exchange) (any, error) {
 }
 
 func (a *API) unmapCertificate(x *httpd.Exchange) (any, error) {
-	return opsv1.Done{}, a.accounts.MapCertificate(x.Context(), cause(x, "unmap certificate"), param(x, "subject"), "")
+	left := a.guard.Remaining(&auth.MapCertificate{Subject: param(x, "subject")})
+	err := a.accounts.MapCertificate(x.Context(), cause(x, "unmap certificate"), param(x, "subject"), "")
+	return a.revoked(x, left, err)
 }
 
 func (a *API) listSigningKeys(x *httpd.Exchange) {
@@ -322,5 +349,7 @@ func (a *API) listSigningKeys(x *httpd.Exchange) {
 }
 
 func (a *API) rotate(x *httpd.Exchange) (any, error) {
-	return opsv1.Done{}, a.accounts.RotateKey(x.Context(), cause(x, "rotate signing key"))
+	left := a.guard.Remaining(&auth.AddSigningKey{})
+	err := a.accounts.RotateKey(x.Context(), cause(x, "rotate signing key"))
+	return a.revoked(x, left, err)
 }

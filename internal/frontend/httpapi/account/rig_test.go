@@ -53,8 +53,7 @@ func newEmptyRig(t *testing.T, providers Providers) *rig {
 	logger := slog.New(slog.DiscardHandler)
 	guard, accounts := auth.New(auth.DefaultConfig(), dir, soleLog{log}, auth.Providers{}, time.Now)
 	audit := authtest.Refusals(func(cause command.Cause, _ phrase.Phrase) { r.refusals = append(r.refusals, cause) })
-	noUses := func(context.Context, *opsv1.AccessKeys) error { return nil }
-	r.API = New(accounts, guard, auth.NewAuthorizer(guard, audit, logger), providers, noUses, func() int { return 2 }, logger)
+	r.API = New(accounts, guard, auth.NewAuthorizer(guard, audit, logger), providers, noClients{}, func() int { return 2 }, logger)
 	return r
 }
 
@@ -168,3 +167,9 @@ func decode[T any](a answer) (value T) {
 	}
 	return value
 }
+
+type noClients struct{}
+
+func (noClients) AddKeyUses(context.Context, *opsv1.AccessKeys) error { return nil }
+
+func (noClients) DescribeLockout(context.Context, auth.Remaining) []opsv1.Notice { return nil }

@@ -1,9 +1,10 @@
 import { html, nothing } from '../lit/lit-html.js'
-import { get, send } from '../api.js'
+import { base, get, send } from '../api.js'
 import { rollcall } from '../commands.js'
 import { describeGrant, grantDialog, grantFields, grantsOf } from '../grants.js'
 import { t, when } from '../i18n.js'
-import { ask, fault, mark, plain, say, show } from '../ui.js'
+import { confirmChange, notices } from '../notices.js'
+import { ask, fault, mark, plain, show } from '../ui.js'
 
 // access is the page with users, roles, permissions, tokens and access keys.
 export default function access(_, update) {
@@ -19,7 +20,7 @@ export default function access(_, update) {
     }
     update()
   }
-  const act = (spec) => ask({ ...spec, run: async (form) => { say(t((await spec.run(form))?.warning ? 'password.weak' : 'saved')); read() } })
+  const act = (spec) => ask({ ...spec, run: async (form) => { confirmChange(await spec.run(form)); read() } })
   return {
     follow: { kind: 'account-changed' },
     title: () => t('access'),
@@ -35,7 +36,29 @@ function section(title, create, onCreate, head, rows) {
 }
 
 function removal(act, title, path, params, words, body) {
-  return () => act({ title, body, action: t('delete'), danger: true, command: () => rollcall(words), run: () => send('DELETE', path, params) })
+  return () => act({ title, body, action: t('delete'), danger: true, command: () => rollcall(words), run: () => send('DELETE', path, params).then(withSites) })
+}
+
+const siteChecks = 10 // how often a revocation looks whether the followers have it
+const sitePause = 300 // ms
+
+/**
+ * Adds the sites at which a revocation does not hold to its notices.
+ * @param {{ notices?: Notice[] }} answer
+ */
+async function withSites(answer) {
+  /** @type {string[]} */
+  let texts = []
+  for (let check = 0; check < siteChecks; check++) {
+    const response = await fetch(new URL('sites', base)).catch(() => undefined) // get would ask for a login if the change has ended this session
+    if (!response?.ok) break
+    const { primary, followers } = await response.json()
+    const late = followers.filter((link) => link.lacksAccounts)
+    texts = primary?.followsAccounts ? [t('access.onlyHere', { site: primary.site || primary.url })] : late.map((link) => t('access.siteLacks', { site: link.site }))
+    if (!late.length) break
+    await new Promise((resolve) => { setTimeout(resolve, sitePause) })
+  }
+  return { ...answer, notices: [...texts.map((text) => ({ text, warning: true })), ...answer.notices ?? []] }
 }
 
 function users(all, act) {
@@ -48,9 +71,9 @@ function users(all, act) {
   })
   const password = (u) => act({
     title: t('password.title', { user: plain(u.name) }), action: t('save'),
-    body: () => html`<label>${t('password')}<input name="password" type="password" required autocomplete="new-password"></label>`,
+    body: () => html`<p class="muted">${t('password.ends')}</p><label>${t('password')}<input name="password" type="password" required autocomplete="new-password"></label>`,
     command: () => rollcall(['users', 'password', u.name]),
-    run: (form) => send('PUT', `users/${encodeURIComponent(u.name)}/password`, {}, Object.fromEntries(form)),
+    run: (form) => send('PUT', `users/${encodeURIComponent(u.name)}/password`, {}, Object.fromEntries(form)).then(withSites),
   })
   const role = (u) => act({
     title: t('role.title', { user: plain(u.name) }), action: t('role.add'),
@@ -119,10 +142,12 @@ function keys(all, act) {
   }
   const rows = all.accessKeys.map((k) => html`<tr><td><code>${plain(k.id)}</code></td><td>${plain(k.user)}</td><td>${lastUse(k.use, all.usesKnownSince)}</td>
     <td class="number"><button class="danger" @click=${() => remove(k)}>${t('delete')}</button></td></tr>`)
-  return section(t('keys'), t('key.create'), create, [t('key'), t('user'), t('key.use')], rows)
+  const doubts = new Map(all.accessKeys.flatMap((k) => k.use?.notices ?? []).filter((n) => n.warning).map((n) => [n.text, { ...n, warning: false }]))
+  return html`${section(t('keys'), t('key.create'), create, [t('key'), t('user'), t('key.use')], rows)}${notices([...doubts.values()])}`
 }
 
-/** @typedef {{ state: string, last?: number, clients?: { address: string, application?: string }[], moreClients?: boolean }} KeyUse */
+/** @typedef {{ state: string, last?: number, clients?: { address: string, application?: string }[], total?: number, applications?: { name: string, clients: number }[], notices?: Notice[] }} KeyUse */
+/** @typedef {import('../notices.js').Notice} Notice */
 
 /**
  * Shows the last use of an access key.
@@ -137,22 +162,24 @@ function lastUse(use, since) {
 }
 
 /**
- * Names the first clients of an access key.
+ * Names the clients of an access key or, if they are many, counts those of its first applications.
  * @param {KeyUse} use
  * @param {number} limit
  */
 function keyClients(use, limit) {
-  const names = [...new Set(use.clients?.map((c) => c.application ? `${plain(c.application)} (${c.address})` : c.address))]
-  const clients = names.slice(0, limit).join(', ')
-  return names.length > limit || use.moreClients ? t('key.more', { clients }) : clients
+  const { total = 0, applications = [] } = use
+  const named = 5
+  if (total <= named) return [...new Set(use.clients?.map((c) => c.application ? `${plain(c.application)} (${c.address})` : c.address))].join(', ')
+  const counts = applications.slice(0, limit).map((a) => `${a.name ? plain(a.name) : t('key.unnamed')} (${a.clients})`).join(', ')
+  return t(applications.length > limit ? 'key.more' : 'key.clients', { n: total, counts, more: applications.length - limit })
 }
 
 /**
- * Warns before the deletion of an access key that is not known to be unused.
+ * Says what is known about the use of an access key before its deletion.
  * @param {KeyUse | undefined} use
  */
 function keyWarning(use) {
-  if (use?.state === 'unused') return nothing
+  if (use?.state === 'unused') return html`<p>${use.last ? t('key.last', { time: when(use.last) }) : t('key.delete.unused')}</p>${notices(use.notices)}`
   const text = use?.state === 'in-use' ? t('key.delete.inUse', { clients: keyClients(use, 20) }) : t('key.delete.unknown')
-  return html`<p class="banner warn" role="alert">${text}</p>`
+  return html`<p class="banner warn" role="alert">${text}</p>${notices(use?.notices)}`
 }

@@ -3,6 +3,7 @@ import { get } from '../api.js'
 import { cause, kind, state, subject, time } from '../event.js'
 import { t, zone } from '../i18n.js'
 import { Refresher } from '../live.js'
+import { notices } from '../notices.js'
 import { link, rewrite } from '../route.js'
 import { scope } from '../session.js'
 import { damageNote, fault, more, name } from '../ui.js'
@@ -48,6 +49,8 @@ export default function history(to, update) {
   let isDamaged = false
   /** @type {string[]} */
   let inapplicable = []
+  /** @type {import('../notices.js').Notice[] | undefined} */
+  let limits
   const where = () => service ? { namespace, group, service } : { ...query.service && { namespace: '*', group: '*' }, ...scope() }
   const read = async (extra) => {
     const asked = query
@@ -55,6 +58,7 @@ export default function history(to, update) {
     const answer = await get('history', { ...where(), ...query, ...query.ip && { port: query.port, ...parseAddress(query.ip) }, kind: query.kind === 'all' ? '' : query.kind || usual.join(), limit: page, ...extra })
     isDamaged ||= asked === query && answer.damaged > 0
     if (asked === query) inapplicable = answer.inapplicable ?? []
+    if (asked === query && !extra) limits = answer.notices
     return asked === query ? answer : undefined // the filter has changed meanwhile
   }
   // New entries are added on top; those that are there stay as they are.
@@ -127,6 +131,7 @@ export default function history(to, update) {
       ${fault(error)}
       ${damageNote(isDamaged)}
       ${inapplicable.length ? html`<p class="fault" role="status">${t('history.inapplicable')}</p>` : nothing}
+      ${notices(limits)}
       ${events?.length === 0 ? html`<p class="empty">${t('history.none')}</p>` : nothing}
       ${events?.length ? html`<table class="plain history"><thead><tr><th>${t('time')} (${zone()})</th><th>${t('kind')}</th><th>${t('history.what')}</th><th>${t('user')}</th><th>${t('cause')}</th></tr></thead>
         <tbody>${events.map((e) => html`<tr><td>${time(e.time)}</td><td>${kind(e)}</td><td>${subject(e)} <small>${state(e)}</small></td>

@@ -22,6 +22,6 @@ export const fields = {
   zh: new Map(Object.entries({
     dataId: 'Data ID ', group: '分组', desc: '描述', description: '描述', appName: '应用', tag: '标签', message: '变更说明', percent: '百分比',
     name: '名称', username: '用户名', port: '端口', user: '用户', role: '角色', token: '令牌', namespace: '命名空间', action: '操作', resource: '资源',
-    'access key': '访问密钥', 'certificate subject': '证书主题',
+    'access key': '访问密钥', 'certificate subject': '证书主题', application: '应用', host: '主机', kind: '类型', daily: '每天', until: '截至',
   })),
 }
