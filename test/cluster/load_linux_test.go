@@ -17,6 +17,7 @@ import (
 	"time"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // load is a set of clients that use all members while a test breaks some of them. Its
@@ -26,20 +27,21 @@ type load struct {
 	t       *testing.T
 	members []*member
 	live    []string // addresses of the instances of the service "orders"
+	record  *listtest.Judge
 	ctx     context.Context
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	mu      sync.Mutex
-	missing []string // what lists and subscribers lacked
-	stored  []string // acknowledged namespaces
+	mu     sync.Mutex
+	stored []string // acknowledged namespaces
 }
 
 // startLoad registers clients over HTTP and gRPC, each of which knows all members, and
 // begins to watch the lists of all members. It ends with [load.finish].
 func startLoad(t *testing.T, members []*member) *load {
 	t.Helper()
-	l := &load{t: t, members: members}
+	l := &load{t: t, members: members, record: listtest.New()}
+	t.Cleanup(func() { l.record.Keep(t.Failed(), t.Logf) })
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	t.Cleanup(func() { l.cancel(); l.running.Wait() })
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -52,10 +54,15 @@ func startLoad(t *testing.T, members []*member) *load {
 				t.Fatal(err)
 			}
 			l.live = append(l.live, ip)
+			provider := recordRegistration(l.record, "orders", ip, protocol)
+			l.record.Add(listtest.Steady{Provider: provider})
 		}
 	}
 	for _, m := range members {
-		until(t, "all instances at "+m.IP, func() bool { return len(l.lacks(m)) == 0 })
+		until(t, "all instances at "+m.IP, func() bool {
+			hosts, err := m.hosts("orders")
+			return err == nil && !slices.ContainsFunc(l.live, func(ip string) bool { return !slices.Contains(hosts, ip) })
+		})
 		l.subscribe(ctx, m)
 		l.running.Go(func() { l.look(m) })
 	}
@@ -63,36 +70,50 @@ func startLoad(t *testing.T, members []*member) *load {
 	return l
 }
 
-// lacks returns the live instances that a member does not list. It returns none if the
-// member does not answer.
-func (l *load) lacks(m *member) (missing []string) {
-	hosts, err := m.hosts("orders")
-	if err != nil {
-		return nil
-	}
-	for _, ip := range l.live {
-		if !slices.Contains(hosts, ip) {
-			missing = append(missing, ip)
-		}
-	}
-	return missing
+// recordRegistration records that the provider at an address has registered.
+func recordRegistration(record *listtest.Judge, service, address string, protocol rollcall.Protocol) listtest.Provider {
+	p := listtest.Provider{Service: service, Name: address}
+	entries := []listtest.Entry{{Provider: address, Address: address}}
+	record.Add(
+		listtest.Request{Provider: p, Op: listtest.Register, Entries: entries, HTTP: protocol == rollcall.HTTP},
+		listtest.Answer{Provider: p, OK: true})
+	return p
 }
 
-func (l *load) miss(what string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.missing) < 20 {
-		l.missing = append(l.missing, time.Now().Format("15:04:05.000 ")+what)
+// recordList records a list of the service "orders". It leaves the health out: the tests run side by side, so a
+// client may return late enough to be unhealthy.
+func (l *load) recordList(observer string, ips []string) {
+	list := listtest.List{Observer: observer, Service: "orders"}
+	for _, ip := range ips {
+		list.Entries = append(list.Entries, listtest.Entry{Provider: ip, Address: ip})
+	}
+	l.record.Add(list)
+}
+
+func ipsOf(list *rollcall.Snapshot) (ips []string) {
+	for i := range list.All() {
+		ips = append(ips, i.IP)
+	}
+	return ips
+}
+
+// reportFindings fails the test with the first findings of a record.
+func reportFindings(t *testing.T, record *listtest.Judge) {
+	t.Helper()
+	findings := record.Findings()
+	for _, f := range findings[:min(len(findings), 20)] {
+		t.Error(record.Explain(f))
 	}
 }
 
 // look lists the instances at a member again and again.
 func (l *load) look(m *member) {
+	l.record.Add(listtest.Observer{Name: m.IP, Machine: m.IP})
 	every := time.NewTicker(100 * time.Millisecond)
 	defer every.Stop()
 	for l.ctx.Err() == nil {
-		if missing := l.lacks(m); len(missing) > 0 {
-			l.miss(fmt.Sprint(m.IP, " does not list ", missing))
+		if hosts, err := m.hosts("orders"); err == nil {
+			l.recordList(m.IP, hosts)
 		}
 		select {
 		case <-l.ctx.Done():
@@ -101,20 +122,14 @@ func (l *load) look(m *member) {
 	}
 }
 
-// subscribe records the removals that a subscriber of one member sees.
+// subscribe records the lists that a subscriber of one member sees.
 func (l *load) subscribe(ctx context.Context, m *member) {
 	l.t.Helper()
 	w, err := connect(l.t, rollcall.GRPC, m).Watch(ctx, rollcall.Service{Name: "orders"})
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	w.OnUpdate(func(u rollcall.Update) {
-		for _, i := range u.Removed {
-			if slices.Contains(l.live, i.IP) {
-				l.miss(fmt.Sprint("the subscriber of ", m.IP, " saw ", i.IP, " disappear"))
-			}
-		}
-	})
+	w.OnUpdate(func(u rollcall.Update) { l.recordList("the subscriber of "+m.IP, ipsOf(u.Snapshot)) })
 }
 
 // store creates namespaces at random members and records those that are acknowledged.
@@ -155,11 +170,7 @@ func (l *load) finish() {
 	for _, m := range l.members {
 		l.awaitNamespaces(m)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.missing) > 0 {
-		l.t.Errorf("live instances disappeared:\n%s", strings.Join(l.missing, "\n"))
-	}
+	reportFindings(l.t, l.record)
 	l.t.Logf("%d acknowledged namespaces are at all members", len(l.stored))
 }
 

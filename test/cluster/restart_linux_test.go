@@ -76,9 +76,10 @@ func (l *load) lookUp(c *rollcall.Client, protocol rollcall.Protocol) {
 			switch {
 			case l.ctx.Err() != nil:
 			case err != nil:
-				l.miss(fmt.Sprint("a look-up over ", protocol, " failed: ", err))
-			case list.Len() < len(l.live):
-				l.miss(fmt.Sprint("a look-up over ", protocol, " returned ", list.Len(), " of ", len(l.live), " instances"))
+				l.t.Errorf("%s a look-up over %v failed: %v", time.Now().Format("15:04:05.000"), protocol, err)
+				return
+			default:
+				l.recordList(fmt.Sprint("a look-up over ", protocol), ipsOf(list))
 			}
 			select {
 			case <-l.ctx.Done():
