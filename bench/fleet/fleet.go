@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // The fleet at scale 1, and what does not depend on the scale.
@@ -37,6 +39,7 @@ type fleet struct {
 	configs []string
 	hot     *service
 	admin   *client // publishes
+	record  *listtest.Judge
 	lastID  int32
 	nextHot int // the provider that is redeployed next
 	suspect int // the process that was last found incomplete, where the next search begins
@@ -54,7 +57,7 @@ type fleet struct {
 func (f *fleet) stats() *stats { return f.current.Load() }
 
 func newFleet(o options) *fleet {
-	f := &fleet{options: o, random: rand.New(rand.NewPCG(o.seed, 0))}
+	f := &fleet{options: o, record: listtest.New(), random: rand.New(rand.NewPCG(o.seed, 0))}
 	f.current.Store(new(stats))
 	if o.gzip {
 		f.unzipper = newUnzipper()

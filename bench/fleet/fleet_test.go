@@ -4,9 +4,11 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // A small fleet starts and is redeployed, and every process ends with exactly the right lists.
@@ -46,8 +48,8 @@ func TestSmallFleet(t *testing.T) {
 			if n := s.falseRemovals.Load(); n > 0 && s.reconnects.Load() == 0 {
 				t.Errorf("%d lists lacked a running instance", n)
 			}
-			if f.survive("true") == never || f.listsWithKilled() > 0 || s.killed.Load() != 2 || s.departures.count() == 0 {
-				t.Errorf("%d killed providers have left %d lists, and are still in %d", s.killed.Load(), s.departures.count(), f.listsWithKilled())
+			if f.survive("true") == never || len(f.listsWithKilled()) > 0 || s.killed.Load() != 2 || s.departures.count() == 0 {
+				t.Errorf("%d killed providers have left %d lists, and are still in %d", s.killed.Load(), s.departures.count(), len(f.listsWithKilled()))
 			}
 			if wire, lists := s.bytes.Load(), s.listBytes.Load(); gzip != (wire < lists/2) {
 				t.Errorf("%d bytes were sent for %d bytes of lists", wire, lists)
@@ -88,8 +90,8 @@ func TestKilledProviderIsNoWrongList(t *testing.T) {
 	s.receive([]byte(`{"hosts":["~1","~2"]}`))
 	killed.leaving.Store(true)
 	f.noteKilled(killed, []*service{orders})
-	if !s.complete() || f.listsWithKilled() != 1 {
-		t.Errorf("after the kill, %d lists have the provider: %v", f.listsWithKilled(), s.difference())
+	if !s.complete() || len(f.listsWithKilled()) != 1 {
+		t.Errorf("after the kill, %d lists have the provider: %v", len(f.listsWithKilled()), s.difference())
 	}
 	for _, tt := range []struct {
 		hosts    string
@@ -104,8 +106,8 @@ func TestKilledProviderIsNoWrongList(t *testing.T) {
 		list := []byte(`"hosts":[` + tt.hosts + `],"lastRefTime":1,"checksum":"` + strings.Repeat("0", 32) + `"}`)
 		for _, body := range [][]byte{list, condense(list)} {
 			s.receive(body)
-			if s.complete() != tt.complete || f.listsWithKilled() != tt.stale {
-				t.Errorf("%s: complete %t, and %d lists have the provider; want %t and %d", body, s.complete(), f.listsWithKilled(), tt.complete, tt.stale)
+			if s.complete() != tt.complete || len(f.listsWithKilled()) != tt.stale {
+				t.Errorf("%s: complete %t, and %d lists have the provider; want %t and %d", body, s.complete(), len(f.listsWithKilled()), tt.complete, tt.stale)
 			}
 		}
 	}
@@ -114,17 +116,44 @@ func TestKilledProviderIsNoWrongList(t *testing.T) {
 	}
 }
 
-// A phase fails if a running provider was unhealthy for a moment, unless the phase has stalled that provider.
-func TestUnhealthyProviderIsWrongList(t *testing.T) {
-	for _, isExcused := range []bool{false, true} {
-		f := newFleet(options{servers: make([]netip.AddrPort, 1), scale: 0.004})
-		f.newProcess(&role{}).excused.Store(isExcused)
-		f.lastID = healthSample - 1
-		s := &subscription{process: f.newProcess(&role{}), service: &service{name: "orders"}}
-		s.receive([]byte(`{"hosts":[{"healthy":false,"pod":"~1"}]}`))
-		s.receive([]byte(`{"hosts":[{"healthy":true,"pod":"~1"}]}`))
-		if got := f.stats().areListsTrue(); got != isExcused {
-			t.Errorf("the provider is excused: %t; the lists are true: %t", isExcused, got)
-		}
+// A running provider must not be unhealthy or missing for a moment, unless the phase has stalled it. A killed one must leave.
+func TestWrongListsAreJudged(t *testing.T) {
+	const healthy, unhealthy = `{"healthy":true,"pod":"~1"}`, `{"healthy":false,"pod":"~1"}`
+	for name, tt := range map[string]struct {
+		lists           []string
+		stalled, killed bool
+		want            listtest.Guarantee
+	}{
+		"right":              {lists: []string{"", healthy}},
+		"unhealthy":          {lists: []string{unhealthy, healthy}, want: listtest.MoveMakesNoGap},
+		"missing":            {lists: []string{healthy, "", healthy}, want: listtest.MoveMakesNoGap},
+		"stalled":            {lists: []string{unhealthy, "", healthy}, stalled: true},
+		"killed":             {lists: []string{healthy, unhealthy, ""}, killed: true},
+		"killed, but listed": {lists: []string{healthy}, killed: true, want: listtest.StoppedLeave},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFleet(options{servers: make([]netip.AddrPort, 1), scale: 0.004})
+			orders := &service{name: "orders"}
+			provider := f.newProcess(&role{})
+			provider.excused.Store(tt.stalled)
+			orders.change(provider, true)
+			if tt.killed {
+				provider.leaving.Store(true)
+				f.noteKilled(provider, []*service{orders})
+			}
+			f.lastID = healthSample - 1
+			f.running[0] = f.newProcess(&role{subscribes: []*service{orders}})
+			for _, hosts := range tt.lists {
+				f.running[0].subscriptions[orders.name].receive([]byte(`{"hosts":[` + hosts + `]}`))
+			}
+			f.awaitDepartures()
+			var got listtest.Guarantee
+			for _, finding := range f.record.Findings() {
+				got += finding.Guarantee
+			}
+			if got != tt.want {
+				t.Errorf("%s: got the findings %q, want %q", name, got, tt.want)
+			}
+		})
 	}
 }

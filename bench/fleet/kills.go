@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // killDuring kills providers outside the hot service while a fault lasts. Each ends without deregistering
@@ -53,24 +55,32 @@ func (f *fleet) noteKilled(p *process, services []*service) {
 	}
 }
 
-// listsWithKilled counts the lists that still have a killed process.
-func (f *fleet) listsWithKilled() (n int) {
+// listsWithKilled returns the lists that still have a killed process.
+func (f *fleet) listsWithKilled() (found []*subscription) {
 	for _, p := range f.running {
 		if p == nil {
 			continue
 		}
 		for _, s := range p.subscriptions {
 			if s.killed.Load() > 0 {
-				n++
+				found = append(found, s)
 			}
 		}
 	}
-	return n
+	return found
 }
 
-// awaitDepartures waits until no list has a killed process, or until the patience is over.
+// awaitDepartures waits until no list has a killed process. The judge gets the lists that keep one for too long.
+// The fleet must be complete, because deadlines stand still while clients return.
 func (f *fleet) awaitDepartures() {
-	for began := now(); f.listsWithKilled() > 0 && now()-began < f.patience; {
+	f.record.Add(listtest.Calm{})
+	for began := now(); len(f.listsWithKilled()) > 0 && now()-began < listtest.DepartureLimit; {
 		time.Sleep(watchPeriod)
 	}
+	for _, s := range f.listsWithKilled() {
+		s.mu.Lock()
+		s.recordSuspect(s.ids, nil)
+		s.mu.Unlock()
+	}
+	f.record.Add(listtest.Check{})
 }

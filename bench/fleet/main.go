@@ -13,6 +13,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 type options struct {
@@ -107,6 +109,7 @@ func run(f *fleet, names, pids []string) error {
 		}
 	}
 	printTable(results)
+	f.record.Keep(len(failed) > 0, logf)
 	if len(failed) > 0 {
 		return fmt.Errorf("lists were wrong or stayed incomplete in: %s", strings.Join(failed, ", "))
 	}
@@ -138,6 +141,8 @@ func measure(f *fleet, p phase, meters []*meter) (r result, ok bool) {
 	s := new(stats)
 	f.current.Store(s)
 	began, before := now(), take()
+	known := len(f.record.Findings())
+	f.record.Add(listtest.Fault{What: "the phase " + p.name})
 	took := p.run()
 	incomplete := 0
 	if took == never {
@@ -147,6 +152,8 @@ func measure(f *fleet, p phase, meters []*meter) (r result, ok bool) {
 	f.drain()
 	elapsed, after := now()-began, take()
 	s.printErrors(p.name)
+	findings := f.record.Findings()[known:]
+	f.printFindings(p.name, findings)
 
 	add := func(name, format string, value any) { r = append(r, [2]string{name, fmt.Sprintf(format, value)}) }
 	addEach := func(name, format string, usages []usage, value func(usage) float64) {
@@ -185,7 +192,7 @@ func measure(f *fleet, p phase, meters []*meter) (r result, ok bool) {
 	add("unhealthy_lists", "%d", s.unhealthyLists.Load())
 	add("older_lists", "%d", s.olderLists.Load())
 	add("killed", "%d", s.killed.Load())
-	stale := f.listsWithKilled()
+	stale := len(f.listsWithKilled())
 	if stale > 0 {
 		add("left_ms", "never(%d)", stale)
 	} else {
@@ -199,7 +206,7 @@ func measure(f *fleet, p phase, meters []*meter) (r result, ok bool) {
 	load, _ := os.ReadFile("/proc/loadavg")
 	average, _, _ := strings.Cut(string(load), " ")
 	add("load", "%s", average)
-	return r, took != never && s.areListsTrue() && stale == 0
+	return r, took != never && len(findings) == 0 && stale == 0
 }
 
 func printTable(results []result) {
