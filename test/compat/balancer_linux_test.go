@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/test/listtest"
 	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
@@ -172,6 +173,7 @@ func (l *lab) connectionsOf(providers []*provider) map[string]opsv1.Client {
 func (b *balancer) restart(providers []*provider, down time.Duration, pass func(time.Duration)) {
 	before := b.connectionsOf(providers)
 	b.t.Logf("%s the proxy is killed for %v", time.Now().Format(timeOfDay), down)
+	b.record.Add(listtest.Fault{What: fmt.Sprint("the proxy is killed for ", down)})
 	b.kill()
 	pass(down)
 	b.start()
@@ -187,17 +189,12 @@ func (b *balancer) restart(providers []*provider, down time.Duration, pass func(
 	})
 }
 
-// gapsSince returns the times since start in which the lists of a listener have lacked a provider, or have
-// had it as unhealthy.
-func (c *client) gapsSince(start time.Time, p *provider) []span {
-	return lists(c.since(p.Service, start)).spans(func(hosts []Instance) bool {
-		return lacks(p.addr())(hosts) || hasUnhealthy(p.addr())(hosts)
-	})
-}
-
-// awaitProviders waits until the last list of a listener has all providers.
-func (c *client) awaitProviders(providers []*provider) {
+// awaitSteady waits until all lists have some providers. From then on, no list may lack one.
+func (l *lab) awaitSteady(providers []*provider) {
 	for _, p := range providers {
-		eventually(c.t, settleLimit, p.addr()+" at "+c.name, func() bool { return !lacks(p.addr())(c.latest(p.Service).hosts) })
+		eventually(l.t, settleLimit, p.addr()+" in all lists", func() bool {
+			return !slices.ContainsFunc(l.record.Differences(), func(d listtest.Difference) bool { return d.Provider == p.provider() })
+		})
+		l.record.Add(listtest.Steady{Provider: p.provider()})
 	}
 }

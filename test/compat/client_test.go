@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // orderTimeout limits one call of an SDK. The timeouts of the SDKs are shorter.
@@ -34,7 +36,7 @@ type client struct {
 	lastID      int
 	answers     map[int]line
 	changes     []change            // in the order of the SDK's calls
-	lastChanges map[string]change   // by service
+	record      *listtest.Judge     // gets the changes too; nil outside a lab
 	contents    map[string][]string // what the listener of each configuration got, in order
 	output      []string            // the last lines that are not part of the protocol
 	outputLines int                 // the number of such lines
@@ -60,8 +62,7 @@ func startClient(t *testing.T, name string, command []string, addr, namespace st
 	host, port := addr[:last], addr[last+1:]
 	args := append(slices.Clone(command[1:]), host, port, namespace)
 	c := &client{
-		t: t, name: name, cmd: exec.Command(command[0], args...), answers: map[int]line{}, lastChanges: map[string]change{},
-		contents: map[string][]string{},
+		t: t, name: name, cmd: exec.Command(command[0], args...), answers: map[int]line{}, contents: map[string][]string{},
 	}
 	c.cmd.Dir = t.TempDir() // for caches and logs of the SDK
 	// Otherwise all Node.js clients of the machine share one configuration client, on a fixed port.
@@ -114,8 +115,10 @@ func (c *client) handleLine(text []byte) {
 	case l.DataID != "":
 		c.contents[l.DataID] = append(c.contents[l.DataID], l.Text)
 	case l.Service != "":
-		c.lastChanges[l.Service] = change{at: now, service: l.Service, hosts: l.Hosts}
-		c.changes = append(c.changes, c.lastChanges[l.Service])
+		c.changes = append(c.changes, change{at: now, service: l.Service, hosts: l.Hosts})
+		if c.record != nil {
+			c.record.Add(listtest.List{Observer: c.name, Service: l.Service, Entries: entriesOf(l.Hosts...)})
+		}
 	default:
 		c.answers[l.ID] = l
 	}

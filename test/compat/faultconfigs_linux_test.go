@@ -98,7 +98,7 @@ func (e *editor) lagOf(c *client) (all lag) {
 			if sent := e.sent[content]; sent.After(l.since) { // the listener has got the content before the editor its answer
 				l.since = sent
 			}
-			all.add(l.since, l.guarantee, l.what[0])
+			all.add(l.since, l.what[0])
 		}
 	}
 	return all

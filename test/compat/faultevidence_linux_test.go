@@ -12,10 +12,8 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
-
-// maxHistories limits the instances whose history is printed after one round.
-const maxHistories = 10
 
 // readiness says whether all members are ready.
 func (r *faultRun) readiness() string {
@@ -23,26 +21,6 @@ func (r *faultRun) readiness() string {
 		return "not ready: " + strings.TrimSpace(problem)
 	}
 	return "all members are ready"
-}
-
-// lastLists says when a subscriber last got the lists that are wrong, and which members have right ones.
-func (r *faultRun) lastLists(p *program) string {
-	var lines []string
-	visits := r.visitsByService()
-	for _, service := range p.services {
-		last := p.latest(service)
-		if len(lagOfList(last.hosts, visits[service]).what) > 0 {
-			lines = append(lines, fmt.Sprintf("its last list of %s came at %s", service, last.at.Format(timeOfDay)))
-		}
-	}
-	for _, h := range r.hosts {
-		state := "is right"
-		if l := r.lagOfMember(h, visits); len(l.what) > 0 {
-			state = "is wrong too: " + strings.Join(l.what, "; ")
-		}
-		lines = append(lines, h.name+" "+state)
-	}
-	return strings.Join(lines, "\n")
 }
 
 // knownListeners says what the members know of the listeners.
@@ -64,20 +42,45 @@ func (r *faultRun) knownListeners() string {
 	return strings.Join(lines, "\n")
 }
 
-// printHistories logs what the members have recorded about some instances.
-func (r *faultRun) printHistories(addrs []string) {
-	addrs = slices.Compact(slices.Sorted(slices.Values(addrs)))
-	for _, addr := range addrs[:min(len(addrs), maxHistories)] {
-		events, err := r.historyOf(addr)
-		if err != nil {
-			r.t.Logf("history of %s: %v", addr, err)
-			continue
-		}
-		text := "history of " + addr + ":"
+// recordHistory adds to the record what each member knows about an instance.
+func (r *faultRun) recordHistory(p listtest.Provider) {
+	events, err := r.historyOf(p.Name)
+	if err != nil {
+		r.t.Logf("history of %s: %v", p.Name, err)
+		return
+	}
+	for _, h := range r.hosts {
+		history := listtest.History{Provider: p, Machine: h.name}
 		for _, e := range events {
-			text += fmt.Sprintf("\n%s at %v: %s in %s, client %s: %s", time.UnixMilli(e.Time).Format(timeOfDay), e.Members, e.Kind, e.Service.Service, e.Client, e.Cause.Text)
+			if e.Service.Service == p.Service && slices.Contains(e.Members, h.addr) {
+				history.Events = append(history.Events, eventOf(e))
+			}
 		}
-		r.t.Log(text)
+		r.record.Add(history)
+	}
+}
+
+func eventOf(e opsv1.Event) listtest.Event {
+	event := listtest.Event{Text: fmt.Sprintf("%s %s, client %s: %s", time.UnixMilli(e.Time).Format(timeOfDay), e.Kind, e.Client, e.Cause.Text)}
+	switch {
+	case e.Kind == "registered":
+		event.Op = listtest.Register
+	case e.Kind == "removed" && e.Cause.Kind == "request":
+		event.Op = listtest.Deregister
+	}
+	return event
+}
+
+// recordRemovals adds the removals of steady instances from the histories, which also have those that are too short
+// for a list. All members must run.
+func (r *faultRun) recordRemovals() {
+	for _, e := range r.removals(steadyService) {
+		inst := labInstance(steadyService, e.Instance.IP, int(e.Instance.Port))
+		change := listtest.Change{Member: strings.Join(e.Members, ", "), Service: steadyService, Before: entriesOf(inst), Cause: eventOf(e).Text}
+		if key := fmt.Sprint(change); !r.removed[key] {
+			r.removed[key] = true
+			r.record.Add(change)
+		}
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/test/listtest"
 	"github.com/rollcall-registry/rollcall/test/processtest"
 )
 
@@ -26,6 +27,7 @@ type lab struct {
 	commands map[string][]string // of the drivers, by name
 	machines map[int]labMachine  // by number; the members are the first
 	hosts    []*labHost
+	record   *listtest.Judge
 	rules    int // number of the last nftables table
 }
 
@@ -52,7 +54,8 @@ const (
 // newLab starts the members with further flags, and creates the user sdk. One member is a standalone
 // server. The process must have an empty network namespace.
 func newLab(t *testing.T, programs prepared, members int, flags ...string) *lab {
-	l := &lab{t: t, commands: programs.Commands, machines: map[int]labMachine{}}
+	l := &lab{t: t, commands: programs.Commands, machines: map[int]labMachine{}, record: listtest.New()}
+	t.Cleanup(func() { l.record.Keep(t.Failed(), t.Logf) })
 	l.run("ip", "link", "set", "lo", "up")
 	if err := os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0o600); err != nil {
 		t.Fatal(err)
@@ -121,7 +124,11 @@ func (l *lab) machine(number int) labMachine {
 // client starts a driver that logs in as the user sdk. role begins its name.
 func (l *lab) client(role, driver, servers string, env ...string) *client {
 	env = append([]string{"SDK_USERNAME=sdk", "SDK_PASSWORD=" + userPassword}, env...)
-	return startClient(l.t, fmt.Sprintf("%s (%s)", role, driver), l.commands[driver], servers, labNamespace, env...)
+	c := startClient(l.t, fmt.Sprintf("%s (%s)", role, driver), l.commands[driver], servers, labNamespace, env...)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.record = l.record
+	return c
 }
 
 const labGroup = "DEFAULT_GROUP"

@@ -7,10 +7,11 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // The services of the random faults. Each client has one instance of steadyService all the time.
@@ -38,7 +39,7 @@ func (c *caller) pursue(v *visit) bool {
 	now := time.Now()
 	if c.waiting == 0 {
 		if now.After(c.again) {
-			c.waiting = c.post(order{Op: v.openCall(), Instance: v.Instance})
+			c.waiting = c.post(order{Op: string(v.op), Instance: v.Instance})
 		}
 		return false
 	}
@@ -47,21 +48,12 @@ func (c *caller) pursue(v *visit) bool {
 		return false
 	}
 	c.waiting = 0
-	switch {
-	case answer.Error != "":
+	if answer.Error != "" {
 		c.again = now.Add(time.Second)
-	case v.registered.IsZero():
-		v.registered = now
-	default:
-		v.left = now
+		return false
 	}
-	return answer.Error == ""
-}
-
-// enter registers an instance, and waits for the answer.
-func (c *client) enter(inst Instance) *visit {
-	c.insist("register", inst)
-	return &visit{Instance: inst, registered: time.Now()}
+	c.succeed(v)
+	return true
 }
 
 // program is a client that registers instances, subscribes to services, and listens to configurations.
@@ -69,7 +61,6 @@ type program struct {
 	caller
 	driver   *driver
 	steady   *visit
-	services []string // to which it subscribes
 	visiting bool     // it registers instances of changingService
 	restless bool     // it changes them every few seconds
 	visits   []*visit // of changingService, oldest first
@@ -85,9 +76,17 @@ func newProgram(l *lab, number int, d *driver) *program {
 	}
 }
 
+// delay returns what its SDK adds to the time in which a listener recovers.
+func (p *program) delay() time.Duration {
+	if p.driver.grpc {
+		return p.driver.redo
+	}
+	return 50 * time.Second // the Java SDK of 1.x waits so long for a call that hangs
+}
+
 // subscribe subscribes to services, and listens to the configurations.
 func (p *program) subscribe(services []string) {
-	p.services = services
+	p.record.Add(listtest.Observer{Name: p.name, Delay: p.delay(), Services: services})
 	for _, service := range services {
 		p.insist("subscribe", Instance{Service: service, Group: labGroup})
 	}
@@ -106,17 +105,18 @@ func (p *program) step(random *rand.Rand, busy bool) {
 			p.due = now.Add(p.pause(random, last))
 		}
 	case !p.visiting || !busy || now.Before(p.due):
-	case last != nil && last.left.IsZero():
-		last.leaving = now
+	case last != nil && last.op == listtest.Register:
+		p.begin(listtest.Deregister, last)
 	default:
 		p.visits = append(p.visits, &visit{Instance: labInstance(changingService, p.steady.IP, 1000+len(p.visits))})
+		p.begin(listtest.Register, p.lastVisit())
 	}
 }
 
 // isCalling reports whether a registration or deregistration has begun and not succeeded.
 func (p *program) isCalling() bool {
 	last := p.lastVisit()
-	return last != nil && last.openCall() != ""
+	return last != nil && last.open
 }
 
 func (p *program) lastVisit() *visit {
@@ -131,7 +131,7 @@ func (p *program) pause(random *rand.Rand, last *visit) time.Duration {
 	switch {
 	case p.restless:
 		return randomTime(random, time.Second, 5*time.Second)
-	case last.left.IsZero():
+	case last.op == listtest.Register:
 		return randomTime(random, time.Second, time.Minute)
 	}
 	return randomTime(random, time.Second, 10*time.Second)
@@ -141,26 +141,18 @@ func randomTime(random *rand.Rand, least, most time.Duration) time.Duration {
 	return least + time.Duration(random.Int64N(int64(most-least)))
 }
 
-// latest returns the last list that the listener of a service has got.
-func (c *client) latest(service string) change {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.lastChanges[service]
-}
-
-// lists returns what the listener of a service has got.
-func (c *client) lists(service string) lists { return c.since(service, time.Time{}) }
-
 // lookups records the answers of one process of a member to look-ups over HTTP. It is safe for
 // concurrent use.
 type lookups struct {
-	host *labHost
-	stop context.CancelFunc
+	host   *labHost
+	name   string // in the record
+	record *listtest.Judge
+	stop   context.CancelFunc
 
 	mu       sync.Mutex
 	answers  int
 	answered time.Time
-	seen     map[string]lists // by service; only those that differ from the one before
+	seen     map[string][]listtest.Entry // the last list of each service
 }
 
 // run asks until ctx ends.
@@ -194,22 +186,11 @@ func (o *lookups) note(service string, hosts []Instance) {
 	defer o.mu.Unlock()
 	o.answers++
 	o.answered = time.Now()
-	before := o.seen[service]
-	if len(before) == 0 || !reflect.DeepEqual(before[len(before)-1].hosts, hosts) {
-		o.seen[service] = append(before, change{at: o.answered, service: service, hosts: hosts})
+	entries := entriesOf(hosts...)
+	if before, ok := o.seen[service]; !ok || !slices.Equal(before, entries) {
+		o.seen[service] = entries
+		o.record.Add(listtest.List{Observer: o.name, Service: service, Entries: entries})
 	}
-}
-
-func (o *lookups) lists(service string) lists {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return slices.Clone(o.seen[service])
-}
-
-func (o *lookups) latest(service string) change {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.seen[service].latest(service)
 }
 
 // count returns the number of answers, and the time of the last one.

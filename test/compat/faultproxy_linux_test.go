@@ -2,7 +2,8 @@ package compat
 
 import (
 	"slices"
-	"time"
+
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // restartProxy returns a round in which providers of changingService start behind a proxy, the proxy is killed and
@@ -23,26 +24,13 @@ func restartProxy(program string) func(*faultRun) {
 		}
 		proxy := newBalancer(r.lab, program, r.plan.IntN(2) == 0)
 		defer proxy.kill()
-		providers := proxy.newProviders(drivers, labInstance(changingService, "", 1000+len(r.guests)))
-		for _, p := range providers {
-			r.guests = append(r.guests, p.visit)
-		}
-		for _, listener := range r.programs {
-			listener.awaitProviders(providers)
-		}
+		providers := proxy.newProviders(drivers, labInstance(changingService, "", r.guestPort()))
+		r.awaitSteady(providers)
 
-		began := time.Now()
 		proxy.restart(providers, r.seconds(0, 1, 2), r.pass)
 		r.pass(pollWait) // the end of the wait for the old connections must remove nothing
 		for _, p := range providers {
-			for _, listener := range r.programs {
-				r.reportGaps("missing or unhealthy", listener.name, p.name, listener.gapsSince(began, p))
-			}
-		}
-		for _, p := range providers {
-			p.leaving = time.Now()
-			p.insist("deregister", p.Instance)
-			p.left = time.Now()
+			p.complete(listtest.Deregister, p.visit)
 			p.stop()
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // quietProvider has a service of its own. It changes its instance early in a fault, and not afterwards, so
@@ -43,7 +45,7 @@ func (q *quietProvider) schedule(random *rand.Rand) {
 
 // step begins a change if one is due, and repeats calls that have failed. It does not wait for the SDK.
 func (q *quietProvider) step(random *rand.Rand) {
-	if q.openCall() != "" {
+	if q.open {
 		q.pursue(&q.visit)
 		return
 	}
@@ -53,19 +55,15 @@ func (q *quietProvider) step(random *rand.Rand) {
 	q.changes = q.changes[1:]
 	q.changed++
 	switch {
-	case !q.left.IsZero(): // it returns as it was, so the list is the same as before it left
-		q.visit = visit{Instance: q.Instance}
+	case q.op == listtest.Deregister: // it returns as it was, so the list is the same as before it left
+		q.begin(listtest.Register, &q.visit)
 	case random.IntN(3) == 0:
-		q.visit = visit{Instance: q.Instance}
 		q.Metadata = map[string]string{"version": fmt.Sprint(q.changed)}
+		q.begin(listtest.Register, &q.visit)
 	default:
-		q.leaving = time.Now()
+		q.begin(listtest.Deregister, &q.visit)
 	}
 }
-
-// crashLimit is how long after the faults the members may list the instance of a killed process:
-// recovery.reconnect-time, and the election before it.
-const crashLimit = 55 * time.Second
 
 // crash is a provider of changingService that is killed during a fault.
 type crash struct {
@@ -80,15 +78,14 @@ func (r *faultRun) newCrash() *crash {
 		return nil
 	}
 	c := r.client("provider that crashes", r.quiet[0].driver, r.addresses())
-	v := c.enter(labInstance(changingService, "198.19.2.1", 1000+len(r.guests)))
-	r.guests = append(r.guests, v)
+	v := c.enter(labInstance(changingService, "198.19.2.1", r.guestPort()))
 	return &crash{client: c, visit: v}
 }
 
-// kill ends the provider, unless it has ended.
-func (c *crash) kill() {
-	if c.leaving.IsZero() {
-		c.leaving = time.Now()
-		c.stop()
-	}
+// kill ends the provider of this round's crash.
+func (r *faultRun) kill() {
+	r.t.Logf("%s end of the process of %s", time.Now().Format(timeOfDay), r.crash.addr())
+	r.record.Add(listtest.Stop{Provider: r.crash.provider()})
+	r.crash.stop()
+	r.crash = nil
 }

@@ -1,18 +1,16 @@
 package compat
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 const (
-	// pushedBound is how long a member or a gRPC client may be wrong after the end of the faults.
-	pushedBound = 10 * time.Second
-	// polledBound is the same for clients of 1.x. A call that hangs costs the Java SDK up to 50 s, and
-	// its next look-up follows after 10 s.
-	polledBound = 60 * time.Second
 	// settleLimit ends the run. Until then, it goes on measuring how long an observer is wrong.
 	settleLimit = 150 * time.Second
 	// calmFor is how long all observers must be right before the run believes it.
@@ -38,58 +36,53 @@ func observerKinds() []string {
 type observer struct {
 	kind, name string
 	bound      time.Duration
-	// lag compares the observer with the instances of each service, or with the configurations.
-	lag func(visits map[string][]*visit) lag
+	// lag returns in what the observer is wrong. It gets the lags of the lists, by observer.
+	lag func(ofLists map[string]lag) lag
+	// promise is what a lag beyond the bound breaks. It is empty for lists, which have their own judge.
+	promise listtest.Guarantee
 	// evidence returns what helps to find the cause of a lag.
 	evidence func() string
 }
 
 func (r *faultRun) observers() (all []observer) {
 	for _, h := range r.hosts {
-		ofMember := func(visits map[string][]*visit) lag { return r.lagOfMember(h, visits) }
-		all = append(all, observer{memberLists, h.name, pushedBound, ofMember, r.readiness})
+		o := r.current[h]
+		ofLists := func(lags map[string]lag) lag { return lags[o.name] }
+		ofAnswers := func(map[string]lag) (l lag) {
+			if _, last := o.count(); time.Since(last) > 5*lookEvery {
+				l.add(last, "does not answer")
+			}
+			return l
+		}
+		all = append(all,
+			observer{memberLists, o.name, listtest.RecoveryTime, ofLists, "", r.readiness},
+			observer{memberLists, o.name, listtest.RecoveryTime, ofAnswers, clusterRecovers, r.readiness})
 	}
 	for _, p := range r.programs {
-		ofLists := func(visits map[string][]*visit) lag { return r.lagOfSubscriber(p, visits) }
-		ofConfigs := func(map[string][]*visit) lag { return r.editor.lagOf(p.client) }
-		subscriber := observer{polledLists, p.name, polledBound, ofLists, func() string { return r.lastLists(p) }}
-		listener := observer{polledListeners, p.name, polledBound, ofConfigs, r.knownListeners}
+		ofLists := func(lags map[string]lag) lag { return lags[p.name] }
+		ofConfigs := func(map[string]lag) lag { return r.editor.lagOf(p.client) }
+		bound := listtest.RecoveryTime + p.delay()
+		subscriber := observer{polledLists, p.name, bound, ofLists, "", r.readiness}
+		listener := observer{polledListeners, p.name, bound, ofConfigs, configsArrive, r.knownListeners}
 		if p.driver.grpc {
 			subscriber.kind = pushedLists
-			subscriber.bound = pushedBound + p.driver.redo
 			listener.kind = pushedListeners
-			listener.bound = subscriber.bound
 		}
 		all = append(all, subscriber, listener)
 	}
 	return all
 }
 
-func (r *faultRun) lagOfMember(h *labHost, visits map[string][]*visit) (all lag) {
-	o := r.current[h]
-	for _, service := range r.services() {
-		all.merge(service, lagOfList(o.latest(service).hosts, visits[service]))
+// lagsOfLists has the lists judged, and returns their differences by observer.
+func (r *faultRun) lagsOfLists() map[string]lag {
+	r.record.Add(listtest.Check{})
+	lags := map[string]lag{}
+	for _, d := range r.record.Differences() {
+		l := lags[d.Observer]
+		l.add(cmp.Or(d.Due, d.At), d.Provider.Service+" "+d.What)
+		lags[d.Observer] = l
 	}
-	if _, last := o.count(); time.Since(last) > 5*lookEvery {
-		all.add(last, clusterRecovers, "does not answer")
-	}
-	return all
-}
-
-// lagOfSubscriber returns what is wrong with the lists of the last events of a client's listeners. The test
-// never asks the SDK for a list: the Java SDK can have the right one without having told its listeners.
-func (r *faultRun) lagOfSubscriber(p *program, visits map[string][]*visit) (all lag) {
-	for _, service := range p.services {
-		l := lagOfList(p.latest(service).hosts, visits[service])
-		isWrong := func(h *labHost) bool {
-			return len(lagOfList(r.current[h].latest(service).hosts, visits[service]).what) > 0
-		}
-		if len(l.what) > 0 && !slices.ContainsFunc(r.hosts, isWrong) {
-			l.guarantee = listenersFollow
-		}
-		all.merge(service, l)
-	}
-	return all
+	return lags
 }
 
 // recovery measures how long the observers are wrong after one round of faults.
@@ -98,7 +91,6 @@ type recovery struct {
 	ended     time.Time
 	watched   []observer
 	longest   []time.Duration // for each observer
-	suspects  []string        // the instances in lists that have exceeded their bound
 	unbounded bool            // for the start of the clients
 }
 
@@ -122,7 +114,6 @@ func (m *recovery) measure() (wrong string) {
 		wrong = m.settle()
 	}
 	m.printDelays()
-	m.printHistories(m.suspects)
 	return wrong
 }
 
@@ -148,10 +139,10 @@ func (m *recovery) settle() (wrong string) {
 // observe measures all observers, and reports those that exceed their bound. It returns one thing that is
 // wrong; empty if nothing is.
 func (m *recovery) observe() (wrong string) {
-	visits := m.visitsByService()
+	now := time.Now()
+	ofLists := m.lagsOfLists()
 	for n, o := range m.watched {
-		now := time.Now()
-		l := o.lag(visits)
+		l := o.lag(ofLists)
 		if len(l.what) == 0 {
 			continue
 		}
@@ -159,8 +150,11 @@ func (m *recovery) observe() (wrong string) {
 		wrong = o.name + ": " + what
 		delay := l.delay(m.ended, now)
 		if delay > o.bound && m.longest[n] <= o.bound && !m.unbounded {
-			m.report(finding{l.guarantee, o.name, o.kind, now}, fmt.Sprintf("wrong for %v: %s\n%s", o.bound, what, o.evidence()))
-			m.suspects = append(m.suspects, l.instances...)
+			if o.promise == "" {
+				m.record.Add(listtest.Note{Observer: o.name, Text: o.evidence()})
+			} else {
+				m.reportf(o.promise, "%s is wrong for %v: %s\n%s", o.name, o.bound, what, o.evidence())
+			}
 		}
 		m.longest[n] = max(m.longest[n], delay)
 	}
@@ -168,7 +162,7 @@ func (m *recovery) observe() (wrong string) {
 		wrong = "a call of " + m.programs[n].name + " has not succeeded"
 	}
 	for _, q := range m.quiet {
-		if q.openCall() != "" {
+		if q.open {
 			wrong = "a call of " + q.name + " has not succeeded"
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/test/listtest"
 	"github.com/rollcall-registry/rollcall/test/losstest"
 	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
@@ -86,8 +87,9 @@ func (s proxySetup) play(t *testing.T, programs prepared) {
 	inst := labInstance("orders", "", 8080)
 	providers := proxy.newProviders([]string{javaDriver, goDriver}, inst, env...)
 	listener := l.client("listener", javaDriver, l.addresses(), env...)
+	l.record.Add(listtest.Observer{Name: listener.name, Services: []string{inst.Service}})
 	listener.insist("subscribe", inst)
-	listener.awaitProviders(providers)
+	l.awaitSteady(providers)
 	s.check(proxy, providers)
 
 	began := time.Now()
@@ -97,12 +99,10 @@ func (s proxySetup) play(t *testing.T, programs prepared) {
 	if !testing.Short() {
 		time.Sleep(pollWait) // the end of the wait for the old connections must remove nothing
 	}
-	listener.awaitProviders(providers)
+	l.awaitSteady(providers)
 	losstest.Check(t, l.removals(inst.Service))
-	for _, p := range providers {
-		if gaps := listener.gapsSince(began, p); len(gaps) > 0 {
-			losstest.Errorf(t, "%s: the listener has lost %s %d times", moveMakesNoGap, p.addr(), len(gaps))
-		}
+	for _, f := range l.record.Findings() {
+		losstest.Errorf(t, "%s", l.record.Explain(f))
 	}
 	if t.Failed() {
 		t.Logf("the listener has got %s", describe(listener.since(inst.Service, began)))
@@ -118,7 +118,9 @@ func (s proxySetup) play(t *testing.T, programs prepared) {
 		others = append(others, p.addr())
 	}
 	crashed := time.Now()
-	providers[len(providers)-1].stop()
+	victim := providers[len(providers)-1]
+	l.record.Add(listtest.Stop{Provider: victim.provider()})
+	victim.stop()
 	gone := listener.awaitChange(inst.Service, crashed, within, "all but the provider that has crashed", only(others...))
 	t.Logf("a provider has left %v after its crash", gone.at.Sub(crashed).Round(time.Millisecond))
 }

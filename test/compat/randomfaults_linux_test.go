@@ -3,12 +3,15 @@ package compat
 import (
 	"context"
 	"flag"
+	"fmt"
 	"math/rand/v2"
 	"regexp"
 	"slices"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 var (
@@ -53,14 +56,16 @@ type faultRun struct {
 	programs            []*program
 	quiet               []*quietProvider
 	crash               *crash     // of this round; may be nil
-	guests              []*visit   // the instances of processes other than programs and quiet providers, and those that keep lists from being empty
+	guests              int        // how many ports [faultRun.guestPort] has returned
 	lookups             []*lookups // of all processes, oldest first
 	current             map[*labHost]*lookups
 	editor              *editor
 	looking             sync.WaitGroup // for the look-ups and the editor
 	began               time.Time
 	faults              map[string]int // how often each has begun
-	findings            map[finding]bool
+	reported            map[listtest.Finding]bool
+	removed             map[string]bool            // the removals that the record has from histories
+	broken              map[listtest.Guarantee]int // how often each was
 	delays              map[string][]time.Duration // of each round, by the kind of observer
 }
 
@@ -74,7 +79,8 @@ func newFaultRun(t *testing.T, programs prepared) *faultRun {
 	r := &faultRun{
 		lab: newLab(t, programs, labMembers, proxyProtocolFlags()...), seed: seed,
 		plan: rand.New(rand.NewPCG(seed, 0)), load: rand.New(rand.NewPCG(seed, 1)), crashes: rand.New(rand.NewPCG(seed, 3)),
-		current: map[*labHost]*lookups{}, faults: map[string]int{}, findings: map[finding]bool{}, delays: map[string][]time.Duration{},
+		current: map[*labHost]*lookups{}, faults: map[string]int{}, delays: map[string][]time.Duration{},
+		reported: map[listtest.Finding]bool{}, removed: map[string]bool{}, broken: map[listtest.Guarantee]int{},
 	}
 	r.editor = newEditor(r.lab)
 	r.looking.Go(func() { r.editor.run(t.Context(), rand.New(rand.NewPCG(seed, 2))) })
@@ -89,7 +95,7 @@ func newFaultRun(t *testing.T, programs prepared) *faultRun {
 	}
 	first := r.programs[0]
 	for _, service := range append(r.quietServices(), changingService) { // some SDKs ignore an empty list
-		r.guests = append(r.guests, first.enter(labInstance(service, first.steady.IP, 2)))
+		first.enter(labInstance(service, first.steady.IP, 2))
 	}
 	for _, h := range r.hosts {
 		r.watch(h)
@@ -106,6 +112,9 @@ func newFaultRun(t *testing.T, programs prepared) *faultRun {
 	start.unbounded = true
 	if wrong := start.settle(); wrong != "" {
 		t.Fatalf("before the first fault: %s", wrong)
+	}
+	for _, p := range r.programs {
+		r.record.Add(listtest.Steady{Provider: p.steady.provider()})
 	}
 	r.began = time.Now()
 	return r
@@ -134,20 +143,10 @@ func (r *faultRun) services() []string {
 	return append(r.quietServices(), steadyService, changingService)
 }
 
-// visitsByService returns the instances by which the lists are judged.
-func (r *faultRun) visitsByService() map[string][]*visit {
-	all := map[string][]*visit{}
-	for _, p := range r.programs {
-		all[steadyService] = append(all[steadyService], p.steady)
-		all[changingService] = append(all[changingService], p.visits...)
-	}
-	for _, q := range r.quiet {
-		all[q.Service] = append(all[q.Service], &q.visit)
-	}
-	for _, v := range r.guests {
-		all[v.Service] = append(all[v.Service], v)
-	}
-	return all
+// guestPort returns a new port for providers that run for one round.
+func (r *faultRun) guestPort() int {
+	r.guests++
+	return 1000 + r.guests
 }
 
 // watch begins to record the look-ups of the next process of a host.
@@ -156,7 +155,9 @@ func (r *faultRun) watch(h *labHost) {
 		before.stop()
 	}
 	ctx, cancel := context.WithCancel(r.t.Context())
-	o := &lookups{host: h, stop: cancel, seen: map[string]lists{}}
+	name := fmt.Sprintf("%s (process %d)", h.name, len(r.lookups)+1)
+	r.record.Add(listtest.Observer{Name: name, Machine: h.name, Ordered: true, Services: r.services()})
+	o := &lookups{host: h, name: name, record: r.record, stop: cancel, seen: map[string][]listtest.Entry{}}
 	r.current[h] = o
 	r.lookups = append(r.lookups, o)
 	quiet := r.quietServices()
@@ -174,13 +175,14 @@ func (r *faultRun) play() {
 	for time.Since(r.began) < *faultsFor {
 		r.pass(r.seconds(1, 2, 3))
 		r.disturb()
-		wrong := r.newRecovery().measure()
-		r.judge()
-		if wrong != "" {
-			r.report(finding{clusterRecovers, "after " + settleLimit.String(), "the run ends", time.Now()}, wrong)
+		r.record.Add(listtest.Calm{})
+		if wrong := r.newRecovery().measure(); wrong != "" {
+			r.reportFindings()
+			r.reportf(clusterRecovers, "the run ends after %v: %s", settleLimit, wrong)
 			return
 		}
-		r.judgeHistory()
+		r.recordRemovals()
+		r.reportFindings()
 	}
 }
 
@@ -219,10 +221,7 @@ func (r *faultRun) disturb() {
 		q.changes = nil
 	}
 	if r.crash != nil {
-		r.crash.kill()
-		r.t.Logf("%s end of the process of %s", r.crash.leaving.Format(timeOfDay), r.crash.addr())
-		r.crash.left = time.Now().Add(crashLimit)
-		r.crash = nil
+		r.kill()
 	}
 }
 
@@ -256,12 +255,14 @@ func (r *faultRun) takeFault() labFault {
 func (r *faultRun) begin(victim *labHost) (end func()) {
 	f := r.takeFault()
 	r.t.Logf("%s begin of %q at %s", time.Now().Format(timeOfDay), f.name, victim.name)
+	r.record.Add(listtest.Fault{What: f.name + " at " + victim.name})
 	endFault := f.begin(r.lab, victim)
 	for _, q := range r.quiet {
 		q.schedule(r.load)
 	}
 	return func() {
 		r.t.Logf("%s end of %q at %s", time.Now().Format(timeOfDay), f.name, victim.name)
+		r.record.Add(listtest.Note{Text: "end of " + f.name + " at " + victim.name})
 		endFault()
 	}
 }
@@ -284,6 +285,6 @@ func (r *faultRun) work(busy bool) {
 		q.step(r.load)
 	}
 	if r.crash != nil && time.Now().After(r.crash.due) {
-		r.crash.kill()
+		r.kill()
 	}
 }
