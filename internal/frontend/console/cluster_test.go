@@ -57,6 +57,8 @@ func testFleet(t *testing.T, chromium context.Context) {
 	p.fill("dialog input[name=oldPassword]", password)
 	p.fill("dialog input[name=password]", "another-long-enough-one")
 	p.fill("dialog input[name=again]", "another-long-enough-one")
+	// If a busy member confirms the change too late, a further dialog says so.
+	p.script(`setInterval(() => document.querySelector('dialog:not(.ask, .login)')?.close(), 100)`)
 	p.confirm("Save")
 
 	p.open("#/clients")
