@@ -3,6 +3,7 @@ package server
 import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/grpcapi"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -17,3 +18,9 @@ func (s *Server) HTTP() *httpd.Server { return s.components.Load().http }
 
 // GRPC returns the gRPC API of a running server, for calls without a socket.
 func (s *Server) GRPC() *grpcapi.API { return s.components.Load().grpc }
+
+// NewMessage returns a message for the gRPC API to fill.
+func NewMessage() *grpcconn.Message { return newMessage() }
+
+// TakeBody returns the body of a message, and tells the gRPC API that it is written.
+func TakeBody(m *grpcconn.Message) []byte { return takeBody(m) }

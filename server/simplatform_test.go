@@ -3,14 +3,16 @@ package server
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/metrics"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 // simulation is the [platform] of a server that runs in virtual time. It opens no sockets.
 type simulation struct {
-	sink  registry.Sink     // gets all events
+	sink  registry.Sink     // gets all events; may be nil
 	adapt func(*components) // is called before the tasks start
 	// listen runs for as long as the sockets for clients would be open.
 	listen func(context.Context) error
@@ -18,9 +20,25 @@ type simulation struct {
 	skipsProblems bool
 }
 
+// Simulated runs a server in virtual time, for the tests of package server_test. listen is that of [simulation].
+// The timers of a busy server are late, so that the server finds itself short of processor time.
+func Simulated(network peer.Network, listen func(context.Context) error, isBusy bool) Option {
+	return func(s *Server) {
+		s.network = network
+		s.platform = &simulation{listen: listen, adapt: func(c *components) {
+			if isBusy {
+				c.clock.BeforeTick = func() { time.Sleep(350 * time.Millisecond) }
+			}
+		}}
+	}
+}
+
 func (s *simulation) prepare(_ context.Context, c *components) ([]registry.Sink, error) {
 	c.hostLoad = new(metrics.HostLoad) // the real machine is not part of the simulation
 	s.adapt(c)
+	if s.sink == nil {
+		return nil, nil
+	}
 	return []registry.Sink{s.sink}, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"strings"
 	"sync"
@@ -31,7 +32,12 @@ type Process struct {
 	SDKTimeout time.Duration
 	// GRPCPort is the gRPC port of all servers in tests; 0 for the HTTP port plus 1000.
 	GRPCPort uint16
+	// Dial opens the connections to servers in tests with simulated time; nil for TCP.
+	Dial DialFunc
 }
+
+// DialFunc opens a connection, as [net.Dialer.DialContext] does.
+type DialFunc func(ctx context.Context, network, address string) (net.Conn, error)
 
 // Getenv returns the value of an environment variable, or an empty text.
 func (p *Process) Getenv(name string) string {

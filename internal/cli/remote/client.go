@@ -40,6 +40,7 @@ type Client struct {
 	timeout   time.Duration     // how long to wait for the beginning of an answer
 	attempt   time.Duration     // the timeout of requests through the SDK
 	grpcPort  uint16            // 0 for the HTTP port plus 1000
+	dial      program.DialFunc  // nil for TCP
 	Namespace string            // the ID; empty is the public namespace
 	In        io.Reader
 	// unanswered has the IDs of the cluster members that NoteUnanswered has named.
@@ -177,7 +178,7 @@ func newClient(p *program.Process, cmd *cobra.Command) (*Client, error) {
 	if output.OnTerminal {
 		output.Zone = p.Zone
 	}
-	paths := newPathFinder(newTransport(timeout, trust, proxyFrom(p.Getenv)), servers, settings.Get(FlagServer))
+	paths := newPathFinder(newTransport(timeout, trust, proxyFrom(p.Getenv), p.Dial), servers, settings.Get(FlagServer))
 	return &Client{
 		Output:    output,
 		Servers:   servers,
@@ -190,6 +191,7 @@ func newClient(p *program.Process, cmd *cobra.Command) (*Client, error) {
 		timeout:   timeout,
 		attempt:   attempt,
 		grpcPort:  p.GRPCPort,
+		dial:      p.Dial,
 		Namespace: settings.Get(FlagNamespace),
 		In:        cmd.InOrStdin(),
 	}, nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	rollcall "github.com/rollcall-registry/rollcall/client"
+	"github.com/rollcall-registry/rollcall/internal/cli/program"
 )
 
 // MaxErrorText limits how much of an error answer is read, in bytes.
@@ -25,11 +26,14 @@ const dialTime = 5 * time.Second
 
 // newTransport returns a transport with time limits for the connection and for the head of
 // the answer. The body has no limit, because a backup may take long.
-func newTransport(timeout time.Duration, trust *tls.Config, proxy proxyFunc) *http.Transport {
+func newTransport(timeout time.Duration, trust *tls.Config, proxy proxyFunc, dial program.DialFunc) *http.Transport {
+	if dial == nil {
+		dial = (&net.Dialer{Timeout: min(timeout, dialTime)}).DialContext
+	}
 	return &http.Transport{
 		TLSClientConfig:       trust,
 		Proxy:                 proxy,
-		DialContext:           (&net.Dialer{Timeout: min(timeout, dialTime)}).DialContext,
+		DialContext:           dial,
 		TLSHandshakeTimeout:   timeout,
 		ResponseHeaderTimeout: timeout,
 	}
@@ -248,7 +252,7 @@ func isNoHTTP1(err error) bool {
 
 // SpeaksHTTP2 reports whether a server answers a request over HTTP/2, as gRPC ports do.
 func (c *Client) SpeaksHTTP2(ctx context.Context, server *url.URL) bool {
-	transport := newTransport(min(c.timeout, dialTime), c.trust.Clone(), c.paths.next.Proxy)
+	transport := newTransport(min(c.timeout, dialTime), c.trust.Clone(), c.paths.next.Proxy, c.dial)
 	transport.Protocols = new(http.Protocols)
 	transport.Protocols.SetHTTP2(server.Scheme == "https")
 	transport.Protocols.SetUnencryptedHTTP2(server.Scheme != "https")

@@ -126,6 +126,9 @@ func (c *Client) SDKOptions(via rollcall.Protocol, servers []*url.URL) []rollcal
 		rollcall.WithProtocol(via), rollcall.WithNamespace(c.Namespace), rollcall.WithAppName(AppName),
 		rollcall.WithTimeout(c.attempt),
 	}
+	if c.dial != nil {
+		options = append(options, rollcall.WithDialer(c.dial))
+	}
 	if c.grpcPort != 0 {
 		options = append(options, rollcall.WithGRPCPort(c.grpcPort))
 	}
