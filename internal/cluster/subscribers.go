@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
 
@@ -68,7 +69,9 @@ func (n *Node) takeOverSubscribers(ctx context.Context, body []byte) ([]byte, er
 		return nil, err
 	}
 	for _, s := range list {
-		cause := command.Cause{Kind: command.CauseRequest, API: "cluster", Op: "subscribe", From: s.Address.Addr(), Detail: "the subscription was transferred from a member that is shutting down"}
+		cause := command.Cause{Kind: command.CauseRequest, API: "cluster", Op: "subscribe", From: s.Address.Addr()}.Because(
+			phrase.New("subscription-transferred", "the subscription was transferred from a member that is shutting down",
+				"订阅从正在停止的节点转移而来"))
 		err := n.core.Subscribe(ctx, cause, &registry.Subscriber{
 			SubscriberKey: registry.SubscriberKey{Addr: s.Address, Agent: s.Agent, Clusters: s.Clusters},
 			Service:       s.Service, Protocol: registry.ProtocolUDP, App: s.App, Form: s.Form,

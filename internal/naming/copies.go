@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // Instances of other sites are registered as copies by an internal client of each member. The ID of
@@ -91,7 +92,9 @@ func (c *Core) DropAbandonedCopies(ctx context.Context, owner registry.Owner) (g
 	if !c.isGone(ctx, owner, false) {
 		return false
 	}
-	cause := command.Cause{Kind: command.CauseDisconnect, Detail: "the server that copied this instance from another site is down"}
+	cause := command.Cause{Kind: command.CauseDisconnect}.Because(
+		phrase.New("copier-down", "the server that copied this instance from another site is down",
+			"从其他站点复制此实例的节点已失联"))
 	if c.replica == nil {
 		c.Close(cause, owner.Client)
 		return true

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // A client that reconnects leaves orphans: the registrations of its former connection. Its requests on the new
@@ -49,6 +50,11 @@ func (o *orphans) add(ctx context.Context, owner registry.Owner, instance regist
 	return cmd
 }
 
+// deregistered returns the cause for an orphan that the client no longer registers.
+func (o *orphans) deregistered() command.Cause {
+	return o.cause.Because(phrase.New("orphan-deregistered", "the client reconnected and deregistered the instance", "客户端重连后注销了该实例"))
+}
+
 // others returns the registrations of an instance by other connections.
 func (o *orphans) others(instance registry.InstanceKey) []registry.Registration {
 	all := o.core.store.Registrations(registry.InstanceRef{Service: o.service, Instance: instance})
@@ -76,11 +82,9 @@ func (o *orphans) addDeregistered(ctx context.Context, i *registry.Instance, was
 	isLast := farewell.Scope == registry.AllIfLast && !slices.ContainsFunc(others, func(r registry.Registration) bool {
 		return !r.Instance.IsCopy() && !o.isGone(ctx, r.Owner)
 	})
-	cause := o.cause
-	cause.Detail = "the client reconnected and deregistered the instance"
 	for _, r := range others {
 		if farewell.Ends(&r.Instance, isLast) {
-			o.add(ctx, r.Owner, key, cause)
+			o.add(ctx, r.Owner, key, o.deregistered())
 		}
 	}
 	return farewell
@@ -112,11 +116,11 @@ func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, pr
 	}
 	// Other members would lose an instance if its orphan ended before its new registration is committed.
 	isCommitted := o.core.replica == nil || o.core.replica.Pending() == 0
-	leftOut := o.cause
-	leftOut.Detail = "the client reconnected and deregistered the instance"
+	leftOut := o.deregistered()
+	why := phrase.New("orphan-replaced", "the client reconnected and registered the instance again", "客户端重连后重新注册了该实例")
 	replaced := command.Cause{
 		Kind: command.CauseDisconnect, API: o.cause.API, From: o.cause.From,
-		Detail: "the client reconnected and registered the instance again",
+		Detail: why.Text, DetailCode: why.Code,
 	}
 	for owner, replacesAll := range predecessors {
 		for _, instance := range o.core.store.InstancesOf(owner.Client, o.service) {

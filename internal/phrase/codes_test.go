@@ -154,6 +154,15 @@ func phraseCalls(t *testing.T) (calls []phraseCall) {
 
 // forEachCall visits the calls of some functions of a package in the server's source, without its tests.
 func forEachCall(t *testing.T, pkg string, functions []string, f func(place string, call *ast.CallExpr)) {
+	forEachNode(t, func(files *token.FileSet, file *ast.File, node ast.Node) {
+		if call, ok := node.(*ast.CallExpr); ok && slices.Contains(functions, calledIn(pkg, file, call)) {
+			f(files.Position(call.Pos()).String(), call)
+		}
+	})
+}
+
+// forEachNode visits the server's source, without its tests.
+func forEachNode(t *testing.T, f func(*token.FileSet, *ast.File, ast.Node)) {
 	visit := func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 			return err
@@ -164,9 +173,7 @@ func forEachCall(t *testing.T, pkg string, functions []string, f func(place stri
 			return err
 		}
 		for node := range ast.Preorder(file) {
-			if call, ok := node.(*ast.CallExpr); ok && slices.Contains(functions, calledIn(pkg, file, call)) {
-				f(files.Position(call.Pos()).String(), call)
-			}
+			f(files, file, node)
 		}
 		return nil
 	}

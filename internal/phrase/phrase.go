@@ -18,8 +18,8 @@
 // library is called. Fixed texts of Nacos and of released servers are matched where they are received.
 //
 // The JSON field is errorCode, because released commands read "code" as a number of Nacos. Members ignore
-// codes when they compare their data. A code adds 50 to 150 bytes to a history entry, so lost heartbeats have
-// none.
+// codes when they compare their data. A code adds 50 to 150 bytes to a history entry. TestDetailsHaveCodes
+// finds the details without one.
 package phrase
 
 //go:generate go test -run ^TestCodes$ . -update

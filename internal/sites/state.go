@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // Domains are the states that a follower copies.
@@ -189,8 +190,9 @@ func (s *State) applyNamespaces(c *change, followed []string, wanted []registry.
 		apply = store.Apply
 	}
 	meta := registry.Meta{
-		At:    command.Instant{Wall: c.At},
-		Cause: command.Cause{Kind: command.CauseRequest, API: "site", Op: "copy", Detail: "from the primary site " + c.Next.Primary},
+		At: command.Instant{Wall: c.At},
+		Cause: command.Cause{Kind: command.CauseRequest, API: "site", Op: "copy"}.Because(
+			phrase.New("from-primary", "from the primary site %{site}s", "来自主站点 {site}", c.Next.Primary)),
 	}
 	for _, d := range compareNamespaces(store, followed, wanted) {
 		var cmd registry.Command

@@ -77,6 +77,8 @@ func testErrors(t *testing.T, chromium context.Context) {
 	for code, want := range map[string]string{
 		`{code: "push-sent-twice"}`:                                      "仍未收到确认",
 		`{code: "probe-failed", values: {probe: "TCP a", cause: "EOF"}}`: "TCP a：EOF",
+		`{code: "no-beat", values: {duration: "1m0s"}}`:                  "已 1 分钟没有心跳",
+		`{code: "no-beat", values: {duration: "1h0m30s"}}`:               "已 1 小时 30 秒没有心跳",
 		`undefined`:             "服务端原始信息：English",
 		`{code: "constructor"}`: "服务端原始信息：English",
 		`{code: "probe-failed", values: {probe: "TCP a"}, cause: {code: "new"}}`: "服务端原始信息：English",

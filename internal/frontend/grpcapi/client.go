@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
 
@@ -88,8 +89,13 @@ func (c *client) cause(op string) command.Cause {
 	return command.Cause{Kind: command.CauseRequest, API: "grpc", Op: op, From: c.peer.Addr()}
 }
 
-// closedByPeer is the detail of the cause of a connection that the client or its proxy has closed.
-const closedByPeer = "by the client"
+// exit says how a client leaves.
+type exit struct {
+	why phrase.Phrase
+	op  string // [command.OpTimeout] or empty
+	// isByPeer is true if the client or its proxy has closed the connection.
+	isByPeer bool
+}
 
 // Closed implements grpcconn.Session. When the server stops, the instances of its
 // clients stay, so that the clients find them when both are back.
@@ -98,14 +104,14 @@ func (c *client) Closed(stopping bool) {
 		if stopping {
 			c.api.forget(each)
 		} else {
-			each.leave("", closedByPeer)
+			each.leave(exit{isByPeer: true, why: phrase.New("closed-by-client", "by the client", "进程崩溃、停止或断开了连接")})
 		}
 	}
 }
 
 // leave unregisters the client and removes its instances and subscriptions. It reports
-// false if the client has left before. op is [command.OpTimeout] or empty.
-func (c *client) leave(op, why string) bool {
+// false if the client has left before.
+func (c *client) leave(how exit) bool {
 	c.mu.Lock()
 	if c.gone {
 		c.mu.Unlock()
@@ -124,8 +130,8 @@ func (c *client) leave(op, why string) bool {
 	c.api.fuzzies.dropAll(c)
 	c.api.configFuzzies.dropAll(c)
 	if who != nil {
-		cause := command.Cause{Kind: command.CauseDisconnect, API: "grpc", Op: op, From: c.peer.Addr(), Detail: why}
-		c.api.depart(c, who, c.describeEnd(who, cause))
+		cause := command.Cause{Kind: command.CauseDisconnect, API: "grpc", Op: how.op, From: c.peer.Addr()}.Because(how.why)
+		c.api.depart(c, who, c.describeEnd(who, cause), how.isByPeer)
 	}
 	for _, request := range pending {
 		request.finished(disconnected)
@@ -142,21 +148,21 @@ func (c *client) hasLeft() bool {
 
 // evict removes a client that is still connected. It closes the connection, or only
 // the client's streams if other clients use the connection too.
-func (c *client) evict(why string) { c.evictFor("", why) }
+func (c *client) evict(why phrase.Phrase) { c.evictFor("", why) }
 
 // timeOut evicts a client that does not answer.
-func (c *client) timeOut(why string) { c.evictFor(command.OpTimeout, why) }
+func (c *client) timeOut(why phrase.Phrase) { c.evictFor(command.OpTimeout, why) }
 
-func (c *client) evictFor(op, why string) {
+func (c *client) evictFor(op string, why phrase.Phrase) {
 	shared := c.sharesConnection()
 	c.mu.Lock()
 	streams := slices.Clone(c.streams)
 	c.mu.Unlock()
-	if !c.leave(op, why) {
+	if !c.leave(exit{op: op, why: why}) {
 		return
 	}
-	c.api.log.Info("connection evicted", "client_id", c.id, "reason", why)
-	status := grpcconn.Status{Code: grpcconn.Unavailable, Message: "connection evicted: " + why}
+	c.api.log.Info("connection evicted", "client_id", c.id, "reason", why.Text)
+	status := grpcconn.Status{Code: grpcconn.Unavailable, Message: "connection evicted: " + why.Text}
 	if !shared {
 		c.conn.Close(status)
 		return
@@ -174,23 +180,26 @@ func (c *client) checkSilence(now command.Instant) {
 	switch {
 	case c.identity.Load() == nil:
 		if silence >= cfg.SetupTimeout && !c.sharesConnection() {
-			c.evict("the client did not finish connecting within " + cfg.SetupTimeout.String())
+			c.evict(phrase.New("no-setup", "the client did not finish connecting within %{duration}s",
+				"{duration} 内未完成连接注册", cfg.SetupTimeout))
 		}
 	case c.isStuck(now):
-		c.timeOut("the client read no pushes for " + stuckMax.String())
+		c.timeOut(phrase.New("pushes-unread", "the client read no pushes for %{duration}s", "客户端已 {duration} 未读取推送", stuckMax))
 	case silence >= cfg.ProbeTimeout && c.shared.Load() != nil && !c.hasStream():
 		// A proxy keeps a pooled connection open when its clients have gone. The end of a
 		// client's stream is the only sign.
-		c.evict("the client closed its gRPC stream on a shared proxy connection")
+		c.evict(phrase.New("shared-stream-closed", "the client closed its gRPC stream on a shared proxy connection",
+			"客户端在共享连接上的 gRPC 流已关闭"))
 	case silence < cfg.ProbeAfter:
 		c.probedAt = time.Time{}
 	case c.probedAt.IsZero():
 		c.probedAt = time.Now()
 		if !c.send(&serverRequest{kind: grpcv2.ClientDetection, write: grpcv2.AppendClientDetection, timeout: cfg.ProbeTimeout}) {
-			c.timeOut("the client sent nothing for " + cfg.ProbeAfter.String() + " and could not be probed")
+			c.timeOut(phrase.New("not-probed", "the client sent nothing for %{duration}s and could not be probed",
+				"{duration} 内没有请求，且客户端没有建立 gRPC 推送流", cfg.ProbeAfter))
 		}
 	case c.api.waits.WaitedHere(c.probedAt) >= cfg.ProbeTimeout && !c.api.host.Paused():
-		c.timeOut("no answer to a probe for " + cfg.ProbeTimeout.String())
+		c.timeOut(phrase.New("probe-unanswered", "no answer to a probe for %{duration}s", "{duration} 内未响应探测", cfg.ProbeTimeout))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // A client that is asked to go to another server closes its connection and registers its
@@ -141,7 +142,8 @@ func (a *API) sendAway(ctx context.Context, id registry.ClientID, server string,
 	}
 	silent := c.askToMove(ctx, server)
 	if silent && h.EvictSilent {
-		c.timeOut("the client did not answer a redirect to another server")
+		c.timeOut(phrase.New("redirect-unanswered", "the client did not answer a redirect to another server",
+			"未响应切换到其他节点的请求"))
 	} else if h.Evict {
 		a.evictAfter(ctx, id, evictAfter)
 	}
@@ -169,7 +171,8 @@ func (a *API) evictAfter(ctx context.Context, id registry.ClientID, d time.Durat
 			return
 		}
 		if a.core.Now().Lease >= end {
-			c.evict("the client was redirected to another server")
+			c.evict(phrase.New("redirected", "the client was redirected to another server",
+				"被要求切换到其他节点"))
 			return
 		}
 		select {

@@ -59,8 +59,8 @@ func (p *proxies) add(c *client) {
 }
 
 // depart records the end of a registered client, and releases its connection now or after the verdict on its peer.
-func (a *API) depart(c *client, who *identity, e ended) {
-	counts := e.cause.Detail == closedByPeer && !c.hasWithdrawn()
+func (a *API) depart(c *client, who *identity, e ended, isByPeer bool) {
+	counts := isByPeer && !c.hasWithdrawn()
 	switch waits := a.proxies.remove(c, who, &e, counts); {
 	case waits:
 		a.core.Detach(e.cause, e.id, naming.Absence{Idle: time.Since(e.heardAt), Why: e.how.Cause()}) // so that a new connection can deregister its instances

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // durableState is the part of a service that the durable log defines. It depends only on the
@@ -94,20 +95,26 @@ func (s *Store) configure(sh *shard, svc *service, key ServiceKey, info ServiceI
 func (s *Store) setInfo(sh *shard, svc *service, info *ServiceInfo, m Meta) {
 	detail := describeSettings(svc.info, info)
 	svc.info = info
-	s.emit(sh, Event{Kind: ServiceUpdated, At: m.At, Cause: m.Cause, Service: svc.key, Revision: svc.changed(&m), Detail: detail})
+	s.emit(sh, Event{Kind: ServiceUpdated, At: m.At, Cause: m.Cause, Service: svc.key, Revision: svc.changed(&m), Detail: detail.Text, DetailCode: detail.Code})
 }
 
 // describeSettings names the settings that differ from those before, with their new values.
-func describeSettings(before, after *ServiceInfo) string {
-	var changes []string
+func describeSettings(before, after *ServiceInfo) (changes phrase.Phrase) {
+	add := func(field, value string) {
+		if changes.Text == "" {
+			changes = phrase.New("service-setting", "%{field}s %{value}s", "{field}：{value}", field, value)
+		} else {
+			changes = phrase.New("service-settings", "%{cause}s, %{field}s %{value}s", "{cause}，{field}：{value}", changes, field, value)
+		}
+	}
 	if before.ProtectThreshold != after.ProtectThreshold {
-		changes = append(changes, "protect threshold "+strconv.FormatFloat(float64(after.ProtectThreshold), 'g', -1, 32))
+		add("protect threshold", strconv.FormatFloat(float64(after.ProtectThreshold), 'g', -1, 32))
 	}
 	if before.Disabled != after.Disabled {
-		changes = append(changes, "disabled "+strconv.FormatBool(after.Disabled))
+		add("disabled", strconv.FormatBool(after.Disabled))
 	}
 	if before.Selector.Expression != after.Selector.Expression {
-		changes = append(changes, "selector "+cmp.Or(after.Selector.Expression, SelectorNone))
+		add("selector", cmp.Or(after.Selector.Expression, SelectorNone))
 	}
 	if before.Metadata != after.Metadata {
 		was := before.Metadata.Map()
@@ -123,13 +130,12 @@ func describeSettings(before, after *ServiceInfo) string {
 			keys = append(keys, key+"-")
 		}
 		slices.Sort(keys)
-		changes = append(changes, "metadata "+strings.Join(keys, " "))
+		add("metadata", strings.Join(keys, " "))
 	}
-	text := strings.Join(changes, ", ")
-	if len(text) > maxDetail {
-		return strings.ToValidUTF8(text[:maxDetail], "") + "…"
+	if len(changes.Text) > maxDetail {
+		changes.Text = strings.ToValidUTF8(changes.Text[:maxDetail], "") + "…"
 	}
-	return text
+	return changes
 }
 
 // maxDetail limits the description of changed settings, in bytes.

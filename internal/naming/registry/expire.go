@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -96,10 +95,10 @@ func (s *Store) checkLease(sh *shard, r *record, at command.Instant) {
 	}
 	timeout, remove := r.inst.Lease()
 	silence := r.silence(at.Lease)
-	m := Meta{At: at, Cause: command.Cause{Kind: command.CauseBeatLost}}
+	m := Meta{At: at}
 	if silence > timeout && h.healthy {
 		h.healthy = false
-		m.Cause.Detail = timeout.String() + " without a beat"
+		m.Cause = beatLost(timeout)
 		s.refresh(sh, r, m, "", h.owner())
 	}
 	switch {
@@ -112,12 +111,17 @@ func (s *Store) checkLease(sh *shard, r *record, at command.Instant) {
 		}
 		sh.wheel.schedule(r, due)
 	default:
-		m.Cause.Detail = remove.String() + " without a beat"
+		m.Cause = beatLost(remove)
 		if len(r.below()) == 0 {
 			sh.rememberExpired(r, at.Lease)
 		}
 		s.release(sh, r, m, h.owner())
 	}
+}
+
+// beatLost returns the cause of a change after a time without heartbeats.
+func beatLost(silence time.Duration) command.Cause {
+	return command.Cause{Kind: command.CauseBeatLost}.Because(phrase.New("no-beat", "%{duration}s without a beat", "已 {duration} 没有心跳", silence))
 }
 
 // isBraking reports whether the removal of silent instances of svc must wait. It waits
@@ -142,7 +146,7 @@ func (s *Store) isBraking(sh *shard, svc *service, at command.Instant) bool {
 	sh.held = append(sh.held, svc)
 	s.emit(sh, Event{
 		Kind: ExpiryHeld, At: at, Service: svc.key,
-		Cause: command.Cause{Kind: command.CauseBrake, Detail: brakeDetail(silent, beating)},
+		Cause: command.Cause{Kind: command.CauseBrake}.Because(brakeDetail(silent, beating)),
 	})
 	return true
 }
@@ -160,7 +164,9 @@ func (s *Store) releaseBrakes(sh *shard, at command.Instant) {
 		if sh.services[svc.key] == svc {
 			s.emit(sh, Event{
 				Kind: ExpiryReleased, At: at, Service: svc.key,
-				Cause: command.Cause{Kind: command.CauseBrake, Detail: "removal was delayed by one delete timeout; instances that still send no heartbeats are removed now"},
+				Cause: command.Cause{Kind: command.CauseBrake}.Because(
+					phrase.New("brake-released", "removal was delayed by one delete timeout; instances that still send no heartbeats are removed now",
+						"移除已推迟一个删除超时；仍无心跳的实例现在将被移除")),
 			})
 		}
 		return true
@@ -251,6 +257,7 @@ func (sh *shard) expiredOverrides(due Due, at command.Instant, memory time.Durat
 	return due
 }
 
-func brakeDetail(silent, beating int) string {
-	return fmt.Sprintf("%d of %d instances stopped sending heartbeats at once", silent, beating)
+func brakeDetail(silent, beating int) phrase.Phrase {
+	return phrase.New("brake-held", "%{n}d of %{all}d instances stopped sending heartbeats at once",
+		"{all} 个实例中有 {n} 个同时停止了心跳", silent, beating)
 }

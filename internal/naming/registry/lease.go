@@ -139,7 +139,7 @@ func (s *Store) Expiry(l Lease, at command.Instant, silence time.Duration) *Expi
 		return nil
 	}
 	return &ExpireLease{
-		Meta:    Meta{At: at, Cause: command.Cause{Kind: command.CauseBeatLost, Detail: timeout.String() + " without a beat"}},
+		Meta:    Meta{At: at, Cause: beatLost(timeout)},
 		Service: l.Service, Instance: l.Instance, Changed: h.changed, Remove: removes,
 	}
 }

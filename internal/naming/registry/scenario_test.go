@@ -60,7 +60,7 @@ func (s *scenario) run(a *arguments) string {
 	case "subscribers":
 		out := ""
 		for _, sub := range s.Subscribers(a.service()) {
-			out += sub.describe() + "\n"
+			out += sub.describe().Text + "\n"
 		}
 		return out
 	case "expire-subscribers":

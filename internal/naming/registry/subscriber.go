@@ -131,7 +131,8 @@ func (s *Store) subscribe(sh *shard, c *Subscribe) error {
 		sh.udpSubs++
 	}
 	sh.subs[kept.Service] = subs.with(kept)
-	s.emit(sh, Event{Kind: Subscribed, At: c.At, Cause: c.Cause, Service: kept.Service, Detail: kept.describe(), Subscription: kept})
+	detail := kept.describe()
+	s.emit(sh, Event{Kind: Subscribed, At: c.At, Cause: c.Cause, Service: kept.Service, Detail: detail.Text, DetailCode: detail.Code, Subscription: kept})
 	return nil
 }
 
@@ -183,7 +184,8 @@ func (s *Store) unsubscribed(sh *shard, sub *Subscriber, m Meta) {
 	if sub.Client != "" {
 		s.clients.unwatch(sub)
 	}
-	s.emit(sh, Event{Kind: Unsubscribed, At: m.At, Cause: m.Cause, Service: sub.Service, Detail: sub.describe()})
+	detail := sub.describe()
+	s.emit(sh, Event{Kind: Unsubscribed, At: m.At, Cause: m.Cause, Service: sub.Service, Detail: detail.Text, DetailCode: detail.Code})
 }
 
 // unsubscribeClient ends all subscriptions of a connection, in the order of their services.
@@ -331,7 +333,7 @@ func SortSubscribers(list []*Subscriber) {
 	})
 }
 
-func (s *Subscriber) describe() string {
+func (s *Subscriber) describe() phrase.Phrase {
 	text := string(s.Protocol) + " " + s.Addr.String()
 	if s.Agent != "" {
 		text += " " + s.Agent
@@ -339,10 +341,14 @@ func (s *Subscriber) describe() string {
 	if s.Clusters != "" {
 		text += " clusters " + s.Clusters
 	}
-	if s.Refused != "" {
-		text += " (not pushed to: " + s.Refused + ")"
+	if s.Refused == "" {
+		return phrase.Plain(text) // it has only the request's parameters
 	}
-	return text
+	why := OtherAddress()
+	if s.Refused != why.Text {
+		why = phrase.Plain(s.Refused)
+	}
+	return phrase.New("not-pushed-to", "%{subscriber}s (not pushed to: %{cause}v)", "{subscriber}（不推送：{cause}）", text, why)
 }
 
 // OtherAddress returns why a subscriber with another address than its requests gets no packets.

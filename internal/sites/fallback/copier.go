@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 )
 
@@ -129,7 +130,9 @@ func (c *Copier) mark(key registry.ServiceKey) {
 // Run watches the other sites and keeps the copies current. When ctx ends, it removes them and returns nil.
 func (c *Copier) Run(ctx context.Context) error {
 	c.core.Open(c.id)
-	defer c.core.Close(command.Cause{Kind: command.CauseDisconnect, Detail: "the server that copied this instance from another site is shutting down"}, c.id)
+	stopping := phrase.New("copier-stops", "the server that copied this instance from another site is shutting down",
+		"从其他站点复制此实例的节点正在停止")
+	defer c.core.Close(command.Cause{Kind: command.CauseDisconnect}.Because(stopping), c.id)
 	defer c.client.Close()
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -250,14 +253,17 @@ func (c *Copier) update(ctx context.Context, key registry.ServiceKey) {
 	switch {
 	case wanted:
 		selected = c.want(key, local)
-		cause.Detail = "no reachable fallback site has an available instance"
+		cause = cause.Because(phrase.New("fallback-none", "no reachable fallback site has an available instance",
+			"可访问的后备站点都没有可用实例"))
 		if len(selected.instances) > 0 {
-			cause.Detail = "site " + selected.siteNames() + " provides fallback instances, because this site has no available instance for some callers"
+			cause = cause.Because(phrase.New("fallback-used", "site %{site}s provides fallback instances, because this site has no available instance for some callers",
+				"部分调用方在本站点没有可用实例，改由站点 {site} 提供", selected.siteNames()))
 		}
 	case len(demands) > 0:
-		cause.Detail = "a local instance is available"
+		cause = cause.Because(phrase.New("fallback-local", "a local instance is available", "本站点已有可用实例"))
 	default:
-		cause.Detail = "no client of this server asks for the service"
+		cause = cause.Because(phrase.New("fallback-unused", "no client of this server asks for the service",
+			"本节点没有客户端请求该服务"))
 	}
 	next := copies{from: selected.from, digest: selected.digest()}
 	if next.digest != before.digest || before.err != nil || wanted && local.ownCopies != selected.addresses {
@@ -283,7 +289,8 @@ func (c *Copier) update(ctx context.Context, key registry.ServiceKey) {
 func (c *Copier) publish(ctx context.Context, cause command.Cause, key registry.ServiceKey, s selection) error {
 	err := c.core.PublishCopies(ctx, cause, s.sites, naming.Slot{Service: key, Client: c.id, Instances: s.instances})
 	if err != nil && len(s.instances) > 0 {
-		cause.Detail = "the current instances of the other site cannot be registered"
+		cause = cause.Because(phrase.New("fallback-refused", "the current instances of the other site cannot be registered",
+			"无法注册其他站点当前的实例"))
 		_ = c.core.PublishCopies(ctx, cause, nil, naming.Slot{Service: key, Client: c.id}) // the first error leads to another attempt
 	}
 	return err

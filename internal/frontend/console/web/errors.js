@@ -15,7 +15,21 @@ function translate(phrase) {
   const values = phrase.values ?? {}
   const cause = phrase.cause ? translate(phrase.cause) : values.cause
   if (phrase.cause && cause === undefined) return undefined
-  return fill(translations[language][phrase.code], { ...values, cause, field: fields[language].get(values.field) ?? values.field })
+  const text = translations[language][phrase.code]
+  return fill(language === 'zh' ? withDurations(text, values) : text, { ...values, cause, field: fields[language].get(values.field) ?? values.field })
+}
+
+/**
+ * Fills the durations of a Chinese text. The server writes them as Go does, such as 1m0s.
+ * @param {string} text
+ * @param {Record<string, string>} values
+ * @returns {string}
+ */
+function withDurations(text, values) {
+  return text.replace(/\{(duration|limit|wait)\} ?/g, (place, name) => {
+    const [, ...amounts] = values[name]?.match(/^(?:(\d+)h)?(?:(\d+)m)?([\d.]+)s$/) ?? []
+    return ['小时', '分钟', '秒'].flatMap((unit, i) => Number(amounts[i]) ? [amounts[i], unit] : []).join(' ') || place
+  })
 }
 
 /**

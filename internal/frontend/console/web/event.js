@@ -35,16 +35,8 @@ export function causeText(c) {
   if (c.accessKey) parts.push(t('cause.key', { key: plain(c.accessKey) }))
   if (c.op) parts.push(has(`op.${c.op}`) ? t(`op.${c.op}`) : plain(c.op))
   if (c.api) parts.push(has(`api.${c.api}`) ? t(`api.${c.api}`) : plain(c.api))
-  if (c.detail) parts.push(detailText(c))
+  if (c.detail) parts.push(plain(serverText(c.detail, c.detailCode)))
   return parts.join(' · ')
-}
-
-// detailText words the detail of a cause. The details about connections have no codes, because the log and the history
-// keep them as text. They are found by their words, without a duration.
-function detailText({ detail, detailCode }) {
-  const [time = ''] = detail.match(/\b\d[\d.hm]*s\b/) ?? []
-  const key = `detail.${time ? detail.replace(time, 'TIME') : detail}`
-  return has(key) ? t(key, { time }) : plain(serverText(detail, detailCode))
 }
 
 export function time(ms) {
