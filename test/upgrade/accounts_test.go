@@ -126,6 +126,7 @@ func forEachRelease(t *testing.T, folder string, test func(*testing.T, release))
 		recorded(t, 4, strings.Replace(folder, "standalone", "primary", 1)),
 		recorded(t, 5, strings.Replace(folder, "standalone", "primary", 1)),
 		recorded(t, 6, strings.Replace(folder, "standalone", "primary", 1)),
+		recorded(t, 7, strings.Replace(folder, "standalone", "primary", 1)),
 	} {
 		t.Run("format "+strconv.Itoa(files.format), func(t *testing.T) {
 			t.Parallel()

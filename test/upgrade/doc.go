@@ -33,4 +33,6 @@
 //
 // testdata/released-6.zip has the same from v0.7.0, which wrote format 6, and also an erased version, a port with two
 // entries, the audit trail and compressed files of the history.
+//
+// testdata/released-7.zip has the same from v0.8.0, which wrote format 7.
 package upgrade
