@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/frontend/hosts"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -313,7 +314,7 @@ func instanceOf(i *grpcv2.Instance, key registry.ServiceKey) (registry.Instance,
 // chose it, or the instance names another service, from which Nacos computes the ID.
 func ownID(i *grpcv2.Instance, out *registry.Instance, key registry.ServiceKey) string {
 	if i.ID != "" || isBlank(i.Service) {
-		return i.ID
+		return hosts.TrimChecksums(i.ID, key.Name)
 	}
 	if isGroupedName(i.Service, key) {
 		return ""

@@ -95,7 +95,7 @@ func (c *choice) appendTail(b []byte, view *registry.View) []byte {
 		sel = registry.Select(view, registry.Query{Clusters: c.clusters, HealthyOnly: c.healthyOnly, Policy: registry.PolicyV2})
 	}
 	if c.marksShared {
-		sel.Instances = markShared(&sel, view.Grouped)
+		sel.Instances = markShared(&sel, view)
 	}
 	b = slices.Grow(b, int(registry.EncodedSize(sel.Instances, view.Grouped)))
 	return grpcv2.AppendUndatedTail(b, sel.Protected, func(b []byte) []byte {

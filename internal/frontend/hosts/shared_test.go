@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
+	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -12,6 +14,12 @@ import (
 
 // viewOfEntries returns a view with entries of one address. Each word is a cluster and metadata, a letter each.
 func viewOfEntries(t *testing.T, words []string, change ...func(*registry.Instance)) *registry.View {
+	t.Helper()
+	store, key := storeOfEntries(t, words, change...)
+	return store.View(key)
+}
+
+func storeOfEntries(t *testing.T, words []string, change ...func(*registry.Instance)) (*registry.Store, registry.ServiceKey) {
 	t.Helper()
 	key := registry.ServiceKey{Namespace: "public", Group: "g", Name: "orders"}
 	store := registry.NewStore(registry.DefaultConfig(), naming.Sinks{})
@@ -30,7 +38,7 @@ func viewOfEntries(t *testing.T, words []string, change ...func(*registry.Instan
 	if _, err := store.Apply(&registry.Publish{Service: key, Client: "provider", Instances: registry.GroupEntries(batch)}); err != nil {
 		t.Fatal(err)
 	}
-	return store.View(key)
+	return store, key
 }
 
 // comparedByJava returns the last entry of each address.
@@ -91,5 +99,65 @@ func TestOtherListsHaveNoMark(t *testing.T) {
 	Select(e, view, Filter{MarkShared: true})
 	if other := Select(e, view, Filter{}).Array; bytes.Contains(other, []byte("orders#")) {
 		t.Errorf("another SDK gets %s, want the plain IDs", other)
+	}
+}
+
+// listWithOverride returns Java's list of entries, of which those in some clusters have an override. The weight of an entry is
+// its metadata.
+func listWithOverride(t *testing.T, words []string, clusters string, o registry.Override) []byte {
+	t.Helper()
+	store, key := storeOfEntries(t, words, func(i *registry.Instance) {
+		digit, _ := i.Metadata.Get("v")
+		i.Weight = float64(digit[0] - '0')
+	})
+	set := &registry.SetOverride{Service: key}
+	for _, cluster := range clusters {
+		target := registry.InstanceKey{IP: "10.0.0.1", Port: 80, Cluster: string(cluster)}
+		set.Entries = append(set.Entries, registry.TargetOverride{Target: target, Override: o})
+	}
+	if _, err := store.Apply(set); err != nil {
+		t.Fatal(err)
+	}
+	e := naming.NewEncoder(naming.DefaultEncoderBudget, func(registry.ServiceKey) bool { return true })
+	return Select(e, store.View(key), Filter{MarkShared: true}).Array
+}
+
+func someOverrides() map[string]registry.Override {
+	return map[string]registry.Override{
+		"weight":       {Weight: new(7.0)},
+		"new label":    {Extra: new(registry.Metadata(`{"a":"b"}`))},
+		"known label":  {Extra: new(registry.Metadata(`{"v":"7"}`))},
+		"hidden label": {Hidden: []string{"v"}},
+		"timeout":      {Extra: new(registry.Metadata(`{"preserved.heart.beat.timeout":"20000"}`))},
+	}
+}
+
+func TestOverrideOfAWholeAddressChangesNoID(t *testing.T) {
+	id := regexp.MustCompile(`"instanceId":"[^"]+"`)
+	for name, o := range someOverrides() {
+		for _, words := range [][]string{{"A1", "A2"}, {"A1", "B1"}, {"A1", "A2", "B3"}} {
+			before := id.FindAllString(string(listWithOverride(t, words, "", o)), -1)
+			after := id.FindAllString(string(listWithOverride(t, words, "AB", o)), -1)
+			if len(before) != len(words)+1 || !slices.Equal(before, after) {
+				t.Errorf("%s for %v: the IDs %v became %v", name, words, before, after)
+			}
+		}
+	}
+}
+
+func TestJavaSeesEachOverrideOfASharedAddress(t *testing.T) {
+	for name, o := range someOverrides() {
+		// With 7, the last entry has the values of some overrides already.
+		for _, words := range [][]string{{"A1", "A2"}, {"A1", "A7"}, {"A1", "B1"}, {"A1", "B7"}} {
+			lists := map[string][]byte{} // by their last entry
+			for _, clusters := range []string{"", "A", "B", "AB"} {
+				list := listWithOverride(t, words, clusters, o)
+				last := comparedByJava(t, list)["10.0.0.1"]
+				if other, ok := lists[last]; ok && !bytes.Equal(other, list) {
+					t.Errorf("%s: Java sees no difference between\n%s\n%s", name, other, list)
+				}
+				lists[last] = list
+			}
+		}
 	}
 }

@@ -27,6 +27,8 @@ type View struct {
 	stale     atomic.Bool
 	sharing   atomic.Int32 // 0 until HasSharedAddress has computed it; then 1 for true and -1 for false
 	listSize  atomic.Int64 // 0 until ListSize has computed it
+
+	registered map[*Instance]*Instance // see [View.Registered]
 }
 
 // HasSharedAddress reports whether an address and port have several entries, in one cluster or in several.
@@ -34,8 +36,8 @@ func (v *View) HasSharedAddress() bool {
 	if known := v.sharing.Load(); known != 0 {
 		return known > 0
 	}
-	for n, i := range v.Instances {
-		if i.HasSeveralEntries() || n > 0 && i.Port == v.Instances[n-1].Port && i.IP == v.Instances[n-1].IP {
+	for n := range v.Instances {
+		if v.isShared(n) {
 			v.sharing.Store(1)
 			return true
 		}
@@ -178,6 +180,7 @@ func (svc *service) build() *View {
 	for i, r := range svc.records {
 		v.Instances[i] = r.inst
 	}
+	v.noteRegistered(svc.records)
 	return v
 }
 
