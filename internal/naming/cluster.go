@@ -53,8 +53,8 @@ type Replica interface {
 	Connect(id registry.ClientID)
 	Detach(cmd *registry.DetachClient)
 	Disconnect(cmd *registry.CloseClient)
-	// IsGone reports whether a connection has ended. isNamed is true if a client deregisters one of its entries.
-	IsGone(ctx context.Context, connection registry.Owner, isNamed bool) bool
+	// StateOf returns the state of a connection. isNamed is true if a client deregisters one of its entries.
+	StateOf(ctx context.Context, connection registry.Owner, isNamed bool) ConnectionState
 	// Pending returns the number of changes that are not committed yet.
 	Pending() int
 

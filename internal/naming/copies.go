@@ -89,7 +89,7 @@ func (c *Core) DropAbandonedCopies(ctx context.Context, owner registry.Owner) (g
 	if len(copies) == 0 {
 		return true
 	}
-	if !c.isGone(ctx, owner, false) {
+	if c.stateOf(ctx, owner, false) != ConnectionGone {
 		return false
 	}
 	cause := command.Cause{Kind: command.CauseDisconnect}.Because(

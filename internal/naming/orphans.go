@@ -14,26 +14,38 @@ import (
 // connection must end them too. The protocol does not link the two connections, so the metadata decides which orphans
 // are the client's.
 
+// ConnectionState is what a server knows about a connection, which may be one to another member.
+type ConnectionState uint8
+
+// The states of a connection. It is unknown if its member does not answer.
+const (
+	ConnectionUnknown ConnectionState = iota
+	ConnectionOpen
+	ConnectionGone
+)
+
 // orphans collects the deregistrations of the orphans that one request ends.
 type orphans struct {
 	core     *Core
 	cause    command.Cause
 	service  registry.ServiceKey
 	asking   registry.ClientID
-	named    map[registry.ClientID]bool // the connections that have the entry that the request deregisters
-	gone     map[registry.ClientID]bool // the answers of [Core.isGone]
+	named    map[registry.ClientID]bool            // the connections that have the entry that the request deregisters
+	states   map[registry.ClientID]ConnectionState // the answers of [Core.stateOf]
 	commands []*registry.Deregister
+	// likeliest are the predecessors that have most in common with the registered batch.
+	likeliest []registry.Owner
 }
 
-// isGone reports whether another connection has ended. It may ask another member.
-func (o *orphans) isGone(ctx context.Context, owner registry.Owner) bool {
-	if o.gone == nil {
-		o.gone = map[registry.ClientID]bool{}
+// stateOf returns the state of another connection. It may ask another member.
+func (o *orphans) stateOf(ctx context.Context, owner registry.Owner) ConnectionState {
+	if o.states == nil {
+		o.states = map[registry.ClientID]ConnectionState{}
 	}
-	if _, asked := o.gone[owner.Client]; !asked {
-		o.gone[owner.Client] = o.core.isGone(ctx, owner, o.named[owner.Client])
+	if _, asked := o.states[owner.Client]; !asked {
+		o.states[owner.Client] = o.core.stateOf(ctx, owner, o.named[owner.Client])
 	}
-	return o.gone[owner.Client]
+	return o.states[owner.Client]
 }
 
 // add deregisters an instance for another connection, if that can be a former one of the asking client. A newer
@@ -42,7 +54,7 @@ func (o *orphans) isGone(ctx context.Context, owner registry.Owner) bool {
 func (o *orphans) add(ctx context.Context, owner registry.Owner, instance registry.InstanceKey, cause command.Cause) *registry.Deregister {
 	m := o.core.meta(cause)
 	isNewer := o.asking.IsOlderThan(owner.Client) && !owner.Client.BeginsAfter(m.At.RevisionTime()+time.Second.Milliseconds())
-	if isNewer || !o.isGone(ctx, owner) {
+	if isNewer || o.stateOf(ctx, owner) != ConnectionGone {
 		return nil
 	}
 	cmd := &registry.Deregister{Meta: m, Service: o.service, Owner: owner, Instance: instance}
@@ -72,15 +84,19 @@ func (o *orphans) addDeregistered(ctx context.Context, i *registry.Instance, was
 		}
 	}
 	farewell := registry.FarewellOf(i)
+	// A client with a connected neighbour is not the last one, even if the neighbour's member fails a moment later.
+	hasNeighbour := wasRegistered && slices.ContainsFunc(others, func(r registry.Registration) bool {
+		return !r.Instance.IsCopy() && !o.named[r.Owner.Client] && o.stateOf(ctx, r.Owner) == ConnectionOpen
+	})
 	switch {
-	case wasRegistered:
-	case len(o.named) > 0:
+	case wasRegistered && !hasNeighbour:
+	case hasNeighbour, len(o.named) > 0:
 		farewell.Scope = registry.SameEntries
 	default:
 		farewell.Scope = registry.AllEntries
 	}
 	isLast := farewell.Scope == registry.AllIfLast && !slices.ContainsFunc(others, func(r registry.Registration) bool {
-		return !r.Instance.IsCopy() && !o.isGone(ctx, r.Owner)
+		return !r.Instance.IsCopy() && o.stateOf(ctx, r.Owner) != ConnectionGone
 	})
 	for _, r := range others {
 		if farewell.Ends(&r.Instance, isLast) {
@@ -90,23 +106,66 @@ func (o *orphans) addDeregistered(ctx context.Context, i *registry.Instance, was
 	return farewell
 }
 
-// predecessors returns the connections whose instances a batch is about to take over. The value is true if the batch
-// replaces all their instances in the service. A single registration with other metadata may be another program's.
-func (o *orphans) predecessors(batch []registry.Instance) (found map[registry.Owner]bool) {
+// addReleased is [orphans.addDeregistered] for an instance that a batch has left out. The log has a tombstone for it
+// already, which is replaced if it ends too much.
+func (o *orphans) addReleased(ctx context.Context, i *registry.Instance) {
+	farewell := o.addDeregistered(ctx, i, true)
+	if o.core.IsClustered() && farewell.Scope != registry.FarewellOf(i).Scope {
+		o.addFarewell(i, o.cause)
+	}
+}
+
+// The likeness of a connection to a batch grows by one of these for each instance that both have.
+const (
+	sameAddress = 1
+	sameEntry   = 2
+)
+
+// predecessors returns the connections whose instances a batch is about to take over, with their likeness to it.
+func (o *orphans) predecessors(batch []registry.Instance) (likeness map[registry.Owner]int) {
+	highest := 0
 	for n := range batch {
 		for _, p := range o.core.store.Predecessors(o.service, &batch[n], o.asking) {
-			if found == nil {
-				found = map[registry.Owner]bool{}
+			if likeness == nil {
+				likeness = map[registry.Owner]int{}
 			}
-			found[p.Owner] = found[p.Owner] || p.SharesEntry || len(batch) > 1
+			if p.SharesEntry {
+				likeness[p.Owner] += sameEntry
+			} else {
+				likeness[p.Owner] += sameAddress
+			}
+			highest = max(highest, likeness[p.Owner])
 		}
 	}
-	return found
+	// A single registration with other metadata may be another program's. A further batch replaces only the connection's own.
+	if highest == 0 || len(batch) == 1 && highest == sameAddress || len(o.core.store.InstancesOf(o.asking, o.service)) > 0 {
+		return likeness
+	}
+	for owner, n := range likeness {
+		if n == highest {
+			o.likeliest = append(o.likeliest, owner)
+		}
+	}
+	return likeness
+}
+
+// registration returns the registration of an instance by another connection.
+func (o *orphans) registration(owner registry.Owner, instance registry.InstanceKey) (registry.Registration, bool) {
+	return o.core.store.Registration(registry.RegistrationKey{Service: o.service, Instance: instance, Kind: owner.Kind, Client: owner.Client})
+}
+
+// wasInBatch reports whether a predecessor's instance is from the client's former batch. Any of the likeliest predecessors
+// may be the client's, and the others its neighbours, so all of them must have the instance.
+func (o *orphans) wasInBatch(owner registry.Owner, instance registry.InstanceKey) bool {
+	return slices.Contains(o.likeliest, owner) && !slices.ContainsFunc(o.likeliest, func(other registry.Owner) bool {
+		_, has := o.registration(other, instance)
+		return !has
+	})
 }
 
 // addReplaced adds what a registered batch has left of its predecessors. That is the rest of their batches, which the Java SDK
 // deregisters by leaving it out. It is also their former metadata, if the log still takes them for connected.
-func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, predecessors map[registry.Owner]bool) {
+func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, predecessors map[registry.Owner]int) {
 	if len(predecessors) == 0 {
 		return
 	}
@@ -122,12 +181,12 @@ func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, pr
 		Kind: command.CauseDisconnect, API: o.cause.API, From: o.cause.From,
 		Detail: why.Text, DetailCode: why.Code,
 	}
-	for owner, replacesAll := range predecessors {
+	for owner := range predecessors {
 		for _, instance := range o.core.store.InstancesOf(owner.Client, o.service) {
-			orphan, ok := o.core.store.Registration(registry.RegistrationKey{Service: o.service, Instance: instance, Kind: owner.Kind, Client: owner.Client})
+			orphan, ok := o.registration(owner, instance)
 			switch successor := registered[instance]; {
 			case !ok:
-			case successor == nil && replacesAll:
+			case successor == nil && o.wasInBatch(owner, instance):
 				if cmd := o.add(ctx, owner, instance, leftOut); cmd != nil { // as for a batch of the connection itself
 					cmd.EndsOverride = true
 					cmd.KeepsValues = true
@@ -152,10 +211,13 @@ func (o *orphans) addFarewell(i *registry.Instance, cause command.Cause) {
 	})
 }
 
-// isGone reports whether a connection is known to have ended. For isNamed see [Replica].
-func (c *Core) isGone(ctx context.Context, owner registry.Owner, isNamed bool) bool {
-	if c.replica == nil {
-		return c.store.IsDetached(owner.Client)
+// stateOf returns the state of a connection. For isNamed see [Replica].
+func (c *Core) stateOf(ctx context.Context, owner registry.Owner, isNamed bool) ConnectionState {
+	switch {
+	case c.replica != nil:
+		return c.replica.StateOf(ctx, owner, isNamed)
+	case c.store.IsDetached(owner.Client):
+		return ConnectionGone
 	}
-	return c.replica.IsGone(ctx, owner, isNamed)
+	return ConnectionOpen
 }

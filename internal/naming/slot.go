@@ -54,7 +54,7 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 	}
 	former.addReplaced(ctx, s.Instances, predecessors)
 	for _, i := range released {
-		former.addDeregistered(ctx, i, true)
+		former.addReleased(ctx, i)
 	}
 	_, err = c.deregisterEphemeral(ctx, former.commands...)
 	return released, err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -231,20 +232,26 @@ func (r *Replica) HasClient(id registry.ClientID) bool {
 	return r.hasClient(id)
 }
 
-// IsGone reports whether a connection to any member is known to have ended. It may ask that member. The silence of a
+// StateOf returns the state of a connection to any member. It may ask that member. The silence of a
 // member proves nothing: the log applies a deregistration to its connections once the leader has detached them.
 //
 // Without a leader that may take for ever. So silence is enough then if isNamed is true: a client is deregistering
 // the very entry that the connection has.
-func (r *Replica) IsGone(ctx context.Context, connection registry.Owner, isNamed bool) bool {
+func (r *Replica) StateOf(ctx context.Context, connection registry.Owner, isNamed bool) naming.ConnectionState {
+	hasClient := false
+	isKnown := true
 	if connection.Run == r.self() {
-		return !r.HasClient(connection.Client)
+		hasClient = r.HasClient(connection.Client)
+	} else if !r.store.IsDetached(connection.Client) {
+		hasClient, isKnown = r.log.HasClient(ctx, connection)
 	}
-	if r.store.IsDetached(connection.Client) {
-		return true
+	switch {
+	case hasClient:
+		return naming.ConnectionOpen
+	case isKnown, isNamed && !r.log.HasLeader():
+		return naming.ConnectionGone
 	}
-	hasClient, isKnown := r.log.HasClient(ctx, connection)
-	return !hasClient && (isKnown || isNamed && !r.log.HasLeader())
+	return naming.ConnectionUnknown
 }
 
 // connectionEnded returns the cause of changes that follow from the end of a connection.
