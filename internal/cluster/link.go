@@ -56,6 +56,15 @@ func (l *Link) HasLeader() bool { return l.log.HasLeader() }
 // LogTime implements [replica.Log].
 func (l *Link) LogTime() int64 { return l.log.Time() }
 
+// LagCorrection implements [replica.Log].
+func (l *Link) LagCorrection(ctx context.Context) (func(int64) int64, error) {
+	lags, err := l.log.Lags(ctx)
+	if len(lags) == 0 {
+		return nil, err
+	}
+	return lags.Correct, err
+}
+
 // IsLeader reports whether this member is the leader.
 func (l *Link) IsLeader() bool { return l.log.IsLeader() }
 

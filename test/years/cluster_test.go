@@ -246,3 +246,5 @@ func (p peers) Propose(ctx context.Context, _ uint64, commands []registry.Comman
 	p.ProposeAll(ctx, commands)
 	return nil
 }
+
+func (*member) LagCorrection(context.Context) (func(int64) int64, error) { return nil, nil }

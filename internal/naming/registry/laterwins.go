@@ -235,6 +235,26 @@ func (c *Committed) isHeardAfter(h *ownership, t Tick) bool {
 
 func (c *Committed) isLater(t, u Tick) bool { return t.isLater(u, TickOf(c.now)) }
 
+// RequestTimes returns the times with which the log compares a request for an instance: those of its registrations, its
+// tombstones and its override. They are in milliseconds on the log's clock, rounded down to a [Tick].
+func (c *Committed) RequestTimes(ref InstanceRef) (times []int64) {
+	add := func(t Tick) {
+		if t != 0 {
+			times = append(times, c.now-c.now%tickMillis-t.Age(TickOf(c.now)).Milliseconds())
+		}
+	}
+	if r := c.record(ref); r != nil {
+		for _, h := range r.ownerships() {
+			add(h.changed)
+		}
+	}
+	for _, t := range c.tombstones[ref] {
+		add(t.changed)
+	}
+	add(c.overridden[ref])
+	return times
+}
+
 // hasOthers reports whether the instance of a registration has another owner.
 func (c *Committed) hasOthers(key RegistrationKey) bool {
 	r := c.record(key.Ref())

@@ -187,6 +187,7 @@ func (r *State) overlay(ref registry.InstanceRef, m registry.Meta) {
 	})
 	list = r.vouch(ref, list)
 	for _, p := range r.provisional.of(ref) {
+		r.noteRival(p)
 		if p.wanted != nil {
 			list = slices.Insert(list, 0, *p.wanted)
 		} else if p.isLeaderless {

@@ -34,7 +34,7 @@ func (r *Replica) Run(ctx context.Context, probe Prober) error {
 		case <-r.wake:
 		case <-ticker.C:
 		}
-		for r.log.HasLeader() && ctx.Err() == nil {
+		for r.log.HasLeader() && ctx.Err() == nil && r.learnLags(ctx) {
 			r.verify()
 			next := r.nextProposal()
 			r.sendProbes(next.probes)
@@ -126,6 +126,7 @@ func (r *Replica) nextProposal() proposal {
 
 // dated returns a queued command with its date, if its effect depends on one.
 func (r *Replica) dated(q queuedCommand) registry.Command {
+	q.heardAt = r.beforeRivals(q.heardAt, r.instancesOf(q.Command)...)
 	date := r.date(q.heardAt)
 	switch c := q.Command.(type) {
 	case *registry.Deregister:
@@ -148,10 +149,10 @@ func (r *Replica) commandFor(p *provisionalChange) registry.Command {
 		return r.dated(queuedCommand{p.deregistration(), p.requestedAt})
 	}
 	c := p.wanted.Command(p.key.Service, p.meta)
-	c.Date = r.date(r.lastHeard(p))
+	c.Date = r.date(r.beforeRivals(r.lastHeard(p), p.key.Ref()))
 	c.Kind = p.kind
 	c.TakeHealth = p.takeHealth
-	c.Age = time.Since(p.requestedAt).Milliseconds()
+	c.Age = time.Since(r.beforeRivals(p.requestedAt, p.key.Ref())).Milliseconds()
 	return c
 }
 

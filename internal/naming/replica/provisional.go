@@ -30,6 +30,7 @@ type provisionalChange struct {
 	meta        registry.Meta
 	requestedAt time.Time // when the client requested the change
 	proposedAt  time.Time // when the change was last proposed; zero if it is due at once
+	rivalAt     int64     // see [State.noteRival]
 }
 
 // provisionalChanges has at most one change for each registration. The zero value is empty.

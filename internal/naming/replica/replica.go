@@ -20,6 +20,9 @@ type Log interface {
 	ProposeAll(ctx context.Context, commands []registry.Command) []command.Result
 	// HasLeader reports whether this member has contact with a leader. It must not block.
 	HasLeader() bool
+	// LagCorrection returns a function that corrects the times of periods in which the log's clock was behind; nil if there
+	// are none. After a change of the leader, it blocks until this member knows those periods and has applied their entries.
+	LagCorrection(ctx context.Context) (func(millis int64) int64, error)
 	// HasClient asks another member whether a client uses one of its connections, and blocks until the
 	// answer or the end of ctx. A member that has stopped or restarted is known to have no client.
 	HasClient(ctx context.Context, connection registry.Owner) (hasClient, isKnown bool)
@@ -87,6 +90,8 @@ type Replica struct {
 	*State
 	log   Log
 	probe Prober // the argument of Run, whose goroutine alone uses it
+	// correctLag is the last result of [Log.LagCorrection]. Only Run uses it.
+	correctLag func(millis int64) int64
 
 	requestEnded   *sync.Cond // on mu
 	repairs        atomic.Int64

@@ -97,6 +97,9 @@ func (m *testMember) Emit(e *registry.Event) { m.events.Emit(e) }
 // HasLeader implements [Log].
 func (m *testMember) HasLeader() bool { return m.linked }
 
+// LagCorrection implements [Log].
+func (*testMember) LagCorrection(context.Context) (func(int64) int64, error) { return nil, nil }
+
 // Self implements [Log].
 func (m *testMember) Self() registry.MemberRun { return m.run }
 

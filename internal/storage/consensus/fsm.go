@@ -23,6 +23,7 @@ type raftFSM struct {
 	members members
 	used    usedCommands
 	clock   logClock
+	lags    clockLags
 	own     *proposer // nil on a standalone server; set before the library starts
 	fatal   func(Symptom)
 	digest  func(index uint64) // called for the batches of senderDigest; nil without other members
@@ -170,6 +171,9 @@ func (m *raftFSM) applyKind(entry *raft.Log) (answer any, err error) {
 		m.members.set(member)
 		m.used.limitTo(member)
 		m.clock.advance(millis)
+		if m.own != nil && member.ID == m.own.member && member.Epoch == m.own.epoch {
+			m.lags.resume()
+		}
 		return nil, nil
 	case kindBatch:
 		return m.applyBatch(entry, millis)
@@ -186,6 +190,7 @@ func (m *raftFSM) applyBatch(entry *raft.Log, millis int64) (answer any, err err
 		return nil, nil // a duplicate or out of order, see [proposer]
 	}
 	m.clock.advance(millis)
+	m.lags.noteBatch(millis)
 	if h.member == senderDigest && m.digest != nil {
 		m.digest(entry.Index)
 	}
@@ -321,6 +326,7 @@ func (m *raftFSM) restore(r io.Reader) error {
 	m.members.replace(head)
 	m.used.replace(head)
 	m.clock.advance(head.Time)
+	m.lags.noteBatch(head.Time)
 	install()
 	if m.own != nil {
 		m.own.skipped(m.members.lastOf(m.own.member, m.own.epoch))

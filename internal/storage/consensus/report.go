@@ -52,6 +52,8 @@ type reportAnswer struct {
 	// Time is that of the leader's [logClock]. A member that was down needs it: the last
 	// entry in its log may be old.
 	Time int64 `json:"time,omitempty"`
+	// Lags are the recent periods in which that clock was behind. Members of v0.8.0 name none.
+	Lags Lags `json:"lags,omitempty"`
 	// Refused is the reason for which the member cannot be in the cluster; empty if it
 	// can.
 	Refused string `json:"refused,omitempty"`
@@ -251,6 +253,7 @@ func (c *cluster) reportTo(ctx context.Context, address string, r report) (answe
 	c.hearAll(answer.Heard)
 	c.incomingSnapshot.Store(answer.Snapshot)
 	c.fsm.clock.advance(answer.Time)
+	c.fsm.lags.learn(leadership{answer.Leader, answer.Term}, answer.Lags)
 	return answer, nil
 }
 
@@ -323,8 +326,10 @@ func (c *cluster) receive(r report) (reportAnswer, error) {
 		c.hear(r)
 		return answer, nil
 	}
+	last, _ := c.reachable(r.ID)
+	c.fsm.lags.advance(&c.fsm.clock, r.Time, last.at.IsZero())
 	c.hear(r)
-	c.fsm.clock.advance(r.Time)
+	answer.Lags, _ = c.fsm.lags.get()
 	answer.Heard = c.hearings()
 	answer.Noticed = c.noticedAll()
 	answer.Time = c.fsm.clock.known()
