@@ -156,7 +156,7 @@ func (s *Server) addWorkers(below *grpcFrontend) (_ *workers, err error) {
 	c := &workers{grpcFrontend: below}
 	c.snapshotter = recovery.New(s.cfg.Recovery, c.dir.Path(ephemeralFile), c.store, c.history, c.clock, c.grpc.Away, s.logger)
 	c.listBound = &recovery.ListBound{
-		Path: c.dir.Path(listTimeFile), Store: c.store, Now: c.core.ListTime, Machine: c.clock.Machine,
+		Path: c.dir.Path(listTimeFile), Store: c.store, Now: c.core.ListTime, Machine: c.clock.Machine, IsMember: c.log.IsClustered(),
 		Log: s.logger.With("component", "recovery"),
 	}
 	c.snapshotter.Waits = c.waits

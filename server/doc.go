@@ -45,6 +45,7 @@
 //   - connections to members, elections, replication, reports to the leader (consensus.Log.Run): a few goroutines for each
 //     member
 //   - changes that are not committed yet (replica.Replica.Run): 500,000 changes
+//   - pushes after a jump of the time of lists (pushBackdatedLists): one goroutine
 //   - release of history files that a member does not need for a recovery (history.Log.ReleaseRecords): one goroutine
 //   - dividing probes, following the leader's clock, sending gRPC clients elsewhere while there is no leader (cluster.Node.Run,
 //     cluster.TimeSync.Run): one goroutine each

@@ -86,6 +86,9 @@ func (s *Server) start(ctx context.Context, group *taskGroup, c *components, fir
 	if err := markNewData(c.dir, first.isNew); err != nil {
 		return err
 	}
+	if reached, lead := c.listBound.Open(); c.node != nil {
+		c.link.Time.Resume(reached, lead)
+	}
 	group.start(task{"durable log", c.log.Run})
 	if ready, err := group.await(ctx, c.log.Ready()); !ready {
 		return err
@@ -109,7 +112,6 @@ func (s *Server) start(ctx context.Context, group *taskGroup, c *components, fir
 	// 6. The generation and the ephemeral instances complete the state. A member keeps both in the log, so it first
 	// needs the time of the cluster, and the task that proposes their changes.
 	restoreEphemeral := func() error { return saved.Restore(ctx) }
-	c.listBound.Open()
 	if c.node != nil {
 		c.link.Time.Start(ctx)
 		group.start(task{"cluster time", c.link.Time.Run})
@@ -198,6 +200,7 @@ func servingTasks(c *components, clients []task) (tasks []task) {
 		return c.pusher.Run(ctx, push.Route{Protocol: registry.ProtocolGRPC, Sender: c.grpc}, push.Route{Protocol: registry.ProtocolUDP, Sender: c.udp})
 	})
 	// These use the components above.
+	add(clustered, "backdated lists", c.pushBackdatedLists)
 	add(always, "problems", c.problems.Run)
 	add(always, "notifications", c.notifier.Run)
 	add(always, "sites", c.site.Run)

@@ -16,6 +16,13 @@ type fault struct {
 	begin func(w *world, victim *simMachine, random *rand.Rand) (end func())
 	// losesDisk is set if a member forgets what it has acknowledged.
 	losesDisk bool
+	// setsClock is set if a machine's clock jumps. needsClocks is set if a majority has only its clocks to tell the time.
+	setsClock, needsClocks bool
+}
+
+// excludes reports whether no system could survive both faults together.
+func (f fault) excludes(other fault) bool {
+	return f.losesDisk && other.losesDisk || f.setsClock && other.needsClocks || f.needsClocks && other.setsClock
 }
 
 func simFaults() []fault {
@@ -25,7 +32,7 @@ func simFaults() []fault {
 		{name: "restart", begin: restart},
 		{name: "refused start", begin: startWithoutSettings},
 		{name: "pause", begin: pause},
-		{name: "clock step", begin: stepClock},
+		{name: "clock step", begin: stepClock, setsClock: true},
 		{name: "outage", begin: outage(false)},
 
 		{name: "isolated machine", begin: isolateMachine},
@@ -50,6 +57,9 @@ func simFaults() []fault {
 
 		{name: "deposed leader", begin: deposeUnnoticed},
 		{name: "crash after a commit", begin: crashAfterCommit},
+
+		{name: "start with a wrong clock", begin: startWithWrongClock, setsClock: true},
+		{name: "outage of a majority", begin: loseMajority, needsClocks: true},
 	}
 }
 

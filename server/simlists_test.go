@@ -111,7 +111,10 @@ func (l *listWorkload) carrying() (numbers []int) {
 		}
 	}
 	for _, s := range l.subscribers {
-		add(s.subscribedOn.Load())
+		// The manual promises no timely lists at a member that has not learned the time of the cluster.
+		if conn := s.subscribedOn.Load(); conn != nil && !conn.run.components.core.BackdatesLists() {
+			add(conn)
+		}
 	}
 	return numbers
 }

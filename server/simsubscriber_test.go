@@ -136,6 +136,8 @@ func (s *simSubscriber) take(service *listedService, object []byte, isAnswer boo
 	var tells bool
 	if s.client.sdk == simJava {
 		tells = cache.takeJava(list, instanceIDs(object), info.LastRefTime)
+		// The SDK misses a backdated empty list, which has no ID to mark. The manual names that exception.
+		tells = tells || isAnswer && len(list) == 0 && s.client.conn.run.components.core.BackdatesLists()
 	} else {
 		tells = cache.takeGo(list, info.LastRefTime)
 	}

@@ -134,7 +134,7 @@ func simulate(t *testing.T, seed int, faults []fault, loads *regexp.Regexp) {
 	}
 	first, second := pick(random, faults...), pick(random, faults...)
 	w.schedule(first, 0, fork(random))
-	if !first.losesDisk || !second.losesDisk { // no system survives the loss of most copies
+	if !first.excludes(second) {
 		w.schedule(second, between(random, 0, 15*time.Second), fork(random))
 	}
 	if w.play() {

@@ -3,6 +3,8 @@ package cluster
 import (
 	"strconv"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
 // No member may date its lists later than the others, because a subscriber that leaves it would ignore theirs. So
@@ -15,6 +17,40 @@ const listSlack = 4 * time.Second
 
 // KnowsTime implements [naming.ListDates].
 func (s *TimeSync) KnowsTime() bool { return s.synced.Load() }
+
+// Resume sets a time that the cluster had reached before this member started, and the lead that the cluster then had over
+// the machine's clock. Call it before the member gives a list.
+func (s *TimeSync) Resume(reached, lead int64) {
+	s.formerLead = lead
+	s.reached = reached
+	s.resumedAt = time.Now()
+}
+
+// EarliestTime implements [naming.ListDates].
+func (s *TimeSync) EarliestTime() int64 {
+	if s.reached == 0 {
+		return 0
+	}
+	elapsed := time.Since(s.resumedAt)
+	setBack := elapsed / (syncEvery / maxSetBack)
+	return s.reached + (elapsed - setBack).Milliseconds()
+}
+
+// maxDowntime limits the downtime that counts in [TimeSync.estimate], so that a long one uses up a lead of the revision time.
+const maxDowntime = time.Hour
+
+// estimate returns the clock of the machine as the wall time, and the revision time that this member expects of the cluster.
+// Before the member has learned that time, it rests on the machine's clock, and counts only if a majority agrees.
+func (s *TimeSync) estimate() command.Instant {
+	now := s.Clock.Now()
+	machine := now.Wall - s.Clock.Offset().Milliseconds()
+	expected := now.RevisionTime()
+	if !s.synced.Load() {
+		earliest := s.EarliestTime()
+		expected = min(max(machine+s.formerLead, earliest), earliest+maxDowntime.Milliseconds())
+	}
+	return command.Instant{Wall: machine, Ahead: expected - machine}
+}
 
 // listTime returns how far the lists of this member have come.
 func (s *TimeSync) listTime() int64 {

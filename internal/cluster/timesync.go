@@ -24,6 +24,9 @@ const (
 	callTime = "time"
 	// callSyncClock makes a member adopt the leader's time, and returns the clock of its machine.
 	callSyncClock = "sync"
+	// onlyEstimate as the body of callSyncClock says that the leader has no time to adopt yet. The answer is
+	// [TimeSync.estimate] in the form of callTime.
+	onlyEstimate = "estimate"
 )
 
 const (
@@ -87,8 +90,12 @@ type TimeSync struct {
 	Founders int
 	Log      *slog.Logger
 
-	started atomic.Bool // Start has returned
-	synced  atomic.Bool // the clock has the time of the cluster
+	reached, formerLead int64 // see [TimeSync.Resume]
+	resumedAt           time.Time
+
+	started  atomic.Bool // Start has returned
+	synced   atomic.Bool // the clock has the time of the cluster
+	hasBegun atomic.Bool // see [TimeSync.begin]
 
 	advanced atomic.Bool // the revision time has jumped, and the other members have not been told
 
@@ -108,14 +115,32 @@ func (s *TimeSync) Start(ctx context.Context) {
 			return
 		}
 	}
-	if s.Peers.IsLeader() {
-		// Begin with the median of the machines. No revision has been taken from this clock yet.
-		ahead := s.askClocks(ctx, s.awaitFounders(ctx))
-		if median := ahead[(len(ahead)-1)/2]; median.Abs() > machineSlack {
-			s.Clock.SetWall(s.Clock.Now().Wall+median.Milliseconds(), 0)
-		}
-		s.advancePastRevisions()
+}
+
+// begin gives the cluster its time, if this member leads before it has learned any. That is the median of the members'
+// estimates. Of two in the middle it takes the earlier one, because the time of lists can only be corrected forwards.
+func (s *TimeSync) begin(ctx context.Context) {
+	if s.synced.Load() || s.hasBegun.Swap(true) {
+		return
 	}
+	ctx = context.WithoutCancel(ctx) // each step has a limit, and without answers this machine would decide alone
+	members := s.awaitFounders(ctx)
+	ahead, expected := s.readClocks(ctx, members, onlyEstimate, shortTimeout)
+	if len(ahead) <= len(members)/2 {
+		ahead, expected = s.readClocks(ctx, members, onlyEstimate, firstTimeout)
+	}
+	middle := (len(ahead) - 1) / 2
+	wall := s.Clock.Now().Wall
+	revisionTime := wall + expected[middle].Milliseconds() // a member that is cut off may have given lists until now
+	if ahead[middle].Abs() > machineSlack {
+		wall += ahead[middle].Milliseconds()
+	}
+	if revisionTime < wall+maxSetBack.Milliseconds() {
+		revisionTime = wall
+	}
+	s.Clock.SetWall(wall, revisionTime-wall)
+	s.advancePastRevisions()
+	s.synced.Store(true)
 }
 
 // awaitFounders returns the members. The first leader can be ready before the log lists the other
@@ -200,8 +225,8 @@ func (s *TimeSync) Follow(ctx context.Context) bool {
 	case leader == "":
 		return false
 	case s.Peers.IsLeader():
-		s.synced.Store(true)
-		return true
+		s.begin(ctx)
+		return s.synced.Load()
 	case s.synced.Load():
 		return s.adopt(ctx, leader, timeTimeout)
 	}
@@ -276,10 +301,17 @@ func correction(ahead []time.Duration, members int) time.Duration {
 	return 0
 }
 
-// askClocks returns how far the machines of the members that answer are ahead of this member's
-// time, in ascending order.
+// askClocks makes the other members adopt the time of this one, and returns the first result of [TimeSync.readClocks].
 func (s *TimeSync) askClocks(ctx context.Context, members []Member) []time.Duration {
-	ahead := []time.Duration{-s.Clock.Offset()}
+	ahead, _ := s.readClocks(ctx, members, "", shortTimeout)
+	return ahead
+}
+
+// readClocks returns how far the machines of the members that answer are ahead of this member's
+// time, and how far the revision times that they expect. Both are in ascending order.
+func (s *TimeSync) readClocks(ctx context.Context, members []Member, body string, timeout time.Duration) (ahead, expected []time.Duration) {
+	ahead = append(ahead, -s.Clock.Offset())
+	expected = append(expected, s.until(s.estimate().RevisionTime()))
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for _, m := range members {
@@ -287,16 +319,18 @@ func (s *TimeSync) askClocks(ctx context.Context, members []Member) []time.Durat
 			continue
 		}
 		asking.Go(func() {
-			if machine, err := s.ask(ctx, m.Run.Member, callSyncClock, nil, shortTimeout); err == nil {
+			if machine, err := s.ask(ctx, m.Run.Member, callSyncClock, []byte(body), timeout); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				ahead = append(ahead, s.until(machine.Wall))
+				expected = append(expected, s.until(machine.RevisionTime()))
 			}
 		})
 	}
 	asking.Wait()
 	slices.Sort(ahead)
-	return ahead
+	slices.Sort(expected)
+	return ahead, expected
 }
 
 // until returns the duration from now to a wall time.
@@ -323,12 +357,18 @@ func (s *TimeSync) answerClusterTime(_ context.Context, body []byte) ([]byte, er
 		return nil, errors.New("this member has not synchronized with cluster time yet")
 	}
 	s.hearListTime(body)
-	now := s.Clock.Now()
-	return fmt.Appendf(nil, "%d %d", now.RevisionTime(), now.Ahead), nil
+	return encodeTime(s.Clock.Now()), nil
+}
+
+func encodeTime(t command.Instant) []byte {
+	return fmt.Appendf(nil, "%d %d", t.RevisionTime(), t.Ahead)
 }
 
 // answerSyncClock handles [callSyncClock].
-func (s *TimeSync) answerSyncClock(ctx context.Context, _ []byte) ([]byte, error) {
+func (s *TimeSync) answerSyncClock(ctx context.Context, body []byte) ([]byte, error) {
+	if string(body) == onlyEstimate {
+		return encodeTime(s.estimate()), nil
+	}
 	s.Follow(ctx)
-	return strconv.AppendInt(nil, s.Clock.Now().Wall-s.Clock.Offset().Milliseconds(), 10), nil
+	return strconv.AppendInt(nil, s.estimate().Wall, 10), nil
 }

@@ -30,6 +30,8 @@ type MemberDeps struct {
 type ListDates interface {
 	// KnowsTime reports whether the clock has the time of the cluster.
 	KnowsTime() bool
+	// EarliestTime returns a time that the cluster has certainly reached; 0 if none is known.
+	EarliestTime() int64
 }
 
 // CommitTimeout is how long a change of an ephemeral instance waits for its commit before it

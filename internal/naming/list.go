@@ -14,15 +14,16 @@ const subscriptionLead = 250 * time.Millisecond
 
 // ListTime returns the time of a list that is given now. It is 0 if lists must take their time from earlier lists
 // and from revisions.
-//
-// A member that has not learned the time of the cluster corrects its machine's clock as it did in its last run.
-// Subscribers that move between it and the other members would otherwise ignore the lists of one side.
 func (c *Core) ListTime() int64 {
-	if c.IsClustered() && !c.dates.KnowsTime() {
-		return c.store.ResumedListTime(c.clock.Now().Wall)
+	if c.BackdatesLists() {
+		return c.dates.EarliestTime()
 	}
 	return c.clock.Now().RevisionTime()
 }
+
+// BackdatesLists reports whether lists may be dated before those that other members have given, because this member has not
+// learned the time of the cluster. If it trusted a fast clock instead, its subscribers would ignore all other members.
+func (c *Core) BackdatesLists() bool { return c.IsClustered() && !c.dates.KnowsTime() }
 
 // List returns the list of a service for a push, also if the service is disabled.
 func (c *Core) List(key registry.ServiceKey) registry.List { return c.list(key, 0) }

@@ -2,9 +2,13 @@ package naming
 
 import "testing"
 
-type fixedDates struct{ knowsTime bool }
+type fixedDates struct {
+	knowsTime bool
+	earliest  int64
+}
 
-func (d fixedDates) KnowsTime() bool { return d.knowsTime }
+func (d fixedDates) KnowsTime() bool     { return d.knowsTime }
+func (d fixedDates) EarliestTime() int64 { return d.earliest }
 
 func TestTimeOfLists(t *testing.T) {
 	const age = 60_000 // of the revision
@@ -39,15 +43,13 @@ func TestTimeOfLists(t *testing.T) {
 	}
 }
 
-// The other members may have given lists for a moment longer, and their subscribers come here.
-func TestRestartedMemberContinuesTheTimeOfItsLists(t *testing.T) {
+func TestMemberWithoutTheSharedTimeIgnoresItsClock(t *testing.T) {
 	r := newRig(t)
 	r.replica = struct{ Replica }{}
-	r.dates = fixedDates{}
-	const before = 5_000_000_000_000
-	r.store.ResumeLists(before, before-r.clock.now.Wall)
-	r.clock.now.Wall += 30_000
-	if got := r.List(orders).Time - before; got != 30_000 {
-		t.Errorf("30 s after the last list of the earlier run, a list is dated %d ms after it", got)
+	const earliest = 5_000_000_000_000
+	r.dates = fixedDates{earliest: earliest}
+	r.clock.now.Wall = earliest + 600_000
+	if got := r.List(orders).Time; got != earliest {
+		t.Errorf("the list has the time %d, want %d", got, int64(earliest))
 	}
 }

@@ -78,6 +78,8 @@ func (x *call) subscribe() error {
 	if err != nil {
 		return err
 	}
+	filter := hosts.Filter{Clusters: q.Clusters.Value, MarkShared: x.who.comparesLastEntries()}
+	filter.MarkAnswer = filter.MarkShared && x.client.api.core.BackdatesLists()
 	// The state is read after the subscription began, so that no change is missed between.
 	list, err := x.client.api.core.ListFor(key, q.Clusters.Value, q.Subscribe)
 	if err != nil {
@@ -86,7 +88,7 @@ func (x *call) subscribe() error {
 	head := x.head(&q.Service, q.Clusters)
 	x.answer.Type = x.route.response
 	x.answer.Buf = grpcv2.AppendSubscribeHead(x.answer.Buf, &head)
-	x.client.api.endWithList(x.answer, list, hosts.Filter{Clusters: q.Clusters.Value, MarkShared: x.who.comparesLastEntries()})
+	x.client.api.endWithList(x.answer, list, filter)
 	return nil
 }
 

@@ -18,6 +18,8 @@ type Filter struct {
 	HealthyOnly bool
 	// MarkShared is set if the SDK for Java or Rust gets the list; see [markShared].
 	MarkShared bool
+	// MarkAnswer is set for the answer to a subscription of those SDKs that may be backdated; see [markAnswer].
+	MarkAnswer bool
 }
 
 // List is the answer to a look-up. Its bytes are shared and must not be changed.
@@ -82,11 +84,12 @@ type choice struct {
 	healthyOnly bool
 	nobody      bool // the view has none of the requested clusters
 	marksShared bool // see [markShared]
+	marksAnswer bool // see [markAnswer]
 }
 
 func choose(view *registry.View, f Filter) choice {
 	clusters, some := inView(view, f.Clusters)
-	return choice{clusters: clusters, healthyOnly: f.HealthyOnly, nobody: !some, marksShared: f.MarkShared && view.HasSharedAddress()}
+	return choice{clusters: clusters, healthyOnly: f.HealthyOnly, nobody: !some, marksShared: f.MarkShared && view.HasSharedAddress(), marksAnswer: f.MarkAnswer}
 }
 
 func (c *choice) appendTail(b []byte, view *registry.View) []byte {
@@ -96,6 +99,9 @@ func (c *choice) appendTail(b []byte, view *registry.View) []byte {
 	}
 	if c.marksShared {
 		sel.Instances = markShared(&sel, view)
+	}
+	if c.marksAnswer {
+		sel.Instances = markAnswer(sel.Instances, view.Grouped)
 	}
 	b = slices.Grow(b, int(registry.EncodedSize(sel.Instances, view.Grouped)))
 	return grpcv2.AppendUndatedTail(b, sel.Protected, func(b []byte) []byte {
@@ -159,6 +165,9 @@ func (c *choice) key(of keys) string {
 		name = of.marked
 	case c.healthyOnly:
 		name = of.healthy
+	}
+	if c.marksAnswer {
+		name += " as an answer"
 	}
 	if c.clusters == nil {
 		return name

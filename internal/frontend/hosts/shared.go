@@ -49,6 +49,19 @@ func markShared(sel *registry.Selection, view *registry.View) []*registry.Instan
 	return marked
 }
 
+// markAnswer returns the entries with one more checksum in the last computed ID. The Java SDK stores an answer that is older
+// than its last list without calling its listeners. The first push then differs from that answer, and calls them.
+func markAnswer(entries []*registry.Instance, grouped string) []*registry.Instance {
+	marked := slices.Clone(entries)
+	for n, entry := range slices.Backward(entries) {
+		if hasComputedID(entry, grouped) {
+			marked[n] = withChecksum(entry, grouped, 0)
+			break
+		}
+	}
+	return marked
+}
+
 // hasSameOverride reports whether an operator has changed an entry in the ways that last shows, and in no others.
 func hasSameOverride(view *registry.View, entry, last *registry.Instance) bool {
 	registered := view.Registered(entry)

@@ -31,20 +31,9 @@ func (s *Store) List(key ServiceKey, now int64) (list List) {
 func (s *Store) LatestListTime() int64 { return s.latestList.Load() }
 
 // ResumeLists gives all later lists a time after latest, which is the [Store.LatestListTime] of an earlier run.
-// lead is how far the time of that run's lists was ahead of the machine's clock.
-func (s *Store) ResumeLists(latest, lead int64) {
-	s.listLead.Store(lead)
+func (s *Store) ResumeLists(latest int64) {
 	raise(&s.listFloor, latest+1)
 	raise(&s.latestList, latest)
-}
-
-// ResumedListTime returns the time that the earlier run would give a list when the machine's clock shows wall. It is
-// 0 without an earlier run.
-func (s *Store) ResumedListTime(wall int64) int64 {
-	if s.listFloor.Load() == 0 {
-		return 0
-	}
-	return wall + s.listLead.Load()
 }
 
 // raise sets n to least if it is lower, and returns its value.

@@ -90,7 +90,6 @@ type Store struct {
 	floor atomic.Int64
 	// listFloor is the least time of a list in this run, and latestList the highest so far; see [Store.List].
 	listFloor, latestList atomic.Int64
-	listLead              atomic.Int64 // see [Store.ResumeLists]
 }
 
 // shard holds the services with the same hash. No two shards are locked together. With a

@@ -20,47 +20,49 @@ const (
 	boundMargin  = time.Second
 	boundTick    = 100 * time.Millisecond
 	// boundLinger is how long the bound follows the clock after the start or the last list. It is then ahead of the
-	// next list already, and an idle server still writes nothing.
+	// next list already, and an idle standalone server writes nothing.
 	boundLinger = time.Minute
-	// maxDowntime limits how much of the time since the last run is added to the bound. Other members may have given
-	// lists in that time, but a wrong clock must not move the time of the cluster far ahead.
-	maxDowntime = time.Hour
+	// idleRenewal is how often an idle member renews its bound, because other members give lists meanwhile. A member that
+	// starts alone waits longer than that for a leader, so its lists make up for it.
+	idleRenewal = 10 * time.Second
 )
 
 // ListBound keeps a time on disk that no list has exceeded, so that the time of lists does not fall after a restart,
-// even if the clock was set back. No list waits for the disk. The file also has the lead of the lists over the
-// machine's clock. Call [ListBound.Open] before [ListBound.Run].
+// even if the clock was set back. No list waits for the disk.
+// Call [ListBound.Open] before [ListBound.Run].
 type ListBound struct {
 	Path  string
 	Store *registry.Store
 	// Now returns the time of a list that is given now; see naming.Core.ListTime.
 	Now func() int64
 	// Machine returns the time of the machine's clock, in milliseconds.
-	Machine func() int64
-	Log     *slog.Logger
+	Machine  func() int64
+	IsMember bool
+	Log      *slog.Logger
 
 	stored     int64
 	hasFailure bool // the last write has failed
 }
 
-// Open makes the store date its lists after the stored bound.
-func (b *ListBound) Open() {
+// Open makes the store date its lists after the stored bound. It returns a time that the lists of the last run had
+// reached, and their lead over the machine's clock; both are 0 if unknown. It adds no downtime, because that clock may have
+// been set since.
+func (b *ListBound) Open() (reached, lead int64) {
 	text, err := os.ReadFile(b.Path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return
+		return 0, 0
 	}
-	var bound, lead int64
+	var bound int64
 	if err == nil {
 		_, err = fmt.Sscan(string(text), &bound, &lead)
 	}
 	if err != nil {
 		b.Log.Warn("cannot read the time of the last instance lists. If the clock was set back, restart clients that keep outdated lists", "path", b.Path, "err", err)
-		return
+		return 0, 0
 	}
 	b.stored = bound
-	machine := b.Machine()
-	resumed := bound + min(max(machine+lead-bound, 0), maxDowntime.Milliseconds())
-	b.Store.ResumeLists(resumed, resumed-machine)
+	b.Store.ResumeLists(bound)
+	return max(bound-boundReserve.Milliseconds(), 0), lead
 }
 
 // Run keeps the bound ahead of the lists until ctx ends. Then it gives up the reserve, so no list may follow.
@@ -75,16 +77,25 @@ func (b *ListBound) Run(ctx context.Context) error {
 			seen = latest
 			seenAt = time.Now()
 		}
-		if time.Since(seenAt) < boundLinger {
+		if time.Since(seenAt) < boundLinger || b.IsMember && b.Now()-b.stored > idleRenewal.Milliseconds() {
 			b.reserve(latest)
 		}
 		select {
 		case <-ctx.Done():
-			b.write(b.Store.LatestListTime())
+			b.release()
 			return nil
 		case <-ticker.C:
 		}
 	}
+}
+
+// release gives up the reserve.
+func (b *ListBound) release() {
+	latest := b.Store.LatestListTime()
+	if b.IsMember {
+		latest = max(latest, b.Now())
+	}
+	b.write(latest)
 }
 
 // reserve renews the bound if it is not well ahead of the clock and of the latest list. Lists that are ahead of the

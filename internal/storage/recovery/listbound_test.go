@@ -64,11 +64,8 @@ func TestListTimeSurvivesARestart(t *testing.T) {
 		}
 
 		time.Sleep(time.Minute)
-		if got := openBoundWithClock(path, -time.Hour).Store.ResumedListTime(b.Machine()); got != b.Now() {
-			t.Errorf("a minute later, the resumed time is wrong by %d ms", got-b.Now())
-		}
-		if got := openBoundWithClock(path, 24*time.Hour).Store.LatestListTime() - given; got != maxDowntime.Milliseconds() {
-			t.Errorf("with a clock that is a day ahead, the bound has moved by %d ms, want %v", got, maxDowntime)
+		if got := openBoundWithClock(path, 24*time.Hour).Store.LatestListTime() - given; got != 0 {
+			t.Errorf("with a clock that is a day ahead, the bound has moved by %d ms", got)
 		}
 	})
 }
