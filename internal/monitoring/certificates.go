@@ -11,11 +11,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
-// certificateProblems returns one problem for each setting whose certificate is invalid, whose renewal is overdue, or
+// certificateProblems returns one problem for each setting whose certificate is invalid or doubtful, whose renewal is overdue, or
 // whose changed files are refused.
 func (w Warner) certificateProblems() []problem.Problem {
 	now := time.Now()
 	found := map[string]problem.Problem{}
+	for setting, reason := range w.Certs.Doubts() {
+		found[setting] = doubtProblem(setting, reason)
+	}
 	invalid := w.Certs.Invalid()
 	for _, e := range w.Certs.Expiries() {
 		if now.After(e.At) {
@@ -69,6 +72,14 @@ func invalidProblem(setting, reason string) problem.Problem {
 		Advice:  problem.Textf("Correct the files. The server reloads them automatically.", "请修正这些文件，服务端会自动重新读取。"),
 		Brief:   problem.Brief{Text: reason},
 	}
+}
+
+func doubtProblem(setting, reason string) problem.Problem {
+	p := invalidProblem(setting, reason)
+	p.Severity = problem.Warning
+	p.Summary = problem.Textf("Clients may refuse the renewed certificate in %s.", "客户端可能拒绝 %s 中更新后的证书。", setting)
+	p.Advice = problem.Textf("Append the certificate of the issuer to the file, even if your clients trust it.", "请把签发者的证书追加到该文件中，即使客户端已经信任它。")
+	return p
 }
 
 func reloadProblem(setting, fault string) problem.Problem {

@@ -127,6 +127,18 @@ func (c chain) checkAfter(inUse chain, now time.Time) error {
 	return nil
 }
 
+// doubtAfter returns why clients that trust only the root may refuse c, as the former chain shows, or "".
+func (c chain) doubtAfter(former chain, now time.Time) string {
+	if err := c.checkAfter(former, now); err != nil {
+		return err.Error()
+	}
+	hadIntermediate := len(former.path) > 1 && !isRoot(former.path[1])
+	if hadIntermediate && !c.hasIssuer() && !bytes.Equal(c.leaf().RawIssuer, former.top().RawIssuer) {
+		return c.lacksIssuer().Error()
+	}
+	return ""
+}
+
 // needs reports whether an issuer is on the path, or is an intermediate of the root to which the path leads.
 func (c chain) needs(issuer *x509.Certificate) bool {
 	return slices.ContainsFunc(c.path, issuer.Equal) || !isRoot(issuer) && bytes.Equal(issuer.RawIssuer, c.top().RawIssuer)

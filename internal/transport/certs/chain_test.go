@@ -97,3 +97,28 @@ func TestIssuerWithAClockAheadIsNoFault(t *testing.T) {
 		}
 	})
 }
+
+func TestBareLeafIsDoubtful(t *testing.T) {
+	root := certstest.NewAuthority(t)
+	issuer := root.Intermediate(t, "issuer")
+	valid := issuer.Issue(t, 1, soon()).With(issuer)
+	lapsed := issuer.IssueFor(t, 1, time.Now().Add(-time.Hour), time.Now().Add(-time.Minute)).With(issuer)
+	for name, tt := range map[string]struct {
+		inUse, next certstest.Pair
+		isDoubtful  bool
+	}{
+		"of another issuer":            {valid, root.Intermediate(t, "next").Issue(t, 2, soon()), true},
+		"after an expired certificate": {lapsed, issuer.Issue(t, 2, soon()), true},
+		"of the root":                  {valid, root.Issue(t, 2, soon()), false},
+		"after another bare leaf":      {issuer.Issue(t, 1, soon()), issuer.Issue(t, 2, soon()), false},
+	} {
+		r := &rig{dir: t.TempDir()}
+		tt.inUse.Write(t, r.dir)
+		r.open(t, r.config().Source())
+		tt.next.Write(t, r.dir)
+		r.Reload()
+		if r.served(t) != 2 || len(r.Doubts()) > 0 != tt.isDoubtful {
+			t.Errorf("%s: certificate %d with the doubts %v; want 2, doubtful: %t", name, r.served(t), r.Doubts(), tt.isDoubtful)
+		}
+	}
+}

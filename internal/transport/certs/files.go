@@ -147,6 +147,9 @@ func (f *Files) reload() error {
 		f.log.Info("certificate is not valid yet, and will be reloaded at a later check", "path", f.source.Cert.Path)
 		return nil
 	}
+	if next.pair != nil && next.chain.verify(next.peerRoots, time.Now()) != nil {
+		next.doubt = next.chain.doubtAfter(inUse.chain, time.Now())
+	}
 	f.use(next)
 	f.log.Info("certificate reloaded", "path", f.source.main().Path, "names", next.names(), "not_after", next.expiries[0].At)
 	return nil

@@ -46,6 +46,7 @@ type material struct {
 	roots     *x509.CertPool // nil without authorities
 	peerRoots *x509.CertPool // with which the other side verifies pair; nil if they are unknown
 	expiries  []Expiry
+	doubt     string // see [Set.Doubts]
 }
 
 func (s Source) parse(c content) (*material, error) {
@@ -98,7 +99,7 @@ func (s Source) check(m, inUse *material, now time.Time) error {
 	if err == nil {
 		err = m.chain.check(s.Usage, now)
 	}
-	if err == nil && inUse != nil {
+	if err == nil && inUse != nil && inUse.chain.check(s.Usage, now) == nil { // a doubtful chain is better than an invalid one
 		err = m.chain.checkAfter(inUse.chain, now)
 	}
 	if err != nil {

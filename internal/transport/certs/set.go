@@ -76,6 +76,11 @@ func (s *Set) Faults() map[string]string {
 	return s.bySetting(func(f *Files) string { return *f.fault.Load() })
 }
 
+// Doubts returns why the other side may refuse a reloaded certificate, by its setting. It does no I/O.
+func (s *Set) Doubts() map[string]string {
+	return s.bySetting(func(f *Files) string { return f.current.Load().doubt })
+}
+
 // Invalid returns why the other side refuses a certificate in use, by its setting. It does no I/O.
 func (s *Set) Invalid() map[string]string {
 	return s.bySetting(func(f *Files) string { return *f.invalid.Load() })
