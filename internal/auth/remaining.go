@@ -15,6 +15,8 @@ type Remaining struct {
 	LoggedOut string
 	// IsPerSite is true if follower sites may have credentials of their own in place of the revoked ones.
 	IsPerSite bool
+	// EndsOwnSession is true if the user who has made the change is logged out by it.
+	EndsOwnSession bool
 }
 
 // maxListed limits the names in one sentence.

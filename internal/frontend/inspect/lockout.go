@@ -18,7 +18,7 @@ type loggedOut map[string]int
 func (in *Inspector) DescribeLockout(ctx context.Context, left auth.Remaining) (notices []opsv1.Notice) {
 	var followers []string
 	var sites sync.WaitGroup // a member that hangs delays both questions
-	if left.IsPerSite {
+	if left.IsPerSite || left.EndsOwnSession {
 		sites.Go(func() { followers = in.cfg.AccountFollowers(ctx) })
 	}
 	answers, missing := askOthers[loggedOut](ctx, in, &question{LoggedOut: &left.LoggedOut})
@@ -31,7 +31,11 @@ func (in *Inspector) DescribeLockout(ctx context.Context, left auth.Remaining) (
 			"member %{member}s has not confirmed the change, because %s. A member without a leader accepts the old credentials until it catches up",
 			"节点 {member} 没有确认该变更。连不上 Leader 的节点在追上数据之前，仍会接受旧凭据。", cmp.Or(member.Server, member.ID), member.Problem)))
 	}
-	if len(followers) > 0 {
+	if len(followers) > 0 && !left.IsPerSite { // the caller can no longer ask which sites have the change
+		notices = append(notices, wireWarning(phrase.New("lockout-sites-unknown",
+			"these sites accept the old credentials until they have copied the change: %{sites}s; see `rollcall sites`",
+			"以下站点在复制到该变更之前仍会接受旧凭据：{sites}。请查看 `rollcall sites`。", auth.ListNames(followers))))
+	} else if len(followers) > 0 {
 		notices = append(notices, wireWarning(phrase.New("lockout-per-site",
 			"each site has its own first administrator, company accounts and signing keys; for these, repeat the change at: %{sites}s",
 			"每个站点都有自己的初始管理员、企业账号和签名密钥。涉及这些时，请在以下站点重复该操作：{sites}", auth.ListNames(followers))))

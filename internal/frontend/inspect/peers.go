@@ -175,6 +175,9 @@ func (in *Inspector) answer(ctx context.Context, q *question) (any, error) {
 	case q.Overview:
 		return in.Overview(ctx), nil
 	case q.LoggedOut != nil:
+		if err := in.cfg.Naming.Sync(ctx); err != nil { // the answer confirms that this member has the revocation
+			return nil, err
+		}
 		return in.ownLoggedOut(*q.LoggedOut)
 	case q.KeyUses:
 		return in.ownKeyUses()

@@ -76,6 +76,7 @@ func (a *API) revoked(x *httpd.Exchange, left auth.Remaining, err error) (opsv1.
 	if err != nil {
 		return opsv1.Revoked{}, err
 	}
+	left.EndsOwnSession = left.LoggedOut != "" && left.LoggedOut == x.User()
 	return opsv1.Revoked{Notices: a.clients.DescribeLockout(x.Context(), left)}, nil
 }
 
