@@ -43,6 +43,12 @@ func (f *fetchFilter) add(hash uint64) bool {
 	return !f.has(hash) && f.marks.Load()[uint16(hash)].Swap(mark) != mark
 }
 
+func (f *fetchFilter) remove(hash uint64) {
+	if f.has(hash) {
+		f.marks.Load()[uint16(hash)].Store(0)
+	}
+}
+
 func (s *Store) noteFetch(c *catalog.Config, v *catalog.Version, client *catalog.Client) {
 	if s.opts.Fetched == nil {
 		return
@@ -52,13 +58,18 @@ func (s *Store) noteFetch(c *catalog.Config, v *catalog.Version, client *catalog
 	if client.User != "" {
 		// A thief may state the address of the application, so the connection and the key count too.
 		caller := maphash.String(s.seed, client.User) + maphash.String(s.seed, client.AccessKey) + maphash.Comparable(s.seed, client.Peer.As16())
-		isNew = s.userFetches.add(hash + caller + uint64(v.At))
+		hash += caller + uint64(v.At)
+		isNew = s.userFetches.add(hash)
 	}
-	if isNew {
-		s.opts.Fetched(Fetch{
-			Key: c.Key, Number: v.Number, Gray: v.GrayName(), Published: v.At,
-			Address: strings.Clone(client.Address), App: strings.Clone(client.App), User: client.User, AccessKey: client.AccessKey, Peer: client.Peer,
-		})
+	if !isNew {
+		return
+	}
+	isMissing := s.opts.Fetched(Fetch{
+		Key: c.Key, Number: v.Number, Gray: v.GrayName(), Published: v.At,
+		Address: strings.Clone(client.Address), App: strings.Clone(client.App), User: client.User, AccessKey: client.AccessKey, Peer: client.Peer,
+	})
+	if isMissing {
+		s.userFetches.remove(hash)
 	}
 }
 

@@ -55,7 +55,8 @@ type Options struct {
 	SyntaxCost func(typ, dataID, content string) budget.Cost
 	// Fetched is told when a user at an address reads a version for the first time. It may miss or repeat
 	// a few, and must not block.
-	Fetched func(Fetch)
+	// If it returns true, the user's next such read is reported again.
+	Fetched func(Fetch) (isMissing bool)
 	// Members and Cluster are nil on a standalone server.
 	Members members.Cluster
 	Cluster Cluster

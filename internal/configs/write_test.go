@@ -152,7 +152,7 @@ func TestWildcards(t *testing.T) {
 
 func TestReadDoesNotAllocate(t *testing.T) {
 	fetches := 0
-	store, _ := configstest.Start(t, configs.DefaultConfig(), configs.Options{Fetched: func(configs.Fetch) { fetches++ }})
+	store, _ := configstest.Start(t, configs.DefaultConfig(), configs.Options{Fetched: func(configs.Fetch) bool { fetches++; return false }})
 	configstest.Publish(t, store, key("a"), "1")
 	client := &catalog.Client{Address: "10.0.0.1"}
 	if n := testing.AllocsPerRun(100, func() { _, _ = store.Read(t.Context(), key("a"), client) }); n > 0 || fetches != 1 {
@@ -170,4 +170,22 @@ func TestFilterComesBeforeTheContent(t *testing.T) {
 			r.t.Errorf("found %d, %v, after %d calls of the filter; want none after 1", len(found.Configs), err, asked)
 		}
 	})
+}
+
+func TestUnrecordedFetchIsReportedAgain(t *testing.T) {
+	reports := 0
+	missesFirst := func(configs.Fetch) bool {
+		reports++
+		return reports == 1
+	}
+	store, _ := configstest.Start(t, configs.DefaultConfig(), configs.Options{Fetched: missesFirst})
+	configstest.Publish(t, store, key("a"), "1")
+	for range 3 {
+		if _, err := store.Read(t.Context(), key("a"), &catalog.Client{Address: "10.0.0.1", User: "shop"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if reports != 2 {
+		t.Errorf("three equal reads were reported %d times, want 2", reports)
+	}
 }

@@ -84,7 +84,7 @@ func (c *testCluster) newMember(place int, epoch uint64, saved *disk) *member {
 	limits := configs.DefaultConfig()
 	limits.HistoryAge = historyAge
 	versions := configs.NewState(limits)
-	m.configs = configs.New(versions, m, configs.Unlimited{}, configs.Options{Fetched: func(configs.Fetch) {}, Logger: logger})
+	m.configs = configs.New(versions, m, configs.Unlimited{}, configs.Options{Fetched: func(configs.Fetch) bool { return false }, Logger: logger})
 
 	directory := auth.NewDirectory()
 	m.guard, m.accounts = auth.New(auth.DefaultConfig(), directory, m, auth.Providers{}, time.Now)

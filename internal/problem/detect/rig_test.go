@@ -94,7 +94,7 @@ func simulate(t *testing.T, size int, test func(*rig)) {
 			m := &member{rig: r, name: "member-" + strconv.Itoa(i)}
 			m.link = cluster.Add(m.name, m.name)
 			m.wipeRegistry()
-			m.configs, _ = configstest.Start(t, configs.DefaultConfig(), configs.Options{Fetched: func(configs.Fetch) {}})
+			m.configs, _ = configstest.Start(t, configs.DefaultConfig(), configs.Options{Fetched: func(configs.Fetch) bool { return false }})
 			r.members = append(r.members, m)
 		}
 		for _, m := range r.members {

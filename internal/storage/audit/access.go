@@ -31,6 +31,7 @@ func (r *Recorder) LoginFailed(cause command.Cause, why phrase.Phrase) {
 		why = phrase.New("more-failed-logins", "failed logins beyond %{limit}d different ones in a minute",
 			"一分钟内超出 {limit} 种之后的其余登录失败", failedLoginsPerMinute)
 		r.addRefusal(command.Cause{Kind: command.CauseRequest, Op: "login"}, "", why, nil)
+		r.noteOmission(refusals, why)
 	}
 }
 
@@ -40,6 +41,7 @@ func (r *Recorder) AccessRefused(cause command.Cause, namespace string, why phra
 		why = phrase.New("more-refusals", "refused requests beyond %{limit}d different ones in a minute",
 			"一分钟内超出 {limit} 种之后的其余被拒绝请求", refusalsPerMinute)
 		r.addRefusal(command.Cause{Kind: command.CauseRequest, Op: "request"}, "", why, nil)
+		r.noteOmission(refusals, why)
 	}
 }
 

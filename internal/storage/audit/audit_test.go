@@ -108,13 +108,13 @@ func TestRepeatsAreCounted(t *testing.T) {
 	})
 }
 
-func TestFloodOfFailedLoginsIsOneRecord(t *testing.T) {
+func TestFloodOfFailedLoginsIsOneRecordAndAGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		for host := range failedLoginsPerMinute + 500 {
 			r.LoginFailed(by("bob", host), phrase.Plain("wrong"))
 		}
-		if got := r.records(""); len(got) != failedLoginsPerMinute+1 || got[0].Repeat.Count != 500 {
+		if got := r.records(""); len(got) != failedLoginsPerMinute+2 || got[1].Repeat.Count != 500 || got[0].Event.Kind != history.Omitted {
 			t.Errorf("got %d records, the last %+v", len(got), got[0])
 		}
 		r.AccessRefused(by("alice", 1), "dev", phrase.Plain("no permission"))

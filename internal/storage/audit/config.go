@@ -15,7 +15,7 @@ type Config struct {
 const minTotalBytes = 1 << 20
 
 // DefaultConfig keeps 180 days, and about a million records in each part.
-func DefaultConfig() Config { return Config{MaxAge: 180 * 24 * time.Hour, TotalBytes: 300 << 20} }
+func DefaultConfig() Config { return Config{MaxAge: 180 * 24 * time.Hour, TotalBytes: 350 << 20} }
 
 // Validate reports all faults at once. The zero Config stands for the default.
 func (c Config) Validate() error {

@@ -43,13 +43,14 @@ type fetches struct {
 // UnrecordedFetches returns how many fetches were left out because there were too many.
 func (r *Recorder) UnrecordedFetches() int64 { return r.fetches.unrecorded.Load() }
 
-// ConfigFetched records that a user at an address has read a version.
-func (r *Recorder) ConfigFetched(f configs.Fetch) {
+// ConfigFetched records that a user at an address has read a version. isMissing is true if the trail needs this fetch,
+// but the rate has not allowed its record.
+func (r *Recorder) ConfigFetched(f configs.Fetch) (isMissing bool) {
 	now := r.clock.Now()
 	where, isAdmitted := r.fetches.place(f, now.Lease)
 	if !isAdmitted {
 		r.omitFetch(where)
-		return
+		return where != historyOnly
 	}
 	// The address that a client states links the fetch to its instances. The client may state anything.
 	stated, _ := netip.ParseAddr(f.Address)
@@ -62,13 +63,14 @@ func (r *Recorder) ConfigFetched(f configs.Fetch) {
 	}
 	cause := command.Cause{Kind: command.CauseRequest, Op: "read", From: from, Actor: f.User, AccessKey: f.AccessKey, Detail: fmt.Sprintf("%.128s", f.App)}
 	r.add(where, history.Note{Kind: history.ConfigFetched, At: now.Wall, Cause: cause, Detail: detail, Config: version})
+	return false
 }
 
 func (r *Recorder) omitFetch(where part) {
 	r.fetches.unrecorded.Add(1)
 	if where != historyOnly {
 		why := phrase.New("fetches-omitted", "too many fetches from new addresses", "来自新地址的配置获取过多")
-		r.addCounted(where, history.Note{Kind: history.Omitted, Detail: why.Text, DetailCode: why.Code}, shortWindow, nil)
+		r.noteOmission(where, why)
 	}
 }
 

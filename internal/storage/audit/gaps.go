@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
@@ -55,4 +56,9 @@ func (t *Trail) gaps(ctx context.Context, f *history.Filter) (gaps []history.Gap
 		}
 	}
 	return gaps, nil
+}
+
+// noteOmission records that a part lacks a record, so that queries for this time report a gap.
+func (r *Recorder) noteOmission(p part, why phrase.Phrase) {
+	r.addCounted(p, history.Note{Kind: history.Omitted, Detail: why.Text, DetailCode: why.Code}, shortWindow, nil)
 }

@@ -128,7 +128,7 @@ type Shortage struct {
 func (t *Trail) Shortages() (list []Shortage) {
 	for _, p := range allParts() {
 		reach, isFull := t.parts[p].Reach()
-		if isFull && reach < t.maxAge/2 {
+		if isFull && reach < t.maxAge/2 && p != addresses { // ordinary pods fill that part, and each answer names its gap
 			list = append(list, Shortage{string(p), reach, t.maxAge})
 		}
 	}
