@@ -125,6 +125,7 @@ export default {
   'limit-unused': '只有摘流和维护才有时限。',
   'limit-within-wait': '摘流将在 {limit} 后结束，但等待需要 {wait}；请设置更长的时限。',
   'lockout-per-site': '每个站点都有自己的初始管理员、企业账号和签名密钥。涉及这些时，请在以下站点重复该操作：{sites}',
+  'lockout-sites-unknown': '以下站点在复制到该变更之前仍会接受旧凭据：{sites}。请查看 `rollcall sites`。',
   'lockout-unconfirmed': '节点 {member} 没有确认该变更。连不上 Leader 的节点在追上数据之前，仍会接受旧凭据。',
   'login-incomplete': '需要用户名和密码。',
   'login-remains': '{user} 当前的密码和会话仍然有效。如已泄露，请运行 `rollcall users password`。',
