@@ -78,7 +78,12 @@ var sections = []struct {
 		{id: "getApplicationMap", route: "GET /applications/map", summary: "Show which applications call which, and whom the outage of one affects", params: "namespace.all application.selected group.selected selectedNamespace limit.map local", answer: "ApplicationMap"},
 		{id: "listApplicationChanges", route: "GET /applications/changes", summary: "List the latest changes of the last day, with one entry for all services of a process", params: "namespace.all application.one group.application limit.changes local", answer: "ApplicationChanges"},
 		{id: "getTimeline", route: "GET /applications/timeline", summary: "Show the number of instances over time, with publishes and problems", params: "namespace.all application.one group.application since.timeline local", answer: "Timeline"},
-		{id: "changeAddress", route: "POST /address/{action}", summary: "Drain, disable or mark for maintenance all instances of a machine or a process that the user may change, or undo that", params: "action.address address.whole! namespace.address dryRun confirm.address refuseAtOnce for.drain reason.maintenance wait.drain restart.drain", answer: "AddressChange"},
+		{
+			id: "changeAddress", route: "POST /address/{action}", summary: "Drain, disable or mark for maintenance all instances of a " +
+				"machine or a process that the user may change, or undo that",
+			params: "action.address address.whole! namespace.address dryRun confirm.address refuseAtOnce for.drain reason.maintenance wait.drain restart.drain",
+			answer: "AddressChange",
+		},
 	}},
 	{"Clients", []call{
 		{id: "listSubscribers", route: "GET /subscribers", summary: "List the subscribers of a service, and whether they know its latest state; late ones first", params: oneService + page + "local", answer: "Subscribers"},
@@ -163,10 +168,16 @@ var sections = []struct {
 		{id: "listUsers", route: "GET /users", summary: "List users with their roles", answer: "Users"},
 		{id: "createUser", route: "POST /users", summary: "Create a user, with a password or its hash", params: "form: name! password passwordHash", answer: "Done"},
 		{id: "deleteUser", route: "DELETE /users/{name}", summary: "Delete a user", params: "name", answer: "Revoked"},
-		{id: "setPassword", route: "PUT /users/{name}/password", summary: "Set the password of a user, or its hash", params: "name form: password passwordHash oldPassword", answer: "Revoked"},
+		{
+			id: "setPassword", route: "PUT /users/{name}/password", summary: "Set the password of a user, or its hash",
+			params: "name form: password passwordHash oldPassword", answer: "Revoked",
+		},
 		{id: "endSessions", route: "DELETE /users/{name}/sessions", summary: "End all sessions of a user", params: "name", answer: "Revoked"},
 		{id: "addRole", route: "POST /roles", summary: "Give a role to a user", params: "role! user!", answer: "Done"},
-		{id: "deleteRole", route: "DELETE /roles", summary: "Take a role from a user; without one, delete the role with its permissions", params: "role! user", answer: "Revoked"},
+		{
+			id: "deleteRole", route: "DELETE /roles", summary: "Take a role from a user; without one, delete the role with its permissions",
+			params: "role! user", answer: "Revoked",
+		},
 		{id: "listPermissions", route: "GET /permissions", summary: "List permissions", answer: "Permissions"},
 		{id: "addPermission", route: "POST /permissions", summary: "Give a permission to a role", params: "role! resource! action!", answer: "Done"},
 		{id: "deletePermission", route: "DELETE /permissions", summary: "Take a permission from a role", params: "role! resource! action!", answer: "Revoked"},

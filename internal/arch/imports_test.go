@@ -62,7 +62,10 @@ var rows = []row{
 	{"internal/sites", []string{"internal/wildcard", "internal/command", "internal/auth", "internal/configs", "internal/naming", "internal/textfile", "internal/transport/certs", "api"}, "it copies the data of the domains between sites, and knows neither storage nor front-ends"},
 	{"internal/identity", []string{"internal/auth", "internal/textfile", "internal/transport/certs", "api"}, "a provider verifies people; package auth decides what they may do"},
 	{"internal/storage/history", []string{"internal/command", "internal/naming/registry", "internal/storage/datadir"}, "the history consists of events of the core"},
-	{"internal/storage/audit", []string{"internal/naming/registry", "internal/problem/triage", "internal/command", "internal/auth", "internal/configs", "internal/storage/history", "internal/storage/datadir"}, "it describes the events of domains, so that the history need not know them"},
+	{"internal/storage/audit", []string{
+		"internal/naming/registry", "internal/problem/triage", "internal/command", "internal/auth", "internal/configs",
+		"internal/storage/history", "internal/storage/datadir",
+	}, "it describes the events of domains, so that the history need not know them"},
 	{"internal/storage/state", []string{"internal/command", "internal/storage/consensus", "internal/storage/datadir"}, "it routes commands to domains without knowing them"},
 	{"internal/activesettings", []string{"internal/command", "internal/members", "internal/problem", "api"}, "it keeps values without knowing the components that use them"},
 	{"internal/start", []string{"internal/cmdline", "internal/problem"}, "it decides from facts that others collect"},

@@ -101,7 +101,8 @@ func (g *Guard) nacosTokensOf(user User) []phrase.Phrase {
 	if user.Source != "" || !g.nacos.accepted(g.now()) {
 		return nil
 	}
-	return []phrase.Phrase{phrase.New("nacos-tokens-remain", "tokens that Nacos has signed for %{user}s may still be accepted; restart without --login-nacos-key-file",
+	return []phrase.Phrase{phrase.New("nacos-tokens-remain",
+		"tokens that Nacos has signed for %{user}s may still be accepted; restart without --login-nacos-key-file",
 		"Nacos 为 {user} 签发的令牌可能仍被接受，请去掉 --login-nacos-key-file 后重启。", user.Name)}
 }
 

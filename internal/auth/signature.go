@@ -104,8 +104,9 @@ func (s Signature) check(key AccessKey, service string, now time.Time) *Error {
 		return errBadSignature()
 	}
 	if age := now.Sub(time.UnixMilli(sent)); age > signatureAge || age < -signatureAge {
-		return Refuse(TokenExpired, phrase.New("signature-old", "the request was signed %{age}s ago by the client's clock: synchronize the clocks of client and server",
-			"按客户端的时钟，请求的签名时间与现在相差 {age}。请同步客户端和服务端的时钟。", age.Round(time.Second)))
+		return Refuse(TokenExpired,
+			phrase.New("signature-old", "the request was signed %{age}s ago by the client's clock: synchronize the clocks of client and server",
+				"按客户端的时钟，请求的签名时间与现在相差 {age}。请同步客户端和服务端的时钟。", age.Round(time.Second)))
 	}
 	if signed != "" && service != "" && signed != service && !strings.HasSuffix(signed, "@@"+service) {
 		return Refuse(BadCredentials, phrase.New("signature-of-other-service", "the request was signed for a different service, %{service}q",

@@ -43,7 +43,10 @@ type thief struct {
 // reads reports whether the thief gets the configuration db.yaml.
 func (th thief) reads(t *testing.T) (overGRPC, overHTTP bool) {
 	t.Helper()
-	answer, err := th.conn.Try(grpctest.Message{Head: grpcv2.Head{Type: grpcv2.ConfigQuery, Headers: th.headers}, Body: `{"tenant":"dev","group":"g","dataId":"db.yaml"}`})
+	answer, err := th.conn.Try(grpctest.Message{
+		Head: grpcv2.Head{Type: grpcv2.ConfigQuery, Headers: th.headers},
+		Body: `{"tenant":"dev","group":"g","dataId":"db.yaml"}`,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

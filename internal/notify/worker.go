@@ -111,7 +111,10 @@ func (w *worker) composer() composer {
 
 func (w *worker) message(events []event, f form, dropped int) *message {
 	c := w.composer()
-	return &message{events: events, form: f, dropped: dropped, site: w.deps.Site(), language: c.language, names: w.deps.NamespaceName, overview: c.link(nil, nil, "")}
+	return &message{
+		events: events, form: f, dropped: dropped, site: w.deps.Site(), language: c.language, names: w.deps.NamespaceName,
+		overview: c.link(nil, nil, ""),
+	}
 }
 
 // lead does one round of the leader's work.

@@ -61,8 +61,16 @@ func TestShared(t *testing.T) {
 		{"nothing in common", []*Problem{outage("prod", "a", "a", "h1"), outage("prod", "b", "b", "h2")}, ""},
 		{"a host", []*Problem{outage("prod", "a", "a", "h1", "h2"), outage("dev", "b", "b", "h2")}, "2 of 2 applications lost instances on the host h2."},
 		{"a version", []*Problem{after(outage("prod", "a", "a")), after(outage("prod", "b", "b"))}, "2 of 2 applications failed after version 2 of common.yaml was published."},
-		{"a namespace", []*Problem{outage("prod", "a", "a"), outage("prod", "b", "b"), outage("prod", "c", "c")}, "All 3 affected applications are in the namespace prod."},
-		{"namespaces", []*Problem{outage("prod", "a", "a"), outage("dev", "b", "b"), outage("dev", "c", "c")}, "Affected applications: 2 in the namespace dev, 1 in the namespace prod."},
+		{
+			"a namespace",
+			[]*Problem{outage("prod", "a", "a"), outage("prod", "b", "b"), outage("prod", "c", "c")},
+			"All 3 affected applications are in the namespace prod.",
+		},
+		{
+			"namespaces",
+			[]*Problem{outage("prod", "a", "a"), outage("dev", "b", "b"), outage("dev", "c", "c")},
+			"Affected applications: 2 in the namespace dev, 1 in the namespace prod.",
+		},
 	} {
 		if got := Shared(Incidents(tt.entries)).EN; got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)

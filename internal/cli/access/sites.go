@@ -27,7 +27,8 @@ func submitRevocation(ctx context.Context, c *remote.Client, method, path string
 		return err
 	}
 	if len(notices) == 0 {
-		fmt.Fprintln(c.Notes, "note: this server is too old to name the credentials that stay valid and the clients that need a restart; see `rollcall keys` and `rollcall clients`")
+		fmt.Fprintln(c.Notes, "note: this server is too old to name the credentials that stay valid and the clients that need a "+
+			"restart; see `rollcall keys` and `rollcall clients`")
 	}
 	noteSites(ctx, c)
 	return nil

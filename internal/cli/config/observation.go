@@ -30,7 +30,7 @@ func (in *interruptions) addVerdict(v *opsv1.VersionVerdict) {
 	for _, c := range v.AwaitedClients {
 		in.names = append(in.names, strings.TrimSpace(c.App+" "+c.Address))
 	}
-	in.addReturn(v.ConfigKey.String(), v.Returned)
+	in.addReturn(v.String(), v.Returned)
 }
 
 func (in *interruptions) addSite(site *opsv1.ConfigSite) {

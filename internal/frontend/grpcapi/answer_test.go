@@ -93,7 +93,10 @@ func TestAnswers(t *testing.T) {
 			{"batch without a list", c, grpcv2.BatchInstance, inOrders(`,"type":"batchRegisterInstance"`), grpcv2.ErrorResponse, 500, 500, ""},
 			{"batch with a null", c, grpcv2.BatchInstance, inOrders(`,"type":"batchRegisterInstance","instances":[null]`), grpcv2.BatchInstanceResponse, 500, 400, "Param check invalid:"},
 			{"batch of another service", c, grpcv2.BatchInstance, inOrders(`,"type":"batchRegisterInstance","instances":[{"ip":"1","serviceName":"g@@s"}]`), grpcv2.BatchInstanceResponse, 500, 400, "'serviceName'"},
-			{"batch of listed instances", c, grpcv2.BatchInstance, inOrders(`,"type":"batchRegisterInstance","instances":[{"ip":"1","serviceName":"g@@orders"}]`), grpcv2.BatchInstanceResponse, 200, 0, ""},
+			{
+				"batch of listed instances", c, grpcv2.BatchInstance,
+				inOrders(`,"type":"batchRegisterInstance","instances":[{"ip":"1","serviceName":"g@@orders"}]`), grpcv2.BatchInstanceResponse, 200, 0, "",
+			},
 			{"batch of another type", c, grpcv2.BatchInstance, inOrders(`,"type":"registerInstance","instances":[]`), grpcv2.ErrorResponse, 400, 400, "Unsupported request type registerInstance"},
 			{"batch", c, grpcv2.BatchInstance, inOrders(`,"type":"batchRegisterInstance","instances":[{"ip":"1","clusterName":"a_b"}]`), grpcv2.BatchInstanceResponse, 200, 0, `"type":"batchRegisterInstance"`},
 

@@ -88,22 +88,22 @@ func hasSameOverride(view *registry.View, entry, last *registry.Instance) bool {
 
 // hasComputedID reports whether the ID of an entry consists of its address, a cluster and a name. Clients differ in that name.
 func hasComputedID(entry *registry.Instance, grouped string) bool {
-	head, _, ok := cutName(entry.ID(grouped))
+	head, ok := cutName(entry.ID(grouped))
 	return ok && strings.HasPrefix(head, fmt.Sprintf("%s#%d#", entry.IP, entry.Port))
 }
 
-// cutName splits an ID of the form IP#PORT#CLUSTER#NAME before the name. ok is false for other IDs.
-func cutName(id string) (head, name string, ok bool) {
+// cutName returns an ID of the form IP#PORT#CLUSTER#NAME without the name. ok is false for other IDs.
+func cutName(id string) (head string, ok bool) {
 	_, rest, _ := strings.Cut(id, "#")
 	port, rest, _ := strings.Cut(rest, "#")
-	_, name, ok = strings.Cut(rest, "#")
-	return id[:len(id)-len(name)], name, ok && strings.Trim(port, "0123456789") == ""
+	_, name, ok := strings.Cut(rest, "#")
+	return id[:len(id)-len(name)], ok && strings.Trim(port, "0123456789") == ""
 }
 
 // TrimChecksums returns an ID without the checksums of lists. A client may register an entry that it has read from one.
 // service is the name of its service, which may itself end like a checksum.
 func TrimChecksums(id, service string) string {
-	head, _, ok := cutName(id)
+	head, ok := cutName(id)
 	for {
 		end := len(id) - len("#01234567")
 		hasChecksum := ok && end >= len(head) && strings.TrimRight(id[end:], "0123456789abcdef") == "#"

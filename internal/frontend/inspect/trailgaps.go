@@ -48,6 +48,7 @@ func describeGap(gap history.Gap) phrase.Phrase {
 		return phrase.New("trail-part-full", "the part %{part}q of the audit trail is full, so records before %{moment}s may be missing. The server's log has them",
 			"审计日志的 {part} 部分已满，{moment} 之前的记录可能缺失。服务端日志中仍有这些记录。", gap.Trail, noticeTime(gap.Until))
 	}
-	return phrase.New("trail-part-incomplete", "the part %{part}q of the audit trail could not record all requests, last at %{moment}s, so this list may be incomplete",
+	return phrase.New("trail-part-incomplete",
+		"the part %{part}q of the audit trail could not record all requests, last at %{moment}s, so this list may be incomplete",
 		"审计日志的 {part} 部分未能记录所有请求（最近一次在 {moment}），因此列表可能不完整。", gap.Trail, noticeTime(gap.Until))
 }

@@ -97,7 +97,8 @@ func TestRepeatsAreCounted(t *testing.T) {
 			t.Errorf("got %+v, want one record that counts 10", got)
 		}
 		time.Sleep(shortWindow + 2*sweepInterval)
-		if got := r.records(""); len(got) != 2 || got[0].Repeat != (history.Repeat{Count: 9, Of: got[1].Seq, First: r.clock.now.Wall, Last: r.clock.now.Wall}) || got[1].Repeat.Count != 0 {
+		if got := r.records(""); len(got) != 2 ||
+			got[0].Repeat != (history.Repeat{Count: 9, Of: got[1].Seq, First: r.clock.now.Wall, Last: r.clock.now.Wall}) || got[1].Repeat.Count != 0 {
 			t.Errorf("got %+v, want a record of 9 repeats", got)
 		}
 		cancel()
