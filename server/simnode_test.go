@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // withFollower runs a test in virtual time with the leader and a follower of three members, and with a
@@ -20,7 +21,7 @@ func withFollower(t *testing.T, test func(t *testing.T, leader, follower *simRun
 		time.Sleep(10 * time.Second)
 		leader := w.leader()
 		follower := w.machines[(leader.number+1)%3]
-		client := newSimClient(&ephemeral{world: w}, 1, rand.New(rand.NewPCG(1, 0)))
+		client := newSimClient(&ephemeral{world: w, record: &simRecord{Judge: listtest.New(), world: w}}, 1, rand.New(rand.NewPCG(1, 0)))
 		client.machine = outside
 		test(t, leader.run.Load(), follower.run.Load(), client)
 	})

@@ -57,8 +57,8 @@ func TestSilencesNeedRightsAndSurviveARestart(t *testing.T) {
 	s.call(s.alice, 404, "DELETE /silences/2", "")
 
 	s.restart()
-	for _, route := range []string{"GET /silences", "GET /history?kind=silence-added"} {
-		if seen := s.call(s.alice, 200, route, ""); strings.Count(seen, "moving") != 1 || strings.Contains(seen, "hidden") {
+	for route, reason := range map[string]string{"GET /silences": "moving", "GET /history?kind=silence-added": "): moving"} {
+		if seen := s.call(s.alice, 200, route, ""); strings.Count(seen, reason) != 1 || strings.Contains(seen, "hidden") {
 			t.Errorf("%s shows alice %s, want her silence alone", route, seen)
 		}
 	}
