@@ -26,8 +26,8 @@ type Encoder struct {
 	hasSubscribers func(registry.ServiceKey) bool // may be nil
 
 	budget  int
-	pinned  atomic.Int64 // bytes of pinned forms that the garbage collector has not freed
-	scratch sync.Pool    // of *[]byte: where forms are built
+	pinned  *atomic.Int64 // bytes of pinned forms that the garbage collector has not freed
+	scratch sync.Pool     // of *[]byte: where forms are built
 	// building has a token for each large form that is being built. Clients can ask for many forms of
 	// one service at once. A push has no request that could wait for the server's budget instead.
 	building chan struct{}
@@ -109,7 +109,7 @@ const (
 // forms of the services for which hasSubscribers is true, and none if that is nil.
 func NewEncoder(budget int, hasSubscribers func(registry.ServiceKey) bool) *Encoder {
 	return &Encoder{
-		budget: budget, hasSubscribers: hasSubscribers,
+		budget: budget, hasSubscribers: hasSubscribers, pinned: new(atomic.Int64),
 		pending: map[formID]*pendingForm{}, large: map[formID]largeForm{}, building: make(chan struct{}, maxLargeBuilds),
 	}
 }
@@ -230,8 +230,9 @@ func (f *wireForm) size() int { return len(f.bytes) + len(f.key) + formOverhead 
 func (e *Encoder) pin(f *wireForm) {
 	f.view.Encodings.Add(f.key, f)
 	size := int64(f.size())
-	e.pinned.Add(size)
-	runtime.AddCleanup(f, func(size int64) { e.pinned.Add(-size) }, size)
+	pinned := e.pinned // a cleanup that refers to e would keep f, and the whole registry, in memory for ever
+	pinned.Add(size)
+	runtime.AddCleanup(f, func(size int64) { pinned.Add(-size) }, size)
 }
 
 // keep adds a form to the cache. Each addition also moves the clock hand by one, so that

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -154,4 +155,22 @@ func (e *Encoder) sharing() int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return len(e.large)
+}
+
+// The encoder of a server reaches all its views. Pinned forms must not keep a stopped server in memory.
+func TestUnusedEncoderIsFreed(t *testing.T) {
+	t.Parallel()
+	view := &registry.View{Info: new(registry.ServiceInfo)}
+	e := NewEncoder(1<<20, func(key registry.ServiceKey) bool { return key == view.Key })
+	e.Encode(view, "form", func(b []byte) []byte { return append(b, "list"...) })
+	if e.Used() == 0 {
+		t.Fatal("the form is not pinned")
+	}
+	unused := weak.Make(e)
+	for range 10 { // the runtime keeps a pool for two collections
+		runtime.GC()
+	}
+	if unused.Value() != nil {
+		t.Error("the encoder is still in memory")
+	}
 }
