@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -140,7 +139,7 @@ func (d *diagnosis) ownProblems(m *consensus.MemberStatus, lag uint64) (list []o
 	if !copying && c.answers() && s.HasLeader && lag > 0 && s.Applied < c.goal && c.answered.Sub(c.goalSet) >= lasting {
 		list = append(list, lagProblem(lag, c.answered.Sub(c.goalSet)))
 	}
-	if !s.Auth && d.any(func(other *status) bool { return other.Auth }) {
+	if !s.Auth && d.any(func(other status) bool { return other.Auth }) {
 		list = append(list, authProblem())
 	}
 	if s.Damage != "" {
@@ -159,9 +158,9 @@ func (d *diagnosis) ownProblems(m *consensus.MemberStatus, lag uint64) (list []o
 }
 
 // any reports whether is returns true for the latest status of a member.
-func (d *diagnosis) any(is func(*status) bool) bool {
+func (d *diagnosis) any(is func(status) bool) bool {
 	for _, c := range d.contacts {
-		if is(&c.status) {
+		if is(c.status) {
 			return true
 		}
 	}
@@ -173,7 +172,7 @@ func (d *diagnosis) any(is func(*status) bool) bool {
 func (d *diagnosis) versionProblem(m *consensus.MemberStatus) (_ opsv1.MemberProblem, found bool) {
 	var facts []problem.Text
 	c := d.contacts[m.ID]
-	usual, known := d.usual(func(s *status) (string, bool) { return s.Version, true })
+	usual, known := d.usual(func(s status) (string, bool) { return s.Version, true })
 	if known && d.isUp(m) && !c.answered.IsZero() && c.status.Version != usual {
 		facts = append(facts, otherVersionText(c.status.Version, usual))
 	}
@@ -186,11 +185,8 @@ func (d *diagnosis) versionProblem(m *consensus.MemberStatus) (_ opsv1.MemberPro
 // settingDifferences describes the settings in which a member differs from most members, or from the
 // values in force.
 func (d *diagnosis) settingDifferences(own *status) (list []problem.Text) {
-	if d.allHave(own.Compared) {
-		return own.lastingDifferences()
-	}
-	for _, name := range slices.Sorted(maps.Keys(own.Compared)) {
-		usual, known := d.usual(func(s *status) (string, bool) {
+	for _, name := range d.disputed(own.Compared) {
+		usual, known := d.usual(func(s status) (string, bool) {
 			value, has := s.Compared[name]
 			return value, has
 		})
@@ -201,22 +197,28 @@ func (d *diagnosis) settingDifferences(own *status) (list []problem.Text) {
 	return append(list, own.lastingDifferences()...)
 }
 
-// allHave reports whether all running members have the given settings.
-func (d *diagnosis) allHave(settings map[string]string) bool {
+// disputed returns the sorted names of the settings for which some running member has another value.
+func (d *diagnosis) disputed(settings map[string]string) (names []string) {
 	for _, c := range d.contacts {
-		if c.answers() && !maps.Equal(c.status.Compared, settings) {
-			return false
+		if !c.answers() {
+			continue
+		}
+		for name, value := range settings {
+			if other, has := c.status.Compared[name]; has && other != value {
+				names = append(names, name)
+			}
 		}
 	}
-	return true
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // usual returns the value that most running members have; of several, the one that sorts last. ok is
 // false if no member has one.
-func (d *diagnosis) usual(valueOf func(*status) (value string, has bool)) (usual string, ok bool) {
+func (d *diagnosis) usual(valueOf func(status) (value string, has bool)) (usual string, ok bool) {
 	count := map[string]int{}
 	for _, c := range d.contacts {
-		if value, has := valueOf(&c.status); has && c.answers() {
+		if value, has := valueOf(c.status); has && c.answers() {
 			count[value]++
 		}
 	}

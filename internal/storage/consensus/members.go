@@ -110,7 +110,9 @@ func (m *members) isEmpty() bool {
 func (m *members) list() []Member {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return slices.SortedFunc(maps.Values(m.byID), func(a, b Member) int { return strings.Compare(a.ID, b.ID) })
+	list := slices.AppendSeq(slices.Grow([]Member(nil), len(m.byID)), maps.Values(m.byID))
+	slices.SortFunc(list, func(a, b Member) int { return strings.Compare(a.ID, b.ID) })
+	return list
 }
 
 // replace replaces the table with that of a snapshot.

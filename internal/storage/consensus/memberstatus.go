@@ -44,7 +44,7 @@ func (l *Log) Members() []MemberStatus {
 		return nil
 	}
 	leader := c.leadership().id
-	var list []MemberStatus
+	list := make([]MemberStatus, 0, len(servers))
 	for _, m := range c.fsm.members.list() {
 		if m.Removed {
 			continue
