@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -37,6 +38,8 @@ type simMachine struct {
 	cutOff     since                  // see [simMachine.isCutOff]
 	// patient is since when it has had no reason to give up on the others. It learns of a healed link with its next poll.
 	patient since
+	// The rules of the network compare these addresses for each message.
+	forMembers, forClients string
 
 	dir      string
 	cluster  ClusterConfig // for the next start
@@ -51,7 +54,9 @@ type simMachine struct {
 // are [outside].
 const outside = -1
 
-func hostAt(machine, port int) string { return fmt.Sprintf("machine%d:%d", machine, port) }
+func hostAt(machine, port int) string {
+	return "machine" + strconv.Itoa(machine) + ":" + strconv.Itoa(port)
+}
 
 // parseHost is the inverse of hostAt.
 func parseHost(address string) (machine int, isMember bool) {
@@ -62,8 +67,8 @@ func parseHost(address string) (machine int, isMember bool) {
 	return machine, strings.HasSuffix(address, ":1")
 }
 
-func (s *simMachine) address() string       { return hostAt(s.number, 1) }
-func (s *simMachine) clientAddress() string { return hostAt(s.number, 8848) }
+func (s *simMachine) address() string       { return s.forMembers }
+func (s *simMachine) clientAddress() string { return s.forClients }
 
 // reach returns the server of the machine for a client at another one. It returns nil if the server
 // does not answer; refused then says whether the client learns that at once.

@@ -177,14 +177,19 @@ func (w *world) play() bool {
 		w.second()
 	}
 	w.busy.Store(false)
-	settled := func(i *invariant) func() error { return i.settled }
+	isUnsettled := func(i invariant) bool { return i.settled != nil && i.settled() != nil }
+	lagging := 0 // the invariant that did not hold a second ago
 	for limit := time.Now().Add(simCalm); time.Now().Before(limit); {
 		w.second()
-		if !slices.ContainsFunc(w.invariants, func(i invariant) bool { return i.settled != nil && i.settled() != nil }) {
+		if isUnsettled(w.invariants[lagging]) {
+			continue // saves the others, some of which compare all data
+		}
+		lagging = slices.IndexFunc(w.invariants, isUnsettled)
+		if lagging < 0 {
 			break
 		}
 	}
-	w.check(settled)
+	w.check(func(i *invariant) func() error { return i.settled })
 	return !w.t.Failed()
 }
 

@@ -60,7 +60,7 @@ type step struct {
 func prepareWorld(ctx context.Context, t *testing.T, skews ...time.Duration) *world {
 	w := &world{t: t, ctx: ctx, net: peertest.New(), answers: func(int32) bool { return true }, writeProbe: func(*simRun) bool { return false }}
 	for i, skew := range skews {
-		s := &simMachine{world: w, number: i, dir: w.newDir()}
+		s := &simMachine{world: w, number: i, dir: w.newDir(), forMembers: hostAt(i, 1), forClients: hostAt(i, 8848)}
 		s.skew.Store(int64(skew))
 		w.machines = append(w.machines, s)
 	}
