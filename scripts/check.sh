@@ -32,11 +32,13 @@ run() {
   [[ " $* " != *" -short "* ]] || hidden=skipped
   echo "== $name: go test $*"
   bin/gotestsum --format-hide-empty-pkg --hide-summary $hidden --jsonfile "$results/$name.json" -- \
-    -count=1 -vet=off -timeout 40m "$@" || failed+=" $name"
+    -count=1 -vet=off -timeout 40m "$@" && return
+  failed+=" $name"
+  return 1
 }
 
-# Tests of whole servers take longest, so they start first.
-everything=(-p 3 -parallel 8 ./server ./test/... ./...)
+# Tests of whole servers and of the log take longest, so they start first.
+everything=(-p 3 -parallel 8 ./server ./test/... ./internal/storage/consensus ./...)
 
 # Integration tests run one package at a time, because starved servers miss their timeouts.
 integration=(-tags "$tags" -p 1 -parallel 4)
@@ -50,9 +52,13 @@ stage_race() {
 }
 
 stage_full() {
-  run full "${everything[@]}"
+  # The simulation keeps one processor busy for minutes. In its own process, it does not hold up the other tests of its package.
+  run full-simulation -run '^TestSimulation$' ./server &
+  local simulation=$!
+  run full -skip '^TestSimulation$' "${everything[@]}"
   GOWORK=$workspace run full-modules -p 1 ./bench/... ./release/...
   run full-hashes -tags grpcnotrace -run '^TestHashCost$' ./internal/auth
+  wait "$simulation" || failed+=" full-simulation"
 }
 
 stage_integration() {
