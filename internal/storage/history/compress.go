@@ -21,6 +21,10 @@ const (
 // maxFramePause limits the pause after each frame.
 const maxFramePause = time.Millisecond
 
+// returnTime is how long after a restart the clients may still be returning. They fill several segments, and
+// need the processors more than the compression does.
+const returnTime = 2 * upkeepInterval
+
 // compressNext compresses one full segment.
 // After an error the segment stays as it is, and the next upkeep tries again.
 func (w *writer) compressNext() {
@@ -70,11 +74,20 @@ func (w *writer) nextUncompressed() *segment {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, s := range w.segments[:max(len(w.segments)-1, 0)] {
-		if !s.isCompressed && !s.compressionFailed {
+		if !s.isCompressed && !s.compressionFailed && !w.canWait(s) {
 			return s
 		}
 	}
 	return nil
+}
+
+// canWait reports whether the compression of a segment is left to a later upkeep, because returning clients have
+// filled it. No segment waits if its size could cause the deletion of older records. The caller holds mu.
+func (w *writer) canWait(s *segment) bool {
+	if time.Since(w.restartedAt) >= returnTime || s.touched.Before(w.restartedAt) {
+		return false
+	}
+	return w.diskBytes()+2*w.cfg.SegmentBytes <= w.cfg.TotalBytes
 }
 
 // retryCompressions lets the segments whose compression has failed wait for another one.

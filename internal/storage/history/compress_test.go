@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -113,6 +114,40 @@ func TestSegmentExpiresDuringItsCompression(t *testing.T) {
 	must(t, err)
 	if len(files) != len(h.segments) || h.segments[0].first != 1001 {
 		t.Errorf("got the files %v for %d segments, want nothing of the first segment", files, len(h.segments))
+	}
+}
+
+func TestCompressionWaitsAfterARestart(t *testing.T) {
+	for name, tc := range map[string]struct {
+		total int64
+		waits bool
+	}{
+		"with room":    {total: 64 << 20, waits: true},
+		"without room": {total: 3 << 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cfg, _ := written(t, 1)
+				cfg.TotalBytes = tc.total
+				h := newTestLog(t, cfg, 0).run(t)
+				isPlain := func() bool {
+					time.Sleep(time.Second)
+					_, err := os.Stat(segmentPath(cfg.Dir, 1))
+					return err == nil
+				}
+				for i := 0; i < 100 && h.Stats().Segments < 2; i++ {
+					h.emit(200)
+					time.Sleep(100 * time.Millisecond)
+				}
+				if got := isPlain(); got != tc.waits {
+					t.Errorf("the full segment waits: %t, want %t", got, tc.waits)
+				}
+				time.Sleep(returnTime)
+				if isPlain() {
+					t.Errorf("the full segment is not compressed after %v", returnTime)
+				}
+			})
+		})
 	}
 }
 

@@ -60,6 +60,7 @@ type writer struct {
 	unsynced      int         // bytes written to file since its last sync
 	active        *segment    // receives the records; nil if the next write begins a segment
 	lastFlush     time.Time
+	restartedAt   time.Time // when Run began; zero if it found no open segment
 	errorLoggedAt time.Time // when a failed write was last logged
 	pinLoggedAt   time.Time // when logPinned last logged
 }
@@ -81,6 +82,9 @@ func (l *Log) runWriter(ctx context.Context) error {
 		return nil
 	}
 	w := &writer{Log: l, active: l.openSegment()}
+	if w.active != nil {
+		w.restartedAt = time.Now()
+	}
 	signal(l.compressible)
 	upkeep := time.NewTicker(upkeepInterval)
 	defer upkeep.Stop()
