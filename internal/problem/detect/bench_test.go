@@ -153,6 +153,19 @@ func heapSize() float64 {
 	return float64(stats.HeapAlloc) / (1 << 20)
 }
 
+// BenchmarkReconnecting is like [BenchmarkFleet], while clients may be looking for a member.
+func BenchmarkReconnecting(b *testing.B) {
+	f := newFleet(b)
+	f.monitor.start()
+	f.judgeSecond()
+	for b.Loop() {
+		f.monitor.unsettle()
+		if n := f.judgeSecond(); n > 0 {
+			b.Fatalf("%d problems are open", n)
+		}
+	}
+}
+
 // BenchmarkFleet measures one second of judging, so 10 ms are 1 % of a core. Use -benchtime 300x: after 15 minutes the
 // versions are no longer recent, and a second costs less.
 func BenchmarkFleet(b *testing.B) {

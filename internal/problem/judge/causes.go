@@ -36,7 +36,7 @@ func (j *Judge) judgeVersions() map[*app][]*Suspect {
 		if !w.hasFetchers && !j.Unsettled {
 			continue // clients may also have fetched at a member that is lost
 		}
-		for _, t := range j.tallies(key, w, w.delay()) {
+		for _, t := range j.tallies(key, w, j.delayOf(w)) {
 			for _, g := range t.Groups {
 				if g.Failing {
 					blame(t, g, found)

@@ -135,6 +135,12 @@ func (j *Judge) tallies(key catalog.Key, w *watch, delay int64) []*Tally {
 	return w.tallies
 }
 
-// delay returns by how much a round may lag behind the events of the listeners. Counting takes about a microsecond
+// delayOf returns by how much a round may lag behind the events of the listeners. Counting takes about a microsecond
 // for each, and a problem is sent only after 10 s.
-func (w *watch) delay() int64 { return min(second/2+2*int64(len(w.listens)), 5*second) }
+func (j *Judge) delayOf(w *watch) int64 {
+	counted := len(w.listens)
+	if !w.hasFetchers {
+		counted = j.listens // all such watches are counted together, while clients reconnect
+	}
+	return min(second/2+2*int64(counted), 5*second)
+}
