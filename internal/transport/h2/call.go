@@ -234,7 +234,7 @@ func (c *conn) halfClose(st *stream) {
 	}
 }
 
-// answer answers a unary call: on the connection's goroutine if it does not block,
+// answer answers a unary call: on the connection's goroutine if it is admitted and does not block,
 // otherwise in another one.
 func (c *conn) answer(st *stream) {
 	p := &c.reader.payload
@@ -250,8 +250,13 @@ func (c *conn) answer(st *stream) {
 	if p.Type != grpcv2.HealthCheck {
 		c.server.monitor.Arm()
 	}
+	if p.Type != grpcv2.HealthCheck && p.Type != grpcv2.ServerCheck && !c.server.intake.admit() {
+		arrived := time.Now()
+		c.server.intake.put(c.prepareCall(st), arrived)
+		return
+	}
 	if len(st.request) > memoryKept || c.session.Blocks(p) { // a large message may have to wait for memory
-		c.answerInGoroutine(st)
+		c.server.workers.do(c.prepareCall(st))
 		return
 	}
 	m := st.newMessage()
@@ -287,9 +292,9 @@ func (c *conn) respond(st *stream, m *message) {
 	c.scheduleWrite()
 }
 
-// answerInGoroutine answers a call in another goroutine. If maxBlocked such calls are
-// running, it waits for one to end.
-func (c *conn) answerInGoroutine(st *stream) {
+// prepareCall returns the function that answers a call in another goroutine. If maxBlocked such calls are
+// queued or running, it waits for one to end.
+func (c *conn) prepareCall(st *stream) func() {
 	s := c.server
 	st.arriving.Arrived()
 	select {
@@ -306,11 +311,11 @@ func (c *conn) answerInGoroutine(st *stream) {
 	c.background++
 	st.cancel = cancel
 	c.mu.Unlock()
-	s.workers.do(func() {
+	return func() {
 		defer cancel()
 		c.answerNow(ctx, st, request)
 		<-s.blocked
-	})
+	}
 }
 
 // callContext returns the context of a call. A zero deadline means none.
@@ -341,13 +346,16 @@ func (c *conn) answerNow(ctx context.Context, st *stream, request []byte) {
 		c.conclude(st, grpcconn.Status{Code: resourceExhausted, Message: err.Error()})
 		return
 	}
-	c.session.Answer(&st.call, &p, &m.Message)
-	m.encode()
+	isAbandoned := ctx.Err() != nil // the client has given up while the call waited
+	if !isAbandoned {
+		c.session.Answer(&st.call, &p, &m.Message)
+		m.encode()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.background--
 	st.unreserve()
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if isAbandoned || errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		c.discard(m)
 		c.conclude(st, errDeadline)
 		return

@@ -63,7 +63,7 @@ const (
 	// chunkBytes is how much output is collected for one write. The last frame may
 	// exceed it.
 	chunkBytes = 32 << 10
-	// maxBlocked limits the calls of all connections that run in goroutines because
+	// maxBlocked limits the calls of all connections that are queued, or run in goroutines because
 	// they may block. A connection with a further one waits.
 	maxBlocked = 4096
 	// maxStatusText bounds the text of a status, in bytes; more is cut off.

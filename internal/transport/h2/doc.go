@@ -13,7 +13,8 @@
 // connections share. If the socket is full, a temporary goroutine takes over.
 //
 // Only a second set of writers asks the handler for bulk messages. They yield the processor every
-// few milliseconds, so that under overload calls are answered first and bulk messages wait.
+// few milliseconds, so that under overload calls are answered first and bulk messages wait. Calls yield in the
+// same way to health checks, to HTTP and to the messages of other members; see intake.
 //
 // golang.org/x/net/http2 and hpack parse frames and headers. Frames to the client are
 // built here, with headers that use no dynamic table.

@@ -27,6 +27,8 @@ type Server struct {
 	writers   [writerKinds]writers
 	monitor   socket.Monitor
 	workers   workers
+	intake    *intake
+	admitting sync.WaitGroup // the goroutine of intake
 	budget    *budget.Budget
 
 	plainWarnings backoff.Gate
@@ -35,7 +37,7 @@ type Server struct {
 	clock atomic.Int64    // see now
 	work  context.Context // of calls; it ends with the server
 	stop  context.CancelFunc
-	// blocked holds a token for each call that runs in a goroutine.
+	// blocked holds a token for each call that is queued or runs in a goroutine.
 	blocked chan struct{}
 
 	mu       sync.Mutex
@@ -65,6 +67,7 @@ func New(cfg Config, memory *budget.Budget, handler grpcconn.Handler, logger *sl
 		conns:      map[*conn]struct{}{},
 		answerHead: appendAnswerHead(nil, 200), okStatus: appendStatus(nil, grpcconn.Status{}),
 	}
+	s.intake = newIntake(socket.Yield, s.workers.do)
 	s.work, s.stop = context.WithCancel(context.Background())
 	s.readers.New = func() any { return newReader() }
 	s.tick()
@@ -149,6 +152,7 @@ func (s *Server) Run(ctx context.Context) error {
 	for kind := range s.writers {
 		s.writers[kind].start(runtime.GOMAXPROCS(0))
 	}
+	s.admitting.Go(s.intake.run)
 	ticker := time.NewTicker(s.times.sweep)
 	defer ticker.Stop()
 	for {
@@ -182,6 +186,8 @@ func (s *Server) shutDown() {
 	s.running.Wait()
 	force.Stop()
 	s.stop()
+	s.intake.close()
+	s.admitting.Wait()
 	s.workers.stop()
 	s.helpers.Wait()
 	// The writers stop last, because calls that end late still have something to write.
