@@ -89,6 +89,7 @@ func (s *Server) assemble(dir *datadir.Dir, first *firstRestore) (*components, e
 // go that way too; see [components.openEvents].
 func (s *Server) connectUpwards(c *components) {
 	c.namingHooks.copier = c.copier
+	c.clock.Backlog = c.grpc.CallDelay
 	c.inForce.Watch(c.backups.SettingsChanged)
 	c.problemSources = s.problemSources(c)
 }
@@ -105,7 +106,7 @@ func (s *Server) newBase(dir *datadir.Dir, first *firstRestore) (_ *base, err er
 
 func (s *Server) newHost() (h host, err error) {
 	h.clock = health.NewClock(s.cfg.Health, s.logger)
-	h.waits = new(reconnect.Clock)
+	h.waits = reconnect.NewWaits(s.cfg.Recovery.ReconnectTime)
 	h.hostLoad = metrics.NewHostLoad()
 	h.budget = budget.New(budget.Limits{
 		Bodies: s.cfg.HTTP.MaxBodyMemory, Messages: s.cfg.GRPCConn.MaxMessageMemory, Answers: s.cfg.HTTP.MaxAnswerMemory, Work: s.cfg.workMemory(),
@@ -145,7 +146,7 @@ func (s *Server) addGRPC(below *cores) *grpcFrontend {
 	c := &grpcFrontend{cores: below, feed: &inspect.Feed{}}
 	c.rate = admission.NewRate(s.cfg.ClientRate)
 	c.encoder = naming.NewEncoder(s.cfg.CacheBytes, c.store.HasSubscribers)
-	c.grpc = s.newGRPC(below, c.encoder, c.rate)
+	c.grpc = s.newGRPC(c)
 	c.conns = h2.New(s.cfg.GRPCConn, c.budget, c.grpc, s.logger)
 	return c
 }
@@ -154,12 +155,11 @@ func (s *Server) addGRPC(below *cores) *grpcFrontend {
 // persistent instance is probed by one member.
 func (s *Server) addWorkers(below *grpcFrontend) (_ *workers, err error) {
 	c := &workers{grpcFrontend: below}
-	c.snapshotter = recovery.New(s.cfg.Recovery, c.dir.Path(ephemeralFile), c.store, c.history, c.clock, c.grpc.Away, s.logger)
+	c.snapshotter = recovery.New(s.cfg.Recovery, c.dir.Path(ephemeralFile), c.store, c.history, c.clock, c.waits, s.logger)
 	c.listBound = &recovery.ListBound{
 		Path: c.dir.Path(listTimeFile), Store: c.store, Now: c.core.ListTime, Machine: c.clock.Machine, IsMember: c.log.IsClustered(),
 		Log: s.logger.With("component", "recovery"),
 	}
-	c.snapshotter.Waits = c.waits
 	if c.log.IsClustered() {
 		probes := cluster.NewProbeAssignment(c.dir.ID())
 		c.checker = health.NewChecker(s.cfg.Health, c.store, c.core, probes.IsOwn, s.logger)
@@ -175,7 +175,7 @@ func (s *Server) addWorkers(below *grpcFrontend) (_ *workers, err error) {
 
 // expireStandalone expires no instance while its heartbeats may be waiting. Drains always end on time.
 func (c *cores) expireStandalone(ctx context.Context) error {
-	if c.waits.AreHeartbeatsLate() {
+	if c.waits.AreHeartbeatsLate(time.Now()) {
 		return c.core.EndOverdueDrains(ctx)
 	}
 	return c.core.Expire(ctx)
@@ -283,7 +283,7 @@ func (s *Server) newNode(c *grpcFrontend, probes *cluster.ProbeAssignment, check
 	return cluster.NewNode(cluster.Deps{
 		ID: c.dir.ID(), Membership: c.members, Link: c.link, Store: c.store, Core: c.core, Replica: c.replica, Clock: c.clock,
 		Clients: grpcClients{c.grpc}, Probes: probes, ReassignProbes: checker.Reassign,
-		ReconnectTime: s.cfg.Recovery.ReconnectTime, Waits: c.waits, Version: s.version, Auth: s.cfg.Auth.Enabled,
+		Waits: c.waits, Version: s.version, Auth: s.cfg.Auth.Enabled,
 		IsBehind: c.configs.IsBehind, IsOverloaded: c.clock.IsOverloaded, Settings: s.settingsOfMember(c.cores),
 		HostStats: func() cluster.HostStats { return monitoring.HostStats(c.hostLoad, c.dir) },
 	}, s.logger)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"slices"
+	"time"
 
 	"github.com/rollcall-registry/rollcall"
 	"github.com/rollcall-registry/rollcall/docs"
@@ -29,23 +30,22 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/udppush"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/transport/admission"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 	"github.com/rollcall-registry/rollcall/internal/transport/socket"
 )
 
-func (s *Server) newGRPC(c *cores, encoder *naming.Encoder, rate *admission.Rate) *grpcapi.API {
+func (s *Server) newGRPC(c *grpcFrontend) *grpcapi.API {
 	deps := grpcapi.Deps{
-		Core: c.core, Configs: c.configs, Encoder: encoder, Later: c.pusher.Schedule, Observer: c.observer.GRPC(),
+		Core: c.core, Store: c.store, Configs: c.configs, Encoder: c.encoder, Later: c.pusher.Schedule, Observer: c.observer.GRPC(),
 		MaxPushDelay: s.cfg.Push.MaxWindow, History: c.pushSink(), Ready: s.readiness, ReconnectTime: s.cfg.Recovery.ReconnectTime,
 		Waits: c.waits, Host: c.clock, AwaitInput: socket.Yield, Authorize: c.users.required, Audit: c.audit.RegistrationRequested, Log: s.logger,
-		TrustedProxies: s.cfg.HTTP.TrustedProxies,
+		TrustedProxies: s.cfg.HTTP.TrustedProxies, QueueDelay: func() time.Duration { return c.conns.QueueDelay() },
 	}
 	if c.log.IsClustered() {
 		deps.Servers = c.members.Addresses
 		deps.Sharing = c.members.Sharing
 	}
-	return grpcapi.New(s.cfg.GRPC, rate.Refusal, deps)
+	return grpcapi.New(s.cfg.GRPC, c.rate.Refusal, deps)
 }
 
 // pushSink returns the history of pushes, or a nil interface if there is none.

@@ -48,7 +48,7 @@ type base struct {
 // host has the clock, the budget of requests, the certificates and the measurements of this process.
 type host struct {
 	clock    *health.Clock
-	waits    *reconnect.Clock // for clients that reconnect
+	waits    *reconnect.Waits // for clients that reconnect
 	budget   *budget.Budget
 	certs    *certs.Set
 	tls      *portmux.TLS // nil without TLS

@@ -19,9 +19,8 @@ const problemsFile = "problems"
 func (s *Server) problemSources(c *components) []problem.Source {
 	ofRestore := s.cfg.restoreProblems()
 	late := &monitoring.LatePushes{
-		Delay:          func() time.Duration { return c.grpc.CallDelay() + c.pusher.Delay() + c.conns.PushDelay() },
-		KeepsInstances: c.waits.IsOverloaded,
-		Log:            s.logger.With("component", "push"),
+		Delay: func() time.Duration { return c.clock.Delay() + c.pusher.Delay() + c.conns.PushDelay() },
+		Log:   s.logger.With("component", "push"),
 	}
 	sources := []problem.Source{
 		c.keeper.Problems, c.backups.Problems, func() []problem.Problem { return slices.Clone(ofRestore) },

@@ -136,6 +136,9 @@ func (s *Server) start(ctx context.Context, group *taskGroup, c *components, fir
 	if err := s.beginChanges(ctx, c, first, moreSinks); err != nil {
 		return err
 	}
+	if c.node != nil {
+		c.node.AwaitOthers(ctx)
+	}
 	stopJoinStatus() // it has the HTTP ports
 	c.site.Start()
 

@@ -5,12 +5,9 @@ import (
 	"net"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
-
-// clientsLeftAfter is the silence after which the clients of a member that hangs have moved to other
-// members: SDKs give up a dead connection or a long poll within 45 s.
-const clientsLeftAfter = time.Minute
 
 // absence is the reason for which a member does not answer.
 type absence int
@@ -22,7 +19,7 @@ const (
 	unreachable
 	// hung means that it is frozen or cut off, or that its machine is lost.
 	hung
-	// deserted means that it has hung for [clientsLeftAfter]. That is not like stopped: HTTP clients
+	// deserted means that it has hung for [reconnect.MoveTime]. That is not like stopped: HTTP clients
 	// choose a member for each heartbeat, so they may still send some to this one, or wait for it.
 	deserted
 )
@@ -31,11 +28,11 @@ const (
 func absenceOf(seen time.Time, err error) absence {
 	silence := time.Since(seen)
 	switch {
-	case silence < detachAfter:
+	case silence < memberSilent:
 		return unreachable
 	case isStopped(err):
 		return stopped
-	case silence > clientsLeftAfter:
+	case silence > reconnect.MoveTime:
 		return deserted
 	}
 	return hung

@@ -20,6 +20,8 @@ const (
 	// longer reports to the leader, so that a dead member hardly delays an answer.
 	answerTime = 2 * time.Second
 	silentTime = 300 * time.Millisecond
+	// urgentTime applies if clients wait for the answer. They give up after 3 s.
+	urgentTime = time.Second
 )
 
 // Address implements [members.Cluster].

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
 
@@ -31,7 +32,7 @@ func TestReplyOfAbsentMember(t *testing.T) {
 			withCluster(t, func(t *testing.T, c *testCluster) {
 				tt.fault(c)
 				for i, want := range []bool{false, tt.isSure, true} {
-					time.Sleep([]time.Duration{0, 2 * detachAfter, clientsLeftAfter}[i])
+					time.Sleep([]time.Duration{0, 2 * memberSilent, reconnect.MoveTime}[i])
 					reply := c.leader.Ask(t.Context(), callEcho, nil, c.second.id)[0]
 					if reply.Err == nil || reply.Stopped != want {
 						t.Errorf("call %d: Stopped is %v with the error %v, want %v", i, reply.Stopped, reply.Err, want)

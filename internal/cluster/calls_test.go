@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/members"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
@@ -38,7 +39,7 @@ func TestAskTellsWhenAMemberHasStopped(t *testing.T) {
 		after time.Duration
 	}{
 		"crashed": {(*testNode).crash, memberSilent},
-		"cut off": {func(n *testNode) { n.isolate() }, clientsLeftAfter},
+		"cut off": {func(n *testNode) { n.isolate() }, reconnect.MoveTime},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCluster(t, func(t *testing.T, c *testCluster) {

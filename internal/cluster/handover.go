@@ -17,12 +17,12 @@ const (
 	// to members that may be current. Most elections are faster.
 	RedirectAfter = 3 * time.Second
 	// redirectSeconds is how many seconds it takes to ask all gRPC clients, so that they have
-	// registered elsewhere before [reconnect.UnreachableAfter].
+	// registered elsewhere before the deadline.
 	redirectSeconds = 10
 	// A client that connects again is asked again after a pause, because it may be unable to reach
 	// other members. But they may also have sent it back while they had no leader either. So the pause
 	// doubles from firstRedirectPause only to shortRedirectPause, which lets the client reach a new
-	// leader before [reconnect.UnreachableAfter]. Later it is an eighth of the time since the client was first
+	// leader before the deadline. Later it is an eighth of the time since the client was first
 	// asked, up to maxRedirectPause.
 	firstRedirectPause = 4 * time.Second
 	shortRedirectPause = 15 * time.Second
@@ -49,7 +49,7 @@ func (n *Node) whileOutdated(ctx context.Context, f func(servers []string)) {
 		}
 		var servers []string
 		if time.Since(since.outdated) >= RedirectAfter {
-			isOverloaded := n.wasOverloaded() || !since.hasRedirected && n.waits.IsInWave() // its own wave does not stop it
+			isOverloaded := n.wasOverloaded() || !since.hasRedirected && n.waits.IsLargeGroupReturning(time.Now()) // the returns of its own clients do not stop it
 			var question []byte
 			if isOverloaded {
 				question = []byte(needsRoom)

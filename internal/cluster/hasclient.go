@@ -3,24 +3,19 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-const (
-	// callHasClient is the path of the call that asks a member whether a client uses a connection.
-	callHasClient = "has-client"
-	// hasClientTimeout limits that call. A client waits for it, and gives up after 3 s.
-	hasClientTimeout = time.Second
-)
+// callHasClient is the path of the call that asks a member whether a client uses a connection.
+const callHasClient = "has-client"
 
 // HasClient implements [replica.Log].
 func (l *Link) HasClient(ctx context.Context, owner registry.Owner) (hasClient, isKnown bool) {
 	if _, runs := memberOf(l.Members(), owner.Run); !runs {
 		return false, true
 	}
-	ctx, cancel := context.WithTimeout(ctx, hasClientTimeout)
+	ctx, cancel := context.WithTimeout(ctx, urgentTime)
 	defer cancel()
 	answer, err := l.log.Call(ctx, owner.Run.Member, callHasClient, []byte(owner.Client))
 	return err == nil && string(answer) == "true", err == nil || isStopped(err)

@@ -43,8 +43,8 @@ type heartbeats struct {
 // ask sends a question to m. If m does not answer soon, ask also sends it through the other
 // members and takes the first answer. The error is that of the direct call.
 func (t *LeaderTasks) ask(ctx context.Context, members []Member, m Member, q question) (heartbeats, error) {
-	timeout := answerTimeout
-	if time.Since(t.lastSeen(m)) >= detachAfter {
+	timeout := answerTime
+	if time.Since(t.lastSeen(m)) >= memberSilent {
 		timeout = shortTimeout // it is asked at all because it may have just returned
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -138,7 +138,7 @@ func TestLeaderWaitsOnlyBrieflyForALostMember(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newTrio(t)
 			c.members[2].state = state
-			c.run(2*detachAfter, nil)
+			c.run(2*memberSilent, nil)
 			c.members[1].state = frozen // it does not forward the question
 			members := c.members[0].Members()
 			began := time.Now()

@@ -3,10 +3,12 @@ package cluster
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -14,14 +16,9 @@ import (
 const (
 	// ExpireTimeout is the time that a call of [LeaderTasks.Expire] needs at most: for questions
 	// to other members, and for proposing the changes.
-	ExpireTimeout = 2*answerTimeout + 2*time.Second
-	// answerTimeout limits a question to a member that reports, which may be on another continent.
-	// shortTimeout limits one to a member that does not, and questions that may go unanswered.
-	answerTimeout = 2 * time.Second
-	shortTimeout  = 600 * time.Millisecond
-	// maxStall is how far the lease clock may fall behind between two calls of
-	// [LeaderTasks.Expire] before this member assumes that it has been paused.
-	maxStall = time.Second
+	ExpireTimeout = 2*answerTime + 2*time.Second
+	// shortTimeout replaces [answerTime] for a member that does not report, and for questions that may go unanswered.
+	shortTimeout = 600 * time.Millisecond
 )
 
 // Peers gives access to the other members and the log. Only Call and Propose may block.
@@ -49,6 +46,8 @@ type Member struct {
 	Drained bool
 	// Impaired is true if it gets no changes of the log and can make none, even if it reports.
 	Impaired bool
+	// Follows is true if this member leads, and the other answers Raft's heartbeats and has a working disk.
+	Follows bool
 }
 
 // Clock has the time of the leases, which leaves out the pauses of this member. Its methods must not
@@ -63,18 +62,14 @@ type Clock interface {
 // LeaderTasks performs the leader's tasks while this member is the leader. [LeaderTasks.Expire]
 // must not be called concurrently; the other methods may.
 type LeaderTasks struct {
-	// Waits measures the waits for clients. It may be replaced before the first call of Expire.
-	Waits *reconnect.Clock
-
-	store *registry.Store
-	clock Clock
-	peers Peers
-	log   *slog.Logger
-	// reconnect is how long the instances of a lost member's connections are kept for
-	// clients that reconnect.
-	reconnect time.Duration
-	away      func([]registry.ClientID) []registry.ClientID // see NewLeaderTasks
-	started   time.Time                                     // when this run of the member began
+	store   *registry.Store
+	clock   Clock
+	peers   Peers
+	log     *slog.Logger
+	waits   *reconnect.Waits
+	isSlow  func(Member) bool                             // see [Node.isSlow]
+	away    func([]registry.ClientID) []registry.ClientID // see NewLeaderTasks
+	started time.Time                                     // when this run of the member began
 
 	asked, renewed atomic.Int64 // see Questions
 	// loaded is the lease time of the first call of Expire; nil before. Earlier heartbeat times come
@@ -95,15 +90,13 @@ type LeaderTasks struct {
 	drains      registry.DrainTimer
 }
 
-// NewLeaderTasks returns the leader's tasks. reconnectTime is how long the instances of a lost
-// member's connections wait for their clients. away selects the clients that have not
-// reconnected to this member.
-func NewLeaderTasks(store *registry.Store, clock Clock, peers Peers, reconnectTime time.Duration, away func([]registry.ClientID) []registry.ClientID,
+// NewLeaderTasks returns the leader's tasks. away selects the clients that have not reconnected to this member.
+func NewLeaderTasks(store *registry.Store, clock Clock, peers Peers, waits *reconnect.Waits, away func([]registry.ClientID) []registry.ClientID,
 	logger *slog.Logger,
 ) *LeaderTasks {
 	return &LeaderTasks{
-		Waits: new(reconnect.Clock), store: store, clock: clock, peers: peers, reconnect: reconnectTime, away: away, log: logger.With("component", "member"),
-		started: time.Now(), silent: map[registry.MemberRun]*silence{},
+		store: store, clock: clock, peers: peers, waits: waits, away: away, log: logger.With("component", "member"),
+		started: time.Now(), silent: map[registry.MemberRun]*silence{}, isSlow: func(Member) bool { return false },
 	}
 }
 
@@ -128,22 +121,24 @@ func (t *LeaderTasks) Expire(ctx context.Context) error {
 		t.beginOffice()
 		t.gaps = gaps{takeover: now.Lease, unanswered: map[string]time.Time{}}
 		t.proposeAgain()
+		t.waits.SetLost(nil) // under another leader, a member may have returned and repaired its instances
 	}
 	members := t.peers.Members()
 	due := t.store.Overdue(now)
-	commands := append(due.Others, t.lostMembers(ctx, members, now)...)
-	if !t.Waits.AreHeartbeatsLate() {
+	commands, verdicts := t.lostMembers(ctx, members, now)
+	commands = slices.Concat(due.Others, commands)
+	if !t.waits.AreHeartbeatsLate(time.Now()) {
 		commands = append(commands, t.expireLeases(ctx, members, due.Leases)...)
 	}
 	commands = append(commands, endDrains...)
-	if len(commands) == 0 {
-		return nil
+	if len(commands) > 0 {
+		if err := t.peers.Propose(ctx, term, commands); err != nil {
+			t.proposeAgain()
+			return err
+		}
 	}
-	err := t.peers.Propose(ctx, term, commands)
-	if err != nil {
-		t.proposeAgain()
-	}
-	return err
+	t.waits.Done(time.Now(), verdicts)
+	return nil
 }
 
 // beginOffice records that this member leads a working majority from now on at the earliest.
@@ -157,7 +152,7 @@ func (t *LeaderTasks) beginOffice() {
 func (t *LeaderTasks) noteCall(lease time.Duration) {
 	if t.called.IsZero() {
 		t.loaded.Store(new(lease))
-	} else if time.Since(t.called)-(lease-t.calledAt) > maxStall {
+	} else if time.Since(t.called)-(lease-t.calledAt) > health.MaxGap {
 		t.term = 0
 	}
 	t.called = time.Now()

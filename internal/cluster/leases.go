@@ -28,8 +28,6 @@ const (
 	// overdueMemory is how long a member remembers an overdue lease after the leader last
 	// mentioned it. It exceeds the time of an election.
 	overdueMemory = 10 * time.Second
-	// unansweredLog is how long a member that reports must fail to answer before that is logged.
-	unansweredLog = 5 * time.Second
 )
 
 // gaps records which heartbeats the leader may have missed. Its times are on the lease clock.
@@ -59,7 +57,9 @@ func (g *gaps) silence(now, heard time.Duration, failFast bool) time.Duration {
 }
 
 // failsFast reports whether a client library is known to give up soon on a server that hangs.
-func failsFast(agent string) bool { return agent != "" && naming.ParseSDK(agent).Name != "java" }
+func failsFast(agent string) bool {
+	return agent != "" && !naming.ParseSDK(agent).Traits().WaitsForHungServer
+}
 
 // expireLeases asks all members for their heartbeats, and returns the commands for the leases that
 // have expired nevertheless. Leases for which there is no time are reported again by the store.
@@ -153,10 +153,10 @@ func (t *LeaderTasks) noteAnswer(m Member, err error) {
 			t.log.Info("the leader can reach a member again to check client heartbeats", "member", id)
 		}
 		delete(t.gaps.unanswered, id)
-	case time.Since(m.Seen) >= detachAfter: // the log has reported it as silent
+	case time.Since(m.Seen) >= memberSilent: // the log has reported it as silent
 	case !failed:
 		t.gaps.unanswered[id] = time.Now()
-	case !since.IsZero() && time.Since(since) > unansweredLog:
+	case hasLasted(since):
 		t.log.Warn("the leader cannot query a running member for heartbeats, so dead instances expire late. Check the network to that member's cluster port",
 			"member", id, "delay", unreachableGrace, "err", err)
 		t.gaps.unanswered[id] = time.Time{}

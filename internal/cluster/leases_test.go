@@ -41,7 +41,7 @@ type trio struct {
 	dropping bool
 	// elections is added to the term of the leader.
 	elections uint64
-	load      reconnect.Load
+	load      reconnect.Cluster
 	// declared has the states of lost members that the log has got, in order.
 	declared []registry.RunState
 }
@@ -75,7 +75,7 @@ func newTrio(t *testing.T) *trio {
 	c := &trio{t: t, clock: bubbleClock{time.Now()}}
 	for n := range 3 {
 		m := &trioMember{trio: c, number: n, store: registry.NewStore(registry.DefaultConfig(), noSink{})}
-		m.tasks = NewLeaderTasks(m.store, c.clock, m, 45*time.Second, awayExcept(""), slog.New(slog.NewTextHandler(&c.logged, nil)))
+		m.tasks = NewLeaderTasks(m.store, c.clock, m, reconnect.NewWaits(45*time.Second), awayExcept(""), slog.New(slog.NewTextHandler(&c.logged, nil)))
 		c.members = append(c.members, m)
 	}
 	c.run(2*time.Minute, nil)
@@ -89,7 +89,7 @@ func (m *trioMember) memberRun() registry.MemberRun {
 // restart begins a new run of the member, which has forgotten all heartbeats.
 func (m *trioMember) restart() {
 	m.restarts++
-	m.tasks = NewLeaderTasks(m.store, m.clock, m, 45*time.Second, awayExcept(""), slog.New(slog.DiscardHandler))
+	m.tasks = NewLeaderTasks(m.store, m.clock, m, reconnect.NewWaits(45*time.Second), awayExcept(""), slog.New(slog.DiscardHandler))
 }
 
 func (m *trioMember) runs() bool { return m.state != killed && m.state != frozen }
@@ -154,6 +154,9 @@ func (c *trio) Propose(_ context.Context, _ uint64, commands []registry.Command)
 		if lost, ok := cmd.(*registry.MemberLost); ok {
 			c.declared = append(c.declared, lost.State)
 		}
+		if detach, ok := cmd.(*registry.DetachClient); ok && detach.Unhealthy {
+			c.declared = append(c.declared, registry.RunSilent)
+		}
 	}
 	for _, m := range c.members {
 		for _, cmd := range commands {
@@ -192,8 +195,9 @@ func (c *trio) run(d time.Duration, each func(elapsed time.Duration)) (healthy, 
 		}
 		for _, m := range c.members {
 			if m.runs() {
-				m.tasks.Waits.NoteCluster(c.load, c.leader != noLeader && !m.tasks.lacksMajority.Load())
-				m.tasks.Waits.Advance(0, false)
+				c.load.LacksQuorum = c.leader == noLeader || m.tasks.lacksMajority.Load()
+				m.tasks.waits.NoteCluster(c.load)
+				m.tasks.waits.Advance(time.Now(), 0)
 				ctx, cancel := context.WithTimeout(c.t.Context(), ExpireTimeout)
 				if err := m.tasks.Expire(ctx); err != nil && !errors.Is(err, errDropped) {
 					c.t.Fatal(err)

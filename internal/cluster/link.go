@@ -83,6 +83,7 @@ func (l *Link) Members() []Member {
 		list = append(list, Member{
 			Run: registry.MemberRun{Member: m.ID, Epoch: m.Epoch}, Self: m.Self, Seen: m.Seen,
 			Observer: m.Role == consensus.RoleObserver, Drained: isDrained(&m), Impaired: blocksLog(m.Symptom),
+			Follows: m.Symptom.Kind != consensus.SymptomDisk && l.log.IsFollowedBy(m.ID, memberSilent),
 		})
 	}
 	return list

@@ -79,8 +79,8 @@ func TestLinkDescribesMembers(t *testing.T) {
 		c.first.drainItself()
 		for i, m := range c.leader.link.Members() {
 			n := c.nodes[i]
-			want := Member{Run: n.link.Self(), Self: n == c.leader, Drained: n == c.first, Seen: m.Seen}
-			if m != want || time.Since(m.Seen) > detachAfter {
+			want := Member{Run: n.link.Self(), Self: n == c.leader, Drained: n == c.first, Seen: m.Seen, Follows: n != c.leader}
+			if m != want || time.Since(m.Seen) > memberSilent {
 				t.Errorf("member %s is %+v, want %+v with a recent report", n.id, m, want)
 			}
 		}

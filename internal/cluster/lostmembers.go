@@ -9,69 +9,90 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
-)
-
-const (
-	// detachAfter is how long after the last report of a member its clients may take
-	// over their instances with new connections to other members.
-	detachAfter = 5 * time.Second
-	// runsEvery is how often the runs of members are checked.
-	runsEvery = time.Second
 )
 
 // silence records that a run of a member has stopped reporting or is impaired while it still has
 // registered connections. All members keep these records, so that a new leader continues to count.
 type silence struct {
-	since time.Time
-	state registry.RunState // the last state that this member has proposed
+	since      time.Time
+	hasStopped bool // its process has ended
+	isDetached bool // this member has proposed to detach its connections
 }
 
-// proposeAgain forgets which states of silent members were proposed.
+// proposeAgain forgets which silent members were declared lost.
 func (t *LeaderTasks) proposeAgain() {
 	for _, s := range t.silent {
-		s.state = 0
+		s.isDetached = false
 	}
 }
 
 // watchRuns updates the silent runs on a member that is not the leader. It knows the reports of
 // others from the leader's answer to its own.
 func (t *LeaderTasks) watchRuns() {
-	if time.Since(t.runsChecked) < runsEvery {
+	if time.Since(t.runsChecked) < reconnect.Tick {
 		return
 	}
 	t.runsChecked = time.Now()
 	members := t.peers.Members()
-	if i := slices.IndexFunc(members, func(m Member) bool { return m.Self }); i >= 0 && time.Since(members[i].Seen) < 2*runsEvery {
+	if i := slices.IndexFunc(members, func(m Member) bool { return m.Self }); i >= 0 && time.Since(members[i].Seen) < 2*reconnect.Tick {
 		t.updateSilent(members, func(m Member) time.Time { return m.Seen })
 	}
 }
 
-// updateSilent adds the runs that have fallen silent, and removes those that report again or have
-// no connections left. lastSeen returns from when the silence of a member counts.
+// updateSilent adds the runs that have fallen silent, removes those that report again or have
+// no connections left, and tells the waits. lastSeen returns from when the silence of a member counts.
 func (t *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.Time) {
 	runs := t.store.MemberRuns()
 	maps.DeleteFunc(t.silent, func(run registry.MemberRun, _ *silence) bool { return !slices.Contains(runs, run) })
+	var ends []reconnect.End
 	for _, run := range runs {
+		m, isCurrentRun := memberOf(members, run)
+		reports := m.Self || time.Since(m.Seen) < memberSilent
+		if isCurrentRun && (reports && !m.Impaired || t.isSlow(m)) {
+			delete(t.silent, run)
+			continue
+		}
 		since := time.Now() // the member has restarted, was removed, or is impaired
-		if m, runs := memberOf(members, run); runs && (!m.Impaired || time.Since(m.Seen) >= detachAfter) {
-			if m.Self || time.Since(m.Seen) < detachAfter {
-				delete(t.silent, run)
-				continue
-			}
-			// Without a report, the silence counts from now. The first report of a new run replaces
-			// that of the old one, just before the log records the restart.
-			if !m.Seen.IsZero() {
-				since = lastSeen(m)
-			}
-			if s := t.silent[run]; s != nil && !m.Impaired && m.Seen.Sub(s.since) > detachAfter {
-				delete(t.silent, run) // it has reported in between
-			}
+		// Without a report, the silence counts from now. The first report of a new run replaces
+		// that of the old one, just before the log records the restart.
+		if !reports && !m.Seen.IsZero() {
+			since = lastSeen(m)
 		}
-		if t.silent[run] == nil {
-			t.silent[run] = &silence{since: since}
+		s := t.silent[run]
+		if s == nil || !m.Impaired && m.Seen.Sub(s.since) > memberSilent { // it has reported in between
+			s = &silence{since: since}
+			t.silent[run] = s
 		}
+		s.hasStopped = s.hasStopped || !isCurrentRun
+		ends = t.appendEnds(ends, run, s)
 	}
+	t.waits.SetLost(ends)
+}
+
+// appendEnds appends the connections of a silent run. The loss of their member does not start the waits again that the member
+// had begun. But this member cannot judge the time before its own start.
+func (t *LeaderTasks) appendEnds(ends []reconnect.End, run registry.MemberRun, s *silence) []reconnect.End {
+	for _, id := range t.store.ClientsOf(run) {
+		e := reconnect.End{Client: id, SDK: t.store.FingerprintOf(id).SDK(), Run: run, Cause: registry.WaitServerLost, At: s.since, Hangs: !s.hasStopped}
+		if begun := t.begunWait(id); begun != nil {
+			e.Cause = begun.Cause
+			e.At = later(time.Now().Add(-begun.Age(t.clock.Now())), t.started)
+			e.Hangs = false
+			if e.SDK == registry.SDKUnrecorded { // only its member knew when its instances become unhealthy
+				e.SDK = registry.SDKSlow
+			}
+		}
+		ends = append(ends, e)
+	}
+	return ends
+}
+
+// begunWait returns the wait that a connection's own member has begun, or nil.
+func (t *LeaderTasks) begunWait(id registry.ClientID) *registry.Wait {
+	if w := t.store.WaitOf(id); w != nil && w.Limit > 0 {
+		return w
+	}
+	return nil
 }
 
 // memberOf returns the member whose current run is run.
@@ -82,11 +103,11 @@ func memberOf(members []Member, run registry.MemberRun) (m Member, ok bool) {
 	return m, false
 }
 
-// lostMembers returns the commands that change the instances of connections of members
-// that are silent or have restarted.
-func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now command.Instant) []registry.Command {
-	if time.Since(t.runsChecked) < runsEvery {
-		return nil
+// lostMembers returns the commands for the connections of members that are silent or have restarted, and the verdicts
+// that they carry out.
+func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now command.Instant) (commands []registry.Command, done []reconnect.Verdict) {
+	if time.Since(t.runsChecked) < reconnect.Tick {
+		return nil, nil
 	}
 	t.runsChecked = time.Now()
 	lastSeen := t.lastSeen
@@ -98,62 +119,51 @@ func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 		t.beginOffice()
 	}
 	t.updateSilent(members, t.lastSeen)
-	if time.Since(t.since) < detachAfter {
-		return nil // members need time to find the new leader and to propose their provisional changes
-	}
+	// Members need time to find a new leader and to propose their provisional changes.
+	isSettled := time.Since(t.since) >= memberSilent
 	ctx, cancel := context.WithTimeout(ctx, 2*shortTimeout)
 	defer cancel()
-	var commands []registry.Command
 	for run, s := range t.silent {
-		state, reason := t.stateOf(ctx, members, run, s)
-		commands = append(commands, t.overdueConnections(run, now)...)
-		// RunLost is proposed repeatedly until the connections are removed.
-		if state <= s.state && state != registry.RunLost {
-			continue
-		}
-		lost := &registry.MemberLost{Run: run, State: state, Meta: registry.Meta{At: now, Cause: command.Cause{Kind: command.CauseDisconnect}.Because(reason)}}
-		lost.Date.Idle = time.Since(s.since).Milliseconds()
-		if state == registry.RunLost && t.Waits.Waited(s.since) < 2*t.reconnect {
-			if closes, isAwaited := t.closeAllButReconnected(ctx, members, lost); isAwaited {
-				commands = append(commands, closes...)
-				continue
-			}
-		}
-		if state == registry.RunSilent {
-			var isKnown bool
-			lost.Present, isKnown = t.reconnectedClients(ctx, members, run)
-			if !isKnown {
-				continue
-			}
-		}
-		s.state = state
-		commands = append(commands, lost)
-	}
-	return commands
-}
-
-// closeAllButReconnected returns the commands that replace lost while a client has reconnected and is about to register.
-// The Python SDK skips a registration for another 30 s if it is just changing members again. isAwaited is false if there is no such client.
-func (t *LeaderTasks) closeAllButReconnected(ctx context.Context, members []Member, lost *registry.MemberLost) (closes []registry.Command, isAwaited bool) {
-	present, _ := t.reconnectedClients(ctx, members, lost.Run)
-	for _, id := range t.store.ClientsOf(lost.Run) {
-		if _, isPresent := slices.BinarySearch(present, id); !isPresent {
-			closes = append(closes, &registry.CloseClient{Meta: registry.Meta{At: lost.At, Cause: lost.Cause}, Client: id})
+		m, isCurrentRun := memberOf(members, run)
+		switch {
+		case s.isDetached && isSettled:
+			s.hasStopped = s.hasStopped || t.hasStopped(ctx, m)
+			verdicts := reconnect.SpareReconnected(t.waits.Due(time.Now(), run), func(clients []registry.ClientID) []registry.ClientID {
+				return t.awayFromAll(ctx, members, run, clients)
+			})
+			commands = append(commands, t.carryOut(verdicts, run, now)...)
+			done = append(done, verdicts...)
+		case s.isDetached:
+		case !isCurrentRun, isSettled && time.Since(s.since) >= memberSilent:
+			s.isDetached = true
+			commands = append(commands, t.declare(run, registry.RunDetached, now))
 		}
 	}
-	return closes, len(present) > 0
+	return commands, done
 }
 
-// overdueConnections returns the commands that close the connections which a silent member has detached, and whose wait is
-// over. The loss of their member does not start that wait again. This member cannot judge the time before its own start.
-func (t *LeaderTasks) overdueConnections(run registry.MemberRun, now command.Instant) (commands []registry.Command) {
-	cause := command.Cause{Kind: command.CauseDisconnect, API: "grpc"}.Because(phrase.New("client-not-back", "the client did not reconnect in time",
-		"客户端未按时重连"))
-	for _, id := range t.store.ClientsOf(run) {
-		d := t.store.Deadline(id)
-		if d != nil && t.Waits.Waited(later(d.Since, t.started)) >= d.Wait && len(t.store.ClientInstances(id)) > 0 {
-			commands = append(commands, &registry.CloseClient{Meta: registry.Meta{At: now, Cause: cause}, Client: id})
+// declare returns the command that changes all connections of a silent run.
+func (t *LeaderTasks) declare(run registry.MemberRun, state registry.RunState, now command.Instant) registry.Command {
+	m := registry.Meta{At: now, Cause: command.Cause{Kind: command.CauseDisconnect}.Because(reconnect.MemberLost())}
+	m.Date.Idle = time.Since(t.silent[run].since).Milliseconds()
+	return &registry.MemberLost{Meta: m, Run: run, State: state}
+}
+
+// carryOut returns the commands for the verdicts on a silent run. One command closes all connections at the end.
+func (t *LeaderTasks) carryOut(verdicts []reconnect.Verdict, run registry.MemberRun, now command.Instant) (commands []registry.Command) {
+	isOver := len(verdicts) == len(t.store.ClientsOf(run)) && !slices.ContainsFunc(verdicts, func(v reconnect.Verdict) bool { return !v.Remove })
+	for _, v := range verdicts {
+		m := registry.Meta{At: now, Cause: v.Cause}
+		switch {
+		case !t.store.HasInstances(v.Client), isOver && t.begunWait(v.Client) == nil:
+		case v.Remove:
+			commands = append(commands, &registry.CloseClient{Meta: m, Client: v.Client})
+		default:
+			commands = append(commands, &registry.DetachClient{Meta: m, Client: v.Client, Unhealthy: true, Why: registry.WaitServerLost})
 		}
+	}
+	if isOver {
+		commands = append(commands, t.declare(run, registry.RunLost, now))
 	}
 	return commands
 }
@@ -167,33 +177,16 @@ func hasWorkingMajority(members []Member, lastSeen func(Member) time.Time) bool 
 			continue
 		}
 		voters++
-		if !m.Impaired && (m.Self || time.Since(lastSeen(m)) < detachAfter) {
+		if !m.Impaired && (m.Self || time.Since(lastSeen(m)) < memberSilent) {
 			working++
 		}
 	}
 	return working > voters/2
 }
 
-// stateOf returns the state of the connections of a silent run; 0 if it is too early to say.
-func (t *LeaderTasks) stateOf(ctx context.Context, members []Member, run registry.MemberRun, s *silence) (registry.RunState, phrase.Phrase) {
-	m, runs := memberOf(members, run)
-	waited := t.Waits.Waited(s.since)
-	isStopped := !runs || s.state < registry.RunSilent && waited >= reconnect.StoppedAfter && t.hasStopped(ctx, m)
-	wait := reconnect.Decide(reconnect.End{ServerStopped: isStopped, ServerUnreachable: !isStopped}, t.reconnect)
-	switch {
-	case waited >= wait.Close:
-		return registry.RunLost, wait.Reason
-	case waited >= wait.Unhealthy:
-		return registry.RunSilent, wait.Reason
-	case time.Since(s.since) >= detachAfter || !runs:
-		return registry.RunDetached, wait.Reason
-	}
-	return 0, wait.Reason
-}
-
 // hasStopped reports whether the process of a silent member has ended.
 func (t *LeaderTasks) hasStopped(ctx context.Context, m Member) bool {
-	ctx, cancel := context.WithTimeout(ctx, shortTimeout/2)
+	ctx, cancel := context.WithTimeout(ctx, silentTime)
 	defer cancel()
 	_, err := t.peers.Call(ctx, m.Run.Member, callHeard, []byte("{}"))
 	return err != nil && m.absence(err) == stopped

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -47,7 +48,7 @@ func TestSilencesDoNotAddUp(t *testing.T) {
 		m.state = working
 		c.run(time.Minute, nil)
 		m.state = frozen
-		c.run(detachAfter, nil)
+		c.run(memberSilent, nil)
 		c.members[1].state = working
 		c.leader = 1
 		healthy, listed := c.run(time.Minute, nil)
@@ -83,7 +84,8 @@ func TestOutageDoesNotStartTheWaitAgain(t *testing.T) {
 
 func TestLossOfAMemberKeepsTheDeadlineOfItsDetachedConnection(t *testing.T) {
 	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
-		c.members[0].store.SetDeadline("c", registry.Deadline{Since: time.Now(), Wait: 45 * time.Second})
+		c.members[0].store.SetDetached("c", true)
+		c.members[0].store.BeginWait("c", registry.Wait{Cause: registry.WaitRedirect, Since: time.Now().UnixMilli(), Limit: 45 * time.Second}, c.clock.Now())
 		c.run(30*time.Second, nil)
 		m.state = killed
 		_, listed := c.run(time.Minute, nil)
@@ -94,7 +96,7 @@ func TestLossOfAMemberKeepsTheDeadlineOfItsDetachedConnection(t *testing.T) {
 func TestOverloadDoesNotCount(t *testing.T) {
 	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
 		m.state = killed
-		c.load = reconnect.Load{IsBusy: true, IsStalled: true}
+		c.load = reconnect.Cluster{HasBacklog: true, IsStalled: true}
 		healthy, listed := c.run(10*time.Minute, nil)
 		expectSeconds(t, "healthy", healthy, 300+15)
 		expectSeconds(t, "listed", listed, 300+45)
@@ -102,7 +104,7 @@ func TestOverloadDoesNotCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t)
 		c.register(registry.Owner{})
-		c.load = reconnect.Load{IsBusy: true, IsStalled: true}
+		c.load = reconnect.Cluster{HasBacklog: true, IsStalled: true}
 		healthy, _ := c.run(10*time.Minute, nil)
 		expectSeconds(t, "healthy without heartbeats", healthy, 300)
 	})
@@ -113,8 +115,8 @@ func TestLateAnswerMarksNobodyUnhealthy(t *testing.T) {
 	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
 		m.state = killed
 		c.members[1].state = portClosed
-		healthy, _ := c.run(time.Minute, nil)
-		expectSeconds(t, "healthy", healthy, 45)
+		healthy, _ := c.run(2*time.Minute, nil)
+		expectSeconds(t, "healthy", healthy, 90)
 	})
 }
 
@@ -150,7 +152,7 @@ func TestLateRegistrationOfLostMemberIsRemoved(t *testing.T) {
 func TestClientOfRestartedMemberTakesOverAtOnce(t *testing.T) {
 	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
 		m.restart()
-		c.run(2*runsEvery, nil)
+		c.run(2*reconnect.Tick, nil)
 		c.register(m.connection("new"))
 		instance := ordersInstance()
 		if owners := m.store.ConnectionsOf(ordersKey(), instance.Key()); len(owners) != 1 || owners[0].Client != "new" {
@@ -214,11 +216,11 @@ func (c *trio) wantDeclared(when string, want ...registry.RunState) {
 func TestStatesOfLostMemberAreDeclaredOnceAndInOrder(t *testing.T) {
 	withConnection(t, func(_ *testing.T, c *trio, m *trioMember) {
 		m.state = killed
-		c.run(detachAfter-time.Second, nil)
+		c.run(memberSilent-time.Second, nil)
 		c.wantDeclared("at first")
 		c.run(3*time.Second, nil)
 		c.wantDeclared("when clients may take over", registry.RunDetached)
-		c.run(reconnect.StoppedAfter-detachAfter, nil)
+		c.run(15*time.Second-memberSilent, nil)
 		c.wantDeclared("when clients should have reconnected", registry.RunSilent)
 		m.state = frozen
 		c.run(time.Minute, nil)
@@ -230,13 +232,13 @@ func TestStatesOfLostMemberAreDeclaredOnceAndInOrder(t *testing.T) {
 func TestStateIsDeclaredAgainInANewTerm(t *testing.T) {
 	withConnection(t, func(_ *testing.T, c *trio, m *trioMember) {
 		m.state = killed
-		c.run(reconnect.StoppedAfter+2*time.Second, nil)
+		c.run(17*time.Second, nil)
 		c.wantDeclared("in the first term", registry.RunDetached, registry.RunSilent)
 		c.elections++
-		c.run(detachAfter-time.Second, nil)
+		c.run(memberSilent-time.Second, nil)
 		c.wantDeclared("while members find the leader")
 		c.run(3*time.Second, nil)
-		c.wantDeclared("in the next term", registry.RunSilent)
+		c.wantDeclared("in the next term", registry.RunDetached, registry.RunSilent)
 	})
 }
 
@@ -272,4 +274,52 @@ func TestConnectionsOfRestartedMemberCountAsEnded(t *testing.T) {
 		expectSeconds(t, "healthy", healthy, 15)
 		expectSeconds(t, "listed", listed, 45)
 	})
+}
+
+func TestDeadlineOfALostMemberDependsOnTheSDK(t *testing.T) {
+	for _, tt := range []struct {
+		sdk     registry.SDKKind
+		state   condition
+		healthy int
+	}{{registry.SDKQuick, killed, 15}, {registry.SDKQuick, frozen, 30}, {registry.SDKMedium, killed, 35}, {registry.SDKSlow, killed, 45}} {
+		withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+			c.members[0].store.SetFingerprint("c", registry.NewFingerprint(tt.sdk, "", ""))
+			m.state = tt.state
+			healthy, listed := c.run(time.Minute, nil)
+			expectSeconds(t, "healthy", healthy, tt.healthy)
+			expectSeconds(t, "listed", listed, 45)
+		})
+	}
+}
+
+func TestSlowMemberKeepsItsConnections(t *testing.T) {
+	for _, state := range []condition{frozen, impaired} {
+		withConnection(t, func(_ *testing.T, c *trio, m *trioMember) {
+			c.members[0].tasks.isSlow = func(Member) bool { return true }
+			m.state = state
+			c.run(2*time.Minute, nil)
+			c.wantDeclared("while it answers Raft")
+		})
+	}
+}
+
+func TestIsSlow(t *testing.T) {
+	late := Member{Follows: true, Seen: time.Now().Add(-time.Minute)}
+	busy := contact{status: status{Overloaded: true}}
+	for name, tt := range map[string]struct {
+		member  Member
+		contact contact
+		want    bool
+	}{
+		"short of processor time":   {late, busy, true},
+		"late with its status too":  {late, contact{err: context.DeadlineExceeded}, true},
+		"isolated in one direction": {late, contact{}, false},
+		"hung":                      {Member{Seen: late.Seen}, contact{err: context.DeadlineExceeded}, false},
+		"without a report for long": {Member{Follows: true, Seen: time.Now().Add(-reconnect.MaxExtension)}, busy, false},
+	} {
+		n := &Node{Membership: &Membership{monitor: monitor{contacts: map[string]contact{"": tt.contact}}}}
+		if got := n.isSlow(tt.member); got != tt.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
 
-// memberSilent is how long after its last report a member is shown as down.
+// memberSilent is how long after its last report a member counts as down. Its clients may then take
+// over their instances with new connections to other members.
 const memberSilent = 5 * time.Second
 
 // Membership lists the servers of the registry, and sends calls to them. On a standalone server

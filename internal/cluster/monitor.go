@@ -48,8 +48,9 @@ type status struct {
 	Overloaded bool   `json:"overloaded,omitempty"`
 	Behind     bool   `json:"behind,omitempty"`
 	Damage     string `json:"damage,omitempty"`
-	// Waiting is [Node.keepsClientsWaiting].
+	// Waiting is [Node.keepsClientsWaiting]. Prompt is true unless the member is stalled, or runs v0.8.0.
 	Waiting bool `json:"waiting,omitempty"`
+	Prompt  bool `json:"prompt,omitempty"`
 	Settings
 }
 
@@ -150,7 +151,7 @@ func (n *Node) ownStatus() status {
 		HostStats: n.hostStats(), Version: n.version, Auth: n.auth, Clients: n.clients.Count(),
 		HasLeader: n.log.HasLeader(), Applied: n.log.Stats().Applied, Offset: n.link.Time.Clock.Offset(), Symptom: n.log.Symptom(),
 		Behind: n.isBehind(), Overloaded: n.isOverloaded(), Damage: n.log.Damage(), Settings: n.settings(),
-		Waiting: n.keepsClientsWaiting(),
+		Waiting: n.keepsClientsWaiting(), Prompt: !n.clients.IsStalled(),
 	}
 }
 

@@ -24,6 +24,8 @@ type Clients interface {
 	Connections() []naming.Connection
 	// Count returns the number of open connections.
 	Count() int
+	// IsStalled reports whether their calls wait for [reconnect.StallDelay].
+	IsStalled() bool
 	// Away returns the given clients that have not reconnected to this member.
 	Away([]registry.ClientID) []registry.ClientID
 	// HandOver asks the clients to connect to other members, and returns how many it asked.
@@ -54,10 +56,8 @@ type Deps struct {
 	// Probes is updated by the node, which then calls ReassignProbes.
 	Probes         *ProbeAssignment
 	ReassignProbes func()
-	// ReconnectTime is how long the instances of a lost member's connections wait for their clients.
-	ReconnectTime time.Duration
-	// Waits measures the waits for clients. The node tells it about the cluster.
-	Waits *reconnect.Clock
+	// Waits owns the waits for clients. The node tells it about the cluster.
+	Waits *reconnect.Waits
 	// Version is the version of the program. Auth is true if clients must log in.
 	Version string
 	Auth    bool
@@ -83,7 +83,7 @@ type Node struct {
 	core           *naming.Core
 	replica        *replica.Replica
 	clients        Clients
-	waits          *reconnect.Clock
+	waits          *reconnect.Waits
 	reassignProbes func()
 	probing        *ProbeAssignment
 	version        string
@@ -95,21 +95,23 @@ type Node struct {
 	balancing      chan struct{} // requests for [Node.Balance]; capacity 1
 	logger         *slog.Logger
 
-	called       atomic.Pointer[time.Time] // see lastContact
-	overloadedAt atomic.Pointer[time.Time] // see wasOverloaded
+	isLoaded, isOpen atomic.Bool               // see AwaitOthers
+	called           atomic.Pointer[time.Time] // see lastContact
+	overloadedAt     atomic.Pointer[time.Time] // see wasOverloaded
 }
 
 // NewNode returns the node of this member, and registers its answers to the others. Call it before
 // the log runs.
 func NewNode(d Deps, logger *slog.Logger) *Node {
 	n := &Node{
-		Membership: d.Membership, Tasks: NewLeaderTasks(d.Store, d.Clock, d.Link, d.ReconnectTime, d.Clients.Away, logger),
+		Membership: d.Membership, Tasks: NewLeaderTasks(d.Store, d.Clock, d.Link, d.Waits, d.Clients.Away, logger),
 		id: d.ID, link: d.Link, core: d.Core, replica: d.Replica, clients: d.Clients, reassignProbes: d.ReassignProbes,
 		version: d.Version, auth: d.Auth, hostStats: d.HostStats, balancing: make(chan struct{}, 1),
 		isBehind: d.IsBehind, isOverloaded: d.IsOverloaded, waits: d.Waits,
 		settings: d.Settings, probing: d.Probes, logger: logger.With("component", "cluster"),
 	}
-	n.Tasks.Waits = d.Waits
+	n.Tasks.isSlow = n.isSlow
+	n.Handle(callLoading, n.answerLoading)
 	n.Handle(callQuorum, n.Tasks.answerQuorum)
 	n.Handle(callHeard, n.Tasks.answerHeard)
 	n.Handle(callAway, n.Tasks.answerAway)

@@ -48,7 +48,7 @@ func TestLeaderThatIsCutOffCannotDecide(t *testing.T) {
 		if err := c.leader.Expire(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * detachAfter)
+		time.Sleep(2 * memberSilent)
 		c.leader.isolate()
 		if err := c.leader.Expire(t.Context()); !errors.Is(err, health.ErrNoLeader) {
 			t.Errorf("Expire = %v, want ErrNoLeader", err)

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -73,8 +74,8 @@ func TestConnectedClientsStayHealthy(t *testing.T) {
 			}
 		}
 		log := slog.New(slog.DiscardHandler)
-		other := NewLeaderTasks(store, clock, nil, 0, awayExcept("there"), log)
-		k := NewLeaderTasks(store, clock, crashedPeer{store, time.Now(), other}, 45*time.Second, awayExcept("here"), log)
+		other := NewLeaderTasks(store, clock, nil, nil, awayExcept("there"), log)
+		k := NewLeaderTasks(store, clock, crashedPeer{store, time.Now(), other}, reconnect.NewWaits(45*time.Second), awayExcept("here"), log)
 
 		healthy := func() (ports []int32) {
 			if view := store.View(key); view != nil {
@@ -110,7 +111,7 @@ func TestConnectedClientsStayHealthy(t *testing.T) {
 }
 
 func TestAnswerAwayRefuses(t *testing.T) {
-	k := NewLeaderTasks(nil, nil, nil, 0, awayExcept("c"), slog.New(slog.DiscardHandler))
+	k := NewLeaderTasks(nil, nil, nil, nil, awayExcept("c"), slog.New(slog.DiscardHandler))
 	if answer, err := k.answerAway(t.Context(), []byte("{")); err == nil {
 		t.Errorf("got %s, want an error", answer)
 	}

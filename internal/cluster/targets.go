@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
 
@@ -13,13 +14,9 @@ const (
 	// callHasLeader is the path of the call that asks another member whether it has a leader, and
 	// is neither behind nor drained.
 	callHasLeader = "led"
-	// hasLeaderTimeout limits that call.
-	hasLeaderTimeout = time.Second
 	// overloadPatience replaces [RedirectAfter] on a member that is short of processor time. With
-	// [redirectSeconds], its clients still register elsewhere before [reconnect.UnreachableAfter].
+	// [redirectSeconds], its clients still register elsewhere before the deadline.
 	overloadPatience = 12 * time.Second
-	// overloadMemory is how long a member counts as overloaded after it last was. Its clients would come back in that time.
-	overloadMemory = time.Minute
 	// needsRoom is the body of [callHasLeader] from an overloaded member. Its clients would overload a busy member too.
 	needsRoom = "room"
 )
@@ -27,14 +24,14 @@ const (
 // answerHasLeader handles [callHasLeader].
 func (n *Node) answerHasLeader(_ context.Context, body []byte) ([]byte, error) {
 	n.called.Store(new(time.Now()))
-	hasRoom := string(body) != needsRoom || !n.wasOverloaded() && !n.waits.IsInWave()
+	hasRoom := string(body) != needsRoom || !n.wasOverloaded() && !n.waits.IsLargeGroupReturning(time.Now())
 	return json.Marshal(n.drainedAt.Load() == nil && n.IsCurrent() && hasRoom)
 }
 
-// wasOverloaded reports whether this member has lately been short of processor time.
+// wasOverloaded reports whether this member has lately been short of processor time. Clients that it sent away would come back.
 func (n *Node) wasOverloaded() bool {
 	at := n.overloadedAt.Load()
-	return at != nil && time.Since(*at) < overloadMemory
+	return at != nil && time.Since(*at) < reconnect.MoveTime
 }
 
 // lastContact returns when this member last had a leader or was asked for its state by another member.
@@ -85,7 +82,7 @@ func (n *Node) askOthers(ctx context.Context, body []byte) others {
 			continue
 		}
 		asking.Go(func() {
-			limited, cancel := context.WithTimeout(ctx, hasLeaderTimeout)
+			limited, cancel := context.WithTimeout(ctx, urgentTime)
 			defer cancel()
 			text, err := n.log.Call(limited, m.ID, callHasLeader, body)
 			mu.Lock()

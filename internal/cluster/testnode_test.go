@@ -143,7 +143,7 @@ func (c *testCluster) newNode(id string, founders []string) *testNode {
 		ID: id, Membership: membership, Link: link, Store: n.store, Replica: replica, Clock: n.clock, Clients: n,
 		Core:   naming.NewClustered(naming.DefaultConfig(), n.store, log, n.clock, naming.NoHooks{}, rest, logger),
 		Probes: NewProbeAssignment(id), ReassignProbes: func() { n.reassigned.Add(1) },
-		ReconnectTime: 45 * time.Second, Waits: new(reconnect.Clock), Version: "1.0.0", IsBehind: n.behind.Load, IsOverloaded: n.overloaded.Load,
+		Waits: reconnect.NewWaits(45 * time.Second), Version: "1.0.0", IsBehind: n.behind.Load, IsOverloaded: n.overloaded.Load,
 		HostStats: func() HostStats { return HostStats{} }, Settings: func() Settings { return Settings{} },
 	}, logger)
 	n.Handle(callEcho, func(_ context.Context, body []byte) ([]byte, error) {
@@ -215,6 +215,8 @@ func (n *testNode) Connections() []naming.Connection {
 }
 
 func (n *testNode) Count() int { return len(n.Connections()) }
+
+func (*testNode) IsStalled() bool { return false }
 
 func (*testNode) Away(clients []registry.ClientID) []registry.ClientID { return slices.Clone(clients) }
 

@@ -34,10 +34,9 @@ const (
 	// attempt, and while the leader's machine disagrees, they compare them again within syncRetry.
 	syncEvery = 10 * time.Second
 	syncRetry = time.Second
-	// timeTimeout limits [callTime]. A slow answer would tell little about the time.
+	// timeTimeout limits [callTime]. A slow answer would tell little about the time. But it is better than
+	// none, so the first call has [answerTime].
 	timeTimeout = 200 * time.Millisecond
-	// firstTimeout replaces timeTimeout until the first answer, which is better than none.
-	firstTimeout = 2 * time.Second
 	// timeSlack is the difference up to which the times of two members count as equal.
 	timeSlack = 20 * time.Millisecond
 	// firstSync is how long a starting member tries to get the time of the leader, which may be
@@ -127,7 +126,7 @@ func (s *TimeSync) begin(ctx context.Context) {
 	members := s.awaitFounders(ctx)
 	ahead, expected := s.readClocks(ctx, members, onlyEstimate, shortTimeout)
 	if len(ahead) <= len(members)/2 {
-		ahead, expected = s.readClocks(ctx, members, onlyEstimate, firstTimeout)
+		ahead, expected = s.readClocks(ctx, members, onlyEstimate, answerTime)
 	}
 	middle := (len(ahead) - 1) / 2
 	wall := s.Clock.Now().Wall
@@ -231,8 +230,8 @@ func (s *TimeSync) Follow(ctx context.Context) bool {
 		return s.adopt(ctx, leader, timeTimeout)
 	}
 	// Until the first answer, any member will do: this one may reach the leader only through it.
-	return s.adopt(ctx, leader, firstTimeout) || slices.ContainsFunc(s.Peers.Members(), func(m Member) bool {
-		return !m.Self && m.Run.Member != leader && s.adopt(ctx, m.Run.Member, firstTimeout)
+	return s.adopt(ctx, leader, answerTime) || slices.ContainsFunc(s.Peers.Members(), func(m Member) bool {
+		return !m.Self && m.Run.Member != leader && s.adopt(ctx, m.Run.Member, answerTime)
 	})
 }
 

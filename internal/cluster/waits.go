@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 
@@ -11,56 +12,75 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
-const (
-	// callQuorum is the path of the call that asks the leader for how many milliseconds it has had a working majority.
-	callQuorum = "quorum"
-	// loadMemory is how long the last known load of a member counts while it does not answer in time.
-	loadMemory = 30 * time.Second
-)
+// callQuorum is the path of the call that asks the leader for how many milliseconds it has had a working majority.
+const callQuorum = "quorum"
 
-// informWaits tells the clock of the waits for clients what goes on in the cluster, until ctx ends.
+// informWaits tells the waits for clients what goes on in the cluster, until ctx ends.
 func (n *Node) informWaits(ctx context.Context) {
 	wasCutOff := false
 	serving := n.Tasks.store.MemberRuns()
 	for sleep.For(ctx, reconnect.Tick) {
 		members := n.link.Members()
 		contacts := n.monitor.all()
-		hasQuorum := n.log.HasLeader() && (!n.log.IsLeader() || !n.Tasks.lacksMajority.Load())
-		n.waits.NoteCluster(loadOf(contacts), hasQuorum)
+		cluster := n.describeCluster(members, contacts)
+		n.waits.NoteCluster(cluster)
 		before := serving
 		serving = servingRuns(members, contacts)
 		if slices.ContainsFunc(before, func(run registry.MemberRun) bool { return !slices.Contains(serving, run) }) {
-			n.waits.NoteLoss()
+			n.waits.NoteLoss(time.Now())
 		}
 		if n.isOverloaded() {
 			n.overloadedAt.Store(new(time.Now()))
 		}
-		wasCutOff = !hasQuorum || wasCutOff && !n.confirmQuorum(ctx)
+		wasCutOff = cluster.LacksQuorum || wasCutOff && !n.confirmQuorum(ctx)
 	}
 }
 
-// loadOf returns the load of the members. A late answer says nothing, so the one before it counts.
-func loadOf(contacts map[string]contact) (load reconnect.Load) {
-	for _, c := range contacts {
-		if time.Since(c.answered) < loadMemory && !isStopped(c.err) && c.status.Overloaded {
-			load.IsBusy = true
-			load.IsStalled = load.IsStalled || c.status.Waiting
+// describeCluster returns what keeps this member from hearing of returns. The last status of a serving member counts
+// while its next one is late.
+func (n *Node) describeCluster(members []Member, contacts map[string]contact) reconnect.Cluster {
+	cluster := reconnect.Cluster{
+		LacksQuorum: !n.log.HasLeader() || n.log.IsLeader() && n.Tasks.lacksMajority.Load(),
+		HasBacklog:  n.isBehind() || n.replica.HasProvisional(),
+	}
+	for _, m := range members {
+		c := contacts[m.Run.Member]
+		switch {
+		case m.Self, m.Drained, isStopped(c.err):
+		case !keepsClients(m, &c) && n.isSlow(m):
+			cluster.HasBacklog = true
+		case m.Impaired, time.Since(m.Seen) >= reconnect.QuietTime:
+		case c.status.Waiting && time.Since(c.answered) < reconnect.MoveTime:
+			cluster.HasBacklog = true
+			cluster.IsStalled = cluster.IsStalled || !c.status.Prompt
 		}
 	}
-	return load
+	return cluster
 }
 
-// keepsClientsWaiting reports whether this member is late with the calls or the changes of its clients.
+// isSlow reports whether a member is slow and not lost, although its report or its log is late. It must answer Raft. A member that
+// has processor time and is still late is isolated in one direction, or cannot apply the log. Only the leader can tell.
+func (n *Node) isSlow(m Member) bool {
+	c := n.monitor.all()[m.Run.Member]
+	isBusy := c.status.Overloaded || errors.Is(c.err, context.DeadlineExceeded)
+	return m.Follows && !m.Drained && isBusy && !isStopped(c.err) && time.Since(later(m.Seen, n.started)) < reconnect.MaxExtension
+}
+
+// keepsClientsWaiting reports whether this member is stalled, or holds changes of its clients that the log lacks.
 func (n *Node) keepsClientsWaiting() bool {
 	hasNoClients := n.replica.SendsBeatsElsewhere() && n.clients.Count() == 0
-	return !hasNoClients && (n.waits.IsStalled(0) || n.isBehind() || n.replica.HasProvisional())
+	return !hasNoClients && (n.clients.IsStalled() || n.replica.HasProvisional())
+}
+
+// keepsClients reports whether the clients of another member have no reason to leave it.
+func keepsClients(m Member, c *contact) bool {
+	return !m.Drained && !m.Impaired && time.Since(m.Seen) < memberSilent && !isStopped(c.err)
 }
 
 // servingRuns returns the runs of the members that keep their clients.
 func servingRuns(members []Member, contacts map[string]contact) (runs []registry.MemberRun) {
 	for _, m := range members {
-		isSilent := time.Since(m.Seen) >= detachAfter || isStopped(contacts[m.Run.Member].err)
-		if m.Self || !m.Drained && !m.Impaired && !isSilent {
+		if c := contacts[m.Run.Member]; m.Self || keepsClients(m, &c) {
 			runs = append(runs, m.Run)
 		}
 	}
@@ -73,7 +93,7 @@ func (n *Node) confirmQuorum(ctx context.Context) bool {
 	if n.log.IsLeader() {
 		return true // it has been elected since
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	answer, err := n.log.Call(ctx, n.log.Leader(), callQuorum, nil)
 	var millis int64

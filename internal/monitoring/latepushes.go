@@ -12,7 +12,7 @@ import (
 
 const (
 	// Pushes are late if they wait for lateDelay throughout lateFor, which rules out a single pause of the process.
-	lateDelay = 2 * time.Second
+	lateDelay = reconnect.StallDelay
 	lateFor   = 2 * time.Second
 )
 
@@ -20,9 +20,7 @@ const (
 type LatePushes struct {
 	// Delay returns how long pushes wait for the server itself now. It must not block.
 	Delay func() time.Duration
-	// KeepsInstances reports whether the server postpones removals because of an overload. It must not block.
-	KeepsInstances func() bool
-	Log            *slog.Logger
+	Log   *slog.Logger
 
 	mu       sync.Mutex
 	since    time.Time     // when the delay reached lateDelay; zero while it is lower
@@ -33,14 +31,10 @@ type LatePushes struct {
 // Problems implements [problem.Source].
 func (l *LatePushes) Problems() []problem.Problem {
 	longest := l.note(l.Delay(), time.Now())
-	cause := problem.Textf("Pushes have waited up to %d s for a processor.", "推送等待 CPU 的时间最长达 %d 秒。", int(longest.Seconds()))
-	switch {
-	case l.KeepsInstances():
-		cause = problem.Textf("Clients cannot reconnect or send heartbeats in time. So stopped instances stay listed, for up to %d minutes.",
-			"客户端无法及时重连或发送心跳，因此已停止的实例会继续保留，最长 %d 分钟。", int(reconnect.MaxOverload.Minutes()))
-	case longest == 0:
+	if longest == 0 {
 		return nil
 	}
+	cause := problem.Textf("Pushes have waited up to %d s for a processor.", "推送等待 CPU 的时间最长达 %d 秒。", int(longest.Seconds()))
 	return []problem.Problem{{
 		Kind: opsv1.KindOverloaded, Subject: "cpu", Local: true, Severity: problem.Warning,
 		Summary: problem.Textf("The server is short of CPU time, so callers learn of changes late.", "服务端 CPU 不足，调用方无法及时得知变更。"),

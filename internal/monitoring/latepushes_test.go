@@ -1,9 +1,7 @@
 package monitoring
 
 import (
-	"fmt"
 	"log/slog"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,8 +9,7 @@ import (
 
 func TestLatePushes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		keepsInstances := false
-		late := LatePushes{KeepsInstances: func() bool { return keepsInstances }, Log: slog.New(slog.DiscardHandler)}
+		late := LatePushes{Log: slog.New(slog.DiscardHandler)}
 		for _, step := range []struct {
 			name          string
 			delay         time.Duration
@@ -33,10 +30,6 @@ func TestLatePushes(t *testing.T) {
 			if got != step.want {
 				t.Errorf("%s: got %d problems, want %d", step.name, got, step.want)
 			}
-		}
-		keepsInstances = true
-		if got := late.Problems(); len(got) != 1 || !strings.Contains(fmt.Sprint(got[0].Cause), "stopped instances stay listed") {
-			t.Errorf("while the server keeps instances, the problems are %+v", got)
 		}
 	})
 }

@@ -4,7 +4,8 @@
 // Front-ends only decode requests, call this package and encode the result.
 //
 // A [Core] is safe for concurrent use. Calls that make durable changes return when the
-// change is on disk and applied. All other calls hold a lock for microseconds.
+// change is on disk and applied. In a cluster, a change of an ephemeral instance waits up to [CommitTimeout] for its
+// commit, and may ask another member. Look-ups, and ephemeral changes on a standalone server, only take locks.
 //
 // A member that cannot catch up answers 503 instead of refusing a change, because "not found" may rest on
 // outdated data. That includes invalid parameters, for which the Nacos APIs use the same status.

@@ -43,6 +43,9 @@ func (c *Core) Publish(ctx context.Context, cause command.Cause, s Slot) (releas
 	}
 	former := orphans{core: c, cause: cause, service: s.Service, asking: s.Client}
 	predecessors := former.predecessors(s.Instances)
+	if len(predecessors) > 0 {
+		c.store.NoteTakeover(s.Client)
+	}
 	if c.replica != nil {
 		shared := *cmd // only what goes through the log is allocated
 		released, err = c.replica.Publish(ctx, &shared, true)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
 // TestManualHasTheFigures compares all durations of some passages of the manual with those of the judge.
@@ -16,8 +17,9 @@ func TestManualHasTheFigures(t *testing.T) {
 	english := readPage(t, "../../docs/cluster-failures.md")
 	chinese := readPage(t, "../../docs/zh-CN/cluster-failures.md")
 	const (
-		item     = `(.*(?:\n +.*)*)`
-		lastCell = `.*\|(.*)\|`
+		item      = `(.*(?:\n +.*)*)`
+		deadlines = `[^|]*\|[^|]*\|(.*)`
+		lastCell  = `.*\|(.*)\|`
 	)
 	type figures = []time.Duration
 	for _, tt := range []struct {
@@ -27,10 +29,13 @@ func TestManualHasTheFigures(t *testing.T) {
 		{`1\. \*\*` + string(RunningAreListed) + item, `1\. \*\*` + item, figures{FollowTime}},
 		{`2\. \*\*` + string(LaterRequestWins) + item, `2\. \*\*` + item, figures{TimeError}},
 		{`3\. \*\*` + string(ListenersFollow) + item, `3\. \*\*` + item, figures{FollowTime}},
-		{`4\. \*\*` + string(StoppedLeave) + item, `4\. \*\*` + item, figures{closeTime, silenceTime, deadLimit}},
-		{`5\. \*\*` + string(MoveMakesNoGap) + item, `5\. \*\*` + item, figures{reconnectTime, reconnect.StoppedAfter, silenceTime}},
-		{`with its server, which has stopped` + lastCell, `所连服务端停止` + lastCell, figures{reconnectTime}},
-		{`the leader gives up(.*)`, `Leader 放弃(.*)`, figures{giveUpTime}},
+		{`4\. \*\*` + string(StoppedLeave) + item, `4\. \*\*` + item, figures{closeTime, silenceTime, deadLimit, giveUpTime}},
+		{`5\. \*\*` + string(MoveMakesNoGap) + item, `5\. \*\*` + item, figures{reconnectTime, row(registry.SDKQuick)[1], silenceTime}},
+		{`\| Java, Go` + deadlines, `\| Java、Go` + deadlines, row(registry.SDKQuick)},
+		{`\| Rust` + deadlines, `\| Rust` + deadlines, row(registry.SDKMedium)},
+		{`\| Python` + deadlines, `\| Python` + deadlines, row(registry.SDKSlow)},
+		{`Removal comes at(.*)`, `摘除发生在(.*)`, figures{reconnectTime}},
+		{`Deadlines wait until(.*)`, `同一故障的客户端(.*)`, figures{reconnect.QuietTime, reconnect.MaxExtension}},
 		{`all members respond` + lastCell, `所有节点正常` + lastCell, figures{expiryTime}},
 		{`requests to a member time out` + lastCell, `的请求超时 ` + lastCell, figures{lateExpiryTime}},
 		{`a member hangs:` + lastCell, "状态为 `down`" + lastCell, figures{hungExpiryTime}},
@@ -46,6 +51,16 @@ func TestManualHasTheFigures(t *testing.T) {
 			}
 		}
 	}
+}
+
+// row returns the deadlines of a kind of SDK, in the order of the manual's table.
+func row(sdk registry.SDKKind) (deadlines []time.Duration) {
+	for _, cause := range []registry.WaitCause{registry.WaitAfterFault, registry.WaitServerLost, registry.WaitStall} {
+		end := reconnect.End{SDK: sdk, Cause: cause}
+		unhealthy, _ := end.Deadlines(reconnectTime)
+		deadlines = append(deadlines, unhealthy)
+	}
+	return deadlines
 }
 
 func readPage(t *testing.T, path string) string {

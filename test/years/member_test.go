@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/members/memberstest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/naming/replica"
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
@@ -79,7 +80,8 @@ func (c *testCluster) newMember(place int, epoch uint64, saved *disk) *member {
 		Others: new(memberstest.Cluster).Add(m.run.Member, m.run.Member),
 	}, logger)
 	m.traffic = traffic.New(m.core, store, nil)
-	m.tasks = cluster.NewLeaderTasks(store, clock, peers{m}, reconnectTime, func(ids []registry.ClientID) []registry.ClientID { return ids }, logger)
+	allAway := func(ids []registry.ClientID) []registry.ClientID { return ids }
+	m.tasks = cluster.NewLeaderTasks(store, clock, peers{m}, reconnect.NewWaits(reconnectTime), allAway, logger)
 
 	limits := configs.DefaultConfig()
 	limits.HistoryAge = historyAge

@@ -81,7 +81,7 @@ func (x *call) dispatch() (kind string) {
 	if err != nil {
 		x.fault(err)
 	}
-	if n, most := x.answer.Len(), x.who.maxMessage(); n > most && !x.route.anySize {
+	if n, most := x.answer.Len(), x.who.sdk.MaxMessage; n > most && !x.route.anySize {
 		x.fail(grpcv2.CodeServerError, grpcv2.CodeServerError,
 			fmt.Sprintf("the answer has %d bytes, and this client accepts at most %d", n, most))
 	}

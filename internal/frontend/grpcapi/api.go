@@ -27,6 +27,7 @@ var ErrStopping = errors.New("stopping")
 // Deps is what an [API] works with. History, Ready and Authorize may be nil.
 type Deps struct {
 	Core    *naming.Core
+	Store   *registry.Store // that of Core
 	Encoder *naming.Encoder
 	Configs *configs.Store
 	// Later pushes the state of a service to one subscriber after a delay. It is
@@ -52,13 +53,15 @@ type Deps struct {
 	// ReconnectTime limits how long the instances of a detached connection wait for its client. With 0 they end with
 	// the connection.
 	ReconnectTime time.Duration
-	// Waits measures those waits. The API advances it.
-	Waits *reconnect.Clock
+	// Waits owns those waits. The API advances it, and carries out its verdicts on the connections of this server.
+	Waits *reconnect.Waits
 	Host  Host
 	// TrustedProxies are the networks of the proxies that the settings name.
 	TrustedProxies []netip.Prefix
 	// AwaitInput, if set, returns when the transport has got to all data that arrived before the call.
 	AwaitInput func()
+	// QueueDelay, if set, returns how long the transport keeps calls in its queue. It must take no lock.
+	QueueDelay func() time.Duration
 	// Authorize checks every request that needs credentials; nil allows all.
 	Authorize *auth.Authorizer
 	Log       *slog.Logger
@@ -68,8 +71,6 @@ type Deps struct {
 type Host interface {
 	// Paused reports whether the server did not run until a moment ago.
 	Paused() bool
-	// IsOverloaded reports whether the server is short of processor time.
-	IsOverloaded() bool
 }
 
 // A Limit returns why a client address must wait before its next request, or "" if it need
@@ -103,6 +104,7 @@ const (
 type API struct {
 	cfg      Config
 	core     *naming.Core
+	store    *registry.Store
 	encoder  *naming.Encoder
 	configs  *configs.Store
 	later    func(*registry.Subscriber, time.Duration, command.Instant)
@@ -129,7 +131,8 @@ type API struct {
 
 	reconnectTime time.Duration
 	awaitInput    func()
-	waits         *reconnect.Clock
+	queueDelay    func() time.Duration
+	waits         *reconnect.Waits
 	host          Host
 	proxies       *proxies
 	backlog       backlog
@@ -139,7 +142,6 @@ type API struct {
 	// mu is no RWMutex, at which each new connection would wait until a reader has had its turn on a busy processor.
 	mu      sync.Mutex
 	clients map[registry.ClientID]*client
-	away    map[registry.ClientID]awaited
 	// lastID is the time in the latest ID of a client.
 	lastID int64
 }
@@ -147,11 +149,11 @@ type API struct {
 // New returns an API without clients. It starts nothing; cfg must be valid.
 func New(cfg Config, limit Limit, p Deps) *API {
 	a := &API{
-		cfg: cfg, core: p.Core, encoder: p.Encoder, configs: p.Configs, later: p.Later, observer: p.Observer,
+		cfg: cfg, core: p.Core, store: p.Store, encoder: p.Encoder, configs: p.Configs, later: p.Later, observer: p.Observer,
 		results: newPushResults(p.History), pace: pushPace{maxDelay: p.MaxPushDelay, cores: runtime.GOMAXPROCS(0)}, awaitInput: p.AwaitInput,
 		ready: p.Ready, servers: p.Servers, sharing: p.Sharing, limit: limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
-		clients: map[registry.ClientID]*client{}, away: map[registry.ClientID]awaited{}, shedding: make(chan shed, 1), audit: p.Audit,
-		waits: p.Waits, host: p.Host, proxies: newProxies(), trustedProxies: p.TrustedProxies,
+		clients: map[registry.ClientID]*client{}, shedding: make(chan shed, 1), audit: p.Audit,
+		queueDelay: p.QueueDelay, waits: p.Waits, host: p.Host, proxies: newProxies(), trustedProxies: p.TrustedProxies,
 	}
 	a.calls.New = func() any { return new(call) }
 	a.deliveries.New = func() any { return new(delivery) }
@@ -159,6 +161,9 @@ func New(cfg Config, limit Limit, p Deps) *API {
 	a.configFuzzies.init(a.configFuzzyModule())
 	if a.awaitInput == nil {
 		a.awaitInput = func() {}
+	}
+	if a.queueDelay == nil {
+		a.queueDelay = func() time.Duration { return 0 }
 	}
 	if a.ready == nil {
 		a.ready = func() error { return nil }
@@ -232,7 +237,7 @@ func (a *API) Run(ctx context.Context) error {
 	others.Go(func() { a.results.run(ctx) })
 	others.Go(func() { a.judgeProxies(ctx) })
 	defer others.Wait()
-	a.waits.Advance(0, false)
+	a.waits.Advance(time.Now(), 0)
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
 	recheck := time.NewTicker(recheckInterval)

@@ -1,50 +1,63 @@
 package grpcapi
 
 import (
-	"slices"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// TestAway checks that an address counts as connected as soon as it has a connection, even
-// before the client has registered.
-func TestAway(t *testing.T) {
-	bubble(t, func(t *testing.T, r *rig) {
-		before := []registry.ClientID{"1_10.0.0.7_40000", "1_10.0.0.8_40000", "1_fe80::1_40000", "odd"}
-		if got := r.Away(before); !slices.Equal(got, before) {
-			t.Errorf("with no connection %v are away, want all", got)
-		}
-		c := r.connect()
-		if got := r.Away(before); !slices.Equal(got, before[1:]) {
-			t.Errorf("with a connection of 10.0.0.7 %v are away, want all others", got)
-		}
-		c.session.Closed(false)
-		if got := r.Away(before); !slices.Equal(got, before) {
-			t.Errorf("after its end %v are away, want all", got)
-		}
-	})
+// restore adds the instance of a connection from before a restart, which came from the rig's TCP peer.
+func (r *rig) restore(sdk, ip string, port int32) registry.ClientID {
+	r.t.Helper()
+	who := identity{version: sdk, ip: ip, sdk: naming.ParseSDK(sdk).Traits()}
+	owner := registry.Owner{Kind: registry.OwnerConnection, Client: registry.ClientID(fmt.Sprint("1_10.0.0.7_", port)), Fingerprint: who.fingerprint()}
+	r.store.OpenDetachedClient(owner.Client)
+	instance := registry.Instance{IP: ip, Port: port, Cluster: "DEFAULT", Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}
+	if err := r.store.Register(&registry.Register{Service: orders, Owner: owner, Instance: instance}); err != nil {
+		r.t.Fatal(err)
+	}
+	r.waits.Begin(reconnect.End{Client: owner.Client, SDK: who.sdk.Kind, Cause: registry.WaitServerLost, At: time.Now()})
+	return owner.Client
 }
 
-// TestAwayOnSharedHost checks which connections from the address of a missing client may be
-// that client.
-func TestAwayOnSharedHost(t *testing.T) {
-	const python, java = "Nacos-Python-Client:v3.2.0", "Nacos-Java-Client:v2.5.1"
+func TestOnlyTheSameProgramProlongsAWait(t *testing.T) {
+	for name, tt := range map[string]struct{ awaited, arrives, from, want string }{
+		"the same program":      {pythonSDK, pythonSDK, "10.1.0.1", "1"},
+		"a stranger behind NAT": {pythonSDK, pythonSDK, "10.1.0.2", ""},
+		"another SDK":           {pythonSDK, "Other:v1", "10.1.0.1", ""},
+		"beside Java":           {javaSDK, pythonSDK, "10.1.0.1", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(_ *testing.T, r *rig) {
+				r.restore(tt.awaited, "10.1.0.1", 1)
+				for _, want := range []string{"1", "1", tt.want, tt.want, ""} {
+					r.program(tt.arrives, tt.from)
+					r.expectAfter(20*time.Second, want)
+				}
+			})
+		})
+	}
+}
+
+// For a connection that v0.8.0 has stored, only the address is known.
+func TestAwayWithoutAFingerprint(t *testing.T) {
 	for _, tt := range []struct {
 		name, version, module string
 		age                   time.Duration
 		registers, away       bool
 	}{
-		{"late SDK", python, "naming", 14 * time.Second, false, false},
+		{"late SDK", pythonSDK, "naming", 14 * time.Second, false, false},
 		{"unknown SDK", "Other:v1", "naming", 14 * time.Second, false, false},
-		{"registered again", python, "naming", time.Second, true, true},
-		{"for configurations", python, "config", time.Second, false, true},
-		{"Java before it registers", java, "naming", 3 * time.Second, false, false},
-		{"Java consumer", java, "naming", 14 * time.Second, false, true},
+		{"registered again", pythonSDK, "naming", time.Second, true, true},
+		{"for configurations", pythonSDK, "config", time.Second, false, true},
+		{"Java before it registers", javaSDK, "naming", 3 * time.Second, false, false},
+		{"Java consumer", javaSDK, "naming", 14 * time.Second, false, true},
 		{"Go provider", ownSDK + "v1", "naming", time.Second, true, true},
-		{"Go consumer", ownSDK + "v1", "naming", time.Second, false, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			bubble(t, func(t *testing.T, r *rig) {
@@ -57,7 +70,33 @@ func TestAwayOnSharedHost(t *testing.T) {
 				if away := len(r.Away([]registry.ClientID{"1_10.0.0.7_40000"})) == 1; away != tt.away {
 					t.Errorf("away is %v, want %v", away, tt.away)
 				}
+				if got := r.Away([]registry.ClientID{"1_10.0.0.8_40000", "1_fe80::1_40000", "odd"}); len(got) != 3 {
+					t.Errorf("of the clients at other addresses, only %v are away", got)
+				}
 			})
 		})
 	}
+}
+
+func TestDeadlinesWaitForAGroupThatReturnsSlowly(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		const providers = 12
+		for port := range int32(providers) {
+			r.restore(javaSDK, "10.0.0.7", port+1)
+		}
+		for port := 1; port < providers; port++ {
+			time.Sleep(8 * time.Second)
+			r.provider(javaSDK, "10.0.0.7", port)
+		}
+		time.Sleep(9 * time.Second)
+		if n, last := r.history.count(registry.InstanceUnhealthy); n != 0 {
+			t.Errorf("%d instances have become unhealthy, the last by %v", n, last.Cause)
+		}
+		const dead = "1_10.0.0.7_12"
+		wasListed := r.store.HasInstances(dead)
+		time.Sleep(3 * time.Second)
+		if !wasListed || r.store.HasInstances(dead) {
+			t.Error("the dead provider has not left 10 s after the last return")
+		}
+	})
 }

@@ -198,7 +198,7 @@ func (c *client) checkSilence(now command.Instant) {
 			c.timeOut(phrase.New("not-probed", "the client sent nothing for %{duration}s and could not be probed",
 				"{duration} 内没有请求，且客户端没有建立 gRPC 推送流", cfg.ProbeAfter))
 		}
-	case c.api.waits.WaitedHere(c.probedAt) >= cfg.ProbeTimeout && !c.api.host.Paused():
+	case c.api.waits.AnswerTime(c.probedAt, time.Now()) >= cfg.ProbeTimeout && !c.api.host.Paused():
 		c.timeOut(phrase.New("probe-unanswered", "no answer to a probe for %{duration}s", "{duration} 内未响应探测", cfg.ProbeTimeout))
 	}
 }

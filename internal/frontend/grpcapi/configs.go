@@ -145,7 +145,7 @@ func (x *call) configFound(found configs.Answer) error {
 	if v.Gray != nil {
 		head.Beta = v.IsBeta()
 		head.Tag = x.who.readableTag(v.Gray.Tag)
-		if head.ContentType == "" && x.who.isSDK("Rust") { // it panics without a type
+		if head.ContentType == "" && x.who.sdk.NeedsContentType {
 			head.ContentType = "text"
 		}
 	}
@@ -163,10 +163,9 @@ func (x *call) configMissing(tag string) {
 	x.answer.Buf = grpcv2.AppendTagMissing(x.answer.Buf, &f, shorten(x.who.readableTag(tag)))
 }
 
-// readableTag returns the tag for an answer to a query. It is empty for the Go and Python SDKs,
-// which declare that member as a boolean and cannot decode an answer that has it.
+// readableTag returns the tag for an answer to a query.
 func (who *identity) readableTag(tag string) string {
-	if who.isSDK("Go") || who.isSDK("Python") {
+	if who.sdk.RejectsTag {
 		return ""
 	}
 	return tag

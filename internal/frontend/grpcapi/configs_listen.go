@@ -89,10 +89,10 @@ func (x *call) configListen() error {
 	case err != nil:
 	case q.Listen:
 		changed, err = x.listenAsCaller(l, known)
-		if x.who.isSDK("Python") {
+		if x.who.sdk.SendsUnmarkedQueries {
 			x.client.expectQueries(changed)
 		}
-		if err == nil && x.who.isSDK("Go") {
+		if err == nil && x.who.sdk.ForgetsListens {
 			further, err = x.offerForgotten(l, q.Entries)
 			further = append(further, x.client.lostNotices(l, known)...)
 		}
@@ -171,13 +171,7 @@ func (x *call) byListener(l *configs.Listener, key catalog.Key) bool {
 	if expected || strings.EqualFold(notify, "true") {
 		return true
 	}
-	return !x.who.listensAfterNotice() && l.WasTold(key)
-}
-
-// listensAfterNotice reports whether the client is an SDK that answers a notice with a listen. An
-// unmarked query before that listen comes from its application.
-func (who *identity) listensAfterNotice() bool {
-	return who.isSDK("Java") || who.isSDK("Go") || who.isSDK("Python") || who.isOwnSDK()
+	return !x.who.sdk.ListensAfterNotice && l.WasTold(key)
 }
 
 // wireKey returns a key for a message of the server. The empty namespace is left out.
@@ -210,7 +204,7 @@ func (x *call) listener() (*configs.Listener, error) {
 	l := c.configs.listener.Load()
 	if l == nil {
 		repeat := configs.DefaultRepeat
-		if x.who.isSDK("Go") || x.who.isSDK("Python") {
+		if x.who.sdk.LosesNotices {
 			repeat = lossyRepeat
 		}
 		l = c.api.configs.NewListener(*x.reader(), repeat, c.noticesWaiting)

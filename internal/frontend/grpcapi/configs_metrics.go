@@ -20,7 +20,7 @@ func (a *API) ClientCaches(ctx context.Context, address string, key catalog.Key)
 	asked := 0
 	for _, c := range a.snapshot() {
 		who := c.identity.Load()
-		if who == nil || who.ip != address || who.module != "config" || !who.isSDK("Java") || asked == maxAsked {
+		if who == nil || who.ip != address || who.module != "config" || !who.sdk.ReportsCache || asked == maxAsked {
 			continue
 		}
 		name := key.DataID + "+" + key.Group

@@ -6,7 +6,6 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
-	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -22,54 +21,6 @@ func (a *API) Connections() []naming.Connection {
 		}
 	}
 	return list
-}
-
-// Away returns the clients from before a restart that have not come back. A client counts as back
-// if a connection from its IP address may still register its instances.
-func (a *API) Away(before []registry.ClientID) []registry.ClientID {
-	connected := map[string]bool{}
-	now := a.core.Now()
-	for _, c := range a.snapshot() {
-		if c.mayRegisterAgain(now) {
-			connected[c.peer.Addr().WithZone("").String()] = true
-		}
-	}
-	var away []registry.ClientID
-	for _, id := range before {
-		_, address, _ := strings.Cut(string(id), "_") // see newID
-		if port := strings.LastIndexByte(address, '_'); port >= 0 {
-			address = address[:port]
-		}
-		if !connected[address] {
-			away = append(away, id)
-		}
-	}
-	return away
-}
-
-// mayRegisterAgain reports whether c may be a client that has reconnected, but has yet to
-// register its instances again.
-func (c *client) mayRegisterAgain(now command.Instant) bool {
-	age := now.Lease - c.since.Lease
-	if age >= reconnect.LongestRedoCheck {
-		return false
-	}
-	who := c.identity.Load()
-	if who == nil {
-		return true
-	}
-	if !who.naming {
-		return false
-	}
-	switch naming.ParseSDK(who.version).Name {
-	case "rollcall-go", "go":
-		return false // they register as soon as they are connected
-	case "java", "rust":
-		if age >= reconnect.RedoTime("java") { // Rust checks as often, once it is connected
-			return false
-		}
-	}
-	return len(c.api.core.ClientInstances(c.id)) == 0
 }
 
 // Connection returns the registered client with this ID; ok is false if there is none.

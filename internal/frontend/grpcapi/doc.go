@@ -4,8 +4,9 @@
 // the rules. The files configs*.go serve configurations.
 //
 // A client usually is one connection. It registers with a ConnectionSetupRequest on its
-// stream. Its instances and subscriptions last as long as the connection. A client that is
-// silent is sent a ClientDetectionRequest, and evicted if it does not answer.
+// stream. Its subscriptions end with the connection. So do its instances, unless something other
+// than the client may have ended the connection (release.go); package reconnect then times the wait.
+// A client that is silent is sent a ClientDetectionRequest, and evicted if it does not answer.
 //
 // Messages to a client are kept as state, not in a queue: when the client has read a message,
 // the transport asks for the next one, and a push carries the newest state of its service. So
@@ -13,8 +14,8 @@
 // client in batches; see pushPace.
 //
 // Locks are taken in this order: fuzzies.mu, fuzzy.mu, serviceWatches.changing, client.mu,
-// sharedConn.mu, API.mu, then those of the registry or of the configurations. The registry calls [API.Emit] while it
-// holds its own locks; Emit takes only fuzzies.changing.
+// sharedConn.mu, API.mu or proxies.mu, then those of the registry or of the configurations. The registry calls [API.Emit] while it
+// holds its own locks; Emit takes only fuzzies.changing and the lock of the waits.
 //
 // # Listens that the Go SDK forgets
 //

@@ -114,7 +114,7 @@ func (x *call) startFuzzy(watches *fuzzies, q *grpcv2.FuzzyWatchRequest) error {
 	f.rights.Store(x.caller.Rights())
 	f.state.enlarge = watches.enlarge
 	f.state.batch = watches.batch
-	f.state.singleRemovals = x.Type == grpcv2.FuzzyWatch && x.who.isSDK("Java")
+	f.state.singleRemovals = x.Type == grpcv2.FuzzyWatch && x.who.sdk.NeedsSingleRemovals
 	if !watches.add(f) {
 		x.refuse(grpcv2.CodePatternLimit, "fuzzy watch pattern over limit")
 		return nil

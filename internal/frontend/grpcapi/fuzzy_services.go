@@ -49,9 +49,7 @@ func (a *API) serviceExists(r auth.Resource) bool {
 // Emit implements registry.Sink. It notes services that may have got their first instance
 // or lost their last one.
 func (a *API) Emit(e *registry.Event) {
-	if isReturn(e) {
-		a.waits.NoteReturn(registry.InstanceRef{Service: e.Service, Instance: e.Instance.Key()})
-	}
+	a.noteReturn(e)
 	if e.Kind == registry.InstanceRegistered || e.Kind == registry.InstanceRemoved {
 		a.fuzzies.note(serviceResource(e.Service))
 	}

@@ -149,16 +149,11 @@ func (a *API) sendAway(ctx context.Context, id registry.ClientID, server string,
 	}
 }
 
-// mistakesForThisServer reports whether the client may come back if it is sent to server. The Java
-// SDK ignores the port of a target, and takes the first server in its list that has the host.
+// mistakesForThisServer reports whether the client may come back if it is sent to server.
 func (c *client) mistakesForThisServer(server string) bool {
 	host, _, _ := net.SplitHostPort(server)
-	return host == c.local && c.isJava()
-}
-
-func (c *client) isJava() bool {
 	who := c.identity.Load()
-	return who != nil && who.isSDK("Java")
+	return host == c.local && who != nil && who.sdk.IgnoresRedirectPort
 }
 
 // evictAfter evicts a client that is still connected after a time.

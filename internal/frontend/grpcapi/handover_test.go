@@ -234,7 +234,7 @@ func TestInstancesStayWhileTheirClientMovesLate(t *testing.T) {
 			c.call(grpcv2.HealthCheck, "{}")
 		}
 		c.session.Closed(false)
-		time.Sleep(reconnect.RedoTime("java") - time.Second)
+		time.Sleep(reconnect.RedoTime(registry.SDKQuick) - time.Second)
 		if r.listed() != "1" {
 			t.Error("the instance was removed before its client could register again")
 		}

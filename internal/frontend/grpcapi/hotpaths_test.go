@@ -67,7 +67,7 @@ func newCounted(t testing.TB) *counted {
 		Configs: configStore,
 		Core:    naming.New(naming.DefaultConfig(), store, commandtest.Log(naming.NewStateMachine(store, clock).Apply), clock, naming.NoHooks{}, log),
 		Encoder: naming.NewEncoder(1<<20, nil), Later: func(*registry.Subscriber, time.Duration, command.Instant) {},
-		Observer: unobserved{}, Log: log,
+		Observer: unobserved{}, Store: store, Log: log,
 	})
 	c.session = c.api.Accept(idler{})
 	c.frames = c.session.Open(asleep{})

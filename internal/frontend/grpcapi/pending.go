@@ -25,9 +25,24 @@ func (p *pendingAnswers) add(id uint64, r answerable, deadline time.Duration) {
 	p.list = append(p.list, pendingAnswer{id, r, deadline})
 }
 
+// renew adds a request under the ID of one that has ended.
+func (p *pendingAnswers) renew(id uint64, r answerable, deadline time.Duration) {
+	i, found := p.find(id)
+	if !found {
+		p.list = slices.Insert(p.list, i, pendingAnswer{id, r, deadline})
+		return
+	}
+	p.list[i] = pendingAnswer{id, r, deadline}
+	p.ended--
+}
+
+func (p *pendingAnswers) find(id uint64) (int, bool) {
+	return slices.BinarySearchFunc(p.list, id, func(a pendingAnswer, id uint64) int { return cmp.Compare(a.id, id) })
+}
+
 // take removes and returns the request with an ID. It returns nil if there is none.
 func (p *pendingAnswers) take(id uint64) answerable {
-	i, found := slices.BinarySearchFunc(p.list, id, func(a pendingAnswer, id uint64) int { return cmp.Compare(a.id, id) })
+	i, found := p.find(id)
 	if !found || p.list[i].request == nil {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package grpcapi
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"sync"
@@ -14,12 +15,8 @@ import (
 // A proxy that stops closes all its connections, which looks like a crash of each client. So the instances of a
 // connection through a proxy wait a moment for the other connections of the same TCP peer; see [reconnect.ProxyEnded].
 
-const (
-	// verdictTime is how long the first connection of a peer that ends waits for the others.
-	verdictTime = 200 * time.Millisecond
-	// verdictMemory is how long the verdict applies to further connections of the peer, which a busy server notices late.
-	verdictMemory = 2 * time.Second
-)
+// verdictTime is how long the first connection of a peer that ends waits for the others.
+const verdictTime = 200 * time.Millisecond
 
 // proxies tracks the connections of each TCP peer. It is safe for concurrent use.
 type proxies struct {
@@ -63,7 +60,8 @@ func (a *API) depart(c *client, who *identity, e ended, isByPeer bool) {
 	counts := isByPeer && !c.hasWithdrawn()
 	switch waits := a.proxies.remove(c, who, &e, counts); {
 	case waits:
-		a.core.Detach(e.cause, e.id, naming.Absence{Idle: time.Since(e.heardAt), Why: e.how.Cause()}) // so that a new connection can deregister its instances
+		why := cmp.Or(e.Cause, a.proxyCause(e.Via))
+		a.core.Detach(e.how, e.Client, naming.Absence{Idle: time.Since(e.heardAt), Why: why}) // so that a new connection can deregister its instances
 	case who.naming:
 		a.release(e)
 	}
@@ -89,10 +87,10 @@ func (p *proxies) remove(c *client, who *identity, e *ended, counts bool) (waits
 	case !counts, len(peer.clients)+len(peer.gone) == 0 && !peer.hasJustEnded(c):
 		return false
 	case peer.hasJustEnded(c):
-		e.how.ProxyEnded = mayWait
+		e.hasProxyEnded = mayWait
 		return false
 	case len(peer.gone) == 0:
-		peer.firstAt = e.at
+		peer.firstAt = e.At
 		p.ending = append(p.ending, peer)
 		select {
 		case p.wake <- struct{}{}:
@@ -106,9 +104,10 @@ func (p *proxies) remove(c *client, who *identity, e *ended, counts bool) (waits
 	return mayWait
 }
 
-// hasJustEnded reports whether a connection is one of those that the proxy had when it ended.
+// hasJustEnded reports whether a connection is one of those that the proxy had when it ended. A busy server notices
+// some of them late. A server that is later still is stalled, and waits for all clients.
 func (peer *tcpPeer) hasJustEnded(c *client) bool {
-	return time.Since(peer.endedAt) < verdictMemory && !c.openedAt.After(peer.endedAt)
+	return time.Since(peer.endedAt) < reconnect.StallDelay && !c.openedAt.After(peer.endedAt)
 }
 
 // forgetIfIdle removes a peer without connections. The caller holds mu.
@@ -168,7 +167,7 @@ func (p *proxies) judge(now time.Time) (judged []ended) {
 			peer.endedAt = peer.firstAt
 		}
 		for _, e := range peer.waiting {
-			e.how.ProxyEnded = hasEnded
+			e.hasProxyEnded = hasEnded
 			judged = append(judged, e)
 		}
 		peer.gone = nil
@@ -180,5 +179,5 @@ func (p *proxies) judge(now time.Time) (judged []ended) {
 
 // hasWithdrawn reports whether the client has deregistered all its instances.
 func (c *client) hasWithdrawn() bool {
-	return c.hasDeregistered.Load() && len(c.api.core.ClientInstances(c.id)) == 0
+	return c.hasDeregistered.Load() && !c.api.store.HasInstances(c.id)
 }

@@ -178,11 +178,11 @@ func (d *delivery) write(m *grpcconn.Message) bool {
 	who := c.identity.Load()
 	if who != nil {
 		head.Newer = who.newer
-		filter.MarkShared = who.comparesLastEntries()
+		filter.MarkShared = who.sdk.ComparesLastEntries
 	}
 	m.Buf = grpcv2.AppendNotifyHead(m.Buf, d.id, &head)
 	a.endWithList(m, d.list, filter)
-	if who != nil && m.Len() > who.maxMessage() {
+	if who != nil && m.Len() > who.sdk.MaxMessage {
 		if !d.copied {
 			d.drop(m.Len(), a.core.Now())
 		}
@@ -238,6 +238,9 @@ func (d *delivery) finished(how outcome) {
 		}
 		a.observer.PushEnded(result, took)
 		d.record(registry.PushFailed, reason, now)
+		if how == timedOut {
+			d.awaitLateAnswer(now)
+		}
 		if failures := d.failed(); failures > 0 {
 			retries := backoff.Policy{First: retryDelay, Max: retryMax}
 			a.later(d.sub, retries.After(failures), d.changed)
@@ -247,6 +250,23 @@ func (d *delivery) finished(how outcome) {
 	}
 	*d = delivery{}
 	a.deliveries.Put(d)
+}
+
+// overdueDelivery is a push whose acknowledgement is late. A slow client would otherwise get the same list for ever.
+type overdueDelivery struct{ delivery }
+
+// awaitLateAnswer lets an acknowledgement count although the push has timed out.
+func (d *delivery) awaitLateAnswer(now command.Instant) {
+	d.client.mu.Lock()
+	defer d.client.mu.Unlock()
+	d.client.pending.renew(d.id, &overdueDelivery{*d}, now.Lease+retryMax)
+}
+
+// finished implements answerable.
+func (d *overdueDelivery) finished(how outcome) {
+	if how == accepted {
+		d.record(registry.PushAcknowledged, phrase.Phrase{}, d.client.api.core.Now())
+	}
 }
 
 // acknowledged notes that the client knows the state of this push.
@@ -265,6 +285,10 @@ func (d *delivery) failed() int {
 	defer d.client.mu.Unlock()
 	if !d.end() || d.watch.sub != d.sub {
 		return 0 // the answer to a newer subscription has told the client the state
+	}
+	if d.watch.failures > 0 && d.revision != 0 && d.sub.Receipt().Revision >= d.revision {
+		d.watch.failures = 0
+		return 0 // this push repeats one that was acknowledged late
 	}
 	d.watch.failures++
 	return int(d.watch.failures)

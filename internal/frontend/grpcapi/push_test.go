@@ -190,7 +190,7 @@ func TestPushesEndOnce(t *testing.T) {
 		waitForPushes()
 		s.one(grpcv2.NotifySubscriber)
 		other, _ := r.join()
-		other.call(grpcv2.BatchInstance, tooLarge(otherMessage))
+		other.call(grpcv2.BatchInstance, tooLarge((10 << 20)))
 		waitForPushes()
 		if got := r.observed.outcomes(); got != "[gone:1 superseded:1 too_large:1]" {
 			t.Errorf("after a state that is too large: %s", got)
@@ -226,7 +226,6 @@ func TestPushIsRepeated(t *testing.T) {
 					t.Errorf("got %v", again)
 				}
 				ids[again.body["requestId"]] = true
-				s.say("NotifySubscriberResponse", `{"resultCode":200,"requestId":"`+first.body["requestId"].(string)+`"}`) // late
 			}
 		}
 		// The timeout of 5 s, and then a delay of 1, 2, 4 … 30 s. Both are checked once a
@@ -236,6 +235,26 @@ func TestPushIsRepeated(t *testing.T) {
 		}
 		if n, last := r.history.count(registry.PushFailed); n != 1 || last.Detail == "" {
 			t.Errorf("%d failures in the history, %+v", n, last)
+		}
+	})
+}
+
+func TestLateAcknowledgementEndsTheRepeats(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c, s := r.join()
+		c.register(1)
+		c.subscribe(true, "")
+		pushes := 0
+		for range 100 {
+			time.Sleep(time.Second)
+			c.call(grpcv2.HealthCheck, "{}")
+			for _, push := range s.take() {
+				pushes++
+				time.AfterFunc(8*time.Second, func() { s.ack(push) })
+			}
+		}
+		if acknowledged, _ := r.history.count(registry.PushAcknowledged); pushes != 2 || acknowledged != 1 {
+			t.Errorf("a client that needs 8 s got %d pushes, and the history has %d acknowledgements; want 2 and 1", pushes, acknowledged)
 		}
 	})
 }
@@ -441,7 +460,7 @@ func TestTooLargeForTheClient(t *testing.T) {
 		waitForPushes()
 		s.ack(s.one(grpcv2.NotifySubscriber))
 		providers.take()
-		provider.call(grpcv2.BatchInstance, tooLarge(rustMessage))
+		provider.call(grpcv2.BatchInstance, tooLarge((4 << 20)))
 		time.Sleep(3 * time.Second)
 		for _, a := range s.take() {
 			if a.kind == grpcv2.NotifySubscriber {

@@ -36,7 +36,7 @@ func (x *call) query() error {
 	head := x.head(&q.Service, grpcv2.Optional{Value: q.Clusters.Value, Given: true})
 	x.answer.Type = x.route.response
 	x.answer.Buf = grpcv2.AppendQueryHead(x.answer.Buf, &head)
-	filter := hosts.Filter{Clusters: q.Clusters.Value, HealthyOnly: q.HealthyOnly, MarkShared: x.who.comparesLastEntries()}
+	filter := hosts.Filter{Clusters: q.Clusters.Value, HealthyOnly: q.HealthyOnly, MarkShared: x.who.sdk.ComparesLastEntries}
 	x.client.api.endWithList(x.answer, list, filter)
 	return nil
 }

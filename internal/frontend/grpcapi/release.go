@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -13,36 +14,43 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// ended is a connection for services that has ended.
+// ended is a connection for services that has ended. Its Cause is empty if only its client can have ended it.
 type ended struct {
-	id      registry.ClientID
-	cause   command.Cause
-	how     reconnect.End
-	at      time.Time
+	reconnect.End
+	how     command.Cause
 	heardAt time.Time // the last sign of life of its client
+	// hasProxyEnded is the verdict of [reconnect.ProxyEnded].
+	hasProxyEnded bool
 }
 
-// awaited is a detached connection.
-type awaited struct {
-	reconnect.Wait
-	since time.Time
-}
-
-// describeEnd returns what the server knows about the end of the client's connection.
-func (c *client) describeEnd(who *identity, cause command.Cause) ended {
+// describeEnd returns what the server knows about the end of the client's connection, without the verdict on its proxy.
+func (c *client) describeEnd(who *identity, how command.Cause) ended {
 	a := c.api
-	now := a.core.Now()
-	sdk := naming.ParseSDK(who.version).Name
+	now := time.Now()
+	instant := a.core.Now()
+	e := reconnect.End{Client: c.id, SDK: who.fingerprint().SDK(), At: now, Via: c.via}
 	movingUntil := time.Duration(c.moving.Load())
-	return ended{id: c.id, cause: cause, at: time.Now(), heardAt: time.Now().Add(-c.silence(now)), how: reconnect.End{
-		SDK:          sdk,
-		Redirected:   movingUntil > now.Lease,
-		ProxyTrusted: slices.ContainsFunc(a.trustedProxies, func(p netip.Prefix) bool { return p.Contains(c.via.WithZone("")) }),
-		Mirror:       who.isMirror(),
-		Stalled:      a.waits.IsStalled(a.CallDelay()),
-		// The Go SDK keeps its connection after a redirect until it reaches the other server, however long that takes.
-		Unsettled: movingUntil != 0 || a.host.Paused() || a.waits.IsUnsettled(sdk, now.Lease-c.since.Lease),
-	}}
+	switch {
+	case who.isMirror():
+		e.Cause = registry.WaitMirror
+	case movingUntil > instant.Lease:
+		e.Cause = registry.WaitRedirect
+	case a.IsStalled(), a.waits.HasStalled(now):
+		e.Cause = registry.WaitStall
+	case movingUntil != 0: // the Go SDK keeps its connection until it reaches the other server, however long that takes
+		e.Cause = registry.WaitAfterFault
+	case a.host.Paused(), a.waits.MayBeMoving(now, c.openedAt, e.SDK, a.store.HasTakenOver(c.id)):
+		e.Cause = registry.WaitAfterFault
+	}
+	return ended{End: e, how: how, heardAt: now.Add(-c.silence(instant))}
+}
+
+// proxyCause returns the cause of the wait for a connection whose proxy has ended.
+func (a *API) proxyCause(via netip.Addr) registry.WaitCause {
+	if slices.ContainsFunc(a.trustedProxies, func(p netip.Prefix) bool { return p.Contains(via.WithZone("")) }) {
+		return registry.WaitTrustedProxy
+	}
+	return registry.WaitProxy
 }
 
 // isMirror reports whether the client is `rollcall mirror`.
@@ -51,61 +59,88 @@ func (who *identity) isMirror() bool {
 	return hasLabel
 }
 
+// fingerprint returns what the registry stores about the client.
+func (who *identity) fingerprint() registry.Fingerprint {
+	kind := who.sdk.Kind
+	if who.isMirror() {
+		kind = registry.SDKSlow
+	}
+	return registry.NewFingerprint(kind, who.version, who.ip)
+}
+
 // release closes or detaches a connection that has ended.
 func (a *API) release(e ended) {
-	wait := reconnect.Decide(e.how, a.reconnectTime)
-	if wait.Close == 0 {
-		a.core.Close(e.cause, e.id)
+	why := cmp.Or(e.Cause, a.proxyCause(e.Via))
+	if e.hasProxyEnded && (e.Cause == "" || e.Cause == registry.WaitAfterFault) { // the other causes give no less time
+		e.Cause = a.proxyCause(e.Via)
+	}
+	if e.Cause == "" || a.reconnectTime == 0 {
+		a.core.Close(e.how, e.Client)
 		return
 	}
-	a.core.Detach(e.cause, e.id, naming.Absence{Idle: time.Since(e.heardAt), Wait: wait.Close, Why: e.how.Cause()})
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.away[e.id] = awaited{wait, e.at}
+	_, removal := e.Deadlines(a.reconnectTime)
+	a.core.Detach(e.how, e.Client, naming.Absence{Idle: time.Since(e.heardAt), Wait: removal, Why: why})
+	a.waits.Begin(e.End)
 }
 
-// endWaits marks or removes the instances of clients that have not come back in time.
-func (a *API) endWaits() {
-	unhealthy := map[registry.ClientID]awaited{}
-	late := map[registry.ClientID]awaited{}
-	a.mu.Lock()
-	for id, w := range a.away {
-		switch waited := a.waits.Waited(w.since); {
-		case waited >= w.Close:
-			late[id] = w
-			delete(a.away, id)
-		case waited >= w.Unhealthy:
-			unhealthy[id] = w
-			w.Unhealthy = w.Close
-			a.away[id] = w
+// carryOutVerdicts marks or removes the instances of this server's clients that have not come back in time.
+func (a *API) carryOutVerdicts() {
+	verdicts := reconnect.SpareReconnected(a.waits.Due(time.Now(), registry.MemberRun{}), a.Away)
+	for _, v := range verdicts {
+		if v.Remove {
+			a.core.Close(v.Cause, v.Client)
+		} else if a.store.HasInstances(v.Client) {
+			a.core.Detach(v.Cause, v.Client, naming.Absence{Unhealthy: true})
 		}
 	}
-	a.mu.Unlock()
-	cause := command.Cause{Kind: command.CauseDisconnect, API: "grpc"}
-	for id, w := range unhealthy {
-		a.core.Detach(cause.Because(w.Reason), id, naming.Absence{Unhealthy: true})
-	}
-	for id, w := range late {
-		a.core.Close(cause.Because(w.Reason), id)
-	}
+	a.waits.Done(time.Now(), verdicts)
 }
 
-// isReturn reports whether a registration has taken an instance over from a former connection.
-func isReturn(e *registry.Event) bool {
-	isRegistration := e.Cause.Kind == command.CauseRequest && e.Cause.Op != "deregister"
-	return e.Kind == registry.OwnerRemoved && e.Owner.Kind == registry.OwnerConnection && isRegistration
+// Away returns the awaited clients that have not reconnected to this server. A client counts as back if a new connection
+// with its fingerprint and from its address has yet to register.
+func (a *API) Away(awaited []registry.ClientID) []registry.ClientID {
+	type program struct {
+		address     string
+		fingerprint registry.Fingerprint
+	}
+	isBack := map[program]bool{}
+	for _, c := range a.snapshot() {
+		who := c.identity.Load()
+		if who == nil || !who.naming || time.Since(c.openedAt) >= reconnect.RedoTime(who.sdk.Kind) || a.store.HasInstances(c.id) {
+			continue
+		}
+		isBack[program{addressOf(c.id), who.fingerprint()}] = true
+		isBack[program{address: addressOf(c.id)}] = true // for a connection without a recorded fingerprint
+	}
+	return slices.DeleteFunc(slices.Clone(awaited), func(id registry.ClientID) bool { return isBack[program{addressOf(id), a.store.FingerprintOf(id)}] })
 }
 
-// EmitWait implements [registry.WaitSink].
-func (a *API) EmitWait(e *registry.Event) {
-	if e.Wait != nil {
-		a.waits.NoteWait(registry.InstanceRef{Service: e.Service, Instance: e.Instance.Key()}, e.Wait.Cause)
+// addressOf returns the address in a result of [API.newID].
+func addressOf(id registry.ClientID) string {
+	_, rest, _ := strings.Cut(string(id), "_")
+	address, _, _ := strings.Cut(rest, "_")
+	return address
+}
+
+// noteReturn tells the waits if an event shows that a client has taken an instance over from its former connection.
+func (a *API) noteReturn(e *registry.Event) {
+	if e.Kind != registry.OwnerRemoved || e.Owner.Kind != registry.OwnerConnection || e.Cause.Op == "deregister" {
+		return
 	}
+	if !a.store.HasClient(e.Owner.Client) {
+		return // the connection is being closed
+	}
+	now := time.Now()
+	former := reconnect.End{Client: e.Owner.Client, SDK: e.Owner.Fingerprint.SDK()}
+	if w := a.store.WaitOf(former.Client); w != nil {
+		former.Cause = w.Cause
+		former.At = now.Add(-w.Age(a.core.Now()))
+	}
+	a.waits.NoteReturn(now, registry.InstanceRef{Service: e.Service, Instance: e.Instance.Key()}, former)
 }
 
 // TimeLeft returns how much time the client of a connection to any member has left to return.
 func (a *API) TimeLeft(w *registry.Wait) time.Duration {
-	age := time.Duration(a.core.Now().Wall-w.Since) * time.Millisecond
-	waited := a.waits.Waited(time.Now().Add(-age))
-	return max(cmp.Or(w.Limit, a.reconnectTime)-waited, 0)
+	now := time.Now()
+	return a.waits.TimeLeft(now, now.Add(-w.Age(a.core.Now())), w)
 }

@@ -3,6 +3,7 @@ package grpcapi
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,7 @@ import (
 
 const (
 	javaSDK   = "Nacos-Java-Client:v2.5.1"
+	ownSDK    = "Rollcall-Go-Client:"
 	pythonSDK = "Nacos-Python-Client:v3.2.0"
 )
 
@@ -51,6 +53,19 @@ func (r *rig) expectAfter(d time.Duration, want string) {
 	}
 }
 
+func (r *rig) expectHealthy(want ...int32) {
+	r.t.Helper()
+	var got []int32
+	for _, i := range r.store.View(orders).Instances {
+		if i.Healthy {
+			got = append(got, i.Port)
+		}
+	}
+	if !slices.Equal(got, want) {
+		r.t.Errorf("the healthy ports are %v, want %v", got, want)
+	}
+}
+
 func closeAll(connections ...*connection) {
 	for _, c := range connections {
 		c.session.Closed(false)
@@ -73,13 +88,16 @@ func TestProvidersOutlastTheirProxy(t *testing.T) {
 		closeAll(noticedLate)
 		r.expectAfter(5*time.Second, "1 2 3 4")
 		back = r.provider(javaSDK, "10.1.0.1", 1)
-		r.expectAfter(12*time.Second, "1 3")
-		if _, last := r.history.count(registry.InstanceRemoved); !strings.Contains(last.Cause.Detail, "proxy") {
-			t.Errorf("the cause of the removal is %q, want one that names the proxy", last.Cause)
+		r.expectAfter(9*time.Second, "1 2 3 4")
+		r.expectHealthy(1, 2, 3, 4)
+		r.expectAfter(3*time.Second, "1 2 3 4")
+		r.expectHealthy(1, 3)
+		if _, last := r.history.count(registry.InstanceUnhealthy); !strings.Contains(last.Cause.Detail, "proxy") {
+			t.Errorf("the cause is %q, want one that names the proxy", last.Cause)
 		}
 		closeAll(back)
-		r.expectAfter(300*time.Millisecond, "3")
-		r.expectAfter(35*time.Second, "")
+		r.expectAfter(300*time.Millisecond, "2 3 4")
+		r.expectAfter(30*time.Second, "")
 	})
 }
 
@@ -171,7 +189,11 @@ func TestEndAfterTheLossOfAMember(t *testing.T) {
 			old.call(grpcv2.HealthCheck, "{}")
 			oldPython.call(grpcv2.HealthCheck, "{}")
 		}
-		r.waits.NoteLoss()
+		r.waits.NoteLoss(time.Now())
+		time.Sleep(time.Millisecond)
+		r.restore(javaSDK, "10.0.0.7", 2)
+		r.restore("", "10.0.0.7", 4)
+		closeAll(r.provider(javaSDK, "10.0.0.7", 6), r.provider(pythonSDK, "10.0.0.7", 7)) // they have just started
 		closeAll(old, r.provider(javaSDK, "10.0.0.7", 2), oldPython, r.provider("", "10.0.0.7", 4))
 		r.expectAfter(4*time.Second, "2 3 4")
 		r.expectAfter(36*time.Second, "3 4")

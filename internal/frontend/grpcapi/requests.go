@@ -63,7 +63,7 @@ func (c *client) expectAnswer(r answerable, timeout time.Duration, now command.I
 	return id
 }
 
-// answered finishes the request with this ID. Late and unknown answers are ignored.
+// answered finishes the request with this ID. Answers to requests that have ended are ignored.
 func (c *client) answered(id uint64, ok bool, body []byte) {
 	c.mu.Lock()
 	request := c.pending.take(id)

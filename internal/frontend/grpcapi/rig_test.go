@@ -35,8 +35,7 @@ func (c bubbleClock) Now() command.Instant {
 	return command.Instant{Wall: now.UnixMilli(), Lease: now.Sub(c.start)}
 }
 
-func (bubbleClock) Paused() bool       { return false }
-func (bubbleClock) IsOverloaded() bool { return false }
+func (bubbleClock) Paused() bool { return false }
 
 // history records the events of a store and of pushes.
 type history struct {
@@ -141,7 +140,7 @@ func newRig(t testing.TB, change ...func(*Deps)) *rig {
 		Configs: r.configs,
 		Core:    core, Encoder: naming.NewEncoder(1<<20, r.store.HasSubscribers), Later: pusher.Schedule, Observer: r.observed, History: r.history,
 		Ready: func() error { return r.notReady }, ReconnectTime: 45 * time.Second, Log: log,
-		Waits: new(reconnect.Clock), Host: clock,
+		Store: r.store, Waits: reconnect.NewWaits(45 * time.Second), Host: clock,
 	}
 	for _, f := range change {
 		f(&deps)

@@ -7,6 +7,7 @@ import (
 	"unique"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
@@ -20,44 +21,11 @@ type identity struct {
 	module  string
 	tenant  string
 	labels  registry.Metadata // see maxLabels
+	sdk     naming.Traits
 	// naming: the client may register and subscribe.
 	naming bool
 	// newer: the client has abilities of 3.x and gets answers in that form.
 	newer bool
-}
-
-// The largest message that each SDK accepts, in bytes. A larger push would break the stream,
-// and again each time it is repeated. Sources: tonic's default, and the settings of the Java,
-// Go and Python SDKs.
-const (
-	rustMessage   = 4 << 20
-	otherMessage  = 10 << 20
-	pythonMessage = 100 << 20
-)
-
-// isSDK reports whether the client is the official SDK for a language, such as "Java".
-func (who *identity) isSDK(language string) bool {
-	rest, official := strings.CutPrefix(who.version, "Nacos-")
-	rest, named := strings.CutPrefix(rest, language)
-	return official && named && strings.HasPrefix(rest, "-Client")
-}
-
-// isOwnSDK reports whether the client is Rollcall's Go SDK.
-func (who *identity) isOwnSDK() bool { return strings.HasPrefix(who.version, ownSDK) }
-
-// comparesLastEntries reports whether the SDK notices only changes of the last entry of an address.
-func (who *identity) comparesLastEntries() bool { return who.isSDK("Java") || who.isSDK("Rust") }
-
-// maxMessage returns the largest message that the client accepts, in bytes.
-func (who *identity) maxMessage() int {
-	switch {
-	case who.isSDK("Rust"):
-		return rustMessage
-	case who.isSDK("Python"):
-		return pythonMessage
-	default:
-		return otherMessage
-	}
 }
 
 const (
@@ -92,6 +60,7 @@ func identityOf(s *grpcv2.Setup, clientIP string) (who *identity, dropped int) {
 		version: keep(s.ClientVersion), ip: keep(clientIP), app: keep(s.Labels["AppName"]),
 		module: keep(s.Labels["module"]), tenant: keep(s.Tenant), newer: s.Newer,
 	}
+	who.sdk = naming.ParseSDK(who.version).Traits()
 	who.naming = who.module == namingModule
 	if who.app == "" {
 		who.app = noApp
@@ -158,6 +127,7 @@ func (c *client) register(who *identity) bool {
 	}
 	if who.naming {
 		c.api.core.Open(c.id)
+		c.api.store.SetFingerprint(c.id, who.fingerprint())
 	}
 	c.identity.Store(who)
 	c.api.proxies.add(c)
@@ -172,13 +142,10 @@ func (c *client) ackSetup(m *grpcconn.Message) {
 	m.Buf = grpcv2.AppendSetupAck(m.Buf, grpcv2.AbilityPersistent, grpcv2.AbilityFuzzyWatch)
 	// The Java SDK reports an ability that the table omits as a network fault.
 	m.Buf = grpcv2.AppendUnsupported(m.Buf, "lock", "mcp", "agent")
-	if c.api.servers != nil && who != nil && who.isOwnSDK() {
+	if c.api.servers != nil && who != nil && who.sdk.IsOwn {
 		m.Buf = grpcv2.AppendServers(m.Buf, c.api.servers())
 	}
 }
-
-// ownSDK is the beginning of the version that the Go SDK of Rollcall sends.
-const ownSDK = "Rollcall-Go-Client:"
 
 // shorten cuts a text that goes into a log line.
 func shorten(s string) string { return s[:min(len(s), 64)] }

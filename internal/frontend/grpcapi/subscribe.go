@@ -78,7 +78,7 @@ func (x *call) subscribe() error {
 	if err != nil {
 		return err
 	}
-	filter := hosts.Filter{Clusters: q.Clusters.Value, MarkShared: x.who.comparesLastEntries()}
+	filter := hosts.Filter{Clusters: q.Clusters.Value, MarkShared: x.who.sdk.ComparesLastEntries}
 	filter.MarkAnswer = filter.MarkShared && x.client.api.core.BackdatesLists()
 	// The state is read after the subscription began, so that no change is missed between.
 	list, err := x.client.api.core.ListFor(key, q.Clusters.Value, q.Subscribe)
@@ -126,7 +126,7 @@ func (x *call) beginSubscription(key registry.ServiceKey, clusters string) error
 	if sub == nil || !c.setSubscription(w, sub, x.caller) {
 		return c.closed()
 	}
-	if !x.who.isOwnSDK() {
+	if !x.who.sdk.IsOwn {
 		delayUntilWelcome(x.answer)
 	}
 	if before != nil {

@@ -3,6 +3,8 @@ package grpcapi
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 )
 
 // backlog measures how long input waits for the server's processors. It is safe for concurrent use. Both fields are
@@ -16,10 +18,13 @@ type backlog struct {
 func (a *API) CallDelay() time.Duration {
 	delay := time.Duration(a.backlog.delay.Load())
 	if since := a.backlog.waitingSince.Load(); since != 0 {
-		return max(delay, a.core.Now().Lease-time.Duration(since))
+		delay = max(delay, a.core.Now().Lease-time.Duration(since))
 	}
-	return delay
+	return delay + a.queueDelay()
 }
+
+// IsStalled reports whether calls wait for so long that clients may give up their connections.
+func (a *API) IsStalled() bool { return a.CallDelay() >= reconnect.StallDelay }
 
 // supervise ends the waits for clients whose time is over. It first lets the transport read what has arrived until now.
 // Otherwise a server that is behind would repeat acknowledged pushes, and evict clients that have answered.
@@ -31,8 +36,8 @@ func (a *API) supervise() {
 	delay := a.core.Now().Lease - now.Lease // a pause of the process is no overload
 	a.backlog.delay.Store(int64(delay))
 	a.backlog.waitingSince.Store(0)
-	a.waits.Advance(delay, a.host.IsOverloaded())
-	a.endWaits()
+	a.waits.Advance(time.Now(), a.CallDelay())
+	a.carryOutVerdicts()
 	for _, c := range clients {
 		c.expireRequests(now)
 		c.checkSilence(now)

@@ -47,14 +47,14 @@ func TestAnswerWithoutIDProvesOnlyTheOldestRequest(t *testing.T) {
 				s.say(grpcv2.ClientDetectionResponse, successWithoutID)
 				s.say("SetupAckResponse", successWithoutID)
 				for range s.take() {
-					if n, _ := r.history.count(registry.PushAcknowledged); n > 0 {
+					if _, last := r.history.count(registry.PushAcknowledged); last.Revision == r.store.View(orders).Revision {
 						t.Fatal("the answer to an earlier request counts for the newest push")
 					}
 					s.say(grpcv2.NotifySubscriberResponse, successWithoutID)
 					waitForPushes()
 				}
-				if n, _ := r.history.count(registry.PushAcknowledged); n != 1 {
-					t.Errorf("got %d acknowledgements after all answers, want 1", n)
+				if _, last := r.history.count(registry.PushAcknowledged); last.Revision != r.store.View(orders).Revision {
+					t.Errorf("after all answers, the newest push has no acknowledgement: %+v", last)
 				}
 			})
 		})

@@ -9,13 +9,13 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
-// The clock records the time every clockTick. If a tick comes more than maxGap after the
+// The clock records the time every clockTick. If a tick comes more than MaxGap after the
 // previous one, the server did not run in between: it was stopped, its machine was
-// suspended, or it got no CPU time. maxGap is well above the delays of garbage collection
+// suspended, or it got no CPU time. MaxGap is well above the delays of garbage collection
 // or a busy CPU, and well below the shortest useful timeout.
 const (
 	clockTick = 250 * time.Millisecond
-	maxGap    = time.Second
+	MaxGap    = time.Second
 )
 
 // Clock provides the time of a server. Wall time is that of the machine until [Clock.SetWall] is
@@ -30,8 +30,10 @@ const (
 type Clock struct {
 	// BeforeTick, if set before Run, is called before each tick. Simulations block it for a pause.
 	BeforeTick func()
-	grace      time.Duration
-	log        *slog.Logger
+	// Backlog, if set before Run, returns how long work waits in the server's own queues. It must take no lock.
+	Backlog func() time.Duration
+	grace   time.Duration
+	log     *slog.Logger
 	// read returns the wall clock in milliseconds since the Unix epoch, and the
 	// monotonic time since an arbitrary start.
 	read func() (wall int64, mono time.Duration)
@@ -40,6 +42,7 @@ type Clock struct {
 	agreed atomic.Pointer[agreedTime]
 
 	pauses, paused, latest atomic.Int64 // count, and nanoseconds
+	delay                  atomic.Int64 // see Delay
 	lateScore              atomic.Int32 // see noteDelay
 }
 
@@ -73,7 +76,7 @@ func NewClock(cfg Config, logger *slog.Logger) *Clock {
 }
 
 func newClock(cfg Config, logger *slog.Logger, read func() (int64, time.Duration)) *Clock {
-	c := &Clock{grace: cfg.PauseGrace, log: logger.With("component", "clock"), read: read}
+	c := &Clock{grace: cfg.PauseGrace, log: logger.With("component", "clock"), read: read, Backlog: func() time.Duration { return 0 }}
 	_, mono := read()
 	c.last.Store(&mark{mono: mono})
 	return c
@@ -129,7 +132,7 @@ func (c *Clock) Skew(skew func() time.Duration) {
 // leaseAt returns the lease time for a monotonic time.
 func (m *mark) leaseAt(mono time.Duration) time.Duration {
 	since := mono - max(m.mono, m.stillUntil)
-	return m.lease + min(max(since, 0), maxGap)
+	return m.lease + min(max(since, 0), MaxGap)
 }
 
 // Run advances the lease clock until ctx ends.
@@ -142,7 +145,7 @@ func (c *Clock) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case due := <-ticker.C:
-			c.noteDelay(time.Since(due))
+			c.noteDelay(max(time.Since(due), c.Backlog()))
 			if c.BeforeTick != nil {
 				c.BeforeTick()
 			}
@@ -154,7 +157,7 @@ func (c *Clock) Run(ctx context.Context) error {
 // tick records the time, and reports a pause if the previous tick is too long ago.
 func (c *Clock) tick() {
 	pause := c.note(true)
-	if pause <= maxGap {
+	if pause <= MaxGap {
 		return
 	}
 	c.pauses.Add(1)
@@ -164,16 +167,16 @@ func (c *Clock) tick() {
 }
 
 // note stores the next mark and returns the time since the previous one. If detect is set
-// and that time exceeds maxGap, the grace period begins.
+// and that time exceeds MaxGap, the grace period begins.
 func (c *Clock) note(detect bool) time.Duration {
 	m := c.last.Load()
 	_, mono := c.read()
 	next := &mark{mono: mono, lease: m.leaseAt(mono), stillUntil: m.stillUntil, skips: m.skips}
 	gap := mono - m.mono
-	if detect && gap > maxGap {
+	if detect && gap > MaxGap {
 		// The highest lease time that a concurrent reader can have computed from m, so that
 		// the clock never appears to run backwards.
-		next.lease = m.lease + maxGap
+		next.lease = m.lease + MaxGap
 		next.stillUntil = mono + min(c.grace, gap)
 		next.skips = m.skipsAt(mono)
 	}
@@ -183,10 +186,10 @@ func (c *Clock) note(detect bool) time.Duration {
 
 // skipsAt returns the latest pauses at a monotonic time, with one that Run has not noticed yet.
 func (m *mark) skipsAt(mono time.Duration) []skip {
-	if mono-m.mono <= maxGap {
+	if mono-m.mono <= MaxGap {
 		return m.skips
 	}
-	return append([]skip{{m.lease + maxGap, mono - m.mono - maxGap}}, m.skips[:min(len(m.skips), maxSkips-1)]...)
+	return append([]skip{{m.lease + MaxGap, mono - m.mono - MaxGap}}, m.skips[:min(len(m.skips), maxSkips-1)]...)
 }
 
 // Age returns the time since a lease time, including the pauses of the server but not their grace
@@ -221,7 +224,7 @@ func (c *Clock) Ago(age time.Duration) (lease time.Duration) {
 func (c *Clock) Paused() bool {
 	m := c.last.Load()
 	_, mono := c.read()
-	return mono < m.stillUntil || mono-m.mono > maxGap
+	return mono < m.stillUntil || mono-m.mono > MaxGap
 }
 
 // Pauses summarizes the times in which the server did not run.

@@ -104,7 +104,7 @@ func TestPauseInTheGraceStartsItAnew(t *testing.T) {
 
 func TestLateTickWithinASecondIsNoPause(t *testing.T) {
 	c, m, _ := testClock(t)
-	m.pass(maxGap)
+	m.pass(MaxGap)
 	c.tick()
 	m.run(c, time.Second)
 	wantLease(t, c, 2*time.Second)
@@ -239,7 +239,7 @@ func TestWallTimeOfACluster(t *testing.T) {
 
 func TestPauseCountsBeforeItIsNoticed(t *testing.T) {
 	c, m, _ := testClock(t)
-	m.pass(maxGap)
+	m.pass(MaxGap)
 	if c.Paused() {
 		t.Error("a late tick is a pause")
 	}

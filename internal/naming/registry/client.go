@@ -25,9 +25,10 @@ type client struct {
 	run *MemberRun // nil on a standalone server
 	// detached is set if the connection ended with a restart or a hand-over (see [DetachClient]),
 	// and its instances wait for the client to reconnect.
-	detached atomic.Bool
-	wait     atomic.Pointer[Wait]     // see [Store.BeginWait]
-	deadline atomic.Pointer[Deadline] // see [Store.SetDeadline]
+	detached     atomic.Bool
+	hasTakenOver atomic.Bool          // see [Store.NoteTakeover]
+	wait         atomic.Pointer[Wait] // see [Store.BeginWait]
+	fingerprint  atomic.Uint32        // a [Fingerprint]
 	// lastHeard is the last sign of life of a detached connection. Only [Committed] uses it.
 	lastHeard Tick
 	// publishing is held while a [Publish] runs. It is taken before all other locks.
@@ -108,7 +109,11 @@ func (cs *clients) lockOwner(o Owner) *client {
 		run := o.Run // so that only this copy is allocated
 		cs.open(&client{id: o.Client, run: &run})
 	}
-	return cs.lockOpen(o.Client)
+	c := cs.lockOpen(o.Client)
+	if c != nil && o.Fingerprint != 0 {
+		c.fingerprint.Store(uint32(o.Fingerprint))
+	}
+	return c
 }
 
 // lockOpen returns an open connection with its lock held, or nil when it is not open.
@@ -269,6 +274,16 @@ func (s *Store) eachRecord(records []*record, f func(*shard, *record)) {
 	if locked != nil {
 		locked.mu.Unlock()
 	}
+}
+
+// HasInstances reports whether a connection keeps an instance alive.
+func (s *Store) HasInstances(id ClientID) bool {
+	c := s.clients.lockOpen(id)
+	if c == nil {
+		return false
+	}
+	defer c.mu.Unlock()
+	return c.records.len() > 0
 }
 
 // ClientInstances returns the instances that an open connection registered, sorted, by

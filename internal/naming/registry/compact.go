@@ -54,6 +54,8 @@ const (
 	flagEphemeral
 	flagMarked
 	flagHideID
+	// fingerprintShift is the position of the owner's [Fingerprint] in that number.
+	fingerprintShift = iota
 )
 
 // flagIf returns a flag if it is set, otherwise 0.
@@ -85,7 +87,7 @@ func (w *compactWriter) register(c *Register) {
 	i := &c.Instance
 	w.head(compactRegister, &c.Meta, c.Service, &c.Owner, i.Key())
 	w.unsigned(flagIf(c.TakeHealth, flagTakeHealth) | flagIf(i.Healthy, flagHealthy) | flagIf(i.Enabled, flagEnabled) |
-		flagIf(i.Ephemeral, flagEphemeral) | flagIf(i.Marked, flagMarked) | flagIf(i.HideID, flagHideID))
+		flagIf(i.Ephemeral, flagEphemeral) | flagIf(i.Marked, flagMarked) | flagIf(i.HideID, flagHideID) | uint64(c.Owner.Fingerprint)<<fingerprintShift)
 	w.unsigned(uint64(c.Kind))
 	w.unsigned(uint64(i.Unclustered))
 	w.unsigned(uint64(c.Changed))
@@ -240,6 +242,7 @@ func (r *compactReader) register(kind OwnerKind) *Register {
 	i.Ephemeral = flags&flagEphemeral != 0
 	i.Marked = flags&flagMarked != 0
 	i.HideID = flags&flagHideID != 0
+	c.Owner.Fingerprint = Fingerprint(flags >> fingerprintShift)
 	c.Kind = Kind(r.small(8))
 	i.Unclustered = Unclustered(r.small(8))
 	c.Changed = Tick(r.small(32))

@@ -12,7 +12,7 @@ import (
 type DetachClient struct {
 	Meta
 	Client ClientID `json:"client"`
-	// Unhealthy also marks the instances as unhealthy. In a log, only a command with a [Date] may set it.
+	// Unhealthy also marks the instances as unhealthy.
 	Unhealthy bool `json:"unhealthy,omitempty"`
 	// Wait is how long the connection's member will wait for the client; 0 if that is not known. It changes no state.
 	Wait time.Duration `json:"wait,omitempty"`
@@ -27,27 +27,6 @@ func (c *DetachClient) AsWait() Wait {
 		w.Since -= c.Date.Idle
 	}
 	return w
-}
-
-// Deadline is the wait of a detached connection, as a member has learned it from the log.
-type Deadline struct {
-	Since time.Time
-	Wait  time.Duration
-}
-
-// SetDeadline records the deadline of a connection, so that a leader can keep it when the connection's member is lost.
-func (s *Store) SetDeadline(id ClientID, d Deadline) {
-	if c := s.clients.get(id); c != nil {
-		c.deadline.CompareAndSwap(nil, &d)
-	}
-}
-
-// Deadline returns the first value of [Store.SetDeadline], or nil.
-func (s *Store) Deadline(id ClientID) *Deadline {
-	if c := s.clients.get(id); c != nil {
-		return c.deadline.Load()
-	}
-	return nil
 }
 
 func (c *DetachClient) apply(s *Store) (Result, error) {

@@ -12,7 +12,7 @@ type RunState uint8
 const (
 	// RunDetached: other connections may take over the instances.
 	RunDetached RunState = iota + 1
-	// RunSilent: instances without other owners are unhealthy.
+	// RunSilent: instances without other owners are unhealthy. Only v0.8.0 and earlier releases propose it.
 	RunSilent
 	// RunLost: the connections are closed.
 	RunLost

@@ -70,10 +70,11 @@ func stableHash(text string) uint64 {
 	return hash
 }
 
-// Owner keeps an instance alive. Client and Run are set for connections only.
+// Owner keeps an instance alive. Fingerprint, Client and Run are set for connections only.
 type Owner struct {
-	Kind   OwnerKind `json:"kind"`
-	Client ClientID  `json:"client,omitempty"`
+	Kind        OwnerKind   `json:"kind"`
+	Fingerprint Fingerprint `json:"fingerprint,omitempty"`
+	Client      ClientID    `json:"client,omitempty"`
 	// Run is where the connection ends; zero on a standalone server.
 	Run MemberRun `json:"home,omitzero"`
 }

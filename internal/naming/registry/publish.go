@@ -60,6 +60,7 @@ func (c *Publish) registerLocked(s *Store, sh *shard, batch []Instance) error {
 		return nil
 	}
 	r := Register{Meta: c.Meta, Service: c.Service, Owner: c.owner(), Kind: c.Kind, TakeHealth: true}
+	r.Owner.Fingerprint = s.FingerprintOf(c.Client)
 	if err := r.check(sh.services[c.Service]); err != nil {
 		return err
 	}

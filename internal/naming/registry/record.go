@@ -43,7 +43,7 @@ func (h *ownership) owner() Owner {
 	if h.client == nil {
 		return Owner{Kind: h.kind}
 	}
-	return Owner{Kind: h.kind, Client: h.client.id, Run: h.client.at()}
+	return Owner{Kind: h.kind, Fingerprint: Fingerprint(h.client.fingerprint.Load()), Client: h.client.id, Run: h.client.at()}
 }
 
 // of reports whether o is the owner.

@@ -29,6 +29,10 @@ func appendInstanceLine(b []byte, key ServiceKey, h *ownership) []byte {
 	b = append(b, `,"owner":{"kind":`...)
 	b = strconv.AppendInt(b, int64(h.kind), 10)
 	if h.client != nil {
+		if fingerprint := h.client.fingerprint.Load(); fingerprint != 0 {
+			b = append(b, `,"fingerprint":`...)
+			b = strconv.AppendUint(b, uint64(fingerprint), 10)
+		}
 		b = appendText(b, `,"client":`, string(h.client.id))
 		if run := h.client.at(); run != (MemberRun{}) {
 			b = appendText(b, `,"home":{"member":`, run.Member)
@@ -140,6 +144,9 @@ func (r *entryReader) instance(line string) (e *instanceEntry, ok bool) {
 	e.ServiceKey = l.serviceKey()
 	l.expect(`,"owner":{"kind":`)
 	e.Owner.Kind = OwnerKind(l.number(8))
+	if l.skip(`,"fingerprint":`) {
+		e.Owner.Fingerprint = Fingerprint(l.number(64))
+	}
 	if l.skip(`,"client":`) {
 		e.Owner.Client = ClientID(l.text())
 	}

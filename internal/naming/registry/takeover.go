@@ -111,3 +111,16 @@ func (s *Store) eachOtherSource(service ServiceKey, i *Instance, client ClientID
 		}
 	}
 }
+
+// NoteTakeover records that a connection to this server registers an instance that has [Store.Predecessors].
+func (s *Store) NoteTakeover(id ClientID) {
+	if c := s.clients.get(id); c != nil {
+		c.hasTakenOver.Store(true)
+	}
+}
+
+// HasTakenOver reports whether [Store.NoteTakeover] was called for a connection.
+func (s *Store) HasTakenOver(id ClientID) bool {
+	c := s.clients.get(id)
+	return c != nil && c.hasTakenOver.Load()
+}

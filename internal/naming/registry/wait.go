@@ -23,6 +23,11 @@ type Wait struct {
 	Limit time.Duration
 }
 
+// Age returns the time since the connection ended.
+func (w *Wait) Age(now command.Instant) time.Duration {
+	return time.Duration(max(now.Wall-w.Since, 0)) * time.Millisecond
+}
+
 // WaitCause says what, other than its client, may have ended a connection. It is empty if that is not known.
 type WaitCause string
 

@@ -39,11 +39,11 @@ func (r *State) apply(cmd registry.Command, at int64) (registry.Result, error) {
 	r.isVerified = false
 	switch c := cmd.(type) {
 	case *registry.DetachClient:
-		if c.Wait > 0 {
-			ago := max(r.clock.Now().Wall-c.At.Wall, 0) // the log's clock is not known during a replay
-			r.store.SetDeadline(c.Client, registry.Deadline{Since: time.Now().Add(-time.Duration(ago) * time.Millisecond), Wait: c.Wait})
-		}
 		return r.applyToConnections(c, at, c.Meta, c.Client)
+	case *registry.CloseClient:
+		if r.hasClient(c.Client) { // the leader has taken this member for lost
+			return r.applyToConnections(c, at, c.Meta, c.Client)
+		}
 	case *registry.MemberLost:
 		return r.applyToConnections(c, at, c.Meta, slices.Concat(r.committed.ClientsOf(c.Run), r.store.ClientsOf(c.Run))...)
 	}

@@ -205,7 +205,7 @@ func (r *State) relist(id registry.ClientID, m registry.Meta) {
 
 // connectionOwner returns the owner of the registrations of a connection to this member.
 func (r *State) connectionOwner(id registry.ClientID) registry.Owner {
-	return registry.Owner{Kind: registry.OwnerConnection, Client: id, Run: r.self()}
+	return registry.Owner{Kind: registry.OwnerConnection, Fingerprint: r.store.FingerprintOf(id), Client: id, Run: r.self()}
 }
 
 // isOwn reports whether an owner is a connection to this run of the member.

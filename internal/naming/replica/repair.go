@@ -171,7 +171,7 @@ func (r *State) vouch(ref registry.InstanceRef, list []registry.Registration) []
 		if b == nil {
 			continue
 		}
-		n := slices.IndexFunc(list, func(have registry.Registration) bool { return have.Owner == listed.Owner })
+		n := slices.IndexFunc(list, func(have registry.Registration) bool { return have.Owner.Client == key.Client })
 		want := b.find(ref.Instance)
 		record := &r.connections[key.Client].wants
 		isChanged := n >= 0 && !list[n].Instance.SameValues(want) && !record.isBusy(ref.Service)

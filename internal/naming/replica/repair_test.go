@@ -25,6 +25,9 @@ func TestMemberRepairsTheLog(t *testing.T) {
 		"detached": func(m *testMember) registry.Command {
 			return &registry.DetachClient{Meta: m.meta(testCause), Client: "client"}
 		},
+		"closed": func(m *testMember) registry.Command {
+			return &registry.CloseClient{Meta: m.meta(testCause), Client: "client"}
+		},
 		"stray connection": func(m *testMember) registry.Command {
 			m.replica.mu.Lock()
 			defer m.replica.mu.Unlock()

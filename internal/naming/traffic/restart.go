@@ -139,7 +139,8 @@ func (c *Controller) isAvailableButForRestart(t Target) bool {
 	}
 	undrained := *t.Instance
 	undrained.Weight = *cmp.Or(o.Weight, &registered.Weight)
-	return mayServe(&undrained, c.store.Awaited(t.Service)[t.Instance.Key().Identity()])
+	isAwaited := c.store.Awaited(t.Service)[t.Instance.Key().Identity()] != nil
+	return undrained.IsAvailable() || isAwaited && undrained.IsInTraffic()
 }
 
 // restartProbeTime limits the probes of one call of [Controller.RestartState].

@@ -80,7 +80,7 @@ func (j *Judge) departureOf(c *Change) Departure {
 	i := c.Instance
 	d := Departure{How: howOf(c), At: c.At, IP: i.IP, Port: i.Port, Cluster: i.Cluster, Cause: c.Cause, Removed: c.Kind == registry.InstanceRemoved}
 	d.WasAwaited = c.Wait != nil
-	if d.WasAwaited && d.Removed && (d.How == TimedOut || d.How == Vanished) {
+	if d.WasAwaited && (d.Removed || !i.Healthy) && (d.How == TimedOut || d.How == Vanished) {
 		d.At = min(c.Wait.Since, c.At)
 		d.Waited = c.At - d.At
 		d.How = TimedOut

@@ -34,12 +34,21 @@ func (l *Log) LeadsMajority() bool {
 	electorate := voters(servers)
 	following := 0
 	for _, voter := range electorate {
-		at, found := c.followed.Load(voter.ID)
-		if string(voter.ID) == c.cfg.ID || found && time.Since(at.(time.Time)) <= lease {
+		if string(voter.ID) == c.cfg.ID || l.IsFollowedBy(string(voter.ID), lease) {
 			following++
 		}
 	}
 	return following > len(electorate)/2
+}
+
+// IsFollowedBy reports whether another member has answered a heartbeat of this one within the given time.
+func (l *Log) IsFollowedBy(id string, within time.Duration) bool {
+	c := l.runningCluster()
+	if c == nil {
+		return false
+	}
+	at, found := c.followed.Load(raft.ServerID(id))
+	return found && time.Since(at.(time.Time)) <= within
 }
 
 // watchLeader logs each new leader, reports to it at once, and notifies the proposer and the readers.

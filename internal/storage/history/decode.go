@@ -58,6 +58,8 @@ func parseReduced(line []byte, metadataKey string) (Record, error) {
 			e.Owner.Kind = parseOwner(f.text)
 		case fieldClient:
 			e.Owner.Client = registry.ClientID(f.text)
+		case fieldFingerprint:
+			e.Owner.Fingerprint = registry.Fingerprint(f.integer())
 		case fieldRevision:
 			e.Revision = f.integer()
 		case fieldSubscriber, fieldSubscriberProtocol, fieldSubscriberClient, fieldSubscriberAgent, fieldSubscriberClusters:

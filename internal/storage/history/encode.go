@@ -81,6 +81,7 @@ func appendInstance(b []byte, e *registry.Event) []byte {
 		b = appendNonZero(b, `,"`+fieldUncluster+`":`, int64(i.Unclustered))
 		b = appendOverridable(append(b, ','), i)
 		b = appendBase(b, i, e.Base)
+		b = appendNonZero(b, `,"`+fieldFingerprint+`":`, int64(e.Owner.Fingerprint))
 	}
 	b = appendText(b, `,"`+fieldOwner+`":`, e.Owner.Kind.String())
 	return appendNonEmpty(b, `,"`+fieldClient+`":`, string(e.Owner.Client))

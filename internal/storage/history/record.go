@@ -67,9 +67,10 @@ const (
 	// fieldWholeBase replaces fieldBase if the instance has several entries. It is an instance as in snapshots.
 	fieldWholeBase = "bw"
 
-	fieldOwner    = "o" // http, connection or durable, present with an instance
-	fieldClient   = "cl"
-	fieldRevision = "rv"
+	fieldOwner       = "o" // http, connection or durable, present with an instance
+	fieldClient      = "cl"
+	fieldFingerprint = "fp" // of a connection, in records that carry the instance whole
+	fieldRevision    = "rv"
 
 	fieldCause       = "ck" // cause
 	fieldAPI         = "a"

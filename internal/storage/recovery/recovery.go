@@ -19,7 +19,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
@@ -28,7 +27,7 @@ import (
 // clients after a start.
 type Config struct {
 	SnapshotInterval time.Duration `config:"recovery.snapshot-interval" scope:"member" help:"How often the ephemeral instances are saved to disk, if they have changed. Changes between snapshots are recovered from the history."`
-	ReconnectTime    time.Duration `config:"recovery.reconnect-time" scope:"cluster" help:"How long a gRPC client's instances stay listed while the client reconnects. This applies after a server restart, the failure of a member, or a redirect to another member, and limits all other waits for a client. After a restart, the instances become unhealthy at 15s, unless a new connection from the client's IP address may still register them."`
+	ReconnectTime    time.Duration `config:"recovery.reconnect-time" scope:"cluster" help:"How long a gRPC client's instances stay listed while the client reconnects. This applies after a fault of a server or a proxy, and after a redirect. Depending on the SDK, the instances become unhealthy earlier, from 15s on. The wait is longer while other clients are still returning."`
 }
 
 // DefaultConfig takes a snapshot each minute and waits 45 s, longer than the
@@ -62,29 +61,21 @@ type head struct {
 // Snapshotter writes the snapshots and restores from them. Call New, [Snapshotter.Open],
 // [State.Restore] and [Snapshotter.Run], in this order.
 type Snapshotter struct {
-	// Waits measures the wait for clients. It may be replaced before Run.
-	Waits *reconnect.Clock
-
 	cfg     Config
 	path    string
 	store   *registry.Store
 	history *history.Log
 	clock   naming.Clock
 	log     *slog.Logger
-	clients []registry.ClientID // restored gRPC clients, until ReconnectTime is over
-	away    func([]registry.ClientID) []registry.ClientID
+	clients []registry.ClientID // restored gRPC clients, until Run begins
+	waits   *reconnect.Waits
 	written atomic.Int64 // see SavedAt
 	saved   progress     // at the latest snapshot of this run
 }
 
 // New returns a snapshotter whose snapshot is the file at path.
-//
-// away selects the restored gRPC clients that have not reconnected. Their instances become
-// unhealthy before they are removed. SDKs for Python connect within seconds after a restart, but
-// register again only up to 30 s later; their instances stay healthy meanwhile. If away is nil,
-// all clients count as away.
-func New(cfg Config, path string, st *registry.Store, l *history.Log, clock naming.Clock, away func([]registry.ClientID) []registry.ClientID, log *slog.Logger) *Snapshotter {
-	return &Snapshotter{Waits: new(reconnect.Clock), cfg: cfg, path: path, store: st, history: l, clock: clock, away: away, log: log.With("component", "recovery")}
+func New(cfg Config, path string, st *registry.Store, l *history.Log, clock naming.Clock, waits *reconnect.Waits, log *slog.Logger) *Snapshotter {
+	return &Snapshotter{cfg: cfg, path: path, store: st, history: l, clock: clock, waits: waits, log: log.With("component", "recovery")}
 }
 
 // Open reads the snapshot and opens the history. Of a damaged snapshot, it uses the entries
@@ -109,8 +100,7 @@ type State struct {
 }
 
 // Restore restores the ephemeral instances in the store. Call it once, after the durable state
-// was restored. Instances of HTTP clients get a new lease. Those of gRPC clients are kept until
-// [Snapshotter.Run] has waited for their clients.
+// was restored. Instances of HTTP clients get a new lease. Those of gRPC clients are awaited.
 func (m *State) Restore(ctx context.Context) error {
 	k := m.snapshotter
 	at := registry.Meta{At: k.clock.Now(), Cause: command.Cause{Kind: command.CauseRestart}}
@@ -141,22 +131,15 @@ func (m *State) Restore(ctx context.Context) error {
 }
 
 // Run writes a snapshot every SnapshotInterval, when the history needs one, and when ctx ends.
-// It also removes the instances of restored gRPC clients that do not register again.
+// The waits for the restored gRPC clients count from its start.
 func (k *Snapshotter) Run(ctx context.Context) error {
 	ticker := time.NewTicker(k.cfg.SnapshotInterval)
 	defer ticker.Stop()
-	began := time.Now()
-	clients := time.NewTimer(k.awaitClients(0))
-	defer clients.Stop()
+	k.awaitClients()
 	for {
 		select {
 		case <-ctx.Done():
 			return k.save()
-		case <-clients.C:
-			if next := k.awaitClients(k.Waits.Waited(began)); next > 0 {
-				clients.Reset(next)
-			}
-			continue
 		case <-ticker.C:
 			if k.confirmUnchanged() {
 				continue
@@ -169,48 +152,13 @@ func (k *Snapshotter) Run(ctx context.Context) error {
 	}
 }
 
-// awaitClients handles the restored gRPC clients after they had the time waited to register
-// again: first it marks the instances of clients that are away as unhealthy, later it removes
-// all instances that were not registered again. It returns the time until the next call, or 0
-// if there is none.
-func (k *Snapshotter) awaitClients(waited time.Duration) (next time.Duration) {
-	if len(k.clients) == 0 {
-		return 0
+// awaitClients begins the waits for the restored gRPC clients.
+func (k *Snapshotter) awaitClients() {
+	now := time.Now()
+	for _, id := range k.clients {
+		k.waits.Begin(reconnect.End{Client: id, SDK: k.store.FingerprintOf(id).SDK(), Cause: registry.WaitServerLost, At: now})
 	}
-	wait := reconnect.Decide(reconnect.End{ServerStopped: true}, k.cfg.ReconnectTime)
-	due := wait.Unhealthy
-	if waited >= wait.Close {
-		m := k.notReconnected(wait.Close)
-		for _, id := range k.clients {
-			_, _ = k.store.Apply(&registry.CloseClient{Meta: m, Client: id}) // never refused
-		}
-		k.clients = nil
-		return 0
-	}
-	if waited >= due {
-		m := k.notReconnected(due)
-		away := k.clients
-		if k.away != nil {
-			away = k.away(k.clients)
-		}
-		for _, id := range away {
-			_, _ = k.store.Apply(&registry.MarkClientUnhealthy{Meta: m, Client: id}) // never refused
-		}
-		due = wait.Close
-	}
-	return max(due-waited, clientsTick)
-}
-
-// clientsTick is the minimum time between two calls of awaitClients. Without it, they would
-// follow without a pause while the clock of the waits stands still.
-const clientsTick = 250 * time.Millisecond
-
-func (k *Snapshotter) notReconnected(within time.Duration) registry.Meta {
-	return registry.Meta{
-		At: k.clock.Now(),
-		Cause: command.Cause{Kind: command.CauseRestart}.Because(
-			phrase.New("not-reconnected", "not reconnected within %{duration}s", "{duration} 内未重连", within)),
-	}
+	k.clients = nil
 }
 
 // progress changes with the ephemeral instances.

@@ -13,10 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
-	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
 // step is a named change of a registry.
@@ -194,93 +192,43 @@ func TestRevisionsIncrease(t *testing.T) {
 	})
 }
 
-// TestReconnectTime checks that instances of gRPC clients become unhealthy after reconnect.StoppedAfter
-// and are removed after ReconnectTime if no client registers them again.
-func TestReconnectTime(t *testing.T) {
+func TestRestoredClientsAreAwaitedByTheirSDKs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		python := func(id registry.ClientID) registry.Owner {
+			owner := connected(id)
+			owner.Fingerprint = registry.NewFingerprint(registry.SDKSlow, "python", string(id))
+			return owner
+		}
 		h := open(t, t.TempDir(), startTime.Wall).run()
 		h.register(connected("c1"), 1)
-		h.register(connected("c2"), 2)
-		h.register(overHTTP, 3)
+		h.register(python("c2"), 2)
 		if err := h.save(); err != nil {
 			t.Fatal(err)
 		}
-		h.register(connected("c3"), 4) // known from the history alone
+		h.register(connected("c3"), 3) // known from the history alone
+		h.register(python("c4"), 4)
 
 		after := open(t, h.killed(), startTime.Wall).run()
-		after.register(connected("c2-again"), 2)
-		healthy := func() (ports []int32) {
-			synctest.Wait()
-			for _, i := range after.store.View(orders).Instances {
-				if i.Healthy {
-					ports = append(ports, i.Port)
+		synctest.Wait()
+		for seconds, want := range map[int][]registry.ClientID{14: nil, 15: {"c1", "c3"}, 45: {"c1", "c2", "c3", "c4"}} {
+			waited := time.Duration(seconds) * time.Second
+			var got []registry.ClientID
+			for _, v := range after.waits.Due(time.Now().Add(waited), registry.MemberRun{}) {
+				got = append(got, v.Client)
+				if v.Cause.String() != "restart: not reconnected within "+waited.String() || v.Remove != (waited == after.cfg.ReconnectTime) {
+					t.Errorf("after %v, the verdict is %+v", waited, v)
 				}
 			}
-			return ports
-		}
-		time.Sleep(reconnect.StoppedAfter - time.Millisecond)
-		if got := healthy(); !slices.Equal(got, []int32{1, 2, 3, 4}) {
-			t.Errorf("healthy just before %v: %v, want all", reconnect.StoppedAfter, got)
-		}
-		time.Sleep(2 * time.Millisecond)
-		if got := healthy(); !slices.Equal(got, []int32{2, 3}) {
-			t.Errorf("healthy after %v: %v, want 2, which came back, and 3, which beats", reconnect.StoppedAfter, got)
-		}
-		time.Sleep(after.cfg.ReconnectTime - reconnect.StoppedAfter - 2*time.Millisecond)
-		for port := range int32(4) {
-			if !after.has(port + 1) {
-				t.Errorf("%d went before the reconnect time", port+1)
+			if !slices.Equal(got, want) {
+				t.Errorf("after %v, the clients %v are overdue, want %v", waited, got, want)
 			}
 		}
-		time.Sleep(2 * time.Millisecond)
-		synctest.Wait()
-		if after.has(1) || !after.has(2) || !after.has(3) || after.has(4) {
-			t.Errorf("after the reconnect time there is\n%swant 2, which came back, and 3, which beats", after.state())
-		}
-		checkCause(t, after, "restart: not reconnected within 45s")
-	})
-}
-
-// TestConnectedClientsStayHealthy checks that instances of a client that is connected, but
-// has not registered again, are healthy until the reconnect time is over.
-func TestConnectedClientsStayHealthy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := open(t, t.TempDir(), startTime.Wall).run()
-		h.register(connected("c1"), 1)
-		h.register(connected("c2"), 2)
-
-		after := open(t, h.killed(), startTime.Wall)
-		after.away = func(clients []registry.ClientID) []registry.ClientID {
-			return slices.DeleteFunc(slices.Clone(clients), func(id registry.ClientID) bool { return id == "c1" })
-		}
-		after.run()
-		time.Sleep(after.cfg.ReconnectTime - time.Millisecond)
-		synctest.Wait()
-		for _, i := range after.store.View(orders).Instances {
-			if want := i.Port == 1; i.Healthy != want {
-				t.Errorf("instance %d: healthy is %v, want %v", i.Port, i.Healthy, want)
+		for _, id := range []registry.ClientID{"c2", "c4"} {
+			if got := after.store.FingerprintOf(id); got != python(id).Fingerprint {
+				t.Errorf("%s has the fingerprint %d, want %d", id, got, python(id).Fingerprint)
 			}
 		}
-		time.Sleep(2 * time.Millisecond)
-		synctest.Wait()
-		if after.has(1) || after.has(2) {
-			t.Errorf("after the reconnect time there is\n%swant nothing", after.state())
-		}
 	})
-}
-
-// checkCause looks for the removal of port 1 in the history.
-func checkCause(t *testing.T, h *rig, want string) {
-	t.Helper()
-	page, err := h.history.Query(t.Context(), history.Filter{Kinds: []registry.EventKind{registry.InstanceRemoved}, Limit: 10})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !slices.ContainsFunc(page.Records, func(r history.Record) bool {
-		return r.Event.Instance.Port == 1 && r.Event.Cause.String() == want
-	}) {
-		t.Errorf("no removal of 1 with the cause %q in %+v", want, page.Records)
-	}
 }
 
 // TestSnapshotsAreTaken checks that a snapshot is written each interval and that the history
@@ -592,30 +540,4 @@ func TestConfig(t *testing.T) {
 	if err == nil || err.Error() != want.Error() {
 		t.Errorf("got %v, want %v", err, want)
 	}
-}
-
-func TestOverloadDoesNotCount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := open(t, t.TempDir(), startTime.Wall).run()
-		h.register(connected("c1"), 1)
-		after := open(t, h.killed(), startTime.Wall)
-		after.Waits.Advance(0, false)
-		after.run()
-		pass := func(d time.Duration, load reconnect.Load) {
-			after.Waits.NoteCluster(load, true)
-			for range d / reconnect.Tick {
-				time.Sleep(reconnect.Tick)
-				after.Waits.Advance(0, false)
-			}
-		}
-		pass(time.Minute, reconnect.Load{IsStalled: true})
-		pass(reconnect.StoppedAfter-2*time.Second, reconnect.Load{})
-		if !after.has(1) || !after.store.View(orders).Instances[0].Healthy {
-			t.Errorf("got\n%swant a healthy instance", after.state())
-		}
-		pass(after.cfg.ReconnectTime, reconnect.Load{})
-		if after.has(1) {
-			t.Error("the instance has outlasted the reconnect time")
-		}
-	})
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
@@ -71,7 +72,8 @@ func open(t *testing.T, dir string, wall int64, durable ...func(*rig)) *rig {
 		t.Fatal(err)
 	}
 	relay := &naming.EventRelay{}
-	h.Snapshotter = New(DefaultConfig(), filepath.Join(dir, "ephemeral"), registry.NewStore(registry.DefaultConfig(), relay), history, h.clock, nil, log)
+	waits := reconnect.NewWaits(DefaultConfig().ReconnectTime)
+	h.Snapshotter = New(DefaultConfig(), filepath.Join(dir, "ephemeral"), registry.NewStore(registry.DefaultConfig(), relay), history, h.clock, waits, log)
 	saved, err := h.Open()
 	if err != nil {
 		t.Fatal(err)

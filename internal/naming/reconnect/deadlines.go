@@ -1,0 +1,99 @@
+package reconnect
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
+)
+
+// End describes a connection that something other than its client may have ended.
+type End struct {
+	Client registry.ClientID
+	SDK    registry.SDKKind
+	Cause  registry.WaitCause
+	At     time.Time
+	// Run is the lost member that had the connection. It is zero for a connection to this server.
+	Run registry.MemberRun
+	// Hangs is true if the lost member may still run, so that its clients notice nothing until their calls time out.
+	Hangs bool
+	// Via is the TCP peer of a connection to this server.
+	Via netip.Addr
+}
+
+// The time that a client needs to find a server.
+const (
+	// noticedTime applies if the client has noticed the end at once. It allows for the pauses between its attempts.
+	noticedTime = 10 * time.Second
+	// hungTime applies if its server has hung. The Java SDK first waits 5 s, and lets four health checks time out.
+	hungTime = 25 * time.Second
+)
+
+// RedoTime returns how long an SDK may take to register again once it can find a server. Package naming has the
+// table of SDKs, with the sources of these figures.
+func RedoTime(sdk registry.SDKKind) time.Duration {
+	switch sdk {
+	case registry.SDKMedium:
+		return 25 * time.Second
+	case registry.SDKSlow:
+		return 45 * time.Second
+	default:
+		return 5 * time.Second
+	}
+}
+
+// Deadlines returns the times after which the instances become unhealthy and are removed. Neither exceeds
+// reconnectTime, the setting recovery.reconnect-time.
+func (e *End) Deadlines(reconnectTime time.Duration) (unhealthy, removal time.Duration) {
+	after := func(findTime time.Duration) time.Duration { return min(findTime+RedoTime(e.SDK), reconnectTime) }
+	switch {
+	case e.Cause == registry.WaitAfterFault: // the client has another connection already, or has stopped
+		return after(0), after(0)
+	case e.Cause == registry.WaitMirror: // the originals of its copies go on running
+		return reconnectTime, reconnectTime
+	case e.Cause == registry.WaitStall, e.Hangs:
+		return after(hungTime), reconnectTime
+	default:
+		return after(noticedTime), reconnectTime
+	}
+}
+
+// isOwn reports whether this server had the connection.
+func (e *End) isOwn() bool { return e.Run == registry.MemberRun{} }
+
+// isRestored reports whether a standalone server had the connection before its restart.
+func (e *End) isRestored() bool {
+	return e.Cause == registry.WaitServerLost && e.isOwn()
+}
+
+// reason explains a verdict at the deadline d.
+func (e *End) reason(d time.Duration) phrase.Phrase {
+	if e.isRestored() {
+		return phrase.New("not-reconnected", "not reconnected within %{duration}s", "{duration} 内未重连", d)
+	}
+	switch e.Cause {
+	case registry.WaitServerLost:
+		return MemberLost()
+	case registry.WaitRedirect:
+		return phrase.New("not-back-after-redirect", "the client did not register again after a redirect to another server",
+			"客户端被重定向到其他服务端后未重新注册")
+	case registry.WaitStall:
+		return phrase.New("not-back-after-stall", "the server was overloaded, and the client did not reconnect within %{duration}s",
+			"服务端过载，客户端未在 {duration} 内重连", d)
+	case registry.WaitProxy, registry.WaitTrustedProxy:
+		return phrase.New("not-back-after-proxy",
+			"most connections of its proxy or NAT address ended together, and the client did not reconnect within %{duration}s",
+			"其代理或 NAT 地址的多数连接同时断开，客户端未在 {duration} 内重连", d)
+	case registry.WaitAfterFault:
+		return phrase.New("not-back-after-fault", "the connection ended soon after a fault of a server, and the client did not reconnect within %{duration}s",
+			"连接在服务端故障后不久断开，客户端未在 {duration} 内重连", d)
+	default:
+		return phrase.New("client-not-back", "the client did not reconnect in time", "客户端未按时重连")
+	}
+}
+
+// MemberLost explains a change of the instances of a lost member's connection.
+func MemberLost() phrase.Phrase {
+	return phrase.New("member-lost", "the client was connected to a member that no longer answers", "客户端所连的节点已无响应")
+}

@@ -1,0 +1,125 @@
+package reconnect
+
+import (
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+const (
+	// Tick is how often [Waits.Advance] must be called.
+	Tick = time.Second
+	// StallDelay is the wait of calls from which a server is stalled. The calls of SDKs time out after 3 s.
+	StallDelay = 2 * time.Second
+	// MoveTime is the time after the loss of a member within which its clients have settled at other members. SDKs
+	// give up a dead connection or a long poll within 45 s.
+	MoveTime = time.Minute
+)
+
+// Cluster is what a member knows about its cluster. The zero value is that of a standalone server.
+type Cluster struct {
+	// LacksQuorum is true if this member has no leader, or leads no working majority.
+	LacksQuorum bool
+	// HasBacklog is true if returns may be on their way to this member. Either this member is behind, or a
+	// serving member is stalled or holds registrations that the log lacks.
+	HasBacklog bool
+	// IsStalled is true if another serving member is stalled.
+	IsStalled bool
+}
+
+// servers is what [Waits] knows about the servers.
+type servers struct {
+	cluster   Cluster
+	stalledAt time.Time // when this server was last stalled
+	lostAt    time.Time // see NoteLoss
+	// lateFrom and lateTo enclose the latest series of stalls of any member.
+	lateFrom, lateTo time.Time
+}
+
+// Advance judges the time since its last call. delay is how long calls wait for this server.
+func (w *Waits) Advance(now time.Time, delay time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if resumed := now.Add(-delay - 2*Tick); !w.timeline.judged.IsZero() && resumed.After(w.timeline.judged) {
+		w.timeline.extend(resumed, paused)
+	}
+	var causes gapCause
+	switch {
+	case w.cluster.LacksQuorum:
+		causes = noQuorum
+	case w.cluster.HasBacklog:
+		causes = backlog
+	}
+	if delay >= StallDelay {
+		causes |= stalled
+		w.stalledAt = now
+	}
+	if delay >= StallDelay || w.cluster.IsStalled {
+		if !w.missesHeartbeats(now) {
+			w.lateFrom = now
+		}
+		w.lateTo = now
+	}
+	w.timeline.extend(now, causes)
+	w.pruneGroups(now)
+}
+
+// missesHeartbeats reports whether the last stall is too recent for all clients to have sent a heartbeat. The caller holds mu.
+func (w *Waits) missesHeartbeats(now time.Time) bool {
+	return !w.lateTo.IsZero() && w.timeline.count(w.lateTo, now, 0) < registry.DefaultBeatInterval
+}
+
+// AreHeartbeatsLate reports whether a stalled server may have failed to read heartbeats. It is limited by [MaxExtension].
+func (w *Waits) AreHeartbeatsLate(now time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.missesHeartbeats(now) && now.Sub(w.lateFrom) < MaxExtension
+}
+
+// HasStalled reports whether clients may be giving up their connections because of a stall of this server.
+func (w *Waits) HasStalled(now time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return now.Sub(w.stalledAt) < hungTime
+}
+
+// AnswerTime returns how long a client has had to answer a request, without this server's own stalls and pauses.
+func (w *Waits) AnswerTime(asked, now time.Time) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return max(w.timeline.count(asked, now, paused|stalled), w.timeline.count(asked, now, paused)-MaxExtension)
+}
+
+// NoteCluster records the state of the cluster.
+func (w *Waits) NoteCluster(cluster Cluster) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.cluster = cluster
+}
+
+// ConfirmQuorum records that the cluster has had a quorum since a moment, although this member may have been cut off from it.
+func (w *Waits) ConfirmQuorum(since time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.timeline.confirmQuorum(since)
+}
+
+// NoteLoss records that clients are losing another member.
+func (w *Waits) NoteLoss(now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.lostAt = now
+}
+
+// MayBeMoving reports whether a client that closes its connection may be changing servers because of the loss of a member.
+// SDKs then often open two connections, take their instances over with the first, and close it. The Python SDK also
+// closes an older connection if it had left another open at the lost member, and so may an unknown SDK.
+func (w *Waits) MayBeMoving(now, opened time.Time, sdk registry.SDKKind, hasTakenOver bool) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	sinceLoss := now.Sub(w.lostAt)
+	if hasTakenOver && sinceLoss < MoveTime && now.Sub(opened) < MoveTime {
+		return true
+	}
+	return sdk == registry.SDKSlow && !opened.After(w.lostAt) && sinceLoss < noticedTime+RedoTime(registry.SDKQuick)
+}

@@ -1,0 +1,173 @@
+package reconnect
+
+import (
+	"cmp"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// MaxExtension limits what returning groups and slow servers together add to a wait.
+const MaxExtension = 5 * time.Minute
+
+// Waits owns the connections that a server awaits: its own, and those of lost members. All members keep the latter, so
+// that a new leader continues to count. It is safe for concurrent use, also under the locks of the registry.
+type Waits struct {
+	reconnectTime time.Duration
+
+	mu       sync.Mutex
+	awaited  map[registry.ClientID]*awaited
+	groups   map[netip.Addr]*group // by [End.groupKey]
+	timeline timeline
+	servers
+}
+
+type awaited struct {
+	End
+	unhealthyAt time.Time // zero until that verdict was carried out
+}
+
+func (a *awaited) isUnhealthy() bool { return !a.unhealthyAt.IsZero() }
+
+// NewWaits returns waits that are limited by the setting recovery.reconnect-time.
+func NewWaits(reconnectTime time.Duration) *Waits {
+	return &Waits{reconnectTime: reconnectTime, awaited: map[registry.ClientID]*awaited{}, groups: map[netip.Addr]*group{}}
+}
+
+// Begin begins the wait for a connection to this server.
+func (w *Waits) Begin(e End) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.awaited[e.Client] = &awaited{End: e}
+}
+
+// SetLost replaces the awaited connections of lost members. This member may be one of them, and keeps the waits that it has begun.
+func (w *Waits) SetLost(ends []End) {
+	isLost := make(map[registry.ClientID]bool, len(ends))
+	for _, e := range ends {
+		isLost[e.Client] = true
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	maps.DeleteFunc(w.awaited, func(id registry.ClientID, a *awaited) bool { return !a.isOwn() && !isLost[id] })
+	for _, e := range ends {
+		switch a := w.awaited[e.Client]; {
+		case a == nil:
+			w.awaited[e.Client] = &awaited{End: e}
+		case !a.isOwn():
+			a.End = e
+		}
+	}
+}
+
+// Verdict says what to do about a connection whose client is not back in time.
+type Verdict struct {
+	Client registry.ClientID
+	Cause  command.Cause
+	// Unhealthy is true if the instances have yet to be marked as unhealthy. Remove is true if the wait is over.
+	Unhealthy, Remove bool
+	// isRevocable is true if the verdict does not apply to a client that has reconnected; see [SpareReconnected].
+	isRevocable bool
+}
+
+// Due returns the verdicts on the connections of a lost member, sorted by client. The zero run stands for this server.
+// It returns each verdict again until [Waits.Done] confirms it.
+func (w *Waits) Due(now time.Time, run registry.MemberRun) (verdicts []Verdict) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, a := range w.awaited {
+		if a.Run != run {
+			continue
+		}
+		if v := w.judge(now, a); v.Unhealthy || v.Remove {
+			verdicts = append(verdicts, v)
+		}
+	}
+	slices.SortFunc(verdicts, func(a, b Verdict) int { return cmp.Compare(a.Client, b.Client) })
+	return verdicts
+}
+
+// judge returns the verdict on a connection, or the zero value. The caller holds mu.
+func (w *Waits) judge(now time.Time, a *awaited) Verdict {
+	deadline, removal := a.Deadlines(w.reconnectTime)
+	if now.Sub(a.At) < deadline {
+		return Verdict{}
+	}
+	hold := w.holdTime(now, w.groups[a.groupKey()], a)
+	isOver := func(deadline time.Duration) bool { return w.timeLeft(now, a.At, deadline, hold) == 0 }
+	if !isOver(deadline) || a.isUnhealthy() && !isOver(removal) {
+		return Verdict{}
+	}
+	v := Verdict{Client: a.Client, Unhealthy: !a.isUnhealthy(), Remove: isOver(removal)}
+	if v.Remove {
+		deadline = removal
+	}
+	cause := command.Cause{Kind: command.CauseDisconnect, API: "grpc"}
+	if a.isRestored() {
+		cause = command.Cause{Kind: command.CauseRestart}
+	}
+	v.Cause = cause.Because(a.reason(deadline))
+	mayBeSlow := a.SDK == registry.SDKSlow || a.SDK == registry.SDKUnrecorded
+	v.isRevocable = mayBeSlow && a.Cause == registry.WaitServerLost && !isOver(2*w.reconnectTime)
+	return v
+}
+
+// timeLeft returns the time until a deadline falls due, if no further client returns. The caller holds mu.
+func (w *Waits) timeLeft(now, since time.Time, deadline, hold time.Duration) time.Duration {
+	left := max(deadline-w.timeline.count(since, now, allGaps), hold)
+	limit := deadline + MaxExtension - w.timeline.count(since, now, outages)
+	return max(min(left, limit), 0)
+}
+
+// TimeLeft estimates the time until the removal for a connection to any member, whose wait has begun at since.
+func (w *Waits) TimeLeft(now, since time.Time, wait *registry.Wait) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var hold time.Duration
+	for key, g := range w.groups {
+		if key.IsValid() != isByServer(wait.Cause) {
+			hold = max(hold, w.holdTime(now, g, &awaited{End: End{SDK: registry.SDKSlow, At: since}}))
+		}
+	}
+	return w.timeLeft(now, since, cmp.Or(wait.Limit, w.reconnectTime), hold)
+}
+
+// Done confirms that verdicts were carried out. The removal of a lost member's connection stays due until [Waits.SetLost] omits it.
+func (w *Waits) Done(now time.Time, verdicts []Verdict) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, v := range verdicts {
+		switch a := w.awaited[v.Client]; {
+		case a == nil:
+		case v.Remove && a.isOwn():
+			delete(w.awaited, v.Client)
+		case v.Unhealthy:
+			a.unhealthyAt = now
+		}
+	}
+}
+
+// SpareReconnected drops the verdicts on slow SDKs that have reconnected after the loss of their server. The Python SDK
+// registers only every 30 s, and skips a turn if it is just changing servers again. Such a client gets up to twice the
+// reconnect time. away selects the clients that have not reconnected.
+func SpareReconnected(verdicts []Verdict, away func([]registry.ClientID) []registry.ClientID) []Verdict {
+	var revocable []registry.ClientID
+	for _, v := range verdicts {
+		if v.isRevocable {
+			revocable = append(revocable, v.Client)
+		}
+	}
+	if len(revocable) == 0 {
+		return verdicts
+	}
+	isAway := map[registry.ClientID]bool{}
+	for _, id := range away(revocable) {
+		isAway[id] = true
+	}
+	return slices.DeleteFunc(verdicts, func(v Verdict) bool { return v.isRevocable && !isAway[v.Client] })
+}
