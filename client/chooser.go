@@ -17,7 +17,8 @@ import (
 //     if gRPC fails once more after HTTP has answered.
 //   - A client that loses its gRPC connection moves to HTTP as soon as no server accepts a
 //     new one, because the server has already removed its instances. If HTTP is down as well,
-//     the server is restarting: then gRPC has [restartTimeout] to come back.
+//     the server is restarting: then gRPC has [restartTimeout] to come back. The client keeps waiting for
+//     a server that is only slow, because the move and the return would register everything twice.
 //
 // While HTTP is used, gRPC is tried now and then. When it connects, everything is
 // published there for an [overlap] before it is withdrawn over HTTP, so that no instance is ever
@@ -213,7 +214,7 @@ func (h *chooser) withNeither(ctx context.Context) time.Duration {
 	case !h.httpUp:
 		h.restarts = h.restarts || h.http.failed()
 		return probeHTTP
-	case !was && h.grpc.failed():
+	case !was && h.grpc.failed() && !h.grpc.mayBeSlow():
 		h.startGRPC(ctx) // at once instead of after its back-off: a server is reachable
 	}
 	if wait := h.waitForGRPC(down); wait > 0 {
@@ -233,6 +234,8 @@ func (h *chooser) waitForGRPC(down time.Duration) time.Duration {
 	refused := h.grpc.failures() >= h.client.servers.Len() // each server was tried
 	wait := grpcTimeout - time.Since(h.tried)
 	switch {
+	case h.lost && !refused && h.grpc.mayBeSlow():
+		return time.Hour // the end of the attempt wakes the chooser
 	case h.lost && h.restarts:
 		return restartTimeout - down
 	case h.lost && !refused:

@@ -338,3 +338,30 @@ func TestChooserStopsAtAnyTime(t *testing.T) {
 		}
 	}
 }
+
+func TestClientWaitsForASlowServer(t *testing.T) {
+	for _, outage := range []time.Duration{time.Second, time.Minute} {
+		choosing(t, func(t *testing.T, c *Client, f *fleet) {
+			c.start()
+			awaitProtocol(t, c, GRPC, time.Second)
+			mustRegister(t, c, 1)
+			f.grpcSilent = true
+			f.works(false, false)
+			grpc, _ := f.last()
+			grpc.down(errPort)
+			time.Sleep(outage)
+			_, http := f.last()
+			http.begin()
+			for range 20 {
+				time.Sleep(grpcTimeout)
+				grpc, _ = f.last()
+				grpc.down(&wire.Error{Kind: wire.NotConnected, Slow: true})
+			}
+			if got := http.ports(wireOrders); got != nil {
+				t.Errorf("after an outage of %v, the client has registered %v over HTTP", outage, got)
+			}
+			grpc.down(errPort)
+			awaitProtocol(t, c, HTTP, time.Second)
+		})
+	}
+}

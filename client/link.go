@@ -2,6 +2,7 @@ package rollcall
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -27,7 +28,8 @@ type transportRunner struct {
 	mu      sync.Mutex
 	session *wire.Session // nil while not connected
 	cause   error         // why it is not connected
-	refused int           // failed attempts to connect since the last session
+	refused int           // failed attempts to connect since the last session or slow server
+	slow    bool          // an attempt since the last session has found a slow server
 }
 
 // The times for the choice between gRPC and HTTP.
@@ -79,11 +81,18 @@ func (k *transportRunner) failed() bool {
 	return k.session == nil && k.cause != nil && wire.KindOf(k.cause) != wire.NotReady
 }
 
-// failures returns how many attempts to connect have failed since the last session.
+// failures returns how many attempts to connect have failed since the last session or slow server.
 func (k *transportRunner) failures() int {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.refused
+}
+
+// mayBeSlow reports whether an attempt to connect has found a slow server, or the first one has not ended.
+func (k *transportRunner) mayBeSlow() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.slow || k.cause == nil
 }
 
 // Connected implements wire.Events.
@@ -92,6 +101,7 @@ func (k *transportRunner) Connected(s wire.Session) {
 	k.session = &s
 	k.cause = nil
 	k.refused = 0
+	k.slow = false
 	k.mu.Unlock()
 	k.client.wakeChooser()
 }
@@ -101,6 +111,10 @@ func (k *transportRunner) Disconnected(cause error) {
 	k.mu.Lock()
 	if k.session == nil && wire.KindOf(cause) != wire.NotReady {
 		k.refused++
+	}
+	if e, ok := errors.AsType[*wire.Error](cause); ok && e.Slow {
+		k.refused = 0
+		k.slow = true
 	}
 	k.session = nil
 	k.cause = cause

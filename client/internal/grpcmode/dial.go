@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	_ "google.golang.org/grpc/encoding/gzip" // makes gRPC announce gzip, so that servers compress large lists
@@ -57,10 +58,21 @@ func dial(ctx context.Context, cfg *Config, server servers.Server, h handler) (*
 		err = c.establish()
 	}
 	if err != nil {
+		err = c.markSlow(err)
 		c.close()
 		return nil, nil, contextError(ctx, err)
 	}
 	return c, abilities, nil
+}
+
+// markSlow sets [wire.Error].Slow if it applies to the error of a connection that is still open.
+func (c *conn) markSlow(err error) error {
+	if _, isLate := errors.AsType[errSlow](err); !isLate || c.client.GetState() != connectivity.Ready {
+		return err
+	}
+	slow := broken(c.address, err)
+	slow.Slow = true
+	return slow
 }
 
 // contextError returns the error of ctx if it has ended, and err otherwise: an ended context
@@ -200,6 +212,8 @@ func (c *conn) awaitRegistered(ctx context.Context, abilitiesKnown bool) error {
 	for pause := firstCheck; ; pause = min(2*pause, slowestCheck) {
 		a, err := c.ask(limited, c.cfg.Timeout, c.payload(grpcv2.HealthCheck, grpcv2.AppendBare(nil), nil))
 		switch {
+		case errors.Is(err, errSpread) && pause == firstCheck: // no answer has denied the connection
+			return broken(c.address, errSlow{c.cfg.Timeout})
 		case errors.Is(err, errSpread):
 			return &wire.Error{Kind: wire.NotConnected, Server: c.address, Err: err}
 		case err != nil:

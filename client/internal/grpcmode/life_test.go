@@ -554,3 +554,24 @@ func TestProxyThatSpreadsRequests(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowSetupIsToldFromAClosedPort(t *testing.T) {
+	for _, late := range []string{grpcv2.ServerCheck, grpcv2.HealthCheck, ""} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			if late != "" {
+				w.serve(first, grpctest.Script{Answer: func(_ *grpctest.Peer, f grpctest.Frame) (grpctest.Message, bool) {
+					if f.Type == late {
+						<-t.Context().Done()
+					}
+					return grpctest.Message{}, false
+				}})
+			}
+			r := start(t, to(first), on(w))
+			r.wait(t, "failure", func() bool { return len(r.causes) > 0 })
+			if e, ok := errors.AsType[*wire.Error](r.recorded().causes[0]); !ok || e.Slow != (late != "") {
+				t.Errorf("with a late %q, the cause is %#v", late, e)
+			}
+		})
+	}
+}

@@ -55,6 +55,8 @@ type Error struct {
 	Attempts int
 	// Unsent is set with NotConnected if there was no connection, so that no server got the request.
 	Unsent bool
+	// Slow is set with NotConnected if the server has completed the HTTP/2 handshake, and then has not answered in time.
+	Slow bool
 	// Err is the cause if there was no valid answer.
 	Err error
 }
