@@ -47,15 +47,20 @@ func (w *redoWatch) count(service string) int {
 func (w *redoWatch) last(service string, own int, call func() (bool, error)) error {
 	for {
 		before := w.count(service)
+		awaitRedo() // a registration that is logged already may still be on its way
 		if err := done(call()); err != nil {
 			return err
 		}
-		for isRedoing() {
-			time.Sleep(20 * time.Millisecond)
-		}
+		awaitRedo()
 		if w.count(service) <= before+own {
 			return nil
 		}
+	}
+}
+
+func awaitRedo() {
+	for isRedoing() {
+		time.Sleep(20 * time.Millisecond)
 	}
 }
 
