@@ -14,6 +14,14 @@ type Result struct {
 	Unreadable bool
 	// Pending is true if the command was not committed in time. It may still be applied.
 	Pending bool
+	// Future is set if a pending command is still on its way through the log.
+	Future Future
+}
+
+// Future is the outcome of a command whose proposer has stopped waiting.
+type Future interface {
+	// Poll returns the present result without blocking. Call it again only if that result has a Future.
+	Poll() Result
 }
 
 // MustStop returns why the server must stop, or nil. A server that skipped an unreadable command

@@ -111,7 +111,7 @@ func (r *Replica) nextProposal() proposal {
 		for _, p := range changes {
 			conn := r.connections[p.key.Client]
 			isClosing := p.wanted != nil && conn != nil && conn.state == closing
-			if isClosing || time.Since(p.proposedAt) < retryInterval {
+			if !r.pollFuture(p) || isClosing || time.Since(p.proposedAt) < retryInterval {
 				continue
 			}
 			p.proposedAt = time.Now()
@@ -122,6 +122,22 @@ func (r *Replica) nextProposal() proposal {
 	}
 	r.addRepairs(&next)
 	return next
+}
+
+// pollFuture ends a provisional change whose proposal was committed after its timeout. It reports whether the change
+// needs another proposal, which would only wait behind an open one and keep a slow log slow. The caller holds mu.
+func (r *Replica) pollFuture(p *provisionalChange) (needsProposal bool) {
+	if p.future == nil {
+		return true
+	}
+	outcome := p.future.Poll()
+	p.future = outcome.Future
+	result, _ := outcome.Value.(registry.Result)
+	if outcome.Pending || outcome.Err != nil || result.Late || r.hasLagged(p.futureMade) {
+		return p.future == nil
+	}
+	r.endProvisional(p)
+	return false
 }
 
 // dated returns a queued command with its date, if its effect depends on one.
@@ -199,8 +215,10 @@ func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 	for i, p := range done.changes {
 		outcome := outcomes[len(done.queued)+i]
 		switch {
-		case outcome.Pending:
 		case r.provisional.find(p.key) != p, p.proposedAt.IsZero(): // it was replaced, or must be proposed again
+		case outcome.Pending:
+			p.future = outcome.Future
+			p.futureMade = done.made
 		case hasLagged && outcome.Err == nil:
 			r.proposeAgain(p)
 		default:

@@ -79,3 +79,52 @@ func TestSlowCommitsDoNotOutdateProbes(t *testing.T) {
 		}
 	})
 }
+
+// openLog commits no proposal in time. It is also the future of its proposals.
+type openLog struct {
+	*testMember
+	outcome *command.Result // nil while they are open
+}
+
+func (l *openLog) ProposeAll(ctx context.Context, commands []registry.Command) []command.Result {
+	l.slow = true
+	l.testMember.ProposeAll(ctx, commands)
+	l.slow = false
+	return slices.Repeat([]command.Result{l.Poll()}, len(commands))
+}
+
+func (l *openLog) Poll() command.Result {
+	if l.outcome == nil {
+		return command.Result{Pending: true, Future: l}
+	}
+	return *l.outcome
+}
+
+func TestOpenProposalIsNotRepeated(t *testing.T) {
+	for name, tt := range map[string]struct {
+		outcome   command.Result
+		proposals int
+	}{
+		"it is committed":       {command.Result{}, 1},
+		"its result is unknown": {command.Result{Pending: true}, 2},
+		"it has lost":           {command.Result{Value: registry.Result{Late: true}}, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTwoMembers(t, func(t *testing.T, m, _ *testMember, k registry.InstanceKey) {
+				log := &openLog{testMember: m}
+				m.replica.log = log
+				m.connectWith(t, "client", registration(k, generation(1)).Instance)
+				m.cluster.settle()
+				if n := len(m.cluster.log); n != 1 {
+					t.Errorf("%d proposals while the first one is open, want 1", n)
+				}
+				log.outcome = &tt.outcome
+				m.cluster.settle()
+				m.cluster.expect(k, 1)
+				if n := len(m.cluster.log); n != tt.proposals {
+					t.Errorf("%d proposals, want %d", n, tt.proposals)
+				}
+			})
+		})
+	}
+}

@@ -31,6 +31,9 @@ type provisionalChange struct {
 	requestedAt time.Time // when the client requested the change
 	proposedAt  time.Time // when the change was last proposed; zero if it is due at once
 	rivalAt     int64     // see [State.noteRival]
+	// future is set while a proposal of the change is on its way although nobody waits for it. futureMade is its date.
+	future     command.Future
+	futureMade reading
 }
 
 // provisionalChanges has at most one change for each registration. The zero value is empty.
@@ -78,14 +81,19 @@ func (all *provisionalChanges) remove(p *provisionalChange) {
 	}
 }
 
-// applyProvisionally makes requests provisional changes. proposed is true if they were proposed with an
-// unknown result.
-func (r *Replica) applyProvisionally(changes []registrationChange, requestedAt time.Time, proposed bool) error {
+// applyProvisionally makes requests provisional changes. If they were proposed with an unknown result, futures has
+// an element for each, which may be nil.
+func (r *Replica) applyProvisionally(changes []registrationChange, requested reading, futures []command.Future) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	defer r.notify()
-	for _, c := range changes {
-		p := &provisionalChange{key: c.RegistrationKey().Clone(), requestedAt: requestedAt, mayBeInLog: proposed, isLeaderless: !r.log.HasLeader()}
+	for n, c := range changes {
+		p := &provisionalChange{key: c.RegistrationKey().Clone(), requestedAt: requested.at, isLeaderless: !r.log.HasLeader()}
+		if futures != nil {
+			p.mayBeInLog = true
+			p.future = futures[n]
+			p.futureMade = requested
+		}
 		if r.provisional.find(p.key) == nil && r.provisional.count+len(r.queued) >= maxProvisional {
 			return command.Refusal(command.Unavailable, "", "",
 				phrase.New("no-leader", "the cluster has no leader, and this member cannot buffer any more changes",
@@ -275,5 +283,6 @@ func (r *State) movedMeta() registry.Meta {
 // ends the change; see [Replica.finishProposal].
 func (r *State) proposeAgain(p *provisionalChange) {
 	p.proposedAt = time.Time{}
+	p.future = nil
 	r.notify()
 }

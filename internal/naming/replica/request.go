@@ -2,8 +2,9 @@ package replica
 
 import (
 	"context"
-	"time"
+	"slices"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -23,7 +24,7 @@ const maxAttempts = 3
 // all. Commands that are not committed within CommitTimeout become provisional changes.
 func (r *Replica) change(ctx context.Context, attempts int, changes ...registrationChange) (last registry.Result, err error) {
 	if !r.log.HasLeader() || r.replacesProvisional(changes) {
-		return last, r.applyProvisionally(changes, time.Now(), false)
+		return last, r.applyProvisionally(changes, r.readClocks(), nil)
 	}
 	ctx, cancel := context.WithTimeout(ctx, naming.CommitTimeout)
 	defer cancel()
@@ -36,6 +37,7 @@ func (r *Replica) change(ctx context.Context, attempts int, changes ...registrat
 			commands[i] = c
 		}
 		var pending, late []registrationChange
+		var futures []command.Future // of pending
 		outcomes := r.log.ProposeAll(ctx, commands)
 		hasLagged := r.hasLagged(requested)
 		for i, outcome := range outcomes {
@@ -43,6 +45,7 @@ func (r *Replica) change(ctx context.Context, attempts int, changes ...registrat
 			switch {
 			case outcome.Pending:
 				pending = append(pending, changes[i])
+				futures = append(futures, outcome.Future)
 			case outcome.Err != nil:
 				return last, outcome.Err
 			case (result.Late || hasLagged) && attempt < attempts:
@@ -53,7 +56,8 @@ func (r *Replica) change(ctx context.Context, attempts int, changes ...registrat
 			}
 		}
 		if len(pending) > 0 {
-			return last, r.applyProvisionally(append(late, pending...), requested.at, true)
+			futures = slices.Concat(make([]command.Future, len(late)), futures)
+			return last, r.applyProvisionally(append(late, pending...), requested, futures)
 		}
 		changes = late
 	}

@@ -102,6 +102,20 @@ func (l *Log) explain(err error) error {
 type Proposed struct {
 	Result any
 	Err    error
+	open   *proposal
+}
+
+// IsOpen reports whether the command is still on its way, although [Log.ProposeAll] has stopped waiting.
+func (p Proposed) IsOpen() bool { return p.open != nil }
+
+// Poll returns the outcome of an open command once, and otherwise p. It does not block.
+func (p Proposed) Poll() Proposed {
+	select {
+	case end := <-p.open.done:
+		return Proposed{Result: end.result, Err: end.err}
+	default:
+		return p
+	}
 }
 
 // ProposeAll proposes several commands on a member of a cluster. They are applied in
@@ -112,6 +126,9 @@ func (l *Log) ProposeAll(ctx context.Context, commands ...[]byte) []Proposed {
 		results := make([]Proposed, len(commands))
 		for i, queued := range c.own.enqueue(commands...) {
 			results[i].Result, results[i].Err = c.own.wait(ctx, queued)
+			if queued.abandoned.Load() {
+				results[i].open = queued
+			}
 		}
 		return results
 	})

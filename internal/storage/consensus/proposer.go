@@ -388,6 +388,9 @@ func (p *proposer) next(to leadership) *openBatch {
 func (p *proposer) dropObsolete(b *openBatch) {
 	awaited := slices.ContainsFunc(b.proposals, func(w *proposal) bool { return !w.abandoned.Load() })
 	if !awaited && time.Since(b.made) >= obsoleteAfter {
+		for _, w := range b.proposals {
+			w.done <- proposed{err: ErrUncertain}
+		}
 		b.proposals = nil
 		b.data = encodeBatch(batchHead{member: p.member, epoch: p.epoch, seq: b.seq}, nil)
 	}

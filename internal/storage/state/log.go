@@ -106,8 +106,25 @@ func (l *Log) results(proposed []consensus.Proposed) []command.Result {
 		} else {
 			results[i].Pending = true
 		}
+		if p.IsOpen() {
+			results[i].Future = &future{l, p}
+		}
 	}
 	return results
+}
+
+type future struct {
+	log      *Log
+	proposed consensus.Proposed
+}
+
+// Poll implements [command.Future].
+func (f *future) Poll() command.Result {
+	now := f.proposed.Poll()
+	if now.IsOpen() {
+		return command.Result{Pending: true, Future: f}
+	}
+	return f.log.results([]consensus.Proposed{now})[0]
 }
 
 // Unavailable converts an error of package consensus to an error for the client, and logs
