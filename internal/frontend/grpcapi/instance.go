@@ -142,6 +142,9 @@ func (x *call) batch() error {
 }
 
 func (x *call) publish(op string, key registry.ServiceKey, instances []registry.Instance) error {
+	if x.client.api.core.IsClustered() && x.client.gaveUpInPause(x.ctx) {
+		return naming.ConnectionClosed(x.client.id)
+	}
 	_, err := x.client.api.core.Publish(x.ctx, x.cause(op), naming.Slot{Service: key, Client: x.client.id, Instances: instances})
 	switch {
 	case len(instances) == 0:

@@ -1,10 +1,12 @@
 package grpcapi
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -33,4 +35,18 @@ func (c *client) hasUnsentProbe() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.ContainsFunc(c.requests, func(r *serverRequest) bool { return r.kind == grpcv2.ClientDetection })
+}
+
+// gaveUpInPause reports whether the client has abandoned a call during a pause of the server. The request may have waited
+// in the socket while the client went on at another member, and would count as the later one. The end of the call
+// follows in the same socket, so it is known when a probe has been answered.
+func (c *client) gaveUpInPause(call context.Context) bool {
+	if !c.api.host.Paused() || c.since.Lease >= c.api.core.Now().Lease { // the lease clock stands still after a pause
+		return false
+	}
+	probing, answered := context.WithTimeout(call, naming.CommitTimeout) // some SDKs answer no probe
+	defer answered()
+	c.api.Probe(c.id, answered)
+	<-probing.Done()
+	return call.Err() != nil || c.hasLeft()
 }
