@@ -28,12 +28,14 @@ func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 		return Result{Outdated: true, Late: true}, nil
 	}
 	result := Result{HasOthers: c.hasOthers(key)}
+	hadOneClient := result.HasOthers && !c.record(key.Ref()).isShared()
 	if key.Kind == OwnerHTTP {
 		c.dropTombstones(key.Ref(), func(t tombstone) bool { return t.client == "" })
 	}
 	if err := c.store.Register(cmd); err != nil {
 		return Result{}, err
 	}
+	result.BeginsSharing = hadOneClient && c.record(key.Ref()).isShared()
 	if result.HasOthers && cmd.Date.IsSet() {
 		result.Late = c.yieldPlace(key.Ref(), cmd.Meta)
 	}

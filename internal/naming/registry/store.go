@@ -197,6 +197,8 @@ type Result struct {
 	Late bool
 	// HasOthers is true if the effect of a registration or deregistration on [Committed] may depend on other owners.
 	HasOthers bool
+	// BeginsSharing is true if a registration has made an instance of [Committed] look like that of several clients.
+	BeginsSharing bool
 }
 
 // Apply applies a command. An error is an *[command.Error], and the state is then unchanged.

@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -24,6 +25,9 @@ const maxProposalTimeout = 16 * time.Second
 // probe, all connected clients count as alive.
 func (r *Replica) Run(ctx context.Context, probe Prober) error {
 	r.probe = probe
+	var checking sync.WaitGroup
+	checking.Go(func() { r.watchSharings(ctx) })
+	defer checking.Wait()
 	ticker := time.NewTicker(retryInterval)
 	defer ticker.Stop()
 	timeout := retryInterval

@@ -1,0 +1,123 @@
+package replica
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// A client that moves and changes its metadata looks like two clients of one instance, if the log gets the registration
+// before the end of the former connection. The request cannot tell while that connection's member is silent, or while there
+// is no leader. So the member that has proposed the registration keeps asking until it knows.
+//
+// It does the same after a provisional deregistration. A new leader counts a lost member's silence from the election, so the log
+// takes the former connection for one that has outlived the request.
+
+// sharing is an instance whose connections may all be those of one client.
+type sharing struct {
+	registry.InstanceRef
+	// left is that client's deregistration. It is nil if a registration has added other entries to an instance with one client.
+	left *provisionalChange
+}
+
+// noteSharing has a sharing checked. The caller holds mu.
+func (r *State) noteSharing(key registry.RegistrationKey, left *provisionalChange) {
+	r.sharings[sharing{key.Clone().Ref(), left}] = true
+	select {
+	case r.sharingBegan <- struct{}{}:
+	default:
+	}
+}
+
+// watchSharings calls [Replica.checkSharings] until ctx ends.
+func (r *Replica) watchSharings(ctx context.Context) {
+	var again <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-r.sharingBegan:
+		case <-again:
+		}
+		if !r.checkSharings(ctx) {
+			again = time.After(retryInterval)
+		}
+	}
+}
+
+// checkSharings ends the outdated entries of instances that turn out to have one client. It may wait for other members.
+func (r *Replica) checkSharings(ctx context.Context) (isDone bool) {
+	r.mu.Lock()
+	open := slices.Collect(maps.Keys(r.sharings))
+	r.mu.Unlock()
+	states := map[registry.Owner]naming.ConnectionState{}
+	for _, s := range open {
+		r.mu.Lock()
+		earlier := r.earlierOwners(s)
+		r.mu.Unlock()
+		for _, owner := range earlier {
+			if _, isAsked := states[owner]; !isAsked {
+				states[owner] = r.StateOf(ctx, owner, false)
+			}
+		}
+		r.decideSharing(s, states)
+	}
+	return len(open) == 0
+}
+
+// earlierOwners returns the connections whose entries are outdated if the instance has one client. The caller holds mu.
+func (r *Replica) earlierOwners(s sharing) (owners []registry.Owner) {
+	list := slices.DeleteFunc(r.committed.Registrations(s.InstanceRef), func(have registry.Registration) bool {
+		return have.Owner.Kind != registry.OwnerConnection || have.Instance.IsCopy()
+	})
+	for _, have := range list {
+		if s.left == nil && replaces(&list[0], &have) || s.left != nil && r.ends(s.left, &have) {
+			owners = append(owners, have.Owner)
+		}
+	}
+	return owners
+}
+
+// replaces reports whether latest is from a newer connection than have, and lacks one of its entries.
+func replaces(latest, have *registry.Registration) bool {
+	return have.Owner.Client.IsOlderThan(latest.Owner.Client) && !latest.Instance.Covers(&have.Instance)
+}
+
+// ends reports whether a deregistration applies to an earlier registration of an older connection. If that connection's own
+// member has detached it, the log knows its last sign of life, and has decided. The caller holds mu.
+func (r *Replica) ends(left *provisionalChange, have *registry.Registration) bool {
+	if w := r.committed.WaitOf(have.Owner.Client); r.isOwn(have.Owner) || w != nil && w.Limit > 0 {
+		return false
+	}
+	isEarlier := have.Changed.Age(registry.TickOf(r.log.LogTime())) > time.Since(left.requestedAt)
+	return isEarlier && have.Owner.Client.IsOlderThan(left.key.Client) && left.farewell.Ends(&have.Instance, true)
+}
+
+// decideSharing deregisters the earlier owners of an instance if all have gone. An open connection is that of a neighbour.
+func (r *Replica) decideSharing(s sharing, states map[registry.Owner]naming.ConnectionState) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	earlier := r.earlierOwners(s)
+	has := func(state naming.ConnectionState) bool {
+		return slices.ContainsFunc(earlier, func(owner registry.Owner) bool { return states[owner] == state })
+	}
+	switch {
+	case has(naming.ConnectionOpen):
+	case has(naming.ConnectionUnknown):
+		return
+	default:
+		m := r.movedMeta()
+		m.Provisional = false
+		if s.left != nil {
+			m.Cause = s.left.meta.Cause
+		}
+		for _, owner := range earlier {
+			r.enqueue(&registry.Deregister{Meta: m, Service: s.Service, Owner: owner, Instance: s.Instance}, time.Now())
+		}
+	}
+	delete(r.sharings, s)
+}

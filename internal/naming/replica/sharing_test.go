@@ -1,0 +1,81 @@
+package replica
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+func TestNewMetadataWhileTheFormerMemberIsSilent(t *testing.T) {
+	lose := func(silent, other *testMember) {
+		silent.linked = false
+		other.decide(&registry.MemberLost{Meta: other.meta(testCause), Run: silent.run, State: registry.RunDetached})
+	}
+	for name, tt := range map[string]struct {
+		then func(silent, other *testMember)
+		want string
+	}{
+		"it stays silent":     {func(_, _ *testMember) {}, "old new"},
+		"the leader gives up": {lose, "new"},
+		"it has sent the client away": {func(silent, _ *testMember) {
+			silent.Detach(testCause, "1_a", naming.Absence{Wait: time.Minute})
+			silent.link(true)
+		}, "new"},
+		"it has a neighbour, and fails later": {func(silent, other *testMember) {
+			silent.cluster.settle()
+			lose(silent, other)
+		}, "old new"},
+	} {
+		for _, hasLeader := range []bool{true, false} {
+			t.Run(fmt.Sprint(name, ", leader: ", hasLeader), func(t *testing.T) {
+				withTwoMembers(t, func(t *testing.T, silent, other *testMember, _ registry.InstanceKey) {
+					silent.connectWith(t, "1_a", entry("old"))
+					other.catchUp()
+					silent.linked = false
+					other.linked = hasLeader
+					time.Sleep(time.Second)
+					other.connectWith(t, "2_a", entry("new"))
+					other.link(true)
+					other.work()
+					time.Sleep(5 * time.Second)
+					tt.then(silent, other)
+					other.work()
+					expectProtocols(t, other.rig(t), tt.want)
+				})
+			})
+		}
+	}
+}
+
+// The former member dies, the client deregisters at an isolated one, and the next leader counts the silence from its election.
+func TestDeregistrationDuringAnOutageEndsALostMembersEntry(t *testing.T) {
+	for name, tt := range map[string]struct {
+		former         registry.ClientID
+		protocol, want string
+	}{
+		"the same entry":     {"1_a", "x", ""},
+		"earlier metadata":   {"1_a", "old", ""},
+		"a newer connection": {"3_b", "x", "x"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, 3, func(t *testing.T, c *testCluster) {
+				dead := c.members[0]
+				isolated := c.members[1]
+				leader := c.members[2]
+				isolated.linked = false
+				dead.connectWith(t, tt.former, entry(tt.protocol))
+				c.members = c.members[1:]
+				time.Sleep(time.Second)
+				isolated.connectWith(t, "2_a", entry("x"))
+				isolated.mustLeave(t, "2_a", entry("x"))
+				time.Sleep(time.Minute)
+				leader.decide(&registry.MemberLost{Meta: leader.meta(testCause), Run: dead.run, State: registry.RunDetached})
+				c.settle()
+				expectProtocols(t, leader.rig(t), tt.want)
+			})
+		})
+	}
+}
