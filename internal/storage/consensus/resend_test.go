@@ -186,6 +186,17 @@ func TestOnlyOldAndAbandonedCommandsAreDropped(t *testing.T) {
 		time.Sleep(obsoleteAfter)
 		s.elect(leadership{"c", 3})
 		s.wantSent(t, "after a partition", "c3:1[]", "c3:2[y z]")
+		if dropped := (Proposed{open: abandoned}).Poll(); dropped.IsOpen() || !errors.Is(dropped.Err, ErrUncertain) {
+			t.Errorf("the dropped command has the outcome %+v", dropped)
+		}
+		kept := Proposed{open: shared[0]}.Poll()
+		if !kept.IsOpen() {
+			t.Fatalf("a command has the outcome %+v before its commit", kept)
+		}
+		s.resolve(2, []any{"y", "z"})
+		if got := kept.Poll(); got.IsOpen() || got.Result != "y" {
+			t.Errorf("the committed command has the outcome %+v", got)
+		}
 	})
 }
 
