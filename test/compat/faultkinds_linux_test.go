@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"syscall"
+
+	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // labFault is something that goes wrong in a [lab].
@@ -63,6 +65,7 @@ func losePackets(percent int) func(*lab, *labHost) func() {
 func stopWith(signal syscall.Signal) func(*lab, *labHost) func() {
 	return func(l *lab, h *labHost) func() {
 		h.process.Stop(signal)
+		l.record.Add(listtest.Exit{Machine: h.name})
 		return func() { l.start(h) }
 	}
 }

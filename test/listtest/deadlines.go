@@ -35,7 +35,7 @@ func (j *Judge) outlastsRecovery(o *observer, d Difference) bool {
 // awaitDeparture sets the time by which a stopped provider must leave, once the faults have ended.
 func (j *Judge) awaitDeparture(p *provider) {
 	r := p.last()
-	if r == nil || r.until.IsZero() || j.calm.IsZero() || !p.leaveBy.IsZero() {
+	if r == nil || r.until.IsZero() && !r.isLost || j.calm.IsZero() || !p.leaveBy.IsZero() {
 		return
 	}
 	limit := DepartureLimit

@@ -84,6 +84,10 @@ type Steady struct {
 // former metadata alive.
 type Uncertain struct{ Provider }
 
+// Exit says that the member of a machine has stopped, and has lost the requests that it had not replicated. A simulation
+// needs no such fact, because it shows the logs.
+type Exit struct{ Machine string }
+
 // Observer describes a member or a listener. Without this fact, an observer is a listener with the zero values.
 type Observer struct {
 	Name string

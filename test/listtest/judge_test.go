@@ -108,6 +108,10 @@ func rules() []rule {
 		{"a drained entry", ListenersFollow, inside + "subscribe; drain a1; all a1d; list L {|a1}; 9s"},
 
 		{"deregistered", StoppedLeave, listed + "calm; deregister a1; {9s|10s}"},
+		{"a deregistration that died with its member", StoppedLeave, listed + "deregister a1; list A; 9s; exit A; calm; {64s|65s}"},
+		{"a deregistration at another member", StoppedLeave, listed + "deregister a1; list A; exit {A|B}; calm; 10s"},
+		{"a replicated deregistration", StoppedLeave, listed + "deregister a1; list A; {|list B}; exit A; calm; 10s"},
+		{"a deregistration that no member shows", StoppedLeave, listed + "deregister a1; {4s|5s}; exit A; calm; 10s"},
 		{"never registered", StoppedLeave, listed + "list A a1 b1; calm; {9s|10s}"},
 		{"dead after the faults", StoppedLeave, listed + "stop; 100s; calm; {64s|65s}"},
 		{"dead over HTTP after the faults", StoppedLeave, "http; " + listed + "stop; calm; {79s|80s}"},

@@ -105,7 +105,11 @@ func (j *Judge) checkDrains(o *observer, p *provider, e Entry) {
 func (j *Judge) checkReturns(o *observer, service string, before, after []Entry) {
 	for _, e := range before {
 		p := j.provider(Provider{service, e.Provider})
-		if o.Machine != "" && p.hasLeftForGood() && !slices.ContainsFunc(after, e.sameAddress) {
+		if o.Machine == "" || p.last() == nil || slices.ContainsFunc(after, e.sameAddress) {
+			continue
+		}
+		p.last().shownBy = append(p.last().shownBy, o.Machine)
+		if p.hasLeftForGood() {
 			p.droppedBy = append(p.droppedBy, o)
 		}
 	}

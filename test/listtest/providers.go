@@ -36,6 +36,10 @@ type request struct {
 	// index. That is 0 if its member has ended before, so that the request may be lost.
 	settled time.Time
 	index   uint64
+	// shownBy has the machines that have dropped the provider since this request.
+	shownBy []string
+	// isLost is true for a deregistration that may have ended with its member. The provider then leaves like a dead one.
+	isLost bool
 }
 
 func (r *request) String() string { return `"` + r.describe() + `" of ` + clock(r.began) }
@@ -82,7 +86,7 @@ func (p *provider) running() *request {
 // that is not known yet.
 func (p *provider) dueAt() time.Time {
 	r := p.last()
-	if r.until.IsZero() || r.deregisters() && !r.acknowledged.IsZero() {
+	if !r.isLost && (r.until.IsZero() || r.deregisters() && !r.acknowledged.IsZero()) {
 		return r.acknowledged
 	}
 	return p.leaveBy
@@ -141,6 +145,26 @@ func (f Stop) apply(j *Judge) {
 	p.safeAt = time.Time{}
 	j.outdate(p)
 	j.awaitDeparture(p)
+}
+
+// apply finds the deregistrations that no other member has shown. The last list of the stopped member can be older than
+// a recent request.
+func (f Exit) apply(j *Judge) {
+	for _, p := range j.providers {
+		r := p.last()
+		if r == nil || !r.deregisters() || slices.ContainsFunc(r.shownBy, func(machine string) bool { return machine != f.Machine }) {
+			continue
+		}
+		var isListedThere, isListedElsewhere bool
+		for machine, o := range j.machines {
+			isListed := len(o.entriesOf(p)) > 0
+			isListedThere = isListedThere || isListed && machine == f.Machine
+			isListedElsewhere = isListedElsewhere || isListed && machine != f.Machine
+		}
+		if isListedElsewhere && (!isListedThere || !j.lasts(r.acknowledged, FollowTime)) {
+			r.isLost = true
+		}
+	}
 }
 
 func (f Steady) apply(j *Judge) { j.provider(f.Provider).steady = !f.Ended }

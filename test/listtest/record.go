@@ -76,7 +76,7 @@ func Read(r io.Reader) (*Judge, error) {
 func decoders() map[string]func([]byte) (Fact, error) {
 	return map[string]func([]byte) (Fact, error){
 		"Request": decode[Request], "Answer": decode[Answer], "Stop": decode[Stop], "Steady": decode[Steady], "Uncertain": decode[Uncertain],
-		"Observer": decode[Observer], "List": decode[List], "Change": decode[Change], "History": decode[History],
+		"Observer": decode[Observer], "List": decode[List], "Change": decode[Change], "History": decode[History], "Exit": decode[Exit],
 		"Fault": decode[Fault], "Calm": decode[Calm], "Note": decode[Note], "Check": decode[Check], "Cluster": decode[Cluster],
 		"Connection": decode[Connection], "Subscription": decode[Subscription], "Redirect": decode[Redirect], "Close": decode[Close],
 	}

@@ -80,6 +80,8 @@ func (s *script) clientStep(verb string, args []string) (known bool) {
 		s.tell(Stop{a})
 	case "steady":
 		s.tell(Steady{Provider: a})
+	case "exit":
+		s.tell(Exit{args[0]})
 	case "uncertain":
 		s.tell(Uncertain{a})
 	case "subscribe":
