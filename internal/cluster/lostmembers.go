@@ -78,6 +78,7 @@ func (t *LeaderTasks) appendEnds(ends []reconnect.End, run registry.MemberRun, s
 			e.Cause = begun.Cause
 			e.At = later(time.Now().Add(-begun.Age(t.clock.Now())), t.started)
 			e.Hangs = false
+			e.Limit = begun.Limit
 			if e.SDK == registry.SDKUnrecorded { // only its member knew when its instances become unhealthy
 				e.SDK = registry.SDKSlow
 			}
@@ -128,7 +129,7 @@ func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 		switch {
 		case s.isDetached && isSettled:
 			s.hasStopped = s.hasStopped || t.hasStopped(ctx, m)
-			verdicts := reconnect.SpareReconnected(t.waits.Due(time.Now(), run), func(clients []registry.ClientID) []registry.ClientID {
+			verdicts := t.waits.SpareReconnected(t.waits.Due(time.Now(), run), func(clients []registry.ClientID) []registry.ClientID {
 				return t.awayFromAll(ctx, members, run, clients)
 			})
 			commands = append(commands, t.carryOut(verdicts, run, now)...)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"testing"
@@ -315,8 +316,9 @@ func TestIsSlow(t *testing.T) {
 		"late with its status too":  {late, contact{err: context.DeadlineExceeded}, true},
 		"isolated in one direction": {late, contact{}, false},
 		"hung":                      {Member{Seen: late.Seen}, contact{err: context.DeadlineExceeded}, false},
-		"without a report for long": {Member{Follows: true, Seen: time.Now().Add(-reconnect.MaxExtension)}, busy, false},
+		"slow for too long":         {late, contact{status: busy.status, served: time.Now().Add(-reconnect.MaxExtension)}, false},
 	} {
+		tt.contact.served = cmp.Or(tt.contact.served, late.Seen)
 		n := &Node{Membership: &Membership{monitor: monitor{contacts: map[string]contact{"": tt.contact}}}}
 		if got := n.isSlow(tt.member); got != tt.want {
 			t.Errorf("%s: got %v", name, got)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 )
 
@@ -66,6 +67,8 @@ type contact struct {
 	failing, distant, leaderless time.Time
 	// silent is like failing, but errors that show that nothing runs do not count; see [isStopped].
 	silent time.Time
+	// served is when the member was last known to keep its clients.
+	served time.Time
 	// goal is the highest log index that any member had applied at goalSet. It is raised when this
 	// member has reached it.
 	goal    uint64
@@ -134,6 +137,18 @@ func (m *monitor) record(id string, s status, trip time.Duration, err error) {
 	c := m.contacts[id]
 	c.record(s, trip, err, highest)
 	m.contacts[id] = c
+}
+
+// noteServing records which members keep their clients.
+func (m *monitor) noteServing(runs []registry.MemberRun) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, run := range runs {
+		if c, ok := m.contacts[run.Member]; ok {
+			c.served = time.Now()
+			m.contacts[run.Member] = c
+		}
+	}
 }
 
 // retain forgets former members.

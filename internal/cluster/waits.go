@@ -26,6 +26,7 @@ func (n *Node) informWaits(ctx context.Context) {
 		n.waits.NoteCluster(cluster)
 		before := serving
 		serving = servingRuns(members, contacts)
+		n.monitor.noteServing(serving)
 		if slices.ContainsFunc(before, func(run registry.MemberRun) bool { return !slices.Contains(serving, run) }) {
 			n.waits.NoteLoss(time.Now())
 		}
@@ -63,7 +64,7 @@ func (n *Node) describeCluster(members []Member, contacts map[string]contact) re
 func (n *Node) isSlow(m Member) bool {
 	c := n.monitor.all()[m.Run.Member]
 	isBusy := c.status.Overloaded || errors.Is(c.err, context.DeadlineExceeded)
-	return m.Follows && !m.Drained && isBusy && !isStopped(c.err) && time.Since(later(m.Seen, n.started)) < reconnect.MaxExtension
+	return m.Follows && !m.Drained && isBusy && !isStopped(c.err) && time.Since(later(c.served, n.started)) < reconnect.MaxExtension
 }
 
 // keepsClientsWaiting reports whether this member is stalled, or holds changes of its clients that the log lacks.

@@ -85,7 +85,7 @@ func (a *API) release(e ended) {
 
 // carryOutVerdicts marks or removes the instances of this server's clients that have not come back in time.
 func (a *API) carryOutVerdicts() {
-	verdicts := reconnect.SpareReconnected(a.waits.Due(time.Now(), registry.MemberRun{}), a.Away)
+	verdicts := a.waits.SpareReconnected(a.waits.Due(time.Now(), registry.MemberRun{}), a.Away)
 	for _, v := range verdicts {
 		if v.Remove {
 			a.core.Close(v.Cause, v.Client)

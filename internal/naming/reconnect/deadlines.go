@@ -18,6 +18,8 @@ type End struct {
 	Run registry.MemberRun
 	// Hangs is true if the lost member may still run, so that its clients notice nothing until their calls time out.
 	Hangs bool
+	// Limit is the time until the removal, if the lost member has decided it; otherwise 0.
+	Limit time.Duration
 	// Via is the TCP peer of a connection to this server.
 	Via netip.Addr
 }
@@ -46,9 +48,12 @@ func RedoTime(sdk registry.SDKKind) time.Duration {
 // Deadlines returns the times after which the instances become unhealthy and are removed. Neither exceeds
 // reconnectTime, the setting recovery.reconnect-time.
 func (e *End) Deadlines(reconnectTime time.Duration) (unhealthy, removal time.Duration) {
+	if e.Limit > 0 {
+		reconnectTime = min(reconnectTime, e.Limit)
+	}
 	after := func(findTime time.Duration) time.Duration { return min(findTime+RedoTime(e.SDK), reconnectTime) }
 	switch {
-	case e.Cause == registry.WaitAfterFault: // the client has another connection already, or has stopped
+	case e.Cause == registry.WaitAfterFault && e.Limit == 0: // the client has another connection already, or has stopped
 		return after(0), after(0)
 	case e.Cause == registry.WaitMirror: // the originals of its copies go on running
 		return reconnectTime, reconnectTime

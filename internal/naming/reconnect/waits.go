@@ -60,6 +60,7 @@ func (w *Waits) SetLost(ends []End) {
 		case a == nil:
 			w.awaited[e.Client] = &awaited{End: e}
 		case !a.isOwn():
+			e.SDK = max(e.SDK, a.SDK) // see SpareReconnected
 			a.End = e
 		}
 	}
@@ -71,7 +72,8 @@ type Verdict struct {
 	Cause  command.Cause
 	// Unhealthy is true if the instances have yet to be marked as unhealthy. Remove is true if the wait is over.
 	Unhealthy, Remove bool
-	// isRevocable is true if the verdict does not apply to a client that has reconnected; see [SpareReconnected].
+	// isRevocable is true if the verdict does not apply to a client that has reconnected. Such a client gets its [RedoTime]
+	// once more. The Python SDK needs that, because it skips a turn if it is just changing servers again.
 	isRevocable bool
 }
 
@@ -104,6 +106,8 @@ func (w *Waits) judge(now time.Time, a *awaited) Verdict {
 		return Verdict{}
 	}
 	v := Verdict{Client: a.Client, Unhealthy: !a.isUnhealthy(), Remove: isOver(removal)}
+	redo := min(RedoTime(a.SDK), w.reconnectTime)
+	v.isRevocable = a.Cause == registry.WaitServerLost && v.Unhealthy && (a.SDK == registry.SDKUnrecorded || !isOver(deadline+redo))
 	if v.Remove {
 		deadline = removal
 	}
@@ -112,8 +116,6 @@ func (w *Waits) judge(now time.Time, a *awaited) Verdict {
 		cause = command.Cause{Kind: command.CauseRestart}
 	}
 	v.Cause = cause.Because(a.reason(deadline))
-	mayBeSlow := a.SDK == registry.SDKSlow || a.SDK == registry.SDKUnrecorded
-	v.isRevocable = mayBeSlow && a.Cause == registry.WaitServerLost && !isOver(2*w.reconnectTime)
 	return v
 }
 
@@ -152,22 +154,27 @@ func (w *Waits) Done(now time.Time, verdicts []Verdict) {
 	}
 }
 
-// SpareReconnected drops the verdicts on slow SDKs that have reconnected after the loss of their server. The Python SDK
-// registers only every 30 s, and skips a turn if it is just changing servers again. Such a client gets up to twice the
-// reconnect time. away selects the clients that have not reconnected.
-func SpareReconnected(verdicts []Verdict, away func([]registry.ClientID) []registry.ClientID) []Verdict {
-	var revocable []registry.ClientID
+// SpareReconnected drops the verdicts on clients that have reconnected after the loss of their server, and are about to
+// register. away selects the clients that have not reconnected. It may block.
+func (w *Waits) SpareReconnected(verdicts []Verdict, away func([]registry.ClientID) []registry.ClientID) []Verdict {
+	isBack := map[registry.ClientID]bool{}
 	for _, v := range verdicts {
 		if v.isRevocable {
-			revocable = append(revocable, v.Client)
+			isBack[v.Client] = true
 		}
 	}
-	if len(revocable) == 0 {
+	if len(isBack) == 0 {
 		return verdicts
 	}
-	isAway := map[registry.ClientID]bool{}
-	for _, id := range away(revocable) {
-		isAway[id] = true
+	for _, id := range away(slices.Collect(maps.Keys(isBack))) {
+		delete(isBack, id)
 	}
-	return slices.DeleteFunc(verdicts, func(v Verdict) bool { return v.isRevocable && !isAway[v.Client] })
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for id := range isBack {
+		if a := w.awaited[id]; a != nil && a.SDK == registry.SDKUnrecorded {
+			a.SDK = registry.SDKSlow // a quick one would have registered
+		}
+	}
+	return slices.DeleteFunc(verdicts, func(v Verdict) bool { return isBack[v.Client] })
 }

@@ -19,6 +19,7 @@ func TestDeadlines(t *testing.T) {
 		"stopped server":       {End{Cause: registry.WaitServerLost}, [3]float64{15, 35, 45}},
 		"redirect":             {End{Cause: registry.WaitRedirect}, [3]float64{15, 35, 45}},
 		"proxy":                {End{Cause: registry.WaitProxy}, [3]float64{15, 35, 45}},
+		"proxy after a fault":  {End{Cause: registry.WaitAfterFault, Limit: reconnectTime}, [3]float64{15, 35, 45}},
 		"hung server":          {End{Cause: registry.WaitServerLost, Hangs: true}, [3]float64{30, 45, 45}},
 		"stall":                {End{Cause: registry.WaitStall}, [3]float64{30, 45, 45}},
 		"mirror":               {End{Cause: registry.WaitMirror}, [3]float64{45, 45, 45}},
@@ -26,7 +27,7 @@ func TestDeadlines(t *testing.T) {
 		for sdk, row := range map[registry.SDKKind]int{registry.SDKUnrecorded: 0, registry.SDKQuick: 0, registry.SDKMedium: 1, registry.SDKSlow: 2} {
 			tt.end.SDK = sdk
 			wantRemoval := reconnectTime.Seconds()
-			if tt.end.Cause == registry.WaitAfterFault {
+			if tt.end.Cause == registry.WaitAfterFault && tt.end.Limit == 0 {
 				wantRemoval = tt.unhealthy[row]
 			}
 			if unhealthy, removal := tt.end.Deadlines(reconnectTime); unhealthy.Seconds() != tt.unhealthy[row] || removal.Seconds() != wantRemoval {
@@ -240,5 +241,27 @@ func TestMemberThatWasLostKeepsItsOwnWaits(t *testing.T) {
 	s.SetLost(nil)
 	if got := s.Due(s.now().Add(reconnectTime), registry.MemberRun{}); len(got) != 1 || !got[0].Remove {
 		t.Errorf("got %+v, want the removal", got)
+	}
+}
+
+func TestReconnectedClientGetsTimeToRegister(t *testing.T) {
+	for _, tt := range []struct {
+		sdk                  registry.SDKKind
+		backUntil, unhealthy int // in seconds
+	}{
+		{registry.SDKQuick, 1000, 20}, {registry.SDKSlow, 1000, 90}, {registry.SDKSlow, 50, 51}, {registry.SDKUnrecorded, 0, 15}, {registry.SDKUnrecorded, 16, 45},
+	} {
+		s := &scene{Waits: NewWaits(reconnectTime)}
+		s.Begin(End{Client: "c", SDK: tt.sdk, Cause: registry.WaitServerLost, At: s.now()})
+		away := func(clients []registry.ClientID) []registry.ClientID {
+			if s.second <= tt.backUntil {
+				return nil
+			}
+			return clients
+		}
+		s.play(0, nil, func() bool { return len(s.SpareReconnected(s.Due(s.now(), registry.MemberRun{}), away)) > 0 })
+		if s.second != tt.unhealthy {
+			t.Errorf("%+v: unhealthy after %d s", tt, s.second)
+		}
 	}
 }

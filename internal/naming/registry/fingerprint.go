@@ -12,7 +12,7 @@ const (
 	SDKSlow
 )
 
-// Fingerprint describes the program behind a connection. Its two lowest bits are the [SDKKind]. For a slow SDK, the other bits
+// Fingerprint describes the program behind a connection. Its two lowest bits are the [SDKKind]. The other bits
 // are a hash that is equal for all connections of the program.
 //
 // The log, snapshots and the history store the fingerprint where v0.8.0 ignores it. So no command's effect may depend on it.
@@ -22,9 +22,6 @@ const sdkKindMask = 3
 
 // NewFingerprint returns the fingerprint of a client. sdk is the name of its library, and ownAddress the address that it names as its own.
 func NewFingerprint(kind SDKKind, sdk, ownAddress string) Fingerprint {
-	if kind != SDKSlow {
-		return Fingerprint(kind)
-	}
 	return Fingerprint(stableHash(sdk+" "+ownAddress))&^sdkKindMask | Fingerprint(kind)
 }
 

@@ -250,12 +250,14 @@ func (c *conn) answer(st *stream) {
 	if p.Type != grpcv2.HealthCheck {
 		c.server.monitor.Arm()
 	}
-	if p.Type != grpcv2.HealthCheck && p.Type != grpcv2.ServerCheck && !c.server.intake.admit() {
+	blocks := len(st.request) > memoryKept || c.session.Blocks(p) // a large message may have to wait for memory
+	isCheck := p.Type == grpcv2.HealthCheck || p.Type == grpcv2.ServerCheck
+	if !isCheck && (c.queued.isWaiting() || !c.server.intake.admit()) {
 		arrived := time.Now()
-		c.server.intake.put(c.prepareCall(st), arrived)
+		c.server.intake.put(c.queued.add(c.prepareCall(st), blocks), arrived)
 		return
 	}
-	if len(st.request) > memoryKept || c.session.Blocks(p) { // a large message may have to wait for memory
+	if blocks {
 		c.server.workers.do(c.prepareCall(st))
 		return
 	}

@@ -39,6 +39,7 @@ type conn struct {
 	lastID       uint32 // the highest stream of the client
 	unacked      int    // DATA received since the last WINDOW_UPDATE
 	guard        guard
+	queued       callOrder
 	keptParts    bool // a stream may have a part that is not counted; see countParts
 	readerWrites bool // the reading goroutine is also the one that writes
 

@@ -56,3 +56,24 @@ func TestIntakeBeginsFewCallsWhileInputWaits(t *testing.T) {
 		}
 	})
 }
+
+func TestQueuedCallsOfAConnectionKeepTheirOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var order callOrder
+		var answered []int
+		calls := []func(){order.add(func() { <-t.Context().Done() }, true)}
+		for n := range 3 {
+			calls = append(calls, order.add(func() { answered = append(answered, n) }, false))
+		}
+		for _, call := range slices.Backward(calls) {
+			if !order.isWaiting() {
+				t.Error("a further call would overtake")
+			}
+			go call()
+			synctest.Wait()
+		}
+		if !slices.Equal(answered, []int{0, 1, 2}) || order.isWaiting() {
+			t.Errorf("the calls behind one that blocks were answered as %v", answered)
+		}
+	})
+}
