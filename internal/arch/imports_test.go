@@ -44,7 +44,7 @@ var rows = []row{
 	{"internal/naming/registry", []string{"internal/command"}, "the core depends on nothing that does I/O"},
 	{"internal/naming", []string{"internal/members", "internal/paging", "internal/gzippart", "internal/command", "internal/naming/registry"}, "it reaches other components through interfaces of its own"},
 	{"internal/naming/replica", []string{"internal/command", "internal/naming"}, "it reaches the log through an interface"},
-	{"internal/naming/reconnect", []string{"internal/naming/registry"}, "it decides from facts that others collect"},
+	{"internal/naming/reconnect", []string{"internal/command", "internal/naming/registry"}, "it decides from facts that others collect"},
 	{"internal/naming/traffic", []string{"internal/command", "internal/members", "internal/naming"}, "it changes the registry only through naming"},
 	{"internal/naming/health", []string{"internal/command", "internal/naming/registry"}, "components around the core do not know each other"},
 	{

@@ -72,7 +72,9 @@ func (t *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.
 // appendEnds appends the connections of a silent run. The loss of their member does not start the waits again that the member
 // had begun. But this member cannot judge the time before its own start.
 func (t *LeaderTasks) appendEnds(ends []reconnect.End, run registry.MemberRun, s *silence) []reconnect.End {
-	for _, id := range t.store.ClientsOf(run) {
+	clients := t.store.ClientsOf(run)
+	ends = slices.Grow(ends, len(clients))
+	for _, id := range clients {
 		e := reconnect.End{Client: id, SDK: t.store.FingerprintOf(id).SDK(), Run: run, Cause: registry.WaitServerLost, At: s.since, Hangs: !s.hasStopped}
 		if begun := t.begunWait(id); begun != nil {
 			e.Cause = begun.Cause

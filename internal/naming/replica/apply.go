@@ -16,7 +16,7 @@ func (r *State) Apply(data []byte, _ uint64, at int64) command.Result {
 	}
 	now := r.clock.Now()
 	registry.Restamp(cmd, now)
-	r.mu.Lock()
+	r.mu.lockFirst()
 	defer r.mu.Unlock()
 	if r.isReplaying() {
 		r.restoredAt = now

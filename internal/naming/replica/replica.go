@@ -107,7 +107,7 @@ type State struct {
 	// sharingBegan wakes [Replica.checkSharings]. Its capacity is 1.
 	sharingBegan chan struct{}
 
-	mu          sync.Mutex // guards the fields below; locked before the store's locks
+	mu          stateLock // guards the fields below; locked before the store's locks
 	committed   *registry.Committed
 	provisional provisionalChanges
 	connections map[registry.ClientID]*connection // to this member, until they are closed
@@ -167,7 +167,7 @@ func (r *Replica) Pending() int {
 
 // HasProvisional reports whether this member has acknowledged a change that is not committed yet.
 func (r *Replica) HasProvisional() bool {
-	r.mu.Lock()
+	r.mu.lockFirst()
 	defer r.mu.Unlock()
 	return r.provisional.count > 0
 }
