@@ -149,6 +149,7 @@ func (w *world) recordCluster() {
 		if run := s.run.Load(); run != nil {
 			c.Members = append(c.Members, listtest.Member{
 				Name: run.name(), Started: run.started, Ready: run.healthy.lasts(0), Current: run.current.lasts(0), Leads: run.components.log.IsLeader(),
+				HasLeader: run.components.log.HasLeader(), Late: run.logState().Provisional || run.components.configs.IsBehind(),
 			})
 		}
 	}

@@ -61,7 +61,8 @@ func (r *faultRun) recordHistory(p listtest.Provider) {
 }
 
 func eventOf(e opsv1.Event) listtest.Event {
-	event := listtest.Event{Text: fmt.Sprintf("%s %s, client %s: %s", time.UnixMilli(e.Time).Format(timeOfDay), e.Kind, e.Client, e.Cause.Text)}
+	text := fmt.Sprintf("%s %s, client %s: %s", time.UnixMilli(e.Time).Format(timeOfDay), e.Kind, e.Client, e.Cause.Text)
+	event := listtest.Event{Client: e.Client, Text: text}
 	switch {
 	case e.Kind == "registered":
 		event.Op = listtest.Register

@@ -123,8 +123,9 @@ type History struct {
 
 // Event is a line of a [History].
 type Event struct {
-	Op   Op // Register if the instance appeared, Deregister if a request removed it, and otherwise empty
-	Text string
+	Op     Op     // Register if the instance appeared, Deregister if a request removed it, and otherwise empty
+	Client string // the ID of its connection, or empty
+	Text   string
 }
 
 // Fault says that a fault begins. A record begins as if a fault lasted.
@@ -162,11 +163,13 @@ type Cluster struct {
 
 // Member is the state of one process.
 type Member struct {
-	Name    string
-	Started time.Time
-	Ready   bool // by its own opinion
-	Current bool // it is not behind, and reaches a leader that can commit
-	Leads   bool
+	Name      string
+	Started   time.Time
+	Ready     bool // by its own opinion
+	Current   bool // it is not behind, and reaches a leader that can commit
+	Leads     bool
+	HasLeader bool // by its own opinion
+	Late      bool // it is behind, or has changes that the log lacks
 }
 
 // Connection says which connection a provider uses from now on; 0 for none.

@@ -32,6 +32,7 @@ const (
 	closeTime     = 300 * time.Millisecond // until the entries of a closed connection leave
 	silenceTime   = 25 * time.Second       // until a member ends a silent connection
 	reconnectTime = 45 * time.Second       // recovery.reconnect-time
+	quietTime     = 10 * time.Second       // without a return, before a deadline falls due
 	giveUpTime    = 5 * time.Second        // until a leader gives up on a silent member
 
 	expiryTime     = 30 * time.Second // of an HTTP instance
@@ -47,7 +48,7 @@ const (
 	DepartureLimit = RecoveryTime + reconnectTime + RecoveryTime
 	// expiryLimit is the same for an HTTP provider.
 	expiryLimit = RecoveryTime + expiryTime + holdTime + RecoveryTime
-	// deadLimit is the time with a quorum for which a dead gRPC provider may stay during faults. Its member notices the
+	// deadLimit is the time with a quorum and without a backlog for which a dead gRPC provider may stay during faults. Its member notices the
 	// silence, and waits if it has asked the client to move. The rest is for reports and commits.
 	deadLimit = silenceTime + reconnectTime + RecoveryTime
 	// moveLimit is how long the entries of a client must stay after it has lost its member. The member's silence begins

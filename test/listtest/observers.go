@@ -16,6 +16,7 @@ type observer struct {
 	serves         bool      // at the last Check
 	before         *snapshot // at the Check before; nil unless it served then
 	ready, current time.Time
+	led            time.Time              // when it last had a leader
 	missing        map[*request]time.Time // since when it has lacked the entries of connected providers
 
 	// Only a simulation knows these of a listener.
@@ -112,6 +113,8 @@ type cluster struct {
 	Cluster
 	elected  time.Time
 	majority time.Time
+	// backlog is when a member that serves clients was last late. Deadlines pause until the others learn that this has ended.
+	backlog time.Time
 	// withQuorum has the seconds in which a leader could remove entries. leaderStarted is the latest start of such a leader.
 	withQuorum    []time.Time
 	leaderStarted time.Time
@@ -135,10 +138,16 @@ func (f Cluster) apply(j *Judge) {
 		o.ended = false
 		j.track(&o.ready, m.Ready)
 		j.track(&o.current, m.Current)
+		if m.HasLeader {
+			o.led = j.now
+		}
+		if m.Late && j.now.Sub(o.led) < quietTime {
+			c.backlog = j.now
+		}
 		// A new leader first waits for the others.
 		decides := m.Leads && j.lasts(o.current, giveUpTime) && j.lasts(c.elected, giveUpTime)
 		isNewSecond := len(c.withQuorum) == 0 || j.lasts(c.withQuorum[len(c.withQuorum)-1], time.Second)
-		if decides && isNewSecond {
+		if decides && isNewSecond && j.now.Sub(c.backlog) >= FollowTime {
 			c.withQuorum = append(c.withQuorum, j.now)
 			c.leaderStarted = latest(c.leaderStarted, m.Started)
 		}

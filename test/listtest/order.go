@@ -142,11 +142,30 @@ func (p *provider) hasLeftForGood() bool {
 // apply withdraws a return that was only a delay. A member that lags commits a registration and then the
 // deregistration, both of which it has long acknowledged. The others list the instance in between.
 func (f History) apply(j *Judge) {
-	deregistered := slices.IndexFunc(f.Events, func(e Event) bool { return e.Op == Deregister })
-	isDelay := deregistered >= 0 && !slices.ContainsFunc(f.Events[deregistered:], func(e Event) bool { return e.Op == Register })
-	if isDelay || !j.provider(f.Provider).hasLeftForGood() {
+	if isDelay(f.Events) || !j.provider(f.Provider).hasLeftForGood() {
 		j.findings = slices.DeleteFunc(j.findings, func(found Finding) bool {
 			return found.isReturn && found.Provider == f.Provider && j.byName[found.Observer].Machine == f.Machine
 		})
 	}
+}
+
+// isDelay reports whether a deregistration has ended the last registration, and none was undone. A further connection may
+// repeat both requests: an SDK that reconnects while its deregistration has no answer first registers again.
+func isDelay(events []Event) bool {
+	var last Event
+	hasDeregistered := map[string]bool{}
+	for _, e := range events {
+		isLate := e.Op == Register && hasDeregistered[e.Client]
+		isEndedByAnother := e.Op == Deregister && len(hasDeregistered) > 0 && e.Client != last.Client
+		if isLate || isEndedByAnother {
+			return false
+		}
+		if e.Op == Deregister {
+			hasDeregistered[e.Client] = true
+		}
+		if e.Op != "" {
+			last = e
+		}
+	}
+	return last.Op == Deregister
 }

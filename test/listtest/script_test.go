@@ -123,7 +123,8 @@ func (s *script) memberStep(verb string, args []string) (known bool) {
 	case "history":
 		h := History{Provider: Provider{service, "a"}, Machine: args[0]}
 		for _, word := range args[1:] {
-			h.Events = append(h.Events, Event{Op(word), word})
+			op, client, _ := strings.Cut(word, "@")
+			h.Events = append(h.Events, Event{Op(op), client, word})
 		}
 		s.tell(h)
 	case "fault":
@@ -140,6 +141,10 @@ func (s *script) memberStep(verb string, args []string) (known bool) {
 		s.startProcess(args[0], args[1])
 	case "start":
 		s.world.Members[slices.IndexFunc(s.world.Members, isNamed)].Started = s.at
+	case "late", "prompt":
+		m := &s.world.Members[slices.IndexFunc(s.world.Members, isNamed)]
+		m.HasLeader = true
+		m.Late = verb == "late"
 	case "behind":
 		s.world.Members[slices.IndexFunc(s.world.Members, isNamed)].Current = false
 	case "kill":

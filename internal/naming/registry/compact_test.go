@@ -29,6 +29,7 @@ func replicatedChanges() []Command {
 		&Register{Meta: m, Service: key, Owner: connection, Instance: full, Kind: KindEphemeral, TakeHealth: true, Changed: 9, Age: 12},
 		&Register{Service: key, Instance: Instance{IP: "10.0.0.1", Port: 1, Metadata: `{"a":"b"}`}},
 		&Register{Service: key, Instance: Instance{IP: "10.0.0.1", Port: 1, Weight: 1}, Meta: Meta{Cause: command.Cause{From: netip.MustParseAddr("10.0.0.1")}}},
+		&Register{Service: key, Owner: Owner{Kind: OwnerConnection, Fingerprint: 1<<32 - 1, Client: "c"}, Instance: Instance{IP: "10.0.0.1", Port: 1}},
 		&Deregister{Meta: m, Service: key, Owner: connection, Instance: at("10.0.0.1", 1), Age: 5},
 		&Deregister{Service: key, Instance: at("10.0.0.1", 1)},
 		&Register{Meta: Meta{Date: Date{Proposed: wall0, Idle: 3}}, Service: key, Owner: connection, Instance: full},

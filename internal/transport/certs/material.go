@@ -91,7 +91,8 @@ func (s Source) check(m, inUse *material, now time.Time) error {
 	}
 	var unverified error
 	if m.peerRoots != nil {
-		if unverified = m.chain.verify(m.peerRoots, now); unverified == nil {
+		unverified = m.chain.verify(m.peerRoots, now)
+		if unverified == nil {
 			return nil
 		}
 	}
