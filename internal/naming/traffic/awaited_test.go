@@ -52,7 +52,7 @@ func TestGuardCountsNoAwaitedInstance(t *testing.T) {
 	for steps, want := range map[string]struct{ isRefused, mayWait bool }{
 		"":                   {false, false},
 		"proxy":              {true, true},
-		"redirect unhealthy": {true, false},
+		"redirect unhealthy": {true, true},
 		"proxy return":       {false, false},
 		"proxy expire":       {true, false},
 	} {
@@ -75,7 +75,7 @@ func TestRestartFollowsWaits(t *testing.T) {
 		"drain proxy":                             "last awaited",
 		"drain proxy expire":                      "last",
 		"drain proxy return":                      "back 1s",
-		"drain redirect unhealthy return":         "last",
+		"drain redirect unhealthy return":         "back 1s",
 		"drain proxy return proxy":                "last",
 		"drain proxy return proxy return":         "last",
 		"drain proxy return trusted-proxy return": "back 1s",

@@ -139,8 +139,7 @@ func (c *Controller) isAvailableButForRestart(t Target) bool {
 	}
 	undrained := *t.Instance
 	undrained.Weight = *cmp.Or(o.Weight, &registered.Weight)
-	isAwaited := c.store.Awaited(t.Service)[t.Instance.Key().Identity()] != nil
-	return undrained.IsAvailable() || isAwaited && undrained.IsInTraffic()
+	return mayServe(&undrained, c.store.Awaited(t.Service)[t.Instance.Key().Identity()])
 }
 
 // restartProbeTime limits the probes of one call of [Controller.RestartState].

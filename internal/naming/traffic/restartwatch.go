@@ -71,7 +71,7 @@ func watchServices(store *registry.Store, process []Target) map[registry.Service
 	return watches
 }
 
-// newServiceWatch begins with the available instances of a view, which may be nil.
+// newServiceWatch begins with the available and the awaited instances of a view, which may be nil.
 func newServiceWatch(view *registry.View, awaited map[registry.InstanceKey]*registry.Wait) *serviceWatch {
 	w := &serviceWatch{steady: map[registry.InstanceKey]*neighbor{}}
 	if view == nil {
@@ -79,12 +79,17 @@ func newServiceWatch(view *registry.View, awaited map[registry.InstanceKey]*regi
 	}
 	for _, i := range view.Instances {
 		key := i.Key().Identity()
-		if i.IsAvailable() {
+		if mayServe(i, awaited[key]) {
 			w.steady[key] = &neighbor{}
 			w.steady[key].noteWait(awaited[key])
 		}
 	}
 	return w
+}
+
+// mayServe reports whether an instance is available, or will be if its client returns. w may be nil.
+func mayServe(i *registry.Instance, w *registry.Wait) bool {
+	return i.IsAvailable() || w != nil && i.IsInTraffic()
 }
 
 // note takes an event about an instance of the service.
@@ -99,7 +104,7 @@ func (w *serviceWatch) note(e *registry.Event) {
 		w.hasStopped = w.hasStopped || hasLeft
 		w.repeatsRegistration = w.repeatsRegistration || isRegistration
 	case other == nil:
-	case hasLeft, e.Revision != 0 && !e.Instance.IsAvailable():
+	case hasLeft, e.Revision != 0 && !mayServe(e.Instance, e.Wait):
 		delete(w.steady, key)
 	default:
 		other.noteWait(e.Wait)

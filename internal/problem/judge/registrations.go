@@ -63,7 +63,7 @@ func (j *Judge) register(r registration, c *Change) {
 	if p == nil {
 		return
 	}
-	isAvailable := isAvailableAfter(c, inst)
+	isAvailable := isAvailableAfter(c, inst, wasAvailable)
 	isNew := inst == nil || inst.app != p.app
 	if isNew {
 		j.unregister(r, takeoverBy(c))

@@ -63,14 +63,15 @@ func (i *instance) isAwaited() bool {
 func (i *instance) isRunning() bool { return i.Up && !i.isAwaited() }
 
 // isAvailableAfter reports whether a registration counts as available after a change. inst is the instance that has it so
-// far, or nil. An awaited registration is lost at its deadline, when it becomes unhealthy, or at once in a crash loop.
-func isAvailableAfter(c *Change, inst *instance) bool {
-	if c.Wait != nil && inst != nil {
-		if log := inst.waits(); log != nil && log.IsLoss {
-			return false
-		}
+// far, or nil. The health of an awaited registration says only how long the wait has lasted.
+func isAvailableAfter(c *Change, inst *instance, wasAvailable bool) bool {
+	if c.Wait == nil || inst == nil {
+		return c.Instance.IsAvailable()
 	}
-	return c.Instance.IsAvailable()
+	if log := inst.waits(); log != nil && log.IsLoss {
+		return false
+	}
+	return c.Instance.IsAvailable() || wasAvailable && c.Instance.IsInTraffic()
 }
 
 // noteWait records whether a registration of an instance is awaited. w is nil if it is not, or if it was removed.

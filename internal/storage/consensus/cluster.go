@@ -365,7 +365,7 @@ func (c *cluster) accept(data []byte, age time.Duration) error {
 		return err
 	}
 	r := c.raft.Load()
-	if r == nil || r.State() != raft.Leader {
+	if r == nil || r.State() != raft.Leader || !c.enrolled() { // the record of its start marks the beginning of a [Lag]
 		return errNotLeader
 	}
 	// A sender repeats a batch while it waits for the result. On a slow link, further copies in the log

@@ -17,7 +17,7 @@ const senderLeader = "/leader"
 // LeaderTerm returns the current term if this member is the leader of a cluster, and otherwise 0.
 // A leader reads it before it looks at the state on which it decides, see [Log.ProposeAsLeader].
 func (l *Log) LeaderTerm() uint64 {
-	if c := l.runningCluster(); c != nil && c.stalled() == nil {
+	if c := l.runningCluster(); c != nil && c.stalled() == nil && c.enrolled() { // see accept
 		return c.leaderTerm()
 	}
 	return 0

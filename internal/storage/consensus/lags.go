@@ -90,7 +90,12 @@ func (l *clockLags) advance(clock *logClock, reported int64, isFirst bool) {
 	now := clock.known()
 	clock.advance(reported)
 	if l.isResumed && time.Since(l.metAt) < meetingTime && reported-now > minLag.Milliseconds() {
-		l.add(Lag{From: l.resumedAt, To: now, By: reported - now})
+		lag := Lag{From: l.resumedAt, To: now, By: reported - now}
+		// A small further step completes the last one. The times that the clock has skipped are those of kept requests, and are right.
+		if n := len(l.known); n > 0 && !isFirst && lag.By < min(l.known[n-1].By, reportTimeout.Milliseconds()) && l.known[n-1].From == lag.From {
+			lag.To = l.known[n-1].To + 1
+		}
+		l.add(lag)
 	}
 }
 
