@@ -28,6 +28,10 @@ func (w *Wait) Age(now command.Instant) time.Duration {
 	return time.Duration(max(now.Wall-w.Since, 0)) * time.Millisecond
 }
 
+// OutlastsHealth reports whether an instance is still unknown once it has become unhealthy. A server may be to blame for a late
+// client. Behind a proxy, the client has then crashed. w may be nil.
+func (w *Wait) OutlastsHealth() bool { return w != nil && !w.Cause.IsProxy() }
+
 // WaitCause says what, other than its client, may have ended a connection. It is empty if that is not known.
 type WaitCause string
 

@@ -53,6 +53,7 @@ func TestGuardCountsNoAwaitedInstance(t *testing.T) {
 		"":                   {false, false},
 		"proxy":              {true, true},
 		"redirect unhealthy": {true, true},
+		"proxy unhealthy":    {true, false},
 		"proxy return":       {false, false},
 		"proxy expire":       {true, false},
 	} {

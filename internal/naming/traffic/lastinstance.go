@@ -49,7 +49,8 @@ func (c *Controller) markLastInstances(plan *Plan) {
 			step.IsLast = true
 			plan.OthersDrained = max(plan.OthersDrained, countDrained(view))
 			next := slices.IndexFunc(view.Instances, func(i *registry.Instance) bool {
-				return !taken[targetID{step.Service, i.Key()}] && awaited[i.Key().Identity()] != nil && i.IsInTraffic()
+				w := awaited[i.Key().Identity()]
+				return !taken[targetID{step.Service, i.Key()}] && w != nil && mayServe(i, w)
 			})
 			mayPass = mayPass && next >= 0
 			if mayPass {

@@ -89,7 +89,7 @@ func newServiceWatch(view *registry.View, awaited map[registry.InstanceKey]*regi
 
 // mayServe reports whether an instance is available, or will be if its client returns. w may be nil.
 func mayServe(i *registry.Instance, w *registry.Wait) bool {
-	return i.IsAvailable() || w != nil && i.IsInTraffic()
+	return i.IsAvailable() || w.OutlastsHealth() && i.IsInTraffic()
 }
 
 // note takes an event about an instance of the service.

@@ -63,7 +63,7 @@ func (i *instance) isAwaited() bool {
 func (i *instance) isRunning() bool { return i.Up && !i.isAwaited() }
 
 // isAvailableAfter reports whether a registration counts as available after a change. inst is the instance that has it so
-// far, or nil. The health of an awaited registration says only how long the wait has lasted.
+// far, or nil.
 func isAvailableAfter(c *Change, inst *instance, wasAvailable bool) bool {
 	if c.Wait == nil || inst == nil {
 		return c.Instance.IsAvailable()
@@ -71,7 +71,7 @@ func isAvailableAfter(c *Change, inst *instance, wasAvailable bool) bool {
 	if log := inst.waits(); log != nil && log.IsLoss {
 		return false
 	}
-	return c.Instance.IsAvailable() || wasAvailable && c.Instance.IsInTraffic()
+	return c.Instance.IsAvailable() || wasAvailable && c.Wait.OutlastsHealth() && c.Instance.IsInTraffic()
 }
 
 // noteWait records whether a registration of an instance is awaited. w is nil if it is not, or if it was removed.
