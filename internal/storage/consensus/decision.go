@@ -17,7 +17,7 @@ const senderLeader = "/leader"
 // LeaderTerm returns the current term if this member is the leader of a cluster, and otherwise 0.
 // A leader reads it before it looks at the state on which it decides, see [Log.ProposeAsLeader].
 func (l *Log) LeaderTerm() uint64 {
-	if c := l.runningCluster(); c != nil && c.stalled() == nil && c.enrolled() { // see accept
+	if c := l.runningCluster(); c != nil && c.stalled() == nil {
 		return c.leaderTerm()
 	}
 	return 0
@@ -66,7 +66,7 @@ func (c *cluster) appendInTerm(ctx context.Context, term uint64, sender string, 
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if term == 0 || c.leaderTerm() != term {
+	if term == 0 || c.leaderTerm() != term || !c.enrolled() { // see accept
 		<-c.deciding
 		return nil, ErrDeposed
 	}
