@@ -17,8 +17,6 @@ const (
 	maxLags = 16
 	// meetingTime is how long the steps after a member's first report count too. That report may have waited for its connection.
 	meetingTime = 10 * time.Second
-	// promptStart is below the 30 s after which a member that finds no leader serves its own data.
-	promptStart = 20 * time.Second
 )
 
 // Lag is a period in which the log's clock was behind, because a majority of the members had been down. The times
@@ -49,8 +47,6 @@ type clockLags struct {
 	// resumedAt is the time of the last batch before the log recorded this run of the member; isResumed is set from then on.
 	resumedAt int64
 	isResumed bool
-	loadedAt  time.Time  // when this run applied its first batch or snapshot
-	isPrompt  bool       // the log has recorded this run within promptStart of that
 	metAt     time.Time  // when this member last got the first report of another one
 	known     Lags       // replaced, never changed
 	toldBy    leadership // the leader that has last named its lags
@@ -61,9 +57,6 @@ type clockLags struct {
 func (l *clockLags) noteBatch(millis int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.loadedAt.IsZero() {
-		l.loadedAt = time.Now()
-	}
 	if !l.isResumed {
 		l.resumedAt = max(l.resumedAt, millis)
 	}
@@ -73,9 +66,6 @@ func (l *clockLags) noteBatch(millis int64) {
 func (l *clockLags) resume() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.isResumed {
-		l.isPrompt = time.Since(l.loadedAt) < promptStart
-	}
 	l.isResumed = true
 }
 
@@ -122,13 +112,6 @@ func (l *clockLags) get() (known Lags, isApplied bool) {
 	return l.known, slices.Equal(l.known, l.applied)
 }
 
-// hasOutlasted reports whether this run of the member may have served clients during an outage of the others.
-func (l *clockLags) hasOutlasted() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return !l.isPrompt || slices.ContainsFunc(l.known, func(lag Lag) bool { return l.resumedAt < lag.From })
-}
-
 func (l *clockLags) isToldBy(leader leadership) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -151,10 +134,6 @@ func (l *Log) Lags(ctx context.Context) (Lags, error) {
 	c := l.runningCluster()
 	if !c.leads() && !l.fsm.lags.isToldBy(c.leadership()) {
 		err = c.reportOnce(ctx)
-	}
-	if !l.fsm.lags.hasOutlasted() { // it has kept no requests, and must not wait in the storm after a restart of all members
-		leave()
-		return nil, err
 	}
 	if _, isApplied := l.fsm.lags.get(); err == nil && !isApplied {
 		err = c.reportOnce(ctx) // see meetingTime

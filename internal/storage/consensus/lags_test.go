@@ -3,7 +3,6 @@ package consensus
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 )
 
 func TestLagsCorrectOnlyTheBatchesBeforeTheirStep(t *testing.T) {
@@ -23,27 +22,4 @@ func TestLagsCorrectOnlyTheBatchesBeforeTheirStep(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestOnlyAMemberThatMayHaveServedWaitsForLags(t *testing.T) {
-	for name, tt := range map[string]struct {
-		alone   time.Duration
-		lagFrom int64
-		want    bool
-	}{
-		"restarted with the others": {time.Second, 1000, false},
-		"started long before them":  {time.Minute, 1000, true},
-		"ran during a later outage": {time.Second, 5000, true},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			var lags clockLags
-			lags.noteBatch(1000)
-			time.Sleep(tt.alone)
-			lags.resume()
-			lags.learn(leadership{}, Lags{{From: tt.lagFrom, To: 6000, By: 500}})
-			if got := lags.hasOutlasted(); got != tt.want {
-				t.Errorf("%s: got %v", name, got)
-			}
-		})
-	}
 }
