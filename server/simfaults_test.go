@@ -120,8 +120,9 @@ func losePower(w *world, s *simMachine, _ *rand.Rand) (end func()) {
 }
 
 // restart stops a server in order, if it is able to.
-func restart(_ *world, s *simMachine, _ *rand.Rand) (end func()) {
+func restart(w *world, s *simMachine, _ *rand.Rand) (end func()) {
 	if run := s.run.Load(); run != nil && run.works() {
+		w.observeMajority(1 << s.number) // nobody observes during the stop, which can take seconds
 		s.stop()
 	}
 	return s.crash()

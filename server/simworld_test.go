@@ -178,17 +178,7 @@ func (w *world) observe() {
 	if leader := w.leader(); leader != nil {
 		w.lastLeader = leader
 	}
-	// Try all sets of machines: there are at most 32.
-	var inMajority uint
-	for set := uint(1); set < 1<<len(w.machines); set++ {
-		if w.isMajority(set) {
-			inMajority |= set
-		}
-	}
-	w.majority.set(inMajority != 0)
-	for _, s := range w.machines {
-		s.inMajority.Store(inMajority&(1<<s.number) != 0)
-	}
+	w.observeMajority(0)
 	for _, s := range w.machines {
 		if run := s.run.Load(); run != nil {
 			run.current.set(w.isCurrent(run))
@@ -209,6 +199,21 @@ func (w *world) isCurrent(run *simRun) bool {
 		back, _ := w.net.Path(leader.machine.address(), run.machine.address())
 		return leader.components.log.IsLeader() && leader.machine.inMajority.Load() && (leader == run || there && back)
 	})
+}
+
+// observeMajority updates which machines belong to a majority. Those with the bits of stopping do not.
+func (w *world) observeMajority(stopping uint) {
+	// Try all sets of machines: there are at most 32.
+	var inMajority uint
+	for set := uint(1); set < 1<<len(w.machines); set++ {
+		if set&stopping == 0 && w.isMajority(set) {
+			inMajority |= set
+		}
+	}
+	w.majority.set(inMajority != 0)
+	for _, s := range w.machines {
+		s.inMajority.Store(inMajority&(1<<s.number) != 0)
+	}
 }
 
 // isMajority reports whether the machines with the bits of set are a majority of working voters that
