@@ -14,7 +14,7 @@
 //
 // The wall time follows the majority of the machines at once, in both directions. The time of lists cannot follow it
 // back, because SDKs ignore an older list. Lists and revisions therefore use the revision time, which never falls.
-// Instant.Ahead is its lead over the wall time. The leader reduces the lead by 1 % of the elapsed time, so 8
+// Instant.Ahead is its lead over the wall time. The members reduce the lead by 1 % of the elapsed time, so 8
 // hours take 33 days. Meanwhile, registrations are stored as JSON instead of in binary form. A new leader
 // raises the lead past the highest revision, and any leader past the lists of all members.
 //

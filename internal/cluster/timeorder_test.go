@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"strconv"
 	"testing"
@@ -63,6 +64,13 @@ type lateFounders struct {
 }
 
 func (*lateFounders) IsLeader() bool { return true }
+
+func (f *lateFounders) Call(ctx context.Context, id, path string, body []byte) ([]byte, error) {
+	if path == callTime {
+		return nil, errors.New("a founder has no time yet")
+	}
+	return f.remoteLeader.Call(ctx, id, path, body)
+}
 
 func (f *lateFounders) Members() []Member {
 	if time.Now().Before(f.listed) {

@@ -116,14 +116,19 @@ func (s *TimeSync) Start(ctx context.Context) {
 	}
 }
 
-// begin gives the cluster its time, if this member leads before it has learned any. That is the median of the members'
-// estimates. Of two in the middle it takes the earlier one, because the time of lists can only be corrected forwards.
+// begin gives the cluster its time, if this member leads before it has learned any. That is the time of a member that has kept
+// running, or else the median of the members' estimates.
+// Of two in the middle it takes the earlier one, because the time of lists can only be corrected forwards.
 func (s *TimeSync) begin(ctx context.Context) {
 	if s.synced.Load() || s.hasBegun.Swap(true) {
 		return
 	}
 	ctx = context.WithoutCancel(ctx) // each step has a limit, and without answers this machine would decide alone
 	members := s.awaitFounders(ctx)
+	if s.adoptFromAny(ctx, members) {
+		s.advancePastRevisions()
+		return
+	}
 	ahead, expected := s.readClocks(ctx, members, onlyEstimate, shortTimeout)
 	if len(ahead) <= len(members)/2 {
 		ahead, expected = s.readClocks(ctx, members, onlyEstimate, answerTime)
@@ -140,6 +145,22 @@ func (s *TimeSync) begin(ctx context.Context) {
 	s.Clock.SetWall(wall, revisionTime-wall)
 	s.advancePastRevisions()
 	s.synced.Store(true)
+}
+
+// adoptFromAny adopts the time of the first member that knows it, and reports whether there is one.
+func (s *TimeSync) adoptFromAny(ctx context.Context, members []Member) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var asking sync.WaitGroup
+	for _, m := range members {
+		asking.Go(func() {
+			if !m.Self && s.adopt(ctx, m.Run.Member, timeTimeout) {
+				cancel()
+			}
+		})
+	}
+	asking.Wait()
+	return s.synced.Load()
 }
 
 // awaitFounders returns the members. The first leader can be ready before the log lists the other
@@ -164,6 +185,7 @@ func (s *TimeSync) Run(ctx context.Context) error {
 	defer ticker.Stop()
 	leader := ""
 	synced := time.Time{}
+	slowed := time.Now()
 	warned := false
 	for {
 		if now := s.Peers.Leader(); now != leader {
@@ -179,8 +201,12 @@ func (s *TimeSync) Run(ctx context.Context) error {
 		switch {
 		case time.Since(synced) >= syncEvery && s.Follow(ctx):
 			synced = time.Now()
+			slowed = synced
 			s.slowRevisions()
 			s.followMajority(ctx)
+		case time.Since(slowed) >= syncEvery: // a member that is cut off must not date its lists after the leader's
+			slowed = slowed.Add(syncEvery)
+			s.reduceLead()
 		case s.Clock.Offset().Abs() > machineSlack:
 			s.followMajority(ctx)
 		}
@@ -209,10 +235,17 @@ func (s *TimeSync) advancePastRevisions() {
 	s.advancePastLists(s.LatestList())
 }
 
-// slowRevisions moves the revision time one step towards the wall time, if this member is the leader.
+// slowRevisions calls reduceLead if this member is the leader. The others adopt the result.
 func (s *TimeSync) slowRevisions() {
+	if s.Peers.IsLeader() {
+		s.reduceLead()
+	}
+}
+
+// reduceLead moves the revision time one step towards the wall time.
+func (s *TimeSync) reduceLead() {
 	now := s.Clock.Now()
-	if now.Ahead > 0 && s.Peers.IsLeader() {
+	if now.Ahead > 0 {
 		s.Clock.SetWall(now.Wall, max(now.Ahead-maxSetBack.Milliseconds(), 0))
 	}
 }

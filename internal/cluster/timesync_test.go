@@ -170,3 +170,31 @@ func TestOnlyTheFirstAnswerAboutTheTimeMayBeSlow(t *testing.T) {
 		}
 	})
 }
+
+func TestIsolatedMemberKeepsThePaceOfTheRevisionTime(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		for _, n := range c.nodes {
+			n.skew.Store(int64(-time.Hour))
+		}
+		time.Sleep(2 * syncEvery)
+		c.first.isolate()
+		time.Sleep(2 * time.Minute)
+		lead := time.Duration(c.first.clock.Now().RevisionTime()-c.leader.clock.Now().RevisionTime()) * time.Millisecond
+		if c.leader.clock.Now().Ahead == 0 || lead.Abs() > 3*maxSetBack {
+			t.Errorf("its lists are %v ahead of those of the leader, which has the time %+v", lead, c.leader.clock.Now())
+		}
+	})
+}
+
+// With one of three members cut off, no majority could correct the leader's clock.
+func TestRestartedLeaderKeepsTheTimeOfARunningMember(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *testCluster) {
+		c.second.isolate()
+		clock := &stoppedClock{wall: time.Now().Add(-time.Hour).UnixMilli()}
+		restarted := &TimeSync{Clock: clock, Peers: c.leader.link, LatestList: noLists, HighestRevision: noLists}
+		restarted.Start(t.Context())
+		if now := clock.Now(); time.Since(time.UnixMilli(now.Wall)).Abs() > machineSlack || now.Ahead != 0 {
+			t.Errorf("the time is %+v, want that of the running member", now)
+		}
+	})
+}
