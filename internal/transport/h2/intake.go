@@ -11,6 +11,9 @@ const (
 	// A round admits between minQuota and maxQuota calls.
 	minQuota = 16
 	maxQuota = 1024
+	// fewCalls is the least quota unless more calls than that wait. So few cannot be the cause of a long round, which is
+	// then some other work of the server.
+	fewCalls = 128
 )
 
 // intake limits the calls that a server begins at once.
@@ -70,6 +73,9 @@ func (in *intake) run() {
 			began := time.Now()
 			in.yield()
 			quota = nextQuota(quota, time.Since(began))
+			if len(in.queue) < fewCalls {
+				quota = max(quota, fewCalls)
+			}
 			in.open(quota)
 		}
 		in.delay.Store(0)

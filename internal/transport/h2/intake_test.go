@@ -77,3 +77,21 @@ func TestQueuedCallsOfAConnectionKeepTheirOrder(t *testing.T) {
 		}
 	})
 }
+
+func TestOtherWorkDoesNotThrottleFewCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in := newIntake(func() { time.Sleep(2 * roundTime) }, func(answer func()) { answer() })
+		go in.run()
+		defer in.close()
+		for range 10 {
+			for range fewCalls - 1 {
+				in.put(func() {}, time.Now())
+			}
+			time.Sleep(3 * roundTime)
+			if left := len(in.queue); left > 0 {
+				t.Errorf("%d calls wait for a further round", left)
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}
