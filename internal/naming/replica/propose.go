@@ -107,6 +107,7 @@ func (r *Replica) nextProposal() proposal {
 	r.queued = slices.Delete(r.queued, 0, r.proposing)
 	for _, q := range next.queued {
 		next.commands = append(next.commands, r.dated(q))
+		r.proposeAfter(q.Command)
 	}
 	for _, changes := range r.provisional.byInstance {
 		if len(next.commands) >= maxProposal {
@@ -126,6 +127,18 @@ func (r *Replica) nextProposal() proposal {
 	}
 	r.addRepairs(&next)
 	return next
+}
+
+// proposeAfter makes the provisional change due that a queued deregistration would undo. The log applies the requests of
+// one owner in its own order, so an earlier proposal of that change no longer counts. The caller holds mu.
+func (r *Replica) proposeAfter(queued registry.Command) {
+	c, ok := queued.(*registry.Deregister)
+	if !ok {
+		return
+	}
+	if p := r.provisional.find(c.RegistrationKey()); p != nil {
+		r.proposeAgain(p)
+	}
 }
 
 // pollFuture ends a provisional change whose proposal was committed after its timeout. It reports whether the change

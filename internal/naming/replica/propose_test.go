@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -127,4 +128,24 @@ func TestOpenProposalIsNotRepeated(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRepeatedDeregistrationUndoesNoLaterRegistration(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, m, other *testMember, _ registry.InstanceKey) {
+		m.connectWith(t, "1_a", entry("old"))
+		m.replica.log = &openLog{testMember: m}
+		m.mustLeave(t, "1_a", entry("old"))
+		slot := naming.Slot{Service: orders, Client: "1_a", Instances: []registry.Instance{entry("new")}}
+		if _, err := m.Publish(t.Context(), testCause, slot); err != nil {
+			t.Fatal(err)
+		}
+		for range 3 {
+			next := m.replica.nextProposal()
+			m.replica.finishProposal(next, m.replica.log.ProposeAll(t.Context(), next.commands))
+			m.ProposeAll(t.Context(), nil) // commits the open proposals
+			other.catchUp()
+			expectProtocols(t, other.rig(t), "new")
+			time.Sleep(retryInterval)
+		}
+	})
 }
