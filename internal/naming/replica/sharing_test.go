@@ -79,3 +79,21 @@ func TestDeregistrationDuringAnOutageEndsALostMembersEntry(t *testing.T) {
 		})
 	}
 }
+
+func TestRepairEndsNoEntryOfAnAwaitedNeighbour(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
+		dead := c.members[0]
+		isolated := c.members[1]
+		leader := c.members[2]
+		dead.connectWith(t, "1_a", entry("a"))
+		isolated.connectWith(t, "2_b", entry("b"))
+		c.settle()
+		isolated.linked = false
+		leader.decide(&registry.MemberLost{Meta: leader.meta(testCause), Run: isolated.run, State: registry.RunLost})
+		c.members = c.members[1:]
+		leader.decide(&registry.MemberLost{Meta: leader.meta(testCause), Run: dead.run, State: registry.RunDetached})
+		time.Sleep(time.Second)
+		c.settle()
+		expectProtocols(t, leader.rig(t), "a b")
+	})
+}
