@@ -80,6 +80,7 @@ type LeaderTasks struct {
 	lacksMajority atomic.Bool
 	majoritySince atomic.Pointer[time.Time]
 
+	opened      time.Time     // when Expire was first called; no client could return before
 	called      time.Time     // when Expire was last called
 	calledAt    time.Duration // the same on the lease clock
 	term        uint64        // in which this member leads; 0 if it does not
@@ -151,6 +152,7 @@ func (t *LeaderTasks) beginOffice() {
 // nothing about them, so a leader begins again as if it had just been elected.
 func (t *LeaderTasks) noteCall(lease time.Duration) {
 	if t.called.IsZero() {
+		t.opened = time.Now()
 		t.loaded.Store(new(lease))
 	} else if time.Since(t.called)-(lease-t.calledAt) > health.MaxGap {
 		t.term = 0

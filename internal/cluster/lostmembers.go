@@ -70,7 +70,7 @@ func (t *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.
 }
 
 // appendEnds appends the connections of a silent run. The loss of their member does not start the waits again that the member
-// had begun. But this member cannot judge the time before its own start.
+// had begun. But this member cannot judge the time before it has opened its ports.
 func (t *LeaderTasks) appendEnds(ends []reconnect.End, run registry.MemberRun, s *silence) []reconnect.End {
 	clients := t.store.ClientsOf(run)
 	ends = slices.Grow(ends, len(clients))
@@ -78,7 +78,7 @@ func (t *LeaderTasks) appendEnds(ends []reconnect.End, run registry.MemberRun, s
 		e := reconnect.End{Client: id, SDK: t.store.FingerprintOf(id).SDK(), Run: run, Cause: registry.WaitServerLost, At: s.since, Hangs: !s.hasStopped}
 		if begun := t.begunWait(id); begun != nil {
 			e.Cause = begun.Cause
-			e.At = later(time.Now().Add(-begun.Age(t.clock.Now())), t.started)
+			e.At = later(time.Now().Add(-begun.Age(t.clock.Now())), t.opened)
 			e.Hangs = false
 			e.Limit = begun.Limit
 			if e.SDK == registry.SDKUnrecorded { // only its member knew when its instances become unhealthy

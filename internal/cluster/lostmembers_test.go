@@ -94,6 +94,19 @@ func TestLossOfAMemberKeepsTheDeadlineOfItsDetachedConnection(t *testing.T) {
 	})
 }
 
+func TestTimeBeforeThePortsOpenDoesNotCount(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, _ *trioMember) {
+		c.members[0].store.SetDetached("c", true)
+		c.members[0].store.BeginWait("c", registry.Wait{Cause: registry.WaitRedirect, Since: time.Now().UnixMilli(), Limit: 45 * time.Second}, c.clock.Now())
+		for _, m := range c.members {
+			m.restart()
+		}
+		time.Sleep(30 * time.Second) // the members load their data
+		_, listed := c.run(time.Minute, nil)
+		expectSeconds(t, "listed", listed, 45)
+	})
+}
+
 func TestOverloadDoesNotCount(t *testing.T) {
 	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
 		m.state = killed
