@@ -1,6 +1,7 @@
 package h2
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"strings"
@@ -348,7 +349,7 @@ func (c *conn) answerNow(ctx context.Context, st *stream, request []byte) {
 		c.conclude(st, grpcconn.Status{Code: resourceExhausted, Message: err.Error()})
 		return
 	}
-	isAbandoned := ctx.Err() != nil // the client has given up while the call waited
+	isAbandoned := ctx.Err() != nil && !mayDeregister(&p) // the client has given up while the call waited
 	if !isAbandoned {
 		c.session.Answer(&st.call, &p, &m.Message)
 		m.encode()
@@ -363,6 +364,12 @@ func (c *conn) answerNow(ctx context.Context, st *stream, request []byte) {
 		return
 	}
 	c.respond(st, m)
+}
+
+// mayDeregister reports whether a call may be a deregistration. Such a call must run even after its timeout, because the
+// Go SDK never repeats it.
+func mayDeregister(p *grpcv2.Payload) bool {
+	return p.Type == grpcv2.InstanceType && bytes.Contains(p.Body, []byte(grpcv2.Deregister))
 }
 
 // largeCallFactor is the memory that handling the large call of the handler may need, as a multiple

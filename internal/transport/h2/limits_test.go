@@ -364,6 +364,29 @@ func TestDeadlines(t *testing.T) {
 	waittest.Until(t, "the end of the stream", func() bool { return e.ended.Load() == 1 })
 }
 
+func TestAbandonedCallRunsOnlyIfItDeregisters(t *testing.T) {
+	for kind, want := range map[string]bool{grpcv2.Register: false, grpcv2.Deregister: true} {
+		t.Run(kind, func(t *testing.T) {
+			e, s, address := serve(t, nil)
+			queued := make(chan func(), 1)
+			s.intake.begin = func(answer func()) { queued <- answer }
+			s.intake.free.Store(0)
+			r := grpcconntest.DialRaw(t, address)
+			r.Open(1, grpcconntest.Request(grpcconntest.UnaryPath))
+			_ = r.WriteData(1, true, grpcconntest.Message(grpcv2.InstanceType, `{"type":"`+kind+`"}`))
+			_ = r.WriteRSTStream(1, http2.ErrCodeCancel)
+			r.Open(3, grpcconntest.Request(grpcconntest.UnaryPath))
+			_ = r.WriteData(3, true, grpcconntest.Message(grpcv2.HealthCheck, "{}"))
+			r.Wait(3) // the server has read the reset
+			answer := <-queued
+			answer()
+			if hasRun := e.calls.Load() == 2; hasRun != want {
+				t.Errorf("the call has run: %t, want %t", hasRun, want)
+			}
+		})
+	}
+}
+
 // An idle connection holds no buffer, and only its own goroutine.
 func TestIdleConnectionsHoldNothing(t *testing.T) {
 	e, s, address := serve(t, nil)
