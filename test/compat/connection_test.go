@@ -30,6 +30,7 @@ func paused(t *testing.T, b *bench) {
 	provider := b.client(t, s, p.namespace)
 	inst := b.driver.fullInstance(p, 8080)
 	provider.do("register", inst)
+	eventually(t, requestWait, "the registration", func() bool { _, ok := s.candidate(p, inst.addr()); return ok })
 	sub.awaitChange(p.service, time.Time{}, pushWithin, "the instance", with(inst.addr()))
 
 	stopped := time.Now()
@@ -65,6 +66,7 @@ func killed(t *testing.T, b *bench) {
 		provider := b.client(t, s, p.namespace)
 		inst := b.driver.fullInstance(p, 8080+i)
 		provider.do("register", inst)
+		eventually(t, requestWait, "the registration", func() bool { _, ok := s.candidate(p, inst.addr()); return ok })
 		sub.awaitChange(p.service, time.Time{}, pushWithin, "the instance", with(inst.addr()))
 		start := time.Now()
 		provider.signal(syscall.SIGKILL)

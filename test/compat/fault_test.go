@@ -41,6 +41,7 @@ func (b *bench) stage(t *testing.T, name string, latency time.Duration, piece in
 	st.sub = b.subscribeAt(t, s, st.toSub.addr, st.place, st.stable.addr())
 	st.provider = b.clientAt(t, st.toProvider.addr, st.namespace)
 	st.provider.do("register", st.inst)
+	eventually(t, requestWait, "the registration", st.there) // some SDKs register in the background
 	st.obs.awaitChange(st.service, time.Time{}, pushWithin, "the instance", st.both())
 	st.sub.awaitChange(st.service, time.Time{}, pushWithin+latency, "the instance", st.both())
 	return st
@@ -132,7 +133,7 @@ func refused(t *testing.T, b *bench) {
 	st.proxies((*faulttest.Proxy).Close)
 	st.toProvider.each((*faulttest.Proxy).Reset)
 	st.obs.awaitChange(st.service, start, pushWithin, "it is gone", only(st.stable.addr()))
-	st.toSub.each((*faulttest.Proxy).Reset) // both resets at once would be the end of a proxy, after which instances stay
+	st.toSub.each((*faulttest.Proxy).Reset)
 	throughout(t, 20*time.Second, "it cannot come back", func() bool { return !st.there() })
 	start = time.Now()
 	st.proxies(func(p *faulttest.Proxy) { p.Open(t) })

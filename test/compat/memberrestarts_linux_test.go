@@ -38,7 +38,7 @@ func TestMemberRestarts(t *testing.T) {
 			time.Sleep(8 * time.Second)
 		}
 		time.Sleep(all[0].grace()) // until each wait for a client of a stopped member has ended
-		losstest.Check(t, l.removals(inst.Service))
 		eventually(t, settleLimit, "a connection of each provider", func() bool { return len(l.connectionsOf(providers)) == len(providers) })
+		losstest.Check(t, l.removals(inst.Service))
 	})
 }

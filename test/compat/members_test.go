@@ -91,13 +91,13 @@ func (n known) members(t *testing.T, b *bench) {
 		if _, ok := killed.candidate(p, inst.addr()); !ok {
 			t.Errorf("%s answers without the instance after its restart", killed.addr)
 		}
-		eventually(t, b.driver.grace(), "the instance is healthy everywhere", func() bool {
+		eventually(t, b.driver.grace(), "the instance is back and healthy everywhere", func() bool {
 			for _, s := range cluster {
 				got, ok := s.candidate(p, inst.addr())
 				if !ok {
 					t.Fatalf("%s removed the instance after the restart of %s", s.addr, killed.addr)
 				}
-				if !got.Healthy {
+				if !got.Healthy || got.Awaited != nil {
 					return false
 				}
 			}

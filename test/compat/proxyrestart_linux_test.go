@@ -97,7 +97,7 @@ func (s proxySetup) play(t *testing.T, programs prepared) {
 		proxy.restart(providers, down, time.Sleep)
 	}
 	if !testing.Short() {
-		time.Sleep(pollWait) // the end of the wait for the old connections must remove nothing
+		time.Sleep(17 * time.Second) // the deadline of the old connections, 15 s, must change nothing
 	}
 	l.awaitSteady(providers)
 	losstest.Check(t, l.removals(inst.Service))
