@@ -149,8 +149,7 @@ func (r *Replica) pollFuture(p *provisionalChange) (needsProposal bool) {
 	}
 	outcome := p.future.Poll()
 	p.future = outcome.Future
-	result, _ := outcome.Value.(registry.Result)
-	if outcome.Pending || outcome.Err != nil || result.Late || r.hasLagged(p.futureMade) {
+	if outcome.Pending || outcome.Err != nil || r.hasLagged(p.futureMade) {
 		return p.future == nil
 	}
 	r.endProvisional(p)

@@ -108,7 +108,7 @@ func TestOpenProposalIsNotRepeated(t *testing.T) {
 	}{
 		"it is committed":       {command.Result{}, 1},
 		"its result is unknown": {command.Result{Pending: true}, 2},
-		"it has lost":           {command.Result{Value: registry.Result{Late: true}}, 2},
+		"it has lost":           {command.Result{Value: registry.Result{Late: true}}, 1}, // it would lose again, and delay the repair
 	} {
 		t.Run(name, func(t *testing.T) {
 			withTwoMembers(t, func(t *testing.T, m, _ *testMember, k registry.InstanceKey) {
