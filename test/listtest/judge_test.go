@@ -97,6 +97,8 @@ func rules() []rule {
 		{"a request that died with its member", LaterRequestWins, overHTTP + "provisional A; register a2; {kill A|provisional}; 1s"},
 		{"close requests at two members", LaterRequestWins, "inside; http; provisional A; register a1; {500ms|501ms}; connect B; deregister a1; all a1; 1s"},
 		{"close requests after a commit", LaterRequestWins, "inside; http; {provisional A|}; register a1; 1ms; connect B; deregister a1; all a1; 1s"},
+		{"a close provisional request", LaterRequestWins, "inside; http; register a1; {500ms|501ms}; " +
+			"connect B; provisional B; register a2; provisional; all a1; 2s"},
 		{"an earlier deregistration", LaterRequestWins, overHTTP + "deregister a1; 1ms; register a1; {19s|18s}; all; 1s"},
 		{"a return across connections", LaterRequestWins, inside + "connect B; deregister a1; {|all}; 1s; all a1; 1s"},
 		{"a lost drain", LaterRequestWins, inside + "drain a1; all {a1d|a1}; 1s"},

@@ -31,10 +31,10 @@ func (j *Judge) checkOrder(o *observer, service string) {
 }
 
 // precedes reports whether r was acknowledged before another request began, and the members can tell: the same
-// member has heard both, the log had r by then, or more than the error of their time lies in between.
+// member has heard both, the log has ordered both, or more than the error of their time lies in between.
 func (r *request) precedes(later *request) bool {
 	wasCommitted := r.index > 0 && !r.settled.After(later.began)
-	canTell := r.member == later.member || wasCommitted || later.began.Sub(r.began) > TimeError
+	canTell := r.member == later.member || wasCommitted && !later.mayBeProvisional || later.began.Sub(r.began) > TimeError
 	return !r.acknowledged.IsZero() && r.began.Before(later.began) && canTell
 }
 

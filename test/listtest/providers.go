@@ -32,6 +32,8 @@ type request struct {
 	acknowledged time.Time // zero unless it has succeeded
 	until        time.Time // when the next request began or the process ended
 	uncertain    bool
+	// mayBeProvisional is true if its member had provisional changes at the answer. Only its date then orders the request.
+	mayBeProvisional bool
 	// settled is since when the request is known to be provisional no longer. The log then has it at or before
 	// index. That is 0 if its member has ended before, so that the request may be lost.
 	settled time.Time
@@ -127,6 +129,7 @@ func (f Answer) apply(j *Judge) {
 	switch {
 	case r.member == nil:
 	case f.Log.Provisional:
+		r.mayBeProvisional = true
 		j.unsettled = append(j.unsettled, r)
 	default:
 		j.settle(r, f.Log.Applied)
