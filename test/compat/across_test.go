@@ -203,6 +203,7 @@ func (g *allSDKs) silence(t *testing.T) {
 		return
 	}
 	was := maps.Clone(g.present)
+	subscribed := g.subscribedSDKs()
 	start := time.Now()
 	for _, m := range stopped {
 		m.signal(syscall.SIGSTOP)
@@ -223,7 +224,21 @@ func (g *allSDKs) silence(t *testing.T) {
 	}
 	g.present = was
 	g.seen(t, start, pollWait, "the clients are back")
+	// A UDP subscription expires in the pause. If the Go SDK then reads an old push first, it polls only after 10 s.
+	eventually(t, pollWait, "the renewed subscriptions", func() bool { return maps.Equal(g.subscribedSDKs(), subscribed) })
+	t.Logf("the subscriptions are back after %v", time.Since(start).Round(time.Millisecond))
 	g.members = append(g.members, stopped...)
+}
+
+// subscribedSDKs returns the agents of the subscribers.
+func (g *allSDKs) subscribedSDKs() map[string]bool {
+	agents := map[string]bool{}
+	for _, s := range g.explain(g.place).Subscribers {
+		if !s.Gone {
+			agents[s.Agent] = true
+		}
+	}
+	return agents
 }
 
 // kill kills the clients that use gRPC one after another, except for the last member.
