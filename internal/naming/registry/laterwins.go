@@ -257,6 +257,11 @@ func (c *Committed) RequestTimes(ref InstanceRef) (times []int64) {
 	return times
 }
 
+// HasDeregisteredAt reports whether the log dates a connection's deregistration of an instance in the tick of a time.
+func (c *Committed) HasDeregisteredAt(key RegistrationKey, millis int64) bool {
+	return slices.ContainsFunc(c.tombstones[key.Ref()], func(t tombstone) bool { return t.client == key.Client && t.changed == TickOf(millis) })
+}
+
 // hasOthers reports whether the instance of a registration has another owner.
 func (c *Committed) hasOthers(key RegistrationKey) bool {
 	r := c.record(key.Ref())

@@ -21,10 +21,13 @@ func TickOf(millis int64) Tick {
 	return max(Tick(uint64(millis)/tickMillis), 1)
 }
 
+// Duration returns the length of t ticks.
+func (t Tick) Duration() time.Duration { return time.Duration(t) * tickMillis * time.Millisecond }
+
 // Age returns the time from t to now, less any whole periods of 795 days. No tick lies in the future, so none
 // is younger than a request that is made now.
 func (t Tick) Age(now Tick) time.Duration {
-	return time.Duration(now-t) * tickMillis * time.Millisecond
+	return (now - t).Duration()
 }
 
 // isLater reports whether t is later than u. A time that is not known is neither earlier nor later.

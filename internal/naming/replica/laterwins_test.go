@@ -390,3 +390,21 @@ func TestBatchReplacesTheBatchOfItsFormerConnection(t *testing.T) {
 		})
 	})
 }
+
+// Dubbo updates a provider by a deregistration and a registration.
+func TestQuickReregistrationOutlastsADetachment(t *testing.T) {
+	for _, hasLeader := range []bool{true, false} {
+		withTwoMembers(t, func(t *testing.T, m, other *testMember, _ registry.InstanceKey) {
+			m.connectWith(t, "1_a", entry("x"))
+			m.linked = hasLeader
+			m.mustLeave(t, "1_a", entry("x"))
+			slot := naming.Slot{Service: orders, Client: "1_a", Instances: []registry.Instance{entry("x")}}
+			if _, err := m.Publish(t.Context(), testCause, slot); err != nil {
+				t.Fatal(err)
+			}
+			m.Detach(testCause, "1_a", naming.Absence{Wait: time.Minute})
+			m.cluster.settle()
+			expectProtocols(t, other.rig(t), "x")
+		})
+	}
+}

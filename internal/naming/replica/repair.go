@@ -280,12 +280,15 @@ func (r *State) repairMeta() registry.Meta {
 // sendProbes probes connections. The caller must not hold mu.
 func (r *Replica) sendProbes(connections []registry.ClientID) {
 	for _, id := range connections {
-		r.probe(id, func() {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			if r.hasClient(id) {
-				r.hear(id)
-			}
-		})
+		r.probe(id, func() { r.hearIfConnected(id) })
+	}
+}
+
+// hearIfConnected is [State.hear] for a connection that may have ended. The caller must not hold mu.
+func (r *Replica) hearIfConnected(id registry.ClientID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.hasClient(id) {
+		r.hear(id)
 	}
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
@@ -96,6 +97,7 @@ func (r *Replica) Publish(ctx context.Context, c *registry.Publish, endsDrains b
 	if err != nil {
 		return nil, err
 	}
+	r.awaitLaterTick(c)
 	owner := r.connectionOwner(c.Client)
 	changes := make([]registrationChange, 0, len(c.Instances))
 	listed := make(map[registry.InstanceKey]bool, len(c.Instances))
@@ -161,6 +163,23 @@ func (r *Replica) beginRequest(c *registry.Publish) (detachments uint32, err err
 	r.hear(c.Client)
 	conn.wants.beginRequest(c.Service)
 	return conn.wants.detachments, nil
+}
+
+// awaitLaterTick gives a registration a later tick than its own connection's deregistration. With equal ticks, the log
+// would end the registration when the connection is detached.
+func (r *Replica) awaitLaterTick(c *registry.Publish) {
+	tick := registry.Tick(1).Duration()
+	r.mu.Lock()
+	hasJustLeft := slices.ContainsFunc(c.Instances, func(i registry.Instance) bool {
+		key := connectionKey(c.Client, c.Service, &i)
+		p := r.provisional.find(key)
+		return p != nil && p.wanted == nil && time.Since(p.requestedAt) < tick || r.committed.HasDeregisteredAt(key, r.log.LogTime())
+	})
+	r.mu.Unlock()
+	if hasJustLeft {
+		time.Sleep(tick)
+		r.hearIfConnected(c.Client)
+	}
 }
 
 // endRequest records the end of a request, and what the connection wants if the request is acknowledged.
