@@ -38,6 +38,8 @@ func (c *client) askToMove(ctx context.Context, redirect string) (silent bool) {
 		to.Host, to.Port = host, port
 	}
 	ended := make(chan outcome, 1)
+	until := int64(c.api.core.Now().Lease + c.api.reconnectTime)
+	former := c.moving.Swap(until) // the client may leave before send returns
 	asked := c.send(&serverRequest{
 		kind:    grpcv2.ConnectReset,
 		write:   func(b []byte, id uint64) []byte { return grpcv2.AppendReset(b, id, to) },
@@ -45,9 +47,9 @@ func (c *client) askToMove(ctx context.Context, redirect string) (silent bool) {
 		done:    func(o outcome) { ended <- o },
 	})
 	if !asked {
+		c.moving.CompareAndSwap(until, former)
 		return false
 	}
-	c.moving.Store(int64(c.api.core.Now().Lease + c.api.reconnectTime))
 	select {
 	case o := <-ended:
 		return o == timedOut

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
 
 func TestReset(t *testing.T) {
@@ -259,3 +260,24 @@ func TestHandOverOfSelectedClients(t *testing.T) {
 		spared.none("it was not selected")
 	})
 }
+
+func TestClientCountsAsMovingBeforeItIsAsked(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		c, _ := r.join()
+		moved := c.session.(*client)
+		isMoving := false
+		moved.streams[0].stream = wakeHook{moved.streams[0].stream, func() { isMoving = moved.moving.Load() != 0 }}
+		r.Reset(t.Context(), c.id(), "")
+		if !isMoving {
+			t.Error("a client that leaves at once would lose its instances")
+		}
+	})
+}
+
+// wakeHook is a stream that calls a function instead of sending.
+type wakeHook struct {
+	grpcconn.Stream
+	wake func()
+}
+
+func (h wakeHook) Wake() { h.wake() }
