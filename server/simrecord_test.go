@@ -68,6 +68,9 @@ func (r *simRecord) difference() (err error) {
 
 // noteEvent records each change of a member's list, even if it is undone at once.
 func (r *simRecord) noteEvent(run *simRun, event *registry.Event) {
+	if run.isReturn(event) {
+		r.Add(listtest.Return{Instance: fmt.Sprint(event.Service, event.Instance.Key(), " at ", run.name())})
+	}
 	if event.Instance == nil || !event.ChangesView() || !slices.Contains(r.services, event.Service) {
 		return
 	}
@@ -81,6 +84,12 @@ func (r *simRecord) noteEvent(run *simRun, event *registry.Event) {
 		change.Before = r.entries(event.Before)
 	}
 	r.Add(change)
+}
+
+// isReturn reports whether an event shows that a new connection has taken over an awaited instance.
+func (r *simRun) isReturn(e *registry.Event) bool {
+	isTakeover := e.Kind == registry.OwnerRemoved && e.Cause.Op != "deregister"
+	return isTakeover && r.machine.run.Load() == r && r.components.store.WaitOf(e.Owner.Client) != nil
 }
 
 // sample records the lists that have changed, and has all lists judged.

@@ -74,7 +74,23 @@ func (j *Judge) mustHaveLeft(o *observer, r *request, e Entry) bool {
 	}
 	// No fault starts the time again. But a leader knows nothing about the time before its own start.
 	first := len(c.withQuorum) - int(deadLimit/time.Second)
-	return first >= 0 && !c.withQuorum[first].Before(r.until) && c.leaderStarted.Before(c.withQuorum[first])
+	return first >= 0 && !c.withQuorum[first].Before(r.until) && c.leaderStarted.Before(c.withQuorum[first]) && !j.areOthersReturning(r)
+}
+
+func (f Return) apply(j *Judge) { j.returns[f.Instance] = append(j.returns[f.Instance], j.now) }
+
+// areOthersReturning reports whether a recent return postpones the deadline of an ended registration. Each instance counts
+// once after the wait has begun.
+func (j *Judge) areOthersReturning(r *request) bool {
+	waitBegan := r.until.Add(silenceTime + giveUpTime)
+	seconds := j.cluster.withQuorum
+	recently := seconds[len(seconds)-int((quietTime+FollowTime)/time.Second)]
+	for _, times := range j.returns {
+		if n := slices.IndexFunc(times, waitBegan.Before); n >= 0 && !times[n].Before(recently) {
+			return true
+		}
+	}
+	return false
 }
 
 // mustHaveExpired reports whether an HTTP instance must be gone. Each step of a fault and each loss of the majority

@@ -188,6 +188,9 @@ type Subscription struct {
 // Redirect says that a member has asked the client of a connection to move.
 type Redirect struct{ Conn int }
 
+// Return says that a member has seen the client of an awaited instance register again. Instance is any unique name.
+type Return struct{ Instance string }
+
 // Close says that a member has learned that the client has closed a connection.
 type Close struct{ Conn int }
 

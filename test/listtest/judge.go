@@ -26,6 +26,7 @@ type Judge struct {
 	machines   map[string]*observer // the latest process of each
 	redirected map[int]bool
 	closed     map[int]time.Time
+	returns    map[string][]time.Time
 
 	faults  int       // how many have begun
 	calm    time.Time // zero during faults
@@ -35,7 +36,7 @@ type Judge struct {
 // New returns a judge with an empty record.
 func New() *Judge {
 	return &Judge{
-		providers: map[Provider]*provider{}, byService: map[string][]*provider{},
+		providers: map[Provider]*provider{}, byService: map[string][]*provider{}, returns: map[string][]time.Time{},
 		byName: map[string]*observer{}, machines: map[string]*observer{}, redirected: map[int]bool{}, closed: map[int]time.Time{},
 	}
 }

@@ -86,6 +86,8 @@ func rules() []rule {
 		{"earlier metadata after the faults", LaterRequestWins, listed + "register a2; calm; {9s|10s}"},
 		{"a registration that may be lost", LaterRequestWins, "http; " + listed + "register a2; {uncertain|}; calm; 10s"},
 		{"a return", LaterRequestWins, listed + "deregister a1; list A; {|list B}; list A a1"},
+		{"a return at a member that was behind", LaterRequestWins, "outside; register a1; list A a1; {list B a1|}; " +
+			"deregister a1; list A; list C a1; list C; list C a1"},
 		{"a return at a listener", LaterRequestWins, dropped + "list {L|A} a1"},
 		{"a return on request", LaterRequestWins, dropped + "{register a1|}; list A a1"},
 		{"a late registration", LaterRequestWins, dropped + "list A a1; history A {register close register deregister|register deregister register deregister}"},
@@ -122,6 +124,8 @@ func rules() []rule {
 		{"dead during faults", StoppedLeave, faulty + "1ms; stop; close; 40s; fault; {39s|40s}"},
 		{"dead without a quorum", StoppedLeave, faulty + "stop; behind {A|C}; 200s"},
 		{"dead beside a backlog", StoppedLeave, faulty + "stop; late B; 20s; prompt B; {80s|85s}"},
+		{"dead while others return", StoppedLeave, faulty + "stop; 75s; return x; {14s|15s}"},
+		{"dead beside a crash loop", StoppedLeave, faulty + "stop; 40s; return {y|x}; 35s; return x; 5s"},
 		{"dead before the leader started", StoppedLeave, faulty + "stop; 40s; start A; {79s|80s}"},
 		{"dead over HTTP", StoppedLeave, overHTTP + "stop; 40s; fault; {59s|60s}"},
 		{"dead over HTTP beside a silent member", StoppedLeave, overHTTP + "stop; silent; {99s|100s}"},

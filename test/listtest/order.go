@@ -115,7 +115,10 @@ func (j *Judge) checkReturns(o *observer, service string, before, after []Entry)
 	}
 	for _, e := range after {
 		p := j.provider(Provider{service, e.Provider})
-		if !slices.Contains(p.droppedBy, o) || !p.hasLeftForGood() || slices.ContainsFunc(before, e.sameAddress) {
+		if o.Machine != "" && p.running() != nil && !slices.Contains(p.listedBy, o.Machine) {
+			p.listedBy = append(p.listedBy, o.Machine)
+		}
+		if !slices.Contains(p.droppedBy, o) || !p.hasLeftForGood() || slices.ContainsFunc(before, e.sameAddress) || j.wasBehind(o, p) {
 			continue
 		}
 		machines := map[string]bool{}
@@ -128,6 +131,12 @@ func (j *Judge) checkReturns(o *observer, service string, before, after []Entry)
 			j.report(f)
 		}
 	}
+}
+
+// wasBehind reports whether a member had yet to get the registration that a majority had listed when its provider left.
+// The member lists that entry while it catches up, even if the provider has meanwhile deregistered there.
+func (j *Judge) wasBehind(o *observer, p *provider) bool {
+	return len(p.listedBy) > len(j.machines)/2 && !slices.Contains(p.listedBy, o.Machine)
 }
 
 // hasLeftForGood reports whether the provider has ended its only registration. After several registrations, neither

@@ -14,6 +14,8 @@ type provider struct {
 	steady   bool
 	// leaveBy is when the members must have dropped it, after it has stopped and the faults have ended.
 	leaveBy time.Time
+	// listedBy has the machines that have listed it while it ran.
+	listedBy []string
 	// droppedBy has the members that have dropped it since it deregistered or stopped.
 	droppedBy []*observer
 

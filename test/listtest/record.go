@@ -79,6 +79,7 @@ func decoders() map[string]func([]byte) (Fact, error) {
 		"Observer": decode[Observer], "List": decode[List], "Change": decode[Change], "History": decode[History], "Exit": decode[Exit],
 		"Fault": decode[Fault], "Calm": decode[Calm], "Note": decode[Note], "Check": decode[Check], "Cluster": decode[Cluster],
 		"Connection": decode[Connection], "Subscription": decode[Subscription], "Redirect": decode[Redirect], "Close": decode[Close],
+		"Return": decode[Return],
 	}
 }
 

@@ -74,6 +74,8 @@ func (s *script) clientStep(verb string, args []string) (known bool) {
 		s.tell(Connection{a, 0})
 	case "redirect":
 		s.tell(Redirect{s.conn})
+	case "return":
+		s.tell(Return{args[0]})
 	case "close":
 		s.tell(Close{s.conn})
 	case "stop":
