@@ -137,7 +137,11 @@ func (f *fleet) newProcess(r *role) *process {
 	}
 	p.address = p.ip.String()
 	p.naming = newClient(p, "naming", f.random.IntN(len(f.servers)), p.receiveList)
-	p.config = newClient(p, "config", f.random.IntN(len(f.servers)), func([]byte) { signal(p.changed) })
+	p.config = newClient(p, "config", f.random.IntN(len(f.servers)), func(notice []byte) {
+		if slices.Contains(p.listens, string(jsonValue(notice, "dataId"))) {
+			signal(p.changed)
+		}
+	})
 	for _, s := range r.subscribes {
 		p.subscriptions[s.name] = &subscription{process: p, service: s}
 	}

@@ -28,6 +28,8 @@ type Traits struct {
 	LosesNotices bool
 	// ForgetsListens is true if it may listen to only some of its keys after a reconnection.
 	ForgetsListens bool
+	// ForgetsUnchangedKeys is true if it forgets the unchanged keys of a listen whose queries a reconnection interrupts.
+	ForgetsUnchangedKeys bool
 	// SendsUnmarkedQueries is true if the queries that follow a listen look like those of its application.
 	SendsUnmarkedQueries bool
 	// RejectsTag is true if it declares the tag of an answer as a boolean, and cannot decode one.
@@ -44,7 +46,7 @@ func (s SDK) Traits() Traits {
 	case "java": // Its redo task runs every 3 s. Source: NamingGrpcRedoService.
 		return Traits{
 			Kind: registry.SDKQuick, MaxMessage: 10 << 20, WaitsForHungServer: true, ComparesLastEntries: true, IgnoresRedirectPort: true,
-			NeedsSingleRemovals: true, ListensAfterNotice: true, ReportsCache: true,
+			NeedsSingleRemovals: true, ListensAfterNotice: true, ForgetsUnchangedKeys: true, ReportsCache: true,
 		}
 	case "go": // It registers as soon as it is connected. Source: its ConnectionEventListener.
 		return Traits{Kind: registry.SDKQuick, MaxMessage: 10 << 20, ListensAfterNotice: true, LosesNotices: true, ForgetsListens: true, RejectsTag: true}

@@ -37,12 +37,14 @@ func configReconnect(t *testing.T, b *bench) {
 		c.awaitContent(dataID, content, noticeWait+b.driver.redo)
 		pause(8 * delay)
 	}
-	for _, wait := range []time.Duration{2 * delay, 4 * delay} {
+	slowDown := func() {
 		pause(time.Second)
 		reconnect(delay)
 		editor.publish("busy", "slow")
 		await("busy", "slow")
-
+	}
+	for _, wait := range []time.Duration{2 * delay, 4 * delay} {
+		slowDown()
 		content := fmt.Sprint("reset after ", wait)
 		editor.publish("busy", content)
 		pause(wait)
@@ -51,4 +53,15 @@ func configReconnect(t *testing.T, b *bench) {
 		editor.publish("quiet", content)
 		await("quiet", content)
 	}
+
+	// The listen that confirms one change learns of another, and the reset interrupts the query for that.
+	slowDown()
+	editor.publish("quiet", "confirmed")
+	pause(3 * delay)
+	editor.publish("busy", "interrupted")
+	pause(5 * delay)
+	reconnect(0)
+	await("busy", "interrupted")
+	editor.publish("quiet", "last")
+	await("quiet", "last")
 }

@@ -91,6 +91,7 @@ func (x *call) configQuery() error {
 	}
 	l := x.client.configs.listener.Load()
 	if l == nil {
+		x.noteInterruption(key)
 		x.client.configs.noteRead(key)
 	} else if !reader.TagRequired {
 		if x.byListener(l, key) {

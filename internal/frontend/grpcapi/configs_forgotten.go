@@ -43,7 +43,9 @@ func (x *call) offerForgotten(l *configs.Listener, entries []grpcv2.ConfigListen
 		if store.IsBehind() {
 			return nil, store.ErrOutdated()
 		}
-		offer = x.otherKeys(l, configKey(&entries[0].ConfigKey).Namespace)
+		for _, key := range x.otherKeys(l, configKey(&entries[0].ConfigKey).Namespace) {
+			offer = append(offer, wireKey(key))
+		}
 	}
 	c.configs.offered.Store(true)
 	if len(offer) > 0 {
@@ -53,11 +55,11 @@ func (x *call) offerForgotten(l *configs.Listener, entries []grpcv2.ConfigListen
 }
 
 // otherKeys returns the keys of a namespace that the caller may read, and that l does not have.
-func (x *call) otherKeys(l *configs.Listener, namespace string) (others []grpcv2.ConfigKey) {
+func (x *call) otherKeys(l *configs.Listener, namespace string) (others []catalog.Key) {
 	rights := x.caller.Rights()
 	for _, key := range x.client.api.configs.KeysOfSmallNamespace(namespace, maxOffered) {
 		if !l.Has(key) && rights.Allow(auth.Read, configResource(key)) {
-			others = append(others, wireKey(key))
+			others = append(others, key)
 		}
 	}
 	return others

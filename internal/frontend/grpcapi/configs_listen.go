@@ -23,10 +23,12 @@ type configListens struct {
 	listener atomic.Pointer[configs.Listener] // nil before the first listen
 	// read has the first keys that it has read. It is nil once it listens.
 	read atomic.Pointer[[]catalog.Key]
-	// offered is set once [call.offerForgotten] is done. offeredUntil is the time on the lease clock until
+	// offered is set once forgotten keys have been offered. offeredUntil is the time on the lease clock until
 	// which the client may react to the offer, or 0.
 	offered      atomic.Bool
 	offeredUntil atomic.Int64
+	// interrupted is set from [call.noteInterruption] until the client has been reminded.
+	interrupted atomic.Pointer[interruption]
 
 	// waiting is true from the listener's signal until it has no more notices.
 	waiting bool
@@ -95,6 +97,9 @@ func (x *call) configListen() error {
 		if err == nil && x.who.sdk.ForgetsListens {
 			further, err = x.offerForgotten(l, q.Entries)
 			further = append(further, x.client.lostNotices(l, known)...)
+		}
+		if err == nil {
+			x.remindOfOtherKeys(l, q.Entries, changed)
 		}
 	default:
 		x.client.unlisten(l, known)
@@ -167,11 +172,16 @@ func (x *call) byListener(l *configs.Listener, key catalog.Key) bool {
 	_, expected := c.configs.expected[key]
 	delete(c.configs.expected, key)
 	c.mu.Unlock()
-	notify, _ := x.Header("notify")
-	if expected || strings.EqualFold(notify, "true") {
+	if expected || x.isMarked() {
 		return true
 	}
 	return !x.who.sdk.ListensAfterNotice && l.WasTold(key)
+}
+
+// isMarked reports whether the header of a query says that it comes from the SDK's listener.
+func (x *call) isMarked() bool {
+	notify, _ := x.Header("notify")
+	return strings.EqualFold(notify, "true")
 }
 
 // wireKey returns a key for a message of the server. The empty namespace is left out.

@@ -41,5 +41,6 @@ func (a *API) supervise() {
 	for _, c := range clients {
 		c.expireRequests(now)
 		c.checkSilence(now)
+		c.promptFirstListen(now)
 	}
 }
