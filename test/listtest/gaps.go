@@ -43,6 +43,9 @@ func wantedThroughout(requests []*request, e Entry) bool {
 
 func (f Change) apply(j *Judge) {
 	o := j.observer(f.Member)
+	if l := o.lists[f.Service]; !l.since.IsZero() { // the next sample misses a change that is undone
+		o.hold(f.Service, list{l.entries, j.now})
+	}
 	for _, e := range slices.Concat(f.Before, f.After) {
 		p := j.provider(Provider{f.Service, e.Provider})
 		switch {

@@ -110,6 +110,7 @@ func rules() []rule {
 		{"a slow SDK", ListenersFollow, listed + "list L; slow; calm; {59s|60s}"},
 		{"a new subscription", ListenersFollow, inside + "subscribe; {5s|6s}"},
 		{"a lost push", ListenersFollow, inside + "subscribe; list L a1; 9s; register a2; all a2; {4s|5s}"},
+		{"a change that is undone", ListenersFollow, inside + "subscribe; list L a1; 9s; list L a1 b1; remove A b1; {4s|5s}"},
 		{"a drained entry", ListenersFollow, inside + "subscribe; drain a1; all a1d; list L {|a1}; 9s"},
 
 		{"deregistered", StoppedLeave, listed + "calm; deregister a1; {9s|10s}"},
