@@ -112,7 +112,7 @@ type State struct {
 	provisional provisionalChanges
 	connections map[registry.ClientID]*connection // to this member, until they are closed
 	doubts      map[registry.ClientID]*doubt
-	sharings    map[sharing]bool
+	sharings    map[sharing]time.Time // when an earlier owner was found open; zero before
 	// isVerified is true if nothing has changed since the connections were compared with the log, at verifiedAt.
 	isVerified bool
 	verifiedAt time.Time
@@ -136,7 +136,7 @@ func NewState(store *registry.Store, clock Clock) *State {
 		committed:    registry.NewCommitted(),
 		connections:  map[registry.ClientID]*connection{},
 		doubts:       map[registry.ClientID]*doubt{},
-		sharings:     map[sharing]bool{},
+		sharings:     map[sharing]time.Time{},
 		sharingBegan: make(chan struct{}, 1),
 	}
 }

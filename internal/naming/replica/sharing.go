@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -26,7 +27,7 @@ type sharing struct {
 
 // noteSharing has a sharing checked. The caller holds mu.
 func (r *State) noteSharing(key registry.RegistrationKey, left *provisionalChange) {
-	r.sharings[sharing{key.Clone().Ref(), left}] = true
+	r.sharings[sharing{key.Clone().Ref(), left}] = time.Time{}
 	select {
 	case r.sharingBegan <- struct{}{}:
 	default:
@@ -52,15 +53,15 @@ func (r *Replica) watchSharings(ctx context.Context) {
 // checkSharings ends the outdated entries of instances that turn out to have one client. It may wait for other members.
 func (r *Replica) checkSharings(ctx context.Context) (isDone bool) {
 	r.mu.Lock()
-	open := slices.Collect(maps.Keys(r.sharings))
+	open := maps.Clone(r.sharings)
 	r.mu.Unlock()
 	states := map[registry.Owner]naming.ConnectionState{}
-	for _, s := range open {
+	for s, foundOpen := range open {
 		r.mu.Lock()
 		earlier := r.earlierOwners(s)
 		r.mu.Unlock()
 		for _, owner := range earlier {
-			if _, isAsked := states[owner]; !isAsked {
+			if _, isAsked := states[owner]; !isAsked && foundOpen.IsZero() {
 				states[owner] = r.StateOf(ctx, owner, false)
 			}
 		}
@@ -97,7 +98,8 @@ func (r *Replica) ends(left *provisionalChange, have *registry.Registration) boo
 	return isEarlier && have.Owner.Client.IsOlderThan(left.key.Client) && left.farewell.Ends(&have.Instance, true)
 }
 
-// decideSharing deregisters the earlier owners of an instance if all have gone. An open connection is that of a neighbour.
+// decideSharing deregisters the earlier owners of an instance if all have gone. An open connection is that of a neighbour,
+// unless its client's close is still on the way.
 func (r *Replica) decideSharing(s sharing, states map[registry.Owner]naming.ConnectionState) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -105,19 +107,39 @@ func (r *Replica) decideSharing(s sharing, states map[registry.Owner]naming.Conn
 	has := func(state naming.ConnectionState) bool {
 		return slices.ContainsFunc(earlier, func(owner registry.Owner) bool { return states[owner] == state })
 	}
-	switch {
+	switch foundOpen := r.sharings[s]; {
+	case r.haveClosed(earlier):
+		r.endSharing(s, earlier)
+	case !foundOpen.IsZero():
+		if time.Since(foundOpen) >= reconnect.QuietTime {
+			delete(r.sharings, s)
+		}
 	case has(naming.ConnectionOpen):
-	case has(naming.ConnectionUnknown):
-		return
-	default:
-		m := r.movedMeta()
-		m.Provisional = false
-		if s.left != nil {
-			m.Cause = s.left.meta.Cause
+		r.sharings[s] = time.Now()
+	case !has(naming.ConnectionUnknown):
+		r.endSharing(s, earlier)
+	}
+}
+
+// haveClosed reports whether all connections were closed by clients that may be changing members. The caller holds mu.
+func (r *Replica) haveClosed(connections []registry.Owner) bool {
+	for _, owner := range connections {
+		if w := r.committed.WaitOf(owner.Client); w == nil || w.Cause != registry.WaitAfterFault {
+			return false
 		}
-		for _, owner := range earlier {
-			r.enqueue(&registry.Deregister{Meta: m, Service: s.Service, Owner: owner, Instance: s.Instance}, time.Now())
-		}
+	}
+	return true
+}
+
+// endSharing deregisters the earlier owners of an instance. The caller holds mu.
+func (r *Replica) endSharing(s sharing, earlier []registry.Owner) {
+	m := r.movedMeta()
+	m.Provisional = false
+	if s.left != nil {
+		m.Cause = s.left.meta.Cause
+	}
+	for _, owner := range earlier {
+		r.enqueue(&registry.Deregister{Meta: m, Service: s.Service, Owner: owner, Instance: s.Instance}, time.Now())
 	}
 	delete(r.sharings, s)
 }

@@ -24,6 +24,12 @@ func TestNewMetadataWhileTheFormerMemberIsSilent(t *testing.T) {
 			silent.Detach(testCause, "1_a", naming.Absence{Wait: time.Minute})
 			silent.link(true)
 		}, "new"},
+		"it gets the client's close late": {func(silent, other *testMember) {
+			silent.link(true)
+			other.work()
+			silent.Detach(testCause, "1_a", naming.Absence{Wait: time.Minute, Why: registry.WaitAfterFault})
+			silent.work()
+		}, "new"},
 		"it has a neighbour, and fails later": {func(silent, other *testMember) {
 			silent.cluster.settle()
 			lose(silent, other)
