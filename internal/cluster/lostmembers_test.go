@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -337,4 +338,25 @@ func TestIsSlow(t *testing.T) {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
+}
+
+func TestIsNewlyIsolated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for name, tt := range map[string]struct {
+			silence time.Duration
+			contact contact
+			want    bool
+		}{
+			"between two reports": {silence: time.Second},
+			"cut off":             {silence: 3 * time.Second, want: true},
+			"long cut off":        {silence: time.Minute},
+			"a follower answers":  {silence: 3 * time.Second, contact: contact{answered: time.Now()}},
+			"the leader is down":  {silence: 3 * time.Second, contact: contact{asked: time.Now(), err: syscall.ECONNREFUSED}},
+		} {
+			members := []Member{{Self: true, Seen: time.Now()}, {Run: registry.MemberRun{Member: "b"}, Seen: time.Now().Add(-tt.silence)}}
+			if got := isNewlyIsolated(members, map[string]contact{"b": tt.contact}); got != tt.want {
+				t.Errorf("%s: got %t", name, got)
+			}
+		}
+	})
 }

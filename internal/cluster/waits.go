@@ -30,6 +30,9 @@ func (n *Node) informWaits(ctx context.Context) {
 		if slices.ContainsFunc(before, func(run registry.MemberRun) bool { return !slices.Contains(serving, run) }) {
 			n.waits.NoteLoss(time.Now())
 		}
+		if isNewlyIsolated(members, contacts) {
+			n.waits.NoteIsolation(time.Now())
+		}
 		if n.isOverloaded() {
 			n.overloadedAt.Store(new(time.Now()))
 		}
@@ -76,6 +79,22 @@ func (n *Node) keepsClientsWaiting() bool {
 // keepsClients reports whether the clients of another member have no reason to leave it.
 func keepsClients(m Member, c *contact) bool {
 	return !m.Drained && !m.Impaired && time.Since(m.Seen) < memberSilent && !isStopped(c.err)
+}
+
+// isNewlyIsolated reports whether all other members have just fallen silent. A refused connection shows that the network works.
+func isNewlyIsolated(members []Member, contacts map[string]contact) bool {
+	var heard time.Time
+	for _, m := range members {
+		switch c := contacts[m.Run.Member]; {
+		case m.Self:
+		case isStopped(c.err):
+			heard = later(heard, c.asked)
+		default:
+			heard = later(heard, later(m.Seen, c.answered))
+		}
+	}
+	silence := time.Since(heard)
+	return silence >= reconnect.StallDelay && silence < memberSilent
 }
 
 // servingRuns returns the runs of the members that keep their clients.

@@ -14,6 +14,8 @@ type Traits struct {
 	ComparesLastEntries bool
 	// IgnoresRedirectPort is true if a redirect sends it to the first server in its list that has the host.
 	IgnoresRedirectPort bool
+	// InsistsOnRedirect is true if it tries the target of a redirect until that answers, and sends no health check meanwhile.
+	InsistsOnRedirect bool
 	// NeedsSingleRemovals is true if a fuzzy watch of services must get each removal in a message of its own.
 	NeedsSingleRemovals bool
 	// IsOwn is true for Rollcall's SDK, which learns the members from the server and needs no first push.
@@ -49,7 +51,10 @@ func (s SDK) Traits() Traits {
 			NeedsSingleRemovals: true, ListensAfterNotice: true, ForgetsUnchangedKeys: true, ReportsCache: true,
 		}
 	case "go": // It registers as soon as it is connected. Source: its ConnectionEventListener.
-		return Traits{Kind: registry.SDKQuick, MaxMessage: 10 << 20, ListensAfterNotice: true, LosesNotices: true, ForgetsListens: true, RejectsTag: true}
+		return Traits{
+			Kind: registry.SDKQuick, MaxMessage: 10 << 20, InsistsOnRedirect: true,
+			ListensAfterNotice: true, LosesNotices: true, ForgetsListens: true, RejectsTag: true,
+		}
 	case "rollcall-go": // It registers as soon as it is connected.
 		return Traits{Kind: registry.SDKQuick, MaxMessage: 10 << 20, IsOwn: true, ListensAfterNotice: true}
 	case "rust": // It doubles its pause between attempts. Source: the measurements in docs/compatibility.md.

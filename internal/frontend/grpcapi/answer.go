@@ -139,6 +139,7 @@ func (x *call) health() error {
 	if err := grpcv2.DecodeEmpty(x.Body); err != nil {
 		return decoded(err)
 	}
+	x.client.checkedAt.Store(int64(time.Since(x.client.openedAt)))
 	x.client.touchOthers(x.Payload)
 	x.succeed()
 	return nil

@@ -45,6 +45,9 @@ type client struct {
 	// moving is the time on the lease clock until which the client counts as asked to move to another
 	// server; 0 if it was not asked.
 	moving atomic.Int64
+	// checkedAt is the time of its last health check, and targetAt that of the last redirect whose target it has accepted.
+	// Both count from openedAt.
+	checkedAt, targetAt atomic.Int64
 
 	// firstCheck is when a client that is not registered first made a health check, on
 	// the lease clock; 0 if it has not.

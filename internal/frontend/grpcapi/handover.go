@@ -40,6 +40,10 @@ func (c *client) askToMove(ctx context.Context, redirect string) (silent bool) {
 	ended := make(chan outcome, 1)
 	until := int64(c.api.core.Now().Lease + c.api.reconnectTime)
 	former := c.moving.Swap(until) // the client may leave before send returns
+	if c.isTryingTarget() {
+		return false
+	}
+	sentAt := time.Since(c.openedAt)
 	asked := c.send(&serverRequest{
 		kind:    grpcv2.ConnectReset,
 		write:   func(b []byte, id uint64) []byte { return grpcv2.AppendReset(b, id, to) },
@@ -52,12 +56,24 @@ func (c *client) askToMove(ctx context.Context, redirect string) (silent bool) {
 	}
 	select {
 	case o := <-ended:
+		if o == accepted && to.Host != "" {
+			c.targetAt.Store(int64(sentAt))
+		}
 		return o == timedOut
 	case <-time.After(resetTimeout):
 		return true
 	case <-ctx.Done():
 		return false
 	}
+}
+
+// isTryingTarget reports whether the client still follows an earlier redirect. The Go SDK queues further redirects. It then stops
+// reading its stream, later changes servers once for each, and can deadlock.
+//
+// It ignores a redirect while it connects or recovers with a health check, so a redirect at such a time does not count.
+func (c *client) isTryingTarget() bool {
+	who := c.identity.Load()
+	return who != nil && who.sdk.InsistsOnRedirect && time.Duration(c.targetAt.Load()-c.checkedAt.Load()) > tick
 }
 
 // Count returns the number of [API.Connections].

@@ -281,3 +281,34 @@ type wakeHook struct {
 }
 
 func (h wakeHook) Wake() { h.wake() }
+
+func TestRedirectIsNotRepeatedWhileGoTriesItsTarget(t *testing.T) {
+	const target = "10.0.0.2:8848"
+	for name, tt := range map[string]struct {
+		sdk, target string
+		age         time.Duration
+		checks      bool
+		repeats     int
+	}{
+		"Go":                   {sdk: goSDK, target: target, age: 2 * tick},
+		"Go, still connecting": {sdk: goSDK, target: target, repeats: 1},
+		"Go, which has stayed": {sdk: goSDK, target: target, age: 2 * tick, checks: true, repeats: 1},
+		"Go, without a target": {sdk: goSDK, age: 2 * tick, repeats: 1},
+		"Java, which gives up": {sdk: javaSDK, target: target, age: 2 * tick, repeats: 1},
+	} {
+		bubble(t, func(t *testing.T, r *rig) {
+			c, s := r.program(tt.sdk, "10.0.0.7")
+			time.Sleep(tt.age)
+			go r.Reset(t.Context(), c.id(), tt.target)
+			s.ack(s.one(grpcv2.ConnectReset))
+			time.Sleep(2 * tick)
+			if tt.checks {
+				c.call(grpcv2.HealthCheck, "{}")
+			}
+			r.Reset(t.Context(), c.id(), tt.target)
+			if got := len(s.take()); got != tt.repeats {
+				t.Errorf("%s: %d further redirects, want %d", name, got, tt.repeats)
+			}
+		})
+	}
+}

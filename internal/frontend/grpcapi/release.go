@@ -41,6 +41,8 @@ func (c *client) describeEnd(who *identity, how command.Cause) ended {
 		e.Cause = registry.WaitAfterFault
 	case a.host.Paused(), a.waits.MayBeMoving(now, c.openedAt, e.SDK, a.store.HasTakenOver(c.id)):
 		e.Cause = registry.WaitAfterFault
+	case e.SDK == registry.SDKQuick && !who.sdk.WaitsForHungServer && a.waits.WasIsolated(now, c.openedAt):
+		e.Cause = registry.WaitAfterFault
 	}
 	return ended{End: e, how: how, heardAt: now.Add(-c.silence(instant))}
 }

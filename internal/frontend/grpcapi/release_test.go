@@ -14,6 +14,7 @@ import (
 )
 
 const (
+	goSDK     = "Nacos-Go-Client:v2.3.5"
 	javaSDK   = "Nacos-Java-Client:v2.5.1"
 	ownSDK    = "Rollcall-Go-Client:"
 	pythonSDK = "Nacos-Python-Client:v3.2.0"
@@ -200,6 +201,36 @@ func TestEndAfterTheLossOfAMember(t *testing.T) {
 		r.expectAfter(time.Minute, "")
 		closeAll(r.provider(pythonSDK, "10.0.0.7", 5))
 		r.expectAfter(0, "")
+	})
+}
+
+func TestEndAfterAShortIsolation(t *testing.T) {
+	bubble(t, func(_ *testing.T, r *rig) {
+		moved := r.provider(goSDK, "10.0.0.7", 1)
+		patient := r.provider(javaSDK, "10.0.0.7", 2)
+		late := r.provider(goSDK, "10.0.0.7", 3)
+		time.Sleep(time.Second)
+		r.waits.NoteIsolation(time.Now())
+		time.Sleep(time.Second)
+		closeAll(moved, patient, r.provider(goSDK, "10.0.0.7", 4))
+		r.expectAfter(4*time.Second, "1 3")
+		closeAll(late)
+		r.expectAfter(3*time.Second, "")
+	})
+}
+
+func TestSecondMoveAfterARedirect(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		first := r.provider(goSDK, "10.0.0.7", 1)
+		r.Reset(t.Context(), first.id(), "")
+		closeAll(first)
+		for range 3 { // a crash loop does not prolong the time
+			time.Sleep(time.Second)
+			closeAll(r.provider(goSDK, "10.0.0.7", 1))
+			r.expectAfter(3*time.Second, "1")
+		}
+		closeAll(r.provider(goSDK, "10.0.0.7", 1))
+		r.expectAfter(time.Second, "")
 	})
 }
 

@@ -87,6 +87,9 @@ func (w *Waits) NoteReturn(now time.Time, ref registry.InstanceRef, former End) 
 	} else if former.At.IsZero() || !isByServer(former.Cause) {
 		return
 	}
+	if former.Cause == registry.WaitRedirect {
+		w.redirectedAt = now
+	}
 	g := w.groups[former.groupKey()]
 	if g == nil {
 		g = &group{seed: maphash.MakeSeed(), begun: now, returned: map[uint64]time.Time{}, recent: map[cohort]time.Time{}}

@@ -29,9 +29,11 @@ type Cluster struct {
 
 // servers is what [Waits] knows about the servers.
 type servers struct {
-	cluster   Cluster
-	stalledAt time.Time // when this server was last stalled
-	lostAt    time.Time // see NoteLoss
+	cluster      Cluster
+	stalledAt    time.Time // when this server was last stalled
+	lostAt       time.Time // see NoteLoss
+	isolatedAt   time.Time // see NoteIsolation
+	redirectedAt time.Time // when a redirected client last returned
 	// lateFrom and lateTo enclose the latest series of stalls of any member.
 	lateFrom, lateTo time.Time
 }
@@ -111,14 +113,29 @@ func (w *Waits) NoteLoss(now time.Time) {
 	w.lostAt = now
 }
 
-// MayBeMoving reports whether a client that closes its connection may be changing servers because of the loss of a member.
+// NoteIsolation records that this member has just stopped hearing of all others. Its clients may not reach it either.
+func (w *Waits) NoteIsolation(now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.isolatedAt = now
+}
+
+// WasIsolated reports whether a connection has just gone through an isolation that is too short for a redirect.
+func (w *Waits) WasIsolated(now, opened time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return opened.Before(w.isolatedAt) && now.Sub(w.isolatedAt) < RedoTime(registry.SDKQuick)
+}
+
+// MayBeMoving reports whether a client that closes its connection may be changing servers after a redirect or the loss of a member.
 // SDKs then often open two connections, take their instances over with the first, and close it. The Python SDK also
 // closes an older connection if it had left another open at the lost member, and so may an unknown SDK.
 func (w *Waits) MayBeMoving(now, opened time.Time, sdk registry.SDKKind, hasTakenOver bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	sinceLoss := now.Sub(w.lostAt)
-	if hasTakenOver && sinceLoss < MoveTime && now.Sub(opened) < MoveTime {
+	areMoving := sinceLoss < MoveTime || now.Sub(w.redirectedAt) < QuietTime
+	if hasTakenOver && areMoving && now.Sub(opened) < MoveTime {
 		return true
 	}
 	return sdk == registry.SDKSlow && !opened.After(w.lostAt) && sinceLoss < noticedTime+RedoTime(registry.SDKQuick)
