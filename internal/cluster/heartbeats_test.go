@@ -149,3 +149,20 @@ func TestLeaderWaitsOnlyBrieflyForALostMember(t *testing.T) {
 		})
 	}
 }
+
+// TCP repeats a lost heartbeat ever more rarely, so the SDK can go on waiting after the member is back.
+func TestJavaClientOutlastsTheEndOfAnIsolation(t *testing.T) {
+	for _, isolation := range []time.Duration{26 * time.Second, 40 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newTrio(t)
+			c.register(registry.Owner{})
+			c.members[1].beat(javaAgent)
+			c.run(5*time.Second, nil)
+			c.members[2].state = frozen
+			c.run(isolation, nil)
+			c.members[2].state = working
+			healthy, _ := c.run(time.Minute, nil)
+			expectSeconds(t, "healthy", healthy, 30)
+		})
+	}
+}

@@ -136,7 +136,9 @@ func (t *LeaderTasks) noteAbsence(m Member, why absence, now time.Duration) {
 	case stopped:
 		t.gaps.lost = max(t.gaps.lost, now-time.Since(t.lastSeen(m)))
 	case hung, deserted:
-		t.gaps.hungUntil = now + graceAfterAnswer
+		// TCP repeats a lost request after up to the length of the fault. A longer wait ends with the timeout of the SDK.
+		resend := min(time.Since(m.Seen), unreachableGrace) + registry.DefaultBeatInterval
+		t.gaps.hungUntil = max(t.gaps.hungUntil, now+max(resend, graceAfterAnswer))
 		t.gaps.unreachableUntil = now + graceAfterAnswer
 	case unreachable:
 		t.gaps.unreachableUntil = now + graceAfterAnswer
