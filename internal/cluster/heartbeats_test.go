@@ -152,7 +152,7 @@ func TestLeaderWaitsOnlyBrieflyForALostMember(t *testing.T) {
 
 // TCP repeats a lost heartbeat ever more rarely, so the SDK can go on waiting after the member is back.
 func TestJavaClientOutlastsTheEndOfAnIsolation(t *testing.T) {
-	for _, isolation := range []time.Duration{26 * time.Second, 40 * time.Second} {
+	for isolation, want := range map[time.Duration]int{26 * time.Second: 30, 40 * time.Second: 20, time.Minute: 10} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newTrio(t)
 			c.register(registry.Owner{})
@@ -162,7 +162,7 @@ func TestJavaClientOutlastsTheEndOfAnIsolation(t *testing.T) {
 			c.run(isolation, nil)
 			c.members[2].state = working
 			healthy, _ := c.run(time.Minute, nil)
-			expectSeconds(t, "healthy", healthy, 30)
+			expectSeconds(t, "healthy", healthy, want)
 		})
 	}
 }

@@ -37,6 +37,8 @@ type gaps struct {
 	lost time.Duration
 	// unreachableUntil and hungUntil end the extensions of leases.
 	unreachableUntil, hungUntil time.Duration
+	// resendUntil ends the time in which a heartbeat to a member that hung may still be on its way.
+	resendUntil time.Duration
 	// unanswered has the members that report but do not answer, with the time of the first failure;
 	// zero once that is logged.
 	unanswered map[string]time.Time
@@ -50,6 +52,8 @@ func (g *gaps) silence(now, heard time.Duration, failFast bool) time.Duration {
 	switch {
 	case now < g.hungUntil && !failFast:
 		return now - max(heard, g.takeover) - hungGrace
+	case now < g.resendUntil && !failFast && now-heard < hungGrace:
+		return 0
 	case now < g.unreachableUntil:
 		return now - max(heard, g.takeover) - unreachableGrace
 	}
@@ -95,7 +99,7 @@ func (t *LeaderTasks) expireLeases(ctx context.Context, members []Member, leases
 // leases for which one of them reports [failsFast], and returns the members that answered.
 func (t *LeaderTasks) collect(ctx context.Context, members, ask []Member, leases []registry.Lease, failFast []bool) (answered []Member) {
 	before := t.clock.Now().Lease
-	q := question{Leases: make([]askedLease, len(leases)), Libraries: before < t.gaps.hungUntil}
+	q := question{Leases: make([]askedLease, len(leases)), Libraries: before < max(t.gaps.hungUntil, t.gaps.resendUntil)}
 	for i, l := range leases {
 		q.Leases[i] = askedLease{Lease: l, Overdue: t.overdue.get(l).Milliseconds()}
 	}
@@ -138,7 +142,8 @@ func (t *LeaderTasks) noteAbsence(m Member, why absence, now time.Duration) {
 	case hung, deserted:
 		// TCP repeats a lost request after up to the length of the fault. A longer wait ends with the timeout of the SDK.
 		resend := min(time.Since(m.Seen), unreachableGrace) + registry.DefaultBeatInterval
-		t.gaps.hungUntil = max(t.gaps.hungUntil, now+max(resend, graceAfterAnswer))
+		t.gaps.resendUntil = max(t.gaps.resendUntil, now+resend)
+		t.gaps.hungUntil = now + graceAfterAnswer
 		t.gaps.unreachableUntil = now + graceAfterAnswer
 	case unreachable:
 		t.gaps.unreachableUntil = now + graceAfterAnswer
