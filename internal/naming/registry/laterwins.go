@@ -35,7 +35,7 @@ func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 	if err := c.store.Register(cmd); err != nil {
 		return Result{}, err
 	}
-	result.BeginsSharing = hadOneClient && !cmd.isRepair() && c.record(key.Ref()).isShared()
+	result.BeginsSharing = hadOneClient && c.record(key.Ref()).isShared()
 	if result.HasOthers && cmd.Date.IsSet() {
 		result.Late = c.yieldPlace(key.Ref(), cmd.Meta)
 	}

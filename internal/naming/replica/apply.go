@@ -105,7 +105,7 @@ func (r *State) followRegister(c *registry.Register, result registry.Result, at 
 		r.followConnection(key.Client, m)
 	}
 	if r.isOwn(c.Owner) {
-		if result.BeginsSharing {
+		if result.BeginsSharing && r.mayReplaceOthers(c) {
 			r.noteSharing(key, nil)
 		}
 		r.reportEnd(key.Client, registry.Meta{At: r.clock.Now(), Cause: connectionEnded()})

@@ -263,6 +263,9 @@ func (r *State) endProvisional(p *provisionalChange) {
 	if isCommitted != (p.wanted != nil) { // the instance comes or goes, and the request is not the cause of that
 		m = r.overruledMeta()
 	}
+	if b := r.batchOf(p.key); b != nil && p.wanted != nil && !isCommitted {
+		b.overruled = p.requestedAt
+	}
 	if p.farewell.Scope != 0 && p.meta.Cause.Kind == command.CauseRequest {
 		r.noteSharing(p.key, p)
 	}

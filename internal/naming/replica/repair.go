@@ -100,6 +100,7 @@ func (r *State) differences(id registry.ClientID) (found map[registry.ServiceKey
 		switch {
 		case !differs && !isDetached && b.detachments == record.detachments:
 			b.pause = 0
+			b.overruled = time.Time{}
 		case record.isBusy(service) || time.Now().Before(b.retryAt):
 			r.isVerified = false
 		default:

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -32,6 +33,27 @@ func (r *State) noteSharing(key registry.RegistrationKey, left *provisionalChang
 	case r.sharingBegan <- struct{}{}:
 	default:
 	}
+}
+
+// mayReplaceOthers reports whether a committed registration brings the latest request for its instance. A repair does so only if
+// the log has overruled that request, as after a long isolation. Other repairs bring back a neighbour. The caller holds mu.
+func (r *State) mayReplaceOthers(c *registry.Register) bool {
+	if c.Cause.Kind != command.CauseRepair {
+		return true
+	}
+	key := c.RegistrationKey()
+	b := r.batchOf(key)
+	if b == nil || b.overruled.IsZero() {
+		return false
+	}
+	return !slices.ContainsFunc(r.committed.Registrations(key.Ref()), func(have registry.Registration) bool {
+		return have.Owner.Client != key.Client && !r.isChangedBefore(&have, b.overruled)
+	})
+}
+
+// isChangedBefore reports whether the log dates a registration before a moment on this member's clock.
+func (r *State) isChangedBefore(have *registry.Registration, t time.Time) bool {
+	return have.Changed.Age(registry.TickOf(r.position.LogTime())) > time.Since(t)
 }
 
 // watchSharings calls [Replica.checkSharings] until ctx ends.
@@ -94,8 +116,7 @@ func (r *Replica) ends(left *provisionalChange, have *registry.Registration) boo
 	if w := r.committed.WaitOf(have.Owner.Client); r.isOwn(have.Owner) || w != nil && w.Limit > 0 {
 		return false
 	}
-	isEarlier := have.Changed.Age(registry.TickOf(r.log.LogTime())) > time.Since(left.requestedAt)
-	return isEarlier && have.Owner.Client.IsOlderThan(left.key.Client) && left.farewell.Ends(&have.Instance, true)
+	return r.isChangedBefore(have, left.requestedAt) && have.Owner.Client.IsOlderThan(left.key.Client) && left.farewell.Ends(&have.Instance, true)
 }
 
 // decideSharing deregisters the earlier owners of an instance if all have gone. An open connection is that of a neighbour,

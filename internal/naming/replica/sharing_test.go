@@ -103,3 +103,37 @@ func TestRepairEndsNoEntryOfAnAwaitedNeighbour(t *testing.T) {
 		expectProtocols(t, leader.rig(t), "a b")
 	})
 }
+
+// The log refuses a registration that is older than its tombstones, and then gets it as a repair.
+func TestNewMetadataDuringALongIsolation(t *testing.T) {
+	for name, tt := range map[string]struct {
+		isOtherLater bool
+		want         string
+	}{
+		"the former connection": {false, "new"},
+		"a later neighbour":     {true, "other new"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, 3, func(t *testing.T, c *testCluster) {
+				dead := c.members[0]
+				isolated := c.members[1]
+				leader := c.members[2]
+				isolated.linked = false
+				if !tt.isOtherLater {
+					dead.connectWith(t, "1_a", entry("other"))
+				}
+				time.Sleep(time.Second)
+				isolated.connectWith(t, "2_a", entry("new"))
+				time.Sleep(time.Second)
+				if tt.isOtherLater {
+					dead.connectWith(t, "1_a", entry("other"))
+				}
+				c.members = c.members[1:]
+				time.Sleep(2 * registry.TombstoneTTL)
+				leader.decide(&registry.MemberLost{Meta: leader.meta(testCause), Run: dead.run, State: registry.RunDetached})
+				c.settle()
+				expectProtocols(t, leader.rig(t), tt.want)
+			})
+		})
+	}
+}

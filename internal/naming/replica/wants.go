@@ -26,6 +26,8 @@ type batch struct {
 	detachments uint32
 	// isRefused is true if the log has refused the last proposal.
 	isRefused bool
+	// overruled is the time of the request, if the log has overruled it while it was provisional. It is zero once the log agrees.
+	overruled time.Time
 	// The next repair waits until retryAt. pause grows while repairs have no effect.
 	retryAt time.Time
 	pause   time.Duration
@@ -76,4 +78,12 @@ func (w *wants) refuse(service registry.ServiceKey) {
 	if b := w.batches[service]; b != nil {
 		b.isRefused = true
 	}
+}
+
+// batchOf returns what the connection of a registration wants in its service, or nil. The caller holds mu.
+func (r *State) batchOf(key registry.RegistrationKey) *batch {
+	if conn := r.connections[key.Client]; conn != nil {
+		return conn.wants.batches[key.Service]
+	}
+	return nil
 }
