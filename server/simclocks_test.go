@@ -327,3 +327,36 @@ func TestLeaderWithAFastClockMovesNoLists(t *testing.T) {
 		w.wantRevisionTime("after the outage", 0, time.Second)
 	})
 }
+
+// The new connection must not pass for an older one, which could not end the entry of the former connection.
+func TestProviderLeavesAMemberThatStartedAloneWithASlowClock(t *testing.T) {
+	withEach(t, []time.Duration{0, -time.Hour}, func(t *testing.T, setBack time.Duration) {
+		w := newWorld(t.Context(), t, 0, 0, -7*time.Minute)
+		former, lone := w.machines[0], w.machines[2]
+		c := &simClient{ephemeral: &ephemeral{world: w}, machine: outside}
+		c.state.Store(&clientState{generation: 1})
+		request := func(conn *simConn, kind string) {
+			if !conn.call(grpcv2.InstanceType, c.instanceRequest(kind)) {
+				t.Fatalf("%s has failed", kind)
+			}
+		}
+		request(newSimConn(c.origin(), former.run.Load()), grpcv2.Register)
+		time.Sleep(5 * time.Second)
+		startLone := lone.crash()
+		startOthers := w.crashAllBut(lone)
+		lone.skew.Add(int64(setBack))
+		startLone()
+		w.await("the member serves its own data", func() bool { return lone.run.Load() != nil })
+		next := newSimConn(c.origin(), lone.run.Load())
+		request(next, grpcv2.Register)
+		request(next, grpcv2.Deregister)
+		startOthers()
+		w.awaitReady()
+		time.Sleep(8 * time.Second)
+		for _, run := range w.serving() {
+			if run.view()[c.number] != 0 {
+				t.Errorf("member %d lists the provider after its deregistration", run.machine.number)
+			}
+		}
+	})
+}

@@ -36,6 +36,12 @@ func (s *TimeSync) EarliestTime() int64 {
 	return s.reached + (elapsed - setBack).Milliseconds()
 }
 
+// LatestEstimate implements [naming.ListDates].
+func (s *TimeSync) LatestEstimate() int64 {
+	machine := s.estimate().Wall
+	return max(machine, machine+s.formerLead, s.EarliestTime())
+}
+
 // maxDowntime limits the downtime that counts in [TimeSync.estimate], so that a long one uses up a lead of the revision time.
 const maxDowntime = time.Hour
 

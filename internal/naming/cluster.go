@@ -26,12 +26,14 @@ type MemberDeps struct {
 	Dates ListDates
 }
 
-// ListDates is what a member must know to date its lists. Its methods are called for each list, and must not block.
+// ListDates is what a member must know to date its lists and connections. Its methods are called for each list, and must not block.
 type ListDates interface {
 	// KnowsTime reports whether the clock has the time of the cluster.
 	KnowsTime() bool
 	// EarliestTime returns a time that the cluster has certainly reached; 0 if none is known.
 	EarliestTime() int64
+	// LatestEstimate returns the latest of the times that a member which has not learned the time may expect of the cluster.
+	LatestEstimate() int64
 }
 
 // CommitTimeout is how long a change of an ephemeral instance waits for its commit before it

@@ -7,8 +7,9 @@ type fixedDates struct {
 	earliest  int64
 }
 
-func (d fixedDates) KnowsTime() bool     { return d.knowsTime }
-func (d fixedDates) EarliestTime() int64 { return d.earliest }
+func (d fixedDates) KnowsTime() bool       { return d.knowsTime }
+func (d fixedDates) EarliestTime() int64   { return d.earliest }
+func (d fixedDates) LatestEstimate() int64 { return d.earliest }
 
 func TestTimeOfLists(t *testing.T) {
 	const age = 60_000 // of the revision

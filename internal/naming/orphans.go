@@ -24,6 +24,15 @@ const (
 	ConnectionGone
 )
 
+// ConnectionTime returns the time for the ID of a connection that begins now. A member that must guess prefers a late time:
+// a time in the future is recognized as wrong, but an early one would make the client's former connection look newer.
+func (c *Core) ConnectionTime() int64 {
+	if c.BackdatesLists() {
+		return c.dates.LatestEstimate()
+	}
+	return c.clock.Now().RevisionTime()
+}
+
 // orphans collects the deregistrations of the orphans that one request ends.
 type orphans struct {
 	core     *Core
@@ -53,7 +62,7 @@ func (o *orphans) stateOf(ctx context.Context, owner registry.Owner) ConnectionS
 // add returns the command, or nil.
 func (o *orphans) add(ctx context.Context, owner registry.Owner, instance registry.InstanceKey, cause command.Cause) *registry.Deregister {
 	m := o.core.meta(cause)
-	isNewer := o.asking.IsOlderThan(owner.Client) && !owner.Client.BeginsAfter(m.At.RevisionTime()+time.Second.Milliseconds())
+	isNewer := o.asking.IsOlderThan(owner.Client) && !owner.Client.BeginsAfter(o.core.ConnectionTime()+time.Second.Milliseconds())
 	if isNewer || o.stateOf(ctx, owner) != ConnectionGone {
 		return nil
 	}

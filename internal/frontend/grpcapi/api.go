@@ -181,7 +181,7 @@ func (a *API) newClient(conn grpcconn.Conn) *client {
 	c.touch(c.since)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	c.id = a.newID(c.peer, c.since.RevisionTime())
+	c.id = a.newID(c.peer, a.core.ConnectionTime())
 	a.clients[c.id] = c
 	return c
 }
