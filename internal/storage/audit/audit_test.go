@@ -3,11 +3,12 @@ package audit
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"log/slog"
 	"math"
+	"math/rand/v2"
 	"net/netip"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -142,8 +143,9 @@ func TestClientsDisplaceNothingElse(t *testing.T) {
 	}
 	publish("bob", "G")
 	const processes = 400
+	random := rand.New(rand.NewPCG(1, 2))
 	for host := range processes {
-		user := strings.Repeat("u", 500) + strconv.Itoa(host)
+		user := fmt.Sprint(random.Perm(400)) // it cannot be compressed much
 		r.LoggedIn(by(user, host))
 		publish(user, "mapping")
 		r.ConfigFetched(configs.Fetch{Key: catalog.Key{DataID: "a"}, User: user})

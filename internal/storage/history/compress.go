@@ -52,8 +52,9 @@ func (w *writer) compressNext() {
 
 // afterFrame lets more urgent work go first. It writes the records that are due, and pauses for as long as the frame took,
 // up to maxFramePause. Without that pause, a server with one core would look for new requests only every 10 ms.
+// The records of a trail wait, because [writer.prune] compresses its small files in the middle of a flush.
 func (w *writer) afterFrame(took time.Duration) {
-	if w.isFlushDue() {
+	if !w.isTrail && w.isFlushDue() {
 		w.tryFlush()
 	}
 	time.Sleep(min(took, maxFramePause))

@@ -34,6 +34,10 @@ func (w *writer) prune(now time.Time) {
 		if victim == nil {
 			return
 		}
+		if w.isTrail && w.nextUncompressed() != nil { // a later compression would hide the deletion from [Log.Reach]
+			w.compressNext()
+			continue
+		}
 		if err := os.Remove(victim.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			w.log.Error("an old history file cannot be deleted", "file", victim.path, "err", err)
 			return

@@ -77,3 +77,21 @@ func TestTrailCountsItsLostRecords(t *testing.T) {
 		t.Errorf("%d records are kept and %d lost, want %d in all; %+v", kept, lost, notes, trail.Stats())
 	}
 }
+
+// A burst leaves the writer no idle time for its compressions.
+func TestTrailStaysFullAfterABurst(t *testing.T) {
+	dir := t.TempDir()
+	h := withTrails(t, dir)
+	for range 5000 {
+		h.Note(Note{Kind: LoggedIn}, h.trails[0])
+	}
+	w := &writer{Log: h.trails[0]}
+	must(t, w.finish())
+	for range len(w.segments) {
+		w.compressNext()
+	}
+	trail := withTrails(t, dir).trails[0]
+	if _, isFull := trail.Reach(); !isFull || trail.segments[0].first < 10 {
+		t.Errorf("the trail begins at %d, and isFull is %v; want a full trail without its first records", trail.segments[0].first, isFull)
+	}
+}
