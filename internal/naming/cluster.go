@@ -22,7 +22,7 @@ type MemberDeps struct {
 	Unavailable func(error) error
 	// Others are asked for their subscribers.
 	Others members.Cluster
-	// Dates says whether lists may take their time from the clock.
+	// Dates says whether lists may take their time from the clock. With nil, they always may.
 	Dates ListDates
 }
 

@@ -23,7 +23,7 @@ func (c *Core) ListTime() int64 {
 
 // BackdatesLists reports whether lists may be dated before those that other members have given, because this member has not
 // learned the time of the cluster. If it trusted a fast clock instead, its subscribers would ignore all other members.
-func (c *Core) BackdatesLists() bool { return c.IsClustered() && !c.dates.KnowsTime() }
+func (c *Core) BackdatesLists() bool { return c.dates != nil && !c.dates.KnowsTime() }
 
 // List returns the list of a service for a push, also if the service is disabled.
 func (c *Core) List(key registry.ServiceKey) registry.List { return c.list(key, 0) }

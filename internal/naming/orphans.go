@@ -24,8 +24,8 @@ const (
 	ConnectionGone
 )
 
-// ConnectionTime returns the time for the ID of a connection that begins now. A member that must guess prefers a late time:
-// a time in the future is recognized as wrong, but an early one would make the client's former connection look newer.
+// ConnectionTime returns the time for the ID of a connection that begins now. A member that must guess prefers a late time,
+// because [orphans.add] recognizes a time in the future. An early one would make the client's former connection look newer.
 func (c *Core) ConnectionTime() int64 {
 	if c.BackdatesLists() {
 		return c.dates.LatestEstimate()
