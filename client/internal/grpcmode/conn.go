@@ -161,6 +161,12 @@ func (c *conn) askPayload(ctx context.Context, limit time.Duration, message []by
 	*p = grpcv2.Payload{}
 	var b []byte
 	err := c.client.Invoke(limited, unaryMethod, message, &b)
+	if deadline, _ := limited.Deadline(); err != nil && !time.Now().Before(deadline) {
+		select { // the server can report the timeout before the timer of the context has run
+		case <-limited.Done():
+		case <-time.After(limit):
+		}
+	}
 	switch {
 	case interrupted(ctx) != nil && err != nil:
 		return grpcv2.Answer{}, interrupted(ctx)
