@@ -62,7 +62,7 @@ func (r *faultRun) recordHistory(p listtest.Provider) {
 
 func eventOf(e opsv1.Event) listtest.Event {
 	text := fmt.Sprintf("%s %s, client %s: %s", time.UnixMilli(e.Time).Format(timeOfDay), e.Kind, e.Client, e.Cause.Text)
-	event := listtest.Event{Client: e.Client, Text: text}
+	event := listtest.Event{Client: e.Client, Text: text, Overruled: e.Cause.Kind == "overruled"}
 	switch {
 	case e.Kind == "registered":
 		event.Op = listtest.Register

@@ -126,6 +126,8 @@ type Event struct {
 	Op     Op     // Register if the instance appeared, Deregister if a request removed it, and otherwise empty
 	Client string // the ID of its connection, or empty
 	Text   string
+	// Overruled says that the log has replaced a provisional change of the member.
+	Overruled bool `json:",omitempty"`
 }
 
 // Fault says that a fault begins. A record begins as if a fault lasted.

@@ -151,7 +151,7 @@ func (p *provider) hasLeftForGood() bool {
 // apply withdraws a return that was only a delay. A member that lags commits a registration and then the
 // deregistration, both of which it has long acknowledged. The others list the instance in between.
 func (f History) apply(j *Judge) {
-	if isDelay(f.Events) || !j.provider(f.Provider).hasLeftForGood() {
+	if isDelay(f.Events) || wasProvisional(f.Events) || !j.provider(f.Provider).hasLeftForGood() {
 		j.findings = slices.DeleteFunc(j.findings, func(found Finding) bool {
 			return found.isReturn && found.Provider == f.Provider && j.byName[found.Observer].Machine == f.Machine
 		})
@@ -177,4 +177,11 @@ func isDelay(events []Event) bool {
 		}
 	}
 	return last.Op == Deregister
+}
+
+// wasProvisional reports whether an instance has only returned because the member had dropped it ahead of the log. The log
+// then has the requests in the right order, but has yet to learn that the client's former connection has ended.
+func wasProvisional(events []Event) bool {
+	appearances := slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Op != Register })
+	return len(appearances) == 2 && appearances[1].Overruled
 }

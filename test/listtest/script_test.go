@@ -126,7 +126,7 @@ func (s *script) memberStep(verb string, args []string) (known bool) {
 		h := History{Provider: Provider{service, "a"}, Machine: args[0]}
 		for _, word := range args[1:] {
 			op, client, _ := strings.Cut(word, "@")
-			h.Events = append(h.Events, Event{Op(op), client, word})
+			h.Events = append(h.Events, Event{Op(op), client, word, client == "overruled"})
 		}
 		s.tell(h)
 	case "fault":

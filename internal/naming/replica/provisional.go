@@ -260,7 +260,8 @@ func (r *State) endProvisional(p *provisionalChange) {
 	m := p.meta
 	m.Provisional = true // other members do not make this change
 	_, isCommitted := r.committed.Registration(p.key)
-	if isCommitted != (p.wanted != nil) { // the instance comes or goes, and the request is not the cause of that
+	hidesOthers := p.wanted == nil && p.isLeaderless     // see [State.mayBeOrphanOf]
+	if hidesOthers || isCommitted != (p.wanted != nil) { // the instance comes or goes, and the request is not the cause of that
 		m = r.overruledMeta()
 	}
 	if b := r.batchOf(p.key); b != nil && p.wanted != nil && !isCommitted {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -136,4 +137,30 @@ func TestNewMetadataDuringALongIsolation(t *testing.T) {
 			})
 		})
 	}
+}
+
+// lastEvent keeps the last event of each kind.
+type lastEvent map[registry.EventKind]registry.Event
+
+func (l lastEvent) Emit(e *registry.Event) { l[e.Kind] = *e }
+
+// The log cannot tell the former connection from a second client with the same entry, until its member reports its end.
+func TestEntryOfAnOpenConnectionReturnsAfterAProvisionalDeregistration(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, former, isolated *testMember, _ registry.InstanceKey) {
+		isolated.linked = false
+		former.connectWith(t, "1_a", entry("x"))
+		time.Sleep(time.Second)
+		isolated.connectWith(t, "2_a", entry("x"))
+		isolated.mustLeave(t, "2_a", entry("x"))
+		events := lastEvent{}
+		isolated.events = events
+		isolated.link(true)
+		expectProtocols(t, isolated.rig(t), "x")
+		if got := events[registry.InstanceRegistered].Cause.Kind; got != command.CauseOverruled {
+			t.Errorf("the entry has returned with the cause %q, want %q", got, command.CauseOverruled)
+		}
+		former.Detach(testCause, "1_a", naming.Absence{Wait: time.Minute})
+		former.cluster.settle()
+		expectProtocols(t, isolated.rig(t), "")
+	})
 }
