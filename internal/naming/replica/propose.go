@@ -69,6 +69,7 @@ func (r *Replica) date(heardAt time.Time) registry.Date {
 type queuedCommand struct {
 	registry.Command
 	heardAt time.Time // when its client made the request, or was last heard
+	ends    *sharing  // set by [Replica.endSharing]
 }
 
 // Propose queues a command for the log and does not wait for it. It drops the command if the queue is full.
@@ -82,7 +83,7 @@ func (r *Replica) Propose(c registry.Command) {
 
 // enqueue queues a command for the log. The caller holds mu.
 func (r *State) enqueue(c registry.Command, heardAt time.Time) {
-	r.queued = append(r.queued, queuedCommand{c, heardAt})
+	r.queued = append(r.queued, queuedCommand{Command: c, heardAt: heardAt})
 	r.notify()
 }
 
@@ -178,7 +179,7 @@ func (r *Replica) dated(q queuedCommand) registry.Command {
 // commandFor returns the command that proposes a provisional change. The caller holds mu.
 func (r *Replica) commandFor(p *provisionalChange) registry.Command {
 	if p.wanted == nil {
-		return r.dated(queuedCommand{p.deregistration(), p.requestedAt})
+		return r.dated(queuedCommand{Command: p.deregistration(), heardAt: p.requestedAt})
 	}
 	c := p.wanted.Command(p.key.Service, p.meta)
 	c.Date = r.date(r.beforeRivals(r.lastHeard(p), p.key.Ref()))
@@ -225,6 +226,8 @@ func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 	for i, q := range done.queued {
 		if outcomes[i].Pending {
 			r.queued = append(r.queued, q)
+		} else if result, _ := outcomes[i].Value.(registry.Result); q.ends != nil && result.HasOthers {
+			r.openSharing(*q.ends)
 		}
 	}
 	hasLagged := r.hasLagged(done.made)

@@ -28,7 +28,11 @@ type sharing struct {
 
 // noteSharing has a sharing checked. The caller holds mu.
 func (r *State) noteSharing(key registry.RegistrationKey, left *provisionalChange) {
-	r.sharings[sharing{key.Clone().Ref(), left}] = time.Time{}
+	r.openSharing(sharing{key.Clone().Ref(), left})
+}
+
+func (r *State) openSharing(s sharing) {
+	r.sharings[s] = time.Time{}
 	select {
 	case r.sharingBegan <- struct{}{}:
 	default:
@@ -152,7 +156,8 @@ func (r *Replica) haveClosed(connections []registry.Owner) bool {
 	return true
 }
 
-// endSharing deregisters the earlier owners of an instance. The caller holds mu.
+// endSharing deregisters the earlier owners of an instance. The sharing is checked again after the commit, because a
+// registration that comes in between finds several entries, and so begins no sharing of its own. The caller holds mu.
 func (r *Replica) endSharing(s sharing, earlier []registry.Owner) {
 	m := r.movedMeta()
 	m.Provisional = false
@@ -160,7 +165,9 @@ func (r *Replica) endSharing(s sharing, earlier []registry.Owner) {
 		m.Cause = s.left.meta.Cause
 	}
 	for _, owner := range earlier {
-		r.enqueue(&registry.Deregister{Meta: m, Service: s.Service, Owner: owner, Instance: s.Instance}, time.Now())
+		end := &registry.Deregister{Meta: m, Service: s.Service, Owner: owner, Instance: s.Instance}
+		r.queued = append(r.queued, queuedCommand{Command: end, heardAt: time.Now(), ends: &s})
+		r.notify()
 	}
 	delete(r.sharings, s)
 }

@@ -139,6 +139,25 @@ func TestNewMetadataDuringALongIsolation(t *testing.T) {
 	}
 }
 
+// The third registration finds two entries, although the end of the first one is on its way.
+func TestFurtherMetadataWhileTheFirstEntryEnds(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *testCluster) {
+		first := c.members[0]
+		second := c.members[1]
+		third := c.members[2]
+		first.connectWith(t, "1_a", entry("first"))
+		time.Sleep(time.Second)
+		second.connectWith(t, "2_a", entry("second"))
+		first.Detach(testCause, "1_a", naming.Absence{Wait: time.Minute})
+		second.replica.checkSharings(t.Context())
+		time.Sleep(time.Second)
+		second.Detach(testCause, "2_a", naming.Absence{Wait: time.Minute})
+		third.connectWith(t, "3_a", entry("third"))
+		c.settle()
+		expectProtocols(t, third.rig(t), "third")
+	})
+}
+
 // lastEvent keeps the last event of each kind.
 type lastEvent map[registry.EventKind]registry.Event
 
