@@ -189,12 +189,28 @@ func (c *Committed) endDeregistered(ref InstanceRef, m Meta) {
 			return
 		}
 		for _, h := range r.ownerships() {
-			isFormer := h.isDetached() && !t.client.IsOlderThan(h.client.id) && !c.outlives(&h, t.changed)
-			if isFormer && t.farewell.Ends(h.base, !c.hasConnectedClient(ref)) {
+			if c.isEndedBy(t, ref, &h) {
 				_, _ = c.store.Apply(&Deregister{Meta: m, Service: ref.Service, Instance: ref.Instance, Owner: h.owner()}) // never fails
 			}
 		}
 	}
+}
+
+func (c *Committed) isEndedBy(t tombstone, ref InstanceRef, h *ownership) bool {
+	isFormer := h.isDetached() && !t.client.IsOlderThan(h.client.id) && !c.outlives(h, t.changed)
+	return isFormer && t.farewell.Ends(h.base, !c.hasConnectedClient(ref))
+}
+
+// IsDeregistered reports whether a deregistration applies to the registration of a detached connection. The log has spared
+// such a registration if the instance still seemed to have a connected client.
+func (c *Committed) IsDeregistered(key RegistrationKey) bool {
+	h := c.ownership(key)
+	for t := range c.tombstonesOf(key.Ref()) {
+		if h != nil && c.isEndedBy(t, key.Ref(), h) {
+			return true
+		}
+	}
+	return false
 }
 
 // overlap is how long an SDK may still acknowledge pushes on its former connection while it deregisters on the next one.

@@ -226,7 +226,7 @@ func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 	for i, q := range done.queued {
 		if outcomes[i].Pending {
 			r.queued = append(r.queued, q)
-		} else if result, _ := outcomes[i].Value.(registry.Result); q.ends != nil && result.HasOthers {
+		} else if result, _ := outcomes[i].Value.(registry.Result); q.ends != nil && (result.HasOthers || result.Late) {
 			r.openSharing(*q.ends)
 		}
 	}

@@ -115,10 +115,10 @@ func replaces(latest, have *registry.Registration) bool {
 }
 
 // ends reports whether a deregistration applies to an earlier registration of an older connection. If that connection's own
-// member has detached it, the log knows its last sign of life, and has decided. The caller holds mu.
+// member has detached it, the log knows its last sign of life, and decides. The caller holds mu.
 func (r *Replica) ends(left *provisionalChange, have *registry.Registration) bool {
 	if w := r.committed.WaitOf(have.Owner.Client); r.isOwn(have.Owner) || w != nil && w.Limit > 0 {
-		return false
+		return r.committed.IsDeregistered(have.Key(left.key.Service))
 	}
 	return r.isChangedBefore(have, left.requestedAt) && have.Owner.Client.IsOlderThan(left.key.Client) && left.farewell.Ends(&have.Instance, true)
 }
