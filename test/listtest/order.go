@@ -183,5 +183,8 @@ func isDelay(events []Event) bool {
 // then has the requests in the right order, but has yet to learn that the client's former connection has ended.
 func wasProvisional(events []Event) bool {
 	appearances := slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Op != Register })
-	return len(appearances) == 2 && appearances[1].Overruled
+	if len(appearances) != 2 || !appearances[1].Overruled || appearances[1].Client == "" {
+		return false
+	}
+	return events[len(events)-1].Op != Register
 }
