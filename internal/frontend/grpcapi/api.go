@@ -71,6 +71,8 @@ type Deps struct {
 type Host interface {
 	// Paused reports whether the server did not run until a moment ago.
 	Paused() bool
+	// Age returns the time since a moment on the lease clock, including the server's pauses.
+	Age(lease time.Duration) time.Duration
 }
 
 // A Limit returns why a client address must wait before its next request, or "" if it need

@@ -44,7 +44,14 @@ func (c *client) describeEnd(who *identity, how command.Cause) ended {
 	case e.SDK == registry.SDKQuick && !who.sdk.WaitsForHungServer && a.waits.WasIsolated(now, c.openedAt):
 		e.Cause = registry.WaitAfterFault
 	}
-	return ended{End: e, how: how, heardAt: now.Add(-c.silence(instant))}
+	return ended{End: e, how: how, heardAt: now.Add(-c.idleTime())}
+}
+
+// idleTime returns the time since the client was last known to use its connection. The lease clock stands still after a pause,
+// and a request with that time may have waited in the socket. So it counts from just before, which is the start of the pause.
+func (c *client) idleTime() time.Duration {
+	justBefore := time.Duration(c.active.Load()) - time.Nanosecond
+	return min(c.api.host.Age(justBefore), time.Since(c.openedAt))
 }
 
 // proxyCause returns the cause of the wait for a connection whose proxy has ended.

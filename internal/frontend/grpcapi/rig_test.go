@@ -37,6 +37,8 @@ func (c bubbleClock) Now() command.Instant {
 
 func (bubbleClock) Paused() bool { return false }
 
+func (c bubbleClock) Age(lease time.Duration) time.Duration { return c.Now().Lease - lease }
+
 // history records the events of a store and of pushes.
 type history struct {
 	mu     sync.Mutex
