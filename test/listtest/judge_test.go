@@ -94,6 +94,8 @@ func rules() []rule {
 		{"a redo on a further connection", LaterRequestWins, dropped + "list A a1; history A register deregister register@2 {deregister@2|close}"},
 		{"a provisional deregistration", LaterRequestWins, dropped + "list A a1; history A register deregister register@{overruled|2} close"},
 		{"an overruled deregistration", LaterRequestWins, dropped + "list A a1; history A register deregister register@overruled {close|}"},
+		{"a former connection at a member that catches up", LaterRequestWins, dropped + "list A a1; history B register@1 close; " +
+			"history A register@2 deregister@2 register@1 close; history C {|register@2 deregister@2} register@1 close"},
 		{"a deregistration without effect", LaterRequestWins, dropped + "list A a1; history A register close register {deregister|close}"},
 		{"the history of another member", LaterRequestWins, dropped + "list A a1; history {A|B} register deregister"},
 		{"earlier metadata", LaterRequestWins, inside + "register a2; {all a2|}; 1s"},

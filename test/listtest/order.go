@@ -151,11 +151,18 @@ func (p *provider) hasLeftForGood() bool {
 // apply withdraws a return that was only a delay. A member that lags commits a registration and then the
 // deregistration, both of which it has long acknowledged. The others list the instance in between.
 func (f History) apply(j *Judge) {
-	if isDelay(f.Events) || wasProvisional(f.Events) || !j.provider(f.Provider).hasLeftForGood() {
-		j.findings = slices.DeleteFunc(j.findings, func(found Finding) bool {
-			return found.isReturn && found.Provider == f.Provider && j.byName[found.Observer].Machine == f.Machine
-		})
+	p := j.provider(f.Provider)
+	if p.histories == nil {
+		p.histories = map[string][]Event{}
 	}
+	p.histories[f.Machine] = f.Events
+	j.findings = slices.DeleteFunc(j.findings, func(found Finding) bool {
+		if !found.isReturn || found.Provider != f.Provider {
+			return false
+		}
+		events, isKnown := p.histories[j.byName[found.Observer].Machine]
+		return isKnown && (isDelay(events) || wasProvisional(events) || j.hasCaughtUp(p, events) || !p.hasLeftForGood())
+	})
 }
 
 // isDelay reports whether a deregistration has ended the last registration, and none was undone. A further connection may
@@ -182,9 +189,36 @@ func isDelay(events []Event) bool {
 // wasProvisional reports whether an instance has only returned because the member had dropped it ahead of the log. The log
 // then has the requests in the right order, but has yet to learn that the client's former connection has ended.
 func wasProvisional(events []Event) bool {
-	appearances := slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Op != Register })
-	if len(appearances) != 2 || !appearances[1].Overruled || appearances[1].Client == "" {
+	returned, ok := passingReturn(events)
+	return ok && returned.Overruled
+}
+
+// hasCaughtUp reports whether an instance has only returned because the member had yet to get the registration of the client's
+// former connection. A majority has had that registration in the right order, and so has seen no return.
+func (j *Judge) hasCaughtUp(p *provider, events []Event) bool {
+	returned, ok := passingReturn(events)
+	isOfConnection := func(e Event) bool { return e.Client == returned.Client }
+	if !ok || events[slices.IndexFunc(events, isOfConnection)] != returned || appearances(events)[0] == returned {
 		return false
 	}
-	return events[len(events)-1].Op != Register
+	inOrder := 0
+	for _, other := range p.histories {
+		if len(appearances(other)) == 1 && slices.ContainsFunc(other, isOfConnection) {
+			inOrder++
+		}
+	}
+	return inOrder > len(j.machines)/2
+}
+
+// passingReturn returns the only return of an instance, if that was a connection's entry and is not the last event.
+func passingReturn(events []Event) (returned Event, ok bool) {
+	all := appearances(events)
+	if len(all) != 2 {
+		return Event{}, false
+	}
+	return all[1], all[1].Client != "" && events[len(events)-1].Op != Register
+}
+
+func appearances(events []Event) []Event {
+	return slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Op != Register })
 }

@@ -18,6 +18,7 @@ type provider struct {
 	listedBy []string
 	// droppedBy has the members that have dropped it since it deregistered or stopped.
 	droppedBy []*observer
+	histories map[string][]Event // by machine
 
 	conn      int
 	connected time.Time // since when conn has carried messages, and had the last request
