@@ -92,8 +92,8 @@ func TestRateIsBounded(t *testing.T) {
 		total := 0
 		seconds := map[int64]int{}
 		for _, times := range f.probes {
-			if n := len(times); n < 9 || n > 11 {
-				t.Errorf("%d probes of an instance, want 10", n)
+			if n := len(times); n < 8 || n > 12 { // the first probe and each interval have a random part
+				t.Errorf("%d probes of an instance, want about 10", n)
 			}
 			total += len(times)
 			for _, at := range times {

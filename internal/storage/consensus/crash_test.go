@@ -46,6 +46,7 @@ func crashChild(dir, round string) int {
 				if err := log.Compact(); err != nil {
 					panic(err)
 				}
+				time.Sleep(time.Millisecond) // the library names a snapshot by its index and its millisecond
 			}
 		}()
 		var out sync.Mutex
