@@ -226,8 +226,8 @@ func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 	for i, q := range done.queued {
 		if outcomes[i].Pending {
 			r.queued = append(r.queued, q)
-		} else if result, _ := outcomes[i].Value.(registry.Result); q.ends != nil && (result.HasOthers || result.Late) {
-			r.openSharing(*q.ends)
+		} else if end, ok := q.Command.(*registry.Deregister); ok && q.ends != nil {
+			r.reopenSharing(*q.ends, end.Owner.Client, outcomes[i])
 		}
 	}
 	hasLagged := r.hasLagged(done.made)

@@ -117,7 +117,7 @@ func replaces(latest, have *registry.Registration) bool {
 // ends reports whether a deregistration applies to an earlier registration of an older connection. If that connection's own
 // member has detached it, the log knows its last sign of life, and decides. The caller holds mu.
 func (r *Replica) ends(left *provisionalChange, have *registry.Registration) bool {
-	if w := r.committed.WaitOf(have.Owner.Client); r.isOwn(have.Owner) || w != nil && w.Limit > 0 {
+	if r.isOwn(have.Owner) || r.isDetachedByItsMember(have.Owner.Client) {
 		return r.committed.IsDeregistered(have.Key(left.key.Service))
 	}
 	return r.isChangedBefore(have, left.requestedAt) && have.Owner.Client.IsOlderThan(left.key.Client) && left.farewell.Ends(&have.Instance, true)
@@ -156,8 +156,7 @@ func (r *Replica) haveClosed(connections []registry.Owner) bool {
 	return true
 }
 
-// endSharing deregisters the earlier owners of an instance. The sharing is checked again after the commit, because a
-// registration that comes in between finds several entries, and so begins no sharing of its own. The caller holds mu.
+// endSharing deregisters the earlier owners of an instance. The caller holds mu.
 func (r *Replica) endSharing(s sharing, earlier []registry.Owner) {
 	m := r.movedMeta()
 	m.Provisional = false
@@ -170,4 +169,19 @@ func (r *Replica) endSharing(s sharing, earlier []registry.Owner) {
 		r.notify()
 	}
 	delete(r.sharings, s)
+}
+
+// reopenSharing has a sharing checked again when the log has applied the end of an earlier owner. A registration in between
+// has found several entries, and so has begun no sharing of its own. The end may also have lost against the leader's estimate of
+// the owner's last sign of life. The caller holds mu, as for the next function.
+func (r *Replica) reopenSharing(s sharing, earlier registry.ClientID, outcome command.Result) {
+	result, _ := outcome.Value.(registry.Result)
+	if result.HasOthers || result.Late && !r.isDetachedByItsMember(earlier) {
+		r.openSharing(s)
+	}
+}
+
+func (r *Replica) isDetachedByItsMember(id registry.ClientID) bool {
+	w := r.committed.WaitOf(id)
+	return w != nil && w.Limit > 0
 }

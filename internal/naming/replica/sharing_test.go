@@ -158,6 +158,22 @@ func TestFurtherMetadataWhileTheFirstEntryEnds(t *testing.T) {
 	})
 }
 
+func TestNeighbourThatWasHeardAfterTheDecisionStays(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, silent, other *testMember, _ registry.InstanceKey) {
+		silent.connectWith(t, "1_a", entry("a"))
+		silent.linked = false
+		time.Sleep(time.Second)
+		other.connectWith(t, "2_b", entry("b"))
+		other.decide(&registry.MemberLost{Meta: other.meta(testCause), Run: silent.run, State: registry.RunDetached})
+		other.replica.checkSharings(t.Context())
+		time.Sleep(time.Second)
+		silent.Detach(testCause, "1_a", naming.Absence{Wait: time.Minute})
+		silent.link(true)
+		silent.cluster.settle()
+		expectProtocols(t, other.rig(t), "a b")
+	})
+}
+
 // lastEvent keeps the last event of each kind.
 type lastEvent map[registry.EventKind]registry.Event
 
