@@ -96,6 +96,7 @@ func rules() []rule {
 		{"an overruled deregistration", LaterRequestWins, dropped + "list A a1; history A register deregister register@overruled {close|}"},
 		{"a former connection at a member that catches up", LaterRequestWins, dropped + "list A a1; history B register@1 close; " +
 			"history A register@2 deregister@2 register@1 close; history C {|register@2 deregister@2} register@1 close"},
+		{"an outdated history", LaterRequestWins, dropped + "history A register deregister; list A a1; history {A|B} register deregister"},
 		{"a deregistration without effect", LaterRequestWins, dropped + "list A a1; history A register close register {deregister|close}"},
 		{"the history of another member", LaterRequestWins, dropped + "list A a1; history {A|B} register deregister"},
 		{"earlier metadata", LaterRequestWins, inside + "register a2; {all a2|}; 1s"},

@@ -128,6 +128,7 @@ func (j *Judge) checkReturns(o *observer, service string, before, after []Entry)
 		if len(machines) > len(j.machines)/2 && j.lasts(p.dueAt(), 0) {
 			f := j.finding(LaterRequestWins, o, p.requests[0], "lists %v again after %v", e, p.last())
 			f.isReturn = true
+			p.histories = nil // they cannot explain this return
 			j.report(f)
 		}
 	}
