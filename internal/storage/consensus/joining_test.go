@@ -409,3 +409,22 @@ func TestSlowLinkCarriesEachEntryOnce(t *testing.T) {
 		}
 	})
 }
+
+// The leader repeats its message, which names the last entry of the snapshot. If the member refused that message, it would
+// get the same snapshot again and again.
+func TestFirstEntriesAfterASnapshotAreAcknowledgedLate(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		leader := c.startFilled(true)
+		cfg := c.config("b", at("a"))
+		delay := raftTimeout + time.Second
+		cfg.OnWrite = func(int, time.Duration) {
+			time.Sleep(delay)
+			delay = 0
+		}
+		until(t, "the member is ready", c.start(cfg).isReady)
+		leader.propose(t, "y")
+		c.agree("y", 1)
+		until(t, "the member is ready after a crash", c.start(c.kill("b")).isReady)
+		c.agree("y", 1)
+	})
+}

@@ -161,10 +161,10 @@ func (s *logStore) DeleteRange(first, last uint64) error {
 // members that are behind, together with an index up to which they count as committed.
 //
 // An empty entry takes the place of the last deleted one, so that entries after it still
-// have a predecessor to be compared with.
+// have a predecessor to be compared with. The empty log of a new member gets that entry too, when the leader sends a snapshot.
 func (s *logStore) replaceBy(at snapshotInfo) error {
 	first, err := s.FirstIndex()
-	if err != nil || s.applied == nil || first == 0 || first > at.index {
+	if err != nil || s.applied == nil || first == 0 && !s.serving.Load() || first > at.index {
 		return datadir.Explain("read", s.path, err)
 	}
 	var entry raft.Log
