@@ -86,9 +86,26 @@ func (p *simPoller) getsChanges() error {
 func (c *configWorkload) checkOutdated(run *simRun, have, acknowledged int64) {
 	if run.get("/readyz?strict") == "ok" {
 		c.outdated.reportf("machine %d is ready, and returns version %d after %d was acknowledged", run.machine.number, have, acknowledged)
-	} else if c.world.majority.lasts(simSteady) && run.machine.patient.lasts(simCatchUp) {
+	} else if c.world.majority.lasts(simSteady) && run.machine.patient.lasts(simCatchUp) && !run.isNeededForElection() {
 		c.outdated.reportf("machine %d returns version %d after %d was acknowledged, while a majority works", run.machine.number, have, acknowledged)
 	}
+}
+
+// isNeededForElection reports whether no other member is current, and the others cannot elect a leader without this one.
+// Nobody can then give a newer answer.
+func (r *simRun) isNeededForElection() bool {
+	w := r.machine.world
+	others := 0
+	for _, other := range w.serving() {
+		if other == r || !other.machine.inMajority.Load() {
+			continue
+		}
+		if other.get("/readyz?strict") == "ok" {
+			return false
+		}
+		others++
+	}
+	return r.machine.inMajority.Load() && others <= len(w.machines)/2
 }
 
 // isCutOff reports whether the member of the machine gets no answer from a majority of the others.
