@@ -38,6 +38,8 @@ type logStore struct {
 
 	// committed is the index up to which the log was known to be committed at the start.
 	committed uint64
+	// isNew is true if there was no snapshot at the start.
+	isNew bool
 	// contradicted, if not nil, is called instead of deleting committed entries that the leader lacks.
 	contradicted func()
 
@@ -164,7 +166,7 @@ func (s *logStore) DeleteRange(first, last uint64) error {
 // have a predecessor to be compared with. The empty log of a new member gets that entry too, when the leader sends a snapshot.
 func (s *logStore) replaceBy(at snapshotInfo) error {
 	first, err := s.FirstIndex()
-	if err != nil || s.applied == nil || first == 0 && !s.serving.Load() || first > at.index {
+	if err != nil || s.applied == nil || first == 0 && !s.isNew || first > at.index {
 		return datadir.Explain("read", s.path, err)
 	}
 	var entry raft.Log
@@ -175,7 +177,11 @@ func (s *logStore) replaceBy(at snapshotInfo) error {
 		return datadir.Explain("read", s.path, err)
 	}
 	s.recent.Store(nil)
-	return s.file.Replace(first, at.index, at.term)
+	err = s.file.Replace(first, at.index, at.term)
+	if first == 0 {
+		return nil // an empty log agrees anyway, and the library must learn that the state has changed
+	}
+	return err
 }
 
 // Set implements [raft.StableStore].

@@ -108,6 +108,7 @@ func openNode(cfg Config, found findings, fsm *raftFSM, disk *diskHealth, logger
 		n.stagger = staggerOf(cfg.ID)
 	}
 	n.logs.covered = n.coveredWithinSpace(n.logs.covered)
+	n.logs.isNew = found.newest.index == 0
 	n.logs.recent.Store(&found.log.Recent)
 	n.logs.bytes.Store(int64(found.log.Recent.Bytes))
 	n.committed = found.log.Committed
