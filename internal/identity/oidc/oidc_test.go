@@ -22,6 +22,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/transport/certs"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // faultyProvider sends the answers that a real provider would not. It returns the code as the ID
@@ -174,6 +175,10 @@ func TestIDTokens(t *testing.T) {
 	old := signed(nil)
 	f.rotate(t)
 	expect(t, p, signed(nil), "alice [dev]")
+	waittest.Until(t, "the library has stored the new key, which it does in the background", func() bool {
+		_, err := p.Exchange(t.Context(), host(0), old, "n", "verifier")
+		return err != nil
+	})
 	expect(t, p, old, "failed to verify signature")
 
 	cfg.UserClaim = "email"
