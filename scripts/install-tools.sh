@@ -127,6 +127,9 @@ install_oidc() {
   npm install --loglevel error --no-audit --no-fund --ignore-scripts --prefix "$tools/oidc" oidc-provider@9.16.1
 }
 
+# The linters run with the lowest priority, at which a download can time out.
+install_eslint() { internal/frontend/console/_tools/check.sh install; }
+
 install_python() {
   python3 -c 'import ensurepip' 2>/dev/null || from_apt python3-venv
   [ -x "$tools/venv/bin/pip" ] || python3 -m venv "$tools/venv"
@@ -144,7 +147,7 @@ install_rclone() { pinned rclone 1.73.3 rclone github.com/rclone/rclone; }
 install_goreleaser() { pinned goreleaser 2.11.2 goreleaser github.com/goreleaser/goreleaser/v2; }
 install_actionlint() { pinned actionlint 1.7.12 actionlint github.com/rhysd/actionlint/cmd/actionlint; }
 
-[ $# -gt 0 ] || set -- system java browser promtool slapd haproxy nginx oidc python golangci helm rclone goreleaser actionlint
+[ $# -gt 0 ] || set -- system java browser promtool slapd haproxy nginx oidc eslint python golangci helm rclone goreleaser actionlint
 for name; do
   "install_$name"
 done

@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
 # Runs ESLint and the type check of TypeScript on the JavaScript of the console and the manual, except the files in
 # unchecked.txt: libraries, and modules without JSDoc types. `make console-check` runs it.
+# With the argument "install", it only installs the tools.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if ! cmp -s _tools/package-lock.json _tools/node_modules/installed.json; then
-  (cd _tools && npm ci --ignore-scripts --silent && cp package-lock.json node_modules/installed.json)
+  (cd _tools && npm ci --ignore-scripts --loglevel error --no-audit --no-fund && cp package-lock.json node_modules/installed.json)
 fi
+[ "${1:-}" != install ] || exit 0
 _tools/node_modules/.bin/eslint --config _tools/eslint.config.js --max-warnings 0 web _tools
 (cd ../manual && ../console/_tools/node_modules/.bin/eslint --config ../console/_tools/eslint.config.js --max-warnings 0 --ignore-pattern web/prism/ web)
 
