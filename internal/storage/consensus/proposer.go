@@ -67,7 +67,7 @@ type proposer struct {
 	open    []*openBatch  // without a result, in order
 	seq     uint64        // number of the last batch
 	number  uint64        // of the last proposal
-	since   time.Time     // when the first open batch was sent, or its predecessor got its result
+	since   time.Time     // when the sending of the first open batch ended, or its predecessor got its result
 	resend  time.Duration // how long after since the open batches are sent again; only a result or a new leader shortens it
 	sending sending       // the message that is under way
 	peak    int           // the most commands that were pending at once since the last batch was made
@@ -346,6 +346,9 @@ func (p *proposer) sendOne(ctx context.Context, to leadership, b *openBatch) err
 	err := p.send(ctx, to, b)
 	p.mu.Lock()
 	p.sending = sending{}
+	if len(p.open) > 0 && p.open[0] == b {
+		p.since = time.Now()
+	}
 	p.mu.Unlock()
 	return err
 }
@@ -374,9 +377,6 @@ func (p *proposer) next(to leadership) *openBatch {
 		} else {
 			p.due = time.Time{} // the batch is full, and the rest follows at once
 		}
-	}
-	if i == 0 {
-		p.since = time.Now()
 	}
 	p.dropObsolete(p.open[i])
 	p.open[i].sent = to

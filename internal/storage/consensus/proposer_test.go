@@ -164,3 +164,25 @@ func TestNewCommandsDoNotHastenResends(t *testing.T) {
 		}
 	})
 }
+
+// On a long link, each copy of a batch delays the next batch by a round trip.
+func TestLongRoundTripsCauseNoResend(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const roundTrip = 700 * time.Millisecond
+		var copies atomic.Int64
+		var p *proposer
+		p = newProposer("a", 1, func() leadership { return leadership{"b", 1} }, func(ctx context.Context, _ leadership, b *openBatch) error {
+			copies.Add(1)
+			time.AfterFunc(2*roundTrip, func() { p.resolve(b.seq, []any{nil}) })
+			select {
+			case <-ctx.Done():
+			case <-time.After(roundTrip):
+			}
+			return nil
+		})
+		go p.run(t.Context())
+		if _, err := p.propose(t.Context(), []byte("x")); err != nil || copies.Load() != 1 {
+			t.Errorf("the batch was sent %d times, with the error %v; want once", copies.Load(), err)
+		}
+	})
+}
