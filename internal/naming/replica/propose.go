@@ -30,7 +30,7 @@ func (r *Replica) Run(ctx context.Context, probe Prober) error {
 	defer checking.Wait()
 	ticker := time.NewTicker(retryInterval)
 	defer ticker.Stop()
-	timeout := retryInterval
+	var commitTime time.Duration // of the last proposal
 	for {
 		select {
 		case <-ctx.Done():
@@ -40,15 +40,19 @@ func (r *Replica) Run(ctx context.Context, probe Prober) error {
 		}
 		for r.log.HasLeader() && ctx.Err() == nil && r.learnLags(ctx) {
 			r.verify()
+			if r.sendProbes() {
+				// Clients answer much sooner than a slow log commits, so their repairs can join this proposal.
+				time.Sleep(min(commitTime, retryInterval) / 10)
+			}
 			next := r.nextProposal()
-			r.sendProbes(next.probes)
 			if len(next.commands) == 0 {
 				break
 			}
+			// With a fixed timeout, a slow log would get the same changes again and again, which would keep it slow.
+			timeout := min(max(2*commitTime, retryInterval), maxProposalTimeout)
 			began := time.Now()
 			r.sendProposal(ctx, next, timeout)
-			// With a fixed timeout, a slow log would get the same changes again and again, which would keep it slow.
-			timeout = min(max(2*time.Since(began), retryInterval), maxProposalTimeout)
+			commitTime = time.Since(began)
 		}
 	}
 }
@@ -94,7 +98,6 @@ type proposal struct {
 	queued   []queuedCommand
 	changes  []*provisionalChange
 	repairs  []repair
-	probes   []registry.ClientID
 	made     reading
 }
 

@@ -149,3 +149,28 @@ func TestRepeatedDeregistrationUndoesNoLaterRegistration(t *testing.T) {
 		}
 	})
 }
+
+// A neighbour's deregistration overrules a provisional registration, while other commands keep a slow log busy.
+func TestRepairJoinsTheNextProposal(t *testing.T) {
+	withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
+		const commit = 800 * time.Millisecond
+		neighbour := registration(k, generation(2)).Instance
+		other.connectWith(t, "neighbour", neighbour)
+		m.linked = false
+		m.connectWith(t, "client", registration(k, generation(1)).Instance)
+		time.Sleep(time.Second)
+		other.mustLeave(t, "neighbour", neighbour)
+		m.linked = true
+		m.replica.log = &slowLog{testMember: m, delay: commit}
+		m.runReplica(t, func(_ registry.ClientID, answered func()) { time.AfterFunc(10*time.Millisecond, answered) })
+
+		time.Sleep(commit / 2)
+		m.replica.Propose(&registry.CloseClient{Client: "another"})
+		time.Sleep(2 * commit)
+		synctest.Wait()
+		other.catchUp()
+		if other.generation(k) != 1 || m.replica.Repairs() != 1 {
+			t.Errorf("after two commits, the other member lists generation %d with %d repairs, want 1 and 1", other.generation(k), m.replica.Repairs())
+		}
+	})
+}

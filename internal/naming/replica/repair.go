@@ -203,27 +203,23 @@ func (r *State) vouchedBatch(key registry.RegistrationKey) *batch {
 	return b
 }
 
-// addRepairs adds the repairs of the connections that have shown life to a proposal, and the probes of the others.
+// needsProbe reports whether the repair of a connection in doubt waits for a sign of life.
+func (r *Replica) needsProbe(id registry.ClientID) bool {
+	return !r.doubts[id].isHeard && r.probe != nil && !naming.IsCopier(registry.Owner{Client: id})
+}
+
+// addRepairs adds the repairs of the connections that have shown life to a proposal.
 func (r *Replica) addRepairs(next *proposal) {
 	for id, d := range r.doubts {
-		isHeard := d.isHeard || r.probe == nil || naming.IsCopier(registry.Owner{Client: id})
 		switch {
 		case !r.hasClient(id):
 			delete(r.doubts, id)
-		case isHeard && len(next.commands) >= maxProposal:
-		case isHeard:
+		case !r.needsProbe(id) && len(next.commands) < maxProposal:
 			if !d.isHeard {
 				r.hear(id)
 			}
 			delete(r.doubts, id)
 			r.addRepair(next, id)
-		case time.Since(d.probedAt) >= probeEvery:
-			if conn := r.connections[id]; !d.probedAt.IsZero() && !conn.isSilent {
-				conn.isSilent = true
-				r.relist(id, r.overruledMeta())
-			}
-			d.probedAt = time.Now()
-			next.probes = append(next.probes, id)
 		}
 	}
 }
@@ -278,11 +274,31 @@ func (r *State) repairMeta() registry.Meta {
 	return registry.Meta{At: r.clock.Now(), Cause: command.Cause{Kind: command.CauseRepair, API: "grpc"}.Because(why)}
 }
 
-// sendProbes probes connections. The caller must not hold mu.
-func (r *Replica) sendProbes(connections []registry.ClientID) {
-	for _, id := range connections {
+// sendProbes sends the probes that are due, and reports whether there were any. The caller must not hold mu.
+func (r *Replica) sendProbes() bool {
+	due := r.dueProbes()
+	for _, id := range due {
 		r.probe(id, func() { r.hearIfConnected(id) })
 	}
+	return len(due) > 0
+}
+
+// dueProbes returns the connections to probe now. The member stops vouching for a client that has let a probe time out.
+func (r *Replica) dueProbes() (due []registry.ClientID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id, d := range r.doubts {
+		if !r.hasClient(id) || !r.needsProbe(id) || time.Since(d.probedAt) < probeEvery {
+			continue
+		}
+		if conn := r.connections[id]; !d.probedAt.IsZero() && !conn.isSilent {
+			conn.isSilent = true
+			r.relist(id, r.overruledMeta())
+		}
+		d.probedAt = time.Now()
+		due = append(due, id)
+	}
+	return due
 }
 
 // hearIfConnected is [State.hear] for a connection that may have ended. The caller must not hold mu.

@@ -175,8 +175,8 @@ func (m *testMember) work() {
 	m.catchUp()
 	m.replica.verify()
 	m.replica.checkSharings(m.cluster.t.Context())
+	m.replica.sendProbes()
 	next := m.replica.nextProposal()
-	m.replica.sendProbes(next.probes)
 	m.replica.finishProposal(next, m.ProposeAll(m.cluster.t.Context(), next.commands))
 }
 
