@@ -30,7 +30,7 @@ func (r *Replica) Run(ctx context.Context, probe Prober) error {
 	defer checking.Wait()
 	ticker := time.NewTicker(retryInterval)
 	defer ticker.Stop()
-	var commitTime time.Duration // of the last proposal
+	var commitTime time.Duration // how long the last proposal waited
 	for {
 		select {
 		case <-ctx.Done():
@@ -40,8 +40,9 @@ func (r *Replica) Run(ctx context.Context, probe Prober) error {
 		}
 		for r.log.HasLeader() && ctx.Err() == nil && r.learnLags(ctx) {
 			r.verify()
+			r.pollFutures()
 			if r.sendProbes() {
-				// Clients answer much sooner than a slow log commits, so their repairs can join this proposal.
+				// Clients answer much sooner than a slow log commits. A tenth of a commit saves their repairs a whole one.
 				time.Sleep(min(commitTime, retryInterval) / 10)
 			}
 			next := r.nextProposal()
@@ -118,9 +119,7 @@ func (r *Replica) nextProposal() proposal {
 			break
 		}
 		for _, p := range changes {
-			conn := r.connections[p.key.Client]
-			isClosing := p.wanted != nil && conn != nil && conn.state == closing
-			if !r.pollFuture(p) || isClosing || time.Since(p.proposedAt) < retryInterval {
+			if !r.isDue(p) {
 				continue
 			}
 			p.proposedAt = time.Now()
@@ -145,19 +144,40 @@ func (r *Replica) proposeAfter(queued registry.Command) {
 	}
 }
 
-// pollFuture ends a provisional change whose proposal was committed after its timeout. It reports whether the change
-// needs another proposal, which would only wait behind an open one and keep a slow log slow. The caller holds mu.
-func (r *Replica) pollFuture(p *provisionalChange) (needsProposal bool) {
-	if p.future == nil {
-		return true
+// pollFutures ends the provisional changes whose proposals were committed after their timeouts. A change keeps an open
+// future, because another proposal would only wait behind the open one and keep a slow log slow.
+func (r *Replica) pollFutures() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	unproposed := 0
+	for _, changes := range r.provisional.byInstance {
+		if unproposed >= maxProposal { // the next proposal is full
+			return
+		}
+		for _, p := range changes {
+			if p.future != nil {
+				r.pollFuture(p)
+			} else if r.isDue(p) {
+				unproposed++
+			}
+		}
 	}
+}
+
+// pollFuture is [Replica.pollFutures] for one change. The caller holds mu, as for the next function.
+func (r *Replica) pollFuture(p *provisionalChange) {
 	outcome := p.future.Poll()
 	p.future = outcome.Future
-	if outcome.Pending || outcome.Err != nil || r.hasLagged(p.futureMade) {
-		return p.future == nil
+	if !outcome.Pending && outcome.Err == nil && !r.hasLagged(p.futureMade) {
+		r.endProvisional(p)
 	}
-	r.endProvisional(p)
-	return false
+}
+
+// isDue reports whether a provisional change needs a proposal now.
+func (r *Replica) isDue(p *provisionalChange) bool {
+	conn := r.connections[p.key.Client]
+	isClosing := p.wanted != nil && conn != nil && conn.state == closing
+	return p.future == nil && !isClosing && time.Since(p.proposedAt) >= retryInterval
 }
 
 // dated returns a queued command with its date, if its effect depends on one.

@@ -175,6 +175,7 @@ func (m *testMember) work() {
 	m.catchUp()
 	m.replica.verify()
 	m.replica.checkSharings(m.cluster.t.Context())
+	m.replica.pollFutures()
 	m.replica.sendProbes()
 	next := m.replica.nextProposal()
 	m.replica.finishProposal(next, m.ProposeAll(m.cluster.t.Context(), next.commands))
