@@ -14,6 +14,9 @@ type Traits struct {
 	ComparesLastEntries bool
 	// IgnoresRedirectPort is true if a redirect sends it to the first server in its list that has the host.
 	IgnoresRedirectPort bool
+	// NextServer is the target of a redirect that sends such an SDK to the next server in its list. Java needs none.
+	// Go stays if there is none, but replaces a host that its list lacks. Source: its RpcClient.
+	NextServer string
 	// InsistsOnRedirect is true if it tries the target of a redirect until that answers, and sends no health check meanwhile.
 	InsistsOnRedirect bool
 	// NeedsSingleRemovals is true if a fuzzy watch of services must get each removal in a message of its own.
@@ -52,7 +55,7 @@ func (s SDK) Traits() Traits {
 		}
 	case "go": // It registers as soon as it is connected. Source: its ConnectionEventListener.
 		return Traits{
-			Kind: registry.SDKQuick, MaxMessage: 10 << 20, InsistsOnRedirect: true,
+			Kind: registry.SDKQuick, MaxMessage: 10 << 20, InsistsOnRedirect: true, IgnoresRedirectPort: true, NextServer: "next-server.invalid:8848",
 			ListensAfterNotice: true, LosesNotices: true, ForgetsListens: true, RejectsTag: true,
 		}
 	case "rollcall-go": // It registers as soon as it is connected.

@@ -155,10 +155,7 @@ func (a *API) sendAway(ctx context.Context, id registry.ClientID, server string,
 	if c == nil {
 		return
 	}
-	if c.mistakesForThisServer(server) {
-		server = "" // the client then takes the next server of its list
-	}
-	silent := c.askToMove(ctx, server)
+	silent := c.askToMove(ctx, c.targetFor(server))
 	if silent && h.EvictSilent {
 		c.timeOut(phrase.New("redirect-unanswered", "the client did not answer a redirect to another server",
 			"未响应切换到其他节点的请求"))
@@ -167,11 +164,14 @@ func (a *API) sendAway(ctx context.Context, id registry.ClientID, server string,
 	}
 }
 
-// mistakesForThisServer reports whether the client may come back if it is sent to server.
-func (c *client) mistakesForThisServer(server string) bool {
+// targetFor returns the target of a redirect to server. A client that may mistake server for this one takes the next of its list.
+func (c *client) targetFor(server string) string {
 	host, _, _ := net.SplitHostPort(server)
 	who := c.identity.Load()
-	return host == c.local && who != nil && who.sdk.IgnoresRedirectPort
+	if host == c.local && who != nil && who.sdk.IgnoresRedirectPort {
+		return who.sdk.NextServer
+	}
+	return server
 }
 
 // evictAfter evicts a client that is still connected after a time.

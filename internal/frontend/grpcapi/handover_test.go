@@ -200,23 +200,25 @@ func TestHandOverEvictsSilentClients(t *testing.T) {
 	})
 }
 
-// The Java SDK ignores the port of a target, and takes that of the first server in its list
+// The Java and Go SDKs ignore the port of a target, and take that of the first server in their list
 // that has the host.
 func TestHandOverToTheSameHost(t *testing.T) {
 	tests := []struct {
 		sdk, server string
-		named       bool
+		host        any
 	}{
-		{"Nacos-Java-Client:v2.5.1", "10.9.9.9:8858", false},
-		{"Nacos-Java-Client:v2.5.1", "10.0.0.2:8848", true},
-		{"Nacos-Go-Client:v2.3.5", "10.9.9.9:8858", true},
+		{"Nacos-Java-Client:v2.5.1", "10.9.9.9:8858", nil},
+		{"Nacos-Java-Client:v2.5.1", "10.0.0.2:8848", "10.0.0.2"},
+		{"Nacos-Go-Client:v2.3.5", "10.9.9.9:8858", "next-server.invalid"},
+		{"Nacos-Go-Client:v2.3.5", "10.0.0.2:8848", "10.0.0.2"},
+		{"Nacos-Rust-Client:0.5.0", "10.9.9.9:8858", "10.9.9.9"},
 	}
 	for _, tt := range tests {
 		bubble(t, func(t *testing.T, r *rig) {
 			s := r.connect().open()
 			s.say(grpcv2.ConnectionSetup, fmt.Sprintf(`{"clientVersion":%q,"labels":{"module":"naming"}}`, tt.sdk))
 			r.HandOver(t.Context(), Handover{Servers: []string{tt.server}, PerSecond: 100})
-			if reset := s.one(grpcv2.ConnectReset); strings.Contains(reset.text, "serverIp") != tt.named {
+			if reset := s.one(grpcv2.ConnectReset); reset.body["serverIp"] != tt.host {
 				t.Errorf("%s is sent to %s with %s", tt.sdk, tt.server, reset.text)
 			}
 		})
