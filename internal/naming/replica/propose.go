@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // notify wakes Run.
@@ -43,7 +44,7 @@ func (r *Replica) Run(ctx context.Context, probe Prober) error {
 			r.pollFutures()
 			if r.sendProbes() {
 				// Clients answer much sooner than a slow log commits. A tenth of a commit saves their repairs a whole one.
-				time.Sleep(min(commitTime, retryInterval) / 10)
+				sleep.For(ctx, min(commitTime, retryInterval)/10)
 			}
 			next := r.nextProposal()
 			if len(next.commands) == 0 {
