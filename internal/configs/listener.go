@@ -317,7 +317,7 @@ func (l *Listener) Take(keys []catalog.Key, limit int) []catalog.Key {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	// A member that may be behind the client must not send it back to older content.
-	for limit > 0 && len(l.queue) > 0 && l.syncing == 0 && !l.store.behind.Load() {
+	for limit > 0 && len(l.queue) > 0 && l.syncing == 0 && !l.store.behind.Load() && !l.store.confirming.Load() {
 		e := l.queue[0]
 		l.queue[0], l.queue = nil, l.queue[1:]
 		e.flags &^= queued

@@ -73,9 +73,11 @@ type Store struct {
 	room Room
 	seed maphash.Seed
 
-	behind  atomic.Bool   // sync has failed and not worked since
-	resync  chan struct{} // signals that behind was set
-	staging chan struct{} // held while a write is staged in parts
+	behind atomic.Bool   // sync has failed and not worked since
+	resync chan struct{} // signals that behind was set
+	// confirming is true from the end of behind until the next sync has succeeded; see [Store.resumeNotices].
+	confirming atomic.Bool
+	staging    chan struct{} // held while a write is staged in parts
 
 	fetches       fetchFilter // by address and version
 	userFetches   fetchFilter // by address, user and version

@@ -141,11 +141,21 @@ func (s *Store) syncUntilCurrent(ctx context.Context) {
 			s.table.wakePolls()
 		}
 		if s.syncWithin(ctx) == nil {
+			s.confirming.Store(true)
 			s.behind.Store(false)
 			s.opts.Logger.Info("this member's configurations are current again")
-			signal(s.table.compareAll)
+			s.resumeNotices(ctx)
 			return
 		}
+	}
+}
+
+// resumeNotices compares all listeners after another sync. A client that came during the last one may have a later content than
+// that sync covers. If this one fails, the member is behind again.
+func (s *Store) resumeNotices(ctx context.Context) {
+	if s.Sync(ctx) {
+		s.confirming.Store(false)
+		signal(s.table.compareAll)
 	}
 }
 

@@ -1,6 +1,7 @@
 package configs_test
 
 import (
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -95,6 +96,36 @@ func TestMemberThatIsBehindCallsNoNamespaceEmpty(t *testing.T) {
 			if err := store.CheckNamespaceDeletion(t.Context(), namespace); codeOf(err) != command.Unavailable {
 				t.Errorf("namespace %s on a member that is behind: %v, want Unavailable", namespace, err)
 			}
+		}
+	})
+}
+
+// The sync with which a member catches up does not cover a content that a client has got elsewhere since it began.
+func TestCatchingUpSendsNoListenerBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := key("a")
+		store, log := configstest.Start(t, configs.DefaultConfig(), configs.Options{})
+		log.Clustered.Store(true)
+		configstest.Publish(t, store, k, "1")
+		log.SyncFails.Store(true)
+		store.Sync(t.Context())
+		log.SyncTime.Store(int64(time.Second))
+		log.SyncFails.Store(false)
+		time.Sleep(500 * time.Millisecond)
+
+		var outdated []catalog.Key
+		var polling sync.WaitGroup
+		polling.Go(func() { outdated, _ = store.Poll(t.Context(), catalog.Client{}, held(k, "0"), 5*time.Second) })
+		polling.Go(func() {
+			if changed, err := store.Poll(t.Context(), catalog.Client{}, held(k, "2"), 5*time.Second); len(changed) > 0 || err != nil {
+				t.Errorf("the client with the latest content is told of %v, with the error %v", changed, err)
+			}
+		})
+		time.Sleep(time.Second)
+		configstest.Publish(t, store, k, "2") // the entry reaches this member
+		polling.Wait()
+		if len(outdated) != 1 {
+			t.Errorf("the client with an outdated content is told of %v, want its key", outdated)
 		}
 	})
 }

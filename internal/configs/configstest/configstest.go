@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
@@ -22,6 +23,8 @@ type Log struct {
 
 	mu    sync.Mutex
 	state *configs.State
+	// SyncTime is the [time.Duration] that a successful Sync takes.
+	SyncTime atomic.Int64
 }
 
 // New returns a store that does not run, and its log. It has no timers, so simulated months pass quickly.
@@ -60,6 +63,7 @@ func (l *Log) Sync(context.Context) error {
 	if l.Cut.Load() || l.SyncFails.Load() {
 		return errors.New("no leader")
 	}
+	time.Sleep(time.Duration(l.SyncTime.Load()))
 	return nil
 }
 
