@@ -52,6 +52,7 @@ func (m *testMember) applyNext() {
 
 // proposeNext is like [testMember.work], but does not catch up.
 func (m *testMember) proposeNext() {
+	m.replica.pollFutures()
 	next := m.replica.nextProposal()
 	m.replica.finishProposal(next, m.ProposeAll(m.cluster.t.Context(), next.commands))
 }

@@ -150,6 +150,9 @@ func (r *Replica) proposeAfter(queued registry.Command) {
 func (r *Replica) pollFutures() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for _, q := range r.queued[:min(len(r.queued), maxProposal)] {
+		r.proposeAfter(q.Command) // that change must not end yet
+	}
 	unproposed := 0
 	for _, changes := range r.provisional.byInstance {
 		if unproposed >= maxProposal { // the next proposal is full

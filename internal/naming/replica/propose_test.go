@@ -133,13 +133,18 @@ func TestOpenProposalIsNotRepeated(t *testing.T) {
 func TestRepeatedDeregistrationUndoesNoLaterRegistration(t *testing.T) {
 	withTwoMembers(t, func(t *testing.T, m, other *testMember, _ registry.InstanceKey) {
 		m.connectWith(t, "1_a", entry("old"))
-		m.replica.log = &openLog{testMember: m}
+		log := &openLog{testMember: m}
+		m.replica.log = log
 		m.mustLeave(t, "1_a", entry("old"))
 		slot := naming.Slot{Service: orders, Client: "1_a", Instances: []registry.Instance{entry("new")}}
 		if _, err := m.Publish(t.Context(), testCause, slot); err != nil {
 			t.Fatal(err)
 		}
-		for range 3 {
+		for round := range 3 {
+			if round == 2 {
+				log.outcome = &command.Result{}
+			}
+			m.replica.pollFutures()
 			next := m.replica.nextProposal()
 			m.replica.finishProposal(next, m.replica.log.ProposeAll(t.Context(), next.commands))
 			m.ProposeAll(t.Context(), nil) // commits the open proposals
