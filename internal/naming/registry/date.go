@@ -70,3 +70,6 @@ func cutDate(data []byte) (date Date, farewell Farewell, rest []byte, err error)
 	}
 	return date, farewell, data[r.at:], nil
 }
+
+// ProposedAt returns the time from which the log counts the age of a command. at is the time of its entry.
+func ProposedAt(c Command, at int64) int64 { return metaOf(c).Date.before(0, at) }

@@ -47,7 +47,7 @@ func (r *State) apply(cmd registry.Command, at int64) (registry.Result, error) {
 	case *registry.MemberLost:
 		return r.applyToConnections(c, at, c.Meta, slices.Concat(r.committed.ClientsOf(c.Run), r.store.ClientsOf(c.Run))...)
 	}
-	result, err := r.committed.Apply(cmd, at)
+	result, err := r.commit(cmd, at)
 	if err == nil {
 		r.follow(cmd, result, at)
 	}

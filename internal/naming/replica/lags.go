@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -30,6 +31,52 @@ func (r *State) noteRival(p *provisionalChange) {
 	}
 }
 
+// maxRivalDates limits the dates that a provisional change remembers.
+const maxRivalDates = 8
+
+// rivalDate has the times of a committed request and of its proposal, on the log's clock.
+type rivalDate struct{ requested, proposed int64 }
+
+// commit applies a command to the committed state. The provisional changes of its instance remember when it was proposed.
+func (r *State) commit(cmd registry.Command, at int64) (registry.Result, error) {
+	c, ok := cmd.(registrationChange)
+	if !ok || r.provisional.count == 0 {
+		return r.committed.Apply(cmd, at)
+	}
+	ref := c.RegistrationKey().Ref()
+	changes := r.provisional.of(ref)
+	if len(changes) == 0 {
+		return r.committed.Apply(cmd, at)
+	}
+	known := r.committed.RequestTimes(ref)
+	result, err := r.committed.Apply(cmd, at)
+	for _, requested := range r.committed.RequestTimes(ref) {
+		if slices.Contains(known, requested) {
+			continue
+		}
+		date := rivalDate{requested: requested, proposed: registry.ProposedAt(cmd, at)}
+		for _, p := range changes {
+			recent := p.rivalDates[max(len(p.rivalDates)+1-maxRivalDates, 0):]
+			p.rivalDates = slices.Concat(recent, []rivalDate{date})
+		}
+	}
+	return result, err
+}
+
+// lagOf returns by how many milliseconds a rival is dated too early. That is the lag of the clock at its proposal: a kept request
+// that is proposed after a lag has its true time, although that time may lie within the lag.
+func (r *Replica) lagOf(ref registry.InstanceRef, rival int64) int64 {
+	lag := r.correctLag(rival) - rival
+	for _, p := range r.provisional.of(ref) {
+		for _, date := range p.rivalDates {
+			if date.requested == rival {
+				return min(lag, r.correctLag(date.proposed)-date.proposed)
+			}
+		}
+	}
+	return lag
+}
+
 // beforeRivals returns the moment by which to date a request for some instances, or a sign of life of their client.
 func (r *Replica) beforeRivals(moment time.Time, instances ...registry.InstanceRef) time.Time {
 	if r.correctLag == nil {
@@ -43,7 +90,7 @@ func (r *Replica) beforeRivals(moment time.Time, instances ...registry.InstanceR
 			rivals = append(rivals, p.rivalAt)
 		}
 		for _, rival := range rivals {
-			if corrected := r.correctLag(rival); corrected > max(own, rival) {
+			if lag := r.lagOf(ref, rival); lag > 0 && rival+lag > own {
 				dated = min(dated, rival-maxClockStep.Milliseconds())
 			}
 		}

@@ -28,9 +28,10 @@ type provisionalChange struct {
 	// mayBeInLog is true if the log has the registration, or a proposal of it has left this member.
 	mayBeInLog  bool
 	meta        registry.Meta
-	requestedAt time.Time // when the client requested the change
-	proposedAt  time.Time // when the change was last proposed; zero if it is due at once
-	rivalAt     int64     // see [State.noteRival]
+	requestedAt time.Time   // when the client requested the change
+	proposedAt  time.Time   // when the change was last proposed; zero if it is due at once
+	rivalAt     int64       // see [State.noteRival]
+	rivalDates  []rivalDate // see [State.commit]
 	// future is set while a proposal of the change is on its way although nobody waits for it. futureMade is its date.
 	future     command.Future
 	futureMade reading
