@@ -51,6 +51,8 @@ type simClient struct {
 	conn   *simConn
 	former []*simConn // connections that have failed
 	next   int        // the machine to which it connects next
+	// detour is the time since its last HTTP request that it has spent on unreachable members of the majority.
+	detour time.Duration
 }
 
 type clientState struct {
@@ -225,10 +227,12 @@ func (c *simClient) request(do func(context.Context, *simRun) error) *simRun {
 				time.Sleep(time.Second)
 			}
 		}
+		c.noteDetour(s)
 		run := s.dial(c.machine)
 		if run == nil {
 			continue
 		}
+		c.detour = 0
 		ctx, cancel := context.WithTimeout(c.world.ctx, simTimeout)
 		err := do(ctx, run)
 		cancel()
@@ -237,6 +241,18 @@ func (c *simClient) request(do func(context.Context, *simRun) error) *simRun {
 		}
 	}
 	return nil
+}
+
+// noteDetour ends the client's steady state if an attempt at s lets its lease run out. Members that work together cannot
+// tell a client that fails to reach them from a dead one.
+func (c *simClient) noteDetour(s *simMachine) {
+	if run, refused := s.reach(c.machine); run != nil || refused || !s.inMajority.Load() {
+		return
+	}
+	c.detour += simTimeout
+	if simBeat+c.detour > registry.DefaultBeatTimeout {
+		c.setSteady(false)
+	}
 }
 
 // beat registers the instance, or sends a heartbeat if it has.
