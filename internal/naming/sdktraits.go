@@ -14,7 +14,7 @@ type Traits struct {
 	ComparesLastEntries bool
 	// IgnoresRedirectPort is true if a redirect sends it to the first server in its list that has the host.
 	IgnoresRedirectPort bool
-	// NextServer is the target of a redirect that sends such an SDK to the next server in its list. Java needs none.
+	// NextServer is the target of a redirect that sends such an SDK to the next server in its list. Java and C# need none.
 	// Go stays if there is none, but replaces a host that its list lacks. Source: its RpcClient.
 	NextServer string
 	// InsistsOnRedirect is true if it tries the target of a redirect until that answers, and sends no health check meanwhile.
@@ -45,7 +45,7 @@ type Traits struct {
 	ReportsCache bool
 }
 
-// Traits returns the row of the SDK in the table of SDKs. The sizes are the defaults of the SDKs, and for Rust that of tonic.
+// Traits returns the row of the SDK in the table of SDKs. The sizes are the defaults of the SDKs, or of their gRPC libraries.
 func (s SDK) Traits() Traits {
 	switch s.Name {
 	case "java": // Its redo task runs every 3 s. Source: NamingGrpcRedoService.
@@ -60,6 +60,8 @@ func (s SDK) Traits() Traits {
 		}
 	case "rollcall-go": // It registers as soon as it is connected.
 		return Traits{Kind: registry.SDKQuick, MaxMessage: 10 << 20, IsOwn: true, ListensAfterNotice: true}
+	case "csharp": // Its redo task runs every 3 s, like that of Java.
+		return Traits{Kind: registry.SDKQuick, MaxMessage: 4 << 20, IgnoresRedirectPort: true}
 	case "rust": // It doubles its pause between attempts. Source: the measurements in docs/compatibility.md.
 		return Traits{Kind: registry.SDKMedium, MaxMessage: 4 << 20, ComparesLastEntries: true, NeedsContentType: true}
 	case "python": // Its redo task runs every 30 s. Source: the measurements in docs/compatibility.md.

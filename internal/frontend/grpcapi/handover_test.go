@@ -200,7 +200,7 @@ func TestHandOverEvictsSilentClients(t *testing.T) {
 	})
 }
 
-// The Java and Go SDKs ignore the port of a target, and take that of the first server in their list
+// The Java, Go and C# SDKs ignore the port of a target, and take that of the first server in their list
 // that has the host.
 func TestHandOverToTheSameHost(t *testing.T) {
 	tests := []struct {
@@ -211,6 +211,8 @@ func TestHandOverToTheSameHost(t *testing.T) {
 		{"Nacos-Java-Client:v2.5.1", "10.0.0.2:8848", "10.0.0.2"},
 		{"Nacos-Go-Client:v2.3.5", "10.9.9.9:8858", "next-server.invalid"},
 		{"Nacos-Go-Client:v2.3.5", "10.0.0.2:8848", "10.0.0.2"},
+		{csharpSDK, "10.9.9.9:8858", nil},
+		{csharpSDK, "10.0.0.2:8848", "10.0.0.2"},
 		{"Nacos-Rust-Client:0.5.0", "10.9.9.9:8858", "10.9.9.9"},
 	}
 	for _, tt := range tests {

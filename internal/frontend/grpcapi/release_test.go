@@ -14,6 +14,7 @@ import (
 )
 
 const (
+	csharpSDK = "Nacos-CSharp-Client:v1.3.10"
 	goSDK     = "Nacos-Go-Client:v2.3.5"
 	javaSDK   = "Nacos-Java-Client:v2.5.1"
 	ownSDK    = "Rollcall-Go-Client:"
@@ -201,6 +202,16 @@ func TestEndAfterTheLossOfAMember(t *testing.T) {
 		r.expectAfter(time.Minute, "")
 		closeAll(r.provider(pythonSDK, "10.0.0.7", 5))
 		r.expectAfter(0, "")
+	})
+}
+
+func TestCSharpHasTheDeadlineOfJava(t *testing.T) {
+	bubble(t, func(_ *testing.T, r *rig) {
+		r.waits.NoteLoss(time.Now())
+		r.restore(csharpSDK, "10.0.0.7", 1)
+		closeAll(r.provider(csharpSDK, "10.0.0.7", 1))
+		r.expectAfter(4*time.Second, "1")
+		r.expectAfter(11*time.Second, "") // an unknown SDK would have 45 s
 	})
 }
 
