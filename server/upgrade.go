@@ -8,7 +8,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
 
-// requiredCommand is a command of the log that came with [consensus.PreviousRelease]. The record of a stopped member
+// requiredCommand is the newest command of the log that [consensus.PreviousRelease] knows. The record of a stopped member
 // has no protocol version, so its commands tell whether the member is too old.
 const requiredCommand = "dated"
 

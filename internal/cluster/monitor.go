@@ -49,7 +49,7 @@ type status struct {
 	Overloaded bool   `json:"overloaded,omitempty"`
 	Behind     bool   `json:"behind,omitempty"`
 	Damage     string `json:"damage,omitempty"`
-	// Waiting is [Node.keepsClientsWaiting]. Prompt is true unless the member is stalled, or runs v0.8.0.
+	// Waiting is [Node.keepsClientsWaiting]. Prompt is true unless the member is stalled.
 	Waiting bool `json:"waiting,omitempty"`
 	Prompt  bool `json:"prompt,omitempty"`
 	Settings

@@ -19,8 +19,6 @@ type historyPage[E any] struct {
 	Cursor  uint64 `json:"cursor"`
 	More    bool   `json:"more"` // there may be entries after the page
 	Damaged int    `json:"damaged,omitempty"`
-	// KnowsCallers is always true. Without it, members of v0.8.0 report the page as incomplete. Remove in v0.10.0.
-	KnowsCallers bool `json:"knowsCallers,omitempty"`
 }
 
 // historyKind is one of the two kinds of histories.
@@ -113,7 +111,6 @@ func (c *historyKind[E]) readForPeer(ctx context.Context, q *pageQuestion, self 
 		return historyPage[E]{}, ErrNoPushes
 	}
 	page, err := c.read(ctx, *q, self)
-	page.KnowsCallers = true
 	size := 0
 	for i := range page.Entries {
 		text, err := json.Marshal(&page.Entries[i])

@@ -41,7 +41,7 @@ type ClusterConfig struct {
 	FirstData FirstData
 	// Commands are the commands that this member knows.
 	Commands Commands
-	// RequiredCommand is a command that came with [peer.PreviousRelease], so members without it are too old. It may
+	// RequiredCommand is a command that [peer.PreviousRelease] knows, so members without it are too old. It may
 	// be empty.
 	RequiredCommand string
 	// Network makes the connections; nil means TCP.

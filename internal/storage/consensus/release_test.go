@@ -19,8 +19,8 @@ import (
 
 // The newest protocol versions of earlier releases.
 const (
-	tooOldVersion   = 4
-	previousVersion = 5
+	tooOldVersion   = 5
+	previousVersion = 6
 )
 
 // releasedHello returns the hello of an earlier release.

@@ -52,7 +52,7 @@ type reportAnswer struct {
 	// Time is that of the leader's [logClock]. A member that was down needs it: the last
 	// entry in its log may be old.
 	Time int64 `json:"time,omitempty"`
-	// Lags are the recent periods in which that clock was behind. Members of v0.8.0 name none.
+	// Lags are the recent periods in which that clock was behind.
 	Lags Lags `json:"lags,omitempty"`
 	// Refused is the reason for which the member cannot be in the cluster; empty if it
 	// can.
