@@ -127,7 +127,7 @@ func (n *Node) answerShed(ctx context.Context, body []byte) ([]byte, error) {
 		return nil, err
 	}
 	left := len(servers)
-	n.clients.HandOver(ctx, Handover{Servers: servers, PerSecond: drainPace, Select: func(*naming.Connection) bool {
+	n.clients.HandOver(ctx, Handover{Servers: servers, IsSilent: n.silentExcept(servers), PerSecond: drainPace, Select: func(*naming.Connection) bool {
 		left--
 		return left >= 0
 	}})

@@ -34,8 +34,8 @@ const (
 )
 
 // whileOutdated calls f every second until ctx ends. If this member has not been current for
-// [RedirectAfter], f gets the members to which its clients should go; otherwise none.
-func (n *Node) whileOutdated(ctx context.Context, f func(servers []string)) {
+// [RedirectAfter], f gets the members to which its clients should go, and those of them that have answered; otherwise none.
+func (n *Node) whileOutdated(ctx context.Context, f func(servers, answering []string)) {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	for since := newOutage(); ; {
@@ -47,7 +47,7 @@ func (n *Node) whileOutdated(ctx context.Context, f func(servers []string)) {
 		if n.IsCurrent() {
 			since = newOutage()
 		}
-		var servers []string
+		var servers, answering []string
 		if time.Since(since.outdated) >= RedirectAfter {
 			isOverloaded := n.wasOverloaded() || !since.hasRedirected && n.waits.IsLargeGroupReturning(time.Now()) // the returns of its own clients do not stop it
 			var question []byte
@@ -57,25 +57,26 @@ func (n *Node) whileOutdated(ctx context.Context, f func(servers []string)) {
 			others := n.askOthers(ctx, question)
 			since.note(others, n.lastContact())
 			servers = since.targets(others, isOverloaded)
+			answering = others.current
 			since.hasRedirected = since.hasRedirected || len(servers) > 0
 		}
 		if n.IsCurrent() {
-			servers = nil
+			servers, answering = nil, nil
 		}
-		f(servers)
+		f(servers, answering)
 	}
 }
 
 // refuseBeats refuses the heartbeats of HTTP clients while this member is not current but others may
 // be. The clients then use another member, whose heartbeats the leader can ask for.
 func (n *Node) refuseBeats(ctx context.Context) {
-	n.whileOutdated(ctx, func(servers []string) { n.replica.SendBeatsElsewhere(len(servers) > 0) })
+	n.whileOutdated(ctx, func(servers, _ []string) { n.replica.SendBeatsElsewhere(len(servers) > 0) })
 }
 
 // redirectClients asks gRPC clients to move while this member is not current but others may be.
 func (n *Node) redirectClients(ctx context.Context) {
 	var asked redirects
-	n.whileOutdated(ctx, func(servers []string) {
+	n.whileOutdated(ctx, func(servers, answering []string) {
 		if n.IsCurrent() {
 			asked = redirects{}
 		}
@@ -84,7 +85,7 @@ func (n *Node) redirectClients(ctx context.Context) {
 		}
 		if due := asked.due(n.clients.Connections()); len(due) > 0 {
 			n.handOverWhile(ctx, Handover{
-				Servers: servers, PerSecond: max(len(due)/redirectSeconds, drainPace), EvictSilent: true,
+				Servers: servers, IsSilent: n.silentExcept(answering), PerSecond: max(len(due)/redirectSeconds, drainPace), EvictSilent: true,
 				Select: func(c *naming.Connection) bool { return due[c.ID] },
 			})
 		}
@@ -176,12 +177,13 @@ func (n *Node) Leave() {
 	if clients == 0 {
 		return
 	}
-	servers := n.otherMembers(ctx).best()
+	others := n.otherMembers(ctx)
+	servers := others.best()
 	if len(servers) == 0 {
 		return
 	}
 	whileOthersStay(ctx, n.otherMembers, func(ctx context.Context) {
-		n.clients.HandOver(ctx, Handover{Servers: servers, PerSecond: 2*clients/int(leaveTime/time.Second) + 1})
+		n.clients.HandOver(ctx, Handover{Servers: servers, IsSilent: n.silentExcept(others.current), PerSecond: 2*clients/int(leaveTime/time.Second) + 1})
 		n.awaitLeaving(ctx)
 	})
 }

@@ -41,6 +41,9 @@ type Handover struct {
 	EvictSilent bool
 	// Select returns whether a client is asked; nil asks all.
 	Select func(*naming.Connection) bool
+	// IsSilent reports whether one of the Servers does not answer this member, and so may be lost for good.
+	// If it is nil, all answer.
+	IsSilent func(server string) bool
 }
 
 // Deps are the dependencies of a [Node]. All are required.

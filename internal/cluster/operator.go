@@ -96,13 +96,14 @@ func decodeDrained(id string, answer []byte) (opsv1.MemberDrained, error) {
 
 // drain hands over the leadership, all gRPC clients and the probes to other members.
 func (n *Node) drain(ctx context.Context) (opsv1.MemberDrained, error) {
-	servers := n.otherMembers(ctx).best()
+	others := n.otherMembers(ctx)
+	servers := others.best()
 	if len(servers) == 0 {
 		return opsv1.MemberDrained{}, errors.New("no other member is available to take over the clients")
 	}
 	n.markDrained(true)
 	n.log.HandOver()
-	return n.sendAllAway(ctx, Handover{Servers: servers, PerSecond: drainPace, Evict: true, EvictSilent: true}), nil
+	return n.sendAllAway(ctx, Handover{Servers: servers, IsSilent: n.silentExcept(others.current), PerSecond: drainPace, Evict: true, EvictSilent: true}), nil
 }
 
 // sendAllAway repeats a handover until no client comes back, for up to [drainTime] more than one handover takes. The

@@ -63,6 +63,43 @@ func TestOutdatedMemberRedirectsClients(t *testing.T) {
 	}
 }
 
+func TestHandoverKnowsWhichMembersAreSilent(t *testing.T) {
+	for name, handOver := range map[string]func(*testNode){
+		"drain": (*testNode).drainItself,
+		"stop":  (*testNode).Leave,
+		"redirect": func(n *testNode) {
+			n.behind.Store(true)
+			time.Sleep(redirectSeconds * time.Second)
+		},
+	} {
+		t.Run(name+" while cut off", func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *testCluster) {
+				c.first.connect(2)
+				c.first.isolate()
+				handOver(c.first)
+				if h := c.first.requests()[0]; !h.IsSilent(c.leader.Address()) || !h.IsSilent(c.second.Address()) {
+					t.Error("a member that has not answered is not reported as silent")
+				}
+			})
+		})
+		t.Run(name+" while a target is lost", func(t *testing.T) {
+			withCluster(t, func(t *testing.T, c *testCluster) {
+				c.first.connect(2)
+				handOver(c.first)
+				h := c.first.requests()[0]
+				if h.IsSilent(c.second.Address()) {
+					t.Error("a member that answers is reported as silent")
+				}
+				c.second.isolate()
+				c.await("the lost member is silent", 3*pollEvery, func() bool { return h.IsSilent(c.second.Address()) })
+				if h.IsSilent(c.leader.Address()) {
+					t.Error("the remaining member is reported as silent")
+				}
+			})
+		})
+	}
+}
+
 func TestShortOutagesDoNotAddUp(t *testing.T) {
 	withCluster(t, func(_ *testing.T, c *testCluster) {
 		c.first.connect(4)

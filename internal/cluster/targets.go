@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"sync"
 	"time"
 
@@ -63,6 +64,25 @@ func (o others) best() []string {
 		return o.current
 	}
 	return o.unknown
+}
+
+// silentExcept returns a function for [Handover.IsSilent]. answering has the client addresses of the members that have
+// just answered. A handover can last half a minute, so one of them also counts as silent once a later call to it fails.
+func (n *Node) silentExcept(answering []string) func(server string) bool {
+	began := time.Now()
+	return func(server string) bool {
+		if !slices.Contains(answering, server) {
+			return true
+		}
+		contacts := n.monitor.all()
+		for _, m := range n.log.Members() {
+			if address, _ := clientAddress(&m); address == server {
+				c := contacts[m.ID]
+				return c.err != nil && c.asked.After(began)
+			}
+		}
+		return true // it has been removed
+	}
 }
 
 // otherMembers asks the other members whether they are current.

@@ -102,6 +102,9 @@ type Handover struct {
 	EvictSilent bool
 	// Select returns whether a client is asked. If it is nil, all are.
 	Select func(*naming.Connection) bool
+	// IsSilent reports whether one of the Servers does not answer this member, and so may be lost for good.
+	// If it is nil, all answer.
+	IsSilent func(server string) bool
 }
 
 // evictAfter is how long a client may stay connected after it was asked to leave. SDKs first
@@ -155,7 +158,7 @@ func (a *API) sendAway(ctx context.Context, id registry.ClientID, server string,
 	if c == nil {
 		return
 	}
-	silent := c.askToMove(ctx, c.targetFor(server))
+	silent := c.askToMove(ctx, c.targetFor(server, h))
 	if silent && h.EvictSilent {
 		c.timeOut(phrase.New("redirect-unanswered", "the client did not answer a redirect to another server",
 			"未响应切换到其他节点的请求"))
@@ -164,11 +167,17 @@ func (a *API) sendAway(ctx context.Context, id registry.ClientID, server string,
 	}
 }
 
-// targetFor returns the target of a redirect to server. A client that may mistake server for this one takes the next of its list.
-func (c *client) targetFor(server string) string {
-	host, _, _ := net.SplitHostPort(server)
+// targetFor returns the target of a redirect to server. The client is sent to the next server of its own list instead
+// if it could mistake server for this one, or if it would try a lost server for ever.
+func (c *client) targetFor(server string, h Handover) string {
 	who := c.identity.Load()
-	if host == c.local && who != nil && who.sdk.IgnoresRedirectPort {
+	if who == nil {
+		return server
+	}
+	host, _, _ := net.SplitHostPort(server)
+	mayComeBack := who.sdk.IgnoresRedirectPort && host == c.local
+	mayBeStranded := who.sdk.InsistsOnRedirect && h.IsSilent != nil && h.IsSilent(server)
+	if mayComeBack || mayBeStranded {
 		return who.sdk.NextServer
 	}
 	return server

@@ -227,6 +227,24 @@ func TestHandOverToTheSameHost(t *testing.T) {
 	}
 }
 
+// The Go SDK tries the target of a redirect for ever, while Java goes on to the other servers of its list.
+func TestHandOverToASilentServer(t *testing.T) {
+	const silent, answering = "10.0.0.2:8848", "10.0.0.3:8848"
+	for _, tt := range []struct{ sdk, server, host string }{
+		{goSDK, silent, "next-server.invalid"},
+		{goSDK, answering, "10.0.0.3"},
+		{javaSDK, silent, "10.0.0.2"},
+	} {
+		bubble(t, func(t *testing.T, r *rig) {
+			_, s := r.program(tt.sdk, "10.0.0.7")
+			r.HandOver(t.Context(), Handover{Servers: []string{tt.server}, PerSecond: 100, IsSilent: func(server string) bool { return server == silent }})
+			if reset := s.one(grpcv2.ConnectReset); reset.body["serverIp"] != tt.host {
+				t.Errorf("%s is sent to %s with %s, want the host %s", tt.sdk, tt.server, reset.text, tt.host)
+			}
+		})
+	}
+}
+
 // A client that cannot reach the other server leaves only when it can, after its time to reconnect.
 func TestInstancesStayWhileTheirClientMovesLate(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
