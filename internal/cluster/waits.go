@@ -19,6 +19,9 @@ const callQuorum = "quorum"
 func (n *Node) informWaits(ctx context.Context) {
 	wasCutOff := false
 	serving := n.Tasks.store.MemberRuns()
+	if slices.ContainsFunc(serving, n.hasEnded) {
+		n.waits.NoteLoss(time.Now()) // the clients of a restarted member return before the first tick
+	}
 	for sleep.For(ctx, reconnect.Tick) {
 		members := n.link.Members()
 		contacts := n.monitor.all()
@@ -38,6 +41,11 @@ func (n *Node) informWaits(ctx context.Context) {
 		}
 		wasCutOff = cluster.LacksQuorum || wasCutOff && !n.confirmQuorum(ctx)
 	}
+}
+
+// hasEnded reports whether the member of a run has since restarted, or has been removed.
+func (n *Node) hasEnded(run registry.MemberRun) bool {
+	return !slices.ContainsFunc(n.link.Members(), func(m Member) bool { return m.Run == run })
 }
 
 // describeCluster returns what keeps this member from hearing of returns. The last status of a serving member counts
