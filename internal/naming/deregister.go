@@ -70,16 +70,17 @@ func (c *Core) deregisterStandalone(ctx context.Context, commands []*registry.De
 }
 
 // DeregisterAddress is [Core.Deregister] for 2.x and later, where an address identifies an
-// instance regardless of its cluster.
-func (c *Core) DeregisterAddress(ctx context.Context, cause command.Cause, key registry.ServiceKey, ip string, port int32, ephemeral bool) error {
+// instance regardless of its cluster. The cluster of named matters only for [Core.leaveTombstones].
+func (c *Core) DeregisterAddress(ctx context.Context, cause command.Cause, key registry.ServiceKey, named registry.InstanceKey, ephemeral bool) error {
 	kind := ownerKind(ephemeral)
 	isOwned := func(i *registry.Instance) bool { return c.store.HasOwner(key, i.Key(), kind) }
 	// Persistent instances need a leader anyway, so the member also looks for those that it lacks in other clusters.
-	found := ephemeral && slices.ContainsFunc(c.store.InstancesAt(key, ip, port), isOwned)
+	found := ephemeral && slices.ContainsFunc(c.store.InstancesAt(key, named.IP, named.Port), isOwned)
 	if err := c.syncBefore(ctx, removing(found)); err != nil {
 		return err
 	}
-	for _, i := range c.store.InstancesAt(key, ip, port) {
+	needsTombstone := ephemeral
+	for _, i := range c.store.InstancesAt(key, named.IP, named.Port) {
 		// The instance of a connection stays, but the history records the request.
 		if !isOwned(i) && !(ephemeral && i.Ephemeral) {
 			continue
@@ -87,8 +88,26 @@ func (c *Core) DeregisterAddress(ctx context.Context, cause command.Cause, key r
 		if err := c.Deregister(ctx, cause, key, i.Key(), ephemeral); err != nil {
 			return err
 		}
+		needsTombstone = needsTombstone && i.Cluster != named.Cluster
+	}
+	if needsTombstone {
+		return c.leaveTombstones(ctx, cause, key, named)
 	}
 	return nil
+}
+
+// leaveTombstones records the deregistration of ephemeral instances that this member does not list. A member that is cut off
+// may have accepted their registration earlier, and would otherwise bring them back when it returns. Their overrides stay.
+func (c *Core) leaveTombstones(ctx context.Context, cause command.Cause, key registry.ServiceKey, instances ...registry.InstanceKey) error {
+	if c.replica == nil {
+		return nil
+	}
+	commands := make([]*registry.Deregister, len(instances))
+	for n, instance := range instances {
+		commands[n] = &registry.Deregister{Meta: c.meta(cause), Service: key, Owner: registry.Owner{Kind: registry.OwnerHTTP}, Instance: instance}
+	}
+	_, err := c.deregisterEphemeral(ctx, commands...)
+	return err
 }
 
 // DeregisterInAnyCluster is [Core.DeregisterAddress] for clients with heartbeats. It needs no leader for an ephemeral
@@ -98,7 +117,7 @@ func (c *Core) DeregisterInAnyCluster(ctx context.Context, cause command.Cause, 
 	if ephemeral && !slices.ContainsFunc(c.store.InstancesAt(key, named.IP, named.Port), isBeating) {
 		return c.Deregister(ctx, cause, key, c.Locate(key, named), ephemeral)
 	}
-	return c.DeregisterAddress(ctx, cause, key, named.IP, named.Port, ephemeral)
+	return c.DeregisterAddress(ctx, cause, key, named, ephemeral)
 }
 
 // ownerKind returns the owner of the registrations that do not belong to a connection.
@@ -129,7 +148,7 @@ func (c *Core) deregisterAnyKind(ctx context.Context, cause command.Cause, key r
 }
 
 // DeregisterAddressesOfAnyKind is [Core.DeregisterAddress] for 0.9, whose requests do not say whether an instance is
-// ephemeral. The clusters of the addresses are ignored. The listed instances come first, because they may need no leader.
+// ephemeral. The listed instances come first, because they may need no leader.
 func (c *Core) DeregisterAddressesOfAnyKind(ctx context.Context, cause command.Cause, key registry.ServiceKey, addresses ...registry.InstanceKey) error {
 	unknown, err := c.deregisterListed(ctx, cause, key, addresses)
 	if err != nil {
@@ -138,8 +157,11 @@ func (c *Core) DeregisterAddressesOfAnyKind(ctx context.Context, cause command.C
 	if err := c.syncBefore(ctx, removing(len(unknown) == 0)); err != nil {
 		return err
 	}
-	_, err = c.deregisterListed(ctx, cause, key, unknown)
-	return err
+	unknown, err = c.deregisterListed(ctx, cause, key, unknown)
+	if err != nil {
+		return err
+	}
+	return c.leaveTombstones(ctx, cause, key, unknown...)
 }
 
 // deregisterListed deregisters the instances that this member lists at addresses. It returns the addresses without any.

@@ -66,17 +66,17 @@ func TestModernAddressesAreInOneCluster(t *testing.T) {
 			t.Errorf("in clusters %v, want both", got)
 		}
 		ephemeral := r.store.View(orders).Instances[0].Ephemeral
-		r.must(r.DeregisterAddress(t.Context(), testCause, orders, "fe80::1", 80, !ephemeral))
+		r.must(r.DeregisterAddress(t.Context(), testCause, orders, key("fe80::1", 80, "DEFAULT"), !ephemeral))
 		if got := r.clusters(); len(got) != 2 {
 			t.Errorf("deregistering the other kind left %v", got)
 		}
-		r.must(r.DeregisterAddress(t.Context(), testCause, orders, "[fe80::1]", 80, ephemeral))
+		r.must(r.DeregisterAddress(t.Context(), testCause, orders, key("[fe80::1]", 80, "DEFAULT"), ephemeral))
 		if got := r.clusters(); len(got) != 0 {
 			t.Errorf("in clusters %v after deregistering the address", got)
 		}
 	}
 	r := newRig(t)
-	r.must(r.DeregisterAddress(t.Context(), testCause, orders, "10.0.0.1", 80, true)) // unknown address
+	r.must(r.DeregisterAddress(t.Context(), testCause, orders, key("10.0.0.1", 80, "DEFAULT"), true)) // unknown address
 }
 
 func TestConnectionsAreLeftAlone(t *testing.T) {
@@ -86,7 +86,7 @@ func TestConnectionsAreLeftAlone(t *testing.T) {
 	held.Client = "c1"
 	r.register(held.Modern())
 	r.register(registration(key("10.0.0.1", 80, "c2")).Modern())
-	r.must(r.DeregisterAddress(t.Context(), testCause, orders, "10.0.0.1", 80, true))
+	r.must(r.DeregisterAddress(t.Context(), testCause, orders, key("10.0.0.1", 80, "DEFAULT"), true))
 	if got := r.clusters(); !slices.Equal(got, []string{"c1"}) {
 		t.Errorf("in clusters %v, want that of the connection", got)
 	}

@@ -70,7 +70,7 @@ func TestWhichChangesCatchUp(t *testing.T) {
 			return c.DeregisterInAnyCluster(ctx, testCause, orders, k, c.instance(orders, k) != nil)
 		},
 		"DeregisterAddress": func(c *Core, k registry.InstanceKey) error {
-			return c.DeregisterAddress(ctx, testCause, orders, k.IP, k.Port, true)
+			return c.DeregisterAddress(ctx, testCause, orders, k, true)
 		},
 		"DeregisterAddressesOfAnyKind": func(c *Core, k registry.InstanceKey) error {
 			return c.DeregisterAddressesOfAnyKind(ctx, testCause, orders, k)

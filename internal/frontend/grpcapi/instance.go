@@ -44,7 +44,7 @@ func (x *call) persistent() error {
 		if i == nil {
 			return nil
 		}
-		return core.DeregisterAddress(x.ctx, x.cause("deregister"), key, i.IP, i.Port, false)
+		return core.DeregisterAddress(x.ctx, x.cause("deregister"), key, registry.InstanceKey{IP: i.IP, Port: i.Port}, false)
 	})
 }
 

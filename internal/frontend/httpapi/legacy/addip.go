@@ -45,7 +45,7 @@ func (a *API) remvIP4Dom(x *httpd.Exchange) {
 	}
 	addresses := make([]registry.InstanceKey, len(list))
 	for n, gone := range list {
-		addresses[n] = registry.InstanceKey{IP: gone.IP, Port: max(gone.Port, 0)}
+		addresses[n] = registry.InstanceKey{IP: gone.IP, Port: max(gone.Port, 0), Cluster: gone.Cluster}
 	}
 	if err := a.core.DeregisterAddressesOfAnyKind(x.Context(), cause(x, "remvIP4Dom"), view.Key, addresses...); err != nil {
 		a.fail(x, err)

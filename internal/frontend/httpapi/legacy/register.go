@@ -122,7 +122,7 @@ func (a *API) deRegService(x *httpd.Exchange) {
 		a.fail(x, err)
 		return
 	}
-	address := registry.InstanceKey{IP: ip, Port: max(port, 0)}
+	address := registry.InstanceKey{IP: ip, Port: max(port, 0), Cluster: clusterOf(p)}
 	if err := a.core.DeregisterAddressesOfAnyKind(x.Context(), cause(x, "deRegService"), key, address); err != nil {
 		a.fail(x, err)
 		return

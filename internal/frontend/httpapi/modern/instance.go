@@ -63,7 +63,7 @@ func (a *API) deregister(x *httpd.Exchange, check func(weight float64) error) {
 	}
 	if err == nil {
 		i := &r.Instance
-		err = a.Core.DeregisterAddress(x.Context(), a.Cause(x, "deregister"), r.Service, i.IP, i.Port, i.Ephemeral)
+		err = a.Core.DeregisterAddress(x.Context(), a.Cause(x, "deregister"), r.Service, i.Key(), i.Ephemeral)
 	}
 	a.Done(x, err)
 }

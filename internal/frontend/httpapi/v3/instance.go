@@ -60,7 +60,7 @@ func (a *API) deregisterPersistent(x *httpd.Exchange) {
 	case r.Instance.Ephemeral:
 		err = modern.InvalidParameter("this route removes only persistent instances; for ephemeral=true, use /v3/admin/ns/instance")
 	default:
-		err = a.Core.DeregisterAddress(x.Context(), a.Cause(x, "deregister"), r.Service, r.Instance.IP, r.Instance.Port, false)
+		err = a.Core.DeregisterAddress(x.Context(), a.Cause(x, "deregister"), r.Service, r.Instance.Key(), false)
 	}
 	a.Done(x, err)
 }
