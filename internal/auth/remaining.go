@@ -45,15 +45,15 @@ func (g *Guard) Remaining(c Command) (r Remaining) {
 	case *DropAccessKey:
 		key, _ := g.dir.accessKey(c.ID)
 		doc.AccessKeys = slices.DeleteFunc(doc.AccessKeys, func(k AccessKey) bool { return k.ID == c.ID })
-		r.Notes = doc.allWaysOf(key.User)
+		r.Notes = append(doc.allWaysOf(key.User), instancesRemain())
 	case *MapCertificate:
 		user := doc.Certificates[c.Subject]
 		delete(doc.Certificates, c.Subject)
-		r.Notes = doc.allWaysOf(user)
+		r.Notes = append(doc.allWaysOf(user), instancesRemain())
 	case *DropToken:
 		doc.Tokens = slices.DeleteFunc(doc.Tokens, func(t MachineToken) bool { return t.Name == c.Name })
 		r.Notes = append(g.validTokens(doc), phrase.New("users-remain", "the passwords, access keys and certificates of all users stay valid",
-			"所有用户的密码、访问密钥和证书仍然有效。"))
+			"所有用户的密码、访问密钥和证书仍然有效。"), instancesRemain())
 	case *DropRole:
 		r.Notes = doc.afterRole(c)
 	case *DropPermission:
@@ -86,6 +86,7 @@ func (g *Guard) afterLogout(doc *document, name string, c Command) Remaining {
 		r.Notes = append(r.Notes, phrase.New("user-locked-out", "the sessions, access keys and certificates of %{user}s are revoked too",
 			"{user} 的会话、访问密钥和证书也已一并吊销。", user.Name))
 		r.Notes = append(r.Notes, g.validTokens(doc)...)
+		r.Notes = append(r.Notes, instancesRemain())
 	} else {
 		r.Warnings = slices.Concat(r.Warnings, doc.keysAndCertificatesOf(user.Name), g.nacosTokensOf(user))
 	}
@@ -95,6 +96,15 @@ func (g *Guard) afterLogout(doc *document, name string, c Command) Remaining {
 	}
 	r.Notes = append(r.Notes, doc.createdBy(user.Name)...)
 	return r
+}
+
+// instancesRemain is the note for every deleted credential. Persistent instances and those of an open gRPC connection
+// need no further request, so they outlive the credential that registered them.
+func instancesRemain() phrase.Phrase {
+	return phrase.New("instances-remain",
+		"instances that are already registered can still get calls. After a leak, run `rollcall drain --keep --yes IP` "+
+			"for each address that is not yours, before you restart your applications",
+		"已注册的实例仍可能收到调用。如已泄露，请在重启应用之前，对每个不属于你的地址运行 `rollcall drain --keep --yes IP`。")
 }
 
 func (g *Guard) nacosTokensOf(user User) []phrase.Phrase {

@@ -10,11 +10,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth/authtest"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
+	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 	"github.com/rollcall-registry/rollcall/test/waittest"
 )
@@ -51,6 +53,25 @@ func (th thief) reads(t *testing.T) (overGRPC, overHTTP bool) {
 		t.Fatal(err)
 	}
 	return answer.Members(t)["content"] == "secret: 1", fetchStatus(t, th.server, "db.yaml", th.headers) == http.StatusOK
+}
+
+const thiefIP = "127.0.0.66"
+
+// register registers the only instance of the service shop.
+func (th thief) register(t *testing.T) {
+	t.Helper()
+	conn := grpctest.Dial(t, th.server.Addr())
+	stream := conn.Open(t)
+	stream.Say(t, grpcv2.ConnectionSetup, `{"clientVersion":"Nacos-Java-Client:v2.5.1","labels":{"module":"naming"},"abilityTable":{}}`)
+	stream.Expect(t, grpcv2.SetupAck)
+	answer, err := conn.Try(grpctest.Message{
+		Head: grpcv2.Head{Type: "InstanceRequest", Headers: th.headers},
+		Body: `{"type":"registerInstance","namespace":"dev","groupName":"DEFAULT_GROUP","serviceName":"shop",` +
+			`"instance":{"ip":"` + thiefIP + `","port":8080,"weight":1,"healthy":true,"enabled":true,"ephemeral":true}}`,
+	})
+	if err != nil || answer.Members(t)["resultCode"] != float64(http.StatusOK) {
+		t.Fatalf("register: %s, %v", answer.Body, err)
+	}
 }
 
 func sessionOf(t *testing.T, s *servertest.Server, user string) string {
@@ -108,14 +129,19 @@ func TestChecklistLocksAThiefOut(t *testing.T) {
 	if chinese := leakChecklist(t, "zh-CN/security.md", "泄露之后"); !slices.Equal(commands, chinese) {
 		t.Errorf("the checklists differ: %q and %q", commands, chinese)
 	}
-	w := newWorkplace(t, withLogin).with("ROLLCALL_USER=nacos", "ROLLCALL_PASSWORD_FILE="+passwordFile(t, testPassword), "ROLLCALL_NAMESPACE=dev")
+	keepSilentClients := func(c *server.Config) { c.GRPC.ProbeAfter = time.Hour } // the thieves answer no probes
+	w := newWorkplace(t, withLogin, keepSilentClients).with("ROLLCALL_USER=nacos", "ROLLCALL_PASSWORD_FILE="+passwordFile(t, testPassword), "ROLLCALL_NAMESPACE=dev")
 	thieves, key := stageLeak(t, w)
 	awaitInside(t, thieves, "key", "password", "session", "token")
+	w.run("permissions add shop w dev:*:naming/shop", exitOK)
+	thieves["session"].register(t)
 	steps := []struct{ says, inside []string }{
-		{[]string{"stay valid: " + key.ID, "keys delete", "stay valid: CN=shop", "Affected connections: 2 (shop)"}, []string{"key", "token"}},
-		{[]string{"in use by", "stay valid: CN=shop"}, []string{"token"}},
+		{[]string{"stay valid: " + key.ID, "keys delete", "stay valid: CN=shop", "Affected connections: 3 (shop)"}, []string{"key", "token"}},
+		{[]string{"in use by", "stay valid: CN=shop", "drain --keep"}, []string{"token"}},
 		{nil, []string{"token"}},
 		{},
+		{says: []string{thiefIP}},
+		{says: []string{thiefIP}},
 		{},
 		{says: []string{"as user shop with key " + key.ID, "repeated fetches are not listed"}},
 		{says: []string{
@@ -126,8 +152,12 @@ func TestChecklistLocksAThiefOut(t *testing.T) {
 	if len(commands) != len(steps) {
 		t.Fatalf("the checklist has the commands %q, and this test %d steps", commands, len(steps))
 	}
-	fill := strings.NewReplacer("KEY", key.ID, "SUBJECT", "CN=shop", "NAME", "ci", "password", "password --new-password-file -", "history", "history --wide")
+	fill := strings.NewReplacer("KEY", key.ID, "SUBJECT", "CN=shop", "NAME", "ci", "password", "password --new-password-file -", "history", "history --wide",
+		"prod", "dev", "IP", thiefIP+" --wait 1ms")
 	for i, step := range steps {
+		if strings.HasPrefix(commands[i], "keys add") { // the applications restart now
+			w.run("instances shop", exitOK, "drained")
+		}
 		w.pipe("a password that no thief has", fill.Replace(commands[i]), exitOK, step.says...)
 		awaitInside(t, thieves, step.inside...)
 	}

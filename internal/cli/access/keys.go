@@ -65,7 +65,10 @@ func deleteKeyCommand(p *program.Process) *cobra.Command {
 		Short: "Delete an access key",
 		Long: `Delete an access key. If clients use the key, or its use is unknown, the command prints a warning.
 On a terminal, it then asks before it deletes the key. The command also says since when and where the
-use is known, and which credentials of the user stay valid.`,
+use is known, and which credentials of the user stay valid.
+
+Instances that were registered with the key can still get calls. After a leak, take the thief's
+instances out of traffic with "rollcall drain --keep --yes IP".`,
 		Example: `  rollcall keys delete ID`,
 		Args:    program.Args(1, 1),
 	}

@@ -101,6 +101,7 @@ export default {
   'in-config': '{name}：{cause}',
   'instance-gone': '实例已消失 {duration}',
   'instance-not-found': '实例 {ip}（端口 {port}）已不存在。',
+  'instances-remain': '已注册的实例仍可能收到调用。如已泄露，请在重启应用之前，对每个不属于你的地址运行 `rollcall drain --keep --yes IP`。',
   'internal': '请求失败，原因见服务端日志。',
   'interrupted': '服务端正在停止，或请求耗时过长，请稍后重试。',
   'json-colon-expected': '键后面缺少英文冒号',
