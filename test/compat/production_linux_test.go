@@ -25,13 +25,19 @@ func TestProductionClients(t *testing.T) {
 	all := chosen(t)
 	site := newProduction(t)
 	for _, d := range all {
-		if slices.Contains([]string{"go-v2", "node-2.6", "python-3.2"}, d.name) {
+		if hasTLSRecipe(d) {
 			t.Run(d.name, func(t *testing.T) { site.connectSDK(t, d) })
 		}
 	}
 	if *sdks == "all" {
-		t.Run("spring-2021", site.connectSpring)
-		t.Run("prometheus", site.connectPrometheus)
+		t.Run("spring-2021", func(t *testing.T) {
+			site.addApplication(t, "shop")
+			site.connectSpring(t)
+		})
+		t.Run("prometheus", func(t *testing.T) {
+			site.paste(t, "rollcall tokens add prometheus --allow 'r public:*:*' > rollcall-token")
+			site.connectPrometheus(t)
+		})
 	}
 }
 
@@ -43,19 +49,25 @@ type production struct {
 	exports string   // the lines of the guide that set variables
 }
 
+// newOperator returns a site without servers. local has pairs of a text in the guide and its replacement.
+func newOperator(t *testing.T, bin string, local ...string) *production {
+	t.Helper()
+	site := &production{home: t.TempDir()}
+	if err := os.Symlink(bin, site.path("rollcall")); err != nil {
+		t.Fatal(err)
+	}
+	local = append(local, "/etc/rollcall", site.path("secrets"), "/etc/shop/cert.pem", site.path("secrets/cert.pem"), "/etc/shop", site.path("keys"))
+	site.guide = strings.NewReplacer(local...).Replace(contentsOf(t, "../../docs/cluster.md")[0])
+	return site
+}
+
 func newProduction(t *testing.T) *production {
 	t.Helper()
 	tooltest.Path(t, "openssl")
 	tooltest.Path(t, "age-keygen")
-	site := &production{home: t.TempDir()}
 	bin := rollcall(t)
-	if err := os.Symlink(bin, site.path("rollcall")); err != nil {
-		t.Fatal(err)
-	}
 	network := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(254), rand.IntN(256))
-	local := strings.NewReplacer("10.0.0.", network, "/etc/rollcall", site.path("secrets"), "/etc/shop", site.path("secrets"),
-		"/mnt/backups/rollcall", t.TempDir(), "https://alerts.example.com", "http://"+freeAddr(t))
-	site.guide = local.Replace(contentsOf(t, "../../docs/cluster.md")[0])
+	site := newOperator(t, bin, "10.0.0.", network, "/mnt/backups/rollcall", t.TempDir(), "https://alerts.example.com", "http://"+freeAddr(t))
 
 	site.paste(t, site.block(t, "mkdir -m 700 secrets"))
 	publicKey := strings.TrimSpace(site.paste(t, "chmod 400 secrets/*; age-keygen -y backup.key"))
@@ -73,8 +85,14 @@ func newProduction(t *testing.T) *production {
 	}
 	site.exports = strings.Join(regexp.MustCompile(`(?m)^export .*\n`).FindAllString(site.block(t, "export ROLLCALL_CA_FILE"), -1), "")
 	site.await(t, "rollcall login --password-file secrets/admin-password nacos; rollcall members | grep -cE '(leader|voter) +up'", "3\n")
-	site.paste(t, site.block(t, "rollcall keys add"))
+	site.paste(t, site.block(t, "rollcall namespaces add"))
 	return site
+}
+
+// addApplication follows step 5 of the guide.
+func (site *production) addApplication(t *testing.T, name string) {
+	t.Helper()
+	site.paste(t, strings.ReplaceAll(site.block(t, "rollcall keys add"), "shop", name))
 }
 
 // block returns the code block of the guide that contains part.
@@ -174,23 +192,36 @@ func (site *production) start(t *testing.T, args ...string) {
 	})
 }
 
-// connectSDK lets an SDK register, look up, read and listen. Its driver has the settings of the table.
-func (site *production) connectSDK(t *testing.T, d *driver) {
+// startSDK starts a driver with the TLS settings of the manual, and the key of an application.
+func (site *production) startSDK(t *testing.T, d *driver, application string, env ...string) *client {
+	t.Helper()
 	if tool := d.missing(); tool != "" {
 		tooltest.Missing(t, tool)
 	}
-	site.paste(t, "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=client -keyout client-key.pem -out client.pem")
-	key := regexp.MustCompile(`accessKey=(.*)\nsecretKey=(.*)`).FindStringSubmatch(site.paste(t, "cat secrets/shop.key"))
-	ca := site.path("secrets/cert.pem")
-	c := startClient(t, d.name, d.command(t), strings.Join(site.servers, ","), "prod", "SDK_ACCESS_KEY="+key[1], "SDK_SECRET_KEY="+key[2],
-		"SDK_CA_FILE="+ca, "NODE_EXTRA_CA_CERTS="+ca, "SDK_CERT_FILE="+site.path("client.pem"), "SDK_KEY_FILE="+site.path("client-key.pem"))
+	command := d.command(t)
+	if strings.HasPrefix(d.name, "java") {
+		options := strings.ReplaceAll(site.block(t, "-Dnacos."), "shop.key", application+".key")
+		command = slices.Insert(command, 1, strings.Fields(options)...)
+	} else {
+		site.paste(t, "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=client -keyout client-key.pem -out client.pem")
+		key := regexp.MustCompile(`accessKey=(.*)\nsecretKey=(.*)`).FindStringSubmatch(site.paste(t, "cat keys/"+application+".key"))
+		ca := site.path("secrets/cert.pem")
+		env = append(env, "SDK_ACCESS_KEY="+key[1], "SDK_SECRET_KEY="+key[2],
+			"SDK_CA_FILE="+ca, "NODE_EXTRA_CA_CERTS="+ca, "SDK_CERT_FILE="+site.path("client.pem"), "SDK_KEY_FILE="+site.path("client-key.pem"))
+	}
+	return startClient(t, d.name, command, strings.Join(site.servers, ","), "prod", env...)
+}
 
+// connectSDK lets an SDK register, look up, read and listen.
+func (site *production) connectSDK(t *testing.T, d *driver) {
 	p := d.place(d.name)
+	site.addApplication(t, p.service)
+	c := site.startSDK(t, d, p.service)
 	inst := d.fullInstance(p, 8080)
-	c.do("register", inst)
+	c.insist("register", inst)
 	c.lookup(p.service, p.group, readyTimeout, "the instance", only(inst.addr()))
 
-	dataID := d.name + ".txt"
+	dataID := p.service + ".properties"
 	site.publish(t, configGroup, dataID, "first")
 	eventually(t, readyTimeout, "the first content", func() bool { return c.configOp("get", dataID, "", "").Text == "first" })
 	c.config("listen", dataID, "")
@@ -215,29 +246,29 @@ func (site *production) connectSpring(t *testing.T) {
 	java := slices.Concat(spring.command(t), patience, strings.Fields(site.block(t, "-Dnacos.")))
 	address := freeAddr(t)
 	host, port, _ := strings.Cut(address, ":")
-	properties := site.write(t, "guide.properties", site.block(t, "discovery.namespace=")+"spring.config.import=nacos:greeter.properties\n")
+	properties := site.write(t, "guide.properties", site.block(t, "discovery.namespace=")+"spring.config.import=nacos:shop.properties\n")
 
-	site.publish(t, "DEFAULT_GROUP", "greeter.properties", "greeting=hello")
-	site.start(t, append(java, "greeter.Greeter", "--spring.application.name=greeter", "--spring.config.additional-location=file:"+properties,
+	site.publish(t, "DEFAULT_GROUP", "shop.properties", "greeting=hello")
+	site.start(t, append(java, "greeter.Greeter", "--spring.application.name=shop", "--spring.config.additional-location=file:"+properties,
 		"--server.address="+host, "--server.port="+port, "--spring.cloud.nacos.discovery.ip="+host)...)
 	awaitPage(t, address, "hello")
-	site.await(t, "rollcall instances -n prod greeter", address)
-	site.publish(t, "DEFAULT_GROUP", "greeter.properties", "greeting=welcome")
+	site.await(t, "rollcall instances -n prod shop", address)
+	site.publish(t, "DEFAULT_GROUP", "shop.properties", "greeting=welcome")
 	awaitPage(t, address, "welcome")
 }
 
-// connectPrometheus runs the shipped prometheus.yaml with the lines that it has as comments.
+// connectPrometheus runs the shipped prometheus.yaml with the lines that it has as comments. It needs the file rollcall-token.
 func (site *production) connectPrometheus(t *testing.T) {
 	prometheus := tooltest.Path(t, "prometheus")
 	settings := regexp.MustCompile(`(?m)^( +)#(\w)`).ReplaceAllString(contentsOf(t, "../../deploy/prometheus/prometheus.yaml")[0], "$1$2")
 	settings = strings.NewReplacer(
 		`"127.0.0.1:8848"`, `"`+strings.Join(site.servers, `", "`)+`"`, "http://127.0.0.1:8848", "https://"+site.servers[0],
 		"cert.pem", "secrets/cert.pem", "alerts.yaml", source(t, "../../deploy/prometheus/alerts.yaml"),
+		"interval: 15s", "interval: 3s", "interval: 1m", "interval: 3s",
 	).Replace(settings)
-	site.paste(t, "rollcall tokens add prometheus --allow 'r public:*:*' > rollcall-token")
-	site.paste(t, "rollcall register discovered "+site.servers[0]+" --persistent")
+	site.paste(t, "rollcall register discovered "+freeAddr(t)+" --persistent")
 	address := freeAddr(t)
 	site.start(t, prometheus, "--config.file", site.write(t, "prometheus.yaml", settings), "--web.listen-address", address, "--storage.tsdb.path", "data")
-	awaitPage(t, address+"/api/v1/query?query="+url.QueryEscape(`sum(up{job="rollcall"})`), `"3"]`)
+	awaitPage(t, address+"/api/v1/query?query="+url.QueryEscape(`sum(up{job="rollcall"})`), fmt.Sprintf(`"%d"]`, len(site.servers)))
 	awaitPage(t, address+"/api/v1/targets", `"__meta_serviceName":"discovered"`)
 }

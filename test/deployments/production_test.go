@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-registry/rollcall/test/losstest"
 	"github.com/rollcall-registry/rollcall/test/processtest"
 	"github.com/rollcall-registry/rollcall/test/tooltest"
+	"github.com/rollcall-registry/rollcall/test/trusttest"
 	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
@@ -24,8 +25,10 @@ var productionPage = flag.String("production", "../../docs/cluster.md", "the `pa
 
 // productionGuide has the code blocks of the guide "In production".
 type productionGuide struct {
-	secrets, settings, check, accessKey string
-	javaOptions, spring, dubbo          string
+	secrets, settings, check     string
+	namespace, accessKey, common string
+	dubboRights, interfaceRights string
+	javaOptions, spring, dubbo   string
 }
 
 func readProductionGuide(t *testing.T, path string, local *strings.Replacer) productionGuide {
@@ -33,15 +36,22 @@ func readProductionGuide(t *testing.T, path string, local *strings.Replacer) pro
 	page := readFile(t, path)
 	block := func(part string) string { return local.Replace(blockWith(t, page, part)) }
 	return productionGuide{
-		secrets:     block("mkdir -m 700 secrets"),
-		settings:    block("listen: 10.0.0.1:8848"),
-		check:       block("export ROLLCALL_CA_FILE"),
-		accessKey:   block("rollcall keys add"),
-		javaOptions: block("-Dnacos."),
-		spring:      block("discovery.namespace="),
-		dubbo:       block("dubbo.registry.address="),
+		secrets:         block("mkdir -m 700 secrets"),
+		settings:        block("listen: 10.0.0.1:8848"),
+		check:           block("export ROLLCALL_CA_FILE"),
+		namespace:       block("rollcall namespaces add"),
+		accessKey:       block("rollcall keys add"),
+		common:          block("common.yaml"),
+		dubboRights:     block("prod:dubbo:config/"),
+		interfaceRights: block("naming/providers:"),
+		javaOptions:     block("-Dnacos."),
+		spring:          block("discovery.namespace="),
+		dubbo:           block("dubbo.registry.address="),
 	}
 }
+
+// inGuide returns a block of the guide with the application's name in place of the example's.
+func (a *application) inGuide(block string) string { return strings.ReplaceAll(block, "shop", a.name) }
 
 func TestProductionGuideInChinese(t *testing.T) {
 	english := readProductionGuide(t, "../../docs/cluster.md", strings.NewReplacer())
@@ -57,14 +67,40 @@ func TestProduction(t *testing.T) {
 		t.Skip("make test-production runs this test")
 	}
 	site := newProduction(t)
-	site.paste(t, site.guide.accessKey)
+	site.paste(t, site.guide.namespace)
 	for _, a := range applications() {
+		site.addApplication(t, a)
 		site.publish(t, a.name, readFile(t, configFile(a.name)))
 	}
 
-	defer site.reportLosses(t) // while the applications run
 	site.members[0].Stop(syscall.SIGKILL)
 	site.awaitWrites(t)
+	programs := site.runShop(t)
+
+	for _, a := range applications() {
+		site.checkKey(t, a)
+	}
+	stranger := newMachine(t, strangerIP)
+	site.checkFramework(t, *programs["orders"].application, stranger, "spring.cloud.nacos.discovery.service", "prices")
+	site.checkFramework(t, *programs["prices"].application, stranger, "dubbo.application.name", "orders")
+	site.checkCertificates(t)
+}
+
+// addApplication follows step 5 of the guide.
+func (site *production) addApplication(t *testing.T, a *application) {
+	t.Helper()
+	site.paste(t, a.inGuide(site.guide.accessKey))
+	if a.module == "services" { // the gateway has no Dubbo
+		site.paste(t, a.inGuide(site.guide.dubboRights))
+	}
+	for _, name := range a.interfaces {
+		site.paste(t, strings.ReplaceAll(a.inGuide(site.guide.interfaceRights), "com.example.Cart", name))
+	}
+}
+
+// runShop starts the applications, and checks that they call each other and follow their configurations without a refusal.
+func (site *production) runShop(t *testing.T) map[string]*program {
+	defer site.reportLosses(t) // while the applications run
 	host := newMachine(t, "10.0.0.11")
 	programs := map[string]*program{}
 	for _, a := range applications() {
@@ -78,20 +114,23 @@ func TestProduction(t *testing.T) {
 	const route = "  - {id: offer, uri: 'lb://stock', predicates: [Path=/offer], filters: [SetPath=/stock/item]}\n"
 	site.publish(t, gateway.name, readFile(t, configFile(gateway.name))+route)
 	awaitPage(t, gateway, "/offer", "tea")
+	site.publish(t, "stock", "available: 50\n")
+	site.publish(t, "prices", "price: 40\n")
+	awaitPage(t, gateway, "/orders/new", "2 tea for 75, 48 left")
 
 	listed := site.paste(t, "rollcall applications -n prod")
-	_, secret, _ := strings.Cut(readFile(t, filepath.Join(site.home, "secrets", "shop.key")), "secretKey=")
 	for name, p := range programs {
 		if !strings.Contains(listed, name) {
 			t.Errorf("%s is not among the applications:\n%s", name, listed)
 		}
-		if strings.Contains(string(p.output()), strings.TrimSpace(secret)) {
+		if _, secret := site.accessKey(t, name); strings.Contains(string(p.output()), secret) {
 			t.Errorf("%s has the secret key", p.log)
 		}
 	}
-	if refusals := site.paste(t, "rollcall history --kind access-refused -n prod"); strings.Contains(refusals, host.ip) {
+	if refusals := site.paste(t, "rollcall history --wide --kind access-refused -n prod"); strings.Contains(refusals, host.ip) {
 		t.Errorf("requests of the applications were refused:\n%s", refusals)
 	}
+	return programs
 }
 
 // production is the cluster of the guide, and the shell of its operator. Only folders, the target
@@ -101,22 +140,25 @@ type production struct {
 	home    string
 	exports string // the lines of the guide that set variables
 	members []*processtest.Process
+	certs   trusttest.Certificates // for servers that pose as members
 }
+
+func memberAddresses() []string { return []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"} }
 
 func newProduction(t *testing.T) *production {
 	t.Helper()
 	for _, tool := range []string{"ip", "java", "openssl", "age-keygen"} {
 		tooltest.Path(t, tool)
 	}
-	addresses := []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
+	addresses := memberAddresses()
 	newNetwork(t, addresses)
-	site := &production{home: t.TempDir()}
+	site := &production{home: t.TempDir(), certs: trusttest.NewCertificates(t, addresses...)}
 	if err := os.Symlink(*binary, filepath.Join(site.home, "rollcall")); err != nil {
 		t.Fatal(err)
 	}
 	secrets := filepath.Join(site.home, "secrets")
 	site.guide = readProductionGuide(t, *productionPage, strings.NewReplacer(
-		"/etc/rollcall", secrets, "/etc/shop", secrets, "/mnt/backups/rollcall", t.TempDir(), "https://alerts.example.com", newWebhook(t).url,
+		"/etc/rollcall", secrets, "/mnt/backups/rollcall", t.TempDir(), "https://alerts.example.com", newWebhook(t).url,
 	))
 	site.paste(t, site.guide.secrets)
 	publicKey := strings.TrimSpace(site.paste(t, "chmod 400 secrets/*; age-keygen -y backup.key"))
@@ -200,14 +242,25 @@ const slowMachine = `-Dnacos.remote.client.grpc.timeout=60000 -Dnacos.remote.cli
 	-Dnacos.remote.client.grpc.health.timeout=60000 -Dnacos.remote.client.grpc.channel.capability.negotiation.timeout=60000
 	-Dspring.cloud.nacos.config.timeout=60000 -Ddubbo.consumer.timeout=60000 -Ddubbo.consumer.parameters.connect.timeout=60000`
 
-// start starts an application. All that it knows about the cluster comes from the guide.
+// tryStart follows step 6 of the guide. All that the application knows about the cluster comes from there.
+func (site *production) tryStart(t *testing.T, a *application, host *machine) (*program, error) {
+	t.Helper()
+	etc := t.TempDir()
+	// The further roots let checkCertificates present a trusted certificate for another address.
+	writeFile(t, etc, "cert.pem", readFile(t, filepath.Join(site.home, "secrets", "cert.pem"))+site.certs.Roots)
+	writeFile(t, etc, a.name+".key", readFile(t, filepath.Join(site.home, "keys", a.name+".key")))
+	options := strings.ReplaceAll(a.inGuide(site.guide.javaOptions), "/etc/"+a.name, etc)
+	properties := writeFile(t, etc, "guide.properties", site.guide.spring+"\n"+site.guide.dubbo)
+	a.settings = append(a.settings, "--spring.config.additional-location=file:"+properties)
+	p := newProgram(t, a, host, nil, *logs)
+	return p, p.start(strings.Fields(options + " " + slowMachine)...)
+}
+
 func (site *production) start(t *testing.T, a *application, host *machine) *program {
 	t.Helper()
-	properties := writeFile(t, site.home, "guide.properties", site.guide.spring+"\n"+site.guide.dubbo)
-	a.settings = []string{"--spring.config.additional-location=file:" + properties}
-	p := newProgram(t, a, host, nil, *logs)
 	began := time.Now()
-	if err := p.start(strings.Fields(site.guide.javaOptions + " " + slowMachine)...); err != nil {
+	p, err := site.tryStart(t, a, host)
+	if err != nil {
 		output := p.output()
 		t.Fatalf("%v\n%s", err, output[max(0, len(output)-16<<10):])
 	}

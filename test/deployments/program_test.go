@@ -25,13 +25,15 @@ type application struct {
 	settings []string
 	// operations are the calls that it serves, as its access log names them.
 	operations []string
+	// interfaces are the Dubbo interfaces that it provides.
+	interfaces []string
 }
 
 // applications returns the parts of the shop, each provider before its callers.
 func applications() []*application {
 	return []*application{
-		{name: "stock", module: "services", port: 20881, operations: []string{"item", "available"}},
-		{name: "prices", module: "services", port: 20882, operations: []string{"price", "discount"}},
+		{name: "stock", module: "services", port: 20881, operations: []string{"item", "available"}, interfaces: []string{"shop.Inventory"}},
+		{name: "prices", module: "services", port: 20882, operations: []string{"price", "discount"}, interfaces: []string{"shop.Prices", "shop.Discounts"}},
 		{name: "orders", module: "services", port: 8080, operations: []string{"order"}},
 		{name: "gateway", module: "gateway", port: 8000},
 	}

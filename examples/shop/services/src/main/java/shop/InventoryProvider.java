@@ -1,22 +1,22 @@
 package shop;
 
 import org.apache.dubbo.config.annotation.DubboService;
-import org.springframework.beans.factory.annotation.Value;
 import org.springframework.context.annotation.Profile;
+import org.springframework.core.env.Environment;
 
-/** Serves the interface Inventory. */
+/** Serves the interface Inventory. Each call reads the current configuration. */
 @DubboService
 @Profile("stock")
 public class InventoryProvider implements Inventory {
-    private final int available;
+    private final Environment environment;
 
-    InventoryProvider(@Value("${available}") int available) {
-        this.available = available;
+    InventoryProvider(Environment environment) {
+        this.environment = environment;
     }
 
     @Override
     public int available() {
         AccessLog.record("available");
-        return available;
+        return environment.getRequiredProperty("available", Integer.class);
     }
 }
