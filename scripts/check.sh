@@ -6,7 +6,7 @@
 #   full         the short and the long tests, with all their seeds
 #   integration  the packages that have tests with the build tag "integration"
 #   storm        a restart of three starved members under a small fleet
-#   clients      official SDKs, the restart of a proxy, and Spring Cloud and Dubbo against the cluster of the guide "In production"
+#   clients      official SDKs, their TLS settings, the restart of a proxy, and Spring Cloud and Dubbo against the cluster of the guide "In production"
 #   long         what `make test-long` adds; not run by default
 #
 # `make check STAGES="race full"` chooses stages. The results of the tests stay in bin/results.
@@ -91,6 +91,7 @@ stage_clients() {
     return
   fi
   drive clients-sdks ./test/compat -short -parallel 6 -run='^TestSDKs$' -args -sdk $sdks
+  drive clients-tls ./test/compat -short -parallel 6 -run='^TestTLSRecipes$' -args -sdk $sdks
 
   if scripts/isolate.sh true; then
     drive clients-proxies ./test/compat -short -run='^TestProxyRestart$' -args -sdk $sdks
