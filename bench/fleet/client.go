@@ -170,7 +170,7 @@ func (c *client) setUp(conn *rpc.Conn, acked <-chan struct{}) error {
 		return err
 	}
 	setup := c.encode("ConnectionSetupRequest", fmt.Sprintf(`"clientVersion":%q,"tenant":"","abilityTable":{},`+
-		`"labels":{"source":"sdk","module":%q,"AppName":%q},"module":"internal"`, clientVersion, c.module, c.process.app))
+		`"labels":{"source":"sdk","module":%q,"AppName":%q},"module":"internal"`, c.version(), c.module, c.process.app))
 	if err := conn.Send(setup); err != nil {
 		return err
 	}

@@ -22,6 +22,7 @@ type options struct {
 	user, password string
 	oneLogin, gzip bool
 	scale          float64
+	oldGoShare     float64
 	seed           uint64
 	hotSize        int
 	rounds         int
@@ -46,6 +47,7 @@ func main() {
 	flag.BoolVar(&o.oneLogin, "one-login", false, "share one token, instead of two logins for each process")
 	flag.BoolVar(&o.gzip, "gzip", true, "announce gzip, as the Java SDK does")
 	flag.Float64Var(&o.scale, "scale", 0.2, "size of the fleet; 1 is 10,000 processes with 100,000 instances")
+	flag.Float64Var(&o.oldGoShare, "old-go", 0, "share of the processes that repeat no call after a timeout, like the Go SDK 2.2.5; from 0 to 1")
 	flag.Uint64Var(&o.seed, "seed", 1, "seed for contents, subscriptions and the order of starts")
 	flag.IntVar(&o.hotSize, "hot", 0, "instances of the hot service (default 400, and fewer below scale 0.2)")
 	flag.IntVar(&o.rounds, "rounds", 8, "batches of a redeployment")
@@ -74,6 +76,9 @@ func main() {
 	}
 	if o.scale < 0.01 || o.scale > 2 || o.hotSize < 0 {
 		fatal(errors.New("-scale must be from 0.01 to 2, and -hot not negative"))
+	}
+	if o.oldGoShare < 0 || o.oldGoShare > 1 {
+		fatal(fmt.Errorf("-old-go is %v, but must be from 0 to 1", o.oldGoShare))
 	}
 	if err := run(newFleet(o), strings.Split(*names, ","), strings.FieldsFunc(*pids, func(r rune) bool { return r == ',' })); err != nil {
 		fatal(err)
