@@ -35,3 +35,10 @@ func DecodeTarget(body []byte) (t Target, err error) {
 	})
 	return t, err
 }
+
+// DecodeService reads only the service that a request names. It skips the rest without keeping any of it.
+func DecodeService(body []byte) (s Service, err error) {
+	r := &reader{data: body}
+	err = r.decode(func(name string) bool { return s.member(r, name) })
+	return s, err
+}

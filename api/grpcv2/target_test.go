@@ -28,3 +28,14 @@ func TestDecodeTarget(t *testing.T) {
 		t.Error("headers that are an array were accepted")
 	}
 }
+
+// FuzzDecodeService checks that both decoders find the same service.
+func FuzzDecodeService(f *testing.F) {
+	f.Add([]byte(`{"headers":{"a":"b"},"namespace":"n","serviceName":"s","groupName":"g","instance":{"serviceName":"other"}}`))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		got, err := DecodeService(body)
+		if want, targetErr := DecodeTarget(body); targetErr == nil && (err != nil || got != want.Service) {
+			t.Errorf("got %+v, %v; want %+v", got, err, want.Service)
+		}
+	})
+}

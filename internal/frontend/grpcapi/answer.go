@@ -23,6 +23,8 @@ type call struct {
 	answer *grpcconn.Message
 	route  *route
 	code   int32 // error code of the answer, 0 for success
+	// isLate is true if the client had given up the call before it began, and isDropped if it has had no effect for that reason.
+	isLate, isDropped bool
 
 	// Memory for a request about one instance, as decoded and as converted.
 	decoded grpcv2.Instance
@@ -36,7 +38,12 @@ func (c *client) Answer(ctx context.Context, request *grpcv2.Payload, answer *gr
 	x := c.api.calls.Get().(*call)
 	*x = call{ctx: ctx, client: c, who: c.identity.Load(), Payload: request, answer: answer}
 	kind := x.dispatch()
-	c.api.observer.Answered(kind, int(x.code), time.Since(started))
+	if ctx.Err() != nil {
+		c.noteGivenUp()
+	}
+	if !x.isDropped {
+		c.api.observer.Answered(kind, int(x.code), time.Since(started))
+	}
 	*x = call{}
 	c.api.calls.Put(x)
 }
@@ -55,7 +62,8 @@ func (x *call) dispatch() (kind string) {
 		x.fail(grpcv2.ResultFailure, grpcv2.CodeStarting, "Server is starting,please try later.")
 		return other
 	}
-	if x.who != nil || x.Type == grpcv2.ServerCheck { // an unregistered client can make no other request
+	// An unregistered client can make no other request. A call that was given up is no sign of life.
+	if (x.who != nil || x.Type == grpcv2.ServerCheck) && x.ctx.Err() == nil {
 		x.client.touch(a.core.Now())
 	}
 	if x.Type == grpcv2.ServerCheck {
@@ -74,6 +82,10 @@ func (x *call) dispatch() (kind string) {
 		return x.route.request
 	}
 	kind = x.route.request
+	if x.ctx.Err() != nil && !x.runLate() {
+		x.fault(errAbandoned)
+		return kind
+	}
 	allowed, err := x.authorize()
 	if allowed {
 		err = x.route.serve(x)

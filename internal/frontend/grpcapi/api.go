@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"log/slog"
 	"net/netip"
 	"runtime"
@@ -138,6 +139,8 @@ type API struct {
 	host          Host
 	proxies       *proxies
 	backlog       backlog
+	forced        forcedReconnects
+	seed          maphash.Seed // for [client.Subject]
 
 	trustedProxies []netip.Prefix
 
@@ -156,6 +159,7 @@ func New(cfg Config, limit Limit, p Deps) *API {
 		ready: p.Ready, servers: p.Servers, sharing: p.Sharing, limit: limit, authorizer: p.Authorize, reconnectTime: p.ReconnectTime, log: p.Log.With("component", "grpcapi"),
 		clients: map[registry.ClientID]*client{}, shedding: make(chan shed, 1), audit: p.Audit,
 		queueDelay: p.QueueDelay, waits: p.Waits, host: p.Host, proxies: newProxies(), trustedProxies: p.TrustedProxies,
+		forced: forcedReconnects{rounds: map[programKey]*reconnectRounds{}}, seed: maphash.MakeSeed(),
 	}
 	a.calls.New = func() any { return new(call) }
 	a.deliveries.New = func() any { return new(delivery) }

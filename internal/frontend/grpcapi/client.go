@@ -49,6 +49,9 @@ type client struct {
 	// Both count from openedAt.
 	checkedAt, targetAt atomic.Int64
 
+	// gaveUpAt is when the client last gave up a call that its SDK will not repeat; nil if it has not. See [forcedReconnects].
+	gaveUpAt atomic.Pointer[time.Time]
+
 	// firstCheck is when a client that is not registered first made a health check, on
 	// the lease clock; 0 if it has not.
 	firstCheck atomic.Int64

@@ -73,6 +73,9 @@ func (x *call) configListen() error {
 	} else if err != nil {
 		return decoded(err)
 	}
+	if x.isLate && !q.Listen || x.willBeRepeated() { // a late end of a listen could undo a later listen
+		return errAbandoned
+	}
 	// The header selects nothing: queries do not send it, so the client would loop.
 	if tag, _ := x.Header(tagHeader); !isBlank(tag) && configs.CheckTag(tag) != nil {
 		x.fail(grpcv2.ResultFailure, grpcv2.CodeServerError, "invalid tag : "+shorten(tag))
@@ -100,6 +103,7 @@ func (x *call) configListen() error {
 		}
 		if err == nil {
 			x.remindOfOtherKeys(l, q.Entries, changed)
+			x.replaceLostAnswer(l, changed)
 		}
 	default:
 		x.client.unlisten(l, known)

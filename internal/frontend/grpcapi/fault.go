@@ -31,6 +31,9 @@ func (x *call) fault(err error) {
 	switch {
 	case errors.Is(err, grpcv2.ErrNull):
 		x.fail(grpcv2.ResultFailure, grpcv2.CodeBadRequest, "Invalid request")
+	case errors.Is(err, errAbandoned):
+		x.isDropped = true
+		x.fail(grpcv2.CodeServerError, grpcv2.CodeServerError, err.Error())
 	case errors.As(err, &unread):
 		x.fail(grpcv2.ResultFailure, grpcv2.CodeBadRequest, "errCode: 101, errMsg: Nacos deserialize failed.  ")
 	case errors.As(err, &refusal):

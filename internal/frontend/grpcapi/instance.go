@@ -2,6 +2,7 @@ package grpcapi
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -142,12 +143,18 @@ func (x *call) batch() error {
 }
 
 func (x *call) publish(op string, key registry.ServiceKey, instances []registry.Instance) error {
-	if x.client.api.core.IsClustered() && x.client.gaveUpInPause(x.ctx) {
-		return naming.ConnectionClosed(x.client.id)
+	isDeregistration := len(instances) == 0
+	if !isDeregistration && (x.willBeRepeated() || x.client.api.core.IsClustered() && x.mayBeOutdated()) {
+		return errAbandoned
 	}
-	_, err := x.client.api.core.Publish(x.ctx, x.cause(op), naming.Slot{Service: key, Client: x.client.id, Instances: instances})
+	ctx := x.ctx
+	if x.client.api.core.IsClustered() {
+		// A cancellation would make the change provisional, so an impatient client would look like a backlog of the cluster.
+		ctx = context.WithoutCancel(ctx)
+	}
+	_, err := x.client.api.core.Publish(ctx, x.cause(op), naming.Slot{Service: key, Client: x.client.id, Instances: instances})
 	switch {
-	case len(instances) == 0:
+	case isDeregistration:
 		x.client.hasDeregistered.Store(true)
 	case err == nil && x.client.instanceIP.Load() == nil:
 		x.client.instanceIP.Store(new(strings.Clone(registry.CanonicalIP(instances[0].IP))))

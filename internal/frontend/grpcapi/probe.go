@@ -1,12 +1,10 @@
 package grpcapi
 
 import (
-	"context"
 	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
-	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -19,34 +17,30 @@ func (a *API) Probe(id registry.ClientID, answered func()) {
 	if c == nil || c.hasUnsentProbe() {
 		return
 	}
-	asked := a.core.Now().Lease
-	request := &serverRequest{kind: grpcv2.ClientDetection, write: grpcv2.AppendClientDetection, timeout: a.cfg.ProbeTimeout}
-	request.done = func(how outcome) {
-		if how == accepted || how == refused || how == timedOut && time.Duration(c.active.Load()) > asked {
+	isSent := c.probe(func(isThere bool) {
+		if isThere {
 			answered()
 		}
-	}
-	if !c.send(request) && !c.hasLeft() {
+	})
+	if !isSent && !c.hasLeft() {
 		answered()
 	}
+}
+
+// probe sends a ClientDetectionRequest, and reports whether it could. It calls done at most once: not if the client
+// leaves before the request is sent.
+func (c *client) probe(done func(isThere bool)) bool {
+	asked := c.api.core.Now().Lease
+	return c.send(&serverRequest{
+		kind: grpcv2.ClientDetection, write: grpcv2.AppendClientDetection, timeout: c.api.cfg.ProbeTimeout,
+		done: func(how outcome) {
+			done(how == accepted || how == refused || how == timedOut && time.Duration(c.active.Load()) > asked)
+		},
+	})
 }
 
 func (c *client) hasUnsentProbe() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.ContainsFunc(c.requests, func(r *serverRequest) bool { return r.kind == grpcv2.ClientDetection })
-}
-
-// gaveUpInPause reports whether the client has abandoned a call during a pause of the server. The request may have waited
-// in the socket while the client went on at another member, and would count as the later one. The end of the call
-// follows in the same socket, so it is known when a probe has been answered.
-func (c *client) gaveUpInPause(call context.Context) bool {
-	if !c.api.host.Paused() || c.since.Lease >= c.api.core.Now().Lease { // the lease clock stands still after a pause
-		return false
-	}
-	probing, answered := context.WithTimeout(call, naming.CommitTimeout) // some SDKs answer no probe
-	defer answered()
-	c.api.Probe(c.id, answered)
-	<-probing.Done()
-	return call.Err() != nil || c.hasLeft()
 }

@@ -1,7 +1,6 @@
 package grpcapi
 
 import (
-	"context"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -56,34 +55,4 @@ func TestProbeIsNotRepeatedWhileQueued(t *testing.T) {
 			t.Errorf("%d answers after the client has read again, want 1", n)
 		}
 	})
-}
-
-type pausedHost struct{ bubbleClock }
-
-func (pausedHost) Paused() bool { return true }
-
-func TestCallFromBeforeAPause(t *testing.T) {
-	for name, tt := range map[string]struct {
-		react  func(c *connection, s *stream, cancel func())
-		gaveUp bool
-	}{
-		"the client answers":       {func(_ *connection, s *stream, _ func()) { s.ack(s.one(grpcv2.ClientDetection)) }, false},
-		"it ignores the probe":     {func(*connection, *stream, func()) {}, false},
-		"it has ended the call":    {func(_ *connection, _ *stream, cancel func()) { cancel() }, true},
-		"it has closed the socket": {func(c *connection, _ *stream, _ func()) { c.session.Closed(false) }, true},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			c, s := newRig(t, func(d *Deps) { d.Host = pausedHost{} }).join()
-			time.Sleep(time.Second)
-			ctx, cancel := context.WithCancel(t.Context())
-			defer cancel()
-			gaveUp := make(chan bool, 1)
-			go func() { gaveUp <- c.session.(*client).gaveUpInPause(ctx) }()
-			synctest.Wait()
-			tt.react(c, s, cancel)
-			if got := <-gaveUp; got != tt.gaveUp {
-				t.Errorf("%s: gaveUpInPause is %t", name, got)
-			}
-		})
-	}
 }

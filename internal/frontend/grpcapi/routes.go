@@ -2,6 +2,7 @@ package grpcapi
 
 import (
 	"bytes"
+	"hash/maphash"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
@@ -26,6 +27,8 @@ type route struct {
 	// blocks reports whether serve may wait for the disk or for other members; nil means
 	// never. A call that does not block is answered by the goroutine that reads the connection.
 	blocks func(*API, *grpcv2.Payload) bool
+	// mayRunLate is true if serve is called even after the client has given up the call; see abandoned.go.
+	mayRunLate bool
 	// anySize sends an answer even if it exceeds the default limit of the client's SDK. Users of
 	// large configurations raise that limit.
 	anySize bool
@@ -36,11 +39,11 @@ var routes = []*route{
 	{request: grpcv2.HealthCheck, response: grpcv2.HealthCheckResponse, serve: (*call).health, refuse: grpcv2.AppendFailure},
 	{
 		request: grpcv2.InstanceType, response: grpcv2.InstanceResponse, serve: (*call).instance, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: auth.Write, blocks: instanceBlocks,
+		target: serviceTarget, action: auth.Write, blocks: instanceBlocks, mayRunLate: true,
 	},
 	{
 		request: grpcv2.BatchInstance, response: grpcv2.BatchInstanceResponse, serve: (*call).batch, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: auth.Write, blocks: inCluster,
+		target: serviceTarget, action: auth.Write, blocks: inCluster, mayRunLate: true,
 	},
 	{
 		request: grpcv2.PersistentInstance, response: grpcv2.InstanceResponse, serve: (*call).persistent, refuse: grpcv2.AppendFailure,
@@ -52,7 +55,7 @@ var routes = []*route{
 	},
 	{
 		request: grpcv2.SubscribeService, response: grpcv2.SubscribeServiceResponse, serve: (*call).subscribe, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: auth.Read,
+		target: serviceTarget, action: auth.Read, mayRunLate: true,
 	},
 	{
 		request: grpcv2.ServiceList, response: grpcv2.ServiceListResponse, serve: (*call).list, refuse: grpcv2.AppendServicesRefused,
@@ -68,7 +71,7 @@ var routes = []*route{
 	},
 	{
 		request: grpcv2.ConfigListen, response: grpcv2.ConfigListenResponse, serve: (*call).configListen, refuse: grpcv2.AppendListenRefused,
-		target: loggedIn, blocks: always,
+		target: loggedIn, blocks: always, mayRunLate: true,
 	},
 	{
 		request: grpcv2.ConfigPublish, response: grpcv2.ConfigPublishResponse, serve: (*call).configPublish, refuse: grpcv2.AppendFailure,
@@ -123,6 +126,20 @@ func noHandlerText(requestType string) string {
 func (c *client) Blocks(request *grpcv2.Payload) bool {
 	r := routeOf(request.Type)
 	return r != nil && r.blocks != nil && r.blocks(c.api, request)
+}
+
+// Subject implements grpcconn.Session. A client's registrations and deregistrations in one service have the same subject.
+// Subscriptions need none, because they never block.
+func (c *client) Subject(request *grpcv2.Payload) uint64 {
+	if request.Type != grpcv2.InstanceType && request.Type != grpcv2.BatchInstance {
+		return 0
+	}
+	service, err := grpcv2.DecodeService(request.Body)
+	if err != nil || checkService(&service) != nil {
+		return 0 // the request will be refused
+	}
+	key := keyOf(&service)
+	return maphash.Comparable(c.api.seed, [...]string{request.ClientIP, key.Namespace, key.Group, key.Name}) | 1
 }
 
 func always(*API, *grpcv2.Payload) bool { return true }

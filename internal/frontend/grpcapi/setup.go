@@ -22,6 +22,8 @@ type identity struct {
 	tenant  string
 	labels  registry.Metadata // see maxLabels
 	sdk     naming.Traits
+	// afterTimeout decides about the calls that the client gives up.
+	afterTimeout naming.AfterTimeout
 	// naming: the client may register and subscribe.
 	naming bool
 	// newer: the client has abilities of 3.x and gets answers in that form.
@@ -60,7 +62,9 @@ func identityOf(s *grpcv2.Setup, clientIP string) (who *identity, dropped int) {
 		version: keep(s.ClientVersion), ip: keep(clientIP), app: keep(s.Labels["AppName"]),
 		module: keep(s.Labels["module"]), tenant: keep(s.Tenant), newer: s.Newer,
 	}
-	who.sdk = naming.ParseSDK(who.version).Traits()
+	sdk := naming.ParseSDK(who.version)
+	who.sdk = sdk.Traits()
+	who.afterTimeout = sdk.AfterTimeout()
 	who.naming = who.module == namingModule
 	if who.app == "" {
 		who.app = noApp

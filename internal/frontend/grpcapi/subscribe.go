@@ -58,6 +58,9 @@ func (x *call) subscribe() error {
 	if err != nil {
 		return decoded(err)
 	}
+	if q.Subscribe && x.willBeRepeated() {
+		return errAbandoned
+	}
 	if err := checkLookup(&q.Service, q.Clusters.Value); err != nil {
 		return err
 	}

@@ -38,6 +38,7 @@ func (a *API) supervise() {
 	a.backlog.waitingSince.Store(0)
 	a.waits.Advance(time.Now(), a.CallDelay())
 	a.carryOutVerdicts()
+	a.forceReconnects(clients)
 	for _, c := range clients {
 		c.expireRequests(now)
 		c.checkSilence(now)

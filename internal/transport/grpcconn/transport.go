@@ -36,9 +36,17 @@ type Session interface {
 	// for the disk. Only then may a transport call Answer in a goroutine of its own. Blocks
 	// itself must not block.
 	Blocks(*grpcv2.Payload) bool
+	// Subject identifies what a request changes, or returns 0 if its order does not matter. A transport
+	// answers the calls of a connection that have the same subject one after the other, in the order of their
+	// arrival. Otherwise a deregistration could overtake its registration. Subject must not block.
+	Subject(*grpcv2.Payload) uint64
 	// Answer answers one unary call. The Payload is reused afterwards, but its strings and its body
-	// stay valid. ctx ends when the client cancels the call or the connection ends.
+	// stay valid. ctx ends when the call times out, the client cancels it, or the connection ends. That can
+	// happen before Answer is called, so the handler decides whether such a call still takes effect.
 	Answer(ctx context.Context, request *grpcv2.Payload, answer *Message)
+	// Canceled is called when the client cancels a unary call, even if the answer is already on its way.
+	// It must not block.
+	Canceled()
 	// User returns who has last shown valid credentials on the connection. stranger is set if the handler
 	// requires credentials and has seen none. User must not block or take a lock.
 	User() (name string, stranger bool)

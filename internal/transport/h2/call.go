@@ -1,7 +1,6 @@
 package h2
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"strings"
@@ -226,10 +225,10 @@ func (c *conn) halfClose(st *stream) {
 		c.fail(st, grpcconn.Status{})
 	case !st.asked:
 		c.fail(st, grpcconn.Status{Code: internal, Message: "the unary call has no request message"})
-	case !st.deadline.IsZero() && !st.deadline.After(time.Now()):
-		c.fail(st, errDeadline)
 	case st.method == unaryCall:
 		c.answer(st)
+	case st.hasTimedOut():
+		c.fail(st, errDeadline)
 	default:
 		c.answerHealth(st)
 	}
@@ -251,15 +250,21 @@ func (c *conn) answer(st *stream) {
 	if p.Type != grpcv2.HealthCheck {
 		c.server.monitor.Arm()
 	}
-	blocks := len(st.request) > memoryKept || c.session.Blocks(p) // a large message may have to wait for memory
+	// A large message may have to wait for memory. Only a call in a goroutine has a context that shows its timeout.
+	blocks := len(st.request) > memoryKept || st.hasTimedOut() || c.session.Blocks(p)
+	var subject uint64
+	if c.subjects.prune() || blocks {
+		subject = c.session.Subject(p)
+		blocks = blocks || c.subjects.has(subject)
+	}
 	isCheck := p.Type == grpcv2.HealthCheck || p.Type == grpcv2.ServerCheck
 	if !isCheck && (c.queued.isWaiting() || !c.server.intake.admit()) {
 		arrived := time.Now()
-		c.server.intake.put(c.queued.add(c.prepareCall(st), blocks), arrived)
+		c.server.intake.put(c.queued.add(c.prepareCall(st, blocks, subject), blocks), arrived)
 		return
 	}
 	if blocks {
-		c.server.workers.do(c.prepareCall(st))
+		c.server.workers.do(c.prepareCall(st, blocks, subject))
 		return
 	}
 	m := st.newMessage()
@@ -295,16 +300,20 @@ func (c *conn) respond(st *stream, m *message) {
 	c.scheduleWrite()
 }
 
-// prepareCall returns the function that answers a call in another goroutine. If maxBlocked such calls are
-// queued or running, it waits for one to end.
-func (c *conn) prepareCall(st *stream) func() {
+// prepareCall returns the function that answers a call in another goroutine. If too many calls of its kind are
+// queued or running, it waits for one to end; see maxBlocked and maxQueued.
+func (c *conn) prepareCall(st *stream, blocks bool, subject uint64) func() {
 	s := c.server
 	st.arriving.Arrived()
+	tokens := s.queued
+	if blocks {
+		tokens = s.blocked
+	}
 	select {
-	case s.blocked <- struct{}{}:
+	case tokens <- struct{}{}:
 	default:
 		_ = c.flush() // the next write returns the same error
-		s.blocked <- struct{}{}
+		tokens <- struct{}{}
 		c.claimWriting()
 	}
 	request := st.request
@@ -314,11 +323,11 @@ func (c *conn) prepareCall(st *stream) func() {
 	c.background++
 	st.cancel = cancel
 	c.mu.Unlock()
-	return func() {
+	return c.subjects.add(subject, func() {
 		defer cancel()
-		c.answerNow(ctx, st, request)
-		<-s.blocked
-	}
+		c.answerNow(ctx, st, request, subject)
+		<-tokens
+	})
 }
 
 // callContext returns the context of a call. A zero deadline means none.
@@ -334,13 +343,18 @@ func (s *Server) callContext(deadline time.Time) (context.Context, context.Cance
 func (c *conn) BeginLargeWork() (client string) { return c.peer.Addr().String() }
 
 // answerNow answers a call in its goroutine.
-func (c *conn) answerNow(ctx context.Context, st *stream, request []byte) {
+func (c *conn) answerNow(ctx context.Context, st *stream, request []byte, subject uint64) {
 	st.call = c.server.budget.NewRequest(ctx, c)
 	defer st.call.End()
 	m := st.newMessage()
 	var p grpcv2.Payload
 	_ = p.Unmarshal(request) // cannot fail: answer has unmarshaled the same bytes
-	if err := budget.Reserve(&st.call, c.server.decodeMemory(p.Type, len(request))); err != nil {
+	if subject != 0 {        // a large change must reach the handler even if its client has given up
+		st.call.Context = c.server.work
+	}
+	err := budget.Reserve(&st.call, c.server.decodeMemory(p.Type, len(request)))
+	st.call.Context = ctx
+	if err != nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.background--
@@ -349,27 +363,18 @@ func (c *conn) answerNow(ctx context.Context, st *stream, request []byte) {
 		c.conclude(st, grpcconn.Status{Code: resourceExhausted, Message: err.Error()})
 		return
 	}
-	isAbandoned := ctx.Err() != nil && !mayDeregister(&p) // the client has given up while the call waited
-	if !isAbandoned {
-		c.session.Answer(&st.call, &p, &m.Message)
-		m.encode()
-	}
+	c.session.Answer(&st.call, &p, &m.Message)
+	m.encode()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.background--
 	st.unreserve()
-	if isAbandoned || errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		c.discard(m)
 		c.conclude(st, errDeadline)
 		return
 	}
 	c.respond(st, m)
-}
-
-// mayDeregister reports whether a call may be a deregistration. Such a call must run even after its timeout, because the
-// Go SDK never repeats it.
-func mayDeregister(p *grpcv2.Payload) bool {
-	return p.Type == grpcv2.InstanceType && bytes.Contains(p.Body, []byte(grpcv2.Deregister))
 }
 
 // largeCallFactor is the memory that handling the large call of the handler may need, as a multiple

@@ -63,9 +63,12 @@ const (
 	// chunkBytes is how much output is collected for one write. The last frame may
 	// exceed it.
 	chunkBytes = 32 << 10
-	// maxBlocked limits the calls of all connections that are queued, or run in goroutines because
-	// they may block. A connection with a further one waits.
+	// maxBlocked limits the calls of all connections that may block, whether they are queued or running.
+	// A connection with a further one waits.
 	maxBlocked = 4096
+	// maxQueued limits the queued calls that do not block in the same way. They have their own limit so that
+	// a look-up does not wait for publishes that wait for the disk.
+	maxQueued = 4096
 	// maxStatusText bounds the text of a status, in bytes; more is cut off.
 	maxStatusText = 1024
 	// goAwayText bounds the text of a GOAWAY, in bytes; more is cut off.

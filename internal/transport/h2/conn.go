@@ -40,6 +40,7 @@ type conn struct {
 	unacked      int    // DATA received since the last WINDOW_UPDATE
 	guard        guard
 	queued       callOrder
+	subjects     subjectOrder
 	keptParts    bool // a stream may have a part that is not counted; see countParts
 	readerWrites bool // the reading goroutine is also the one that writes
 

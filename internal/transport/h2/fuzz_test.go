@@ -79,6 +79,10 @@ func (*callCounter) User() (string, bool)            { return "", false }
 func (l *callCounter) Closed(bool)                   { l.closed.Add(1) }
 func (l *callCounter) Blocks(p *grpcv2.Payload) bool { return p.Type == "Blocking" }
 
+func (*callCounter) Subject(*grpcv2.Payload) uint64 { return 0 }
+
+func (*callCounter) Canceled() {}
+
 func (l *callCounter) Answer(_ context.Context, p *grpcv2.Payload, m *grpcconn.Message) {
 	m.Type = "Echo"
 	m.Buf = append(m.Buf, p.Body...)

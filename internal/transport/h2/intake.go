@@ -38,7 +38,7 @@ type queuedCall struct {
 }
 
 func newIntake(yield func(), begin func(func())) *intake {
-	in := &intake{yield: yield, begin: begin, wake: make(chan struct{}, 1), queue: make(chan queuedCall, maxBlocked)}
+	in := &intake{yield: yield, begin: begin, wake: make(chan struct{}, 1), queue: make(chan queuedCall, maxBlocked+maxQueued)}
 	in.open(maxQuota)
 	return in
 }
@@ -106,37 +106,3 @@ func nextQuota(quota int, waited time.Duration) int {
 
 // QueueDelay returns how long calls wait for their admission. It takes no lock.
 func (s *Server) QueueDelay() time.Duration { return time.Duration(s.intake.delay.Load()) }
-
-// callOrder runs the queued calls of a connection in the order in which its own goroutine would. Otherwise a
-// deregistration could overtake its registration. The zero value has no calls.
-type callOrder struct {
-	last chan struct{} // closed when the next call may begin
-}
-
-// isWaiting reports whether a further call would overtake a queued one.
-func (o *callOrder) isWaiting() bool {
-	select {
-	case <-o.last:
-		o.last = nil
-	default:
-	}
-	return o.last != nil
-}
-
-// add returns a function that answers a call after the earlier ones. Later calls wait for its end, unless it blocks.
-func (o *callOrder) add(answer func(), blocks bool) func() {
-	previous := o.last
-	done := make(chan struct{})
-	o.last = done
-	return func() {
-		if previous != nil {
-			<-previous
-		}
-		if blocks {
-			close(done)
-		} else {
-			defer close(done)
-		}
-		answer()
-	}
-}

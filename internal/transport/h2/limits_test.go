@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -27,7 +28,7 @@ import (
 // echo is a handler that answers calls with their bodies, and sends a given number of
 // messages on streams.
 type echo struct {
-	accepted, closed, opened, ended, calls atomic.Int64
+	accepted, closed, opened, ended, calls, canceled atomic.Int64
 	// hold, if set, blocks the calls that may block.
 	hold chan struct{}
 
@@ -50,6 +51,14 @@ func (e *echo) Accept(grpcconn.Conn) grpcconn.Session { e.accepted.Add(1); retur
 func (*echo) LargeCall() (string, int) { return "Large", 256 << 10 }
 
 func (e *echo) Blocks(p *grpcv2.Payload) bool { return p.Type == "Blocking" }
+
+// Subject is the body, if that is a number.
+func (*echo) Subject(p *grpcv2.Payload) uint64 {
+	n, _ := strconv.ParseUint(string(p.Body), 10, 64)
+	return n
+}
+
+func (e *echo) Canceled() { e.canceled.Add(1) }
 
 func (e *echo) Answer(ctx context.Context, p *grpcv2.Payload, m *grpcconn.Message) {
 	e.calls.Add(1)
@@ -362,29 +371,6 @@ func TestDeadlines(t *testing.T) {
 		}
 	}
 	waittest.Until(t, "the end of the stream", func() bool { return e.ended.Load() == 1 })
-}
-
-func TestAbandonedCallRunsOnlyIfItDeregisters(t *testing.T) {
-	for kind, want := range map[string]bool{grpcv2.Register: false, grpcv2.Deregister: true} {
-		t.Run(kind, func(t *testing.T) {
-			e, s, address := serve(t, nil)
-			queued := make(chan func(), 1)
-			s.intake.begin = func(answer func()) { queued <- answer }
-			s.intake.free.Store(0)
-			r := grpcconntest.DialRaw(t, address)
-			r.Open(1, grpcconntest.Request(grpcconntest.UnaryPath))
-			_ = r.WriteData(1, true, grpcconntest.Message(grpcv2.InstanceType, `{"type":"`+kind+`"}`))
-			_ = r.WriteRSTStream(1, http2.ErrCodeCancel)
-			r.Open(3, grpcconntest.Request(grpcconntest.UnaryPath))
-			_ = r.WriteData(3, true, grpcconntest.Message(grpcv2.HealthCheck, "{}"))
-			r.Wait(3) // the server has read the reset
-			answer := <-queued
-			answer()
-			if hasRun := e.calls.Load() == 2; hasRun != want {
-				t.Errorf("the call has run: %t, want %t", hasRun, want)
-			}
-		})
-	}
 }
 
 // An idle connection holds no buffer, and only its own goroutine.

@@ -153,7 +153,12 @@ func (c *conn) onReset(f *http2.RSTStreamFrame) error {
 	if err := c.charge(costOfReset); err != nil {
 		return err
 	}
-	if st := c.stream(f.StreamID); st != nil {
+	st := c.stream(f.StreamID)
+	// A stream that is gone was most likely a call whose answer came too late for the client.
+	if f.ErrCode == http2.ErrCodeCancel && c.session != nil && (st == nil || st.method == unaryCall) {
+		c.session.Canceled()
+	}
+	if st != nil {
 		c.mu.Lock()
 		c.close(st)
 		c.mu.Unlock()

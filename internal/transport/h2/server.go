@@ -37,8 +37,8 @@ type Server struct {
 	clock atomic.Int64    // see now
 	work  context.Context // of calls; it ends with the server
 	stop  context.CancelFunc
-	// blocked holds a token for each call that is queued or runs in a goroutine.
-	blocked chan struct{}
+	// blocked and queued hold a token for each call that counts against maxBlocked or maxQueued.
+	blocked, queued chan struct{}
 
 	mu       sync.Mutex
 	conns    map[*conn]struct{} // including refused ones
@@ -64,6 +64,7 @@ func New(cfg Config, memory *budget.Budget, handler grpcconn.Handler, logger *sl
 		workers:    workers{idle: make(chan func())},
 		begun:      time.Now(),
 		blocked:    make(chan struct{}, maxBlocked),
+		queued:     make(chan struct{}, maxQueued),
 		conns:      map[*conn]struct{}{},
 		answerHead: appendAnswerHead(nil, 200), okStatus: appendStatus(nil, grpcconn.Status{}),
 	}

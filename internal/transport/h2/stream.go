@@ -68,6 +68,9 @@ type stream struct {
 	watch  *watch
 }
 
+// hasTimedOut reports whether the deadline that the client has sent is over.
+func (st *stream) hasTimedOut() bool { return !st.deadline.IsZero() && !st.deadline.After(time.Now()) }
+
 // Wake implements grpcconn.Stream.
 func (st *stream) Wake() {
 	c := st.conn
@@ -196,9 +199,10 @@ func (c *conn) close(st *stream) {
 		c.discard(m)
 	}
 	if st.cancel != nil {
-		st.cancel()
+		st.cancel() // the call holds its request until it ends, and releases that memory itself
+	} else {
+		st.unreserve()
 	}
-	st.unreserve()
 	st.releasePush()
 	c.over(st)
 }

@@ -372,6 +372,10 @@ func connScripts() []script {
 // Blocks reports whether the call waits until the test releases it.
 func (s *session) Blocks(p *grpcv2.Payload) bool { return p.Type == blocking }
 
+func (*session) Subject(*grpcv2.Payload) uint64 { return 0 }
+
+func (*session) Canceled() {}
+
 // blocking is the type of calls that block.
 const blocking = "Blocking"
 

@@ -237,6 +237,7 @@ export default {
   'pushes-unread': '客户端已 {duration} 未读取推送',
   'reason-invalid': '原因最多 {limit} 个字符，且须为 UTF-8。',
   'reason-unused': '只有维护才有原因。',
+  'reconnect-forced': '有请求超时，而该 SDK 只在新连接上才会重新注册和订阅',
   'redirect-unanswered': '未响应切换到其他节点的请求',
   'redirected': '被要求切换到其他节点',
   'repair': '集群数据与客户端在其节点上注册的内容不一致',
