@@ -66,6 +66,7 @@ func TestConsole(t *testing.T) {
 		"registry in the past":      testPast,
 		"callers and callees":       testCalls,
 		"login, expired in a form":  testLogin,
+		"logout in all tabs":        testLogout,
 		"settings and namespaces":   testSettings,
 		"languages":                 testLanguages,
 		"errors":                    testErrors,

@@ -10,6 +10,7 @@ import { finderShortcut } from './finder.js'
 import { banners, problemCount, tools } from './frame.js'
 import { lasting, t } from './i18n.js'
 import * as live from './live.js'
+import { watchLogout } from './logout.js'
 import { manualMenu } from './manual.js'
 import { may, mayReadAll } from './rights.js'
 import { link, rewrite, route } from './route.js'
@@ -170,6 +171,16 @@ function draw() {
     </main>`, root)
 }
 
+/** Ends the page for good, at a logout. */
+function stop() {
+  removeEventListener('hashchange', navigate)
+  removeEventListener('keydown', finderShortcut)
+  cancelDialogs()
+  live.follow(undefined, () => {}, () => {})
+  page?.stop?.()
+  page = undefined
+}
+
 async function start() {
   try {
     while (!await session.readSelf()) await session.login()
@@ -189,11 +200,12 @@ async function start() {
   addEventListener('pagehide', () => {
     cancelDialogs()
     concealSecrets(update)
-    draw()
+    if (page) draw()
   })
   addEventListener('keydown', finderShortcut)
   window.history.scrollRestoration = 'manual'
   navigate()
+  watchLogout(stop)
   setInterval(() => {
     if (showsAge || oldFigures()) update()
   }, 500)

@@ -7,6 +7,7 @@ import { t } from './i18n.js'
 import { languageButtons } from './language.js'
 
 const base = new URL('rollcall/v1/', document.baseURI)
+const loggedOut = 'rollcall-logged-out'
 
 // self is the server's answer about the user: user (the name), admin, namespaces, and auth, which is
 // false if the server needs no login. It is undefined before the first answer.
@@ -74,7 +75,7 @@ function askLogin() {
         <p class="fault" role="alert">${fault}</p>
         <footer><button class="primary" ?disabled=${busy}>${t('login')}</button></footer>
         ${methods.oidc ? html`<a class="button" href="${methods.oidc}?return=${encodeURIComponent(location.hash)}">${t('login.company')}</a>` : ''}
-        ${self ? '' : html`<p class="muted">${t(methods.ldap ? 'login.ldap' : 'login.first')}</p>${languageButtons(draw)}`}
+        ${self ? '' : html`${advice(methods)}${languageButtons(draw)}`}
       </form>`, dialog)
     const submit = async (event) => {
       event.preventDefault()
@@ -89,6 +90,7 @@ function askLogin() {
         if (response.ok) {
           if (self && self.user !== answer.user) location.reload() // the page shows what another user may see
           self = answer
+          sessionStorage.removeItem(loggedOut)
           dialog.close()
           dialog.remove()
           resolve()
@@ -111,8 +113,12 @@ function askLogin() {
   })
 }
 
-export async function logout() {
-  await fetch(new URL('logout', base), { method: 'POST' })
-  addEventListener('pagehide', () => sessionStorage.clear()) // the editor stores its draft until then
-  location.reload()
+/** Makes the next login page of this tab say how to revoke a copied session. */
+export function noteLogout() {
+  sessionStorage.setItem(loggedOut, 'true')
+}
+
+function advice(methods) {
+  if (!sessionStorage.getItem(loggedOut)) return html`<p class="muted">${t(methods.ldap ? 'login.ldap' : 'login.first')}</p>`
+  return html`<p class="muted" role="status">${t('logout.done')}<br><code>rollcall users logout NAME</code></p>`
 }

@@ -51,3 +51,10 @@ export function keepDraft(id, draft) {
   if (unstored.size) addEventListener('beforeunload', warn)
   else removeEventListener('beforeunload', warn)
 }
+
+/** Removes all drafts of this tab. */
+export function forgetDrafts() {
+  unstored.clear()
+  removeEventListener('beforeunload', warn)
+  sessionStorage.clear()
+}

@@ -28,6 +28,11 @@ export default {
   "login.wrong": "Unknown user or wrong password",
   "login.again": "Your session has ended. Log in again to continue. Your input on the page is kept.",
   "logout": "Log out",
+  "logout.pending": "Logging out…",
+  "logout.failed": "You are still logged in",
+  "logout.failed.why": "Anyone who uses this browser can open the console again. Try again, or delete this site's cookies.",
+  "logout.again": "Try again",
+  "logout.done": "You are logged out. If somebody has copied your session, that copy works until it expires. An administrator can revoke it with:",
   "user": "User",
   "password": "Password",
 

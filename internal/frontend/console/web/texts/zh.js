@@ -28,6 +28,11 @@ export default {
   "login.wrong": "用户不存在或密码错误",
   "login.again": "会话已结束，请重新登录。页面上已输入的内容仍会保留。",
   "logout": "退出登录",
+  "logout.pending": "正在退出登录…",
+  "logout.failed": "你仍处于登录状态",
+  "logout.failed.why": "使用此浏览器的人仍能重新打开控制台。请重试，或删除本站的 Cookie。",
+  "logout.again": "重试",
+  "logout.done": "你已退出登录。如果有人复制了你的会话，副本在过期前仍然有效。管理员可以用以下命令吊销：",
   "user": "用户名",
   "password": "密码",
 

@@ -1,0 +1,47 @@
+//go:build integration
+
+package console_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/server"
+	"github.com/rollcall-registry/rollcall/servertest"
+)
+
+// testLogout logs out in one tab while others show a configuration and hold a draft.
+func testLogout(t *testing.T, chromium context.Context) {
+	s := servertest.New(t, servertest.WithOwnHost(), func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, password })
+	const view = "#/config/public/DEFAULT_GROUP/db.yaml"
+	first := newTab(t, chromium, s.URL(), "status of 403")
+	first.login("nacos")
+	evaluate[int](first, `fetch('rollcall/v1/config?dataId=db.yaml', { method: 'PUT', body: 'pool: 1\npassword: hush' }).then((r) => r.status)`)
+	first.open(view)
+	first.edit("pool: 1", "pool: 2")
+	first.click("button.reveal", "Show secrets")
+	first.seeCode(".editor", "hush")
+	withOwnCookie := newTab(t, chromium, s.URL()+"/nacos/"+view, "status of 403")
+	withOwnCookie.login("nacos")
+	last := newTab(t, chromium, s.URL()+"/"+view, "status of 403")
+	last.see("h1", "db.yaml")
+	expectEverywhere := func(selector, text string) {
+		t.Helper()
+		for _, p := range []*tab{first, withOwnCookie, last} {
+			p.see(selector, text)
+			p.until(`!document.querySelector('.code') && !(document.documentElement.textContent + Object.keys(sessionStorage)).includes('db.yaml')`)
+		}
+	}
+
+	last.script(`window.realFetch = fetch; window.fetch = () => Promise.reject(new TypeError('offline'))`)
+	last.click("#user-menu button", "Log out")
+	expectEverywhere(".logout", "You are still logged in")
+
+	last.script(`window.fetch = async () => new Response('', { status: 502 })`)
+	last.click(".logout button", "Try again")
+	expectEverywhere(".logout", "status 502")
+
+	last.script(`window.fetch = realFetch`)
+	last.click(".logout button", "Try again")
+	expectEverywhere("dialog.login.first", "rollcall users logout")
+}
