@@ -315,6 +315,8 @@ type Subscription struct {
 // Subscriber is a client that subscribed to a service.
 type Subscriber struct {
 	Subscription
+	// IP is the address that a gRPC client states as its own. Behind a proxy, Address is that of the proxy.
+	IP string `json:"ip,omitempty"`
 	// App is the application that a gRPC client reports, or else the one that it belongs to.
 	App string `json:"app,omitempty"`
 	// Since is when the subscription began.

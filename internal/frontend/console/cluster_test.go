@@ -82,6 +82,8 @@ func findEverything(p *tab) {
 	p.open("#/clients?search=10.20.2.12")
 	p.click("#clients a", "api-gateway")
 	p.see("main li", "gateway-routes.json")
+	p.open(inProduction("service", "cart-service") + "?tab=subscribers")
+	p.see("#subscribers", "10.20.2.12 via 127.")
 	p.open("#/why")
 	p.until(`document.querySelector('datalist option[value="FINANCE@@payment-service"]')`)
 	p.click("main li a", "sms-sender")

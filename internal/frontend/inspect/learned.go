@@ -36,6 +36,7 @@ func (in *Inspector) subscribers(ctx context.Context, key registry.ServiceKey, c
 			Subscription: wireSubscription(s.Protocol, s.SubscriberKey), Since: s.Since.Wall, Refused: s.Refused, RefusedCode: refusedCode(s.Refused),
 			Acknowledged: receipt.Revision, Failed: receipt.Failed,
 		}
+		sub.IP = in.cfg.Roster.StatedIP(s.Client)
 		sub.App = in.appOfSubscriber(s)
 		sub.Learned = learned(s, receipt, pushed[sub.Subscription], change)
 		delete(pushed, sub.Subscription)

@@ -22,12 +22,21 @@ export default function subscribers(s, _, update) {
     render: () => rows.total === 0 ? html`<p class="empty">${t('subscribers.empty')}</p>` : html`<p class="muted">${t('subscribers.count', { n: rows.total ?? 0 })}</p><table id="subscribers" class="long" aria-rowcount=${(rows.total ?? 0) + 1}>
       <thead><tr><th class="main">${t('app')}</th><th class="sdk wide">${t('sdk')}</th><th class="health">${t('state')}</th><th class="time wide">${t('since')}</th></tr></thead>
       ${rows.body((r, n) => html`<tr aria-rowindex=${n + 2}>
-        <td class="main">${r.client ? html`<a href=${link('clients', [r.client])}>${plain(r.app || r.address)}</a>` : plain(r.app || r.address)}${r.app ? html`<small class="address">${r.address}</small>` : nothing}</td>
+        <td class="main">${r.client ? html`<a href=${link('clients', [r.client])}>${plain(r.app || r.ip || r.address)}</a>` : plain(r.app || r.ip || r.address)}${r.app || r.ip ? html`<small class="address">${subscriberAddress(r)}</small>` : nothing}</td>
         <td class="wide">${plain(sdk(r.agent ?? ''))} <small>${r.protocol}</small></td>
         <td class="health">${learned(r)}</td>
         <td class="time wide">${r.since ? short(r.since) : nothing}</td></tr>`)}
     </table>`,
   }
+}
+
+/**
+ * Returns the address that a subscriber states, and that of its connection if the two differ, as they do behind a proxy.
+ * @param {{ ip?: string, address: string }} r
+ */
+export function subscriberAddress({ ip, address }) {
+  const isDirect = !ip || address.startsWith(`${ip}:`) || address.startsWith(`[${ip}]:`)
+  return isDirect ? address : t('subscribers.via', { ip: plain(ip), address })
 }
 
 // learned shows whether a subscriber has acknowledged the latest change.

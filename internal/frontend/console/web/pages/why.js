@@ -13,7 +13,7 @@ import { instanceLink, link, serviceLink } from '../route.js'
 import { finding, summary, verdict } from '../summary.js'
 import { command, endpoint, fault, health, name, place, plain } from '../ui.js'
 import { metadataTable } from '../widgets.js'
-import { learned } from './subscribers.js'
+import { learned, subscriberAddress } from './subscribers.js'
 
 const most = 20 // candidates and subscribers that are shown
 
@@ -190,7 +190,7 @@ function timeline(e) {
 
 function told(s, subscribers) {
   if (!subscribers.length) return html`<p class="muted">${t('subscribers.empty')}</p>`
-  return html`<ul class="told">${subscribers.slice(0, most).map((r) => html`<li><span>${plain(r.app || sdk(r.agent ?? ''))} <small>${r.address}</small></span> <span>${learned(r)}</span></li>`)}</ul>
+  return html`<ul class="told">${subscribers.slice(0, most).map((r) => html`<li><span>${plain(r.app || sdk(r.agent ?? ''))} <small>${subscriberAddress(r)}</small></span> <span>${learned(r)}</span></li>`)}</ul>
     ${subscribers.length > most ? html`<p class="muted"><a href=${serviceLink(s, { tab: 'subscribers' })}>${t('and.more', { n: subscribers.length - most })}</a></p>` : nothing}`
 }
 

@@ -259,6 +259,7 @@ export default {
   "reset.done": "{what} reset",
 
   "subscribers.empty": "Nobody subscribes to this service.",
+  "subscribers.via": "{ip} via {address}",
   "learned.acknowledged": "Up to date",
   "learned.subscribed later": "Up to date",
   "learned.waiting": "Waiting",

@@ -259,6 +259,7 @@ export default {
   "reset.done": "已重置 {what}",
 
   "subscribers.empty": "此服务没有订阅者。",
+  "subscribers.via": "{ip}（经由 {address}）",
   "learned.acknowledged": "已是最新",
   "learned.subscribed later": "已是最新",
   "learned.waiting": "等待确认",
