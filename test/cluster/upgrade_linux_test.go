@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,7 +19,7 @@ import (
 // TestRollingUpgrade replaces the members of the released version one by one, while clients that log
 // in use the cluster. Both versions lead the mixed cluster. No instance may disappear, no look-up may
 // fail, no durable change may be lost, and a session of the old version must last. Configurations
-// can be published all the time.
+// can be published all the time. If the data format has not changed, the members then go back in the same way.
 func TestRollingUpgrade(t *testing.T) {
 	released := processtest.BuildReleased(t)
 	t.Parallel()
@@ -33,14 +34,15 @@ func TestRollingUpgrade(t *testing.T) {
 	for _, protocol := range []rollcall.Protocol{rollcall.GRPC, rollcall.HTTP} {
 		l.lookUp(connect(t, protocol, members...), protocol)
 	}
-	upgrade := func(m *member) {
+	replace := func(m *member, binary string) {
 		m.drain(t)
 		m.Stop(syscall.SIGTERM)
-		m.Binary = "" // this version
+		m.Binary = binary
 		m.start()
 		m.Await()
-		l.awaitStored("after the upgrade of " + m.IP)
+		l.awaitStored("after the replacement of " + m.IP)
 	}
+	upgrade := func(m *member) { replace(m, thisVersion) }
 	upgradeFollower := func() {
 		leader := leaderOf(t, members)
 		upgrade(members[slices.IndexFunc(members, func(m *member) bool { return m != leader && m.Binary == released })])
@@ -60,6 +62,13 @@ func TestRollingUpgrade(t *testing.T) {
 	upgrade(old)
 	checkExpiry(t, members, "silent-3")
 	checkPublish(t, members, "after the upgrade")
+	if copies, _ := filepath.Glob(filepath.Join(old.Dir, "before-format-*")); len(copies) == 0 {
+		for _, m := range members {
+			replace(m, released)
+		}
+		awaitContent(t, members, "after the upgrade at "+members[len(members)-1].IP)
+		checkPublish(t, members, "after the return")
+	}
 	l.finish()
 }
 
