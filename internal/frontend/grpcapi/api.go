@@ -143,6 +143,7 @@ type API struct {
 	seed          maphash.Seed // for [client.Subject]
 
 	trustedProxies []netip.Prefix
+	briefListeners briefListeners
 
 	// mu is no RWMutex, at which each new connection would wait until a reader has had its turn on a busy processor.
 	mu      sync.Mutex

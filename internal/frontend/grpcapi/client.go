@@ -129,6 +129,7 @@ func (c *client) leave(how exit) bool {
 	c.requests = nil
 	c.services.clear()
 	c.reportReader()
+	c.api.briefListeners.noteEnd(c, who)
 	c.configs.close(time.Duration(c.moving.Load()) > c.api.core.Now().Lease)
 	c.mu.Unlock()
 	c.api.forget(c)

@@ -43,6 +43,10 @@ type programKey struct {
 	ip, app, version string
 }
 
+func (c *client) programKey(who *identity) programKey {
+	return programKey{peer: c.peer.Addr(), ip: who.ip, app: who.app, version: who.version}
+}
+
 // reconnectRounds counts how often a program was made to reconnect in a row. A round covers all connections that
 // were open at its beginning, so that many processes on one host do not use up each other's rounds.
 type reconnectRounds struct {
@@ -99,7 +103,7 @@ func (a *API) forceReconnects(clients []*client) {
 // countRound counts a timeout on a server that was not slow, and reports whether the client gets another connection.
 // The network may have stalled. But if it happens on each new connection, the client's timeout is too short.
 func (f *forcedReconnects) countRound(c *client, who *identity, now time.Time) bool {
-	key := programKey{peer: c.peer.Addr(), ip: who.ip, app: who.app, version: who.version}
+	key := c.programKey(who)
 	r := f.rounds[key]
 	if r == nil {
 		r = &reconnectRounds{}

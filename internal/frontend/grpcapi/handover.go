@@ -33,10 +33,7 @@ func (a *API) Reset(ctx context.Context, id registry.ClientID, redirect string) 
 
 // askToMove implements [API.Reset]. It reports whether the client has let the request time out.
 func (c *client) askToMove(ctx context.Context, redirect string) (silent bool) {
-	to := grpcv2.ResetTarget{Connection: string(c.id)}
-	if host, port, err := net.SplitHostPort(redirect); err == nil {
-		to.Host, to.Port = host, port
-	}
+	to := c.resetTarget(redirect)
 	ended := make(chan outcome, 1)
 	until := int64(c.api.core.Now().Lease + c.api.reconnectTime)
 	former := c.moving.Swap(until) // the client may leave before send returns
@@ -44,13 +41,7 @@ func (c *client) askToMove(ctx context.Context, redirect string) (silent bool) {
 		return false
 	}
 	sentAt := time.Since(c.openedAt)
-	asked := c.send(&serverRequest{
-		kind:    grpcv2.ConnectReset,
-		write:   func(b []byte, id uint64) []byte { return grpcv2.AppendReset(b, id, to) },
-		timeout: resetTimeout,
-		done:    func(o outcome) { ended <- o },
-	})
-	if !asked {
+	if !c.sendReset(to, func(o outcome) { ended <- o }) {
 		c.moving.CompareAndSwap(until, former)
 		return false
 	}
@@ -65,6 +56,25 @@ func (c *client) askToMove(ctx context.Context, redirect string) (silent bool) {
 	case <-ctx.Done():
 		return false
 	}
+}
+
+// resetTarget returns the content of a redirect to host:port. Any other text lets the client choose.
+func (c *client) resetTarget(redirect string) grpcv2.ResetTarget {
+	to := grpcv2.ResetTarget{Connection: string(c.id)}
+	if host, port, err := net.SplitHostPort(redirect); err == nil {
+		to.Host, to.Port = host, port
+	}
+	return to
+}
+
+// sendReset queues a redirect, and reports whether it could. done may be nil.
+func (c *client) sendReset(to grpcv2.ResetTarget, done func(outcome)) bool {
+	return c.send(&serverRequest{
+		kind:    grpcv2.ConnectReset,
+		write:   func(b []byte, id uint64) []byte { return grpcv2.AppendReset(b, id, to) },
+		timeout: resetTimeout,
+		done:    done,
+	})
 }
 
 // isTryingTarget reports whether the client still follows an earlier redirect. The Go SDK queues further redirects. It then stops

@@ -44,4 +44,5 @@ func (a *API) supervise() {
 		c.checkSilence(now)
 		c.promptFirstListen(now)
 	}
+	a.redirectIdleSuccessors(clients)
 }
