@@ -88,7 +88,7 @@ compat: ## drive the program with the official SDKs (SDK=go-v1,java-1.4)
 compat-config: ## let all SDKs use configurations for ten minutes (SDK)
 	$(TRIAL) -parallel 40 ./test/compat -sdk $(or $(SDK),all) -run 'TestSDKs/each/.*/^config$$' -config-for 10m
 
-FAULT_SDKS := go-v2,java-2.5,go-v1,java-1.4
+FAULT_SDKS := go-v2,java-2.5,go-v1,java-1.4,go-2.2.5
 test-faults: ## run real SDKs during random faults of a cluster (DURATION, SEED, BINARY, FAULTS, SDK; Linux)
 	$(TRIAL) -timeout 0 ./test/compat -run '^TestRandomFaults$$' -faults-for $(or $(DURATION),20m) -faults-seed $(or $(SEED),0) \
 	  -faults '$(FAULTS)' -rollcall '$(abspath $(BINARY))' -sdk $(or $(filter-out all,$(SDK)),$(FAULT_SDKS))

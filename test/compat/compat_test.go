@@ -118,15 +118,24 @@ func scenarios() []scenario {
 		{name: "half-open", run: halfOpen, needs: speaksGRPC, without: noConnection},
 		{name: "partition", run: partition, needs: speaksGRPC, without: noConnection},
 		{name: "slow", run: slow, needs: speaksGRPC, without: noConnection},
+		{name: "timeout-in-pause", run: timeouts(pauseProcess), needs: hasTimeout, without: noTimeout},
+		{name: "timeout-in-stall", run: timeouts(stallConnection), needs: hasTimeout, without: noTimeout},
 		{name: "config", run: config, needs: func(d *driver) bool { return d.configures }, without: "has no configuration client"},
 		{name: "config-calls", short: true, run: configCalls, needs: hasConfigCommands, without: noConfigCommands},
 		{name: "config-signed", run: configSigned, needs: func(d *driver) bool { return hasConfigCommands(d) && d.signs && !d.unsignedPolls }, without: "does not sign all requests with an access key, or " + noConfigCommands},
 		{name: "config-forbidden", run: configForbidden, needs: func(d *driver) bool { return hasConfigCommands(d) && d.logsIn && !d.loopsOnRefusal }, without: "repeats a refused read without a pause, has no login, or " + noConfigCommands},
 		{name: "config-burst", run: configBurst, needs: hasConfigCommands, without: noConfigCommands},
 		{name: "config-idle", run: configIdle, needs: hasConfigCommands, without: noConfigCommands},
-		{name: "config-cut-off", run: configCutOff, needs: func(d *driver) bool { return hasConfigCommands(d) && !d.staysAfter503 }, without: "does not try another server after status 503, or " + noConfigCommands},
-		{name: "config-reconnect", run: configReconnect, needs: func(d *driver) bool { return hasConfigCommands(d) && d.grpc }, without: noConnection + ", or " + noConfigCommands},
-		{name: "config-members", run: configMembers, needs: hasConfigCommands, without: noConfigCommands},
+		{
+			name: "config-cut-off", run: configCutOff, needs: func(d *driver) bool { return listensAgain(d) && !d.staysAfter503 },
+			without: "does not try another server after status 503, " + noNewListen,
+		},
+		{
+			name: "config-reconnect", run: configReconnect, needs: func(d *driver) bool { return listensAgain(d) && d.grpc },
+			without: noConnection + ", " + noNewListen,
+		},
+		{name: "config-late-listen", run: configLateListen, needs: func(d *driver) bool { return d.listensLate }, without: "does not delay its listens"},
+		{name: "config-members", run: configMembers, needs: listensAgain, without: noNewListen},
 		{name: "config-fuzzy", run: configFuzzy, needs: func(d *driver) bool { return strings.HasPrefix(d.name, "java-3") }, without: "has no fuzzy watch"},
 	}
 }

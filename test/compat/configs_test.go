@@ -38,6 +38,11 @@ func hasConfigCommands(d *driver) bool { return d.configures && d.name != "rust-
 
 const noConfigCommands = "has no commands for configurations in its driver"
 
+// listensAgain reports whether the listeners of a driver resume as soon as it has reconnected.
+func listensAgain(d *driver) bool { return hasConfigCommands(d) && !d.listensLate }
+
+const noNewListen = "listens again only minutes after a reconnection, or " + noConfigCommands
+
 // configOp sends a command about a configuration.
 func (c *client) configOp(op, dataID, content, casMD5 string) line {
 	c.t.Helper()

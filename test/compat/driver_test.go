@@ -56,6 +56,12 @@ type driver struct {
 	// stallsInRedo: the SDK does not try another server if its server stops between a reconnection
 	// and the renewal of its subscriptions.
 	stallsInRedo bool
+	// listensLate: after a reconnection, the SDK listens to its configurations again only at its next
+	// full comparison, which it makes every five minutes.
+	listensLate bool
+	// timeout is how long the SDK waits for the answer to a naming call. It is set for the drivers
+	// that run the scenarios with timeouts, which are one for each way to repeat a call.
+	timeout time.Duration
 	// only names the scenarios of a driver that cannot run most of them. Such a driver takes no part in "across".
 	only []string
 }
@@ -101,8 +107,27 @@ func drivers() []*driver {
 			groups: true, namespaces: true, updates: true, pushed: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
 		},
 		{
-			name: "go-v2", tools: []string{"go"}, prepare: prepareGo("go-v2"), updateRegisters: true, labels: true, keepsLast: true,
+			// The SDK of dubbo-go 3.3.1. It registers and subscribes once on each connection. After a
+			// timeout, its other calls fail inside the client until a health check has passed.
+			name: "go-2.2.5", tools: []string{"go"}, prepare: prepareOlderGo("2.2.5"), updateRegisters: true, keepsLast: true,
+			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true,
+			logsIn: true, signs: true, renewsOnly: true, listensLate: true, timeout: 5 * time.Second,
+		},
+		{
+			// The first Go SDK that repeats its registrations and subscriptions after a timeout.
+			name: "go-2.2.7", tools: []string{"go"}, prepare: prepareOlderGo("2.2.7"), updateRegisters: true, labels: true, keepsLast: true,
+			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true,
+			logsIn: true, signs: true, renewsOnly: true, listensLate: true, timeout: 5 * time.Second,
+		},
+		{
+			name: "go-v2", tools: []string{"go"}, prepare: prepareGo("go-v2"), updateRegisters: true, labels: true, keepsLast: true, timeout: 5 * time.Second,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
+		},
+		{
+			// Registers and subscribes once on each connection, and fails to repeat a batch. It sends the same version as 2.0.11.
+			name: "python-2.0.9", tools: []string{"python3"}, prepare: preparePython("2.0.9", "driver2.py"), timeout: 3 * time.Second,
+			groups: true, namespaces: true, pushed: true, grpc: true, configures: true, keepsLast: true, redo: 45 * time.Second,
+			only: []string{"restart", "timeout-in-pause", "timeout-in-stall"},
 		},
 		{
 			// Does not notice the end of its stream. Its gRPC library reconnects by itself, and the
@@ -119,11 +144,17 @@ func drivers() []*driver {
 			redo: 40 * time.Second,
 		},
 		{
+			// Registers and subscribes once on each connection. It has the same calls as 1.x.
+			name: "java-2.0.2", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.0.2", "v1"), timeout: 3 * time.Second,
+			groups: true, namespaces: true, pushed: true, grpc: true, configures: true,
+			only: []string{"restart", "timeout-in-pause", "timeout-in-stall"},
+		},
+		{
 			name: "java-2.1", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.1.2", "v2"), renewsOnly: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{
-			name: "java-2.5", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.5.1", "v2"), labels: true,
+			name: "java-2.5", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.5.1", "v2"), labels: true, timeout: 3 * time.Second,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{

@@ -25,6 +25,7 @@ func (r *faultRun) readiness() string {
 
 // knownListeners says what the members know of the listeners.
 func (r *faultRun) knownListeners() string {
+	listening := slices.DeleteFunc(slices.Clone(r.programs), func(p *program) bool { return p.driver.listensLate })
 	var lines []string
 	for _, dataID := range labDataIDs() {
 		var status opsv1.ConfigStatus
@@ -32,7 +33,7 @@ func (r *faultRun) knownListeners() string {
 		if err := r.inquire("/rollcall/v1/config/status", params, &status); err != nil {
 			return err.Error()
 		}
-		lines = append(lines, fmt.Sprintf("the members know %d of the %d listeners of %s; no answer from %v", status.Total, len(r.programs), dataID, status.Unanswered))
+		lines = append(lines, fmt.Sprintf("the members know %d of the %d listeners of %s; no answer from %v", status.Total, len(listening), dataID, status.Unanswered))
 		for _, l := range status.Listeners {
 			if !l.Current {
 				lines = append(lines, fmt.Sprintf("  %s %s at %s has version %d instead of %d", l.Agent, l.Client, l.Member, l.Version, l.Wanted))

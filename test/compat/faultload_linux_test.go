@@ -90,6 +90,9 @@ func (p *program) subscribe(services []string) {
 	for _, service := range services {
 		p.insist("subscribe", Instance{Service: service, Group: labGroup})
 	}
+	if p.driver.listensLate { // each round would have to wait five minutes for its listeners
+		return
+	}
 	for _, dataID := range labDataIDs() {
 		p.config("listen", dataID, "")
 	}

@@ -68,7 +68,10 @@ func (r *faultRun) observers() (all []observer) {
 			subscriber.kind = pushedLists
 			listener.kind = pushedListeners
 		}
-		all = append(all, subscriber, listener)
+		all = append(all, subscriber)
+		if !p.driver.listensLate {
+			all = append(all, listener)
+		}
 	}
 	return all
 }

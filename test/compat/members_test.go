@@ -54,7 +54,7 @@ func (n known) serveMembers(t *testing.T, b *bench) (cluster []*server, addrs st
 func awaitVoters(t *testing.T, cluster []*server) {
 	t.Helper()
 	for _, s := range cluster {
-		eventually(t, pollWait, "three voters at "+s.addr, func() bool {
+		eventually(t, requestWait, "three voters at "+s.addr, func() bool {
 			var all opsv1.Members
 			s.ask("/rollcall/v1/members", nil, &all)
 			voters := slices.DeleteFunc(all.Members, func(m opsv1.Member) bool { return m.Role == "observer" })

@@ -67,6 +67,20 @@ func prepareGo(module string) func(*testing.T, string) []string {
 	}
 }
 
+// prepareOlderGo builds the driver go-v2 with an older version of its SDK, from a copy of its go.mod.
+// The other dependencies keep their versions, so all these drivers share most compiled packages.
+func prepareOlderGo(version string) func(*testing.T, string) []string {
+	return func(t *testing.T, parent string) []string {
+		dir := cached(t, parent, append(contentsOf(t, "go-v2/*.go", "go-v2/go.mod"), version), func(dir string) {
+			execute(t, "cp", "go-v2/go.mod", "go-v2/go.sum", dir)
+			modfile := filepath.Join(dir, "go.mod")
+			execute(t, "go", "mod", "edit", "-require=github.com/nacos-group/nacos-sdk-go/v2@v"+version, modfile)
+			execute(t, "go", "-C", "go-v2", "build", "-buildvcs=false", "-mod=mod", "-modfile", modfile, "-o", filepath.Join(dir, "driver"), ".")
+		})
+		return []string{filepath.Join(dir, "driver")}
+	}
+}
+
 func prepareNode(sdk string) func(*testing.T, string) []string {
 	return func(t *testing.T, parent string) []string {
 		dir := cached(t, parent, []string{sdk}, func(dir string) {
@@ -102,7 +116,7 @@ func prepareJava(version, calls string) func(*testing.T, string) []string {
 		inputs := append(contentsOf(t, append(sources, "java/pom.xml")...), version, execute(t, "java", "-fullversion"))
 		dir := cached(t, parent, inputs, func(dir string) {
 			mvn := []string{"-q", "-B", "-f", "java/pom.xml", "-Dnacos.version=" + version, "-DoutputDirectory=" + dir, "dependency:copy-dependencies"}
-			if calls == "v2" {
+			if major, _, _ := strings.Cut(version, "."); major != "0" && major != "1" {
 				mvn = append(mvn, "-Plogback")
 			}
 			execute(t, "mvn", mvn...)

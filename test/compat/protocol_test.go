@@ -11,9 +11,9 @@ import (
 // order is a command for a driver, sent as one line.
 type order struct {
 	ID int    `json:"id"`
-	Op string `json:"op"` // register, deregister, update, batch, lookup, subscribe, status, config, config_*
+	Op string `json:"op"` // register, deregister, update, batch, lookup, subscribe, status, config, config_*, crowd, crowd_state
 	Instance
-	// Batch contains the instances of a batch command.
+	// Batch contains the instances of a batch or crowd command.
 	Batch []Instance `json:"batch,omitempty"`
 	// These belong to config_get, config_publish, config_remove, config_listen and config_watch.
 	DataID  string `json:"dataId,omitempty"`

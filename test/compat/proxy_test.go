@@ -21,13 +21,25 @@ func between(t *testing.T, s *server) *proxy {
 	t.Helper()
 	p := &proxy{addr: freeAddr(t)}
 	for _, offset := range []int{0, grpcOffset} {
-		shifted := func(addr string) string {
-			host, port := split(t, addr)
-			return net.JoinHostPort(host, strconv.Itoa(port+offset))
-		}
-		p.ports = append(p.ports, faulttest.NewProxyAt(t, shifted(p.addr), shifted(s.addr)))
+		p.ports = append(p.ports, faulttest.NewProxyAt(t, shifted(t, p.addr, offset), shifted(t, s.addr, offset)))
 	}
 	return p
+}
+
+// shifted returns an address whose port is higher by offset.
+func shifted(t *testing.T, addr string, offset int) string {
+	t.Helper()
+	host, port := split(t, addr)
+	return net.JoinHostPort(host, strconv.Itoa(port+offset))
+}
+
+func (p *proxy) grpcPort() *faulttest.Proxy { return p.ports[1] }
+
+// target sends new connections to another server.
+func (p *proxy) target(t *testing.T, s *server) {
+	t.Helper()
+	p.ports[0].Target(s.addr)
+	p.grpcPort().Target(shifted(t, s.addr, grpcOffset))
 }
 
 // each calls do for both ports.

@@ -65,3 +65,26 @@ func configReconnect(t *testing.T, b *bench) {
 	editor.publish("quiet", "last")
 	await("quiet", "last")
 }
+
+// configLateListen resets the connection of an SDK that does not listen again when it reconnects.
+// Its listener must get the missed change at the SDK's next full comparison, and later changes at once.
+func configLateListen(t *testing.T, b *bench) {
+	const comparisonInterval = 5 * time.Minute
+	s := serve(t, b.bin)
+	link := between(t, s)
+	namespace := b.driver.place("").namespace
+	c := b.clientAt(t, link.addr, namespace)
+	editor := s.publisher(namespace)
+	editor.publish("app.yaml", "first")
+	c.config("listen", "app.yaml", "")
+	c.awaitContent("app.yaml", "first", listenWait)
+	s.expectIdle()
+
+	link.each((*faulttest.Proxy).Reset)
+	reset := time.Now()
+	editor.publish("app.yaml", "missed")
+	c.awaitContent("app.yaml", "missed", comparisonInterval+listenWait)
+	t.Logf("received the change %s after the reset", time.Since(reset).Round(time.Second))
+	editor.publish("app.yaml", "last")
+	c.awaitContent("app.yaml", "last", noticeWait)
+}

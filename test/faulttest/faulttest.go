@@ -10,6 +10,7 @@
 package faulttest
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -51,6 +52,20 @@ type route struct {
 	relays  sync.WaitGroup
 
 	fromServer atomic.Int64 // bytes that were read from servers
+	trigger    atomic.Pointer[trigger]
+}
+
+// trigger is a call of [Proxy.Before] whose text no client has sent yet.
+type trigger struct {
+	text []byte
+	do   func()
+}
+
+// inspect runs the trigger if data from a client contains its text.
+func (r *route) inspect(data []byte) {
+	if t := r.trigger.Load(); t != nil && bytes.Contains(data, t.text) && r.trigger.CompareAndSwap(t, nil) {
+		t.do()
+	}
 }
 
 func newRoute() *route {
@@ -158,6 +173,9 @@ func (c *connection) relay(to, from net.Conn, isBlocked func(Fault) bool, slow b
 	for next := range chunks {
 		if !c.sleep(time.Until(next.arrival)) || !c.pass(isBlocked, slow) {
 			return
+		}
+		if from == c.client {
+			c.route.inspect(next.data)
 		}
 		for piece := range slices.Chunk(next.data, cmp.Or(c.piece, len(next.data))) {
 			if _, err := to.Write(piece); err != nil {

@@ -99,6 +99,12 @@ func (p *Proxy) Delay(latency time.Duration, piece int) {
 	p.route.piece = piece
 }
 
+// Before calls do once, when a client next sends text. That data and all later data of this client
+// wait until do returns. The proxy searches each read separately, so the text must be part of a small message.
+func (p *Proxy) Before(text string, do func()) {
+	p.route.trigger.Store(&trigger{[]byte(text), do})
+}
+
 // Dials returns the number of connections to the proxy.
 func (p *Proxy) Dials() int {
 	p.route.mu.Lock()

@@ -27,7 +27,7 @@ type configs struct {
 func (c *configs) obey(o *order, a *answer) (err error) {
 	if c.client == nil {
 		if name, value, ok := strings.Cut(os.Getenv("SDK_LABEL"), "="); ok {
-			c.param.ClientConfig.AppConnLabels = map[string]string{name: value}
+			setOption(c.param.ClientConfig, "AppConnLabels", map[string]string{name: value})
 		}
 		if c.client, err = clients.NewConfigClient(c.param); err != nil {
 			return err

@@ -86,6 +86,7 @@ type driver struct {
 	redo   *redoWatch
 
 	configs *configs
+	crowd   crowd
 }
 
 func main() {
@@ -135,12 +136,23 @@ func (d *driver) connect(host, port, namespace string) error {
 		ServerConfigs: servers,
 	}
 	if ca := os.Getenv("SDK_CA_FILE"); ca != "" {
-		d.param.ClientConfig.TLSCfg = constant.TLSConfig{Appointed: true, Enable: true, CaFile: ca}
+		setOption(d.param.ClientConfig, "TLSCfg", map[string]any{"Appointed": true, "Enable": true, "CaFile": ca})
 	}
 	d.configs = &configs{param: d.param, out: d.out}
 	d.naming, err = clients.NewNamingClient(d.param)
 	d.redo = watchRedo()
 	return err
+}
+
+// setOption sets a field by its name, so that the driver also compiles with older SDKs, which lack the field.
+func setOption(config *constant.ClientConfig, name string, value any) {
+	text, err := json.Marshal(map[string]any{name: value})
+	if err == nil {
+		err = json.Unmarshal(text, config)
+	}
+	if err != nil {
+		fatal(err)
+	}
 }
 
 func (d *driver) obey(o *order, a *answer) error {
@@ -166,6 +178,12 @@ func (d *driver) obey(o *order, a *answer) error {
 		return err
 	case "subscribe":
 		return d.subscribe(o)
+	case "crowd":
+		return d.crowd.add(d.param, o.Batch)
+	case "crowd_state":
+		text, err := d.crowd.state()
+		a.Text = text
+		return err
 	case "status":
 		a.Text = map[bool]string{true: "UP", false: "DOWN"}[d.naming.ServerHealthy()]
 		return nil
