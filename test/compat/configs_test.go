@@ -191,7 +191,12 @@ func (b *bench) everyCall(t *testing.T, c *client) {
 	}
 	c.awaitContent(dataID, "a", requestWait)
 	c.config("remove", dataID, "")
-	c.awaitContent(dataID, "", requestWait)
+	want := []string{first, "a", "", "b"}
+	if b.driver.missesRemovals {
+		want = []string{first, "a", "b"}
+	} else {
+		c.awaitContent(dataID, "", requestWait)
+	}
 	if got := c.configOp("get", dataID, "", ""); got.Text != "" {
 		t.Errorf("a removed configuration: got %+v", got)
 	}
@@ -201,7 +206,7 @@ func (b *bench) everyCall(t *testing.T, c *client) {
 	if got[0] == "" { // some SDKs report that it is missing at first
 		got = got[1:]
 	}
-	if want := []string{first, "a", "", "b"}; !slices.Equal(got, want) {
+	if !slices.Equal(got, want) {
 		t.Errorf("the listener got %q, want %q", got, want)
 	}
 }
@@ -215,8 +220,9 @@ func configForbidden(t *testing.T, b *bench) {
 	admin := s.publisher(p.namespace)
 	admin.publish("secret", "1")
 	c, _ := b.registerAsUser(t, s, p)
+	acceptsMissing := b.driver.grpc && !b.driver.missesRemovals
 	for _, dataID := range []string{"missing", "secret"} {
-		if got := c.configOp("get", dataID, "", ""); got.Text != "" || dataID == "missing" && got.Error != "" && b.driver.grpc {
+		if got := c.configOp("get", dataID, "", ""); got.Text != "" || dataID == "missing" && got.Error != "" && acceptsMissing {
 			t.Errorf("get %s: got %+v", dataID, got)
 		}
 		// The old Python SDK reads a configuration first, and reports the refusal.
@@ -296,7 +302,9 @@ func configIdle(t *testing.T, b *bench) {
 			for dataID, content := range want {
 				c.awaitContent(dataID, content, listenWait)
 			}
-			c.config("remove", "removed", "")
+			if !b.driver.missesRemovals {
+				c.config("remove", "removed", "")
+			}
 			s.expectIdle()
 			p.publish("normal", "b")
 			c.awaitContent("normal", "b", noticeWait)

@@ -59,6 +59,9 @@ type driver struct {
 	// listensLate: after a reconnection, the SDK listens to its configurations again only at its next
 	// full comparison, which it makes every five minutes.
 	listensLate bool
+	// missesRemovals: the SDK takes a missing configuration for an error. After a removal, it does
+	// not call the listener, and keeps asking for the configuration.
+	missesRemovals bool
 	// timeout is how long the SDK waits for the answer to a naming call. It is set for the drivers
 	// that run the scenarios with timeouts, which are one for each way to repeat a call.
 	timeout time.Duration
@@ -111,13 +114,13 @@ func drivers() []*driver {
 			// timeout, its other calls fail inside the client until a health check has passed.
 			name: "go-2.2.5", tools: []string{"go"}, prepare: prepareOlderGo("2.2.5"), updateRegisters: true, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true,
-			logsIn: true, signs: true, renewsOnly: true, listensLate: true, timeout: 5 * time.Second,
+			logsIn: true, signs: true, renewsOnly: true, listensLate: true, missesRemovals: true, timeout: 5 * time.Second,
 		},
 		{
 			// The first Go SDK that repeats its registrations and subscriptions after a timeout.
 			name: "go-2.2.7", tools: []string{"go"}, prepare: prepareOlderGo("2.2.7"), updateRegisters: true, labels: true, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true,
-			logsIn: true, signs: true, renewsOnly: true, listensLate: true, timeout: 5 * time.Second,
+			logsIn: true, signs: true, renewsOnly: true, listensLate: true, missesRemovals: true, timeout: 5 * time.Second,
 		},
 		{
 			name: "go-v2", tools: []string{"go"}, prepare: prepareGo("go-v2"), updateRegisters: true, labels: true, keepsLast: true, timeout: 5 * time.Second,
