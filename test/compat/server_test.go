@@ -58,16 +58,17 @@ func serveWith(t *testing.T, s *server) *server {
 
 // The range of server ports. It is below the ports that systems use for outgoing connections, so
 // that a server gets the same ports after a restart. The gRPC port is grpcOffset higher.
+// Only every other block of grpcOffset ports is used, so that no address is another one's gRPC port.
 const (
-	lowestPort  = 20000
-	highestPort = 31000
-	grpcOffset  = 1000 // SDKs add this to the given port
+	lowestPort = 20000
+	portCount  = 6 * grpcOffset
+	grpcOffset = 1000 // SDKs add this to the given port
 )
 
 // startPort is the first port to try in this run, usedPorts the number of ports tried. No port is
 // tried twice, because concurrent tests could get the same one.
 var (
-	startPort = rand.IntN(highestPort - lowestPort)
+	startPort = rand.IntN(portCount)
 	usedPorts atomic.Int64
 )
 
@@ -76,7 +77,8 @@ var (
 func freeAddr(t *testing.T) string {
 	t.Helper()
 	for range 100 {
-		port := lowestPort + (startPort+int(usedPorts.Add(1)))%(highestPort-lowestPort)
+		n := (startPort + int(usedPorts.Add(1))) % portCount
+		port := lowestPort + n/grpcOffset*2*grpcOffset + n%grpcOffset
 		if isFree(port) && isFree(port+grpcOffset) {
 			return addrOf("127.0.0.1", int32(port))
 		}
