@@ -63,7 +63,7 @@ type driver struct {
 	// not call the listener, and keeps asking for the configuration.
 	missesRemovals bool
 	// timeout is how long the SDK waits for the answer to a naming call. It is set for the drivers
-	// that run the scenarios with timeouts, which are one for each way to repeat a call.
+	// that run the scenarios with timeouts.
 	timeout time.Duration
 	// only names the scenarios of a driver that cannot run most of them. Such a driver takes no part in "across".
 	only []string
@@ -147,10 +147,11 @@ func drivers() []*driver {
 			redo: 40 * time.Second,
 		},
 		{
-			// Registers and subscribes once on each connection. It has the same calls as 1.x.
-			name: "java-2.0.2", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.0.2", "v1"), timeout: 3 * time.Second,
-			groups: true, namespaces: true, pushed: true, grpc: true, configures: true,
-			only: []string{"restart", "timeout-in-pause", "timeout-in-stall"},
+			// Registers and subscribes once on each connection. It would fail the scenarios with timeouts,
+			// because it does not cancel a call that it gives up, so the server does not learn of the timeout.
+			name: "java-2.0.2", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.0.2", "v1"),
+			groups: true, namespaces: true, pushed: true, grpc: true,
+			only: []string{"restart"},
 		},
 		{
 			name: "java-2.1", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.1.2", "v2"), renewsOnly: true,
