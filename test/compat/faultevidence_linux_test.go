@@ -33,7 +33,8 @@ func (r *faultRun) knownListeners() string {
 		if err := r.inquire("/rollcall/v1/config/status", params, &status); err != nil {
 			return err.Error()
 		}
-		lines = append(lines, fmt.Sprintf("the members know %d of the %d listeners of %s; no answer from %v", status.Total, len(listening), dataID, status.Unanswered))
+		lines = append(lines, fmt.Sprintf("the members know %d of the %d listeners of %s; no answer from %v",
+			status.Total, len(listening), dataID, status.Unanswered))
 		for _, l := range status.Listeners {
 			if !l.Current {
 				lines = append(lines, fmt.Sprintf("  %s %s at %s has version %d instead of %d", l.Agent, l.Client, l.Member, l.Version, l.Wanted))
