@@ -22,6 +22,9 @@ func (j *Judge) checkTimeLimits(o *observer) {
 		case d.keeps != nil && j.mustHaveLeft(o, d.keeps, d.surplus):
 			d.Guarantee = StoppedLeave
 			j.report(d.Finding)
+		case d.keeps != nil && j.mustBeUnhealthy(o, j.providers[d.Provider], d.surplus):
+			d.What += "; the entry is healthy after its deadline"
+			j.report(d.Finding)
 		}
 	}
 	o.missing = missing
@@ -68,16 +71,28 @@ func (j *Judge) mustHaveLeft(o *observer, r *request, e Entry) bool {
 		return j.mustHaveExpired(r.until)
 	}
 	c := j.cluster
-	mayKeepIt := func(r *request) bool { return r.registers(e) && !j.lasts(j.closed[r.Conn], closeTime) }
+	mayKeepIt := func(r *request) bool {
+		closed := j.closed[r.Conn]
+		return r.registers(e) && !(j.lasts(closed, closeTime) && closed.After(c.disturbed))
+	}
 	if !c.Disturbed && !slices.ContainsFunc(j.providers[r.Provider].requests, mayKeepIt) {
 		return true
 	}
-	// No fault starts the time again. But a leader knows nothing about the time before its own start.
+	return j.isPastDeadLimit(r)
+}
+
+// isPastDeadLimit reports whether an ended request is too old to keep an entry, however its connection has ended. No fault
+// starts that time again. But a leader knows nothing about the time before its own start.
+func (j *Judge) isPastDeadLimit(r *request) bool {
+	c := j.cluster
 	first := len(c.withQuorum) - int(deadLimit/time.Second)
 	return first >= 0 && !c.withQuorum[first].Before(r.until) && c.leaderStarted.Before(c.withQuorum[first]) && !j.areOthersReturning(r)
 }
 
-func (f Return) apply(j *Judge) { j.returns[f.Instance] = append(j.returns[f.Instance], j.now) }
+func (f Return) apply(j *Judge) {
+	j.returns[f.Instance] = append(j.returns[f.Instance], j.now)
+	j.lastReturn = j.now
+}
 
 // areOthersReturning reports whether a recent return postpones the deadline of an ended registration. Each instance counts
 // once after the wait has begun.

@@ -6,7 +6,7 @@
 //   - A harness with real processes sees only requests and lists. The judge finds gaps and returns at once, and other
 //     wrong lists once the faults have ended; see [Calm].
 //   - A simulation also sees connections, leaders and logs; see [Cluster]. The judge then applies the time limits and
-//     the order of requests during the faults.
+//     the order of requests during the faults, and checks when a dead gRPC provider becomes unhealthy.
 //
 // The verdict depends only on the record of facts. A harness that fails saves its record, and so does any harness if
 // the variable ROLLCALL_TEST_RECORDS names a folder. This command judges a record again:

@@ -72,7 +72,11 @@ type Answer struct {
 }
 
 // Stop says that the process of a provider has ended.
-type Stop struct{ Provider }
+type Stop struct {
+	Provider
+	// SDK selects the deadlines for health of a gRPC provider in a simulation. Without it, only the removal is timed.
+	SDK SDK `json:",omitempty"`
+}
 
 // Steady says that every list must have a provider as healthy from now on, until it deregisters or stops.
 type Steady struct {
@@ -153,14 +157,16 @@ type Log struct {
 
 // Cluster is what a simulation knows about the members. It comes after each step of a fault, and before each [Check].
 type Cluster struct {
-	Members   []Member  // those that run
-	Leader    string    // the machine of the latest leader
-	Majority  bool      // most voters work, and reach each other quickly
-	Throttled bool      // each such majority has a link of low bandwidth
-	Silent    bool      // a majority can neither hear some member, nor tell that it has stopped
-	Unreached bool      // the leader cannot connect to some machine
-	Disturbed bool      // there has been a fault
-	Changed   time.Time // of the last step of a fault
+	Members    []Member  // those that run
+	Leader     string    // the machine of the latest leader
+	Majority   bool      // most voters work, and reach each other quickly
+	Throttled  bool      // each such majority has a link of low bandwidth
+	Silent     bool      // a majority can neither hear some member, nor tell that it has stopped
+	Unreached  bool      // the leader cannot connect to some machine
+	Degraded   bool      // a member is paused or has a bad disk, or a link is cut or slow between members that are not isolated
+	Disturbed  bool      // there has been a fault, and clients may still be changing members because of it
+	Overlapped bool      // two faults have overlapped during this disturbance
+	Changed    time.Time // of the last step of a fault
 }
 
 // Member is the state of one process.
@@ -171,7 +177,8 @@ type Member struct {
 	Current   bool // it is not behind, and reaches a leader that can commit
 	Leads     bool
 	HasLeader bool // by its own opinion
-	Late      bool // it is behind, or has changes that the log lacks
+	Late      bool // by its own opinion, it is behind or has changes that the log lacks
+	Isolated  bool // all its links to other members are cut
 }
 
 // Connection says which connection a provider uses from now on; 0 for none.

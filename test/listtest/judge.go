@@ -27,6 +27,7 @@ type Judge struct {
 	redirected map[int]bool
 	closed     map[int]time.Time
 	returns    map[string][]time.Time
+	lastReturn time.Time
 
 	faults  int       // how many have begun
 	calm    time.Time // zero during faults

@@ -66,6 +66,7 @@ func rules() []rule {
 		dropped  = listed + "deregister a1; all; "
 		inside   = "inside; register a1; all a1; 1s; "
 		faulty   = inside + "fault; "
+		atB      = "inside; connect B; register a1; all a1; 1s; fault; "
 		overHTTP = "inside; http; register a1; all a1; 1s; "
 	)
 	return []rule{
@@ -108,6 +109,8 @@ func rules() []rule {
 			"connect B; provisional B; register a2; provisional; all a1; 2s"},
 		{"an earlier deregistration", LaterRequestWins, overHTTP + "deregister a1; 1ms; register a1; {19s|18s}; all; 1s"},
 		{"a return across connections", LaterRequestWins, inside + "connect B; deregister a1; {|all}; 1s; all a1; 1s"},
+		{"a return after overlapping faults", LaterRequestWins, faulty + "{overlap|}; connect B; deregister a1; all; 1s; all a1; 1s"},
+		{"the present connection after overlapping faults", LaterRequestWins, faulty + "overlap; register a2; {connect B|}; 1s"},
 		{"a lost drain", LaterRequestWins, inside + "drain a1; all {a1d|a1}; 1s"},
 		{"an ended drain", LaterRequestWins, overHTTP + "drain a1; 1ms; deregister a1; 1ms; register a1; all {a1|a1d}; 1s"},
 
@@ -129,7 +132,22 @@ func rules() []rule {
 		{"closed", StoppedLeave, inside + "stop; close; {299ms|300ms}; check"},
 		{"dead during faults", StoppedLeave, faulty + "1ms; stop; close; 40s; fault; {39s|40s}"},
 		{"dead without a quorum", StoppedLeave, faulty + "stop; behind {A|C}; 200s"},
-		{"dead beside a backlog", StoppedLeave, faulty + "stop; late B; 20s; prompt B; {80s|85s}"},
+		{"dead beside a backlog", StoppedLeave, faulty + "stop; degrade; late B; 20s; prompt B; {80s|85s}"},
+		{"dead beside a backlog without a cause", StoppedLeave, faulty + "stop; late B; {degrade|}; 95s"},
+		{"closed after a recovery", StoppedLeave, faulty + "1s; {|recover}; 1s; stop; close; 1s"},
+		{"closed before a recovery", StoppedLeave, faulty + "stop; {close; 1s; recover|1s; recover; 1s; close}; 1s"},
+		{"a former connection after overlapping faults", StoppedLeave, faulty + "overlap; 1ms; connect B; deregister a1; all; 1s; all a1; {78s|79s}"},
+		{"healthy after its member's stop", StoppedLeave, atB + "kill B; die go; {24s|25s}"},
+		{"unhealthy in time", StoppedLeave, atB + "kill B; die go; 15s; all {a1u|a1}; 30s"},
+		{"healthy after a power loss", StoppedLeave, atB + "kill B; silent; die go; {39s|40s}"},
+		{"healthy after an isolation", StoppedLeave, atB + "isolate B; die go; {39s|40s}"},
+		{"healthy after a redirect", StoppedLeave, atB + "redirect; die go; 5s; close; {24s|25s}"},
+		{"healthy with the Rust SDK", StoppedLeave, atB + "kill B; die rust; {44s|45s}"},
+		{"healthy with the Python SDK", StoppedLeave, atB + "kill B; die python; {54s|55s}"},
+		{"healthy while others return", StoppedLeave, atB + "kill B; die go; 20s; return x; {14s|15s}"},
+		{"healthy in a degraded cluster", StoppedLeave, atB + "kill B; die go; {degrade|}; 45s"},
+		{"healthy on a shared port", StoppedLeave, atB + "kill B; die go; {connect A; register b1; all a1 b1|}; 45s"},
+		{"healthy through a silent connection", StoppedLeave, atB + "connect C; register a1; kill B; die go; {|close}; 45s"},
 		{"dead while others return", StoppedLeave, faulty + "stop; 75s; return x; {14s|15s}"},
 		{"dead beside a crash loop", StoppedLeave, faulty + "stop; 40s; return {y|x}; 35s; return x; 5s"},
 		{"dead before the leader started", StoppedLeave, faulty + "stop; 40s; start A; {79s|80s}"},

@@ -41,6 +41,28 @@ const (
 	holdTime       = 30 * time.Second // what the protection against mass expiry adds
 )
 
+// SDK names a row in the manual's table of deadlines for gRPC clients.
+type SDK string
+
+// The rows of that table.
+const (
+	JavaOrGo SDK = "Java, Go"
+	Rust     SDK = "Rust"
+	OtherSDK SDK = "Python, others"
+)
+
+// healthDeadlines returns how long a dead provider stays healthy after its server's stop or a redirect, and after its server hung.
+func (s SDK) healthDeadlines() (afterStop, afterHang time.Duration) {
+	switch s {
+	case JavaOrGo:
+		return 15 * time.Second, 30 * time.Second
+	case Rust:
+		return 35 * time.Second, reconnectTime
+	default:
+		return reconnectTime, reconnectTime
+	}
+}
+
 // The limits that follow from those figures.
 const (
 	// DepartureLimit is how long a dead gRPC provider may stay after the faults. The members recover, they wait for the

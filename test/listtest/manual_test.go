@@ -53,6 +53,16 @@ func TestManualHasTheFigures(t *testing.T) {
 	}
 }
 
+// TestManualHasTheFigures ties these rows to the manual.
+func TestDeadlinesForHealth(t *testing.T) {
+	for sdk, kind := range map[SDK]registry.SDKKind{JavaOrGo: registry.SDKQuick, Rust: registry.SDKMedium, OtherSDK: registry.SDKSlow} {
+		afterStop, afterHang := sdk.healthDeadlines()
+		if got, want := []time.Duration{afterStop, afterHang}, row(kind)[1:]; !slices.Equal(got, want) {
+			t.Errorf("%s: the judge has %v, and the manual %v", sdk, got, want)
+		}
+	}
+}
+
 // row returns the deadlines of a kind of SDK, in the order of the manual's table.
 func row(sdk registry.SDKKind) (deadlines []time.Duration) {
 	for _, cause := range []registry.WaitCause{registry.WaitAfterFault, registry.WaitServerLost, registry.WaitStall} {

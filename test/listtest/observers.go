@@ -15,6 +15,7 @@ type observer struct {
 	// Only a simulation knows these of a member.
 	serves         bool      // at the last Check
 	before         *snapshot // at the Check before; nil unless it served then
+	isolated       bool
 	ready, current time.Time
 	led            time.Time              // when it last had a leader
 	missing        map[*request]time.Time // since when it has lacked the entries of connected providers
@@ -111,8 +112,9 @@ func (f Subscription) apply(j *Judge) {
 // cluster is the last [Cluster], with what follows from the earlier ones.
 type cluster struct {
 	Cluster
-	elected  time.Time
-	majority time.Time
+	elected   time.Time
+	majority  time.Time
+	disturbed time.Time // when Disturbed was last true
 	// backlog is when a member that serves clients was last late. Deadlines pause until the others learn that this has ended.
 	backlog time.Time
 	// withQuorum has the seconds in which a leader could remove entries. leaderStarted is the latest start of such a leader.
@@ -129,6 +131,9 @@ func (f Cluster) apply(j *Judge) {
 		c.elected = j.now
 	}
 	c.Cluster = f
+	if f.Disturbed {
+		c.disturbed = j.now
+	}
 	j.track(&c.majority, f.Majority)
 	for _, o := range j.observers {
 		o.ended = true
@@ -136,12 +141,13 @@ func (f Cluster) apply(j *Judge) {
 	for _, m := range f.Members {
 		o := j.observer(m.Name)
 		o.ended = false
+		o.isolated = m.Isolated
 		j.track(&o.ready, m.Ready)
 		j.track(&o.current, m.Current)
 		if m.HasLeader {
 			o.led = j.now
 		}
-		if m.Late && j.now.Sub(o.led) < quietTime {
+		if m.Late && j.mayBeLate(m) && j.now.Sub(o.led) < quietTime {
 			c.backlog = j.now
 		}
 		// A new leader first waits for the others.
@@ -152,6 +158,19 @@ func (f Cluster) apply(j *Judge) {
 			c.leaderStarted = latest(c.leaderStarted, m.Started)
 		}
 	}
+}
+
+// mayBeLate reports whether a fault explains a member's backlog. Otherwise the backlog pauses no deadline, because a member that
+// never commits a removal would excuse itself for ever.
+func (j *Judge) mayBeLate(m Member) bool {
+	c := j.cluster
+	return c.Degraded || m.Isolated || !j.lasts(latest(c.Changed, c.elected, c.majority, m.Started), RecoveryTime)
+}
+
+// countedSince returns how much of the time after a moment counts for deadlines.
+func (c *cluster) countedSince(from time.Time) time.Duration {
+	first, _ := slices.BinarySearchFunc(c.withQuorum, from.Add(time.Second), time.Time.Compare)
+	return time.Duration(len(c.withQuorum)-first) * time.Second
 }
 
 // sample takes over the logs and connections of a simulation.

@@ -15,6 +15,9 @@ func (j *Judge) checkOrder(o *observer, service string) {
 	for _, p := range j.byService[service] {
 		listed := o.entriesOf(p)
 		for _, e := range listed {
+			if j.mayStayUntilDeadline(p, e) {
+				continue
+			}
 			j.checkUndoing(o, p, func(r *request) bool { return r.registers(e) }, func(earlier, later *request) bool {
 				return earlier.Conn == later.Conn && o.hasApplied(later) || p.returnsAfter(o.before, e, later) && !p.wasListedOn(o.before, earlier.Conn)
 			})
@@ -28,6 +31,13 @@ func (j *Judge) checkOrder(o *observer, service string) {
 			return later.HTTP && o.hasApplied(later) && !j.lasts(later.began, leaseLimit)
 		})
 	}
+}
+
+// mayStayUntilDeadline reports whether an entry is exempt from the order of requests. After overlapping faults, the entry or
+// metadata of a former connection may stay or return. [Judge.mustHaveLeft] still limits its time.
+func (j *Judge) mayStayUntilDeadline(p *provider, e Entry) bool {
+	isOfFormerConnection := func(r *request) bool { return r.registers(e) && r.Conn != 0 && r.Conn != p.conn }
+	return j.cluster.Overlapped && slices.ContainsFunc(p.requests, isOfFormerConnection)
 }
 
 // precedes reports whether r was acknowledged before another request began, and the members can tell: the same

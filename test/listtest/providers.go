@@ -12,6 +12,8 @@ type provider struct {
 	drains   []*request
 	open     *request // the one without an answer
 	steady   bool
+	// stoppedSDK is the SDK of its last [Stop]. It is empty while the provider runs.
+	stoppedSDK SDK
 	// leaveBy is when the members must have dropped it, after it has stopped and the faults have ended.
 	leaveBy time.Time
 	// listedBy has the machines that have listed it while it ran.
@@ -113,6 +115,7 @@ func (f Request) apply(j *Judge) {
 	p.requests = append(p.requests, r)
 	p.steady = p.steady && f.Op == Register
 	p.leaveBy = time.Time{}
+	p.stoppedSDK = ""
 }
 
 func (j *Judge) outdate(p *provider) {
@@ -147,6 +150,7 @@ func (j *Judge) settle(r *request, index uint64) {
 func (f Stop) apply(j *Judge) {
 	p := j.provider(f.Provider)
 	p.steady = false
+	p.stoppedSDK = f.SDK
 	p.conn = 0
 	p.safeAt = time.Time{}
 	j.outdate(p)

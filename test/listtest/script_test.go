@@ -79,7 +79,9 @@ func (s *script) clientStep(verb string, args []string) (known bool) {
 	case "close":
 		s.tell(Close{s.conn})
 	case "stop":
-		s.tell(Stop{a})
+		s.tell(Stop{Provider: a})
+	case "die":
+		s.tell(Stop{a, map[string]SDK{"go": JavaOrGo, "rust": Rust, "python": OtherSDK}[args[0]]})
 	case "steady":
 		s.tell(Steady{Provider: a})
 	case "exit":
@@ -153,6 +155,16 @@ func (s *script) memberStep(verb string, args []string) (known bool) {
 		s.world.Members = slices.DeleteFunc(s.world.Members, isNamed)
 	case "provisional":
 		s.provisional = args
+	case "isolate":
+		m := &s.world.Members[slices.IndexFunc(s.world.Members, isNamed)]
+		m.Isolated = true
+		m.Current = false
+	case "degrade":
+		s.world.Degraded = true
+	case "overlap":
+		s.world.Overlapped = true
+	case "recover":
+		s.world.Disturbed = false
 	case "throttle":
 		s.world.Throttled = true
 	case "silent":
