@@ -307,6 +307,32 @@ func TestListenersFollowTheFirstMemberAfterAnOutage(t *testing.T) {
 	})
 }
 
+// The Go listener drops the list of a member that has started alone, because that list is dated too early. The service does not
+// change when the others return, so only the jump of the member's time can cause another push.
+func TestBackdatedListIsPushedAgain(t *testing.T) {
+	peertest.InVirtualTime(t, func(t *testing.T) {
+		w := newWorld(t.Context(), t, 0, 0, 0)
+		last, lone := w.machines[0], w.machines[2]
+		last.setGeneration(0, 1)
+		time.Sleep(5 * time.Second)
+		startLone := lone.crash()
+		startSecond := w.machines[1].crash()
+		time.Sleep(time.Minute)
+		last.setGeneration(1, 1) // without a quorum, so it is lost with its member
+		listener := portListeners{{sdk: simGo}}
+		listener.subscribeAt(last)
+		startLast := last.crash()
+		startLone()
+		w.await("the member serves its own data", func() bool { return lone.run.Load() != nil })
+		listener.subscribeAt(lone)
+		listener.want(t, 1, 2)
+		startSecond()
+		startLast()
+		listener.serve(10 * time.Second)
+		listener.want(t, 1)
+	})
+}
+
 // The member with the fast clock has the longer log, so it wins the election.
 func TestLeaderWithAFastClockMovesNoLists(t *testing.T) {
 	withEach(t, []time.Duration{0, 40 * time.Second}, func(t *testing.T, alone time.Duration) {

@@ -16,7 +16,13 @@ import (
 	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
-const simJava, simGo = "Nacos-Java-Client:v2.5.1", "Nacos-Go-Client:v2.3.5"
+// The versions that simulated clients announce.
+const (
+	simJava   = "Nacos-Java-Client:v2.5.1"
+	simGo     = "Nacos-Go-Client:v2.3.5"
+	simRust   = "Nacos-Rust-Client:0.5.0"
+	simPython = "Nacos-Python-Client:v2.0.9"
+)
 
 // simOrigin describes the program that opens a connection.
 type simOrigin struct {
@@ -24,6 +30,18 @@ type simOrigin struct {
 	machine int // or outside
 	ip      netip.Addr
 	sdk     string
+}
+
+// deadlines returns the row of the program's SDK in the manual's table of deadlines.
+func (o simOrigin) deadlines() listtest.SDK {
+	switch o.sdk {
+	case simRust:
+		return listtest.Rust
+	case simPython:
+		return listtest.OtherSDK
+	default:
+		return listtest.JavaOrGo
+	}
 }
 
 // simConn is a client's connection to the gRPC API of a server, in place of HTTP/2. The server calls
@@ -143,6 +161,7 @@ func (c *simConn) serve(d time.Duration) (moveTo string, asked bool) {
 		if m.Type == grpcv2.ConnectReset {
 			moveTo = net.JoinHostPort(request.Host, request.Port)
 			asked = true
+			c.world.calm.set(false)
 			c.world.record(listtest.Redirect{Conn: c.number})
 		}
 	}

@@ -82,7 +82,7 @@ func formTogether(w *world) {
 		s.cluster = ClusterConfig{Listen: s.address(), Secret: "none", Join: w.addresses(), Expect: len(w.machines)}
 		s.start()
 	}
-	w.after(20*time.Second, func() {}) // for the clients to register
+	w.after(simWarmUp, func() {})
 }
 
 func formAroundFirst(w *world) {
@@ -93,12 +93,12 @@ func formAroundFirst(w *world) {
 		}
 		s.start()
 	}
-	w.after(20*time.Second, func() {})
+	w.after(simWarmUp, func() {})
 }
 
 func formFromStandalone(w *world) {
 	w.machines[0].start()
-	w.after(20*time.Second, func() {
+	w.after(simWarmUp, func() {
 		w.disturbed.Store(true)
 		w.machines[0].stop()
 		formAroundFirst(w)

@@ -7,13 +7,15 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/test/listtest"
 )
 
 // listWorkload checks whether callers get true lists. Each service has one provider, or two that share
-// a port, so that no change of another provider hides a wrong list. Nothing changes after the faults.
+// a port, so that no change of another provider hides a wrong list. After the faults, only the providers of
+// [listWorkload.addCasualty] change.
 type listWorkload struct {
 	world       *world
 	record      *simRecord
@@ -22,10 +24,16 @@ type listWorkload struct {
 	subscribers []*simSubscriber
 }
 
-func runLists(w *world, random *rand.Rand) []invariant {
+func newListWorkload(w *world) *listWorkload {
 	l := &listWorkload{world: w, byName: map[string]*listedService{}}
 	l.record = &simRecord{world: w, entries: simEntries, sampleClients: l.carrying}
+	return l
+}
+
+func runLists(w *world, random *rand.Rand) []invariant {
+	l := newListWorkload(w)
 	guarantees := l.record.start()
+	var steps []func() time.Duration
 	for _, kind := range []struct {
 		name      providerKind
 		services  int
@@ -39,9 +47,14 @@ func runLists(w *world, random *rand.Rand) []invariant {
 		for n := range kind.services {
 			s := l.addService(fmt.Sprint(kind.name, "-", n))
 			for _, name := range kind.providers {
-				s.providers = append(s.providers, newSimProvider(s, name, kind.name, fork(random)))
+				p := newSimProvider(s, name, kind.name, fork(random))
+				s.providers = append(s.providers, p)
+				steps = append(steps, p.step)
 			}
 		}
+	}
+	for _, home := range w.machines {
+		steps = append(steps, l.addCasualty(pick(random, simJava, simGo), home))
 	}
 	for n, sdk := range []string{simJava, simGo, simJava, simGo} {
 		l.subscribers = append(l.subscribers, newSimSubscriber(l, n, sdk, fork(random)))
@@ -49,10 +62,8 @@ func runLists(w *world, random *rand.Rand) []invariant {
 	for _, s := range l.subscribers {
 		w.spawn(s.step)
 	}
-	for _, s := range l.services {
-		for _, p := range s.providers {
-			w.spawn(p.step)
-		}
+	for _, step := range steps {
+		w.spawn(step)
 	}
 	return append(guarantees, invariant{name: "no repair without a fault", settled: l.noRepairs})
 }

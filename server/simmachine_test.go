@@ -290,7 +290,12 @@ func (r *simRun) works() bool {
 	r.voter = r.voter || slices.ContainsFunc(r.components.log.Members(), func(m consensus.MemberStatus) bool {
 		return m.Self && m.Role != consensus.RoleObserver
 	})
-	return r.voter && !r.paused.isClosed() && !r.hung.isClosed() && r.full.Load() == 0
+	return r.voter && !r.hasOwnFault()
+}
+
+// hasOwnFault reports whether the process is paused, or its disk hangs or is full.
+func (r *simRun) hasOwnFault() bool {
+	return r.paused.isClosed() || r.hung.isClosed() || r.full.Load() > 0
 }
 
 // get returns the answer of the server to an HTTP request, after its status unless that is 200.

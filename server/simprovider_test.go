@@ -196,7 +196,7 @@ func (p *simProvider) end(closes bool) {
 	p.notef("ends; it closes its connections: %v", closes)
 	p.running = false
 	p.shareConnection(nil)
-	p.record.Add(listtest.Stop{Provider: p.id()})
+	p.record.Add(listtest.Stop{Provider: p.id(), SDK: p.client.deadlines()})
 	p.client.end(closes)
 }
 

@@ -145,7 +145,10 @@ func (w *world) record(fact listtest.Fact) {
 
 // recordCluster records what [world.observe] has found.
 func (w *world) recordCluster() {
-	c := listtest.Cluster{Majority: w.majority.lasts(0), Throttled: w.isQuorumThrottled(), Disturbed: w.disturbed.Load(), Changed: w.changed}
+	c := listtest.Cluster{
+		Majority: w.majority.lasts(0), Throttled: w.isQuorumThrottled(), Degraded: w.isDegraded(),
+		Disturbed: !w.hasRecovered(), Overlapped: w.overlapped, Changed: w.changed,
+	}
 	for _, s := range w.machines {
 		c.Silent = c.Silent || s.isSilent()
 		if w.lastLeader != nil {
@@ -158,11 +161,42 @@ func (w *world) recordCluster() {
 		if run := s.run.Load(); run != nil {
 			c.Members = append(c.Members, listtest.Member{
 				Name: run.name(), Started: run.started, Ready: run.healthy.lasts(0), Current: run.current.lasts(0), Leads: run.components.log.IsLeader(),
-				HasLeader: run.components.log.HasLeader(), Late: run.logState().Provisional || run.components.configs.IsBehind(),
+				HasLeader: run.components.log.HasLeader(), Late: run.logState().Provisional || run.components.configs.IsBehind(), Isolated: s.isIsolated(),
 			})
 		}
 	}
 	w.record(c)
+}
+
+// isIsolated reports whether all links between the member of the machine and the others are cut in both directions.
+func (s *simMachine) isIsolated() bool {
+	return !slices.ContainsFunc(s.world.machines, func(other *simMachine) bool {
+		there, _ := s.world.net.Path(s.address(), other.address())
+		back, _ := s.world.net.Path(other.address(), s.address())
+		return other != s && (there || back)
+	})
+}
+
+// isDegraded returns the field Degraded of [listtest.Cluster]. It looks only at the injected faults, and asks no member.
+func (w *world) isDegraded() bool {
+	var linked []string
+	for _, s := range w.machines {
+		switch run := s.process; {
+		case run == nil:
+		case run.hasOwnFault():
+			return true
+		case !s.isIsolated():
+			linked = append(linked, s.address())
+		}
+	}
+	for _, from := range linked {
+		for _, to := range linked {
+			if open, delay := w.net.Path(from, to); from != to && (!open || delay > 0 || w.net.IsThrottled(from, to)) {
+				return true
+			}
+		}
+	}
+	return w.slowDisks.Load()
 }
 
 // isQuorumThrottled reports whether no member can reach a majority without a slow link.

@@ -34,6 +34,11 @@ const (
 	// simCalm is how long a cluster may take to settle after the faults. It exceeds the longest time
 	// after which a dead client is removed, including the protection from mass removals.
 	simCalm = 150 * time.Second
+	// simWarmUp is the time for the clients of a new cluster to register.
+	simWarmUp = 20 * time.Second
+	// simRecovery is how long after the faults a member may still take a close for a change of members. Members allow
+	// their clients a minute to settle, and the rest is a margin.
+	simRecovery = 70 * time.Second
 	// simClockError is the difference between the clocks of two neighboring machines.
 	simClockError = 7 * time.Minute
 )
@@ -132,6 +137,13 @@ func simulate(t *testing.T, seed int, faults []fault, loads *regexp.Regexp) {
 	if !w.play() {
 		return
 	}
+	// The strict limit for a close applies again after a recovery. The wait costs processor time, so only some seeds have it.
+	if seed%5 == 0 && w.awaitRecovery() {
+		w.after(10*time.Second, func() {})
+		if !w.play() {
+			return
+		}
+	}
 	first, second := pick(random, faults...), pick(random, faults...)
 	w.schedule(first, 0, fork(random))
 	if !first.excludes(second) {
@@ -149,23 +161,28 @@ func (w *world) schedule(f fault, after time.Duration, random *rand.Rand) {
 	victim := pick(random, w.machines...)
 	hitsLeader := random.IntN(3) == 0
 	w.after(after, func() {
-		leader := w.leader()
-		role := "a follower"
-		if hitsLeader && leader != nil {
+		if leader := w.leader(); hitsLeader && leader != nil {
 			victim = leader
 		}
-		if victim == leader {
-			role = "the leader"
-		}
-		w.logf("begin of %q at machine %d, %s, for %v", f.name, victim.number, role, duration)
-		w.faults++
-		w.disturbed.Store(true)
-		end := f.begin(w, victim, random)
-		w.after(duration, func() {
-			w.logf("end of %q at machine %d", f.name, victim.number)
-			w.faults--
-			end()
-		})
+		w.beginFault(f, victim, duration, random)
+	})
+}
+
+// beginFault begins a fault, and schedules its end.
+func (w *world) beginFault(f fault, victim *simMachine, duration time.Duration, random *rand.Rand) {
+	role := "a follower"
+	if victim == w.leader() {
+		role = "the leader"
+	}
+	w.logf("begin of %q at machine %d, %s, for %v", f.name, victim.number, role, duration)
+	w.overlapped = w.overlapped || w.faults > 0
+	w.faults++
+	w.disturbed.Store(true)
+	end := f.begin(w, victim, random)
+	w.after(duration, func() {
+		w.logf("end of %q at machine %d", f.name, victim.number)
+		w.faults--
+		end()
 	})
 }
 
@@ -191,6 +208,13 @@ func (w *world) play() bool {
 	}
 	w.check(func(i *invariant) func() error { return i.settled })
 	return !w.t.Failed()
+}
+
+// pass calls [world.second] until d has passed.
+func (w *world) pass(d time.Duration) {
+	for range d / time.Second {
+		w.second()
+	}
 }
 
 // second lets a second pass. It runs the steps that are due, and checks the invariants.

@@ -25,6 +25,8 @@ type world struct {
 	busy     atomic.Bool // clients make changes
 	// disturbed is set from the first fault or restart on.
 	disturbed atomic.Bool
+	// calm is since when all members have been current, without a fault or a redirect.
+	calm since
 	// While shutdowns is positive, gRPC clients end in order and stay away.
 	shutdowns atomic.Int32
 	// majority is since when most voters have worked and reached each other quickly.
@@ -46,7 +48,8 @@ type world struct {
 	steps            []step    // sorted by time
 	changed          time.Time // when the last step ran
 	lastLeader       *simMachine
-	faults           int // number of faults that last
+	faults           int  // number of faults that last
+	overlapped       bool // a fault has begun during another one, and the cluster has not recovered since
 }
 
 // step is a scheduled part of a fault.
@@ -184,7 +187,23 @@ func (w *world) observe() {
 			run.current.set(w.isCurrent(run))
 		}
 	}
+	w.calm.set(w.faults == 0 && !w.isDegraded() && !slices.ContainsFunc(w.machines, func(s *simMachine) bool {
+		run := s.run.Load()
+		return run == nil || !run.current.lasts(0)
+	}))
+	w.overlapped = w.overlapped && !w.hasRecovered()
 	w.recordCluster()
+}
+
+// hasRecovered reports whether the members must behave as if there had never been a fault.
+func (w *world) hasRecovered() bool { return !w.disturbed.Load() || w.calm.lasts(simRecovery) }
+
+// awaitRecovery lets time pass until the cluster has recovered, and reports whether that has happened within simCalm.
+func (w *world) awaitRecovery() bool {
+	for limit := time.Now().Add(simCalm); !w.hasRecovered() && time.Now().Before(limit); {
+		w.second()
+	}
+	return w.hasRecovered()
 }
 
 // isCurrent reports whether a member has a leader and is not behind. The member notices a fault only after
