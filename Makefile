@@ -13,7 +13,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 # Compiling is half of the time of the tests, so tests and linters share one build. It has cheap password hashes.
 # The compiler is faster without debug tables, with one thread a package, and with a larger heap.
 export TEST_TAGS := cheaphash,grpcnotrace
-test check test-long lint arch golden api-check: export GOFLAGS := $(GOFLAGS) -tags=$(TEST_TAGS) '-gcflags=all=-dwarf=false -c=1'
+test check test-long test-mutants lint arch golden api-check: export GOFLAGS := $(GOFLAGS) -tags=$(TEST_TAGS) '-gcflags=all=-dwarf=false -c=1'
 test check test-long lint: export GOGC := 400
 
 .PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
@@ -104,6 +104,9 @@ test-kubernetes: ## run the Helm chart on a real control plane (STEPS; as root)
 
 test-memory: ## send the worst inputs to a server with 2 GiB (Linux)
 	$(TRIAL) ./test/memory -full
+
+test-mutants: ## plant known faults in the server, one at a time, and fail if the tests miss one
+	go test -count=1 -v -timeout 60m ./test/mutants -plant
 
 test-storm: build ## restart three members under 30,000 instances, and judge the callers' lists (SEED; Linux)
 	bench/fleet/run.sh 3 $(BIN) -scale 0.3 -start 100s -seed $(or $(SEED),94) -one-login -rest 20s -phases start,rest,fault

@@ -24,6 +24,7 @@ jobs:
           - test-faults
           - test-long
           - test-memory
+          - test-mutants
           - test-production
           - test-storm
           - vuln
