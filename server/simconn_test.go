@@ -55,6 +55,8 @@ type simConn struct {
 	frames  grpcconn.Frames
 	woken   chan struct{} // capacity 1
 	closed  atomic.Bool   // by the server
+	// hasLateCall is set until the server has finished an abandoned call. isGivenUp is set when a [simSDK] stops using the connection.
+	hasLateCall, isGivenUp atomic.Bool
 	// onPush gets the JSON object of each pushed list. It is nil for a client without subscriptions.
 	onPush func(service string, list []byte)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/test/listtest"
 )
@@ -48,6 +49,7 @@ func runLists(w *world, random *rand.Rand) []invariant {
 			s := l.addService(fmt.Sprint(kind.name, "-", n))
 			for _, name := range kind.providers {
 				p := newSimProvider(s, name, kind.name, fork(random))
+				p.subscribes = p.client.sdk == simOldGo && n%2 == 0
 				s.providers = append(s.providers, p)
 				steps = append(steps, p.step)
 			}
@@ -56,7 +58,7 @@ func runLists(w *world, random *rand.Rand) []invariant {
 	for _, home := range w.machines {
 		steps = append(steps, l.addCasualty(pick(random, simJava, simGo), home))
 	}
-	for n, sdk := range []string{simJava, simGo, simJava, simGo} {
+	for n, sdk := range []string{simJava, simGo, simJava, simOldGo} {
 		l.subscribers = append(l.subscribers, newSimSubscriber(l, n, sdk, fork(random)))
 	}
 	for _, s := range l.subscribers {
@@ -85,6 +87,10 @@ func (l *listWorkload) addService(name string) *listedService {
 	l.record.services = append(l.record.services, s.key)
 	l.byName[name] = s
 	return s
+}
+
+func (s *listedService) wireName() *grpcv2.ServiceName {
+	return &grpcv2.ServiceName{Namespace: s.key.Namespace, Group: s.key.Group, Name: s.key.Name}
 }
 
 // setMetadata takes one key of the metadata over into an entry.

@@ -36,6 +36,8 @@ type simProvider struct {
 	kind   providerKind
 	random *rand.Rand
 	client simSDK // only its origin is used over HTTP
+	// subscribes is true if it subscribes to its service on a new connection, before it repeats its registration.
+	subscribes bool
 	// prompted has the time of its next change, if the other provider of its port has chosen one. Its capacity is 1.
 	prompted chan time.Time
 
@@ -59,8 +61,9 @@ type simWish struct {
 
 func newSimProvider(s *listedService, name string, kind providerKind, random *rand.Rand) *simProvider {
 	p := &simProvider{listedService: s, name: name, kind: kind, random: random, want: simWish{version: 1}, prompted: make(chan time.Time, 1)}
-	origin := simOrigin{world: s.world, machine: random.IntN(len(s.world.machines)+1) + outside, ip: s.ip, sdk: pick(random, simJava, simGo)}
-	p.client = simSDK{simOrigin: origin, random: random, redo: p.redo, notef: p.notef}
+	sdk := pick(random, simJava, simJava, simGo, simOldGo)
+	origin := simOrigin{world: s.world, machine: random.IntN(len(s.world.machines)+1) + outside, ip: s.ip, sdk: sdk}
+	p.client = simSDK{simOrigin: origin, random: random, redo: p.redo, notef: p.notef, onPush: func(string, []byte) {}}
 	return p
 }
 
@@ -202,6 +205,9 @@ func (p *simProvider) end(closes bool) {
 
 // redo repeats the last request, unless the new connection has had one, or it is an acknowledged deregistration.
 func (p *simProvider) redo() {
+	if p.subscribes {
+		p.client.ask(grpcv2.SubscribeService, grpcv2.AppendSubscribeRequest(nil, p.wireName(), true))
+	}
 	if p.unsent || len(p.want.ports) > 0 && p.registeredOn != p.client.conn {
 		p.send()
 	}
@@ -254,7 +260,7 @@ func (p *simProvider) metadata() map[string]string {
 }
 
 func (p *simProvider) sendGRPC() bool {
-	service := &grpcv2.ServiceName{Namespace: p.key.Namespace, Group: p.key.Group, Name: p.key.Name}
+	service := p.wireName()
 	instance := grpcv2.Published{
 		IP: p.ip.String(), Port: simPort, Cluster: registry.DefaultCluster, Metadata: p.metadata(), Weight: 1, Healthy: true, Enabled: true, Ephemeral: true,
 	}

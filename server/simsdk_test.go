@@ -26,6 +26,8 @@ type simSDK struct {
 	next    int        // the machine to which it connects next
 	checkAt time.Time  // of the next health check
 	redoAt  time.Time  // zero if nothing is left to repeat
+	// isUnhealthy is true from a timeout of [simOldGo] until its next health check.
+	isUnhealthy bool
 }
 
 // keep does what is due, or serves the connection for at most d.
@@ -34,6 +36,8 @@ func (s *simSDK) keep(d time.Duration) {
 	case s.conn == nil:
 		time.Sleep(100 * time.Millisecond) // the SDKs wait as long after the setup of a connection
 		s.connect()
+	case s.isUnhealthy:
+		s.recoverFromTimeout()
 	case s.redoAt.IsZero():
 		s.serve(d)
 	case time.Now().Before(s.redoAt):
@@ -58,6 +62,7 @@ func (s *simSDK) connect() {
 	}
 	s.conn = newSimConn(s.simOrigin, run)
 	s.conn.onPush = s.onPush
+	s.isUnhealthy = false
 	s.checkAt = time.Now().Add(simBeat)
 	s.redoAt = time.Now()
 	if s.sdk == simJava {
@@ -79,13 +84,20 @@ func (s *simSDK) serve(d time.Duration) {
 	case s.conn.isReset():
 		s.giveUp()
 	case !time.Now().Before(s.checkAt):
-		s.checkAt = time.Now().Add(simBeat)
-		s.ask(grpcv2.HealthCheck, grpcv2.AppendBare(nil))
+		s.checkHealth()
 	}
 }
 
-// ask makes a call, and gives the connection up if it fails.
+func (s *simSDK) checkHealth() {
+	s.checkAt = time.Now().Add(simBeat)
+	s.ask(grpcv2.HealthCheck, grpcv2.AppendBare(nil))
+}
+
+// ask makes a call, and gives the connection up if it fails. Only [simOldGo] keeps its connection after a timeout.
 func (s *simSDK) ask(kind string, body []byte) (answer grpcv2.Answer, ok bool) {
+	if s.sdk == simOldGo && !s.awaitServer(kind, body) {
+		return answer, false
+	}
 	answer, ok = s.conn.ask(kind, body)
 	if !ok {
 		s.giveUp()
@@ -95,6 +107,7 @@ func (s *simSDK) ask(kind string, body []byte) (answer grpcv2.Answer, ok bool) {
 
 func (s *simSDK) giveUp() {
 	s.notef("gives up %v", s.conn)
+	s.conn.isGivenUp.Store(true)
 	s.former = append(s.former, s.conn)
 	s.conn = nil
 }
@@ -130,6 +143,7 @@ func (s *simSDK) leaveFormer(closes bool) {
 }
 
 func (s *simSDK) abandon(conn *simConn, closes bool, after time.Duration) {
+	conn.isGivenUp.Store(true)
 	s.world.clients.Go(func() {
 		time.Sleep(after)
 		conn.linger(closes)

@@ -103,8 +103,7 @@ func (s *simSubscriber) step() (pause time.Duration) {
 
 func (s *simSubscriber) subscribe() {
 	for _, service := range s.services {
-		name := &grpcv2.ServiceName{Namespace: service.key.Namespace, Group: service.key.Group, Name: service.key.Name}
-		answer, ok := s.client.ask(grpcv2.SubscribeService, grpcv2.AppendSubscribeRequest(nil, name, true))
+		answer, ok := s.client.ask(grpcv2.SubscribeService, grpcv2.AppendSubscribeRequest(nil, service.wireName(), true))
 		if !ok {
 			return
 		}
