@@ -63,7 +63,7 @@ func (c *Committed) Apply(cmd Command, at int64) (Result, error) {
 	case *MemberLost:
 		return c.detach(cmd, cmd.Meta, at, c.ClientsOf(cmd.Run)...)
 	case *CloseClient:
-		c.buryConnection(cmd)
+		c.addTombstonesOfConnection(cmd)
 	case *ChangeInstances:
 		return c.changeInstances(cmd, cmd)
 	case *TakeOut:
@@ -81,7 +81,7 @@ func (c *Committed) expire(cmd *ExpireLease) (Result, error) {
 		return Result{Outdated: true}, nil
 	}
 	if cmd.Remove {
-		c.bury(key.Ref(), tombstone{changed: cmd.Changed, longSince: TickOf(c.now)})
+		c.addTombstone(key.Ref(), tombstone{changed: cmd.Changed, longSince: TickOf(c.now)})
 	}
 	return c.store.Apply(cmd)
 }

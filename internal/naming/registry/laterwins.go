@@ -37,7 +37,7 @@ func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 	}
 	result.BeginsSharing = hadOneClient && c.record(key.Ref()).isShared()
 	if result.HasOthers && cmd.Date.IsSet() {
-		result.Late = c.yieldPlace(key.Ref(), cmd.Meta)
+		result.Late = c.orderByRequestTime(key.Ref(), cmd.Meta)
 	}
 	if key.Kind == OwnerConnection && !cmd.Date.IsSet() {
 		// Logs of v0.7.0 must replay with the revisions by which that release dated its lists.
@@ -105,9 +105,9 @@ func (c *Committed) isEndedAfter(cmd *Register, key RegistrationKey, heard Tick)
 // registration, as in logs of v0.7.0.
 func (c *Register) isRepair() bool { return c.Date.IsSet() && c.Cause.Kind == command.CauseRepair }
 
-// yieldPlace moves the registration that was applied last behind those that were requested later, because readers see
+// orderByRequestTime moves the registration that was applied last behind those that were requested later, because readers see
 // the first one. It reports whether there are any.
-func (c *Committed) yieldPlace(ref InstanceRef, m Meta) bool {
+func (c *Committed) orderByRequestTime(ref InstanceRef, m Meta) bool {
 	list := c.store.Registrations(ref)
 	place := 0
 	for place+1 < len(list) && c.isLater(list[place+1].Changed, list[place].Changed) {
@@ -134,13 +134,13 @@ func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
 		}
 		return Result{Outdated: true, Late: true}, nil
 	case key.Kind == OwnerHTTP:
-		c.bury(ref, tombstone{changed: requested})
+		c.addTombstone(ref, tombstone{changed: requested})
 	case isOwnRequest:
 		left := tombstone{changed: requested, client: key.Client, farewell: cmd.Farewell}
 		if c.hasOthers(key) {
 			left.longSince = TickOf(c.now)
 		}
-		c.bury(ref, left)
+		c.addTombstone(ref, left)
 	case cmd.Date.IsSet() && c.isHeardAfter(c.ownership(key), requested):
 		cmd.EndsOverride = false
 		return Result{Outdated: true, Late: true}, nil
@@ -223,9 +223,9 @@ func (c *Committed) outlives(h *ownership, requested Tick) bool {
 	return isUsed || c.isLater(h.changed, requested)
 }
 
-// buryConnection leaves tombstones for the recent registrations of a connection that is about to be closed. They have the
+// addTombstonesOfConnection leaves tombstones for the recent registrations of a connection that is about to be closed. They have the
 // times of the registrations, because the client may have gone elsewhere long before its member noticed.
-func (c *Committed) buryConnection(cmd *CloseClient) {
+func (c *Committed) addTombstonesOfConnection(cmd *CloseClient) {
 	connection := c.store.clients.get(cmd.Client)
 	if connection == nil || !cmd.Date.IsSet() {
 		return
@@ -233,7 +233,7 @@ func (c *Committed) buryConnection(cmd *CloseClient) {
 	for r := range connection.records.all() {
 		h := r.ownershipOf(Owner{Kind: OwnerConnection, Client: cmd.Client})
 		if h.changed != 0 && h.changed.Age(TickOf(c.now)) <= TombstoneTTL {
-			c.bury(InstanceRef{r.svc.key, r.key()}, tombstone{changed: h.changed, client: cmd.Client, farewell: FarewellOf(h.base)})
+			c.addTombstone(InstanceRef{r.svc.key, r.key()}, tombstone{changed: h.changed, client: cmd.Client, farewell: FarewellOf(h.base)})
 		}
 	}
 }

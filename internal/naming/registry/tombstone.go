@@ -30,7 +30,7 @@ type tombstone struct {
 	farewell Farewell
 }
 
-func (t tombstone) isKept(now Tick) bool {
+func (t tombstone) isUnexpired(now Tick) bool {
 	if t.longSince != 0 {
 		return t.longSince.Age(now) <= longTombstoneTTL
 	}
@@ -41,17 +41,17 @@ func (t tombstone) isKept(now Tick) bool {
 func (c *Committed) tombstonesOf(ref InstanceRef) iter.Seq[tombstone] {
 	return func(yield func(tombstone) bool) {
 		for _, t := range c.tombstones[ref] {
-			if t.isKept(TickOf(c.now)) && !yield(t) {
+			if t.isUnexpired(TickOf(c.now)) && !yield(t) {
 				return
 			}
 		}
 	}
 }
 
-// bury adds a tombstone. It replaces that of the same owner and entries.
-func (c *Committed) bury(ref InstanceRef, added tombstone) {
+// addTombstone adds a tombstone. It replaces that of the same owner and entries.
+func (c *Committed) addTombstone(ref InstanceRef, added tombstone) {
 	list := slices.DeleteFunc(c.tombstones[ref], func(t tombstone) bool {
-		return !t.isKept(TickOf(c.now)) || t.client == added.client && slices.Equal(t.farewell.Entries, added.farewell.Entries)
+		return !t.isUnexpired(TickOf(c.now)) || t.client == added.client && slices.Equal(t.farewell.Entries, added.farewell.Entries)
 	})
 	if len(list) > maxTombstones {
 		oldest := slices.IndexFunc(list, func(t tombstone) bool { return t.client != "" })
@@ -101,7 +101,7 @@ func (c *Committed) sweep() {
 	}
 	c.sweptAt = c.now
 	for ref := range c.tombstones {
-		c.dropTombstones(ref, func(t tombstone) bool { return !t.isKept(TickOf(c.now)) })
+		c.dropTombstones(ref, func(t tombstone) bool { return !t.isUnexpired(TickOf(c.now)) })
 	}
 	maps.DeleteFunc(c.overridden, func(ref InstanceRef, _ Tick) bool { return !c.HasOverride(ref) })
 	for i := range c.store.shards { // only expiry and heartbeats read these fields

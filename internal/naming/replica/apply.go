@@ -67,7 +67,7 @@ func (r *State) follow(cmd registry.Command, result registry.Result, at int64) {
 	case *registry.Register:
 		r.followRegister(c, result, at)
 	case *registry.ExpireLease:
-		r.keepBeating(c.RegistrationKey().Ref(), c.Meta)
+		r.reassertIfBeating(c.RegistrationKey().Ref(), c.Meta)
 		r.followInstance(c, c.RegistrationKey().Ref(), c.Meta)
 	case *registry.SetHealth:
 		r.followInstance(c, registry.InstanceRef{Service: c.Service, Instance: c.Instance.Identity()}, c.Meta)
@@ -85,7 +85,7 @@ func (r *State) followRegister(c *registry.Register, result registry.Result, at 
 	if key.Kind == registry.OwnerHTTP {
 		c.At.Lease = max(c.At.Lease-r.logAge(at), 0) // a member that catches up has not heard from the client
 	}
-	r.stopKeeping(key, c.Meta)
+	r.cancelReassertion(key, c.Meta)
 	// A withdrawn registration still takes the instance from detached connections. The instance then goes, and m
 	// has the reason.
 	m := c.Meta
@@ -106,7 +106,7 @@ func (r *State) followRegister(c *registry.Register, result registry.Result, at 
 	}
 	if r.isOwn(c.Owner) {
 		if result.BeginsSharing && r.mayReplaceOthers(c) {
-			r.noteSharing(key, nil)
+			r.scheduleDuplicateCheck(key, nil)
 		}
 		r.reportEnd(key.Client, registry.Meta{At: r.clock.Now(), Cause: connectionEnded()})
 	}
@@ -132,13 +132,13 @@ func (r *State) followDeregister(c *registry.Deregister, result registry.Result)
 	c.EndsOverride = false
 	if !result.Outdated {
 		if c.Age < registry.TombstoneTTL.Milliseconds() { // the log accepts an older one even if the kept registration is later
-			r.stopKeeping(key, c.Meta)
+			r.cancelReassertion(key, c.Meta)
 		}
-		isVouched := r.vouchedBatch(key) != nil && !r.connections[key.Client].wants.isBusy(key.Service)
-		if !isVouched && r.provisional.find(key) == nil {
+		isAuthoritative := r.authoritativeBatch(key) != nil && !r.connections[key.Client].desired.isBusy(key.Service)
+		if !isAuthoritative && r.provisional.find(key) == nil {
 			_, _ = r.store.Apply(c) // never fails
 		}
-		if isVouched || result.HasOthers || len(r.provisional.of(key.Ref())) > 0 {
+		if isAuthoritative || result.HasOthers || len(r.provisional.of(key.Ref())) > 0 {
 			r.overlay(key.Ref(), c.Meta)
 		}
 		r.store.FollowService(r.committed, key.Service, c.Meta)
@@ -188,9 +188,9 @@ func (r *State) overlay(ref registry.InstanceRef, m registry.Meta) {
 	list := slices.DeleteFunc(r.committed.Registrations(ref), func(have registry.Registration) bool {
 		return r.isClosed(have.Owner) || r.provisional.find(have.Key(ref.Service)) != nil
 	})
-	list = r.vouch(ref, list)
+	list = r.overlayDesired(ref, list)
 	for _, p := range r.provisional.of(ref) {
-		r.noteRival(p)
+		r.noteConflictingWrites(p)
 		if p.wanted != nil {
 			list = slices.Insert(list, 0, *p.wanted)
 		} else if p.isLeaderless {

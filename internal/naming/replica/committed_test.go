@@ -62,7 +62,7 @@ func (c *testCluster) expectSnapshotsOfTheLog() {
 
 func (m *testMember) awaitsRepair(id registry.ClientID) bool {
 	r := m.replica
-	return r.hasClient(id) && (r.doubts[id] != nil || !r.isVerified && len(r.differences(id)) > 0)
+	return r.hasClient(id) && (r.pendingRepairs[id] != nil || !r.isVerified && len(r.differences(id)) > 0)
 }
 
 func (m *testMember) expectListsCommitted() {

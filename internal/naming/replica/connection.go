@@ -31,9 +31,9 @@ type connection struct {
 	// may still acknowledge pushes on its former connection while it deregisters on the next one.
 	leftAt time.Time
 	// wait is how long the member waits for the client of a detached connection; 0 until that is decided.
-	wait  time.Duration
-	why   registry.WaitCause
-	wants wants
+	wait    time.Duration
+	why     registry.WaitCause
+	desired desiredState
 	// isSilent is true if the client has let a probe time out since heardAt.
 	isSilent bool
 	// isUnhealthy is true if it has been detached for so long that its instances are unhealthy.
@@ -62,9 +62,9 @@ func (r *Replica) Detach(c *registry.DetachClient) {
 	case conn == nil, conn.state == closing:
 		return
 	case conn.state == inUse:
-		r.keepUnrepaired(c.Client)
+		r.makeUnrepairedProvisional(c.Client)
 		conn.state = detached
-		conn.wants = wants{}
+		conn.desired = desiredState{}
 		conn.leftAt = later(conn.heardAt, time.Now().Add(-time.Duration(c.Date.Idle)*time.Millisecond))
 		conn.why = c.Why
 		r.relist(c.Client, c.Meta)
@@ -77,16 +77,16 @@ func (r *Replica) Detach(c *registry.DetachClient) {
 	}
 }
 
-// keepUnrepaired makes provisional changes of the registrations that wait for a repair when their connection is detached.
-func (r *State) keepUnrepaired(id registry.ClientID) {
+// makeUnrepairedProvisional makes provisional changes of the registrations that wait for a repair when their connection is detached.
+func (r *State) makeUnrepairedProvisional(id registry.ClientID) {
 	m := r.repairMeta()
 	conn := r.connections[id]
-	for service, b := range conn.wants.batches {
+	for service, b := range conn.desired.batches {
 		for _, want := range b.instances {
 			key := connectionKey(id, service, want)
 			listed, isListed := r.store.Registration(key)
 			_, isCommitted := r.committed.Registration(key)
-			if isListed && !isCommitted && r.vouchedBatch(key) != nil {
+			if isListed && !isCommitted && r.authoritativeBatch(key) != nil {
 				r.provisional.put(&provisionalChange{key: key, wanted: &listed, kind: b.kind, takeHealth: true, meta: m, requestedAt: conn.heardAt})
 			}
 		}

@@ -161,7 +161,7 @@ func TestOldTombstoneIsIgnored(t *testing.T) {
 }
 
 // The leader's decision is applied while a request of the client waits for its commit.
-func TestKeptRegistrationDoesNotUndoARequest(t *testing.T) {
+func TestReassertionDoesNotUndoARequest(t *testing.T) {
 	for want, instances := range map[int][]registry.Instance{0: nil, 2: {registration(key("10.0.0.1", 1, "DEFAULT"), generation(2)).Instance}} {
 		withTwoMembers(t, func(t *testing.T, m, leader *testMember, k registry.InstanceKey) {
 			m.connectWith(t, "client", registration(k, generation(1)).Instance)

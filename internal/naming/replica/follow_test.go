@@ -57,7 +57,7 @@ func TestListedSerialNumbersAreTheCommittedOnes(t *testing.T) {
 
 // A member keeps an expired instance whose heartbeats it gets. That must end with the client's deregistration, or
 // the member proposes the instance when the log has forgotten the deregistration.
-func TestDeregistrationEndsAKeptRegistration(t *testing.T) {
+func TestDeregistrationEndsAReassertion(t *testing.T) {
 	withTwoMembers(t, func(t *testing.T, m, leader *testMember, k registry.InstanceKey) {
 		r := registration(k, generation(1))
 		m.registerHTTP(r)
@@ -76,7 +76,7 @@ func TestDeregistrationEndsAKeptRegistration(t *testing.T) {
 	})
 }
 
-func TestOldDeregistrationSparesAKeptRegistration(t *testing.T) {
+func TestOldDeregistrationSparesAReassertion(t *testing.T) {
 	withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
 		other.link(false)
 		other.deregisterHTTP(k)

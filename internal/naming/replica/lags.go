@@ -23,19 +23,19 @@ func (r *Replica) learnLags(ctx context.Context) bool {
 	return err == nil
 }
 
-// noteRival remembers the latest request that the log has for the instance of a change. A tombstone may run out when the
+// noteConflictingWrites remembers the latest request that the log has for the instance of a change. A tombstone may run out when the
 // log's clock catches up. The caller holds mu, as for the functions below.
-func (r *State) noteRival(p *provisionalChange) {
+func (r *State) noteConflictingWrites(p *provisionalChange) {
 	for _, at := range r.committed.RequestTimes(p.key.Ref()) {
-		p.rivalAt = max(p.rivalAt, at)
+		p.lastConflictAt = max(p.lastConflictAt, at)
 	}
 }
 
-// maxRivalDates limits the dates that a provisional change remembers.
-const maxRivalDates = 8
+// maxConflicts limits the dates that a provisional change remembers.
+const maxConflicts = 8
 
-// rivalDate has the times of a committed request and of its proposal, on the log's clock.
-type rivalDate struct{ requested, proposed int64 }
+// conflictingWrite has the times of a committed request and of its proposal, on the log's clock.
+type conflictingWrite struct{ requested, proposed int64 }
 
 // commit applies a command to the committed state. The provisional changes of its instance remember when it was proposed.
 func (r *State) commit(cmd registry.Command, at int64) (registry.Result, error) {
@@ -54,10 +54,10 @@ func (r *State) commit(cmd registry.Command, at int64) (registry.Result, error) 
 		if slices.Contains(known, requested) {
 			continue
 		}
-		date := rivalDate{requested: requested, proposed: registry.ProposedAt(cmd, at)}
+		date := conflictingWrite{requested: requested, proposed: registry.ProposedAt(cmd, at)}
 		for _, p := range changes {
-			recent := p.rivalDates[max(len(p.rivalDates)+1-maxRivalDates, 0):]
-			p.rivalDates = slices.Concat(recent, []rivalDate{date})
+			recent := p.conflicts[max(len(p.conflicts)+1-maxConflicts, 0):]
+			p.conflicts = slices.Concat(recent, []conflictingWrite{date})
 		}
 	}
 	return result, err
@@ -65,11 +65,11 @@ func (r *State) commit(cmd registry.Command, at int64) (registry.Result, error) 
 
 // lagOf returns by how many milliseconds a rival is dated too early. That is the lag of the clock at its proposal: a kept request
 // that is proposed after a lag has its true time, although that time may lie within the lag.
-func (r *Replica) lagOf(ref registry.InstanceRef, rival int64) int64 {
-	lag := r.correctLag(rival) - rival
+func (r *Replica) lagOf(ref registry.InstanceRef, writtenAt int64) int64 {
+	lag := r.correctLag(writtenAt) - writtenAt
 	for _, p := range r.provisional.of(ref) {
-		for _, date := range p.rivalDates {
-			if date.requested == rival {
+		for _, date := range p.conflicts {
+			if date.requested == writtenAt {
 				return min(lag, r.correctLag(date.proposed)-date.proposed)
 			}
 		}
@@ -77,21 +77,21 @@ func (r *Replica) lagOf(ref registry.InstanceRef, rival int64) int64 {
 	return lag
 }
 
-// beforeRivals returns the moment by which to date a request for some instances, or a sign of life of their client.
-func (r *Replica) beforeRivals(moment time.Time, instances ...registry.InstanceRef) time.Time {
+// beforeLaterWrites returns the moment by which to date a request for some instances, or a sign of life of their client.
+func (r *Replica) beforeLaterWrites(moment time.Time, instances ...registry.InstanceRef) time.Time {
 	if r.correctLag == nil {
 		return moment
 	}
 	own := r.log.LogTime() - time.Since(moment).Milliseconds()
 	dated := own
 	for _, ref := range instances {
-		rivals := r.committed.RequestTimes(ref)
+		writeTimes := r.committed.RequestTimes(ref)
 		for _, p := range r.provisional.of(ref) {
-			rivals = append(rivals, p.rivalAt)
+			writeTimes = append(writeTimes, p.lastConflictAt)
 		}
-		for _, rival := range rivals {
-			if lag := r.lagOf(ref, rival); lag > 0 && rival+lag > own {
-				dated = min(dated, rival-maxClockStep.Milliseconds())
+		for _, writtenAt := range writeTimes {
+			if lag := r.lagOf(ref, writtenAt); lag > 0 && writtenAt+lag > own {
+				dated = min(dated, writtenAt-maxClockStep.Milliseconds())
 			}
 		}
 	}

@@ -7,16 +7,16 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// A member keeps a registration, and the log gets a rival that is dated 2 s earlier. The log's clock was 8 s behind until
-// some time, so the rival is the later request if it was proposed until then.
-func TestOnlyRivalsFromALagAreCorrected(t *testing.T) {
-	const kept, rival = 1, 2
+// A member has a provisional registration, and the log gets a conflicting write that is dated 2 s earlier. The log's clock
+// was 8 s behind until some time, so that write is the later request if it was proposed until then.
+func TestOnlyWritesFromALagAreCorrected(t *testing.T) {
+	const provisional, conflicting = 1, 2
 	for name, tt := range map[string]struct {
-		lagEnd int64 // in milliseconds after the rival's date
+		lagEnd int64 // in milliseconds after that write's date
 		winner int
 	}{
-		"proposed during the lag": {lagEnd: 5000, winner: rival},
-		"proposed after the lag":  {lagEnd: 1000, winner: kept},
+		"proposed during the lag": {lagEnd: 5000, winner: conflicting},
+		"proposed after the lag":  {lagEnd: 1000, winner: provisional},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withTwoMembers(t, func(t *testing.T, m, other *testMember, k registry.InstanceKey) {
@@ -29,9 +29,9 @@ func TestOnlyRivalsFromALagAreCorrected(t *testing.T) {
 				}
 				m.linked = false
 				other.linked = false
-				other.registerHTTP(registration(k, generation(rival)))
+				other.registerHTTP(registration(k, generation(conflicting)))
 				time.Sleep(2 * time.Second)
-				m.registerHTTP(registration(k, generation(kept)))
+				m.registerHTTP(registration(k, generation(provisional)))
 				time.Sleep(2 * time.Second)
 				other.link(true)
 				m.link(true)

@@ -81,8 +81,8 @@ func (w *wanderer) endOutage(dead registry.MemberRun) {
 		case 0:
 			w.act()
 		case 1, 2, 3:
-			w.logf("%s checks its sharings", m.run.Member)
-			m.replica.checkSharings(w.t.Context())
+			w.logf("%s checks for duplicates", m.run.Member)
+			m.replica.checkDuplicates(w.t.Context())
 		case 4:
 			w.logf("%s gives up on the lost member", m.run.Member)
 			m.decide(&registry.MemberLost{Meta: m.meta(testCause), Run: dead, State: registry.RunDetached})

@@ -27,7 +27,7 @@ const maxProposalTimeout = 16 * time.Second
 func (r *Replica) Run(ctx context.Context, probe Prober) error {
 	r.probe = probe
 	var checking sync.WaitGroup
-	checking.Go(func() { r.watchSharings(ctx) })
+	checking.Go(func() { r.runDuplicateChecks(ctx) })
 	defer checking.Wait()
 	ticker := time.NewTicker(retryInterval)
 	defer ticker.Stop()
@@ -74,8 +74,8 @@ func (r *Replica) date(heardAt time.Time) registry.Date {
 // queuedCommand is a command for which no caller waits.
 type queuedCommand struct {
 	registry.Command
-	heardAt time.Time // when its client made the request, or was last heard
-	ends    *sharing  // set by [Replica.endSharing]
+	heardAt time.Time       // when its client made the request, or was last heard
+	check   *duplicateCheck // set by [Replica.removeDuplicates]
 }
 
 // Propose queues a command for the log and does not wait for it. It drops the command if the queue is full.
@@ -100,7 +100,7 @@ type proposal struct {
 	queued   []queuedCommand
 	changes  []*provisionalChange
 	repairs  []repair
-	made     reading
+	made     clockReading
 }
 
 // nextProposal takes the commands that are due.
@@ -172,7 +172,7 @@ func (r *Replica) pollFutures() {
 func (r *Replica) pollFuture(p *provisionalChange) {
 	outcome := p.future.Poll()
 	p.future = outcome.Future
-	if !outcome.Pending && outcome.Err == nil && !r.hasLagged(p.futureMade) {
+	if !outcome.Pending && outcome.Err == nil && !r.clockHasJumped(p.futureMade) {
 		r.endProvisional(p)
 	}
 }
@@ -186,7 +186,7 @@ func (r *Replica) isDue(p *provisionalChange) bool {
 
 // dated returns a queued command with its date, if its effect depends on one.
 func (r *Replica) dated(q queuedCommand) registry.Command {
-	q.heardAt = r.beforeRivals(q.heardAt, r.instancesOf(q.Command)...)
+	q.heardAt = r.beforeLaterWrites(q.heardAt, r.instancesOf(q.Command)...)
 	date := r.date(q.heardAt)
 	switch c := q.Command.(type) {
 	case *registry.Deregister:
@@ -209,10 +209,10 @@ func (r *Replica) commandFor(p *provisionalChange) registry.Command {
 		return r.dated(queuedCommand{Command: p.deregistration(), heardAt: p.requestedAt})
 	}
 	c := p.wanted.Command(p.key.Service, p.meta)
-	c.Date = r.date(r.beforeRivals(r.lastHeard(p), p.key.Ref()))
+	c.Date = r.date(r.beforeLaterWrites(r.lastHeard(p), p.key.Ref()))
 	c.Kind = p.kind
 	c.TakeHealth = p.takeHealth
-	c.Age = time.Since(r.beforeRivals(p.requestedAt, p.key.Ref())).Milliseconds()
+	c.Age = time.Since(r.beforeLaterWrites(p.requestedAt, p.key.Ref())).Milliseconds()
 	return c
 }
 
@@ -231,16 +231,16 @@ func (r *Replica) lastHeard(p *provisionalChange) time.Time {
 const maxClockStep = 50 * time.Millisecond
 
 // reading is a moment on the member's clock and on the log's.
-type reading struct {
+type clockReading struct {
 	at      time.Time
 	logTime int64
 }
 
-func (r *Replica) readClocks() reading { return reading{time.Now(), r.log.LogTime()} }
+func (r *Replica) readClocks() clockReading { return clockReading{time.Now(), r.log.LogTime()} }
 
-// hasLagged reports whether the log's clock was behind at a reading. That is so after a restart, until the member has
+// clockHasJumped reports whether the log's clock was behind at a reading. That is so after a restart, until the member has
 // heard from the leader. A command with such a date could lose against an earlier one, so it is proposed again.
-func (r *Replica) hasLagged(then reading) bool {
+func (r *Replica) clockHasJumped(then clockReading) bool {
 	return time.Duration(r.log.LogTime()-then.logTime)*time.Millisecond-time.Since(then.at) > maxClockStep
 }
 
@@ -253,11 +253,11 @@ func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 	for i, q := range done.queued {
 		if outcomes[i].Pending {
 			r.queued = append(r.queued, q)
-		} else if end, ok := q.Command.(*registry.Deregister); ok && q.ends != nil {
-			r.reopenSharing(*q.ends, end.Owner.Client, outcomes[i])
+		} else if end, ok := q.Command.(*registry.Deregister); ok && q.check != nil {
+			r.recheckDuplicates(*q.check, end.Owner.Client, outcomes[i])
 		}
 	}
-	hasLagged := r.hasLagged(done.made)
+	clockHasJumped := r.clockHasJumped(done.made)
 	for i, p := range done.changes {
 		outcome := outcomes[len(done.queued)+i]
 		switch {
@@ -265,11 +265,11 @@ func (r *Replica) finishProposal(done proposal, outcomes []command.Result) {
 		case outcome.Pending:
 			p.future = outcome.Future
 			p.futureMade = done.made
-		case hasLagged && outcome.Err == nil:
+		case clockHasJumped && outcome.Err == nil:
 			r.proposeAgain(p)
 		default:
 			if outcome.Err != nil && r.hasClient(p.key.Client) {
-				r.connections[p.key.Client].wants.refuse(p.key.Service)
+				r.connections[p.key.Client].desired.refuse(p.key.Service)
 			}
 			r.endProvisional(p)
 		}

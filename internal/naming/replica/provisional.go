@@ -16,25 +16,25 @@ type provisionalChange struct {
 	key    registry.RegistrationKey
 	wanted *registry.Registration // nil for a deregistration
 	// These are the fields of the same names in [registry.Register] and [registry.Deregister].
-	kind         registry.Kind
-	takeHealth   bool
-	endsOverride bool
-	keepsValues  bool
-	farewell     registry.Farewell
+	kind            registry.Kind
+	takeHealth      bool
+	endsOverride    bool
+	keepsValues     bool
+	deregisterScope registry.Farewell
 	// isLeaderless is true if the member had no leader at the time of the request; see [State.mayBeOrphanOf].
 	isLeaderless bool
-	// kept is true if no client has requested wanted; see [State.keepBeating].
-	kept bool
+	// kept is true if no client has requested wanted; see [State.reassertIfBeating].
+	isReassertion bool
 	// mayBeInLog is true if the log has the registration, or a proposal of it has left this member.
-	mayBeInLog  bool
-	meta        registry.Meta
-	requestedAt time.Time   // when the client requested the change
-	proposedAt  time.Time   // when the change was last proposed; zero if it is due at once
-	rivalAt     int64       // see [State.noteRival]
-	rivalDates  []rivalDate // see [State.commit]
+	mayBeInLog     bool
+	meta           registry.Meta
+	requestedAt    time.Time          // when the client requested the change
+	proposedAt     time.Time          // when the change was last proposed; zero if it is due at once
+	lastConflictAt int64              // see [State.noteConflictingWrites]
+	conflicts      []conflictingWrite // see [State.commit]
 	// future is set while a proposal of the change is on its way although nobody waits for it. futureMade is its date.
 	future     command.Future
-	futureMade reading
+	futureMade clockReading
 }
 
 // provisionalChanges has at most one change for each registration. The zero value is empty.
@@ -84,7 +84,7 @@ func (all *provisionalChanges) remove(p *provisionalChange) {
 
 // applyProvisionally makes requests provisional changes. If they were proposed with an unknown result, futures has
 // an element for each, which may be nil.
-func (r *Replica) applyProvisionally(changes []registrationChange, requested reading, futures []command.Future) error {
+func (r *Replica) applyProvisionally(changes []registrationChange, requested clockReading, futures []command.Future) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	defer r.notify()
@@ -100,13 +100,13 @@ func (r *Replica) applyProvisionally(changes []registrationChange, requested rea
 				phrase.New("no-leader", "the cluster has no leader, and this member cannot buffer any more changes",
 					"集群当前没有 Leader，请稍后重试。"))
 		}
-		bystanders := r.bystanders(c)
+		otherClients := r.otherClients(c)
 		if err := r.list(c, p); err != nil {
 			return err
 		}
 		r.addProvisional(p)
-		r.discardEarlier(p, bystanders)
-		if p.isLeaderless && p.farewell.Scope != 0 {
+		r.discardEarlier(p, otherClients)
+		if p.isLeaderless && p.deregisterScope.Scope != 0 {
 			m := p.meta
 			m.Provisional = true
 			r.overlay(p.key.Ref(), m)
@@ -142,7 +142,7 @@ func (r *State) list(c registrationChange, p *provisionalChange) error {
 		p.meta = c.Meta
 		p.endsOverride = c.EndsOverride && !result.KeepsOverride
 		p.keepsValues = c.KeepsValues
-		p.farewell = c.Farewell
+		p.deregisterScope = c.Farewell
 	}
 	return nil
 }
@@ -162,7 +162,7 @@ func (r *State) addProvisional(p *provisionalChange) {
 // from knownUntil, the last time at which the registration is known to have been wanted. It therefore ends
 // nothing that the client has registered elsewhere since. The caller updates the listed state.
 func (r *State) withdraw(key registry.RegistrationKey, i *registry.Instance, m registry.Meta, knownUntil time.Time) {
-	r.addProvisional(&provisionalChange{key: key, meta: m, requestedAt: knownUntil, farewell: registry.FarewellOf(i)})
+	r.addProvisional(&provisionalChange{key: key, meta: m, requestedAt: knownUntil, deregisterScope: registry.FarewellOf(i)})
 	r.notify()
 }
 
@@ -171,12 +171,12 @@ func (r *State) withdraw(key registry.RegistrationKey, i *registry.Instance, m r
 // registration until the log has decided.
 func (r *State) mayBeOrphanOf(p *provisionalChange, have *registry.Registration) bool {
 	isElsewhere := have.Owner.Kind == registry.OwnerConnection && !r.isOwn(have.Owner)
-	return isElsewhere && !p.key.Client.IsOlderThan(have.Owner.Client) && p.farewell.Ends(&have.Instance, false)
+	return isElsewhere && !p.key.Client.IsOlderThan(have.Owner.Client) && p.deregisterScope.Ends(&have.Instance, false)
 }
 
 // bystanders returns the connections of the other clients that share the instance of a request, which replaces none
 // of their registrations. The listed state must not have the request yet.
-func (r *State) bystanders(c registrationChange) []registry.Owner {
+func (r *State) otherClients(c registrationChange) []registry.Owner {
 	key := c.RegistrationKey()
 	requested, isKnown := r.store.Registration(key)
 	if register, ok := c.(*registry.Register); ok {
@@ -190,15 +190,15 @@ func (r *State) bystanders(c registrationChange) []registry.Owner {
 // discardEarlier drops the changes of ended connections that the log cannot know, when a request for the same
 // instance has become the provisional change by. Otherwise they would fill the memory while clients go from member
 // to member.
-func (r *State) discardEarlier(by *provisionalChange, bystanders []registry.Owner) {
+func (r *State) discardEarlier(by *provisionalChange, otherClients []registry.Owner) {
 	if !r.hasClient(by.key.Client) {
 		return
 	}
 	for _, p := range r.provisional.of(by.key.Ref()) {
-		if p.key.Kind != registry.OwnerConnection || p.kept || p.mayBeInLog || r.hasClient(p.key.Client) {
+		if p.key.Kind != registry.OwnerConnection || p.isReassertion || p.mayBeInLog || r.hasClient(p.key.Client) {
 			continue
 		}
-		if p.wanted != nil && slices.Contains(bystanders, p.wanted.Owner) {
+		if p.wanted != nil && slices.Contains(otherClients, p.wanted.Owner) {
 			continue
 		}
 		r.discard(p)
@@ -249,7 +249,7 @@ func (r *State) enqueueOverrideEnd(c *registry.Deregister, requestedAt time.Time
 func (p *provisionalChange) deregistration() *registry.Deregister {
 	return &registry.Deregister{
 		Meta: p.meta, Service: p.key.Service, Instance: p.key.Instance, Owner: registry.Owner{Kind: p.key.Kind, Client: p.key.Client},
-		Farewell: p.farewell, EndsOverride: p.endsOverride, KeepsValues: p.keepsValues,
+		Farewell: p.deregisterScope, EndsOverride: p.endsOverride, KeepsValues: p.keepsValues,
 	}
 }
 
@@ -268,8 +268,8 @@ func (r *State) endProvisional(p *provisionalChange) {
 	if b := r.batchOf(p.key); b != nil && p.wanted != nil && !isCommitted {
 		b.overruled = p.requestedAt
 	}
-	if p.farewell.Scope != 0 && p.meta.Cause.Kind == command.CauseRequest {
-		r.noteSharing(p.key, p)
+	if p.deregisterScope.Scope != 0 && p.meta.Cause.Kind == command.CauseRequest {
+		r.scheduleDuplicateCheck(p.key, p)
 	}
 	r.overlay(p.key.Ref(), m)
 }

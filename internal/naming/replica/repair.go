@@ -27,14 +27,14 @@ type Prober func(id registry.ClientID, answered func())
 
 // doubt is a connection whose record differs from the log, and that waits for a sign of life. Its client may have
 // deregistered at another member.
-type doubt struct {
+type pendingRepair struct {
 	probedAt time.Time // zero before the first probe
 	isHeard  bool
 }
 
 // repair is the proposal of a batch.
 type repair struct {
-	record      *wants
+	desired     *desiredState
 	batch       *batch
 	detachments uint32 // of the record at that time
 	from, to    int    // its commands in the proposal
@@ -58,7 +58,7 @@ func (r *Replica) verify() {
 	for _, id := range all {
 		r.mu.Lock() // for one connection at a time, so that the log is not delayed
 		if r.hasClient(id) && len(r.differences(id)) > 0 {
-			r.doubt(id)
+			r.scheduleRepair(id)
 		}
 		r.mu.Unlock()
 	}
@@ -85,7 +85,7 @@ type difference struct {
 
 // differences returns the services that need a repair now. It leaves out changes that are under way.
 func (r *State) differences(id registry.ClientID) (found map[registry.ServiceKey]difference) {
-	record := &r.connections[id].wants
+	desired := &r.connections[id].desired
 	add := func(service registry.ServiceKey, d difference) {
 		if found == nil {
 			found = map[registry.ServiceKey]difference{}
@@ -94,14 +94,14 @@ func (r *State) differences(id registry.ClientID) (found map[registry.ServiceKey
 	}
 	known := 0
 	isDetached := r.committed.IsDetached(id)
-	for service, b := range record.batches {
+	for service, b := range desired.batches {
 		present, differs := r.compare(id, service, b)
 		known += present
 		switch {
-		case !differs && !isDetached && b.detachments == record.detachments:
+		case !differs && !isDetached && b.detachments == desired.detachments:
 			b.pause = 0
 			b.overruled = time.Time{}
-		case record.isBusy(service) || time.Now().Before(b.retryAt):
+		case desired.isBusy(service) || time.Now().Before(b.retryAt):
 			r.isVerified = false
 		default:
 			add(service, difference{batch: b})
@@ -112,7 +112,7 @@ func (r *State) differences(id registry.ClientID) (found map[registry.ServiceKey
 	}
 	for _, ref := range r.committed.InstancesOfClient(id) {
 		key := registry.RegistrationKey{Service: ref.Service, Instance: ref.Instance, Kind: registry.OwnerConnection, Client: id}
-		if record.batches[ref.Service].find(ref.Instance) == nil && !record.isBusy(ref.Service) && r.provisional.find(key) == nil {
+		if desired.batches[ref.Service].find(ref.Instance) == nil && !desired.isBusy(ref.Service) && r.provisional.find(key) == nil {
 			d := found[ref.Service]
 			d.surplus = append(d.surplus, ref.Instance)
 			add(ref.Service, d)
@@ -137,9 +137,9 @@ func (r *State) compare(id registry.ClientID, service registry.ServiceKey, b *ba
 }
 
 // doubt begins the repair of a connection.
-func (r *State) doubt(id registry.ClientID) {
-	if r.doubts[id] == nil {
-		r.doubts[id] = &doubt{}
+func (r *State) scheduleRepair(id registry.ClientID) {
+	if r.pendingRepairs[id] == nil {
+		r.pendingRepairs[id] = &pendingRepair{}
 		r.notify()
 	}
 }
@@ -147,8 +147,8 @@ func (r *State) doubt(id registry.ClientID) {
 // noteDetachment records that the log has taken a connection for ended. It has no effect unless a client uses the connection.
 func (r *State) noteDetachment(id registry.ClientID) {
 	if r.hasClient(id) {
-		r.connections[id].wants.detachments++
-		r.doubt(id)
+		r.connections[id].desired.detachments++
+		r.scheduleRepair(id)
 	}
 }
 
@@ -157,7 +157,7 @@ func (r *State) hear(id registry.ClientID) {
 	conn := r.connections[id]
 	conn.heardAt = time.Now()
 	conn.isSilent = false
-	if d := r.doubts[id]; d != nil {
+	if d := r.pendingRepairs[id]; d != nil {
 		d.isHeard = true
 		r.notify()
 	}
@@ -165,38 +165,38 @@ func (r *State) hear(id registry.ClientID) {
 
 // vouch adds to the registrations of an instance those that this member keeps listing although the log has ended or
 // changed them, because their clients are connected.
-func (r *State) vouch(ref registry.InstanceRef, list []registry.Registration) []registry.Registration {
+func (r *State) overlayDesired(ref registry.InstanceRef, list []registry.Registration) []registry.Registration {
 	for place, listed := range r.store.Registrations(ref) {
 		key := listed.Key(ref.Service)
-		b := r.vouchedBatch(key)
+		b := r.authoritativeBatch(key)
 		if b == nil {
 			continue
 		}
 		n := slices.IndexFunc(list, func(have registry.Registration) bool { return have.Owner.Client == key.Client })
 		want := b.find(ref.Instance)
-		record := &r.connections[key.Client].wants
-		isChanged := n >= 0 && !list[n].Instance.SameValues(want) && !record.isBusy(ref.Service)
+		desired := &r.connections[key.Client].desired
+		isChanged := n >= 0 && !list[n].Instance.SameValues(want) && !desired.isBusy(ref.Service)
 		switch {
 		case n < 0:
 			list = slices.Insert(list, min(place, len(list)), listed)
-			r.doubt(key.Client)
+			r.scheduleRepair(key.Client)
 		case isChanged && listed.Instance.SameValues(want):
 			list[n] = listed
-			r.doubt(key.Client)
-		case b.detachments != record.detachments:
+			r.scheduleRepair(key.Client)
+		case b.detachments != desired.detachments:
 			list[n].Instance.Healthy = want.Healthy
 		}
 	}
 	return list
 }
 
-// vouchedBatch returns the batch that wants a registration, if this member lists it whatever the log says; otherwise nil.
-func (r *State) vouchedBatch(key registry.RegistrationKey) *batch {
+// authoritativeBatch returns the batch that wants a registration, if this member lists it whatever the log says; otherwise nil.
+func (r *State) authoritativeBatch(key registry.RegistrationKey) *batch {
 	conn := r.connections[key.Client]
 	if conn == nil || conn.state != inUse || conn.isSilent || r.provisional.find(key) != nil {
 		return nil
 	}
-	b := conn.wants.batches[key.Service]
+	b := conn.desired.batches[key.Service]
 	if b.find(key.Instance) == nil || b.isRefused {
 		return nil
 	}
@@ -205,20 +205,20 @@ func (r *State) vouchedBatch(key registry.RegistrationKey) *batch {
 
 // needsProbe reports whether the repair of a connection in doubt waits for a sign of life.
 func (r *Replica) needsProbe(id registry.ClientID) bool {
-	return !r.doubts[id].isHeard && r.probe != nil && !naming.IsCopier(registry.Owner{Client: id})
+	return !r.pendingRepairs[id].isHeard && r.probe != nil && !naming.IsCopier(registry.Owner{Client: id})
 }
 
 // addRepairs adds the repairs of the connections that have shown life to a proposal.
 func (r *Replica) addRepairs(next *proposal) {
-	for id, d := range r.doubts {
+	for id, d := range r.pendingRepairs {
 		switch {
 		case !r.hasClient(id):
-			delete(r.doubts, id)
+			delete(r.pendingRepairs, id)
 		case !r.needsProbe(id) && len(next.commands) < maxProposal:
 			if !d.isHeard {
 				r.hear(id)
 			}
-			delete(r.doubts, id)
+			delete(r.pendingRepairs, id)
 			r.addRepair(next, id)
 		}
 	}
@@ -227,11 +227,11 @@ func (r *Replica) addRepairs(next *proposal) {
 // addRepair adds the commands that make the log agree with the record of a connection.
 func (r *Replica) addRepair(next *proposal, id registry.ClientID) {
 	owner := r.connectionOwner(id)
-	record := &r.connections[id].wants
+	desired := &r.connections[id].desired
 	m := r.repairMeta()
 	m.Date = r.date(r.connections[id].heardAt)
 	for service, d := range r.differences(id) {
-		done := repair{record: record, batch: d.batch, detachments: record.detachments, from: len(next.commands)}
+		done := repair{desired: desired, batch: d.batch, detachments: desired.detachments, from: len(next.commands)}
 		if d.batch != nil {
 			for _, i := range d.batch.instances {
 				next.commands = append(next.commands, &registry.Register{Meta: m, Service: service, Owner: owner, Instance: *i, Kind: d.batch.kind, TakeHealth: true})
@@ -261,7 +261,7 @@ func (r *Replica) finishRepair(done repair, outcomes []command.Result) {
 	}
 	b.isRefused = isRefused
 	b.detachments = max(b.detachments, done.detachments)
-	if b.detachments != done.record.detachments {
+	if b.detachments != done.desired.detachments {
 		return // the log has detached the connection again, so the repair has not failed
 	}
 	b.retryAt = time.Now().Add(b.pause)
@@ -287,7 +287,7 @@ func (r *Replica) sendProbes() bool {
 func (r *Replica) dueProbes() (due []registry.ClientID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for id, d := range r.doubts {
+	for id, d := range r.pendingRepairs {
 		if !r.hasClient(id) || !r.needsProbe(id) || time.Since(d.probedAt) < probeEvery {
 			continue
 		}

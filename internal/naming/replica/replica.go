@@ -104,15 +104,15 @@ type State struct {
 	clock    Clock
 	position LogPosition   // nil if the state has no replica, and only reads a log
 	wake     chan struct{} // capacity 1
-	// sharingBegan wakes [Replica.checkSharings]. Its capacity is 1.
-	sharingBegan chan struct{}
+	// wakeDuplicateChecks wakes [Replica.checkDuplicates]. Its capacity is 1.
+	wakeDuplicateChecks chan struct{}
 
-	mu          stateLock // guards the fields below; locked before the store's locks
-	committed   *registry.Committed
-	provisional provisionalChanges
-	connections map[registry.ClientID]*connection // to this member, until they are closed
-	doubts      map[registry.ClientID]*doubt
-	sharings    map[sharing]time.Time // when an earlier owner was found open; zero before
+	mu              stateLock // guards the fields below; locked before the store's locks
+	committed       *registry.Committed
+	provisional     provisionalChanges
+	connections     map[registry.ClientID]*connection // to this member, until they are closed
+	pendingRepairs  map[registry.ClientID]*pendingRepair
+	duplicateChecks map[duplicateCheck]time.Time // when an earlier owner was found open; zero before
 	// isVerified is true if nothing has changed since the connections were compared with the log, at verifiedAt.
 	isVerified bool
 	verifiedAt time.Time
@@ -130,14 +130,14 @@ type State struct {
 // NewState returns a state that lists the given store, which must be empty.
 func NewState(store *registry.Store, clock Clock) *State {
 	return &State{
-		store:        store,
-		clock:        clock,
-		wake:         make(chan struct{}, 1),
-		committed:    registry.NewCommitted(),
-		connections:  map[registry.ClientID]*connection{},
-		doubts:       map[registry.ClientID]*doubt{},
-		sharings:     map[sharing]time.Time{},
-		sharingBegan: make(chan struct{}, 1),
+		store:               store,
+		clock:               clock,
+		wake:                make(chan struct{}, 1),
+		committed:           registry.NewCommitted(),
+		connections:         map[registry.ClientID]*connection{},
+		pendingRepairs:      map[registry.ClientID]*pendingRepair{},
+		duplicateChecks:     map[duplicateCheck]time.Time{},
+		wakeDuplicateChecks: make(chan struct{}, 1),
 	}
 }
 

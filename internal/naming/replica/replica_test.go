@@ -174,7 +174,7 @@ func (m *testMember) work() {
 	}
 	m.catchUp()
 	m.replica.verify()
-	m.replica.checkSharings(m.cluster.t.Context())
+	m.replica.checkDuplicates(m.cluster.t.Context())
 	m.replica.pollFutures()
 	m.replica.sendProbes()
 	next := m.replica.nextProposal()

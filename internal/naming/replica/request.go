@@ -40,7 +40,7 @@ func (r *Replica) change(ctx context.Context, attempts int, changes ...registrat
 		var pending, late []registrationChange
 		var futures []command.Future // of pending
 		outcomes := r.log.ProposeAll(ctx, commands)
-		hasLagged := r.hasLagged(requested)
+		clockHasJumped := r.clockHasJumped(requested)
 		for i, outcome := range outcomes {
 			result, _ := outcome.Value.(registry.Result)
 			switch {
@@ -49,7 +49,7 @@ func (r *Replica) change(ctx context.Context, attempts int, changes ...registrat
 				futures = append(futures, outcome.Future)
 			case outcome.Err != nil:
 				return last, outcome.Err
-			case (result.Late || hasLagged) && attempt < attempts:
+			case (result.Late || clockHasJumped) && attempt < attempts:
 				late = append(late, changes[i])
 			}
 			if attempt == 1 {
@@ -153,7 +153,7 @@ func (r *Replica) beginRequest(c *registry.Publish) (detachments uint32, err err
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	conn := r.connections[c.Client]
-	for conn != nil && conn.wants.isBusy(c.Service) {
+	for conn != nil && conn.desired.isBusy(c.Service) {
 		r.requestEnded.Wait()
 		conn = r.connections[c.Client]
 	}
@@ -161,8 +161,8 @@ func (r *Replica) beginRequest(c *registry.Publish) (detachments uint32, err err
 		return 0, naming.ConnectionClosed(c.Client)
 	}
 	r.hear(c.Client)
-	conn.wants.beginRequest(c.Service)
-	return conn.wants.detachments, nil
+	conn.desired.beginRequest(c.Service)
+	return conn.desired.detachments, nil
 }
 
 // awaitLaterTick gives a registration a later tick than its own connection's deregistration. With equal ticks, the log
@@ -189,13 +189,13 @@ func (r *Replica) endRequest(c *registry.Publish, detachments uint32, isAcknowle
 	r.requestEnded.Broadcast()
 	if !r.hasClient(c.Client) {
 		if conn := r.connections[c.Client]; conn != nil {
-			conn.wants = wants{}
+			conn.desired = desiredState{}
 		}
 		return
 	}
 	r.isVerified = false
-	record := &r.connections[c.Client].wants
-	record.endRequest(c.Service)
+	desired := &r.connections[c.Client].desired
+	desired.endRequest(c.Service)
 	if !isAcknowledged {
 		return
 	}
@@ -209,7 +209,7 @@ func (r *Replica) endRequest(c *registry.Publish, detachments uint32, isAcknowle
 			instances[n] = requested.Clone()
 		}
 	}
-	record.set(c.Service, batch{instances: instances, kind: c.Kind, detachments: detachments})
+	desired.set(c.Service, batch{instances: instances, kind: c.Kind, detachments: detachments})
 }
 
 // connectionKey returns the key of the registration of an instance by a connection.

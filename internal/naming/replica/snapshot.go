@@ -62,7 +62,7 @@ func (r *State) install(snap *registry.Snapshot) {
 	m := registry.Meta{At: now, Cause: command.Cause{Kind: command.CauseRestore}, Provisional: true}
 	listed := r.store.Instances()
 	for _, ref := range listed {
-		r.keepBeating(ref, m)
+		r.reassertIfBeating(ref, m)
 		for _, have := range r.store.Registrations(ref) {
 			want, _ := committed.Registration(have.Key(ref.Service))
 			if have.Instance.Healthy && !want.Instance.Healthy {
@@ -121,7 +121,7 @@ func (r *Replica) adopt(key registry.RegistrationKey, listed registry.Registrati
 	switch {
 	case key.Kind != registry.OwnerDurable:
 		if !isCommitted && r.provisional.find(key) == nil {
-			r.provisional.put(newKeptChange(key, listed, m))
+			r.provisional.put(newReassertion(key, listed, m))
 		}
 	case listed.Instance.Healthy != committed.Instance.Healthy:
 		r.enqueue(&registry.SetHealth{Meta: m, Service: key.Service, Instance: key.Instance, Healthy: listed.Instance.Healthy, Kind: key.Kind}, time.Now())

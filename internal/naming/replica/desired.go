@@ -9,7 +9,7 @@ import (
 
 // wants records what the client of a connection has registered. Only its own acknowledged requests change the record.
 // The zero value is empty.
-type wants struct {
+type desiredState struct {
 	batches map[registry.ServiceKey]*batch
 	// busy has a service for each request that has no answer yet. The record may differ from the log in these services.
 	// The strings are request memory.
@@ -33,30 +33,32 @@ type batch struct {
 	pause   time.Duration
 }
 
-func (w *wants) isBusy(service registry.ServiceKey) bool { return slices.Contains(w.busy, service) }
+func (d *desiredState) isBusy(service registry.ServiceKey) bool {
+	return slices.Contains(d.busy, service)
+}
 
-func (w *wants) beginRequest(service registry.ServiceKey) { w.busy = append(w.busy, service) }
+func (d *desiredState) beginRequest(service registry.ServiceKey) { d.busy = append(d.busy, service) }
 
-func (w *wants) endRequest(service registry.ServiceKey) {
-	if n := slices.Index(w.busy, service); n >= 0 {
-		w.busy = slices.Delete(w.busy, n, n+1)
+func (d *desiredState) endRequest(service registry.ServiceKey) {
+	if n := slices.Index(d.busy, service); n >= 0 {
+		d.busy = slices.Delete(d.busy, n, n+1)
 	}
 }
 
 // set replaces the batch of a service.
-func (w *wants) set(service registry.ServiceKey, b batch) {
+func (d *desiredState) set(service registry.ServiceKey, b batch) {
 	if len(b.instances) == 0 {
-		delete(w.batches, service)
+		delete(d.batches, service)
 		return
 	}
 	slices.SortFunc(b.instances, func(a, b *registry.Instance) int { return a.Key().Compare(b.Key()) })
-	if w.batches == nil {
-		w.batches = map[registry.ServiceKey]*batch{}
+	if d.batches == nil {
+		d.batches = map[registry.ServiceKey]*batch{}
 	}
-	if w.batches[service] == nil {
-		w.batches[service.Clone()] = new(batch)
+	if d.batches[service] == nil {
+		d.batches[service.Clone()] = new(batch)
 	}
-	*w.batches[service] = b
+	*d.batches[service] = b
 }
 
 // find returns the instance with a key, or nil. b may be nil.
@@ -74,8 +76,8 @@ func (b *batch) find(key registry.InstanceKey) *registry.Instance {
 }
 
 // refuse records that the log has refused a registration in a service.
-func (w *wants) refuse(service registry.ServiceKey) {
-	if b := w.batches[service]; b != nil {
+func (d *desiredState) refuse(service registry.ServiceKey) {
+	if b := d.batches[service]; b != nil {
 		b.isRefused = true
 	}
 }
@@ -83,7 +85,7 @@ func (w *wants) refuse(service registry.ServiceKey) {
 // batchOf returns what the connection of a registration wants in its service, or nil. The caller holds mu.
 func (r *State) batchOf(key registry.RegistrationKey) *batch {
 	if conn := r.connections[key.Client]; conn != nil {
-		return conn.wants.batches[key.Service]
+		return conn.desired.batches[key.Service]
 	}
 	return nil
 }

@@ -20,21 +20,21 @@ import (
 // takes the former connection for one that has outlived the request.
 
 // sharing is an instance whose connections may all be those of one client.
-type sharing struct {
+type duplicateCheck struct {
 	registry.InstanceRef
 	// left is that client's deregistration. It is nil if a registration has added other entries to an instance with one client.
-	left *provisionalChange
+	deregistration *provisionalChange
 }
 
-// noteSharing has a sharing checked. The caller holds mu.
-func (r *State) noteSharing(key registry.RegistrationKey, left *provisionalChange) {
-	r.openSharing(sharing{key.Clone().Ref(), left})
+// scheduleDuplicateCheck has a sharing checked. The caller holds mu.
+func (r *State) scheduleDuplicateCheck(key registry.RegistrationKey, deregistration *provisionalChange) {
+	r.startDuplicateCheck(duplicateCheck{key.Clone().Ref(), deregistration})
 }
 
-func (r *State) openSharing(s sharing) {
-	r.sharings[s] = time.Time{}
+func (r *State) startDuplicateCheck(check duplicateCheck) {
+	r.duplicateChecks[check] = time.Time{}
 	select {
-	case r.sharingBegan <- struct{}{}:
+	case r.wakeDuplicateChecks <- struct{}{}:
 	default:
 	}
 }
@@ -60,49 +60,49 @@ func (r *State) isChangedBefore(have *registry.Registration, t time.Time) bool {
 	return have.Changed.Age(registry.TickOf(r.position.LogTime())) > time.Since(t)
 }
 
-// watchSharings calls [Replica.checkSharings] until ctx ends.
-func (r *Replica) watchSharings(ctx context.Context) {
+// runDuplicateChecks calls [Replica.checkDuplicates] until ctx ends.
+func (r *Replica) runDuplicateChecks(ctx context.Context) {
 	var again <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-r.sharingBegan:
+		case <-r.wakeDuplicateChecks:
 		case <-again:
 		}
-		if !r.checkSharings(ctx) {
+		if !r.checkDuplicates(ctx) {
 			again = time.After(retryInterval)
 		}
 	}
 }
 
-// checkSharings ends the outdated entries of instances that turn out to have one client. It may wait for other members.
-func (r *Replica) checkSharings(ctx context.Context) (isDone bool) {
+// checkDuplicates ends the outdated entries of instances that turn out to have one client. It may wait for other members.
+func (r *Replica) checkDuplicates(ctx context.Context) (isDone bool) {
 	r.mu.Lock()
-	open := maps.Clone(r.sharings)
+	open := maps.Clone(r.duplicateChecks)
 	r.mu.Unlock()
 	states := map[registry.Owner]naming.ConnectionState{}
-	for s, foundOpen := range open {
+	for check, foundOpen := range open {
 		r.mu.Lock()
-		earlier := r.earlierOwners(s)
+		earlier := r.earlierOwners(check)
 		r.mu.Unlock()
 		for _, owner := range earlier {
 			if _, isAsked := states[owner]; !isAsked && foundOpen.IsZero() {
 				states[owner] = r.StateOf(ctx, owner, false)
 			}
 		}
-		r.decideSharing(s, states)
+		r.decideDuplicateCheck(check, states)
 	}
 	return len(open) == 0
 }
 
 // earlierOwners returns the connections whose entries are outdated if the instance has one client. The caller holds mu.
-func (r *Replica) earlierOwners(s sharing) (owners []registry.Owner) {
-	list := slices.DeleteFunc(r.committed.Registrations(s.InstanceRef), func(have registry.Registration) bool {
+func (r *Replica) earlierOwners(check duplicateCheck) (owners []registry.Owner) {
+	list := slices.DeleteFunc(r.committed.Registrations(check.InstanceRef), func(have registry.Registration) bool {
 		return have.Owner.Kind != registry.OwnerConnection || have.Instance.IsCopy()
 	})
 	for _, have := range list {
-		if s.left == nil && replaces(&list[0], &have) || s.left != nil && r.ends(s.left, &have) {
+		if check.deregistration == nil && replaces(&list[0], &have) || check.deregistration != nil && r.ends(check.deregistration, &have) {
 			owners = append(owners, have.Owner)
 		}
 	}
@@ -116,33 +116,33 @@ func replaces(latest, have *registry.Registration) bool {
 
 // ends reports whether a deregistration applies to an earlier registration of an older connection. If that connection's own
 // member has detached it, the log knows its last sign of life, and decides. The caller holds mu.
-func (r *Replica) ends(left *provisionalChange, have *registry.Registration) bool {
+func (r *Replica) ends(deregistration *provisionalChange, have *registry.Registration) bool {
 	if r.isOwn(have.Owner) || r.isDetachedByItsMember(have.Owner.Client) {
-		return r.committed.IsDeregistered(have.Key(left.key.Service))
+		return r.committed.IsDeregistered(have.Key(deregistration.key.Service))
 	}
-	return r.isChangedBefore(have, left.requestedAt) && have.Owner.Client.IsOlderThan(left.key.Client) && left.farewell.Ends(&have.Instance, true)
+	return r.isChangedBefore(have, deregistration.requestedAt) && have.Owner.Client.IsOlderThan(deregistration.key.Client) && deregistration.deregisterScope.Ends(&have.Instance, true)
 }
 
-// decideSharing deregisters the earlier owners of an instance if all have gone. An open connection is that of a neighbour,
+// decideDuplicateCheck deregisters the earlier owners of an instance if all have gone. An open connection is that of a neighbour,
 // unless its client's close is still on the way.
-func (r *Replica) decideSharing(s sharing, states map[registry.Owner]naming.ConnectionState) {
+func (r *Replica) decideDuplicateCheck(check duplicateCheck, states map[registry.Owner]naming.ConnectionState) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	earlier := r.earlierOwners(s)
+	earlier := r.earlierOwners(check)
 	has := func(state naming.ConnectionState) bool {
 		return slices.ContainsFunc(earlier, func(owner registry.Owner) bool { return states[owner] == state })
 	}
-	switch foundOpen := r.sharings[s]; {
+	switch foundOpen := r.duplicateChecks[check]; {
 	case r.haveClosed(earlier):
-		r.endSharing(s, earlier)
+		r.removeDuplicates(check, earlier)
 	case !foundOpen.IsZero():
 		if time.Since(foundOpen) >= reconnect.QuietTime {
-			delete(r.sharings, s)
+			delete(r.duplicateChecks, check)
 		}
 	case has(naming.ConnectionOpen):
-		r.sharings[s] = time.Now()
+		r.duplicateChecks[check] = time.Now()
 	case !has(naming.ConnectionUnknown):
-		r.endSharing(s, earlier)
+		r.removeDuplicates(check, earlier)
 	}
 }
 
@@ -156,28 +156,28 @@ func (r *Replica) haveClosed(connections []registry.Owner) bool {
 	return true
 }
 
-// endSharing deregisters the earlier owners of an instance. The caller holds mu.
-func (r *Replica) endSharing(s sharing, earlier []registry.Owner) {
+// removeDuplicates deregisters the earlier owners of an instance. The caller holds mu.
+func (r *Replica) removeDuplicates(check duplicateCheck, earlier []registry.Owner) {
 	m := r.movedMeta()
 	m.Provisional = false
-	if s.left != nil {
-		m.Cause = s.left.meta.Cause
+	if check.deregistration != nil {
+		m.Cause = check.deregistration.meta.Cause
 	}
 	for _, owner := range earlier {
-		end := &registry.Deregister{Meta: m, Service: s.Service, Owner: owner, Instance: s.Instance}
-		r.queued = append(r.queued, queuedCommand{Command: end, heardAt: time.Now(), ends: &s})
+		end := &registry.Deregister{Meta: m, Service: check.Service, Owner: owner, Instance: check.Instance}
+		r.queued = append(r.queued, queuedCommand{Command: end, heardAt: time.Now(), check: &check})
 		r.notify()
 	}
-	delete(r.sharings, s)
+	delete(r.duplicateChecks, check)
 }
 
-// reopenSharing has a sharing checked again when the log has applied the end of an earlier owner. A registration in between
+// recheckDuplicates has a sharing checked again when the log has applied the end of an earlier owner. A registration in between
 // has found several entries, and so has begun no sharing of its own. The end may also have lost against the leader's estimate of
 // the owner's last sign of life. The caller holds mu, as for the next function.
-func (r *Replica) reopenSharing(s sharing, earlier registry.ClientID, outcome command.Result) {
+func (r *Replica) recheckDuplicates(check duplicateCheck, earlier registry.ClientID, outcome command.Result) {
 	result, _ := outcome.Value.(registry.Result)
 	if result.HasOthers || result.Late && !r.isDetachedByItsMember(earlier) {
-		r.openSharing(s)
+		r.startDuplicateCheck(check)
 	}
 }
 

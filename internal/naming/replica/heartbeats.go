@@ -9,9 +9,9 @@ import (
 // The leader decides that an HTTP client has expired. It may be wrong, because it cannot hear a member that is cut off. A
 // member that still gets heartbeats therefore keeps the registration as a provisional change, and proposes it again.
 
-// keepBeating keeps the listed registration of an HTTP client that this member hears, after the log has decided against
+// reassertIfBeating keeps the listed registration of an HTTP client that this member hears, after the log has decided against
 // it. The caller holds mu, and has not changed the listed state yet.
-func (r *State) keepBeating(ref registry.InstanceRef, m registry.Meta) {
+func (r *State) reassertIfBeating(ref registry.InstanceRef, m registry.Meta) {
 	key := registry.RegistrationKey{Service: ref.Service, Instance: ref.Instance, Kind: registry.OwnerHTTP}
 	if p := r.provisional.find(key); p != nil {
 		r.proposeAgain(p)
@@ -22,15 +22,15 @@ func (r *State) keepBeating(ref registry.InstanceRef, m registry.Meta) {
 	isExpired := !isCommitted || listed.Instance.Healthy && !committed.Instance.Healthy
 	isLatest := r.committed.LastChange(ref) == listed.Changed // the client may have registered again at another member
 	if isListed && isExpired && isLatest && r.hasRecentBeat(key, &listed.Instance) {
-		r.provisional.put(newKeptChange(key, listed, m))
+		r.provisional.put(newReassertion(key, listed, m))
 		r.notify()
 	}
 }
 
-// stopKeeping ends the kept change of a registration, if there is one, because the log has a later request of its
+// cancelReassertion ends the kept change of a registration, if there is one, because the log has a later request of its
 // client. m is that of the request. The caller holds mu.
-func (r *State) stopKeeping(key registry.RegistrationKey, m registry.Meta) {
-	if p := r.provisional.find(key); p != nil && p.kept {
+func (r *State) cancelReassertion(key registry.RegistrationKey, m registry.Meta) {
+	if p := r.provisional.find(key); p != nil && p.isReassertion {
 		r.provisional.remove(p)
 		r.overlay(key.Ref(), m)
 	}
@@ -51,9 +51,9 @@ func (r *State) hasRecentBeat(key registry.RegistrationKey, i *registry.Instance
 	return time.Since(r.lastBeat(key)) < timeout
 }
 
-// newKeptChange returns a provisional change that keeps a listed registration.
-func newKeptChange(key registry.RegistrationKey, listed registry.Registration, m registry.Meta) *provisionalChange {
-	return &provisionalChange{key: key, wanted: &listed, takeHealth: true, meta: m, requestedAt: time.Now(), kept: true}
+// newReassertion returns a provisional change that keeps a listed registration.
+func newReassertion(key registry.RegistrationKey, listed registry.Registration, m registry.Meta) *provisionalChange {
+	return &provisionalChange{key: key, wanted: &listed, takeHealth: true, meta: m, requestedAt: time.Now(), isReassertion: true}
 }
 
 // MarkHealthy marks an unhealthy instance as healthy when its client sends heartbeats again. The
@@ -69,7 +69,7 @@ func (r *Replica) MarkHealthy(b *registry.Beat) {
 		return // with too many provisional changes, a later heartbeat tries again
 	}
 	if p == nil {
-		p = newKeptChange(key.Clone(), listed, b.Meta) // a heartbeat consists of request memory
+		p = newReassertion(key.Clone(), listed, b.Meta) // a heartbeat consists of request memory
 		r.provisional.put(p)
 	}
 	p.wanted.Instance.Healthy = true
