@@ -31,7 +31,9 @@ type cohort struct {
 	previous time.Time // when the instances had last returned; zero if never
 }
 
-// holds reports whether the returns of a cohort postpone the deadlines of a connection.
+// holds reports whether the returns of a cohort postpone the deadlines of a connection. They do so only if they
+// suggest that its client is still on its way too. For example, a slow SDK that returns after 40 s says nothing about
+// a quick one, which would have been back long ago.
 func (c cohort) holds(a *awaited) bool {
 	isAsQuick := RedoTime(c.sdk) <= RedoTime(a.SDK)
 	isFirstReturn := c.previous.Before(a.At) // so a crash loop counts once

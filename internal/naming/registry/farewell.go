@@ -18,14 +18,16 @@ const (
 	AllEntries
 )
 
-// Farewell describes what a client has deregistered.
+// Farewell is the scope of a deregistration: it says which registrations of the client's former connections end too.
+// For example, a client registers at one member, reconnects to another, and deregisters there. The first connection's
+// entry must go, while that of a second client at the same address, with other metadata, must stay.
 type Farewell struct {
 	Scope Scope `json:"scope,omitempty"`
 	// Entries are the hashes of the metadata of the deregistered entries.
 	Entries []uint64 `json:"entries,omitempty"`
 }
 
-// FarewellOf returns the farewell of a connection that has registered i. The end of a copy says nothing about its original.
+// FarewellOf returns the scope of a deregistration by a connection that has registered i. The end of a copy says nothing about its original.
 func FarewellOf(i *Instance) Farewell {
 	f := Farewell{Scope: AllIfLast}
 	if i.IsCopy() {
@@ -37,7 +39,7 @@ func FarewellOf(i *Instance) Farewell {
 	return f
 }
 
-// Ends reports whether the farewell applies to the registration i of a former connection. isLast is true if no other
+// Ends reports whether the deregistration applies to the registration i of a former connection. isLast is true if no other
 // client of the instance is connected.
 func (f Farewell) Ends(i *Instance, isLast bool) bool {
 	if f.Scope == AllEntries || f.Scope == AllIfLast && isLast && !i.IsCopy() {

@@ -11,6 +11,9 @@ import (
 // at which its member heard it, and the later request wins. HTTP clients are compared with HTTP clients, and
 // connections with connections. A tombstone keeps the time when a registration has ended.
 //
+// For example, a member that is cut off accepts a registration at second 1, and the client deregisters at another
+// member at second 2. The registration reaches the log at second 9, finds the tombstone of second 2, and is ignored.
+//
 // A connection's registration counts from the last sign of life of its client. So a client that has lost against
 // another one, but is still connected, wins when its member proposes the registration again.
 

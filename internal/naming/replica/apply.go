@@ -131,7 +131,7 @@ func (r *State) followDeregister(c *registry.Deregister, result registry.Result)
 	endsOverride := c.EndsOverride && !result.KeepsOverride
 	c.EndsOverride = false
 	if !result.Outdated {
-		if c.Age < registry.TombstoneTTL.Milliseconds() { // the log accepts an older one even if the kept registration is later
+		if c.Age < registry.TombstoneTTL.Milliseconds() { // the log accepts an older one even if the reasserted registration is later
 			r.cancelReassertion(key, c.Meta)
 		}
 		isAuthoritative := r.authoritativeBatch(key) != nil && !r.connections[key.Client].desired.isBusy(key.Service)

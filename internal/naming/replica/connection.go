@@ -77,7 +77,8 @@ func (r *Replica) Detach(c *registry.DetachClient) {
 	}
 }
 
-// makeUnrepairedProvisional makes provisional changes of the registrations that wait for a repair when their connection is detached.
+// makeUnrepairedProvisional turns the registrations that still wait for a repair into provisional changes. A detached
+// connection has no desired state, so they would otherwise leave the list before their client had time to reconnect.
 func (r *State) makeUnrepairedProvisional(id registry.ClientID) {
 	m := r.repairMeta()
 	conn := r.connections[id]

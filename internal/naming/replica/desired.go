@@ -7,11 +7,11 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// wants records what the client of a connection has registered. Only its own acknowledged requests change the record.
-// The zero value is empty.
+// desiredState is what the client of a connection has registered. Only the client's own acknowledged requests change
+// it, never the log. The zero value is empty.
 type desiredState struct {
 	batches map[registry.ServiceKey]*batch
-	// busy has a service for each request that has no answer yet. The record may differ from the log in these services.
+	// busy has a service for each request that has no answer yet. The desired state may differ from the log in these services.
 	// The strings are request memory.
 	busy []registry.ServiceKey
 	// detachments counts how often the log has taken the connection for ended, and so may have marked its instances as unhealthy.

@@ -1,6 +1,8 @@
 // Package replica keeps the registry of a member in step with the log of its cluster, and keeps ephemeral instances
 // available without a leader. [Replica] has the invariants. Package naming checks the requests.
 //
+// docs/internals/replication.md lists all mechanisms. The files in testdata/scenarios show them step by step.
+//
 // # Committed and listed state
 //
 // A member lists provisional changes, which are changes that it has acknowledged without a commit. Its snapshots must
@@ -12,7 +14,7 @@
 //
 // The member notes when it hears a request, on its monotonic clock. It converts that time to the log's clock with each
 // proposal, and registry.Committed ignores what is older than the state. A proposal can therefore be repeated or delayed
-// without harm. The clocks of members lag by the delay of their links, so a request that loses while its client waits
+// without harm. The clocks of members trail by the delay of their links, so a request that loses while its client waits
 // is dated anew and proposed again.
 //
 // # Repairs

@@ -12,21 +12,28 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// A client that moves and changes its metadata looks like two clients of one instance, if the log gets the registration
-// before the end of the former connection. The request cannot tell while that connection's member is silent, or while there
-// is no leader. So the member that has proposed the registration keeps asking until it knows.
+// Two connections that register one address with different metadata are either two clients, whose entries must both
+// stay, or one client that has reconnected, whose old entry is a duplicate. The protocol does not say which. Normally
+// the request asks whether the older connection is still open. That fails while its member is silent or there is no
+// leader, so the member that has proposed the registration keeps asking in the background.
 //
-// It does the same after a provisional deregistration. A new leader counts a lost member's silence from the election, so the log
-// takes the former connection for one that has outlived the request.
+// Invariant: an entry is removed as a duplicate only when its connection is known to be closed or detached. For
+// example, a client registers v1 at C, C is cut off, and the client registers v2 at A. A lists both entries until the
+// leader detaches C's connections, and then removes v1. If C returns with the connection still open, both stay.
+//
+// The same check follows a provisional deregistration. A new leader counts a lost member's silence from the election,
+// so the log would believe that the former connection was still in use after the request, and spare its entry.
 
-// sharing is an instance whose connections may all be those of one client.
+// duplicateCheck names an instance whose connections may all be those of one client.
 type duplicateCheck struct {
 	registry.InstanceRef
-	// left is that client's deregistration. It is nil if a registration has added other entries to an instance with one client.
+	// deregistration is the request that caused the check. It is nil if the cause is a registration that has added other
+	// entries to an instance with one client.
 	deregistration *provisionalChange
 }
 
-// scheduleDuplicateCheck has a sharing checked. The caller holds mu.
+// scheduleDuplicateCheck asks, in the background, whether the other connections at this address are leftovers of the
+// same client. The caller holds mu.
 func (r *State) scheduleDuplicateCheck(key registry.RegistrationKey, deregistration *provisionalChange) {
 	r.startDuplicateCheck(duplicateCheck{key.Clone().Ref(), deregistration})
 }
@@ -39,8 +46,9 @@ func (r *State) startDuplicateCheck(check duplicateCheck) {
 	}
 }
 
-// mayReplaceOthers reports whether a committed registration brings the latest request for its instance. A repair does so only if
-// the log has overruled that request, as after a long isolation. Other repairs bring back a neighbour. The caller holds mu.
+// mayReplaceOthers reports whether a committed registration brings the latest request for its instance. A repair does
+// so only if the log has overruled that request, as after a long isolation. Any other repair restores one of several
+// clients of the address, and says nothing about the rest. The caller holds mu.
 func (r *State) mayReplaceOthers(c *registry.Register) bool {
 	if c.Cause.Kind != command.CauseRepair {
 		return true
@@ -123,7 +131,7 @@ func (r *Replica) ends(deregistration *provisionalChange, have *registry.Registr
 	return r.isChangedBefore(have, deregistration.requestedAt) && have.Owner.Client.IsOlderThan(deregistration.key.Client) && deregistration.deregisterScope.Ends(&have.Instance, true)
 }
 
-// decideDuplicateCheck deregisters the earlier owners of an instance if all have gone. An open connection is that of a neighbour,
+// decideDuplicateCheck deregisters the earlier owners of an instance if all have gone. An open connection belongs to another client,
 // unless its client's close is still on the way.
 func (r *Replica) decideDuplicateCheck(check duplicateCheck, states map[registry.Owner]naming.ConnectionState) {
 	r.mu.Lock()
@@ -171,9 +179,10 @@ func (r *Replica) removeDuplicates(check duplicateCheck, earlier []registry.Owne
 	delete(r.duplicateChecks, check)
 }
 
-// recheckDuplicates has a sharing checked again when the log has applied the end of an earlier owner. A registration in between
-// has found several entries, and so has begun no sharing of its own. The end may also have lost against the leader's estimate of
-// the owner's last sign of life. The caller holds mu, as for the next function.
+// recheckDuplicates repeats a check after the log has applied the removal of a duplicate, in two cases. If the
+// instance has other owners, one may have registered in between; it found several entries, and so started no check of
+// its own. Or the removal has lost against a last sign of life that the leader only estimated. The caller holds mu, as
+// for the next function.
 func (r *Replica) recheckDuplicates(check duplicateCheck, earlier registry.ClientID, outcome command.Result) {
 	result, _ := outcome.Value.(registry.Result)
 	if result.HasOthers || result.Late && !r.isDetachedByItsMember(earlier) {

@@ -6,11 +6,16 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// The leader decides that an HTTP client has expired. It may be wrong, because it cannot hear a member that is cut off. A
-// member that still gets heartbeats therefore keeps the registration as a provisional change, and proposes it again.
+// The leader decides that an HTTP client has expired. It may be wrong, because it cannot hear a member that is cut
+// off. A member that still gets heartbeats therefore reasserts the registration: it goes on listing it as a
+// provisional change, and proposes it again.
+//
+// Invariant: a reassertion has the time of the original request, not that of a heartbeat. A heartbeat proves that the
+// client runs, but not that this member has its latest data. For example, a client registers v1 at C and then v2 at A,
+// while C is cut off. Its next heartbeat at C must not bring v1 back.
 
-// reassertIfBeating keeps the listed registration of an HTTP client that this member hears, after the log has decided against
-// it. The caller holds mu, and has not changed the listed state yet.
+// reassertIfBeating reasserts the registration of an HTTP client that the log has expired although this member gets
+// its heartbeats. The caller holds mu, and has not changed the listed state yet.
 func (r *State) reassertIfBeating(ref registry.InstanceRef, m registry.Meta) {
 	key := registry.RegistrationKey{Service: ref.Service, Instance: ref.Instance, Kind: registry.OwnerHTTP}
 	if p := r.provisional.find(key); p != nil {
@@ -27,7 +32,7 @@ func (r *State) reassertIfBeating(ref registry.InstanceRef, m registry.Meta) {
 	}
 }
 
-// cancelReassertion ends the kept change of a registration, if there is one, because the log has a later request of its
+// cancelReassertion ends the reassertion of a registration, if there is one, because the log has a later request of its
 // client. m is that of the request. The caller holds mu.
 func (r *State) cancelReassertion(key registry.RegistrationKey, m registry.Meta) {
 	if p := r.provisional.find(key); p != nil && p.isReassertion {
@@ -51,7 +56,7 @@ func (r *State) hasRecentBeat(key registry.RegistrationKey, i *registry.Instance
 	return time.Since(r.lastBeat(key)) < timeout
 }
 
-// newReassertion returns a provisional change that keeps a listed registration.
+// newReassertion returns a provisional change that proposes a listed registration again, with its original time.
 func newReassertion(key registry.RegistrationKey, listed registry.Registration, m registry.Meta) *provisionalChange {
 	return &provisionalChange{key: key, wanted: &listed, takeHealth: true, meta: m, requestedAt: time.Now(), isReassertion: true}
 }

@@ -8,9 +8,15 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// After an outage of a majority, the log dates requests too early until a member that has kept running returns; see
-// consensus.Lag. The requests which that member has kept would win against later ones. So it dates each of them before
-// the later requests for the same instance, which are called its rivals.
+// When a majority of the members restarts, the log's clock continues from its last entry, and so is behind by the
+// downtime. It jumps ahead when a member that kept running returns. The period in between is a lag (consensus.Lag),
+// and requests from that period have timestamps that are too early.
+//
+// Invariant: a provisional change loses against a conflicting write (a committed request for the same instance) that
+// was really made later. Committed timestamps cannot change, so the returning member backdates its own change.
+//
+// For example, A and B are down from second 0 to 20, and C accepts v1 at second 10. At second 25, A commits v2 with
+// the timestamp 5. C returns, learns that 5 means 25, and proposes v1 with a timestamp just below 5. So v2 stays.
 
 // learnLags updates the lags of the log's clock, and reports whether that has worked.
 func (r *Replica) learnLags(ctx context.Context) bool {
@@ -23,15 +29,15 @@ func (r *Replica) learnLags(ctx context.Context) bool {
 	return err == nil
 }
 
-// noteConflictingWrites remembers the latest request that the log has for the instance of a change. A tombstone may run out when the
-// log's clock catches up. The caller holds mu, as for the functions below.
+// noteConflictingWrites remembers the time of the latest committed request for the instance of a change, because its
+// tombstone may expire when the log's clock jumps ahead. The caller holds mu, as for the functions below.
 func (r *State) noteConflictingWrites(p *provisionalChange) {
 	for _, at := range r.committed.RequestTimes(p.key.Ref()) {
 		p.lastConflictAt = max(p.lastConflictAt, at)
 	}
 }
 
-// maxConflicts limits the dates that a provisional change remembers.
+// maxConflicts limits the conflicting writes that a provisional change remembers.
 const maxConflicts = 8
 
 // conflictingWrite has the times of a committed request and of its proposal, on the log's clock.
@@ -63,8 +69,11 @@ func (r *State) commit(cmd registry.Command, at int64) (registry.Result, error) 
 	return result, err
 }
 
-// lagOf returns by how many milliseconds a rival is dated too early. That is the lag of the clock at its proposal: a kept request
-// that is proposed after a lag has its true time, although that time may lie within the lag.
+// lagOf returns by how many milliseconds the timestamp of a conflicting write is too early.
+//
+// A timestamp needs a correction only if the clock was behind when it was computed, which is at the proposal. A
+// request that was buffered during the outage and proposed after the lag is already right, even if its time lies
+// within the lag.
 func (r *Replica) lagOf(ref registry.InstanceRef, writtenAt int64) int64 {
 	lag := r.correctLag(writtenAt) - writtenAt
 	for _, p := range r.provisional.of(ref) {
@@ -77,7 +86,9 @@ func (r *Replica) lagOf(ref registry.InstanceRef, writtenAt int64) int64 {
 	return lag
 }
 
-// beforeLaterWrites returns the moment by which to date a request for some instances, or a sign of life of their client.
+// beforeLaterWrites returns the time to propose for a request, or a sign of life, that this member heard at moment.
+// That is moment itself, unless a later write to one of the instances has a timestamp from a lag. The result then lies
+// before that timestamp.
 func (r *Replica) beforeLaterWrites(moment time.Time, instances ...registry.InstanceRef) time.Time {
 	if r.correctLag == nil {
 		return moment

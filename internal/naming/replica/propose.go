@@ -133,8 +133,10 @@ func (r *Replica) nextProposal() proposal {
 	return next
 }
 
-// proposeAfter makes the provisional change due that a queued deregistration would undo. The log applies the requests of
-// one owner in its own order, so an earlier proposal of that change no longer counts. The caller holds mu.
+// proposeAfter makes sure that a queued deregistration is followed by the provisional change that has replaced it. The
+// log applies the requests of one connection in the order of their arrival. For example, a client deregisters and then
+// registers. If only the deregistration were retried, it would arrive last and remove the instance. The caller holds
+// mu.
 func (r *Replica) proposeAfter(queued registry.Command) {
 	c, ok := queued.(*registry.Deregister)
 	if !ok {
@@ -227,10 +229,10 @@ func (r *Replica) lastHeard(p *provisionalChange) time.Time {
 	return later(p.requestedAt, r.lastBeat(p.key))
 }
 
-// maxClockStep is how far a commit may advance this member's log clock without making its dates doubtful.
+// maxClockStep is how far a commit may advance this member's log clock before its proposal needs a new date.
 const maxClockStep = 50 * time.Millisecond
 
-// reading is a moment on the member's clock and on the log's.
+// clockReading is a moment on the member's clock and on the log's.
 type clockReading struct {
 	at      time.Time
 	logTime int64
@@ -238,8 +240,9 @@ type clockReading struct {
 
 func (r *Replica) readClocks() clockReading { return clockReading{time.Now(), r.log.LogTime()} }
 
-// clockHasJumped reports whether the log's clock was behind at a reading. That is so after a restart, until the member has
-// heard from the leader. A command with such a date could lose against an earlier one, so it is proposed again.
+// clockHasJumped reports whether this member's copy of the log's clock has jumped ahead since a reading. That happens
+// after a restart, when the member first hears from the leader. A command that was dated before the jump could lose
+// against an earlier request, so it is proposed again.
 func (r *Replica) clockHasJumped(then clockReading) bool {
 	return time.Duration(r.log.LogTime()-then.logTime)*time.Millisecond-time.Since(then.at) > maxClockStep
 }

@@ -15,15 +15,16 @@ import (
 type provisionalChange struct {
 	key    registry.RegistrationKey
 	wanted *registry.Registration // nil for a deregistration
-	// These are the fields of the same names in [registry.Register] and [registry.Deregister].
-	kind            registry.Kind
-	takeHealth      bool
-	endsOverride    bool
-	keepsValues     bool
+	// These are copied from [registry.Register] and [registry.Deregister].
+	kind         registry.Kind
+	takeHealth   bool
+	endsOverride bool
+	keepsValues  bool
+	// deregisterScope says which entries of the client's former connections a deregistration also removes.
 	deregisterScope registry.Farewell
 	// isLeaderless is true if the member had no leader at the time of the request; see [State.mayBeOrphanOf].
 	isLeaderless bool
-	// kept is true if no client has requested wanted; see [State.reassertIfBeating].
+	// isReassertion is true if the member proposes wanted without a new request; see [State.reassertIfBeating].
 	isReassertion bool
 	// mayBeInLog is true if the log has the registration, or a proposal of it has left this member.
 	mayBeInLog     bool
@@ -174,7 +175,7 @@ func (r *State) mayBeOrphanOf(p *provisionalChange, have *registry.Registration)
 	return isElsewhere && !p.key.Client.IsOlderThan(have.Owner.Client) && p.deregisterScope.Ends(&have.Instance, false)
 }
 
-// bystanders returns the connections of the other clients that share the instance of a request, which replaces none
+// otherClients returns the connections of the other clients that share the instance of a request, which replaces none
 // of their registrations. The listed state must not have the request yet.
 func (r *State) otherClients(c registrationChange) []registry.Owner {
 	key := c.RegistrationKey()

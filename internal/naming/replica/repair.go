@@ -12,6 +12,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
+// An SDK does not register again while its connection stays open. So if the log loses the registration of a connected
+// client, only the client's member can bring it back. It compares each connection's [desiredState] with the committed
+// state, and proposes the difference. That is a repair.
+//
+// Invariant: a repair needs a sign of life from the client after the difference was found, because an open connection
+// may be an abandoned one. For example, C is cut off, and its client moves to A and deregisters there. When C returns,
+// the client does not answer its probe, and the instance stays removed.
+
 const (
 	// verifyEvery is the time between two comparisons of all connections with the log, while the log changes.
 	verifyEvery = 2 * time.Second
@@ -25,8 +33,7 @@ const (
 // there. It must not block. answered may be called on any goroutine.
 type Prober func(id registry.ClientID, answered func())
 
-// doubt is a connection whose record differs from the log, and that waits for a sign of life. Its client may have
-// deregistered at another member.
+// pendingRepair is a repair that waits for a sign of life from the client.
 type pendingRepair struct {
 	probedAt time.Time // zero before the first probe
 	isHeard  bool
@@ -36,7 +43,7 @@ type pendingRepair struct {
 type repair struct {
 	desired     *desiredState
 	batch       *batch
-	detachments uint32 // of the record at that time
+	detachments uint32 // of the desired state at that time
 	from, to    int    // its commands in the proposal
 }
 
@@ -77,7 +84,7 @@ func (r *Replica) closeStrayConnections() {
 	r.repairs.Add(int64(len(r.queued)))
 }
 
-// difference is a service in which the log differs from the record of a connection.
+// difference is a service in which the log differs from the desired state of a connection.
 type difference struct {
 	batch   *batch // nil if the log has all that the connection wants
 	surplus []registry.InstanceKey
@@ -136,7 +143,7 @@ func (r *State) compare(id registry.ClientID, service registry.ServiceKey, b *ba
 	return present, differs
 }
 
-// doubt begins the repair of a connection.
+// scheduleRepair begins the repair of a connection.
 func (r *State) scheduleRepair(id registry.ClientID) {
 	if r.pendingRepairs[id] == nil {
 		r.pendingRepairs[id] = &pendingRepair{}
@@ -163,8 +170,8 @@ func (r *State) hear(id registry.ClientID) {
 	}
 }
 
-// vouch adds to the registrations of an instance those that this member keeps listing although the log has ended or
-// changed them, because their clients are connected.
+// overlayDesired adds to the registrations of an instance those that the log has removed or changed although their
+// clients are connected to this member, and schedules their repair. This member's callers so see no gap.
 func (r *State) overlayDesired(ref registry.InstanceRef, list []registry.Registration) []registry.Registration {
 	for place, listed := range r.store.Registrations(ref) {
 		key := listed.Key(ref.Service)
@@ -190,7 +197,9 @@ func (r *State) overlayDesired(ref registry.InstanceRef, list []registry.Registr
 	return list
 }
 
-// authoritativeBatch returns the batch that wants a registration, if this member lists it whatever the log says; otherwise nil.
+// authoritativeBatch returns the batch that contains a registration, if the desired state takes precedence over the
+// log in this member's lists. It returns nil once the client has let a probe time out, or the log has refused the
+// batch.
 func (r *State) authoritativeBatch(key registry.RegistrationKey) *batch {
 	conn := r.connections[key.Client]
 	if conn == nil || conn.state != inUse || conn.isSilent || r.provisional.find(key) != nil {
@@ -203,7 +212,7 @@ func (r *State) authoritativeBatch(key registry.RegistrationKey) *batch {
 	return b
 }
 
-// needsProbe reports whether the repair of a connection in doubt waits for a sign of life.
+// needsProbe reports whether the repair of a connection still waits for a sign of life.
 func (r *Replica) needsProbe(id registry.ClientID) bool {
 	return !r.pendingRepairs[id].isHeard && r.probe != nil && !naming.IsCopier(registry.Owner{Client: id})
 }
@@ -224,7 +233,7 @@ func (r *Replica) addRepairs(next *proposal) {
 	}
 }
 
-// addRepair adds the commands that make the log agree with the record of a connection.
+// addRepair adds the commands that make the log agree with the desired state of a connection.
 func (r *Replica) addRepair(next *proposal, id registry.ClientID) {
 	owner := r.connectionOwner(id)
 	desired := &r.connections[id].desired
@@ -283,7 +292,8 @@ func (r *Replica) sendProbes() bool {
 	return len(due) > 0
 }
 
-// dueProbes returns the connections to probe now. The member stops vouching for a client that has let a probe time out.
+// dueProbes returns the connections to probe now. If a client has let a probe time out, the member lists the committed
+// state of its connection from now on.
 func (r *Replica) dueProbes() (due []registry.ClientID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

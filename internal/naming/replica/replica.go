@@ -68,10 +68,11 @@ const (
 //   - A provisional change is one that the member has acknowledged without a commit.
 //   - The listed state is the store that clients read: the committed state, overlaid with the provisional changes.
 //   - A connection is detached if it has ended, but its client is expected to register again.
-//   - The record of a connection ([wants]) has what its client has registered.
-//   - A repair proposes a record again, because the log differs. Until the client shows a sign of life, which is a
-//     registration or the answer to a probe, the connection is in doubt. The member vouches for it meanwhile: it lists the record.
-//   - A farewell ([registry.Farewell]) says which entries of its client's former connections a deregistration ends.
+//   - The desired state of a connection ([desiredState]) is what its client has registered.
+//   - A repair proposes the desired state again, because the log differs. It waits for a sign of life, which is a
+//     request or the answer to a probe. The member lists the desired state meanwhile.
+//   - A reassertion proposes the registration of an HTTP client again, because the log has expired it by mistake.
+//   - The scope of a deregistration ([registry.Farewell]) says which entries of its client's former connections it ends.
 //
 // # Example
 //

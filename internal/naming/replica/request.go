@@ -148,7 +148,7 @@ func (r *Replica) Deregister(ctx context.Context, commands []*registry.Deregiste
 
 // beginRequest records that a connection is about to change its instances in a service. It first waits for the
 // connection's earlier request in that service, which could otherwise undo this one. It returns the detachments of
-// its [wants], or an error if the connection is closed.
+// its [desiredState], or an error if the connection is closed.
 func (r *Replica) beginRequest(c *registry.Publish) (detachments uint32, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,6 +9,10 @@ import (
 
 // Members that restart continue the log's clock from its last entry, and so lose their downtime. The first report of a
 // member that has kept running moves the clock ahead. The leader then tells all members which entries are dated too early.
+//
+// The clock never goes back, and committed times never change. For example, a majority stops at second 100 and is down
+// for 20 s. Five seconds after its restart, the clock shows 105, and a member that kept running reports 125. The clock
+// jumps to 125, and the lag says that the times from 100 to 105 are 20 s too early.
 
 const (
 	// minLag exceeds the error of a time that has come over the network.
@@ -81,7 +85,7 @@ func (l *clockLags) advance(clock *logClock, reported int64, isFirst bool) {
 	clock.advance(reported)
 	if l.isResumed && time.Since(l.metAt) < meetingTime && reported-now > minLag.Milliseconds() {
 		lag := Lag{From: l.resumedAt, To: now, By: reported - now}
-		// A small further step completes the last one. The times that the clock has skipped are those of kept requests, and are right.
+		// A small further step completes the last one. The times that the clock has skipped are those of buffered requests, and are right.
 		if n := len(l.known); n > 0 && !isFirst && lag.By < min(l.known[n-1].By, reportTimeout.Milliseconds()) && l.known[n-1].From == lag.From {
 			lag.To = l.known[n-1].To + 1
 		}
