@@ -128,7 +128,8 @@ func (r *Replica) ends(deregistration *provisionalChange, have *registry.Registr
 	if r.isOwn(have.Owner) || r.isDetachedByItsMember(have.Owner.Client) {
 		return r.committed.IsDeregistered(have.Key(deregistration.key.Service))
 	}
-	return r.isChangedBefore(have, deregistration.requestedAt) && have.Owner.Client.IsOlderThan(deregistration.key.Client) && deregistration.deregisterScope.Ends(&have.Instance, true)
+	return r.isChangedBefore(have, deregistration.requestedAt) && have.Owner.Client.IsOlderThan(deregistration.key.Client) &&
+		deregistration.deregisterScope.Ends(&have.Instance, true)
 }
 
 // decideDuplicateCheck deregisters the earlier owners of an instance if all have gone. An open connection belongs to another client,
