@@ -41,6 +41,7 @@ type testCluster struct {
 	// that member has applied it; nil for none.
 	next   func(of *testMember) registry.Command
 	replay replay
+	lag    int64 // how far the log's clock is behind, in milliseconds
 }
 
 type testEntry struct {
@@ -155,7 +156,7 @@ func (m *testMember) encode(c registry.Command) []byte {
 }
 
 // now returns the time on the log's clock.
-func (c *testCluster) now() int64 { return 1_000_000 + time.Since(c.start).Milliseconds() }
+func (c *testCluster) now() int64 { return 1_000_000 + time.Since(c.start).Milliseconds() - c.lag }
 
 // catchUp applies the rest of the log. It returns the results by index in the log.
 func (m *testMember) catchUp() []command.Result {
