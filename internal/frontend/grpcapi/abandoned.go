@@ -14,7 +14,7 @@ import (
 // A call is abandoned if its client has given it up, usually after a timeout. Nobody reads the answer, so most such
 // calls are dropped. But the client still expects to be registered and subscribed, and not every SDK asks again:
 //
-//   - A deregistration and the end of a subscription always run.
+//   - The deregistration of an ephemeral instance and the end of a subscription always run.
 //   - A registration, a subscription or a listen runs unless the SDK is known to repeat it. Running both the call
 //     and its repeat would slow down a server that is already behind.
 //   - In a cluster, a registration runs only if its client still uses the connection; see [call.mayBeOutdated].
@@ -34,6 +34,15 @@ func (x *call) runLate() bool {
 // isAbandoned reports whether the client has given up the call, before or after it began.
 func (x *call) isAbandoned() bool { return x.isLate || x.ctx.Err() != nil }
 
+// changeContext returns the context for a change of ephemeral instances. In a cluster, a cancellation would make the
+// change provisional, so one impatient client would look like a backlog of the whole cluster.
+func (x *call) changeContext() context.Context {
+	if x.client.api.core.IsClustered() {
+		return context.WithoutCancel(x.ctx)
+	}
+	return x.ctx
+}
+
 // replaceLostAnswer sends a notice for each changed key of an abandoned listen, because the client will not read the
 // answer that names them.
 func (x *call) replaceLostAnswer(l *configs.Listener, changed []catalog.Key) {
@@ -51,7 +60,7 @@ func (x *call) replaceLostAnswer(l *configs.Listener, changed []catalog.Key) {
 
 // willBeRepeated reports whether the client has abandoned a registration, subscription or listen that it will send again.
 func (x *call) willBeRepeated() bool {
-	return x.isLate && x.who.afterTimeout == naming.RepeatsCalls
+	return x.isAbandoned() && x.who.afterTimeout == naming.RepeatsCalls
 }
 
 // mayBeOutdated reports whether a registration must be dropped because its client may have gone on at another member.
@@ -68,17 +77,18 @@ func (x *call) mayBeOutdated() bool {
 		return false
 	}
 	result := make(chan bool, 1)
-	isProbed := c.probe(func(isThere bool) { result <- isThere })
+	isProbed := false
 	for limit := time.Now().Add(reconnect.MoveTime); time.Now().Before(limit) && a.client(c.id) != nil; {
+		isProbed = isProbed || c.probe(func(isThere bool) { result <- isThere }) // the queue of requests may be full
 		select {
 		case isThere := <-result:
-			return !isThere
+			return !isThere || x.willBeRepeated()
 		case <-time.After(naming.CommitTimeout):
 		}
-		if !x.isAbandoned() { // some SDKs answer no probe, but a client that still waits has not gone on
+		if !x.isAbandoned() { // some SDKs answer no probe, and this client seems to wait for the answer
 			return c.hasLeft()
 		}
-		if !isProbed {
+		if x.willBeRepeated() || !c.hasStream() {
 			break
 		}
 	}

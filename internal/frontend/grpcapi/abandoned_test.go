@@ -145,11 +145,12 @@ func TestLateRegistrationNeedsASignOfLife(t *testing.T) {
 				if tt.isPaused {
 					d.Host = pausedHost{}
 				}
-			}).join()
+			}).joinWithSDK(unknownSDK)
 			time.Sleep(time.Second)
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			x := &call{ctx: ctx, client: c.session.(*client), isLate: !tt.isPaused}
+			x.who = x.client.identity.Load()
 			isDropped := make(chan bool, 1)
 			go func() { isDropped <- x.mayBeOutdated() }()
 			synctest.Wait()

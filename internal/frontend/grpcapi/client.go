@@ -51,6 +51,8 @@ type client struct {
 
 	// gaveUpAt is when the client last gave up a call that its SDK will not repeat; nil if it has not. See [forcedReconnects].
 	gaveUpAt atomic.Pointer[time.Time]
+	// hasTimedOut is set when [API.Run] first acts on gaveUpAt. Nothing else uses it.
+	hasTimedOut bool
 
 	// firstCheck is when a client that is not registered first made a health check, on
 	// the lease clock; 0 if it has not.

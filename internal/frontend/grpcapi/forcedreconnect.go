@@ -93,7 +93,10 @@ func (a *API) forceReconnects(clients []*client) {
 		}
 		c.gaveUpAt.Store(nil)
 		isServerAtFault := gaveUpAt.Sub(f.slowAt) < 2*calmTime // the end of a pause is known only to two ticks
-		if isServerAtFault || f.countRound(c, who, now) {
+		// A connection that has long worked shows that the client's timeout is long enough.
+		hasWorked := !c.hasTimedOut && gaveUpAt.Sub(c.openedAt) > reconnect.MoveTime
+		c.hasTimedOut = true
+		if isServerAtFault || hasWorked || f.countRound(c, who, now) {
 			left--
 			c.forceReconnect()
 		}

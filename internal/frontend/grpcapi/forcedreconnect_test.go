@@ -107,3 +107,19 @@ func TestShortTimeoutCausesFewReconnects(t *testing.T) {
 		}
 	})
 }
+
+func TestRareTimeoutsEachGetANewConnection(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		for n := range 2 * maxRounds {
+			c, _ := r.joinWithSDK(oldGoSDK)
+			for range 7 {
+				time.Sleep(10 * time.Second)
+				c.call(grpcv2.HealthCheck, "{}")
+			}
+			c.session.Canceled()
+			if endedAfter(calmTime+tick, c) != 1 {
+				t.Errorf("timeout %d has not ended its connection", n+1)
+			}
+		}
+	})
+}

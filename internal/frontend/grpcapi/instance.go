@@ -2,7 +2,6 @@ package grpcapi
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -25,11 +24,11 @@ func (x *call) instance() error {
 	}, func(key registry.ServiceKey, i *grpcv2.Instance) error {
 		x.client.hasDeregistered.Store(true)
 		if i == nil {
-			return x.client.api.core.Leave(x.ctx, x.cause("deregister"), key, x.client.id)
+			return x.client.api.core.Leave(x.changeContext(), x.cause("deregister"), key, x.client.id)
 		}
 		named := registry.Instance{IP: i.IP, Port: i.Port, Cluster: cmp.Or(trimBlank(i.Cluster.Value), registry.DefaultCluster)}
 		named.Metadata, _ = registry.ParseMetadata(text(i.Metadata)) // invalid metadata names no entry
-		return x.client.api.core.Leave(x.ctx, x.cause("deregister"), key, x.client.id, named)
+		return x.client.api.core.Leave(x.changeContext(), x.cause("deregister"), key, x.client.id, named)
 	})
 }
 
@@ -147,12 +146,7 @@ func (x *call) publish(op string, key registry.ServiceKey, instances []registry.
 	if !isDeregistration && (x.willBeRepeated() || x.client.api.core.IsClustered() && x.mayBeOutdated()) {
 		return errAbandoned
 	}
-	ctx := x.ctx
-	if x.client.api.core.IsClustered() {
-		// A cancellation would make the change provisional, so an impatient client would look like a backlog of the cluster.
-		ctx = context.WithoutCancel(ctx)
-	}
-	_, err := x.client.api.core.Publish(ctx, x.cause(op), naming.Slot{Service: key, Client: x.client.id, Instances: instances})
+	_, err := x.client.api.core.Publish(x.changeContext(), x.cause(op), naming.Slot{Service: key, Client: x.client.id, Instances: instances})
 	switch {
 	case isDeregistration:
 		x.client.hasDeregistered.Store(true)
