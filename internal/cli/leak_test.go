@@ -130,7 +130,8 @@ func TestChecklistLocksAThiefOut(t *testing.T) {
 		t.Errorf("the checklists differ: %q and %q", commands, chinese)
 	}
 	keepSilentClients := func(c *server.Config) { c.GRPC.ProbeAfter = time.Hour } // the thieves answer no probes
-	w := newWorkplace(t, withLogin, keepSilentClients).with("ROLLCALL_USER=nacos", "ROLLCALL_PASSWORD_FILE="+passwordFile(t, testPassword), "ROLLCALL_NAMESPACE=dev")
+	w := newWorkplace(t, withLogin, keepSilentClients).
+		with("ROLLCALL_USER=nacos", "ROLLCALL_PASSWORD_FILE="+passwordFile(t, testPassword), "ROLLCALL_NAMESPACE=dev")
 	thieves, key := stageLeak(t, w)
 	awaitInside(t, thieves, "key", "password", "session", "token")
 	w.run("permissions add shop w dev:*:naming/shop", exitOK)
