@@ -5,6 +5,20 @@
 // assemble. [Server.Run] starts them in order, stops them in reverse order, and returns when all
 // have ended.
 //
+// # Files to read first
+//
+//  1. server.go and config.go have the API: [New], [Server] and [Config].
+//  2. assemble.go names the layers of a server, in the order in which they are built.
+//  3. layers.go creates the components of those layers.
+//  4. domains.go connects the domains to the log, and frontends.go connects the protocols to the domains.
+//  5. run.go starts and stops the tasks that are listed below.
+//
+// Most other files are tests of whole servers, which need the private parts of this package. Two groups of them
+// belong together:
+//
+//   - sim_*.go is the simulation of clusters. Begin with sim_test.go and docs/internals/simulation.md.
+//   - promises_*.go checks the promises of the manual in many circumstances. Begin with promises_test.go.
+//
 // # Tasks
 //
 // Each task has a limit, so that no client can make the server run out of memory:
