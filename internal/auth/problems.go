@@ -77,7 +77,9 @@ func refusedClientsProblem(clients []refusedRecord) problem.Problem {
 		Subject: "clients-keep-being-refused",
 		Summary: problem.Textf("Clients such as %s keep being refused, so they get no updates.", "%s 等客户端持续被拒绝，因此收不到变更。", clients[0].from),
 		Cause:   describeRefused(clients),
-		Advice:  problem.Textf("Give the clients valid credentials and permissions, then restart the clients.", "请为这些客户端配置有效的凭据和权限，然后重启它们。"),
+		Advice: problem.Textf("Check whose clients these are. If they are yours, give them valid credentials and permissions, then restart them. "+
+			"If they are not, somebody may be trying leaked credentials: block their addresses, and look in the audit trail for what they did earlier.",
+			"请先确认这些客户端属于谁。如果是您自己的，请为其配置有效的凭据和权限，然后重启。如果不是，可能有人在使用泄露的凭据：请封禁这些地址，并在审计日志中查看它们此前的操作。"),
 	}
 }
 
