@@ -3,6 +3,7 @@ package server_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -96,4 +97,35 @@ func TestDrainRequestWaitsForAwaitedInstance(t *testing.T) {
 			c.t.Errorf("callers get %v, want only the other instance", got)
 		}
 	})
+}
+
+func TestDrainWhoseCallerLeaves(t *testing.T) {
+	for name, tt := range map[string]struct {
+		patience   time.Duration
+		wantListed bool
+	}{
+		"while the other instance is awaited": {10 * time.Second, true},
+		"while its return is watched":         {35 * time.Second, true},
+		"after the drain has begun":           {45 * time.Second, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inClusterBehindNAT(t, func(c *cell, drained, _ *modelProgram) {
+				c.reconnectAll(0)
+				time.Sleep(time.Second)
+				conn, err := c.dial(c.ctx, "tcp", c.members[0].cfg.Advertise)
+				if err != nil {
+					c.t.Fatal(err)
+				}
+				form := "wait=30s&address=" + drained.address()
+				fmt.Fprintf(conn, "POST /rollcall/v1/address/drain HTTP/1.1\r\nHost: localhost\r\n"+
+					"Content-Type: application/x-www-form-urlencoded\r\nContent-Length: %d\r\n\r\n%s", len(form), form)
+				time.Sleep(tt.patience)
+				conn.Close()
+				time.Sleep(reconnectTime)
+				if got := c.lookUp(ordersService)[drained.addresses.registered]; got != tt.wantListed {
+					c.t.Errorf("callers get the instance: %t, want %t", got, tt.wantListed)
+				}
+			})
+		})
+	}
 }

@@ -162,11 +162,7 @@ func (x *Exchange) dropRequest() {
 // BeginLargeWork implements [budget.Sender]. Watching a connection takes a goroutine, so small
 // requests do without it.
 func (c *conn) BeginLargeWork() (client string) {
-	bodyRead := c.x.stream == nil || !c.x.stream.unread()
-	if c.stopWatch == nil && bodyRead && (c.reader == nil || c.reader.Buffered() == 0) {
-		c.ReleaseBuffer()
-		c.stopWatch = c.watch(c.cancelWork)
-	}
+	c.x.WatchClient()
 	if user := c.x.User(); user != "" {
 		return "user " + user
 	}

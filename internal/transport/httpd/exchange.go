@@ -241,8 +241,19 @@ func (x *Exchange) Received() time.Time { return x.conn.received }
 
 // Context returns the context of the request, which [budget.Reserve] and [budget.Compute] need. It is
 // canceled at shutdown, when the time to finish running requests is over. A client that disconnects
-// cancels it only after one of these two calls has asked for much.
+// cancels it only after one of these two calls has asked for much, or after [Exchange.WatchClient].
 func (x *Exchange) Context() context.Context { return &x.conn.request }
+
+// WatchClient makes a disconnection of the client cancel [Exchange.Context]. A handler calls it before it waits.
+// It has no effect while the client has sent data that is not read yet.
+func (x *Exchange) WatchClient() {
+	c := x.conn
+	bodyRead := x.stream == nil || !x.stream.unread()
+	if c.stopWatch == nil && bodyRead && (c.reader == nil || c.reader.Buffered() == 0) {
+		c.ReleaseBuffer()
+		c.stopWatch = c.watch(c.cancelWork)
+	}
+}
 
 // Draining returns a channel that is closed when the server begins to stop. A handler
 // that waits for an event must answer then.

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -24,12 +25,14 @@ const (
 )
 
 // planAfterWaits returns the result of newPlan. With mayWait, it plans again while only awaited instances cause a refusal,
-// and for returnWatch afterwards. It does not wait a second time.
+// and for returnWatch afterwards. It does not wait a second time. If the caller disconnects meanwhile, it returns an error,
+// because nobody would learn of the change, or undo it.
 func planAfterWaits(x *httpd.Exchange, mayWait bool, newPlan func() (*traffic.Plan, error)) (*traffic.Plan, error) {
 	began := time.Now()
 	var clearSince time.Time
 	for isFirst := true; ; isFirst = false {
 		plan, err := newPlan()
+		err = cmp.Or(err, x.Context().Err())
 		if err != nil || !mayWait || time.Since(began) >= requestPatience {
 			return plan, err
 		}
@@ -42,6 +45,7 @@ func planAfterWaits(x *httpd.Exchange, mayWait bool, newPlan func() (*traffic.Pl
 		case time.Since(clearSince) >= returnWatch:
 			return plan, nil
 		}
+		x.WatchClient()
 		select {
 		case <-time.After(awaitedPoll):
 		case <-x.Context().Done():
