@@ -22,6 +22,7 @@ type cell struct {
 	row    promise
 	column circumstance
 	kind   programKind
+	day    ordinaryDay // zero if nothing happens in the background
 
 	t       *testing.T
 	ctx     context.Context // ends the programs
@@ -29,16 +30,17 @@ type cell struct {
 	network *peertest.Network
 	// members begins with a follower, to which clients and commands connect first.
 	members []*cellMember
-	// gatewayRestart is closed when the providers' proxy or NAT gateway loses its connections.
-	gatewayRestart chan struct{}
+	// gatewayRestart is closed and replaced when the providers' proxy or NAT gateway loses its connections.
+	gatewayRestart atomic.Pointer[chan struct{}]
 	lastPort       atomic.Uint32 // of clients
+	stopEvents     func()        // see [cell.repeat]; nil without events
 }
 
 func (c *cell) run(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	c.t = t
 	c.ctx = ctx
-	c.gatewayRestart = make(chan struct{})
+	c.gatewayRestart.Store(new(make(chan struct{})))
 	defer c.stopServers()
 	defer c.tasks.Wait()
 	defer cancel()
@@ -62,7 +64,6 @@ func (c *cell) logf(format string, args ...any) {
 func (c *cell) hasGateway() bool { return c.column.route(1).via == c.column.route(2).via }
 
 // reconnectAll ends the connections of all providers after a delay, by a restart of their gateway or else of their member.
-// A cell can call it once.
 func (c *cell) reconnectAll(delay time.Duration) {
 	c.tasks.Go(func() {
 		time.Sleep(delay)
@@ -70,9 +71,13 @@ func (c *cell) reconnectAll(delay time.Duration) {
 			c.members[0].restart()
 			return
 		}
-		c.logf("the gateway restarts")
-		close(c.gatewayRestart)
+		c.restartGateway()
 	})
+}
+
+func (c *cell) restartGateway() {
+	c.logf("the gateway restarts")
+	close(*c.gatewayRestart.Swap(new(make(chan struct{}))))
 }
 
 // startServers starts one server, or a cluster if the cell needs one.

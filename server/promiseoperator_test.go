@@ -25,8 +25,10 @@ type commandRun struct {
 	cell *cell
 	// script is called when the command's script prints scriptMark. The command waits for it.
 	script func()
-	code   int
-	took   time.Duration
+	// onPromotion is called when a rollout reports its promotion. It may be nil.
+	onPromotion func()
+	code        int
+	took        time.Duration
 
 	mu     sync.Mutex
 	output strings.Builder
@@ -61,6 +63,9 @@ func (r *commandRun) Write(text []byte) (int, error) {
 	r.cell.logf("  %s", line)
 	if line == scriptMark {
 		r.script()
+	}
+	if r.onPromotion != nil && strings.Contains(line, " promoted ") {
+		r.onPromotion()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -73,7 +74,8 @@ type modelProgram struct {
 	jobs         []connectionJob
 	restartAfter time.Duration // see [promise]
 
-	content    atomic.Value // the string that it has last read from ordersConfig
+	content    atomic.Value              // the string that it has last read from ordersConfig
+	listener   atomic.Pointer[modelConn] // the connection on which it listens, or nil
 	hasCrashed atomic.Bool
 	stop       context.CancelCauseFunc
 	ended      chan struct{} // closed when the supervisor has ended
@@ -82,22 +84,37 @@ type modelProgram struct {
 // startProviders starts providers of ordersService and a caller, and lets them run for a moment.
 func (c *cell) startProviders(count int) (providers []*modelProgram) {
 	for n := range count {
-		p := &modelProgram{cell: c, name: ordersService, addresses: c.column.route(1 + n), restartAfter: c.row.restartAfter}
-		p.jobs = []connectionJob{p.listening(), p.providing(8080, nil, ordersService)}
-		if c.kind.connections == 2 {
-			metadata := map[string]string{"application": p.name, "dubbo": "2.0.2", "side": "provider"}
-			p.jobs = append(p.jobs, p.providing(20880, metadata, "providers:com.example.Orders::"))
-		}
+		p := c.newProvider(1 + n)
 		p.start(forever)
 		providers = append(providers, p)
 	}
 	time.Sleep(time.Second)
-	caller := &modelProgram{cell: c, name: "shop", addresses: direct(50)}
-	caller.jobs = []connectionJob{caller.calling(ordersService)}
-	caller.start(forever)
+	c.startCaller()
 	time.Sleep(9 * time.Second)
 	c.within(0, "all providers are listed", func() bool { return len(c.lookUp(ordersService)) == count })
 	return providers
+}
+
+// newProvider installs a provider of ordersService on a numbered host. Its first job is to listen to ordersConfig.
+func (c *cell) newProvider(host int) *modelProgram {
+	p := &modelProgram{cell: c, name: ordersService, addresses: c.column.route(host), restartAfter: c.row.restartAfter}
+	p.jobs = []connectionJob{p.listening(), p.providing(8080, nil, ordersService)}
+	if c.kind.connections == 2 {
+		metadata := map[string]string{"application": p.name, "dubbo": "2.0.2", "side": "provider"}
+		p.jobs = append(p.jobs, p.providing(20880, metadata, "providers:com.example.Orders::"))
+	}
+	return p
+}
+
+func (c *cell) startCaller() {
+	caller := &modelProgram{cell: c, name: "shop", addresses: direct(50)}
+	caller.jobs = []connectionJob{caller.calling(ordersService)}
+	caller.start(forever)
+}
+
+// withContent returns the programs that have last read a content.
+func withContent(programs []*modelProgram, content string) []*modelProgram {
+	return slices.DeleteFunc(slices.Clone(programs), func(p *modelProgram) bool { return p.content.Load() != content })
 }
 
 // startNeighbour starts two programs that crash together every 4 s.
@@ -215,6 +232,7 @@ func (p *modelProgram) listening() connectionJob {
 
 // listen tells the server which content the program has, and reads the configuration if that is outdated.
 func (p *modelProgram) listen(conn *modelConn) {
+	p.listener.Store(conn)
 	content, _ := p.content.Load().(string)
 	request := fmt.Appendf(nil, `{"listen":true,"configListenContexts":[{"group":%q,"dataId":%q,"md5":"%x"}]}`,
 		defaultGroup, ordersConfig, md5.Sum([]byte(content)))

@@ -158,11 +158,19 @@ func reconnectionBlamesNoVersion(c *cell) {
 func reconnectionStopsNoRollout(c *cell) {
 	providers := c.startProviders(4)
 	c.reconnectAll(stepHold / 2)
-	c.command("config", "rollout", "--steps", "50%", "--hold", stepHold.String(), ordersConfig, c.file(harmlessContent)).
-		wantSuccess(harmlessLimit(stepHold))
-	c.within(0, "all providers have the new version", func() bool {
-		return !slices.ContainsFunc(providers, func(p *modelProgram) bool { return p.content.Load() != harmlessContent })
-	})
+	canaries := make(chan []*modelProgram, 1)
+	time.AfterFunc(stepHold/4, func() { canaries <- withContent(providers, harmlessContent) })
+	run := &commandRun{cell: c, onPromotion: func() {
+		for _, p := range <-canaries {
+			if p.listener.Load() == nil {
+				c.t.Errorf("the version was promoted while the canary %s was away", p.addresses.own)
+			}
+		}
+	}}
+	run.execute("config", "rollout", "--steps", "50%", "--hold", stepHold.String(), ordersConfig, c.file(harmlessContent))
+	run.wantSuccess(harmlessLimit(stepHold))
+	run.wantOutput(" promoted ")
+	c.within(0, "all providers have the new version", func() bool { return len(withContent(providers, harmlessContent)) == len(providers) })
 }
 
 // The other process is still away when the first command's wait ends.

@@ -15,6 +15,8 @@ import (
 // programs and their SDKs are models. With -v, a cell prints what happens:
 //
 //	go test ./server -v -run 'TestPromises/outage/nat/python-2'
+//
+// The cells below TestPromises/day repeat the main promises against the background of an [ordinaryDay].
 
 // promise is a row of the table.
 type promise struct {
@@ -95,16 +97,24 @@ func TestPromises(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // saves much processor time
 	stride := cellStride()
 	count := 0
+	run := func(prefix string, c *cell) {
+		count++
+		if count%stride == 0 {
+			name := fmt.Sprintf("%s%s/%s/%s-%d", prefix, c.row.name, c.column.name, c.kind.sdk.name, c.kind.connections)
+			t.Run(name, func(t *testing.T) { peertest.InVirtualTime(t, c.run) })
+		}
+	}
 	for _, row := range promises() {
 		for _, column := range circumstances() {
 			for _, kind := range programKinds() {
-				count++
-				if count%stride != 0 {
-					continue
-				}
-				c := &cell{row: row, column: column, kind: kind}
-				name := fmt.Sprintf("%s/%s/%s-%d", row.name, column.name, kind.sdk.name, kind.connections)
-				t.Run(name, func(t *testing.T) { peertest.InVirtualTime(t, c.run) })
+				run("", &cell{row: row, column: column, kind: kind})
+			}
+		}
+	}
+	for _, day := range ordinaryDays() {
+		for _, row := range dailyPromises() {
+			for _, c := range day.cells(row) {
+				run("day/"+day.name+"/", c)
 			}
 		}
 	}

@@ -68,7 +68,8 @@ func (m *modelClient) run(process context.Context) {
 func (m *modelClient) use(process context.Context, ports *openPorts) {
 	conn := m.connect(ports)
 	defer conn.hangUp()
-	cut := m.nextCut()
+	defer m.program.listener.CompareAndSwap(conn, nil)
+	restart, maxAge := m.nextCuts()
 	var redo <-chan time.Time
 	if m.hasBegun {
 		redo = time.After(m.job.redoAfter)
@@ -85,7 +86,9 @@ func (m *modelClient) use(process context.Context, ports *openPorts) {
 			conn.call(grpcv2.HealthCheck, grpcv2.AppendBare(nil))
 		case <-conn.woken:
 			conn.answerServer()
-		case <-cut:
+		case <-restart:
+			return
+		case <-maxAge:
 			return
 		case <-conn.ctx.Done():
 			return
@@ -98,17 +101,16 @@ func (m *modelClient) use(process context.Context, ports *openPorts) {
 	}
 }
 
-// nextCut returns a channel that is closed when a gateway ends a connection that opens now; nil if none will.
-func (m *modelClient) nextCut() <-chan struct{} {
+// nextCuts returns the channels that tell when a gateway ends a connection that opens now. They are nil if none will.
+func (m *modelClient) nextCuts() (restart <-chan struct{}, maxAge <-chan time.Time) {
+	c := m.program.cell
 	if m.program.name != ordersService {
-		return nil
+		return nil, nil
 	}
-	select {
-	case <-m.program.cell.gatewayRestart:
-		return nil
-	default:
-		return m.program.cell.gatewayRestart
+	if c.day.maxConnectionAge > 0 {
+		maxAge = time.After(c.day.maxConnectionAge)
 	}
+	return *c.gatewayRestart.Load(), maxAge
 }
 
 func (m *modelClient) connect(ports *openPorts) *modelConn {

@@ -2,7 +2,7 @@ package opsv1
 
 // The values of [Problem.Kind] for services and configurations.
 const (
-	KindServiceDown      = "service-down"      // callers get no instance
+	KindServiceDown      = "service-down"      // no instance is known to be available
 	KindServiceDegraded  = "service-degraded"  // half of the processes have failed, or an interface is dropped
 	KindServiceShrunk    = "service-shrunk"    // a note: instances have left, which may be intended
 	KindServiceUnknown   = "service-unknown"   // a note: a subscribed service never had an instance

@@ -114,10 +114,11 @@ type VersionVerdict struct {
 	ProblemConfig
 	// State is "fine", "unknown", "suspect" or "harmful". A version is suspect as soon as half of the clients
 	// of one application have failed, until clients keep running with it. It is harmful if it is the suspected
-	// cause of an open problem. If it is neither, and clients are missing or awaited, the state is unknown.
+	// cause of an open problem. If it is neither, and clients are missing, the state is unknown. A version that is
+	// fine so far may still have awaited or absent clients.
 	State string `json:"state"`
 	// Tentative is true while a version is suspect only because of clients that may be reconnecting, as after the
-	// restart of a proxy. That lasts while their instances are awaited, and otherwise at most 30 s after they have left.
+	// restart of a proxy. That lasts while their instances are awaited, and otherwise at most 45 s after they have left.
 	Tentative bool `json:"tentative,omitempty"`
 	// Fetched counts the clients that changed to this content. Failed says how many of them stopped
 	// listening or lost their instance within 2 minutes. An instance that an operator stopped does not
@@ -127,11 +128,14 @@ type VersionVerdict struct {
 	// Missing counts the clients of lost members that have not come back. Fetched includes them, and Failed
 	// does not.
 	Missing int `json:"missing,omitempty"`
+	// Absent counts the same clients from the first moment, whereas Missing allows them 5 s. AbsentClients has the first of them.
+	Absent        int             `json:"absent,omitempty"`
+	AbsentClients []AwaitedClient `json:"absentClients,omitempty"`
 	// Awaited counts the clients whose instances wait for them to reconnect. It is unknown whether these clients still
 	// run. AwaitedClients has the first of them.
 	Awaited        int             `json:"awaited,omitempty"`
 	AwaitedClients []AwaitedClient `json:"awaitedClients,omitempty"`
-	// Returned is when an awaited client has last returned. A restart after a crash looks the same, so watch the clients again.
+	// Returned is when a client has last come back after what may have been a crash. Watch the clients again from then on.
 	Returned int64 `json:"returned,omitempty"`
 	// Listening counts the clients that have the content now, including those that started with it.
 	Listening int `json:"listening"`

@@ -14,7 +14,7 @@ type Wait struct {
 	ReasonCode *Phrase `json:"reasonCode,omitempty"`
 }
 
-// AwaitedClient is a client that has fetched a version, and whose instance is awaited.
+// AwaitedClient is a client that has fetched a version, and is expected to reconnect.
 type AwaitedClient struct {
 	Address string `json:"address"`
 	App     string `json:"app,omitempty"`

@@ -171,7 +171,7 @@ func TestOutageIsVisible(t *testing.T) {
 	w.run("status", exitOK, "Service orders (namespace prod) is down", "rollcall config rollback --namespace prod o.yaml 1")
 	w.run("doctor", exitFailed, "Service orders (namespace prod) is down")
 	w.run("why orders", exitOK, "is down", "version 2 of o.yaml")
-	w.run("why orders --json", exitOK, `"id": "service-down:prod/DEFAULT_GROUP/orders"`, "调用方获取不到任何实例", `"rollbackTo": 1`)
+	w.run("why orders --json", exitOK, `"id": "service-down:prod/DEFAULT_GROUP/orders"`, "服务 orders（命名空间 prod）不可用：", `"rollbackTo": 1`)
 	w.run("notify test", exitFailed, "has no notification targets")
 }
 

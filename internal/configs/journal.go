@@ -34,6 +34,8 @@ type ListenState struct {
 	MD5     catalog.MD5
 	Since   int64
 	Changed bool
+	// Born is when the listener was created.
+	Born int64
 	// Resumed is true if it has only reconnected; see [Resumed].
 	Resumed bool
 	// Started is true if a gRPC client has read a configuration as it connected.
@@ -49,6 +51,7 @@ type journal struct {
 	entries   []*entry
 	ended     []ListenState
 	readers   []Reader
+	lives     []Life
 	resumed   []*Listener   // see [Listener.MayResume]
 	published chan struct{} // see [Store.Published]
 }
@@ -96,6 +99,7 @@ func (t *table) noteDeparture(e *entry) {
 	l := e.listener
 	s := l.store
 	now := s.opts.Now()
+	t.noteLife(e, now)
 	if len(t.journal.ended) >= maxJournal || !isFollowed(e, now) {
 		return
 	}
@@ -116,7 +120,7 @@ func (t *table) noteDeparture(e *entry) {
 func stateOf(e *entry, now time.Time, hasEnded bool) ListenState {
 	l := e.listener
 	state := ListenState{
-		Key: e.topic.key().Canonical(), Listener: l.id, Address: l.client.Address, App: l.client.App,
+		Key: e.topic.key().Canonical(), Listener: l.id, Address: l.client.Address, App: l.client.App, Born: now.Add(-time.Since(l.created)).UnixMilli(),
 		MD5: e.known, Since: e.since, Changed: e.flags&changedContent != 0, Resumed: l.hasResumed(), Started: l.client.GRPC && !l.hasNotRead,
 	}
 	if len(l.entries) <= maxDataIDs {

@@ -25,7 +25,7 @@ func (s *Site) interruptedContents(verdicts []opsv1.VersionVerdict) (list []inte
 		if verdict.Gray == "" || verdict.IsFailing() && !verdict.Tentative {
 			continue
 		}
-		content := interruptedContent{Digest: s.judgedDigest(&verdict), Awaited: verdict.Awaited, Returned: verdict.Returned}
+		content := interruptedContent{Digest: s.judgedDigest(&verdict), Awaited: max(verdict.Awaited, verdict.Missing), Returned: verdict.Returned}
 		if verdict.Tentative {
 			content.Awaited = max(content.Awaited, verdict.Failed)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
@@ -28,7 +29,7 @@ type interruptions struct {
 func (in *interruptions) addVerdict(v *opsv1.VersionVerdict) {
 	in.awaited += v.Awaited
 	for _, c := range v.AwaitedClients {
-		in.names = append(in.names, strings.TrimSpace(c.App+" "+c.Address))
+		in.names = append(in.names, clientName(c.App, c.Address))
 	}
 	in.addReturn(v.String(), v.Returned)
 }
@@ -49,16 +50,29 @@ func (in *interruptions) addReturn(source string, at int64) {
 }
 
 // String counts and names the awaited clients.
-func (in *interruptions) String() string {
-	names := strings.Join(in.names[:min(len(in.names), maxNamedClients)], ", ")
-	if len(in.names) > maxNamedClients {
-		names += ", …"
+func (in *interruptions) String() string { return nameClients(in.awaited, in.names) }
+
+func clientName(app, address string) string {
+	if !application.IsName(app) {
+		return address
 	}
-	return fmt.Sprintf("%s (%s)", count(in.awaited, "client"), table.Printable(names))
+	return app + " " + address
 }
 
-// observation times the watch of the clients that have fetched a content. It does not end while a client is awaited. A
-// supervisor's restart of a crashed client looks like a return, so the watch then begins again.
+// nameClients counts some clients, and names the first of them.
+func nameClients(total int, names []string) string {
+	if len(names) == 0 {
+		return count(total, "client")
+	}
+	text := strings.Join(names[:min(len(names), maxNamedClients)], ", ")
+	if len(names) > maxNamedClients {
+		text += ", …"
+	}
+	return fmt.Sprintf("%s (%s)", count(total, "client"), table.Printable(text))
+}
+
+// observation times the watch of the clients that have fetched a content. It does not end while a client is awaited. It
+// begins again when the server reports a return that may be a supervisor's restart of a crashed client.
 type observation struct {
 	*session
 	length time.Duration
@@ -166,7 +180,7 @@ func (r *rollout) beginWatch(length time.Duration) {
 // isQuiet updates the observation of a step from r.status, and reports whether the step has passed it.
 func (r *rollout) isQuiet() bool {
 	r.watch.update(r.interruptions())
-	if !r.watch.isOver() {
+	if !r.watch.isOver() || r.lacksCanaries() {
 		r.judgedAtEnd = nil
 		return false
 	}

@@ -38,6 +38,9 @@ address. The command rolls back if at least half of the updated clients of any a
 fewer clients fail, the rollout continues only after new clients have replaced them. Each step also
 updates and watches about the same percentage of clients at follower sites.
 
+Workers and jobs that end as they did before the rollout do not fail. If updated clients lose their
+server, the step waits for them to reconnect, and stops the rollout after --wait-timeout.
+
 An application can also keep running but fail every request. To detect such failures, add a check.
 Each check is also tried before the first step.
   - --check-url must return a 2xx status. Three failures in a row stop the rollout.
@@ -88,6 +91,7 @@ type rollout struct {
 	base         int64 // the normal version at the start, or 0
 	release      int64 // the current version of the gray release, or 0
 	failureTimer failureTimer
+	canaries     canaries
 	notedMissing int                // the clients of lost members that a warning has counted
 	status       opsv1.ConfigStatus // the last one
 	// judgedAtEnd has [opsv1.ConfigSite.Judged] of each site at the end of the current step; nil before that.
@@ -232,6 +236,7 @@ func (r *rollout) readStatus(ctx context.Context) error {
 	}
 	r.excuseMembers(&status, r.flags)
 	r.status = status
+	r.canaries.update(&status)
 	return nil
 }
 
@@ -346,6 +351,9 @@ func (r *rollout) explainWait(unanswered []opsv1.Unanswered) error {
 	if r.watch != nil && len(unanswered) == 0 {
 		if err := r.watch.checkDeadline(); err != nil {
 			return err
+		}
+		if r.lacksCanaries() {
+			return r.canaries.explain()
 		}
 	}
 	n := r.status.Releases[rolloutRelease]

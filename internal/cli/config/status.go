@@ -129,7 +129,7 @@ func (s *session) describeListeners(w io.Writer, status *opsv1.ConfigStatus, wit
 		return
 	}
 	colour := green
-	if !isDelivered(status) || slices.ContainsFunc(status.Verdicts, func(v opsv1.VersionVerdict) bool { return v.State != opsv1.VerdictFine }) {
+	if !isDelivered(status) || slices.ContainsFunc(status.Verdicts, isInDoubt) {
 		colour = red
 	}
 	fmt.Fprintf(w, "%s\n\n", s.paint(colour, fmt.Sprintf("Up to date: %d of %s", status.Current, count(status.Total, "listener"))))

@@ -51,11 +51,11 @@ func timeToConfirm(v *opsv1.VersionVerdict) time.Duration {
 
 func (s *failureTimer) isPending() bool { return !s.since.IsZero() }
 
-// worstVerdict returns a verdict against one of the outcomes, or else an unknown one, or nil.
+// worstVerdict returns a verdict against one of the outcomes, or else one that is in doubt, or nil.
 func worstVerdict(verdicts []opsv1.VersionVerdict, outcomes []opsv1.ConfigOutcome) (worst *opsv1.VersionVerdict) {
 	for i := range verdicts {
 		v := &verdicts[i]
-		if v.State == opsv1.VerdictFine || !isAbout(v, outcomes) {
+		if !isInDoubt(*v) || !isAbout(v, outcomes) {
 			continue
 		}
 		if v.IsFailing() && !v.Tentative {
@@ -67,6 +67,11 @@ func worstVerdict(verdicts []opsv1.VersionVerdict, outcomes []opsv1.ConfigOutcom
 	}
 	return worst
 }
+
+// isInDoubt reports whether some clients of a version are failing, or are not known to run.
+func isInDoubt(v opsv1.VersionVerdict) bool { return v.State != opsv1.VerdictFine || v.Awaited > 0 }
+
+func isOfRollout(v opsv1.VersionVerdict) bool { return v.Gray == rolloutRelease }
 
 // isAbout reports whether a verdict is about one of the outcomes.
 func isAbout(v *opsv1.VersionVerdict, outcomes []opsv1.ConfigOutcome) bool {
@@ -192,7 +197,7 @@ type verdict struct {
 
 // judge returns the server's verdict on the content of a rollout.
 func (r *rollout) judge() verdict {
-	i := slices.IndexFunc(r.status.Verdicts, func(v opsv1.VersionVerdict) bool { return v.Gray == rolloutRelease })
+	i := slices.IndexFunc(r.status.Verdicts, isOfRollout)
 	if i < 0 {
 		// Clients that have had the content since before a restart of the server are in no verdict.
 		tested := r.status.Releases[rolloutRelease].Current

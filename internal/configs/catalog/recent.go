@@ -11,8 +11,12 @@ func (c *Config) Newest() *Version { return c.Versions[len(c.Versions)-1] }
 // IsRecent reports whether the configuration has changed in the 15 minutes before a time in milliseconds, or
 // is being rolled out. The server then follows what becomes of its listeners. c may be nil.
 func (c *Config) IsRecent(now int64) bool {
-	isRollout := func(v *Version) bool { return v.Gray.Percent > 0 }
-	return c != nil && (now-c.Newest().StoredAt() < recentTime || slices.ContainsFunc(c.Gray, isRollout))
+	return c != nil && (now-c.Newest().StoredAt() < recentTime || c.IsInRollout())
+}
+
+// IsInRollout reports whether the configuration has a gray release for a percentage of its clients. c may be nil.
+func (c *Config) IsInRollout() bool {
+	return c != nil && slices.ContainsFunc(c.Gray, func(v *Version) bool { return v.Gray.Percent > 0 })
 }
 
 // deliveryTime is how long a listener may need to fetch a new version, in milliseconds. It is the time of one long poll.

@@ -50,6 +50,7 @@ type fact struct {
 	Use     *judge.Use     `json:"use,omitempty"`
 	Attempt *judge.Attempt `json:"attempt,omitempty"`
 	Resume  *judge.Resume  `json:"resume,omitempty"`
+	Life    *judge.Life    `json:"life,omitempty"`
 
 	at int64 // when this member saw it; not sent
 }
@@ -65,6 +66,8 @@ func (m *Monitor) applyFact(f fact) bool {
 		return m.judge.RecordAttempt(*f.Attempt)
 	case f.Resume != nil:
 		return m.judge.RecordResume(*f.Resume)
+	case f.Life != nil:
+		return m.judge.RecordLife(*f.Life)
 	case f.Listen != nil:
 		m.judge.RecordListen(*f.Listen)
 		return true
@@ -110,9 +113,15 @@ func (m *Monitor) collect(now int64) {
 	m.judge.RecordAnswer(m.run, now)
 	for _, l := range m.cfg.Configs.TakeListens() {
 		m.addOwnFact(fact{Listen: &judge.Listen{
-			Key: l.Key, Run: m.run, ID: l.Listener, IP: l.Address, App: l.App, DataIDs: l.DataIDs,
+			Key: l.Key, Run: m.run, ID: l.Listener, IP: l.Address, App: l.App, DataIDs: l.DataIDs, Born: l.Born,
 			MD5: l.MD5, Since: l.Since, Changed: l.Changed, Resumed: l.Resumed, Started: l.Started, Left: l.Left, Moved: l.Moved,
 		}}, now)
+		if l.Changed && l.Left == 0 {
+			m.saveCanary(l.Key)
+		}
+	}
+	for _, l := range m.cfg.Configs.TakeLives() {
+		m.addOwnFact(fact{Life: &judge.Life{Key: l.Key, IP: l.Address, App: l.App, MD5: l.MD5, Born: l.Born, Left: l.Left}}, now)
 	}
 	for _, r := range m.cfg.Configs.TakeReaders() {
 		m.addOwnFact(fact{Attempt: &judge.Attempt{Listener: judge.Listener{IP: r.Address, App: r.App, Keys: r.Keys}, Since: r.Since, Left: r.Left}}, now)

@@ -13,12 +13,16 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/problem/judge"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 const (
 	// savePause is the time between two saves while instances come and go.
 	savePause = 10 * time.Second
+	// minSavePause is the least time between two saves.
+	minSavePause = time.Second
 	// idleSavePause is the time between two saves while no instance changes.
 	idleSavePause = time.Minute
 	// gapTime is how long a member must be without a leader to count as having missed events.
@@ -116,6 +120,7 @@ func (m *Monitor) keepSaving(ctx context.Context) {
 		case <-ctx.Done():
 			stopping = true
 		case <-ticker.C:
+		case <-m.saveNow:
 		}
 		m.mu.Lock()
 		m.applyChanges()
@@ -130,6 +135,19 @@ func (m *Monitor) keepSaving(ctx context.Context) {
 		if err := m.save(); err != nil {
 			m.log.Warn("the open problems cannot be saved; a restart would forget them", "err", err)
 		}
+		sleep.For(ctx, minSavePause)
+	}
+}
+
+// saveCanary saves the state at once if a client has fetched the content of a rollout. After a crash of this server, the
+// rollout must know which clients to expect back.
+func (m *Monitor) saveCanary(key catalog.Key) {
+	if !m.cfg.Configs.Peek(key).IsInRollout() {
+		return
+	}
+	select {
+	case m.saveNow <- struct{}{}:
+	default:
 	}
 }
 

@@ -67,6 +67,8 @@ type Monitor struct {
 	log   *slog.Logger
 	queue changeQueue
 	run   string // identifies this run of this member
+	// saveNow asks [Monitor.keepSaving] not to wait for its next turn. Its capacity is 1.
+	saveNow chan struct{}
 
 	// mu guards the remaining fields. The registry, the configurations, and the functions of cfg but the sources are
 	// called with it, so they must not call the monitor.
@@ -116,6 +118,7 @@ func New(cfg Config) *Monitor {
 		peers: map[string]*peer{},
 		list:  &List{},
 
+		saveNow:   make(chan struct{}, 1),
 		postponed: map[listKey]*judge.Demand{},
 	}
 	if cfg.Members != nil {
@@ -260,6 +263,12 @@ func (m *Monitor) moment(now int64) judge.Moment {
 		Unsettled:     now < m.unsettledUntil,
 		ReconnectTime: m.settleTime(),
 		Config:        m.cfg.Configs.Peek,
+		Answering:     []string{m.run},
+	}
+	for _, p := range m.peers {
+		if p.failure == "" {
+			moment.Answering = append(moment.Answering, p.run)
+		}
 	}
 	if m.cfg.Resolutions != nil {
 		moment.Resolutions = pastResolutions(m.cfg.Resolutions(), now)

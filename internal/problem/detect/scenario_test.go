@@ -421,7 +421,7 @@ func (s *scenario) setMark(name string, mustRun bool) {
 // attempt starts a process that listens to its configurations, and ends before it registers.
 func (s *scenario) attempt(app string, options map[string]string) {
 	if options["listens"] == "never" {
-		r := configs.Reader{Address: options["host"], Keys: []catalog.Key{configNamed(options["config"])}, Since: s.Now().Wall}
+		r := configs.Reader{Address: options["host"], App: options["named"], Keys: []catalog.Key{configNamed(options["config"])}, Since: s.Now().Wall}
 		s.pass(8 * time.Second)
 		r.Left = s.Now().Wall
 		s.members[len(s.members)-1].configs.NoteReader(r)

@@ -88,7 +88,7 @@ func (m *Monitor) appendIncident(list []problem.Problem, in *judge.Incident, ent
 		p.Recovering = e.Recovering
 		p.Summary = summaryOf(asService(name), e, in.Lost, in.Size)
 		p.AppSummary = summaryOfApplication(in.App, e, in.Lost, in.Size)
-		p.Cause = problem.Join(m.causeOf(in.App, e), describeRepeats(in))
+		p.Cause = problem.Join(m.causeOf(in.App, e), describeRepeats(in, e))
 		if e.State == judge.InterfaceDropped {
 			p.AppSummary = summaryOfDropped(in)
 		}
@@ -110,14 +110,16 @@ func (m *Monitor) appendIncident(list []problem.Problem, in *judge.Incident, ent
 func summaryOfRecovering(subject problem.Text, e *judge.Entry, downTime time.Duration) problem.Text {
 	past := problem.Textf("%s was down%s for %v", "%s %s曾中断 %v", subject, clusterOf(e), max(downTime.Round(time.Second), time.Second))
 	present := problem.Textf("runs again", "现已恢复运行")
-	switch e.State {
-	case judge.Degraded:
+	switch {
+	case e.IsLoop:
+		past = problem.Textf("%s had connections that kept ending", "%s 的连接曾反复断开", subject)
+		present = problem.Textf("is connected again", "现已重新连接")
+	case e.State == judge.Degraded:
 		past = problem.Textf("%s was degraded", "%s 曾部分不可用", subject)
 		present = problem.Textf("is recovering", "正在恢复")
-	case judge.InterfaceDropped:
+	case e.State == judge.InterfaceDropped:
 		past = problem.Textf("%s had an interface without a provider", "%s 曾有接口缺少提供者", subject)
 		present = problem.Textf("provides that interface again", "现已恢复")
-	default:
 	}
 	if !e.IsServed {
 		return problem.Textf("%s.", "%s。", past)
@@ -158,6 +160,11 @@ func summaryOfApplication(app application.Key, e *judge.Entry, lost, size int) p
 func summaryOf(subject problem.Text, e *judge.Entry, lost, size int) problem.Text {
 	where := clusterOf(e)
 	switch {
+	case e.IsLoop && e.State == judge.Degraded:
+		return problem.Textf("%s may be degraded: %d of %d processes have failed or have connections that keep ending.",
+			"%[1]s 可能部分不可用：%[3]d 个进程中有 %[2]d 个故障或连接反复断开。", subject, lost, size)
+	case e.IsLoop:
+		return problem.Textf("%s may be down%s: its connections keep ending.", "%s %s可能不可用：其连接反复断开。", subject, where)
 	case e.State == judge.Degraded && e.Severity == problem.Note:
 		return problem.Textf("%s has lost %d of %d processes.", "%[1]s 的 %[3]d 个进程减少了 %[2]d 个。", subject, lost, size)
 	case e.State == judge.Degraded:
@@ -176,7 +183,7 @@ func summaryOf(subject problem.Text, e *judge.Entry, lost, size int) problem.Tex
 		return problem.Textf("%s is down%s: it has no available instance, and no callers at present.", "%s %s不可用：没有可用实例，目前也没有调用方。", subject, where)
 	case e.State == judge.EmptyAfterStop && e.IsIdle:
 		return problem.Textf("%s is down%s: it has no available instance, but had a caller in the last 2 minutes.", "%s %s不可用：没有可用实例，但最近 2 分钟内有过调用方。", subject, where)
-	case e.State == judge.EmptyAfterStop:
+	case e.State == judge.EmptyAfterStop, e.HasInstances: // the protect threshold may list unhealthy instances
 		return problem.Textf("%s is down%s: it has no available instance, but still has callers.", "%s %s不可用：没有可用实例，但仍有调用方。", subject, where)
 	case e.IsPartial:
 		return problem.Textf("%s is down%s: callers that ask for this cluster get no instance.", "%s %s不可用：指定该集群的调用方获取不到任何实例。", subject, where)
@@ -224,8 +231,8 @@ func (m *Monitor) describeMaintenance(service registry.ServiceKey, d *judge.Depa
 	return problem.Textf("%s.", "%s。", text)
 }
 
-func describeRepeats(in *judge.Incident) problem.Text {
-	if in.Failures < 2 {
+func describeRepeats(in *judge.Incident, e *judge.Entry) problem.Text {
+	if in.Failures < 2 || e.IsLoop {
 		return problem.Text{}
 	}
 	took := (time.Duration(in.Last.At-in.Since) * time.Millisecond).Round(time.Second)
@@ -234,6 +241,9 @@ func describeRepeats(in *judge.Incident) problem.Text {
 
 func adviceOf(e *judge.Entry) problem.Text {
 	switch d := e.Last; {
+	case e.IsLoop:
+		return problem.Textf("Read the application's log to see whether it crashes. If it does not, check its proxy or NAT gateway for restarts and connection timeouts.",
+			"请查看应用日志，确认它是否在崩溃。如果没有，请检查其代理或 NAT 网关是否在重启，或设置了连接超时。")
 	case e.State == judge.Degraded:
 		return problem.Textf("Check the logs, machines and network of the failed processes. Make sure that the remaining processes can handle the load. "+
 			"If you have scaled down on purpose, resolve the problem.",

@@ -51,10 +51,8 @@ func (m *Monitor) verdict(t *judge.Tally) opsv1.VersionVerdict {
 		ProblemConfig: opsv1.ProblemConfig{ConfigKey: opsv1.ConfigKey(v.Key), Version: v.Number, Gray: v.Gray, RollbackTo: v.RollbackTo},
 		State:         opsv1.VerdictFine,
 		Fetched:       t.Fetched, Failed: t.Failed, Missing: t.Missing, Listening: t.Listening, Others: t.Others, OthersFailed: t.OthersFailed,
-		Awaited: len(t.Awaited), Returned: t.ReturnedAt,
-	}
-	for _, c := range t.Awaited[:min(len(t.Awaited), judge.MaxFailures)] {
-		out.AwaitedClients = append(out.AwaitedClients, opsv1.AwaitedClient{Address: c.IP, App: c.App, Since: c.Since})
+		Awaited: len(t.Awaited), AwaitedClients: wireClients(t.Awaited), Returned: t.ReturnedAt,
+		Absent: len(t.Absent), AbsentClients: wireClients(t.Absent),
 	}
 	_, out.Primary = m.primaryOf(v.Key)
 	switch {
@@ -63,7 +61,7 @@ func (m *Monitor) verdict(t *judge.Tally) opsv1.VersionVerdict {
 	case t.IsFailing():
 		out.State = opsv1.VerdictSuspect
 		out.Tentative = t.IsTentative()
-	case t.Missing > 0, len(t.Awaited) > 0:
+	case t.Missing > 0: // the command line of v0.8.0 fails for this state, so awaited clients alone must not cause it
 		out.State = opsv1.VerdictUnknown
 	}
 	for _, g := range t.Groups[:min(len(t.Groups), maxVerdictApps)] {
@@ -71,6 +69,14 @@ func (m *Monitor) verdict(t *judge.Tally) opsv1.VersionVerdict {
 		for _, f := range g.Failures[:min(len(g.Failures), judge.MaxFailures-len(out.Failures))] {
 			out.Failures = append(out.Failures, wireFailure(&f, g.Name))
 		}
+	}
+	return out
+}
+
+// wireClients returns the first of some clients.
+func wireClients(clients []judge.AwaitedClient) (out []opsv1.AwaitedClient) {
+	for _, c := range clients[:min(len(clients), judge.MaxFailures)] {
+		out = append(out, opsv1.AwaitedClient{Address: c.IP, App: c.App, Since: c.Since})
 	}
 	return out
 }

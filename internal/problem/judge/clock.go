@@ -44,6 +44,7 @@ func (j *Judge) FollowClock(now int64) {
 	j.restoredAt = 0
 	j.listens = 0
 	clear(j.watches)
+	clear(j.turnovers)
 	clear(j.comebacks)
 	clear(j.unknown)
 	clear(j.answeredAt)

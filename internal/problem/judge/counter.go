@@ -23,8 +23,13 @@ type counter struct {
 	tally     *Tally
 	window    int64 // how long after its fetch the departure of a client counts
 	groups    map[string]*Group
-	claimed   map[*instance]bool // the departures that are matched; each explains only one client
-	unmatched map[*app]byAddress // see [counter.instancesOf]
+	claimed   map[*instance]bool  // the departures that are matched; each explains only one client
+	unmatched map[*app]byAddress  // see [counter.instancesOf]
+	lifespans map[string]lifespan // see [counter.lifespanOf]
+	// finished has the clients that have ended as usual, without a successor. earlyEnds counts, by name, the later runs
+	// that have ended early, less those that have not.
+	finished  []*fetcher
+	earlyEnds map[string]int
 }
 
 // count returns the tally of a live version of c.
@@ -34,7 +39,10 @@ type counter struct {
 // joins at another member, that is the same client; otherwise Missing becomes 1, and Failed stays 2.
 func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 	t := &Tally{Version: j.describe(c, v)}
-	n := counter{Judge: j, tally: t, window: blameWindow, groups: map[string]*Group{}, claimed: map[*instance]bool{}, unmatched: map[*app]byAddress{}}
+	n := counter{
+		Judge: j, tally: t, window: blameWindow, groups: map[string]*Group{}, claimed: map[*instance]bool{}, unmatched: map[*app]byAddress{},
+		lifespans: map[string]lifespan{}, earlyEnds: map[string]int{},
+	}
 	if v.Gray != nil && v.Gray.Percent > 0 {
 		n.window = rolloutBlameWindow
 	}
@@ -61,6 +69,7 @@ func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 			s = sameClient{fetchers: s.fetchers[:0], newcomers: s.newcomers[:0], stranded: s.stranded[:0]}
 		}
 	}
+	n.judgeFinished()
 	n.conclude(j.resolution(c, v) != nil)
 	return t
 }
@@ -108,6 +117,7 @@ func (n *counter) countSameClient(s *sameClient) {
 		n.countFetcher(l, s)
 	}
 	for _, l := range s.newcomers {
+		n.countLaterRun(l)
 		if !l.Resumed && cmp.Or(n.goneAt(l), n.Now)-l.Since >= youngTime {
 			name, _ := application.OfClient(n.client(l))
 			n.group(name).isProven = true
@@ -120,71 +130,133 @@ func (n *counter) client(l *Listen) application.Client {
 	return n.clientAt(l.IP, l.App, l.DataIDs, func(inst *instance) bool { return wasThere(inst, l) })
 }
 
-// wasThere reports whether an instance can be the process of a listener. A drained one may still run.
+// wasThere reports whether an instance can be the process of a listener. A drained one may still run, until it is removed.
 func wasThere(inst *instance, l *Listen) bool {
 	d := inst.Left
-	return d == nil || d.At >= l.Since-clockSlack || d.How == Stopped && d.At >= l.Since-recentTime
+	if d == nil || d.At >= l.Since-clockSlack {
+		return true
+	}
+	return d.How == Stopped && d.At >= l.Since-recentTime && (d.RemovedAt == 0 || d.RemovedAt >= l.Since-clockSlack)
 }
 
 // countFetcher counts a client that changed to the content while it ran. It has failed if an instance
 // has left with it, or if it has stopped listening and not come back.
 func (n *counter) countFetcher(l *Listen, s *sameClient) {
 	name, basis := application.OfClient(n.client(l))
-	gone := n.goneAt(l)
+	f := &fetcher{Listen: l, group: n.group(name), last: l, started: l.born()}
+	f.group.Fetched++
+	n.followReconnections(f, s)
+	gone := n.goneAt(f.last)
 	// A client that goes on listening may deregister and register again, as some versions of Spring do.
-	lives := slices.ContainsFunc(n.hosts.at(l.IP), func(inst *instance) bool {
+	f.hasInstance = slices.ContainsFunc(n.hosts.at(l.IP), func(inst *instance) bool {
 		return inst.isRunning() && inst.app.Key.Name == name && (inst.Started <= l.Since || gone == 0)
 	})
 	var departed *instance
-	if l.hasLeft() || !lives {
+	if f.last.hasLeft() || !f.hasInstance {
 		departed = n.claim(l, name)
 	}
-	g := n.group(name)
-	g.Fetched++
 
 	switch {
-	case departed != nil && departed.Left.How == Stopped && departed.Left.WasAwaited: // the client had gone before the stop
-		n.countGone(l, s, g, false)
+	case departed != nil && departed.Left.How == Stopped && departed.Left.WasAwaited && f.last.hasLeft(): // the client had gone before the stop
+		f.hasInstance = false
+		n.countGone(f, s)
 	case departed != nil && departed.Left.How == Stopped: // an operator's stop is no failure
 	case departed != nil:
 		a := departed.app
 		hasOutlived := basis == application.ByAddress && gone == 0
-		g.fail(Failure{
+		f.group.fail(Failure{
 			IP: l.IP, App: l.App, Fetched: l.Since, At: departed.Left.At, Departure: departed.Left, Service: a.serviceKey(a.mainService()),
 			app: a, isWeak: hasOutlived || departed.Left.Unconfirmed || n.isHostLost(departed, l.Key),
-			mayReturn: departed.Left.How == Disconnected && departed.Left.Waited == 0 && n.mayBeReconnecting(l, departed.Left.At),
+			mayReturn: n.mayRegisterAgain(f, departed.Left),
 		})
+	case gone != 0 && n.sharesStoppedInstance(f):
 	case gone != 0:
-		n.countGone(l, s, g, lives)
-	case !lives:
-		n.countWaits(l, g)
+		n.countGone(f, s)
+	case !f.hasInstance && n.countWaits(f):
+	case !slices.Contains(n.Answering, f.last.Run):
+		n.countAbsent(f)
 	}
 }
 
 // countGone counts a client that has stopped listening, although no instance has left with it.
-func (n *counter) countGone(l *Listen, s *sameClient, g *Group, hasInstance bool) {
-	last, restarts := n.follow(l, s, hasInstance)
-	if restarts >= loopRestarts {
-		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: n.goneAt(l), app: n.appNamed(l.Key.Namespace, l.App)})
+func (n *counter) countGone(f *fetcher, s *sameClient) {
+	g := f.group
+	n.followRestarts(f, s)
+	if f.restarts >= loopRestarts || n.failsToStart(f) {
+		g.fail(n.failureOf(f, n.goneAt(f.Listen)))
 		return
 	}
-	if n.countWaits(l, g) {
+	if n.countWaits(f) {
 		return
 	}
-	gone := n.goneAt(last)
-	hasLeft := last.hasLeft()
+	gone := n.goneAt(f.last)
+	hasLeft := f.last.hasLeft()
+	failure := n.failureOf(f, gone)
 	switch {
-	case gone == 0, gone-l.Since > n.window: // it is back, or left too late to blame the content
-	case hasInstance && n.Now-gone > noticeTime && (hasLeft || !n.Unsettled):
+	case gone == 0 && slices.Contains(n.Answering, f.last.Run): // it is back
+	case gone == 0:
+		n.countAbsent(f)
+	case gone-f.Since > n.window: // it left too late to blame the content
+	case f.hasInstance && n.Now-gone > noticeTime && (hasLeft || !n.Unsettled):
 		// Its instance runs, or it would have timed out by now. Timeouts wait while a member is lost.
+	case n.hasFinished(f):
+		n.finished = append(n.finished, f)
 	case hasLeft:
-		mayReturn := hasInstance && n.isConnected(l.IP, g.Name) || n.mayBeReconnecting(l, gone)
-		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: gone, app: n.appNamed(l.Key.Namespace, l.App), mayReturn: mayReturn})
-	case !hasInstance && n.appNamed(l.Key.Namespace, g.Name).hasExpiredWait(gone): // its instance had another address
-		g.fail(Failure{IP: l.IP, App: l.App, Fetched: l.Since, At: gone, app: n.appNamed(l.Key.Namespace, g.Name), isWeak: true})
-	case n.Now-gone > silentAfter:
-		g.Missing++
+		failure.mayReturn = f.hasInstance && n.isConnected(f.IP, g.Name) || n.mayBeReconnecting(f.Listen, gone)
+		g.fail(failure)
+	case !f.hasInstance && n.appNamed(f.Key.Namespace, g.Name).hasExpiredWait(gone): // its instance had another address
+		failure.app = n.appNamed(f.Key.Namespace, g.Name)
+		failure.isWeak = true
+		g.fail(failure)
+	default:
+		n.countAbsent(f)
 	}
+}
+
+// failureOf describes a client that has failed at a time, although no instance has left with it.
+func (n *counter) failureOf(f *fetcher, at int64) Failure {
+	return Failure{IP: f.IP, App: f.App, Fetched: f.Since, At: at, app: n.appNamed(f.Key.Namespace, f.App)}
+}
+
+// countAbsent counts a client whose member has sent it away or does not answer.
+func (n *counter) countAbsent(f *fetcher) {
+	gone := cmp.Or(n.goneAt(f.last), n.Now)
+	n.tally.Absent = append(n.tally.Absent, AwaitedClient{IP: f.IP, App: f.group.Name, Since: gone})
+	if n.Now-gone > silentAfter {
+		f.group.Missing++
+	}
+}
+
+// instancesAt returns the instances of an application at an address.
+func (n *counter) instancesAt(ip, name string) byAddress {
+	return byAddress(n.hosts.at(ip)).where(func(inst *instance) bool { return inst.app.Key.Name == name })
+}
+
+// sharesStoppedInstance reports whether an operator has stopped every instance that a gone client may have had. Only one
+// of the workers behind an instance can [counter.claim] it.
+func (n *counter) sharesStoppedInstance(f *fetcher) (isStopped bool) {
+	for _, inst := range n.instancesAt(f.IP, f.group.Name) {
+		switch d := inst.Left; {
+		case !wasThere(inst, f.Listen), inst.Started == 0, inst.Started >= n.goneAt(f.last): // it belongs to another run
+		case d == nil, d.How != Stopped, d.WasAwaited && f.last.hasLeft():
+			return false
+		default:
+			isStopped = true
+		}
+	}
+	return isStopped
+}
+
+// mayRegisterAgain reports whether the instance of a client may only have lost its connection, as when a proxy limits
+// the age of connections.
+func (n *counter) mayRegisterAgain(f *fetcher, d *Departure) bool {
+	if d.How != Disconnected || d.Waited != 0 {
+		return false
+	}
+	if gone := n.goneAt(f.last); gone != 0 {
+		return n.mayBeReconnecting(f.Listen, max(d.At, gone))
+	}
+	return n.Now-d.At < reregisterTime
 }
 
 // mayBeReconnecting reports whether a client whose connection has ended at a time is still expected back. One that
@@ -197,38 +269,6 @@ func (n *counter) mayBeReconnecting(l *Listen, gone int64) bool {
 // the instance at once, unless the server expects its client back.
 func (n *counter) isConnected(ip, name string) bool {
 	return slices.ContainsFunc(n.hosts.at(ip), func(inst *instance) bool { return inst.Up && inst.Clients != nil && inst.app.Key.Name == name })
-}
-
-// follow returns the newest listener of a client that has gone, and how often the client has started anew soon after its fetch.
-func (n *counter) follow(l *Listen, s *sameClient, hasInstance bool) (last *Listen, restarts int) {
-	last = l
-	for next := n.successor(last, s, hasInstance); next != nil; next = n.successor(last, s, hasInstance) {
-		if last.hasLeft() && next.Started && last.Left-l.Since <= n.window {
-			restarts++
-			n.tally.ReturnedAt = max(n.tally.ReturnedAt, next.Since)
-		}
-		last = next
-	}
-	if cmp.Or(n.goneAt(last), n.Now)-last.Since >= youngTime { // it has started well in the end
-		return last, 0
-	}
-	return last, restarts
-}
-
-// successor removes and returns the newcomer that is the same client as a listener that has gone. It
-// returns nil if there is none. A client whose instance has stayed may take any time to restart.
-func (n *counter) successor(l *Listen, s *sameClient, hasInstance bool) *Listen {
-	gone := n.goneAt(l)
-	i := slices.IndexFunc(s.newcomers, func(next *Listen) bool {
-		wasSentAway := !l.hasLeft()
-		return gone != 0 && next.Since >= gone-returnTime && (wasSentAway || next.Resumed || hasInstance && next.Started || next.Since <= gone+returnTime)
-	})
-	if i < 0 {
-		return nil
-	}
-	next := s.newcomers[i]
-	s.newcomers = slices.Delete(s.newcomers, i, i+1)
-	return next
 }
 
 // claim returns the instance of the listener's application that has left its address first after the fetch, and marks

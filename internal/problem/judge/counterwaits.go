@@ -7,13 +7,16 @@ import (
 
 // countWaits counts a client whose instance is awaited, or has been awaited twice since the fetch. It reports whether it has
 // counted the client.
-func (n *counter) countWaits(l *Listen, g *Group) bool {
+func (n *counter) countWaits(f *fetcher) bool {
+	l, g := f.Listen, f.group
 	for _, inst := range n.instancesOf(l, g.Name) {
 		if !inst.hasWaits() {
 			continue
 		}
 		log := inst.waits()
-		if log.ReturnedAt > l.Since {
+		// Workers of any age may have crashed if all of them were replaced together.
+		wasReplacedInWait := f.started > l.Since && log.hasUnexplained(l.Since)
+		if (f.mayHaveCrashed || wasReplacedInWait) && log.ReturnedAt > l.Since {
 			n.tally.ReturnedAt = max(n.tally.ReturnedAt, log.ReturnedAt)
 		}
 		a := inst.app
@@ -27,10 +30,13 @@ func (n *counter) countWaits(l *Listen, g *Group) bool {
 			g.fail(failure)
 		case log.Since != 0 && log.Since-l.Since <= n.window: // several workers may share the instance
 			n.tally.Awaited = append(n.tally.Awaited, AwaitedClient{IP: l.IP, App: a.Key.Name, Since: log.Since})
-			if l.hasLeft() {
-				failure.At = l.Left
+			switch {
+			case l.hasLeft(), f.last.hasLeft(), f.restarts > 0:
+				failure.At = cmp.Or(f.last.Left, n.goneAt(l))
 				failure.mayReturn = true
 				g.fail(failure)
+			case n.goneAt(f.last) != 0:
+				n.countAbsent(f)
 			}
 		default:
 			continue
@@ -45,7 +51,7 @@ func (n *counter) countWaits(l *Listen, g *Group) bool {
 // Only the name links a listener to an instance that is registered with another address. Each such listener that has
 // gone then gets the next of the application's interrupted instances.
 func (n *counter) instancesOf(l *Listen, name string) byAddress {
-	atHost := byAddress(n.hosts.at(l.IP)).where(func(inst *instance) bool { return inst.app.Key.Name == name })
+	atHost := n.instancesAt(l.IP, name)
 	a := n.appNamed(l.Key.Namespace, name)
 	if len(atHost) > 0 || a == nil || n.goneAt(l) == 0 {
 		return atHost

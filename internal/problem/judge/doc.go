@@ -21,6 +21,8 @@
 //     (incidents.go).
 //   - A use records that an application listens to a configuration (uses.go).
 //   - A tally counts what became of the clients that fetched a version of a configuration (tally.go).
+//   - A fetcher is one of these clients, followed through its reconnections and restarts (successors.go).
+//   - A turnover records how long short-lived clients, such as workers and jobs, usually live (turnover.go).
 //   - A suspect is a version with strong evidence against it. If the failed clients had no instances, there is no
 //     incident, and the version gets an alarm instead (causes.go).
 //   - The cluster is unsettled while clients may be looking for a member, as after a restart. A timeout

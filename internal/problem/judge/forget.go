@@ -67,6 +67,7 @@ func (j *Judge) sweep() {
 	j.suspicions = slices.DeleteFunc(j.suspicions, func(s Suspicion) bool { return j.Now-s.At > suspicionRetention })
 	j.ends = slices.DeleteFunc(j.ends, func(end End) bool { return j.Now-end.At > endRetention })
 	j.sweepWatches()
+	j.sweepTurnovers()
 	j.sweepComebacks()
 }
 

@@ -69,6 +69,10 @@ type Entry struct {
 	IsIdle bool `json:"-"`
 	// HasProcess is true if the application has an available process, although the list is empty.
 	HasProcess bool `json:"process,omitempty"`
+	// HasInstances is true if unavailable instances are still registered in the empty list.
+	HasInstances bool `json:"-"`
+	// IsLoop is true if callers may still get instances that count as lost; see [app.isLooping].
+	IsLoop bool `json:"loop,omitempty"`
 	// LastBad is the last round in which the service had the state.
 	LastBad    int64 `json:"lastBad"`
 	Recovering bool  `json:"recovering,omitempty"`
@@ -160,7 +164,7 @@ func (ev *evaluation) updateIncident(found []Entry) {
 func (ev *evaluation) noteBad(worst Entry) {
 	a := ev.app
 	in := a.Incident
-	if worst.State.IsDown() {
+	if worst.State.IsDown() && !worst.IsLoop {
 		in.DownTime += max(ev.Now-max(in.LastBad, in.Since, worst.Last.At), 0)
 	}
 	if in.Recovering && worst.State.IsDown() || in.Failures == 0 {

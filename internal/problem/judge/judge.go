@@ -47,13 +47,14 @@ type Judge struct {
 	watches    map[catalog.Key]*watch
 	listens    int              // in all watches
 	answeredAt map[string]int64 // when each run of a member has last answered
+	turnovers  map[turnoverKey]*turnover
 	// suspicions has the suspected publications, oldest first. See [Judge.rollbackTarget].
 	suspicions []Suspicion
 	alarms     map[Publication]*Suspect
 
 	ends []End // oldest first
 
-	// revision counts the changes of instances.
+	// revision counts the changes that are worth saving soon.
 	revision uint64
 }
 
@@ -69,6 +70,7 @@ func New() *Judge {
 		comebacks:  map[*instance]comeback{},
 		watches:    map[catalog.Key]*watch{},
 		answeredAt: map[string]int64{},
+		turnovers:  map[turnoverKey]*turnover{},
 		alarms:     map[Publication]*Suspect{},
 	}
 }
@@ -80,6 +82,8 @@ type Moment struct {
 	Unsettled bool
 	// ReconnectTime is how long they may need for that.
 	ReconnectTime int64
+	// Answering has the runs of the members that have answered the latest question, including this one.
+	Answering []string
 	// MustRun says since when applications are marked "must run". It must not change later.
 	MustRun map[application.Key]int64
 	// Config returns a configuration, or nil if there is none.
@@ -144,7 +148,9 @@ func (ev *evaluation) run() Incident {
 	a := ev.app
 	note := Incident{App: a.Key, Lost: ev.size.lost, Size: ev.size.lost + ev.size.up}
 	var due []Entry
+	isLoop := a.isLooping()
 	for _, e := range ev.findEntries() {
+		e.IsLoop = isLoop && e.State != InterfaceDropped
 		if e.Severity == problem.Note {
 			note.Entries = append(note.Entries, new(e))
 			note.Since = e.since
@@ -176,5 +182,5 @@ func (j *Judge) isMarked(a *app) bool {
 	return isMarked
 }
 
-// Revision changes whenever an instance has come or gone.
+// Revision changes whenever an instance has come or gone, or a client has fetched a new content.
 func (j *Judge) Revision() uint64 { return j.revision }

@@ -1,7 +1,9 @@
 package judge
 
 import (
+	"cmp"
 	"maps"
+	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -10,6 +12,8 @@ import (
 const (
 	// maxListens limits the listens of recent versions. Further ones are not followed.
 	maxListens = 100_000
+	// maxAttempting limits the clients in [watch.attempts].
+	maxAttempting = 1000
 	// silentAfter is how long a member must not have answered before its listeners are looked for elsewhere.
 	silentAfter = 5 * second
 )
@@ -32,6 +36,8 @@ type Listen struct {
 	MD5     catalog.MD5 `json:"md5"`
 	Since   int64       `json:"since"`
 	Changed bool        `json:"changed,omitempty"`
+	// Born is when the listener was created. Members of v0.9.0 do not report it.
+	Born int64 `json:"born,omitempty"`
 	// Resumed is true if the client has only reconnected with the content.
 	Resumed bool `json:"resumed,omitempty"`
 	// Started is true if a gRPC client has read a configuration as it connected, as a new process does.
@@ -41,6 +47,9 @@ type Listen struct {
 	Moved bool  `json:"moved,omitempty"`
 }
 
+// born returns the earliest time at which the listener is known to have existed.
+func (l *Listen) born() int64 { return min(cmp.Or(l.Born, l.Since), l.Since) }
+
 // hasLeft reports whether the client has stopped listening by itself.
 func (l *Listen) hasLeft() bool { return l.Left != 0 && !l.Moved }
 
@@ -49,9 +58,14 @@ type listenKey struct {
 	id  uint64
 }
 
+// clientKey is the address and the name that a client states.
+type clientKey struct{ ip, app string }
+
 // watch has the listeners of one configuration.
 type watch struct {
 	listens map[listenKey]*Listen
+	// attempts has the beginnings of the last attempts soon after a publication, oldest first. It is not saved.
+	attempts map[clientKey][]int64
 	// hasFetchers is true if a client has changed to a content while it ran.
 	hasFetchers bool
 	// tallies has one tally for each live version, as counted at countedAt.
@@ -68,7 +82,7 @@ func (j *Judge) RecordListen(l Listen) {
 		return
 	}
 	if w == nil {
-		w = &watch{listens: map[listenKey]*Listen{}}
+		w = &watch{listens: map[listenKey]*Listen{}, attempts: map[clientKey][]int64{}}
 		j.watches[l.Key] = w
 	}
 	l.IP = registry.CanonicalIP(l.IP)
@@ -83,6 +97,26 @@ func (j *Judge) RecordListen(l Listen) {
 	j.linkListen(&l)
 	w.listens[key] = &l
 	w.hasFetchers = w.hasFetchers || l.Changed
+	if l.Changed {
+		j.revision++
+	}
+}
+
+// watchAttempt records an attempt for the configurations that were published just before it, and reports whether there are any.
+func (j *Judge) watchAttempt(at *Attempt) (isWatched bool) {
+	client := clientKey{at.IP, at.App}
+	for _, key := range at.Keys {
+		w := j.watches[key]
+		if w == nil || j.Config == nil || w.attempts[client] == nil && len(w.attempts) >= maxAttempting {
+			continue
+		}
+		starts := w.attempts[client]
+		if c := j.Config(key); c != nil && at.Since-c.Newest().StoredAt() <= noticeTime && !slices.Contains(starts, at.Since) {
+			w.attempts[client] = append(starts[max(len(starts)+1-loopRestarts, 0):], at.Since)
+			isWatched = true
+		}
+	}
+	return isWatched
 }
 
 // RecordAnswer records that a run of a member has answered, so that its listeners are as it has reported them.

@@ -19,6 +19,7 @@ type savedState struct {
 	Apps       []*app           `json:"apps,omitempty"`
 	Services   []*service       `json:"services,omitempty"`
 	Listens    []*Listen        `json:"listens,omitempty"`
+	Turnovers  []*turnover      `json:"turnovers,omitempty"`
 	Heard      map[string]int64 `json:"heard,omitempty"`
 	Alarms     []*Suspect       `json:"alarms,omitempty"`
 	Suspicions []Suspicion      `json:"discredited,omitempty"`
@@ -45,6 +46,7 @@ func (j *Judge) Save(w io.Writer) error {
 		saveList(out, "apps", maps.Values(j.apps)),
 		saveList(out, "services", maps.Values(j.services)),
 		saveList(out, "listens", j.savedListens),
+		saveList(out, "turnovers", maps.Values(j.turnovers)),
 		saveList(out, "ends", slices.Values(j.ends)),
 	)
 	_ = out.WriteByte('}')
@@ -111,6 +113,12 @@ func Load(data []byte) (*Judge, error) {
 	}
 	for _, l := range m.Listens {
 		j.RecordListen(*l)
+	}
+	for _, t := range m.Turnovers {
+		if t == nil {
+			return nil, errDamaged
+		}
+		j.turnovers[t.Key] = t
 	}
 	for _, alarm := range m.Alarms {
 		j.alarms[alarm.Version.Publication] = alarm

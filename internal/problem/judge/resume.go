@@ -37,13 +37,14 @@ func (j *Judge) noteComeback(inst *instance, at int64) (hasResumed bool) {
 	return former.Left.hasResumed
 }
 
-// RecordResume lets the lost instances of a listener's process continue their run. It reports whether the listener
-// belongs to an application.
+// RecordResume lets the lost instances of a listener's process continue their run. It reports whether the other members
+// need to learn of the listener.
 func (j *Judge) RecordResume(r Resume) bool {
 	r.IP = registry.CanonicalIP(r.IP)
+	hadEnded := j.continueLife(&r)
 	a, _ := j.appOf(&r.Listener)
 	if a == nil {
-		return false
+		return hadEnded
 	}
 	instances := a.Instances.atHost(r.IP)
 	if len(instances) == 0 {

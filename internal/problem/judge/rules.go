@@ -91,6 +91,7 @@ func (ev *evaluation) judgeService(p *providedService) (worst Entry, ok bool) {
 		e := Entry{Service: p.Service, Clusters: d.Clusters, IsPartial: p.service.list("").served, Site: l.site, Last: l.last, HasCallers: d.hasCallers(ev.Now, l.last)}
 		e.IsIdle = ev.Now-d.At > noticeTime
 		e.HasProcess = ev.app.up > 0
+		e.HasInstances = l.hasUnavailable
 		isDropped := ev.hasDropped(p, &e)
 		ev.judgeList(&e, d, l.last.IsLoss() && !isDropped)
 		if isDropped && e.State == EmptyAfterStop {

@@ -109,6 +109,8 @@ func (j *Judge) cluster(key registry.ServiceKey, name string, mayCreate bool) (*
 // list is the state of the instances that a caller gets.
 type list struct {
 	served bool
+	// hasUnavailable is true if a list that is not served has registered instances.
+	hasUnavailable bool
 	// last is the departure that has left the list empty. It is nil if the list is served, never was,
 	// or is meant to be empty.
 	last *Departure
@@ -130,6 +132,7 @@ func (svc *service) list(clusters string) (l list) {
 			l.last = cl.Last
 			l.app = cl.App
 		}
+		l.hasUnavailable = l.hasUnavailable || len(cl.unavailable) > 0
 		for _, site := range cl.copies {
 			l.site = max(l.site, site)
 		}

@@ -19,7 +19,11 @@ const (
 	reactionTime = 2 * second
 	// graceTime is how long any later end is not. It is over before the problem of the application is sent.
 	graceTime = 8 * second
-	// loopRestarts is the number of restarts after a fetch that show a crash loop, whatever becomes of the client's instances.
+	// reregisterTime is how long a client that still listens may need to register again. The Python SDK tries every 30 s.
+	reregisterTime = 45 * second
+	// survivalTime is how long a worker must have had a content for its replacement not to look like a crash.
+	survivalTime = 10 * second
+	// loopRestarts is the number of unusual restarts in a row that show a crash loop; see [counter.followRestarts].
 	loopRestarts = 2
 	// clockSlack is how far the times of two members may differ.
 	clockSlack = second
@@ -53,14 +57,16 @@ type Tally struct {
 	Others, OthersFailed int
 	// Groups has the applications with failed clients, the failing ones first.
 	Groups []*Group
-	// Awaited has the clients whose instances are awaited. ReturnedAt is when a client has last returned or restarted, or 0.
+	// Awaited has the clients whose instances are awaited. ReturnedAt is when a client has last come back after a possible crash, or 0.
 	Awaited    []AwaitedClient
 	ReturnedAt int64
+	// Absent has the clients that have lost their member and are not back. Missing counts them only after a few seconds.
+	Absent []AwaitedClient
 	// Harmful is true if the version is the suspected cause of an open problem.
 	Harmful bool
 }
 
-// AwaitedClient is a client that has fetched a content, and whose instance is awaited.
+// AwaitedClient is a client that has fetched a content, and is expected to reconnect.
 type AwaitedClient struct {
 	IP, App string
 	Since   int64

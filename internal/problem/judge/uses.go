@@ -149,7 +149,7 @@ func (j *Judge) linkListen(l *Listen) {
 	}
 	// A starting client of 1.x adds its keys one by one, and each new list of keys is a new listener.
 	if l.hasLeft() && !l.Changed && !l.Resumed && l.Left-l.Since >= second {
-		j.RecordAttempt(Attempt{Listener: listener, Since: l.Since, Left: l.Left})
+		j.noteFailedStart(&Attempt{Listener: listener, Since: l.Since, Left: l.Left})
 	}
 }
 
@@ -160,10 +160,16 @@ type Attempt struct {
 	Left  int64 `json:"left"`
 }
 
-// RecordAttempt records a failed start if the client belongs to an application, and has ended soon without
-// registering. It reports whether that is so.
+// RecordAttempt records a client that has never listened. It reports whether the other members need to learn of it.
 func (j *Judge) RecordAttempt(at Attempt) bool {
 	at.IP = registry.CanonicalIP(at.IP)
+	isWatched := j.watchAttempt(&at)
+	return j.noteFailedStart(&at) || isWatched
+}
+
+// noteFailedStart records a failed start if the client belongs to an application, and has ended soon without
+// registering. It reports whether that is so.
+func (j *Judge) noteFailedStart(at *Attempt) bool {
 	a, isByAddress := j.appOf(&at.Listener)
 	hasRegistered := func(inst *instance) bool { return inst.app == a && (inst.Left == nil || inst.Left.At > at.Since) }
 	if a == nil || isByAddress || at.Left-at.Since > blameWindow || slices.ContainsFunc(j.hosts.at(at.IP), hasRegistered) {

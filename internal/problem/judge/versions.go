@@ -116,6 +116,10 @@ func (j *Judge) RecordSuspicion(publication Publication, at int64) {
 	j.suspicions = append(j.suspicions[max(len(j.suspicions)+1-maxSuspicions, 0):], Suspicion{publication, at})
 }
 
+func (j *Judge) isSuspected(p Publication) bool {
+	return slices.ContainsFunc(j.suspicions, func(s Suspicion) bool { return s.Publication.Origin == p.Origin && s.Publication.Key == p.Key })
+}
+
 // rollbackTarget returns the number of the version to go back to from v, a live version of c. That is
 // the last normal version with other content that was neither suspected nor rolled back.
 // It returns 0 if there is none or v is gray.
@@ -128,7 +132,7 @@ func (j *Judge) rollbackTarget(c *catalog.Config, v *catalog.Version) int64 {
 	for i, old := range slices.Backward(normal) {
 		switch {
 		case old.Number > v.Number || !old.HasContent() || rejected[old.MD5]:
-		case slices.ContainsFunc(j.suspicions, func(s Suspicion) bool { return s.Publication.Key == c.Key && s.Publication == publicationOf(c, old) }):
+		case j.isSuspected(publicationOf(c, old)):
 			rejected[old.MD5] = true
 		default:
 			return old.Number

@@ -12,6 +12,7 @@ import (
 
 // An awaited instance is unknown: it opens no problem, ends none, and proves no version. A wait that expires is a loss from
 // its beginning. A return proves little, because a supervisor's restart looks the same, so repeated waits count as losses.
+// A wait does not count once a listener has shown that the process only reconnected.
 
 const (
 	// loopTime is how long a wait counts.
@@ -147,7 +148,7 @@ func (j *Judge) beginWait(inst *instance, log *waitLog, at int64) {
 
 // count adds a wait, and drops the waits that no longer count.
 func (log *waitLog) count(next countedWait) {
-	log.Counted = slices.DeleteFunc(log.Counted, func(w countedWait) bool { return next.Since-w.Since > loopTime })
+	log.Counted = slices.DeleteFunc(log.Counted, func(w countedWait) bool { return w.HasResumed || next.Since-w.Since > loopTime })
 	log.Counted = append(log.Counted[max(len(log.Counted)+1-trustedLoopWaits, 0):], next)
 }
 
@@ -161,6 +162,17 @@ func (log *waitLog) isLoop() bool {
 	return guesses >= loopWaits || len(log.Counted) >= trustedLoopWaits
 }
 
+// isLooping reports whether an instance of the application counts as lost only because its connections keep ending.
+// Callers still get such an instance.
+func (a *app) isLooping() bool {
+	for _, log := range a.Waits {
+		if log.IsLoss {
+			return true
+		}
+	}
+	return false
+}
+
 // noteResume records that a listener has reconnected at a time, so that the wait before it was no crash. log may be nil.
 func (log *waitLog) noteResume(at int64) {
 	if log == nil || len(log.Counted) == 0 {
@@ -169,6 +181,11 @@ func (log *waitLog) noteResume(at int64) {
 	if last := &log.Counted[len(log.Counted)-1]; last.Since <= at+clockSlack && at-last.Since <= comebackRetention {
 		last.HasResumed = true
 	}
+}
+
+// hasUnexplained reports whether a wait has begun since a time that neither a server nor a listener explains.
+func (log *waitLog) hasUnexplained(since int64) bool {
+	return slices.ContainsFunc(log.Counted, func(w countedWait) bool { return !w.HasResumed && w.Since >= since })
 }
 
 // secondGuess returns the beginning of the second wait within a period that nothing explains, or 0.

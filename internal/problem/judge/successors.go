@@ -1,0 +1,163 @@
+package judge
+
+import (
+	"cmp"
+	"slices"
+)
+
+// fetcher is a client that changed to a content while it ran, followed through its reconnections and restarts.
+type fetcher struct {
+	*Listen // the listener that fetched the content
+	group   *Group
+	// hasInstance is true if an instance of the client still runs.
+	hasInstance bool
+	// last is the newest listener of the client, and started is when the process of that listener began.
+	last    *Listen
+	started int64
+
+	// [counter.followRestarts] sets the remaining fields.
+	usual lifespan
+	// restarts counts the unusual restarts in a row. mayHaveCrashed is true if there was any unusual replacement.
+	restarts       int
+	mayHaveCrashed bool
+}
+
+// followReconnections advances to the newest listener of the same process.
+func (n *counter) followReconnections(f *fetcher, s *sameClient) {
+	for i := n.successor(f, s); i >= 0 && s.newcomers[i].Resumed; i = n.successor(f, s) {
+		f.last = s.takeNewcomer(i)
+	}
+}
+
+// followRestarts advances to the newest listener of a client whose process has gone, and counts its restarts.
+//
+// A replacement is usual, and so no restart, in three cases:
+//   - The process has lived as long as such clients did before the version.
+//   - It has survived the content for a moment, and other workers have kept its instance available.
+//   - It has started well with the content, and has not lived much shorter than the process that fetched it.
+func (n *counter) followRestarts(f *fetcher, s *sameClient) {
+	firstLife := n.goneAt(f.last) - f.started
+	if usual := n.lifespanOf(f.App); firstLife <= usual.most { // an older client only shares the name of the short-lived ones
+		f.usual = usual
+	}
+	hasStayed := n.hasStayedAvailable(f)
+	for i := n.successor(f, s); i >= 0; i = n.successor(f, s) {
+		next := s.takeNewcomer(i)
+		gone := n.goneAt(f.last)
+		life := gone - f.started
+		switch {
+		case f.usual.isReached(life),
+			hasStayed && n.hasSurvived(f),
+			f.started > f.Since && life >= max(youngTime, firstLife/2):
+			f.restarts = 0
+		case f.last.hasLeft() && next.Started && gone-f.Since <= n.window:
+			f.mayHaveCrashed = true
+			f.restarts++
+			n.tally.ReturnedAt = max(n.tally.ReturnedAt, next.Since)
+		default:
+			f.mayHaveCrashed = true
+		}
+		f.last = next
+		f.started = next.Since
+		n.followReconnections(f, s)
+	}
+	if cmp.Or(n.goneAt(f.last), n.Now)-f.started >= youngTime { // it has started well in the end
+		f.restarts = 0
+	}
+}
+
+// hasSurvived reports whether the last process of a client has had the content for a moment before it went.
+func (n *counter) hasSurvived(f *fetcher) bool {
+	return n.goneAt(f.last)-max(f.started, f.Since) >= survivalTime
+}
+
+// failsToStart reports whether the replacements of a client keep ending before they listen. The Python SDK, for example,
+// listens only 5 s after it has read a configuration.
+func (n *counter) failsToStart(f *fetcher) bool {
+	starts := n.watches[f.Key].attempts[clientKey{f.IP, f.App}]
+	return f.last.hasLeft() && !n.hasSurvived(f) && len(starts) == loopRestarts && starts[0] >= f.last.Left
+}
+
+// hasStayedAvailable reports whether connections have kept the instances of a client available since its fetch, without a wait.
+func (n *counter) hasStayedAvailable(f *fetcher) bool {
+	wasAwaited := func(inst *instance) bool {
+		log := inst.waits()
+		return log != nil && (log.Since != 0 || log.ReturnedAt > f.Since)
+	}
+	return f.hasInstance && n.isConnected(f.IP, f.group.Name) && !slices.ContainsFunc(n.instancesAt(f.IP, f.group.Name), wasAwaited)
+}
+
+// successor returns the index of the newcomer that continues a client whose last listener has gone, or -1. A client whose
+// instance has stayed may take any time to restart.
+func (n *counter) successor(f *fetcher, s *sameClient) int {
+	gone := n.goneAt(f.last)
+	if gone == 0 {
+		return -1
+	}
+	// A newcomer that came before the end more likely continues another worker on the same host.
+	if i := slices.IndexFunc(s.newcomers, func(next *Listen) bool { return next.Since >= gone }); i >= 0 && s.newcomers[i].Since <= gone+returnTime {
+		return i
+	}
+	wasSentAway := !f.last.hasLeft()
+	return slices.IndexFunc(s.newcomers, func(next *Listen) bool {
+		return next.Since >= gone-returnTime && (wasSentAway || next.Resumed || f.hasInstance && next.Started || next.Since <= gone+returnTime)
+	})
+}
+
+func (s *sameClient) takeNewcomer(i int) *Listen {
+	l := s.newcomers[i]
+	s.newcomers = slices.Delete(s.newcomers, i, i+1)
+	return l
+}
+
+// lifespanOf returns how long the clients with a name have lived before the version.
+func (n *counter) lifespanOf(app string) lifespan {
+	s, ok := n.lifespans[app]
+	if !ok {
+		s = n.lifespanBefore(n.tally.Version.Publication, app)
+		n.lifespans[app] = s
+	}
+	return s
+}
+
+// hasFinished reports whether a client without a successor has ended like the jobs before it. One that was lost with its
+// member has finished when its usual life is over.
+func (n *counter) hasFinished(f *fetcher) bool {
+	isJob := f.usual.regularSince != 0 && f.started >= f.usual.regularSince
+	if len(n.instancesAt(f.IP, f.group.Name)) > 0 && !(n.hasStayedAvailable(f) && n.hasSurvived(f)) {
+		return false
+	}
+	end := n.Now
+	if f.last.hasLeft() {
+		end = f.last.Left
+	}
+	return isJob && f.usual.isReached(end-f.started)
+}
+
+// countLaterRun notes how long a newcomer has lived that continues no fetcher, such as the next run of a job.
+func (n *counter) countLaterRun(l *Listen) {
+	switch usual := n.lifespanOf(l.App); {
+	case usual.regularSince == 0:
+	case l.Resumed, usual.isReached(cmp.Or(n.goneAt(l), n.Now) - l.born()):
+		n.earlyEnds[l.App]--
+	case l.hasLeft() && !n.mayBeReconnecting(l, l.Left):
+		n.earlyEnds[l.App]++
+	}
+}
+
+// judgeFinished lets finished jobs fail after all, because the content may have killed a job that was about to end anyway.
+// Later runs decide. Until there are any, jobs fail if several have ended right after their fetch.
+func (n *counter) judgeFinished() {
+	isSudden := func(f *fetcher) bool { return f.last.hasLeft() && f.last.Left-f.Since <= reactionTime }
+	sudden := map[*Group]int{}
+	for _, f := range n.finished {
+		if isSudden(f) {
+			sudden[f.group]++
+		}
+	}
+	for _, f := range n.finished {
+		if early := n.earlyEnds[f.App]; early > 0 || early == 0 && isSudden(f) && sudden[f.group] > 1 {
+			f.group.fail(n.failureOf(f, n.goneAt(f.last)))
+		}
+	}
+}
