@@ -24,8 +24,8 @@ groups:
         expr: 'max by (job, severity) (rollcall_problems{kind="service-down"}) > 0'
         for: 30s
         annotations:
-          summary: 'services are down'
-          description: 'Callers of at least one service get no available instance, or an application has no process left.'
+          summary: 'services are down, or keep losing their connections'
+          description: 'At least one service or application has no available instance, or only instances whose connections keep ending.'
           runbook: /docs/monitoring.md#rollcallservicedown
       - alert: RollcallHarmfulVersion
         expr: 'max by (job) (rollcall_problems{kind="harmful-version"}) > 0'
@@ -39,7 +39,7 @@ groups:
         for: 1m
         annotations:
           summary: 'applications are degraded'
-          description: 'At least one application has lost half of its processes, or no longer provides an interface that has callers.'
+          description: 'At least one application has lost half of its processes or keeps losing their connections, or no longer provides an interface that has subscribers.'
           runbook: /docs/monitoring.md#rollcallservicedegraded
       - alert: RollcallNotificationsFail
         expr: 'max by (job, severity) (rollcall_problems{kind="notify-failing"}) > 0'
