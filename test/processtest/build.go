@@ -21,12 +21,17 @@ func Build(t testing.TB) string {
 // Call it before t.Parallel. Builds that run at the same time each compile the whole release.
 func BuildReleased(t testing.TB) string {
 	t.Helper()
-	root := moduleRoot(t)
-	commit, err := os.ReadFile(filepath.Join(root, "test", "released", "commit"))
+	commit, err := os.ReadFile(filepath.Join(moduleRoot(t), "test", "released", "commit"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	git := exec.CommandContext(t.Context(), "git", "-C", root, "archive", "--format=zip", "-0", string(bytes.TrimSpace(commit)))
+	return BuildCommit(t, string(bytes.TrimSpace(commit)))
+}
+
+// BuildCommit is like [BuildReleased] for the commit of any release.
+func BuildCommit(t testing.TB, commit string) string {
+	t.Helper()
+	git := exec.CommandContext(t.Context(), "git", "-C", moduleRoot(t), "archive", "--format=zip", "-0", commit)
 	var message bytes.Buffer
 	git.Stderr = &message
 	archive, err := git.Output()
