@@ -15,8 +15,9 @@ import (
 // registered connections. All members keep these records, so that a new leader continues to count.
 type silence struct {
 	since      time.Time
-	hasStopped bool // its process has ended
-	isDetached bool // this member has proposed to detach its connections
+	hasStopped bool      // its process has ended
+	isDetached bool      // this member has proposed to detach its connections
+	declaredAt time.Time // when it last proposed that; zero if never
 }
 
 // proposeAgain forgets which silent members were declared lost.
@@ -137,12 +138,23 @@ func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 			commands = append(commands, t.carryOut(verdicts, run, now)...)
 			done = append(done, verdicts...)
 		case s.isDetached:
+		case !isCurrentRun && !s.declaredAt.IsZero() && t.areAllDetached(run): // the proposal has timed out, but was committed
+			s.isDetached = true
+		case !isCurrentRun && !s.declaredAt.Before(t.since) && time.Since(s.declaredAt) < 2*ExpireTimeout:
+			// The log may still be applying the proposal, which takes seconds for thousands of connections. Each repeat
+			// would hold up the registrations of the returning clients for as long, and time out again.
 		case !isCurrentRun, isSettled && time.Since(s.since) >= memberSilent:
 			s.isDetached = true
+			s.declaredAt = time.Now()
 			commands = append(commands, t.declare(run, registry.RunDetached, now))
 		}
 	}
 	return commands, done
+}
+
+// areAllDetached reports whether the log has detached every connection of a run.
+func (t *LeaderTasks) areAllDetached(run registry.MemberRun) bool {
+	return !slices.ContainsFunc(t.store.ClientsOf(run), func(id registry.ClientID) bool { return !t.store.IsDetached(id) })
 }
 
 // declare returns the command that changes all connections of a silent run.

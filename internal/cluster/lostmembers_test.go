@@ -360,3 +360,25 @@ func TestIsNewlyIsolated(t *testing.T) {
 		}
 	})
 }
+
+// Applying the declaration takes seconds in a large cluster, so its proposal can time out and still be committed.
+func TestRestartIsDeclaredAgainOnlyIfTheProposalWasLost(t *testing.T) {
+	for _, isCommitted := range []bool{true, false} {
+		withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+			ended := m.store.MemberRuns()[0]
+			m.restart()
+			c.dropping = true
+			c.run(2*time.Second, nil)
+			c.dropping = false
+			c.run(ExpireTimeout, nil)
+			c.wantDeclared("while the proposal may be in the log")
+			if isCommitted {
+				if err := c.Propose(t.Context(), 1, []registry.Command{&registry.MemberLost{Run: ended, State: registry.RunDetached}}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			c.run(ExpireTimeout+4*time.Second, nil)
+			c.wantDeclared("at the deadline", registry.RunDetached, registry.RunSilent)
+		})
+	}
+}
