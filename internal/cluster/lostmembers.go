@@ -45,7 +45,6 @@ func (t *LeaderTasks) watchRuns() {
 func (t *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.Time) {
 	runs := t.store.MemberRuns()
 	maps.DeleteFunc(t.silent, func(run registry.MemberRun, _ *silence) bool { return !slices.Contains(runs, run) })
-	var ends []reconnect.End
 	for _, run := range runs {
 		m, isCurrentRun := memberOf(members, run)
 		reports := m.Self || time.Since(m.Seen) < memberSilent
@@ -65,15 +64,18 @@ func (t *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.
 			t.silent[run] = s
 		}
 		s.hasStopped = s.hasStopped || !isCurrentRun
-		ends = t.appendEnds(ends, run, s)
+	}
+	var ends []reconnect.End
+	for run, clients := range t.store.ClientsOfRuns(slices.Collect(maps.Keys(t.silent))) {
+		ends = t.appendEnds(ends, run, clients)
 	}
 	t.waits.SetLost(ends)
 }
 
 // appendEnds appends the connections of a silent run. The loss of their member does not start the waits again that the member
 // had begun. But this member cannot judge the time before it has opened its ports.
-func (t *LeaderTasks) appendEnds(ends []reconnect.End, run registry.MemberRun, s *silence) []reconnect.End {
-	clients := t.store.ClientsOf(run)
+func (t *LeaderTasks) appendEnds(ends []reconnect.End, run registry.MemberRun, clients []registry.ClientID) []reconnect.End {
+	s := t.silent[run]
 	ends = slices.Grow(ends, len(clients))
 	for _, id := range clients {
 		e := reconnect.End{Client: id, SDK: t.store.FingerprintOf(id).SDK(), Run: run, Cause: registry.WaitServerLost, At: s.since, Hangs: !s.hasStopped}
@@ -166,6 +168,9 @@ func (t *LeaderTasks) declare(run registry.MemberRun, state registry.RunState, n
 
 // carryOut returns the commands for the verdicts on a silent run. One command closes all connections at the end.
 func (t *LeaderTasks) carryOut(verdicts []reconnect.Verdict, run registry.MemberRun, now command.Instant) (commands []registry.Command) {
+	if len(verdicts) == 0 {
+		return nil
+	}
 	isOver := len(verdicts) == len(t.store.ClientsOf(run)) && !slices.ContainsFunc(verdicts, func(v reconnect.Verdict) bool { return !v.Remove })
 	for _, v := range verdicts {
 		m := registry.Meta{At: now, Cause: v.Cause}

@@ -59,15 +59,24 @@ func (s *Store) Clients() []ClientID {
 
 // ClientsOf returns the connections of a run of a member, sorted.
 func (s *Store) ClientsOf(run MemberRun) []ClientID {
+	ids := s.ClientsOfRuns([]MemberRun{run})[run]
+	slices.Sort(ids)
+	return ids
+}
+
+// ClientsOfRuns returns the connections of several runs, in no order. It reads all connections only once.
+func (s *Store) ClientsOfRuns(runs []MemberRun) map[MemberRun][]ClientID {
+	if len(runs) == 0 {
+		return nil
+	}
 	s.clients.mu.RLock()
 	defer s.clients.mu.RUnlock()
-	var ids []ClientID
+	ids := map[MemberRun][]ClientID{}
 	for id, c := range s.clients.byID {
-		if c.at() == run {
-			ids = append(ids, id)
+		if run := c.at(); slices.Contains(runs, run) {
+			ids[run] = append(ids[run], id)
 		}
 	}
-	slices.Sort(ids)
 	return ids
 }
 
