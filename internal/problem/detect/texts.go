@@ -242,7 +242,8 @@ func describeRepeats(in *judge.Incident, e *judge.Entry) problem.Text {
 func adviceOf(e *judge.Entry) problem.Text {
 	switch d := e.Last; {
 	case e.IsLoop:
-		return problem.Textf("Read the application's log to see whether it crashes. If it does not, check its proxy or NAT gateway for restarts and connection timeouts.",
+		return problem.Textf("Read the application's log to see whether it crashes. "+
+			"If it does not, check its proxy or NAT gateway for restarts and connection timeouts.",
 			"请查看应用日志，确认它是否在崩溃。如果没有，请检查其代理或 NAT 网关是否在重启，或设置了连接超时。")
 	case e.State == judge.Degraded:
 		return problem.Textf("Check the logs, machines and network of the failed processes. Make sure that the remaining processes can handle the load. "+

@@ -148,9 +148,7 @@ func (ev *evaluation) run() Incident {
 	a := ev.app
 	note := Incident{App: a.Key, Lost: ev.size.lost, Size: ev.size.lost + ev.size.up}
 	var due []Entry
-	isLoop := a.isLooping()
 	for _, e := range ev.findEntries() {
-		e.IsLoop = isLoop && e.State != InterfaceDropped
 		if e.Severity == problem.Note {
 			note.Entries = append(note.Entries, new(e))
 			note.Since = e.since

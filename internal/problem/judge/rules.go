@@ -92,6 +92,7 @@ func (ev *evaluation) judgeService(p *providedService) (worst Entry, ok bool) {
 		e.IsIdle = ev.Now-d.At > noticeTime
 		e.HasProcess = ev.app.up > 0
 		e.HasInstances = l.hasUnavailable
+		e.IsLoop = e.HasInstances && ev.app.isLooping()
 		isDropped := ev.hasDropped(p, &e)
 		ev.judgeList(&e, d, l.last.IsLoss() && !isDropped)
 		if isDropped && e.State == EmptyAfterStop {
@@ -192,7 +193,7 @@ func (ev *evaluation) judgeMark() (found []Entry) {
 	a.Mark = cmp.Or(a.Mark, &demand{})
 	a.Mark.advance(&Demand{At: ev.Now, Caller: Caller{Since: max(markedAt, 1)}}, a.Last)
 	for _, name := range a.servicesSince(a.Last) {
-		e := Entry{Service: name, Last: a.Last, IsMarked: true, HasCallers: true}
+		e := Entry{Service: name, Last: a.Last, IsMarked: true, HasCallers: true, IsLoop: a.isLooping()}
 		if svc := ev.services[a.serviceKey(name)]; svc != nil {
 			e.Site = svc.list("").site
 		}
@@ -213,7 +214,7 @@ func (ev *evaluation) judgeSize() (found []Entry) {
 	isContinued := a.Incident != nil && (a.up == 0 || a.Incident.State == Degraded && !a.Incident.Recovering)
 	isNew := func(inst *instance) bool { return inst.Up && inst.uptime(ev.Now) < youngTime }
 	isDue := isContinued || ev.Now-a.Shortage.HalfSince >= waitTime && !slices.ContainsFunc(a.Instances, isNew)
-	e := Entry{State: Degraded, Severity: problem.Warning, Last: cmp.Or(a.Last, s.last), since: s.first.At}
+	e := Entry{State: Degraded, Severity: problem.Warning, Last: cmp.Or(a.Last, s.last), IsLoop: a.isLooping(), since: s.first.At}
 	switch {
 	case a.up == 0 && e.Last.IsLoss() && a.LongestUptime >= establishedTime:
 		e.State = AllLost
