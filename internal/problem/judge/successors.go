@@ -123,7 +123,8 @@ func (n *counter) lifespanOf(app string) lifespan {
 // hasFinished reports whether a client without a successor has ended like the jobs before it. One that was lost with its
 // member has finished when its usual life is over.
 func (n *counter) hasFinished(f *fetcher) bool {
-	isJob := f.usual.regularSince != 0 && f.started >= f.usual.regularSince
+	hasKnownAge := f.Born != 0 && !f.Resumed // a client that has reconnected may have run for days
+	isJob := hasKnownAge && f.usual.regularSince != 0 && f.started >= f.usual.regularSince
 	if len(n.instancesAt(f.IP, f.group.Name)) > 0 && !(n.hasStayedAvailable(f) && n.hasSurvived(f)) {
 		return false
 	}
@@ -148,7 +149,7 @@ func (n *counter) countLaterRun(l *Listen) {
 // judgeFinished lets finished jobs fail after all, because the content may have killed a job that was about to end anyway.
 // Later runs decide. Until there are any, jobs fail if several have ended right after their fetch.
 func (n *counter) judgeFinished() {
-	isSudden := func(f *fetcher) bool { return f.last.hasLeft() && f.last.Left-f.Since <= reactionTime }
+	isSudden := func(f *fetcher) bool { return f.last.hasLeft() && f.last.Left-f.Since <= f.usual.suddenTime() }
 	sudden := map[*Group]int{}
 	for _, f := range n.finished {
 		if isSudden(f) {

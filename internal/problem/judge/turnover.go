@@ -128,6 +128,10 @@ type lifespan struct {
 // isReached reports whether a client that has lived for a time may end without suspicion.
 func (s lifespan) isReached(life int64) bool { return s.most > 0 && life >= s.least }
 
+// suddenTime returns how soon after a fetch the end of a client is suspicious even at the usual age. It grows with the
+// lifespan, because a client that lives for minutes seldom ends within seconds of a fetch by chance.
+func (s lifespan) suddenTime() int64 { return min(max(s.least/10, reactionTime), survivalTime) }
+
 // lifespanBefore returns how long the clients with a name have lived with the unsuspected versions before a publication.
 // If they have lived for 40 to 60 s, for example, then 30 to 120 s are usual.
 func (j *Judge) lifespanBefore(p Publication, app string) (s lifespan) {
