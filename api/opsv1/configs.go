@@ -429,6 +429,8 @@ type EventConfig struct {
 	Unlisted int `json:"unlisted,omitempty"`
 	// Fresh is true in a page of the history if a fetch came soon after the publication, and no framework has written the key.
 	Fresh bool `json:"fresh,omitempty"`
+	// Framework is true if the query has applications=true, and a framework such as Dubbo writes this key by itself.
+	Framework bool `json:"framework,omitempty"`
 }
 
 // WarnConfigLimit is the kind of a [Warning] that configurations use 80 % of a limit or more.

@@ -92,7 +92,10 @@ var sections = []struct {
 		{id: "listCalls", route: "GET /calls", summary: "Show who subscribes to a service and what it subscribes to; without one, the services with the most callers", params: anyService + "search within local " + page, answer: "Calls"},
 	}},
 	{"History", []call{
-		{id: "getHistory", route: "GET /history", summary: "List changes with their causes", params: eventFilter + "dataId.filter " + timeRange, answer: "History"},
+		{
+			id: "getHistory", route: "GET /history", summary: "List changes with their causes",
+			params: eventFilter + "dataId.filter applications " + timeRange, answer: "History",
+		},
 		{id: "listPushes", route: "GET /pushes", summary: "List when each subscriber acknowledged a change", params: anyService + "subscriber kind " + timeRange, answer: "Pushes"},
 		{id: "getPast", route: "GET /past", summary: "Compare the services, or the instances of one, at an earlier time with today's", params: "at! " + anyService + "search different local " + page, answer: "Past"},
 		{id: "followEvents", route: "GET /events", summary: "Follow changes as the server-sent events ready and missed (EventsPosition), change (Event) and unanswered (MissingMembers)", params: eventFilter + "after.event local", answer: "text/event-stream"},
@@ -124,7 +127,10 @@ var sections = []struct {
 	}},
 	{"Server", []call{
 		{id: "getOverview", route: "GET /overview", summary: "Show totals, warnings, clients by SDK, and the activity of the last hour", params: "local", answer: "Overview"},
-		{id: "listProblems", route: "GET /problems", summary: "List the open problems of the cluster that the user may read, with cause and advice", params: "namespace.problems service group kind.problems limit", answer: "Problems"},
+		{
+			id: "listProblems", route: "GET /problems", summary: "List the open problems of the cluster that the user may read, with cause and advice",
+			params: "namespace.problems service group kind.problems ended limit", answer: "Problems",
+		},
 		{id: "resolveProblem", route: "POST /problems/resolve", summary: "End the problem of an application or a version, because the state is intended", params: "problem! namespace group.filter reason", answer: "Resolved"},
 		{id: "listMustRun", route: "GET /must-run", summary: "List the applications that must run", answer: "MustRunList"},
 		{id: "setMustRun", route: "PUT /must-run", summary: "Mark an application as one that must run, and list the marks. It needs the right to write its services", params: "application.one! group namespace", answer: "MustRunList"},
@@ -230,6 +236,8 @@ var parameters = map[string][2]string{
 	"cluster.filter":     {"string", "Only this cluster of the service."},
 	"offset":             {"integer", "How many entries to skip."},
 	"limit":              {"integer", "The size of a page, at most 10,000."},
+	"applications":       {"boolean", "Name each instance's application instead of its metadata, and do not merge the entries of an action on an address."},
+	"ended":              {"boolean", "Also list the problems of applications that have ended within the last day."},
 	"local":              {"boolean", "Answer for this member only, without asking the others."},
 	"within":             {"string", "Only what concerns this namespace."},
 	"search":             {"string", "A part of the name or group, in any case."},

@@ -21,6 +21,9 @@ type Problems struct {
 	TotalIncidents     int `json:"totalIncidents"`
 	TotalNoteIncidents int `json:"totalNoteIncidents"`
 	Silenced           int `json:"silenced"`
+	// Ended is set if the query has ended=true. It has the problems of applications that this member has seen end
+	// within the last day, the latest first, and without texts. A restart forgets them.
+	Ended []Problem `json:"ended,omitempty"`
 	// Shared says what the failures of several applications have in common, such as a host or a version.
 	Shared        string `json:"shared,omitempty"`
 	ChineseShared string `json:"zhShared,omitempty"`

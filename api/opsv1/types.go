@@ -42,6 +42,8 @@ type ChangedInstance struct {
 	Weight    *float64          `json:"weight,omitempty"`
 	Enabled   *bool             `json:"enabled,omitempty"`
 	Metadata  map[string]string `json:"metadata,omitempty"`
+	// Application replaces Metadata if the query has applications=true. It is missing if the entry does not tell.
+	Application string `json:"application,omitempty"`
 }
 
 // Service names a service.
@@ -141,6 +143,9 @@ type Event struct {
 // History is the answer of GET /rollcall/v1/history.
 type History struct {
 	Events []Event `json:"events"`
+	// Begins is the time of the history's oldest entry, if the query has applications=true and its period begins earlier.
+	// The audit trail may reach further back.
+	Begins int64 `json:"begins,omitempty"`
 	// Next is the cursor of the following page, or 0 if there is none. In a cluster, it
 	// covers only the history of the answering server; Position covers all members.
 	Next uint64 `json:"next,omitempty"`

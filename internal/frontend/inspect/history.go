@@ -21,9 +21,15 @@ var ErrNoPushes = errors.New("no history of pushes is kept; the setting history.
 // History returns one page of the changes that f selects. In a cluster it has those of all
 // members, merged in the order of time, and continues at from.
 func (in *Inspector) History(ctx context.Context, f history.Filter, from Position) (opsv1.History, error) {
-	c := in.changes()
+	page, err := in.pageOfHistory(ctx, in.changes(), f, from)
+	page.Events = foldActions(page.Events)
+	return page, err
+}
+
+// pageOfHistory is [Inspector.History] with an entry for each instance that an action on an address has changed.
+func (in *Inspector) pageOfHistory(ctx context.Context, c historyKind[opsv1.Event], f history.Filter, from Position) (opsv1.History, error) {
 	if in.cfg.Others == nil {
-		page, err := c.read(ctx, pageQuestion{Filter: f, Position: from}, in.self().ID)
+		page, err := c.read(ctx, pageQuestion{Filter: f, Position: from, WithApplications: c.withApplications}, in.self().ID)
 		in.markFreshFetches(page.Entries)
 		return opsv1.History{
 			Events: fold(page.Entries, &f), Next: page.next(), Damaged: page.Damaged, Inapplicable: f.Inapplicable(),
@@ -42,13 +48,13 @@ func fold(events []opsv1.Event, f *history.Filter) []opsv1.Event {
 	wordStarts(events)
 	if f.OldestFirst { // a follower continues after the last entry that it got, so the entries keep their places
 		dateRepeats(events)
-		return foldActions(events)
+		return events
 	}
 	events = foldRepeats(events)
 	if dateRepeats(events) {
 		slices.SortStableFunc(events, func(a, b opsv1.Event) int { return cmp.Compare(b.Time, a.Time) })
 	}
-	return foldActions(events)
+	return events
 }
 
 // wordStarts words the causes of the changes that a starting server has made. It follows the merge, in which members

@@ -20,6 +20,14 @@ type ProblemQuery struct {
 	Kinds   []string
 	// Limit is the maximum number of problems, and of notes.
 	Limit int
+	// Ended adds the problems that have ended, as far as the monitor remembers them.
+	Ended bool
+}
+
+func (q *ProblemQuery) selects(p *problem.Problem) bool {
+	return (len(q.Kinds) == 0 || slices.Contains(q.Kinds, p.Kind)) &&
+		(q.Namespace == "" || p.Namespace() == "" || p.Namespace() == q.Namespace) &&
+		(q.Service.Name == "" || p.Service != nil && serviceKey(p.Service) == q.Service)
 }
 
 // maxIncidentServices limits the services that an incident names.
@@ -33,9 +41,7 @@ func (in *Inspector) Problems(q ProblemQuery) opsv1.Problems {
 	for i := range list.Problems {
 		p := visible(&list.Problems[i])
 		switch {
-		case p == nil, len(q.Kinds) > 0 && !slices.Contains(q.Kinds, p.Kind):
-		case q.Namespace != "" && p.Namespace() != "" && p.Namespace() != q.Namespace:
-		case q.Service.Name != "" && (p.Service == nil || serviceKey(p.Service) != q.Service):
+		case p == nil, !q.selects(p):
 		case p.Severity == problem.Note:
 			notes = append(notes, p)
 		default:
@@ -55,7 +61,24 @@ func (in *Inspector) Problems(q ProblemQuery) opsv1.Problems {
 	for _, incident := range incidents {
 		out.Silenced += btoi(incident.Lead().Silence != nil)
 	}
+	if q.Ended {
+		out.Ended = wireFirst(in.endedProblems(&q), q.Limit, wireProblem)
+	}
 	return out
+}
+
+// endedProblems returns the ended problems that q selects and the user may see, the latest first.
+func (in *Inspector) endedProblems(q *ProblemQuery) (selected []*problem.Problem) {
+	if in.cfg.Monitor == nil {
+		return nil
+	}
+	visible := in.problemFilter()
+	for _, ended := range slices.Backward(in.cfg.Monitor.Ended()) {
+		if p := visible(&ended); p != nil && q.selects(p) {
+			selected = append(selected, p)
+		}
+	}
+	return selected
 }
 
 // wireFirst converts up to limit elements. The result is not nil.

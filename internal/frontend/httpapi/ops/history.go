@@ -15,7 +15,7 @@ import (
 // history answers GET /rollcall/v1/history. Parameters: namespace, group, service,
 // dataId, cluster, ip, port, client, actor, kind (separated by commas), since and until (RFC 3339,
 // milliseconds since the epoch, or an age such as 15m), order (newest or oldest),
-// limit, cursor. Without a service and a namespace it covers all namespaces.
+// limit, cursor, applications. Without a service and a namespace it covers all namespaces.
 //
 // A page can be short or empty although more pages follow: the last page is the one without
 // next.
@@ -28,8 +28,16 @@ func (a *API) history(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	withApplications, err := opswire.Boolean(p, "applications")
+	if err != nil {
+		return nil, err
+	}
+	read := in.History
+	if withApplications {
+		read = in.HistoryWithApplications
+	}
 	f.Trails = true
-	out, err := in.History(x.Context(), f, from)
+	out, err := read(x.Context(), f, from)
 	return out, opswire.During("read the history", err)
 }
 

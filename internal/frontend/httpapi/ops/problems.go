@@ -5,11 +5,12 @@ import (
 	"context"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// problems answers GET /rollcall/v1/problems. Parameters: namespace, service, group, kind (a list), limit.
+// problems answers GET /rollcall/v1/problems. Parameters: namespace, service, group, kind (a list), ended, limit.
 func (a *API) problems(x *httpd.Exchange) (any, error) {
 	p := x.Params()
 	q := inspect.ProblemQuery{Namespace: p.Optional("namespace", ""), Service: service(p), Kinds: list(p, "kind")}
@@ -17,6 +18,9 @@ func (a *API) problems(x *httpd.Exchange) (any, error) {
 		q.Namespace = ""
 	}
 	var err error
+	if q.Ended, err = opswire.Boolean(p, "ended"); err != nil {
+		return nil, err
+	}
 	_, q.Limit, err = window(p)
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {

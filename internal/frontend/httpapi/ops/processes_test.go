@@ -121,3 +121,28 @@ func TestMirrorIsNoCaller(t *testing.T) {
 		t.Errorf("got the map %s", got)
 	}
 }
+
+func TestHistoryNamesApplications(t *testing.T) {
+	t.Parallel()
+	r := newQuietRig(t)
+	c := startDubbo(r, "pay", "10.0.0.1")
+	registerOver(r, c, "providers:Nameless::", "10.0.0.1", 20881)
+	registerOver(r, c, "web", "10.0.0.1", 8080)
+	page := ask[opsv1.History](r, "history", "applications=true", "kind=registered", "since=24h")
+	var names []string
+	for _, e := range page.Events {
+		names = append(names, e.Instance.Application)
+		if e.Instance.Metadata != nil {
+			t.Errorf("%s has the metadata %v, want none", e.Service.Service, e.Instance.Metadata)
+		}
+	}
+	if want := []string{"web", "", "pay", "pay", "pay"}; !slices.Equal(names, want) {
+		t.Errorf("got the applications %q, want %q", names, want)
+	}
+	if page.Begins == 0 {
+		t.Error("the answer does not say that the history is shorter than a day")
+	}
+	if covered := ask[opsv1.History](r, "history", "applications=true", fmt.Sprint("since=", page.Begins)); covered.Begins != 0 {
+		t.Errorf("got the beginning %d for a period that the history covers, want none", covered.Begins)
+	}
+}

@@ -58,6 +58,7 @@ func TestAnswersShowWhatTheUserMayRead(t *testing.T) {
 		{"about?", `"id":"prod"`},
 		{"history?namespace=*&group=*&service=payment-eu", "payment-eu"},
 		{"history?", "payment-eu"},
+		{"history?applications=true", `"application":"payment-eu"`},
 		{"history?namespace=prod&limit=1", "payment-eu"},
 		{"clients?", "payment-eu"},
 		{"clients?within=prod", `"total":3`},
