@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,12 +54,16 @@ func mallInterfaces(name string) (services []string) {
 	return services
 }
 
-// addMall starts the applications of the mall. Two of them share each machine.
-func (f *fleet) addMall() {
+// addMall starts the applications of the mall, or only some. Two of them share each machine.
+func (f *fleet) addMall(only ...string) {
+	f.stops = map[string][]func(){}
 	f.operate("POST", "/namespaces", "id="+mall, "name=mall")
 	f.operate("POST", "/permissions", "role=developers", "action=rw", "resource="+mall+":*:*")
 	f.publish(mall, "common.yaml", "timeout: 3s\n")
 	for n, names := range mallCalls {
+		if len(only) > 0 && !slices.Contains(only, names[0]) {
+			continue
+		}
 		a := application{namespace: mall, name: names[0], version: "3.4.1", interfaces: mallInterfaces(names[0]), fragile: true}
 		a.configs = []string{a.name + ".yaml", "common.yaml"}
 		f.publish(mall, a.configs[0], "pool: 20\n")
@@ -71,7 +76,7 @@ func (f *fleet) addMall() {
 		}
 		for i := range 2 + n%2 {
 			a.ip = fmt.Sprintf("10.40.%d.%d", 1+n/2, 11+i)
-			f.connect(a)
+			f.stops[a.name] = append(f.stops[a.name], f.connect(a))
 		}
 	}
 }
@@ -109,6 +114,7 @@ func testApplications(t *testing.T, chromium context.Context) {
 	checkApplicationPages(p)
 
 	p.open("#/overview")
+	p.until(`document.querySelector('.problems a[href^="#/history?namespace=%s&since="]')`, mall)
 	p.click(".problems button", "Roll back payment-center.yaml to v1")
 	p.confirm("Roll back")
 	p.see("#messages", "v3")
@@ -158,7 +164,7 @@ func drainMachine(p *tab) {
 	p.see("#processes tr", "Drained")
 	p.open("#/history?namespace=*&kind=override+set")
 	p.see(".history tbody tr", "38 instances")
-	p.until(`document.querySelectorAll('.history tbody tr').length === 1`)
+	p.until(`document.querySelectorAll('.history .event').length === 1`)
 
 	// The other instance of coupon-center is its last.
 	p.open("#/applications?namespace=" + mall)

@@ -26,7 +26,7 @@
 //
 //	make console-libraries   updates them, with their checksums in libraries.txt
 //	make console-check       runs ESLint and the type check
-//	make console-demo        serves a sample cluster with the files on disk
+//	make console-demo        serves a sample cluster with the files on disk; ROLLCALL_INCIDENT=1 adds an incident
 package console
 
 import (

@@ -18,6 +18,7 @@ import (
 
 // TestDemo serves the console of a fleet at the address ROLLCALL_DEMO until it is interrupted;
 // `make console-demo` runs it. The files come from the folder web, so a reload shows an edit.
+// If ROLLCALL_INCIDENT is set, it also stages an incident and prints the link of its alert.
 func TestDemo(t *testing.T) {
 	address := os.Getenv("ROLLCALL_DEMO")
 	host, _, err := net.SplitHostPort(address)
@@ -26,7 +27,8 @@ func TestDemo(t *testing.T) {
 	}
 	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	f := newFleet(t, host)
+	alerts, linkedView := receiveAlerts(t)
+	f := newFleet(t, host, alerts)
 	f.addMall()
 	target, err := url.Parse(f.url())
 	if err != nil {
@@ -43,6 +45,10 @@ func TestDemo(t *testing.T) {
 	go func() { failed <- front.ListenAndServe() }()
 	defer front.Close()
 	fmt.Printf("Open http://%s/ and log in as nacos, alice or fiona with the password %s. Ctrl-C ends the demo.\n", address, password)
+	if os.Getenv("ROLLCALL_INCIDENT") != "" {
+		f.stageIncident()
+		fmt.Printf("An alert links to http://%s/%s\n", address, linkedView())
+	}
 	select {
 	case err := <-failed:
 		t.Fatal(err)

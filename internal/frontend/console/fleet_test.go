@@ -38,15 +38,16 @@ type fleet struct {
 	t       testing.TB
 	host    string // a loopback address for the members and for probed instances
 	members []*servertest.Server
-	tokens  map[string]string // by user
+	tokens  map[string]string   // by user
+	stops   map[string][]func() // of the processes of the mall, by application
 	clients int
 	running sync.WaitGroup
 }
 
-func newFleet(t testing.TB, host string) *fleet {
+func newFleet(t testing.TB, host string, options ...servertest.Option) *fleet {
 	t.Helper()
 	f := &fleet{t: t, host: host, tokens: map[string]string{}}
-	f.startMembers()
+	f.startMembers(options...)
 	t.Cleanup(f.running.Wait)
 	f.addAccounts()
 	f.addConfigs()
@@ -72,13 +73,13 @@ func (f *fleet) closedPort() string {
 	return l.Addr().String()
 }
 
-func (f *fleet) startMembers() {
-	f.members = servertest.NewCluster(f.t, 3, func(c *server.Config) {
+func (f *fleet) startMembers(options ...servertest.Option) {
+	f.members = servertest.NewCluster(f.t, 3, append(options, func(c *server.Config) {
 		c.Listen = []string{f.host + ":0"}
 		c.Auth.Enabled = true
 		c.Auth.AdminPassword = password
 		c.GRPC.ProbeAfter = time.Hour // the clients do not reconnect
-	})
+	})...)
 }
 
 // try sends a request of a user to the first member.

@@ -46,18 +46,19 @@ func (f *fleet) connect(a application) (stop func()) {
 	c.stream.Expect(f.t, grpcv2.SetupAck)
 	f.running.Go(func() { c.answer(f.t) })
 	instance := func(action string) {
+		for _, service := range a.interfaces {
+			c.must(f.t, "InstanceRequest", fmt.Sprintf(`{"namespace":%q,"groupName":%q,"serviceName":%q,"type":%q,"instance":{"ip":%q,"port":20880,`+
+				`"weight":1,"healthy":true,"enabled":true,"ephemeral":true,"metadata":{"application":%q,"dubbo":"2.0.2","version":"1.0.0","revision":%q}}}`,
+				a.namespace, a.group, service, action, a.ip, a.name, a.version))
+		}
+		if len(a.interfaces) > 0 {
+			return
+		}
 		c.must(f.t, "InstanceRequest", fmt.Sprintf(`{"namespace":%q,"groupName":%q,"serviceName":%q,"type":%q,"instance":{"ip":%q,"port":8080,`+
 			`"weight":1,"healthy":true,"enabled":true,"ephemeral":true,"metadata":{"version":%q,"zone":"hangzhou-%c"}}}`,
 			a.namespace, a.group, a.name, action, a.ip, a.version, 'a'+f.clients%2))
 	}
-	for _, service := range a.interfaces {
-		c.must(f.t, "InstanceRequest", fmt.Sprintf(`{"namespace":%q,"groupName":%q,"serviceName":%q,"type":"registerInstance","instance":{"ip":%q,"port":20880,`+
-			`"weight":1,"healthy":true,"enabled":true,"ephemeral":true,"metadata":{"application":%q,"dubbo":"2.0.2","version":"1.0.0","revision":%q}}}`,
-			a.namespace, a.group, service, a.ip, a.name, a.version))
-	}
-	if len(a.interfaces) == 0 {
-		instance("registerInstance")
-	}
+	instance("registerInstance")
 	for _, service := range a.calls {
 		c.must(f.t, "SubscribeServiceRequest", fmt.Sprintf(`{"namespace":%q,"groupName":"DEFAULT_GROUP","serviceName":%q,"subscribe":true}`, a.namespace, service))
 	}

@@ -99,6 +99,13 @@ func TestConsole(t *testing.T) {
 		"silences":                  testSilences,
 		"silence and resolve":       testDecisions,
 		"applications":              testApplications,
+		"incident":                  testIncident,
+		"period of the history":     testPeriod,
+		"drag over a chart":         testChartDrag,
+		"row cut by the page":       testCutRow,
+		"rows of the history":       testGroups,
+		"badges of namespaces":      testBadges,
+		"actions on rows":           testRowActions,
 		"damaged history":           testDamagedHistory,
 		"dense map":                 testDenseMap,
 		"old figures":               testOldFigures,
@@ -258,9 +265,9 @@ func testWhy(t *testing.T, chromium context.Context) {
 	p.click("main button", "Diagnose")
 	p.see(".answer", "10.0.0.2:80 is not in orders")
 	p.click("main a", "Full history")
-	p.see(".history tbody tr", "Deregistered")
+	p.see(".history .event.off", "orders at 10.0.0.2:80 was removed")
 	p.fill("main select[name=kind]", "registered")
-	p.until(`document.querySelectorAll('.history tbody tr').length === 1`)
+	p.until(`document.querySelectorAll('.history .event').length === 1`)
 }
 
 func testPast(t *testing.T, chromium context.Context) {

@@ -52,4 +52,7 @@ func testDecisions(t *testing.T, chromium context.Context) {
 	p.click(card+" button", "Resolve")
 	p.click("dialog footer button", "Resolve")
 	p.until(`!document.querySelector('%s')`, card)
+	p.open("#/history")
+	p.see(".history .event", "shop at 10.0.0.1:20880 stopped answering")
+	p.see(".history .event:has(.badge.ok)", "shop had a")
 }

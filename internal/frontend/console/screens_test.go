@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/rand"
+	"fmt"
 	"image"
 	"image/color"
 	"image/png"
@@ -15,6 +16,7 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"time"
 
 	"filippo.io/age"
 	"github.com/chromedp/chromedp"
@@ -136,10 +138,15 @@ func (c camera) showOutage(f *fleet) {
 	c.size(1400, 900, "light")
 	c.open("#/map?namespace=" + mall) // the boxes keep these places during the outage
 	c.until(`document.querySelector('.box')`)
-	f.breakMall(c.tab)
-	c.open("#/map?namespace=" + mall)
+	began := time.Now()
+	f.stageIncident()
 	c.until(`document.querySelector('.box.bad')`)
 	c.saveBoth("map", "mall-gateway")
+
+	c.size(1280, 760, "light")
+	c.open(fmt.Sprintf("#/history?namespace=%s&since=%d&until=%d", mall, began.UnixMilli(), began.Add(10*time.Minute).UnixMilli()))
+	c.see(".history", "Suspected cause")
+	c.saveBoth("history", "10.40.9.21")
 }
 
 // saveBoth saves the view in English and in Chinese, each when it shows the text.

@@ -8,9 +8,11 @@ import { t } from './i18n.js'
 import { revealMetadata, shownValue, unmasked } from './metadata.js'
 import { drainedMessage } from './instance.js'
 import { lifetime } from './lifetime.js'
+import { placeOf } from './namespace.js'
 import { remaining } from './remaining.js'
 import { mayChange } from './rights.js'
-import { ask, endpoint, foldedList, plain, say } from './ui.js'
+import { rowAction } from './rowactions.js'
+import { ask, endpoint, foldedList, name, plain, say } from './ui.js'
 
 export function keyOf(i) {
   return `${endpoint(i)}/${i.cluster}`
@@ -56,6 +58,8 @@ function list(instances) {
   return foldedList(instances.map((i) => html`<li><code>${plain(endpoint(i))}</code></li>`), few, 'targets')
 }
 
+const placeOfService = (s) => html`${placeOf(s)} · ${name(s.service)}`
+
 const about = (instances) => instances.length === 1 ? plain(endpoint(instances[0])) : t('count.instances', { n: instances.length })
 
 // A process that is killed and started again inherits its drain, so the console's drains have a time limit.
@@ -75,6 +79,7 @@ export function drain(s, instances) {
   const left = remaining(s, instances)
   ask({
     title: t('drain.title', { what: about(instances) }),
+    place: placeOfService(s),
     action: t('drain'),
     body: (draw) => html`<p>${t('drain.why')}</p>${list(instances)}${drainLimitField(limit, (value) => { limit = value })}${left(draw)}`,
     command: () => ofInstances('drain', s, instances, { for: limit.trim() }),
@@ -93,6 +98,7 @@ export function drain(s, instances) {
 export function undrain(s, instances) {
   ask({
     title: t('undrain.title', { what: about(instances) }),
+    place: placeOfService(s),
     action: t('undrain'),
     body: () => html`<p>${t('undrain.why')}</p>${list(instances)}`,
     command: () => ofInstances('undrain', s, instances),
@@ -111,6 +117,7 @@ export function weigh(s, instances) {
   const left = remaining(s, instances)
   ask({
     title: t('weight.title', { what: about(instances) }),
+    place: placeOfService(s),
     action: t('weight.set'),
     body: (draw) => html`<p>${t('weight.why')}</p>${lifetime()}${list(instances)}
       <label>${t('weight')}<input name="weight" type="number" min="0" max="10000" step="any" required value=${common} @input=${(event) => { zero = event.target.valueAsNumber === 0 }}></label>${zero ? left(draw) : ''}`,
@@ -131,6 +138,7 @@ export function enable(s, instances, enabled) {
   const left = remaining(s, instances)
   ask({
     title: t(`${verb}.title`, { what: about(instances) }),
+    place: placeOfService(s),
     action: t(verb),
     danger: !enabled,
     body: (draw) => html`<p>${t(`${verb}.why`, { n: instances.length })}</p>${enabled ? '' : lifetime(true)}${list(instances)}${enabled ? '' : left(draw)}`,
@@ -183,6 +191,7 @@ export function label(s, instances) {
   const changes = (form) => readMetadata(form.get('metadata') ?? text, from)
   ask({
     title: t('metadata.title', { what: about(instances) }),
+    place: placeOfService(s),
     action: t('metadata.set'),
     body: (draw) => html`<p>${t(single ? 'metadata.why' : 'metadata.why.many')}</p>${lifetime()}${single ? '' : list(instances)}
       <label>${t('metadata')}<textarea name="metadata" rows="8" spellcheck="false" .defaultValue=${lines(from)}></textarea></label>${revealMetadata([from], draw)}`,
@@ -207,6 +216,7 @@ export function deregister(s, instances) {
   const left = remaining(s, instances)
   ask({
     title: t('deregister.title', { what: about(instances) }),
+    place: placeOfService(s),
     action: t('deregister'),
     danger: true,
     body: (draw) => html`<p>${t('deregister.why')}</p>${list(instances)}${left(draw)}`,
@@ -223,6 +233,7 @@ export function deregister(s, instances) {
 export function reset(s, instances) {
   ask({
     title: t('reset.title', { what: about(instances) }),
+    place: placeOfService(s),
     action: t('reset'),
     body: () => html`<p>${t('reset.why')}</p>${list(instances)}`,
     command: () => ofInstances('reset', s, instances),
@@ -247,4 +258,16 @@ export function buttons(s, instances) {
     <button @click=${() => label(s, instances)}>${t('metadata')}</button>
     ${overridden.length ? html`<button @click=${() => reset(s, overridden)}>${t('reset')}</button>` : ''}
     <button class="danger" @click=${() => deregister(s, instances)}>${t('deregister')}</button>`
+}
+
+/**
+ * Draws the daily actions for the row of an instance.
+ * @param {import('./types.js').Service} s
+ * @param {import('./types.js').Instance & { drained?: boolean }} i
+ * @param {string} refusal why the user may not act, or empty
+ */
+export function rowButtons(s, i, refusal) {
+  const button = (key, act) => rowAction(t(key), plain(endpoint(i)), () => act(s, [i]), refusal)
+  return html`${button('weight', weigh)}${button('metadata', label)}${i.drained ? button('undrain', undrain) : button('drain', drain)}
+    ${button(i.enabled ? 'disable' : 'enable', () => enable(s, [i], !i.enabled))}`
 }

@@ -2,13 +2,15 @@
 
 import { html, noChange, render } from './lit/lit-html.js'
 import { directive, Directive } from './lit/directive.js'
-import { language, number, short } from './i18n.js'
+import { periodLink } from './history/links.js'
+import { language, number, short, t } from './i18n.js'
 
 const height = 170
 
 // plot draws a chart in its element. It draws it anew when the language or the theme changes.
 const plot = directive(class extends Directive {
-  update(part, [series, data, values, events]) {
+  update(part, [series, data, values, namespace, events]) {
+    this.namespace = namespace
     this.data = data
     this.events = events
     this.values = values
@@ -68,11 +70,18 @@ const plot = directive(class extends Directive {
         ${nearby(left).map((e) => html`<li class="${e.color} event">${e.label}</li>`)}</ul>`, tip)
       tip.style.left = `${left > over.clientWidth / 2 ? left - tip.offsetWidth - 12 : left + 12}px`
     }
+    const openHistory = ({ select }) => {
+      if (!select.width) return
+      const [since, until] = [select.left, select.left + select.width].map((x) => this.chart.posToVal(x, 'x') * 1e3)
+      // A bar is centred on the beginning of its minute, and counts the whole minute.
+      const minuteOf = (ms) => Math.round(ms / 60e3) * 60e3
+      location.hash = steps ? periodLink(this.namespace, since, until) : periodLink(this.namespace, minuteOf(since), minuteOf(until) + 60e3)
+    }
     const whole = [1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7].flatMap((n) => [n, 2 * n, 5 * n])
     const width = () => Math.max(200, element.clientWidth)
     this.chart = new UPlot({
-      width: width(), height, legend: { show: false }, cursor: { y: false, points: { show: false }, drag: { x: false, y: false }, ...steps && { dataIdx: (u, s, i, x) => u.data[0][i] > x ? Math.max(i - 1, 0) : i } },
-      hooks: { setCursor: [point], draw: [drawEvents] },
+      width: width(), height, legend: { show: false }, cursor: { y: false, points: { show: false }, drag: { x: true, y: false, setScale: false, dist: 4 }, ...steps && { dataIdx: (u, s, i, x) => u.data[0][i] > x ? Math.max(i - 1, 0) : i } },
+      hooks: { setCursor: [point], setSelect: [openHistory], draw: [drawEvents] },
       scales: { x: { range: (u, min, max) => steps ? [Math.min(min, max - 10), max] : [Math.min(min, max - 900) - 30, max + 30] }, y: { range: (u, min, max) => [0, Math.max(max * 1.1, 4)] } },
       axes: [{ ...axis, grid: { show: false }, values: steps ? times : clock, incrs: [...steps ? [5, 10, 30] : [], 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 21600, 43200], space: steps ? 100 : 70, size: 28 }, { ...axis, size: 46, incrs: whole, values: (u, splits) => splits.map((v) => number(v, 1)) }],
       series: [{}, ...series.toReversed().map((s, i) => ({
@@ -97,15 +106,27 @@ export function chart(title, summary, times, series, stacked) {
   return html`<figure class="chart">
     <figcaption><h2>${title}</h2>
       <ul class="legend">${series.map((s) => html`<li class=${s.color}>${s.label}</li>`)}</ul></figcaption>
-    <div class="plot" role="img" aria-label=${summary} ${plot(series, [times.map((ms) => ms / 1e3), ...heights.toReversed()], values)}></div>
+    <div class="plot" role="img" aria-label=${summary} ${plot(series, [times.map((ms) => ms / 1e3), ...heights.toReversed()], values, '*')}></div>
+    ${dragHint('*', times[0], times.at(-1) + 60e3)}
     <p class="muted">${summary}</p>
   </figure>`
 }
 
 // stepChart shows two series, the second on top of the first. Each value holds until the next time. events are
-// vertical lines with time, color (c1 or c3) and label.
-export function stepChart(summary, times, series, events) {
+// vertical lines with time, color (c1 or c3) and label. Dragging opens the history of namespace.
+export function stepChart(summary, times, series, events, namespace) {
   const [lower, upper] = series.map((s) => s.values)
   const data = [times.map((ms) => ms / 1e3), lower.map((value, i) => value + upper[i]), lower]
-  return html`<div class="plot" role="img" aria-label=${summary} ${plot(series, data, [lower, upper], events)}></div>`
+  return html`<div class="plot" role="img" aria-label=${summary} ${plot(series, data, [lower, upper], namespace, events)}></div>
+    ${dragHint(namespace, times[0], times.at(-1))}`
+}
+
+/**
+ * Says what dragging does. Its link is the way to the history for keyboards and touch screens.
+ * @param {string} namespace
+ * @param {number} since
+ * @param {number} until
+ */
+function dragHint(namespace, since, until) {
+  return html`<p class="muted drag"><span>${t('chart.drag')}</span><a href=${periodLink(namespace, since, until)}>${t('chart.history')}</a></p>`
 }

@@ -13,11 +13,31 @@ const signs = {
   'expiry held': 'warn', 'history lost': 'warn', 'owner removed': 'warn', 'override set': 'warn', 'maintenance began': 'warn', 'deregistration ignored': 'warn',
 }
 
+/**
+ * Returns the colour of an entry. A deregistration is part of every rollout, and the server cleans up empty services
+ * by itself, so neither looks like a failure.
+ * @param {{ kind: string, cause: { kind: string, op?: string } }} e
+ * @returns {string}
+ */
+export function toneOf(e) {
+  if (isDeregistration(e) || e.cause.kind === 'expiry') return 'off'
+  return e.kind === 'removed' ? 'bad' : signs[e.kind] ?? 'off'
+}
+
+const isDeregistration = (e) => e.kind === 'removed' && (e.cause.kind === 'request' || e.cause.op === 'deregister')
+
+/**
+ * @param {{ kind: string, cause: { kind: string, op?: string } }} e
+ * @returns {string}
+ */
+export function kindText(e) {
+  if (isDeregistration(e)) return t('kind.deregistered')
+  if (e.kind === 'service removed' && e.cause.kind === 'expiry') return t('kind.cleaned')
+  return has(`kind.${e.kind}`) ? t(`kind.${e.kind}`) : e.kind
+}
+
 export function kind(e) {
-  const key = `kind.${e.kind}`
-  // A deregistration is part of every rollout. Only a removal that nobody asked for is a failure.
-  if (e.kind === 'removed') return e.cause.kind === 'request' ? mark('off', t('kind.deregistered')) : mark('bad', t(key))
-  return mark(signs[e.kind] ?? 'off', has(key) ? t(key) : e.kind)
+  return mark(toneOf(e), kindText(e))
 }
 
 // cause shows who or what made a change.
@@ -43,13 +63,18 @@ export function time(ms) {
   return html`<time datetime=${exact(ms)} title=${exact(ms)}>${when(ms)}</time>`
 }
 
-export function subject(e) {
+/**
+ * Draws what an entry is about.
+ * @param {any} e
+ * @param {unknown} [note] stands between the name and its place
+ */
+export function subject(e, note = nothing) {
   const i = e.instance
-  if (e.config) return html`<a href=${configLink(e.config, { tab: 'versions' })}>${name(e.config.dataId)}</a> <small>v${e.config.version}</small> ${place(e.config)}`
+  if (e.config) return html`<a href=${configLink(e.config, { tab: 'versions', version: e.config.version })}>${name(e.config.dataId)}</a> <small>v${e.config.version}</small> ${note} ${place(e.config)}`
   if (e.others) return html`<span class="address">${plain(i.ip)}</span> ${t('address.instances', { n: e.others + 1 })}`
   return html`${i ? html`<a class="address" href=${instanceLink(e, i)}>${plain(endpoint(i))}</a> ` : nothing}
     ${e.service ? html`<a href=${serviceLink(e)}>${name(e.service)}</a>` : nothing}
-    ${place(e)}`
+    ${note} ${place(e)}`
 }
 
 // state describes the values that a change has set. It is empty for changes of health and removals.

@@ -43,16 +43,16 @@ async function find(search, failed) {
     results: total > few && page !== 'instances' ? [...results, { href: link(page, [], { namespace: '*', search }), label: t('find.all', { n: total }) }] : results,
   })
   const apps = applications && section('applications', applications, applications.applications.map((/** @type {App} */ a) => (
-    { href: appLink(a), label: html`${name(a.application)} ${place(a)}`, note: appSize(a) })))
+    { href: appLink(a), label: html`${name(a.application)} ${place(a, '*')}`, note: appSize(a) })))
   const byName = [
     !instances?.total && apps, // for an address, its instances come first
     services && section('services', services, services.services.map((/** @type {ServiceSummary} */ s) => (
-      { href: serviceLink(s), label: html`${name(s.service)} ${place(s)}`, note: available(s) }))),
+      { href: serviceLink(s), label: html`${name(s.service)} ${place(s, '*')}`, note: available(s) }))),
     instances && section('instances', instances, instances.instances.map((/** @type {Service & Address} */ i) => (
-      { href: instanceLink(i, i), label: html`<span class="address">${name(endpoint(i))}</span> ${name(i.service)} ${place(i)}` }))),
+      { href: instanceLink(i, i), label: html`<span class="address">${name(endpoint(i))}</span> ${name(i.service)} ${place(i, '*')}` }))),
     instances?.total && apps,
     configs && section('configs', configs, configs.configs.map((/** @type {Config} */ c) => (
-      { href: configLink(c), label: html`${name(c.dataId)} ${place(c)}` }))),
+      { href: configLink(c), label: html`${name(c.dataId)} ${place(c, '*')}` }))),
     clients && section('clients', clients, clients.clients.map((/** @type {Client} */ c) => (
       { href: link('clients', [c.id]), label: html`${name(c.application ?? c.app ?? '')} <span class="address">${name(c.ip || c.address || c.id)}</span>`, note: html`<small>${name(sdk(c.agent ?? ''))}</small>` }))),
   ].filter((s) => s && s.total)
@@ -75,7 +75,7 @@ function contentResult(c) {
   const [match] = c.matches ?? []
   return {
     href: configLink(c, match && { line: String(match.line), gray: match.gray }),
-    label: html`${name(c.dataId)} ${place(c)}`,
+    label: html`${name(c.dataId)} ${place(c, '*')}`,
     note: match && html`<small>${t('find.line', { line: String(match.line) })}</small>`,
   }
 }

@@ -10,6 +10,7 @@ import { icon } from './icons.js'
 import { languageButtons } from './language.js'
 import * as live from './live.js'
 import { logout } from './logout.js'
+import { colourOf, namespaceBadge } from './namespace.js'
 import { may, mayReadAll } from './rights.js'
 import { link } from './route.js'
 import { confirmChange } from './notices.js'
@@ -46,8 +47,8 @@ function switcher(choose, update) {
   const found = about.namespaces.filter((n) => `${n.name} ${n.id}`.toLowerCase().includes(filter.toLowerCase()))
   /** @type {(id: string) => unknown} */
   const choice = (id) => html`<button aria-current=${id === namespace ? 'true' : nothing} @click=${() => { hide('namespaces-menu'); choose(id) }}>
-    <bdi>${namespaceName(id)}</bdi>${id === '*' || id === namespaceName(id) ? nothing : html`<small class="data">${plain(id)}</small>`}</button>`
-  return html`<button class="switcher" popovertarget="namespaces-menu" title=${t('namespace')}>${icon('namespaces')}<bdi>${namespaceName(namespace)}</bdi>${icon('down')}</button>
+    ${namespaceBadge(id)}${id === '*' || id === namespaceName(id) ? nothing : html`<small class="data">${plain(id)}</small>`}</button>`
+  return html`<button class="switcher ${colourOf(namespace)}" popovertarget="namespaces-menu" title=${t('namespace')}>${icon('namespaces')}<bdi>${namespaceName(namespace)}</bdi>${icon('down')}</button>
     <div id="namespaces-menu" class="popup" popover>
       ${about.namespaces.length > manyNamespaces ? html`<input type="search" autofocus aria-label=${t('namespace')} placeholder=${t('namespace.filter')}
         @input=${(/** @type {FieldEvent} */ event) => { filter = event.target.value; update() }}>` : nothing}

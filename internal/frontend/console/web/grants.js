@@ -2,10 +2,11 @@
 
 /** @import { FieldEvent, Grant } from './types.js' */
 import { html, nothing } from './lit/lit-html.js'
-import { about, namespace, namespaceName } from './about.js'
+import { about, namespace } from './about.js'
 import { send } from './api.js'
 import { rollcall } from './commands.js'
 import { t } from './i18n.js'
+import { namespaceBadge } from './namespace.js'
 import { matches, parseResource } from './rights.js'
 import { mark, name, plain } from './ui.js'
 import { namespaceOptions, textOf } from './widgets.js'
@@ -43,7 +44,7 @@ export function describeGrant({ action, resource }) {
   const p = parseResource(resource)
   const parts = [p.group === '*' ? '' : p.group, p.kind ? t(kindNames[p.kind]) : '', p.name === '*' ? '' : p.name].filter(Boolean)
   return html`<p class="grant" title=${plain(resource)}><span class="badge ${action.includes('w') ? 'accent' : ''}">${t(`right.${action}`)}</span>
-    <bdi>${namespaceName(p.namespace)}</bdi>${parts.map((part) => html` / ${name(part)}`)}
+    ${namespaceBadge(p.namespace)}${parts.map((part) => html` / ${name(part)}`)}
     ${about.namespaces.some((n) => matches(p.namespace, n.id)) ? nothing : mark('warn', t('grant.unknown'))}</p>`
 }
 

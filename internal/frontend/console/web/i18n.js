@@ -94,11 +94,6 @@ export function ago(ms) {
   return ms < 1e3 ? t('ago.now') : t('ago', { time: lasting(ms, 0) })
 }
 
-// zone returns the name of the time zone in which times are shown.
-export function zone() {
-  return new Intl.DateTimeFormat(language, { timeZoneName: 'short' }).formatToParts().find((part) => part.type === 'timeZoneName').value
-}
-
 function quantity(n, unit, digits) {
   const scale = 10 ** digits
   return (Math.floor(n * scale) / scale).toLocaleString(language, { style: 'unit', unit, unitDisplay: 'short' })

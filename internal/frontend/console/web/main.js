@@ -12,6 +12,7 @@ import { lasting, t } from './i18n.js'
 import * as live from './live.js'
 import { watchLogout } from './logout.js'
 import { manualMenu } from './manual.js'
+import { setPageNamespace } from './namespace.js'
 import { may, mayReadAll } from './rights.js'
 import { link, rewrite, route } from './route.js'
 import * as session from './session.js'
@@ -24,10 +25,10 @@ import application from './applications/page.js'
 import compare from './configs/compare.js'
 import configs from './configs/list.js'
 import config from './configs/page.js'
+import history from './history/page.js'
 import access from './pages/access.js'
 import calls from './pages/calls.js'
 import clients from './pages/clients.js'
-import history from './pages/history.js'
 import members from './pages/members.js'
 import namespaces from './pages/namespaces.js'
 import overview from './pages/overview.js'
@@ -117,6 +118,7 @@ function navigate(event) {
   }
   page?.stop?.()
   shown = name
+  setPageNamespace(to.parts.length > 2 && to.page !== 'calls' ? to.parts[0] : scoped[section] ? namespace : '*')
   forgetUnanswered()
   forgetFigures()
   concealSecrets(update)

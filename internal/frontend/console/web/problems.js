@@ -6,13 +6,16 @@ import { html, nothing } from './lit/lit-html.js'
 import { namespaceName, readAbout } from './about.js'
 import { get, send } from './api.js'
 import { rollcall } from './commands.js'
-import { configLink, messageField, placeOf, versionLabel } from './configs/common.js'
+import { configLink, messageField, versionLabel } from './configs/common.js'
 import { askAboutDifference } from './configs/difference.js'
 import { serverCause } from './errors.js'
+import { historyAround } from './history/links.js'
 import { language, lasting, t, when } from './i18n.js'
 import { manualLink } from './manual.js'
+import { placeOf } from './namespace.js'
 import { may } from './rights.js'
 import { link, serviceLink } from './route.js'
+import { lacksPermission, rowAction } from './rowactions.js'
 import { decisions } from './silences.js'
 import { ask, name, place, plain, restByCommand, say } from './ui.js'
 import { textOf } from './widgets.js'
@@ -120,6 +123,9 @@ const namespaceID = /[\w-]{32,}|(?<=namespace |命名空间 )[\w-]+/g
  */
 const withNames = (text) => plain(text).replace(namespaceID, (id) => namespaceName(id))
 
+/** @param {Problem} p */
+export const summaryOf = (p) => withNames(textsOf(p).summary)
+
 /**
  * Draws a sentence of the server, in which backticks enclose commands.
  * @param {string} text
@@ -135,17 +141,19 @@ function sentence(text) {
  * @param {() => void} [done]
  */
 function item(p, now, withDetails, done) {
-  const { summary, cause, advice } = textsOf(p)
+  const { cause, advice } = textsOf(p)
+  const namespace = (p.service ?? p.config)?.namespace
   const page = pageOf(p)
   return html`<li class=${p.silence ? 'silenced' : p.severity}><div>
-      <p><strong>${withNames(summary)}</strong> <small title=${when(p.since)}>${t('problems.for', { time: lasting(Math.max(now - p.since, 1000), 0) })}</small>
+      <p>${place({ namespace })} <strong>${summaryOf(p)}</strong> <small title=${when(p.since)}>${t('problems.for', { time: lasting(Math.max(now - p.since, 1000), 0) })}</small>
         ${p.recovering ? html`<span class="badge info">${t('problems.recovering')}</span>` : nothing}</p>
       ${silenceOf(p)}
       ${withDetails && cause ? html`<p>${sentence(cause)}</p>` : nothing}
       ${withDetails ? changedBefore(p) : nothing}
       ${withDetails && advice ? html`<p class="muted">${sentence(advice)}</p>` : nothing}
       ${servicesOf(p)}</div>
-    <div class="actions">${p.config && !p.recovering ? wayBack(p.config, done) : nothing}${decisions(p, withNames(summary))}
+    <div class="actions">${p.config && !p.recovering ? wayBack(p.config, done) : nothing}${decisions(p, summaryOf(p))}
+      ${historyAround(p.since, namespace)}
       ${page && !location.hash.startsWith(page) ? html`<a class="button" href=${page}>${t('look')}</a>` : nothing}
       <small>${manualLink('problems', t('manual'), sectionOf(p))}</small></div></li>`
 }
@@ -186,7 +194,7 @@ function sectionOf(p) {
 }
 
 /** @param {Problem} p */
-function pageOf(p) {
+export function pageOf(p) {
   if (p.service && p.incident && p.application) return link('application', [p.service.namespace, p.service.group, p.application])
   if (p.service) return p.kind === 'service-unknown' ? link('why', [p.service.namespace, p.service.group, p.service.service]) : serviceLink(p.service)
   if (p.config) return configLink(p.config, { tab: 'listeners' })
@@ -194,14 +202,14 @@ function pageOf(p) {
 }
 
 /**
- * Draws the button that takes a version back, if the user may.
+ * Draws the button that takes a version back, or says why the user may not.
  * @param {ProblemConfig} c
  * @param {() => void} [done]
  */
 export function wayBack(c, done) {
-  if (!may('w', 'config', c.namespace, c.group, c.dataId)) return nothing
+  if (!c.gray && !c.rollbackTo) return nothing
+  if (!may('w', 'config', c.namespace, c.group, c.dataId)) return rowAction(t(c.gray ? 'gray.abort' : 'rollback'), plain(c.dataId), () => {}, lacksPermission(c, c.dataId))
   if (c.gray) return html`<button class="danger" @click=${() => endRelease(c, done)}>${t('problems.abort', { name: plain(c.dataId) })}</button>`
-  if (!c.rollbackTo) return nothing
   const click = () => rollBack(c, done).catch((/** @type {Failure} */ error) => say(error.message))
   return html`<button class="danger" @click=${click}>${t('problems.rollback', { name: plain(c.dataId), version: c.rollbackTo })}</button>`
 }

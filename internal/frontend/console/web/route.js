@@ -55,3 +55,12 @@ export function rewrite(changes) {
   const { page, parts, query } = route()
   history.replaceState(history.state, '', link(page, parts, { ...Object.fromEntries(query), ...changes }))
 }
+
+/**
+ * Changes the query of the URL with a new entry in the browser's history, so that Back undoes it. The page is not told.
+ * @param {Record<string, string | undefined>} changes
+ */
+export function advance(changes) {
+  history.pushState(history.state, '')
+  rewrite(changes)
+}

@@ -2,10 +2,10 @@
 
 /** @import { Failure, Incident, Silence } from './types.js' */
 import { html, nothing } from './lit/lit-html.js'
-import { namespaceName } from './about.js'
 import { get, send } from './api.js'
 import { rollcall } from './commands.js'
 import { lasting, t, when } from './i18n.js'
+import { namespaceBadge, placeOf } from './namespace.js'
 import { may, mayChange } from './rights.js'
 import { self } from './session.js'
 import { ask, name, plain, say } from './ui.js'
@@ -100,7 +100,7 @@ function askToSilence(p, summary) {
  */
 function askToResolve(p, summary) {
   ask({
-    title: t('resolve.title'), place: plain(summary), action: t('resolve'),
+    title: t('resolve.title'), place: html`${plain(summary)}<br>${placeOf(scopeOf(p))}`, action: t('resolve'),
     command: (/** @type {FormData} */ form) => rollcall(['problems', 'resolve', p.id], { message: textOf(form, 'reason') }),
     body: () => html`<p class="muted">${t('resolve.why')}</p><label>${t('silence.reason')}<input name="reason" maxlength="170" autocomplete="off"></label>`,
     async run(/** @type {FormData} */ form) {
@@ -150,13 +150,13 @@ export class SilenceList {
   /** @param {Silence} s */
   #item(s) {
     const scope = [
-      ['silence.application', s.application], ['namespace', s.namespace && namespaceName(s.namespace)], ['silence.group', s.group], ['silence.host', s.host], ['silence.kind', s.kind],
+      ['silence.application', s.application], ['silence.group', s.group], ['silence.host', s.host], ['silence.kind', s.kind],
     ].filter(([, value]) => value).map(([label, value]) => `${t(label ?? '')} ${plain(value)}`)
     const times = [
       s.daily && `${t('silence.daily')} ${s.daily} (${s.zone})`, s.until && t('silence.remaining', { time: lasting(Math.max(s.until - this.#now, 1000), 0) }),
     ].filter(Boolean)
     const end = () => send('DELETE', `silences/${s.id}`).then(() => say(t('silence.ended')), (/** @type {Failure} */ error) => say(error.message)).then(this.#read)
-    return html`<li><div><p><strong>${scope.join(' · ')}</strong> <small title=${s.until ? when(s.until) : nothing}>${times.join(' · ')}</small></p>
+    return html`<li><div><p>${s.namespace ? namespaceBadge(s.namespace) : nothing} <strong>${scope.join(' · ')}</strong> <small title=${s.until ? when(s.until) : nothing}>${times.join(' · ')}</small></p>
       <p>${name(s.reason)} ${s.by ? html`<small>${name(s.by)}</small>` : nothing}</p></div>
       <div class="actions">${s.mayEnd ? html`<button @click=${end}>${t('silence.end')}</button>` : nothing}</div></li>`
   }

@@ -1,8 +1,8 @@
 // Elements that several pages use: names, states, dialogs and messages.
 
 import { html, render, nothing } from './lit/lit-html.js'
-import { namespace as chosen, namespaceName } from './about.js'
 import { t, number } from './i18n.js'
+import { namespaceBadge, needsBadge } from './namespace.js'
 import { plain } from './plain.js'
 
 export { plain }
@@ -15,11 +15,15 @@ export function name(text) {
   return html`<bdi>${shown.length > 40 && shown.length < 400 ? shown.split(/(?<=[.:])|(?<=[a-z])(?=[A-Z])/).map((part) => html`${part}<wbr>`) : shown}</bdi>`
 }
 
-// place shows the group and the namespace of a service, except DEFAULT_GROUP, public and the chosen namespace.
-export function place(s) {
+/**
+ * Shows the namespace of an entry in a list that needs it, and the group unless it is DEFAULT_GROUP.
+ * @param {{ namespace?: string, group?: string }} s
+ * @param {string} [listed] the namespace of the list, or *; by default, that of the page
+ */
+export function place(s, listed) {
   const group = s.group && s.group !== 'DEFAULT_GROUP'
-  const namespace = s.namespace && s.namespace !== 'public' && s.namespace !== chosen
-  return group || namespace ? html`<small>${namespace ? name(namespaceName(s.namespace)) : nothing}${group && namespace ? ' / ' : nothing}${group ? name(s.group) : nothing}</small>` : nothing
+  const namespace = s.namespace && needsBadge(s.namespace, listed)
+  return group || namespace ? html`<small>${namespace ? namespaceBadge(s.namespace) : nothing}${group && namespace ? ' / ' : nothing}${group ? name(s.group) : nothing}</small>` : nothing
 }
 
 export function endpoint({ ip, port }) {
@@ -120,7 +124,7 @@ export function command(text, label = t('command')) {
 }
 
 // ask shows a dialog with a form. spec has title; place, a line below it that says where the change
-// is made; body(draw), which returns the fields;
+// is made (a form with the field namespace gets such a line by itself, which begins with namespaceLabel); body(draw), which returns the fields;
 // command(form), which returns the equivalent command line; action, the label of the button; danger,
 // if it destroys something; and run(form), which makes the change. If run fails, the dialog stays
 // open and shows the error. If it returns false, the dialog stays open for a further step. A dialog
@@ -152,7 +156,8 @@ export function ask(spec) {
   }
   const draw = () => render(html`
     <form @submit=${submit} @input=${draw}>
-      <hgroup><h2 id="dialog-title">${spec.title}</h2>${spec.place ? html`<p class="muted">${spec.place}</p>` : nothing}</hgroup>
+      <hgroup><h2 id="dialog-title">${spec.title}</h2>${spec.place ? html`<p class="muted">${spec.place}</p>` : nothing}
+        ${values().has('namespace') && spec.action ? html`<p class="muted">${spec.namespaceLabel ?? t('namespace')} ${namespaceBadge(values().get('namespace') || '*')}</p>` : nothing}</hgroup>
       ${spec.body?.(draw) ?? nothing}
       ${command(spec.command?.(values()))}
       ${fault(error)}

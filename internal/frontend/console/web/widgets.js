@@ -2,11 +2,12 @@
 
 /** @import { Query, ServiceSummary } from './types.js' */
 import { html, nothing } from './lit/lit-html.js'
-import { about, namespaceName } from './about.js'
+import { about, namespace, namespaceName } from './about.js'
 import { number, t } from './i18n.js'
 import { icon } from './icons.js'
 import { revealMetadata, shownValue } from './metadata.js'
-import { name } from './ui.js'
+import { namespaceBadge } from './namespace.js'
+import { name, plain } from './ui.js'
 
 /**
  * Returns a function that draws the header of a column by which a list can be sorted.
@@ -24,6 +25,16 @@ export function sorter(query, initial, set, reversible = true) {
     return html`<th class=${classes} aria-sort=${active ? ascending ? 'ascending' : 'descending' : nothing}>
       <button @click=${() => set({ order, reverse: reversible && active && !reversed ? 'true' : '' })}>${label}${icon('down')}</button></th>`
   }
+}
+
+/** Draws the header of the column with the group, and with the namespace if the list mixes them. Two columns would cut the names of Dubbo. */
+export function placeHeader() {
+  return html`<th class="place wide">${namespace === '*' ? `${t('namespace')} / ` : nothing}${t('group')}</th>`
+}
+
+/** @param {{ namespace: string, group: string }} s */
+export function placeCell(s) {
+  return html`<td class="wide" title=${plain(s.group)}>${namespace === '*' ? html`${namespaceBadge(s.namespace)}<small>${name(s.group)}</small>` : name(s.group)}</td>`
 }
 
 /**

@@ -10,6 +10,7 @@ import { rollcall } from '../commands.js'
 import { t } from '../i18n.js'
 import { aboutMark, drainedMessage, maintained } from '../instance.js'
 import { lifetime } from '../lifetime.js'
+import { namespaceBadge, placeOf } from '../namespace.js'
 import { may } from '../rights.js'
 import { ask, endpoint, fault, mark, name, place, plain, say } from '../ui.js'
 
@@ -89,6 +90,7 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
   preview()
   ask({
     title: t('address.title'),
+    get place() { return placeOf({ namespace: within() }) },
     get action() { return t(action) },
     /** @param {() => void} draw */
     body(draw) {
@@ -135,7 +137,7 @@ function planList(plan) {
   /** @type {(list: AddressChange['instances']) => string} */
   const addresses = (list) => [endpoint(list[0]), ...[...new Set(list.map((i) => i.port))].slice(1)].join(', ')
   return html`${processes.length ? html`<div class="preview"><ul>${processes.map((list) => html`<li><details>
-      <summary><strong>${name(list[0].application)}</strong> <span class="address">${plain(addresses(list))}</span> ${place({ namespace: list[0].namespace })}
+      <summary><strong>${name(list[0].application)}</strong> <span class="address">${plain(addresses(list))}</span> ${namespaceBadge(list[0].namespace)}
         <span class="badge">${t('services.count', { n: list.length })}</span> ${list.some((i) => i.last) ? mark('bad', t('address.last.one')) : nothing}</summary>
       ${list.map((i) => html`<p class="data">${name(i.service)} ${place({ group: i.group })}</p>`)}</details></li>`)}</ul></div>` : html`<p>${t('address.nothing')}</p>`}
     ${plan.ended?.map((m) => html`<p>${t('address.mark.ends', { address: plain(maintained(m)) })} <small>${aboutMark(m)}</small></p>`)}

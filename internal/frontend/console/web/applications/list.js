@@ -6,6 +6,7 @@ import { html, nothing } from '../lit/lit-html.js'
 import { namespace } from '../about.js'
 import { get } from '../api.js'
 import { number, t } from '../i18n.js'
+import { namespaceBadge } from '../namespace.js'
 import { Poller } from '../poller.js'
 import { ProblemReader } from '../problems.js'
 import { may } from '../rights.js'
@@ -98,10 +99,11 @@ export default function applications(to, update) {
 /** @param {App[]} list */
 function table(list) {
   return html`<table id="applications" class="long">
-    <thead><tr><th class="main">${t('app')}</th><th class="share">${t('processes')}</th><th class="health wide">${t('health')}</th>
+    <thead><tr><th class="main">${t('app')}</th>${namespace === '*' ? html`<th class="home wide">${t('namespace')}</th>` : nothing}<th class="share">${t('processes')}</th><th class="health wide">${t('health')}</th>
       <th class="number wide">${t('services.noun')}</th><th class="number wide">${t('app.callers')}</th><th class="number wider">${t('app.callees')}</th></tr></thead>
     <tbody>${list.map((a) => html`<tr>
-      <td class="main"><a class="title" href=${appLink(a)} title=${plain(a.application)}>${name(a.application)}</a>${place(a)}</td>
+      <td class="main"><a class="title" href=${appLink(a)} title=${plain(a.application)}>${name(a.application)}</a><span class="narrow">${place(a)}</span><div class="wide">${place({ group: a.group })}</div></td>
+      ${namespace === '*' ? html`<td class="wide">${namespaceBadge(a.namespace)}</td>` : nothing}
       <td>${appSize(a)}</td><td class="health wide"><div class="marks">${appHealth(a)}</div></td>
       <td class="number wide">${number(a.services)}</td><td class="number wide">${number(a.callers)}</td><td class="number wider">${number(a.callees)}</td></tr>`)}</tbody></table>`
 }

@@ -3,12 +3,13 @@
 /** @import { Update } from '../types.js' */
 /** @import { Maintenance, MaintenanceList, OutOfTraffic } from './types.js' */
 import { html, nothing } from '../lit/lit-html.js'
-import { namespace, namespaceName } from '../about.js'
+import { namespace } from '../about.js'
 import { keyOf } from '../actions.js'
 import { get, ofService, send } from '../api.js'
 import { ofInstances, rollcall } from '../commands.js'
 import { t, when } from '../i18n.js'
 import { maintained } from '../instance.js'
+import { namespaceBadge, placeOf } from '../namespace.js'
 import { Poller } from '../poller.js'
 import { may, mayChange } from '../rights.js'
 import { ask, endpoint, foldedRest, mark, name, plain, restByCommand, say } from '../ui.js'
@@ -73,7 +74,7 @@ export class MaintenanceCard {
 
   /** @param {Maintenance} m */
   #markRow(m) {
-    return html`<tr><td class="address fit">${plain(maintained(m))}</td><td class="wide">${m.namespace ? namespaceName(m.namespace) : t('namespace.all')}</td>
+    return html`<tr><td class="address fit">${plain(maintained(m))}</td><td>${namespaceBadge(m.namespace || '*')}</td>
       <td>${mark('off', t('maintenance'))} <bdi>${plain(m.reason ?? '')}</bdi> ${author(m)}</td>${times(m)}
       <td class="number">${may('w', 'naming', m.namespace ?? '**', '*', '*') ? html`<button @click=${() => this.#endMark(m)}>${t('undrain')}</button>` : nothing}</td></tr>`
   }
@@ -81,7 +82,7 @@ export class MaintenanceCard {
   /** @param {OutOfTraffic} entry */
   #instancesRow(entry) {
     const [first] = entry.instances
-    return html`<tr><td class="address fit">${plain(endpoint(first))}</td><td class="wide">${namespaceName(first.namespace)}</td>
+    return html`<tr><td class="address fit">${plain(endpoint(first))}</td><td>${namespaceBadge(first.namespace)}</td>
       <td>${reason(entry)} ${entry.absent ? t('traffic.absent') : nothing} ${author(entry)}</td>${times(entry)}
       <td class="number">${entry.instances.every(mayChange) ? html`<button @click=${() => this.#endEntry(entry)}>${t(endings[entry.action].label)}</button>` : nothing}</td></tr>`
   }
@@ -91,6 +92,7 @@ export class MaintenanceCard {
     const address = maintained(m)
     ask({
       title: t('undrain.title', { what: plain(address) }),
+      place: placeOf(m),
       action: t('undrain'),
       body: () => html`<p>${t('address.undrain')}</p>`,
       command: () => rollcall(['undrain', address], { namespace: m.namespace }),
@@ -108,6 +110,7 @@ export class MaintenanceCard {
     const address = plain(endpoint(entry.instances[0]))
     ask({
       title: t('traffic.title', { action: t(label), address }),
+      place: placeOf({ namespace: entry.instances[0].namespace }),
       action: t(label),
       body: () => html`<div>${reason(entry)}</div>${entry.byClient ? html`<p class="banner warn">${t('traffic.client.why')}</p>` : nothing}`,
       command: () => entry.instances.map((i) => ofInstances(entry.action, i, [i], {}, words)).join('\n'),

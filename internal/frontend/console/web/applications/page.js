@@ -10,10 +10,12 @@ import { configLink } from '../configs/common.js'
 import { causeText } from '../event.js'
 import { short, t } from '../i18n.js'
 import { aboutWait } from '../instance.js'
+import { namespaceBadge } from '../namespace.js'
 import { Poller } from '../poller.js'
 import { incidentList, ProblemReader } from '../problems.js'
 import { may } from '../rights.js'
 import { link, serviceLink } from '../route.js'
+import { lacksPermission, refusalNote, rowAction } from '../rowactions.js'
 import { endpoint, fault, mark, name, place, plain, restByCommand } from '../ui.js'
 import { available } from '../widgets.js'
 import { changeAddress } from './address.js'
@@ -63,7 +65,7 @@ export default function application(to, update) {
       const [a, latest] = details.answer ?? []
       return html`<nav class="path" aria-label=${t('path')}><a href=${link('applications')}>${t('applications')}</a> /
           <a href=${link('applications', [], { namespace })}>${name(namespaceName(namespace))}</a> / ${name(group)}</nav>
-        <div class="head"><h1 tabindex="-1">${name(own)}</h1>${a ? html`<p class="marks">${appSize(a.summary)}${appHealth(a.summary)}</p>` : nothing}
+        <div class="head"><h1 tabindex="-1">${name(own)}</h1>${namespaceBadge(namespace)}${a ? html`<p class="marks">${appSize(a.summary)}${appHealth(a.summary)}</p>` : nothing}
           <div class="actions">${a ? mustRunSwitch(a, readAll) : nothing}<a class="button" href=${mapLink(key)}>${t('map.show.one')}</a></div></div>
         ${fault(details.error)}
         ${a && latest ? html`${incidentList(a.problems, a.time, readAll)}${mustRunHint(a)}
@@ -91,16 +93,16 @@ function instances(a, showAll, done) {
   if (!a.processes.length) return html`<p class="card muted">${t('app.empty')}</p>`
   const shown = showAll ? a.processes.slice(0, few) : a.processes
   const rest = a.summary.processes.total - shown.length
-  const mayChange = may('w', 'naming', a.summary.namespace, a.summary.group)
+  const refusal = may('w', 'naming', a.summary.namespace, a.summary.group) ? '' : lacksPermission(a.summary, a.summary.application)
   const used = a.configs.filter((c) => c.version)
   /** @type {(i: Process, action: string) => unknown} */
-  const button = (i, action) => html`<button aria-label="${t(action)} ${plain(endpoint(i))}" @click=${() => changeAddress({ ip: i.ip, port: i.port, home: a.summary.namespace, action, done })}>${t(action)}</button>`
-  return html`<table id="processes" class="plain">
+  const button = (i, action) => rowAction(t(action), plain(endpoint(i)), () => changeAddress({ ip: i.ip, port: i.port, home: a.summary.namespace, action, done }), refusal)
+  return html`${refusalNote(refusal)}<table id="processes" class="plain">
     <thead><tr><th>${t('address')}</th><th>${t('state')}</th><th>${t('version')}</th><th>${t('configs.noun')}</th><td></td></tr></thead>
     <tbody>${shown.map((i) => html`<tr>
       <td class="address fit">${[plain(endpoint(i)), ...i.ports.slice(1, few)].join(', ')}</td><td>${processState(i)}</td><td>${name(i.version ?? '')}</td>
       <td>${i.state === 'missing' ? nothing : used.flatMap((c) => c.listeners.filter((h) => h.ip === i.ip).slice(0, 1).map((h) => versionAt(c, h)))}</td>
-      <td class="number">${mayChange && i.services ? html`${button(i, i.drained ? 'undrain' : 'drain')} ${button(i, i.disabled ? 'enable' : 'disable')}` : nothing}</td></tr>`)}</tbody></table>
+      <td class="number">${i.services ? html`${button(i, i.drained ? 'undrain' : 'drain')} ${button(i, i.disabled ? 'enable' : 'disable')}` : nothing}</td></tr>`)}</tbody></table>
     ${rest > 0 ? html`<p class="more">${showAll ? html`<button @click=${showAll}>${t('app.instances.all', { n: a.summary.processes.total })}</button>` : restByCommand(rest, listAll(a.summary))}</p>` : nothing}`
 }
 

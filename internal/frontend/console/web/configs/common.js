@@ -2,8 +2,8 @@
 
 /** @import { ConfigKey, GrayRule, Query, Version } from '../types.js' */
 import { html } from '../lit/lit-html.js'
-import { namespaceName } from '../about.js'
 import { short, t } from '../i18n.js'
+import { namespaceBadge } from '../namespace.js'
 import { link } from '../route.js'
 import { foldedList, name, plain } from '../ui.js'
 
@@ -41,21 +41,12 @@ export function configLink(c, query) {
 }
 
 /**
- * Returns the namespace and the group of a configuration, for the dialogs that change it.
- * @param {ConfigKey} c
- * @returns {string}
- */
-export function placeOf(c) {
-  return t('config.place', { namespace: namespaceName(c.namespace), group: plain(c.group) })
-}
-
-/**
  * Draws a list of configurations.
  * @param {ConfigKey[]} keys
  */
 export function keyList(keys) {
   const few = 8
-  return foldedList(keys.map((c) => html`<li>${name(c.dataId)} <small>${name(namespaceName(c.namespace))} / ${name(c.group)}</small></li>`), few)
+  return foldedList(keys.map((c) => html`<li>${name(c.dataId)} <small>${namespaceBadge(c.namespace)} / ${name(c.group)}</small></li>`), few)
 }
 
 /**

@@ -6,6 +6,7 @@ import { about, namespace, namespaceName } from '../about.js'
 import { get } from '../api.js'
 import { t } from '../i18n.js'
 import { Refresher } from '../live.js'
+import { namespaceBadge } from '../namespace.js'
 import { may } from '../rights.js'
 import { link, rewrite } from '../route.js'
 import { fault, mark, name, plain, say, search } from '../ui.js'
@@ -118,7 +119,7 @@ export default function compare(route, update) {
     const writable = may('w', 'config', query.to)
     return html`<table id="compare" class="plain"><thead><tr>
       ${writable ? html`<th class="pick"><input type="checkbox" aria-label=${t('pick.all')} .checked=${picked.size > 0} @change=${() => pick(list, !picked.size)}></th>` : nothing}
-      <th>Data ID</th><th>${t('state')}</th><th>${name(namespaceName(query.from))}</th><th>${name(namespaceName(query.to))}</th><td></td></tr></thead>
+      <th>Data ID</th><th>${t('state')}</th><th>${namespaceBadge(query.from)}</th><th>${namespaceBadge(query.to)}</th><td></td></tr></thead>
       <tbody>${list.slice(0, limit).map((p) => html`<tr>
         ${writable ? html`<td class="pick"><input type="checkbox" aria-label=${t('pick', { what: plain(p.key.dataId) })} ?disabled=${!p.from} .checked=${picked.has(p.id)} @change=${() => pick([p], !picked.has(p.id))}></td>` : nothing}
         <td>${name(p.key.dataId)}<br><small>${name(p.key.group)}</small></td>

@@ -5,11 +5,12 @@ import { html, nothing } from '../lit/lit-html.js'
 import { namespaceName } from '../about.js'
 import { get } from '../api.js'
 import { t } from '../i18n.js'
+import { placeOf } from '../namespace.js'
 import { may } from '../rights.js'
 import { link } from '../route.js'
 import { ask, fault, plain, search } from '../ui.js'
 import { namespaceOptions } from '../widgets.js'
-import { idOf, ofConfig, placeOf } from './common.js'
+import { idOf, ofConfig } from './common.js'
 import { Difference } from './difference.js'
 
 const mostOffered = 1000 // configurations

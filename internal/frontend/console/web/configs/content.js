@@ -6,11 +6,12 @@ import { html, nothing } from '../lit/lit-html.js'
 import { serverText } from '../errors.js'
 import { t } from '../i18n.js'
 import { icon } from '../icons.js'
+import { placeOf } from '../namespace.js'
 import { link } from '../route.js'
 import { ask, fault, mark, plain, say } from '../ui.js'
 import { bytes, namespaceOptions } from '../widgets.js'
 import { may, writableConfigs } from '../rights.js'
-import { authorOf, configLink, idOf, placeOf, ruleText, sourceNotice, types, versionLabel } from './common.js'
+import { authorOf, configLink, idOf, ruleText, sourceNotice, types, versionLabel } from './common.js'
 import { deliverySummary } from './delivery.js'
 import { askAboutDifference } from './difference.js'
 import { keepDraft } from './drafts.js'
@@ -46,7 +47,7 @@ export default function content(shown, query, update) {
   }))
   /** @param {FieldEvent} event */
   const set = (event) => edit.set(event.target.name, event.target.value)
-  const discard = () => ask({ title: t('edit.discard.title'), place: `${plain(edit.key.dataId)} · ${placeOf(edit.key)}`, action: t('edit.discard'), danger: true, run: () => edit.reset() })
+  const discard = () => ask({ title: t('edit.discard.title'), place: html`${plain(edit.key.dataId)} · ${placeOf(edit.key)}`, action: t('edit.discard'), danger: true, run: () => edit.reset() })
   const editor = () => {
     edit.editor?.setRevealed(isRevealed)
     return edit.host

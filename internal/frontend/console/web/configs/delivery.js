@@ -5,13 +5,15 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { get, send } from '../api.js'
 import { rollcall } from '../commands.js'
+import { historyAround } from '../history/links.js'
 import { short, t } from '../i18n.js'
 import { sdk } from '../instance.js'
+import { placeOf } from '../namespace.js'
 import { wayBack } from '../problems.js'
 import { siteDelivery } from '../sites.js'
 import { ask, mark, name, plain, restByCommand, say } from '../ui.js'
 import { ratio, textOf } from '../widgets.js'
-import { configLink, messageField, placeOf, ruleText, versionLabel } from './common.js'
+import { authorOf, configLink, messageField, ruleText, versionLabel } from './common.js'
 import { askAboutDifference } from './difference.js'
 
 const few = 6 // applications and late clients in the summary
@@ -55,10 +57,17 @@ const lossText = (v) => t('delivery.lost', { n: v.failed, all: v.fetched, versio
  * Draws a banner for each version whose clients went away, with the way back.
  * @param {Shown} shown
  */
-export function failingVersions({ status, reload }) {
-  return lossesOf(status).filter(isFailing).map((v) => html`<ul class="problems" role="alert"><li class="critical">
-    <div><p><strong>${lossText(v)}</strong></p><p class="muted">${t('delivery.lost.why')}</p></div>
-    <div class="actions">${wayBack(v, reload)}</div></li></ul>`)
+export function failingVersions({ key, config, status, reload }) {
+  return lossesOf(status).filter(isFailing).map((v) => {
+    const published = [config, ...config?.releases ?? []].find((one) => one?.version === v.version)
+    const began = v.failures?.[0]?.time ?? published?.time
+    return html`<ul class="problems" role="alert"><li class="critical">
+      <div><p><strong>${lossText(v)}</strong></p>
+        ${published ? html`<p><a href=${configLink(key, { tab: 'versions', version: String(v.version) })}>${t('delivery.published', { version: v.version, user: authorOf(published), time: short(published.time) })}</a>
+          ${published.message ? html`<q>${name(published.message)}</q>` : nothing}</p>` : nothing}
+        <p class="muted">${t('delivery.lost.why')}</p></div>
+      <div class="actions">${wayBack(v, reload)}${began ? historyAround(began, key.namespace) : nothing}</div></li></ul>`
+  })
 }
 
 /**

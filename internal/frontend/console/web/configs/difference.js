@@ -52,7 +52,7 @@ export class Difference {
 
 /**
  * Shows a dialog with a difference. Without an action, it only informs.
- * @param {{ title: string, place?: string, dataId: string, before: Side, after: Side, type?: string, more?: unknown, action?: string, danger?: boolean, run?: (form: FormData) => Promise<unknown> }} spec
+ * @param {{ title: string, place?: unknown, dataId: string, before: Side, after: Side, type?: string, more?: unknown, action?: string, danger?: boolean, run?: (form: FormData) => Promise<unknown> }} spec
  */
 export function askAboutDifference(spec) {
   const difference = new Difference(spec.dataId)

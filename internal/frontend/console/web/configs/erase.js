@@ -5,9 +5,10 @@ import { html, nothing } from '../lit/lit-html.js'
 import { send } from '../api.js'
 import { rollcall } from '../commands.js'
 import { t } from '../i18n.js'
+import { placeOf } from '../namespace.js'
 import { ask, name, plain, say } from '../ui.js'
 import { textOf } from '../widgets.js'
-import { configLink, messageField, placeOf, versionLabel } from './common.js'
+import { configLink, messageField, versionLabel } from './common.js'
 
 /** @typedef {{ duplicates?: (ConfigKey & { version: number, live?: boolean })[], totalDuplicates?: number, sites?: string[] }} Erasure */
 

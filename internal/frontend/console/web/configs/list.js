@@ -2,17 +2,18 @@
 
 /** @import { Config, FieldEvent, Query, Route, Update } from '../types.js' */
 import { html, nothing } from '../lit/lit-html.js'
-import { namespace, namespaceName } from '../about.js'
+import { namespace } from '../about.js'
 import { get } from '../api.js'
 import { serverText } from '../errors.js'
 import { short, t, when } from '../i18n.js'
+import { namespaceBadge } from '../namespace.js'
 import { problemList, ProblemReader } from '../problems.js'
 import { may } from '../rights.js'
 import { link, rewrite } from '../route.js'
 import { Rows } from '../rows.js'
 import { onlyHereBadge } from '../sites.js'
 import { fault, name, plain, say, search } from '../ui.js'
-import { sorter } from '../widgets.js'
+import { placeCell, placeHeader, sorter } from '../widgets.js'
 import { authorOf, configLink, idOf, types } from './common.js'
 import { exportNamespace, exportSelection } from './export.js'
 import { Hits } from './hits.js'
@@ -107,7 +108,7 @@ export default function configs(to, update) {
     return html`<table id="configs" class="long" aria-rowcount=${(rows.total ?? 0) + 1}><thead><tr>
       <th class="pick"><input type="checkbox" aria-label=${t('pick.all')} .checked=${picked.size > 0} .indeterminate=${picked.size > 0 && picked.size < rows.total}
         @change=${picked.size ? pickNone : pickAll}></th>
-      ${header('name', 'Data ID', 'main')}<th class="place wide">${t('group')}</th><th class="type wider">${t('type')}</th><th class="version">${t('version')}</th>${header('changed', t('changed'), 'author wide')}</tr></thead>
+      ${header('name', 'Data ID', 'main')}${placeHeader()}<th class="type wider">${t('type')}</th><th class="version">${t('version')}</th>${header('changed', t('changed'), 'author wide')}</tr></thead>
       ${rows.body((/** @type {Config} */ c, /** @type {number} */ n) => html`<tr aria-rowindex=${n + 2}>
         <td class="pick"><input type="checkbox" aria-label=${t('pick', { what: plain(c.dataId) })} .checked=${picked.has(idOf(c))}
           @change=${(/** @type {FieldEvent} */ event) => pick([c], event.target.checked)}></td>${cells(c, hits)}</tr>`)}</table>`
@@ -148,8 +149,8 @@ function cells(c, hits) {
   const [match] = c.matches ?? []
   const note = match ? html`<small class="data">${match.line}: ${name(hits.excerpt(c, match))}</small>` : c.description ? html`<small class="wide">${name(c.description)}</small>` : undefined
   const query = c.change === 'deleted' ? { tab: 'versions' } : { line: match && String(match.line), gray: match?.gray ?? c.gray?.name }
-  return html`<td class="main"><a class="title" href=${configLink(c, query)} title=${plain(c.dataId)}>${name(c.dataId)}</a>${match || c.dataId.length < 50 ? note : nothing}<span class="narrow"><small>${namespace === '*' ? html`${name(namespaceName(c.namespace))} / ` : nothing}${name(c.group)}</small></span></td>
-    <td class="wide" title="${plain(c.group)} · ${namespaceName(c.namespace)}">${name(c.group)}${namespace === '*' ? html`<small>${name(namespaceName(c.namespace))}</small>` : nothing}</td>
+  return html`<td class="main"><a class="title" href=${configLink(c, query)} title=${plain(c.dataId)}>${name(c.dataId)}</a>${match || c.dataId.length < 50 ? note : nothing}<span class="narrow"><small>${namespace === '*' ? html`${namespaceBadge(c.namespace)} / ` : nothing}${name(c.group)}</small></span></td>
+    ${placeCell(c)}
     <td class="wider"><span class="badge">${c.type || 'text'}</span>${c.app ? html`<small title=${plain(c.app)}>${name(c.app)}</small>` : nothing}</td>
     <td><div class="marks">v${c.version} ${c.releases ? html`<span class="badge warn">${t('gray.short')}</span>` : nothing}${onlyHereBadge(c)}
       ${c.change === 'deleted' ? html`<span class="badge bad">${t('deleted')}</span>` : c.warning ? html`<span class="badge bad" title=${serverText(c.warning, c.warningCode)}>${t('config.invalid.short')}</span>` : nothing}</div></td>

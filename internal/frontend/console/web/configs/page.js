@@ -6,6 +6,7 @@ import { about, namespace as chosen, namespaceName } from '../about.js'
 import { get } from '../api.js'
 import { t } from '../i18n.js'
 import { Refresher } from '../live.js'
+import { namespaceBadge } from '../namespace.js'
 import { defaultGroup, may } from '../rights.js'
 import { link } from '../route.js'
 import { fault, name, place, plain } from '../ui.js'
@@ -140,7 +141,7 @@ export default function config(to, update) {
     render: () => html`
       <nav class="path" aria-label=${t('path')}><a href=${link('configs')}>${t('configs')}</a> /
         <a href=${link('configs', [], { namespace: key.namespace })}>${name(namespaceName(key.namespace))}</a>${isNew ? nothing : html` / ${name(key.group)}`}</nav>
-      <div class="head"><h1 tabindex="-1"><bdi>${title()}</bdi></h1>${actions(shown)}</div>
+      <div class="head"><h1 tabindex="-1"><bdi>${title()}</bdi></h1>${namespaceBadge(key.namespace)}${actions(shown)}</div>
       ${isNew ? nothing : html`<nav class="tabs" aria-label=${t('configs')}>${Object.keys(tabs).map((k) => html`
         <a href=${configLink(key, { tab: k === 'content' ? '' : k })} aria-current=${k === tabName() ? 'page' : nothing}>${t(k)}</a>`)}</nav>`}
       ${error?.status === 404 || shown.config?.change === 'deleted' ? absent(shown, error) : fault(error)}

@@ -5,10 +5,11 @@ import { html, nothing } from '../lit/lit-html.js'
 import { namespace as chosen } from '../about.js'
 import { get, upload } from '../api.js'
 import { t } from '../i18n.js'
+import { namespaceBadge } from '../namespace.js'
 import { may } from '../rights.js'
 import { ask, fault, plain, say } from '../ui.js'
 import { namespaceOptions, textOf } from '../widgets.js'
-import { idOf, keyList, messageField, ofConfig, placeOf } from './common.js'
+import { idOf, keyList, messageField, ofConfig } from './common.js'
 import { Preview } from './preview.js'
 
 const mostRenamed = 10 // copies that have a field for their data ID
@@ -28,7 +29,7 @@ const report = (answer) => Object.entries(answer.counts).map(([change, n]) => t(
  * Shows a dialog that previews a change whenever its fields change.
  * @param {object} spec
  * @param {string} spec.title
- * @param {string} [spec.place]
+ * @param {unknown} [spec.place]
  * @param {string} spec.action
  * @param {string} [spec.hint] is shown while change has nothing to do
  * @param {string} spec.target the namespace that is chosen at first
@@ -86,6 +87,7 @@ function askWithPreview({ title, place, action, hint, target, policy, fields, ch
   }
   ask({
     title, place, action,
+    namespaceLabel: t('copy.target'),
     wide: true,
     closed() {
       asked++
@@ -159,7 +161,7 @@ export function copy(keys, target, done) {
   const [first] = keys
   askWithPreview({
     title: keys.length === 1 ? t('copy.title.one', { name: plain(first.dataId) }) : t('copy.title', { n: keys.length }),
-    place: keys.length === 1 ? placeOf(first) : undefined,
+    place: html`${t('compare.from')} ${[...new Set(keys.map((key) => key.namespace))].map((id) => namespaceBadge(id))} ${keys.length === 1 ? plain(first.group) : nothing}`,
     action: t('copy.action'), done, hint: t('copy.same'),
     fields: target ? nothing : nameFields(keys),
     policy: target ? 'overwrite' : 'skip',

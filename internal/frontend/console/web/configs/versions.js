@@ -7,11 +7,13 @@ import { get, send } from '../api.js'
 import { time } from '../event.js'
 import { t } from '../i18n.js'
 import { Refresher } from '../live.js'
+import { placeOf } from '../namespace.js'
 import { rewrite } from '../route.js'
+import { lacksPermission, refusalNote, rowAction } from '../rowactions.js'
 import { self } from '../session.js'
 import { fault, more, name, plain, say } from '../ui.js'
 import { textOf } from '../widgets.js'
-import { authorOf, configLink, messageField, placeOf, ruleText, versionLabel } from './common.js'
+import { authorOf, configLink, messageField, ruleText, versionLabel } from './common.js'
 import { askAboutDifference, Difference } from './difference.js'
 import { erase } from './erase.js'
 
@@ -40,9 +42,14 @@ export default function versions(shown, query, update) {
     const version = v.successor ?? v.version // the end of a gray release shows what its clients got
     return [...list.versions.filter((one) => one.erased), pair?.before, pair?.after].find((known) => known?.version === version) ?? get('config', { ...shown.key, version })
   }
+  /** @type {Refresher} */
   const refresher = new Refresher(async () => {
     try {
       list = await get('config/versions', { ...shown.key, limit: limit + 1 }) // one more, to compare the last with
+      if (chosen && list.total > limit && chosen < list.versions[limit - 1]?.version) { // a link names an older version
+        limit *= 2
+        return refresher.request()
+      }
       const v = list.versions.find((one) => one.version === chosen) ?? list.versions.find((one) => one.live) ?? list.versions[0]
       const previous = list.versions.find((one) => one.version < v.version && (!one.gray || one.gray.name === v.gray?.name && one.change !== 'deleted'))
       const [before, after] = await Promise.all([withContent({ previous, current: shown.normal, itself: v }[against]), withContent(v)])
@@ -54,19 +61,37 @@ export default function versions(shown, query, update) {
     update()
   })
   refresher.request()
+  const refusal = () => shown.writable ? '' : lacksPermission(shown.key, shown.key.dataId)
+  /** @type {(v: Version, other?: string) => void} */
+  const choose = (v, other = against) => {
+    chosen = v.version
+    against = other
+    rewrite({ version: chosen })
+    refresher.request()
+  }
+  /** @param {Version} v */
+  const actions = (v) => {
+    if (v.erased || v.change === 'deleted') return nothing
+    const isCurrent = v.version === shown.normal?.version
+    const compare = () => {
+      choose(v, isCurrent ? 'previous' : 'current')
+      document.querySelector('.versions > :last-child')?.scrollIntoView({ block: 'nearest' })
+    }
+    const goBack = () => withContent(v).then((whole) => whole && rollBack(shown, whole), (e) => say(e.message))
+    return html`<div class="row-actions">${rowAction(t('compare'), `v${v.version}`, compare)}
+      ${isCurrent || v.gray ? nothing : rowAction(t('rollback.to', { version: v.version }), '', goBack, refusal())}</div>`
+  }
   /** @param {Version} v */
   const entry = (v) => html`<li><button aria-current=${v.version === pair?.entry.version ? 'true' : nothing}
-      @click=${() => { chosen = v.version; rewrite({ version: chosen }); refresher.request() }}>
-    <span><strong>v${v.version}</strong> ${badges(v)}</span>${v.message ? name(v.message) : nothing}<small>${authorOf(v)} · ${time(v.time)}</small></button></li>`
+      @click=${() => choose(v)}>
+    <span><strong>v${v.version}</strong> ${badges(v)}</span>${v.message ? name(v.message) : nothing}<small>${authorOf(v)} · ${time(v.time)}</small></button>${actions(v)}</li>`
   /** @param {{ before?: Version, after: Version, entry: Version }} sides */
   const details = ({ before, after, entry: v }) => html`<div class="filters">
       <select aria-label=${t('difference')} @change=${(/** @type {FieldEvent} */ event) => { against = event.target.value; refresher.request() }}>
-        ${['previous', 'current', 'itself'].map((key) => html`<option value=${key}>${t(`versions.${key}`)}</option>`)}</select>
+        ${['previous', 'current', 'itself'].map((key) => html`<option value=${key} .selected=${key === against}>${t(`versions.${key}`)}</option>`)}</select>
       <span class="push"></span>
       ${self.admin && !v.live && !v.erased && v.change !== 'deleted'
-        ? html`<button class="danger" @click=${() => erase(shown.key, v, () => refresher.request()).catch((e) => say(e.message))}>${t('erase.open')}</button>` : nothing}
-      ${shown.writable && !after.erased && after.change !== 'deleted' && !after.gray && after.version !== shown.normal?.version
-        ? html`<button @click=${() => rollBack(shown, after)}>${t('rollback.to', { version: after.version })}</button>` : nothing}</div>
+        ? html`<button class="danger" @click=${() => erase(shown.key, v, () => refresher.request()).catch((e) => say(e.message))}>${t('erase.open')}</button>` : nothing}</div>
     ${after.erased ? html`<p class="empty">${t('erase.done', { version: after.version })}</p>` : difference.render(sideOf(before), sideOf(after), after.type, update)}`
   return {
     changed: () => refresher.request(),
@@ -74,7 +99,7 @@ export default function versions(shown, query, update) {
       refresher.stop()
       difference.stop()
     },
-    render: () => html`${fault(error)}${pair ? html`<div class="versions">
+    render: () => html`${fault(error)}${refusalNote(refusal())}${pair ? html`<div class="versions">
       <section><ol>${list.versions.slice(0, limit).map(entry)}</ol>${more(list.total > limit, () => { limit += page; refresher.request() })}</section>
       <section>${details(pair)}</section></div>` : nothing}`,
   }

@@ -5,9 +5,10 @@ import { mapTabs } from '../applications/map.js'
 import { ofService as command, rollcall, serviceName } from '../commands.js'
 import { t } from '../i18n.js'
 import { Refresher } from '../live.js'
+import { namespaceBadge } from '../namespace.js'
 import { mayReadAll } from '../rights.js'
 import { link, rewrite, serviceLink } from '../route.js'
-import { command as shown, fault, health, name, plain, restByCommand, search } from '../ui.js'
+import { command as shown, fault, health, name, place, plain, restByCommand, search } from '../ui.js'
 
 const most = 12 // neighbours on each side, until more are asked for
 const rows = 100 // services in the list
@@ -75,7 +76,7 @@ function callsLink(s, search) {
 }
 
 function entry(o, chosen, text) {
-  return html`<li><a href=${callsLink(o, text)} aria-current=${same(o, chosen) ? 'true' : nothing}>${name(o.service)}
+  return html`<li><a href=${callsLink(o, text)} aria-current=${same(o, chosen) ? 'true' : nothing}><span>${name(o.service)} ${place(o)}</span>
     <small>${t('calls.counts', { callers: o.callers, callees: o.callees })}</small></a></li>`
 }
 
@@ -96,7 +97,7 @@ function neighbours(s, graph, own, all, showAll) {
     <div class="side callers"><h2>${t('calls.callers', { n: graph.totalCallers ?? callers.length })}</h2>
       ${callers.length ? html`<ul>${left.map((n) => n.item)}${more(callers)}</ul>` : html`<p class="muted">${t('subscribers.empty')}</p>`}</div>
     ${edges(left, sizes[0], Math.max(...sizes), false)}
-    <div class="centre"><a href=${serviceLink(s)}><strong>${name(s.service)}</strong>
+    <div class="centre"><a href=${serviceLink(s)}><strong>${name(s.service)}</strong>${namespaceBadge(s.namespace)}
       <span>${own ? html`${t('count.instances', { n: own.summary.instances })}<br>${health(own.summary)}` : t('health.empty')}</span></a></div>
     ${edges(right, sizes[1], Math.max(...sizes), true)}
     <div class="side callees"><h2>${t('calls.callees', { n: graph.totalCallees ?? callees.length })}</h2>

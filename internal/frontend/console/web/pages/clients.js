@@ -8,6 +8,7 @@ import { serverText } from '../errors.js'
 import { ago, lasting, number, t, when } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { sdk } from '../instance.js'
+import { namespaceBadge } from '../namespace.js'
 import { may, mayChange } from '../rights.js'
 import { instanceLink, link, rewrite, serviceLink } from '../route.js'
 import { Rows } from '../rows.js'
@@ -62,15 +63,24 @@ function all(to, update) {
       </form>
       ${fault(rows.error)}
       ${rows.total === 0 ? html`<p class="empty">${t('clients.none')}</p>` : html`<table id="clients" class="long" aria-rowcount=${(rows.total ?? 0) + 1}>
-        <thead><tr><th class="main">${t('client')}</th><th class="sdk wide">${t('sdk')}</th><th class="number wide">${t('instances')}</th><th class="number wide">${t('subscriptions')}</th><th class="health">${t('pushes')}</th><th class="time wider">${t('seen')}</th></tr></thead>
+        <thead><tr><th class="main">${t('client')}</th>${namespace === '*' ? html`<th class="home wide">${t('namespace')}</th>` : nothing}<th class="sdk wide">${t('sdk')}</th><th class="number wide">${t('instances')}</th><th class="number wide">${t('subscriptions')}</th><th class="health">${t('pushes')}</th><th class="time wider">${t('seen')}</th></tr></thead>
         ${rows.body((c, n) => html`<tr aria-rowindex=${n + 2}>
-          <td class="main"><a class=${c.app ? '' : 'title address'} href=${link('clients', [c.id])}>${plain(c.app || c.address || c.id)}</a>${c.app ? html`<small class="address">${plain(c.ip || c.address)}</small>` : nothing}</td>
+          <td class="main"><a class=${c.app ? '' : 'title address'} href=${link('clients', [c.id])}>${plain(c.app || c.address || c.id)}</a>${c.app ? html`<small class="address">${plain(c.ip || c.address)}</small>` : nothing}${namespace === '*' ? html`<span class="narrow">${badges(c)}</span>` : nothing}</td>
+          ${namespace === '*' ? html`<td class="wide"><div class="marks">${badges(c)}</div></td>` : nothing}
           <td class="wide" title=${plain(c.agent ?? '')}>${plain(sdk(c.agent || t('unknown')))} <small>${c.protocol}</small></td>
           <td class="number wide">${number(c.registered)}</td><td class="number wide">${number(c.subscribed)}</td>
           <td class="health">${pushes(c.pushes)}</td>
           <td class="time wider">${c.sinceSeen === undefined ? nothing : ago(c.sinceSeen)}</td></tr>`)}
       </table>`}`,
   }
+}
+
+/**
+ * Draws the namespaces that a client uses, or else the one that it states.
+ * @param {{ namespaces: string[], namespace?: string }} c
+ */
+function badges(c) {
+  return (c.namespaces.length ? c.namespaces : [c.namespace].filter(Boolean)).map((id) => namespaceBadge(id))
 }
 
 // pushes shows whether a client has acknowledged its pushes.
@@ -105,7 +115,7 @@ function one(id, update) {
       refresher.stop()
     },
     render: () => html`<nav class="path" aria-label=${t('path')}><a href=${link('clients')}>${t('clients')}</a></nav>
-      <div class="head"><h1 tabindex="-1">${title()}</h1>${client?.app ? html`<span class="address">${plain(client.ip || client.address || '')}</span>` : nothing}
+      <div class="head"><h1 tabindex="-1">${title()}</h1>${client ? badges(client) : nothing}${client?.app ? html`<span class="address">${plain(client.ip || client.address || '')}</span>` : nothing}
         ${client?.instances.some(mayChange) ? html`<button @click=${() => changeAddress({ ip: client.instances[0].ip, port: client.instances[0].port, home: client.instances[0].namespace, done: () => refresher.request() })}>${t('address.client')}</button>` : nothing}</div>
       ${fault(error)}
       ${client ? details(client, listeners) : nothing}`,

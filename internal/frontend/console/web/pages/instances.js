@@ -1,5 +1,5 @@
 import { html, nothing } from '../lit/lit-html.js'
-import { buttons, enable, keyOf } from '../actions.js'
+import { buttons, keyOf, rowButtons } from '../actions.js'
 import { get, ofService } from '../api.js'
 import { cause, time } from '../event.js'
 import { ago, number, t } from '../i18n.js'
@@ -9,6 +9,7 @@ import { revealMetadata } from '../metadata.js'
 import { mayChange } from '../rights.js'
 import { Rollout } from '../rollout.js'
 import { instanceLink, rewrite, serviceLink } from '../route.js'
+import { lacksPermission, refusalNote } from '../rowactions.js'
 import { Rows } from '../rows.js'
 import { endpoint, plain, search } from '../ui.js'
 import { sorter } from '../widgets.js'
@@ -89,21 +90,24 @@ export default function instances(s, to, update, summarize) {
 function list(s, rows, picked, pick, pickAll, rollout, header) {
   const writable = mayChange(s)
   const counted = (pair) => pair.startsWith(`${rollout.key}=`)
-  return html`<table id="instances" class="long" aria-rowcount=${(rows.total ?? 0) + 1}>
+  const hasLongAddresses = rows.items.some((i) => i.ip.length > '255.255.255.255'.length)
+  const refusal = writable ? '' : lacksPermission(s, s.service)
+  const actions = (i) => html`<div class="row-actions">${rowButtons(s, i, refusal)}</div>`
+  return html`${refusalNote(refusal)}<table id="instances" class="long ${hasLongAddresses ? 'long-addresses' : ''}" aria-rowcount=${(rows.total ?? 0) + 1}>
     <thead><tr>
       ${writable ? html`<th class="pick"><input type="checkbox" aria-label=${t('pick.all')} .checked=${picked.size > 0 && picked.size === rows.total} .indeterminate=${picked.size > 0 && picked.size < rows.total} @change=${(event) => pickAll(event.target.checked)}></th>` : nothing}
       ${header('address', t('address'), 'main')}${header('problems', t('state'), 'health')}${header('weight', t('weight'), 'number wide')}
-      <th class="wider">${t('metadata')}</th><th class="client wide">${t('client')}</th><th class="age wide">${t('age')}</th>${writable ? html`<td class="act wide"></td>` : nothing}</tr></thead>
+      <th class="wider">${t('metadata')}</th><th class="client wide">${t('client')}</th><th class="age wide">${t('age')}</th><th class="act wide">${t('actions')}</th></tr></thead>
     ${rows.body((i, n) => html`<tr aria-rowindex=${n + 2}>
       ${writable ? html`<td class="pick"><input type="checkbox" aria-label=${t('pick', { what: plain(endpoint(i)) })} .checked=${picked.has(keyOf(i))} @change=${(event) => pick(i, event.target.checked)}></td>` : nothing}
       <td class="main"><div class="title"><a class="address" href=${instanceLink(s, i)}>${plain(endpoint(i))}</a>
-        <small>${i.cluster === 'DEFAULT' ? nothing : i.cluster} ${i.ephemeral ? nothing : t('persistent')}</small></div></td>
+        <small>${i.cluster === 'DEFAULT' ? nothing : i.cluster} ${i.ephemeral ? nothing : t('persistent')}</small></div><div class="narrow">${actions(i)}</div></td>
       <td class="health">${standing(i)}</td>
       <td class="number wide" title=${i.override?.weight === undefined ? nothing : t('by.operator')}>${number(i.weight, 2)}${i.override?.weight === undefined ? nothing : html`<small>${t('overridden.short')}</small>`}</td>
       <td class="wider" title=${pairs(i.metadata).map(plain).join('\n')}><div class="chips">${pairs(i.metadata).sort((a, b) => counted(b) - counted(a)).slice(0, 8).map((pair) => html`<bdi>${plain(pair)}</bdi>`)}
         ${pairs(i.metadata).length > 8 ? html`<a href=${instanceLink(s, i)}>${t('and.more', { n: pairs(i.metadata).length - 8 })}</a>` : nothing}</div></td>
       <td class="wide" title=${plain(keeper(i))}>${plain(keeper(i))}<small>${i.sinceBeat === undefined ? t(i.awaited ? 'awaited.client' : i.ephemeral ? 'connected' : 'probed') : ago(i.sinceBeat)}</small></td>
       <td class="wide">${rollout.age(i)}</td>
-      ${writable ? html`<td class="act wide"><button @click=${() => enable(s, [i], !i.enabled)}>${t(i.enabled ? 'disable' : 'enable')}</button></td>` : nothing}</tr>`)}
+      <td class="act wide">${actions(i)}</td></tr>`)}
   </table>`
 }

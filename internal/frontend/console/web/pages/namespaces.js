@@ -4,8 +4,9 @@ import { get, send } from '../api.js'
 import { rollcall } from '../commands.js'
 import { number, t } from '../i18n.js'
 import { Refresher } from '../live.js'
+import { namespaceBadge, placeOf } from '../namespace.js'
 import { link } from '../route.js'
-import { ask, fault, name, plain, say } from '../ui.js'
+import { ask, fault, plain, say } from '../ui.js'
 
 export default function namespaces(_, update) {
   let list
@@ -33,7 +34,7 @@ export default function namespaces(_, update) {
       ${fault(error)}
       ${list ? html`<table class="plain"><thead><tr><th>${t('namespace')}</th><th>${t('id')}</th><th class="number">${t('services.noun')}</th><th class="number">${t('configs.noun')}</th><td></td></tr></thead>
         <tbody>${list.map((n) => html`<tr>
-          <td><a href=${link('services', [], { namespace: n.id })}>${name(n.name)}</a> <small>${plain(n.description ?? '')}${n.listed ? nothing : t('namespace.unlisted')}</small></td>
+          <td><a href=${link('services', [], { namespace: n.id })}>${namespaceBadge(n.id, plain(n.name))}</a> <small>${plain(n.description ?? '')}${n.listed ? nothing : t('namespace.unlisted')}</small></td>
           <td><code>${plain(n.id)}</code></td><td class="number" data-label=${t('services.noun')}>${number(n.services)}</td>
           <td class="number" data-label=${t('configs.noun')}><a href=${link('configs', [], { namespace: n.id })}>${number(n.configs ?? 0)}</a></td>
           <td class="number">${n.id === 'public' || !n.listed ? nothing : html`<button @click=${() => edit(n, set)}>${t('change')}</button> <button class="danger" @click=${() => remove(n, set)}>${t('delete')}</button>`}</td></tr>`)}</tbody></table>` : nothing}`,
@@ -43,6 +44,7 @@ export default function namespaces(_, update) {
 function edit(n, set) {
   ask({
     title: n ? t('namespace.change', { name: plain(n.name) }) : t('namespace.create'),
+    place: n && placeOf({ namespace: n.id }),
     action: t(n ? 'save' : 'create'),
     body: () => html`
       ${n ? nothing : html`<label>${t('id')}<input name="id" pattern="[A-Za-z0-9_\\-]{1,64}" placeholder=${t('namespace.id')}></label>`}
@@ -60,6 +62,7 @@ function edit(n, set) {
 function remove(n, set) {
   ask({
     title: t('namespace.delete', { name: plain(n.name) }),
+    place: placeOf({ namespace: n.id }),
     action: t('delete'),
     danger: true,
     body: () => html`<p>${t('namespace.delete.why')}</p>`,

@@ -3,13 +3,15 @@ import { namespaceName } from '../about.js'
 import { get, ofService } from '../api.js'
 import { ofService as command, rollcall } from '../commands.js'
 import { cause, time } from '../event.js'
+import { views } from '../history/page.js'
+import { localTime } from '../history/period.js'
 import { number, t, when } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { shownValue } from '../metadata.js'
+import { namespaceBadge } from '../namespace.js'
 import { instanceLink, link, rewrite, serviceLink } from '../route.js'
 import { scope } from '../session.js'
 import { command as shown, damageNote, endpoint, fault, mark, name, place, plain, search } from '../ui.js'
-import { views } from './history.js'
 
 const page = 200 // rows
 const minute = 60e3
@@ -73,10 +75,10 @@ export default function past(to, update) {
     stop: () => refresher.stop(),
     render: () => html`
       ${s ? html`<nav class="path" aria-label=${t('path')}><a href=${link('past', [], { at: query.at })}>${t('past')}</a> / ${name(namespaceName(namespace))} / ${name(group)}</nav>
-        <div class="head"><h1 tabindex="-1">${name(service)}</h1><p><a href=${serviceLink(s)}>${t('past.today')}</a></p></div>`
+        <div class="head"><h1 tabindex="-1">${name(service)}</h1>${namespaceBadge(namespace)}<p><a href=${serviceLink(s)}>${t('past.today')}</a></p></div>`
         : html`<h1 tabindex="-1">${t('history')}</h1>${views('past')}`}
       <form class="filters" role="search" @submit=${(event) => event.preventDefault()}>
-        <label>${t('past.at')}<input name="at" type="datetime-local" step="1" required .value=${local(query.at)} min=${local(answer?.from)}
+        <label>${t('past.at')}<input name="at" type="datetime-local" step="1" required .value=${localTime(query.at)} min=${localTime(answer?.from)}
           @change=${(event) => event.target.value && set({ at: String(new Date(event.target.value).getTime()) })}></label>
         <div class="choices">${Object.entries(ages).map(([key, age]) => html`<button type="button" @click=${() => pick(age)}>${t(`history.${key}`)}</button>`)}</div>
         ${s ? nothing : search(query.search ?? '', t('services.search'), (text) => set({ search: text }))}
@@ -93,14 +95,6 @@ export default function past(to, update) {
 
 function options(answer, query) {
   return { at: new Date(answer.at).toISOString(), different: query.same !== 'true' }
-}
-
-// local formats a time for an input of the type datetime-local. It returns "" if ms is not a valid
-// time.
-function local(ms) {
-  const at = new Date(Number(ms))
-  if (!ms || !(at.getFullYear() >= 1970 && at.getFullYear() < 10000)) return ''
-  return new Date(at - at.getTimezoneOffset() * minute).toISOString().slice(0, 19)
 }
 
 const signs = { added: 'ok', removed: 'bad', changed: 'warn' }

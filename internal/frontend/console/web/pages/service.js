@@ -1,11 +1,12 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { namespaceName } from '../about.js'
+import history from '../history/page.js'
 import { t } from '../i18n.js'
+import { namespaceBadge } from '../namespace.js'
 import { problemList, ProblemReader } from '../problems.js'
 import { link, serviceLink } from '../route.js'
 import { fault, health, name, plain } from '../ui.js'
 import { available } from '../widgets.js'
-import history from './history.js'
 import instances from './instances.js'
 import settings from './settings.js'
 import subscribers from './subscribers.js'
@@ -27,7 +28,10 @@ export default function service(to, update) {
   let summary
   const choose = (next) => {
     const wanted = tabs[next.query.get('tab')] ? next.query.get('tab') : 'instances'
-    if (wanted === chosen) return
+    if (wanted === chosen) {
+      if (wanted === 'history') tab.turn(next)
+      return
+    }
     tab?.stop?.()
     chosen = wanted
     tab = tabs[wanted](s, next.query, update, (a) => { summary = a })
@@ -50,7 +54,7 @@ export default function service(to, update) {
     render: () => html`
       <nav class="path" aria-label=${t('path')}><a href=${link('services')}>${t('services')}</a> /
         <a href=${link('services', [], { namespace })}>${name(namespaceName(namespace))}</a> / ${name(group)}</nav>
-      <div class="head"><h1 tabindex="-1">${name(s.service)}</h1>${summary ? html`<p class="marks">${available(summary)}${health(summary)}</p>` : nothing}</div>
+      <div class="head"><h1 tabindex="-1">${name(s.service)}</h1>${namespaceBadge(namespace)}${summary ? html`<p class="marks">${available(summary)}${health(summary)}</p>` : nothing}</div>
       ${problemList(problems.answer)}
       <nav class="tabs" aria-label=${t('service')}>
         ${Object.keys(tabs).map((key) => html`<a href=${serviceLink(s, { tab: key === 'instances' ? '' : key })} aria-current=${key === chosen ? 'page' : nothing}>${t(key)}</a>`)}
@@ -64,5 +68,5 @@ export default function service(to, update) {
 // other groups and namespaces.
 function missing(error) {
   return html`${fault(error)}${error?.elsewhere?.length ? html`<p>${t('elsewhere')}</p>
-    <ul>${error.elsewhere.map((s) => html`<li><a href=${serviceLink(s)}>${name(`${s.group}@@${s.service}`)}</a> ${name(namespaceName(s.namespace))}</li>`)}</ul>` : nothing}`
+    <ul>${error.elsewhere.map((s) => html`<li><a href=${serviceLink(s)}>${name(`${s.group}@@${s.service}`)}</a> ${namespaceBadge(s.namespace)}</li>`)}</ul>` : nothing}`
 }

@@ -1,5 +1,5 @@
 import { html, nothing } from '../lit/lit-html.js'
-import { namespace, namespaceName } from '../about.js'
+import { namespace } from '../about.js'
 import { get, ofService, send } from '../api.js'
 import { ofService as command } from '../commands.js'
 import { number, short, t, when } from '../i18n.js'
@@ -10,7 +10,7 @@ import { Rows } from '../rows.js'
 import { scope } from '../session.js'
 import { ask, fault, health, name, place, plain, say, search } from '../ui.js'
 import { welcome } from '../welcome.js'
-import { available, namespaceOptions, sorter } from '../widgets.js'
+import { available, namespaceOptions, placeCell, placeHeader, sorter } from '../widgets.js'
 
 const steady = ['name', 'problems'] // orders in which rows seldom move
 
@@ -57,11 +57,11 @@ export default function services(to, update) {
 
 function list(rows, header) {
   return html`<table id="services" class="long" aria-rowcount=${(rows.total ?? 0) + 1}>
-    <thead><tr>${header('name', t('service'), 'main')}<th class="place wide">${t('group')}</th>${header('instances', t('instances'), 'share')}${header('problems', t('health'), 'health wide')}
+    <thead><tr>${header('name', t('service'), 'main')}${placeHeader()}${header('instances', t('instances'), 'share')}${header('problems', t('health'), 'health wide')}
       ${header('subscribers', t('subscribers'), 'number wide')}${header('changed', t('changed'), 'time wider')}</tr></thead>
     ${rows.body((s, i) => html`<tr aria-rowindex=${i + 2}>
       <td class="main"><a class="title" href=${serviceLink(s)} title=${plain(s.service)}>${name(s.service)}</a><span class="narrow">${place(s)}</span></td>
-      <td class="wide" title="${plain(s.group)} · ${namespaceName(s.namespace)}">${name(s.group)}${namespace === '*' ? html`<small>${name(namespaceName(s.namespace))}</small>` : nothing}</td>
+      ${placeCell(s)}
       <td>${available(s)}</td>
       <td class="health wide"><div class="marks">${health(s)}</div></td>
       <td class="number wide">${number(s.subscribers)}</td>

@@ -4,6 +4,7 @@ import { get, ofService, send } from '../api.js'
 import { metadataWords, ofService as serviceCommand } from '../commands.js'
 import { t } from '../i18n.js'
 import { revealMetadata } from '../metadata.js'
+import { placeOf } from '../namespace.js'
 import { mayChange } from '../rights.js'
 import { link } from '../route.js'
 import { ask, command, fault, name, plain, say } from '../ui.js'
@@ -94,6 +95,7 @@ function probe(c) {
 function change(s, c, changed) {
   ask({
     title: t('probe.title', { cluster: plain(c.name) }),
+    place: placeOf(s),
     action: t('save'),
     body: () => html`
       <label>${t('probe')}<select name="probe">${['tcp', 'http', 'none'].map((kind) => html`<option value=${kind} ?selected=${kind === c.probe}>${t(`probe.${kind}`)}</option>`)}</select></label>
@@ -112,6 +114,7 @@ function change(s, c, changed) {
 function remove(s) {
   ask({
     title: t('service.delete.title', { service: plain(s.service) }),
+    place: placeOf(s),
     action: t('delete'),
     danger: true,
     body: () => html`<p>${t('service.delete.why')}</p>`,

@@ -7,6 +7,7 @@ import { cause, kind, state, subject, time } from '../event.js'
 import { ago, number, t } from '../i18n.js'
 import { keeper, sdk, standing } from '../instance.js'
 import { Refresher } from '../live.js'
+import { namespaceBadge } from '../namespace.js'
 import { problemList } from '../problems.js'
 import { mayChange } from '../rights.js'
 import { instanceLink, link, serviceLink } from '../route.js'
@@ -65,7 +66,7 @@ export default function why(to, update) {
     },
     render: () => html`
       ${service ? html`<nav class="path" aria-label=${t('path')}><a href=${link('services')}>${t('services')}</a> / ${name(namespaceName(namespace))} / ${name(group)} / <a href=${serviceLink(s)}>${name(service)}</a></nav>` : nothing}
-      <h1 tabindex="-1">${service ? name(instance.ip ? endpointOf(instance) : service) : t('why')}</h1>
+      <div class="head"><h1 tabindex="-1">${service ? name(instance.ip ? endpointOf(instance) : service) : t('why')}</h1>${service ? namespaceBadge(namespace) : nothing}</div>
       ${service ? nothing : html`<p class="muted">${t('why.what')}</p>`}
       ${to.page === 'why' ? form(s, instance, suggested, suggest) : nothing}
       ${service ? nothing : troubled(suggested.filter((o) => o.problems || o.openProblem))}
@@ -123,7 +124,7 @@ function content(s, instance, e) {
     <section class="card answer ${tone(instance, e)}">${summary(s, instance.ip && endpointOf(instance), e).map((line, i) => i ? html`<p>${line}</p>` : html`<p><strong>${line}</strong></p>`)}</section>
     ${e.fetches?.length ? html`<section><h2>${t('why.fetches')}</h2><ul class="card lines">${e.fetches.map((f) => html`<li><span>${subject(f)}</span>${time(f.time)}</li>`)}</ul></section>` : nothing}
     ${alone ? facts(s, alone) : nothing}
-    ${e.elsewhere?.length ? html`<p>${t('elsewhere')}</p><ul>${e.elsewhere.map((o) => html`<li><a href=${link('why', [o.namespace, o.group, o.service], instance)}>${name(serviceName(o))}</a> <small>${name(namespaceName(o.namespace))}</small></li>`)}</ul>` : nothing}
+    ${e.elsewhere?.length ? html`<p>${t('elsewhere')}</p><ul>${e.elsewhere.map((o) => html`<li><a href=${link('why', [o.namespace, o.group, o.service], instance)}>${name(serviceName(o))}</a> ${namespaceBadge(o.namespace)}</li>`)}</ul>` : nothing}
     <div class="columns">
       <section><h2>${t('why.timeline')}</h2>${timeline(e)}
         <p><a href=${serviceLink(s, { tab: 'history', ip: instance.ip && endpointOf(instance) })}>${t('why.all')}</a></p></section>

@@ -1,0 +1,31 @@
+// Links to a period of the history.
+
+import { html, nothing } from '../lit/lit-html.js'
+import { t } from '../i18n.js'
+import { may } from '../rights.js'
+import { link } from '../route.js'
+
+// A cause precedes its problem, so the period reaches further back than ahead.
+const before = 10 * 60e3 // ms
+const after = 5 * 60e3
+
+/**
+ * Returns the link to the history between two times, which are widened to whole seconds.
+ * @param {string} namespace
+ * @param {number} since
+ * @param {number} until
+ * @returns {string}
+ */
+export function periodLink(namespace, since, until) {
+  return link('history', [], { namespace, since: Math.floor(since / 1e3) * 1e3, until: Math.ceil(until / 1e3) * 1e3 })
+}
+
+/**
+ * Draws the link to the history around the beginning of a problem, if the user may read it.
+ * @param {number} time
+ * @param {string} [namespace]
+ */
+export function historyAround(time, namespace = '*') {
+  if (!may('r', 'naming', namespace)) return nothing
+  return html`<a class="button" href=${periodLink(namespace, time - before, time + after)}>${t('history.around')}</a>`
+}
