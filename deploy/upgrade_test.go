@@ -22,6 +22,7 @@ systemctl() {
 invoke() { echo "as policy-rc.d allows: $*" >>"$CALLS"; }
 runuser() {
 	echo "what rollcall serve --check says"
+	echo "$WARNING"
 	"$ACCEPTS"
 }
 getent() { true; }
@@ -39,14 +40,18 @@ func TestUpgrade(t *testing.T) {
 	const checked = "daemon-reload\nis-active --quiet rollcall\n"
 	for name, tt := range map[string]struct {
 		debian, systemd, runs, accepts, starts bool
-		calls, says                            string
+		calls, says, warning                   string
 	}{
 		"first installation":                   {systemd: true, calls: checked},
 		"upgrade of a running server":          {systemd: true, runs: true, accepts: true, starts: true, calls: checked + "restart rollcall.service\n"},
 		"the new version does not start":       {systemd: true, runs: true, accepts: true, calls: checked + "restart rollcall.service\n", says: "journalctl -u rollcall"},
 		"the new version does not accept data": {systemd: true, runs: true, calls: checked, says: "the old version goes on running"},
 		"upgrade on Debian":                    {debian: true, systemd: true, runs: true, accepts: true, calls: checked + "as policy-rc.d allows: restart rollcall.service\n"},
-		"without systemd":                      {runs: true, accepts: true},
+		"the check warns": {
+			systemd: true, runs: true, accepts: true, starts: true, calls: checked + "restart rollcall.service\n",
+			warning: "warning: full", says: "rollcall: warning: full",
+		},
+		"without systemd": {runs: true, accepts: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -64,7 +69,7 @@ func TestUpgrade(t *testing.T) {
 			}
 			text := strings.NewReplacer("deb-systemd-invoke", invoke, "/run/systemd/system", systemd, "/var/lib/rollcall", filepath.Join(dir, "data")).Replace(string(script))
 			cmd := exec.CommandContext(t.Context(), "sh", "-c", stubs+text)
-			cmd.Env = append(os.Environ(), "CALLS="+calls, "RUNS="+command(tt.runs), "ACCEPTS="+command(tt.accepts), "STARTS="+command(tt.starts))
+			cmd.Env = append(os.Environ(), "CALLS="+calls, "WARNING="+tt.warning, "RUNS="+command(tt.runs), "ACCEPTS="+command(tt.accepts), "STARTS="+command(tt.starts))
 			out, err := cmd.CombinedOutput()
 			if err != nil {
 				t.Fatalf("%v\n%s", err, out)

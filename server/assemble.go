@@ -257,6 +257,7 @@ func (s *Server) newStorage(dir *datadir.Dir, first *firstRestore, table state.T
 	if st.trail, err = audit.NewTrail(s.cfg.Audit, dir.Path(auditDir), st.history, s.logger); err != nil {
 		return st, err
 	}
+	st.trail.WatchMembers(st.log.RemovedMembers)
 	if s.cfg.RecordPushes {
 		st.pushes, err = history.NewPushes(s.cfg.History, dir.Path(pushesDir), s.logger)
 	}

@@ -21,14 +21,18 @@ import (
 
 // Check reports whether a server with cfg could read its certificates and secrets and use its data
 // directory, and describes the directory. It changes nothing. If a running server uses the directory,
-// the durable log is not read.
+// the durable log is not read. The description ends with a line for each warning.
 func Check(cfg Config) (string, error) {
 	if err := cfg.Validate(); err != nil {
 		return "", err
 	}
 	description, dirErr := state.CheckDir(cfg.DataDir, raftDir)
-	if err := errors.Join(cfg.checkFiles(), dirErr); err != nil {
+	warnings, filesErr := cfg.checkFiles()
+	if err := errors.Join(filesErr, dirErr); err != nil {
 		return "", err
+	}
+	for _, warning := range append(warnings, cfg.Audit.Warnings(filepath.Join(cfg.DataDir, auditDir))...) {
+		description += "\nwarning: " + warning
 	}
 	return description, nil
 }
@@ -119,10 +123,11 @@ func (c Config) checkRestoreKey() error {
 }
 
 // checkFiles reads the files that every start needs, and returns an error that lists all their faults.
-// It also refuses the certificates that a reload would refuse. It makes no connection.
-func (c Config) checkFiles() error {
+// It also refuses the certificates that are invalid for every client, and warns of those that some may refuse. It makes no connection.
+func (c Config) checkFiles() (warnings []string, _ error) {
 	silent := slog.New(slog.DiscardHandler)
 	certificates := certs.NewSet(silent)
+	certificates.UseStorage(acceptedCerts{dir: c.DataDir, readOnly: true})
 	_, tlsErr := c.TLS.load(certificates)
 	_, sitesErr := sites.NewClient(c.Sites, certificates, nil)
 	faults := []error{tlsErr, sitesErr, c.Notify.CheckFiles()}
@@ -143,5 +148,5 @@ func (c Config) checkFiles() error {
 		faults = append(faults, err)
 	}
 	faults = append(faults, certificates.Check())
-	return errors.Join(faults...)
+	return certificates.Warnings(), errors.Join(faults...)
 }

@@ -37,6 +37,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		return consensus.WithRoleAdvice(err, filepath.Join(s.cfg.DataDir, raftDir))
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
+	s.certs.UseStorage(acceptedCerts{dir: dir.Path(".")})
 	restore, err := s.planRestore(ctx, dir)
 	if err != nil {
 		return err

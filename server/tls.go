@@ -3,7 +3,10 @@ package server
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 	"github.com/rollcall-registry/rollcall/internal/transport/portmux"
 )
@@ -57,4 +60,24 @@ func (c TLSConfig) load(certificates *certs.Set) (*portmux.TLS, error) {
 		return nil, err
 	}
 	return portmux.NewTLS(portmux.TLSConfig{Settings: files.ServerTLS(), Only: !c.ClearText(), MaxHandshakes: c.MaxHandshakes}), nil
+}
+
+// acceptedCerts implements [certs.Storage] with a file for each setting in the data directory.
+type acceptedCerts struct {
+	dir      string
+	readOnly bool // Save does nothing
+}
+
+func (a acceptedCerts) path(setting string) string { return filepath.Join(a.dir, "accepted-"+setting) }
+
+func (a acceptedCerts) Load(setting string) []byte {
+	text, _ := os.ReadFile(a.path(setting)) // without the file, there is nothing to compare with
+	return text
+}
+
+func (a acceptedCerts) Save(setting string, certificates []byte) error {
+	if a.readOnly {
+		return nil
+	}
+	return datadir.WriteText(a.path(setting), string(certificates))
 }

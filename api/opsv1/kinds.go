@@ -21,7 +21,7 @@ const (
 	KindStorageFull     = "storage-full"          // the disk leaves no room for more configurations
 	KindMemoryFull      = "memory-full"           // the data leaves no memory for more
 	KindOverloaded      = "overloaded"            // large requests are refused for lack of memory, or pushes are late for lack of CPU time
-	KindCertificate     = "certificate"           // its renewal is overdue, or its changed files cannot be used
+	KindCertificate     = "certificate"           // its renewal is overdue or has lost something, or its changed files cannot be used
 	KindLogin           = "login"                 // clients are refused, or a foreign signing key is accepted
 	KindNotifyFailing   = "notify-failing"        // a target of notifications takes no messages
 	KindTargetMissing   = "notify-target-missing" // the leader lacks a target that is in force

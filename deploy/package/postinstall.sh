@@ -22,6 +22,7 @@ manage=$(command -v deb-systemd-invoke || echo systemctl)
 
 # An upgrade: the old version is still running. Restart only if the new one can take over.
 if out=$(runuser -u rollcall -- /usr/bin/rollcall serve --check --config /etc/rollcall/rollcall.yaml 2>&1); then
+	printf '%s\n' "$out" | sed -n 's/^warning: /rollcall: &/p' >&2
 	"$manage" restart rollcall.service || echo "rollcall: the new version did not start: see journalctl -u rollcall" >&2
 else
 	printf '%s\n' "$out" "rollcall: the old version goes on running, because the new one could not start:" \

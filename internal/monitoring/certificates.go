@@ -11,16 +11,24 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/certs"
 )
 
-// certificateProblems returns one problem for each setting whose certificate is invalid or doubtful, whose renewal is overdue, or
-// whose changed files are refused.
+// maxLostNames limits the names in the problem about a renewal.
+const maxLostNames = 10
+
+// certificateProblems returns one problem for each setting whose certificate is invalid or has lost something, whose renewal
+// is overdue, or whose changed files are refused. All have the same ID, so that a change from one to another is no recovery.
 func (w Warner) certificateProblems() []problem.Problem {
 	now := time.Now()
 	found := map[string]problem.Problem{}
-	for setting, reason := range w.Certs.Doubts() {
-		found[setting] = doubtProblem(setting, reason)
+	for setting, loss := range w.Certs.Losses() {
+		found[setting] = w.lossProblem(setting, loss)
 	}
+	var lapsed []certs.Expiry
 	invalid := w.Certs.Invalid()
 	for _, e := range w.Certs.Expiries() {
+		if e.MayBeUnused {
+			lapsed = append(lapsed, e)
+			continue
+		}
 		if now.After(e.At) {
 			delete(invalid, e.Setting) // the expiry is the reason
 		}
@@ -41,8 +49,13 @@ func (w Warner) certificateProblems() []problem.Problem {
 		if !exists {
 			p = reloadProblem(setting, fault)
 		}
-		p.Cause = problem.Textf("The changed files cannot be used: %s.", "修改后的文件无法使用：%s。", fault)
+		p.Cause = problem.Join(p.Cause, problem.Textf("The changed files cannot be used: %s.", "修改后的文件无法使用：%s。", fault))
 		found[setting] = p
+	}
+	for _, e := range lapsed {
+		if _, exists := found[e.Setting]; !exists && now.After(e.At) {
+			found[e.Setting] = lapsedProblem(e, now)
+		}
 	}
 	return slices.SortedFunc(maps.Values(found), func(a, b problem.Problem) int { return strings.Compare(a.Subject, b.Subject) })
 }
@@ -74,11 +87,39 @@ func invalidProblem(setting, reason string) problem.Problem {
 	}
 }
 
-func doubtProblem(setting, reason string) problem.Problem {
-	p := invalidProblem(setting, reason)
+// lapsedProblem is the problem of an expired issuer that clients may not need.
+func lapsedProblem(e certs.Expiry, now time.Time) problem.Problem {
+	p := expiryProblem(e, now)
 	p.Severity = problem.Warning
-	p.Summary = problem.Textf("Clients may refuse the renewed certificate in %s.", "客户端可能拒绝 %s 中更新后的证书。", setting)
-	p.Advice = problem.Textf("Append the certificate of the issuer to the file, even if your clients trust it.", "请把签发者的证书追加到该文件中，即使客户端已经信任它。")
+	p.Brief = problem.Brief{}
+	p.Cause = problem.Textf("Only clients that have a valid copy of this issuer can connect.", "只有持有该签发者有效证书的客户端才能连接。")
+	p.Advice = problem.Textf("Replace this issuer in the file. If it is an old copy or a cross-certificate of your clients' root, remove it.",
+		"请替换文件中的这个签发者证书。如果它是客户端所信任根证书的旧副本或交叉证书，请将其删除。")
+	return p
+}
+
+func (w Warner) lossProblem(setting string, loss certs.Loss) problem.Problem {
+	p := problem.Problem{
+		Kind: opsv1.KindCertificate, Subject: setting, Local: true, Severity: problem.Warning,
+		Occurrence: loss.ID, Accept: func() { w.Certs.Accept(loss.ID) },
+		Summary: problem.Textf("Clients may refuse the renewed certificate in %s.", "客户端可能拒绝 %s 中更新后的证书。", setting),
+	}
+	if loss.AllNames {
+		p.Severity = problem.Critical
+	}
+	if n := len(loss.Names); n > 0 {
+		p.Cause = problem.Textf("It is no longer valid for %s. Clients that use and verify such a name cannot open new connections.",
+			"它不再对 %s 有效。使用并校验这些名称的客户端无法建立新连接。", problem.Enumerate(loss.Names[:min(n, maxLostNames)], n))
+		p.Advice = problem.Textf("Issue the certificate again with these names in its subjectAltName.", "请重新签发证书，并在 subjectAltName 中包含这些名称。")
+	}
+	if loss.Issuer != "" {
+		p.Cause = problem.Join(p.Cause, problem.Textf("The file lacks a valid intermediate %q. Clients that trust only the root cannot open new connections.",
+			"文件中缺少有效的中间证书“%s”。只信任根证书的客户端无法建立新连接。", loss.Issuer))
+		p.Advice = problem.Join(p.Advice, problem.Textf("Append the intermediate to the file.", "请把该中间证书追加到文件中。"))
+	}
+	p.Advice = problem.Join(p.Advice, problem.Textf("If the change is intended, run `rollcall problems resolve %s`.",
+		"如果这一变更符合预期，请执行 `rollcall problems resolve %s`。", setting))
+	p.Brief.Text = problem.Join(p.Summary, p.Cause).EN
 	return p
 }
 

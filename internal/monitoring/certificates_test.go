@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"crypto/x509"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -107,5 +108,43 @@ func TestStartWithAnInvalidCertificateIsCritical(t *testing.T) {
 		time.Sleep(time.Hour)
 		w.Certs.Reload()
 		wantSeverity(t, "valid", w, "")
+	})
+}
+
+func TestRenewalWithoutItsNamesIsNoRecovery(t *testing.T) {
+	authority := certstest.NewAuthority(t)
+	w, dir := warnerOf(t, authority.IssueFor(t, 1, time.Now().Add(-9*day), time.Now().Add(day)))
+	overdue := wantSeverity(t, "overdue", w, problem.Warning)
+	authority.IssueWith(t, 2, func(c *x509.Certificate) { c.DNSNames, c.IPAddresses = nil, nil }).Write(t, dir)
+	w.Certs.Reload()
+	if p := wantSeverity(t, "without names", w, problem.Critical); p.ID() != overdue.ID() || !strings.Contains(p.Cause.ZH, "localhost") {
+		t.Errorf("got %+v, want the same problem with the lost names", p)
+	}
+	authority.IssueWith(t, 3, func(c *x509.Certificate) { c.DNSNames = nil }).Write(t, dir)
+	w.Certs.Reload()
+	wantSeverity(t, "without one name", w, problem.Warning).Accept()
+	wantSeverity(t, "resolved", w, "")
+}
+
+func TestExpiredRootOnlyWarns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		root := certstest.NewAuthority(t)
+		issue := func() certstest.Pair { return root.IssueFor(t, 1, time.Now(), time.Now().Add(90*day)) }
+		w, dir := warnerOf(t, issue().With(root))
+		time.Sleep(day)
+		w.Certs.Reload()
+		wantSeverity(t, "expired in use", w, problem.Warning)
+		issue().With(root).Write(t, dir)
+		w.Certs.Reload()
+		wantSeverity(t, "renewed below it", w, problem.Warning)
+		issue().Write(t, dir)
+		w.Certs.Reload()
+		wantSeverity(t, "removed", w, "")
+		issue().With(root).Write(t, dir)
+		w.Certs.Reload()
+		wantSeverity(t, "an old copy", w, "")
+		if got := w.Certs.Warnings(); len(got) != 1 {
+			t.Errorf("got the warnings %q, want one about the old copy", got)
+		}
 	})
 }

@@ -34,12 +34,27 @@ type Resolution struct {
 	By     string `json:"by,omitempty"`
 	Reason string `json:"reason,omitempty"`
 	// Namespace, Group and Application name an application whose present size becomes its usual size.
-	// They may be empty.
+	// They may be empty. For a problem of the server, see [Resolution.SetServerProblem].
 	Namespace   string `json:"namespace,omitempty"`
 	Group       string `json:"group,omitempty"`
 	Application string `json:"application,omitempty"`
 	// Config is a version that is no longer suspected, or nil.
 	Config *Config `json:"config,omitempty"`
+}
+
+// SetServerProblem makes r the resolution of a problem with an [Problem.Occurrence]. It is stored like that of an
+// application without a namespace, which cannot exist, so that members of all releases keep the same data.
+func (r *Resolution) SetServerProblem(p *Problem) {
+	r.Group = p.Occurrence
+	r.Application = p.ID()
+}
+
+// ServerProblem returns the ID and the occurrence that [Resolution.SetServerProblem] has set, or empty strings.
+func (r *Resolution) ServerProblem() (id, occurrence string) {
+	if r.Namespace != "" {
+		return "", ""
+	}
+	return r.Application, r.Group
 }
 
 // Silence says why a problem is not sent.

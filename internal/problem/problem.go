@@ -50,6 +50,12 @@ type Problem struct {
 	// Command is a command line that mends or explains the problem; may be empty.
 	Command string `json:"command,omitempty"`
 
+	// Occurrence is set for a problem of the server that may be intended, so that an administrator can resolve it.
+	// It is different each time that the state arises, and a resolution ends only that occurrence. Accept is then
+	// called at the reporting member, whose source must stop returning the problem. Accept must not block.
+	Occurrence string `json:"occurrence,omitempty"`
+	Accept     func() `json:"-"`
+
 	// Brief is how the overview's warnings show the problem. If it is zero, they show the summary.
 	Brief Brief `json:"-"`
 

@@ -187,7 +187,10 @@ down. Rollcall stops expecting the missing processes to return. For a configurat
 suspecting the version of causing failures. A later failure opens a new problem.
 
 NAME is an application, a service, a configuration or a problem ID. You need write permission for
-the affected services and the suspected configuration.`,
+the affected services and the suspected configuration.
+
+If a renewed certificate has lost a name or an intermediate on purpose, an administrator gives its
+setting as NAME, such as tls.cert. That closes the problem at all members that have it.`,
 		Example: `  rollcall problems resolve orders -m 'scaled down to 2'
   rollcall problems resolve --namespace prod orders.yaml`,
 		Args: program.Args(1, 1),
@@ -198,6 +201,11 @@ the affected services and the suspected configuration.`,
 			return err
 		}
 		return c.Show(resolved, func(w io.Writer) {
+			if len(resolved.Applications)+len(resolved.Versions) == 0 {
+				for _, id := range resolved.Problems {
+					fmt.Fprintf(w, "resolved %s\n", table.Printable(id))
+				}
+			}
 			for _, name := range resolved.Applications {
 				fmt.Fprintf(w, "resolved %s: its missing processes are no longer expected back\n", table.Printable(name))
 			}

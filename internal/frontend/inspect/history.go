@@ -31,15 +31,17 @@ func (in *Inspector) pageOfHistory(ctx context.Context, c historyKind[opsv1.Even
 	if in.cfg.Others == nil {
 		page, err := c.read(ctx, pageQuestion{Filter: f, Position: from, WithApplications: c.withApplications}, in.self().ID)
 		in.markFreshFetches(page.Entries)
+		var trails trailReports
+		trails.add(page.Gaps, page.Coverage, page.Damaged)
 		return opsv1.History{
 			Events: fold(page.Entries, &f), Next: page.next(), Damaged: page.Damaged, Inapplicable: f.Inapplicable(),
-			Notices: in.trailNotices(&f, page.Gaps),
+			Notices: in.trailNotices(&f, &trails),
 		}, err
 	}
 	all, err := c.readAll(ctx, in, f, from)
 	in.markFreshFetches(all.entries)
 	return opsv1.History{
-		Events: emptyIfNil(fold(in.visibleEvents(all.entries), &f)), Inapplicable: f.Inapplicable(), Notices: in.trailNotices(&f, all.gaps),
+		Events: emptyIfNil(fold(in.visibleEvents(all.entries), &f)), Inapplicable: f.Inapplicable(), Notices: in.trailNotices(&f, &all.trails),
 		Next: all.next(), Position: all.position.String(), Damaged: all.damaged, Unanswered: all.unanswered,
 	}, err
 }

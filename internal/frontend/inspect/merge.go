@@ -15,6 +15,8 @@ import (
 type historyPage[E any] struct {
 	Entries []E           `json:"entries"`
 	Gaps    []history.Gap `json:"gaps,omitempty"`
+	// Coverage is set in the first page of a query of the audit trail, except by members of v0.9.0.
+	Coverage *history.Coverage `json:"coverage,omitempty"`
 	// Cursor is the last record that was looked at; 0 if there was none.
 	Cursor  uint64 `json:"cursor"`
 	More    bool   `json:"more"` // there may be entries after the page
@@ -102,7 +104,9 @@ func (c *historyKind[E]) read(ctx context.Context, q pageQuestion, self string) 
 	q.Position.narrow(&q.Filter, self)
 	q.Filter.Visible = c.visible
 	page, err := c.history.Query(ctx, q.Filter)
-	return historyPage[E]{Entries: c.wire(page.Records, &q), Cursor: page.Cursor, More: page.Truncated, Damaged: page.Damaged, Gaps: page.Gaps}, err
+	return historyPage[E]{
+		Entries: c.wire(page.Records, &q), Cursor: page.Cursor, More: page.Truncated, Damaged: page.Damaged, Gaps: page.Gaps, Coverage: page.Coverage,
+	}, err
 }
 
 // readForPeer is read for another member. It shortens the page if it is too large.
@@ -149,7 +153,7 @@ type merged[E any] struct {
 	position   Position
 	own        uint64 // where this member's history continues
 	damaged    int
-	gaps       []history.Gap
+	trails     trailReports
 	unanswered []opsv1.Unanswered
 }
 
@@ -175,13 +179,14 @@ func (c *historyKind[E]) readAll(ctx context.Context, in *Inspector, f history.F
 	}
 	m.run(limit)
 	out := merged[E]{entries: m.out, unanswered: missing, position: Position{Seqs: maps.Clone(from.Seqs), Time: from.Time}}
+	out.trails.isPartial = len(missing) > 0
 	if out.position.Seqs == nil {
 		out.position.Seqs = map[string]uint64{}
 	}
 	for i := range m.sources {
 		s := &m.sources[i]
 		out.damaged += s.page.Damaged
-		out.gaps = append(out.gaps, s.page.Gaps...)
+		out.trails.add(s.page.Gaps, s.page.Coverage, s.page.Damaged)
 		out.more = out.more || s.page.More || s.at < len(s.marks)
 		if seq := s.next(f.OldestFirst); seq != 0 {
 			out.position.Seqs[s.ID] = seq

@@ -10,8 +10,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
-// trailNotices says what the answer to a query may lack, given the gaps in the audit trails of all members.
-func (in *Inspector) trailNotices(f *history.Filter, gaps []history.Gap) (notices []opsv1.Notice) {
+// trailNotices says what the answer to a query may lack, given what all members say about their audit trails.
+func (in *Inspector) trailNotices(f *history.Filter, trails *trailReports) (notices []opsv1.Notice) {
+	gaps := trails.gaps
 	slices.SortFunc(gaps, func(a, b history.Gap) int { return cmp.Compare(b.Until, a.Until) })
 	for i, gap := range gaps {
 		isAlike := func(later history.Gap) bool { return later.Trail == gap.Trail && later.IsFull == gap.IsFull }
@@ -19,6 +20,7 @@ func (in *Inspector) trailNotices(f *history.Filter, gaps []history.Gap) (notice
 			notices = append(notices, wireWarning(describeGap(gap)))
 		}
 	}
+	notices = append(notices, trails.coverageNotices(f)...)
 	if f.AsksTrailFor(history.ConfigFetched) {
 		notices = append(notices, wireNote(phrase.New("only-first-fetches",
 			"repeated fetches are not listed. The audit trail keeps a logged-in user's first fetch of each version and, since v0.9.0, "+

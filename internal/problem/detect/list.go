@@ -19,7 +19,7 @@ type List struct {
 	// Settled is false for the reconnect time after this server has started. A problem that was open
 	// before the start may still be missing then.
 	Settled bool
-	// Ends says why the problems of services and versions have ended lately, by their IDs.
+	// Ends says why the problems of services and versions have ended lately, by their IDs. It also has the resolved problems of the server.
 	Ends map[string]problem.End
 
 	byService map[registry.ServiceKey]*problem.Problem

@@ -100,8 +100,10 @@ type Monitor struct {
 	listedAt  time.Time      // when list was finished
 	listTook  time.Duration  // how long that round took
 	ended     []endedProblem // see [Monitor.Ended]
-	// endsKey identifies the ends in list by their number and their first and last time.
-	endsKey [3]int64
+	// endsKey identifies judgedEnds by their number and their first and last time.
+	endsKey    [3]int64
+	judgedEnds map[string]problem.End // see [Monitor.ends]
+	resolved   map[string]problem.End // see [Monitor.withoutResolved]
 
 	callerSource CallerSource
 	callers      map[string]problem.Callers // by incident
@@ -120,6 +122,7 @@ func New(cfg Config) *Monitor {
 
 		saveNow:   make(chan struct{}, 1),
 		postponed: map[listKey]*judge.Demand{},
+		resolved:  map[string]problem.End{},
 	}
 	if cfg.Members != nil {
 		cfg.Members.Handle(callProblems, m.answer)
@@ -219,11 +222,11 @@ func (m *Monitor) recentList(maxAge time.Duration) *List {
 	if now >= m.unsettledUntil {
 		m.shared = append(m.shared, m.delayedExpiries()...)
 	}
-	ends := m.ends(result.Ends)
-	ofMembers := slices.Concat(m.shared, m.peerProblems(now))
+	m.judgedEnds = m.ends(result.Ends)
+	ofMembers := m.withoutResolved(slices.Concat(m.shared, m.peerProblems(now)))
 	others := slices.Concat(m.clientProblems(ofMembers, now), ofMembers, viewed)
 	m.list = m.newList(append(judged, others...), now)
-	m.list.Ends = ends
+	m.list.Ends = m.withResolved(m.judgedEnds)
 	m.listedAt = time.Now()
 	m.listTook = m.listedAt.Sub(began)
 	return m.list
@@ -279,14 +282,14 @@ func (m *Monitor) moment(now int64) judge.Moment {
 	return moment
 }
 
-// ends returns [List.Ends]. It reuses the map of the last list if the ends have not changed.
+// ends returns the judge's part of [List.Ends]. It reuses the map of the last list if the ends have not changed.
 func (m *Monitor) ends(ends []judge.End) map[string]problem.End {
 	if len(ends) == 0 {
 		return nil
 	}
 	key := [...]int64{int64(len(ends)), ends[0].At, ends[len(ends)-1].At}
-	if key == m.endsKey && m.list.Ends != nil {
-		return m.list.Ends
+	if key == m.endsKey && m.judgedEnds != nil {
+		return m.judgedEnds
 	}
 	m.endsKey = key
 	return endsByID(ends)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/netip"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -204,19 +205,19 @@ func (d *Desk) EndSilence(ctx context.Context, user User, id int64) error {
 // Target names the problem to resolve.
 type Target struct {
 	// Name is the ID or the incident of a problem, or the name of an application, a service or a
-	// configuration in Namespace. Group may be empty.
+	// configuration in Namespace. Group may be empty. The subject of a local problem, such as tls.cert, names it at all members.
 	Name, Namespace, Group string
 }
 
 func (t *Target) names(p *problem.Problem) bool {
-	if t.Name == p.ID() || t.Name == p.Incident {
+	if t.Name == p.ID() || t.Name == p.Incident || p.Local && t.Name == path.Base(p.Subject) {
 		return true
 	}
 	isNamed := t.Name == p.App() || t.Name == resourceOf(p).Name
 	return isNamed && p.Namespace() == t.Namespace && cmp.Or(t.Group, p.Group()) == p.Group()
 }
 
-// Resolve says that the state of an application or a version is intended, which ends its problems.
+// Resolve says that the state of an application, a version or a certificate is intended, which ends its problems.
 func (d *Desk) Resolve(ctx context.Context, user User, target Target, reason string) (resolved opsv1.Resolved, err error) {
 	if err := cmp.Or(checkText("reason", reason), checkText("namespace", target.Namespace)); err != nil {
 		return resolved, err
@@ -230,6 +231,8 @@ func (d *Desk) Resolve(ctx context.Context, user User, target Target, reason str
 		resolved.Problems = append(resolved.Problems, p.ID())
 		r := problem.Resolution{Time: d.Now().UnixMilli(), By: user.Cause.Actor, Reason: reason}
 		switch c := p.Config; {
+		case p.Occurrence != "":
+			r.SetServerProblem(p)
 		case p.Service == nil:
 			r.Config = c
 			resolved.Versions = append(resolved.Versions, opsv1.ProblemConfig{
@@ -261,6 +264,13 @@ func (d *Desk) entriesOf(user User, target Target) ([]*problem.Problem, error) {
 		return nil, auth.Refuse(auth.NotFound, phrase.New("problem-not-found",
 			"%{name}.128q has no open problem in the namespace %s; `rollcall problems` lists the open problems",
 			"“{name}”没有未结束的问题。", target.Name, target.Namespace))
+	}
+	if ofServer := filter(open, func(p *problem.Problem) bool { return p.Occurrence != "" && slices.Contains(named, p) }); len(ofServer) > 0 {
+		if !mayWrite(user.Rights, ofServer[0]) {
+			return nil, auth.Refuse(auth.Forbidden, phrase.New("resolve-needs-admin", "only administrators may resolve a problem of the server",
+				"只有管理员可以把服务端的问题标记为符合预期。"))
+		}
+		return ofServer, nil
 	}
 	incidents := problem.Incidents(slices.DeleteFunc(named, func(p *problem.Problem) bool { return !isResolvable(p) }))
 	if len(incidents) == 0 {

@@ -208,6 +208,9 @@ func (c *contents) resolve(resolutions []problem.Resolution) (decisions []Decisi
 			d = Decision{Kind: Resolved, Namespace: v.Namespace}
 			d.Detail = phrase.New("resolved-version", "version %{version}d of %{name}s", "{name} 的版本 {version}", v.Version, problem.ConfigName(*v).EN)
 		}
+		if id, _ := r.ServerProblem(); id != "" {
+			d = Decision{Kind: Resolved, Detail: phrase.New("resolved-problem", "problem %{id}s", "问题 {id}", id)}
+		}
 		if r.Reason != "" {
 			d.Detail = phrase.New("resolved-because", "%{cause}s: %{reason}s", "{cause}：{reason}", d.Detail, r.Reason)
 		}

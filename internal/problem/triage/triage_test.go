@@ -324,3 +324,18 @@ func FuzzState(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlyAdministratorsResolveALossOfACertificate(t *testing.T) {
+	at := func(member, occurrence string) problem.Problem {
+		return problem.Problem{Kind: opsv1.KindCertificate, Subject: member + "/tls.cert", Local: true, Occurrence: occurrence}
+	}
+	r := newRig(t, at("a:1", "x"), at("b:1", "y"), at("expiring:1", ""))
+	if _, err := r.Resolve(t.Context(), user("ann", "*:*:* rw"), Target{Name: "tls.cert"}, ""); !isForbidden(err) {
+		t.Errorf("a user got %v, want a refusal", err)
+	}
+	for name, want := range map[string]int{"tls.cert": 2, "certificate:b:1/tls.cert": 1, "certificate:expiring:1/tls.cert": 0} {
+		if got, err := r.Resolve(t.Context(), admin(), Target{Name: name, Namespace: "public"}, ""); len(got.Problems) != want || (err == nil) != (want > 0) {
+			t.Errorf("%s: got %+v, %v; want %d problems", name, got, err, want)
+		}
+	}
+}

@@ -52,6 +52,9 @@ func (r *Recorder) addRefusal(cause command.Cause, namespace string, why phrase.
 
 // ConfigsRead records that an answer had the contents of some versions, and of unlisted further ones.
 func (r *Recorder) ConfigsRead(cause command.Cause, listed []history.ConfigVersion, unlisted int) {
+	if unlisted > 0 {
+		r.noteUnlisted(reads)
+	}
 	for i, version := range listed {
 		if i == len(listed)-1 {
 			version.Unlisted = unlisted
@@ -88,6 +91,9 @@ func (r *Recorder) BackupWritten(file string) {
 
 // RestoredAtStart records that the server has started from a backup.
 func (r *Recorder) RestoredAtStart(file string) {
+	if trail := r.trail.Load(); trail != nil && trail.isNew {
+		trail.ledger.note(history.Restored, "", r.clock.Now().Wall)
+	}
 	r.add(changes, history.Note{Kind: history.BackupRestored, At: r.clock.Now().Wall, Cause: command.Cause{Kind: command.CauseStart}, Detail: file})
 }
 

@@ -53,6 +53,7 @@ func (r *Recorder) Open(trail *Trail, noted func(history.Note)) {
 	trail.clock = r.clock
 	trail.noted = noted
 	trail.logged = trail.history.LastSeq()
+	trail.openLedger(context.Background())
 	if err := trail.recoverCounts(context.Background()); err != nil {
 		trail.log.Error("the counts of repeated requests from before the start cannot be read", "err", err)
 	}
@@ -122,6 +123,9 @@ func (r *Recorder) ConfigsChanged(events []catalog.Event) {
 	if r.trail.Load() == nil {
 		return
 	}
+	if len(events) > maxChangeNotes && partOfChange(&events[maxChangeNotes]) != historyOnly {
+		r.noteUnlisted(versions)
+	}
 	for i, e := range events[:min(len(events), maxChangeNotes)] {
 		version := configVersion(e.Key, e.Number, e.Gray.Name())
 		version.Change = string(e.Op)
@@ -153,6 +157,9 @@ func (r *Recorder) Restored(cause command.Cause, made int64, replaced []configs.
 	detail := phrase.New("backup-restored", "backup of %{made}s; configurations changed: %{n}d", "{made} 的备份；变更的配置：{n} 个",
 		time.UnixMilli(made).UTC().Format(time.RFC3339), len(replaced))
 	r.add(changes, history.Note{Kind: history.BackupRestored, At: now, Cause: cause, Detail: detail.Text, DetailCode: detail.Code})
+	if len(replaced) > maxChangeNotes {
+		r.noteUnlisted(versions)
+	}
 	for i, c := range replaced[:min(len(replaced), maxChangeNotes)] {
 		version := configVersion(c.Key, c.Version, "")
 		version.Unlisted = unlisted(i, len(replaced))

@@ -47,6 +47,9 @@ func (r *Recorder) UnrecordedFetches() int64 { return r.fetches.unrecorded.Load(
 // but the rate has not allowed its record.
 func (r *Recorder) ConfigFetched(f configs.Fetch) (isMissing bool) {
 	now := r.clock.Now()
+	if trail := r.trail.Load(); trail != nil && f.User == "" {
+		trail.anonymousFetch.Store(now.Wall)
+	}
 	where, isAdmitted := r.fetches.place(f, now.Lease)
 	if !isAdmitted {
 		r.omitFetch(where)

@@ -62,3 +62,8 @@ func (t *Trail) gaps(ctx context.Context, f *history.Filter) (gaps []history.Gap
 func (r *Recorder) noteOmission(p part, why phrase.Phrase) {
 	r.addCounted(p, history.Note{Kind: history.Omitted, Detail: why.Text, DetailCode: why.Code}, shortWindow, nil)
 }
+
+// noteUnlisted records that a request had more configurations than get records, because a query for one of the others finds nothing.
+func (r *Recorder) noteUnlisted(p part) {
+	r.noteOmission(p, phrase.New("configs-omitted", "a request had too many configurations to list them all", "一个请求涉及的配置过多，未能全部列出"))
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
@@ -63,10 +64,15 @@ type Trail struct {
 	log     *slog.Logger
 	repeats *repeats
 	journal journal // Run owns it
+	ledger  ledger
+
+	removedMembers func() []string // see [Trail.WatchMembers]; may be nil
+	anonymousFetch atomic.Int64    // the wall time of the last fetch without a user, or 0
 
 	// [Recorder.Open] sets these.
 	clock Clock
 	noted func(history.Note)
+	isNew bool // the trail had no record at the start
 
 	unlogged chan struct{} // signals that a record waits for its log line, or a count for the journal; capacity 1
 	logged   uint64        // the last record that has its line; Run owns it
@@ -78,9 +84,9 @@ func NewTrail(cfg Config, dir string, h *history.Log, log *slog.Logger) (_ *Trai
 	t := &Trail{history: h, parts: map[part]*history.Log{}, maxAge: cfg.MaxAge, log: log.With("component", "audit"), unlogged: make(chan struct{}, 1)}
 	t.repeats = newRepeats(t.write, t.wake)
 	t.journal = journal{path: filepath.Join(dir, journalName), log: t.log}
-	share := cfg.TotalBytes / int64(len(allParts()))
+	t.ledger = ledger{path: filepath.Join(dir, ledgerName), log: t.log}
 	for _, p := range allParts() {
-		if t.parts[p], err = h.AddTrail(filepath.Join(dir, string(p)), share, cfg.MaxAge, p.longestWindow()+2*sweepInterval); err != nil {
+		if t.parts[p], err = h.AddTrail(filepath.Join(dir, string(p)), cfg.share(), cfg.MaxAge, p.longestWindow()+2*sweepInterval); err != nil {
 			return nil, err
 		}
 	}
@@ -105,7 +111,7 @@ func (t *Trail) wake() {
 }
 
 // Query is [history.Log.Query]. Newest first, the counts include the repeats that are not written yet. A reader
-// who follows the history gets those repeats as a later record. A first page has the gaps of the trail.
+// who follows the history gets those repeats as a later record. A first page has the gaps and the coverage of the trail.
 func (t *Trail) Query(ctx context.Context, f history.Filter) (history.Page, error) {
 	if f.Trails && !f.OldestFirst {
 		f.Uncounted = t.repeats.uncounted
@@ -113,6 +119,7 @@ func (t *Trail) Query(ctx context.Context, f history.Filter) (history.Page, erro
 	page, err := t.history.Query(ctx, f)
 	if err == nil && f.After == 0 && f.Before == 0 {
 		page.Gaps, err = t.gaps(ctx, &f)
+		page.Coverage = t.coverage(&f)
 	}
 	return page, err
 }
@@ -151,23 +158,28 @@ func (t *Trail) Stats() (sum Stats) {
 	return sum
 }
 
-// Run writes log lines and the counts of repeats until ctx ends. It must stop before the history does.
+// Run writes log lines, the counts of repeats and the ledger until ctx ends. It must stop before the history does.
 func (t *Trail) Run(ctx context.Context) error {
 	sweep := time.NewTicker(sweepInterval)
 	defer sweep.Stop()
 	lasting := context.WithoutCancel(ctx)
 	unlogged := t.unlogged
 	var pause <-chan time.Time
+	t.ledger.save(false)
 	for {
 		select {
 		case <-ctx.Done():
 			t.repeats.endBefore(time.Now().Add(readWindow), t.clock.Now().Wall)
 			t.logNewRecords(lasting)
+			t.updateLedger()
+			t.ledger.save(true)
 			return nil
 		case now := <-sweep.C:
 			t.journal.add(t.repeats.takeUnsaved(now))
 			t.journal.compact(t.repeats.saved()) // first, so that a count stays in the file until its record is on the disk
 			t.repeats.endBefore(now, t.clock.Now().Wall)
+			t.updateLedger()
+			t.ledger.save(false)
 		case <-unlogged:
 			t.journal.add(t.repeats.takeUnsaved(time.Now()))
 			t.logNewRecords(lasting)

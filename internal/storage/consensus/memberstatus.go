@@ -71,6 +71,21 @@ func (l *Log) Members() []MemberStatus {
 	return list
 }
 
+// RemovedMembers returns the IDs of all former members, also of those that a server with an empty directory has replaced.
+// It returns none on a standalone server.
+func (l *Log) RemovedMembers() (ids []string) {
+	c := l.runningCluster()
+	if c == nil {
+		return nil
+	}
+	for _, m := range c.fsm.members.list() {
+		if m.Removed {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
 // Voters returns the IDs of the members that can become the leader, also of those that [Log.Members]
 // does not list yet. It returns none on a standalone server.
 func (l *Log) Voters() (ids []string) {

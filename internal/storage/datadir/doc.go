@@ -18,7 +18,8 @@
 //	ephemeral, ephemeral-damaged-TIME         recovery
 //	list-time                                 recovery
 //	history/, pushes/, audit/                 history
-//	audit/counts                              audit
+//	audit/counts, audit/coverage              audit
+//	accepted-SETTING                          transport/certs
 //	before-restore-TIME, restoring, restored  state
 //	backup-folder, last-backup                backups
 //	problems                                  problem/detect

@@ -48,6 +48,7 @@ type Log struct {
 	unflushed int    // bytes emitted since the writer last took records
 	mem       memory
 	segments  []*segment // oldest first; mu also guards their fields
+	crashed   bool       // see [Log.HasCrashed]
 	stats     Stats      // only the counters; the method Stats adds the rest
 }
 

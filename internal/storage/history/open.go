@@ -35,6 +35,7 @@ func (l *Log) Open(floor uint64) error {
 	case !ending.isClean || ending.seq < last:
 		how = phrase.New("started-after-crash", "after a crash", "崩溃之后")
 		last += crashSeqGap
+		l.crashed = true
 	}
 	l.next = last + 1
 	l.onDisk = last

@@ -72,8 +72,9 @@ type Page struct {
 	Cursor    uint64
 	// Damaged is the number of damaged lines that were skipped.
 	Damaged int
-	// Gaps are added by the owner of the trails.
-	Gaps []Gap
+	// Gaps and Coverage are added by the owner of the trails.
+	Gaps     []Gap
+	Coverage *Coverage
 }
 
 // Gap says that a trail may lack records that a query has asked for.

@@ -20,15 +20,20 @@ const (
 	trailSegmentBytes = 1 << 20
 )
 
+func trailSegmentSize(totalBytes int64) int64 { return min(trailSegmentBytes, totalBytes/8) }
+
+// TrailLimit returns the size above which a trail of totalBytes deletes its oldest file. It leaves room for the open file.
+func TrailLimit(totalBytes int64) int64 { return totalBytes - trailSegmentSize(totalBytes) }
+
 // AddTrail returns a new trail of l in dir. Call it before [Log.Open]. The trail is opened, run and queried through l.
 // dir and its parent are created with the first record. The count of a record's repeats must follow within countDelay.
 func (l *Log) AddTrail(dir string, totalBytes int64, maxAge, countDelay time.Duration) (*Log, error) {
 	cfg := l.cfg
 	cfg.Dir = dir
 	cfg.BacklogBytes = trailBacklogBytes
-	cfg.SegmentBytes = min(trailSegmentBytes, totalBytes/8)
+	cfg.SegmentBytes = trailSegmentSize(totalBytes)
 	cfg.MemoryBytes = int(min(trailMemoryBytes, cfg.SegmentBytes))
-	cfg.TotalBytes = totalBytes - cfg.SegmentBytes // the open file comes on top
+	cfg.TotalBytes = TrailLimit(totalBytes)
 	cfg.MaxAge = maxAge
 	trail, err := New(cfg, l.log)
 	if err != nil {

@@ -15,20 +15,21 @@ type chain struct {
 	all []*x509.Certificate // in the order of the file, which begins with the leaf
 	// path leads from the leaf towards a root. It lacks the certificates that the other side does not need.
 	path []*x509.Certificate
-	// formerRoot is an expired issuer of the end of path, or nil. See [chain.isFormerRoot].
-	formerRoot *x509.Certificate
+	// lapsed is an issuer of the end of path that is not valid, and that the other side may not need. It is usually nil.
+	lapsed *x509.Certificate
+	at     time.Time // when path was found
 }
 
-// newChain finds the path through the certificates of a file. roots are those of the other side; nil stands for the system's.
+// newChain finds the path through the certificates of a file. roots are those of the other side, or nil if they are unknown.
 func newChain(all []*x509.Certificate, roots *x509.CertPool, now time.Time) chain {
-	c := chain{all: all, path: []*x509.Certificate{all[0]}}
+	c := chain{all: all, path: []*x509.Certificate{all[0]}, at: now}
 	for !isRoot(c.top()) {
 		issuer := c.issuerOf(c.top(), now)
 		if issuer == nil || !isValid(issuer, now) && c.verify(roots, now) == nil {
 			break
 		}
-		if c.isFormerRoot(issuer, now) {
-			c.formerRoot = issuer
+		if roots == nil && !isValid(issuer, now) && c.mayBeRoot(issuer) {
+			c.lapsed = issuer
 			break
 		}
 		c.path = append(c.path, issuer)
@@ -53,16 +54,45 @@ func (c chain) issuerOf(child *x509.Certificate, now time.Time) (best *x509.Cert
 	return best
 }
 
-// isFormerRoot reports whether an issuer of the path looks like an old copy of a root, which files often keep.
-// Such a copy has not signed the leaf, and had expired when the leaf was issued. If it is cross-signed, it has
-// no path limit, and no valid issuer in the file.
-func (c chain) isFormerRoot(issuer *x509.Certificate, now time.Time) bool {
-	isIntermediate := !isRoot(issuer) && (issuer.MaxPathLen > 0 || issuer.MaxPathLenZero)
-	if len(c.path) == 1 || isIntermediate || issuer.NotAfter.After(c.leaf().NotBefore) {
-		return false
+// mayBeRoot reports whether clients may have their own, valid copy of an invalid issuer of the end of the path.
+// That is so if the file shows it to be a root. An expired issuer above the leaf's own counts too, because
+// the cross-certificate of a root looks like any intermediate.
+func (c chain) mayBeRoot(issuer *x509.Certificate) bool {
+	isRootOfPath := func(other *x509.Certificate) bool { return hasSigned(other, c.top()) && isRoot(other) }
+	return slices.ContainsFunc(c.all, isRootOfPath) || len(c.path) > 1 && c.at.After(issuer.NotAfter)
+}
+
+// hasLeftover reports whether the lapsed issuer looks like an unused copy of a root, which files often keep.
+// Such a copy was not valid when the leaf was issued. If it is cross-signed, it has no path limit, and no valid issuer in the file.
+func (c chain) hasLeftover() bool {
+	isIntermediate := !isRoot(c.lapsed) && (c.lapsed.MaxPathLen > 0 || c.lapsed.MaxPathLenZero)
+	above := c.issuerOf(c.lapsed, c.at)
+	return !isIntermediate && !isValid(c.lapsed, c.leaf().NotBefore) && (above == nil || !isValid(above, c.at))
+}
+
+// isOutdated reports whether an issuer has expired or become valid since the path was found.
+func (c chain) isOutdated(now time.Time) bool {
+	return slices.ContainsFunc(c.all[1:], func(issuer *x509.Certificate) bool { return isValid(issuer, now) != isValid(issuer, c.at) })
+}
+
+// arrange returns the encoded certificates of the file as the server sends them. The path comes first, and other expired
+// certificates are left out, because some clients, such as Python's gRPC, try only the first issuer with a fitting name.
+// The rest follows, because a client with another root may need it.
+func (c chain) arrange(encoded [][]byte) (sent [][]byte) {
+	isDone := map[string]bool{}
+	for _, certificate := range c.all {
+		isDone[string(certificate.Raw)] = c.at.After(certificate.NotAfter)
 	}
-	above := c.issuerOf(issuer, now)
-	return above == nil || !isValid(above, now)
+	for _, certificate := range c.path {
+		sent = append(sent, certificate.Raw)
+		isDone[string(certificate.Raw)] = true
+	}
+	for _, raw := range encoded {
+		if !isDone[string(raw)] {
+			sent = append(sent, raw)
+		}
+	}
+	return sent
 }
 
 // verify returns the error with which a Go program refuses the leaf, whatever its purpose.
@@ -110,11 +140,8 @@ func (c chain) hasIssuer() bool {
 	return slices.ContainsFunc(c.all, func(issuer *x509.Certificate) bool { return hasSigned(issuer, c.leaf()) })
 }
 
-// checkAfter returns an error if c lacks an intermediate that clients need, as the chain in use shows.
+// checkAfter returns an error if c lacks the intermediate that has signed its leaf, as the chain in use shows.
 func (c chain) checkAfter(inUse chain, now time.Time) error {
-	if c.formerRoot != nil && inUse.needs(c.formerRoot) {
-		return expired(c.formerRoot)
-	}
 	if c.hasIssuer() || len(inUse.path) == 1 || isRoot(inUse.path[1]) {
 		return nil
 	}
@@ -125,23 +152,6 @@ func (c chain) checkAfter(inUse chain, now time.Time) error {
 		return c.lacksIssuer()
 	}
 	return nil
-}
-
-// doubtAfter returns why clients that trust only the root may refuse c, as the former chain shows, or "".
-func (c chain) doubtAfter(former chain, now time.Time) string {
-	if err := c.checkAfter(former, now); err != nil {
-		return err.Error()
-	}
-	hadIntermediate := len(former.path) > 1 && !isRoot(former.path[1])
-	if hadIntermediate && !c.hasIssuer() && !bytes.Equal(c.leaf().RawIssuer, former.top().RawIssuer) {
-		return c.lacksIssuer().Error()
-	}
-	return ""
-}
-
-// needs reports whether an issuer is on the path, or is an intermediate of the root to which the path leads.
-func (c chain) needs(issuer *x509.Certificate) bool {
-	return slices.ContainsFunc(c.path, issuer.Equal) || !isRoot(issuer) && bytes.Equal(issuer.RawIssuer, c.top().RawIssuer)
 }
 
 func (c chain) lacksIssuer() error {

@@ -15,6 +15,8 @@ type Expiry struct {
 	Subject string // of the certificate
 	// Overdue is when most tools have renewed the certificate, and Urgent is when all have.
 	Overdue, Urgent, At time.Time
+	// MayBeUnused is set for an expired issuer of which clients may have a valid copy as their root.
+	MayBeUnused bool
 }
 
 // expiryOf returns the expiry of the certificate of a setting. Tools usually renew a certificate after half or
@@ -36,7 +38,7 @@ func FirstExpiry(setting string, sent []*x509.Certificate) Expiry {
 
 func compareEnds(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 
-// Expiries returns an entry for each certificate that connections depend on, the earliest first. It does no I/O.
+// Expiries returns an entry for each certificate that connections may depend on, the earliest first. It does no I/O.
 func (s *Set) Expiries() (list []Expiry) {
 	for _, f := range s.all() {
 		list = append(list, f.current.Load().expiries...)

@@ -3,6 +3,7 @@ package certs
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -29,6 +30,9 @@ func (s Source) main() File {
 	return s.CA
 }
 
+// hasUnknownPeers reports whether the source has a certificate that others verify in a way that this side cannot repeat.
+func (s Source) hasUnknownPeers() bool { return s.Cert.Path != "" && !s.SharedCA }
+
 // Files has the current content of a [Source]. Create it with [Set.Load].
 type Files struct {
 	source  Source
@@ -37,25 +41,33 @@ type Files struct {
 	fault   atomic.Pointer[string] // see [Set.Faults]; never nil
 	invalid atomic.Pointer[string] // see [Set.Invalid]; never nil
 
-	reloading sync.Mutex // guards lastError
+	baseline baseline
+	storage  Storage // may be nil
+
+	reloading sync.Mutex // guards the following fields
 	lastError string     // of the last reload; empty if that has succeeded
+	saved     []byte     // what storage has
 }
 
-func load(source Source, logger *slog.Logger) (*Files, error) {
+func load(source Source, storage Storage, logger *slog.Logger) (*Files, error) {
 	content, err := source.read()
 	if err != nil {
 		return nil, err
 	}
-	m, err := source.parse(content)
+	m, err := source.parse(content, nil)
 	if err != nil {
 		return nil, err
 	}
-	f := &Files{source: source, log: logger}
+	f := &Files{source: source, log: logger, storage: storage}
+	if storage != nil && source.hasUnknownPeers() {
+		f.saved = storage.Load(source.Cert.Setting)
+		f.baseline.accepted = parseCertificates(f.saved)
+	}
 	f.use(m)
 	f.judge()
 	f.fault.Store(new(""))
 	for _, e := range m.expiries {
-		if time.Now().After(e.At) {
+		if time.Now().After(e.At) && !e.MayBeUnused {
 			logger.Warn("certificate has expired", "setting", e.Setting, "subject", e.Subject, "not_after", e.At)
 		}
 	}
@@ -64,10 +76,39 @@ func load(source Source, logger *slog.Logger) (*Files, error) {
 
 // use makes m the content for new connections.
 func (f *Files) use(m *material) {
+	if f.source.hasUnknownPeers() {
+		f.baseline.compare(f.source, m) // first, so that a loss is known before the former expiry ends
+	}
 	f.current.Store(m)
-	if root := m.chain.formerRoot; root != nil {
-		f.log.Warn("the chain has an expired certificate, so only clients that trust its subject as a root can connect; remove or replace it",
-			"setting", f.source.Cert.Setting, "subject", nameOf(root))
+	for _, reason := range f.warnings() {
+		f.log.Warn("some clients may refuse the certificate", "setting", f.source.Cert.Setting, "reason", reason)
+	}
+}
+
+// warnings returns why some clients may refuse the certificate in use.
+func (f *Files) warnings() (list []string) {
+	m := f.current.Load()
+	if issuer := m.chain.lapsed; issuer != nil {
+		list = append(list, fmt.Sprintf("the issuer %q has expired or is not valid yet, "+
+			"so only clients that have a valid copy of it can connect; remove or replace it", nameOf(issuer)))
+	}
+	if f.source.Usage == x509.ExtKeyUsageServerAuth && len(m.names()) == 0 {
+		list = append(list, "the certificate has no subjectAltName, which most clients need to verify the server's name")
+	}
+	if _, loss := f.baseline.get(); loss != nil {
+		list = append(list, loss.warnings()...)
+	}
+	return list
+}
+
+// refresh finds the path of the content in use again if the validity of an issuer has changed.
+func (f *Files) refresh() {
+	inUse := f.current.Load()
+	if inUse.pair == nil || !inUse.chain.isOutdated(time.Now()) {
+		return
+	}
+	if m, err := f.source.parse(inUse.content, inUse); err == nil { // it was parsed before
+		f.use(m)
 	}
 }
 
@@ -113,6 +154,7 @@ func (f *Files) ClientTLS(host string) *tls.Config {
 func (f *Files) reloadIfChanged(requested bool) {
 	f.reloading.Lock()
 	defer f.reloading.Unlock()
+	f.refresh()
 	err := f.reload()
 	f.judge()
 	if err == nil {
@@ -134,11 +176,11 @@ func (f *Files) reload() error {
 	if err != nil || content.equal(f.current.Load().content) {
 		return err
 	}
-	next, err := f.source.parse(content)
+	inUse := f.current.Load()
+	next, err := f.source.parse(content, inUse)
 	if err != nil {
 		return err
 	}
-	inUse := f.current.Load()
 	if err := f.source.check(next, inUse, time.Now()); err != nil {
 		if f.source.check(next, inUse, time.Now().Add(interval)) != nil {
 			return err
@@ -146,9 +188,6 @@ func (f *Files) reload() error {
 		// The clock of the issuer is a little ahead.
 		f.log.Info("certificate is not valid yet, and will be reloaded at a later check", "path", f.source.Cert.Path)
 		return nil
-	}
-	if next.pair != nil && next.chain.verify(next.peerRoots, time.Now()) != nil {
-		next.doubt = next.chain.doubtAfter(inUse.chain, time.Now())
 	}
 	f.use(next)
 	f.log.Info("certificate reloaded", "path", f.source.main().Path, "names", next.names(), "not_after", next.expiries[0].At)

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/textfile"
@@ -46,10 +47,12 @@ type material struct {
 	roots     *x509.CertPool // nil without authorities
 	peerRoots *x509.CertPool // with which the other side verifies pair; nil if they are unknown
 	expiries  []Expiry
-	doubt     string // see [Set.Doubts]
+	// watched has the certificates of the chain that have an entry in expiries.
+	watched []*x509.Certificate
 }
 
-func (s Source) parse(c content) (*material, error) {
+// parse returns the material of c at the present time. inUse is what it replaces, or nil.
+func (s Source) parse(c content, inUse *material) (*material, error) {
 	m := &material{content: c, server: &tls.Config{MinVersion: tls.VersionTLS12}}
 	if s.Cert.Path != "" {
 		pair, err := parsePair(s.Cert.Path, s.Key.Path, c.cert, c.key)
@@ -57,7 +60,6 @@ func (s Source) parse(c content) (*material, error) {
 			return nil, fmt.Errorf("%s: %w", s.Cert.Setting, err)
 		}
 		m.pair = &pair
-		m.server.Certificates = []tls.Certificate{pair}
 	}
 	var authorities []*x509.Certificate
 	if s.CA.Path != "" {
@@ -74,9 +76,18 @@ func (s Source) parse(c content) (*material, error) {
 	}
 	if m.pair != nil {
 		m.chain = newChain(parseCertificates(c.cert), m.peerRoots, time.Now())
+		m.pair.Certificate = m.chain.arrange(m.pair.Certificate)
+		m.server.Certificates = []tls.Certificate{*m.pair}
 	}
-	for _, certificate := range m.chain.path {
-		m.expiries = append(m.expiries, expiryOf(s.Cert.Setting, certificate))
+	m.watched = slices.Clone(m.chain.path)
+	// An issuer that has expired while it was in use is no leftover, or a renewal below it would look like a recovery.
+	if lapsed := m.chain.lapsed; lapsed != nil && (!m.chain.hasLeftover() || inUse != nil && slices.ContainsFunc(inUse.watched, lapsed.Equal)) {
+		m.watched = append(m.watched, lapsed)
+	}
+	for _, certificate := range m.watched {
+		e := expiryOf(s.Cert.Setting, certificate)
+		e.MayBeUnused = certificate == m.chain.lapsed
+		m.expiries = append(m.expiries, e)
 	}
 	if m.roots != nil {
 		m.expiries = append(m.expiries, s.expiryOfTrust(authorities, m.chain.all))
@@ -115,22 +126,18 @@ func (s Source) check(m, inUse *material, now time.Time) error {
 
 // checkEncoding returns an error if the server would send a certificate that cannot be parsed.
 func (m *material) checkEncoding() error {
-	for n, encoded := range m.pair.Certificate {
+	for _, encoded := range m.pair.Certificate {
 		if _, err := x509.ParseCertificate(encoded); err != nil {
-			return fmt.Errorf("certificate number %d is damaged: %w", n+1, err)
+			return fmt.Errorf("a certificate after the first is damaged: %w", err)
 		}
 	}
 	return nil
 }
 
 // names returns the host names and addresses for which the certificate is valid.
-func (m *material) names() (names []string) {
+func (m *material) names() []string {
 	if m.pair == nil {
 		return nil
 	}
-	names = append(names, m.pair.Leaf.DNSNames...)
-	for _, ip := range m.pair.Leaf.IPAddresses {
-		names = append(names, ip.String())
-	}
-	return names
+	return alternativeNames(m.pair.Leaf)
 }

@@ -37,10 +37,25 @@ func ReadAuthorities(file string) (*x509.CertPool, error) {
 
 func parsePair(certFile, keyFile string, cert, key []byte) (tls.Certificate, error) {
 	pair, err := tls.X509KeyPair(cert, key)
-	if err != nil {
-		return pair, fmt.Errorf("%s with the key %s: %w", certFile, keyFile, err)
+	if err == nil {
+		return pair, nil
 	}
-	return pair, nil
+	for n, certificate := range parseCertificates(cert) {
+		if _, mismatch := tls.X509KeyPair(encode(certificate), key); mismatch == nil && n > 0 {
+			return pair, fmt.Errorf("%s is in the wrong order: the key %s belongs to its certificate number %d, %q; "+
+				"put that certificate first, and its issuers after it",
+				certFile, keyFile, n+1, nameOf(certificate))
+		}
+	}
+	return pair, fmt.Errorf("%s with the key %s: %w", certFile, keyFile, err)
+}
+
+// encode returns certificates in PEM.
+func encode(certificates ...*x509.Certificate) (text []byte) {
+	for _, certificate := range certificates {
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Raw})...)
+	}
+	return text
 }
 
 func parseAuthorities(file string, text []byte) ([]*x509.Certificate, error) {

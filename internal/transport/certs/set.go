@@ -15,7 +15,8 @@ const interval = 30 * time.Second
 
 // Set has the certificates of one server.
 type Set struct {
-	log *slog.Logger
+	log     *slog.Logger
+	storage Storage // may be nil
 
 	mu     sync.Mutex // guards loaded, and is not held during I/O
 	loaded []*Files
@@ -23,6 +24,10 @@ type Set struct {
 
 // NewSet returns an empty set.
 func NewSet(logger *slog.Logger) *Set { return &Set{log: logger.With("component", "certs")} }
+
+// UseStorage makes later calls of [Set.Load] compare their certificates with those from before the start.
+// It must not be called at the same time as Load.
+func (s *Set) UseStorage(storage Storage) { s.storage = storage }
 
 // Load reads the files of source and adds them to the set, unless the set already has them. It accepts an invalid
 // certificate, so that the server starts and can reload a new one; see [Set.Invalid].
@@ -32,10 +37,11 @@ func (s *Set) Load(source Source) (*Files, error) {
 			return f, nil
 		}
 	}
-	f, err := load(source, s.log)
+	f, err := load(source, s.storage, s.log)
 	if err != nil {
 		return nil, err
 	}
+	f.saveBaseline()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.loaded = append(s.loaded, f)
@@ -52,6 +58,7 @@ func (s *Set) all() []*Files {
 func (s *Set) Reload() {
 	for _, f := range s.all() {
 		f.reloadIfChanged(true)
+		f.saveBaseline()
 	}
 }
 
@@ -62,11 +69,15 @@ func (s *Set) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
+			for _, f := range s.all() {
+				f.saveBaseline()
+			}
 			return nil
 		case <-ticker.C:
 		}
 		for _, f := range s.all() {
 			f.reloadIfChanged(false)
+			f.saveBaseline()
 		}
 	}
 }
@@ -76,9 +87,33 @@ func (s *Set) Faults() map[string]string {
 	return s.bySetting(func(f *Files) string { return *f.fault.Load() })
 }
 
-// Doubts returns why the other side may refuse a reloaded certificate, by its setting. It does no I/O.
-func (s *Set) Doubts() map[string]string {
-	return s.bySetting(func(f *Files) string { return f.current.Load().doubt })
+// Losses returns what renewed certificates have lost, by their settings. It does no I/O.
+func (s *Set) Losses() map[string]Loss {
+	losses := map[string]Loss{}
+	for _, f := range s.all() {
+		if _, loss := f.baseline.get(); loss != nil {
+			losses[f.source.Cert.Setting] = *loss
+		}
+	}
+	return losses
+}
+
+// Accept ends the [Loss] with an ID, because it is intended. Later renewals are compared with the certificate
+// that is in use now. It does no I/O.
+func (s *Set) Accept(id string) {
+	for _, f := range s.all() {
+		f.baseline.accept(id)
+	}
+}
+
+// Warnings returns why some clients may refuse certificates that [Set.Check] passes. Each begins with its setting.
+func (s *Set) Warnings() (list []string) {
+	for _, f := range s.all() {
+		for _, reason := range f.warnings() {
+			list = append(list, f.source.Cert.Setting+": "+reason)
+		}
+	}
+	return list
 }
 
 // Invalid returns why the other side refuses a certificate in use, by its setting. It does no I/O.

@@ -75,14 +75,21 @@ func (a *Authority) Issue(t testing.TB, serial int64, notAfter time.Time) Pair {
 // IssueFor is like [Authority.Issue], but the certificate begins at notBefore.
 func (a *Authority) IssueFor(t testing.TB, serial int64, notBefore, notAfter time.Time) Pair {
 	t.Helper()
+	return a.IssueWith(t, serial, func(c *x509.Certificate) { c.NotBefore, c.NotAfter = notBefore, notAfter })
+}
+
+// IssueWith is like [Authority.Issue] for the next hour, but lets change edit the certificate.
+func (a *Authority) IssueWith(t testing.TB, serial int64, change func(*x509.Certificate)) Pair {
+	t.Helper()
 	key := newKey(t)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(serial), Subject: pkix.Name{CommonName: "a test"},
-		NotBefore: notBefore, NotAfter: notAfter,
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
 		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
+	change(template)
 	der := sign(t, template, a.cert, key, a.key)
 	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
