@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -124,5 +125,37 @@ func TestWarningBeforeAPartIsShortened(t *testing.T) {
 		if got := (Config{TotalBytes: enough << 20}).Warnings(dir); got != nil {
 			t.Errorf("%d MiB: got %q, want no warning", enough, got)
 		}
+	}
+}
+
+// A repair of the file system or an interrupted copy can cut a file short.
+func TestShortenedFileIsALoss(t *testing.T) {
+	for name, keptOfLine := range map[string]int{"between lines": 0, "within a line": 10} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRig(t)
+				r.read("ann", 1, "db.yaml")
+				r = r.restart()
+				r.read("bob", 2, "db.yaml")
+				readAt := time.Now().UnixMilli()
+				r = r.restart()
+				r.stop()
+
+				files, err := filepath.Glob(filepath.Join(r.dir, "audit", "reads", "*"))
+				r.must(err)
+				newest := files[len(files)-1]
+				text, err := os.ReadFile(newest)
+				r.must(err)
+				lastLine := bytes.LastIndexByte(bytes.TrimSpace(text), '\n') + 1
+				r.must(os.Truncate(newest, int64(lastLine+keptOfLine)))
+
+				r = openRig(t, r.dir)
+				for _, c := range []*history.Coverage{r.coverage(), r.restart().coverage()} {
+					if len(c.Losses) != 1 || c.Losses[0].Reason != history.FilesDeleted || c.Losses[0].Until < readAt {
+						t.Errorf("got %+v, want one deletion that includes the read at %d", c, readAt)
+					}
+				}
+			})
+		})
 	}
 }

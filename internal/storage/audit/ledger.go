@@ -94,16 +94,19 @@ func (l *ledger) noteLocked(reason history.LossReason, subject string, until int
 	}
 }
 
-// compareFiles notes a loss for each file that a part no longer has, whoever has deleted it.
+// compareFiles notes a loss for each file that a part no longer has, whoever has deleted it, or that ends earlier than it did.
 func (l *ledger) compareFiles(p part, log *history.Log, now int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	known, files := l.state.Files[p], log.Files()
 	l.state.Files[p] = files
-	if slices.EqualFunc(known, files, func(a, b history.File) bool { return a.First == b.First }) {
+	if slices.Equal(known, files) {
 		return
 	}
 	l.isUnsaved = true
+	if slices.EqualFunc(known, files, func(a, b history.File) bool { return a.First == b.First && a.Last <= b.Last }) {
+		return // the files have only grown
+	}
 	l.isUrgent = true
 	if len(known) == 0 && files[0].First > 1 { // deleted before the ledger has seen them
 		l.noteLocked(history.FilesDeleted, string(p), files[0].Written)
@@ -111,6 +114,9 @@ func (l *ledger) compareFiles(p part, log *history.Log, now int64) {
 	for i, file := range known {
 		next, exists := slices.BinarySearchFunc(files, file, func(a, b history.File) int { return cmp.Compare(a.First, b.First) })
 		if exists {
+			if files[next].Last < file.Last {
+				l.noteLocked(history.FilesDeleted, string(p), now)
+			}
 			continue
 		}
 		// The newest known file may have grown since, unless the next one begins where it ended.
@@ -122,7 +128,7 @@ func (l *ledger) compareFiles(p part, log *history.Log, now int64) {
 	}
 }
 
-// save writes the changes. Unless isLast is set, a loss that merely goes on is written once in saveInterval.
+// save writes the changes. Unless isLast is set, a file that grows or a loss that merely goes on is written once in saveInterval.
 func (l *ledger) save(isLast bool) {
 	text := l.takeUnsaved(isLast || time.Since(l.savedAt) >= saveInterval)
 	if text == nil {
