@@ -2,9 +2,10 @@
 
 /** @import { ConfigKey, Update } from '../types.js' */
 /** @import { Shown, Tab } from './page.js' */
-import { html } from '../lit/lit-html.js'
+import { html, nothing } from '../lit/lit-html.js'
 import { quote, rollcall, serverAddress } from '../commands.js'
 import { t } from '../i18n.js'
+import { javaOptions, javaUsesPassword } from '../javaoptions.js'
 import { self } from '../session.js'
 import { command, plain } from '../ui.js'
 
@@ -29,8 +30,8 @@ function spring({ namespace, group, dataId, type = 'text' }) {
     hasUnknownExtension && `# ${t('sample.extension')}`,
     `spring.cloud.nacos.config.server-addr=${serverAddress()}`,
     !!namespace && `spring.cloud.nacos.config.namespace=${namespace}`,
-    self.auth && 'spring.cloud.nacos.config.username=USER',
-    self.auth && 'spring.cloud.nacos.config.password=PASSWORD',
+    javaUsesPassword() && 'spring.cloud.nacos.config.username=USER',
+    javaUsesPassword() && 'spring.cloud.nacos.config.password=PASSWORD',
     needsExtension && `spring.cloud.nacos.config.file-extension=${type}`,
     `spring.config.import=nacos:${dataId}?group=${group}&refreshEnabled=true`,
   )
@@ -49,8 +50,8 @@ function java({ namespace, group, dataId }) {
     '        Properties properties = new Properties();',
     `        properties.put("serverAddr", ${literal(serverAddress())});`,
     !!namespace && `        properties.put("namespace", ${literal(namespace)});`,
-    self.auth && '        properties.put("username", "USER");',
-    self.auth && '        properties.put("password", "PASSWORD");',
+    javaUsesPassword() && '        properties.put("username", "USER");',
+    javaUsesPassword() && '        properties.put("password", "PASSWORD");',
     '        ConfigService configs = NacosFactory.createConfigService(properties);',
     `        String content = configs.getConfigAndSignListener(${literal(dataId)}, ${literal(group)}, 5000, new AbstractListener() {`,
     '            @Override',
@@ -134,7 +135,8 @@ export default function sample(shown, _, update) {
       const subject = { namespace: namespace === 'public' ? '' : plain(namespace), group: plain(group), dataId: plain(dataId), type: shown.normal?.type }
       return html`<section class="card sample">
         <div class="segments" role="group" aria-label=${t('sample')}>${Object.keys(samples).map(button)}</div>
-        ${command(samples[chosen](subject), t(self.auth ? 'sample.login' : 'sample.why'))}</section>`
+        ${command(samples[chosen](subject), t(self.auth ? 'sample.login' : 'sample.why'))}
+        ${[spring, java].includes(samples[chosen]) ? javaOptions() : nothing}</section>`
     },
   }
 }
