@@ -102,7 +102,7 @@ function permissions(all, act) {
   })
   return section(t('permissions'), t('permission.create'), create, [t('role'), t('right'), t('resource')], all.permissions.map((p) => html`<tr>
     <td>${plain(p.role)}</td><td>${describeGrant(p)}</td><td><code>${plain(p.resource)}</code></td>
-    <td class="number"><button class="danger" @click=${removal(act, t('permission.delete'), 'permissions', { ...p }, ['permissions', 'delete', p.role, p.action, p.resource])}>${t('delete')}</button></td></tr>`))
+    <td class="number"><button class="danger" @click=${removal(act, t('permission.delete'), 'permissions', { ...p }, ['permissions', 'delete', p.role, p.action, p.resource], () => describeGrant(p))}>${t('delete')}</button></td></tr>`))
 }
 
 // secret shows a secret that cannot be read again.
@@ -123,7 +123,7 @@ function tokens(all, act) {
   })
   return section(t('tokens'), t('token.create'), create, [t('name'), t('right'), t('expires')], all.tokens.map((k) => html`<tr><td>${plain(k.name)}</td>
     <td>${k.grants.map(describeGrant)}</td><td>${!k.expires ? t('never') : k.expires > Date.now() ? when(k.expires) : html`${mark('bad', t('expired'))} ${when(k.expires)}`}</td>
-    <td class="number"><button class="danger" @click=${removal(act, t('token.delete', { name: plain(k.name) }), `tokens/${encodeURIComponent(k.name)}`, {}, ['tokens', 'delete', k.name])}>${t('delete')}</button></td></tr>`))
+    <td class="number"><button class="danger" @click=${removal(act, t('token.delete', { name: plain(k.name) }), `tokens/${encodeURIComponent(k.name)}`, {}, ['tokens', 'delete', k.name], () => k.grants.map(describeGrant))}>${t('delete')}</button></td></tr>`))
 }
 
 function keys(all, act) {

@@ -343,7 +343,7 @@ export default {
   "history.problem.warning": "{name} 出现警告",
   "history.problem.open": "未结束",
   "history.problem.over": "已结束",
-  "history.problems.old": "更早的问题不会显示：已结束的问题只保留应用的，最长一天，服务端重启后即清除。",
+  "history.problems.old": "更早的问题不会显示：已结束的问题中，仅保留与应用相关的，最多保留一天，服务端重启后即清除。",
   "history.problems.many": "部分问题未显示：未结束和已结束的问题各最多显示 {n} 个。",
   "did.registered": "已注册",
   "did.deregister": "已注销",
