@@ -35,7 +35,7 @@ func TestManualHasTheFigures(t *testing.T) {
 		{`\| Rust` + deadlines, `\| Rust` + deadlines, row(registry.SDKMedium)},
 		{`\| Python` + deadlines, `\| Python` + deadlines, row(registry.SDKSlow)},
 		{`Removal comes at(.*)`, `摘除发生在(.*)`, figures{reconnectTime}},
-		{`Deadlines wait until(.*)`, `一同断开的客户端(.*)`, figures{quietTime, reconnect.MaxExtension}},
+		{`A deadline does not expire while(.*)`, `一同断开的其他客户端(.*)`, figures{quietTime, reconnect.MaxExtension}},
 		{`all members respond` + lastCell, `所有节点正常` + lastCell, figures{expiryTime}},
 		{`requests to a member time out` + lastCell, `的请求超时 ` + lastCell, figures{lateExpiryTime}},
 		{`a member hangs:` + lastCell, "状态为 `down`" + lastCell, figures{hungExpiryTime}},
