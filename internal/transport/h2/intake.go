@@ -24,6 +24,7 @@ const (
 type intake struct {
 	yield func()              // returns when the input that has arrived is being read
 	begin func(answer func()) // must not block
+	epoch time.Time
 
 	free  atomic.Int64  // calls that may still begin in this round
 	low   atomic.Int64  // the value of free at which the next round begins
@@ -34,11 +35,11 @@ type intake struct {
 
 type queuedCall struct {
 	answer func()
-	since  time.Time
+	since  time.Duration // from intake.epoch; a time.Time would double the memory of the queue
 }
 
 func newIntake(yield func(), begin func(func())) *intake {
-	in := &intake{yield: yield, begin: begin, wake: make(chan struct{}, 1), queue: make(chan queuedCall, maxBlocked+maxQueued)}
+	in := &intake{yield: yield, begin: begin, epoch: time.Now(), wake: make(chan struct{}, 1), queue: make(chan queuedCall, maxBlocked+maxQueued)}
 	in.open(maxQuota)
 	return in
 }
@@ -54,7 +55,7 @@ func (in *intake) admit() bool {
 
 // put queues a call.
 func (in *intake) put(answer func(), arrived time.Time) {
-	in.queue <- queuedCall{answer, arrived}
+	in.queue <- queuedCall{answer, arrived.Sub(in.epoch)}
 	in.signal()
 }
 
@@ -89,7 +90,7 @@ func (in *intake) close() { close(in.wake) }
 func (in *intake) open(quota int) {
 	for ; quota > 0 && len(in.queue) > 0; quota-- {
 		call := <-in.queue
-		in.delay.Store(int64(time.Since(call.since)))
+		in.delay.Store(int64(time.Since(in.epoch) - call.since))
 		in.begin(call.answer)
 	}
 	in.low.Store(int64(quota / 2))
