@@ -350,7 +350,7 @@ func (c *conn) answerNow(ctx context.Context, st *stream, request []byte, subjec
 	var p grpcv2.Payload
 	_ = p.Unmarshal(request) // cannot fail: answer has unmarshaled the same bytes
 	if subject != 0 {        // a large change must reach the handler even if its client has given up
-		st.call.Context = c.server.work
+		st.call.Context = c.server.work //nolint:fatcontext // it replaces the context, and wraps none
 	}
 	err := budget.Reserve(&st.call, c.server.decodeMemory(p.Type, len(request)))
 	st.call.Context = ctx
