@@ -1,4 +1,5 @@
-// Package listtest judges the guarantees for lists of docs/cluster-failures.md.
+// Package listtest is the list checker: it tests the guarantees for lists of docs/cluster-failures.md.
+// Only tests use it. It is unrelated to package internal/problem/judge, which detects problems in a running server.
 //
 // A harness adds facts to a [Judge] as they happen: requests, faults, and the lists that members and listeners hold.
 // The judge applies each rule for which the facts suffice:

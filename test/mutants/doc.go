@@ -3,5 +3,5 @@
 //
 //	make test-mutants
 //
-// Run it whenever the judge of package listtest becomes more lenient. It also runs every night.
+// Run it whenever the list checker of package listtest becomes more lenient. It also runs every night.
 package mutants
