@@ -36,7 +36,7 @@ func (j *Judge) judgeVersions() map[*app][]*Suspect {
 		if !w.hasFetchers && !j.Unsettled {
 			continue // clients may also have fetched at a member that is lost
 		}
-		for _, t := range j.tallies(key, w, j.delayOf(w)) {
+		for _, t := range j.tallies(key, w, j.maxTallyAge(w)) {
 			for _, g := range t.Groups {
 				if g.Failing {
 					blame(t, g, found)
@@ -88,7 +88,7 @@ func (j *Judge) isHostLost(inst *instance, key catalog.Key) (isLost bool) {
 		if other.isRunning() && other.Started < at {
 			return false
 		}
-		isLostToo := other.Left != nil && other.Left.IsLoss() && max(other.Left.At-at, at-other.Left.At) <= noticeTime
+		isLostToo := other.Left != nil && other.Left.IsLoss() && max(other.Left.At-at, at-other.Left.At) <= detectionTime
 		isLost = isLost || isLostToo && other.app != inst.app && other.app.useOf(key) == nil
 	}
 	return isLost && inst.Left.IsLoss()
@@ -100,7 +100,7 @@ func (j *Judge) isAlarming(t *Tally, g *Group) bool {
 	if !g.Failing || g.Failed < 2 || slices.ContainsFunc(g.Failures, func(f Failure) bool { return f.app != nil }) {
 		return false
 	}
-	isDue := j.Now-g.Failures[1].At >= waitTime+youngTime && !j.Unsettled
+	isDue := j.Now-g.Failures[1].At >= warningTime+youngTime && !j.Unsettled
 	return isDue || j.alarms[t.Version.Publication] != nil
 }
 

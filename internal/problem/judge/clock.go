@@ -45,7 +45,7 @@ func (j *Judge) FollowClock(now int64) {
 	j.listens = 0
 	clear(j.watches)
 	clear(j.turnovers)
-	clear(j.comebacks)
+	clear(j.pendingResumes)
 	clear(j.unknown)
 	clear(j.answeredAt)
 }

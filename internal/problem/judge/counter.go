@@ -12,9 +12,9 @@ import (
 // sameClient has the listeners with one IP address and name. The server cannot tell them apart, so a new one
 // may be an old one with a new connection.
 type sameClient struct {
-	fetchers  []*Listen // changed to the content while they ran
-	newcomers []*Listen // started with the content, or came from another member
-	stranded  []*Listen // were last seen with other content, at a member that is lost
+	fetchers     []*Listen // changed to the content while they ran
+	newcomers    []*Listen // started with the content, or came from another member
+	atLostMember []*Listen // were last seen with other content, at a member that is lost
 }
 
 // counter counts the clients of one version.
@@ -23,7 +23,7 @@ type counter struct {
 	tally     *Tally
 	window    int64 // how long after its fetch the departure of a client counts
 	groups    map[string]*Group
-	claimed   map[*instance]bool  // the departures that are matched; each explains only one client
+	matched   map[*instance]bool  // the departures that are matched; each explains only one client
 	unmatched map[*app]byAddress  // see [counter.instancesOf]
 	lifespans map[string]lifespan // see [counter.lifespanOf]
 	// finished has the clients that have ended as usual, without a successor. earlyEnds counts, by name, the later runs
@@ -40,7 +40,7 @@ type counter struct {
 func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 	t := &Tally{Version: j.describe(c, v)}
 	n := counter{
-		Judge: j, tally: t, window: blameWindow, groups: map[string]*Group{}, claimed: map[*instance]bool{}, unmatched: map[*app]byAddress{},
+		Judge: j, tally: t, window: blameWindow, groups: map[string]*Group{}, matched: map[*instance]bool{}, unmatched: map[*app]byAddress{},
 		lifespans: map[string]lifespan{}, earlyEnds: map[string]int{},
 	}
 	if v.Gray != nil && v.Gray.Percent > 0 {
@@ -57,7 +57,7 @@ func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 			s.newcomers = append(s.newcomers, l)
 		case l.MD5 == v.MD5: // it had the same content before this publication
 		case l.Left == 0 && j.goneAt(l) != 0 && len(c.Gray) == 0:
-			s.stranded = append(s.stranded, l)
+			s.atLostMember = append(s.atLostMember, l)
 		default:
 			t.Others++
 			if l.hasLeft() {
@@ -66,7 +66,7 @@ func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 		}
 		if i+1 == len(listens) || listens[i+1].IP != l.IP || listens[i+1].App != l.App {
 			n.countSameClient(&s)
-			s = sameClient{fetchers: s.fetchers[:0], newcomers: s.newcomers[:0], stranded: s.stranded[:0]}
+			s = sameClient{fetchers: s.fetchers[:0], newcomers: s.newcomers[:0], atLostMember: s.atLostMember[:0]}
 		}
 	}
 	n.judgeFinished()
@@ -103,7 +103,7 @@ func (n *counter) group(name string) *Group {
 
 func (n *counter) countSameClient(s *sameClient) {
 	// A lost member has probably delivered the content, unless its client has come to another one for it.
-	for _, l := range s.stranded[min(len(s.fetchers), len(s.stranded)):] {
+	for _, l := range s.atLostMember[min(len(s.fetchers), len(s.atLostMember)):] {
 		assumed := *l
 		assumed.Since = n.tally.Version.Published
 		s.fetchers = append(s.fetchers, &assumed)
@@ -127,11 +127,11 @@ func (n *counter) countSameClient(s *sameClient) {
 
 // client describes a listener with the applications that were at its address when it got its content.
 func (n *counter) client(l *Listen) application.Client {
-	return n.clientAt(l.IP, l.App, l.DataIDs, func(inst *instance) bool { return wasThere(inst, l) })
+	return n.clientAt(l.IP, l.App, l.DataIDs, func(inst *instance) bool { return mayBeProcessOf(inst, l) })
 }
 
-// wasThere reports whether an instance can be the process of a listener. A drained one may still run, until it is removed.
-func wasThere(inst *instance, l *Listen) bool {
+// mayBeProcessOf reports whether an instance can be the process of a listener. A drained one may still run, until it is removed.
+func mayBeProcessOf(inst *instance, l *Listen) bool {
 	d := inst.Left
 	if d == nil || d.At >= l.Since-clockSlack {
 		return true
@@ -153,7 +153,7 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 	})
 	var departed *instance
 	if f.last.hasLeft() || !f.hasInstance {
-		departed = n.claim(l, name)
+		departed = n.matchDeparture(l, name)
 	}
 
 	switch {
@@ -197,7 +197,7 @@ func (n *counter) countGone(f *fetcher, s *sameClient) {
 	case gone == 0:
 		n.countAbsent(f)
 	case gone-f.Since > n.window: // it left too late to blame the content
-	case f.hasInstance && n.Now-gone > noticeTime && (hasLeft || !n.Unsettled):
+	case f.hasInstance && n.Now-gone > detectionTime && (hasLeft || !n.Unsettled):
 		// Its instance runs, or it would have timed out by now. Timeouts wait while a member is lost.
 	case n.hasFinished(f):
 		n.finished = append(n.finished, f)
@@ -233,11 +233,11 @@ func (n *counter) instancesAt(ip, name string) byAddress {
 }
 
 // sharesStoppedInstance reports whether an operator has stopped every instance that a gone client may have had. Only one
-// of the workers behind an instance can [counter.claim] it.
+// of the workers behind an instance can [counter.matchDeparture] it.
 func (n *counter) sharesStoppedInstance(f *fetcher) (isStopped bool) {
 	for _, inst := range n.instancesAt(f.IP, f.group.Name) {
 		switch d := inst.Left; {
-		case !wasThere(inst, f.Listen), inst.Started == 0, inst.Started >= n.goneAt(f.last): // it belongs to another run
+		case !mayBeProcessOf(inst, f.Listen), inst.Started == 0, inst.Started >= n.goneAt(f.last): // it belongs to another run
 		case d == nil, d.How != Stopped, d.WasAwaited && f.last.hasLeft():
 			return false
 		default:
@@ -262,7 +262,7 @@ func (n *counter) mayRegisterAgain(f *fetcher, d *Departure) bool {
 // mayBeReconnecting reports whether a client whose connection has ended at a time is still expected back. One that
 // left right after its fetch is not.
 func (n *counter) mayBeReconnecting(l *Listen, gone int64) bool {
-	return gone-l.Since > reactionTime && n.Now-gone < graceTime
+	return gone-l.Since > immediateCrashTime && n.Now-gone < reconnectGrace
 }
 
 // isConnected reports whether an application has an instance of a connection at an address. A crash would have ended
@@ -271,12 +271,12 @@ func (n *counter) isConnected(ip, name string) bool {
 	return slices.ContainsFunc(n.hosts.at(ip), func(inst *instance) bool { return inst.Up && inst.Clients != nil && inst.app.Key.Name == name })
 }
 
-// claim returns the instance of the listener's application that has left its address first after the fetch, and marks
+// matchDeparture returns the instance of the listener's application that has left its address first after the fetch, and marks
 // the instance as matched. It returns nil if there is none.
-func (n *counter) claim(l *Listen, name string) (first *instance) {
+func (n *counter) matchDeparture(l *Listen, name string) (first *instance) {
 	for _, inst := range n.hosts.at(l.IP) {
 		d := inst.Left
-		if d == nil || d.Unconfirmed && d.Waited == 0 || n.claimed[inst] || !wasThere(inst, l) || inst.app.Key.Name != name {
+		if d == nil || d.Unconfirmed && d.Waited == 0 || n.matched[inst] || !mayBeProcessOf(inst, l) || inst.app.Key.Name != name {
 			continue
 		}
 		if inst.hasWaits() { // its client may still return
@@ -287,7 +287,7 @@ func (n *counter) claim(l *Listen, name string) (first *instance) {
 		}
 	}
 	if first != nil {
-		n.claimed[first] = true
+		n.matched[first] = true
 	}
 	return first
 }

@@ -21,9 +21,9 @@ func (n *counter) countWaits(f *fetcher) bool {
 		}
 		a := inst.app
 		failure := Failure{IP: l.IP, App: l.App, Fetched: l.Since, app: a}
-		switch again := log.secondGuess(l.Since-clockSlack, l.Since+n.window); {
-		case again != 0 && !n.claimed[inst]:
-			n.claimed[inst] = true
+		switch again := log.secondUntrustedWait(l.Since-clockSlack, l.Since+n.window); {
+		case again != 0 && !n.matched[inst]:
+			n.matched[inst] = true
 			failure.At = again
 			failure.Service = a.serviceKey(a.mainService())
 			failure.Departure = &Departure{How: Disconnected, At: again, IP: inst.IP, Port: inst.Port, IsLoop: true}
@@ -58,7 +58,7 @@ func (n *counter) instancesOf(l *Listen, name string) byAddress {
 	}
 	rest, isListed := n.unmatched[a]
 	if !isListed {
-		rest = a.interrupted()
+		rest = a.instancesWithWaits()
 	}
 	n.unmatched[a] = rest
 	if len(rest) > 1 { // the last instance also stands for further workers
@@ -67,8 +67,8 @@ func (n *counter) instancesOf(l *Listen, name string) byAddress {
 	return rest[:min(len(rest), 1)]
 }
 
-// interrupted returns the instances with recent waits: the awaited ones first, and then the latest to return.
-func (a *app) interrupted() []*instance {
+// instancesWithWaits returns the instances with recent waits: the awaited ones first, and then the latest to return.
+func (a *app) instancesWithWaits() []*instance {
 	list := a.Instances.where((*instance).hasWaits)
 	slices.SortStableFunc(list, func(x, y *instance) int {
 		return cmp.Or(cmp.Compare(y.waits().Since, x.waits().Since), cmp.Compare(y.waits().ReturnedAt, x.waits().ReturnedAt))

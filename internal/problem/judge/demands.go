@@ -22,8 +22,8 @@ const (
 	callerTime = 2 * minute
 	// renewTime is how often the demand for a served list is renewed.
 	renewTime = minute
-	// sumTime is the longest pause between two outages whose times are summed.
-	sumTime = 10 * minute
+	// maxOutageGap is the longest pause between two outages whose times are summed.
+	maxOutageGap = 10 * minute
 )
 
 // Caller identifies who has asked for a list. It is zero for a look-up over HTTP or DNS.
@@ -49,7 +49,7 @@ type demand struct {
 	At       int64  `json:"at"`
 	Caller   Caller `json:"caller,omitzero"`
 	// Waited is the time for which the list has been empty while it had callers, up to WaitedAt. It begins anew when
-	// the subscribers from before the stop have gone, or the list has been served for sumTime.
+	// the subscribers from before the stop have gone, or the list has been served for maxOutageGap.
 	Waited   int64 `json:"waited,omitempty"`
 	WaitedAt int64 `json:"waitedAt,omitempty"`
 }
@@ -83,7 +83,7 @@ func (d *demand) advance(next *Demand, last *Departure) {
 		d.Waited = 0
 	}
 	if last != nil && next.At >= last.At {
-		if last.At-d.WaitedAt > sumTime {
+		if last.At-d.WaitedAt > maxOutageGap {
 			d.Waited = 0
 		}
 		from := max(d.At, last.At)

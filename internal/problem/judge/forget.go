@@ -58,7 +58,7 @@ func (j *Judge) sweep() {
 		}
 	}
 	for _, svc := range empty {
-		if j.isAbandoned(svc, len(empty) > manyEmpty) {
+		if j.canForgetService(svc, len(empty) > manyEmpty) {
 			j.forgetService(svc, problem.End{Reason: problem.Forgotten})
 		}
 	}
@@ -68,7 +68,7 @@ func (j *Judge) sweep() {
 	j.ends = slices.DeleteFunc(j.ends, func(end End) bool { return j.Now-end.At > endRetention })
 	j.sweepWatches()
 	j.sweepTurnovers()
-	j.sweepComebacks()
+	j.sweepPendingResumes()
 }
 
 func (j *Judge) sweepInstances(a *app, isCrowded bool) {
@@ -89,8 +89,8 @@ func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 	}
 }
 
-// isDeserted reports whether the incident of an application has concerned nobody for forgetTime.
-func (j *Judge) isDeserted(a *app) bool {
+// canForgetIncident reports whether the incident of an application has concerned nobody for forgetTime.
+func (j *Judge) canForgetIncident(a *app) bool {
 	in := a.Incident
 	if in.Recovering || j.isMarked(a) || a.hasUnhealthy() {
 		return false
@@ -121,14 +121,14 @@ func (j *Judge) forgetIncident(a *app) {
 
 // sweepLists forgets the old demands and clusters of a service without a problem.
 func (j *Judge) sweepLists(svc *service) {
-	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.Now-d.At > sumTime })
+	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.Now-d.At > maxOutageGap })
 	svc.Clusters = slices.DeleteFunc(svc.Clusters, func(cl *cluster) bool {
 		return !cl.hasRegistrations() && cl.Last != nil && j.Now-cl.Last.At > emptyRetention
 	})
 }
 
-// isAbandoned reports whether a service without instances can be forgotten.
-func (j *Judge) isAbandoned(svc *service, isCrowded bool) bool {
+// canForgetService reports whether a service without instances can be forgotten.
+func (j *Judge) canForgetService(svc *service, isCrowded bool) bool {
 	retention := emptyRetention
 	if isCrowded {
 		retention = sweepEvery

@@ -155,7 +155,7 @@ func (ev *evaluation) updateIncident(found []Entry) {
 	in.Recovering = len(found) == 0
 	in.Up = ev.size.up
 	ev.endEntries(a, ev.endOf)
-	if a.Incident != nil && ev.isDeserted(a) {
+	if a.Incident != nil && ev.canForgetIncident(a) {
 		ev.forgetIncident(a)
 	}
 }
@@ -174,7 +174,7 @@ func (ev *evaluation) noteBad(worst Entry) {
 	in.BadTime = max(in.BadTime, worst.Last.Waited)
 	in.LastBad = ev.Now
 	if !worst.Last.IsLoss() || worst.Severity == problem.Warning && worst.State != ServedElsewhere {
-		in.BadTime = max(in.BadTime, waitTime) // these states begin only after waitTime
+		in.BadTime = max(in.BadTime, warningTime) // these states begin only after warningTime
 	}
 	in.State = worst.State
 	in.Severity = worst.Severity
@@ -183,7 +183,7 @@ func (ev *evaluation) noteBad(worst Entry) {
 	in.Size = ev.size.lost + ev.size.up
 	in.Cluster = worst.Last.Cluster
 	for _, inst := range a.Instances {
-		isStoppedToo := !worst.Last.IsLoss() && inst.Left != nil && worst.Last.At-inst.Left.At <= waitTime
+		isStoppedToo := !worst.Last.IsLoss() && inst.Left != nil && worst.Last.At-inst.Left.At <= warningTime
 		if !inst.Missing && !isStoppedToo {
 			continue
 		}
@@ -224,7 +224,7 @@ func (ev *evaluation) endOf(e *Entry) *problem.End {
 		return nil
 	case a.up > 0 && !slices.ContainsFunc(a.Instances, (*instance).isRunning):
 		return nil // all instances are awaited
-	case ev.size.isHalf() && a.Incident.Recovering:
+	case ev.size.isHalfLost() && a.Incident.Recovering:
 		return nil // new instances come, but half are still missing
 	case !e.IsServed:
 		return &problem.End{Reason: problem.Forgotten} // it came back and was then stopped, or nobody needs it

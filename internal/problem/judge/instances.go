@@ -87,7 +87,7 @@ func (i *instance) ranAt(at int64) bool {
 
 // instanceAt returns the instance of an application that is registered at an address. It adds one if there is none.
 func (j *Judge) instanceAt(a *app, at address) *instance {
-	if inst := a.Instances.find(at); inst != nil && (inst.registrations > 0 || j.isLoaded) {
+	if inst := a.Instances.find(at); inst != nil && (inst.registrations > 0 || j.needsSync) {
 		return inst
 	}
 	inst := &instance{IP: at.ip, Port: at.port, app: a}
@@ -106,7 +106,7 @@ func (j *Judge) arrive(inst *instance, at int64) {
 	a.Last = nil
 	a.AcceptedAt = 0
 	a.noteArrival(inst, at)
-	hasResumed := j.noteComeback(inst, at)
+	hasResumed := j.notePendingResume(inst, at)
 	// An instance that was only disabled, or was looking for a member, has not been restarted.
 	if inst.Left == nil || inst.Left.IsLoss() && !inst.Left.Unconfirmed {
 		inst.Started = at
@@ -118,8 +118,8 @@ func (j *Judge) arrive(inst *instance, at int64) {
 	}
 }
 
-// formerAt returns the instance that has last left the address of one that arrives, or else that one.
-func (a *app) formerAt(inst *instance) *instance {
+// predecessorOf returns the instance that has last left the address of one that arrives, or else that one.
+func (a *app) predecessorOf(inst *instance) *instance {
 	if inst.Left != nil {
 		return inst
 	}

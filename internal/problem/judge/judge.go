@@ -36,13 +36,13 @@ type Judge struct {
 	restoredAt int64
 
 	// Indexes of the instances.
-	hosts     hosts
-	clients   map[uint64]*instance // by [registry.ClientID.Hash]
-	relays    map[uint64]bool      // the clients that register for others
-	departed  int                  // the number of known instances that are not up
-	comebacks map[*instance]comeback
-	// isLoaded is true from [Load] until [Judge.Sync] has found out which instances are still registered.
-	isLoaded bool
+	hosts          hosts
+	clients        map[uint64]*instance // by [registry.ClientID.Hash]
+	relays         map[uint64]bool      // the clients that register for others
+	departed       int                  // the number of known instances that are not up
+	pendingResumes map[*instance]pendingResume
+	// needsSync is true from [Load] until [Judge.Sync] has found out which instances are still registered.
+	needsSync bool
 
 	watches    map[catalog.Key]*watch
 	listens    int              // in all watches
@@ -61,17 +61,17 @@ type Judge struct {
 // New returns a judge that knows nothing.
 func New() *Judge {
 	return &Judge{
-		apps:       map[application.Key]*app{},
-		services:   map[registry.ServiceKey]*service{},
-		unknown:    map[registry.ServiceKey]int64{},
-		hosts:      hosts{seed: maphash.MakeSeed()},
-		clients:    map[uint64]*instance{},
-		relays:     map[uint64]bool{},
-		comebacks:  map[*instance]comeback{},
-		watches:    map[catalog.Key]*watch{},
-		answeredAt: map[string]int64{},
-		turnovers:  map[turnoverKey]*turnover{},
-		alarms:     map[Publication]*Suspect{},
+		apps:           map[application.Key]*app{},
+		services:       map[registry.ServiceKey]*service{},
+		unknown:        map[registry.ServiceKey]int64{},
+		hosts:          hosts{seed: maphash.MakeSeed()},
+		clients:        map[uint64]*instance{},
+		relays:         map[uint64]bool{},
+		pendingResumes: map[*instance]pendingResume{},
+		watches:        map[catalog.Key]*watch{},
+		answeredAt:     map[string]int64{},
+		turnovers:      map[turnoverKey]*turnover{},
+		alarms:         map[Publication]*Suspect{},
 	}
 }
 

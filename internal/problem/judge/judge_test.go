@@ -212,7 +212,7 @@ func TestCallerReturnsAfterTheWeekend(t *testing.T) {
 		w.pass(day)
 	}
 	caller := Caller{Connection: 7, Since: w.time}
-	w.pass(waitTime)
+	w.pass(warningTime)
 	w.RecordDemand(&Demand{Service: serviceNamed("orders"), At: w.time, Caller: caller})
 	if r := w.pass(second); len(r.Incidents) != 1 {
 		t.Fatalf("got %+v, want the outage", r)
@@ -227,7 +227,7 @@ func TestOutageAfterTheLastSaveIsFound(t *testing.T) {
 	delete(w.registered, id)
 	w.restart(t)
 	w.pass(second)
-	w.pass(waitTime)
+	w.pass(warningTime)
 	w.RecordDemand(&Demand{Service: serviceNamed("orders"), At: w.time, Caller: Caller{Connection: 7, Since: 1}})
 	if r := w.pass(second); len(r.Incidents) != 1 || r.Incidents[0].Last.How != Vanished {
 		t.Fatalf("got %+v, want the outage", r)

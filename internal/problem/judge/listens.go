@@ -111,7 +111,7 @@ func (j *Judge) watchAttempt(at *Attempt) (isWatched bool) {
 			continue
 		}
 		starts := w.attempts[client]
-		if c := j.Config(key); c != nil && at.Since-c.Newest().StoredAt() <= noticeTime && !slices.Contains(starts, at.Since) {
+		if c := j.Config(key); c != nil && at.Since-c.Newest().StoredAt() <= detectionTime && !slices.Contains(starts, at.Since) {
 			w.attempts[client] = append(starts[max(len(starts)+1-loopRestarts, 0):], at.Since)
 			isWatched = true
 		}
@@ -169,9 +169,9 @@ func (j *Judge) tallies(key catalog.Key, w *watch, delay int64) []*Tally {
 	return w.tallies
 }
 
-// delayOf returns by how much a round may lag behind the events of the listeners. Counting takes about a microsecond
+// maxTallyAge returns by how much a round may lag behind the events of the listeners. Counting takes about a microsecond
 // for each, and a problem is sent only after 10 s.
-func (j *Judge) delayOf(w *watch) int64 {
+func (j *Judge) maxTallyAge(w *watch) int64 {
 	counted := len(w.listens)
 	if !w.hasFetchers {
 		counted = j.listens // all such watches are counted together, while clients reconnect

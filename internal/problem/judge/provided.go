@@ -55,7 +55,7 @@ func (a *app) provided(svc *service) *providedService {
 // application without such a service stands for itself.
 func (a *app) servicesSince(first *Departure) (names []string) {
 	for _, p := range a.Provides {
-		if p.Departed >= first.At-noticeTime {
+		if p.Departed >= first.At-detectionTime {
 			names = append(names, p.Service)
 		}
 	}

@@ -154,7 +154,7 @@ func (j *Judge) Sync(now int64, all iter.Seq[*Change]) {
 		j.Apply(c)
 		delete(unseen, j.registrationOf(c))
 	}
-	j.isLoaded = false
+	j.needsSync = false
 	vanished := func(at address) Departure {
 		return Departure{How: Vanished, At: now, IP: at.ip, Port: at.port, Removed: true, Unconfirmed: true}
 	}

@@ -10,8 +10,8 @@ import (
 // An instance that returns after a loss looks like a new process. Only its listener of configurations shows that it
 // has just reconnected. The listener and the registration come in either order.
 
-// comebackRetention is how long a comeback waits for its listener.
-const comebackRetention = minute
+// resumeWindow is how long a pendingResume waits for its listener.
+const resumeWindow = minute
 
 // Resume is a listener that has reconnected, and so has not started.
 type Resume struct {
@@ -19,21 +19,21 @@ type Resume struct {
 	Since int64 `json:"since"`
 }
 
-// comeback describes the run that was lost at the address of an instance.
-type comeback struct {
+// pendingResume describes the run that was lost at the address of an instance.
+type pendingResume struct {
 	// former is the instance itself if it stayed registered.
 	former      *instance
 	started, at int64
 }
 
-// noteComeback remembers the lost run at the address of an instance that arrives, if there is one. It reports whether
+// notePendingResume remembers the lost run at the address of an instance that arrives, if there is one. It reports whether
 // the listener of that run is back already.
-func (j *Judge) noteComeback(inst *instance, at int64) (hasResumed bool) {
-	former := inst.app.formerAt(inst)
+func (j *Judge) notePendingResume(inst *instance, at int64) (hasResumed bool) {
+	former := inst.app.predecessorOf(inst)
 	if former.Left == nil || !former.Left.IsLoss() || len(inst.app.Configs) == 0 {
 		return false
 	}
-	j.comebacks[inst] = comeback{former: former, started: former.Started, at: at}
+	j.pendingResumes[inst] = pendingResume{former: former, started: former.Started, at: at}
 	return former.Left.hasResumed
 }
 
@@ -62,11 +62,11 @@ func (j *Judge) RecordResume(r Resume) bool {
 
 // continueRun joins an instance that has come back with its lost run.
 func (j *Judge) continueRun(inst *instance) {
-	c, ok := j.comebacks[inst]
+	c, ok := j.pendingResumes[inst]
 	if !ok || !inst.Up {
 		return
 	}
-	delete(j.comebacks, inst)
+	delete(j.pendingResumes, inst)
 	a := inst.app
 	inst.Started = c.started
 	if a.FailedStart == c.started {
@@ -78,6 +78,6 @@ func (j *Judge) continueRun(inst *instance) {
 	}
 }
 
-func (j *Judge) sweepComebacks() {
-	maps.DeleteFunc(j.comebacks, func(_ *instance, c comeback) bool { return j.Now-c.at > comebackRetention })
+func (j *Judge) sweepPendingResumes() {
+	maps.DeleteFunc(j.pendingResumes, func(_ *instance, c pendingResume) bool { return j.Now-c.at > resumeWindow })
 }

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// waitTime is how long a restart or a deployment may take before it is a warning.
-	waitTime = minute
+	// warningTime is how long a restart or a deployment may take before it is a warning.
+	warningTime = minute
 	// criticalTime is how long callers may be without an instance after stops before that is critical.
 	criticalTime = 5 * minute
 	// establishedTime is the uptime from which the loss of an application is critical even without callers.
@@ -89,7 +89,7 @@ func (ev *evaluation) judgeService(p *providedService) (worst Entry, ok bool) {
 			continue
 		}
 		e := Entry{Service: p.Service, Clusters: d.Clusters, IsPartial: p.service.list("").served, Site: l.site, Last: l.last, HasCallers: d.hasCallers(ev.Now, l.last)}
-		e.IsIdle = ev.Now-d.At > noticeTime
+		e.IsIdle = ev.Now-d.At > detectionTime
 		e.HasProcess = ev.app.up > 0
 		e.HasInstances = l.hasUnavailable
 		e.IsLoop = e.HasInstances && ev.app.isLooping()
@@ -126,10 +126,10 @@ func (ev *evaluation) judgeList(e *Entry, d *demand, isLoss bool) {
 		e.Severity = problem.Critical
 	case isLoss, !hasAsked && before == nil:
 		return
-	case waited >= criticalTime, waited >= waitTime && ev.hasSuspect, before != nil && before.Severity == problem.Critical:
+	case waited >= criticalTime, waited >= warningTime && ev.hasSuspect, before != nil && before.Severity == problem.Critical:
 		e.State = EmptyAfterStop
 		e.Severity = problem.Critical
-	case waited >= waitTime, before != nil:
+	case waited >= warningTime, before != nil:
 		e.State = EmptyAfterStop
 		e.Severity = problem.Warning
 	default:
@@ -208,12 +208,12 @@ func (ev *evaluation) judgeMark() (found []Entry) {
 // judgeSize returns the entries of an application that has lost half of its processes.
 func (ev *evaluation) judgeSize() (found []Entry) {
 	a, s := ev.app, &ev.size
-	if !s.isHalf() {
+	if !s.isHalfLost() {
 		return nil
 	}
 	isContinued := a.Incident != nil && (a.up == 0 || a.Incident.State == Degraded && !a.Incident.Recovering)
 	isNew := func(inst *instance) bool { return inst.Up && inst.uptime(ev.Now) < youngTime }
-	isDue := isContinued || ev.Now-a.Shortage.HalfSince >= waitTime && !slices.ContainsFunc(a.Instances, isNew)
+	isDue := isContinued || ev.Now-a.Shortage.HalfSince >= warningTime && !slices.ContainsFunc(a.Instances, isNew)
 	e := Entry{State: Degraded, Severity: problem.Warning, Last: cmp.Or(a.Last, s.last), IsLoop: a.isLooping(), since: s.first.At}
 	switch {
 	case a.up == 0 && e.Last.IsLoss() && a.LongestUptime >= establishedTime:

@@ -7,8 +7,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// usualTime is how long before the first loss the usual size is taken. The extra processes of a deployment come later.
-const usualTime = 2 * minute
+// usualSizeLookback is how long before the first loss the usual size is taken. The extra processes of a deployment come later.
+const usualSizeLookback = 2 * minute
 
 // shortage follows an application from a first loss until it is whole again. It counts instances.
 type shortage struct {
@@ -36,7 +36,7 @@ func (a *app) noteArrival(inst *instance, at int64) {
 		return
 	}
 	a.Shortage.ChangedAt = at
-	former := a.formerAt(inst)
+	former := a.predecessorOf(inst)
 	former.Missing = false
 	if former.Left == nil || former.Left.IsLoss() {
 		a.Shortage.Lost = max(a.Shortage.Lost-1, 0)
@@ -51,7 +51,7 @@ func (j *Judge) missingProcesses(a *app) [][]*instance {
 		return nil
 	}
 	if s.Usual == 0 {
-		before := s.Since - min(usualTime, a.LongestUptime/2)
+		before := s.Since - min(usualSizeLookback, a.LongestUptime/2)
 		wasUp := func(inst *instance) bool { return inst.Started <= before && before <= inst.Started+inst.uptime(j.Now) }
 		s.Usual = len(a.Instances.where(wasUp))
 	}
@@ -84,8 +84,8 @@ type size struct {
 	first, last *Departure
 }
 
-// isHalf reports whether at least two processes, and at least half of all, are missing.
-func (s *size) isHalf() bool { return s.lost >= 2 && s.lost >= s.up }
+// isHalfLost reports whether at least two processes, and at least half of all, are missing.
+func (s *size) isHalfLost() bool { return s.lost >= 2 && s.lost >= s.up }
 
 // updateShortage returns the size of an application, and ends a shortage that is over.
 func (j *Judge) updateShortage(a *app) (n size) {
@@ -106,13 +106,13 @@ func (j *Judge) updateShortage(a *app) (n size) {
 		}
 	}
 	// Replacements that are lost again have not interrupted the shortage.
-	if n.isHalf() && !s.IsHalf && !isLoop {
+	if n.isHalfLost() && !s.IsHalf && !isLoop {
 		s.HalfSince = n.last.At
 	}
-	s.IsHalf = n.isHalf()
-	isWhole := s.Lost == 0 && j.Now-s.ChangedAt > usualTime
+	s.IsHalf = n.isHalfLost()
+	isRecovered := s.Lost == 0 && j.Now-s.ChangedAt > usualSizeLookback
 	isProblem := s.IsHalf || a.up == 0 && a.Incident != nil || a.hasUnhealthy()
-	if isWhole || j.Now-s.Since > forgetTime && !isProblem {
+	if isRecovered || j.Now-s.Since > forgetTime && !isProblem {
 		a.acceptSize(j.Now)
 		a.Shortage = nil
 	}

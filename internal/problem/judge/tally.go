@@ -11,14 +11,14 @@ const (
 	blameWindow = 2 * minute
 	// rolloutBlameWindow replaces that time for the steps of a rollout.
 	rolloutBlameWindow = hour
-	// noticeTime is how long the server may need to notice that an instance has died.
-	noticeTime = 30 * second
+	// detectionTime is how long the server may need to notice that an instance has died.
+	detectionTime = 30 * second
 	// returnTime is how long a client may need to connect again.
 	returnTime = 10 * second
-	// reactionTime is how soon after a fetch the end of a connection is taken for a crash at once.
-	reactionTime = 2 * second
-	// graceTime is how long any later end is not. It is over before the problem of the application is sent.
-	graceTime = 8 * second
+	// immediateCrashTime is how soon after a fetch the end of a connection is taken for a crash at once.
+	immediateCrashTime = 2 * second
+	// reconnectGrace is how long any later end is not. It is over before the problem of the application is sent.
+	reconnectGrace = 8 * second
 	// reregisterTime is how long a client that still listens may need to register again. The Python SDK tries every 30 s.
 	reregisterTime = 45 * second
 	// survivalTime is how long a worker must have had a content for its replacement not to look like a crash.

@@ -101,7 +101,7 @@ func (j *Judge) continueLife(r *Resume) (hadEnded bool) {
 			continue
 		}
 		for i, l := range slices.Backward(t.Lives) {
-			if l.IP == r.IP && l.Left <= r.Since+clockSlack && r.Since-l.Left <= comebackRetention {
+			if l.IP == r.IP && l.Left <= r.Since+clockSlack && r.Since-l.Left <= resumeWindow {
 				t.Lives = slices.Delete(t.Lives, i, i+1)
 				hadEnded = true
 				break
@@ -130,7 +130,7 @@ func (s lifespan) isReached(life int64) bool { return s.most > 0 && life >= s.le
 
 // suddenTime returns how soon after a fetch the end of a client is suspicious even at the usual age. It grows with the
 // lifespan, because a client that lives for minutes seldom ends within seconds of a fetch by chance.
-func (s lifespan) suddenTime() int64 { return min(max(s.least/10, reactionTime), survivalTime) }
+func (s lifespan) suddenTime() int64 { return min(max(s.least/10, immediateCrashTime), survivalTime) }
 
 // lifespanBefore returns how long the clients with a name have lived with the unsuspected versions before a publication.
 // If they have lived for 40 to 60 s, for example, then 30 to 120 s are usual.

@@ -68,7 +68,7 @@ func (j *Judge) appOf(l *Listener) (a *app, isByAddress bool) {
 	}
 	// A listener ends some seconds after its instance. Meanwhile it must not pass to a neighbor.
 	isThere := func(inst *instance) bool {
-		return isRegistered(inst) || inst.Left != nil && j.Now-inst.Left.At <= noticeTime
+		return isRegistered(inst) || inst.Left != nil && j.Now-inst.Left.At <= detectionTime
 	}
 	name, basis := application.OfClient(j.clientAt(l.IP, l.App, dataIDs, isThere))
 	for _, inst := range j.hosts.at(l.IP) {

@@ -178,7 +178,7 @@ func (log *waitLog) noteResume(at int64) {
 	if log == nil || len(log.Counted) == 0 {
 		return
 	}
-	if last := &log.Counted[len(log.Counted)-1]; last.Since <= at+clockSlack && at-last.Since <= comebackRetention {
+	if last := &log.Counted[len(log.Counted)-1]; last.Since <= at+clockSlack && at-last.Since <= resumeWindow {
 		last.HasResumed = true
 	}
 }
@@ -188,8 +188,8 @@ func (log *waitLog) hasUnexplained(since int64) bool {
 	return slices.ContainsFunc(log.Counted, func(w countedWait) bool { return !w.HasResumed && w.Since >= since })
 }
 
-// secondGuess returns the beginning of the second wait within a period that nothing explains, or 0.
-func (log *waitLog) secondGuess(from, to int64) int64 {
+// secondUntrustedWait returns the beginning of the second wait within a period that nothing explains, or 0.
+func (log *waitLog) secondUntrustedWait(from, to int64) int64 {
 	hasFirst := false
 	for _, w := range log.Counted {
 		if !w.IsGuess || w.HasResumed || w.Since < from || w.Since > to {

@@ -94,7 +94,7 @@ func Load(data []byte) (*Judge, error) {
 		return nil, errDamaged
 	}
 	j := New()
-	j.isLoaded = true
+	j.needsSync = true
 	j.Now = m.Now
 	j.restoredAt = m.Restored
 	j.ends = m.Ends
@@ -129,7 +129,7 @@ func Load(data []byte) (*Judge, error) {
 // loadApp links an application that was decoded, and reports whether it is whole.
 func (j *Judge) loadApp(a *app) bool {
 	hasNil := slices.Contains(a.Provides, nil) || slices.Contains(a.Instances, nil) || slices.Contains(slices.Collect(maps.Values(a.Waits)), nil)
-	if j.apps[a.Key] != nil || hasNil || !a.Incident.isWhole() {
+	if j.apps[a.Key] != nil || hasNil || !a.Incident.isValid() {
 		return false
 	}
 	j.apps[a.Key] = a
@@ -169,8 +169,8 @@ func (j *Judge) loadApp(a *app) bool {
 	return true
 }
 
-// isWhole reports whether a decoded incident, which may be nil, has all its parts.
-func (in *Incident) isWhole() bool {
+// isValid reports whether a decoded incident, which may be nil, has all its parts.
+func (in *Incident) isValid() bool {
 	if in == nil {
 		return true
 	}
