@@ -26,10 +26,10 @@ type End struct {
 
 // The time that a client needs to find a server.
 const (
-	// noticedTime applies if the client has noticed the end at once. It allows for the pauses between its attempts.
-	noticedTime = 10 * time.Second
-	// hungTime applies if its server has hung. The Java SDK first waits 5 s, and lets four health checks time out.
-	hungTime = 25 * time.Second
+	// findTimeAfterClose applies if the client has noticed the end at once. It allows for the pauses between its attempts.
+	findTimeAfterClose = 10 * time.Second
+	// findTimeAfterHang applies if its server has hung. The Java SDK first waits 5 s, and lets four health checks time out.
+	findTimeAfterHang = 25 * time.Second
 )
 
 // RedoTime returns how long an SDK may take to register again once it can find a server. Package naming has the
@@ -58,23 +58,23 @@ func (e *End) Deadlines(reconnectTime time.Duration) (unhealthy, removal time.Du
 	case e.Cause == registry.WaitMirror: // the originals of its copies go on running
 		return reconnectTime, reconnectTime
 	case e.Cause == registry.WaitStall, e.Hangs:
-		return after(hungTime), reconnectTime
+		return after(findTimeAfterHang), reconnectTime
 	default:
-		return after(noticedTime), reconnectTime
+		return after(findTimeAfterClose), reconnectTime
 	}
 }
 
-// isOwn reports whether this server had the connection.
-func (e *End) isOwn() bool { return e.Run == registry.MemberRun{} }
+// isLocal reports whether this server had the connection.
+func (e *End) isLocal() bool { return e.Run == registry.MemberRun{} }
 
-// isRestored reports whether a standalone server had the connection before its restart.
-func (e *End) isRestored() bool {
-	return e.Cause == registry.WaitServerLost && e.isOwn()
+// predatesRestart reports whether a standalone server had the connection before its restart.
+func (e *End) predatesRestart() bool {
+	return e.Cause == registry.WaitServerLost && e.isLocal()
 }
 
 // reason explains a verdict at the deadline d.
 func (e *End) reason(d time.Duration) phrase.Phrase {
-	if e.isRestored() {
+	if e.predatesRestart() {
 		return phrase.New("not-reconnected", "not reconnected within %{duration}s", "{duration} 内未重连", d)
 	}
 	switch e.Cause {

@@ -31,24 +31,24 @@ type cohort struct {
 	previous time.Time // when the instances had last returned; zero if never
 }
 
-// holds reports whether the returns of a cohort postpone the deadlines of a connection. They do so only if they
+// postpones reports whether the returns of a cohort postpone the deadlines of a connection. They do so only if they
 // suggest that its client is still on its way too. For example, a slow SDK that returns after 40 s says nothing about
 // a quick one, which would have been back long ago.
-func (c cohort) holds(a *awaited) bool {
+func (c cohort) postpones(a *awaited) bool {
 	isAsQuick := RedoTime(c.sdk) <= RedoTime(a.SDK)
 	isFirstReturn := c.previous.Before(a.At) // so a crash loop counts once
 	overlaps := !a.isUnhealthy() || c.cutOff.Before(a.unhealthyAt)
 	return isAsQuick && isFirstReturn && overlaps
 }
 
-// isByServer reports whether a server has caused a wait.
-func isByServer(cause registry.WaitCause) bool {
+// isServerCause reports whether a server has caused a wait.
+func isServerCause(cause registry.WaitCause) bool {
 	return !cause.IsProxy() && cause != registry.WaitMirror
 }
 
 // groupKey returns the address of the proxy or the mirror. All waits that servers have caused share the zero address.
 func (e *End) groupKey() netip.Addr {
-	if isByServer(e.Cause) {
+	if isServerCause(e.Cause) {
 		return netip.Addr{}
 	}
 	return e.Via
@@ -57,26 +57,28 @@ func (e *End) groupKey() netip.Addr {
 // add records that an instance of an ended connection has returned.
 func (g *group) add(now time.Time, ref registry.InstanceRef, e *End) {
 	hash := maphash.Comparable(g.seed, ref)
-	g.recent[cohort{e.SDK, g.inTicks(e.At), g.returned[hash]}] = now
-	g.returned[hash] = g.inTicks(now)
+	g.recent[cohort{e.SDK, g.truncateToTick(e.At), g.returned[hash]}] = now
+	g.returned[hash] = g.truncateToTick(now)
 	g.latest = now
 }
 
-// inTicks rounds a time. Unlike [time.Time.Truncate], it keeps the reading of the monotonic clock.
-func (g *group) inTicks(t time.Time) time.Time { return g.begun.Add(t.Sub(g.begun).Truncate(Tick)) }
+// truncateToTick rounds a time. Unlike [time.Time.Truncate], it keeps the reading of the monotonic clock.
+func (g *group) truncateToTick(t time.Time) time.Time {
+	return g.begun.Add(t.Sub(g.begun).Truncate(Tick))
+}
 
-// holdTime returns for how much longer the returns of a group postpone the deadlines of a connection. The caller holds mu.
-func (w *Waits) holdTime(now time.Time, g *group, a *awaited) time.Duration {
+// postponement returns for how much longer the returns of a group postpone the deadlines of a connection. The caller holds mu.
+func (w *Waits) postponement(now time.Time, g *group, a *awaited) time.Duration {
 	if g == nil {
 		return 0
 	}
 	var latest time.Time
 	for c, at := range g.recent {
-		if at.After(latest) && c.holds(a) {
+		if at.After(latest) && c.postpones(a) {
 			latest = at
 		}
 	}
-	return max(min(QuietTime, w.reconnectTime)-w.timeline.count(latest, now, allGaps), 0)
+	return max(min(QuietTime, w.reconnectTime)-w.timeline.elapsed(latest, now, allGaps), 0)
 }
 
 // NoteReturn records that another connection has taken an instance over. former has the client of the former connection.
@@ -86,7 +88,7 @@ func (w *Waits) NoteReturn(now time.Time, ref registry.InstanceRef, former End) 
 	defer w.mu.Unlock()
 	if a := w.awaited[former.Client]; a != nil {
 		former = a.End
-	} else if former.At.IsZero() || !isByServer(former.Cause) {
+	} else if former.At.IsZero() || !isServerCause(former.Cause) {
 		return
 	}
 	if former.Cause == registry.WaitRedirect {
@@ -123,7 +125,7 @@ func (w *Waits) pruneGroups(now time.Time) {
 			delete(w.groups, key)
 		}
 		maps.DeleteFunc(g.recent, func(_ cohort, at time.Time) bool {
-			return now.Sub(at) > MaxExtension || w.timeline.count(at, now, allGaps) >= QuietTime
+			return now.Sub(at) > MaxExtension || w.timeline.elapsed(at, now, allGaps) >= QuietTime
 		})
 	}
 }

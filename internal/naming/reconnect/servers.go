@@ -34,15 +34,15 @@ type servers struct {
 	lostAt       time.Time // see NoteLoss
 	isolatedAt   time.Time // see NoteIsolation
 	redirectedAt time.Time // when a redirected client last returned
-	// lateFrom and lateTo enclose the latest series of stalls of any member.
-	lateFrom, lateTo time.Time
+	// stallsFrom and stallsTo enclose the latest series of stalls of any member.
+	stallsFrom, stallsTo time.Time
 }
 
 // Advance judges the time since its last call. delay is how long calls wait for this server.
 func (w *Waits) Advance(now time.Time, delay time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if resumed := now.Add(-delay - 2*Tick); !w.timeline.judged.IsZero() && resumed.After(w.timeline.judged) {
+	if resumed := now.Add(-delay - 2*Tick); !w.timeline.recordedUntil.IsZero() && resumed.After(w.timeline.recordedUntil) {
 		w.timeline.extend(resumed, paused)
 	}
 	var causes gapCause
@@ -58,9 +58,9 @@ func (w *Waits) Advance(now time.Time, delay time.Duration) {
 	}
 	if delay >= StallDelay || w.cluster.IsStalled {
 		if !w.missesHeartbeats(now) {
-			w.lateFrom = now
+			w.stallsFrom = now
 		}
-		w.lateTo = now
+		w.stallsTo = now
 	}
 	w.timeline.extend(now, causes)
 	w.pruneGroups(now)
@@ -68,28 +68,28 @@ func (w *Waits) Advance(now time.Time, delay time.Duration) {
 
 // missesHeartbeats reports whether the last stall is too recent for all clients to have sent a heartbeat. The caller holds mu.
 func (w *Waits) missesHeartbeats(now time.Time) bool {
-	return !w.lateTo.IsZero() && w.timeline.count(w.lateTo, now, 0) < registry.DefaultBeatInterval
+	return !w.stallsTo.IsZero() && w.timeline.elapsed(w.stallsTo, now, 0) < registry.DefaultBeatInterval
 }
 
 // AreHeartbeatsLate reports whether a stalled server may have failed to read heartbeats. It is limited by [MaxExtension].
 func (w *Waits) AreHeartbeatsLate(now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.missesHeartbeats(now) && now.Sub(w.lateFrom) < MaxExtension
+	return w.missesHeartbeats(now) && now.Sub(w.stallsFrom) < MaxExtension
 }
 
 // HasStalled reports whether clients may be giving up their connections because of a stall of this server.
 func (w *Waits) HasStalled(now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return now.Sub(w.stalledAt) < hungTime
+	return now.Sub(w.stalledAt) < findTimeAfterHang
 }
 
 // AnswerTime returns how long a client has had to answer a request, without this server's own stalls and pauses.
 func (w *Waits) AnswerTime(asked, now time.Time) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return max(w.timeline.count(asked, now, paused|stalled), w.timeline.count(asked, now, paused)-MaxExtension)
+	return max(w.timeline.elapsed(asked, now, paused|stalled), w.timeline.elapsed(asked, now, paused)-MaxExtension)
 }
 
 // NoteCluster records the state of the cluster.
@@ -138,5 +138,5 @@ func (w *Waits) MayBeMoving(now, opened time.Time, sdk registry.SDKKind, hasTake
 	if hasTakenOver && areMoving && now.Sub(opened) < MoveTime {
 		return true
 	}
-	return sdk == registry.SDKSlow && !opened.After(w.lostAt) && sinceLoss < noticedTime+RedoTime(registry.SDKQuick)
+	return sdk == registry.SDKSlow && !opened.After(w.lostAt) && sinceLoss < findTimeAfterClose+RedoTime(registry.SDKQuick)
 }

@@ -30,14 +30,14 @@ type gap struct {
 
 // timeline measures time without its gaps. The zero value counts all time.
 type timeline struct {
-	judged time.Time // up to which the gaps are known
-	gaps   []gap     // oldest first
+	recordedUntil time.Time // up to which the gaps are known
+	gaps          []gap     // oldest first
 }
 
 // extend judges the time up to a moment. It is a gap unless causes is empty.
 func (t *timeline) extend(to time.Time, causes gapCause) {
-	from := t.judged
-	t.judged = to
+	from := t.recordedUntil
+	t.recordedUntil = to
 	if causes == 0 || from.IsZero() {
 		return
 	}
@@ -52,11 +52,11 @@ func (t *timeline) extend(to time.Time, causes gapCause) {
 	t.gaps = append(t.gaps, gap{from, to, causes})
 }
 
-// count returns the time between two moments, without the gaps that have one of the causes.
-func (t *timeline) count(since, now time.Time, without gapCause) time.Duration {
+// elapsed returns the time between two moments, without the gaps that have one of the causes.
+func (t *timeline) elapsed(since, now time.Time, without gapCause) time.Duration {
 	counted := now.Sub(since)
-	if !t.judged.IsZero() { // the time that has yet to be judged may be a gap
-		counted = min(counted, t.judged.Add(Tick).Sub(since))
+	if !t.recordedUntil.IsZero() { // the time that has yet to be judged may be a gap
+		counted = min(counted, t.recordedUntil.Add(Tick).Sub(since))
 	}
 	for _, g := range slices.Backward(t.gaps) {
 		if !g.to.After(since) {

@@ -54,12 +54,12 @@ func (w *Waits) SetLost(ends []End) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	maps.DeleteFunc(w.awaited, func(id registry.ClientID, a *awaited) bool { return !a.isOwn() && !isLost[id] })
+	maps.DeleteFunc(w.awaited, func(id registry.ClientID, a *awaited) bool { return !a.isLocal() && !isLost[id] })
 	for _, e := range ends {
 		switch a := w.awaited[e.Client]; {
 		case a == nil:
 			w.awaited[e.Client] = &awaited{End: e}
-		case !a.isOwn():
+		case !a.isLocal():
 			e.SDK = max(e.SDK, a.SDK) // see SpareReconnected
 			a.End = e
 		}
@@ -86,7 +86,7 @@ func (w *Waits) Due(now time.Time, run registry.MemberRun) (verdicts []Verdict) 
 		if a.Run != run {
 			continue
 		}
-		if v := w.judge(now, a); v.Unhealthy || v.Remove {
+		if v := w.verdictFor(now, a); v.Unhealthy || v.Remove {
 			verdicts = append(verdicts, v)
 		}
 	}
@@ -94,13 +94,13 @@ func (w *Waits) Due(now time.Time, run registry.MemberRun) (verdicts []Verdict) 
 	return verdicts
 }
 
-// judge returns the verdict on a connection, or the zero value. The caller holds mu.
-func (w *Waits) judge(now time.Time, a *awaited) Verdict {
+// verdictFor returns the verdict on a connection, or the zero value. The caller holds mu.
+func (w *Waits) verdictFor(now time.Time, a *awaited) Verdict {
 	deadline, removal := a.Deadlines(w.reconnectTime)
 	if now.Sub(a.At) < deadline {
 		return Verdict{}
 	}
-	hold := w.holdTime(now, w.groups[a.groupKey()], a)
+	hold := w.postponement(now, w.groups[a.groupKey()], a)
 	isOver := func(deadline time.Duration) bool { return w.timeLeft(now, a.At, deadline, hold) == 0 }
 	if !isOver(deadline) || a.isUnhealthy() && !isOver(removal) {
 		return Verdict{}
@@ -112,7 +112,7 @@ func (w *Waits) judge(now time.Time, a *awaited) Verdict {
 		deadline = removal
 	}
 	cause := command.Cause{Kind: command.CauseDisconnect, API: "grpc"}
-	if a.isRestored() {
+	if a.predatesRestart() {
 		cause = command.Cause{Kind: command.CauseRestart}
 	}
 	v.Cause = cause.Because(a.reason(deadline))
@@ -121,8 +121,8 @@ func (w *Waits) judge(now time.Time, a *awaited) Verdict {
 
 // timeLeft returns the time until a deadline falls due, if no further client returns. The caller holds mu.
 func (w *Waits) timeLeft(now, since time.Time, deadline, hold time.Duration) time.Duration {
-	left := max(deadline-w.timeline.count(since, now, allGaps), hold)
-	limit := deadline + MaxExtension - w.timeline.count(since, now, outages)
+	left := max(deadline-w.timeline.elapsed(since, now, allGaps), hold)
+	limit := deadline + MaxExtension - w.timeline.elapsed(since, now, outages)
 	return max(min(left, limit), 0)
 }
 
@@ -132,8 +132,8 @@ func (w *Waits) TimeLeft(now, since time.Time, wait *registry.Wait) time.Duratio
 	defer w.mu.Unlock()
 	var hold time.Duration
 	for key, g := range w.groups {
-		if key.IsValid() != isByServer(wait.Cause) {
-			hold = max(hold, w.holdTime(now, g, &awaited{End: End{SDK: registry.SDKSlow, At: since}}))
+		if key.IsValid() != isServerCause(wait.Cause) {
+			hold = max(hold, w.postponement(now, g, &awaited{End: End{SDK: registry.SDKSlow, At: since}}))
 		}
 	}
 	return w.timeLeft(now, since, cmp.Or(wait.Limit, w.reconnectTime), hold)
@@ -146,7 +146,7 @@ func (w *Waits) Done(now time.Time, verdicts []Verdict) {
 	for _, v := range verdicts {
 		switch a := w.awaited[v.Client]; {
 		case a == nil:
-		case v.Remove && a.isOwn():
+		case v.Remove && a.isLocal():
 			delete(w.awaited, v.Client)
 		case v.Unhealthy:
 			a.unhealthyAt = now
