@@ -12,21 +12,23 @@ import (
 func (s *Store) Backup() func(io.Writer) error { return s.captureDurable(s.backupOverrides(), false) }
 
 // backupOverrides returns the overrides that a backup has.
-func (s *Store) backupOverrides() []entry {
+func (s *Store) backupOverrides() []snapshotEntry {
 	overrides := s.overrideEntries()
 	for _, e := range overrides {
 		if s.hasEphemeralDrain(e.Override) {
 			e.Override.Override.Drain = nil
 		}
 	}
-	return slices.DeleteFunc(overrides, entry.isEmptyOverride)
+	return slices.DeleteFunc(overrides, snapshotEntry.isEmptyOverride)
 }
 
 func (s *Store) hasEphemeralDrain(e *overrideEntry) bool {
 	return e.Override.Drain != nil && !s.HasOwner(e.ServiceKey, e.Target, OwnerDurable)
 }
 
-func (e entry) isEmptyOverride() bool { return e.Override != nil && e.Override.Override.IsZero() }
+func (e snapshotEntry) isEmptyOverride() bool {
+	return e.Override != nil && e.Override.Override.IsZero()
+}
 
 func (e *overrideEntry) ref() InstanceRef { return InstanceRef{e.ServiceKey, e.Target.identity()} }
 
@@ -63,10 +65,10 @@ func (snap *Snapshot) replaceEphemeralDrains(drains map[InstanceRef]*Drain) {
 			delete(drains, o.ref())
 		}
 	}
-	var added []entry
+	var added []snapshotEntry
 	for ref, drain := range drains {
-		added = append(added, entry{Override: &overrideEntry{ServiceKey: ref.Service, TargetOverride: TargetOverride{ref.Instance, Override{Drain: drain}}}})
+		added = append(added, snapshotEntry{Override: &overrideEntry{ServiceKey: ref.Service, TargetOverride: TargetOverride{ref.Instance, Override{Drain: drain}}}})
 	}
 	sortEntries(added)
-	snap.entries = append(slices.DeleteFunc(snap.entries, entry.isEmptyOverride), added...)
+	snap.entries = append(slices.DeleteFunc(snap.entries, snapshotEntry.isEmptyOverride), added...)
 }

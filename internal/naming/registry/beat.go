@@ -85,7 +85,7 @@ func (sh *shard) beat(b *Beat) (state BeatState, recovered bool) {
 	h := r.ownershipOfKind(OwnerHTTP)
 	if h == nil {
 		// A copy of the mirror ends with its original, so the client must register.
-		state.Known = !r.inst.Ephemeral || !r.seen().base.IsCopy()
+		state.Known = !r.inst.Ephemeral || !r.visibleOwnership().base.IsCopy()
 		return state, false
 	}
 	r.lastBeat.Store(int64(b.At.Lease))

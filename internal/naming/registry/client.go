@@ -44,8 +44,8 @@ type client struct {
 	subs      []*Subscriber // in no order
 }
 
-// at returns where the connection ends; zero on a standalone server.
-func (c *client) at() MemberRun {
+// memberRun returns where the connection ends; zero on a standalone server.
+func (c *client) memberRun() MemberRun {
 	if c.run == nil {
 		return MemberRun{}
 	}

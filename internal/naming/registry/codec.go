@@ -109,7 +109,7 @@ func EncodeCommand(c Command) ([]byte, error) {
 // DecodeCommand decodes the results of [EncodeCommand] and [EncodeReplicated], including those
 // of earlier versions.
 func DecodeCommand(data []byte) (Command, error) {
-	date, farewell, data, err := cutDate(data)
+	date, deregisterScope, data, err := cutDate(data)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func DecodeCommand(data []byte) (Command, error) {
 		m.withoutEntries = !withEntries && concernsEntries(c)
 	}
 	if d, ok := c.(*Deregister); ok {
-		d.Farewell = farewell
+		d.Farewell = deregisterScope
 	}
 	return c, nil
 }

@@ -16,14 +16,14 @@ type Committed struct {
 	now        int64
 	sweptAt    int64 // the value of now at the last sweep
 	tombstones map[InstanceRef][]tombstone
-	// overridden has the time of the last change of each override. applying is that of the present entry.
-	overridden map[InstanceRef]Tick
-	applying   Tick
+	// overrideChanged has the time of the last change of each override. entryTime is that of the present entry.
+	overrideChanged map[InstanceRef]Tick
+	entryTime       Tick
 }
 
 // NewCommitted returns the state of an empty log.
 func NewCommitted() *Committed {
-	c := &Committed{tombstones: map[InstanceRef][]tombstone{}, overridden: map[InstanceRef]Tick{}}
+	c := &Committed{tombstones: map[InstanceRef][]tombstone{}, overrideChanged: map[InstanceRef]Tick{}}
 	c.store = NewStore(DefaultConfig(), overrideTimes{c})
 	return c
 }
@@ -35,7 +35,7 @@ type overrideTimes struct{ *Committed }
 // Emit implements [Sink].
 func (t overrideTimes) Emit(e *Event) {
 	if e.Kind == OverrideSet {
-		t.overridden[InstanceRef{e.Service, e.Instance.Key().identity()}] = t.applying
+		t.overrideChanged[InstanceRef{e.Service, e.Instance.Key().identity()}] = t.entryTime
 	}
 }
 
@@ -45,7 +45,7 @@ func (t overrideTimes) Emit(e *Event) {
 // follows c, although that store knows no times and may have other instances.
 func (c *Committed) Apply(cmd Command, at int64) (Result, error) {
 	c.now = max(c.now, at)
-	c.applying = TickOf(at)
+	c.entryTime = TickOf(at)
 	c.sweep()
 	switch cmd := cmd.(type) {
 	case *Register:
@@ -81,7 +81,7 @@ func (c *Committed) expire(cmd *ExpireLease) (Result, error) {
 		return Result{Outdated: true}, nil
 	}
 	if cmd.Remove {
-		c.addTombstone(key.Ref(), tombstone{changed: cmd.Changed, longSince: TickOf(c.now)})
+		c.addTombstone(key.Ref(), tombstone{changed: cmd.Changed, longTTLStart: TickOf(c.now)})
 	}
 	return c.store.Apply(cmd)
 }
@@ -163,7 +163,7 @@ func (c *Committed) WaitOf(id ClientID) *Wait { return c.store.WaitOf(id) }
 
 // HasOverride reports whether an instance has an override.
 func (c *Committed) HasOverride(ref InstanceRef) bool {
-	return c.store.shard(ref.Service).overlay(ref.Service, ref.Instance) != nil
+	return c.store.shard(ref.Service).override(ref.Service, ref.Instance) != nil
 }
 
 // Backup is like [Store.Backup].

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// logEntry has the counters of a [Committed]. It is a part of the first line of a snapshot.
-type logEntry struct {
+// logCounters has the counters of a [Committed]. It is a part of the first line of a snapshot.
+type logCounters struct {
 	Time  int64 `json:"time"`
 	Floor int64 `json:"floor"`
 }
@@ -15,14 +15,14 @@ type logEntry struct {
 // Snapshot returns a function that writes the whole state as it is now, in the form of [Store.Durable].
 func (c *Committed) Snapshot() func(io.Writer) error {
 	s := c.store
-	var services, shown []entry
+	var services, shown []snapshotEntry
 	counts := s.Counts()
 	registered := s.newRegistrations(counts.Ephemeral + counts.Persistent)
 	s.eachService(func(svc *service) {
 		if svc.durable != nil {
-			services = append(services, entry{Service: svc.entry()})
+			services = append(services, snapshotEntry{Service: svc.entry()})
 		}
-		shown = append(shown, entry{Shown: svc.shown()})
+		shown = append(shown, snapshotEntry{Shown: svc.shown()})
 		registered.begin(svc)
 		for _, r := range svc.records {
 			for _, h := range slices.Backward(r.below()) { // the latest last, so that it is the latest again
@@ -33,18 +33,18 @@ func (c *Committed) Snapshot() func(io.Writer) error {
 		registered.end()
 	})
 	head := s.headEntries()
-	head[0].Log = &logEntry{Time: c.now, Floor: s.Floor()}
+	head[0].Log = &logCounters{Time: c.now, Floor: s.Floor()}
 	head = append(head, c.detachedEntries()...)
 	overrides := s.overrideEntries()
 	for _, e := range overrides {
-		e.Override.Changed = c.overridden[InstanceRef{e.Override.ServiceKey, e.Override.Target}]
+		e.Override.Changed = c.overrideChanged[InstanceRef{e.Override.ServiceKey, e.Override.Target}]
 	}
-	left := c.leftEntries()
+	tombstones := c.tombstoneEntries()
 	return func(w io.Writer) error {
 		sortEntries(services)
 		sortEntries(shown)
 		sortEntries(overrides)
-		slices.SortStableFunc(left, func(a, b entry) int {
+		slices.SortStableFunc(tombstones, func(a, b snapshotEntry) int {
 			return cmp.Or(a.Left.compare(b.Left.ServiceKey), a.Left.Instance.compare(b.Left.Instance))
 		})
 		registered.sort()
@@ -54,7 +54,7 @@ func (c *Committed) Snapshot() func(io.Writer) error {
 			l.entries(shown)
 			l.registrations(registered)
 			l.entries(overrides)
-			l.entries(left)
+			l.entries(tombstones)
 		})
 	}
 }
@@ -69,23 +69,23 @@ func (svc *service) shown() *shownEntry {
 }
 
 // detachedEntries returns the detached connections that have instances, sorted.
-func (c *Committed) detachedEntries() (entries []entry) {
+func (c *Committed) detachedEntries() (entries []snapshotEntry) {
 	for id, owner := range c.store.clients.byID {
 		if owner.detached.Load() && owner.records.len() > 0 {
-			connection := Owner{Kind: OwnerConnection, Client: id, Run: owner.at()}
-			entries = append(entries, entry{Detached: &detachedEntry{connection, owner.lastHeard}})
+			connection := Owner{Kind: OwnerConnection, Client: id, Run: owner.memberRun()}
+			entries = append(entries, snapshotEntry{Detached: &detachedEntry{connection, owner.lastHeard}})
 		}
 	}
-	slices.SortFunc(entries, func(a, b entry) int { return cmp.Compare(a.Detached.Client, b.Detached.Client) })
+	slices.SortFunc(entries, func(a, b snapshotEntry) int { return cmp.Compare(a.Detached.Client, b.Detached.Client) })
 	return entries
 }
 
-// leftEntries returns the tombstones that have not run out. Only those of one instance have an order.
-func (c *Committed) leftEntries() (entries []entry) {
+// tombstoneEntries returns the tombstones that have not run out. Only those of one instance have an order.
+func (c *Committed) tombstoneEntries() (entries []snapshotEntry) {
 	for ref := range c.tombstones {
 		for t := range c.tombstonesOf(ref) {
-			entries = append(entries, entry{Left: &leftEntry{
-				ServiceKey: ref.Service, Instance: ref.Instance, At: t.changed, Expired: t.longSince, Client: t.client, Farewell: t.farewell,
+			entries = append(entries, snapshotEntry{Left: &tombstoneEntry{
+				ServiceKey: ref.Service, Instance: ref.Instance, At: t.changed, Expired: t.longTTLStart, Client: t.client, Farewell: t.scope,
 			}})
 		}
 	}
@@ -106,11 +106,11 @@ func LoadCommitted(snap *Snapshot) *Committed {
 		case e.Shown != nil:
 			c.service(e.Shown.ServiceKey).revision = e.Shown.Revision // loading its instances has raised it
 		case e.Override != nil:
-			c.overridden[InstanceRef{e.Override.ServiceKey, e.Override.Target.identity()}] = e.Override.Changed
+			c.overrideChanged[InstanceRef{e.Override.ServiceKey, e.Override.Target.identity()}] = e.Override.Changed
 		case e.Left != nil:
 			ref := InstanceRef{e.Left.ServiceKey, e.Left.Instance}
-			left := tombstone{changed: e.Left.At, longSince: e.Left.Expired, client: e.Left.Client, farewell: e.Left.Farewell}
-			c.tombstones[ref] = append(c.tombstones[ref], left)
+			t := tombstone{changed: e.Left.At, longTTLStart: e.Left.Expired, client: e.Left.Client, scope: e.Left.Farewell}
+			c.tombstones[ref] = append(c.tombstones[ref], t)
 		}
 	}
 	return c

@@ -39,36 +39,36 @@ func appendDate(b []byte, c Command) []byte {
 	if m == nil || !m.Date.IsSet() {
 		return b
 	}
-	var farewell Farewell
+	var deregisterScope Farewell
 	if d, ok := c.(*Deregister); ok {
-		farewell = d.Farewell
+		deregisterScope = d.Farewell
 	}
-	b = append(b, datePrefix, byte(farewell.Scope))
+	b = append(b, datePrefix, byte(deregisterScope.Scope))
 	b = binary.AppendVarint(b, m.Date.Proposed)
 	b = binary.AppendVarint(b, m.Date.Idle)
-	b = binary.AppendUvarint(b, uint64(len(farewell.Entries)))
-	for _, hash := range farewell.Entries {
+	b = binary.AppendUvarint(b, uint64(len(deregisterScope.Entries)))
+	for _, hash := range deregisterScope.Entries {
 		b = binary.AppendUvarint(b, hash)
 	}
 	return b
 }
 
 // cutDate reads what [appendDate] wrote, and returns the rest of the command.
-func cutDate(data []byte) (date Date, farewell Farewell, rest []byte, err error) {
+func cutDate(data []byte) (date Date, deregisterScope Farewell, rest []byte, err error) {
 	if len(data) < 2 || data[0] != datePrefix {
-		return date, farewell, data, nil
+		return date, deregisterScope, data, nil
 	}
 	r := compactReader{data: data, at: 2}
-	farewell.Scope = Scope(data[1])
+	deregisterScope.Scope = Scope(data[1])
 	date.Proposed = r.number()
 	date.Idle = r.number()
 	for n := r.unsigned(); n > 0 && !r.failed; n-- {
-		farewell.Entries = append(farewell.Entries, r.unsigned())
+		deregisterScope.Entries = append(deregisterScope.Entries, r.unsigned())
 	}
-	if r.failed || !date.IsSet() || farewell.Scope > AllEntries {
+	if r.failed || !date.IsSet() || deregisterScope.Scope > AllEntries {
 		return Date{}, Farewell{}, nil, errCompact
 	}
-	return date, farewell, data[r.at:], nil
+	return date, deregisterScope, data[r.at:], nil
 }
 
 // ProposedAt returns the time from which the log counts the age of a command. at is the time of its entry.

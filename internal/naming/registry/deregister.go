@@ -54,10 +54,10 @@ func (c *Deregister) apply(s *Store) (Result, error) {
 			return Result{KeepsOverride: true}, nil
 		}
 	case r != nil && c.Owner.Kind == OwnerHTTP:
-		s.noteIgnored(sh, r, r.ownershipOfKind(OwnerConnection), c.Meta)
+		s.emitIgnored(sh, r, r.ownershipOfKind(OwnerConnection), c.Meta)
 		return Result{Unknown: true, KeepsOverride: true}, nil
 	case r != nil && c.Owner.Kind == OwnerConnection:
-		s.noteIgnored(sh, r, c.namedOwnership(r), c.Meta)
+		s.emitIgnored(sh, r, c.targetedOwnership(r), c.Meta)
 	case svc != nil && c.Owner.Kind == OwnerHTTP:
 		s.emitAbsent(sh, InstanceRenewed, svc.key, c.Instance.clone(), c.Meta)
 	}
@@ -67,8 +67,8 @@ func (c *Deregister) apply(s *Store) (Result, error) {
 	return Result{Unknown: h == nil}, nil
 }
 
-// namedOwnership returns the registration of a connected client that the request of another connection names, or nil.
-func (c *Deregister) namedOwnership(r *record) *ownership {
+// targetedOwnership returns the registration of a connected client that the request of another connection names, or nil.
+func (c *Deregister) targetedOwnership(r *record) *ownership {
 	// A cause with a detail belongs to a command that the server has derived from the request.
 	if c.Cause.Detail != "" || c.Farewell.Scope == AllIfLast {
 		return nil
@@ -82,9 +82,9 @@ func (c *Deregister) namedOwnership(r *record) *ownership {
 	return nil
 }
 
-// noteIgnored emits an event if a request has tried to end h, the registration of another gRPC client. h may be nil.
+// emitIgnored emits an event if a request has tried to end h, the registration of another gRPC client. h may be nil.
 // Shutdown hooks do that, and the answer of Nacos does not tell them that nothing has happened.
-func (s *Store) noteIgnored(sh *shard, r *record, h *ownership, m Meta) {
+func (s *Store) emitIgnored(sh *shard, r *record, h *ownership, m Meta) {
 	if h == nil || m.Cause.Kind != command.CauseRequest {
 		return
 	}
@@ -134,7 +134,7 @@ func (s *Store) remove(sh *shard, r *record, m Meta, owner Owner) {
 	svc.used.Store(len(svc.records) > 0)
 	sh.wheel.unschedule(r)
 	s.count(r.inst, -1)
-	if over := sh.overlay(svc.key, r.key()); over != nil {
+	if over := sh.override(svc.key, r.key()); over != nil {
 		over.goneAt = m.At.Lease
 	}
 	s.emit(sh, Event{

@@ -108,7 +108,7 @@ func (c *EndDrains) apply(s *Store) (Result, error) {
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
-		for _, key := range slices.SortedFunc(maps.Keys(sh.overlays), ServiceKey.compare) {
+		for _, key := range slices.SortedFunc(maps.Keys(sh.overrides), ServiceKey.compare) {
 			c.endIn(s, sh, key)
 		}
 		sh.mu.Unlock()
@@ -119,8 +119,8 @@ func (c *EndDrains) apply(s *Store) (Result, error) {
 
 // endIn ends the drains of one service. The caller holds the shard's lock.
 func (c *EndDrains) endIn(s *Store, sh *shard, key ServiceKey) {
-	for _, target := range slices.SortedFunc(maps.Keys(sh.overlays[key]), InstanceKey.compare) {
-		next := sh.overlay(key, target).Override
+	for _, target := range slices.SortedFunc(maps.Keys(sh.overrides[key]), InstanceKey.compare) {
+		next := sh.override(key, target).Override
 		if rest := c.remainder(next.Drain); rest != next.Drain {
 			next.Drain = rest
 			s.replaceOverride(sh, key, target, next, c.Meta)
@@ -151,8 +151,8 @@ func (s *Store) EachOverride(visit func(service ServiceKey, target InstanceKey, 
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.RLock()
-		for service, overlays := range sh.overlays {
-			for target, o := range overlays {
+		for service, overrides := range sh.overrides {
+			for target, o := range overrides {
 				visit(service, target, &o.Override)
 			}
 		}

@@ -176,7 +176,7 @@ func changedLast(entries []Instance, known *Instance) {
 // sources returns the registrations that make entries, latest first. They are those of connections. Copies count
 // only while the instance has no original.
 func (r *record) sources() []ownership {
-	copiesCount := r.seen().base.IsCopy()
+	copiesCount := r.visibleOwnership().base.IsCopy()
 	return slices.DeleteFunc(r.ownerships(), func(h ownership) bool { return h.client == nil || !copiesCount && h.base.IsCopy() })
 }
 
@@ -202,7 +202,7 @@ func (r *record) registered() *Instance {
 	if entries := r.entries(); entries != nil {
 		return new(instanceOf(entries))
 	}
-	return r.seen().base
+	return r.visibleOwnership().base
 }
 
 // EntryStatus is an entry as readers see it, with the connections that have registered it, latest first.

@@ -245,7 +245,7 @@ func (s *Store) cleanEmptied(sh *shard, at command.Instant) {
 // expiredOverrides appends commands that end the overrides whose instance is gone for
 // longer than memory.
 func (sh *shard) expiredOverrides(due Due, at command.Instant, memory time.Duration) Due {
-	for svc, overs := range sh.overlays {
+	for svc, overs := range sh.overrides {
 		for key, o := range overs {
 			if o.goneAt == present || at.Lease-o.goneAt < memory {
 				continue

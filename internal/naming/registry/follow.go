@@ -20,7 +20,7 @@ func (s *Store) SetRegistrations(ref InstanceRef, list []Registration, m Meta) {
 		return
 	}
 	place := func(h ownership) int {
-		return slices.IndexFunc(list, func(want Registration) bool { return h.of(want.Owner) })
+		return slices.IndexFunc(list, func(want Registration) bool { return h.belongsTo(want.Owner) })
 	}
 	for _, h := range r.ownerships() {
 		if place(h) < 0 && h.kind.ephemeral() {
@@ -32,10 +32,10 @@ func (s *Store) SetRegistrations(ref InstanceRef, list []Registration, m Meta) {
 	}
 	owners := r.ownerships()
 	slices.SortStableFunc(owners, func(a, b ownership) int { return place(a) - place(b) })
-	isReplaced := !r.top.of(owners[0].owner())
+	isReplaced := !r.top.belongsTo(owners[0].owner())
 	r.top = owners[0]
 	r.rare.below = owners[1:]
-	if isReplaced || !sameEntries(r.inst, r.shown(s.effectiveOverride(sh, r))) {
+	if isReplaced || !sameEntries(r.inst, r.visibleInstance(s.effectiveOverride(sh, r))) {
 		s.refresh(sh, r, m, InstanceUpdated, r.top.owner())
 	}
 }
@@ -51,7 +51,7 @@ func (s *Store) setRegistration(sh *shard, ref InstanceRef, want *Registration, 
 	differs := have == nil || isRenewed || !sameRegistration(have.base, &want.Instance)
 	if differs && want.Owner.Kind.ephemeral() {
 		c := want.Command(ref.Service, m)
-		c.remembered = true
+		c.restored = true
 		_ = c.register(s, sh) // refused only if the connection is closed
 		return
 	}

@@ -56,7 +56,7 @@ func checkStore(t reporter, s *Store) {
 				}
 			}
 		}
-		for key, overs := range sh.overlays {
+		for key, overs := range sh.overrides {
 			counted.Overridden++
 			if len(overs) == 0 {
 				t.Errorf("%s: an empty list of overrides", key)
@@ -154,7 +154,7 @@ func checkService(t reporter, s *Store, sh *shard, key ServiceKey, svc *service)
 		if r.inst.Ephemeral != (r.top.kind.ephemeral() || r.inst.HasSeveralEntries()) || r.inst.Healthy != r.healthy() {
 			t.Errorf("%s: %v does not match its owners", key, r.key())
 		}
-		if o := sh.overlay(key, r.key()); o != nil && o.goneAt != present {
+		if o := sh.override(key, r.key()); o != nil && o.goneAt != present {
 			t.Errorf("%s: the override of %v is marked as without instance", key, r.key())
 		}
 	}

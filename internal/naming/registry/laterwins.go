@@ -44,22 +44,22 @@ func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 	}
 	if key.Kind == OwnerConnection && !cmd.Date.IsSet() {
 		// Logs of v0.7.0 must replay with the revisions by which that release dated its lists.
-		c.service(key.Service).advance(cmd.At.RevisionTime())
+		c.service(key.Service).catchUpRevision(cmd.At.RevisionTime())
 	}
 	cmd.stored = c.ownership(key).base
 	if cmd.staysDetached {
-		c.endDeregistered(key.Ref(), cmd.Meta)
+		c.removeDeregistered(key.Ref(), cmd.Meta)
 		result.HasOthers = true
 	}
 	return result, nil
 }
 
-// advanceStep is the least difference, in milliseconds, for which [service.advance] raises a revision.
-const advanceStep = 1000
+// minRevisionGap is the least difference, in milliseconds, for which [service.catchUpRevision] raises a revision.
+const minRevisionGap = 1000
 
-// advance raises the revision of the service to r if it is much lower, without a change.
-func (svc *service) advance(r int64) {
-	if svc.revision <= r-advanceStep {
+// catchUpRevision raises the revision of the service to r if it is much lower, without a change.
+func (svc *service) catchUpRevision(r int64) {
+	if svc.revision <= r-minRevisionGap {
 		svc.revision = r
 		svc.dropView()
 	}
@@ -77,7 +77,7 @@ func (c *Committed) isLate(cmd *Register, key RegistrationKey, heard Tick) bool 
 		return key.Kind == OwnerConnection && c.isLater(own.changed, heard)
 	}
 	isTooOld := heard.Age(TickOf(c.now)) > TombstoneTTL // its tombstone may have run out
-	return isTooOld || key.Kind == OwnerConnection && (c.isReplacedAfter(cmd, key, heard) || c.isEndedAfter(cmd, key, heard))
+	return isTooOld || key.Kind == OwnerConnection && (c.isReplacedAfter(cmd, key, heard) || c.isDeregisteredAfter(cmd, key, heard))
 }
 
 // isReplacedAfter reports whether a connection has made a later registration that would have replaced that of cmd.
@@ -92,11 +92,11 @@ func (c *Committed) isReplacedAfter(cmd *Register, key RegistrationKey, heard Ti
 	})
 }
 
-// isEndedAfter reports whether a connection has made a later deregistration that would have ended the registration of cmd.
-func (c *Committed) isEndedAfter(cmd *Register, key RegistrationKey, heard Tick) bool {
+// isDeregisteredAfter reports whether a connection has made a later deregistration that would have ended the registration of cmd.
+func (c *Committed) isDeregisteredAfter(cmd *Register, key RegistrationKey, heard Tick) bool {
 	isLast := !cmd.isRepair() && !c.hasConnectedClient(key.Ref())
 	for t := range c.tombstonesOf(key.Ref()) {
-		if c.isLater(t.changed, heard) && t.farewell.Ends(&cmd.Instance, isLast) {
+		if c.isLater(t.changed, heard) && t.scope.Ends(&cmd.Instance, isLast) {
 			return true
 		}
 	}
@@ -139,11 +139,11 @@ func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
 	case key.Kind == OwnerHTTP:
 		c.addTombstone(ref, tombstone{changed: requested})
 	case isOwnRequest:
-		left := tombstone{changed: requested, client: key.Client, farewell: cmd.Farewell}
+		t := tombstone{changed: requested, client: key.Client, scope: cmd.Farewell}
 		if c.hasOthers(key) {
-			left.longSince = TickOf(c.now)
+			t.longTTLStart = TickOf(c.now)
 		}
-		c.addTombstone(ref, left)
+		c.addTombstone(ref, t)
 	case cmd.Date.IsSet() && c.isHeardAfter(c.ownership(key), requested):
 		cmd.EndsOverride = false
 		return Result{Outdated: true, Late: true}, nil
@@ -153,7 +153,7 @@ func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
 	result.HasOthers = hasOthers
 	result.Late = sparesOverride
 	if isOwnRequest {
-		c.endDeregistered(ref, cmd.Meta)
+		c.removeDeregistered(ref, cmd.Meta)
 	}
 	if svc := c.service(cmd.Service); svc != nil && result.Unknown && cmd.Age > 0 && !cmd.Date.IsSet() {
 		svc.changed(&cmd.Meta) // see register
@@ -177,31 +177,31 @@ func (c *Committed) detach(cmd Command, m Meta, at int64, connections ...ClientI
 			connection.lastHeard = heard
 		}
 		for _, ref := range c.InstancesOfClient(id) {
-			c.endDeregistered(ref, m)
+			c.removeDeregistered(ref, m)
 		}
 	}
 	return result, err
 }
 
-// endDeregistered removes the registrations of detached connections that a newer connection has deregistered since their
+// removeDeregistered removes the registrations of detached connections that a newer connection has deregistered since their
 // last sign of life. The member that got the request may have taken those connections for connected.
-func (c *Committed) endDeregistered(ref InstanceRef, m Meta) {
+func (c *Committed) removeDeregistered(ref InstanceRef, m Meta) {
 	for t := range c.tombstonesOf(ref) {
 		r := c.record(ref)
 		if r == nil {
 			return
 		}
 		for _, h := range r.ownerships() {
-			if c.isEndedBy(t, ref, &h) {
+			if c.isDeregisteredBy(t, ref, &h) {
 				_, _ = c.store.Apply(&Deregister{Meta: m, Service: ref.Service, Instance: ref.Instance, Owner: h.owner()}) // never fails
 			}
 		}
 	}
 }
 
-func (c *Committed) isEndedBy(t tombstone, ref InstanceRef, h *ownership) bool {
+func (c *Committed) isDeregisteredBy(t tombstone, ref InstanceRef, h *ownership) bool {
 	isFormer := h.isDetached() && !t.client.IsOlderThan(h.client.id) && !c.outlives(h, t.changed)
-	return isFormer && t.farewell.Ends(h.base, !c.hasConnectedClient(ref))
+	return isFormer && t.scope.Ends(h.base, !c.hasConnectedClient(ref))
 }
 
 // IsDeregistered reports whether a deregistration applies to the registration of a detached connection. The log has spared
@@ -209,20 +209,20 @@ func (c *Committed) isEndedBy(t tombstone, ref InstanceRef, h *ownership) bool {
 func (c *Committed) IsDeregistered(key RegistrationKey) bool {
 	h := c.ownership(key)
 	for t := range c.tombstonesOf(key.Ref()) {
-		if h != nil && c.isEndedBy(t, key.Ref(), h) {
+		if h != nil && c.isDeregisteredBy(t, key.Ref(), h) {
 			return true
 		}
 	}
 	return false
 }
 
-// overlap is how long an SDK may still acknowledge pushes on its former connection while it deregisters on the next one.
-const overlap = 3 * time.Second
+// reconnectOverlap is how long an SDK may still acknowledge pushes on its former connection while it deregisters on the next one.
+const reconnectOverlap = 3 * time.Second
 
-// outlives reports whether a detached connection has registered after a request, or was in use for longer than overlap.
+// outlives reports whether a detached connection has registered after a request, or was in use for longer than reconnectOverlap.
 func (c *Committed) outlives(h *ownership, requested Tick) bool {
 	now := TickOf(c.now)
-	isUsed := c.isLater(h.client.lastHeard, requested) && requested.Age(now)-h.client.lastHeard.Age(now) > overlap
+	isUsed := c.isLater(h.client.lastHeard, requested) && requested.Age(now)-h.client.lastHeard.Age(now) > reconnectOverlap
 	return isUsed || c.isLater(h.changed, requested)
 }
 
@@ -236,7 +236,7 @@ func (c *Committed) addTombstonesOfConnection(cmd *CloseClient) {
 	for r := range connection.records.all() {
 		h := r.ownershipOf(Owner{Kind: OwnerConnection, Client: cmd.Client})
 		if h.changed != 0 && h.changed.Age(TickOf(c.now)) <= TombstoneTTL {
-			c.addTombstone(InstanceRef{r.svc.key, r.key()}, tombstone{changed: h.changed, client: cmd.Client, farewell: FarewellOf(h.base)})
+			c.addTombstone(InstanceRef{r.svc.key, r.key()}, tombstone{changed: h.changed, client: cmd.Client, scope: FarewellOf(h.base)})
 		}
 	}
 }
@@ -246,7 +246,7 @@ func (c *Committed) isOverriddenAfter(ref InstanceRef, date Date, at, age int64)
 	if date.IsSet() && !c.HasOverride(ref) { // its time may have been swept
 		return false
 	}
-	return (date.IsSet() || age > 0) && c.isLater(c.overridden[ref], TickOf(date.before(age, at)))
+	return (date.IsSet() || age > 0) && c.isLater(c.overrideChanged[ref], TickOf(date.before(age, at)))
 }
 
 // isHeardAfter reports whether the log knows of a sign of life of a connection after a time. h may be nil.
@@ -272,7 +272,7 @@ func (c *Committed) RequestTimes(ref InstanceRef) (times []int64) {
 	for _, t := range c.tombstones[ref] {
 		add(t.changed)
 	}
-	add(c.overridden[ref])
+	add(c.overrideChanged[ref])
 	return times
 }
 
@@ -284,7 +284,7 @@ func (c *Committed) HasDeregisteredAt(key RegistrationKey, millis int64) bool {
 // hasOthers reports whether the instance of a registration has another owner.
 func (c *Committed) hasOthers(key RegistrationKey) bool {
 	r := c.record(key.Ref())
-	return r != nil && r.anyOwner(func(h *ownership) bool { return !h.of(key.owner()) })
+	return r != nil && r.anyOwner(func(h *ownership) bool { return !h.belongsTo(key.owner()) })
 }
 
 // hasConnectedClient reports whether a connection that is not detached has registered an instance, other than as a copy.

@@ -190,10 +190,10 @@ func (s *Store) refreshDrains(sh *shard, svc *service, ip string, m Meta) {
 // there is neither. The caller holds the shard's lock.
 func (s *Store) effectiveOverride(sh *shard, r *record) *Override {
 	var stored *Override
-	if o := sh.overlay(r.svc.key, r.key()); o != nil {
+	if o := sh.override(r.svc.key, r.key()); o != nil {
 		stored = &o.Override
 	}
-	mark := s.MarkOf(r.svc.key, r.seen().base)
+	mark := s.MarkOf(r.svc.key, r.visibleOwnership().base)
 	if mark == nil {
 		return stored
 	}
@@ -206,9 +206,9 @@ func (s *Store) effectiveOverride(sh *shard, r *record) *Override {
 }
 
 // markEntries returns the marks as lines of a snapshot.
-func (s *Store) markEntries() (entries []entry) {
+func (s *Store) markEntries() (entries []snapshotEntry) {
 	for _, m := range s.marks.Load().all() {
-		entries = append(entries, entry{Mark: m})
+		entries = append(entries, snapshotEntry{Mark: m})
 	}
 	return entries
 }

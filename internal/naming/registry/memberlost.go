@@ -73,7 +73,7 @@ func (s *Store) ClientsOfRuns(runs []MemberRun) map[MemberRun][]ClientID {
 	defer s.clients.mu.RUnlock()
 	ids := map[MemberRun][]ClientID{}
 	for id, c := range s.clients.byID {
-		if run := c.at(); slices.Contains(runs, run) {
+		if run := c.memberRun(); slices.Contains(runs, run) {
 			ids[run] = append(ids[run], id)
 		}
 	}
@@ -87,9 +87,9 @@ func (s *Store) MemberRuns() []MemberRun {
 	seen := map[MemberRun]bool{}
 	var runs []MemberRun
 	for _, c := range s.clients.byID {
-		if c.at() != (MemberRun{}) && !seen[c.at()] {
-			seen[c.at()] = true
-			runs = append(runs, c.at())
+		if c.memberRun() != (MemberRun{}) && !seen[c.memberRun()] {
+			seen[c.memberRun()] = true
+			runs = append(runs, c.memberRun())
 		}
 	}
 	return runs
@@ -101,7 +101,7 @@ func (s *Store) AssignRun(run MemberRun) {
 	s.clients.mu.Lock()
 	defer s.clients.mu.Unlock()
 	for _, c := range s.clients.byID {
-		if c.at() == (MemberRun{}) {
+		if c.memberRun() == (MemberRun{}) {
 			c.run = &run
 		}
 	}

@@ -73,9 +73,9 @@ func (o *Override) Apply(m Metadata) Metadata {
 	return m
 }
 
-// overlay is a stored override. goneAt is when its instance was removed, on the lease
+// storedOverride is a stored override. goneAt is when its instance was removed, on the lease
 // clock, or present.
-type overlay struct {
+type storedOverride struct {
 	Override
 	goneAt time.Duration
 }
@@ -112,8 +112,8 @@ func (c *SetOverride) apply(s *Store) (Result, error) {
 // shard's lock.
 func (s *Store) setOverride(sh *shard, key ServiceKey, target InstanceKey, next Override, m Meta) {
 	target = target.clone()
-	o := &overlay{Override: next, goneAt: m.At.Lease}
-	s.setOverlay(sh, key, target, o)
+	o := &storedOverride{Override: next, goneAt: m.At.Lease}
+	s.putOverride(sh, key, target, o)
 	if r := sh.services[key].find(target); r != nil {
 		o.goneAt = present
 		s.refresh(sh, r, m, OverrideSet, r.top.owner())
@@ -156,7 +156,7 @@ func (c *DropOverride) apply(s *Store) (Result, error) {
 
 func (c *DropOverride) applyLocked(s *Store, sh *shard) {
 	target := c.Target.identity()
-	have := sh.overlay(c.Service, target)
+	have := sh.override(c.Service, target)
 	if have == nil {
 		return
 	}
@@ -180,10 +180,10 @@ func (c *DropOverride) Remainder(o Override) (rest Override, changed bool) {
 }
 
 func (s *Store) dropOverride(sh *shard, key ServiceKey, target InstanceKey, m Meta) {
-	if sh.overlay(key, target) == nil {
+	if sh.override(key, target) == nil {
 		return
 	}
-	s.dropOverlay(sh, key, target)
+	s.deleteOverride(sh, key, target)
 	if r := sh.services[key].find(target); r != nil {
 		s.refresh(sh, r, m, OverrideDropped, r.top.owner())
 	} else {
@@ -200,35 +200,35 @@ func (s *Store) emitAbsent(sh *shard, kind EventKind, key ServiceKey, target Ins
 	})
 }
 
-func (sh *shard) overlay(svc ServiceKey, key InstanceKey) *overlay {
-	if len(sh.overlays) == 0 {
+func (sh *shard) override(svc ServiceKey, key InstanceKey) *storedOverride {
+	if len(sh.overrides) == 0 {
 		return nil
 	}
-	return sh.overlays[svc][key]
+	return sh.overrides[svc][key]
 }
 
-func (s *Store) setOverlay(sh *shard, svc ServiceKey, key InstanceKey, o *overlay) {
-	if sh.overlays == nil {
-		sh.overlays = map[ServiceKey]map[InstanceKey]*overlay{}
+func (s *Store) putOverride(sh *shard, svc ServiceKey, key InstanceKey, o *storedOverride) {
+	if sh.overrides == nil {
+		sh.overrides = map[ServiceKey]map[InstanceKey]*storedOverride{}
 	}
-	if sh.overlays[svc] == nil {
-		sh.overlays[svc] = map[InstanceKey]*overlay{}
+	if sh.overrides[svc] == nil {
+		sh.overrides[svc] = map[InstanceKey]*storedOverride{}
 		s.counts.overridden.Add(1)
 	}
-	sh.overlays[svc][key] = o
+	sh.overrides[svc][key] = o
 }
 
-func (s *Store) dropOverlay(sh *shard, svc ServiceKey, key InstanceKey) {
-	delete(sh.overlays[svc], key)
-	if len(sh.overlays[svc]) == 0 {
-		delete(sh.overlays, svc)
+func (s *Store) deleteOverride(sh *shard, svc ServiceKey, key InstanceKey) {
+	delete(sh.overrides[svc], key)
+	if len(sh.overrides[svc]) == 0 {
+		delete(sh.overrides, svc)
 		s.counts.overridden.Add(-1)
 	}
 }
 
 // dropOverrides ends all overrides of a service.
 func (s *Store) dropOverrides(sh *shard, key ServiceKey, m Meta) {
-	for _, target := range slices.SortedFunc(maps.Keys(sh.overlays[key]), InstanceKey.compare) {
+	for _, target := range slices.SortedFunc(maps.Keys(sh.overrides[key]), InstanceKey.compare) {
 		s.dropOverride(sh, key, target, m)
 	}
 }
@@ -239,7 +239,7 @@ func (s *Store) Override(svc ServiceKey, instance InstanceKey) (o Override, ok b
 	sh := s.shard(svc)
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
-	if over := sh.overlay(svc, instance.identity()); over != nil {
+	if over := sh.override(svc, instance.identity()); over != nil {
 		return over.Override, true
 	}
 	return Override{}, false

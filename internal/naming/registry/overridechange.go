@@ -62,7 +62,7 @@ func (c *ChangeOverride) apply(s *Store) (Result, error) {
 func (s *Store) changeOverride(sh *shard, key ServiceKey, c *OverrideChange, m Meta) {
 	target := c.Target.identity()
 	var next Override
-	if have := sh.overlay(key, target); have != nil {
+	if have := sh.override(key, target); have != nil {
 		next = have.Override
 	}
 	next.change(c)

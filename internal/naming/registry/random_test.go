@@ -392,7 +392,7 @@ func (p *pair) differ() string {
 	}
 	stored := 0
 	for i := range p.store.shards {
-		for _, overs := range p.store.shards[i].overlays {
+		for _, overs := range p.store.shards[i].overrides {
 			stored += len(overs)
 		}
 	}

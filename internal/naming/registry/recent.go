@@ -5,7 +5,7 @@ import "time"
 // recent maps instances to values that expire. The shard's lock guards it.
 type recent[V any] struct {
 	entries map[InstanceRef]recentEntry[V]
-	order   []recentMark // oldest first
+	order   []recentInsertion // oldest first
 }
 
 type recentEntry[V any] struct {
@@ -13,7 +13,7 @@ type recentEntry[V any] struct {
 	value V
 }
 
-type recentMark struct {
+type recentInsertion struct {
 	id InstanceRef
 	at time.Duration
 }
@@ -30,7 +30,7 @@ func (r *recent[V]) add(id InstanceRef, now time.Duration, value V) {
 		r.removeOldest()
 	}
 	r.entries[id] = recentEntry[V]{now, value}
-	r.order = append(r.order, recentMark{id, now})
+	r.order = append(r.order, recentInsertion{id, now})
 }
 
 // get returns what was added within memory before now.
@@ -54,7 +54,7 @@ func (r *recent[V]) prune(now, memory time.Duration) {
 
 func (r *recent[V]) removeOldest() {
 	oldest := r.order[0]
-	r.order[0] = recentMark{} // lets its strings go
+	r.order[0] = recentInsertion{} // lets its strings go
 	r.order = r.order[1:]
 	if r.entries[oldest.id].at == oldest.at { // else it was added again
 		delete(r.entries, oldest.id)

@@ -77,7 +77,7 @@ func (s *Store) restoreRevisions(snap *Snapshot) {
 	}
 }
 
-func (r *reconciler) entry(e *entry) {
+func (r *reconciler) entry(e *snapshotEntry) {
 	switch {
 	case e.Namespace != nil:
 		r.names[e.Namespace.ID] = *e.Namespace
@@ -99,7 +99,7 @@ func (r *reconciler) entry(e *entry) {
 }
 
 // service loads the durable settings of a service if they differ.
-func (r *reconciler) service(e *entry) {
+func (r *reconciler) service(e *snapshotEntry) {
 	sh := r.store.shard(e.Service.ServiceKey)
 	instances := 0
 	sh.mu.Lock()
@@ -123,7 +123,7 @@ func (d *durableState) equals(e *serviceEntry) bool {
 }
 
 // registration loads a persistent registration if it differs.
-func (r *reconciler) registration(e *entry) {
+func (r *reconciler) registration(e *snapshotEntry) {
 	i := e.Instance
 	key := registrationKey(i.ServiceKey, i.Instance.Key(), i.Owner)
 	r.persistent[key.Ref()] = true
@@ -133,7 +133,7 @@ func (r *reconciler) registration(e *entry) {
 	}
 }
 
-func (r *reconciler) override(e *entry) {
+func (r *reconciler) override(e *snapshotEntry) {
 	o := e.Override
 	if r.overrides[o.ServiceKey] == nil {
 		r.overrides[o.ServiceKey] = map[InstanceKey]bool{}
@@ -148,7 +148,7 @@ func (r *reconciler) override(e *entry) {
 func (r *reconciler) removeOthers(sh *shard) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	for key, targets := range sh.overlays {
+	for key, targets := range sh.overrides {
 		for target := range targets {
 			if !r.overrides[key][target] {
 				r.store.dropOverride(sh, key, target, r.meta)

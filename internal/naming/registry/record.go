@@ -43,11 +43,11 @@ func (h *ownership) owner() Owner {
 	if h.client == nil {
 		return Owner{Kind: h.kind}
 	}
-	return Owner{Kind: h.kind, Fingerprint: Fingerprint(h.client.fingerprint.Load()), Client: h.client.id, Run: h.client.at()}
+	return Owner{Kind: h.kind, Fingerprint: Fingerprint(h.client.fingerprint.Load()), Client: h.client.id, Run: h.client.memberRun()}
 }
 
-// of reports whether o is the owner.
-func (h *ownership) of(o Owner) bool {
+// belongsTo reports whether o is the owner.
+func (h *ownership) belongsTo(o Owner) bool {
 	return h.kind == o.Kind && (h.client == nil || h.client.id == o.Client)
 }
 
@@ -109,12 +109,12 @@ func (r *record) key() InstanceKey {
 
 // ownershipOf returns the registration of owner, nil when it has none.
 func (r *record) ownershipOf(o Owner) *ownership {
-	if r.top.of(o) {
+	if r.top.belongsTo(o) {
 		return &r.top
 	}
 	below := r.below()
 	for i := range below {
-		if below[i].of(o) {
+		if below[i].belongsTo(o) {
 			return &below[i]
 		}
 	}
@@ -137,9 +137,9 @@ func (r *record) ownershipOfKind(kind OwnerKind) *ownership {
 
 // setLatest makes h the latest registration.
 func (r *record) setLatest(h ownership) {
-	if owner := h.owner(); !r.top.of(owner) {
+	if owner := h.owner(); !r.top.belongsTo(owner) {
 		rare := r.makeExtras()
-		rare.below = slices.DeleteFunc(rare.below, func(have ownership) bool { return have.of(owner) })
+		rare.below = slices.DeleteFunc(rare.below, func(have ownership) bool { return have.belongsTo(owner) })
 		rare.below = slices.Insert(rare.below, 0, r.top)
 	}
 	r.top = h
@@ -148,11 +148,11 @@ func (r *record) setLatest(h ownership) {
 // release removes an owner, which must not be the only one.
 func (r *record) release(o Owner) {
 	below := r.below()
-	if r.top.of(o) {
+	if r.top.belongsTo(o) {
 		r.top = below[0]
 		r.rare.below = slices.Delete(below, 0, 1)
 	} else {
-		r.rare.below = slices.DeleteFunc(below, func(h ownership) bool { return h.of(o) })
+		r.rare.below = slices.DeleteFunc(below, func(h ownership) bool { return h.belongsTo(o) })
 	}
 	if len(r.rare.below) == 0 {
 		r.rare.below = nil
@@ -162,10 +162,10 @@ func (r *record) release(o Owner) {
 	}
 }
 
-// seen returns the registration that readers see: the latest one, or the latest that is no
+// visibleOwnership returns the registration that readers see: the latest one, or the latest that is no
 // copy of `rollcall mirror` if there is one. A copy would hide what the client itself has
 // registered, and whether the client is still there.
-func (r *record) seen() *ownership {
+func (r *record) visibleOwnership() *ownership {
 	below := r.below()
 	if len(below) == 0 || !r.top.base.IsCopy() {
 		return &r.top
@@ -183,10 +183,10 @@ func (r *record) healthy() bool {
 	if len(r.below()) == 0 {
 		return r.top.healthy
 	}
-	seen := r.seen()
-	copiesCount := seen.base.IsCopy() || seen.kind == OwnerHTTP
-	says := func(h ownership) bool { return h.healthy && (copiesCount || !h.base.IsCopy()) }
-	return says(r.top) || slices.ContainsFunc(r.below(), says)
+	visible := r.visibleOwnership()
+	copiesCount := visible.base.IsCopy() || visible.kind == OwnerHTTP
+	reportsHealthy := func(h ownership) bool { return h.healthy && (copiesCount || !h.base.IsCopy()) }
+	return reportsHealthy(r.top) || slices.ContainsFunc(r.below(), reportsHealthy)
 }
 
 // silence returns the time since the last beat of the HTTP owner.
@@ -194,11 +194,11 @@ func (r *record) silence(now time.Duration) time.Duration {
 	return now - time.Duration(r.lastBeat.Load())
 }
 
-// shown returns what readers see: the entries, or else the registration that [record.seen] returns, with the fields
+// visibleInstance returns what readers see: the entries, or else the registration that [record.visibleOwnership] returns, with the fields
 // of the override and the health of the instance.
-func (r *record) shown(o *Override) *Instance {
+func (r *record) visibleInstance(o *Override) *Instance {
 	healthy := r.healthy()
-	base := r.seen().base
+	base := r.visibleOwnership().base
 	if entries := r.entries(); entries != nil {
 		for n := range entries {
 			entries[n].Healthy = healthy

@@ -34,9 +34,9 @@ type Register struct {
 	// place in the log: the milliseconds from the request to the proposal.
 	Changed Tick  `json:"changed,omitempty"`
 	Age     int64 `json:"age,omitempty"`
-	// remembered: the command repeats a registration that a snapshot or another store has. A missing serial number
+	// restored: the command repeats a registration that a snapshot or another store has. A missing serial number
 	// stays missing, and the other owners stay.
-	remembered bool
+	restored bool
 	// staysDetached is true if the log knows that the connection has ended after the registration.
 	staysDetached bool
 	// stored is the instance as another store has it, or nil. Stores share it if they can, to save memory.
@@ -170,10 +170,10 @@ func (c *Register) register(s *Store, sh *shard) error {
 		return nil
 	}
 	h.client.addRecord(svc.records[i])
-	if c.Provisional || c.remembered {
+	if c.Provisional || c.restored {
 		return nil // only a new, final registration replaces other owners
 	}
-	if h.client.at() != (MemberRun{}) && !c.staysDetached {
+	if h.client.memberRun() != (MemberRun{}) && !c.staysDetached {
 		h.client.detached.Store(false) // the client is connected after all
 		h.client.lastHeard = 0
 	}
@@ -201,11 +201,11 @@ func (s *Store) insert(sh *shard, svc *service, at int, key InstanceKey, h owner
 	h.base = s.registered(sh, svc, c, nil, serial)
 	r := &record{svc: svc, inst: h.base, top: h}
 	r.noteCanonicalIP(h.base.IP, key.IP)
-	if over := sh.overlay(svc.key, key); over != nil {
+	if over := sh.override(svc.key, key); over != nil {
 		over.goneAt = present
 	}
 	if over := s.effectiveOverride(sh, r); over != nil {
-		r.inst = r.shown(over)
+		r.inst = r.visibleInstance(over)
 	}
 	svc.records = slices.Insert(svc.records, at, r)
 	svc.used.Store(true)
@@ -269,7 +269,7 @@ func (s *Store) registered(sh *shard, svc *service, c *Register, known *Instance
 	for _, entry := range distinctEntries(c.Instance.several()) {
 		entries = append(entries, *s.registeredEntry(sh, svc, c, entry, nil, serial))
 	}
-	if known != nil && !c.remembered {
+	if known != nil && !c.restored {
 		changedLast(entries, known)
 	}
 	whole := new(instanceOf(entries))
@@ -355,7 +355,7 @@ func (svc *service) serial(c *Register) int32 {
 		return c.stored.Serial // the other store has decided, although this one may have other instances
 	}
 	serial := c.Instance.Serial
-	if serial == noSerial || serial == 0 && (c.remembered || !wantsSerial(c.Instance.Metadata)) {
+	if serial == noSerial || serial == 0 && (c.restored || !wantsSerial(c.Instance.Metadata)) {
 		return 0
 	}
 	return svc.freeSerial(serial, func(r *record) int32 { return r.inst.Serial })
@@ -372,7 +372,7 @@ func (svc *service) durableSerial(c *Register) int32 {
 		}
 	}
 	serial := c.Instance.Serial
-	if serial == noSerial || serial == 0 && (c.remembered || !wantsSerial(c.Instance.Metadata)) {
+	if serial == noSerial || serial == 0 && (c.restored || !wantsSerial(c.Instance.Metadata)) {
 		return 0
 	}
 	return svc.freeSerial(serial, func(r *record) int32 {
@@ -412,7 +412,7 @@ func (s *Store) refresh(sh *shard, r *record, m Meta, kind EventKind, owner Owne
 		e.Base = r.ownershipOf(owner).base
 	}
 	was := r.inst
-	now := r.shown(over)
+	now := r.visibleInstance(over)
 	same := sameRegistration(was, now) && was.Serial == now.Serial
 	flipped := was.Healthy != now.Healthy
 	if !same || flipped {

@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// entry is one line of a snapshot. Exactly one field is set, except that Log accompanies Switches.
-type entry struct {
-	Log       *logEntry      `json:"log,omitempty"`
+// snapshotEntry is one line of a snapshot. Exactly one field is set, except that Log accompanies Switches.
+type snapshotEntry struct {
+	Log       *logCounters   `json:"log,omitempty"`
 	Switches  *switchesEntry `json:"switches,omitempty"`
 	Namespace *Namespace     `json:"namespace,omitempty"`
 	Service   *serviceEntry  `json:"service,omitempty"`
@@ -25,7 +25,7 @@ type entry struct {
 	// the name that the first releases have given it.
 	Detached *detachedEntry `json:"away,omitempty"`
 	// Left is a recently ended registration in a cluster.
-	Left *leftEntry `json:"left,omitempty"`
+	Left *tombstoneEntry `json:"left,omitempty"`
 }
 
 // switchesEntry has the settings that all data has. `rollcall restore` takes any other entry of an export for
@@ -76,13 +76,13 @@ type detachedEntry struct {
 	LastHeard Tick `json:"lastHeard,omitempty"`
 }
 
-// leftEntry records when a client ended its registration.
-type leftEntry struct {
+// tombstoneEntry records when a client ended its registration.
+type tombstoneEntry struct {
 	ServiceKey
 	Instance InstanceKey `json:"instance"`
 	// The other fields are those of a [tombstone].
 	At      Tick     `json:"at"`
-	Expired Tick     `json:"expired,omitempty"` // longSince
+	Expired Tick     `json:"expired,omitempty"` // longTTLStart
 	Client  ClientID `json:"client,omitempty"`
 	Farewell
 }
@@ -117,8 +117,8 @@ func (s *Store) Comparable() func(io.Writer) error {
 	return s.captureDurable(s.backupOverrides(), true)
 }
 
-func (s *Store) captureDurable(overrides []entry, blank bool) func(io.Writer) error {
-	var services []entry
+func (s *Store) captureDurable(overrides []snapshotEntry, blank bool) func(io.Writer) error {
+	var services []snapshotEntry
 	registered := s.newRegistrations(s.counts.persistent.Load())
 	s.eachService(func(svc *service) {
 		registered.begin(svc)
@@ -128,7 +128,7 @@ func (s *Store) captureDurable(overrides []entry, blank bool) func(io.Writer) er
 			}
 		}
 		if registered.end() || svc.configured() {
-			services = append(services, entry{Service: svc.entry()})
+			services = append(services, snapshotEntry{Service: svc.entry()})
 		}
 	})
 	head := s.headEntries()
@@ -149,16 +149,16 @@ func (s *Store) captureDurable(overrides []entry, blank bool) func(io.Writer) er
 }
 
 // headEntries returns the first lines of a snapshot: the switches, the generation, the namespaces and the marks.
-func (s *Store) headEntries() []entry {
-	head := []entry{{Switches: &switchesEntry{*s.currentDurableSwitches(), s.generation.Load()}}}
+func (s *Store) headEntries() []snapshotEntry {
+	head := []snapshotEntry{{Switches: &switchesEntry{*s.currentDurableSwitches(), s.generation.Load()}}}
 	for _, n := range s.Namespaces() {
-		head = append(head, entry{Namespace: &n})
+		head = append(head, snapshotEntry{Namespace: &n})
 	}
 	return append(head, s.markEntries()...)
 }
 
 // blankOut resets the revisions and the health in captured entries.
-func blankOut(services []entry, registered *registrations) {
+func blankOut(services []snapshotEntry, registered *registrations) {
 	for _, e := range services {
 		e.Service.Revision = 0
 	}
@@ -176,7 +176,7 @@ func blankOut(services []entry, registered *registrations) {
 // ones are unhealthy.
 func (s *Store) Ephemeral() func(io.Writer) error {
 	registered := s.newRegistrations(s.counts.ephemeral.Load())
-	var unhealthy []entry
+	var unhealthy []snapshotEntry
 	s.eachService(func(svc *service) {
 		registered.begin(svc)
 		for _, r := range svc.records {
@@ -191,7 +191,7 @@ func (s *Store) Ephemeral() func(io.Writer) error {
 		}
 		registered.end()
 		if keys := svc.unhealthyDurable(); len(keys) > 0 {
-			unhealthy = append(unhealthy, entry{Unhealthy: &healthEntry{svc.key, keys}})
+			unhealthy = append(unhealthy, snapshotEntry{Unhealthy: &healthEntry{svc.key, keys}})
 		}
 	})
 	return func(w io.Writer) error {
@@ -268,7 +268,7 @@ func (svc *service) entry() *serviceEntry {
 }
 
 // service returns the service that the entry is about.
-func (e entry) service() ServiceKey {
+func (e snapshotEntry) service() ServiceKey {
 	switch {
 	case e.Service != nil:
 		return e.Service.ServiceKey
@@ -283,24 +283,24 @@ func (e entry) service() ServiceKey {
 	}
 }
 
-func sortEntries(entries []entry) { slices.SortFunc(entries, entry.compare) }
+func sortEntries(entries []snapshotEntry) { slices.SortFunc(entries, snapshotEntry.compare) }
 
 // compare orders entries by service, and overrides by their target.
-func (e entry) compare(o entry) int {
+func (e snapshotEntry) compare(o snapshotEntry) int {
 	if c := e.service().compare(o.service()); c != 0 || e.Override == nil || o.Override == nil {
 		return c
 	}
 	return e.Override.Target.compare(o.Override.Target)
 }
 
-func (s *Store) overrideEntries() []entry {
-	var entries []entry
+func (s *Store) overrideEntries() []snapshotEntry {
+	var entries []snapshotEntry
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.RLock()
-		for svc, overs := range sh.overlays {
+		for svc, overs := range sh.overrides {
 			for key, o := range overs {
-				entries = append(entries, entry{Override: &overrideEntry{ServiceKey: svc, TargetOverride: TargetOverride{key, o.Override}}})
+				entries = append(entries, snapshotEntry{Override: &overrideEntry{ServiceKey: svc, TargetOverride: TargetOverride{key, o.Override}}})
 			}
 		}
 		sh.mu.RUnlock()
@@ -330,13 +330,13 @@ func writeSnapshot(w io.Writer, write func(*lineWriter)) error {
 	return nil
 }
 
-func (l *lineWriter) entry(e *entry) {
+func (l *lineWriter) entry(e *snapshotEntry) {
 	if l.err == nil {
 		l.err = l.enc.Encode(e)
 	}
 }
 
-func (l *lineWriter) entries(list []entry) {
+func (l *lineWriter) entries(list []snapshotEntry) {
 	for i := range list {
 		l.entry(&list[i])
 	}
@@ -355,5 +355,5 @@ func (l *lineWriter) registration(key ServiceKey, h *ownership) {
 		_, l.err = l.out.Write(appendInstanceLine(l.out.AvailableBuffer(), key, h))
 		return
 	}
-	l.entry(&entry{Instance: &instanceEntry{ServiceKey: key, Owner: h.owner(), Healthy: h.healthy, Changed: h.changed, Instance: h.base}})
+	l.entry(&snapshotEntry{Instance: &instanceEntry{ServiceKey: key, Owner: h.owner(), Healthy: h.healthy, Changed: h.changed, Instance: h.base}})
 }

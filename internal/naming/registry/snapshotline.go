@@ -34,7 +34,7 @@ func appendInstanceLine(b []byte, key ServiceKey, h *ownership) []byte {
 			b = strconv.AppendUint(b, uint64(fingerprint), 10)
 		}
 		b = appendText(b, `,"client":`, string(h.client.id))
-		if run := h.client.at(); run != (MemberRun{}) {
+		if run := h.client.memberRun(); run != (MemberRun{}) {
 			b = appendText(b, `,"home":{"member":`, run.Member)
 			b = append(b, `,"epoch":`...)
 			b = append(strconv.AppendUint(b, run.Epoch, 10), '}')
@@ -84,15 +84,15 @@ type entryReader struct {
 }
 
 // entry reads one line.
-func (r *entryReader) entry(line string) (e entry, err error) {
+func (r *entryReader) entry(line string) (e snapshotEntry, err error) {
 	if i, ok := r.instance(line); ok {
-		return entry{Instance: i}, nil
+		return snapshotEntry{Instance: i}, nil
 	}
 	service, settings, plain := r.service(line)
 	if plain && r.settings.info != nil && settings == r.settings.text {
 		service.Info = r.settings.info
 		service.Clusters = r.settings.clusters
-		return entry{Service: service}, nil
+		return snapshotEntry{Service: service}, nil
 	}
 	if err := json.Unmarshal([]byte(line), &e); err != nil {
 		return e, err

@@ -24,7 +24,7 @@ func lineOf(t testing.TB, key ServiceKey, h *ownership) string {
 	return b.String()
 }
 
-func jsonLine(t testing.TB, e *entry) string {
+func jsonLine(t testing.TB, e *snapshotEntry) string {
 	t.Helper()
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -46,7 +46,7 @@ func TestInstanceLine(t *testing.T) {
 		"bare":       {base: &bare, kind: OwnerDurable},
 		"connection": {base: &plainInstance, kind: OwnerConnection, client: &client{id: "1_10.0.0.1_9"}},
 	} {
-		want := entry{Instance: &instanceEntry{ServiceKey: orders(), Owner: h.owner(), Healthy: h.healthy, Instance: h.base}}
+		want := snapshotEntry{Instance: &instanceEntry{ServiceKey: orders(), Owner: h.owner(), Healthy: h.healthy, Instance: h.base}}
 		line := lineOf(t, orders(), h)
 		if line != jsonLine(t, &want) {
 			t.Errorf("%s: got line\n%swant\n%s", name, line, jsonLine(t, &want))
@@ -80,7 +80,7 @@ func TestServiceLines(t *testing.T) {
 	read := newEntryReader()
 	var got []*serviceEntry
 	for _, e := range want {
-		line, err := read.entry(jsonLine(t, &entry{Service: e}))
+		line, err := read.entry(jsonLine(t, &snapshotEntry{Service: e}))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -135,7 +135,7 @@ func TestEveryFieldIsKept(t *testing.T) {
 // If the fast decoder and encoding/json both accept a line, their results are equal.
 func FuzzSnapshotLine(f *testing.F) {
 	line := lineOf(f, orders(), &ownership{base: &plainInstance})
-	service := jsonLine(f, &entry{Service: &serviceEntry{ServiceKey: orders(), Info: blankInfo(KindAny), Revision: 9}})
+	service := jsonLine(f, &snapshotEntry{Service: &serviceEntry{ServiceKey: orders(), Info: blankInfo(KindAny), Revision: 9}})
 	for _, seed := range []string{
 		line, strings.TrimSpace(line), strings.Replace(line, "10.0.0.7", `\u0041`, 1), strings.Replace(line, "0.5", "5e-1", 1),
 		strings.Replace(line, "8080", "4294967296", 1), strings.Replace(line, `"b":""`, `"a":"2"`, 1),
@@ -149,7 +149,7 @@ func FuzzSnapshotLine(f *testing.F) {
 		read := newEntryReader()
 		for range 2 { // the second time, the service equals the previous one
 			got, err := read.entry(line)
-			var want entry
+			var want snapshotEntry
 			if err != nil || json.Unmarshal([]byte(line), &want) != nil {
 				return
 			}

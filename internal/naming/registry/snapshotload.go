@@ -12,7 +12,7 @@ import (
 )
 
 // Snapshot is the content of a snapshot; see [Store.Install] and [Store.Merge].
-type Snapshot struct{ entries []entry }
+type Snapshot struct{ entries []snapshotEntry }
 
 // ReadSnapshot reads what [Store.Durable] or [Store.Ephemeral] wrote. It changes no
 // store, so that it can be used to check a snapshot.
@@ -37,7 +37,7 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 }
 
 // check returns an error if an entry has no content that this version knows.
-func (e *entry) check() error {
+func (e *snapshotEntry) check() error {
 	switch {
 	case e.Service != nil && (e.Service.Info == nil || slices.Contains(e.Service.Clusters, nil)):
 		return errors.New("a service or cluster entry has no settings")
@@ -87,7 +87,7 @@ func (snap *Snapshot) Clients() []ClientID {
 	return slices.Sorted(maps.Keys(seen))
 }
 
-func (s *Store) load(e *entry, m Meta) {
+func (s *Store) load(e *snapshotEntry, m Meta) {
 	switch {
 	case e.Switches != nil:
 		s.resetSwitches(&e.Switches.Switches)
@@ -100,7 +100,7 @@ func (s *Store) load(e *entry, m Meta) {
 		inst := *i.Instance
 		inst.Healthy = i.Healthy
 		// Refused only when its connection is not open.
-		_ = s.Register(&Register{Meta: m, Service: i.ServiceKey, Owner: i.Owner, Instance: inst, TakeHealth: true, Changed: i.Changed, remembered: true})
+		_ = s.Register(&Register{Meta: m, Service: i.ServiceKey, Owner: i.Owner, Instance: inst, TakeHealth: true, Changed: i.Changed, restored: true})
 	case e.Unhealthy != nil:
 		s.setDurableHealth(e.Unhealthy, false, m)
 	case e.Shown != nil:
@@ -137,7 +137,7 @@ func (s *Store) forgetDurable(m Meta) {
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
-		for key := range sh.overlays {
+		for key := range sh.overrides {
 			s.dropOverrides(sh, key, m)
 		}
 		for _, svc := range sh.services {

@@ -95,11 +95,11 @@ type Store struct {
 // shard holds the services with the same hash. No two shards are locked together. With a
 // shard's lock held, only the locks of the directory and of clients may be taken.
 type shard struct {
-	mu       sync.RWMutex
-	services map[ServiceKey]*service
-	subs     map[ServiceKey]subscriptions
-	overlays map[ServiceKey]map[InstanceKey]*overlay // nil while there are none
-	wheel    wheel
+	mu        sync.RWMutex
+	services  map[ServiceKey]*service
+	subs      map[ServiceKey]subscriptions
+	overrides map[ServiceKey]map[InstanceKey]*storedOverride // nil while there are none
+	wheel     wheel
 	// emptied lists the services that became empty, each once. None is removed before
 	// cleanAt.
 	emptied []*service

@@ -36,7 +36,7 @@ func (s *Store) replaceDetached(sh *shard, r *record, m Meta, wasShared bool) {
 // connection is no successor. Neither is an older one, which may be that of a process that has vanished.
 func (s *Store) yieldToSuccessors(sh *shard, r *record, m Meta, owner Owner) {
 	successors := slices.DeleteFunc(r.ownerships(), func(h ownership) bool {
-		return h.of(owner) || h.isDetached() || h.owner().Client.IsOlderThan(owner.Client)
+		return h.belongsTo(owner) || h.isDetached() || h.owner().Client.IsOlderThan(owner.Client)
 	})
 	switch {
 	case len(successors) == 0 || r.ownershipOf(owner) == nil:

@@ -12,7 +12,7 @@ const (
 	TombstoneTTL = 60 * time.Second
 	// longTombstoneTTL is how long a tombstone is kept that must outlast a partition. That of an expired registration
 	// tells a member that was cut off whether the heartbeats that it has received belong to the latest registration.
-	// That of an instance with further owners ends the client's former connection; see [Committed.endDeregistered].
+	// That of an instance with further owners ends the client's former connection; see [Committed.removeDeregistered].
 	longTombstoneTTL = time.Hour
 	// sweepInterval is the time between two deletions of what has run out.
 	sweepInterval = 10 * time.Second
@@ -23,16 +23,16 @@ const (
 
 // tombstone keeps the time of a client's last request when its registration has ended.
 type tombstone struct {
-	changed   Tick // when the client last registered or deregistered
-	longSince Tick // when longTombstoneTTL began; 0 if TombstoneTTL applies
-	// client and farewell are zero for an HTTP client.
-	client   ClientID
-	farewell Farewell
+	changed      Tick // when the client last registered or deregistered
+	longTTLStart Tick // when longTombstoneTTL began; 0 if TombstoneTTL applies
+	// client and scope are zero for an HTTP client.
+	client ClientID
+	scope  Farewell
 }
 
 func (t tombstone) isUnexpired(now Tick) bool {
-	if t.longSince != 0 {
-		return t.longSince.Age(now) <= longTombstoneTTL
+	if t.longTTLStart != 0 {
+		return t.longTTLStart.Age(now) <= longTombstoneTTL
 	}
 	return now == 0 || t.changed.Age(now) <= TombstoneTTL
 }
@@ -51,7 +51,7 @@ func (c *Committed) tombstonesOf(ref InstanceRef) iter.Seq[tombstone] {
 // addTombstone adds a tombstone. It replaces that of the same owner and entries.
 func (c *Committed) addTombstone(ref InstanceRef, added tombstone) {
 	list := slices.DeleteFunc(c.tombstones[ref], func(t tombstone) bool {
-		return !t.isUnexpired(TickOf(c.now)) || t.client == added.client && slices.Equal(t.farewell.Entries, added.farewell.Entries)
+		return !t.isUnexpired(TickOf(c.now)) || t.client == added.client && slices.Equal(t.scope.Entries, added.scope.Entries)
 	})
 	if len(list) > maxTombstones {
 		oldest := slices.IndexFunc(list, func(t tombstone) bool { return t.client != "" })
@@ -103,7 +103,7 @@ func (c *Committed) sweep() {
 	for ref := range c.tombstones {
 		c.dropTombstones(ref, func(t tombstone) bool { return !t.isUnexpired(TickOf(c.now)) })
 	}
-	maps.DeleteFunc(c.overridden, func(ref InstanceRef, _ Tick) bool { return !c.HasOverride(ref) })
+	maps.DeleteFunc(c.overrideChanged, func(ref InstanceRef, _ Tick) bool { return !c.HasOverride(ref) })
 	for i := range c.store.shards { // only expiry and heartbeats read these fields
 		sh := &c.store.shards[i]
 		sh.emptied = nil

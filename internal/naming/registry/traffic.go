@@ -99,7 +99,7 @@ func (s *Store) excludedRegistered() (list []Excluded) {
 				continue
 			}
 			var o Override
-			if stored := s.shard(svc.key).overlay(svc.key, r.key()); stored != nil {
+			if stored := s.shard(svc.key).override(svc.key, r.key()); stored != nil {
 				o = stored.Override
 			}
 			list = append(list, Excluded{Service: svc.key, Instance: r.inst.Key(), Reasons: o.exclusions(r.registered())})

@@ -37,7 +37,7 @@ func (v *View) HasSharedAddress() bool {
 		return known > 0
 	}
 	for n := range v.Instances {
-		if v.isShared(n) {
+		if v.isSharedAddress(n) {
 			v.sharing.Store(1)
 			return true
 		}
@@ -238,7 +238,7 @@ func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []Instance
 		if r.ownershipOfKind(OwnerHTTP) != nil {
 			st.SinceBeat = r.silence(now.Lease)
 		}
-		if o := sh.overlay(key, r.key()); o != nil {
+		if o := sh.override(key, r.key()); o != nil {
 			over := o.Override
 			st.Override = &over
 		}

@@ -8,8 +8,8 @@ import (
 // Registered returns an entry of a shared address with the weight and the metadata that its client has registered.
 func (v *View) Registered(entry *Instance) *Instance { return cmp.Or(v.registered[entry], entry) }
 
-// isShared reports whether the address and port of instance n have several entries.
-func (v *View) isShared(n int) bool {
+// isSharedAddress reports whether the address and port of instance n have several entries.
+func (v *View) isSharedAddress(n int) bool {
 	i := v.Instances[n]
 	around := v.Instances[max(n-1, 0):min(n+2, len(v.Instances))]
 	return i.HasSeveralEntries() || slices.ContainsFunc(around, func(other *Instance) bool {
@@ -20,7 +20,7 @@ func (v *View) isShared(n int) bool {
 // noteRegistered keeps the registered values of the entries of shared addresses, if an override hides them.
 func (v *View) noteRegistered(records []*record) {
 	for n, r := range records {
-		if r.inst == r.top.base || !v.isShared(n) || !r.hasHiddenValues() {
+		if r.inst == r.top.base || !v.isSharedAddress(n) || !r.hasHiddenValues() {
 			continue
 		}
 		if v.registered == nil {
