@@ -23,7 +23,7 @@ func (b *addressBook) note(other peer.Identity) error {
 	defer b.mu.Unlock()
 	known, ok := b.byID[other.ID]
 	if ok && (other.Epoch < known.Epoch || other.Epoch == known.Epoch && other.Run != known.Run) {
-		return twins(known, other)
+		return errDuplicateID(known, other)
 	}
 	b.store(other)
 	return nil
@@ -64,8 +64,8 @@ func (b *addressBook) addresses() []string {
 	return list
 }
 
-// twins returns the error for two servers that run with the same member ID.
-func twins(a, b peer.Identity) error {
+// errDuplicateID returns the error for two servers that run with the same member ID.
+func errDuplicateID(a, b peer.Identity) error {
 	return fmt.Errorf("%w: two servers run as member %s, at %s and %s. One server has a copied data directory. Start that server with an empty directory",
 		peer.ErrBanned, a.ID, a.Address, b.Address)
 }

@@ -33,7 +33,7 @@ func (c *cluster) admit(other peer.Identity) error {
 		c.book.set(other) // it is still running, so any later start is a copy
 		return nil
 	}
-	if err := c.checkTwin(recorded, other); err != nil {
+	if err := c.checkMoved(recorded, other); err != nil {
 		return err
 	}
 	return c.book.note(other)
@@ -45,8 +45,8 @@ func errCopy(id, original, twin string) error {
 		peer.ErrBanned, id, original, twin)
 }
 
-// twinWatch holds when a new run of each member first connected from another address.
-type twinWatch struct {
+// firstContacts holds when a new run of each member first connected from another address.
+type firstContacts struct {
 	mu    sync.Mutex
 	first map[string]firstContact
 }
@@ -57,7 +57,7 @@ type firstContact struct {
 }
 
 // since returns when the run of other was first passed to it.
-func (w *twinWatch) since(other peer.Identity) time.Time {
+func (w *firstContacts) since(other peer.Identity) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.first == nil {
@@ -69,27 +69,27 @@ func (w *twinWatch) since(other peer.Identity) time.Time {
 	return w.first[other.ID].at
 }
 
-// checkTwin tells a member that has moved from a copy of one that is still running. The copy counts
+// checkMoved tells a member that has moved from a copy of one that is still running. The copy counts
 // more starts, so the original would be refused once the copy is accepted. A new run at another
 // address therefore waits until the recorded run has fallen silent, and is banned if that one goes on
 // reporting for longer than a report can be under way.
-func (c *cluster) checkTwin(recorded Member, other peer.Identity) error {
+func (c *cluster) checkMoved(recorded Member, other peer.Identity) error {
 	heard, recent := c.reachable(other.ID)
 	if !recent || heard.epoch != recorded.Epoch || other.Address == recorded.Address {
 		return nil
 	}
-	if heard.at.Sub(c.twins.since(other)) > reportTimeout {
+	if heard.at.Sub(c.firstContacts.since(other)) > reportTimeout {
 		return errCopy(other.ID, recorded.Address, other.Address)
 	}
 	return fmt.Errorf("member %s was running at %s a moment ago. Its new address %s is accepted once the old address has been unreachable for %v",
 		other.ID, recorded.Address, other.Address, silentAfter)
 }
 
-// outranks reports whether this member ignores a ban by the server with the given ID. A member and its copy ban each other.
+// ignoresBanBy reports whether this member ignores a ban by the server with the given ID. A member and its copy ban each other.
 // That ban is void once the cluster has accepted the member. The only member of a cluster needs no acceptance, and
-// neither does its copy. Nobody knows which data is right, so both keep running; see [cluster.partFromCopy].
-func (c *cluster) outranks(id string) bool {
-	return id == c.cfg.ID && (c.enrolled() || c.isOnlyMember())
+// neither does its copy. Nobody knows which data is right, so both keep running; see [cluster.separateFromCopy].
+func (c *cluster) ignoresBanBy(id string) bool {
+	return id == c.cfg.ID && (c.isStartRecorded() || c.isOnlyMember())
 }
 
 // isOnlyMember reports whether the cluster consists of this member alone.
@@ -101,7 +101,7 @@ func (c *cluster) isOnlyMember() bool {
 
 // checkCopied returns an error if this server has a copy of the data directory of a member
 // that is running. If its address has changed, the original may answer at the previous one. This
-// also works while the cluster has no leader, which checkTwin needs.
+// also works while the cluster has no leader, which checkMoved needs.
 func (c *cluster) checkCopied(ctx context.Context) error {
 	previous := c.self.Load().Address
 	if previous == "" || previous == c.address {
@@ -109,7 +109,7 @@ func (c *cluster) checkCopied(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	_, err := c.meetOne(ctx, previous)
+	_, err := c.discoverOne(ctx, previous)
 	if refused, ok := errors.AsType[*peer.RefusedError](err); ok && refused.Banned {
 		reason := fmt.Sprintf("%s. If this server is the only member and has the newest data, stop the server at %s instead, "+
 			"and run `rollcall members recover --voters %s` on this directory", refused.Reason, previous, c.cfg.ID)

@@ -41,7 +41,7 @@ func TestAdmitTellsARestartFromACopy(t *testing.T) {
 		if err := leader.cluster.admit(m.cluster.identity()); err != nil {
 			t.Errorf("the run that the log has = %v", err)
 		}
-		if !m.cluster.outranks(m.cfg.ID) || m.cluster.outranks(leader.cfg.ID) {
+		if !m.cluster.ignoresBanBy(m.cfg.ID) || m.cluster.ignoresBanBy(leader.cfg.ID) {
 			t.Error("a member must ignore the ban of its own copy, and no other")
 		}
 	})

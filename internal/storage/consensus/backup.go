@@ -144,7 +144,7 @@ func (l *Log) replace(n *node, spool *os.File, info BackupInfo, size int64) erro
 			return err
 		}
 	}
-	snapshot, err := l.fsm.complete(spool, size)
+	snapshot, err := l.fsm.snapshotFromBackup(spool, size)
 	if err != nil {
 		return err
 	}
@@ -161,9 +161,9 @@ func (l *Log) replace(n *node, spool *os.File, info BackupInfo, size int64) erro
 	return nil
 }
 
-// complete returns the snapshot that a backup becomes. The backup is the first size bytes of spool.
+// snapshotFromBackup returns the snapshot that a backup becomes. The backup is the first size bytes of spool.
 // If the state machine adds to it, the result is appended to spool.
-func (m *raftFSM) complete(spool *os.File, size int64) (*io.SectionReader, error) {
+func (m *raftFSM) snapshotFromBackup(spool *os.File, size int64) (*io.SectionReader, error) {
 	backup := io.NewSectionReader(spool, 0, size)
 	fsm, ok := m.fsm.(BackupFSM)
 	if !ok {

@@ -58,22 +58,22 @@ func (c *ClusterConfig) network() peer.Network {
 // cluster is the part of a [Log] that is specific to clusters: the connections to
 // other members, state about them that is not in the log, and the tasks of the leader.
 type cluster struct {
-	cfg     Config
-	log     *slog.Logger
-	fsm     *raftFSM
-	disk    *diskHealth
-	book    addressBook
-	peers   *peer.Node
-	address string
-	started time.Time
-	own     *proposer
-	rounds  *rounds
-	reads   readHints
-	raft    atomic.Pointer[raft.Raft] // nil until the library has started
-	info    atomic.Pointer[json.RawMessage]
-	changed chan struct{} // receives a value when info has changed; capacity 1
-	relay   atomic.Pointer[relay]
-	fatal   chan error // the error that stops the member; capacity 1
+	cfg      Config
+	log      *slog.Logger
+	fsm      *raftFSM
+	disk     *diskHealth
+	book     addressBook
+	peers    *peer.Node
+	address  string
+	started  time.Time
+	proposer *proposer
+	rounds   *rounds
+	reads    readHints
+	raft     atomic.Pointer[raft.Raft] // nil until the library has started
+	info     atomic.Pointer[json.RawMessage]
+	changed  chan struct{} // receives a value when info has changed; capacity 1
+	relay    atomic.Pointer[relay]
+	fatal    chan error // the error that stops the member; capacity 1
 	// forwarded counts the commands that were sent to another member, which leads.
 	forwarded atomic.Uint64
 	// failedHeartbeats counts the heartbeats of this member, as the leader, that got no answer.
@@ -84,19 +84,19 @@ type cluster struct {
 	// belonged to one. Capacity 1.
 	invited chan string
 
-	self    atomic.Pointer[identity]
-	storing sync.Mutex // held while self changes
+	self   atomic.Pointer[identity]
+	selfMu sync.Mutex // held while self changes
 
-	symptoms symptoms
-	digests  digests
-	twins    twinWatch
+	symptoms      symptoms
+	digests       digests
+	firstContacts firstContacts
 	// survivors holds the addresses of the members of a leaderless cluster that this server has met as a
 	// founder, by ID.
 	survivors sync.Map
 	// sentTo is the leader that has last taken a batch of this member. Only the proposer uses it.
 	sentTo leadership
-	// placed is set when a leader has accepted a report of this run.
-	placed atomic.Bool
+	// reportAccepted is set when a leader has accepted a report of this run.
+	reportAccepted atomic.Bool
 	// serving is set when the log is ready.
 	serving atomic.Bool
 	// outgoingSnapshots holds the size of the snapshot that this leader is sending, by member ID, and
@@ -105,16 +105,16 @@ type cluster struct {
 	incomingSnapshot  atomic.Int64
 	accepted          acceptedConns
 
-	// changing holds a value while the leader changes the membership, which takes as long
+	// membershipLock holds a value while the leader changes the membership, which takes as long
 	// as a commit. It is not a mutex, because virtual time stands still while a goroutine
 	// waits for one. Capacity 1.
-	changing chan struct{}
-	// deciding holds a value while a batch of the leader waits for its commit. Capacity 1.
-	deciding chan struct{}
+	membershipLock chan struct{}
+	// leaderBatchLock holds a value while a batch of the leader waits for its commit. Capacity 1.
+	leaderBatchLock chan struct{}
 
-	hearing sync.Mutex // guards the fields below
-	heard   map[string]memberReport
-	detours map[string]detour // by member; see [cluster.noteRoute]
+	reportsMu sync.Mutex // guards the fields below
+	reports   map[string]memberReport
+	detours   map[string]detour // by member; see [cluster.noteRoute]
 }
 
 // relay is a member that forwards messages to the leader, used when this member cannot
@@ -143,10 +143,10 @@ type memberReport struct {
 
 // The names of the calls between members.
 const (
-	callReport  = "report"
-	callPropose = "propose"
-	callMeet    = "meet"
-	callRemove  = "remove"
+	callReport   = "report"
+	callPropose  = "propose"
+	callDiscover = "meet"
+	callRemove   = "remove"
 )
 
 // openCluster opens the listener for other members. Calls are answered only after
@@ -157,9 +157,9 @@ func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth
 		return nil, err
 	}
 	c := &cluster{
-		cfg: cfg, log: log, fsm: fsm, disk: disk, started: time.Now(), heard: map[string]memberReport{},
+		cfg: cfg, log: log, fsm: fsm, disk: disk, started: time.Now(), reports: map[string]memberReport{},
 		fatal: make(chan error, 1), invited: make(chan string, 1), changed: make(chan struct{}, 1),
-		changing: make(chan struct{}, 1), deciding: make(chan struct{}, 1),
+		membershipLock: make(chan struct{}, 1), leaderBatchLock: make(chan struct{}, 1),
 	}
 	c.self.Store(&self)
 	c.peers, err = peer.Open(ctx, cfg.Cluster.Listen, peer.Config{
@@ -175,17 +175,17 @@ func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth
 	if err := c.countStart(ctx); err != nil {
 		return nil, errors.Join(err, c.peers.Close())
 	}
-	c.own = newProposer(cfg.ID, self.Epoch, c.usableLeadership, c.send)
+	c.proposer = newProposer(cfg.ID, self.Epoch, c.usableLeadership, c.send)
 	c.rounds = newRounds(c.confirm)
 	fsm.used.known = cfg.Cluster.Commands
 	c.digests.captured = make(chan capturedState, 1)
-	fsm.own = c.own
+	fsm.proposer = c.proposer
 	fsm.fatal = c.stopFor
 	fsm.digest = c.captureDigest
 	c.peers.HandleQuestions(c.handleQuestion)
 	c.peers.Handle(callReport, c.handleReport)
 	c.peers.Handle(callPropose, c.handlePropose)
-	c.peers.Handle(callMeet, c.handleMeet)
+	c.peers.Handle(callDiscover, c.handleDiscover)
 	c.peers.Handle(callRemove, c.handleRemove)
 	return c, nil
 }
@@ -217,8 +217,8 @@ func (c *cluster) stop(err error) {
 // lockMembership blocks until this goroutine may change the membership. The caller must
 // call unlock afterwards.
 func (c *cluster) lockMembership() (unlock func()) {
-	c.changing <- struct{}{}
-	return func() { <-c.changing }
+	c.membershipLock <- struct{}{}
+	return func() { <-c.membershipLock }
 }
 
 // locate returns the address of a member at its latest known start.
@@ -237,7 +237,7 @@ func (c *cluster) locate(id string) (string, error) {
 // leadership returns the current leader, as far as this member knows. It is the zero
 // value if there is none.
 func (c *cluster) leadership() leadership {
-	if id := c.contact(); id != "" {
+	if id := c.directLeader(); id != "" {
 		return leadership{id: id, term: c.raft.Load().CurrentTerm()}
 	}
 	if via := c.relay.Load(); via != nil && time.Since(via.at) < relayTime {
@@ -255,9 +255,9 @@ func (c *cluster) usableLeadership() leadership {
 	return c.leadership()
 }
 
-// contact returns the ID of the leader with which this member is in direct contact; empty if
+// directLeader returns the ID of the leader with which this member is in direct contact; empty if
 // there is none.
-func (c *cluster) contact() string {
+func (c *cluster) directLeader() string {
 	r := c.raft.Load()
 	if r == nil {
 		return ""
@@ -279,15 +279,15 @@ const relayTime = 3 * time.Second
 // may forward it. One relay is enough to bypass a broken link, and more could form a
 // loop. The age of the batch in milliseconds follows.
 const (
-	passOn byte = iota
-	final
+	mayForward byte = iota
+	noForward
 )
 
-func appendParcel(hops byte, age time.Duration, data []byte) []byte {
+func encodeProposeRequest(hops byte, age time.Duration, data []byte) []byte {
 	return append(binary.AppendUvarint([]byte{hops}, uint64(max(age, 0).Milliseconds())), data...)
 }
 
-func readParcel(body []byte) (hops byte, age time.Duration, data []byte, err error) {
+func readProposeRequest(body []byte) (hops byte, age time.Duration, data []byte, err error) {
 	if len(body) == 0 {
 		return 0, 0, nil, errBatch
 	}
@@ -319,16 +319,16 @@ func (c *cluster) send(ctx context.Context, to leadership, b *openBatch) error {
 	if err != nil {
 		return err
 	}
-	hops := final
+	hops := noForward
 	if isRelay {
-		hops = passOn
+		hops = mayForward
 	}
 	if to != c.sentTo {
 		// A leader that was down lacks that time on its logClock, so it would date the batch before
 		// changes that are older. A report sets its clock.
 		_, _ = c.reportTo(ctx, address, c.report()) // if the leader does not answer, the call below fails
 	}
-	_, err = c.peers.Call(ctx, address, callPropose, appendParcel(hops, time.Since(b.made), b.data))
+	_, err = c.peers.Call(ctx, address, callPropose, encodeProposeRequest(hops, time.Since(b.made), b.data))
 	if err == nil {
 		c.sentTo = to
 		c.forwarded.Add(uint64(len(b.proposals)))
@@ -338,7 +338,7 @@ func (c *cluster) send(ctx context.Context, to leadership, b *openBatch) error {
 
 // handlePropose accepts a batch of another member, or forwards it to the leader.
 func (c *cluster) handlePropose(ctx context.Context, _ peer.Identity, body []byte) ([]byte, error) {
-	hops, age, data, err := readParcel(body)
+	hops, age, data, err := readProposeRequest(body)
 	if err != nil {
 		return nil, err
 	}
@@ -346,14 +346,14 @@ func (c *cluster) handlePropose(ctx context.Context, _ peer.Identity, body []byt
 		return nil, c.accept(data, age)
 	}
 	to := c.leadership()
-	if hops == final || to.id == "" || to.id == c.cfg.ID {
+	if hops == noForward || to.id == "" || to.id == c.cfg.ID {
 		return nil, errNotLeader
 	}
 	address, err := c.locate(to.id)
 	if err != nil {
 		return nil, err
 	}
-	return c.peers.Call(ctx, address, callPropose, appendParcel(final, age, data))
+	return c.peers.Call(ctx, address, callPropose, encodeProposeRequest(noForward, age, data))
 }
 
 // accept appends a batch to the log; this member must be the leader. age is the time
@@ -365,7 +365,7 @@ func (c *cluster) accept(data []byte, age time.Duration) error {
 		return err
 	}
 	r := c.raft.Load()
-	if r == nil || r.State() != raft.Leader || !c.enrolled() { // the record of its start marks the beginning of a [Lag]
+	if r == nil || r.State() != raft.Leader || !c.isStartRecorded() { // the record of its start marks the beginning of a [Lag]
 		return errNotLeader
 	}
 	// A sender repeats a batch while it waits for the result. On a slow link, further copies in the log

@@ -230,7 +230,7 @@ func (l *Log) serve(ctx context.Context, n *node) error {
 			return err
 		}
 	}
-	refused := n.lead(ctx, !n.sole)
+	refused := n.awaitLeadership(ctx, !n.sole)
 	if ctx.Err() != nil || !l.advance(starting, serving, n) {
 		return ctx.Err()
 	}
@@ -238,7 +238,7 @@ func (l *Log) serve(ctx context.Context, n *node) error {
 		l.log.Error("the disk does not accept writes; until it recovers, persistent data can be read but not changed", "err", refused)
 	}
 	close(l.ready)
-	if refused != nil && n.lead(ctx, true) == nil {
+	if refused != nil && n.awaitLeadership(ctx, true) == nil {
 		l.log.Info("the disk accepts writes again; persistent data can be changed")
 	}
 	<-ctx.Done()

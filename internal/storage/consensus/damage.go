@@ -108,7 +108,7 @@ func (c *cluster) repairDamage(ctx context.Context, n *node) {
 		}
 		// The library takes no snapshot while the last entry of the log is a change of the members.
 		limited, cancel := context.WithTimeout(ctx, electionTime)
-		_ = c.own.sync(limited) // the snapshot may succeed without it
+		_ = c.proposer.sync(limited) // the snapshot may succeed without it
 		cancel()
 		err := n.replaceDamaged(parts)
 		c.disk.damage.finish(parts, err)

@@ -62,12 +62,12 @@ func (l *Log) ProposeAsLeader(ctx context.Context, term uint64, commands ...[]by
 // of its commands.
 func (c *cluster) appendInTerm(ctx context.Context, term uint64, sender string, commands [][]byte) ([]any, error) {
 	select {
-	case c.deciding <- struct{}{}:
+	case c.leaderBatchLock <- struct{}{}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if term == 0 || c.leaderTerm() != term || !c.enrolled() { // see accept
-		<-c.deciding
+	if term == 0 || c.leaderTerm() != term || !c.isStartRecorded() { // see accept
+		<-c.leaderBatchLock
 		return nil, ErrDeposed
 	}
 	// The state machine takes the first batch of each higher epoch. The next index of the log is
@@ -76,7 +76,7 @@ func (c *cluster) appendInTerm(ctx context.Context, term uint64, sender string, 
 	data := encodeBatch(batchHead{member: sender, epoch: r.LastIndex() + 1, seq: 1}, commands)
 	done := make(chan proposed, 1)
 	go func() { // ends with the commit or with the term
-		defer func() { <-c.deciding }()
+		defer func() { <-c.leaderBatchLock }()
 		future := r.ApplyLog(raft.Log{Data: data, Extensions: extensionsOf(kindBatch, c.fsm.clock.now())}, heartbeat/2)
 		if err := future.Error(); err != nil {
 			done <- proposed{err: err}

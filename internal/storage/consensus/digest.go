@@ -68,7 +68,7 @@ func (d *digests) get() (digest, Symptom) {
 // captureDigest is called while a batch of senderDigest is applied. It skips a batch that is from
 // before this start, or that arrives before the previous state is hashed.
 func (c *cluster) captureDigest(index uint64) {
-	if fsm, ok := c.fsm.fsm.(ComparableFSM); ok && c.enrolled() && len(c.digests.captured) == 0 {
+	if fsm, ok := c.fsm.fsm.(ComparableFSM); ok && c.isStartRecorded() && len(c.digests.captured) == 0 {
 		begun := time.Now()
 		write := fsm.Comparable()
 		c.digests.captured <- capturedState{index: index, write: write, took: time.Since(begun)}
@@ -146,7 +146,7 @@ func (w cancellableWriter) Write(p []byte) (int, error) {
 func (c *cluster) differs(own digest) bool {
 	same := 1
 	others := 0
-	for id, h := range c.hearings() {
+	for id, h := range c.sharedReports() {
 		switch {
 		case id == c.cfg.ID || h.Digest.Index != own.Index || h.Digest.Format != own.Format:
 		case h.Digest == own:

@@ -80,9 +80,9 @@ func TestMemberDiffersUnlessMostAgreeWithIt(t *testing.T) {
 		{"the only other one differs", []digest{other}, true},
 		{"the others are at another entry", []digest{{Index: 6, Format: 1}, {Index: 8, Format: 1}}, false},
 	} {
-		c := cluster{cfg: Config{ID: "self"}, fsm: &raftFSM{}, heard: map[string]memberReport{"self": {digest: own}}}
+		c := cluster{cfg: Config{ID: "self"}, fsm: &raftFSM{}, reports: map[string]memberReport{"self": {digest: own}}}
 		for i, d := range tt.others {
-			c.heard[fmt.Sprint(i)] = memberReport{digest: d}
+			c.reports[fmt.Sprint(i)] = memberReport{digest: d}
 		}
 		if got := c.differs(own); got != tt.want {
 			t.Errorf("%s: the member differs: %v", tt.name, got)

@@ -34,7 +34,7 @@ func (c *cluster) replaceCrashedLeader(ctx context.Context, n *node) {
 		if !sleep.For(ctx, max(wait, crashCheck)) {
 			return
 		}
-		leader := c.silentLeader(n.raft)
+		leader := c.followedLeader(n.raft)
 		if leader == "" || time.Since(n.raft.LastContact()) < heartbeat+c.candidateDelay() || !c.refuses(ctx, n.raft, leader) {
 			continue
 		}
@@ -45,8 +45,8 @@ func (c *cluster) replaceCrashedLeader(ctx context.Context, n *node) {
 	}
 }
 
-// silentLeader returns the ID of the leader that this member follows; empty if there is none.
-func (c *cluster) silentLeader(r *raft.Raft) string {
+// followedLeader returns the ID of the leader that this member follows; empty if there is none.
+func (c *cluster) followedLeader(r *raft.Raft) string {
 	if r.State() != raft.Follower {
 		return ""
 	}
@@ -83,7 +83,7 @@ func (c *cluster) refuses(ctx context.Context, r *raft.Raft, leader string) bool
 		})
 		return false
 	}
-	return peer.IsStopped(err) && c.silentLeader(r) == leader
+	return peer.IsStopped(err) && c.followedLeader(r) == leader
 }
 
 // leavesMajority reports whether the other voters may be a majority. If not, a stopping leader has no

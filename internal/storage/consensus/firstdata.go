@@ -36,12 +36,12 @@ func (c *cluster) verdict() (loads bool, objection string) {
 	return own.FirstData.Verdict()
 }
 
-// objects reports whether founders must not start a cluster yet, and tells [FirstData] why. Any founder
+// hasObjection reports whether founders must not start a cluster yet, and tells [FirstData] why. Any founder
 // may know of data that the others lack the settings for. Only a seeder with data overrules it.
-func (c *cluster) objects(founders []meeting) bool {
+func (c *cluster) hasObjection(founders []discoveryInfo) bool {
 	seeder := seederOf(founders)
-	loads := slices.ContainsFunc(founders, func(f meeting) bool { return f.ID == seeder && (f.Loads || f.Seeding) })
-	var objector meeting
+	loads := slices.ContainsFunc(founders, func(f discoveryInfo) bool { return f.ID == seeder && (f.Loads || f.Seeding) })
+	var objector discoveryInfo
 	for _, f := range founders {
 		if !loads && f.Objection != "" && (objector.ID == "" || f.ID == c.cfg.ID) {
 			objector = f

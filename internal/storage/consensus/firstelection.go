@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// callStanding is the path of the call that asks a voter for its [standing].
-	callStanding = "standing"
-	// standingEvery is the pause between two rounds of these calls, and standingTimeout limits a round.
-	standingEvery   = 50 * time.Millisecond
-	standingTimeout = heartbeat / 2
+	// callCandidacy is the path of the call that asks a voter for its [candidacy].
+	callCandidacy = "standing"
+	// candidacyEvery is the pause between two rounds of these calls, and candidacyTimeout limits a round.
+	candidacyEvery   = 50 * time.Millisecond
+	candidacyTimeout = heartbeat / 2
 )
 
 // firstElection lets members that start together elect a leader at once. The library first waits
@@ -29,11 +29,11 @@ const (
 type firstElection struct {
 	cluster *cluster
 	node    *node
-	running atomic.Bool // see [standing.Willing]
+	running atomic.Bool // see [candidacy.Willing]
 }
 
-// standing is what decides whether a voter begins the first election.
-type standing struct {
+// candidacy is what decides whether a voter begins the first election.
+type candidacy struct {
 	ID        string `json:"id"`
 	HasLeader bool   `json:"hasLeader,omitempty"`
 	LastIndex uint64 `json:"lastIndex"`
@@ -43,21 +43,21 @@ type standing struct {
 
 // precedes reports whether a voter is a better candidate than another one. Voters refuse a candidate
 // with a shorter log, and two that begin at the same time would vote for themselves.
-func (s standing) precedes(other standing) bool {
+func (s candidacy) precedes(other candidacy) bool {
 	if s.LastIndex != other.LastIndex {
 		return s.LastIndex > other.LastIndex
 	}
 	return s.Willing && s.ID < other.ID
 }
 
-func (e *firstElection) standing() standing {
+func (e *firstElection) candidacy() candidacy {
 	_, leader := e.node.raft.LeaderWithID()
-	return standing{ID: e.cluster.cfg.ID, HasLeader: leader != "", LastIndex: e.node.raft.LastIndex(), Willing: e.running.Load()}
+	return candidacy{ID: e.cluster.cfg.ID, HasLeader: leader != "", LastIndex: e.node.raft.LastIndex(), Willing: e.running.Load()}
 }
 
-// answer handles [callStanding].
+// answer handles [callCandidacy].
 func (e *firstElection) answer(context.Context, peer.Identity, []byte) ([]byte, error) {
-	return json.Marshal(e.standing())
+	return json.Marshal(e.candidacy())
 }
 
 // run begins an election if this member is the best candidate of a majority. It returns then, or when
@@ -71,17 +71,17 @@ func (e *firstElection) run(ctx context.Context) {
 	e.running.Store(true)
 	for {
 		others := e.ask(ctx, electorate)
-		own := e.standing()
-		isLed := own.HasLeader || slices.ContainsFunc(others, func(s standing) bool { return s.HasLeader })
+		own := e.candidacy()
+		isLed := own.HasLeader || slices.ContainsFunc(others, func(s candidacy) bool { return s.HasLeader })
 		if isLed || e.node.raft.State() != raft.Follower {
 			e.running.Store(false)
 			return
 		}
-		isBest := !slices.ContainsFunc(others, func(s standing) bool { return s.precedes(own) })
+		isBest := !slices.ContainsFunc(others, func(s candidacy) bool { return s.precedes(own) })
 		if isBest && len(others) >= len(electorate)/2 {
 			break
 		}
-		if !sleep.For(ctx, standingEvery) {
+		if !sleep.For(ctx, candidacyEvery) {
 			return
 		}
 	}
@@ -92,8 +92,8 @@ func (e *firstElection) run(ctx context.Context) {
 }
 
 // ask returns the standings of the other voters that answer.
-func (e *firstElection) ask(ctx context.Context, electorate []raft.Server) (answers []standing) {
-	ctx, cancel := context.WithTimeout(ctx, standingTimeout)
+func (e *firstElection) ask(ctx context.Context, electorate []raft.Server) (answers []candidacy) {
+	ctx, cancel := context.WithTimeout(ctx, candidacyTimeout)
 	defer cancel()
 	var mu sync.Mutex // guards answers
 	var asking sync.WaitGroup
@@ -104,8 +104,8 @@ func (e *firstElection) ask(ctx context.Context, electorate []raft.Server) (answ
 			continue
 		}
 		asking.Go(func() {
-			var answer standing
-			text, err := e.cluster.peers.Call(ctx, address, callStanding, nil)
+			var answer candidacy
+			text, err := e.cluster.peers.Call(ctx, address, callCandidacy, nil)
 			if err != nil || json.Unmarshal(text, &answer) != nil || answer.ID != id {
 				return
 			}

@@ -38,11 +38,11 @@ func TestBatchIsForwardedAndAppendedOnce(t *testing.T) {
 			accepted bool
 			entries  uint64
 		}{
-			{"a forwarded batch at a follower", followers[0], appendParcel(final, 0, batch), false, 0},
+			{"a forwarded batch at a follower", followers[0], encodeProposeRequest(noForward, 0, batch), false, 0},
 			{"no batch", leader, nil, false, 0},
-			{"a truncated batch", leader, appendParcel(final, 0, batch[:len(batch)-1]), false, 0},
-			{"a batch at a follower", followers[0], appendParcel(passOn, 0, batch), true, 1},
-			{"a copy at the leader", leader, appendParcel(final, 0, batch), true, 0},
+			{"a truncated batch", leader, encodeProposeRequest(noForward, 0, batch[:len(batch)-1]), false, 0},
+			{"a batch at a follower", followers[0], encodeProposeRequest(mayForward, 0, batch), true, 1},
+			{"a copy at the leader", leader, encodeProposeRequest(noForward, 0, batch), true, 0},
 		} {
 			before := leader.Stats().Last
 			_, err := followers[1].Call(t.Context(), tt.to.cfg.ID, callPropose, tt.parcel)

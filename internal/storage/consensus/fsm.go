@@ -16,17 +16,17 @@ import (
 // raftFSM adapts an [FSM] to the library's interface. In a cluster it also keeps the
 // table of members and passes the results of this member's commands to its proposer.
 type raftFSM struct {
-	applied atomic.Uint64       // index of the last entry that the FSM has applied
-	snaps   *snapshotStore      // the source of the snapshots for Restore; set before the library starts
-	logs    *logStore           // set before the library starts
-	commits *logfile.CommitFile // nil on a standalone server; set before the library starts
-	members members
-	used    usedCommands
-	clock   logClock
-	lags    clockLags
-	own     *proposer // nil on a standalone server; set before the library starts
-	fatal   func(Symptom)
-	digest  func(index uint64) // called for the batches of senderDigest; nil without other members
+	applied  atomic.Uint64       // index of the last entry that the FSM has applied
+	snaps    *snapshotStore      // the source of the snapshots for Restore; set before the library starts
+	logs     *logStore           // set before the library starts
+	commits  *logfile.CommitFile // nil on a standalone server; set before the library starts
+	members  members
+	used     usedCommands
+	clock    logClock
+	lags     clockLags
+	proposer *proposer // nil on a standalone server; set before the library starts
+	fatal    func(Symptom)
+	digest   func(index uint64) // called for the batches of senderDigest; nil without other members
 	// committed is called before a committed entry is applied; nil on a standalone
 	// server. It must not block.
 	committed func()
@@ -40,9 +40,9 @@ type raftFSM struct {
 	loadSize  atomic.Int64 // bytes of the snapshot that Restore reads; 0 if it does not run
 	loaded    atomic.Int64 // bytes that it has read
 
-	moving   sync.Mutex    // held while applied, term and advanced change; never while fsm is called
-	term     uint64        // of the entry at applied
-	advanced chan struct{} // see nextAdvance; nil if nobody has asked for it
+	positionMu sync.Mutex    // held while applied, term and advanced change; never while fsm is called
+	term       uint64        // of the entry at applied
+	advanced   chan struct{} // see nextAdvance; nil if nobody has asked for it
 
 	mu         sync.Mutex // guards the fields below and serializes calls of fsm
 	fsm        FSM
@@ -96,7 +96,7 @@ func (m *raftFSM) apply(entry *raft.Log) any {
 	if m.commits != nil {
 		m.commits.Store(entry.Index)
 	}
-	entry = m.repaired(entry)
+	entry = m.withExtensions(entry)
 	var answer any
 	var err error
 	if len(entry.Extensions) == 0 {
@@ -116,8 +116,8 @@ func (m *raftFSM) apply(entry *raft.Log) any {
 
 // advance records the last entry that the FSM has applied.
 func (m *raftFSM) advance(index, term uint64) {
-	m.moving.Lock()
-	defer m.moving.Unlock()
+	m.positionMu.Lock()
+	defer m.positionMu.Unlock()
 	m.term = term
 	m.applied.Store(index)
 	if m.advanced != nil {
@@ -128,8 +128,8 @@ func (m *raftFSM) advance(index, term uint64) {
 
 // nextAdvance returns a channel that is closed when the FSM has applied another entry or a snapshot.
 func (m *raftFSM) nextAdvance() <-chan struct{} {
-	m.moving.Lock()
-	defer m.moving.Unlock()
+	m.positionMu.Lock()
+	defer m.positionMu.Unlock()
 	if m.advanced == nil {
 		m.advanced = make(chan struct{})
 	}
@@ -138,8 +138,8 @@ func (m *raftFSM) nextAdvance() <-chan struct{} {
 
 // position returns what advance has recorded. It does not wait for the FSM.
 func (m *raftFSM) position() BackupInfo {
-	m.moving.Lock()
-	defer m.moving.Unlock()
+	m.positionMu.Lock()
+	defer m.positionMu.Unlock()
 	return BackupInfo{Index: m.applied.Load(), Term: m.term}
 }
 
@@ -171,7 +171,7 @@ func (m *raftFSM) applyKind(entry *raft.Log) (answer any, err error) {
 		m.members.set(member)
 		m.used.limitTo(member)
 		m.clock.advance(millis)
-		if m.own != nil && member.ID == m.own.member && member.Epoch == m.own.epoch {
+		if m.proposer != nil && member.ID == m.proposer.member && member.Epoch == m.proposer.epoch {
 			m.lags.resume()
 		}
 		return nil, nil
@@ -186,7 +186,7 @@ func (m *raftFSM) applyBatch(entry *raft.Log, millis int64) (answer any, err err
 	if err != nil {
 		return nil, err
 	}
-	if !m.members.take(h) {
+	if !m.members.acceptBatch(h) {
 		return nil, nil // a duplicate or out of order, see [proposer]
 	}
 	m.clock.advance(millis)
@@ -202,8 +202,8 @@ func (m *raftFSM) applyBatch(entry *raft.Log, millis int64) (answer any, err err
 			return nil, err
 		}
 	}
-	if m.own != nil && h.member == m.own.member && h.epoch == m.own.epoch {
-		m.own.resolve(h.seq, results)
+	if m.proposer != nil && h.member == m.proposer.member && h.epoch == m.proposer.epoch {
+		m.proposer.resolve(h.seq, results)
 		return nil, nil
 	}
 	return results, nil
@@ -328,8 +328,8 @@ func (m *raftFSM) restore(r io.Reader) error {
 	m.clock.advance(head.Time)
 	m.lags.noteBatch(head.Time)
 	install()
-	if m.own != nil {
-		m.own.skipped(m.members.lastOf(m.own.member, m.own.epoch))
+	if m.proposer != nil {
+		m.proposer.skipped(m.members.lastOf(m.proposer.member, m.proposer.epoch))
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func TestSnapshotWithOwnBatchAnswersItsCaller(t *testing.T) {
 		synctest.Wait()
 
 		var committed members
-		committed.take(batchHead{member: "a", epoch: 1, seq: 1})
+		committed.acceptBatch(batchHead{member: "a", epoch: 1, seq: 1})
 		head, err := committed.head(1, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -62,7 +62,7 @@ func TestSnapshotWithOwnBatchAnswersItsCaller(t *testing.T) {
 		if err := write(snapshot); err != nil {
 			t.Fatal(err)
 		}
-		m := &raftFSM{fsm: newCounts(), own: p}
+		m := &raftFSM{fsm: newCounts(), proposer: p}
 		if err := m.restore(snapshot); err != nil {
 			t.Fatal(err)
 		}

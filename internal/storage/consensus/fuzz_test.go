@@ -44,19 +44,19 @@ func FuzzReadBatch(f *testing.F) {
 
 func FuzzReadParcel(f *testing.F) {
 	batch := encodeBatch(batchHead{member: "a1b2", epoch: 1, seq: 1}, [][]byte{[]byte("command")})
-	f.Add(appendParcel(passOn, 0, batch))
-	f.Add(appendParcel(final, 90*time.Second, batch))
-	f.Add(binary.AppendUvarint([]byte{final}, 1<<63)) // an age that overflows a duration
-	f.Add([]byte{final})
+	f.Add(encodeProposeRequest(mayForward, 0, batch))
+	f.Add(encodeProposeRequest(noForward, 90*time.Second, batch))
+	f.Add(binary.AppendUvarint([]byte{noForward}, 1<<63)) // an age that overflows a duration
+	f.Add([]byte{noForward})
 	f.Fuzz(func(t *testing.T, body []byte) {
-		hops, age, data, err := readParcel(body)
+		hops, age, data, err := readProposeRequest(body)
 		if err != nil {
 			return
 		}
 		if age < 0 || !bytes.HasSuffix(body, data) {
 			t.Fatalf("got the age %v and the batch %q", age, data)
 		}
-		hopsAgain, ageAgain, again, err := readParcel(appendParcel(hops, age, data))
+		hopsAgain, ageAgain, again, err := readProposeRequest(encodeProposeRequest(hops, age, data))
 		if err != nil || hopsAgain != hops || ageAgain != age || !bytes.Equal(again, data) {
 			t.Fatalf("%d %v %q came back as %d %v %q, %v", hops, age, data, hopsAgain, ageAgain, again, err)
 		}
@@ -171,7 +171,7 @@ func FuzzReport(f *testing.F) {
 func FuzzReportAnswer(f *testing.F) {
 	memberstest.Seed(f,
 		reportAnswer{Leader: "x", Term: 1 << 63, Time: 1 << 62, Snapshot: -1, Noticed: map[string]Symptom{"b": {SymptomLog, "text"}}},
-		reportAnswer{Heard: map[string]heardAgo{"a": {Millis: -1 << 62, Applied: 1 << 63}, "": {}}},
+		reportAnswer{Heard: map[string]sharedReport{"a": {Millis: -1 << 62, Applied: 1 << 63}, "": {}}},
 		reportAnswer{Refused: "removed"}, reportAnswer{Refused: tooOld}, reportAnswer{Contradicts: true},
 	)
 	f.Fuzz(func(t *testing.T, message []byte) {
@@ -196,9 +196,9 @@ func FuzzReportAnswer(f *testing.F) {
 // FuzzMeeting lets the other founder give any answer, and nothing else. The server does not become the leader.
 func FuzzMeeting(f *testing.F) {
 	memberstest.Seed(f,
-		meeting{ID: "x", Expect: 2, Address: at("x"), Empty: true}, meeting{Expect: 2}, meeting{ID: "a", Expect: 2},
-		meeting{ID: "x", Expect: 2, Seed: true, Seeding: true}, meeting{ID: "x", Expect: 2, Loads: true, Objection: "text"},
-		meeting{ID: "x", Expect: 2, Survivors: []string{"", at("y")}}, meeting{ID: "x", Cluster: "x", Stranded: true}, meeting{Cluster: "x"},
+		discoveryInfo{ID: "x", Expect: 2, Address: at("x"), Empty: true}, discoveryInfo{Expect: 2}, discoveryInfo{ID: "a", Expect: 2},
+		discoveryInfo{ID: "x", Expect: 2, Seed: true, Seeding: true}, discoveryInfo{ID: "x", Expect: 2, Loads: true, Objection: "text"},
+		discoveryInfo{ID: "x", Expect: 2, Survivors: []string{"", at("y")}}, discoveryInfo{ID: "x", Cluster: "x", Stranded: true}, discoveryInfo{Cluster: "x"},
 	)
 	f.Fuzz(func(t *testing.T, message []byte) {
 		bubble(t, func(t *testing.T, c *trio) {
@@ -217,7 +217,7 @@ func FuzzMeeting(f *testing.F) {
 
 // FuzzStanding lets a voter give any standing. It counts only if it names that voter.
 func FuzzStanding(f *testing.F) {
-	memberstest.Seed(f, standing{ID: "c", LastIndex: 1 << 63, Willing: true}, standing{ID: "b", HasLeader: true})
+	memberstest.Seed(f, candidacy{ID: "c", LastIndex: 1 << 63, Willing: true}, candidacy{ID: "b", HasLeader: true})
 	f.Fuzz(func(t *testing.T, message []byte) {
 		bubble(t, func(t *testing.T, c *trio) {
 			c.logger = slog.New(slog.DiscardHandler)
@@ -228,7 +228,7 @@ func FuzzStanding(f *testing.F) {
 			election := firstElection{cluster: c.members["a"].cluster}
 			servers, _ := election.cluster.configuration()
 			want := 1
-			var sent standing
+			var sent candidacy
 			if json.Unmarshal(message, &sent) == nil && sent.ID == "c" {
 				want = 2
 			}

@@ -111,8 +111,8 @@ func IsMember(dir string) (bool, error) {
 
 // changeIdentity applies change to the identity and stores the result, if it differs.
 func (c *cluster) changeIdentity(change func(*identity)) error {
-	c.storing.Lock()
-	defer c.storing.Unlock()
+	c.selfMu.Lock()
+	defer c.selfMu.Unlock()
 	self := *c.self.Load()
 	change(&self)
 	if self == *c.self.Load() {
@@ -140,8 +140,8 @@ func (c *cluster) identity() peer.Identity {
 	return peer.Identity{Cluster: self.Cluster, ID: c.cfg.ID, Epoch: self.Epoch, Run: self.Run, Address: c.address}
 }
 
-// belong stores the ID of the cluster that this member has joined.
-func (c *cluster) belong(cluster string) error {
+// setClusterID stores the ID of the cluster that this member has joined.
+func (c *cluster) setClusterID(cluster string) error {
 	return c.changeIdentity(func(id *identity) { id.Cluster = cluster })
 }
 

@@ -58,7 +58,7 @@ func inspectFiles(dir string) (f findings, err error) {
 	if f.log, err = logfile.Inspect(dir, f.newest.index); err != nil {
 		return f, err
 	}
-	if err := f.complete(); err != nil {
+	if err := f.checkCoverage(); err != nil {
 		return f, damaged(dir, err)
 	}
 	f.journalErr = cmp.Or(checkJournal(dir), f.checkEnd(dir))
@@ -93,9 +93,9 @@ func checkJournal(dir string) error {
 		"As a last resort, accept the loss with `rollcall members recover`", path, fault, filepath.Dir(dir))
 }
 
-// complete returns an error if the newest snapshot and the log do not cover all
+// checkCoverage returns an error if the newest snapshot and the log do not cover all
 // entries. [logfile.Inspect] has already checked the log for gaps after the snapshot.
-func (f findings) complete() error {
+func (f findings) checkCoverage() error {
 	switch {
 	case f.newest.index == 0 && len(f.damaged) > 0:
 		return fmt.Errorf("no snapshot can be read (%s)", f.damaged[0])

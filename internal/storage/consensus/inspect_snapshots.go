@@ -49,7 +49,7 @@ func inspectSnapshots(dir string) (newest snapshotName, bad []snapshotName, err 
 		return newest, nil, datadir.Explain("open", path, err)
 	}
 	for _, name := range names {
-		if sound(files, name) {
+		if isValidSnapshot(files, name) {
 			return name, bad, nil
 		}
 		bad = append(bad, name)
@@ -81,9 +81,9 @@ func listSnapshots(path string) ([]snapshotName, error) {
 	return names, nil
 }
 
-// sound reports whether a snapshot is valid. The library verifies the checksum of the
+// isValidSnapshot reports whether a snapshot is valid. The library verifies the checksum of the
 // state. The metadata have no checksum, so they are compared with the name.
-func sound(files *raft.FileSnapshotStore, name snapshotName) bool {
+func isValidSnapshot(files *raft.FileSnapshotStore, name snapshotName) bool {
 	meta, state, err := files.Open(name.id)
 	if err != nil {
 		return false

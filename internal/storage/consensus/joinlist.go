@@ -83,8 +83,8 @@ func (c *cluster) watchJoinList(ctx context.Context) {
 		answers := askJoinList(ctx, visitor, own.Join, isFellow)
 		for _, other := range answers {
 			runs[other.address] = other.Run
-			c.partFromCopy(other)
-			text := c.describeStranger(other)
+			c.separateFromCopy(other)
+			text := c.describeOtherCluster(other)
 			if text == "" {
 				continue
 			}
@@ -93,7 +93,7 @@ func (c *cluster) watchJoinList(ctx context.Context) {
 				c.log.Error("a server of the join list is not in this cluster", "address", other.address, "why", text)
 				loggedAt = time.Now()
 			}
-			c.showTo(ctx, other)
+			c.announceTo(ctx, other)
 		}
 	}
 }
@@ -106,8 +106,8 @@ func (c *cluster) isRunningMember(address, run string) bool {
 	})
 }
 
-// partFromCopy separates the cluster of an only member from that of a listed copy, before either gets further members.
-func (c *cluster) partFromCopy(other listed) {
+// separateFromCopy separates the cluster of an only member from that of a listed copy, before either gets further members.
+func (c *cluster) separateFromCopy(other listed) {
 	self := c.identity()
 	isCopy := other.Cluster == self.Cluster && other.ID == self.ID && other.Run != self.Run
 	if !isCopy || !c.isOnlyMember() {
@@ -118,8 +118,8 @@ func (c *cluster) partFromCopy(other listed) {
 	}
 }
 
-// describeStranger says why a listed server seems to be in another cluster, or returns "".
-func (c *cluster) describeStranger(other listed) string {
+// describeOtherCluster says why a listed server seems to be in another cluster, or returns "".
+func (c *cluster) describeOtherCluster(other listed) string {
 	switch {
 	case other.Cluster != "" && other.Cluster != c.identity().Cluster:
 		return fmt.Sprintf("the server at %s in the join list belongs to another cluster; %s", other.address, c.adviseOn(other.address))
@@ -129,12 +129,12 @@ func (c *cluster) describeStranger(other listed) string {
 	return ""
 }
 
-// showTo calls a server of another cluster as a member, so that its operators see the problem too. Its own join list may lack this server.
-func (c *cluster) showTo(ctx context.Context, other listed) {
+// announceTo calls a server of another cluster as a member, so that its operators see the problem too. Its own join list may lack this server.
+func (c *cluster) announceTo(ctx context.Context, other listed) {
 	if other.Cluster == "" || other.Cluster == c.identity().Cluster {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout/2)
 	defer cancel()
-	_, _ = c.meetOne(ctx, other.address) // it refuses the call
+	_, _ = c.discoverOne(ctx, other.address) // it refuses the call
 }

@@ -19,8 +19,8 @@ const (
 	minLag = 100 * time.Millisecond
 	// maxLags limits the lags that a member remembers. An outage causes a few for each member that outlasts it.
 	maxLags = 16
-	// meetingTime is how long the steps after a member's first report count too. That report may have waited for its connection.
-	meetingTime = 10 * time.Second
+	// lagWindow is how long the steps after a member's first report count too. That report may have waited for its connection.
+	lagWindow = 10 * time.Second
 )
 
 // Lag is a period in which the log's clock was behind, because a majority of the members had been down. The times
@@ -49,12 +49,12 @@ func (lags Lags) Correct(millis int64) int64 {
 type clockLags struct {
 	mu sync.Mutex
 	// resumedAt is the time of the last batch before the log recorded this run of the member; isResumed is set from then on.
-	resumedAt int64
-	isResumed bool
-	metAt     time.Time  // when this member last got the first report of another one
-	known     Lags       // replaced, never changed
-	toldBy    leadership // the leader that has last named its lags
-	applied   Lags       // the lags whose entries this member has applied
+	resumedAt     int64
+	isResumed     bool
+	firstReportAt time.Time  // when this member last got the first report of another one
+	known         Lags       // replaced, never changed
+	toldBy        leadership // the leader that has last named its lags
+	applied       Lags       // the lags whose entries this member has applied
 }
 
 // noteBatch is called with the time of each batch and snapshot.
@@ -79,11 +79,11 @@ func (l *clockLags) advance(clock *logClock, reported int64, isFirst bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if isFirst {
-		l.metAt = time.Now()
+		l.firstReportAt = time.Now()
 	}
 	now := clock.known()
 	clock.advance(reported)
-	if l.isResumed && time.Since(l.metAt) < meetingTime && reported-now > minLag.Milliseconds() {
+	if l.isResumed && time.Since(l.firstReportAt) < lagWindow && reported-now > minLag.Milliseconds() {
 		lag := Lag{From: l.resumedAt, To: now, By: reported - now}
 		// A small further step completes the last one. The times that the clock has skipped are those of buffered requests, and are right.
 		if n := len(l.known); n > 0 && !isFirst && lag.By < min(l.known[n-1].By, reportTimeout.Milliseconds()) && l.known[n-1].From == lag.From {
@@ -140,7 +140,7 @@ func (l *Log) Lags(ctx context.Context) (Lags, error) {
 		err = c.reportOnce(ctx)
 	}
 	if _, isApplied := l.fsm.lags.get(); err == nil && !isApplied {
-		err = c.reportOnce(ctx) // see meetingTime
+		err = c.reportOnce(ctx) // see lagWindow
 	}
 	leave()
 	lags, isApplied := l.fsm.lags.get()

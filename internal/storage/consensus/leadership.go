@@ -12,7 +12,7 @@ import (
 // contact with one or cannot store or apply its entries, see [Log.Symptom].
 func (l *Log) Leader() string {
 	if c := l.runningCluster(); c != nil && c.stalled() == nil {
-		return c.contact()
+		return c.directLeader()
 	}
 	return ""
 }
@@ -34,7 +34,7 @@ func (l *Log) LeadsMajority() bool {
 	electorate := voters(servers)
 	following := 0
 	for _, voter := range electorate {
-		if string(voter.ID) == c.cfg.ID || l.IsFollowedBy(string(voter.ID), lease) {
+		if string(voter.ID) == c.cfg.ID || l.IsFollowedBy(string(voter.ID), leaderLease) {
 			following++
 		}
 	}
@@ -79,7 +79,7 @@ func (c *cluster) watchLeader(ctx context.Context) {
 			if leader, ok := o.Data.(raft.LeaderObservation); ok {
 				note(leader.LeaderID)
 			}
-			c.own.leaderChanged()
+			c.proposer.leaderChanged()
 			c.rounds.leaderChanged()
 		}
 	}

@@ -34,7 +34,7 @@ type logStore struct {
 
 	applied *atomic.Uint64 // see [logfile.Options]
 	// covered returns the index up to which old entries can be deleted. If it is nil, the library decides alone.
-	covered func() (uint64, error)
+	compactionLimit func() (uint64, error)
 
 	// committed is the index up to which the log was known to be committed at the start.
 	committed uint64
@@ -144,8 +144,8 @@ func (s *logStore) DeleteRange(first, last uint64) error {
 	case s.contradicted != nil && first > start && last >= end && first <= max(s.committed, s.applied.Load()):
 		s.contradicted()
 		return fmt.Errorf("entry %d is committed and must not be replaced", first)
-	case s.covered != nil && last < end:
-		covered, err := s.covered()
+	case s.compactionLimit != nil && last < end:
+		covered, err := s.compactionLimit()
 		last = min(last, covered)
 		if err != nil || last < first {
 			return datadir.Explain("compact", s.path, err)

@@ -176,7 +176,7 @@ func TestDeleteRangeKeepsEntriesThatAreNeeded(t *testing.T) {
 			contradicted := false
 			s.contradicted = func() { contradicted = true }
 			s.committed = tt.atStart
-			s.covered = func() (uint64, error) { return 3, nil }
+			s.compactionLimit = func() (uint64, error) { return 3, nil }
 			if err := s.StoreLogs(entries(1, 10, 1)); err != nil {
 				t.Fatal(err)
 			}

@@ -52,9 +52,9 @@ type lastBatch struct {
 	Seq   uint64 `json:"seq"`
 }
 
-// take records a batch that is about to be applied. It returns false if the batch must
+// acceptBatch records a batch that is about to be applied. It returns false if the batch must
 // be ignored, because it was applied before or a batch before it is missing.
-func (m *members) take(h batchHead) bool {
+func (m *members) acceptBatch(h batchHead) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	last := m.last[h.member]

@@ -48,7 +48,7 @@ func TestBatchesAreTakenOnceAndInOrder(t *testing.T) {
 	for _, snapshots := range []bool{false, true} {
 		table := &members{}
 		for _, step := range steps {
-			if got := table.take(step.head); got != step.want {
+			if got := table.acceptBatch(step.head); got != step.want {
 				t.Errorf("%s is taken: %v (with snapshots: %v)", step.name, got, snapshots)
 			}
 			if snapshots {

@@ -21,8 +21,8 @@ const (
 	// voter. It keeps up if it has applied all that the leader had at its previous report. The measure
 	// is time, because a number of entries may stand for a few bytes or for gigabytes.
 	reportsOnTime = 2
-	// tendEvery is how often the leader looks for members that can become voters.
-	tendEvery = 500 * time.Millisecond
+	// promoteEvery is how often the leader looks for members that can become voters.
+	promoteEvery = 500 * time.Millisecond
 )
 
 // configuration returns the library's current list of members.
@@ -55,9 +55,9 @@ func voters(servers []raft.Server) (list []raft.Server) {
 	return list
 }
 
-// place adds a new member to the library's configuration as a non-voter, so that it
+// addNonvoter adds a new member to the library's configuration as a non-voter, so that it
 // receives the log. The caller has called lockMembership.
-func (c *cluster) place(m Member) error {
+func (c *cluster) addNonvoter(m Member) error {
 	servers, err := c.configuration()
 	if err != nil {
 		return err
@@ -103,10 +103,10 @@ func (c *cluster) remove(m Member) error {
 	return c.record(m.asRemoved())
 }
 
-// tend promotes members that have caught up to voters, while this member is the
+// promoteObservers promotes members that have caught up to voters, while this member is the
 // leader. It returns when ctx ends.
-func (c *cluster) tend(ctx context.Context) {
-	ticker := time.NewTicker(tendEvery)
+func (c *cluster) promoteObservers(ctx context.Context) {
+	ticker := time.NewTicker(promoteEvery)
 	defer ticker.Stop()
 	for {
 		select {
@@ -147,8 +147,8 @@ func (c *cluster) promote() error {
 // cluster would have no majority.
 var ErrUnsafe = errors.New("the cluster would lose its majority")
 
-// removal removes a member if that is safe. This member must be the leader.
-func (c *cluster) removal(id string) error {
+// removeIfSafe removes a member if that is safe. This member must be the leader.
+func (c *cluster) removeIfSafe(id string) error {
 	defer c.lockMembership()()
 	m, ok := c.fsm.members.get(id)
 	if !ok || m.Removed {
@@ -176,7 +176,7 @@ func (c *cluster) handleRemove(_ context.Context, _ peer.Identity, body []byte) 
 	if !c.leads() {
 		return nil, errNotLeader
 	}
-	return nil, c.removal(string(body))
+	return nil, c.removeIfSafe(string(body))
 }
 
 // removeMember asks the leader to remove a member. If this member is the leader and is
@@ -192,7 +192,7 @@ func (c *cluster) removeMember(ctx context.Context, id string) error {
 				return fmt.Errorf("transfer the leadership: %w", err)
 			}
 		case to.id == c.cfg.ID:
-			return c.removal(id)
+			return c.removeIfSafe(id)
 		case to.id == id:
 			return fmt.Errorf("member %s is the leader; run `rollcall members drain` for it first", id)
 		default:

@@ -159,7 +159,7 @@ func TestOnlyAnObserverThatKeepsUpIsPromoted(t *testing.T) {
 		leader := c.start(c.config("a"))
 		until(t, "the first member is ready", leader.isReady)
 		observer := Member{ID: "b", Epoch: 1, Address: at("b")}
-		if err := leader.cluster.place(observer); err != nil {
+		if err := leader.cluster.addNonvoter(observer); err != nil {
 			t.Fatal(err)
 		}
 		for _, tt := range []struct {
@@ -177,11 +177,11 @@ func TestOnlyAnObserverThatKeepsUpIsPromoted(t *testing.T) {
 			observer.Epoch++
 			unlock := leader.cluster.lockMembership()
 			for range tt.reports {
-				leader.cluster.hear(report{Member: observer, Applied: leader.Stats().Applied - tt.behind, Symptom: Symptom{Kind: tt.symptom}})
+				leader.cluster.storeReport(report{Member: observer, Applied: leader.Stats().Applied - tt.behind, Symptom: Symptom{Kind: tt.symptom}})
 			}
 			time.Sleep(tt.silence)
 			unlock()
-			time.Sleep(2 * tendEvery)
+			time.Sleep(2 * promoteEvery)
 			if voters := leader.Voters(); len(voters) != 1 {
 				t.Fatalf("%s: the voters are %v, want only the leader", tt.name, voters)
 			}

@@ -56,12 +56,12 @@ func (l *Log) Members() []MemberStatus {
 		if m.ID == leader {
 			s.Role = RoleLeader
 		}
-		c.hearing.Lock()
-		if h, ok := c.heard[m.ID]; ok && h.epoch == m.Epoch {
+		c.reportsMu.Lock()
+		if h, ok := c.reports[m.ID]; ok && h.epoch == m.Epoch {
 			s.Seen = h.at
 			s.Applied = h.applied
 		}
-		c.hearing.Unlock()
+		c.reportsMu.Unlock()
 		s.Symptom = c.symptomOf(m)
 		if !c.cfg.Cluster.isTooOld(m) {
 			s.UnknownCommands = c.cfg.Cluster.Commands.unknownTo(m)

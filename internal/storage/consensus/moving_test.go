@@ -47,9 +47,9 @@ func TestMemberAtTheAddressOfAStoppedOneDoesNotReplaceIt(t *testing.T) {
 		moving, stopped := followers[0].cfg.ID, followers[1].cfg.ID
 		c.halt(followers...)
 		moved := c.start(c.movedTo(c.configs[moving], stopped))
-		until(t, "the moved member is enrolled", func() bool { return moved.isReady() && moved.cluster.enrolled() })
+		until(t, "the moved member is enrolled", func() bool { return moved.isReady() && moved.cluster.isStartRecorded() })
 
-		_, err := leader.Call(t.Context(), stopped, callMeet, nil)
+		_, err := leader.Call(t.Context(), stopped, callDiscover, nil)
 		if wrong, ok := errors.AsType[*peer.WrongMemberError](err); !ok || wrong.Got != moving {
 			t.Errorf("a call to the stopped member = %v, want an error that names member %s", err, moving)
 		}
@@ -91,7 +91,7 @@ func TestRemovedMemberLeavesLittleBehind(t *testing.T) {
 		if m, _ := leader.cluster.fsm.members.get(id); !m.Removed || len(m.Info)+len(m.Commands) > 0 {
 			t.Errorf("the table has %+v", m)
 		}
-		if _, heard := leader.cluster.hearings()[id]; heard {
+		if _, heard := leader.cluster.sharedReports()[id]; heard {
 			t.Error("the leader still passes on the last report of the member")
 		}
 	})

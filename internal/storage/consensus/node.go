@@ -23,10 +23,10 @@ const (
 	// starts an election. It is also the pause before a standalone server retries
 	// after its disk failed.
 	heartbeat = time.Second
-	// lease is how long a leader remains leader without contact to a majority. It is shorter
+	// leaderLease is how long a leader remains leader without contact to a majority. It is shorter
 	// than heartbeat, so that there are never two leaders for long, but not much: on a busy
 	// machine, members answer late.
-	lease = 900 * time.Millisecond
+	leaderLease = 900 * time.Millisecond
 	// maxBatch is the maximum number of entries in one write to the disk.
 	maxBatch = 256
 	// maxClusterBatch is the same limit for a cluster, whose entries hold many
@@ -100,14 +100,14 @@ func openNode(cfg Config, found findings, fsm *raftFSM, disk *diskHealth, logger
 		return nil, err
 	}
 	fsm.logs = n.logs
-	n.logs.covered = n.snaps.older
+	n.logs.compactionLimit = n.snaps.older
 	n.logs.committed = found.log.Committed
 	if connect == nil {
-		n.logs.covered = func() (uint64, error) { return n.coveredStandalone(2 * cfg.SnapshotEvery) }
+		n.logs.compactionLimit = func() (uint64, error) { return n.standaloneCompactionLimit(2 * cfg.SnapshotEvery) }
 	} else {
 		n.stagger = staggerOf(cfg.ID)
 	}
-	n.logs.covered = n.coveredWithinSpace(n.logs.covered)
+	n.logs.compactionLimit = n.compactionLimitWithinSpace(n.logs.compactionLimit)
 	n.logs.isNew = found.newest.index == 0
 	n.logs.recent.Store(&found.log.Recent)
 	n.logs.bytes.Store(int64(found.log.Recent.Bytes))
@@ -157,7 +157,7 @@ func (n *node) start(cfg Config, fsm *raftFSM, hlog hclog.Logger, transport raft
 		return fmt.Errorf("load %s: %w", cfg.Dir, errors.Join(fsm.restoreErr, err))
 	}
 	n.logs.serving.Store(true)
-	if err := n.join(cfg); err != nil {
+	if err := n.checkConfiguration(cfg); err != nil {
 		return errors.Join(err, n.raft.Shutdown().Error())
 	}
 	return nil
@@ -169,7 +169,7 @@ func raftConfig(cfg Config, hlog hclog.Logger) *raft.Config {
 	conf.Logger = hlog
 	conf.HeartbeatTimeout = heartbeat
 	conf.ElectionTimeout = heartbeat
-	conf.LeaderLeaseTimeout = lease
+	conf.LeaderLeaseTimeout = leaderLease
 	conf.MaxAppendEntries = maxBatch
 	// Without this buffer, the library would start a write for the first entry of a group.
 	conf.BatchApplyCh = cfg.Cluster == nil
@@ -199,8 +199,8 @@ func (n *node) bootstrap(cfg Config, conf *raft.Config, transport raft.Transport
 	return datadir.Explain("create", cfg.Dir, err)
 }
 
-// join checks that this member may use the log, and sets n.sole.
-func (n *node) join(cfg Config) error {
+// checkConfiguration checks that this member may use the log, and sets n.sole.
+func (n *node) checkConfiguration(cfg Config) error {
 	future := n.raft.GetConfiguration()
 	if err := future.Error(); err != nil {
 		return err
@@ -256,10 +256,10 @@ func (n *node) replay(fsm *raftFSM, last uint64) error {
 	return nil
 }
 
-// lead blocks until this member is the leader and the library has applied every entry
+// awaitLeadership blocks until this member is the leader and the library has applied every entry
 // of the log, and then returns nil. It returns the error of ctx when that ends. If
 // patient is false, it also returns when a write to the disk fails, with that error.
-func (n *node) lead(ctx context.Context, patient bool) error {
+func (n *node) awaitLeadership(ctx context.Context, patient bool) error {
 	look := time.NewTicker(lookEvery)
 	defer look.Stop()
 	var applied <-chan error
@@ -380,9 +380,9 @@ func (n *node) compact(ctx context.Context, every uint64, logger *slog.Logger) {
 // due, whatever the number of entries. Replaying them takes about a second.
 const snapshotBytes = 16 << 20
 
-// coveredStandalone returns the index up to which a standalone server deletes entries after a
+// standaloneCompactionLimit returns the index up to which a standalone server deletes entries after a
 // snapshot. It keeps the last keep entries, but no large entries from before the older snapshot.
-func (n *node) coveredStandalone(keep uint64) (uint64, error) {
+func (n *node) standaloneCompactionLimit(keep uint64) (uint64, error) {
 	last, err := n.logs.LastIndex()
 	covered := last - min(last, keep)
 	if err != nil || n.logs.bytes.Load() < snapshotBytes {

@@ -42,8 +42,8 @@ func (l *Log) Stalled() error {
 	return nil
 }
 
-// stuck returns an error if this member is stalled inside its state machine.
-func (c *cluster) stuck() error {
+// fsmStalled returns an error if this member is stalled inside its state machine.
+func (c *cluster) fsmStalled() error {
 	if c.symptoms.behind.Load() && c.fsm.busy.Load() {
 		return ErrStalled
 	}
@@ -73,7 +73,7 @@ func (w *watcher) checkProgress() {
 	if !w.fsm.busy.Load() {
 		applied = max(applied, r.AppliedIndex()) // the FSM does not see all entries
 	}
-	if w.contact() != "" {
+	if w.directLeader() != "" {
 		w.progress = append(w.progress, w.knownCommitted())
 	}
 	w.progress = slices.DeleteFunc(w.progress, func(index uint64) bool { return index <= applied })
@@ -85,16 +85,16 @@ func (w *watcher) checkProgress() {
 	if !w.fsm.snaps.failing.Load() {
 		now.received, _ = w.fsm.snaps.written()
 	}
-	w.standing++
+	w.idleChecks++
 	if now != w.position || len(w.progress) == 0 {
 		w.position = now
-		w.standing = 0
+		w.idleChecks = 0
 	}
 	patience := maxDelayedChecks
 	if w.incomingSnapshot.Load() > 0 && !w.fsm.snaps.failing.Load() {
 		patience = maxSnapshotChecks
 	}
-	w.symptoms.advancing.Store(w.standing < patience)
+	w.symptoms.advancing.Store(w.idleChecks < patience)
 }
 
 // copyPosition changes whenever a member makes progress with the data that it lacks.

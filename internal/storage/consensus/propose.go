@@ -75,7 +75,7 @@ func (l *Log) proposeToCluster(ctx context.Context, c *cluster, cmd []byte) (any
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	result, err := c.own.propose(ctx, cmd)
+	result, err := c.proposer.propose(ctx, cmd)
 	return result, c.explainNoLeader(err)
 }
 
@@ -124,8 +124,8 @@ func (p Proposed) Poll() Proposed {
 func (l *Log) ProposeAll(ctx context.Context, commands ...[]byte) []Proposed {
 	return l.proposeEach(commands, func(c *cluster, commands [][]byte) []Proposed {
 		results := make([]Proposed, len(commands))
-		for i, queued := range c.own.enqueue(commands...) {
-			results[i].Result, results[i].Err = c.own.wait(ctx, queued)
+		for i, queued := range c.proposer.enqueue(commands...) {
+			results[i].Result, results[i].Err = c.proposer.wait(ctx, queued)
 			if queued.abandoned.Load() {
 				results[i].open = queued
 			}

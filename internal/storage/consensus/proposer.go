@@ -271,7 +271,7 @@ func (p *proposer) run(ctx context.Context) {
 		switch err := p.flush(ctx); {
 		case err != nil:
 			timer.Reset(retryLeader)
-		case p.stalled():
+		case p.resendIfOverdue():
 			timer.Reset(0)
 		default:
 			timer.Reset(p.idleTime())
@@ -422,9 +422,9 @@ func (p *proposer) unsent(b *openBatch) {
 	b.sent = leadership{}
 }
 
-// stalled reports whether the first open batch has had no result for longer than
+// resendIfOverdue reports whether the first open batch has had no result for longer than
 // p.resend. If so, it marks all open batches to be sent again.
-func (p *proposer) stalled() bool {
+func (p *proposer) resendIfOverdue() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.open) == 0 || time.Since(p.since) < p.resend {

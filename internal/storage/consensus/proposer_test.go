@@ -112,7 +112,7 @@ func TestOnlyOwnBatchAnswersCallers(t *testing.T) {
 		time.Sleep(batchSpacing)
 		synctest.Wait()
 
-		m := &raftFSM{fsm: newCounts(), own: p}
+		m := &raftFSM{fsm: newCounts(), proposer: p}
 		for i, tt := range []struct {
 			head    batchHead
 			answers int

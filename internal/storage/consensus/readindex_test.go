@@ -164,7 +164,7 @@ func TestReadAtDeposedLeaderFails(t *testing.T) {
 			t.Error("LeadsMajority is false in a working cluster")
 		}
 		c.writeTime[old.cfg.ID].Store(int64(hungAfter))
-		old.cluster.own.enqueue([]byte("blocks"))
+		old.cluster.proposer.enqueue([]byte("blocks"))
 		time.Sleep(time.Millisecond)
 		c.writeTime[old.cfg.ID].Store(0)
 		c.isolate(old)

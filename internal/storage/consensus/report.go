@@ -48,7 +48,7 @@ type reportAnswer struct {
 	Leader string `json:"leader"`
 	Term   uint64 `json:"term"`
 	// Heard holds the latest reports that the leader received, by member ID.
-	Heard map[string]heardAgo `json:"heard,omitempty"`
+	Heard map[string]sharedReport `json:"heard,omitempty"`
 	// Time is that of the leader's [logClock]. A member that was down needs it: the last
 	// entry in its log may be old.
 	Time int64 `json:"time,omitempty"`
@@ -65,8 +65,8 @@ type reportAnswer struct {
 	Snapshot int64 `json:"snapshot,omitempty"`
 }
 
-// heardAgo is the encoding of a [memberReport] for other members.
-type heardAgo struct {
+// sharedReport is the encoding of a [memberReport] for other members.
+type sharedReport struct {
 	Millis  int64   `json:"millis"` // milliseconds since the report
 	Epoch   uint64  `json:"epoch"`
 	Applied uint64  `json:"applied"`
@@ -74,28 +74,28 @@ type heardAgo struct {
 	Digest  digest  `json:"digest,omitzero"`
 }
 
-// hearAll stores the reports that the leader has received, so that every member can
+// storeSharedReports stores the reports that the leader has received, so that every member can
 // show the state of the others.
-func (c *cluster) hearAll(reports map[string]heardAgo) {
-	c.hearing.Lock()
-	defer c.hearing.Unlock()
+func (c *cluster) storeSharedReports(reports map[string]sharedReport) {
+	c.reportsMu.Lock()
+	defer c.reportsMu.Unlock()
 	now := time.Now()
 	for id, h := range reports {
-		c.heard[id] = memberReport{at: now.Add(-time.Duration(h.Millis) * time.Millisecond), epoch: h.Epoch, applied: h.Applied, symptom: h.Symptom, digest: h.Digest}
+		c.reports[id] = memberReport{at: now.Add(-time.Duration(h.Millis) * time.Millisecond), epoch: h.Epoch, applied: h.Applied, symptom: h.Symptom, digest: h.Digest}
 	}
 }
 
-// hearings returns the latest reports of all members, and forgets those of the removed ones.
-func (c *cluster) hearings() map[string]heardAgo {
-	c.hearing.Lock()
-	defer c.hearing.Unlock()
-	all := make(map[string]heardAgo, len(c.heard))
-	for id, h := range c.heard {
+// sharedReports returns the latest reports of all members, and forgets those of the removed ones.
+func (c *cluster) sharedReports() map[string]sharedReport {
+	c.reportsMu.Lock()
+	defer c.reportsMu.Unlock()
+	all := make(map[string]sharedReport, len(c.reports))
+	for id, h := range c.reports {
 		if m, _ := c.fsm.members.get(id); m.Removed {
-			delete(c.heard, id)
+			delete(c.reports, id)
 			continue
 		}
-		all[id] = heardAgo{Millis: time.Since(h.at).Milliseconds(), Epoch: h.epoch, Applied: h.applied, Symptom: h.symptom, Digest: h.digest}
+		all[id] = sharedReport{Millis: time.Since(h.at).Milliseconds(), Epoch: h.epoch, Applied: h.applied, Symptom: h.symptom, Digest: h.digest}
 	}
 	return all
 }
@@ -109,7 +109,7 @@ func (c *cluster) keepReporting(ctx context.Context) {
 		cancel()
 		pause := reportEvery
 		// Quick reports after the start let a new member vote sooner.
-		if err != nil || !c.enrolled() || time.Since(c.started) < reportEvery {
+		if err != nil || !c.isStartRecorded() || time.Since(c.started) < reportEvery {
 			pause = joinEvery
 		}
 		select {
@@ -120,10 +120,10 @@ func (c *cluster) keepReporting(ctx context.Context) {
 	}
 }
 
-// enrolled reports whether this member has applied the log entry that records its
+// isStartRecorded reports whether this member has applied the log entry that records its
 // current start. It has then also applied everything that was committed before the
 // start.
-func (c *cluster) enrolled() bool {
+func (c *cluster) isStartRecorded() bool {
 	m, ok := c.fsm.members.get(c.cfg.ID)
 	self := c.identity()
 	return ok && m.Epoch == self.Epoch && m.Run == self.Run
@@ -152,7 +152,7 @@ func (c *cluster) report() report {
 func (c *cluster) reportOnce(ctx context.Context) error {
 	r := c.report()
 	if c.leads() {
-		_, err := c.receive(r)
+		_, err := c.processReport(r)
 		return err
 	}
 	var leader string
@@ -225,7 +225,7 @@ func (c *cluster) reportTo(ctx context.Context, address string, r report) (answe
 	limited, cancel := context.WithTimeout(ctx, reportTimeout/2)
 	defer cancel()
 	text, err := c.peers.Call(limited, address, callReport, body)
-	if refused, ok := errors.AsType[*peer.RefusedError](err); ok && refused.Banned && !c.outranks(refused.Member) {
+	if refused, ok := errors.AsType[*peer.RefusedError](err); ok && refused.Banned && !c.ignoresBanBy(refused.Member) {
 		c.ban(refused.Reason)
 	}
 	if err != nil {
@@ -248,9 +248,9 @@ func (c *cluster) reportTo(ctx context.Context, address string, r report) (answe
 		c.stopContradicted()
 		return answer, nil
 	}
-	c.placed.Store(true)
+	c.reportAccepted.Store(true)
 	c.symptoms.setNoticed(answer.Noticed)
-	c.hearAll(answer.Heard)
+	c.storeSharedReports(answer.Heard)
 	c.incomingSnapshot.Store(answer.Snapshot)
 	c.fsm.clock.advance(answer.Time)
 	c.fsm.lags.learn(leadership{answer.Leader, answer.Term}, answer.Lags)
@@ -270,9 +270,9 @@ func (c *cluster) handleReport(ctx context.Context, from peer.Identity, body []b
 	var err error
 	if c.leads() {
 		c.noteRoute(&r, from.ID)
-		answer, err = c.receive(r)
+		answer, err = c.processReport(r)
 	} else {
-		answer, err = c.pass(ctx, r)
+		answer, err = c.forwardReport(ctx, r)
 	}
 	if err != nil {
 		return nil, err
@@ -280,7 +280,7 @@ func (c *cluster) handleReport(ctx context.Context, from peer.Identity, body []b
 	return json.Marshal(answer)
 }
 
-func (c *cluster) pass(ctx context.Context, r report) (reportAnswer, error) {
+func (c *cluster) forwardReport(ctx context.Context, r report) (reportAnswer, error) {
 	to := c.leadership()
 	if r.Relayed || to.id == "" || to.id == r.ID {
 		return reportAnswer{}, ErrNoLeader
@@ -303,9 +303,9 @@ func (c *cluster) pass(ctx context.Context, r report) (reportAnswer, error) {
 	return answer, err
 }
 
-// receive processes a report on the leader. It updates the log's table of members and
+// processReport processes a report on the leader. It updates the log's table of members and
 // the library's configuration.
-func (c *cluster) receive(r report) (reportAnswer, error) {
+func (c *cluster) processReport(r report) (reportAnswer, error) {
 	answer := reportAnswer{Leader: c.cfg.ID, Term: c.raft.Load().CurrentTerm()}
 	known, ok := c.fsm.members.get(r.ID)
 	if err := c.fsm.members.admits(r.ID, r.Epoch, r.Run); err != nil {
@@ -323,14 +323,14 @@ func (c *cluster) receive(r report) (reportAnswer, error) {
 	answer.Contradicts = r.Symptom.Kind == SymptomLog || c.contradicts(&r)
 	if answer.Contradicts {
 		r.Symptom = Symptom{SymptomLog, contradiction}
-		c.hear(r)
+		c.storeReport(r)
 		return answer, nil
 	}
 	last, _ := c.reachable(r.ID)
 	c.fsm.lags.advance(&c.fsm.clock, r.Time, last.at.IsZero())
-	c.hear(r)
+	c.storeReport(r)
 	answer.Lags, _ = c.fsm.lags.get()
-	answer.Heard = c.hearings()
+	answer.Heard = c.sharedReports()
 	answer.Noticed = c.noticedAll()
 	answer.Time = c.fsm.clock.known()
 	if size, sending := c.outgoingSnapshots.Load(r.ID); sending {
@@ -348,7 +348,7 @@ func (c *cluster) receive(r report) (reportAnswer, error) {
 	}
 	// The library's configuration must be changed first: once the log contains the
 	// member, it counts as a member.
-	if err := c.place(r.Member); err != nil {
+	if err := c.addNonvoter(r.Member); err != nil {
 		return answer, err
 	}
 	return answer, c.record(r.Member)
@@ -378,12 +378,12 @@ func (c *cluster) mayJoin(id string) error {
 	return errors.New("the member that creates the cluster is still starting; try again")
 }
 
-// hear stores a report.
-func (c *cluster) hear(r report) {
-	c.hearing.Lock()
-	defer c.hearing.Unlock()
+// storeReport stores a report.
+func (c *cluster) storeReport(r report) {
+	c.reportsMu.Lock()
+	defer c.reportsMu.Unlock()
 	now := time.Now()
-	last := c.heard[r.ID]
+	last := c.reports[r.ID]
 	next := memberReport{at: now, since: now, epoch: r.Epoch, applied: r.Applied, symptom: r.Symptom, digest: r.Digest, goal: c.fsm.applied.Load()}
 	if !last.since.IsZero() && last.epoch == r.Epoch && now.Sub(last.at) <= silentAfter {
 		next.since = last.since
@@ -391,14 +391,14 @@ func (c *cluster) hear(r report) {
 			next.onTime = last.onTime + 1
 		}
 	}
-	c.heard[r.ID] = next
+	c.reports[r.ID] = next
 }
 
 // reachable returns the latest report of a member and whether it is recent.
 func (c *cluster) reachable(id string) (memberReport, bool) {
-	c.hearing.Lock()
-	defer c.hearing.Unlock()
-	h, ok := c.heard[id]
+	c.reportsMu.Lock()
+	defer c.reportsMu.Unlock()
+	h, ok := c.reports[id]
 	return h, ok && time.Since(h.at) < silentAfter
 }
 

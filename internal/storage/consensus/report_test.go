@@ -50,7 +50,7 @@ func TestReportIsForwardedOnceAndNamesItsSender(t *testing.T) {
 		}
 		outdated := sender.report()
 		outdated.Run = "of a copy"
-		if answer, err := leader.cluster.receive(outdated); err != nil || answer.Refused == "" {
+		if answer, err := leader.cluster.processReport(outdated); err != nil || answer.Refused == "" {
 			t.Errorf("the report of a copy = %+v, %v, want a refusal", answer, err)
 		}
 	})
@@ -78,13 +78,13 @@ func TestFollowerLearnsFromTheAnswersToItsReports(t *testing.T) {
 		next := stopped.cluster.report()
 		next.Epoch--
 		next.Symptom.Kind = SymptomDisk
-		leader.cluster.hear(next)
+		leader.cluster.storeReport(next)
 		if symptom := leader.statusOf(stopped.cfg.ID).Symptom; symptom.Kind == SymptomDisk {
 			t.Errorf("the member has the symptom of an earlier run, %+v", symptom)
 		}
 		next = stopped.cluster.report()
 		next.Epoch++
-		leader.cluster.hear(next)
+		leader.cluster.storeReport(next)
 		if status := leader.statusOf(stopped.cfg.ID); !status.Seen.IsZero() {
 			t.Errorf("the former run was seen at %v", status.Seen)
 		}
@@ -93,13 +93,13 @@ func TestFollowerLearnsFromTheAnswersToItsReports(t *testing.T) {
 
 func TestMemberKeepsUpAnewAfterASilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := cluster{fsm: &raftFSM{}, heard: map[string]memberReport{}}
+		c := cluster{fsm: &raftFSM{}, reports: map[string]memberReport{}}
 		for i, step := range []struct {
 			after  time.Duration
 			onTime int
 		}{{0, 0}, {reportEvery, 1}, {reportEvery, 2}, {silentAfter + reportEvery, 0}} {
 			time.Sleep(step.after)
-			c.hear(report{Member: Member{ID: "b"}, Applied: 1})
+			c.storeReport(report{Member: Member{ID: "b"}, Applied: 1})
 			if heard, _ := c.reachable("b"); heard.onTime != step.onTime {
 				t.Errorf("report %d: the member has kept up %d times, want %d", i, heard.onTime, step.onTime)
 			}

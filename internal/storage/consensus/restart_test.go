@@ -102,7 +102,7 @@ func TestFounderThatHasNotStoredItsClusterJoinsIt(t *testing.T) {
 		leader, followers := c.formVoters("a", "b", "c")
 		m := followers[0]
 		c.halt(m)
-		if err := m.cluster.belong(""); err != nil {
+		if err := m.cluster.setClusterID(""); err != nil {
 			t.Fatal(err)
 		}
 		again := c.start(m.cfg)
@@ -128,7 +128,7 @@ func TestIncompleteFilesAreRefused(t *testing.T) {
 		{"the log ends before a damaged snapshot", 11, 19, lost, false},
 	} {
 		found := findings{newest: snapshot, damaged: tt.damaged, log: logfile.Findings{First: tt.first, Last: tt.last, Term: 1}}
-		if err := found.complete(); (err == nil) != tt.usable {
+		if err := found.checkCoverage(); (err == nil) != tt.usable {
 			t.Errorf("%s: got %v, want usable = %v", tt.name, err, tt.usable)
 		}
 	}

@@ -24,8 +24,8 @@ type detour struct {
 // noteRoute records on the leader whether a report came from its member itself. from is the
 // member that sent it.
 func (c *cluster) noteRoute(r *report, from string) {
-	c.hearing.Lock()
-	defer c.hearing.Unlock()
+	c.reportsMu.Lock()
+	defer c.reportsMu.Unlock()
 	if !r.Relayed {
 		delete(c.detours, r.ID)
 		return
@@ -46,8 +46,8 @@ func (c *cluster) noteRoute(r *report, from string) {
 // longestDetour returns the member whose reports have come through another one for the longest
 // time, at least detourTime. ok is false if there is none.
 func (c *cluster) longestDetour() (member string, way detour, ok bool) {
-	c.hearing.Lock()
-	defer c.hearing.Unlock()
+	c.reportsMu.Lock()
+	defer c.reportsMu.Unlock()
 	for id, d := range c.detours {
 		if time.Since(d.latest) > silentAfter {
 			delete(c.detours, id)

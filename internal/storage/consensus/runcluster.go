@@ -64,7 +64,7 @@ func (c *cluster) finishEntries() (release func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), finishTime)
 	defer cancel()
 	var locked []chan struct{}
-	for _, lock := range []chan struct{}{c.changing, c.deciding} {
+	for _, lock := range []chan struct{}{c.membershipLock, c.leaderBatchLock} {
 		select {
 		case lock <- struct{}{}:
 			locked = append(locked, lock)
@@ -89,18 +89,18 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	c.raft.Store(n.raft)
 	n.logs.contradicted = c.stopContradicted
 	election := &firstElection{cluster: c, node: n}
-	c.peers.Handle(callStanding, election.answer)
+	c.peers.Handle(callCandidacy, election.answer)
 	c.peers.Start()
 	defer c.reportFatal(work)
-	if err := l.begin(work, c, n); err != nil {
+	if err := l.bootstrapOrReplay(work, c, n); err != nil {
 		return err
 	}
-	background.Go(func() { c.own.run(work) })
+	background.Go(func() { c.proposer.run(work) })
 	background.Go(func() { c.watchLeader(work) })
 	background.Go(func() { election.run(work) })
 	background.Go(func() { c.replaceCrashedLeader(work, n) })
 	background.Go(func() { c.keepReporting(work) })
-	background.Go(func() { c.tend(work) })
+	background.Go(func() { c.promoteObservers(work) })
 	background.Go(func() { c.watchJoinList(work) })
 	background.Go(func() { c.watch(work) })
 	background.Go(func() { c.compareDigests(work) })
@@ -109,7 +109,7 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	if !l.cfg.Simulated {
 		background.Go(func() { n.commits.KeepSynced(work) })
 	}
-	if err := l.complete(ctx, c); err != nil {
+	if err := l.awaitCatchUp(ctx, c); err != nil {
 		return err
 	}
 	if err := c.checkRecordedReleases(ctx); err != nil {
@@ -137,18 +137,18 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	return nil
 }
 
-// begin determines the cluster of this member and applies the entries on its disk that
+// bootstrapOrReplay determines the cluster of this member and applies the entries on its disk that
 // are known to be committed.
-func (l *Log) begin(ctx context.Context, c *cluster, n *node) error {
+func (l *Log) bootstrapOrReplay(ctx context.Context, c *cluster, n *node) error {
 	belongs := c.identity().Cluster != ""
 	switch {
 	case n.raft.LastIndex() == 0 && !belongs:
-		if err := c.found(ctx); err != nil || len(l.cfg.Cluster.Join) > 0 || c.identity().Cluster != l.cfg.ID {
+		if err := c.bootstrapOrJoin(ctx); err != nil || len(l.cfg.Cluster.Join) > 0 || c.identity().Cluster != l.cfg.ID {
 			return err
 		}
 		return n.campaign() // this server is the only member
 	case !n.sole && !belongs && l.cfg.Cluster.Expect > 1: // a founder that was stopped before it stored its cluster
-		if err := c.found(ctx); err != nil {
+		if err := c.bootstrapOrJoin(ctx); err != nil {
 			return err
 		}
 		fallthrough
@@ -166,15 +166,15 @@ func (l *Log) begin(ctx context.Context, c *cluster, n *node) error {
 	return errors.Join(n.replay(l.fsm, n.raft.LastIndex()), n.campaign())
 }
 
-// complete blocks until the state machine holds everything that was committed when
+// awaitCatchUp blocks until the state machine holds everything that was committed when
 // this member started, or until there has been no leader for leaderlessStart.
-func (l *Log) complete(ctx context.Context, c *cluster) error {
+func (l *Log) awaitCatchUp(ctx context.Context, c *cluster) error {
 	look := time.NewTicker(lookEvery / 5)
 	defer look.Stop()
 	started := time.Now()
 	warned := false
 	told := false
-	for !c.enrolled() {
+	for !c.isStartRecorded() {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

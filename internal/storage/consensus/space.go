@@ -112,11 +112,11 @@ func (n *node) spaceNeedsSnapshot(last snapshotInfo) bool {
 	return ok && bytes >= (free+last.size+n.logs.file.Size())/logShare
 }
 
-// coveredWithinSpace returns a function for [logStore].covered that deletes more than covered on a
+// compactionLimitWithinSpace returns a function for [logStore].compactionLimit that deletes more than limit on a
 // tight disk.
-func (n *node) coveredWithinSpace(covered func() (uint64, error)) func() (uint64, error) {
+func (n *node) compactionLimitWithinSpace(limit func() (uint64, error)) func() (uint64, error) {
 	return func() (uint64, error) {
-		index, err := covered()
+		index, err := limit()
 		last := n.snaps.last.Load()
 		free, ok := n.snaps.free()
 		if err != nil || last == nil || !ok || free >= tightFactor*last.size+tightEntriesBytes {

@@ -54,7 +54,7 @@ func (l *Log) Stats() Stats {
 		WriteTime: time.Duration(n.logs.writeTime.Load()),
 	}
 	if c := l.runningCluster(); c != nil {
-		s.InFlight = c.own.pending()
+		s.InFlight = c.proposer.pending()
 		s.Forwarded = c.forwarded.Load()
 		s.FailedHeartbeats = c.failedHeartbeats.Load()
 		s.DigestMismatches = c.digests.mismatches.Load()

@@ -67,7 +67,7 @@ func (c *cluster) symptom() Symptom {
 		return Symptom{SymptomApply, err.Error()}
 	}
 	var link, copying Symptom
-	switch contact := c.contact(); {
+	switch contact := c.directLeader(); {
 	case contact == "" && c.awaitsDNS():
 		copying = Symptom{SymptomCopying, awaitsDNSText}
 	case contact == "":
@@ -194,7 +194,7 @@ func (c *cluster) noteRefusal(err error) {
 
 // joinSymptom returns why others refuse this member, if it has not joined them since its start.
 func (c *cluster) joinSymptom() Symptom {
-	if c.placed.Load() || c.enrolled() {
+	if c.reportAccepted.Load() || c.isStartRecorded() {
 		return Symptom{}
 	}
 	return c.symptoms.lasting(&c.symptoms.refusal)

@@ -32,7 +32,7 @@ func (l *Log) sync(ctx context.Context, withOwnCommands bool) error {
 	r := reader{cluster: c, patience: time.NewTicker(electionTime)}
 	defer r.patience.Stop()
 	if withOwnCommands {
-		r.lastOwn = c.own.lastNumber()
+		r.lastOwn = c.proposer.lastNumber()
 	}
 	return c.explainNoLeader(r.catchUp(ctx))
 }
@@ -64,7 +64,7 @@ func (r *reader) catchUp(ctx context.Context) error {
 func (r *reader) awaitApplied(ctx context.Context, index uint64) error {
 	for {
 		advanced := r.fsm.nextAdvance()
-		if r.hasApplied(index) && !r.own.hasPendingUpTo(r.lastOwn) {
+		if r.hasApplied(index) && !r.proposer.hasPendingUpTo(r.lastOwn) {
 			return nil
 		}
 		// Nothing announces an entry without a command, or a proposal that is withdrawn.

@@ -93,7 +93,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0
 	size := smallMessage
 	for {
-		if err := cmp.Or(t.disk.hung(), t.cluster.stuck()); err != nil {
+		if err := cmp.Or(t.disk.hung(), t.cluster.fsmStalled()); err != nil {
 			return err
 		}
 		part, rest := splitMessage(args, size)
@@ -164,10 +164,10 @@ func withVerifiedCommit(m *raft.AppendEntriesRequest) *raft.AppendEntriesRequest
 // refuses. The library would wait for another election timeout then; this asks again until the
 // member has noticed the loss, too, or the election is over.
 //
-// After a failed write, this member asks nobody for standAside. A term still fits on a full disk, so it would
+// After a failed write, this member asks nobody for pauseAfterFailedWrite. A term still fits on a full disk, so it would
 // be elected and fail again, many times in a row.
 func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if err := t.disk.failedWithin(standAside); err != nil {
+	if err := t.disk.failedWithin(pauseAfterFailedWrite); err != nil {
 		return err
 	}
 	for end := time.Now().Add(heartbeat); ; time.Sleep(retryPreVote) {
@@ -209,9 +209,9 @@ const (
 	// that has noticed the loss of the leader later has won its election. If this one asked
 	// during that, both would vote for themselves.
 	retryPreVote = 500 * time.Millisecond
-	// standAside lets the other members elect one of themselves. It must end, because the disks of all members may
+	// pauseAfterFailedWrite lets the other members elect one of themselves. It must end, because the disks of all members may
 	// have been full, and only a leader's entries show that there is space again.
-	standAside = 5 * heartbeat
+	pauseAfterFailedWrite = 5 * heartbeat
 )
 
 // pause waits before the next attempt to send a message to a member. It returns false if

@@ -25,7 +25,7 @@ type watcher struct {
 	*cluster
 	progress   progress
 	position   copyPosition           // at the last check
-	standing   int                    // checks in a row at which data was missing and position has not changed
+	idleChecks int                    // checks in a row at which data was missing and position has not changed
 	received   int64                  // bytes of the snapshot that is being written
 	receivedAt time.Time              // when that number last changed
 	logged     map[string]SymptomKind // the symptom of each member that was logged last
@@ -108,7 +108,7 @@ func (w *watcher) checkSpeed() {
 }
 
 func (w *watcher) checkLeader() {
-	leader := w.contact()
+	leader := w.directLeader()
 	known := w.leadership().id
 	if leader == "" && known != "" && time.Since(w.lastLeader) >= leaderlessLog {
 		text := "it can reach the leader at " + w.addressOf(known) + ", but receives no changes from the leader; " + checkLink

@@ -9,13 +9,13 @@ import (
 // memberPrefix is the start of the data of each entry of kind [kindMember], and of no command.
 const memberPrefix = `{"id":"`
 
-// repaired restores the extensions of a cluster's entry that has lost them. It returns other entries
+// withExtensions restores the extensions of a cluster's entry that has lost them. It returns other entries
 // unchanged. The first release dropped the extensions of the entries in the journal when it was started
 // on a member's directory without the cluster settings.
 //
 // The first entry of a cluster records a member, and no command of a standalone server follows it.
 // The time at which the leader appended an entry stands in for that of the [logClock].
-func (m *raftFSM) repaired(entry *raft.Log) *raft.Log {
+func (m *raftFSM) withExtensions(entry *raft.Log) *raft.Log {
 	if len(entry.Extensions) > 0 {
 		return entry
 	}

@@ -164,18 +164,18 @@ func TestTooFewFoundersStartNoCluster(t *testing.T) {
 func TestFoundersAgreeOnTheSeeder(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
-		founders []meeting
+		founders []discoveryInfo
 		seeder   string
 		waits    bool
 	}{
-		{"no data", []meeting{{ID: "a"}, {ID: "b"}}, "", false},
-		{"several have data", []meeting{{ID: "a"}, {ID: "b", Seed: true}, {ID: "c", Seed: true}}, "b", false},
-		{"one has begun", []meeting{{ID: "a", Seed: true, Objection: "no"}, {ID: "b", Seed: true, Seeding: true}}, "b", false},
-		{"the seeder overrules an objection", []meeting{{ID: "a", Objection: "no"}, {ID: "b", Seed: true, Loads: true}}, "b", false},
-		{"only another one could load data", []meeting{{ID: "a", Seed: true, Objection: "no"}, {ID: "b", Seed: true, Loads: true}}, "a", true},
+		{"no data", []discoveryInfo{{ID: "a"}, {ID: "b"}}, "", false},
+		{"several have data", []discoveryInfo{{ID: "a"}, {ID: "b", Seed: true}, {ID: "c", Seed: true}}, "b", false},
+		{"one has begun", []discoveryInfo{{ID: "a", Seed: true, Objection: "no"}, {ID: "b", Seed: true, Seeding: true}}, "b", false},
+		{"the seeder overrules an objection", []discoveryInfo{{ID: "a", Objection: "no"}, {ID: "b", Seed: true, Loads: true}}, "b", false},
+		{"only another one could load data", []discoveryInfo{{ID: "a", Seed: true, Objection: "no"}, {ID: "b", Seed: true, Loads: true}}, "a", true},
 	} {
 		c := cluster{cfg: Config{ID: "a", Cluster: &ClusterConfig{}}}
-		if seeder, waits := seederOf(tt.founders), c.objects(tt.founders); seeder != tt.seeder || waits != tt.waits {
+		if seeder, waits := seederOf(tt.founders), c.hasObjection(tt.founders); seeder != tt.seeder || waits != tt.waits {
 			t.Errorf("%s: the seeder is %q and the founders wait: %v; want %q and %v", tt.name, seeder, waits, tt.seeder, tt.waits)
 		}
 	}

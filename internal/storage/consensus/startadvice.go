@@ -16,7 +16,7 @@ const dnsCacheTime = time.Minute
 // awaitsDNS reports whether this member has reached a leader that may not find it yet, because its name
 // can still stand for its previous IP address. That ends by itself, so it is no fault of the link.
 func (c *cluster) awaitsDNS() bool {
-	if c.serving.Load() || time.Since(c.started) >= dnsCacheTime || !c.placed.Load() {
+	if c.serving.Load() || time.Since(c.started) >= dnsCacheTime || !c.reportAccepted.Load() {
 		return false
 	}
 	host, _, _ := net.SplitHostPort(c.address)
@@ -43,7 +43,7 @@ func (c *cluster) adviseWithoutData(ctx context.Context) string {
 	}
 	for address := range c.others(ctx) {
 		limited, cancel := context.WithTimeout(ctx, reportTimeout)
-		other, err := c.meetOne(limited, address)
+		other, err := c.discoverOne(limited, address)
 		cancel()
 		if err == nil && !other.Empty {
 			return keepSurvivors

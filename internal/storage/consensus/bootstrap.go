@@ -16,9 +16,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
-// meeting is the message with which servers without data find each other to form a new
+// discoveryInfo is the message with which servers without data find each other to form a new
 // cluster.
-type meeting struct {
+type discoveryInfo struct {
 	ID     string `json:"id"`
 	Expect int    `json:"expect"`
 	// Cluster is the ID of the sender's cluster, which can be joined instead; empty if
@@ -40,14 +40,14 @@ type meeting struct {
 	Survivors []string `json:"survivors,omitempty"`
 }
 
-// ownMeeting returns the message of this server. While it seeds a cluster, it does not name that
+// ownDiscoveryInfo returns the message of this server. While it seeds a cluster, it does not name that
 // cluster. So the others stay free to form another one if this server fails and loses its directory.
-func (c *cluster) ownMeeting() meeting {
+func (c *cluster) ownDiscoveryInfo() discoveryInfo {
 	own := c.cfg.Cluster
 	if own.Seed && c.isFirst() {
-		return meeting{ID: c.cfg.ID, Expect: own.Expect, Address: c.address, Seed: true, Seeding: true}
+		return discoveryInfo{ID: c.cfg.ID, Expect: own.Expect, Address: c.address, Seed: true, Seeding: true}
 	}
-	m := meeting{ID: c.cfg.ID, Expect: own.Expect, Address: c.address, Seed: own.Seed, Cluster: c.identity().Cluster, Empty: !c.hasJoined()}
+	m := discoveryInfo{ID: c.cfg.ID, Expect: own.Expect, Address: c.address, Seed: own.Seed, Cluster: c.identity().Cluster, Empty: !c.hasJoined()}
 	m.Loads, m.Objection = c.verdict()
 	for _, address := range c.survivors.Range {
 		m.Survivors = append(m.Survivors, address.(string))
@@ -71,10 +71,10 @@ func (l *Log) IsSeeder() bool {
 
 // seederOf returns the ID of the founder that loads the first data, or "" if none has any. founders
 // are sorted, so all of them choose the same one.
-func seederOf(founders []meeting) string {
-	i := slices.IndexFunc(founders, func(f meeting) bool { return f.Seeding })
+func seederOf(founders []discoveryInfo) string {
+	i := slices.IndexFunc(founders, func(f discoveryInfo) bool { return f.Seeding })
 	if i < 0 {
-		i = slices.IndexFunc(founders, func(f meeting) bool { return f.Seed })
+		i = slices.IndexFunc(founders, func(f discoveryInfo) bool { return f.Seed })
 	}
 	if i < 0 {
 		return ""
@@ -82,23 +82,23 @@ func seederOf(founders []meeting) string {
 	return founders[i].ID
 }
 
-func (c *cluster) handleMeet(_ context.Context, asker peer.Identity, _ []byte) ([]byte, error) {
-	m := c.ownMeeting()
-	m.Stranded = m.Cluster != "" && !c.mayTakeIn(asker)
+func (c *cluster) handleDiscover(_ context.Context, asker peer.Identity, _ []byte) ([]byte, error) {
+	m := c.ownDiscoveryInfo()
+	m.Stranded = m.Cluster != "" && !c.canAddServer(asker)
 	return json.Marshal(m)
 }
 
-// leaderDoubt is how long a member may still name a leader that has lost its majority.
-const leaderDoubt = 3 * heartbeat
+// staleLeaderTime is how long a member may still name a leader that has lost its majority.
+const staleLeaderTime = 3 * heartbeat
 
-// mayTakeIn reports whether the cluster of this member can give its data to a server. One at the address of a
+// canAddServer reports whether the cluster of this member can give its data to a server. One at the address of a
 // member shows that this member was lost, and the majority may have been lost with it.
-func (c *cluster) mayTakeIn(other peer.Identity) bool {
+func (c *cluster) canAddServer(other peer.Identity) bool {
 	servers, _ := c.configuration() // none after an error
 	if _, isMember := serverOf(servers, other.ID); isMember {
 		return true
 	}
-	if c.hasMemberAt(other.Address) && time.Since(c.twins.since(other)) < leaderDoubt {
+	if c.hasMemberAt(other.Address) && time.Since(c.firstContacts.since(other)) < staleLeaderTime {
 		return false
 	}
 	return c.leadership().id != ""
@@ -110,19 +110,19 @@ func (c *cluster) hasMemberAt(address string) bool {
 
 // survivorsOf returns the addresses of the members with data that any founder has met, unless a founder
 // has that address now. Such a member may only be stopped for `rollcall members recover`.
-func survivorsOf(founders []meeting) (addresses []string) {
+func survivorsOf(founders []discoveryInfo) (addresses []string) {
 	for _, f := range founders {
 		addresses = append(addresses, f.Survivors...)
 	}
 	slices.Sort(addresses)
 	return slices.DeleteFunc(slices.Compact(addresses), func(address string) bool {
-		return slices.ContainsFunc(founders, func(f meeting) bool { return f.Address == address })
+		return slices.ContainsFunc(founders, func(f discoveryInfo) bool { return f.Address == address })
 	})
 }
 
-// found starts a new cluster from this server, which has no data: alone, or together
+// bootstrapOrJoin starts a new cluster from this server, which has no data: alone, or together
 // with the number of servers in [ClusterConfig].Expect. If a server of the join list
-// already belongs to a cluster, found selects that one. It returns when this member
+// already belongs to a cluster, bootstrapOrJoin selects that one. It returns when this member
 // belongs to a cluster.
 //
 // If founders have data to start with, one of them starts the cluster alone when all are present. The
@@ -131,12 +131,12 @@ func survivorsOf(founders []meeting) (addresses []string) {
 //
 // A founder does not select a cluster without a leader. It waits until that cluster has one, or until the
 // members that it has met have lost their data too. So the order in which disks are lost does not matter.
-func (c *cluster) found(ctx context.Context) error {
+func (c *cluster) bootstrapOrJoin(ctx context.Context) error {
 	r := c.raft.Load()
 	own := c.cfg.Cluster
-	defer c.objects(nil)
+	defer c.hasObjection(nil)
 	if len(own.Join) == 0 && own.Expect <= 1 {
-		return c.foundAlone(ctx)
+		return c.bootstrapAlone(ctx)
 	}
 	if own.Expect == 1 && c.listsOnlyItself(ctx) {
 		return fmt.Errorf("bootstrap-expect is 1, but join lists only this server (%s), so there is no cluster to join. "+
@@ -146,20 +146,20 @@ func (c *cluster) found(ctx context.Context) error {
 	warnAt := explainAfter
 	awaited := "" // the seeder that the log has named
 	for told := false; ; told = true {
-		founders, cluster, faults := c.meet(ctx)
-		survivors := survivorsOf(append([]meeting{c.ownMeeting()}, founders...))
+		founders, cluster, faults := c.discover(ctx)
+		survivors := survivorsOf(append([]discoveryInfo{c.ownDiscoveryInfo()}, founders...))
 		allPresent := own.Expect > 1 && len(founders) >= own.Expect && len(survivors) == 0
 		seeder := seederOf(founders)
 		switch {
 		case errors.Is(faults, peer.ErrTooOld):
 			return besideTooOld(faults)
 		case cluster != "":
-			return c.belong(cluster)
-		case allPresent && c.objects(founders):
+			return c.setClusterID(cluster)
+		case allPresent && c.hasObjection(founders):
 		case allPresent && seeder == "":
 			return c.bootstrap(r, founders)
 		case allPresent && seeder == c.cfg.ID:
-			return c.bootstrap(r, []meeting{{ID: c.cfg.ID}})
+			return c.bootstrap(r, []discoveryInfo{{ID: c.cfg.ID}})
 		case allPresent:
 			if seeder != awaited {
 				c.log.Info("waiting for the member that loads the initial data of the cluster", "member", seeder)
@@ -182,7 +182,7 @@ func (c *cluster) listsOnlyItself(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	return !slices.ContainsFunc(c.peers.Resolve(ctx, c.cfg.Cluster.Join), func(address string) bool {
-		m, err := c.meetOne(ctx, address)
+		m, err := c.discoverOne(ctx, address)
 		return err != nil || m.ID != c.cfg.ID
 	})
 }
@@ -205,26 +205,26 @@ func (c *cluster) explainWait(present int, survivors []string, faults error) {
 	}
 }
 
-// foundAlone is found for the first server of a cluster, which has no join list. If that server has
+// bootstrapAlone is bootstrapOrJoin for the first server of a cluster, which has no join list. If that server has
 // lost its data, the other members still connect to its address. It then joins them instead of starting
 // a second cluster.
-func (c *cluster) foundAlone(ctx context.Context) error {
+func (c *cluster) bootstrapAlone(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case cluster := <-c.invited:
 			c.log.Warn("this server has no data, but it was a member of a cluster; it is rejoining that cluster", "cluster", cluster)
-			return c.belong(cluster)
+			return c.setClusterID(cluster)
 		case <-time.After(invitationTime):
 		}
-		if c.objects([]meeting{c.ownMeeting()}) {
+		if c.hasObjection([]discoveryInfo{c.ownDiscoveryInfo()}) {
 			continue
 		}
 		if err := c.changeIdentity(func(id *identity) { id.FoundedEmpty = true }); err != nil {
 			return err
 		}
-		return c.bootstrap(c.raft.Load(), []meeting{{ID: c.cfg.ID}})
+		return c.bootstrap(c.raft.Load(), []discoveryInfo{{ID: c.cfg.ID}})
 	}
 }
 
@@ -239,19 +239,19 @@ const (
 	explainEvery = time.Minute
 )
 
-// meet calls the servers of the join list. It returns the servers that have no cluster
+// discover calls the servers of the join list. It returns the servers that have no cluster
 // and the same value of Expect, including this one; or, if one of them belongs to a
 // cluster, the ID of that cluster. faults holds the errors of the calls that failed.
 //
 // If the list has as many entries as expected and this server is not among them, it is no founder
-// and meet returns none: the listed ones would form a cluster without it.
-func (c *cluster) meet(ctx context.Context) (founders []meeting, cluster string, faults error) {
+// and discover returns none: the listed ones would form a cluster without it.
+func (c *cluster) discover(ctx context.Context) (founders []discoveryInfo, cluster string, faults error) {
 	own := c.cfg.Cluster
-	founders = []meeting{c.ownMeeting()}
+	founders = []discoveryInfo{c.ownDiscoveryInfo()}
 	isFounder := len(own.Join) < own.Expect || slices.Contains(own.Join, own.Advertise)
 	for _, address := range c.peers.Resolve(ctx, own.Join) {
 		limited, cancel := context.WithTimeout(ctx, reportTimeout)
-		m, err := c.meetOne(limited, address)
+		m, err := c.discoverOne(limited, address)
 		cancel()
 		switch {
 		case errors.Is(err, peer.ErrTooOld):
@@ -265,19 +265,19 @@ func (c *cluster) meet(ctx context.Context) (founders []meeting, cluster string,
 			c.survivors.Store(m.ID, m.Address)
 		case m.Cluster != "":
 			return nil, m.Cluster, nil
-		case m.Expect == own.Expect && !slices.ContainsFunc(founders, func(f meeting) bool { return f.ID == m.ID }):
+		case m.Expect == own.Expect && !slices.ContainsFunc(founders, func(f discoveryInfo) bool { return f.ID == m.ID }):
 			founders = append(founders, m)
 		}
 	}
 	if !isFounder {
 		return nil, "", faults
 	}
-	slices.SortFunc(founders, func(a, b meeting) int { return strings.Compare(a.ID, b.ID) })
+	slices.SortFunc(founders, func(a, b discoveryInfo) int { return strings.Compare(a.ID, b.ID) })
 	return founders, "", faults
 }
 
-func (c *cluster) meetOne(ctx context.Context, address string) (m meeting, err error) {
-	text, err := c.peers.Call(ctx, address, callMeet, nil)
+func (c *cluster) discoverOne(ctx context.Context, address string) (m discoveryInfo, err error) {
+	text, err := c.peers.Call(ctx, address, callDiscover, nil)
 	if err != nil {
 		return m, err
 	}
@@ -316,7 +316,7 @@ func (c *cluster) noteOtherCluster(other peer.Identity, stream string) {
 }
 
 // bootstrap writes the first configuration. All founders write the same one.
-func (c *cluster) bootstrap(r *raft.Raft, founders []meeting) error {
+func (c *cluster) bootstrap(r *raft.Raft, founders []discoveryInfo) error {
 	var servers []raft.Server
 	for _, f := range founders {
 		servers = append(servers, raft.Server{ID: raft.ServerID(f.ID), Address: raft.ServerAddress(f.ID)})
@@ -326,5 +326,5 @@ func (c *cluster) bootstrap(r *raft.Raft, founders []meeting) error {
 		return err
 	}
 	// This comes last, because a server that belongs to a cluster and has no log waits for a leader.
-	return c.belong(founders[0].ID)
+	return c.setClusterID(founders[0].ID)
 }

@@ -125,7 +125,7 @@ func (l *Log) startStep() string {
 	if l.fsm.replaying.Load() {
 		return fmt.Sprintf("applying the log, at entry %d", l.fsm.applied.Load())
 	}
-	if c := l.runningCluster(); c != nil && c.contact() != "" {
+	if c := l.runningCluster(); c != nil && c.directLeader() != "" {
 		return c.copyingStep()
 	}
 	return ""
