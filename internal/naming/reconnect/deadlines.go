@@ -8,17 +8,17 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// End describes a connection that something other than its client may have ended.
+// End describes a connection that has ended, possibly through no action of its client.
 type End struct {
 	Client registry.ClientID
 	SDK    registry.SDKKind
 	Cause  registry.WaitCause
 	At     time.Time
-	// Run is the lost member that had the connection. It is zero for a connection to this server.
+	// Run identifies the run of the lost member that had the connection. It is zero for a connection to this server.
 	Run registry.MemberRun
 	// Hangs is true if the lost member may still run, so that its clients notice nothing until their calls time out.
 	Hangs bool
-	// Limit is the time until the removal, if the lost member has decided it; otherwise 0.
+	// Limit is the time from At until the removal, if the lost member had already set one. Otherwise it is 0.
 	Limit time.Duration
 	// Via is the TCP peer of a connection to this server.
 	Via netip.Addr
@@ -26,9 +26,11 @@ type End struct {
 
 // The time that a client needs to find a server.
 const (
-	// findTimeAfterClose applies if the client has noticed the end at once. It allows for the pauses between its attempts.
+	// findTimeAfterClose applies if the client noticed at once that its connection ended. It allows for the client's
+	// backoff between attempts.
 	findTimeAfterClose = 10 * time.Second
-	// findTimeAfterHang applies if its server has hung. The Java SDK first waits 5 s, and lets four health checks time out.
+	// findTimeAfterHang applies if the client's server hung. The Java SDK first waits 5 s, and then lets four health
+	// checks time out.
 	findTimeAfterHang = 25 * time.Second
 )
 
@@ -45,17 +47,20 @@ func RedoTime(sdk registry.SDKKind) time.Duration {
 	}
 }
 
-// Deadlines returns the times after which the instances become unhealthy and are removed. Neither exceeds
-// reconnectTime, the setting recovery.reconnect-time.
+// Deadlines returns how long after the end of the connection its instances become unhealthy, and how long after it they
+// are removed. Neither time exceeds reconnectTime, the setting recovery.reconnect-time.
+//
+// For example, if the server of a Java client crashes, the client gets 10 s to find another server and 5 s to register.
+// Its instances become unhealthy after 15 s, and are removed after reconnectTime.
 func (e *End) Deadlines(reconnectTime time.Duration) (unhealthy, removal time.Duration) {
 	if e.Limit > 0 {
 		reconnectTime = min(reconnectTime, e.Limit)
 	}
 	after := func(findTime time.Duration) time.Duration { return min(findTime+RedoTime(e.SDK), reconnectTime) }
 	switch {
-	case e.Cause == registry.WaitAfterFault && e.Limit == 0: // the client has another connection already, or has stopped
+	case e.Cause == registry.WaitAfterFault && e.Limit == 0: // the client either has another connection already, or has stopped
 		return after(0), after(0)
-	case e.Cause == registry.WaitMirror: // the originals of its copies go on running
+	case e.Cause == registry.WaitMirror: // the instances that it has copied keep running without it
 		return reconnectTime, reconnectTime
 	case e.Cause == registry.WaitStall, e.Hangs:
 		return after(findTimeAfterHang), reconnectTime
@@ -64,15 +69,15 @@ func (e *End) Deadlines(reconnectTime time.Duration) (unhealthy, removal time.Du
 	}
 }
 
-// isLocal reports whether this server had the connection.
+// isLocal reports whether the connection was to this server, and not to a lost member.
 func (e *End) isLocal() bool { return e.Run == registry.MemberRun{} }
 
-// predatesRestart reports whether a standalone server had the connection before its restart.
+// predatesRestart reports whether the connection was to this standalone server before it restarted.
 func (e *End) predatesRestart() bool {
 	return e.Cause == registry.WaitServerLost && e.isLocal()
 }
 
-// reason explains a verdict at the deadline d.
+// reason returns the text that explains a verdict to operators. d is the deadline that has expired.
 func (e *End) reason(d time.Duration) phrase.Phrase {
 	if e.predatesRestart() {
 		return phrase.New("not-reconnected", "not reconnected within %{duration}s", "{duration} 内未重连", d)
@@ -98,7 +103,7 @@ func (e *End) reason(d time.Duration) phrase.Phrase {
 	}
 }
 
-// MemberLost explains a change of the instances of a lost member's connection.
+// MemberLost returns the text that explains why the instances of a lost member's connection have changed.
 func MemberLost() phrase.Phrase {
 	return phrase.New("member-lost", "the client was connected to a member that no longer answers", "客户端所连的节点已无响应")
 }

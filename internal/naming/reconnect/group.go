@@ -10,43 +10,54 @@ import (
 )
 
 const (
-	// QuietTime is how long no client of a group must have returned before a deadline falls due.
+	// QuietTime is how long a return postpones the deadlines of the other connections in its group.
 	QuietTime = 10 * time.Second
-	// largeGroup is the number of returned instances from which a group is a load for the servers.
+	// largeGroup is the number of returned instances from which a group puts a noticeable load on the servers.
 	largeGroup = 500
 )
 
-// group records the returns of the clients that servers have cut off, or one proxy. It lasts while it has waits or returns.
+// group records the returns of clients that were disconnected together: either by any of the servers, or by one proxy
+// or mirror. It exists while one of its connections is awaited, and for QuietTime after its latest return.
 type group struct {
 	seed          maphash.Seed
 	returned      map[uint64]time.Time // the latest return of each instance, by its hash
-	recent        map[cohort]time.Time // the latest return of each cohort, for QuietTime
+	recent        map[cohort]time.Time // the latest return of each cohort, kept for QuietTime
 	begun, latest time.Time
 }
 
-// cohort stands for the returns that hold the same deadlines. Its times are in whole ticks, so there are few cohorts.
+// cohort identifies the returns that postpone the same deadlines, so that only the latest of them must be kept. Its
+// times are truncated to whole ticks, which keeps the number of cohorts small.
 type cohort struct {
 	sdk      registry.SDKKind
-	cutOff   time.Time
-	previous time.Time // when the instances had last returned; zero if never
+	cutOff   time.Time // when the connections ended
+	previous time.Time // when the same instances had returned before; zero if never
 }
 
-// postpones reports whether the returns of a cohort postpone the deadlines of a connection. They do so only if they
-// suggest that its client is still on its way too. For example, a slow SDK that returns after 40 s says nothing about
-// a quick one, which would have been back long ago.
+// postpones reports whether the returns of a cohort postpone the deadlines of a connection.
+//
+// Invariant: a return postpones a deadline only if it suggests that the awaited client is still on its way too. That
+// takes three conditions:
+//
+//   - The SDK that returned is at least as quick as the awaited one. A slow SDK that returns after 40 s says nothing
+//     about a quick one, which would have been back long ago.
+//   - The instance has not returned before during this wait. Otherwise one provider in a crash loop would keep
+//     postponing the deadlines of a dead one.
+//   - If the awaited instances are unhealthy already, the client that returned was disconnected before they became so.
+//     The returns after a later fault therefore do not delay their removal.
 func (c cohort) postpones(a *awaited) bool {
 	isAsQuick := RedoTime(c.sdk) <= RedoTime(a.SDK)
-	isFirstReturn := c.previous.Before(a.At) // so a crash loop counts once
+	isFirstReturn := c.previous.Before(a.At) // a crash loop counts only once
 	overlaps := !a.isUnhealthy() || c.cutOff.Before(a.unhealthyAt)
 	return isAsQuick && isFirstReturn && overlaps
 }
 
-// isServerCause reports whether a server has caused a wait.
+// isServerCause reports whether a wait is due to a server, and not to a proxy or the mirror.
 func isServerCause(cause registry.WaitCause) bool {
 	return !cause.IsProxy() && cause != registry.WaitMirror
 }
 
-// groupKey returns the address of the proxy or the mirror. All waits that servers have caused share the zero address.
+// groupKey returns the key of the connection's group, which is the address of its proxy or mirror. All waits that
+// servers have caused share the zero address.
 func (e *End) groupKey() netip.Addr {
 	if isServerCause(e.Cause) {
 		return netip.Addr{}
@@ -62,12 +73,14 @@ func (g *group) add(now time.Time, ref registry.InstanceRef, e *End) {
 	g.latest = now
 }
 
-// truncateToTick rounds a time. Unlike [time.Time.Truncate], it keeps the reading of the monotonic clock.
+// truncateToTick truncates t to a whole number of ticks since the group began. Unlike [time.Time.Truncate], it keeps
+// the reading of the monotonic clock.
 func (g *group) truncateToTick(t time.Time) time.Time {
 	return g.begun.Add(t.Sub(g.begun).Truncate(Tick))
 }
 
-// postponement returns for how much longer the returns of a group postpone the deadlines of a connection. The caller holds mu.
+// postponement returns for how much longer the returns of a group postpone the deadlines of a connection. g may be nil.
+// The caller holds mu.
 func (w *Waits) postponement(now time.Time, g *group, a *awaited) time.Duration {
 	if g == nil {
 		return 0
@@ -81,8 +94,10 @@ func (w *Waits) postponement(now time.Time, g *group, a *awaited) time.Duration 
 	return max(min(QuietTime, w.reconnectTime)-w.timeline.elapsed(latest, now, allGaps), 0)
 }
 
-// NoteReturn records that another connection has taken an instance over. former has the client of the former connection.
-// If another member awaits that client, former also has its SDK, and the cause and the beginning of its wait.
+// NoteReturn records that a new connection has taken over an instance. former.Client identifies the former connection.
+//
+// If another member awaits that connection, former must also have its SDK, Cause and At. Such a return counts only if a
+// server caused the wait. A takeover from a connection that nobody awaits is ignored.
 func (w *Waits) NoteReturn(now time.Time, ref registry.InstanceRef, former End) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -102,7 +117,7 @@ func (w *Waits) NoteReturn(now time.Time, ref registry.InstanceRef, former End) 
 	g.add(now, ref, &former)
 }
 
-// IsLargeGroupReturning reports whether many clients are returning.
+// IsLargeGroupReturning reports whether many instances of one group have returned, the latest within [QuietTime].
 func (w *Waits) IsLargeGroupReturning(now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -114,7 +129,8 @@ func (w *Waits) IsLargeGroupReturning(now time.Time) bool {
 	return false
 }
 
-// pruneGroups forgets the groups that have ended, and the returns that hold no deadline. The caller holds mu.
+// pruneGroups forgets the groups that have ended, and the returns that are too old to postpone a deadline. The caller
+// holds mu.
 func (w *Waits) pruneGroups(now time.Time) {
 	hasWaits := map[netip.Addr]bool{}
 	for _, a := range w.awaited {

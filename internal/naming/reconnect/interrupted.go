@@ -2,8 +2,9 @@ package reconnect
 
 import "time"
 
-// InterruptedAt returns when returning clients could last not be heard: this server was paused or stalled, or its
-// cluster had a backlog or no quorum. The time is zero if that has never happened.
+// InterruptedAt returns the end of the latest period in which a return could have gone unnoticed: this server was
+// paused or stalled, or its cluster had a backlog or no quorum. It returns the zero time if there has been no such
+// period.
 func (w *Waits) InterruptedAt() time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -2,10 +2,10 @@ package reconnect
 
 import "cmp"
 
-// Departure is a connection that has ended, and has not deregistered all its instances before. An address that is
-// not known is empty.
+// Departure holds the client addresses of a connection that has ended without first deregistering all its instances. An
+// unknown address is empty.
 type Departure struct {
-	// Own is the address that the client has named as its own.
+	// Own is the address that the client has reported as its own.
 	Own string
 	// Registered is the address of its first instance.
 	Registered string
@@ -13,11 +13,13 @@ type Departure struct {
 	Source string
 }
 
-// ProxyEnded reports whether connections that have left one TCP peer together show the end of a proxy, and not that of
-// their clients. remaining is the number of the peer's connections that stay.
+// ProxyEnded reports whether connections from one TCP peer have ended together because a proxy stopped, and not because
+// their clients did. remaining is the number of the peer's connections that are still open.
 //
-// They do if they are most of the peer's connections, and have two addresses of the same kind. Addresses of different kinds
-// prove nothing: one program may have several connections, and register another address than its own.
+// It assumes a proxy if most of the peer's connections have ended, and they belong to at least two clients. Two clients
+// are told apart by different values in the same field of [Departure]. A difference between two fields proves nothing,
+// because one program may have several connections, and may register an address other than its own. For example, a
+// container with a mapped port reports its own address but registers that of its host, and is still one client.
 func ProxyEnded(gone []Departure, remaining int) bool {
 	if len(gone) <= remaining {
 		return false

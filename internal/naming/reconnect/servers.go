@@ -9,7 +9,8 @@ import (
 const (
 	// Tick is how often [Waits.Advance] must be called.
 	Tick = time.Second
-	// StallDelay is the wait of calls from which a server is stalled. The calls of SDKs time out after 3 s.
+	// StallDelay is the queueing delay of calls from which a server counts as stalled. The calls of SDKs time out after
+	// 3 s.
 	StallDelay = 2 * time.Second
 	// MoveTime is the time after the loss of a member within which its clients have settled at other members. SDKs
 	// give up a dead connection or a long poll within 45 s.
@@ -20,8 +21,8 @@ const (
 type Cluster struct {
 	// LacksQuorum is true if this member has no leader, or leads no working majority.
 	LacksQuorum bool
-	// HasBacklog is true if returns may be on their way to this member. Either this member is behind, or a
-	// serving member is stalled or holds registrations that the log lacks.
+	// HasBacklog is true if clients may have returned without this member knowing yet. Either this member is behind the
+	// log, or a serving member is stalled or has uncommitted registrations.
 	HasBacklog bool
 	// IsStalled is true if another serving member is stalled.
 	IsStalled bool
@@ -34,11 +35,16 @@ type servers struct {
 	lostAt       time.Time // see NoteLoss
 	isolatedAt   time.Time // see NoteIsolation
 	redirectedAt time.Time // when a redirected client last returned
-	// stallsFrom and stallsTo enclose the latest series of stalls of any member.
+	// stallsFrom and stallsTo are the start and the end of the latest series of stalls of any member. Stalls belong to
+	// one series if they are less than a heartbeat interval apart.
 	stallsFrom, stallsTo time.Time
 }
 
-// Advance judges the time since its last call. delay is how long calls wait for this server.
+// Advance records whether the time since its last call counts toward deadlines. delay is how long calls currently wait
+// for this server.
+//
+// If the call comes later than delay and two ticks can explain, the server did not run, and the excess is recorded as a
+// pause. For example, a virtual machine that resumes after an hour does not expire all its waits at once.
 func (w *Waits) Advance(now time.Time, delay time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -66,12 +72,14 @@ func (w *Waits) Advance(now time.Time, delay time.Duration) {
 	w.pruneGroups(now)
 }
 
-// missesHeartbeats reports whether the last stall is too recent for all clients to have sent a heartbeat. The caller holds mu.
+// missesHeartbeats reports whether the last stall is so recent that some clients may not have sent a heartbeat since.
+// The caller holds mu.
 func (w *Waits) missesHeartbeats(now time.Time) bool {
 	return !w.stallsTo.IsZero() && w.timeline.elapsed(w.stallsTo, now, 0) < registry.DefaultBeatInterval
 }
 
-// AreHeartbeatsLate reports whether a stalled server may have failed to read heartbeats. It is limited by [MaxExtension].
+// AreHeartbeatsLate reports whether heartbeats may be overdue because a stalled server has failed to read them. One
+// series of stalls makes it true for at most [MaxExtension].
 func (w *Waits) AreHeartbeatsLate(now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -85,7 +93,8 @@ func (w *Waits) HasStalled(now time.Time) bool {
 	return now.Sub(w.stalledAt) < findTimeAfterHang
 }
 
-// AnswerTime returns how long a client has had to answer a request, without this server's own stalls and pauses.
+// AnswerTime returns how long a client has had to answer a request that was sent at asked. It leaves out this server's
+// pauses, and up to [MaxExtension] of its stalls.
 func (w *Waits) AnswerTime(asked, now time.Time) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -99,37 +108,44 @@ func (w *Waits) NoteCluster(cluster Cluster) {
 	w.cluster = cluster
 }
 
-// ConfirmQuorum records that the cluster has had a quorum since a moment, although this member may have been cut off from it.
+// ConfirmQuorum records that the cluster has had a quorum since the given time, although this member may have been cut
+// off from it. That time counts toward deadlines after all, because clients could return to the other members.
 func (w *Waits) ConfirmQuorum(since time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.timeline.confirmQuorum(since)
 }
 
-// NoteLoss records that clients are losing another member.
+// NoteLoss records that a member has stopped serving, so that its clients are moving to other members.
 func (w *Waits) NoteLoss(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.lostAt = now
 }
 
-// NoteIsolation records that this member has just stopped hearing of all others. Its clients may not reach it either.
+// NoteIsolation records that this member has just lost contact with all others. Its clients may be unable to reach it
+// too.
 func (w *Waits) NoteIsolation(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.isolatedAt = now
 }
 
-// WasIsolated reports whether a connection has just gone through an isolation that is too short for a redirect.
+// WasIsolated reports whether this member was isolated within the last few seconds, after a connection was opened. The
+// client may then have given up the connection, even if the isolation was too short for a redirect.
 func (w *Waits) WasIsolated(now, opened time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return opened.Before(w.isolatedAt) && now.Sub(w.isolatedAt) < RedoTime(registry.SDKQuick)
 }
 
-// MayBeMoving reports whether a client that closes its connection may be changing servers after a redirect or the loss of a member.
-// SDKs then often open two connections, take their instances over with the first, and close it. The Python SDK also
-// closes an older connection if it had left another open at the lost member, and so may an unknown SDK.
+// MayBeMoving reports whether a client that closes its connection may only be changing servers, after a redirect or the
+// loss of a member. opened is when the connection was opened, and hasTakenOver is true if it has taken over instances
+// from another connection. There are two cases:
+//
+//   - While they move, SDKs often open two connections, take their instances over with the first, and then close it.
+//   - The Python SDK also closes a connection from before the loss, if it had left another one open at the lost member.
+//     An unknown SDK may do the same.
 func (w *Waits) MayBeMoving(now, opened time.Time, sdk registry.SDKKind, hasTakenOver bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 // maxGaps limits the gaps that a timeline remembers.
 const maxGaps = 512
 
-// gapCause says why returns could not be heard. A value with several bits is a set of causes.
+// gapCause says why a return could have gone unnoticed. A value with several bits is a set of causes.
 type gapCause uint8
 
 const (
@@ -18,23 +18,23 @@ const (
 	backlog                       // see [Cluster.HasBacklog]
 
 	allGaps = paused | noQuorum | stalled | backlog
-	// outages are the gaps to which [MaxExtension] does not apply.
+	// outages are the gaps that extend a wait without limit. [MaxExtension] applies only to the others.
 	outages = paused | noQuorum
 )
 
-// gap is a time that does not count.
+// gap is a period that does not count toward deadlines.
 type gap struct {
 	from, to time.Time
 	causes   gapCause
 }
 
-// timeline measures time without its gaps. The zero value counts all time.
+// timeline measures elapsed time, leaving out gaps. The zero value counts all time.
 type timeline struct {
-	recordedUntil time.Time // up to which the gaps are known
+	recordedUntil time.Time // the gaps are known up to this time
 	gaps          []gap     // oldest first
 }
 
-// extend judges the time up to a moment. It is a gap unless causes is empty.
+// extend records the period from the previous call until to. The period is a gap unless causes is empty.
 func (t *timeline) extend(to time.Time, causes gapCause) {
 	from := t.recordedUntil
 	t.recordedUntil = to
@@ -52,10 +52,14 @@ func (t *timeline) extend(to time.Time, causes gapCause) {
 	t.gaps = append(t.gaps, gap{from, to, causes})
 }
 
-// elapsed returns the time between two moments, without the gaps that have one of the causes.
+// elapsed returns the time from since to now, less the gaps that have any of the causes in without.
+//
+// Invariant: at most one Tick counts beyond what extend has recorded, because the rest may turn out to be a gap. For
+// example, if the server resumes after an hour's pause and [Waits.Due] runs before [Waits.Advance], only a second of
+// that hour counts.
 func (t *timeline) elapsed(since, now time.Time, without gapCause) time.Duration {
 	counted := now.Sub(since)
-	if !t.recordedUntil.IsZero() { // the time that has yet to be judged may be a gap
+	if !t.recordedUntil.IsZero() { // the time that is not recorded yet may be a gap
 		counted = min(counted, t.recordedUntil.Add(Tick).Sub(since))
 	}
 	for _, g := range slices.Backward(t.gaps) {
@@ -69,7 +73,7 @@ func (t *timeline) elapsed(since, now time.Time, without gapCause) time.Duration
 	return max(counted, 0)
 }
 
-// confirmQuorum removes the gaps after a moment whose only cause is the lack of a quorum.
+// confirmQuorum cuts off, at since, the gaps whose only cause is the lack of a quorum.
 func (t *timeline) confirmQuorum(since time.Time) {
 	for n := range t.gaps {
 		if g := &t.gaps[n]; g.causes == noQuorum && g.to.After(since) {

@@ -12,11 +12,13 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// MaxExtension limits what returning groups and slow servers together add to a wait.
+// MaxExtension limits the total time that returning clients and slow servers add to a wait.
 const MaxExtension = 5 * time.Minute
 
-// Waits owns the connections that a server awaits: its own, and those of lost members. All members keep the latter, so
-// that a new leader continues to count. It is safe for concurrent use, also under the locks of the registry.
+// Waits tracks the detached connections that a server awaits: its own, and those of lost members. Every member tracks
+// the latter, so that a new leader continues their waits instead of starting over.
+//
+// It is safe for concurrent use, and may be called while the locks of the registry are held.
 type Waits struct {
 	reconnectTime time.Duration
 
@@ -27,26 +29,28 @@ type Waits struct {
 	servers
 }
 
+// awaited is the state of one wait.
 type awaited struct {
 	End
-	unhealthyAt time.Time // zero until that verdict was carried out
+	unhealthyAt time.Time // when the instances were marked unhealthy; zero before that
 }
 
 func (a *awaited) isUnhealthy() bool { return !a.unhealthyAt.IsZero() }
 
-// NewWaits returns waits that are limited by the setting recovery.reconnect-time.
+// NewWaits returns an empty Waits. reconnectTime is the setting recovery.reconnect-time, which limits all deadlines.
 func NewWaits(reconnectTime time.Duration) *Waits {
 	return &Waits{reconnectTime: reconnectTime, awaited: map[registry.ClientID]*awaited{}, groups: map[netip.Addr]*group{}}
 }
 
-// Begin begins the wait for a connection to this server.
+// Begin starts the wait for a connection to this server.
 func (w *Waits) Begin(e End) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.awaited[e.Client] = &awaited{End: e}
 }
 
-// SetLost replaces the awaited connections of lost members. This member may be one of them, and keeps the waits that it has begun.
+// SetLost replaces the set of awaited connections of lost members. This member may itself have been declared lost, so
+// ends can include its own connections. The waits that [Waits.Begin] has started stay unchanged.
 func (w *Waits) SetLost(ends []End) {
 	isLost := make(map[registry.ClientID]bool, len(ends))
 	for _, e := range ends {
@@ -60,7 +64,7 @@ func (w *Waits) SetLost(ends []End) {
 		case a == nil:
 			w.awaited[e.Client] = &awaited{End: e}
 		case !a.isLocal():
-			e.SDK = max(e.SDK, a.SDK) // see SpareReconnected
+			e.SDK = max(e.SDK, a.SDK) // keep the kind that SpareReconnected has inferred
 			a.End = e
 		}
 	}
@@ -70,15 +74,17 @@ func (w *Waits) SetLost(ends []End) {
 type Verdict struct {
 	Client registry.ClientID
 	Cause  command.Cause
-	// Unhealthy is true if the instances have yet to be marked as unhealthy. Remove is true if the wait is over.
+	// Unhealthy is true if the instances must be marked unhealthy now. Remove is true if the wait is over, so that they
+	// must be removed. Both can be true.
 	Unhealthy, Remove bool
-	// isRevocable is true if the verdict does not apply to a client that has reconnected. Such a client gets its [RedoTime]
-	// once more. The Python SDK needs that, because it skips a turn if it is just changing servers again.
+	// isRevocable is true if [Waits.SpareReconnected] may drop the verdict because the client has reconnected. Such a
+	// client gets its [RedoTime] once more. The Python SDK needs that, because it skips a round of registrations if it
+	// is changing servers again at that moment.
 	isRevocable bool
 }
 
-// Due returns the verdicts on the connections of a lost member, sorted by client. The zero run stands for this server.
-// It returns each verdict again until [Waits.Done] confirms it.
+// Due returns the verdicts that are due for the connections of a lost member, sorted by client. The zero run selects
+// the connections to this server. Each verdict is returned again until [Waits.Done] confirms it.
 func (w *Waits) Due(now time.Time, run registry.MemberRun) (verdicts []Verdict) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -94,7 +100,7 @@ func (w *Waits) Due(now time.Time, run registry.MemberRun) (verdicts []Verdict) 
 	return verdicts
 }
 
-// verdictFor returns the verdict on a connection, or the zero value. The caller holds mu.
+// verdictFor returns the verdict that is due for a connection, or the zero value if none is. The caller holds mu.
 func (w *Waits) verdictFor(now time.Time, a *awaited) Verdict {
 	deadline, removal := a.Deadlines(w.reconnectTime)
 	if now.Sub(a.At) < deadline {
@@ -119,14 +125,24 @@ func (w *Waits) verdictFor(now time.Time, a *awaited) Verdict {
 	return v
 }
 
-// timeLeft returns the time until a deadline falls due, if no further client returns. The caller holds mu.
+// timeLeft returns the time until a deadline expires, provided that no further client returns. The wait began at since,
+// and hold is the result of [Waits.postponement]. The caller holds mu.
+//
+// Invariant: returns, stalls and backlogs together delay a deadline by at most MaxExtension. Only pauses and the lack
+// of a quorum delay it without limit. For example, a deadline of 15 s expires:
+//
+//   - after 35 s, if the server stalls for 20 s;
+//   - after 30 s, if other clients keep returning for 20 s;
+//   - after 315 s, if the stall or the returns never end;
+//   - after 615 s, if there is no quorum for 600 s.
 func (w *Waits) timeLeft(now, since time.Time, deadline, hold time.Duration) time.Duration {
 	left := max(deadline-w.timeline.elapsed(since, now, allGaps), hold)
 	limit := deadline + MaxExtension - w.timeline.elapsed(since, now, outages)
 	return max(min(left, limit), 0)
 }
 
-// TimeLeft estimates the time until the removal for a connection to any member, whose wait has begun at since.
+// TimeLeft estimates the time until the instances of an awaited connection are removed. The connection may be to any
+// member, and its wait began at since.
 func (w *Waits) TimeLeft(now, since time.Time, wait *registry.Wait) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -139,7 +155,8 @@ func (w *Waits) TimeLeft(now, since time.Time, wait *registry.Wait) time.Duratio
 	return w.timeLeft(now, since, cmp.Or(wait.Limit, w.reconnectTime), hold)
 }
 
-// Done confirms that verdicts were carried out. The removal of a lost member's connection stays due until [Waits.SetLost] omits it.
+// Done confirms that verdicts were carried out. The removal of a lost member's connection stays due until
+// [Waits.SetLost] omits the connection.
 func (w *Waits) Done(now time.Time, verdicts []Verdict) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -154,8 +171,9 @@ func (w *Waits) Done(now time.Time, verdicts []Verdict) {
 	}
 }
 
-// SpareReconnected drops the verdicts on clients that have reconnected after the loss of their server, and are about to
-// register. away selects the clients that have not reconnected. It may block.
+// SpareReconnected returns verdicts without those for clients that have reconnected after the loss of their server, and
+// are about to register. away returns those of the given clients that have not reconnected. It is called without the
+// lock, and may block.
 func (w *Waits) SpareReconnected(verdicts []Verdict, away func([]registry.ClientID) []registry.ClientID) []Verdict {
 	isBack := map[registry.ClientID]bool{}
 	for _, v := range verdicts {
@@ -173,7 +191,7 @@ func (w *Waits) SpareReconnected(verdicts []Verdict, away func([]registry.Client
 	defer w.mu.Unlock()
 	for id := range isBack {
 		if a := w.awaited[id]; a != nil && a.SDK == registry.SDKUnrecorded {
-			a.SDK = registry.SDKSlow // a quick one would have registered
+			a.SDK = registry.SDKSlow // a quick SDK would have registered by now
 		}
 	}
 	return slices.DeleteFunc(verdicts, func(v Verdict) bool { return isBack[v.Client] })
