@@ -13,13 +13,14 @@ import (
 // maxChanged limits the changed configurations that an incident names.
 const maxChanged = 3
 
-// Suspect is a version that half of the clients of an application have failed with.
+// Suspect is a version with strong evidence against it: at least half of an application's clients have failed after
+// fetching it, or a process has failed to start with it.
 type Suspect struct {
 	Version Version `json:"version"`
-	// App is the name that the clients go by, or empty.
+	// App is the name of the clients' application, or empty if that is unknown.
 	App string `json:"app,omitempty"`
-	// Count and Failures describe the clients that fetched the version while they ran. They are zero if the
-	// instances fail after they have started with it.
+	// Count and Failures describe the clients that fetched the version while they were running. They are zero if the
+	// evidence is a failed start.
 	Count
 	Failures []Failure `json:"failures,omitempty"`
 }
@@ -28,13 +29,14 @@ func suspectOf(t *Tally, g *Group) *Suspect {
 	return &Suspect{Version: t.Version, App: g.Name, Count: g.Count, Failures: g.Failures[:min(len(g.Failures), MaxFailures)]}
 }
 
-// judgeVersions counts the clients of recent versions and updates the alarms. It returns the suspects of each application.
+// judgeVersions tallies the clients of recent versions and updates the alarms. It returns, for each application, the
+// versions that its running clients have failed with.
 func (j *Judge) judgeVersions() map[*app][]*Suspect {
 	found := map[*app][]*Suspect{}
 	alarms := map[Publication]*Suspect{}
 	for key, w := range j.watches {
 		if !w.hasFetchers && !j.Unsettled {
-			continue // clients may also have fetched at a member that is lost
+			continue // while unsettled, count anyway: clients may have fetched at a member that is lost
 		}
 		for _, t := range j.tallies(key, w, j.maxTallyAge(w)) {
 			for _, g := range t.Groups {
@@ -52,8 +54,8 @@ func (j *Judge) judgeVersions() map[*app][]*Suspect {
 	return found
 }
 
-// updateSuspicion records whether a version is suspected, so that advice does not name it as the one to go
-// back to. Clients that have stopped in order raise no suspicion.
+// updateSuspicion records or clears the suspicion against the version of t, which keeps the version from being
+// suggested for a rollback. Clients that have shut down gracefully raise no suspicion.
 func (j *Judge) updateSuspicion(t *Tally) {
 	isAbrupt := func(f Failure) bool { return f.Departure == nil || f.Departure.IsLoss() }
 	if slices.ContainsFunc(t.Groups, func(g *Group) bool { return g.Failing && slices.ContainsFunc(g.Failures, isAbrupt) }) {
@@ -63,7 +65,8 @@ func (j *Judge) updateSuspicion(t *Tally) {
 	}
 }
 
-// blame adds the version of t to the evidence of each application that has failed with it.
+// blame adds the version of t to found, for each application in g that has failed with it. It does so only if at least
+// half of the fetchers have failed, not counting weak failures and clients that may still return.
 func blame(t *Tally, g *Group, found map[*app][]*Suspect) {
 	strong := slices.DeleteFunc(slices.Clone(g.Failures), func(f Failure) bool { return f.isWeak || f.mayReturn })
 	if 2*len(strong) < g.Fetched {
@@ -80,8 +83,9 @@ func includes(suspects []*Suspect, publication Publication) bool {
 	return slices.ContainsFunc(suspects, func(s *Suspect) bool { return s.Version.Publication == publication })
 }
 
-// isHostLost reports whether an instance was lost with its whole host, including an application that does not listen
-// to a configuration.
+// isHostLost reports whether a departed instance was lost together with its whole host, so that the configuration key
+// is probably not to blame. That is so if no instance from before the loss still runs there, and another application on
+// the host, which does not listen to key, was lost within detectionTime of it.
 func (j *Judge) isHostLost(inst *instance, key catalog.Key) (isLost bool) {
 	at := inst.Left.At
 	for _, other := range j.hosts.at(inst.IP) {
@@ -94,8 +98,11 @@ func (j *Judge) isHostLost(inst *instance, key catalog.Key) (isLost bool) {
 	return isLost && inst.Left.IsLoss()
 }
 
-// isAlarming reports whether a group of clients without instances has failed with a version, and has had the time to
-// restart and clear the version. While the cluster is unsettled, the clients may yet return.
+// isAlarming reports whether a group of clients without instances warrants an alarm for the version of t. The group
+// must be failing, with at least two failed clients.
+//
+// A new alarm waits for 2 minutes after the second failure, because a client that restarts and runs for a minute clears
+// the version. It also waits while the cluster is unsettled, because the clients may yet return.
 func (j *Judge) isAlarming(t *Tally, g *Group) bool {
 	if !g.Failing || g.Failed < 2 || slices.ContainsFunc(g.Failures, func(f Failure) bool { return f.app != nil }) {
 		return false
@@ -104,8 +111,12 @@ func (j *Judge) isAlarming(t *Tally, g *Group) bool {
 	return isDue || j.alarms[t.Version.Publication] != nil
 }
 
-// suspectsOf returns the versions with strong evidence against them. It appends to suspects, which has the versions that
-// running instances of the application have failed with.
+// suspectsOf returns the versions with strong evidence against them. suspects holds the versions that running clients
+// of the application have failed with, and suspectsOf appends those that a process has failed to start with.
+//
+// Invariant: no version is suspected while the application has an available instance that has run for youngTime,
+// because a needless rollback makes an incident worse. For example, if three of four processes crash after a fetch, the
+// version becomes a suspect only when the fourth crashes too.
 func (j *Judge) suspectsOf(a *app, suspects []*Suspect) []*Suspect {
 	if a.runsWell(j.Now, youngTime) {
 		return nil
@@ -128,7 +139,8 @@ func (j *Judge) suspectsOf(a *app, suspects []*Suspect) []*Suspect {
 	return suspects
 }
 
-// nameCauses gives the incident of an application its suspects, and the versions that have changed before it.
+// nameCauses sets the possible causes of an application's incident: its suspects, and the other versions that were
+// published between the last good start and the failure.
 func (j *Judge) nameCauses(a *app, suspects []*Suspect) {
 	in := a.Incident
 	in.Changed = nil
@@ -151,8 +163,8 @@ func (j *Judge) nameCauses(a *app, suspects []*Suspect) {
 	in.Suspects = suspects
 }
 
-// endFormerSuspects records an end for each former suspect that is no longer one. cleared is the reason for a version
-// that clients still get.
+// endFormerSuspects records an [End] for each version in former that is not in suspects. cleared is the reason to give
+// if the version is still live; see [Moment.endOfVersion].
 func (j *Judge) endFormerSuspects(former, suspects []*Suspect, cleared problem.EndReason) {
 	for _, old := range former {
 		isSame := func(s *Suspect) bool {
@@ -181,9 +193,11 @@ func (j *Judge) changeBetween(key catalog.Key, since, until int64) (Version, boo
 	return j.describe(c, v), true
 }
 
-// Tallies returns the tallies of the live versions of a configuration. Call it after a round. For a key
-// without a data ID, it returns the tallies with failed, missing or interrupted clients in a namespace; an empty
-// namespace then stands for all.
+// Tallies returns the tallies of the live versions of a configuration. Call it after a round.
+//
+// If key has no data ID, Tallies covers the namespace of key, or all namespaces if that is empty. It then returns only
+// the tallies of suspects, and those with clients that have failed, are missing or awaited, or have come back after a
+// possible crash.
 func (j *Judge) Tallies(key catalog.Key) (found []Tally) {
 	selects := func(other catalog.Key) bool {
 		return other == key || key.DataID == "" && (key.Namespace == "" || key.Namespace == other.Namespace)

@@ -8,27 +8,29 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// The lists and maps of the console also show what has left the registry. They get that from here.
+// The lists and maps of the console also show what is no longer in the registry. This file provides that information.
 
 // Remembered is what the judge knows about an application beyond its registrations.
 type Remembered struct {
 	Key      application.Key
-	Services []string // all that it has provided
-	// Emptied has the services without a registration whose last provider it was.
+	Services []string // all services that it has provided
+	// Emptied lists the services that have no registration left, and for which [Judge.ProviderOf] returns this
+	// application.
 	Emptied []string
-	// Missing has the processes that are neither registered nor replaced, each with the losses of its ports.
+	// Missing lists the lost processes that are neither registered nor replaced, each with one departure for each port.
 	Missing [][]Departure
-	// Hosts has the IP addresses of instances that have left lately.
+	// Hosts lists the IP addresses of the instances that have left recently.
 	Hosts []string
-	// IsRecent is false if its last instance has left some time ago, and it has no problem.
+	// IsRecent is false if its last instance left some time ago, and it has no incident.
 	IsRecent bool
 	MustRun  bool
-	// UsesDubbo is also true of a mere consumer. DubboServices has the services that Dubbo has registered.
+	// UsesDubbo is true for a provider or a consumer of Dubbo. DubboServices lists the services that Dubbo has
+	// registered.
 	UsesDubbo     bool
 	DubboServices []string
 }
 
-// KeepMissingAt leaves only the missing processes at a canonical IP address.
+// KeepMissingAt removes from Missing all processes but those at ip, which must be canonical.
 func (r *Remembered) KeepMissingAt(ip string) {
 	r.Missing = slices.DeleteFunc(r.Missing, func(losses []Departure) bool { return registry.CanonicalIP(losses[0].IP) != ip })
 }
@@ -38,7 +40,7 @@ func (j *Judge) removedProcesses(a *app) [][]*instance {
 	return slices.DeleteFunc(j.missingProcesses(a), func(process []*instance) bool { return slices.ContainsFunc(process, isRegistered) })
 }
 
-// Census returns all applications, in no order.
+// Census returns all applications that the judge knows, in no particular order.
 func (j *Judge) Census() []Remembered {
 	list := make([]Remembered, 0, len(j.apps))
 	for _, a := range j.apps {
@@ -71,7 +73,8 @@ func (j *Judge) Census() []Remembered {
 	return list
 }
 
-// ConfigsOf returns the configurations that an application listens to, and whether only the address links it to them.
+// ConfigsOf returns the configurations that an application listens to. A value is true if only the listener's IP
+// address links the configuration to the application.
 func (j *Judge) ConfigsOf(key application.Key) map[catalog.Key]bool {
 	a := j.apps[key]
 	if a == nil {
@@ -84,7 +87,8 @@ func (j *Judge) ConfigsOf(key application.Key) map[catalog.Key]bool {
 	return configs
 }
 
-// MissingByService counts the missing instances of each service that has any. A process has one in each of its services.
+// MissingByService counts the missing instances of each service that has any. A missing process counts once in each of
+// its services.
 func (j *Judge) MissingByService() map[registry.ServiceKey]int {
 	counts := map[registry.ServiceKey]int{}
 	for _, a := range j.apps {

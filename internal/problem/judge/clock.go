@@ -1,10 +1,14 @@
 package judge
 
-// MaxStepBack is the largest step back of the clock that the rules simply wait out.
+// MaxStepBack is the largest backward step of the clock that the judge ignores. Its timers then just run that much
+// longer.
 const MaxStepBack = 5 * second
 
-// FollowClock starts anew if the clock was set back. Open problems stay, and the instances and empty lists count as if
-// the judge had just read them. Call it before events with the new time.
+// FollowClock adjusts the state if the clock was set back by more than [MaxStepBack]. Call it before passing events
+// with the new time.
+//
+// Open problems stay open. Starts, departures and demands that now lie in the future are moved to now, as if the judge
+// had just learned of them. The records of listeners and their lifetimes are dropped.
 func (j *Judge) FollowClock(now int64) {
 	if j.Now-now <= MaxStepBack {
 		return

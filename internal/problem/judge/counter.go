@@ -9,25 +9,25 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
-// sameClient has the listeners with one IP address and name. The server cannot tell them apart, so a new one
-// may be an old one with a new connection.
+// sameClient holds the listeners that report the same IP address and name. The server cannot tell them apart, so a new
+// listener may be an old one on a new connection.
 type sameClient struct {
-	fetchers     []*Listen // changed to the content while they ran
+	fetchers     []*Listen // switched to the content while they were running
 	newcomers    []*Listen // started with the content, or came from another member
 	atLostMember []*Listen // were last seen with other content, at a member that is lost
 }
 
-// counter counts the clients of one version.
+// counter computes the [Tally] of one version.
 type counter struct {
 	*Judge
 	tally     *Tally
-	window    int64 // how long after its fetch the departure of a client counts
+	window    int64 // how long after its fetch the departure of a client counts as a failure
 	groups    map[string]*Group
-	matched   map[*instance]bool  // the departures that are matched; each explains only one client
+	matched   map[*instance]bool  // the instances whose departure is attributed to a client; each explains only one
 	unmatched map[*app]byAddress  // see [counter.instancesOf]
 	lifespans map[string]lifespan // see [counter.lifespanOf]
-	// finished has the clients that have ended as usual, without a successor. earlyEnds counts, by name, the later runs
-	// that have ended early, less those that have not.
+	// finished holds the clients that have ended at their usual age, without a successor. earlyEnds counts, by name,
+	// the later runs that have ended early, minus those that have not. See [counter.judgeFinished].
 	finished  []*fetcher
 	earlyEnds map[string]int
 }
@@ -74,8 +74,8 @@ func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 	return t
 }
 
-// listensSince returns the listens that had not gone before a time. Those of one [sameClient] are next to
-// each other.
+// listensSince returns the listens of w that had not ended before since. They are sorted so that those of one
+// [sameClient] are adjacent.
 func (j *Judge) listensSince(w *watch, since int64) (listens []*Listen) {
 	for _, l := range w.listens {
 		gone := j.goneAt(l)
@@ -101,8 +101,10 @@ func (n *counter) group(name string) *Group {
 	return g
 }
 
+// countSameClient adds the listeners with one IP address and name to the tally.
 func (n *counter) countSameClient(s *sameClient) {
-	// A lost member has probably delivered the content, unless its client has come to another one for it.
+	// Assume that a lost member delivered the content to its clients, except to those that have fetched it from another
+	// member since.
 	for _, l := range s.atLostMember[min(len(s.fetchers), len(s.atLostMember)):] {
 		assumed := *l
 		assumed.Since = n.tally.Version.Published
@@ -130,7 +132,8 @@ func (n *counter) client(l *Listen) application.Client {
 	return n.clientAt(l.IP, l.App, l.DataIDs, func(inst *instance) bool { return mayBeProcessOf(inst, l) })
 }
 
-// mayBeProcessOf reports whether an instance can be the process of a listener. A drained one may still run, until it is removed.
+// mayBeProcessOf reports whether an instance can belong to the process of a listener, because it had not left when the
+// listener got its content. A drained instance also qualifies, because its process may run until it is removed.
 func mayBeProcessOf(inst *instance, l *Listen) bool {
 	d := inst.Left
 	if d == nil || d.At >= l.Since-clockSlack {
@@ -139,8 +142,8 @@ func mayBeProcessOf(inst *instance, l *Listen) bool {
 	return d.How == Stopped && d.At >= l.Since-recentTime && (d.RemovedAt == 0 || d.RemovedAt >= l.Since-clockSlack)
 }
 
-// countFetcher counts a client that changed to the content while it ran. It has failed if an instance
-// has left with it, or if it has stopped listening and not come back.
+// countFetcher counts a client that switched to the content while it was running. The client has failed if its instance
+// departed after the fetch, or if it stopped listening and has not come back. An operator's stop is not a failure.
 func (n *counter) countFetcher(l *Listen, s *sameClient) {
 	name, basis := application.OfClient(n.client(l))
 	f := &fetcher{Listen: l, group: n.group(name), last: l, started: l.born()}
@@ -178,7 +181,7 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 	}
 }
 
-// countGone counts a client that has stopped listening, although no instance has left with it.
+// countGone counts a client that has stopped listening, but that no departure of an instance accounts for.
 func (n *counter) countGone(f *fetcher, s *sameClient) {
 	g := f.group
 	n.followRestarts(f, s)
@@ -198,7 +201,8 @@ func (n *counter) countGone(f *fetcher, s *sameClient) {
 		n.countAbsent(f)
 	case gone-f.Since > n.window: // it left too late to blame the content
 	case f.hasInstance && n.Now-gone > detectionTime && (hasLeft || !n.Unsettled):
-		// Its instance runs, or it would have timed out by now. Timeouts wait while a member is lost.
+		// The process still runs, because its instance would have timed out by now. That does not follow for the client
+		// of a lost member while the cluster is unsettled, because timeouts are then delayed.
 	case n.hasFinished(f):
 		n.finished = append(n.finished, f)
 	case hasLeft:
@@ -213,12 +217,12 @@ func (n *counter) countGone(f *fetcher, s *sameClient) {
 	}
 }
 
-// failureOf describes a client that has failed at a time, although no instance has left with it.
+// failureOf returns the [Failure] of a client that has failed without the departure of an instance.
 func (n *counter) failureOf(f *fetcher, at int64) Failure {
 	return Failure{IP: f.IP, App: f.App, Fetched: f.Since, At: at, app: n.appNamed(f.Key.Namespace, f.App)}
 }
 
-// countAbsent counts a client whose member has sent it away or does not answer.
+// countAbsent counts a client whose member has redirected it or does not answer. It is missing after silentAfter.
 func (n *counter) countAbsent(f *fetcher) {
 	gone := cmp.Or(n.goneAt(f.last), n.Now)
 	n.tally.Absent = append(n.tally.Absent, AwaitedClient{IP: f.IP, App: f.group.Name, Since: gone})
@@ -232,8 +236,9 @@ func (n *counter) instancesAt(ip, name string) byAddress {
 	return byAddress(n.hosts.at(ip)).where(func(inst *instance) bool { return inst.app.Key.Name == name })
 }
 
-// sharesStoppedInstance reports whether an operator has stopped every instance that a gone client may have had. Only one
-// of the workers behind an instance can [counter.matchDeparture] it.
+// sharesStoppedInstance reports whether an operator has stopped every instance that a client which has gone may have
+// belonged to. Several workers can share an instance, but [counter.matchDeparture] attributes its departure to only one
+// of them. This check keeps the others from counting as failed.
 func (n *counter) sharesStoppedInstance(f *fetcher) (isStopped bool) {
 	for _, inst := range n.instancesAt(f.IP, f.group.Name) {
 		switch d := inst.Left; {
@@ -259,20 +264,23 @@ func (n *counter) mayRegisterAgain(f *fetcher, d *Departure) bool {
 	return n.Now-d.At < reregisterTime
 }
 
-// mayBeReconnecting reports whether a client whose connection has ended at a time is still expected back. One that
-// left right after its fetch is not.
+// mayBeReconnecting reports whether a client whose connection ended at gone is still expected back. A client that left
+// within immediateCrashTime of its fetch is not, because that points to a crash.
 func (n *counter) mayBeReconnecting(l *Listen, gone int64) bool {
 	return gone-l.Since > immediateCrashTime && n.Now-gone < reconnectGrace
 }
 
-// isConnected reports whether an application has an instance of a connection at an address. A crash would have ended
-// the instance at once, unless the server expects its client back.
+// isConnected reports whether an application has an available instance at ip that a gRPC connection has registered. A
+// crash would have removed such an instance at once, unless the server waits for its client to reconnect.
 func (n *counter) isConnected(ip, name string) bool {
 	return slices.ContainsFunc(n.hosts.at(ip), func(inst *instance) bool { return inst.Up && inst.Clients != nil && inst.app.Key.Name == name })
 }
 
-// matchDeparture returns the instance of the listener's application that has left its address first after the fetch, and marks
-// the instance as matched. It returns nil if there is none.
+// matchDeparture attributes a departure to a listener. Among the instances of the application name at the listener's
+// address, it returns the one that left first after the fetch, within the window. It returns nil if there is none.
+//
+// Invariant: a departure is attributed to at most one listener. For example, if two replicas on one host fetch a
+// version and one crashes, its departure does not count against both.
 func (n *counter) matchDeparture(l *Listen, name string) (first *instance) {
 	for _, inst := range n.hosts.at(l.IP) {
 		d := inst.Left
@@ -297,8 +305,14 @@ func (g *Group) fail(f Failure) {
 	g.Failures = append(g.Failures, f)
 }
 
-// conclude decides for each application whether it is failing. The content is cleared if a client has
-// started well with it, if some clients were only stopped and the others have survived, or if an operator has resolved it.
+// conclude completes the tally, and decides for each application whether it is failing.
+//
+// An application is failing if at least half of its fetchers have failed, unless one of these clears the content:
+//
+//   - A client or an instance has started with the content, and has run for youngTime.
+//   - The last failure was a stop, and other fetchers have outlived it by blameWindow. For example, an application that
+//     is scaled down from four processes to two after a fetch is no longer failing 2 minutes later.
+//   - An operator has resolved the version.
 func (n *counter) conclude(isResolved bool) {
 	t := n.tally
 	for _, g := range n.groups {

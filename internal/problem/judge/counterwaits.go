@@ -5,8 +5,12 @@ import (
 	"slices"
 )
 
-// countWaits counts a client whose instance is awaited, or has been awaited twice since the fetch. It reports whether it has
-// counted the client.
+// countWaits counts a client whose instance is awaited, or has been awaited twice since the fetch. It reports whether
+// either is the case.
+//
+// Behind NAT or an untrusted proxy, a crash looks like a broken connection. So the second such wait is a failure,
+// unless the listener has shown that it only reconnected. During any other wait, the client is listed as awaited. If
+// its listener has ended or restarted too, it also counts as failed, but only tentatively.
 func (n *counter) countWaits(f *fetcher) bool {
 	l, g := f.Listen, f.group
 	for _, inst := range n.instancesOf(l, g.Name) {
@@ -48,8 +52,8 @@ func (n *counter) countWaits(f *fetcher) bool {
 
 // instancesOf returns the instances that may belong to the process of a listener. name is its application.
 //
-// Only the name links a listener to an instance that is registered with another address. Each such listener that has
-// gone then gets the next of the application's interrupted instances.
+// These are normally the instances at the listener's address. If the application registers another address, only the
+// name links the two. Each such listener that has gone is then paired with the next of [app.instancesWithWaits].
 func (n *counter) instancesOf(l *Listen, name string) byAddress {
 	atHost := n.instancesAt(l.IP, name)
 	a := n.appNamed(l.Key.Namespace, name)
@@ -82,7 +86,8 @@ func (i *instance) hasWaits() bool {
 	return log != nil && (i.Up || log.IsLoss)
 }
 
-// hasExpiredWait reports whether an application has lost an instance whose wait began when a listener went away.
+// hasExpiredWait reports whether the application has lost an instance whose wait began within returnTime of gone, the
+// time at which a listener went away. a may be nil.
 func (a *app) hasExpiredWait(gone int64) bool {
 	return a != nil && slices.ContainsFunc(a.Instances, func(inst *instance) bool {
 		d := inst.Left

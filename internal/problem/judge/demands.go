@@ -10,25 +10,26 @@ import (
 )
 
 const (
-	// maxLists limits the lists of one service.
+	// maxLists limits the lists of one service for which demands are recorded.
 	maxLists = 16
-	// maxUnknown limits the services with subscribers that have had no instance.
+	// maxUnknown limits the recorded services that have subscribers but have never had an instance.
 	maxUnknown = 200
 	// registerTime is how long a provider may need from subscribing to its own service to registering.
 	registerTime = 5 * second
-	// restoreTime is how long after a restore a subscriber shows that its service had instances before.
+	// restoreTime is how long after a restore a subscriber is taken as evidence that its service had instances before.
 	restoreTime = 10 * minute
-	// callerTime is how long a look-up counts as a caller, and how long before a loss a caller makes a list needed.
+	// callerTime is how long a look-up counts as a caller. A list is also needed if it had a caller within that time
+	// before a loss.
 	callerTime = 2 * minute
 	// renewTime is how often the demand for a served list is renewed.
 	renewTime = minute
-	// maxOutageGap is the longest pause between two outages whose times are summed.
+	// maxOutageGap is the longest time between two outages whose durations are added up.
 	maxOutageGap = 10 * minute
 )
 
 // Caller identifies who has asked for a list. It is zero for a look-up over HTTP or DNS.
 type Caller struct {
-	// Connection is the [registry.ClientID.Hash] of a gRPC client. Other subscribers have an IP address.
+	// Connection is the [registry.ClientID.Hash] of a gRPC client. Other subscribers are identified by IP.
 	Connection uint64 `json:"connection,omitempty"`
 	IP         string `json:"ip,omitempty"`
 	// Since is when it subscribed, and 0 for a look-up.
@@ -43,19 +44,22 @@ type Demand struct {
 	Caller   Caller              `json:"caller,omitzero"`
 }
 
-// demand has the latest [Demand] for a list, and sums up the earlier ones.
+// demand holds the latest [Demand] for a list, and a summary of the earlier ones.
 type demand struct {
 	Clusters string `json:"clusters,omitempty"`
 	At       int64  `json:"at"`
 	Caller   Caller `json:"caller,omitzero"`
-	// Waited is the time for which the list has been empty while it had callers, up to WaitedAt. It begins anew when
-	// the subscribers from before the stop have gone, or the list has been served for maxOutageGap.
+	// Waited is the total time for which the list has been empty while it had callers, up to WaitedAt. It is reset when
+	// the subscribers from before the stop have gone, or when the list has been served for maxOutageGap.
 	Waited   int64 `json:"waited,omitempty"`
 	WaitedAt int64 `json:"waitedAt,omitempty"`
 }
 
-// lookupEnd returns when a look-up stops counting as a caller, or 0. A subscription to the list that last has emptied
-// is treated as a look-up too, because its sender may fail to start and try again.
+// lookupEnd returns when the demand stops counting as a caller if it is a look-up, and 0 if it is a subscription. last
+// is the departure that emptied the list, or nil.
+//
+// A subscription that began after last is treated as a look-up, because its client may be unable to start without the
+// service, and keep trying.
 func (d *demand) lookupEnd(last *Departure) int64 {
 	if d.Caller.Since != 0 && (last == nil || d.Caller.Since < last.At) {
 		return 0
@@ -68,7 +72,7 @@ func (d *demand) hasCallers(at int64, last *Departure) bool {
 	return at <= max(d.lookupEnd(last), d.At+renewTime)
 }
 
-// waited returns how long the callers of the list have waited by now, after last has emptied it.
+// waited returns how long callers have waited for the list by now. last is the departure that emptied it.
 func (d *demand) waited(now int64, last *Departure) int64 {
 	if d.At < last.At {
 		return 0
@@ -76,7 +80,11 @@ func (d *demand) waited(now int64, last *Departure) int64 {
 	return d.Waited + max(min(now, d.lookupEnd(last))-d.At, 0)
 }
 
-// advance records a later demand. last is the departure that has emptied the list, or nil if it is served.
+// advance records a later demand. last is the departure that emptied the list, or nil if the list is served.
+//
+// Invariant: Waited grows only while the list is empty and has a caller, and a brief recovery does not reset it. For
+// example, a subscriber waits for 40 s, the service runs for 5 minutes, and is stopped again. After another 20 s, the
+// subscriber has waited for a minute, which causes a warning.
 func (d *demand) advance(next *Demand, last *Departure) {
 	arrived := cmp.Or(next.Caller.Since, next.At)
 	if d.lookupEnd(last) == 0 && !d.hasCallers(arrived, last) {
@@ -95,7 +103,8 @@ func (d *demand) advance(next *Demand, last *Departure) {
 	d.Caller = next.Caller
 }
 
-// precision returns how exactly the rules need to know the time of a demand. last is as for [demand.advance].
+// precision returns the shortest interval at which demands for the list are recorded, which is how exactly the rules
+// need to know their time. last is as for [demand.advance].
 func (d *demand) precision(last *Departure) int64 {
 	switch {
 	case last == nil:
@@ -123,7 +132,8 @@ func (j *Judge) isOwn(svc *service, c Caller, at int64) bool {
 	return slices.ContainsFunc(j.hosts.at(c.IP), func(inst *instance) bool { return inst.ranAt(at) && inst.app.provided(svc) != nil })
 }
 
-// dropOwnDemands forgets the callers that have turned out to be providers. They subscribe first.
+// dropOwnDemands forgets the callers that have turned out to be providers of the service. Providers subscribe before
+// they register, so they look like callers at first.
 func (j *Judge) dropOwnDemands(svc *service) {
 	svc.Demands = slices.DeleteFunc(svc.Demands, func(d demand) bool { return j.isOwn(svc, d.Caller, d.At) })
 }
@@ -176,6 +186,7 @@ func (svc *service) demandFor(next *Demand) *demand {
 	return &svc.Demands[len(svc.Demands)-1]
 }
 
+// recordUnknownDemand is [Judge.RecordDemand] for a service that the judge does not know. Only subscribers count.
 func (j *Judge) recordUnknownDemand(d *Demand) bool {
 	if d.Caller.Since == 0 || application.IsConsumers(d.Service) {
 		return false

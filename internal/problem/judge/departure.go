@@ -58,17 +58,17 @@ type Departure struct {
 	Preceded bool `json:"preceded,omitempty"`
 	// Unconfirmed marks a departure while the cluster was unsettled: the instance may still run.
 	Unconfirmed bool `json:"doubtful,omitempty"`
-	// Waited is how long the server has waited in vain for the client, from At on.
+	// Waited is how long after At the server waited for the client, which did not return.
 	Waited int64 `json:"waited,omitempty"`
 	// WasAwaited is true if the instance was awaited when it left.
 	WasAwaited bool `json:"awaited,omitempty"`
-	// IsLoop is true if the instance is only awaited, but its connections keep ending.
+	// IsLoop is true if the instance is only awaited, but counts as lost because its connections keep ending.
 	IsLoop bool `json:"loop,omitempty"`
 
 	hasResumed bool // see [Judge.RecordResume]
 }
 
-// IsLoss reports whether the instance has left without a word.
+// IsLoss reports whether the instance was disconnected or timed out, as opposed to being stopped.
 func (d *Departure) IsLoss() bool { return d.How == Disconnected || d.How == TimedOut }
 
 // mayReturn reports whether the instance may still run, and only be looking for another member.
@@ -76,6 +76,10 @@ func (d *Departure) mayReturn() bool {
 	return d.How == TimedOut || d.How == Vanished || d.How == Restored || d.How == Absent
 }
 
+// departureOf returns the departure for a change that has removed an instance or made it unavailable.
+//
+// If the change is the expiry of a wait, the departure is a loss that is dated back to the start of the wait. For
+// example, a connection ends at 0:00 and its instance is removed at 0:45. At is then 0:00, and Waited is 45 s.
 func (j *Judge) departureOf(c *Change) Departure {
 	i := c.Instance
 	d := Departure{How: howOf(c), At: c.At, IP: i.IP, Port: i.Port, Cluster: i.Cluster, Cause: c.Cause, Removed: c.Kind == registry.InstanceRemoved}
@@ -92,7 +96,7 @@ func (j *Judge) departureOf(c *Change) Departure {
 	return d
 }
 
-// takeoverBy returns the departure of an instance whose registration a change gives to another application or site.
+// takeoverBy returns the departure of an instance whose registration c transfers to another application or site.
 func takeoverBy(c *Change) Departure {
 	return Departure{How: Deregistered, At: c.At, IP: c.Instance.IP, Port: c.Instance.Port, Cause: c.Cause, Removed: true}
 }

@@ -15,15 +15,15 @@ const (
 	recentTime = 15 * minute
 	// emptyRetention is how long an empty service without a problem stays known. It outlasts weekends and holidays.
 	emptyRetention = 7 * day
-	// unknownRetention is how long a service without instances is noted after its last subscriber.
+	// unknownRetention is how long a service that has never had an instance stays known after its last subscriber.
 	unknownRetention = 75 * second
-	// suspicionRetention is how long a suspected version is no target for a rollback.
+	// suspicionRetention is how long a suspected version is excluded as the target of a rollback.
 	suspicionRetention = 7 * day
 )
 
 // Limits of memory. What is registered is limited by the registry.
 const (
-	// Further applications and services are not followed.
+	// Applications and services beyond these numbers are not tracked.
 	maxApps     = 200_000
 	maxServices = 200_000
 	// With more than manyDeparted instances that have left, only the missing ones are kept. With
@@ -89,7 +89,9 @@ func (j *Judge) sweepInstances(a *app, isCrowded bool) {
 	}
 }
 
-// canForgetIncident reports whether the incident of an application has concerned nobody for forgetTime.
+// canForgetIncident reports whether the incident of an application has had neither a caller nor a new failure for
+// forgetTime. It is false while the incident is recovering, and for an application that must run or still has unhealthy
+// instances.
 func (j *Judge) canForgetIncident(a *app) bool {
 	in := a.Incident
 	if in.Recovering || j.isMarked(a) || a.hasUnhealthy() {
@@ -110,7 +112,8 @@ func (j *Judge) canForgetIncident(a *app) bool {
 	return j.Now-concerned >= forgetTime
 }
 
-// forgetIncident ends a deserted incident. The lists stay empty, so a later caller opens a new one.
+// forgetIncident ends an incident that concerns nobody any more. The lists stay empty, so a later caller opens a new
+// one.
 func (j *Judge) forgetIncident(a *app) {
 	a.acceptSize(j.Now)
 	for _, p := range a.Provides {

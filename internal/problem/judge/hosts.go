@@ -11,7 +11,7 @@ import (
 // This file finds the instances and applications that subscribers and listeners belong to.
 
 const (
-	// hostBuckets leaves 25 instances in a bucket if there are 100,000.
+	// hostBuckets is chosen so that 100,000 instances make about 25 in each bucket.
 	hostBuckets = 4096
 	// maxAtHost limits the instances that can be found by one IP address.
 	maxAtHost = 256
@@ -19,7 +19,7 @@ const (
 	maxClients = 4
 )
 
-// hosts finds instances by their canonical IP address. It has many buckets, so that an insertion moves few instances.
+// hosts indexes instances by their canonical IP address. It has many buckets, so that an insertion moves few instances.
 type hosts struct {
 	seed    maphash.Seed
 	buckets [hostBuckets]byAddress
@@ -32,7 +32,8 @@ func (h *hosts) bucket(ip string) *byAddress {
 // at returns the instances at an address. The result is valid until the next change.
 func (h *hosts) at(ip string) []*instance { return h.bucket(ip).atHost(ip) }
 
-// add adds an instance. At a full address, it takes the place of an instance that is no longer registered.
+// add adds an instance. If its address already has maxAtHost instances, it replaces one that is no longer registered.
+// If all are registered, it is not added.
 func (h *hosts) add(inst *instance) {
 	bucket := h.bucket(inst.IP)
 	if there := bucket.atHost(inst.IP); len(there) == maxAtHost {
@@ -51,13 +52,14 @@ type connection struct {
 	Earlier *connection `json:"earlier,omitempty"`
 }
 
-// isRelay reports whether the connection of a part has also registered for another IP address.
+// isRelay reports whether the connection of part has also registered another IP address. Such a connection registers on
+// behalf of others, so its instances are not one process.
 func (j *Judge) isRelay(part *application.Part) bool {
 	last := j.clients[part.Connection]
 	return last != nil && (last.IP != part.IP || j.relays[part.Connection])
 }
 
-// noteClient records that the connection of a part has registered an instance.
+// noteClient records that the connection of part has registered inst. It keeps the newest maxClients connections.
 func (j *Judge) noteClient(inst *instance, part *application.Part) {
 	client := part.Connection
 	if part.IsRelayed {
@@ -95,8 +97,8 @@ func (j *Judge) unindex(inst *instance) {
 	j.hosts.bucket(inst.IP).remove(inst)
 }
 
-// Describe returns what the instances say about a client: its connection, which may be empty, the IP address
-// that it states, and its name.
+// Describe returns what the known instances reveal about a client. connection may be empty. ip and named are the
+// address and the application name that the client reports.
 func (j *Judge) Describe(connection registry.ClientID, ip, named string) application.Client {
 	c := j.clientAt(registry.CanonicalIP(ip), named, nil, isRegistered)
 	if inst := j.clients[connection.Hash()]; inst != nil {

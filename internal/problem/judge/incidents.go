@@ -10,20 +10,21 @@ import (
 )
 
 const (
-	// recoverTime is how long a service must be well before its problem ends.
+	// recoverTime is how long a service must be healthy before its problem ends.
 	recoverTime = 2 * minute
-	// endRetention is how long the reason of an end is kept.
+	// endRetention is how long an [End] is kept.
 	endRetention = hour
 	// maxEnds limits the ends that are kept.
 	maxEnds = 20_000
 )
 
-// Incident is the one problem of an application. It lasts from the first bad state until all services
-// have been well for recoverTime.
+// Incident is the one open problem of an application. It lasts from the first bad state until all its services have
+// been healthy for recoverTime, so a crash loop is a single incident.
 type Incident struct {
 	App   application.Key `json:"app"`
 	Since int64           `json:"since"`
-	// BadTime is the time from the first to the last bad round, LastBad. DownTime is the total time without an instance.
+	// LastBad is the time of the last round in which a service was bad, and BadTime the time from the first such round
+	// until then. DownTime is the total time without an available instance.
 	LastBad  int64 `json:"lastBad,omitempty"`
 	BadTime  int64 `json:"bad"`
 	DownTime int64 `json:"down,omitempty"`
@@ -40,13 +41,14 @@ type Incident struct {
 	Lost int `json:"lost,omitempty"`
 	Size int `json:"size,omitempty"`
 	Up   int `json:"-"`
-	// Hosts has the sorted IP addresses of the first instances that have left. Cluster is empty unless all of
-	// the instances had the same.
+	// Hosts lists the sorted IP addresses of the first instances that have left. Cluster is the cluster of the
+	// instances that have left, or empty if they were in several.
 	Hosts   []string `json:"hosts,omitempty"`
 	Cluster string   `json:"cluster,omitempty"`
 
-	// Suspects has the versions with strong evidence against them, and Changed those with weak evidence. Both have
-	// the newest first.
+	// Suspects lists the versions with strong evidence against them. Changed lists those that were only published
+	// before the failure. Both have the newest first, except that suspects which running clients have failed with
+	// precede the others.
 	Suspects []*Suspect `json:"suspects,omitempty"`
 	Changed  []Version  `json:"-"`
 }
@@ -62,7 +64,7 @@ type Entry struct {
 	// Site serves the list, if the state is [ServedElsewhere].
 	Site string     `json:"site,omitempty"`
 	Last *Departure `json:"last"`
-	// HasCallers is true if the list still has callers. IsMarked is true if the mark "must run" stands in for them.
+	// HasCallers is true if the list still has callers. IsMarked is true if the must-run mark takes their place.
 	HasCallers bool `json:"callers,omitempty"`
 	IsMarked   bool `json:"marked,omitempty"`
 	// IsIdle is true if the last request is so old that its sender may have left.
@@ -121,7 +123,7 @@ func (in *Incident) byService() map[string]*Entry {
 	return entries
 }
 
-// updateIncident opens, continues or ends the incident. found has the services that are bad now.
+// updateIncident opens, continues or ends the incident. found holds an entry for each service that is bad now.
 func (ev *evaluation) updateIncident(found []Entry) {
 	a := ev.app
 	if a.Incident == nil && len(found) == 0 {
@@ -160,7 +162,7 @@ func (ev *evaluation) updateIncident(found []Entry) {
 	}
 }
 
-// noteBad records a round in which services are bad.
+// noteBad updates the incident for a round in which a service is bad. worst is the most severe entry of that round.
 func (ev *evaluation) noteBad(worst Entry) {
 	a := ev.app
 	in := a.Incident
@@ -207,7 +209,10 @@ func (in *Incident) isSendable() bool {
 	return in != nil && in.BadTime >= problem.SendAfter.Milliseconds()
 }
 
-// endOf returns why an entry ends now, or nil if it goes on.
+// endOf returns why an entry ends now, or nil if it stays open.
+//
+// An entry recovers only after recoverTime without a bad round, and only on evidence that the application runs. For
+// example, it stays open while all instances are awaited, because they may all be dead.
 func (ev *evaluation) endOf(e *Entry) *problem.End {
 	if !e.Recovering {
 		return nil
@@ -256,8 +261,11 @@ func (j *Judge) endEntries(a *app, reason func(*Entry) *problem.End) {
 	a.Incident = nil
 }
 
-// resolve applies the resolution of an operator: it forgets the losses of the application up to that
-// time. Each round applies all resolutions again, so later losses must stay.
+// resolve applies an operator's resolution: it forgets the losses of the application up to the time of the resolution,
+// and ends an incident that had begun by then.
+//
+// Invariant: later losses stay, because each round applies all resolutions again. For example, if an operator resolves
+// an incident at 10:00 and a process crashes at 10:05, that loss still counts.
 func (j *Judge) resolve(r *problem.Resolution) {
 	a := j.apps[application.Key{Namespace: r.Namespace, Group: r.Group, Name: r.Application}]
 	if a == nil || !a.needsRound {
@@ -285,7 +293,7 @@ func (j *Judge) resolve(r *problem.Resolution) {
 	j.endEntries(a, func(*Entry) *problem.End { return &problem.End{Reason: problem.Resolved, By: r.By} })
 }
 
-// acceptSize forgets the losses up to a time, so that the size of that time becomes the usual one.
+// acceptSize forgets the losses up to a time, so that the application's size at that time becomes its usual size.
 func (a *app) acceptSize(at int64) {
 	for _, inst := range a.Instances {
 		if inst.Missing && inst.Left.At <= at {

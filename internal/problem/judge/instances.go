@@ -7,36 +7,39 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/application"
 )
 
-// youngTime is the uptime up to which an instance is young. After that, it has started well.
+// youngTime is the uptime below which an instance is young. One that reaches it has started well.
 const youngTime = minute
 
 // app is what is known about an application. There may be many, so the order of the fields leaves no padding.
 type app struct {
 	Key      application.Key    `json:"key"`
 	Provides []*providedService `json:"provides"`
-	// Instances has the registered instances, the missing ones, and those that have left lately.
+	// Instances holds the registered instances, the missing ones, and those that have left recently.
 	Instances byAddress `json:"instances,omitempty"`
 	Configs   []use     `json:"configs,omitempty"`
 
 	// LongestUptime is the longest uptime of one of its instances.
 	LongestUptime int64 `json:"longest,omitempty"`
-	// LastGoodStart is the latest start of an instance that has outlived its youth, or else the first
-	// start.
+	// LastGoodStart is the latest start of an instance that went on to run for youngTime. If there is none, it is the
+	// first start.
 	LastGoodStart int64 `json:"wellStarted"`
-	// FailedStart is the latest start of a process that ended while it was young, or before it registered. Scaling down is exempt.
+	// FailedStart is the latest start of a process that ended while it was young, or before it registered. A process
+	// that ends because the application is scaled down does not count.
 	FailedStart int64 `json:"failedStart,omitempty"`
-	// Last is the departure that has left it without a process, or nil.
+	// Last is the departure that has left the application without an available instance, or nil.
 	Last *Departure `json:"last,omitempty"`
-	// AcceptedAt is when somebody has resolved that state. It is 0 again when a process starts.
+	// AcceptedAt is when an operator resolved the problem of having no instance. It is reset to 0 when a process
+	// starts.
 	AcceptedAt int64 `json:"acceptedAt,omitempty"`
-	// Mark counts the time without a process while the application must run. It is nil before that.
+	// Mark is the demand that stands for the must-run mark. It counts the time without a process, and is nil until the
+	// marked application first has none.
 	Mark *demand `json:"mark,omitempty"`
 	// DubboPorts is set only in the saved state of v0.5.0, instead of [instance.IsDubbo].
 	DubboPorts []int32   `json:"dubboPorts,omitempty"`
 	Shortage   *shortage `json:"shortage,omitempty"`
 	Incident   *Incident `json:"incident,omitempty"`
 
-	// Waits has the recent waits of its registered instances.
+	// Waits holds the recent waits of its registered instances.
 	Waits map[address]*waitLog `json:"waits,omitempty"`
 
 	// needsRound is true if a round must look at the application.
@@ -49,8 +52,8 @@ type app struct {
 // instance is one run of an application at an address. It is available while any of its registrations is.
 // There may be millions, so the order of the fields leaves no padding.
 type instance struct {
-	IP      string      `json:"ip"` // canonical
-	Clients *connection `json:"client,omitempty"`
+	IP      string      `json:"ip"`               // canonical
+	Clients *connection `json:"client,omitempty"` // the gRPC connections that have registered it
 	Started int64       `json:"started,omitempty"`
 	// Left is its departure. It is nil if the instance is up, or has never been.
 	Left *Departure `json:"left,omitempty"`
@@ -79,7 +82,8 @@ func (i *instance) uptime(now int64) int64 {
 	return 0
 }
 
-// ranAt reports whether the process of an instance had not ended at a time. One that is out of traffic runs until it is removed.
+// ranAt reports whether the process of an instance had not ended at a time. An instance that was drained or disabled
+// counts as running until it is removed.
 func (i *instance) ranAt(at int64) bool {
 	d := i.Left
 	return d == nil || d.At >= at || !d.IsLoss() && (i.registrations > 0 || d.RemovedAt >= at)
@@ -118,7 +122,8 @@ func (j *Judge) arrive(inst *instance, at int64) {
 	}
 }
 
-// predecessorOf returns the instance that has last left the address of one that arrives, or else that one.
+// predecessorOf returns the instance that last left the address of inst, which is becoming available. That is inst
+// itself if it has been available before. It also returns inst if there is no predecessor.
 func (a *app) predecessorOf(inst *instance) *instance {
 	if inst.Left != nil {
 		return inst
@@ -157,7 +162,7 @@ func (a *app) noteUptime(inst *instance, now int64) {
 	}
 }
 
-// runsWell reports whether an instance has been available for a time.
+// runsWell reports whether an available instance of the application has at least the given uptime.
 func (a *app) runsWell(now, uptime int64) bool {
 	return slices.ContainsFunc(a.Instances, func(inst *instance) bool { return inst.Up && inst.uptime(now) >= uptime })
 }

@@ -19,18 +19,19 @@ const (
 	day    = 24 * hour
 )
 
-// sweepEvery is the time between two searches for what can be forgotten.
+// sweepEvery is the interval at which [Judge.sweep] drops the state that is no longer needed.
 const sweepEvery = 10 * second
 
-// Judge has the state of all applications. It is not safe for concurrent use.
+// Judge holds the state of all applications, and applies the rules to it. It is not safe for concurrent use.
 type Judge struct {
-	// Moment is that of the last round.
+	// Moment is the argument of the last round.
 	Moment
 	sweptAt int64
 
 	apps     map[application.Key]*app
 	services map[registry.ServiceKey]*service
-	// unknown has the services with subscribers that have had no instance, and when they were asked for.
+	// unknown holds the services that have subscribers but have never had an instance, with the time of the last
+	// demand.
 	unknown map[registry.ServiceKey]int64
 	// restoredAt is when the data was restored from a backup at a start, or 0.
 	restoredAt int64
@@ -38,17 +39,17 @@ type Judge struct {
 	// Indexes of the instances.
 	hosts          hosts
 	clients        map[uint64]*instance // by [registry.ClientID.Hash]
-	relays         map[uint64]bool      // the clients that register for others
+	relays         map[uint64]bool      // the connections that register on behalf of others
 	departed       int                  // the number of known instances that are not up
 	pendingResumes map[*instance]pendingResume
-	// needsSync is true from [Load] until [Judge.Sync] has found out which instances are still registered.
+	// needsSync is true from [Load] until [Judge.Sync] has determined which instances are still registered.
 	needsSync bool
 
 	watches    map[catalog.Key]*watch
-	listens    int              // in all watches
+	listens    int              // the number of listens in all watches
 	answeredAt map[string]int64 // when each run of a member has last answered
 	turnovers  map[turnoverKey]*turnover
-	// suspicions has the suspected publications, oldest first. See [Judge.rollbackTarget].
+	// suspicions lists the suspected publications, oldest first. See [Judge.rollbackTarget].
 	suspicions []Suspicion
 	alarms     map[Publication]*Suspect
 
@@ -58,7 +59,7 @@ type Judge struct {
 	revision uint64
 }
 
-// New returns a judge that knows nothing.
+// New returns a judge with an empty state.
 func New() *Judge {
 	return &Judge{
 		apps:           map[application.Key]*app{},
@@ -75,16 +76,18 @@ func New() *Judge {
 	}
 }
 
-// Moment has the time of a round, and the state of the server at that time.
+// Moment is the input of a round: its time, and the state of the server at that time.
 type Moment struct {
 	Now int64
 	// Unsettled is true while clients may be looking for a member, as after a restart.
 	Unsettled bool
-	// ReconnectTime is how long they may need for that.
+	// ReconnectTime is how long clients may need to find a member.
 	ReconnectTime int64
-	// Answering has the runs of the members that have answered the latest question, including this one.
+	// Answering lists the runs of the members that have answered the latest poll for their listeners, including this
+	// member. A run is the time from one start of a member to its end.
 	Answering []string
-	// MustRun says since when applications are marked "must run". It must not change later.
+	// MustRun holds the time at which each must-run application was marked. The caller must not modify the map
+	// afterwards.
 	MustRun map[application.Key]int64
 	// Config returns a configuration, or nil if there is none.
 	Config func(catalog.Key) *catalog.Config
@@ -94,13 +97,13 @@ type Moment struct {
 
 // Result is what a round has found. It is valid until the judge is used again.
 type Result struct {
-	// Incidents has the most severe first, and then the oldest first.
+	// Incidents lists the open incidents, the most severe first. Among equals, the oldest is first.
 	Incidents []*Incident
-	// Alarms has the versions whose listeners without instances have gone.
+	// Alarms lists the versions that clients without instances have failed with.
 	Alarms []*Suspect
-	// Notes has the incidents that are not due yet. They open if their state lasts.
+	// Notes lists the incidents that are not due yet. They open if their state lasts.
 	Notes []Incident
-	// Unknown has services with subscribers that have had no instance.
+	// Unknown lists the services that have subscribers but have never had an instance.
 	Unknown []registry.ServiceKey
 	// Ends says why problems have ended in the last hour, oldest first.
 	Ends []End
@@ -143,7 +146,7 @@ func (j *Judge) Round(m Moment) Result {
 	return r
 }
 
-// run updates the incident of the application, and returns what is not due yet.
+// run updates the incident of the application. It returns a note with the entries that are not due yet.
 func (ev *evaluation) run() Incident {
 	a := ev.app
 	note := Incident{App: a.Key, Lost: ev.size.lost, Size: ev.size.lost + ev.size.up}
@@ -180,5 +183,6 @@ func (j *Judge) isMarked(a *app) bool {
 	return isMarked
 }
 
-// Revision changes whenever an instance has come or gone, or a client has fetched a new content.
+// Revision returns a counter of the changes that are worth saving soon. It grows when an instance comes or goes, or
+// when a client fetches new content, for example.
 func (j *Judge) Revision() uint64 { return j.revision }

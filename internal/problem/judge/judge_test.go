@@ -16,7 +16,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// The scenarios of package detect test the rules. These tests are about the memory.
+// The scenarios of package detect test the rules. These tests cover what the judge remembers, saves and forgets.
 
 var (
 	crash   = command.Cause{Kind: command.CauseDisconnect, API: "grpc", From: netip.IPv6Loopback()}
@@ -219,7 +219,7 @@ func TestCallerReturnsAfterTheWeekend(t *testing.T) {
 	}
 }
 
-// The server is killed after the crash, and before it has saved its memory again.
+// The server is killed after the provider has crashed, and before it has saved the judge's state again.
 func TestOutageAfterTheLastSaveIsFound(t *testing.T) {
 	w := newWorld()
 	id := w.start("orders", "1")

@@ -10,11 +10,12 @@ import (
 )
 
 const (
-	// maxListens limits the listens of recent versions. Further ones are not followed.
+	// maxListens limits the listens of recent versions. Further ones are not tracked.
 	maxListens = 100_000
 	// maxAttempting limits the clients in [watch.attempts].
 	maxAttempting = 1000
-	// silentAfter is how long a member must not have answered before its listeners are looked for elsewhere.
+	// silentAfter is how long a member must have been silent before its listeners count as gone, and are expected at
+	// other members.
 	silentAfter = 5 * second
 )
 
@@ -25,10 +26,10 @@ type Listen struct {
 	// Run identifies a run of the listener's member, and ID the listener within it.
 	Run string `json:"run"`
 	ID  uint64 `json:"id"`
-	// IP and App are what the client states.
+	// IP and App are the address and the application name that the client reports.
 	IP  string `json:"ip"`
 	App string `json:"app,omitempty"`
-	// DataIDs has all that it listens to, if that is known.
+	// DataIDs lists all data IDs that the client listens to, as far as they are known.
 	DataIDs []string `json:"dataIds,omitempty"`
 	// MD5 identifies the content that the client has, and Since is when it got the content. Changed is
 	// true if the client was running before, and false if it has started with the content or come from
@@ -42,7 +43,7 @@ type Listen struct {
 	Resumed bool `json:"resumed,omitempty"`
 	// Started is true if a gRPC client has read a configuration as it connected, as a new process does.
 	Started bool `json:"started,omitempty"`
-	// Left is when it stopped listening, or 0. Moved is true if its member sent it away.
+	// Left is when it stopped listening, or 0. Moved is true if its member redirected it.
 	Left  int64 `json:"left,omitempty"`
 	Moved bool  `json:"moved,omitempty"`
 }
@@ -58,15 +59,16 @@ type listenKey struct {
 	id  uint64
 }
 
-// clientKey is the address and the name that a client states.
+// clientKey is the address and the application name that a client reports.
 type clientKey struct{ ip, app string }
 
-// watch has the listeners of one configuration.
+// watch holds the listeners of one configuration, and caches its tallies.
 type watch struct {
 	listens map[listenKey]*Listen
-	// attempts has the beginnings of the last attempts soon after a publication, oldest first. It is not saved.
+	// attempts holds, for each client, the start times of its last attempts soon after a publication, oldest first. It
+	// is not saved.
 	attempts map[clientKey][]int64
-	// hasFetchers is true if a client has changed to a content while it ran.
+	// hasFetchers is true if a client has switched to new content while it was running.
 	hasFetchers bool
 	// tallies has one tally for each live version, as counted at countedAt.
 	tallies   []*Tally
@@ -102,7 +104,8 @@ func (j *Judge) RecordListen(l Listen) {
 	}
 }
 
-// watchAttempt records an attempt for the configurations that were published just before it, and reports whether there are any.
+// watchAttempt records an attempt in the watches of those of its configurations that were published just before it. It
+// reports whether there are any.
 func (j *Judge) watchAttempt(at *Attempt) (isWatched bool) {
 	client := clientKey{at.IP, at.App}
 	for _, key := range at.Keys {
@@ -119,10 +122,11 @@ func (j *Judge) watchAttempt(at *Attempt) (isWatched bool) {
 	return isWatched
 }
 
-// RecordAnswer records that a run of a member has answered, so that its listeners are as it has reported them.
+// RecordAnswer records that a run of a member has answered a poll, which confirms the reported state of its listeners.
 func (j *Judge) RecordAnswer(run string, at int64) { j.answeredAt[run] = max(j.answeredAt[run], at) }
 
-// goneAt returns when a listener stopped listening or its member was last heard, or 0 if it still listens.
+// goneAt returns when a listener stopped listening, or 0 if it still listens. If its member has been silent for
+// silentAfter, goneAt returns when that member was last heard from.
 func (j *Judge) goneAt(l *Listen) int64 {
 	if heard := max(j.answeredAt[l.Run], l.Since); l.Left == 0 && j.Now-heard > silentAfter {
 		return heard
@@ -148,8 +152,8 @@ func (j *Judge) sweepWatches() {
 	}
 }
 
-// tallies returns the tallies of the live versions of a configuration. They may be older than the last event by
-// up to delay.
+// tallies returns the tallies of the live versions of a configuration. It reuses the cached ones if they are younger
+// than delay.
 func (j *Judge) tallies(key catalog.Key, w *watch, delay int64) []*Tally {
 	c := j.Config(key)
 	if !c.IsRecent(j.Now) {
@@ -169,8 +173,8 @@ func (j *Judge) tallies(key catalog.Key, w *watch, delay int64) []*Tally {
 	return w.tallies
 }
 
-// maxTallyAge returns by how much a round may lag behind the events of the listeners. Counting takes about a microsecond
-// for each, and a problem is sent only after 10 s.
+// maxTallyAge returns how long rounds may reuse the tallies of w. The time grows with the number of listeners, because
+// counting takes about a microsecond for each. The delay is harmless, because a problem is sent only after 10 s.
 func (j *Judge) maxTallyAge(w *watch) int64 {
 	counted := len(w.listens)
 	if !w.hasFetchers {

@@ -7,7 +7,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// part describes an instance, with one of its connections or nil.
+// part describes an instance for [application.Group]. c is one of its connections, or nil.
 func (j *Judge) part(inst *instance, c *connection) application.Part {
 	p := application.Part{App: inst.app.Key, IP: inst.IP, Port: inst.Port, IsDubbo: inst.IsDubbo}
 	if c != nil {
@@ -17,10 +17,10 @@ func (j *Judge) part(inst *instance, c *connection) application.Part {
 	return p
 }
 
-// processes groups instances of one application, which are sorted by address.
+// processes groups the instances of one application by process. instances must be sorted by address.
 func (j *Judge) processes(instances []*instance) [][]*instance {
 	processes := make([][]*instance, 0, len(instances))
-	var sharing []*instance // those that have another one at their IP address
+	var sharing []*instance // the instances that share their IP address with another
 	var parts []application.Part
 	for i, inst := range instances {
 		if i > 0 && instances[i-1].IP == inst.IP || i+1 < len(instances) && instances[i+1].IP == inst.IP {
@@ -64,12 +64,14 @@ func (j *Judge) providerOf(part *application.Part, svc *service, old *instance, 
 	return j.provide(part.App, svc, at)
 }
 
-// isNamed reports whether instances name the application in their metadata. Otherwise it has only the service of its name.
+// isNamed reports whether the application's name comes from the metadata of its instances. Otherwise the application is
+// named after its only service.
 func (a *app) isNamed() bool {
 	return slices.ContainsFunc(a.Provides, func(p *providedService) bool { return p.Service != a.Key.Name })
 }
 
-// overrules reports whether a registration in a service takes the application of another instance of its client.
+// overrules reports whether part, a registration in service, belongs to the application of other. That is so if both
+// have the same client, and the metadata of other names an application, whereas part is only named after its service.
 func (j *Judge) overrules(other *instance, part *application.Part, service string) bool {
 	a := other.app
 	if !a.isNamed() || other.registrations == 0 || a.Key == part.App || !application.Overrules(a.Key, part.App, service) {
@@ -79,7 +81,9 @@ func (j *Judge) overrules(other *instance, part *application.Part, service strin
 	return (own == nil || !own.isNamed()) && part.HasSameClient(new(j.part(other, other.Clients)))
 }
 
-// adoptSiblings moves the earlier registrations of a client to the application of inst, if its name takes precedence.
+// adoptSiblings moves the earlier registrations of inst's client to the application of inst, if its name takes
+// precedence. For example, a client registers the service web without metadata, and then a Dubbo interface whose
+// metadata names the application shop. The registration of web then moves to shop.
 func (j *Judge) adoptSiblings(inst *instance, c *Change) {
 	var siblings []*instance
 	for _, other := range j.hosts.at(inst.IP) {

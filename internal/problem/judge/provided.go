@@ -51,8 +51,8 @@ func (a *app) provided(svc *service) *providedService {
 	return nil
 }
 
-// servicesSince returns the services that have lost a registration of the application with a departure or later. An
-// application without such a service stands for itself.
+// servicesSince returns the services that have lost a registration of the application since the departure first, or up
+// to detectionTime before it. If there is none, it returns [app.mainService].
 func (a *app) servicesSince(first *Departure) (names []string) {
 	for _, p := range a.Provides {
 		if p.Departed >= first.At-detectionTime {

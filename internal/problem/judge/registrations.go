@@ -9,15 +9,15 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// registration is an address in a cluster of a service. The registry calls that an instance, so it has many for one
-// process.
+// registration is an address in a cluster of a service. The registry calls that an instance, so one process can have
+// many instances there.
 type registration struct {
 	service *service
 	cluster *cluster
 	address address
 }
 
-// registrationOf returns the registration that a change is about. Its cluster is nil if the judge does not follow it.
+// registrationOf returns the registration that a change is about. Its cluster is nil if the judge does not track it.
 func (j *Judge) registrationOf(c *Change) registration {
 	if application.IsConsumers(c.Service) {
 		return registration{}
@@ -138,8 +138,8 @@ func (j *Judge) removeAvailable(r registration, inst *instance, d Departure) {
 	}
 }
 
-// Sync compares the state of the judge with all instances of the registry. Call it when events are
-// missing: at the start, and after some were dropped.
+// Sync reconciles the state of the judge with all, which yields every instance of the registry. Instances that are no
+// longer there depart as [Vanished]. Call it whenever events were missed: at the start, and after some were dropped.
 func (j *Judge) Sync(now int64, all iter.Seq[*Change]) {
 	unseen := map[registration]bool{}
 	for _, svc := range j.services {

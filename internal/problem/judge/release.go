@@ -2,8 +2,9 @@ package judge
 
 import "github.com/rollcall-registry/rollcall/internal/problem"
 
-// convertVacancies derives the shortage from a state of v0.4.0 or v0.5.0. These releases also mark stopped instances as
-// missing, and do not mark the lost ones that a newer instance has preceded.
+// convertVacancies derives the shortage from a state that v0.4.0 or v0.5.0 has saved. Those releases set
+// [instance.Missing] differently: they also set it for stopped instances, and do not set it for a lost instance whose
+// replacement had started before the loss.
 func (a *app) convertVacancies() {
 	for _, inst := range a.Instances {
 		d := inst.Left

@@ -7,27 +7,30 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// An instance that returns after a loss looks like a new process. Only its listener of configurations shows that it
-// has just reconnected. The listener and the registration come in either order.
+// An instance that returns after a loss looks like a new process. Only the process's configuration listener can show
+// that it has just reconnected, in which case the instance resumes its run and keeps its start time.
+//
+// The listener and the registration arrive in either order. If the registration is first, a pendingResume waits for the
+// listener. If the listener is first, it sets Departure.hasResumed.
 
-// resumeWindow is how long a pendingResume waits for its listener.
+// resumeWindow is how long a listener may take to show that its process has only reconnected.
 const resumeWindow = minute
 
-// Resume is a listener that has reconnected, and so has not started.
+// Resume reports a listener that has reconnected, which shows that its process has not restarted.
 type Resume struct {
 	Listener
 	Since int64 `json:"since"`
 }
 
-// pendingResume describes the run that was lost at the address of an instance.
+// pendingResume describes the lost run at the address of an instance, which the instance may turn out to continue.
 type pendingResume struct {
-	// former is the instance itself if it stayed registered.
+	// former is the lost instance. It is the same instance if that stayed registered.
 	former      *instance
-	started, at int64
+	started, at int64 // when the lost run started, and when the instance came back
 }
 
-// notePendingResume remembers the lost run at the address of an instance that arrives, if there is one. It reports whether
-// the listener of that run is back already.
+// notePendingResume remembers the lost run, if any, at the address of an instance that becomes available. It reports
+// whether the listener of that run has already reconnected.
 func (j *Judge) notePendingResume(inst *instance, at int64) (hasResumed bool) {
 	former := inst.app.predecessorOf(inst)
 	if former.Left == nil || !former.Left.IsLoss() || len(inst.app.Configs) == 0 {
@@ -60,7 +63,8 @@ func (j *Judge) RecordResume(r Resume) bool {
 	return true
 }
 
-// continueRun joins an instance that has come back with its lost run.
+// continueRun merges an instance that has come back with its lost run. The instance gets the start time of that run,
+// which no longer counts as a failed start.
 func (j *Judge) continueRun(inst *instance) {
 	c, ok := j.pendingResumes[inst]
 	if !ok || !inst.Up {

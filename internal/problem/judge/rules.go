@@ -8,21 +8,22 @@ import (
 )
 
 const (
-	// warningTime is how long a restart or a deployment may take before it is a warning.
+	// warningTime is how long a restart or a deployment may take before it causes a warning.
 	warningTime = minute
-	// criticalTime is how long callers may be without an instance after stops before that is critical.
+	// criticalTime is how long callers may wait for a stopped service before its problem is critical.
 	criticalTime = 5 * minute
 	// establishedTime is the uptime from which the loss of an application is critical even without callers.
 	establishedTime = 10 * minute
 )
 
-// State says what is wrong with a service. Of two states with the same severity, the greater tells more.
-// The values are saved.
+// State says what is wrong with a service. Of two states with the same severity, the greater one takes precedence. The
+// values are saved.
 type State int
 
-// The states.
+// The states. A list is needed if it has callers, or if its application must run.
 const (
-	// InterfaceDropped is like EmptyAfterStop, for a Dubbo interface that its application has gone on without.
+	// InterfaceDropped is like EmptyAfterStop, for a Dubbo interface that its application no longer provides although
+	// it still runs.
 	InterfaceDropped State = -1
 	// Degraded means that half of the processes of the application are lost, and no new ones come.
 	Degraded State = iota
@@ -44,7 +45,7 @@ func compareEntries(a, b Entry) int {
 	return cmp.Or(cmp.Compare(b.Severity.Rank(), a.Severity.Rank()), cmp.Compare(a.State, b.State))
 }
 
-// evaluation has what the rules need to judge one application in one round.
+// evaluation holds what the rules need to evaluate one application in one round.
 type evaluation struct {
 	*Judge
 	app  *app
@@ -55,7 +56,11 @@ type evaluation struct {
 	hasSuspect bool
 }
 
-// findEntries returns the services that are bad now. An entry is a note if its time has not come yet.
+// findEntries returns an entry for each service that is bad now. An entry that is not due yet has the severity of a
+// note.
+//
+// The empty lists, the must-run mark and the application's size each yield a set of entries, and the set with the worst
+// entry wins. The size is ignored if another site serves a list, so that this case stays a warning.
 func (ev *evaluation) findEntries() []Entry {
 	var found []Entry
 	for _, p := range ev.app.Provides {
@@ -72,7 +77,7 @@ func (ev *evaluation) findEntries() []Entry {
 	return worse(found, ofSize)
 }
 
-// worse returns the entries that include the worst one, and a if they are equal.
+// worse returns whichever of a and b contains the worst entry. It returns a in a tie.
 func worse(a, b []Entry) []Entry {
 	if len(b) == 0 || len(a) > 0 && compareEntries(slices.MaxFunc(a, compareEntries), slices.MaxFunc(b, compareEntries)) >= 0 {
 		return a
@@ -111,7 +116,16 @@ func (ev *evaluation) judgeService(p *providedService) (worst Entry, ok bool) {
 	return worst, ok
 }
 
-// judgeList applies the rules for an empty list to e. It leaves the state 0 if the list is not needed.
+// judgeList applies rows 1 and 2 of the table in docs/problems.md to the empty list of e, and sets its state and
+// severity. It leaves the state 0 if the list is not needed, or if its last instance may only be looking for a member.
+//
+// After a loss, the list is critical at once if it had a caller within callerTime before. renewTime is added to that,
+// because the callers of a served list are only sampled. After a stop, only the time that callers have waited counts:
+// the entry is a note at first, a warning from warningTime, and critical from criticalTime. With a suspect, it is
+// critical from warningTime. A list that another site serves is at most a warning.
+//
+// For example, a service is stopped at 0:00, and gets its first subscriber at 10:00. It is a warning at 11:00, and
+// critical at 15:00.
 func (ev *evaluation) judgeList(e *Entry, d *demand, isLoss bool) {
 	before := ev.openEntry(e)
 	hasAsked := d.At >= e.Last.At && e.HasCallers
@@ -142,8 +156,8 @@ func (ev *evaluation) judgeList(e *Entry, d *demand, isLoss bool) {
 	}
 }
 
-// openEntry returns the entry that the incident has for the empty list of e, or nil. Only callers continue the entry
-// of a mark.
+// openEntry returns the entry that the incident already has for the empty list of e, or nil. An entry that the must-run
+// mark has opened carries over to an unmarked e only if the list has callers.
 func (ev *evaluation) openEntry(e *Entry) *Entry {
 	before := ev.open[e.Service]
 	if before == nil || before.Clusters != e.Clusters || before.State == Degraded || before.IsMarked && !e.IsMarked && !e.HasCallers {
@@ -152,9 +166,11 @@ func (ev *evaluation) openEntry(e *Entry) *Entry {
 	return before
 }
 
-// hasDropped reports whether the application has gone on without the service of Dubbo whose list e describes. While a
-// process starts or stops, only a part of it is registered. So an outage turns into a dropped interface only after a
-// process has run without the interface for a minute.
+// hasDropped reports whether the application runs on without the Dubbo interface whose list e describes.
+//
+// A process that is starting or stopping has only some of its interfaces registered. So an outage turns into a dropped
+// interface only after a process has run without the interface for youngTime. For example, the first interface that a
+// restarted process registers does not make its other interfaces count as dropped.
 func (ev *evaluation) hasDropped(p *providedService, e *Entry) bool {
 	if !p.IsDubbo || p.service.hasRegistrations() {
 		return false
@@ -205,7 +221,12 @@ func (ev *evaluation) judgeMark() (found []Entry) {
 	return found
 }
 
-// judgeSize returns the entries of an application that has lost half of its processes.
+// judgeSize applies rows 3 and 4 of the table in docs/problems.md. It returns the entries of an application that has
+// lost at least two processes and at least half of all, whether or not it has callers.
+//
+// The loss of all processes is critical at once if one of them had run for establishedTime. Otherwise a new problem is
+// a note until half have been missing for warningTime and no instance is young, because a deployment may still be
+// replacing the lost ones.
 func (ev *evaluation) judgeSize() (found []Entry) {
 	a, s := ev.app, &ev.size
 	if !s.isHalfLost() {
@@ -231,8 +252,8 @@ func (ev *evaluation) judgeSize() (found []Entry) {
 	return found
 }
 
-// mayReconnect reports whether an instance that has timed out may still run, and be looking for a member. It gets
-// the reconnect time once, however often members come and go.
+// mayReconnect reports whether an instance that has timed out may still run, and be looking for a member. The reconnect
+// time counts from its departure, so members that keep coming and going cannot extend it.
 func (j *Judge) mayReconnect(d *Departure) bool {
 	return j.Unsettled && d.mayReturn() && j.Now-d.At < j.ReconnectTime
 }

@@ -84,7 +84,7 @@ func (j *Judge) savedListens(yield func(*Listen) bool) {
 
 var errDamaged = errors.New("the saved state is inconsistent")
 
-// Load returns a judge with a saved state. Call [Judge.Sync] next.
+// Load returns a judge with the state that [Judge.Save] has written. Call [Judge.Sync] next.
 func Load(data []byte) (*Judge, error) {
 	var m savedState
 	if err := json.Unmarshal(data, &m); err != nil {
@@ -126,7 +126,8 @@ func Load(data []byte) (*Judge, error) {
 	return j, nil
 }
 
-// loadApp links an application that was decoded, and reports whether it is whole.
+// loadApp adds a decoded application, and restores its pointers and indexes. It reports whether the application is
+// consistent.
 func (j *Judge) loadApp(a *app) bool {
 	hasNil := slices.Contains(a.Provides, nil) || slices.Contains(a.Instances, nil) || slices.Contains(slices.Collect(maps.Values(a.Waits)), nil)
 	if j.apps[a.Key] != nil || hasNil || !a.Incident.isValid() {
@@ -169,7 +170,7 @@ func (j *Judge) loadApp(a *app) bool {
 	return true
 }
 
-// isValid reports whether a decoded incident, which may be nil, has all its parts.
+// isValid reports whether a decoded incident has all its required parts. A nil incident is valid.
 func (in *Incident) isValid() bool {
 	if in == nil {
 		return true

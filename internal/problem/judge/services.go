@@ -8,31 +8,34 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// maxClusters limits the clusters of one service that have no instance.
+// maxClusters is the number of clusters from which a service forgets those that have no registration.
 const maxClusters = 1000
 
 // service is a service that has or had instances.
 type service struct {
 	Key      registry.ServiceKey `json:"key"`
 	Clusters []*cluster          `json:"clusters"`
-	// Demands has one entry for each list: each choice of clusters that callers have made.
+	// Demands has one element for each list, that is, for each selection of clusters that callers have asked for.
 	Demands []demand `json:"demands,omitempty"`
 
 	providers []*providedService
 }
 
+// cluster is a cluster of a service: a named group of its instances.
 type cluster struct {
 	Name string `json:"name"`
-	// App has provided the cluster last.
+	// App is the application that provided the cluster last.
 	App string `json:"app,omitempty"`
 	// Served is true while an instance of this site is available.
 	Served bool `json:"served,omitempty"`
-	// Last is the departure that has left the cluster empty. It is nil if that is intended.
+	// Last is the departure that has left the cluster empty. It is nil if the cluster is served, or if an operator has
+	// resolved the outage.
 	Last *Departure `json:"last,omitempty"`
 
 	// available and unavailable have the instances of this site.
 	available, unavailable byAddress
-	// copies has the registrations from other sites. The value is the site if the copy is available, and else empty.
+	// copies holds the registrations from other sites. The value is the name of the site if the copy is available, and
+	// empty otherwise.
 	copies map[address]string
 }
 
@@ -114,13 +117,13 @@ type list struct {
 	// last is the departure that has left the list empty. It is nil if the list is served, never was,
 	// or is meant to be empty.
 	last *Departure
-	// app has provided the cluster that has become empty last.
+	// app is the application that provided the cluster which became empty last.
 	app string
-	// site serves the list with copies, or is empty.
+	// site names another site whose instances serve the list, or is empty.
 	site string
 }
 
-// list returns the state of some clusters, separated by commas. The empty text stands for all.
+// list returns the state of the list for clusters, which holds names separated by commas. The empty string selects all.
 func (svc *service) list(clusters string) (l list) {
 	for _, cl := range svc.Clusters {
 		switch {
@@ -167,7 +170,8 @@ func (j *Judge) RecordOutage(key registry.ServiceKey, clusterName string, last *
 	}
 }
 
-// ProviderOf returns the application that has provided a service last. Without one, the service is its own.
+// ProviderOf returns the application that was the last to be linked to a service as its provider. If none is known, it
+// returns the application that is named after the service.
 func (j *Judge) ProviderOf(key registry.ServiceKey) application.Key {
 	if svc := j.services[key]; svc != nil && len(svc.providers) > 0 {
 		return svc.providers[len(svc.providers)-1].app.Key

@@ -7,15 +7,18 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// usualSizeLookback is how long before the first loss the usual size is taken. The extra processes of a deployment come later.
+// usualSizeLookback is how long before the first loss the usual size is measured. That leaves out the extra processes
+// of a deployment, which start later.
 const usualSizeLookback = 2 * minute
 
-// shortage follows an application from a first loss until it is whole again. It counts instances.
+// shortage tracks an application from its first loss until it is back at its usual size. It counts instances, not
+// processes.
 type shortage struct {
 	// Since is the time of the first loss, and ChangedAt that of the last loss or start.
 	Since     int64 `json:"since"`
 	ChangedAt int64 `json:"changed"`
-	// Usual is the size before the first loss, or 0. Lost counts the losses, less the new instances.
+	// Usual is the size before the first loss, or 0 if that is not known yet. Lost is the number of losses, minus the
+	// instances that have replaced them.
 	Usual int `json:"usual,omitempty"`
 	Lost  int `json:"lost,omitempty"`
 	// IsHalf is true while half of the processes are missing. HalfSince is when that began.
@@ -30,7 +33,8 @@ func (a *app) noteLoss(inst *instance) {
 	a.Shortage.Lost++
 }
 
-// noteArrival lets a new instance make up for a loss, unless it only returns to the address at which it was stopped.
+// noteArrival counts a new instance as the replacement of a lost one. An instance that returns to an address at which
+// one was stopped replaces no loss.
 func (a *app) noteArrival(inst *instance, at int64) {
 	if a.Shortage == nil {
 		return
@@ -43,8 +47,12 @@ func (a *app) noteArrival(inst *instance, at int64) {
 	}
 }
 
-// missingProcesses returns the newest lost processes, as many as the application lacks of its usual size. The other
-// lost processes are no longer missing.
+// missingProcesses returns the lost processes that the application still lacks, newest first. It clears
+// [instance.Missing] in the other lost processes.
+//
+// Invariant: once losses and starts have paused, an application that still runs lacks no more instances than it is
+// below its usual size. For example, four instances run, a deployment starts four more, and a minute later it kills the
+// old ones. Four are lost, but the usual size is four and four are up, so none is missing.
 func (j *Judge) missingProcesses(a *app) [][]*instance {
 	s := a.Shortage
 	if s == nil {
@@ -55,7 +63,7 @@ func (j *Judge) missingProcesses(a *app) [][]*instance {
 		wasUp := func(inst *instance) bool { return inst.Started <= before && before <= inst.Started+inst.uptime(j.Now) }
 		s.Usual = len(a.Instances.where(wasUp))
 	}
-	// The losses of one failure are some seconds apart, and all count if none of the processes is left.
+	// Wait for a pause, because the losses of one failure can be seconds apart. If no instance is left, all count.
 	if a.up > 0 && s.Usual > 0 && j.Now-s.ChangedAt >= problem.SendAfter.Milliseconds() {
 		s.Lost = min(s.Lost, max(s.Usual-int(a.up), 0))
 	}
@@ -105,7 +113,7 @@ func (j *Judge) updateShortage(a *app) (n size) {
 			isLoop = isLoop || s.HalfSince != 0 && inst.Started >= s.HalfSince
 		}
 	}
-	// Replacements that are lost again have not interrupted the shortage.
+	// If replacements are lost again, the shortage has never really ended, so HalfSince stays.
 	if n.isHalfLost() && !s.IsHalf && !isLoop {
 		s.HalfSince = n.last.At
 	}
@@ -119,6 +127,7 @@ func (j *Judge) updateShortage(a *app) (n size) {
 	return n
 }
 
+// hasUnhealthy reports whether a missing instance is still registered.
 func (a *app) hasUnhealthy() bool {
 	return slices.ContainsFunc(a.Instances, func(inst *instance) bool { return inst.Missing && isRegistered(inst) })
 }

@@ -20,7 +20,7 @@ func (a address) compare(b address) int {
 	return cmp.Or(strings.Compare(a.ip, b.ip), cmp.Compare(a.port, b.port))
 }
 
-// byAddress has instances sorted by address. Of those with the same address, the newest is the last.
+// byAddress is a list of instances, sorted by address. Among those with the same address, the newest is last.
 type byAddress []*instance
 
 // upTo returns the instances at an address, and all before them.

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// fetcher is a client that changed to a content while it ran, followed through its reconnections and restarts.
+// fetcher is a client that switched to new content while it was running. It is followed through its reconnections and
+// restarts, each of which appears as a new listener: its successor.
 type fetcher struct {
 	*Listen // the listener that fetched the content
 	group   *Group
@@ -17,7 +18,7 @@ type fetcher struct {
 
 	// [counter.followRestarts] sets the remaining fields.
 	usual lifespan
-	// restarts counts the unusual restarts in a row. mayHaveCrashed is true if there was any unusual replacement.
+	// restarts counts the consecutive unusual restarts. mayHaveCrashed is true if any replacement was unusual.
 	restarts       int
 	mayHaveCrashed bool
 }
@@ -31,10 +32,15 @@ func (n *counter) followReconnections(f *fetcher, s *sameClient) {
 
 // followRestarts advances to the newest listener of a client whose process has gone, and counts its restarts.
 //
-// A replacement is usual, and so no restart, in three cases:
+// A replacement of the process is usual, and does not count as a restart, in three cases:
+//
 //   - The process has lived as long as such clients did before the version.
-//   - It has survived the content for a moment, and other workers have kept its instance available.
-//   - It has started well with the content, and has not lived much shorter than the process that fetched it.
+//   - It has had the content for survivalTime, and other workers have kept its instance available.
+//   - It started with the content, and has lived for youngTime and at least half as long as the process that fetched
+//     it.
+//
+// For example, if workers used to live for 40 to 60 s, one that ends after 30 s is replaced as usual. If two in a row
+// end after 5 s, the client has reached loopRestarts, and has failed.
 func (n *counter) followRestarts(f *fetcher, s *sameClient) {
 	firstLife := n.goneAt(f.last) - f.started
 	if usual := n.lifespanOf(f.App); firstLife <= usual.most { // an older client only shares the name of the short-lived ones
@@ -66,7 +72,7 @@ func (n *counter) followRestarts(f *fetcher, s *sameClient) {
 	}
 }
 
-// hasSurvived reports whether the last process of a client has had the content for a moment before it went.
+// hasSurvived reports whether the last process of a client had the content for at least survivalTime before it ended.
 func (n *counter) hasSurvived(f *fetcher) bool {
 	return n.goneAt(f.last)-max(f.started, f.Since) >= survivalTime
 }
@@ -78,7 +84,8 @@ func (n *counter) failsToStart(f *fetcher) bool {
 	return f.last.hasLeft() && !n.hasSurvived(f) && len(starts) == loopRestarts && starts[0] >= f.last.Left
 }
 
-// hasStayedAvailable reports whether connections have kept the instances of a client available since its fetch, without a wait.
+// hasStayedAvailable reports whether the instances of a client have stayed available over gRPC since its fetch, without
+// being awaited.
 func (n *counter) hasStayedAvailable(f *fetcher) bool {
 	wasAwaited := func(inst *instance) bool {
 		log := inst.waits()
@@ -87,8 +94,12 @@ func (n *counter) hasStayedAvailable(f *fetcher) bool {
 	return f.hasInstance && n.isConnected(f.IP, f.group.Name) && !slices.ContainsFunc(n.instancesAt(f.IP, f.group.Name), wasAwaited)
 }
 
-// successor returns the index of the newcomer that continues a client whose last listener has gone, or -1. A client whose
-// instance has stayed may take any time to restart.
+// successor returns the index in s.newcomers of the listener that continues f, or -1 if there is none or f still
+// listens.
+//
+// A successor normally begins within returnTime of the end of f's last listener, and preferably after that end. It may
+// begin any time later if f was redirected or lost its member, if it has only reconnected, or if it is a new process
+// and f's instance has stayed available.
 func (n *counter) successor(f *fetcher, s *sameClient) int {
 	gone := n.goneAt(f.last)
 	if gone == 0 {
@@ -120,8 +131,8 @@ func (n *counter) lifespanOf(app string) lifespan {
 	return s
 }
 
-// hasFinished reports whether a client without a successor has ended like the jobs before it. One that was lost with its
-// member has finished when its usual life is over.
+// hasFinished reports whether a client without a successor is a job that has ended at the usual age. A job whose member
+// was lost counts as finished once it would have reached that age.
 func (n *counter) hasFinished(f *fetcher) bool {
 	hasKnownAge := f.Born != 0 && !f.Resumed // a client that has reconnected may have run for days
 	isJob := hasKnownAge && f.usual.regularSince != 0 && f.started >= f.usual.regularSince
@@ -135,7 +146,7 @@ func (n *counter) hasFinished(f *fetcher) bool {
 	return isJob && f.usual.isReached(end-f.started)
 }
 
-// countLaterRun notes how long a newcomer has lived that continues no fetcher, such as the next run of a job.
+// countLaterRun updates earlyEnds for a newcomer that continues no fetcher, such as the next run of a job.
 func (n *counter) countLaterRun(l *Listen) {
 	switch usual := n.lifespanOf(l.App); {
 	case usual.regularSince == 0:
@@ -146,8 +157,11 @@ func (n *counter) countLaterRun(l *Listen) {
 	}
 }
 
-// judgeFinished lets finished jobs fail after all, because the content may have killed a job that was about to end anyway.
-// Later runs decide. Until there are any, jobs fail if several have ended right after their fetch.
+// judgeFinished decides whether the jobs that seemed to finish have failed after all, because the content may have
+// killed a job that was about to end anyway.
+//
+// Later runs decide: the jobs have failed if more of those runs have ended early than not. If there are no later runs,
+// or there is a tie, only the jobs that ended right after their fetch have failed, and only if there are several.
 func (n *counter) judgeFinished() {
 	isSudden := func(f *fetcher) bool { return f.last.hasLeft() && f.last.Left-f.Since <= f.usual.suddenTime() }
 	sudden := map[*Group]int{}

@@ -15,9 +15,10 @@ const (
 	detectionTime = 30 * second
 	// returnTime is how long a client may need to connect again.
 	returnTime = 10 * second
-	// immediateCrashTime is how soon after a fetch the end of a connection is taken for a crash at once.
+	// immediateCrashTime is the time after a fetch within which the end of a connection counts as a crash at once.
 	immediateCrashTime = 2 * second
-	// reconnectGrace is how long any later end is not. It is over before the problem of the application is sent.
+	// reconnectGrace is how long a client whose connection ends later may take to come back before it counts as
+	// crashed. It is shorter than the delay before the problem of its application is sent.
 	reconnectGrace = 8 * second
 	// reregisterTime is how long a client that still listens may need to register again. The Python SDK tries every 30 s.
 	reregisterTime = 45 * second
@@ -31,7 +32,7 @@ const (
 	MaxFailures = 20
 )
 
-// Count counts the clients that changed to a content while they ran.
+// Count counts the fetchers of a version: the clients that switched to its content while they were running.
 type Count struct {
 	// Fetched counts all of these clients.
 	Fetched int `json:"fetched"`
@@ -47,7 +48,7 @@ func (c *Count) add(other Count) {
 	c.Missing += other.Missing
 }
 
-// Tally says what became of the clients of a version.
+// Tally summarizes what has happened to the clients of a version.
 type Tally struct {
 	Version Version
 	Count
@@ -55,12 +56,14 @@ type Tally struct {
 	Listening int
 	// Others counts the listeners with other content, and OthersFailed those of them that have left.
 	Others, OthersFailed int
-	// Groups has the applications with failed clients, the failing ones first.
+	// Groups lists the applications that have failed clients, the failing ones first.
 	Groups []*Group
-	// Awaited has the clients whose instances are awaited. ReturnedAt is when a client has last come back after a possible crash, or 0.
+	// Awaited lists the clients whose instances are awaited. ReturnedAt is when a client last came back after a
+	// possible crash, or 0.
 	Awaited    []AwaitedClient
 	ReturnedAt int64
-	// Absent has the clients that have lost their member and are not back. Missing counts them only after a few seconds.
+	// Absent lists the clients that have lost their member and are not back. Missing counts them only after a few
+	// seconds.
 	Absent []AwaitedClient
 	// Harmful is true if the version is the suspected cause of an open problem.
 	Harmful bool
@@ -77,7 +80,7 @@ func (t *Tally) IsFailing() bool {
 	return slices.ContainsFunc(t.Groups, func(g *Group) bool { return g.Failing })
 }
 
-// IsTentative reports whether the clients are failing only if those that may be reconnecting stay away.
+// IsTentative reports whether the tally is failing only because of clients that may still be reconnecting.
 func (t *Tally) IsTentative() bool {
 	return t.IsFailing() && !slices.ContainsFunc(t.Groups, (*Group).isSurelyFailing)
 }
@@ -97,13 +100,13 @@ type Group struct {
 	// Name is empty for the clients whose application is not known.
 	Name string
 	Count
-	// Failing is true if half of the clients have failed, and nothing speaks for the content; see
+	// Failing is true if at least half of the clients have failed, and nothing has cleared the content; see
 	// [counter.conclude].
 	Failing bool
 	// Failures has all failed clients, oldest first.
 	Failures []Failure
 
-	isProven bool // a client has started with the content and outlived its youth
+	isProven bool // a client has started with the content and run for youngTime
 }
 
 // Failure is a client that left after it had fetched a content.
@@ -117,7 +120,9 @@ type Failure struct {
 	Service   registry.ServiceKey `json:"service,omitzero"`
 
 	app *app
-	// isWeak is true if the whole host was lost, or if only the address links the client to app and it still listens.
+	// isWeak is true if the failure is poor evidence against the version: the whole host was lost, the departure is
+	// unconfirmed, only the address links the client to app and it still listens, or only the name and the time link it
+	// to a lost instance.
 	isWeak bool
 	// mayReturn is true while the client may only have lost its connection, as when a proxy restarts.
 	mayReturn bool

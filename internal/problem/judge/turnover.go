@@ -8,23 +8,26 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// Some clients end all day: gunicorn replaces its workers, and jobs finish. Their ends say nothing about a new version,
-// unless they come sooner than before. So the judge remembers how long such clients have lived with earlier versions.
+// Some clients end routinely: gunicorn replaces its workers, and jobs finish. Their ends say nothing about a new
+// version, unless they come sooner than before. So the judge keeps a sample of how long such clients have lived with
+// earlier versions. One client's lifetime is called a life, and the sample a turnover.
 
 const (
-	// turnoverTime is the longest life that is recorded, and how long a turnover outlasts its last life.
+	// turnoverTime is the longest life that is recorded. It is also how long a turnover is kept after its last life has
+	// ended.
 	turnoverTime = hour
 	// sampleLives is the number of lives that are kept for one publication, and compared with a later one.
 	sampleLives = 16
-	// maxLives limits the lives of a turnover, and maxTurnovers the turnovers. Further ones are not recorded.
+	// maxLives limits the lives of a turnover, which drops its oldest. maxTurnovers limits the turnovers, and further
+	// ones are not recorded.
 	maxLives     = 4 * sampleLives
 	maxTurnovers = 4096
 )
 
-// Life is a client that has started with a content, and has ended with the same content.
+// Life is the lifetime of a client that has had the same content from its start to its end.
 type Life struct {
 	Key catalog.Key `json:"key"`
-	// IP and App are what the client states.
+	// IP and App are the address and the application name that the client reports.
 	IP   string      `json:"ip"`
 	App  string      `json:"app,omitempty"`
 	MD5  catalog.MD5 `json:"md5"`
@@ -32,14 +35,14 @@ type Life struct {
 	Left int64       `json:"left"`
 }
 
-// turnoverKey identifies the clients of a configuration that state the same name. The address is no part of it, because
-// each run of a job may have another.
+// turnoverKey identifies the clients of a configuration that report the same name. It leaves out the address, because
+// each run of a job may have a different one.
 type turnoverKey struct {
 	Config catalog.Key `json:"config"`
 	App    string      `json:"app,omitempty"`
 }
 
-// turnover has the latest lives of some clients.
+// turnover holds the latest lives of the clients with one key.
 type turnover struct {
 	Key turnoverKey `json:"key"`
 	// Since is the end of the first life that was recorded.
@@ -76,7 +79,8 @@ func (j *Judge) RecordLife(l Life) bool {
 	return true
 }
 
-// add adds a life. It replaces one of the same publication, so that a crash loop cannot push out the time before it.
+// add adds a life. If its publication already has sampleLives lives, it replaces the oldest of them, so that a crash
+// loop cannot push out the lives from before it.
 func (t *turnover) add(next pastLife) {
 	if slices.Contains(t.Lives, next) {
 		return
@@ -93,7 +97,8 @@ func (t *turnover) add(next pastLife) {
 	t.Lives = append(t.Lives[max(len(t.Lives)+1-maxLives, 0):], next)
 }
 
-// continueLife forgets the end of a client that has only reconnected, and reports whether there was one.
+// continueLife removes the life that was recorded for a client which has only reconnected. It reports whether there was
+// one.
 func (j *Judge) continueLife(r *Resume) (hadEnded bool) {
 	for _, key := range r.Keys {
 		t := j.turnovers[turnoverKey{key, r.App}]
@@ -120,20 +125,22 @@ func (j *Judge) sweepTurnovers() {
 // lifespan says how long some clients usually live. The zero value means that they do not usually end.
 type lifespan struct {
 	least, most int64
-	// regularSince is when the clients began to come and go. It is 0 until a second generation has ended, because one
-	// deployment also ends a generation.
+	// regularSince is the time since which the clients are known to end routinely. It is 0 until a second generation of
+	// them has ended, because a single deployment also ends one generation.
 	regularSince int64
 }
 
-// isReached reports whether a client that has lived for a time may end without suspicion.
+// isReached reports whether a client that has lived for life has reached the usual age, so that its end is not
+// suspicious.
 func (s lifespan) isReached(life int64) bool { return s.most > 0 && life >= s.least }
 
 // suddenTime returns how soon after a fetch the end of a client is suspicious even at the usual age. It grows with the
 // lifespan, because a client that lives for minutes seldom ends within seconds of a fetch by chance.
 func (s lifespan) suddenTime() int64 { return min(max(s.least/10, immediateCrashTime), survivalTime) }
 
-// lifespanBefore returns how long the clients with a name have lived with the unsuspected versions before a publication.
-// If they have lived for 40 to 60 s, for example, then 30 to 120 s are usual.
+// lifespanBefore returns the usual lifespan of the clients named app, from their lives with the unsuspected
+// publications before p. For example, if they have lived for 40 to 60 s, then 30 to 120 s are usual. It returns the
+// zero value if there are fewer than two such lives.
 func (j *Judge) lifespanBefore(p Publication, app string) (s lifespan) {
 	t := j.turnovers[turnoverKey{p.Key, app}]
 	if t == nil {

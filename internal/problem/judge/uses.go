@@ -11,7 +11,8 @@ import (
 const (
 	// maxUses limits the configurations of one application.
 	maxUses = 64
-	// useRenewal is how often a use is renewed. A running application forgets it after useLife.
+	// useRenewal is how often a use is renewed. A running application loses a use that has not been renewed for
+	// useLife.
 	useRenewal = minute
 	useLife    = 3 * minute
 )
@@ -27,6 +28,7 @@ type Use struct {
 	HasEnded bool `json:"ended,omitempty"`
 }
 
+// use is a [Use] as its application stores it.
 type use struct {
 	Config   catalog.Key `json:"config"`
 	At       int64       `json:"at"`
@@ -46,17 +48,17 @@ func (a *app) useOf(key catalog.Key) *use {
 
 // Listener is a client that listens to configurations.
 type Listener struct {
-	// IP and App are what the client states.
+	// IP and App are the address and the application name that the client reports.
 	IP   string        `json:"ip"`
 	App  string        `json:"app,omitempty"`
 	Keys []catalog.Key `json:"keys"`
 
-	// otherDataIDs has what else it listens to, if Keys has only a part.
+	// otherDataIDs lists further data IDs that it listens to, if Keys is incomplete.
 	otherDataIDs []string
 }
 
-// appOf returns the application with instances that a listener belongs to, or nil, and whether only the address links them.
-// The IP address of the listener is canonical.
+// appOf returns the known application that a listener belongs to, or nil. isByAddress is true if only the IP address
+// links the two. The IP address of the listener must be canonical.
 func (j *Judge) appOf(l *Listener) (a *app, isByAddress bool) {
 	if len(l.Keys) == 0 {
 		return nil, false
@@ -66,7 +68,8 @@ func (j *Judge) appOf(l *Listener) (a *app, isByAddress bool) {
 	for _, key := range l.Keys {
 		dataIDs = append(dataIDs, key.DataID)
 	}
-	// A listener ends some seconds after its instance. Meanwhile it must not pass to a neighbor.
+	// A listener ends some seconds after its instance. Meanwhile it must not be attributed to another application on
+	// the same host.
 	isThere := func(inst *instance) bool {
 		return isRegistered(inst) || inst.Left != nil && j.Now-inst.Left.At <= detectionTime
 	}
@@ -87,7 +90,8 @@ func (j *Judge) appNamed(namespace, name string) *app {
 	return j.apps[application.Key{Namespace: namespace, Group: registry.DefaultGroup, Name: name}]
 }
 
-// UsesOf returns what a listener shows at a time: the uses of its application, and the links by address that it disproves.
+// UsesOf returns the uses that a listener implies at a time: one for each of its keys, if it belongs to an application.
+// It also returns, with HasEnded set, the uses of other applications that rested only on this listener's address.
 func (j *Judge) UsesOf(l Listener, at int64) (uses []Use) {
 	l.IP = registry.CanonicalIP(l.IP)
 	a, isByAddress := j.appOf(&l)
@@ -139,7 +143,8 @@ func (j *Judge) RecordUse(next Use) bool {
 	return true
 }
 
-// linkListen records the use that a listen shows, and a start that has failed before its process registered.
+// linkListen records the use that a listen implies. If the listener has ended before its process registered, it also
+// records a failed start.
 func (j *Judge) linkListen(l *Listen) {
 	listener := Listener{IP: l.IP, App: l.App, Keys: []catalog.Key{l.Key}, otherDataIDs: l.DataIDs}
 	for _, u := range j.UsesOf(listener, max(l.Since, j.Now)) {
@@ -167,8 +172,8 @@ func (j *Judge) RecordAttempt(at Attempt) bool {
 	return j.noteFailedStart(&at) || isWatched
 }
 
-// noteFailedStart records a failed start if the client belongs to an application, and has ended soon without
-// registering. It reports whether that is so.
+// noteFailedStart records a failed start if the client has ended within blameWindow without registering, and more than
+// its address links it to an application. It reports whether it has recorded one.
 func (j *Judge) noteFailedStart(at *Attempt) bool {
 	a, isByAddress := j.appOf(&at.Listener)
 	hasRegistered := func(inst *instance) bool { return inst.app == a && (inst.Left == nil || inst.Left.At > at.Since) }

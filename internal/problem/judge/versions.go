@@ -11,8 +11,8 @@ import (
 // maxSuspicions limits the publications that are remembered as suspected.
 const maxSuspicions = 1000
 
-// Publication identifies one content from the time at which it was published. The steps of a rollout and its
-// promotion are several versions, but one publication.
+// Publication identifies a series of consecutive versions with the same content. For example, the steps of a rollout
+// and its promotion are several versions, but one publication.
 type Publication struct {
 	Key catalog.Key `json:"key"`
 	// Origin is the ID of the first of these versions.
@@ -26,7 +26,7 @@ type Version struct {
 	Gray   string `json:"gray,omitempty"`
 	// Published is when the publication began.
 	Published int64 `json:"published"`
-	// RollbackTo is the number of the version to go back to, or 0.
+	// RollbackTo is the number of the version to roll back to, or 0.
 	RollbackTo int64 `json:"rollbackTo,omitempty"`
 }
 
@@ -43,7 +43,7 @@ func liveVersions(c *catalog.Config) []*catalog.Version {
 	return live
 }
 
-// normalVersion returns the last version that is not gray and was stored by a time, or nil.
+// normalVersion returns the last version that is not gray and was stored no later than by, or nil.
 func normalVersion(c *catalog.Config, by int64) *catalog.Version {
 	for _, v := range slices.Backward(c.Versions) {
 		if v.Gray == nil && v.StoredAt() <= by {
@@ -53,7 +53,7 @@ func normalVersion(c *catalog.Config, by int64) *catalog.Version {
 	return nil
 }
 
-// originOf returns the first version in the unbroken row of versions with the content of v.
+// originOf returns the first version of the publication that v belongs to.
 func originOf(c *catalog.Config, v *catalog.Version) *catalog.Version {
 	origin := v
 	for _, earlier := range slices.Backward(c.Versions) {
@@ -73,7 +73,7 @@ func publicationOf(c *catalog.Config, v *catalog.Version) Publication {
 	return Publication{c.Key, originOf(c, v).ID}
 }
 
-// describe returns a live version of c, with the version to go back to.
+// describe returns the [Version] for v, a live version of c, including its rollback target.
 func (j *Judge) describe(c *catalog.Config, v *catalog.Version) Version {
 	origin := originOf(c, v)
 	return Version{Publication: Publication{c.Key, origin.ID}, Number: v.Number, Gray: v.GrayName(), Published: origin.StoredAt(), RollbackTo: j.rollbackTarget(c, v)}
@@ -120,9 +120,11 @@ func (j *Judge) isSuspected(p Publication) bool {
 	return slices.ContainsFunc(j.suspicions, func(s Suspicion) bool { return s.Publication.Origin == p.Origin && s.Publication.Key == p.Key })
 }
 
-// rollbackTarget returns the number of the version to go back to from v, a live version of c. That is
-// the last normal version with other content that was neither suspected nor rolled back.
-// It returns 0 if there is none or v is gray.
+// rollbackTarget returns the number of the version to roll back to from v, a live version of c. That is the last normal
+// version with other content that was neither suspected nor rolled back. It returns 0 if there is none or v is gray.
+//
+// The aim is not to replace one bad version with another. For example, versions 1 to 3 differ, and version 4 rolls back
+// from 3 to 2. The target for 4 is 1, because 3 was rolled back and 2 has the same content as 4.
 func (j *Judge) rollbackTarget(c *catalog.Config, v *catalog.Version) int64 {
 	if v.Gray != nil {
 		return 0

@@ -10,20 +10,25 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// An awaited instance is unknown: it opens no problem, ends none, and proves no version. A wait that expires is a loss from
-// its beginning. A return proves little, because a supervisor's restart looks the same, so repeated waits count as losses.
-// A wait does not count once a listener has shown that the process only reconnected.
+// Invariant: a single wait is evidence of nothing. An awaited instance opens no problem, ends none, and proves no
+// version. If its wait expires, it counts as lost since the wait began.
+//
+// A return proves little, because a restart by a supervisor looks the same. So repeated waits behind a proxy count as a
+// loss, except for those after which a listener has shown that the process only reconnected. For example, the providers
+// behind a NAT address crash together every minute, and are restarted at once. Their first two waits look like
+// reconnections, but they count as lost as soon as the third begins.
 
 const (
-	// loopTime is how long a wait counts.
+	// loopTime is how long a wait counts toward a crash loop.
 	loopTime = 10 * minute
-	// loopWaits is the number of waits that show a crash loop. A trusted proxy may restart more often, but the crash of
-	// most of its clients looks like its restart. Waits that a server has caused never count.
+	// loopWaits is the number of waits behind an untrusted proxy or NAT that indicates a crash loop. trustedLoopWaits
+	// applies behind a trusted proxy. It is higher because such a proxy may restart often, and there is a limit at all
+	// because the crash of most of its clients looks like its restart. Waits that a server has caused never count.
 	loopWaits        = 3
 	trustedLoopWaits = 10
 )
 
-// waitLog has the recent waits of a registered instance.
+// waitLog records the recent waits of a registered instance.
 type waitLog struct {
 	// Since is the beginning of the present wait. It is 0 unless all registrations of the instance are awaited.
 	Since int64 `json:"since,omitempty"`
@@ -31,16 +36,18 @@ type waitLog struct {
 	IsLoss bool `json:"loss,omitempty"`
 	// ReturnedAt is when the last wait ended with a return, or 0.
 	ReturnedAt int64 `json:"returned,omitempty"`
-	// Counted has the latest waits that no server has caused, oldest first.
+	// Counted lists the latest waits that a proxy has caused, oldest first.
 	Counted []countedWait `json:"counted,omitempty"`
 
 	// awaited has the awaited registrations. [Judge.Sync] restores it.
 	awaited map[registration]*registry.Wait
 }
 
+// countedWait is a wait that counts toward a crash loop.
 type countedWait struct {
 	Since int64 `json:"since"`
-	// IsGuess is [registry.WaitCause.IsGuess].
+	// IsGuess is true if the proxy is not a trusted one, so that a crash looks the same; see
+	// [registry.WaitCause.IsGuess].
 	IsGuess bool `json:"guess,omitempty"`
 	// HasResumed is true if a listener has shown that the process only reconnected.
 	HasResumed bool `json:"resumed,omitempty"`
@@ -54,7 +61,8 @@ func (i *instance) waits() *waitLog {
 	return i.app.Waits[i.address()]
 }
 
-// isAwaited reports whether it is unknown if an instance that was available still runs.
+// isAwaited reports whether an instance counts as available, but all its registrations are awaited, so that it may be
+// dead.
 func (i *instance) isAwaited() bool {
 	log := i.waits()
 	return i.Up && log != nil && log.Since != 0
@@ -63,8 +71,12 @@ func (i *instance) isAwaited() bool {
 // isRunning reports whether an instance is known to be available.
 func (i *instance) isRunning() bool { return i.Up && !i.isAwaited() }
 
-// isAvailableAfter reports whether a registration counts as available after a change. inst is the instance that has it so
-// far, or nil.
+// isAvailableAfter reports whether a registration counts as available after a change. inst is the instance that has it
+// so far, or nil.
+//
+// An awaited registration that has become unhealthy still counts as available until its removal, because a server may
+// be to blame for the delay. Behind a proxy, it does not. A registration in a crash loop is unavailable during the
+// whole wait.
 func isAvailableAfter(c *Change, inst *instance, wasAvailable bool) bool {
 	if c.Wait == nil || inst == nil {
 		return c.Instance.IsAvailable()
@@ -104,7 +116,7 @@ func (j *Judge) noteWait(r registration, inst *instance, w *registry.Wait, at in
 	}
 }
 
-// waitLogAt returns the log for an address, ready for another registration.
+// waitLogAt returns the log for an address. It creates the log and its map of registrations if necessary.
 func (a *app) waitLogAt(at address) *waitLog {
 	if a.Waits == nil {
 		a.Waits = map[address]*waitLog{}
@@ -183,12 +195,14 @@ func (log *waitLog) noteResume(at int64) {
 	}
 }
 
-// hasUnexplained reports whether a wait has begun since a time that neither a server nor a listener explains.
+// hasUnexplained reports whether a counted wait has begun at or after since, and no listener has shown it to be a mere
+// reconnection.
 func (log *waitLog) hasUnexplained(since int64) bool {
 	return slices.ContainsFunc(log.Counted, func(w countedWait) bool { return !w.HasResumed && w.Since >= since })
 }
 
-// secondUntrustedWait returns the beginning of the second wait within a period that nothing explains, or 0.
+// secondUntrustedWait returns the start of the second wait between from and to that neither a trusted proxy nor a
+// reconnected listener explains. It returns 0 if there is none.
 func (log *waitLog) secondUntrustedWait(from, to int64) int64 {
 	hasFirst := false
 	for _, w := range log.Counted {
