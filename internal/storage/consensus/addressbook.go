@@ -29,14 +29,14 @@ func (b *addressBook) note(other peer.Identity) error {
 	return nil
 }
 
-// set stores the identity of a member, whichever one it had before.
+// set stores the identity of a member, replacing any earlier one without the check that note makes.
 func (b *addressBook) set(member peer.Identity) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.store(member)
 }
 
-// store is set for a caller that holds mu.
+// store implements set. The caller holds mu.
 func (b *addressBook) store(member peer.Identity) {
 	if b.byID == nil {
 		b.byID = map[string]peer.Identity{}

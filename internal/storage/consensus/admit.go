@@ -16,7 +16,7 @@ func (c *cluster) admit(other peer.Identity) error {
 	if self.Cluster == "" && other.Cluster != "" {
 		select {
 		case c.invited <- other.Cluster:
-		default: // one is enough
+		default: // an invitation is already pending
 		}
 	}
 	if other.ID == self.ID {
@@ -30,7 +30,7 @@ func (c *cluster) admit(other peer.Identity) error {
 	}
 	recorded, _ := c.fsm.members.get(other.ID)
 	if recorded.Run == other.Run && other.Run != "" {
-		c.book.set(other) // it is still running, so any later start is a copy
+		c.book.set(other) // the recorded run is alive, so any later start is a copy
 		return nil
 	}
 	if err := c.checkMoved(recorded, other); err != nil {
@@ -45,7 +45,8 @@ func errCopy(id, original, twin string) error {
 		peer.ErrBanned, id, original, twin)
 }
 
-// firstContacts holds when a new run of each member first connected from another address.
+// firstContacts records when the latest run of each server first contacted this member. [cluster.checkMoved] and
+// [cluster.canAddServer] measure their waits from that time.
 type firstContacts struct {
 	mu    sync.Mutex
 	first map[string]firstContact
@@ -56,7 +57,7 @@ type firstContact struct {
 	at  time.Time
 }
 
-// since returns when the run of other was first passed to it.
+// since returns the time of the first call for this run of other.
 func (w *firstContacts) since(other peer.Identity) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -69,10 +70,17 @@ func (w *firstContacts) since(other peer.Identity) time.Time {
 	return w.first[other.ID].at
 }
 
-// checkMoved tells a member that has moved from a copy of one that is still running. The copy counts
-// more starts, so the original would be refused once the copy is accepted. A new run at another
-// address therefore waits until the recorded run has fallen silent, and is banned if that one goes on
-// reporting for longer than a report can be under way.
+// checkMoved distinguishes a member that has moved to another address from a copy of a member that is still
+// running. It returns an error if other must not connect, for now or for good.
+//
+// A copy must not displace a running original. The copy has the higher epoch, so accepting it would get the
+// original refused. A new run at another address therefore waits until the recorded run has stopped reporting. It
+// is banned if the recorded run still reports more than reportTimeout after the first contact, because no report
+// stays in flight for that long.
+//
+// For example, a member runs with epoch 4, and a copy of its directory starts elsewhere with epoch 5. The original
+// keeps reporting, so the copy is banned. Had the member really moved, the reports of epoch 4 would have stopped,
+// and epoch 5 would be accepted silentAfter after the last one.
 func (c *cluster) checkMoved(recorded Member, other peer.Identity) error {
 	heard, recent := c.reachable(other.ID)
 	if !recent || heard.epoch != recorded.Epoch || other.Address == recorded.Address {
@@ -85,9 +93,11 @@ func (c *cluster) checkMoved(recorded Member, other peer.Identity) error {
 		other.ID, recorded.Address, other.Address, silentAfter)
 }
 
-// ignoresBanBy reports whether this member ignores a ban by the server with the given ID. A member and its copy ban each other.
-// That ban is void once the cluster has accepted the member. The only member of a cluster needs no acceptance, and
-// neither does its copy. Nobody knows which data is right, so both keep running; see [cluster.separateFromCopy].
+// ignoresBanBy reports whether this member ignores a ban from the server with the given ID.
+//
+// A member and its copy ban each other. The one whose start the log has recorded ignores that ban. The only member
+// of a cluster needs no such acceptance, and neither does its copy. Nobody knows which data is right, so both keep
+// running; see [cluster.separateFromCopy].
 func (c *cluster) ignoresBanBy(id string) bool {
 	return id == c.cfg.ID && (c.isStartRecorded() || c.isOnlyMember())
 }
@@ -99,9 +109,9 @@ func (c *cluster) isOnlyMember() bool {
 	return isMember && len(servers) == 1
 }
 
-// checkCopied returns an error if this server has a copy of the data directory of a member
-// that is running. If its address has changed, the original may answer at the previous one. This
-// also works while the cluster has no leader, which checkMoved needs.
+// checkCopied returns an error if this server's data directory is a copy of that of a running member. If this
+// server's address has changed, it calls the previous address, where the original may answer. Unlike checkMoved,
+// this check also works while the cluster has no leader.
 func (c *cluster) checkCopied(ctx context.Context) error {
 	previous := c.self.Load().Address
 	if previous == "" || previous == c.address {

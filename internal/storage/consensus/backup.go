@@ -148,7 +148,8 @@ func (l *Log) replace(n *node, spool *os.File, info BackupInfo, size int64) erro
 	if err != nil {
 		return err
 	}
-	// A backup has no members, so the present one stays. Which commands have made its data is not known.
+	// A backup has no table of members, so the current table is kept. The commands that produced the backup's data
+	// are unknown, hence the nil list.
 	head, err := l.fsm.members.head(l.fsm.clock.known(), nil)
 	if err != nil {
 		return err
@@ -161,8 +162,8 @@ func (l *Log) replace(n *node, spool *os.File, info BackupInfo, size int64) erro
 	return nil
 }
 
-// snapshotFromBackup returns the snapshot that a backup becomes. The backup is the first size bytes of spool.
-// If the state machine adds to it, the result is appended to spool.
+// snapshotFromBackup returns the snapshot to install for the backup in the first size bytes of spool. A [BackupFSM]
+// adds the parts of the state that backups omit, and the result is appended to spool.
 func (m *raftFSM) snapshotFromBackup(spool *os.File, size int64) (*io.SectionReader, error) {
 	backup := io.NewSectionReader(spool, 0, size)
 	fsm, ok := m.fsm.(BackupFSM)

@@ -16,8 +16,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
-// discoveryInfo is the message with which servers without data find each other to form a new
-// cluster.
+// discoveryInfo is a server's answer to callDiscover. Servers without data use it to find a cluster to join, or the
+// other founders of a new one.
 type discoveryInfo struct {
 	ID     string `json:"id"`
 	Expect int    `json:"expect"`
@@ -34,14 +34,16 @@ type discoveryInfo struct {
 	Empty bool `json:"empty,omitempty"`
 	// Address is where the others reach the sender.
 	Address string `json:"address,omitempty"`
-	// Stranded is set if the sender's cluster cannot take in the server that asks, because it may have no leader.
+	// Stranded is set if the sender belongs to a cluster that cannot add the caller, because the cluster may have
+	// no leader. Such a sender is a survivor; see the package comment.
 	Stranded bool `json:"stranded,omitempty"`
-	// Survivors are the addresses of the stranded members that the sender has met.
+	// Survivors lists the addresses of the servers that have answered the sender with Stranded.
 	Survivors []string `json:"survivors,omitempty"`
 }
 
-// ownDiscoveryInfo returns the message of this server. While it seeds a cluster, it does not name that
-// cluster. So the others stay free to form another one if this server fails and loses its directory.
+// ownDiscoveryInfo returns this server's answer to callDiscover. A seeder does not name its cluster while it loads
+// the data. The other founders thus remain free to bootstrap another cluster if the seeder fails and loses its
+// directory.
 func (c *cluster) ownDiscoveryInfo() discoveryInfo {
 	own := c.cfg.Cluster
 	if own.Seed && c.isFirst() {
@@ -55,22 +57,22 @@ func (c *cluster) ownDiscoveryInfo() discoveryInfo {
 	return m
 }
 
-// isFirst reports whether this server has started the cluster, and has not opened it yet.
+// isFirst reports whether this server bootstrapped the cluster and has not called [Log.OpenCluster] yet.
 func (c *cluster) isFirst() bool {
 	self := c.self.Load()
 	return self.founder() == c.cfg.ID && !self.Open
 }
 
-// IsSeeder reports whether this server has to load the first data now: it is standalone, or it has
-// started its cluster alone because of [ClusterConfig].Seed. No other member is ready until it calls
-// [Log.OpenCluster]. The log must be ready.
+// IsSeeder reports whether this server must load the initial data now. That is the case if it is standalone, or if
+// it has bootstrapped its cluster alone because of [ClusterConfig].Seed. No other member becomes ready until it
+// calls [Log.OpenCluster]. The log must be ready.
 func (l *Log) IsSeeder() bool {
 	c := l.runningCluster()
 	return c == nil || c.cfg.Cluster.Seed && c.isFirst()
 }
 
-// seederOf returns the ID of the founder that loads the first data, or "" if none has any. founders
-// are sorted, so all of them choose the same one.
+// seederOf returns the ID of the founder that loads the initial data, or "" if none has any. founders must be
+// sorted, so that all of them choose the same one.
 func seederOf(founders []discoveryInfo) string {
 	i := slices.IndexFunc(founders, func(f discoveryInfo) bool { return f.Seeding })
 	if i < 0 {
@@ -91,8 +93,11 @@ func (c *cluster) handleDiscover(_ context.Context, asker peer.Identity, _ []byt
 // staleLeaderTime is how long a member may still name a leader that has lost its majority.
 const staleLeaderTime = 3 * heartbeat
 
-// canAddServer reports whether the cluster of this member can give its data to a server. One at the address of a
-// member shows that this member was lost, and the majority may have been lost with it.
+// canAddServer reports whether this member's cluster can replicate its data to other. Unless other is in the
+// configuration already, that needs a leader.
+//
+// A new server at the address of a member shows that the member was lost, and the majority may have been lost with
+// it. The leader that this member knows may then be stale, so the result is false for the first staleLeaderTime.
 func (c *cluster) canAddServer(other peer.Identity) bool {
 	servers, _ := c.configuration() // none after an error
 	if _, isMember := serverOf(servers, other.ID); isMember {
@@ -108,8 +113,9 @@ func (c *cluster) hasMemberAt(address string) bool {
 	return slices.ContainsFunc(c.fsm.members.list(), func(m Member) bool { return !m.Removed && m.Address == address })
 }
 
-// survivorsOf returns the addresses of the members with data that any founder has met, unless a founder
-// has that address now. Such a member may only be stopped for `rollcall members recover`.
+// survivorsOf returns the addresses of the survivors that any founder has discovered, except addresses that a
+// founder has now. A survivor stays in the list while it is down, because it may only be stopped for `rollcall
+// members recover`.
 func survivorsOf(founders []discoveryInfo) (addresses []string) {
 	for _, f := range founders {
 		addresses = append(addresses, f.Survivors...)
@@ -120,17 +126,16 @@ func survivorsOf(founders []discoveryInfo) (addresses []string) {
 	})
 }
 
-// bootstrapOrJoin starts a new cluster from this server, which has no data: alone, or together
-// with the number of servers in [ClusterConfig].Expect. If a server of the join list
-// already belongs to a cluster, bootstrapOrJoin selects that one. It returns when this member
-// belongs to a cluster.
+// bootstrapOrJoin finds a cluster for this server, which has no data. If a server in the join list belongs to a
+// cluster, it selects that cluster. Otherwise it bootstraps a new one, alone or with the number of servers in
+// [ClusterConfig].Expect. It returns when this member belongs to a cluster.
 //
-// If founders have data to start with, one of them starts the cluster alone when all are present. The
-// others join it when it has loaded the data. An objection of a founder keeps all of them waiting; see
-// [FirstData].
+// If some founders have initial data, one of them, the seeder, bootstraps the cluster alone once all founders are
+// present. The others join when it has loaded the data. An objection from any founder keeps all of them waiting;
+// see [FirstData].
 //
-// A founder does not select a cluster without a leader. It waits until that cluster has one, or until the
-// members that it has met have lost their data too. So the order in which disks are lost does not matter.
+// A founder does not select a cluster without a leader. It waits until that cluster has one, or until the survivors
+// that it has discovered have lost their data too. The order in which disks are lost therefore does not matter.
 func (c *cluster) bootstrapOrJoin(ctx context.Context) error {
 	r := c.raft.Load()
 	own := c.cfg.Cluster
@@ -144,7 +149,7 @@ func (c *cluster) bootstrapOrJoin(ctx context.Context) error {
 	}
 	started := time.Now()
 	warnAt := explainAfter
-	awaited := "" // the seeder that the log has named
+	awaited := "" // the seeder that was last logged
 	for told := false; ; told = true {
 		founders, cluster, faults := c.discover(ctx)
 		survivors := survivorsOf(append([]discoveryInfo{c.ownDiscoveryInfo()}, founders...))
@@ -205,9 +210,9 @@ func (c *cluster) explainWait(present int, survivors []string, faults error) {
 	}
 }
 
-// bootstrapAlone is bootstrapOrJoin for the first server of a cluster, which has no join list. If that server has
-// lost its data, the other members still connect to its address. It then joins them instead of starting
-// a second cluster.
+// bootstrapAlone implements bootstrapOrJoin for the first server of a cluster, which has no join list. If that
+// server has lost its data, the other members still connect to its address. It therefore waits invitationTime for
+// such a connection, and joins their cluster instead of bootstrapping a second one.
 func (c *cluster) bootstrapAlone(ctx context.Context) error {
 	for {
 		select {
@@ -239,12 +244,12 @@ const (
 	explainEvery = time.Minute
 )
 
-// discover calls the servers of the join list. It returns the servers that have no cluster
-// and the same value of Expect, including this one; or, if one of them belongs to a
-// cluster, the ID of that cluster. faults holds the errors of the calls that failed.
+// discover calls the servers of the join list. If one of them belongs to a cluster that this server can join, it
+// returns the ID of that cluster. Otherwise it returns the founders, sorted by ID: the servers without a cluster
+// that have the same value of Expect, including this one. faults holds the errors of the failed calls.
 //
-// If the list has as many entries as expected and this server is not among them, it is no founder
-// and discover returns none: the listed ones would form a cluster without it.
+// If the list has at least Expect entries and this server is not among them, discover returns no founders, because
+// the listed servers would form a cluster without it.
 func (c *cluster) discover(ctx context.Context) (founders []discoveryInfo, cluster string, faults error) {
 	own := c.cfg.Cluster
 	founders = []discoveryInfo{c.ownDiscoveryInfo()}
@@ -285,7 +290,7 @@ func (c *cluster) discoverOne(ctx context.Context, address string) (m discoveryI
 	return m, err
 }
 
-// adviseOn says what to do about a server of another cluster at address.
+// adviseOn returns the advice for operators about a server of another cluster at address.
 func (c *cluster) adviseOn(address string) string {
 	if c.hasMemberAt(address) {
 		return "the other server uses the address of a member of this cluster, so it is probably a member that has lost its data. Keep the data directory of this server. " +
@@ -298,10 +303,11 @@ func (c *cluster) adviseOn(address string) string {
 const twoClusters = "each cluster has its own data. Compare the clusters with `rollcall export`, and choose one to keep. " +
 	"First stop all servers of the other clusters, because an empty server joins any of them. Then move their data directories away, and start them with --join"
 
-// noteOtherCluster is called when a member of another cluster has connected. If it sends messages of
-// the library, that cluster counts on a member at this address. A server that has started its
-// cluster without data and is still alone has then lost the data of that member, and was started
-// before the others. It stops for good, so that clients do not use two registries.
+// noteOtherCluster is called when a member of another cluster has connected. Usually it only records a symptom.
+//
+// If the connection is for Raft messages, the other cluster has a member at this address. If this server also
+// bootstrapped its own cluster without data and is still alone, it must be that member: it lost its data and was
+// started before the others. It then bans its own directory and stops, so that clients do not use two registries.
 func (c *cluster) noteOtherCluster(other peer.Identity, stream string) {
 	if stream == raftStream && c.self.Load().FoundedEmpty && len(c.fsm.members.list()) <= 1 {
 		c.ban(fmt.Sprintf("this server started a new cluster without data, but the member at %s expects this server in an existing cluster. "+
@@ -325,6 +331,7 @@ func (c *cluster) bootstrap(r *raft.Raft, founders []discoveryInfo) error {
 	if err := r.BootstrapCluster(raft.Configuration{Servers: servers}).Error(); err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
 		return err
 	}
-	// This comes last, because a server that belongs to a cluster and has no log waits for a leader.
+	// Store the cluster ID last. After a crash, a server with a cluster ID and no log would wait for a leader
+	// instead of bootstrapping again.
 	return c.setClusterID(founders[0].ID)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // TestServersOutsideJoinListDoNotFound starts five servers with a list of three, as a
-// StatefulSet does. The other two must join, although each of them meets enough servers without a cluster.
+// StatefulSet does. The other two must join, although each of them discovers enough servers without a cluster.
 func TestServersOutsideJoinListDoNotFound(t *testing.T) {
 	bubble(t, func(t *testing.T, c *trio) {
 		for _, id := range []string{"c", "d", "a", "b", "e"} {

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// firstStartLog is how long a start takes before its current step is logged, and startLogEvery
-	// the time between further lines.
+	// firstStartLog is how long a start may take before its current step is logged. startLogEvery is the interval
+	// between further lines.
 	firstStartLog = 3 * time.Second
 	startLogEvery = 10 * time.Second
 	// largeSnapshot is the size in bytes from which the loading of a snapshot is logged at once.
@@ -33,7 +33,7 @@ func (c countingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// describeBytes returns a progress in bytes for people. total is 0 if it is not known.
+// describeBytes formats a progress in bytes for operators. total is 0 if it is not known.
 func describeBytes(done, total int64) string {
 	const mebibyte = 1 << 20
 	if total == 0 || done > total {
@@ -51,8 +51,8 @@ func (m *raftFSM) loadingStep() string {
 	return "loading a snapshot, " + describeBytes(m.loaded.Load(), size)
 }
 
-// copyingStep describes how far this member has come with the data that it lacks. It returns an
-// empty string if the member knows of no such data.
+// copyingStep describes this member's progress in catching up with the leader. It returns an empty string if the
+// member is not known to lack any data.
 func (c *cluster) copyingStep() string {
 	if step := c.fsm.loadingStep(); step != "" {
 		return step
@@ -131,8 +131,8 @@ func (l *Log) startStep() string {
 	return ""
 }
 
-// checkTransfer ends the receipt of a snapshot that has stopped arriving. The library waits for the
-// rest without a timeout and handles no other message meanwhile, not even those of a new leader.
+// checkTransfer aborts an incoming snapshot that has made no progress for transferStall. The library would wait for
+// the rest without a timeout, and would handle no other message meanwhile, not even those of a new leader.
 func (w *watcher) checkTransfer() {
 	received, writing := w.fsm.snaps.written()
 	if !writing || received != w.received {

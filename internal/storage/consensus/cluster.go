@@ -34,15 +34,14 @@ type ClusterConfig struct {
 	// Expect is the number of servers without data that form a new cluster together.
 	// With 0 or 1, a server without data and without Join starts a cluster by itself.
 	Expect int
-	// Seed is set if this server has data with which a new cluster starts, such as a backup. See
-	// [Log.IsSeeder].
+	// Seed is set if this server has initial data for a new cluster, such as a backup. See [Log.IsSeeder].
 	Seed bool
-	// FirstData may keep this server and its fellow founders from starting an empty cluster. It may be nil.
+	// FirstData can prevent this server and the other founders from bootstrapping an empty cluster. It may be nil.
 	FirstData FirstData
 	// Commands are the commands that this member knows.
 	Commands Commands
-	// RequiredCommand is a command that [peer.PreviousRelease] knows, so members without it are too old. It may
-	// be empty.
+	// RequiredCommand names a command that [peer.PreviousRelease] knows. A member that lacks it is too old for the
+	// cluster. It may be empty.
 	RequiredCommand string
 	// Network makes the connections; nil means TCP.
 	Network peer.Network
@@ -71,14 +70,14 @@ type cluster struct {
 	reads    readHints
 	raft     atomic.Pointer[raft.Raft] // nil until the library has started
 	info     atomic.Pointer[json.RawMessage]
-	changed  chan struct{} // receives a value when info has changed; capacity 1
+	changed  chan struct{} // triggers a report, see [cluster.reportSoon]; capacity 1
 	relay    atomic.Pointer[relay]
 	fatal    chan error // the error that stops the member; capacity 1
-	// forwarded counts the commands that were sent to another member, which leads.
+	// forwarded counts the commands that this member has forwarded to the leader.
 	forwarded atomic.Uint64
 	// failedHeartbeats counts the heartbeats of this member, as the leader, that got no answer.
 	failedHeartbeats atomic.Uint64
-	// followed holds when each member has last accepted a heartbeat of this one, by ID.
+	// followed maps a member's ID to the time at which it last acknowledged a heartbeat of this member.
 	followed sync.Map
 	// invited receives the ID of a cluster whose member has connected to this server before it
 	// belonged to one. Capacity 1.
@@ -90,26 +89,26 @@ type cluster struct {
 	symptoms      symptoms
 	digests       digests
 	firstContacts firstContacts
-	// survivors holds the addresses of the members of a leaderless cluster that this server has met as a
-	// founder, by ID.
+	// survivors maps member IDs to addresses. It lists the members of a leaderless cluster that this server has
+	// discovered while trying to bootstrap; see the package comment.
 	survivors sync.Map
-	// sentTo is the leader that has last taken a batch of this member. Only the proposer uses it.
+	// sentTo is the leader that last accepted a batch of this member. Only the proposer's goroutine uses it.
 	sentTo leadership
 	// reportAccepted is set when a leader has accepted a report of this run.
 	reportAccepted atomic.Bool
 	// serving is set when the log is ready.
 	serving atomic.Bool
-	// outgoingSnapshots holds the size of the snapshot that this leader is sending, by member ID, and
-	// incomingSnapshot that of the one that this member is receiving, or 0.
+	// outgoingSnapshots maps a member's ID to the size of the snapshot that this leader is sending to it.
+	// incomingSnapshot is the size of the snapshot that this member is receiving, or 0.
 	outgoingSnapshots sync.Map
 	incomingSnapshot  atomic.Int64
 	accepted          acceptedConns
 
-	// membershipLock holds a value while the leader changes the membership, which takes as long
-	// as a commit. It is not a mutex, because virtual time stands still while a goroutine
-	// waits for one. Capacity 1.
+	// membershipLock is held, by sending to it, while the leader changes the membership. That takes as long as a
+	// commit. It is a channel of capacity 1 and not a mutex, because the virtual time of tests stands still while a
+	// goroutine waits for a mutex.
 	membershipLock chan struct{}
-	// leaderBatchLock holds a value while a batch of the leader waits for its commit. Capacity 1.
+	// leaderBatchLock is held in the same way while a batch of [cluster.appendInTerm] waits for its commit.
 	leaderBatchLock chan struct{}
 
 	reportsMu sync.Mutex // guards the fields below
@@ -128,15 +127,14 @@ type relay struct {
 // memberReport is the latest report that the leader received from a member.
 type memberReport struct {
 	at      time.Time
-	since   time.Time // since when its reports have arrived without a pause; set only on the leader
+	since   time.Time // start of the current unbroken series of reports; set only on the leader
 	epoch   uint64
 	applied uint64
 	symptom Symptom
 	digest  digest
 
-	// Only the leader sets the following fields. goal is the index that the leader had applied when the
-	// report arrived, and onTime counts the reports in a row that had reached the goal of the report
-	// before.
+	// Only the leader sets the following fields. goal is the leader's applied index when the report arrived. onTime
+	// counts the consecutive reports in which the member had reached the goal of its previous report.
 	goal   uint64
 	onTime int
 }
@@ -190,11 +188,12 @@ func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth
 	return c, nil
 }
 
-// countStart stores the identity of this start, and returns an error if the directory is a copy. It is
-// the first write of a start, and makes the directory that of a member.
+// countStart stores the identity of this start, and returns an error if the directory is a copy. This is the first
+// write of a start, and it marks the directory as a member's.
 //
-// The epoch is stored before any other member learns it: two starts with the same epoch look like a
-// member and its copy. The address is stored after the check, so that an interrupted check is repeated.
+// The epoch must be on disk before any other member learns it. Otherwise a crash could lead to two starts with the
+// same epoch, which look like a member and its copy. The new address is stored only after the check for a copy, so
+// that the next start repeats an interrupted check.
 func (c *cluster) countStart(ctx context.Context) error {
 	c.book.set(c.identity())
 	if err := c.self.Load().write(c.cfg.Dir); err != nil {
@@ -246,8 +245,8 @@ func (c *cluster) leadership() leadership {
 	return leadership{}
 }
 
-// usableLeadership is like leadership, but there is none for a member that cannot follow the log.
-// It would never learn the results of its commands.
+// usableLeadership is like leadership, but returns the zero value while this member is stalled, because it would
+// never learn the results of its commands.
 func (c *cluster) usableLeadership() leadership {
 	if c.stalled() != nil {
 		return leadership{}
@@ -275,9 +274,9 @@ func (c *cluster) leads() bool {
 // relayTime is how long a relay is used after the last report that it forwarded.
 const relayTime = 3 * time.Second
 
-// A batch that is sent to the leader begins with a byte that says whether the receiver
-// may forward it. One relay is enough to bypass a broken link, and more could form a
-// loop. The age of the batch in milliseconds follows.
+// The body of a callPropose request has three parts: one of these bytes, the age of the batch in milliseconds, and
+// the batch. The byte says whether the receiver may forward the request. A request is forwarded at most once: one
+// relay is enough to bypass a broken link, and more could form a loop.
 const (
 	mayForward byte = iota
 	noForward
@@ -301,7 +300,8 @@ func readProposeRequest(body []byte) (hops byte, age time.Duration, data []byte,
 
 var errNotLeader = errors.New("this member is not the leader")
 
-// wayTo returns the address for messages to another member that leads: its own, or that of a relay.
+// wayTo returns the address to which messages for the leader are sent: the leader's own, or that of a relay. The
+// leader must be another member.
 func (c *cluster) wayTo(leader leadership) (address string, isRelay bool, err error) {
 	if via := c.relay.Load(); via != nil && via.leadership == leader {
 		return via.address, true, nil
@@ -324,8 +324,8 @@ func (c *cluster) send(ctx context.Context, to leadership, b *openBatch) error {
 		hops = mayForward
 	}
 	if to != c.sentTo {
-		// A leader that was down lacks that time on its logClock, so it would date the batch before
-		// changes that are older. A report sets its clock.
+		// Report to a new leader first, which corrects its [logClock]. If the leader was down, its clock lacks the
+		// downtime, and it would give this batch an earlier timestamp than older changes have.
 		_, _ = c.reportTo(ctx, address, c.report()) // if the leader does not answer, the call below fails
 	}
 	_, err = c.peers.Call(ctx, address, callPropose, encodeProposeRequest(hops, time.Since(b.made), b.data))
@@ -365,11 +365,11 @@ func (c *cluster) accept(data []byte, age time.Duration) error {
 		return err
 	}
 	r := c.raft.Load()
-	if r == nil || r.State() != raft.Leader || !c.isStartRecorded() { // the record of its start marks the beginning of a [Lag]
+	if r == nil || r.State() != raft.Leader || !c.isStartRecorded() { // a [Lag] begins at the record of its start
 		return errNotLeader
 	}
-	// A sender repeats a batch while it waits for the result. On a slow link, further copies in the log
-	// would delay that result more and more.
+	// Drop a batch that is already applied, or that is large and already in the log. A sender resends a batch while
+	// it waits for the result, and on a slow link each further copy in the log would delay that result more.
 	if head.seq <= c.fsm.members.lastOf(head.member, head.epoch) || len(data) >= largeBatch && c.awaitsCommit(r, data) {
 		return nil
 	}

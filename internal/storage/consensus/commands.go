@@ -63,9 +63,9 @@ func (c *cluster) checkKnown(command []byte) error {
 	return nil
 }
 
-// without returns a member that does not know a command. Members that are down count too, because
-// they apply the log when they return. Members that are too old do not count: they can return only with
-// another release.
+// without returns a member that does not know the command. Members that are down count, because they apply the log
+// when they return. Members that are too old for the cluster do not count, because they can return only after an
+// upgrade.
 func (m *members) without(command string, cfg *ClusterConfig) (_ Member, found bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -75,10 +75,9 @@ type Config struct {
 	ID string
 	// Cluster connects this member to others; nil for a standalone server.
 	Cluster *ClusterConfig
-	// SnapshotEvery is the minimum number of entries between two snapshots, unless they
-	// have 16 MiB. A snapshot is also taken only when
-	// the log since the last one has grown to at least its
-	// size, so that snapshots never cause more than half of all writes.
+	// SnapshotEvery is the minimum number of entries between two snapshots. Fewer entries suffice if they total 16
+	// MiB. In either case, the log since the last snapshot must also be at least as large as that snapshot, so that
+	// snapshots never cause more than half of all writes.
 	SnapshotEvery uint64
 	// Simulated is for tests that run many members in one process and in virtual time.
 	// The log is not synced, so it survives a crash of the process but not of the

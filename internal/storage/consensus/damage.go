@@ -97,8 +97,9 @@ func (l *Log) Damage() string {
 	return fmt.Sprintf("it has found damage in %s, and has replaced the file from memory; no data is lost", d.latest)
 }
 
-// repairDamage replaces damaged files until ctx ends. Members that need a damaged entry or snapshot
-// of the leader get nothing until then. A leader that cannot replace the file hands over.
+// repairDamage replaces damaged files until ctx ends. A follower that needs a damaged entry or snapshot from the
+// leader receives nothing until it is replaced. A leader that cannot replace the file therefore transfers the
+// leadership.
 func (c *cluster) repairDamage(ctx context.Context, n *node) {
 	for pause := watchEvery; sleep.For(ctx, pause); {
 		pause = watchEvery
@@ -106,7 +107,8 @@ func (c *cluster) repairDamage(ctx context.Context, n *node) {
 		if parts == (damagedParts{}) {
 			continue
 		}
-		// The library takes no snapshot while the last entry of the log is a change of the members.
+		// Commit an empty batch first. The library takes no snapshot while the last entry of the log is a
+		// configuration change.
 		limited, cancel := context.WithTimeout(ctx, electionTime)
 		_ = c.proposer.sync(limited) // the snapshot may succeed without it
 		cancel()
@@ -122,7 +124,7 @@ func (c *cluster) repairDamage(ctx context.Context, n *node) {
 	}
 }
 
-// replaceDamaged takes a snapshot and deletes the damaged parts, which the snapshot contains.
+// replaceDamaged takes a snapshot and then deletes the damaged parts, which that snapshot supersedes.
 func (n *node) replaceDamaged(parts damagedParts) error {
 	if err := n.snapshot(); err != nil {
 		return err

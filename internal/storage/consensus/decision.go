@@ -8,14 +8,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ErrDeposed is returned for a decision of a leader whose term has ended. Nothing was stored.
+// ErrDeposed is returned by [Log.ProposeAsLeader] if this member is no longer the leader of the given term. Nothing
+// was stored.
 var ErrDeposed = fmt.Errorf("%w: this member lost the leadership before its change was stored", ErrNoLeader)
 
-// senderLeader is the sender of the batches that hold decisions. No member has this ID.
+// senderLeader is the sender ID in the batches of [Log.ProposeAsLeader]. No member has this ID.
 const senderLeader = "/leader"
 
-// LeaderTerm returns the current term if this member is the leader of a cluster, and otherwise 0.
-// A leader reads it before it looks at the state on which it decides, see [Log.ProposeAsLeader].
+// LeaderTerm returns the current term if this member is the leader of a cluster, and otherwise 0. A caller of
+// [Log.ProposeAsLeader] must read the term before it reads the state on which it bases its decision.
 func (l *Log) LeaderTerm() uint64 {
 	if c := l.runningCluster(); c != nil && c.stalled() == nil {
 		return c.leaderTerm()
@@ -36,10 +37,14 @@ func (c *cluster) leaderTerm() uint64 {
 	return term
 }
 
-// ProposeAsLeader is like [Log.ProposeAll], for decisions that this member has made as the leader
-// of the given term. They are appended to its own log in that term or not at all: they are never
-// sent again or forwarded to a successor. After the term has ended, the error is [ErrDeposed], or
-// [ErrUncertain] for commands that were already in the log.
+// ProposeAsLeader is like [Log.ProposeAll], for decisions that this member has made as the leader of the given
+// term. The commands are appended to its own log in that term or not at all. They are never resent or forwarded to
+// a later leader.
+//
+// For example, a leader finds that an instance has expired, and is then paused. The next leader receives the
+// instance's heartbeats. If the first one forwarded its decision when it resumed, it would remove a live instance.
+//
+// After the term has ended, the error is [ErrDeposed], or [ErrUncertain] for commands that were already in the log.
 func (l *Log) ProposeAsLeader(ctx context.Context, term uint64, commands ...[]byte) []Proposed {
 	return l.proposeEach(commands, func(c *cluster, commands [][]byte) []Proposed {
 		outcomes := make([]Proposed, 0, len(commands))
@@ -70,8 +75,8 @@ func (c *cluster) appendInTerm(ctx context.Context, term uint64, sender string, 
 		<-c.leaderBatchLock
 		return nil, ErrDeposed
 	}
-	// The state machine takes the first batch of each higher epoch. The next index of the log is
-	// higher than the epochs of all earlier decisions, whoever made them.
+	// The state machine always accepts batch 1 of a higher epoch; see [members.acceptBatch]. The next log index
+	// serves as the epoch, because it exceeds the epochs of all earlier decisions, whichever leader made them.
 	r := c.raft.Load()
 	data := encodeBatch(batchHead{member: sender, epoch: r.LastIndex() + 1, seq: 1}, commands)
 	done := make(chan proposed, 1)

@@ -19,15 +19,15 @@ type ComparableFSM interface {
 	Comparable() (write func(io.Writer) error)
 }
 
-// senderDigest is the sender of the empty batches at which members compute a digest. Members that
-// do not know it apply them like any other batch.
+// senderDigest is the sender ID of the empty batches that make every member compute a digest. Versions that do not
+// know this ID apply them like any other batch.
 const senderDigest = "/digest"
 
 const (
-	// digestEvery is the shortest time between two digests.
+	// digestEvery is the minimum interval between two digests.
 	digestEvery = time.Minute
-	// For a large state, the time between two digests is at least capturePause times that for which
-	// capturing the state delayed commands, and hashPause times that for hashing it.
+	// For a large state, the interval is also at least capturePause times as long as the capture blocked commands,
+	// and hashPause times as long as the hashing took.
 	capturePause = 5000
 	hashPause    = 200
 	// compareAfter is how long a member waits for the digests of the others.
@@ -65,8 +65,8 @@ func (d *digests) get() (digest, Symptom) {
 	return d.own, d.symptom
 }
 
-// captureDigest is called while a batch of senderDigest is applied. It skips a batch that is from
-// before this start, or that arrives before the previous state is hashed.
+// captureDigest captures the state for hashing. It is called while a batch of senderDigest is applied. It does
+// nothing if the batch predates this start, or if the previous capture still waits to be hashed.
 func (c *cluster) captureDigest(index uint64) {
 	if fsm, ok := c.fsm.fsm.(ComparableFSM); ok && c.isStartRecorded() && len(c.digests.captured) == 0 {
 		begun := time.Now()
@@ -104,7 +104,7 @@ func (c *cluster) compareDigests(ctx context.Context) {
 		}
 		if term := c.leaderTerm(); term != 0 && time.Now().After(due) && c.fsm.applied.Load() > own.Index {
 			due = time.Now().Add(digestEvery)
-			_, _ = c.appendInTerm(ctx, term, senderDigest, nil) // otherwise the next one is compared
+			_, _ = c.appendInTerm(ctx, term, senderDigest, nil) // after an error, the next interval tries again
 		}
 	}
 }

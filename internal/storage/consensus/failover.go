@@ -18,16 +18,16 @@ import (
 const (
 	// crashCheck is the minimum pause between two checks for a crashed leader.
 	crashCheck = 50 * time.Millisecond
-	// candidateGap separates the elections of different members. It exceeds the time
-	// between two heartbeats, by which members differ in when they last heard the leader.
+	// candidateGap staggers the elections of different members. Members last heard from the leader at times that
+	// differ by up to one heartbeat interval, so the gap exceeds that interval.
 	candidateGap = 150 * time.Millisecond
 	// refusalTime is how long a stopping leader waits for other voters to refuse a connection.
 	refusalTime = 100 * time.Millisecond
 )
 
-// replaceCrashedLeader starts an election about a second after the leader's process has
-// ended. The library waits for up to three seconds, because a leader on a busy machine may
-// only be slow. If the leader's address refuses connections, it is certainly not.
+// replaceCrashedLeader starts an election about a second after the leader's process has ended. The library waits
+// for up to three seconds, because a leader on a busy machine may only be slow. A leader whose address refuses
+// connections is certainly down, so that wait is unnecessary.
 func (c *cluster) replaceCrashedLeader(ctx context.Context, n *node) {
 	for {
 		wait := heartbeat + c.candidateDelay() - time.Since(n.raft.LastContact())
@@ -54,8 +54,8 @@ func (c *cluster) followedLeader(r *raft.Raft) string {
 	return string(leader)
 }
 
-// candidateDelay returns how much later than the first voter this one starts an election.
-// Members that start one at the same time would vote for themselves.
+// candidateDelay returns how long this voter delays its election: candidateGap for each other voter with a lower
+// ID, not counting the leader. Members that started elections at the same time would split the vote.
 func (c *cluster) candidateDelay() time.Duration {
 	servers, err := c.configuration()
 	if err != nil {
@@ -71,9 +71,9 @@ func (c *cluster) candidateDelay() time.Duration {
 	return time.Duration(before) * candidateGap
 }
 
-// refuses reports whether nothing listens at the address of the leader, or another server does. If the
-// leader is only slow, refuses returns when it may have ended. Asking it again and again would
-// burden it with handshakes.
+// refuses reports whether the leader's process is gone: nothing listens at its address, or another server does. If
+// the leader accepts the connection, refuses blocks until that connection closes or there is another leader, and
+// then returns false. Holding one connection spares a slow leader the handshakes of repeated checks.
 func (c *cluster) refuses(ctx context.Context, r *raft.Raft, leader string) bool {
 	conn, err := c.dial(ctx, leader)
 	if err == nil {
@@ -86,8 +86,9 @@ func (c *cluster) refuses(ctx context.Context, r *raft.Raft, leader string) bool
 	return peer.IsStopped(err) && c.followedLeader(r) == leader
 }
 
-// leavesMajority reports whether the other voters may be a majority. If not, a stopping leader has no
-// successor, and the library would wait an election timeout for one that has stopped.
+// leavesMajority reports whether a majority of the voters may still be running without this member. If not, a
+// stopping leader has no successor. A leadership transfer would then only wait an election timeout for a member
+// that has stopped.
 func (c *cluster) leavesMajority() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), refusalTime)
 	defer cancel()

@@ -22,17 +22,19 @@ const (
 	candidacyTimeout = heartbeat / 2
 )
 
-// firstElection lets members that start together elect a leader at once. The library first waits
-// one to two seconds for a leader's heartbeat, which cannot come if a majority knows no leader.
+// firstElection lets members that start together elect a leader at once. The library would first wait one to two
+// seconds for a leader's heartbeat, which cannot come if a majority knows no leader.
 //
-// It decides only when an election begins, so a wrong decision costs no more than that wait.
+// firstElection chooses only when an election starts; Raft still decides who wins. A wrong choice therefore costs
+// no more than the library's wait.
 type firstElection struct {
 	cluster *cluster
 	node    *node
 	running atomic.Bool // see [candidacy.Willing]
 }
 
-// candidacy is what decides whether a voter begins the first election.
+// candidacy is a voter's answer to callCandidacy. Voters compare their answers to choose the one that starts the
+// first election.
 type candidacy struct {
 	ID        string `json:"id"`
 	HasLeader bool   `json:"hasLeader,omitempty"`
@@ -41,8 +43,9 @@ type candidacy struct {
 	Willing bool `json:"willing,omitempty"`
 }
 
-// precedes reports whether a voter is a better candidate than another one. Voters refuse a candidate
-// with a shorter log, and two that begin at the same time would vote for themselves.
+// precedes reports whether s is a better candidate than other. The longer log comes first, because voters refuse a
+// candidate with a shorter one. The lower ID breaks a tie, because two simultaneous candidates would split the
+// vote.
 func (s candidacy) precedes(other candidacy) bool {
 	if s.LastIndex != other.LastIndex {
 		return s.LastIndex > other.LastIndex
@@ -60,8 +63,8 @@ func (e *firstElection) answer(context.Context, peer.Identity, []byte) ([]byte, 
 	return json.Marshal(e.candidacy())
 }
 
-// run begins an election if this member is the best candidate of a majority. It returns then, or when
-// there is a leader, or when the library has begun an election by itself.
+// run starts an election as soon as a majority has answered and this member is the best candidate among them. It
+// returns after that, or when a voter knows a leader, or when the library has started an election by itself.
 func (e *firstElection) run(ctx context.Context) {
 	servers, _ := e.cluster.configuration() // none after an error
 	electorate := voters(servers)
@@ -91,7 +94,7 @@ func (e *firstElection) run(ctx context.Context) {
 	}
 }
 
-// ask returns the standings of the other voters that answer.
+// ask returns the candidacies of the other voters that answer.
 func (e *firstElection) ask(ctx context.Context, electorate []raft.Server) (answers []candidacy) {
 	ctx, cancel := context.WithTimeout(ctx, candidacyTimeout)
 	defer cancel()

@@ -33,7 +33,7 @@ type raftFSM struct {
 	keep      []string // for [Recover]: IDs of the members to keep; nil keeps all
 
 	busy  atomic.Bool // the library waits for Apply or Restore
-	ahead atomic.Bool // replayed is not 0
+	ahead atomic.Bool // replayed is not 0: the state is ahead of the library
 
 	// The progress of a start:
 	replaying atomic.Bool  // [node.replay] runs
@@ -55,10 +55,9 @@ type raftFSM struct {
 // the library records for it.
 var errBehind = errors.New("cannot take a snapshot until Raft has caught up with the replayed log")
 
-// replay applies an entry before the library does. The library passes the entry to
-// Apply again later, which then ignores it. If a leader was quicker and the library has
-// applied the entry already, replay does nothing. It returns an error if this entry or one
-// before it could not be applied.
+// replay applies an entry before the library does. The library passes the same entry to Apply later, which then
+// ignores it. If the library has applied the entry already, because a leader was elected quickly, replay does
+// nothing. It returns an error if this entry or an earlier one could not be applied.
 func (m *raftFSM) replay(entry *raft.Log) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -149,8 +148,7 @@ func (m *raftFSM) setReplayed(index uint64) {
 	m.ahead.Store(index != 0)
 }
 
-// mustStop returns the error for which a result of [FSM.Apply] stops the member, or
-// nil.
+// mustStop returns the error in a result of [FSM.Apply] that requires the member to stop, or nil.
 func mustStop(result any) error {
 	if r, ok := result.(interface{ MustStop() error }); ok {
 		return r.MustStop()
@@ -158,8 +156,8 @@ func mustStop(result any) error {
 	return nil
 }
 
-// applyKind applies an entry of a cluster. The answer to a batch of another sender is the list of
-// its results, if it takes effect.
+// applyKind applies an entry of a cluster according to its kind. For a batch that takes effect and is not from this
+// member's proposer, answer is the list of results. The proposer gets its results through [proposer.resolve].
 func (m *raftFSM) applyKind(entry *raft.Log) (answer any, err error) {
 	kind, millis := readExtensions(entry.Extensions)
 	switch kind {
@@ -242,8 +240,10 @@ func (m *raftFSM) Snapshot() (raft.FSMSnapshot, error) {
 	}), nil
 }
 
-// checkComplete returns an error unless the state is that after the last entry that the library has
-// passed to Apply. A snapshot of any other state would lose or repeat entries.
+// checkComplete returns an error unless the state reflects exactly the entries that the library has passed to
+// Apply. The library labels a snapshot with its own index, so a snapshot of any other state would lose or repeat
+// entries. For example, if replay has reached entry 100 and the library entry 80, a restore would apply the entries
+// 81 to 100 twice.
 func (m *raftFSM) checkComplete() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -267,12 +267,13 @@ type BackupFSM interface {
 	FSM
 	// Backup is like [FSM.Snapshot], for a backup.
 	Backup() (write func(io.Writer) error, err error)
-	// Complete captures the state, and returns a function that writes the backup in r together with
-	// the parts of the state that a restore of it keeps. That becomes the newest snapshot.
+	// Complete turns the backup in r into a full snapshot. It captures the parts of the current state that a
+	// restore keeps, and returns a function that writes them together with the backup. The output becomes the
+	// newest snapshot.
 	Complete(r io.Reader) (write func(io.Writer) error)
 }
 
-// captureBackup is like capture, for a backup. It calls observe in the same state.
+// captureBackup is like capture, for a backup. It calls observe with no command applied in between.
 func (m *raftFSM) captureBackup(observe func()) (write func(io.Writer) error, at BackupInfo, err error) {
 	capture := m.fsm.Snapshot
 	if fsm, ok := m.fsm.(BackupFSM); ok {

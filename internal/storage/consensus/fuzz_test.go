@@ -215,7 +215,7 @@ func FuzzMeeting(f *testing.F) {
 	})
 }
 
-// FuzzStanding lets a voter give any standing. It counts only if it names that voter.
+// FuzzStanding lets a voter give any [candidacy]. It counts only if it names that voter.
 func FuzzStanding(f *testing.F) {
 	memberstest.Seed(f, candidacy{ID: "c", LastIndex: 1 << 63, Willing: true}, candidacy{ID: "b", HasLeader: true})
 	f.Fuzz(func(t *testing.T, message []byte) {

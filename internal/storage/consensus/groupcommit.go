@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// A write to the disk costs as much processor time as ten small commands. Callers that have just
-// got their results often propose again at once, so the next write waits for them: returnTime for
-// each, up to maxAwait. It does not wait for fewer than minAwaited, so light load adds no delay.
+// A write to the disk costs as much processor time as ten small commands. Callers that have just received their
+// results often propose again at once, so the next write waits for them: returnTime for each caller, up to
+// maxAwait. After a group of fewer than minAwaited proposals it does not wait, so light load adds no delay.
 const (
 	returnTime = 100 * time.Microsecond
 	maxAwait   = 5 * time.Millisecond
@@ -25,8 +25,8 @@ type groupCommit struct {
 	commit func(group []*proposal) []proposed
 	// goroutine counts the goroutine that commits groups. It ends when no proposal waits.
 	goroutine *sync.WaitGroup
-	// stopped is closed when the library has shut down. It does not answer the entries in its queue
-	// then, so commit may never return.
+	// stopped is closed when the library has shut down. The library then leaves its queued entries unanswered, so
+	// commit may never return.
 	stopped chan struct{}
 
 	mu       sync.Mutex
@@ -104,7 +104,7 @@ func (g *groupCommit) run() {
 	}
 }
 
-// next takes a group from the queue. If it is empty, the caller must end.
+// next removes the next group from the queue. If the group is empty, the calling goroutine must exit.
 func (g *groupCommit) next() []*proposal {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -30,8 +30,8 @@ type failedWrite struct {
 	at  time.Time
 }
 
-// writeKind is a kind of write to the log. There is at most one of each at a time, but
-// while the library stores entries, it can store a term.
+// writeKind is a kind of write to the log. At most one write of each kind is in progress, but the two can overlap:
+// the library can store a term while it stores entries.
 type writeKind int
 
 const (

@@ -18,8 +18,8 @@ import (
 
 // identity is the data that a member of a cluster stores in a file beside its log.
 type identity struct {
-	// Cluster is the member ID of the founder, which [identity.separate] may have extended. It is empty until the
-	// member has joined a cluster.
+	// Cluster is the cluster ID: the member ID of the first founder, possibly with the suffix of
+	// [identity.separate]. It is empty until the member has joined a cluster.
 	Cluster string `json:"cluster,omitempty"`
 	Epoch   uint64 `json:"epoch"`          // the number of starts
 	Open    bool   `json:"open,omitempty"` // see [Log.OpenCluster]
@@ -27,7 +27,7 @@ type identity struct {
 	Address string `json:"address,omitempty"`
 	// FoundedEmpty is set if this server started its cluster alone and without data.
 	FoundedEmpty bool `json:"foundedEmpty,omitempty"`
-	// Recovered is the index at which [Recover] has last ended the log, or 0.
+	// Recovered is the index of the snapshot that the latest [Recover] wrote, or 0.
 	Recovered uint64 `json:"recovered,omitempty"`
 	// Banned is the reason for which the cluster has permanently refused this
 	// directory; empty if it has not.
@@ -35,8 +35,9 @@ type identity struct {
 	Run    string `json:"-"` // random for each start
 }
 
-// separate makes the cluster differ from those on all copies of the directory, by a random suffix. Members of different
-// clusters refuse each other's connections, but ban nobody. Only a member without fellows may call it.
+// separate gives the cluster ID a new random suffix, so that it differs from the ID in every copy of the directory.
+// Members of different clusters refuse each other's connections, but do not ban each other. Only the sole member of
+// a cluster may call it.
 func (id *identity) separate() { id.Cluster = id.founder() + "." + rand.Text() }
 
 // founder returns the member ID of the server that has started the cluster, or "".
@@ -45,7 +46,8 @@ func (id *identity) founder() string {
 	return founder
 }
 
-// isBanned reports whether the directory must not be used. A refusal of an earlier version does not count.
+// isBanned reports whether the directory must not be used. A stored refusal of a too old version does not count,
+// because an upgrade resolves it; see [tooOld].
 func (id *identity) isBanned() bool { return id.Banned != "" && !strings.HasPrefix(id.Banned, tooOld) }
 
 // identityPath returns the path of the identity file for the log in dir.
@@ -72,10 +74,10 @@ func (id *identity) write(dir string) error {
 	return datadir.WriteFile(identityPath(dir), func(w io.Writer) error { return json.NewEncoder(w).Encode(id) })
 }
 
-// nextStart returns the identity for this start, with the number of starts incremented, but does not
-// store it. It returns an error if the cluster has refused this directory. If it counted the
-// start of a copied directory again, the copy would have the higher epoch, and the
-// original and the copy would replace each other in turn.
+// nextStart returns the identity for this start, with the next epoch and a new run, but does not store it.
+//
+// It returns an error if the directory is banned. If a banned copy could start again, it would get the higher
+// epoch, and the original and the copy would displace each other in turn.
 func nextStart(dir string) (identity, error) {
 	id, _, err := readIdentity(dir)
 	if err != nil {

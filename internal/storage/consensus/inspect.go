@@ -65,8 +65,8 @@ func inspectFiles(dir string) (f findings, err error) {
 	return f, nil
 }
 
-// checkEnd returns an error if the log ends before an entry that this member has applied. Damage in
-// the last write to the journal looks like an interrupted write otherwise.
+// checkEnd returns an error if the log ends before an entry that this member has applied. Without this check,
+// damage in the last write to the journal would pass for an interrupted write.
 func (f findings) checkEnd(dir string) error {
 	last := max(f.log.Last, f.newest.index)
 	if f.log.Committed <= last {

@@ -12,10 +12,12 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
-// A server with data never joins another cluster. If its join list names one, clients probably use both. So a standalone
-// server checks the list before it founds a cluster, and a member watches the list for as long as it runs.
+// A server with data never joins another cluster. If its join list names a server of another cluster, clients
+// probably use both clusters. To detect that, a standalone server checks the list before it becomes the first
+// member of a cluster, and a member polls the list for as long as it runs.
 
-// joinListEvery is the pause between two looks at the join list. Together with the timeouts of a look, it is below recurWithin.
+// joinListEvery is the pause between two polls of the join list. The pause and the timeouts of one poll must add up
+// to less than recurWithin, so that consecutive findings count as one symptom.
 const joinListEvery = lastingAfter
 
 // listed is the answer of a server in the join list. Identity is zero if the server is down or refuses the connection.
@@ -65,7 +67,8 @@ func FindCluster(ctx context.Context, cfg *ClusterConfig) (address string, err e
 	return "", err
 }
 
-// watchJoinList gives this member the symptom [SymptomOtherCluster] while its join list has a server of another cluster.
+// watchJoinList polls the join list until ctx ends. It raises [SymptomOtherCluster] while the list names a server
+// of another cluster.
 func (c *cluster) watchJoinList(ctx context.Context) {
 	own := c.cfg.Cluster
 	if len(own.Join) == 0 {
@@ -106,7 +109,8 @@ func (c *cluster) isRunningMember(address, run string) bool {
 	})
 }
 
-// separateFromCopy separates the cluster of an only member from that of a listed copy, before either gets further members.
+// separateFromCopy gives this cluster a new ID if this server is its only member and other runs on a copy of its
+// directory. The two clusters must differ before either gains further members.
 func (c *cluster) separateFromCopy(other listed) {
 	self := c.identity()
 	isCopy := other.Cluster == self.Cluster && other.ID == self.ID && other.Run != self.Run
@@ -129,7 +133,8 @@ func (c *cluster) describeOtherCluster(other listed) string {
 	return ""
 }
 
-// announceTo calls a server of another cluster as a member, so that its operators see the problem too. Its own join list may lack this server.
+// announceTo connects to a server of another cluster with this member's identity, so that the operators of that
+// cluster see the problem too. That server's own join list may not name this one.
 func (c *cluster) announceTo(ctx context.Context, other listed) {
 	if other.Cluster == "" || other.Cluster == c.identity().Cluster {
 		return

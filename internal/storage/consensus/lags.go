@@ -7,31 +7,35 @@ import (
 	"time"
 )
 
-// Members that restart continue the log's clock from its last entry, and so lose their downtime. The first report of a
-// member that has kept running moves the clock ahead. The leader then tells all members which entries are dated too early.
+// Members that restart resume the log clock from its last entry, so the clock misses their downtime. The first
+// report from a member that kept running moves the leader's clock forward. The leader records that step as a [Lag]
+// and tells all members, so that they can correct the timestamps that are too early.
 //
-// The clock never goes back, and committed times never change. For example, a majority stops at second 100 and is down
-// for 20 s. Five seconds after its restart, the clock shows 105, and a member that kept running reports 125. The clock
-// jumps to 125, and the lag says that the times from 100 to 105 are 20 s too early.
+// The clock never goes back, and committed timestamps never change. For example, a majority stops at second 100 and
+// is down for 20 s. Five seconds after its restart, the clock shows 105, and a member that kept running reports
+// 125. The clock jumps to 125, and the lag says that the times from 100 to 105 are 20 s too early.
 
 const (
-	// minLag exceeds the error of a time that has come over the network.
+	// minLag is the size that a step of the clock must exceed to count as a lag. It is larger than the error that
+	// network delay adds to a reported time.
 	minLag = 100 * time.Millisecond
-	// maxLags limits the lags that a member remembers. An outage causes a few for each member that outlasts it.
+	// maxLags limits the lags that a member remembers. An outage causes a few for each member that keeps running
+	// through it.
 	maxLags = 16
-	// lagWindow is how long the steps after a member's first report count too. That report may have waited for its connection.
+	// lagWindow is how long after a member's first report further steps of the clock count as lags. The first
+	// report may have waited for its connection, so the time in it can be stale.
 	lagWindow = 10 * time.Second
 )
 
-// Lag is a period in which the log's clock was behind, because a majority of the members had been down. The times
-// after From and up to To are too early by By. All are milliseconds.
+// Lag is a period in which the log clock was behind, because a majority of the members had been down. Timestamps t
+// with From < t <= To are too early by By. All three fields are in milliseconds.
 type Lag struct {
 	From int64 `json:"from"`
 	To   int64 `json:"to"`
 	By   int64 `json:"by"`
 }
 
-// Lags are periods that may overlap.
+// Lags is a list of lags. They may overlap, and their corrections then add up.
 type Lags []Lag
 
 // Correct returns the time that the log's clock would have shown without the lags.
@@ -45,15 +49,16 @@ func (lags Lags) Correct(millis int64) int64 {
 	return corrected
 }
 
-// clockLags has the lags of the log's clock that a member knows. It is safe for concurrent use.
+// clockLags holds the lags that a member knows. It is safe for concurrent use.
 type clockLags struct {
 	mu sync.Mutex
-	// resumedAt is the time of the last batch before the log recorded this run of the member; isResumed is set from then on.
+	// resumedAt is the timestamp of the last batch before the entry that records this member's start. A lag begins
+	// there. isResumed is set when that entry is applied, and resumedAt is then final.
 	resumedAt     int64
 	isResumed     bool
-	firstReportAt time.Time  // when this member last got the first report of another one
-	known         Lags       // replaced, never changed
-	toldBy        leadership // the leader that has last named its lags
+	firstReportAt time.Time  // when this leader last received a member's first report
+	known         Lags       // copied on write
+	toldBy        leadership // the leader that last sent its lags
 	applied       Lags       // the lags whose entries this member has applied
 }
 
@@ -73,8 +78,11 @@ func (l *clockLags) resume() {
 	l.isResumed = true
 }
 
-// advance sets the leader's clock to the time in a report. It records the step, unless the clocks have agreed before in this
-// run: nobody knows then since when they differ.
+// advance moves the leader's clock forward to the time in a report. isFirst is true for the first report of a
+// member.
+//
+// It records the step as a lag only within lagWindow of a first report. After that, the clocks have already agreed
+// in this run, and nobody knows since when they differ.
 func (l *clockLags) advance(clock *logClock, reported int64, isFirst bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -85,7 +93,9 @@ func (l *clockLags) advance(clock *logClock, reported int64, isFirst bool) {
 	clock.advance(reported)
 	if l.isResumed && time.Since(l.firstReportAt) < lagWindow && reported-now > minLag.Milliseconds() {
 		lag := Lag{From: l.resumedAt, To: now, By: reported - now}
-		// A small further step completes the last one. The times that the clock has skipped are those of buffered requests, and are right.
+		// A small further step refines the previous lag, so it applies to the same period. It must not extend over
+		// the times that the previous step skipped: those belong to requests that were buffered during the outage,
+		// and are already right.
 		if n := len(l.known); n > 0 && !isFirst && lag.By < min(l.known[n-1].By, reportTimeout.Milliseconds()) && l.known[n-1].From == lag.From {
 			lag.To = l.known[n-1].To + 1
 		}
@@ -128,8 +138,8 @@ func (l *clockLags) setApplied(lags Lags) {
 	l.applied = lags
 }
 
-// Lags returns the recent lags of a cluster's clock. It blocks until the present leader has answered a report of this
-// member, and the member has applied the entries of those periods.
+// Lags returns the recent lags of the log clock. It blocks until the current leader has answered a report of this
+// member, and this member has applied the entries of those periods. It is only for members of a cluster.
 func (l *Log) Lags(ctx context.Context) (Lags, error) {
 	_, leave, err := l.enter()
 	if err != nil {

@@ -23,8 +23,9 @@ func (l *Log) IsLeader() bool {
 	return c != nil && c.leads() && c.stalled() == nil
 }
 
-// LeadsMajority is like [Log.IsLeader], but also requires that a majority has just answered heartbeats. The library
-// checks that too, but not while it waits for the disk. The result rests on a clock, so it cannot confirm a read.
+// LeadsMajority is like [Log.IsLeader], but also requires that a majority has answered heartbeats within the leader
+// lease. The library checks that too, but not while it waits for the disk. The result depends on a clock, so it
+// cannot make a read linearizable; use [Log.SyncRead] for that.
 func (l *Log) LeadsMajority() bool {
 	if !l.IsLeader() {
 		return false

@@ -19,8 +19,8 @@ type logTime struct {
 
 func (t *logTime) now() int64 { return t.millis + time.Since(t.seen).Milliseconds() }
 
-// advance sets the clock to the time of another member, unless it is later already: the
-// time of an entry that was applied late is in the past. 0 has no effect.
+// advance moves the clock forward to millis, a time from another member. It ignores 0, and any time that the clock
+// has passed, such as that of an entry that is applied late.
 func (c *logClock) advance(millis int64) {
 	for {
 		last := c.last.Load()

@@ -132,8 +132,9 @@ func (s *logStore) injected() error {
 	return s.fault()
 }
 
-// DeleteRange implements [raft.LogStore]. The library deletes old entries, up to the newest
-// snapshot, and the end of the log, if another leader had other entries.
+// DeleteRange implements [raft.LogStore]. The library calls it for two purposes: to compact the start of the log,
+// up to the newest snapshot, and to truncate a suffix that conflicts with the leader's log. DeleteRange compacts no
+// further than compactionLimit, and a member refuses to truncate committed entries.
 func (s *logStore) DeleteRange(first, last uint64) error {
 	s.recent.Store(nil) // other entries may follow at the same indexes
 	start, errStart := s.FirstIndex()
@@ -157,13 +158,16 @@ func (s *logStore) DeleteRange(first, last uint64) error {
 	return s.file.Remove(first, last)
 }
 
-// replaceBy makes the log of a member agree with a snapshot that contains all entries up to
-// at. If another leader had other entries there, or the log ends before, they are deleted.
-// The library leaves them in the log: as the leader, this member would then send them to
-// members that are behind, together with an index up to which they count as committed.
+// replaceBy makes a member's log consistent with the snapshot at. If the log has an entry of another term at the
+// snapshot's index, or ends before that index, the entries up to it are deleted.
 //
-// An empty entry takes the place of the last deleted one, so that entries after it still
-// have a predecessor to be compared with. The empty log of a new member gets that entry too, when the leader sends a snapshot.
+// The log must not keep entries that the snapshot contradicts, but the library leaves them in place. For example, a
+// deposed leader has the uncommitted entries 8 to 10 of term 2, and installs a snapshot that ends at entry 10 of
+// term 3. If it became the leader again, it would send its stale entries to members that are behind, with a commit
+// index that covers them.
+//
+// An empty entry takes the place of the last deleted one, so that the next entry has a predecessor for Raft's
+// consistency check. The empty log of a new member also gets that entry when the leader sends a snapshot.
 func (s *logStore) replaceBy(at snapshotInfo) error {
 	first, err := s.FirstIndex()
 	if err != nil || s.applied == nil || first == 0 && !s.isNew || first > at.index {

@@ -32,7 +32,8 @@ type Member struct {
 	Removed bool `json:"removed,omitempty"`
 }
 
-// asRemoved returns the entry of m after its removal. The table keeps that for ever, so it is short.
+// asRemoved returns the record of m after its removal. The table keeps such records forever, so they omit Info and
+// Commands.
 func (m Member) asRemoved() Member {
 	return Member{ID: m.ID, Epoch: m.Epoch, Run: m.Run, Address: m.Address, Removed: true}
 }
@@ -52,8 +53,11 @@ type lastBatch struct {
 	Seq   uint64 `json:"seq"`
 }
 
-// acceptBatch records a batch that is about to be applied. It returns false if the batch must
-// be ignored, because it was applied before or a batch before it is missing.
+// acceptBatch records a batch that is about to be applied. It returns false if the batch must be ignored.
+//
+// The batches of a sender take effect at most once and in order: only the successor of the last applied batch is
+// accepted, or batch 1 of a higher epoch. For example, if the log holds the batches 1, 3, 1, 2 and 3 of one epoch,
+// the first 3 and the second 1 are ignored.
 func (m *members) acceptBatch(h batchHead) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -126,7 +130,7 @@ func (m *members) replace(h membersHead) {
 	m.last = h.Last
 }
 
-// retain marks all other members as removed.
+// retain marks all members that are not in keep as removed.
 func (m *members) retain(keep []string) {
 	for _, member := range m.list() {
 		if !slices.Contains(keep, member.ID) {

@@ -14,14 +14,15 @@ import (
 )
 
 const (
-	// maxVoters is the maximum number of voters. More voters would make each change
-	// slower and the cluster no safer. Further members serve clients as observers.
+	// maxVoters is the maximum number of voters. More voters would make each change slower and the cluster no
+	// safer. Further members serve clients as observers.
 	maxVoters = 5
-	// reportsOnTime is in how many reports in a row a member must have kept up before it becomes a
-	// voter. It keeps up if it has applied all that the leader had at its previous report. The measure
-	// is time, because a number of entries may stand for a few bytes or for gigabytes.
+	// reportsOnTime is the number of consecutive reports in which an observer must have kept up before it is
+	// promoted. It has kept up if it has applied everything that the leader had applied at its previous report. The
+	// criterion is time and not a number of entries, because that number may stand for a few bytes or for
+	// gigabytes.
 	reportsOnTime = 2
-	// promoteEvery is how often the leader looks for members that can become voters.
+	// promoteEvery is how often the leader looks for observers to promote.
 	promoteEvery = 500 * time.Millisecond
 )
 
@@ -69,10 +70,10 @@ func (c *cluster) addNonvoter(m Member) error {
 	return c.raft.Load().AddNonvoter(raft.ServerID(m.ID), raft.ServerAddress(m.ID), 0, raftTimeout).Error()
 }
 
-// replacePredecessor removes the member that previously used the address of a new member m; that
-// server has lost its data directory and returned with a new ID. A known member that moves replaces
-// nobody, and neither does a new one if several members have had its address. The caller has called
-// lockMembership.
+// replacePredecessor removes the member that previously had the address of the new member m, on the assumption that
+// this server has lost its data directory and returned with a new ID. It removes nobody if m is a known member that
+// has moved, or if several members have had the address. It returns an error if a running member has the address.
+// The caller has called lockMembership.
 func (c *cluster) replacePredecessor(m Member) error {
 	var predecessors []Member
 	for _, old := range c.fsm.members.list() {

@@ -27,8 +27,8 @@ type MemberStatus struct {
 	Applied uint64 // index of the last entry that it had applied at that time
 	// Symptom is what the member has reported, or what others have noticed about it.
 	Symptom Symptom
-	// UnknownCommands are the commands of the queried member that this one does not know. They are
-	// refused.
+	// UnknownCommands lists the commands that the queried member knows and this member does not. Proposals of these
+	// commands are refused.
 	UnknownCommands []string
 }
 
@@ -71,8 +71,8 @@ func (l *Log) Members() []MemberStatus {
 	return list
 }
 
-// RemovedMembers returns the IDs of all former members, also of those that a server with an empty directory has replaced.
-// It returns none on a standalone server.
+// RemovedMembers returns the IDs of all former members, including those that were replaced by a server with an
+// empty directory. It returns none on a standalone server.
 func (l *Log) RemovedMembers() (ids []string) {
 	c := l.runningCluster()
 	if c == nil {
@@ -86,8 +86,8 @@ func (l *Log) RemovedMembers() (ids []string) {
 	return ids
 }
 
-// Voters returns the IDs of the members that can become the leader, also of those that [Log.Members]
-// does not list yet. It returns none on a standalone server.
+// Voters returns the IDs of the members that can become the leader, including those that [Log.Members] does not
+// list yet. It returns none on a standalone server.
 func (l *Log) Voters() (ids []string) {
 	c := l.runningCluster()
 	if c == nil {

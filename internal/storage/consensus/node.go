@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// heartbeat is how long a follower waits for a message of the leader before it
-	// starts an election. It is also the pause before a standalone server retries
-	// after its disk failed.
+	// heartbeat is the library's heartbeat timeout, not the interval between heartbeats: a follower waits this long
+	// for a message from the leader before it starts an election. It is also the pause before a standalone server
+	// retries after its disk failed.
 	heartbeat = time.Second
 	// leaderLease is how long a leader remains leader without contact to a majority. It is shorter
 	// than heartbeat, so that there are never two leaders for long, but not much: on a busy
@@ -58,15 +58,15 @@ type node struct {
 	// disconnect closes the connections of other members; nil on a standalone server.
 	disconnect func() error
 	sole       bool // this member is the only voter
-	// stagger lengthens the time between snapshots by up to a half, see [staggerOf].
+	// stagger lengthens the interval between snapshots by up to 50%; see [staggerOf].
 	stagger float64
-	// refused is set when [Log.CheckRoom] has refused growth, until the next snapshot for that reason.
+	// refused is set when [Log.CheckRoom] has refused a command. It is cleared when that triggers a snapshot.
 	refused atomic.Bool
 	diskUse atomic.Pointer[diskUse] // see [node.recentDiskUse]
 
 	// commits stores which entries are committed; nil on a standalone server.
 	commits *logfile.CommitFile
-	// listed is set if the list of members in the log had this server at the start.
+	// listed is set if the configuration in the log included this server at the start.
 	listed bool
 
 	committed uint64       // index up to which the log on the disk is known to be committed
@@ -173,13 +173,13 @@ func raftConfig(cfg Config, hlog hclog.Logger) *raft.Config {
 	conf.MaxAppendEntries = maxBatch
 	// Without this buffer, the library would start a write for the first entry of a group.
 	conf.BatchApplyCh = cfg.Cluster == nil
-	// [node.compact] takes the snapshots: the library would by the number of entries.
+	// Turn off the library's snapshots, which consider only the number of entries. [node.compact] takes them.
 	conf.SnapshotInterval = 1 << 60
 	if cfg.Cluster != nil {
 		conf.CommitTimeout = commitTimeout
 		conf.MaxAppendEntries = maxClusterBatch
 	}
-	// [logStore.DeleteRange] keeps more, so that the older snapshot can stand in.
+	// [logStore.DeleteRange] keeps more entries, so that the older snapshot can replace a damaged newest one.
 	conf.TrailingLogs = 1
 	conf.NoLegacyTelemetry = true
 	return conf
@@ -223,9 +223,9 @@ func (n *node) checkConfiguration(cfg Config) error {
 	return nil
 }
 
-// isOwnMemberLog reports whether a log whose list of members lacks this server is nevertheless its
-// own. A new member receives the entry that adds it last, and may be stopped before. A removed member
-// learns the reason from the others.
+// isOwnMemberLog reports whether the log belongs to this server although its configuration does not include the
+// server. That happens in two cases. A new member receives the entry that adds it last, and may be stopped before.
+// A removed member may start too, and learns of its removal from the others.
 func isOwnMemberLog(cfg Config) bool {
 	self, _, err := readIdentity(cfg.Dir)
 	if err != nil || cfg.Cluster == nil || self.Cluster == "" {
@@ -295,8 +295,8 @@ func (n *node) barrier() <-chan error {
 	return done
 }
 
-// awaitBarrier waits briefly for the result of [node.barrier], which may be nil. A library that shuts
-// down does not answer the entries in its queues.
+// awaitBarrier waits briefly on a channel from [node.barrier], which may be nil. It lets the barrier finish before
+// a shutdown, because the library then leaves its queued entries unanswered.
 func awaitBarrier(result <-chan error) {
 	if result == nil {
 		return
@@ -380,8 +380,9 @@ func (n *node) compact(ctx context.Context, every uint64, logger *slog.Logger) {
 // due, whatever the number of entries. Replaying them takes about a second.
 const snapshotBytes = 16 << 20
 
-// standaloneCompactionLimit returns the index up to which a standalone server deletes entries after a
-// snapshot. It keeps the last keep entries, but no large entries from before the older snapshot.
+// standaloneCompactionLimit returns the index up to which a standalone server deletes entries after a snapshot. It
+// keeps the last keep entries. If the log has grown by snapshotBytes or more, it keeps none that the older snapshot
+// covers.
 func (n *node) standaloneCompactionLimit(keep uint64) (uint64, error) {
 	last, err := n.logs.LastIndex()
 	covered := last - min(last, keep)

@@ -6,9 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// notices tells the followers at once which entries are committed. By itself, the library
-// tells them with the next entries or after [raft.Config].CommitTimeout, and a follower
-// cannot answer its clients before. A notice is a message of the library without entries.
+// notices sends the leader's commit index to the followers as soon as it advances. The library would send it only
+// with the next entries or after [raft.Config].CommitTimeout, and a follower cannot answer its clients until then.
+// A notice is an AppendEntries request without entries.
 type notices struct {
 	// commit returns the index of the last committed entry; 0 if this member is not the
 	// leader of that term.
@@ -23,15 +23,15 @@ type notices struct {
 
 // follower is what the leader knows about a follower.
 type follower struct {
-	// last is the last successful message to it, without entries: the follower has the
-	// same log up to last.PrevLogEntry.
+	// last is the last request that the follower accepted, with its entries stripped. The follower's log matches
+	// the leader's up to last.PrevLogEntry.
 	last raft.AppendEntriesRequest
-	told uint64 // committed index that it knows
+	told uint64 // the highest commit index that it was sent
 	busy bool   // a goroutine sends notices to it
 }
 
-// acknowledged records that a follower has taken a message, and tells it what has been
-// committed since.
+// acknowledged records that a follower has accepted a request, and sends it a notice if the commit index has
+// advanced since.
 func (n *notices) acknowledged(id raft.ServerID, m *raft.AppendEntriesRequest) {
 	last := *m
 	last.Entries = nil

@@ -8,12 +8,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maxDelayedChecks is for how many checks of the [watcher] a member may lack an entry that the
-// leader has applied. Checks are counted, not seconds, so that a paused process has time to catch up.
+// maxDelayedChecks is the number of checks of the [watcher] for which a member may lack an entry that the leader
+// has applied. The limit counts checks and not seconds, so that a paused process has time to catch up.
 const maxDelayedChecks = 10
 
-// maxSnapshotChecks is for how many checks a member may show no progress while it takes over a
-// snapshot. Syncing and verifying a large one show none.
+// maxSnapshotChecks is the number of checks for which a member may show no progress while it installs a snapshot.
+// Syncing and verifying a large snapshot take time without visible progress.
 const maxSnapshotChecks = 60
 
 // ErrStalled is the error of a member that does not keep up with the log.
@@ -42,7 +42,8 @@ func (l *Log) Stalled() error {
 	return nil
 }
 
-// fsmStalled returns an error if this member is stalled inside its state machine.
+// fsmStalled returns [ErrStalled] if this member has fallen behind and the library is waiting for the state
+// machine.
 func (c *cluster) fsmStalled() error {
 	if c.symptoms.behind.Load() && c.fsm.busy.Load() {
 		return ErrStalled
@@ -61,8 +62,8 @@ func (c *cluster) explainNoLeader(err error) error {
 	return err
 }
 
-// progress holds the index that was committed at each of the last checks, oldest first, as far as this
-// member has not applied it.
+// progress holds the commit index seen at each of the last checks, oldest first. An index is dropped once this
+// member has applied it, so the length is the number of checks by which the member is behind.
 type progress []uint64
 
 // checkProgress notices when this member falls behind although it has contact with the leader,
@@ -122,8 +123,11 @@ func (c *cluster) stopContradicted() {
 	c.stop(fmt.Errorf("member %s stops: %s", c.cfg.ID, contradiction))
 }
 
-// contradicts reports whether the sender of a report has applied an entry that this leader lacks. A
-// leader has all entries that were committed up to its term, unless members have lost data.
+// contradicts reports whether the sender of a report has applied an entry that this leader lacks.
+//
+// Raft guarantees that a leader has every entry that was committed up to its term, unless members have lost data.
+// For example, A and B commit an entry that C misses. B returns with an old copy of its directory and elects C. A's
+// report then contradicts C's log, and A may have the only copy of the entry.
 func (c *cluster) contradicts(r *report) bool {
 	term := c.leaderTerm()
 	if r.AppliedTerm == 0 || r.Term > term || r.ID == c.cfg.ID {

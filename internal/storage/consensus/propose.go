@@ -105,10 +105,12 @@ type Proposed struct {
 	open   *proposal
 }
 
-// IsOpen reports whether the command is still on its way, although [Log.ProposeAll] has stopped waiting.
+// IsOpen reports whether the command is still in flight although [Log.ProposeAll] has stopped waiting for it.
+// [Proposed.Poll] can then fetch its outcome.
 func (p Proposed) IsOpen() bool { return p.open != nil }
 
-// Poll returns the outcome of an open command once, and otherwise p. It does not block.
+// Poll returns the outcome of the command if it has arrived, and otherwise p. It returns the outcome only once, and
+// does not block. [Proposed.IsOpen] must be true for p.
 func (p Proposed) Poll() Proposed {
 	select {
 	case end := <-p.open.done:

@@ -31,7 +31,7 @@ const (
 	// is missing.
 	electionTime = 3 * time.Second
 	// obsoleteAfter is the age from which a batch is sent without its commands if no caller waits for
-	// them any more. After a partition they could undo what clients have done at other members.
+	// them any more; see [proposer.dropObsolete].
 	obsoleteAfter = 3 * time.Second
 )
 
@@ -289,10 +289,10 @@ func (p *proposer) run(ctx context.Context) {
 	}
 }
 
-// isComplete reports whether the next batch need not wait for more commands: it is full, or has
-// one for each concurrent caller. A batch costs every member a sync and several messages, so under
-// load fewer and larger ones commit sooner. Commands that are proposed one after the other never
-// wait. The caller holds mu.
+// isComplete reports whether the next batch can be sent without waiting for more commands: it is full, or it has
+// one command for each concurrent caller, as estimated by peak. A batch costs every member a disk sync and several
+// messages, so under load fewer and larger batches commit sooner. A single caller that proposes one command after
+// the other never waits. The caller holds mu.
 func (p *proposer) isComplete() bool { return p.queued() >= min(p.peak, maxBatchCommands) }
 
 // canFill reports whether there are commands and room for another batch. The caller holds mu.
@@ -383,8 +383,12 @@ func (p *proposer) next(to leadership) *openBatch {
 	return p.open[i]
 }
 
-// dropObsolete removes the commands from an old batch for which no caller waits. The batch keeps its
-// number, so either an earlier copy of it is applied or the empty one. The caller holds mu.
+// dropObsolete empties a batch that is at least obsoleteAfter old if no caller waits for its commands. Such
+// commands must not be sent again: after a partition, they could undo what clients have since done at other
+// members.
+//
+// The batch keeps its number, because the state machine ignores all batches after a gap. Either an earlier copy of
+// the batch is applied, or the empty one. The caller holds mu.
 func (p *proposer) dropObsolete(b *openBatch) {
 	awaited := slices.ContainsFunc(b.proposals, func(w *proposal) bool { return !w.abandoned.Load() })
 	if !awaited && time.Since(b.made) >= obsoleteAfter {
@@ -478,7 +482,8 @@ func (p *proposer) end(seq uint64, tell func(*openBatch)) {
 	p.resend = firstResend
 	isOverdue := p.queued() > 0 && !time.Now().Before(p.due)
 	if n > 0 && !isOverdue {
-		// These callers often propose again at once. After a slow commit, the first of them would get a batch of its own.
+		// The callers that just got their results often propose again at once, so wait for them. Otherwise, after a
+		// slow commit, the first of them would get a batch of its own.
 		p.due = time.Now().Add(batchSpacing)
 	}
 	p.notify()
@@ -491,7 +496,7 @@ func (p *proposer) pending() int {
 	return p.countPending()
 }
 
-// countPending is pending for callers that hold mu.
+// countPending implements pending. The caller holds mu.
 func (p *proposer) countPending() int {
 	n := p.queued()
 	for _, b := range p.open {

@@ -9,7 +9,7 @@ import (
 )
 
 // dialedConn is a connection for the library's messages to another member. It limits each write to
-// transferStall, however distant the deadline is. The library uses it from one goroutine at a time.
+// transferStall, even if the deadline is later. The library uses it from one goroutine at a time.
 type dialedConn struct {
 	net.Conn
 	deadline time.Time

@@ -22,8 +22,8 @@ const (
 )
 
 const (
-	// askAllAfter is how long a leader waits for the voters that it has asked first. Then it asks the others too.
-	// A timer that is shorter than the pause between heartbeats would wake another thread for each read.
+	// askAllAfter is how long a leader waits for the voters that it asked first before it asks the others too. It
+	// is no shorter than the heartbeat interval, because a shorter timer would wake another thread for each read.
 	askAllAfter = 200 * time.Millisecond
 	// askAllEvery is how often a leader asks all voters at once, to find the quickest.
 	askAllEvery = time.Second
@@ -31,7 +31,7 @@ const (
 
 var errUnconfirmed = errors.New("no leader has confirmed that this member's data is current")
 
-// readHints saves reads work. Any earlier value of a field would also be correct.
+// readHints caches results that make reads cheaper. A stale value in any field is still correct.
 type readHints struct {
 	// committedTerm is a term in which this member has led and has committed an entry.
 	committedTerm atomic.Uint64
@@ -114,7 +114,7 @@ func (c *cluster) hasCommittedIn(term uint64) bool {
 		return false
 	}
 	c.reads.committedTerm.Store(term)
-	c.fsm.committed() // the state machine does not see that entry, so the followers have had no notice
+	c.fsm.committed() // that entry bypasses the state machine, so no commit notice was sent for it
 	return true
 }
 
@@ -152,8 +152,9 @@ func (c *cluster) askMajority(claim indexClaim, interrupted <-chan struct{}) err
 	return nil
 }
 
-// chooseVoters divides the other voters into those that were quickest last time and the rest. If the former are
-// too few or that was long ago, all come first.
+// chooseVoters divides the other voters into those to ask first and those to keep in reserve. It prefers the voters
+// that answered quickest last time. If they are too few, or were measured askAllEvery ago or more, all are asked
+// first.
 func (c *cluster) chooseVoters(claim indexClaim) (first, spare []string) {
 	quickest := c.reads.quickest.Load()
 	if quickest == nil || time.Since(quickest.at) >= askAllEvery {
@@ -215,8 +216,8 @@ func (c *cluster) handleQuestion(from peer.Identity, question peer.Message, repl
 	case askTerm:
 		reply(peer.Message{Kind: tellTerm, Value: c.raft.Load().CurrentTerm()})
 	case askIndex:
-		// The sender has read its term after its readers began, so the question counts as its confirmation.
-		// Among three voters, that completes a majority.
+		// The sender read its term after its reads began, so its request already confirms the term for that voter.
+		// With three voters, the leader and the sender are a majority, and no further round trip is needed.
 		claim, ok := c.claimIndex()
 		if ok && claim.needed == 1 && question.Value == claim.term && slices.Contains(claim.others, from.ID) {
 			reply(indexAnswer(claim.index, nil))

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// overlapAfter is how long a round delays the next one at most. Without overlap, a read on a slow link
-// would take two round trips. Questions time out, so this also limits the number of open rounds.
+// overlapAfter is the longest time for which a round delays the next one. Without overlapping rounds, a read on a
+// slow link would take two round trips. The requests of a round time out, so this also limits the number of
+// concurrent rounds.
 const overlapAfter = 100 * time.Millisecond
 
 // round is one attempt to get a read index. Concurrent readers share it.
@@ -36,8 +37,11 @@ func newRounds(confirm func(interrupted <-chan struct{}) (uint64, error)) *round
 	return &rounds{confirm: confirm, interrupted: make(chan struct{})}
 }
 
-// join returns a round that begins after the call. A round that is under way would not do: its answers
-// may be older than a change that the caller knows of. reply, if not nil, is called with the outcome.
+// join returns a round that begins after the call. reply, if not nil, is called with its outcome.
+//
+// A reader must never share a round that has already begun. For example, a round gets the read index 7, another
+// member then acknowledges entry 8, and its client reads here before the round ends. With that round's index, the
+// read could miss the client's own write.
 func (s *rounds) join(reply func(index uint64, err error)) *round {
 	s.mu.Lock()
 	r := s.next

@@ -13,14 +13,16 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/logfile"
 )
 
-// Recover makes the members in keep (by ID) the only voters of the log in cfg.Dir. It
-// is for clusters that have permanently lost the majority of their voters. No server
-// may use the directory. Recover must be called for each remaining member, with the
-// same list. Changes that only the lost members had are lost; changes that were never
-// acknowledged may take effect. If an entry cannot be applied, Recover fails and keeps the log.
-// The first election afterwards needs all kept members; see [transport.allKeptGrant].
+// Recover makes the members in keep (by ID) the only voters of the log in cfg.Dir. It is for clusters that have
+// permanently lost the majority of their voters. No server may be using the directory. Recover must be called for
+// each remaining member, with the same list.
 //
-// A member that is kept alone loses its ban. Other members would ban it again, so Recover refuses to keep it with them.
+// Changes that only the lost members had are lost, and changes that were never acknowledged may take effect. If an
+// entry cannot be applied, Recover fails and keeps the log. The first election afterwards needs all kept members;
+// see [transport.allKeptGrant].
+//
+// Recover lifts the ban of a member that is kept alone. It refuses to keep a banned member together with others,
+// because they would ban it again.
 func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 	if err := cfg.Validate(); err != nil {
 		return err
@@ -100,9 +102,11 @@ func recoverLog(cfg Config, m *raftFSM, logs *logStore, keep []string, conf *raf
 	return nil
 }
 
-// allKeptGrant reports whether the other voters grant a pre-vote that the member with the ID granted
-// has granted. After [Recover], a majority is not enough: a change may be on only one of the kept
-// members, which has applied it. So the first leader must have the most complete log of all.
+// allKeptGrant reports whether all other voters also grant a pre-vote that one voter, granted, has granted.
+//
+// The first leader after [Recover] must have the most complete log of all kept members, so a majority is not
+// enough. For example, three of five voters are kept, and only one of them has an acknowledged change. The other
+// two are a majority of the new configuration, and could elect a leader without that change.
 func (t *transport) allKeptGrant(granted raft.ServerID, args *raft.RequestPreVoteRequest) bool {
 	c := t.cluster
 	servers, err := c.configuration()

@@ -9,11 +9,12 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
-// Members of releases before [peer.PreviousRelease] never share a cluster with this one. No connection to them
-// succeeds, so they neither vote for this member nor get entries from it. The server that comes second stops:
+// A member of a release before [peer.PreviousRelease] never shares a cluster with this server. No connection to it
+// succeeds, so it neither votes for this member nor receives entries from it. Whichever of the two arrives second
+// stops:
 //
-//   - This server stops if it finds such a member during its start, or if such a member leads.
-//   - As the leader, it refuses the report of such a member, which then stops.
+//   - This server stops if it finds such a member during its start, or if such a member is the leader.
+//   - As the leader, this server refuses the report of such a member, which then stops.
 
 // PreviousRelease is [peer.PreviousRelease].
 const PreviousRelease = peer.PreviousRelease
@@ -21,21 +22,22 @@ const PreviousRelease = peer.PreviousRelease
 // ErrTooOld is [peer.ErrTooOld].
 var ErrTooOld = peer.ErrTooOld
 
-// isTooOld reports whether a member has named its commands with a release before [peer.PreviousRelease].
+// isTooOld reports whether m runs a release before [peer.PreviousRelease], judging by the commands that it has
+// reported.
 func (c *ClusterConfig) isTooOld(m Member) bool {
 	return c != nil && c.RequiredCommand != "" && !slices.Contains(m.Commands, c.RequiredCommand)
 }
 
-// errReleaseTooOld is the leader's refusal of such a member.
+// errReleaseTooOld is the error with which the leader refuses a member that is too old.
 var errReleaseTooOld = errors.New(tooOld + ", whose members need " + peer.PreviousRelease +
 	" or later: start the version that the other members run, with the same data directory")
 
-// besideTooOld returns the error with which this server stops after err, a [peer.ErrTooOld].
+// besideTooOld adds advice to err, a [peer.ErrTooOld]. This server stops with the result.
 func besideTooOld(err error) error {
 	return fmt.Errorf("%w; see \"Skip a release\" in docs/upgrade.md", err)
 }
 
-// checkRelease returns an error only if the member with an ID runs and is too old.
+// checkRelease returns an error only if the member with the given ID is running and too old.
 func (c *cluster) checkRelease(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
@@ -69,7 +71,7 @@ func CheckReleases(ctx context.Context, dir string, cfg *ClusterConfig) error {
 	if err != nil {
 		return err
 	}
-	// With the ID of this member, the others would count a start.
+	// Use a placeholder ID. With this member's ID, the others would take the call for a new start.
 	visitor := peer.Identity{Cluster: self.Cluster, ID: "release-check", Address: self.Address}
 	err = peer.FindTooOld(ctx, cfg.Listen, cfg.Join, peer.Config{
 		Network: cfg.network(), Security: cfg.Security, Self: func() peer.Identity { return visitor },

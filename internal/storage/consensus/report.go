@@ -39,7 +39,7 @@ type report struct {
 	Time        int64   `json:"time,omitempty"` // on the member's [logClock]
 	Symptom     Symptom `json:"problem,omitzero"`
 	Digest      digest  `json:"digest,omitzero"`
-	// Recovered is set while the member has only what [Recover] has applied.
+	// Recovered is set while the member has applied nothing since [Recover].
 	Recovered bool `json:"recovered,omitempty"`
 }
 
@@ -59,13 +59,13 @@ type reportAnswer struct {
 	Refused string `json:"refused,omitempty"`
 	// Contradicts is set if the leader lacks an entry that the member has applied.
 	Contradicts bool `json:"contradicts,omitempty"`
-	// Noticed holds the symptoms that the leader has noticed in connecting to members, by ID.
+	// Noticed holds the symptoms that the leader has inferred from its failed connections to members, by member ID.
 	Noticed map[string]Symptom `json:"noticed,omitempty"`
 	// Snapshot is the size in bytes of the snapshot that the leader is sending to the member, or 0.
 	Snapshot int64 `json:"snapshot,omitempty"`
 }
 
-// sharedReport is the encoding of a [memberReport] for other members.
+// sharedReport is a [memberReport] in the form in which the leader passes it on to the other members.
 type sharedReport struct {
 	Millis  int64   `json:"millis"` // milliseconds since the report
 	Epoch   uint64  `json:"epoch"`
@@ -74,8 +74,8 @@ type sharedReport struct {
 	Digest  digest  `json:"digest,omitzero"`
 }
 
-// storeSharedReports stores the reports that the leader has received, so that every member can
-// show the state of the others.
+// storeSharedReports stores the reports that the leader has passed on, so that every member can show the state of
+// the others.
 func (c *cluster) storeSharedReports(reports map[string]sharedReport) {
 	c.reportsMu.Lock()
 	defer c.reportsMu.Unlock()
@@ -236,7 +236,7 @@ func (c *cluster) reportTo(ctx context.Context, address string, r report) (answe
 	if err := json.Unmarshal(text, &answer); err != nil {
 		return answer, err
 	}
-	if strings.HasPrefix(answer.Refused, tooOld) { // a later version may use the directory
+	if strings.HasPrefix(answer.Refused, tooOld) { // no ban: a later version may use the directory
 		c.stop(errors.New(answer.Refused))
 		return answer, errors.New(answer.Refused)
 	}
@@ -280,6 +280,7 @@ func (c *cluster) handleReport(ctx context.Context, from peer.Identity, body []b
 	return json.Marshal(answer)
 }
 
+// forwardReport relays another member's report to the leader. A report is relayed at most once.
 func (c *cluster) forwardReport(ctx context.Context, r report) (reportAnswer, error) {
 	to := c.leadership()
 	if r.Relayed || to.id == "" || to.id == r.ID {
@@ -365,8 +366,8 @@ func (c *cluster) checkVersion(recorded, reported Member) error {
 	return c.fsm.used.admits(reported)
 }
 
-// mayJoin returns an error for new members until the first member has stored its own
-// data in the log.
+// mayJoin returns an error for a new member until the first member has loaded its data and called
+// [Log.OpenCluster].
 func (c *cluster) mayJoin(id string) error {
 	servers, err := c.configuration()
 	if err != nil {

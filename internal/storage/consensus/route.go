@@ -7,22 +7,21 @@ import (
 )
 
 const (
-	// detourTime is how long the reports of a member arrive only through another one before
-	// the leader hands over to that one.
+	// detourTime is how long a member's reports must arrive only through a relay before the leader transfers the
+	// leadership to that relay.
 	detourTime = 5 * time.Second
-	// detourEvery is the shortest time between two such handovers, in case that no member
-	// reaches all others.
+	// detourEvery is the minimum interval between two such transfers, in case no member reaches all others.
 	detourEvery = time.Minute
 )
 
-// detour is the way of a member's reports to this leader while it cannot reach it directly.
+// detour records that a member's reports reach this leader only through a relay.
 type detour struct {
 	via           string // ID of the member that forwards them
 	since, latest time.Time
 }
 
-// noteRoute records on the leader whether a report came from its member itself. from is the
-// member that sent it.
+// noteRoute records on the leader whether a report arrived directly or through a relay. from is the member that
+// delivered it.
 func (c *cluster) noteRoute(r *report, from string) {
 	c.reportsMu.Lock()
 	defer c.reportsMu.Unlock()
@@ -60,8 +59,8 @@ func (c *cluster) longestDetour() (member string, way detour, ok bool) {
 	return member, way, ok
 }
 
-// checkRoutes hands the leadership over if a member cannot reach this leader, but can reach
-// another voter. Members get the entries of the log only from the leader itself.
+// checkRoutes transfers the leadership to the relay of a member that cannot reach this leader, if the relay is a
+// voter. A relay forwards that member's messages, but log entries come only directly from the leader.
 func (w *watcher) checkRoutes() {
 	if !w.leads() || time.Since(w.detoured) < detourEvery {
 		return
@@ -87,11 +86,12 @@ func (w *watcher) checkRoutes() {
 	}
 }
 
-// maxUnreported is for how many checks of the [watcher] a leader may lack the reports of a majority.
+// maxUnreported is the number of checks of the [watcher] for which a leader may lack the reports of a majority.
 const maxUnreported = 5
 
-// checkReports hands the leadership over if this leader reaches a majority of the voters, but they do
-// not reach it. It would keep leading, get none of their changes and declare their clients lost.
+// checkReports transfers the leadership if this leader can connect to a majority of the voters, but they cannot
+// connect to it. Raft would keep it as the leader, although it would receive none of their changes and would
+// declare their clients lost.
 func (w *watcher) checkReports() {
 	servers, err := w.configuration()
 	all := voters(servers)

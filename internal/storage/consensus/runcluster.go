@@ -53,13 +53,13 @@ func (l *Log) runCluster(ctx context.Context) (err error) {
 	return errors.Join(err, n.close())
 }
 
-// finishTime is how long a stopping member waits for its entries. A leader without a majority gives
-// them up sooner.
+// finishTime is how long a stopping member waits in finishEntries. A leader without a majority fails its pending
+// entries sooner.
 const finishTime = 2 * heartbeat
 
-// finishEntries waits for the change of the membership and the decision that are in progress, and
-// admits no new ones until release is called. The library never reports the result of an entry that is
-// committed, but not yet applied, when it shuts down.
+// finishEntries waits for the membership change and the batch of [cluster.appendInTerm] that are in progress, and
+// blocks new ones until release is called. Their callers could otherwise wait forever: when the library shuts down,
+// it never reports the result of an entry that is committed but not yet applied.
 func (c *cluster) finishEntries() (release func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), finishTime)
 	defer cancel()

@@ -109,7 +109,7 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	if err == nil || s.damage == nil {
 		return meta, state, err
 	}
-	// An error in opening a file is no damage, unless the file is missing from an existing snapshot.
+	// A failure to open a file does not count as damage, unless the file is missing from an existing snapshot.
 	dir := filepath.Join(s.dir, id)
 	pathErr, isPathErr := errors.AsType[*fs.PathError](err)
 	unopened := isPathErr && pathErr.Op == "open" && !errors.Is(err, fs.ErrNotExist)
@@ -147,14 +147,15 @@ func (s *snapshotStore) finished(info *snapshotInfo) {
 			continue
 		}
 		if last != nil && last.index >= info.index {
-			s.removeOlder() // it has uncommitted entries, and must not stand in for this one
+			s.removeOlder() // it includes uncommitted entries, so it must not serve as the fallback
 		}
 		return
 	}
 }
 
-// follows reports whether the snapshot ends after an entry. The term comes first, as in the library:
-// after [Recover], a former leader may have more entries than the snapshot that replaces them.
+// follows reports whether the snapshot ends after the entry with the given index and term. Terms are compared
+// first, as in the library, because after [Recover] a former leader may have more entries than the snapshot that
+// replaces them.
 func (s *snapshotInfo) follows(index, term uint64) bool {
 	return s.term > term || s.term == term && s.index > index
 }
@@ -188,7 +189,7 @@ func (s *snapshotStore) checkRoom() error {
 	}
 	need := roomFor(last.size)
 	free, ok := s.free()
-	// Without room for a state that has doubled, the older snapshot goes first.
+	// Delete the older snapshot first if there is no room for a state that has doubled.
 	if ok && free < 2*need && free+s.olderSize() >= need {
 		s.removeOlder()
 		free, ok = s.free()

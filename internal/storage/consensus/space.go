@@ -14,18 +14,19 @@ import (
 // next snapshot, because without one the log can never be shortened.
 
 const (
-	// tightFactor defines a tight disk: it has room for fewer than this number of further snapshots.
-	// The older snapshot and its entries are then given up.
+	// tightFactor defines a tight disk: one with room for fewer than this number of further snapshots. On a tight
+	// disk, the older snapshot and its entries are deleted.
 	tightFactor = 4
-	// tightEntries is how many entries before the newest snapshot stay on a tight disk, for members
-	// that are a moment behind. They stay only if tightEntriesBytes are free for them.
+	// tightEntries is the number of entries before the newest snapshot that a tight disk keeps for members that are
+	// slightly behind. They are kept only if tightEntriesBytes are free for them.
 	tightEntries      = 64
 	tightEntriesBytes = 64 << 20
-	// logShare is the part of the usable space after which a snapshot is due, however large the state.
+	// logShare limits the log to 1/logShare of the usable space. A snapshot is then due, however large the state.
 	logShare = 8
 	// maxSpare limits the space that [Log.CheckRoom] leaves for other files, such as the history.
 	maxSpare = 320 << 20
-	// refusalSnapshots is how often a log that refuses growth takes a snapshot, in case the state shrank.
+	// refusalSnapshots is how often the log takes a snapshot while [Log.CheckRoom] refuses commands, in case the
+	// state has shrunk.
 	refusalSnapshots = 30 * time.Second
 	// diskUseAge is the longest time for which a [diskUse] is valid.
 	diskUseAge = 10 * time.Millisecond
@@ -39,9 +40,9 @@ func (e *NoRoomError) Error() string {
 	return fmt.Sprintf("the disk has %d MiB left, but the server needs %d MiB to write snapshots of its data", e.Available>>20, e.Needed>>20)
 }
 
-// CheckRoom returns a [*NoRoomError] if the disk could not take further snapshots after a command of
-// size bytes has let the state grow to stateSize bytes. A caller that then refuses the command keeps
-// the log able to store commands that remove data.
+// CheckRoom returns a [*NoRoomError] if the disk would have no room for further snapshots after a command of size
+// bytes has grown the state to stateSize bytes. The caller should then refuse the command, so that the log can
+// still store commands that remove data.
 func (l *Log) CheckRoom(size, stateSize int64) error {
 	n, leave, err := l.enter()
 	if err != nil {
@@ -69,7 +70,7 @@ func (l *Log) CheckRoom(size, stateSize int64) error {
 	return &NoRoomError{Available: available, Needed: needed}
 }
 
-// diskUse is what the files of the log take and leave of the disk, in bytes.
+// diskUse is a measurement of the space that the log's files use and of the space that is left, in bytes.
 type diskUse struct {
 	known     bool  // the system has reported the free space
 	available int64 // free, or taken by an unfinished snapshot
@@ -77,11 +78,11 @@ type diskUse struct {
 	log       int64
 
 	at     time.Time
-	writes uint64 // to the log until then
+	writes uint64 // the number of writes to the log at that time
 }
 
-// recentDiskUse reads the use of the disk. The commands that share a write to the log also share a
-// reading, because its system calls would take a sixth of the time of a small command.
+// recentDiskUse measures the disk usage, or returns a recent measurement. Commands that share a write to the log
+// also share a measurement, because its system calls would take a sixth of the time of a small command.
 func (n *node) recentDiskUse() *diskUse {
 	writes := n.logs.writes.Load()
 	if use := n.diskUse.Load(); use != nil && use.writes == writes && time.Since(use.at) < diskUseAge {
@@ -112,8 +113,8 @@ func (n *node) spaceNeedsSnapshot(last snapshotInfo) bool {
 	return ok && bytes >= (free+last.size+n.logs.file.Size())/logShare
 }
 
-// compactionLimitWithinSpace returns a function for [logStore].compactionLimit that deletes more than limit on a
-// tight disk.
+// compactionLimitWithinSpace wraps limit, a function for [logStore].compactionLimit. On a tight disk, the wrapper
+// removes the older snapshot and allows more entries to be deleted.
 func (n *node) compactionLimitWithinSpace(limit func() (uint64, error)) func() (uint64, error) {
 	return func() (uint64, error) {
 		index, err := limit()

@@ -9,12 +9,13 @@ import (
 
 // This file explains why a member that has just started has no contact with a leader.
 
-// dnsCacheTime is how long after its start a member may be called at its previous IP address.
-// CoreDNS caches for 30 s by default, and the last call to that address must time out.
+// dnsCacheTime is how long after a member's start the others may still dial its previous IP address. CoreDNS caches
+// for 30 s by default, and the last attempt at that address must time out too.
 const dnsCacheTime = time.Minute
 
-// awaitsDNS reports whether this member has reached a leader that may not find it yet, because its name
-// can still stand for its previous IP address. That ends by itself, so it is no fault of the link.
+// awaitsDNS reports whether this member has reached a leader that may be unable to connect back, because the
+// member's host name may still resolve to its previous IP address. That condition ends by itself, so it is not
+// reported as [SymptomLink].
 func (c *cluster) awaitsDNS() bool {
 	if c.serving.Load() || time.Since(c.started) >= dnsCacheTime || !c.reportAccepted.Load() {
 		return false
@@ -35,8 +36,8 @@ const (
 		"If the data is lost on every member, move all data directories away and restore again"
 )
 
-// adviseWithoutData says what to do if this server lacks the data and finds no leader. A restore is
-// never the advice while another member has data, which is newer than any backup.
+// adviseWithoutData returns the advice for operators if this server lacks the data and finds no leader. It never
+// advises a restore while a reachable member has data, because that data is newer than any backup.
 func (c *cluster) adviseWithoutData(ctx context.Context) string {
 	if !c.cfg.Cluster.Seed {
 		return keepSurvivors

@@ -21,8 +21,8 @@ const oldMarkName = "begun"
 // so that it survives the loss of dir.
 func markOf(dir string) string { return filepath.Clean(dir) + ".begun" }
 
-// readMark reports whether a first start was completed in dir (begun) and whether the
-// mark is at its current path (marked) and not only at that of an earlier version.
+// readMark looks for the file that records the first start. begun reports whether a first start was completed in
+// dir. marked reports whether the file is at its current path, and not only at the path that earlier versions used.
 func readMark(dir string) (begun, marked bool, err error) {
 	if marked, err = exists(markOf(dir)); err != nil || marked {
 		return marked, marked, err

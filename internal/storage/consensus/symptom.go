@@ -79,8 +79,8 @@ func (c *cluster) symptom() Symptom {
 	return cmp.Or(c.joinSymptom(), differs, link, copying, c.symptoms.lasting(&c.symptoms.listed), c.symptoms.lasting(&c.symptoms.visitor))
 }
 
-// symptomOf returns the symptom of any member. What a member reports about itself comes first, unless
-// it has fallen silent.
+// symptomOf returns the symptom of any member. The member's own report takes precedence over what others have
+// noticed, unless the member has stopped reporting.
 func (c *cluster) symptomOf(m Member) Symptom {
 	if m.ID == c.cfg.ID {
 		return c.symptom()
@@ -234,8 +234,9 @@ func dialSymptom(err error) Symptom {
 	return Symptom{SymptomLink, "it reaches the leader, but the leader cannot connect to it (" + err.Error() + "); " + checkLink}
 }
 
-// noticed returns the symptom that this member has noticed in connecting to another one. A member
-// that is simply down has none. While this member cannot join, refusals are its own symptom.
+// noticed returns the symptom that this member infers from its failed connections to another member. A member that
+// is simply down has none. While this member itself cannot join, refusals count as its own symptom and not as the
+// other's.
 func (c *cluster) noticed(id string) Symptom {
 	heard, recent := c.reachable(id)
 	cannotJoin := c.joinSymptom().Kind != ""
@@ -268,7 +269,7 @@ func (c *cluster) stopFor(p Symptom) {
 	c.stop(errors.New(p.Text))
 }
 
-// reportFatal tells the leader for which symptom this member stops, if there is one.
+// reportFatal reports to the leader the symptom that is stopping this member, if there is one.
 func (c *cluster) reportFatal(ctx context.Context) {
 	if c.symptoms.fatal.Load() == nil || c.leads() {
 		return

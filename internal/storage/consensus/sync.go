@@ -67,7 +67,7 @@ func (r *reader) awaitApplied(ctx context.Context, index uint64) error {
 		if r.hasApplied(index) && !r.proposer.hasPendingUpTo(r.lastOwn) {
 			return nil
 		}
-		// Nothing announces an entry without a command, or a proposal that is withdrawn.
+		// Poll as well, because advanced is not closed for an entry without a command or for a withdrawn proposal.
 		if err := r.wait(ctx, advanced, time.After(retryLeader)); err != nil {
 			return err
 		}
@@ -94,8 +94,10 @@ func (r *reader) wait(ctx context.Context, event <-chan struct{}, timeout <-chan
 
 // hasApplied reports whether the state machine has applied all commands up to index.
 //
-// The library's AppliedIndex cannot tell, because it includes entries that are only queued. The index of
-// the state machine alone cannot either, because it never sees the library's own entries, such as the first of a term.
+// Neither available index answers that alone. The library's AppliedIndex includes entries that are only queued for
+// the state machine. The state machine's index omits the library's own entries, such as the no-op at the start of a
+// term. So hasApplied also accepts a committed index if no entry between the state machine's index and that one is
+// a command.
 func (c *cluster) hasApplied(index uint64) bool {
 	applied := max(c.fsm.applied.Load(), c.reads.passed.Load())
 	if index <= applied {

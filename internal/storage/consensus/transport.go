@@ -119,8 +119,8 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 			args = rest
 			continue
 		}
-		// If the member cannot store the entries, the library would go back to older ones and then to
-		// a snapshot, again and again.
+		// Retry if the follower could not store the entries. The library would treat that as a log mismatch, and
+		// would fall back to older entries and then to a snapshot, again and again.
 		unstored := err == nil && !resp.NoRetryBackoff && resp.Term <= args.Term
 		if err == nil && !unstored || heartbeat || !t.pause(id, args.Term) {
 			return err
@@ -143,10 +143,12 @@ func splitMessage(m *raft.AppendEntriesRequest, size int) (part, rest *raft.Appe
 	return part, rest
 }
 
-// withVerifiedCommit limits the committed index of a message to its last entry. A follower treats all
-// its entries up to that index as committed, but beyond the message it may have entries of a former
-// leader. The library sends such messages: it reads the committed index later than it chooses the
-// entries.
+// withVerifiedCommit caps the commit index of a request at the request's last entry.
+//
+// A follower treats all of its entries up to the commit index as committed, but the request proves that the logs
+// match only up to its last entry. For example, a request ends at entry 10 and has the commit index 12. A follower
+// that still has a former leader's entries 11 and 12 would apply them. The library does send such requests, because
+// it reads the commit index after it has chosen the entries.
 func withVerifiedCommit(m *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	last := m.PrevLogEntry
 	if k := len(m.Entries); k > 0 {
@@ -160,12 +162,12 @@ func withVerifiedCommit(m *raft.AppendEntriesRequest) *raft.AppendEntriesRequest
 	return &limited
 }
 
-// RequestPreVote implements [raft.WithPreVote]. A member that still knows the lost leader
-// refuses. The library would wait for another election timeout then; this asks again until the
-// member has noticed the loss, too, or the election is over.
+// RequestPreVote implements [raft.WithPreVote]. A voter refuses a pre-vote while it still knows the lost leader,
+// and the library would then wait for another election timeout. RequestPreVote instead asks again until that voter
+// has noticed the loss too, or the election is over.
 //
-// After a failed write, this member asks nobody for pauseAfterFailedWrite. A term still fits on a full disk, so it would
-// be elected and fail again, many times in a row.
+// After a failed write, this member requests no pre-votes for pauseAfterFailedWrite. A term still fits on a full
+// disk, so the member would otherwise be elected and fail again, many times in a row.
 func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if err := t.disk.failedWithin(pauseAfterFailedWrite); err != nil {
 		return err
@@ -205,12 +207,12 @@ func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 const (
 	// retryFollower is the pause after a message to a member failed.
 	retryFollower = 100 * time.Millisecond
-	// retryPreVote is the pause after a member has refused a pre-vote. By then, another member
-	// that has noticed the loss of the leader later has won its election. If this one asked
-	// during that, both would vote for themselves.
+	// retryPreVote is the pause after a voter has refused a pre-vote. It is long enough for a member that noticed
+	// the loss of the leader later to win its own election. Asking during that election would split the vote.
 	retryPreVote = 500 * time.Millisecond
-	// pauseAfterFailedWrite lets the other members elect one of themselves. It must end, because the disks of all members may
-	// have been full, and only a leader's entries show that there is space again.
+	// pauseAfterFailedWrite is how long a member with a failed write does not campaign, so that the others can
+	// elect one of themselves. The pause must end, because the disks of all members may have been full, and only a
+	// leader's entries show that there is space again.
 	pauseAfterFailedWrite = 5 * heartbeat
 )
 

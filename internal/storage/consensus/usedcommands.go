@@ -8,9 +8,9 @@ import (
 	"sync"
 )
 
-// usedCommands holds the names of the commands that have made the cluster's data. A server that does
-// not know all of them can apply neither the log nor a snapshot. The set may have too many names if
-// its history is not known, but never one that a member lacks. It is safe for concurrent use.
+// usedCommands holds the names of the commands that have produced the cluster's data. A server that does not know
+// all of them can apply neither the log nor a snapshot. If the history of the data is unknown, the set may include
+// unused commands, but never one that a member lacks. It is safe for concurrent use.
 type usedCommands struct {
 	known Commands // of this member; set before the library starts
 
@@ -35,7 +35,8 @@ func (u *usedCommands) note(command []byte) {
 	u.names[name] = true
 }
 
-// limitTo removes the names that a member does not know. It runs with the data, so they are unused.
+// limitTo removes the names that m does not know. That member is running with the cluster's data, so those commands
+// cannot have been used.
 func (u *usedCommands) limitTo(m Member) {
 	if m.Removed || len(m.Commands) == 0 {
 		return
@@ -77,9 +78,9 @@ func (u *usedCommands) list() []string {
 	return names
 }
 
-// tooOld begins the reason for which the leader refuses a server that lacks a used command. Earlier
-// versions store every refusal in the data directory, and this version ignores that one. Released
-// members and their directories have only this text and no code, so it must not be reworded.
+// tooOld is the prefix of the reason with which the leader refuses a server that lacks a used command. Earlier
+// versions store every refusal in the data directory as a ban; this version ignores a ban with this prefix.
+// Released members and their directories have only this text and no error code, so it must not be reworded.
 const tooOld = "this version of Rollcall is too old for the cluster"
 
 // admits returns an error if a server lacks a command that the cluster has used.

@@ -32,11 +32,11 @@ type watcher struct {
 	silent     map[string]bool        // members that do not answer, while this one is the leader
 	failed     bool                   // the disk does not accept writes
 	lastLeader time.Time              // when this member last had a leader
-	leaderless bool                   // it is logged that there is no leader
+	leaderless bool                   // the lack of a leader has been logged
 
 	writes, spent int64     // of the disk at the last check
-	fast          time.Time // when the disk was not slow
-	slow          bool      // this is logged
+	fast          time.Time // when the disk was last not slow
+	slow          bool      // the slow disk has been logged
 	detoured      time.Time // when checkRoutes last handed the leadership over
 	unreported    int       // checks in a row at which this leader lacked the reports of a majority
 	handedOver    time.Time
@@ -150,7 +150,8 @@ func (w *watcher) checkMembers() {
 	}
 }
 
-// checkSymptoms logs the symptoms that no other check logs: of this member, and on the leader of all.
+// checkSymptoms logs the symptoms that no other check logs. A follower logs its own symptoms and any
+// [SymptomReplaced]. The leader logs those of all members.
 func (w *watcher) checkSymptoms() {
 	for _, m := range w.fsm.members.list() {
 		p := w.symptomOf(m)
