@@ -32,8 +32,9 @@ func (e snapshotEntry) isEmptyOverride() bool {
 
 func (e *overrideEntry) ref() InstanceRef { return InstanceRef{e.ServiceKey, e.Target.identity()} }
 
-// AdaptBackup returns a function that writes a backup with the present drains of ephemeral instances, in place of
-// those that backups of v0.5.0 have.
+// AdaptBackup returns a function that rewrites a backup for a restore. The result has the store's current drains of
+// ephemeral instances, so that the restore leaves them as they are. They replace any such drains in the backup, which
+// backups of v0.5.0 contain.
 func (s *Store) AdaptBackup(backup io.Reader) func(io.Writer) error {
 	drains := map[InstanceRef]*Drain{}
 	for _, e := range s.overrideEntries() {

@@ -14,23 +14,24 @@ type Beat struct {
 	Meta
 	Service  ServiceKey
 	Instance InstanceKey
-	// Keep leaves an unhealthy owner as it is: in a cluster the log changes it.
+	// Keep prevents the beat from marking an unhealthy owner as healthy. It is set in a cluster, where that change must
+	// go through the log.
 	Keep bool
 }
 
 // BeatState is the result of a beat.
 type BeatState struct {
-	// Known: the instance exists. Otherwise nothing was changed.
+	// Known is true if the instance exists. Otherwise nothing was changed.
 	Known bool
-	// Deregistered: the instance was deregistered less than [DeregisteredMemory] ago,
-	// so this is a late beat of a client that has left.
+	// Deregistered is true if the instance was deregistered less than [DeregisteredMemory] ago, so that this is a late
+	// beat of a client that has left.
 	Deregistered bool
 	// Interval is the beat interval that the instance's metadata asks for, 0 for the
 	// default.
 	Interval time.Duration
-	// Unnamed: the client library of the HTTP owner is not known; see [Store.Introduce].
+	// Unnamed is true if the client library of the HTTP owner is not known; see [Store.Introduce].
 	Unnamed bool
-	// Ill: the owner is unhealthy and was left so; see [Beat.Keep].
+	// Ill is true if the owner is unhealthy, and [Beat.Keep] has prevented its recovery.
 	Ill bool
 }
 
@@ -84,7 +85,7 @@ func (sh *shard) beat(b *Beat) (state BeatState, recovered bool) {
 	state.Interval = r.inst.BeatTimes().Interval
 	h := r.ownershipOfKind(OwnerHTTP)
 	if h == nil {
-		// A copy of the mirror ends with its original, so the client must register.
+		// A mirrored copy is removed together with its original, so the client must make its own registration.
 		state.Known = !r.inst.Ephemeral || !r.visibleOwnership().base.IsCopy()
 		return state, false
 	}

@@ -45,7 +45,7 @@ func (e *InstanceChange) isMissing(s *Store) bool {
 }
 
 func (c *ChangeInstances) apply(s *Store) (Result, error) {
-	return c.applyWithLimit(s, func(*Mark) bool { return true }) // entries of v0.5.0 have one limit for all namespaces
+	return c.applyWithLimit(s, func(*Mark) bool { return true }) // log entries of v0.5.0 have one limit for all namespaces
 }
 
 // applyWithLimit applies the command. sharesLimit selects the marks that count towards [MaxMarks] with SetMark.

@@ -23,8 +23,8 @@ type clients struct {
 type client struct {
 	id  ClientID
 	run *MemberRun // nil on a standalone server
-	// detached is set if the connection ended with a restart or a hand-over (see [DetachClient]),
-	// and its instances wait for the client to reconnect.
+	// detached is set if the connection has ended, and its instances wait for the client to reconnect. See
+	// [DetachClient] and [Store.OpenDetachedClient].
 	detached     atomic.Bool
 	hasTakenOver atomic.Bool          // see [Store.NoteTakeover]
 	wait         atomic.Pointer[Wait] // see [Store.BeginWait]
@@ -36,15 +36,15 @@ type client struct {
 
 	mu      sync.Mutex
 	closed  bool
-	records recordSet // what it keeps alive
-	// first is the service of the first record. Nearly always all records are in its
-	// namespace; elsewhere counts the others by their namespaces.
+	records recordSet // the instances that it owns
+	// first is the service of the first record. Nearly always, all records are in the namespace of that service.
+	// elsewhere counts the other records by namespace.
 	first     *service
 	elsewhere map[string]int
 	subs      []*Subscriber // in no order
 }
 
-// memberRun returns where the connection ends; zero on a standalone server.
+// memberRun returns the run of the member that the client is connected to. It is zero on a standalone server.
 func (c *client) memberRun() MemberRun {
 	if c.run == nil {
 		return MemberRun{}
@@ -90,8 +90,7 @@ func (cs *clients) open(c *client) {
 // HasClient reports whether a connection is open. It may be detached.
 func (s *Store) HasClient(id ClientID) bool { return s.clients.get(id) != nil }
 
-// IsDetached reports whether a connection ended with a restart or a hand-over, and its instances
-// wait for the client to reconnect.
+// IsDetached reports whether a connection has ended, and its instances wait for the client to reconnect.
 func (s *Store) IsDetached(id ClientID) bool {
 	c := s.clients.get(id)
 	return c != nil && c.detached.Load()
@@ -101,9 +100,9 @@ func clientClosed(id ClientID) *command.Error {
 	return command.Refuse(command.ClientClosed, "", string(id), "connection %s is closed", id)
 }
 
-// lockOwner is lockOpen for an owner. In a cluster, the log defines which connections
-// exist. So an unknown connection is added. It belongs to another member, or this member has just
-// closed it and the log does not say so yet.
+// lockOwner is like lockOpen, but takes an owner. In a cluster it first adds an unknown connection, because there the
+// log defines which connections exist. Such a connection belongs to another member, or this member has just closed it
+// and the log does not say so yet.
 func (cs *clients) lockOwner(o Owner) *client {
 	if o.Run != (MemberRun{}) {
 		run := o.Run // so that only this copy is allocated

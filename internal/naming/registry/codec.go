@@ -169,8 +169,9 @@ func Restamp(c Command, now command.Instant) {
 	}
 }
 
-// LimitTime dates a command by the time of the cluster, which its member may not have known when it
-// accepted the command: the wall time is at most that of now, and the revision time is as far ahead.
+// LimitTime adjusts the time of a command to now, the time of the cluster. The member may not have known that time when
+// it accepted the command. Afterwards the wall time is at most that of now, and the revision time is as far ahead of
+// the wall time as it is in now.
 func LimitTime(c Command, now command.Instant) {
 	if m := metaOf(c); m != nil {
 		m.At.Wall = min(m.At.Wall, now.Wall)

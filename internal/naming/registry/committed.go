@@ -5,18 +5,24 @@ import (
 	"slices"
 )
 
-// Committed is the state that the log of a cluster defines. Only [Committed.Apply] changes it, so members that have
-// applied the same entries write the same snapshot. Clients never read it: a member lists a [Store] that follows it.
+// Committed is the state that the log of a cluster defines.
+//
+// Invariant: it depends on the log alone. Only [Committed.Apply] changes it, so members that have applied the same log
+// entries write the same snapshot. For example, a registration that a member has accepted without a leader is not in it
+// until the log has the command.
+//
+// Clients never read a Committed. They read the listed state, a [Store] that follows it; see follow.go.
 //
 // A Committed is not safe for concurrent use.
 type Committed struct {
 	store *Store
-	// now is the latest time of an entry on the log's clock, in milliseconds. A later entry can have an earlier
-	// time, because each entry has the time of its proposal.
+	// now is the highest time of any applied log entry, in milliseconds on the log's clock. It need not be the time of
+	// the last one, because each log entry has the time of its proposal.
 	now        int64
 	sweptAt    int64 // the value of now at the last sweep
 	tombstones map[InstanceRef][]tombstone
-	// overrideChanged has the time of the last change of each override. entryTime is that of the present entry.
+	// overrideChanged has the time of the last change of each override, so that an older request does not end it.
+	// entryTime is the time of the log entry that is being applied.
 	overrideChanged map[InstanceRef]Tick
 	entryTime       Tick
 }
@@ -39,10 +45,11 @@ func (t overrideTimes) Emit(e *Event) {
 	}
 }
 
-// Apply applies the command of an entry with the time at, in milliseconds on the log's clock.
+// Apply applies the command of a log entry. at is the time of that entry, in milliseconds on the log's clock.
 //
-// Apply also completes the command with what it has decided. The command then has the same effect on a store that
-// follows c, although that store knows no times and may have other instances.
+// Apply modifies cmd: it writes its decisions into the command. The command then has the same effect on the listed
+// state, although that store compares no times and may have other instances. For example, Apply deletes the changes of
+// a [ChangeInstances] whose instances are missing, and clears the requirements of the others.
 func (c *Committed) Apply(cmd Command, at int64) (Result, error) {
 	c.now = max(c.now, at)
 	c.entryTime = TickOf(at)
@@ -74,6 +81,8 @@ func (c *Committed) Apply(cmd Command, at int64) (Result, error) {
 	return c.store.Apply(cmd)
 }
 
+// expire applies the expiry of a lease, unless the client has registered again or deregistered since the leader checked
+// it. A removal leaves a tombstone with the time of the registration, not that of the expiry.
 func (c *Committed) expire(cmd *ExpireLease) (Result, error) {
 	key := cmd.RegistrationKey()
 	h := c.ownership(key)
@@ -86,7 +95,8 @@ func (c *Committed) expire(cmd *ExpireLease) (Result, error) {
 	return c.store.Apply(cmd)
 }
 
-// changeInstances applies whole, which is or contains cmd. It leaves in cmd the changes whose requirements were met.
+// changeInstances applies whole, which is cmd itself or the [TakeOut] that embeds it. It then reduces cmd to the
+// changes whose requirements were met, and clears those requirements, so that the listed state makes the same changes.
 func (c *Committed) changeInstances(whole Command, cmd *ChangeInstances) (Result, error) {
 	result, err := c.store.Apply(whole)
 	if err != nil {
@@ -155,7 +165,7 @@ func (c *Committed) ClientsOf(run MemberRun) []ClientID { return c.store.Clients
 // HasClient reports whether the log has a registration of a connection, and has not closed the connection since.
 func (c *Committed) HasClient(id ClientID) bool { return c.store.HasClient(id) }
 
-// IsDetached reports whether other connections may take over the instances of a connection.
+// IsDetached reports whether the log has detached a connection, so that other connections may take over its instances.
 func (c *Committed) IsDetached(id ClientID) bool { return c.store.IsDetached(id) }
 
 // WaitOf returns the wait of a detached connection. It returns nil if the connection was loaded from a snapshot.

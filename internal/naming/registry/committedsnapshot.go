@@ -6,13 +6,15 @@ import (
 	"slices"
 )
 
-// logCounters has the counters of a [Committed]. It is a part of the first line of a snapshot.
+// logCounters holds the counters of a [Committed] in the first line of a snapshot. Time is [Committed.now], and Floor
+// is [Store.Floor].
 type logCounters struct {
 	Time  int64 `json:"time"`
 	Floor int64 `json:"floor"`
 }
 
-// Snapshot returns a function that writes the whole state as it is now, in the form of [Store.Durable].
+// Snapshot captures the whole state, and returns a function that writes it in the format of [Store.Durable]. The
+// function may run later, while c changes.
 func (c *Committed) Snapshot() func(io.Writer) error {
 	s := c.store
 	var services, shown []snapshotEntry
@@ -25,7 +27,7 @@ func (c *Committed) Snapshot() func(io.Writer) error {
 		shown = append(shown, snapshotEntry{Shown: svc.shown()})
 		registered.begin(svc)
 		for _, r := range svc.records {
-			for _, h := range slices.Backward(r.below()) { // the latest last, so that it is the latest again
+			for _, h := range slices.Backward(r.below()) { // oldest first, so that loading restores the order
 				registered.add(&h)
 			}
 			registered.add(&r.top)
@@ -59,7 +61,7 @@ func (c *Committed) Snapshot() func(io.Writer) error {
 	}
 }
 
-// shown returns the visible state of a service without its instances.
+// shown returns the snapshot entry for the kind, clusters and revision that readers see of a service.
 func (svc *service) shown() *shownEntry {
 	e := &shownEntry{ServiceKey: svc.key, Kind: svc.info.Kind, Revision: svc.revision}
 	for _, c := range svc.clusters {
@@ -80,7 +82,8 @@ func (c *Committed) detachedEntries() (entries []snapshotEntry) {
 	return entries
 }
 
-// tombstoneEntries returns the tombstones that have not run out. Only those of one instance have an order.
+// tombstoneEntries returns the unexpired tombstones. Those of one instance keep their order, but the instances are not
+// sorted.
 func (c *Committed) tombstoneEntries() (entries []snapshotEntry) {
 	for ref := range c.tombstones {
 		for t := range c.tombstonesOf(ref) {
@@ -92,7 +95,7 @@ func (c *Committed) tombstoneEntries() (entries []snapshotEntry) {
 	return entries
 }
 
-// LoadCommitted returns the state that a snapshot or a backup has.
+// LoadCommitted returns the committed state that a snapshot or a backup contains.
 func LoadCommitted(snap *Snapshot) *Committed {
 	c := NewCommitted()
 	c.store.Install(snap, Meta{})

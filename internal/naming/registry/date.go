@@ -5,16 +5,21 @@ import "encoding/binary"
 // DatedName is the name in the log of all commands with a [Date].
 const DatedName = "dated"
 
-// datePrefix is the first byte of those commands. No other command begins with it.
+// datePrefix is the first byte of an encoded command with a [Date]. No other command begins with it.
 const datePrefix byte = 6
 
-// Date is the time at which a member proposed a command. The ages in the command count back from it, so a command that is
-// delayed on its way to the leader does not become newer. Commands of v0.7.0 and earlier have none: their ages count
-// back from the time of their entry.
+// Date is the timestamp of a proposal. The ages in a command count back from it, so a command that is delayed on its
+// way to the leader does not become newer.
+//
+// For example, a client deregisters at second 1, and its member proposes the command at second 3 with an age of 2 s.
+// The request counts for second 1, even if the command reaches the leader at second 9.
+//
+// Commands of v0.7.0 and earlier have no date. Their ages count back from the time of their log entry.
 type Date struct {
-	// Proposed is in milliseconds on the log's clock; 0 if the command has no date.
+	// Proposed is the time of the proposal, in milliseconds on the log's clock. It is 0 if the command has no date.
 	Proposed int64
-	// Idle is the time since the last sign of life of the client, in milliseconds. It is known before the proposal.
+	// Idle is the time from the client's last sign of life to the proposal, in milliseconds. It may be set before
+	// Proposed is.
 	Idle int64
 }
 
@@ -24,8 +29,9 @@ func SetDate(c Command, date Date) { metaOf(c).Date = date }
 // IsSet reports whether a command has a date.
 func (d Date) IsSet() bool { return d.Proposed != 0 }
 
-// before returns the time that lies age milliseconds before the proposal. at is the time of the entry, which no
-// proposal can follow.
+// before returns the time that lies age milliseconds before the proposal. at is the time of the log entry. It is used
+// as the time of the proposal if there is no date, or if the date is later, because a proposal cannot follow its own
+// entry.
 func (d Date) before(age, at int64) int64 {
 	if !d.IsSet() {
 		return at - age
@@ -71,5 +77,5 @@ func cutDate(data []byte) (date Date, deregisterScope Farewell, rest []byte, err
 	return date, deregisterScope, data[r.at:], nil
 }
 
-// ProposedAt returns the time from which the log counts the age of a command. at is the time of its entry.
+// ProposedAt returns the time from which the log counts the age of a command. at is the time of its log entry.
 func ProposedAt(c Command, at int64) int64 { return metaOf(c).Date.before(0, at) }

@@ -19,7 +19,8 @@ type Deregister struct {
 	Instance InstanceKey `json:"instance"`
 	// Age is the time from the request to its proposal in a cluster, in milliseconds.
 	Age int64 `json:"age,omitempty"`
-	// Farewell is set if the command is the request of its connection. Only a command with a [Date] carries it.
+	// Farewell is the scope of the deregistration. It is set only if the connection itself has made the request, and is
+	// encoded only if the command has a [Date].
 	Farewell Farewell `json:"-"`
 	// EndsOverride also ends the override of the instance, unless the result has KeepsOverride. Overrides are durable, so
 	// only a command of the log may set it. The log has such a command under another name, which v0.4.0 does not know.
@@ -67,7 +68,8 @@ func (c *Deregister) apply(s *Store) (Result, error) {
 	return Result{Unknown: h == nil}, nil
 }
 
-// targetedOwnership returns the registration of a connected client that the request of another connection names, or nil.
+// targetedOwnership returns the registration that the request was aimed at, if it belongs to another connection that is
+// still open. Otherwise it returns nil.
 func (c *Deregister) targetedOwnership(r *record) *ownership {
 	// A cause with a detail belongs to a command that the server has derived from the request.
 	if c.Cause.Detail != "" || c.Farewell.Scope == AllIfLast {
@@ -82,8 +84,9 @@ func (c *Deregister) targetedOwnership(r *record) *ownership {
 	return nil
 }
 
-// emitIgnored emits an event if a request has tried to end h, the registration of another gRPC client. h may be nil.
-// Shutdown hooks do that, and the answer of Nacos does not tell them that nothing has happened.
+// emitIgnored emits a [DeregistrationIgnored] if a request has tried to remove h, the registration of another gRPC
+// client. h may be nil. Shutdown hooks make such requests, and the response, which must match that of Nacos, does not
+// tell them that nothing has happened.
 func (s *Store) emitIgnored(sh *shard, r *record, h *ownership, m Meta) {
 	if h == nil || m.Cause.Kind != command.CauseRequest {
 		return

@@ -2,23 +2,29 @@ package registry
 
 import "slices"
 
-// The protocol does not link a client's new connection to its former one. So the metadata decides which registrations of
-// other connections a deregistration is about.
+// A client that has reconnected may deregister an instance that its former connection still owns. That registration
+// must go too, but the protocol does not link the two connections. So the metadata decides which registrations of other
+// connections a deregistration applies to.
 
-// Scope says which registrations of a client's former connections a deregistration ends. The zero value ends none.
+// Scope selects the registrations of a client's former connections that a deregistration removes. The zero value
+// removes none.
 type Scope uint8
 
 // Each scope includes the previous one.
 const (
-	// SameEntries ends the registrations that share an entry with the deregistered one.
+	// SameEntries removes the registrations that have an entry with the same metadata as a deregistered one.
 	SameEntries Scope = iota + 1
-	// AllIfLast ends all registrations of the instance, unless another client of the instance is still connected.
+	// AllIfLast also removes all other registrations of the instance, except copies, if no other client of the instance
+	// is still connected.
 	AllIfLast
-	// AllEntries ends all registrations of the instance. The request has named an address, and none of its entries.
+	// AllEntries removes all registrations of the instance. It is for a request that names an address, but matches none
+	// of its entries.
 	AllEntries
 )
 
-// Farewell is the scope of a deregistration: it says which registrations of the client's former connections end too.
+// Farewell is the scope of a deregistration: it selects the registrations of the client's former connections that are
+// removed too. The zero value selects none.
+//
 // For example, a client registers at one member, reconnects to another, and deregisters there. The first connection's
 // entry must go, while that of a second client at the same address, with other metadata, must stay.
 type Farewell struct {
@@ -27,7 +33,8 @@ type Farewell struct {
 	Entries []uint64 `json:"entries,omitempty"`
 }
 
-// FarewellOf returns the scope of a deregistration by a connection that has registered i. The end of a copy says nothing about its original.
+// FarewellOf returns the scope of a deregistration by a connection that has registered i. That is [AllIfLast], or
+// [SameEntries] if i is a copy, because the removal of a copy says nothing about its original.
 func FarewellOf(i *Instance) Farewell {
 	f := Farewell{Scope: AllIfLast}
 	if i.IsCopy() {
@@ -39,8 +46,8 @@ func FarewellOf(i *Instance) Farewell {
 	return f
 }
 
-// Ends reports whether the deregistration applies to the registration i of a former connection. isLast is true if no other
-// client of the instance is connected.
+// Ends reports whether the deregistration removes i, the registration of a former connection. isLast is true if no
+// other client of the instance is connected.
 func (f Farewell) Ends(i *Instance, isLast bool) bool {
 	if f.Scope == AllEntries || f.Scope == AllIfLast && isLast && !i.IsCopy() {
 		return true

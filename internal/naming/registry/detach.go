@@ -5,25 +5,26 @@ import (
 	"time"
 )
 
-// DetachClient is a local command: a connection ended because its client was asked to go
-// to another server. Its subscriptions end. Its instances stay until a connection
-// registers them again, or until a [CloseClient] ends the wait. Detaching an unknown
-// connection does nothing.
+// DetachClient is a local command: a connection has ended, but its client is expected to reconnect, for example after a
+// redirect to another server. [WaitCause] lists the reasons.
+//
+// The subscriptions of the connection end. Its instances stay until another connection takes them over, or until a
+// [CloseClient] ends the wait. Detaching an unknown connection does nothing.
 type DetachClient struct {
 	Meta
 	Client ClientID `json:"client"`
 	// Unhealthy also marks the instances as unhealthy.
 	Unhealthy bool `json:"unhealthy,omitempty"`
-	// Wait is how long the connection's member will wait for the client; 0 if that is not known. It changes no state.
+	// Wait is how long the connection's member will wait for the client, or 0 if that is not known.
 	Wait time.Duration `json:"wait,omitempty"`
-	// Why is the cause of that wait. It changes no state either.
+	// Why is the cause of that wait. Wait and Why only describe the [Wait] to readers, and change no stored state.
 	Why WaitCause `json:"why,omitempty"`
 }
 
 // AsWait returns the wait that the command begins.
 func (c *DetachClient) AsWait() Wait {
 	w := Wait{Cause: c.Why, Since: c.At.Wall, Limit: c.Wait}
-	if c.Why == WaitServerLost { // the leader has given the member some time to answer
+	if c.Why == WaitServerLost { // the wait began when the member fell silent, before the leader acted
 		w.Since -= c.Date.Idle
 	}
 	return w

@@ -90,8 +90,8 @@ func (d *Drain) LatestLimit() int64 {
 	return d.Until
 }
 
-// EndDrains is a durable command: it ends the drains and marks that have one of some time limits. A drain
-// that was extended after the command was proposed therefore stays.
+// EndDrains is a durable command: it ends the drains and marks whose time limit is in Limits. A drain that was extended
+// after the command was proposed has another limit, and therefore stays.
 type EndDrains struct {
 	Meta
 	// Limits has values of [Drain].Until and [Mark].Until, in ascending order.

@@ -19,8 +19,7 @@ type durableState struct {
 	revision int64
 	// instances counts the registrations of persistent instances.
 	instances int
-	// configured: somebody created or configured the service, so that it stays when it
-	// is empty.
+	// configured is true if somebody created or configured the service, so that it stays when it is empty.
 	configured bool
 }
 
@@ -36,8 +35,7 @@ func (s *Store) changeDurable(svc *service, at command.Instant) *durableState {
 	return svc.durable
 }
 
-// addDurable records the registration of a persistent instance. known: the instance was
-// persistent before.
+// addDurable records the registration of a persistent instance. known is true if the instance was persistent before.
 func (s *Store) addDurable(svc *service, c *Register, known bool) {
 	state := s.changeDurable(svc, c.At)
 	if c.Kind != KindAny && state.info.Kind == KindAny && state.instances == 0 && !state.configured {

@@ -7,15 +7,17 @@ import (
 )
 
 // One port can serve several protocols or frameworks, and each registers the port with its own metadata. Callers
-// therefore get one entry for each different metadata that connections have registered for an instance.
+// therefore get one entry for each different metadata that connections have registered for an instance. For example, if
+// one connection registers 10.0.0.1:80 with the metadata web and another with admin, the store has one instance, and
+// the list has two entries.
 //
-// An Instance with several entries has them in [Rare.Entries], and its own fields are those of its main entry. That
-// holds for a connection's batch and for the instance that readers see. Code that does not ask for the entries sees
-// one instance for each address.
+// An Instance with several entries has all of them in [Rare.Entries], and its own fields repeat those of its main
+// entry; see [instanceOf]. That holds both for what one connection has registered and for the instance that readers
+// see. Code that does not ask for the entries sees one instance for each address.
 
-// Entries yields the entries of the instance: the instance itself, unless it has several.
+// Entries yields the entries of the instance. An instance with only one entry yields itself.
 //
-// The entry that has changed last comes last. The Java SDK compares only the last entry of each address when it
+// The most recently changed entry comes last, because the Java SDK compares only the last entry of each address when it
 // decides whether to call its listeners.
 func (i *Instance) Entries() iter.Seq[*Instance] {
 	return func(yield func(*Instance) bool) {
@@ -31,9 +33,10 @@ func (i *Instance) Entries() iter.Seq[*Instance] {
 	}
 }
 
-// HasSeveralEntries reports whether callers get the instance more than once.
+// HasSeveralEntries reports whether the instance has more than one entry, and so appears more than once in a list.
 func (i *Instance) HasSeveralEntries() bool { return i.several() != nil }
 
+// several returns the entries of the instance, or nil if it has only one.
 func (i *Instance) several() []Instance {
 	if i.Rare == nil || i.Rare.Entries == nil || len(*i.Rare.Entries) < 2 {
 		return nil
@@ -64,7 +67,7 @@ func (i *Instance) hasEntry(entry *Instance) bool {
 // SharesEntry reports whether both instances have an entry with the same metadata.
 func (i *Instance) SharesEntry(other *Instance) bool { return other.AnyEntry(i.hasEntry) }
 
-// Covers reports whether the instance has all entries of other.
+// Covers reports whether the instance has an entry with the same metadata for each entry of other.
 func (i *Instance) Covers(other *Instance) bool {
 	return !other.AnyEntry(func(entry *Instance) bool { return !i.hasEntry(entry) })
 }
@@ -81,8 +84,8 @@ func EntriesOf(list []*Instance) []*Instance {
 	return entries
 }
 
-// GroupEntries returns one instance for each address in a batch. An instance is healthy if any of its entries is.
-// The result may be batch itself.
+// GroupEntries merges the items of a batch that have the same address and cluster into one instance with several
+// entries. An instance is healthy if any of its entries is. The result may be batch itself.
 func GroupEntries(batch []Instance) []Instance {
 	if len(batch) < 2 {
 		return batch
@@ -110,7 +113,8 @@ func GroupEntries(batch []Instance) []Instance {
 	return instances
 }
 
-// distinctEntries returns the last entry with each metadata, in the same order.
+// distinctEntries returns the entries without duplicates, in the same order. Of those with equal metadata, it keeps the
+// last.
 func distinctEntries(entries []Instance) (distinct []Instance) {
 	seen := map[Metadata]bool{}
 	for _, entry := range slices.Backward(entries) {
@@ -123,9 +127,11 @@ func distinctEntries(entries []Instance) (distinct []Instance) {
 	return distinct
 }
 
-// instanceOf returns the instance that has the entries, and keeps the slice. The main entry is one that gets calls
-// if possible, so that the instance is available if any entry is. The choice does not depend on the order, so that
-// a reconnection does not move the instance to another application.
+// instanceOf returns an instance with the given entries. It retains the slice.
+//
+// The main entry, whose fields the instance takes, is one that gets calls if possible. So the instance is available if
+// any entry is. The choice does not depend on the order of the entries, so that a reconnection does not move the
+// instance to another application.
 func instanceOf(entries []Instance) Instance {
 	if len(entries) == 1 {
 		return entries[0]
@@ -173,14 +179,14 @@ func changedLast(entries []Instance, known *Instance) {
 	slices.SortStableFunc(entries, func(a, b Instance) int { return place(&a) - place(&b) })
 }
 
-// sources returns the registrations that make entries, latest first. They are those of connections. Copies count
-// only while the instance has no original.
+// sources returns the registrations that contribute entries to the instance, latest first. Only those of connections
+// do. Copies contribute only while the instance has no original.
 func (r *record) sources() []ownership {
 	copiesCount := r.visibleOwnership().base.IsCopy()
 	return slices.DeleteFunc(r.ownerships(), func(h ownership) bool { return h.client == nil || !copiesCount && h.base.IsCopy() })
 }
 
-// entries returns a copy of the registered entries; nil unless there are several.
+// entries returns a copy of the entries that the owners have registered, or nil if there is only one.
 func (r *record) entries() (entries []Instance) {
 	if len(r.below()) == 0 {
 		return slices.Clone(r.top.base.several())
@@ -211,7 +217,7 @@ type EntryStatus struct {
 	Clients  []ClientID
 }
 
-// entryStatuses returns nil unless the instance has several entries.
+// entryStatuses returns the status of each entry, or nil if the instance has only one.
 func (r *record) entryStatuses() []EntryStatus {
 	shown := r.inst.several()
 	if shown == nil {

@@ -1,15 +1,17 @@
 package registry
 
-// Releases up to v0.6.0 knew no entries, so a new connection always replaced the detached ones. Their commands
-// must keep that effect. A command about a connection that follows the rules of entries begins with one more byte.
+// Releases up to v0.6.0 had only one entry for each instance, so a new connection always replaced the detached ones.
+// The commands in their logs must keep that effect. Newer commands about a connection therefore begin with an extra
+// byte, which selects the rules in entries.go and takeover.go. [DecodeCommand] sets [Meta.withoutEntries] if it is
+// missing.
 
-// EntriesName is the name in the log of all commands that follow the rules of entries.
+// EntriesName is the name in the log of all commands that allow several entries for an instance.
 const EntriesName = "with-entries"
 
 // entriesPrefix is the first byte of those commands. No other command begins with it.
 const entriesPrefix byte = 5
 
-// concernsEntries reports whether the rules of entries can change the effect of a command.
+// concernsEntries reports whether the effect of a command can depend on whether several entries are allowed.
 func concernsEntries(c Command) bool {
 	switch c := c.(type) {
 	case *Register:

@@ -8,10 +8,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// Brake delays mass expiry. When many instances of one service stop sending beats at the
-// same time, the network or the registry is more likely at fault than the instances.
-// Their removal then waits for one more delete timeout. Explicit deregistrations and
-// ordinary removals are never delayed.
+// Brake delays mass expiry. When many instances of one service stop sending beats at the same time, the network or the
+// registry is more likely at fault than the instances. The brake then holds: their removal waits for one more delete
+// timeout. Explicit deregistrations and ordinary removals are never delayed.
 type Brake struct {
 	Enabled bool `config:"expiry.brake" scope:"cluster" help:"Delay removal when many instances of a service stop sending heartbeats at once, which suggests a network failure. The delay is one extra delete timeout, usually 30 s."`
 	// The brake holds when at least MinInstances, and at least the share MinShare of the
@@ -29,7 +28,7 @@ func DefaultBrake() Brake { return Brake{Enabled: true, MinInstances: 10, MinSha
 type brakeState struct {
 	held         bool
 	until, rearm time.Duration
-	passed       time.Duration // the time for which it was last found not to hold
+	passed       time.Duration // when a check last found too few silent instances
 }
 
 // Due holds durable commands that became due with time. The caller sends them through the
@@ -106,7 +105,7 @@ func (s *Store) checkLease(sh *shard, r *record, at command.Instant) {
 		s.scheduleCheck(sh, r)
 	case s.isBraking(sh, r.svc, at):
 		due := r.svc.brake.until
-		if h.healthy { // marking is not held
+		if h.healthy { // the brake delays only the removal, not the change of health
 			due = min(due, at.Lease-silence+timeout)
 		}
 		sh.wheel.schedule(r, due)
@@ -139,7 +138,7 @@ func (s *Store) isBraking(sh *shard, svc *service, at command.Instant) bool {
 	}
 	silent, beating, timeout := svc.silent(at.Lease)
 	if silent < s.cfg.Brake.MinInstances || float64(silent) < s.cfg.Brake.MinShare*float64(beating) {
-		b.passed = at.Lease // removals do not raise the share; not counted again at this time
+		b.passed = at.Lease // removals cannot raise the share, so one count is enough for this time
 		return false
 	}
 	*b = brakeState{held: true, until: at.Lease + timeout, rearm: at.Lease + 2*timeout}
@@ -173,8 +172,8 @@ func (s *Store) releaseBrakes(sh *shard, at command.Instant) {
 	})
 }
 
-// silent returns how many instances are kept by beats, how many of them are silent, and
-// the shortest delete timeout of the silent ones.
+// silent returns how many instances have missed their beat timeout, how many depend on beats at all, and the shortest
+// delete timeout of the silent ones.
 func (svc *service) silent(now time.Duration) (silent, beating int, shortest time.Duration) {
 	shortest = maxBeatTime
 	for _, r := range svc.records {

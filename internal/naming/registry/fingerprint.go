@@ -12,10 +12,11 @@ const (
 	SDKSlow
 )
 
-// Fingerprint describes the program behind a connection. Its two lowest bits are the [SDKKind]. The other bits
-// are a hash that is equal for all connections of the program.
+// Fingerprint describes the program behind a connection. Its two lowest bits are the [SDKKind]. The other bits are a
+// hash that is equal for all connections of the program.
 //
-// The log, snapshots and the history store the fingerprint where v0.8.0 ignores it. So no command's effect may depend on it.
+// No command's effect may depend on the fingerprint, because the log, snapshots and the history store it in a place
+// that v0.8.0 ignores.
 type Fingerprint uint32
 
 const sdkKindMask = 3

@@ -2,11 +2,12 @@ package registry
 
 import "slices"
 
-// The methods in this file let the store that a member of a cluster lists follow its [Committed] state. They change
-// only what differs, so subscribers are notified only of real changes.
+// The methods in this file update the listed state, which is the [Store] that the clients of a member read, from the
+// member's [Committed] state. They change only what differs, so subscribers are notified only of real changes.
 
-// SetRegistrations gives an instance exactly the listed registrations, latest first. Persistent registrations
-// can change only their health and their place, because durable commands add and remove them.
+// SetRegistrations replaces the registrations of an instance with list, which has the latest first. It neither adds nor
+// removes a persistent registration, because only durable commands may do that. It does update the health and the
+// position of one.
 func (s *Store) SetRegistrations(ref InstanceRef, list []Registration, m Meta) {
 	sh := s.shard(ref.Service)
 	sh.mu.Lock()
@@ -65,8 +66,9 @@ func (s *Store) setRegistration(sh *shard, ref InstanceRef, want *Registration, 
 	}
 }
 
-// setSerial gives an ephemeral registration the serial number of want. A member chooses the number of a provisional
-// registration alone, and the log may have given it to another instance. The caller holds the shard's lock.
+// setSerial gives an ephemeral registration the serial number of want. The two can differ because a member numbers a
+// provisional registration by itself, and the log may have given that number to another instance. The caller holds the
+// shard's lock.
 func (s *Store) setSerial(sh *shard, ref InstanceRef, want *Registration, m Meta) {
 	r := sh.services[ref.Service].find(ref.Instance)
 	if r == nil {
@@ -82,8 +84,8 @@ func (s *Store) setSerial(sh *shard, ref InstanceRef, want *Registration, m Meta
 	s.refresh(sh, r, m, InstanceUpdated, want.Owner)
 }
 
-// FollowService gives a service the kind and at least the revision that it has in c. If c lacks the service,
-// it stays only while it has instances.
+// FollowService gives a service the kind that it has in c, and at least the revision. It creates the service if only c
+// has it. If c lacks the service, FollowService removes it unless it has instances.
 func (s *Store) FollowService(c *Committed, key ServiceKey, m Meta) {
 	sh := s.shard(key)
 	sh.mu.Lock()

@@ -2,7 +2,8 @@ package registry
 
 import "slices"
 
-// HeldServices returns the services whose expiry the brake holds, sorted; see [Store.Held].
+// HeldServices returns the services in which the [Brake] delays the removal of expired instances, sorted. See also
+// [Store.Held].
 func (s *Store) HeldServices() []ServiceKey {
 	var keys []ServiceKey
 	for i := range s.shards {

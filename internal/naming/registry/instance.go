@@ -31,13 +31,12 @@ type Instance struct {
 	// Drained instances are left out of look-ups, because of a [Drain] or a [Mark]. Their Weight is 0.
 	// No client registers this field.
 	Drained bool `json:"-"`
-	// Marked instances keep their health and are not expired (0.9 and 1.x).
+	// Marked is the flag "marked" of Nacos 0.9 and 1.x: the instance keeps its health and does not expire. It is
+	// unrelated to a [Mark].
 	Marked bool `json:"marked,omitempty"`
-	// HideID: the instance was registered through the HTTP API of v2 or v3, which show no
-	// instance ID.
+	// HideID is true if the instance was registered through the HTTP API of v2 or v3, which show no instance ID.
 	HideID bool `json:"hideId,omitempty"`
-	// Unclustered says how a gRPC client wrote that it names no cluster. The computed ID
-	// contains it.
+	// Unclustered records how a gRPC client left out the cluster name, because the computed ID depends on that.
 	Unclustered Unclustered `json:"unclustered,omitempty"`
 }
 
@@ -84,8 +83,8 @@ func (i *Instance) IsAvailable() bool { return i.Healthy && i.IsInTraffic() }
 // IsInTraffic reports whether the instance is available whenever it is healthy.
 func (i *Instance) IsInTraffic() bool { return i.Enabled && i.Weight > 0 }
 
-// IsCopy reports whether the instance was copied from another registry, by `rollcall mirror` or as a
-// fallback. A copy never hides the registration of a client, nor answers for its heartbeats.
+// IsCopy reports whether the instance was copied from another registry, by `rollcall mirror` or as a fallback. A copy
+// never hides the registration of a client, and does not count as that registration when the client sends a heartbeat.
 func (i *Instance) IsCopy() bool {
 	if !strings.Contains(string(i.Metadata), "rollcall.") {
 		return false // much faster than decoding the keys
@@ -101,7 +100,7 @@ func (i *Instance) IsCopy() bool {
 // MirroredFrom returns the registry from which `rollcall mirror` has copied the instance, or "".
 func (i *Instance) MirroredFrom() string { return i.Metadata.getRare(mirroredFrom) }
 
-// Unmark removes the metadata entry that makes the instance a copy.
+// Unmark removes the metadata key with which `rollcall mirror` labels its copies. It is unrelated to a [Mark].
 func (i *Instance) Unmark() { i.Metadata = i.Metadata.Without(mirroredFrom) }
 
 // OwnID returns the ID that the client chose; empty when it is computed.
@@ -136,11 +135,11 @@ func (i *Instance) Site() string {
 	return i.Rare.Site
 }
 
-// Unclustered is how a client writes that it names no cluster: Java sends null, Go an
-// empty string. Both mean the cluster DEFAULT.
+// Unclustered is the way in which a client leaves out the cluster name: Java sends null, and Go an empty string. Both
+// mean the cluster DEFAULT.
 type Unclustered uint8
 
-// The ways to name no cluster. The zero value is an instance with a cluster.
+// The ways to leave out the cluster name. The zero value is for an instance that has one.
 const (
 	NullCluster Unclustered = iota + 1
 	BlankCluster
@@ -219,9 +218,9 @@ type BeatTimes struct {
 	// Interval is the time between beats that the server tells the client; 0 means the
 	// switch clientBeatInterval.
 	Interval time.Duration
-	// Timeout without a beat makes the instance unhealthy.
+	// Timeout is the time without a beat after which the instance becomes unhealthy.
 	Timeout time.Duration
-	// Delete without a beat removes it.
+	// Delete is the time without a beat after which the instance is removed.
 	Delete time.Duration
 }
 

@@ -7,16 +7,25 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
-// A client may use any member, so its requests can reach the log in the wrong order. Each request therefore has the time
-// at which its member heard it, and the later request wins. HTTP clients are compared with HTTP clients, and
-// connections with connections. A tombstone keeps the time when a registration has ended.
+// This file orders conflicting requests for one instance. A client may use any member, so its requests can reach the
+// log in the wrong order.
+//
+// Invariant: the later request wins, whatever the order of the log. Each request has the time at which its member heard
+// it. HTTP clients are compared with HTTP clients, and connections with connections. When a registration is removed, a
+// tombstone keeps its time for the comparison.
 //
 // For example, a member that is cut off accepts a registration at second 1, and the client deregisters at another
 // member at second 2. The registration reaches the log at second 9, finds the tombstone of second 2, and is ignored.
 //
-// A connection's registration counts from the last sign of life of its client. So a client that has lost against
-// another one, but is still connected, wins when its member proposes the registration again.
+// The time of a connection's registration is that of its client's last sign of life, not that of the request. So a
+// client that has lost against another one, but is still connected, wins when its member proposes the registration
+// again.
+//
+// Requests for ephemeral instances have a [Date], except in logs of v0.7.0 and earlier. Those skip most of these rules,
+// because they must keep the effect that they had then.
 
+// register applies a registration, unless a later request supersedes it. at is the time of the log entry. register
+// completes cmd with its time and with the stored instance; see [Committed.Apply].
 func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 	key := cmd.RegistrationKey()
 	heard := TickOf(cmd.Date.before(cmd.Date.Idle, at))
@@ -25,6 +34,8 @@ func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 		cmd.Changed = TickOf(cmd.Date.before(cmd.Age, at))
 	case key.Kind == OwnerConnection && cmd.Date.IsSet():
 		cmd.Changed = heard
+		// A registration normally shows that its connection is open. It does not if the connection was detached with a
+		// later sign of life: the command was then only delayed.
 		cmd.staysDetached = c.CountInstances(key.Client) > 0 && c.isLater(c.store.clients.get(key.Client).lastHeard, heard)
 	}
 	if c.isLate(cmd, key, heard) {
@@ -43,7 +54,7 @@ func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 		result.Late = c.orderByRequestTime(key.Ref(), cmd.Meta)
 	}
 	if key.Kind == OwnerConnection && !cmd.Date.IsSet() {
-		// Logs of v0.7.0 must replay with the revisions by which that release dated its lists.
+		// Logs of v0.7.0 must replay with the same revisions, because that release used them as the times of its lists.
 		c.service(key.Service).catchUpRevision(cmd.At.RevisionTime())
 	}
 	cmd.stored = c.ownership(key).base
@@ -54,10 +65,10 @@ func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 	return result, nil
 }
 
-// minRevisionGap is the least difference, in milliseconds, for which [service.catchUpRevision] raises a revision.
+// minRevisionGap is how far a revision must be behind, in milliseconds, for [service.catchUpRevision] to raise it.
 const minRevisionGap = 1000
 
-// catchUpRevision raises the revision of the service to r if it is much lower, without a change.
+// catchUpRevision raises the revision of the service to r if it is at least minRevisionGap lower. It emits no event.
 func (svc *service) catchUpRevision(r int64) {
 	if svc.revision <= r-minRevisionGap {
 		svc.revision = r
@@ -65,7 +76,12 @@ func (svc *service) catchUpRevision(r int64) {
 	}
 }
 
-// isLate reports whether a later request has decided against a registration. heard is the last sign of life of its client.
+// isLate reports whether a registration must be ignored, because a later request supersedes it or may have done so.
+// heard is the last sign of life of its client.
+//
+// An owner that still has a registration is compared only with that. A new owner is compared with the tombstones, and a
+// new connection also with the other connections. A new owner whose client was last heard more than [TombstoneTTL] ago
+// is always late, because the tombstone that would supersede it may have expired.
 func (c *Committed) isLate(cmd *Register, key RegistrationKey, heard Tick) bool {
 	switch {
 	case key.Kind == OwnerHTTP && c.isChangedAfter(key.Ref(), cmd.Changed):
@@ -73,14 +89,18 @@ func (c *Committed) isLate(cmd *Register, key RegistrationKey, heard Tick) bool 
 	case !cmd.Date.IsSet():
 		return false
 	}
-	if own := c.ownership(key); own != nil { // the requests of other connections have left it alone
+	if own := c.ownership(key); own != nil { // no request of another connection has removed it
 		return key.Kind == OwnerConnection && c.isLater(own.changed, heard)
 	}
-	isTooOld := heard.Age(TickOf(c.now)) > TombstoneTTL // its tombstone may have run out
+	isTooOld := heard.Age(TickOf(c.now)) > TombstoneTTL // its tombstone may have expired
 	return isTooOld || key.Kind == OwnerConnection && (c.isReplacedAfter(cmd, key, heard) || c.isDeregisteredAfter(cmd, key, heard))
 }
 
-// isReplacedAfter reports whether a connection has made a later registration that would have replaced that of cmd.
+// isReplacedAfter reports whether a connection has made a later registration that would have taken over that of cmd,
+// had the two arrived in order; see takeover.go.
+//
+// For example, a client registers the metadata v1 at a member that is cut off. It then reconnects to another member,
+// and registers v2. If v1 reaches the log last, it is ignored, so that callers do not get both entries.
 func (c *Committed) isReplacedAfter(cmd *Register, key RegistrationKey, heard Tick) bool {
 	r := c.record(key.Ref())
 	return r != nil && r.anyOwner(func(h *ownership) bool {
@@ -92,7 +112,8 @@ func (c *Committed) isReplacedAfter(cmd *Register, key RegistrationKey, heard Ti
 	})
 }
 
-// isDeregisteredAfter reports whether a connection has made a later deregistration that would have ended the registration of cmd.
+// isDeregisteredAfter reports whether a connection has made a later deregistration that would have removed the
+// registration of cmd, had the two arrived in order. The scope in the tombstone decides.
 func (c *Committed) isDeregisteredAfter(cmd *Register, key RegistrationKey, heard Tick) bool {
 	isLast := !cmd.isRepair() && !c.hasConnectedClient(key.Ref())
 	for t := range c.tombstonesOf(key.Ref()) {
@@ -103,13 +124,14 @@ func (c *Committed) isDeregisteredAfter(cmd *Register, key RegistrationKey, hear
 	return false
 }
 
-// isRepair reports whether the client of a registration has shown life since the log lost it. Connections with other
-// metadata are then other clients of the instance, and neither replaces the other. Without a date, a repair is an ordinary
-// registration, as in logs of v0.7.0.
+// isRepair reports whether the registration is a repair: the log had lost it, and its client has shown a sign of life
+// since. That client has not moved, so connections with other metadata belong to other clients, and neither replaces
+// the other. A repair without a date counts as an ordinary registration, as it does in logs of v0.7.0.
 func (c *Register) isRepair() bool { return c.Date.IsSet() && c.Cause.Kind == command.CauseRepair }
 
-// orderByRequestTime moves the registration that was applied last behind those that were requested later, because readers see
-// the first one. It reports whether there are any.
+// orderByRequestTime keeps the registrations of an instance in the order of their requests, latest first, because
+// readers see the first one. It moves the registration that was just applied behind those that were requested later,
+// and reports whether there were any.
 func (c *Committed) orderByRequestTime(ref InstanceRef, m Meta) bool {
 	list := c.store.Registrations(ref)
 	place := 0
@@ -123,6 +145,15 @@ func (c *Committed) orderByRequestTime(ref InstanceRef, m Meta) bool {
 	return place > 0
 }
 
+// deregister applies a deregistration. at is the time of the log entry. There are three cases:
+//
+//   - An HTTP request is ignored if the client has registered or deregistered later. Otherwise it leaves a tombstone.
+//   - A connection's own request always applies, because its member keeps the requests of one connection in order. It
+//     leaves a tombstone with its scope, which also removes the registrations of the client's former connections.
+//   - A command that a server has derived, such as the removal of a former connection's registration, leaves no
+//     tombstone. It is ignored if the log knows of a later sign of life of that connection.
+//
+// In each case, an override that was changed after the request stays.
 func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
 	key := cmd.RegistrationKey()
 	ref := key.Ref()
@@ -132,7 +163,7 @@ func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
 	isOwnRequest := cmd.Farewell.Scope != 0
 	switch {
 	case key.Kind == OwnerHTTP && c.isChangedAfter(ref, requested):
-		if cmd.EndsOverride { // it was meant for the registration that has ended, and not for the later one
+		if cmd.EndsOverride { // the override belonged to the earlier registration, not to the later one
 			_, _ = c.store.Apply(cmd.DropOverride()) // never fails
 		}
 		return Result{Outdated: true, Late: true}, nil
@@ -156,12 +187,17 @@ func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
 		c.removeDeregistered(ref, cmd.Meta)
 	}
 	if svc := c.service(cmd.Service); svc != nil && result.Unknown && cmd.Age > 0 && !cmd.Date.IsSet() {
-		svc.changed(&cmd.Meta) // see register
+		svc.changed(&cmd.Meta) // logs of v0.7.0 must replay with the same revisions; see register
 	}
 	return result, err
 }
 
-// detach applies a command that may detach connections. The date in m says when their clients were last heard.
+// detach applies a command that may detach the given connections. It records the last sign of life of each detached
+// one, which the date in m gives. It then removes the registrations that their clients have deregistered on newer
+// connections.
+//
+// The connection's own member knows that time, while the leader only estimates it. So a [DetachClient] replaces the
+// recorded time, and a [MemberLost] only sets a missing one.
 func (c *Committed) detach(cmd Command, m Meta, at int64, connections ...ClientID) (Result, error) {
 	result, err := c.store.Apply(cmd)
 	if !m.Date.IsSet() {
@@ -173,7 +209,7 @@ func (c *Committed) detach(cmd Command, m Meta, at int64, connections ...ClientI
 			continue
 		}
 		connection := c.store.clients.get(id)
-		if _, isFromItsMember := cmd.(*DetachClient); isFromItsMember || connection.lastHeard == 0 { // the leader only estimates
+		if _, isFromItsMember := cmd.(*DetachClient); isFromItsMember || connection.lastHeard == 0 {
 			connection.lastHeard = heard
 		}
 		for _, ref := range c.InstancesOfClient(id) {
@@ -183,8 +219,12 @@ func (c *Committed) detach(cmd Command, m Meta, at int64, connections ...ClientI
 	return result, err
 }
 
-// removeDeregistered removes the registrations of detached connections that a newer connection has deregistered since their
-// last sign of life. The member that got the request may have taken those connections for connected.
+// removeDeregistered removes the registrations of detached connections that their clients have deregistered on a newer
+// connection. The member that got the request could not remove them if it took the former connection for open.
+//
+// Either the deregistration or the detachment may reach the log first, so both call this function. For example, a
+// client registers over connection c1 at member A. A stops answering, and the client deregisters over c2 at B. The
+// tombstone of c2 removes the registration of c1 when the leader detaches A's connections.
 func (c *Committed) removeDeregistered(ref InstanceRef, m Meta) {
 	for t := range c.tombstonesOf(ref) {
 		r := c.record(ref)
@@ -199,13 +239,16 @@ func (c *Committed) removeDeregistered(ref InstanceRef, m Meta) {
 	}
 }
 
+// isDeregisteredBy reports whether the deregistration that left t removes h. The connection of h must be one that the
+// deregistering client may have used before: it is detached, is not the newer of the two, and has not outlived the
+// request. The registration must also be in the scope of t.
 func (c *Committed) isDeregisteredBy(t tombstone, ref InstanceRef, h *ownership) bool {
 	isFormer := h.isDetached() && !t.client.IsOlderThan(h.client.id) && !c.outlives(h, t.changed)
 	return isFormer && t.scope.Ends(h.base, !c.hasConnectedClient(ref))
 }
 
-// IsDeregistered reports whether a deregistration applies to the registration of a detached connection. The log has spared
-// such a registration if the instance still seemed to have a connected client.
+// IsDeregistered reports whether a tombstone applies to the registration of a detached connection. Such a registration
+// can still exist if the instance seemed to have another connected client when the log last checked it.
 func (c *Committed) IsDeregistered(key RegistrationKey) bool {
 	h := c.ownership(key)
 	for t := range c.tombstonesOf(key.Ref()) {
@@ -216,18 +259,25 @@ func (c *Committed) IsDeregistered(key RegistrationKey) bool {
 	return false
 }
 
-// reconnectOverlap is how long an SDK may still acknowledge pushes on its former connection while it deregisters on the next one.
+// reconnectOverlap is how long an SDK may still acknowledge pushes on its former connection after it has deregistered
+// on the next one.
 const reconnectOverlap = 3 * time.Second
 
-// outlives reports whether a detached connection has registered after a request, or was in use for longer than reconnectOverlap.
+// outlives reports whether a detached connection was still in use after a request, and so belongs to another client.
+// That is the case if it registered after the request, or was heard more than reconnectOverlap after it.
 func (c *Committed) outlives(h *ownership, requested Tick) bool {
 	now := TickOf(c.now)
 	isUsed := c.isLater(h.client.lastHeard, requested) && requested.Age(now)-h.client.lastHeard.Age(now) > reconnectOverlap
 	return isUsed || c.isLater(h.changed, requested)
 }
 
-// addTombstonesOfConnection leaves tombstones for the recent registrations of a connection that is about to be closed. They have the
-// times of the registrations, because the client may have gone elsewhere long before its member noticed.
+// addTombstonesOfConnection leaves a tombstone for each registration of a connection that is about to be closed, unless
+// the registration is older than [TombstoneTTL].
+//
+// The tombstones have the times of the registrations, not that of the close, because the client may have moved long
+// before its member noticed. For example, a client registers at second 1 and moves to another member at second 2, and
+// its first connection is closed at second 9. The registration of second 2 must count even if it arrives after the
+// close.
 func (c *Committed) addTombstonesOfConnection(cmd *CloseClient) {
 	connection := c.store.clients.get(cmd.Client)
 	if connection == nil || !cmd.Date.IsSet() {
@@ -241,19 +291,21 @@ func (c *Committed) addTombstonesOfConnection(cmd *CloseClient) {
 	}
 }
 
-// isOverriddenAfter reports whether an override was changed after a request, which was made age milliseconds before its proposal.
+// isOverriddenAfter reports whether the override of an instance was changed after a request. The request was made age
+// milliseconds before its proposal, and at is the time of its log entry.
 func (c *Committed) isOverriddenAfter(ref InstanceRef, date Date, at, age int64) bool {
-	if date.IsSet() && !c.HasOverride(ref) { // its time may have been swept
+	if date.IsSet() && !c.HasOverride(ref) { // the result must not depend on whether a sweep has deleted the time
 		return false
 	}
 	return (date.IsSet() || age > 0) && c.isLater(c.overrideChanged[ref], TickOf(date.before(age, at)))
 }
 
-// isHeardAfter reports whether the log knows of a sign of life of a connection after a time. h may be nil.
+// isHeardAfter reports whether the log knows of a sign of life of the connection of h after t. h may be nil.
 func (c *Committed) isHeardAfter(h *ownership, t Tick) bool {
 	return h != nil && h.client != nil && (c.isLater(h.changed, t) || c.isLater(h.client.lastHeard, t))
 }
 
+// isLater reports whether t is later than u. It is false if either is unknown.
 func (c *Committed) isLater(t, u Tick) bool { return t.isLater(u, TickOf(c.now)) }
 
 // RequestTimes returns the times with which the log compares a request for an instance: those of its registrations, its
@@ -276,7 +328,8 @@ func (c *Committed) RequestTimes(ref InstanceRef) (times []int64) {
 	return times
 }
 
-// HasDeregisteredAt reports whether the log dates a connection's deregistration of an instance in the tick of a time.
+// HasDeregisteredAt reports whether a connection has a tombstone for an instance in the same [Tick] as millis, which is
+// a time on the log's clock.
 func (c *Committed) HasDeregisteredAt(key RegistrationKey, millis int64) bool {
 	return slices.ContainsFunc(c.tombstones[key.Ref()], func(t tombstone) bool { return t.client == key.Client && t.changed == TickOf(millis) })
 }

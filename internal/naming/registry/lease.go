@@ -144,8 +144,8 @@ func (s *Store) Expiry(l Lease, at command.Instant, silence time.Duration) *Expi
 	}
 }
 
-// Prune deletes expired entries that are kept for a limited time. Members that are not the
-// leader call it.
+// Prune deletes the expired records of recent deregistrations and expiries, and updates the lists of empty services.
+// Members that are not the leader call it instead of [Store.Overdue].
 func (s *Store) Prune(at command.Instant) {
 	for i := range s.shards {
 		sh := &s.shards[i]

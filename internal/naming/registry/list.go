@@ -10,8 +10,13 @@ type List struct {
 	Time int64
 }
 
-// List returns the current list of a service. Its time is now, unless these rules need a later one: it is at least
-// the revision, it never falls, and a changed list has a higher one. They also hold while the service does not exist.
+// List returns the current list of a service. Its time is now, or later if one of these rules requires it:
+//
+//   - The time is at least the revision of the service.
+//   - The time never decreases.
+//   - A changed list has a higher time than the list before it.
+//
+// The rules also hold while the service does not exist.
 func (s *Store) List(key ServiceKey, now int64) (list List) {
 	now = max(now, s.listFloor.Load())
 	sh := s.shard(key)

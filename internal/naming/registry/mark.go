@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// MaxMarks limits the marks of each namespace, and those that cover all namespaces.
+// MaxMarks is the maximum number of marks in one namespace. The marks that cover all namespaces have a separate limit
+// of the same size.
 const MaxMarks = 1000
 
 // MarkKey identifies a [Mark].
@@ -37,8 +38,8 @@ func (k MarkKey) compare(o MarkKey) int {
 	return cmp.Or(strings.Compare(k.IP, o.IP), cmp.Compare(k.Port, o.Port), strings.Compare(k.Namespace, o.Namespace))
 }
 
-// Mark says that a machine or a process is in maintenance. All instances there are drained, including those
-// that register later. A mark is immutable.
+// Mark records that a machine or a process is in maintenance. All of its instances are drained, including those that
+// register later. A mark is immutable.
 type Mark struct {
 	MarkKey
 	// Ports are the ports of the process, sorted; none for a machine.
@@ -120,8 +121,8 @@ func (s *Store) MarkOf(service ServiceKey, i *Instance) *Mark {
 	return nil
 }
 
-// withMark returns the marks of the store and m. If m replaces a mark, it keeps the beginning and the ports of that
-// mark, because the process may be stopped now.
+// withMark returns the marks of the store with m added. If m replaces a mark, it keeps that mark's start time and adds
+// its ports, because the process may be stopped now and have no registered ports.
 func (s *Store) withMark(m Mark) []*Mark {
 	earlier := s.marks.Load().find(m.MarkKey)
 	if earlier != nil {

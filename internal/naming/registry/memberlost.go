@@ -5,27 +5,28 @@ import (
 	"slices"
 )
 
-// RunState is the state of a member's connections after the leader lost contact with it.
+// RunState is what the leader declares about the connections of a [MemberRun] with which it has lost contact.
 type RunState uint8
 
-// The states in the order in which they follow each other.
+// The states, in the order in which a run passes through them.
 const (
-	// RunDetached: other connections may take over the instances.
+	// RunDetached detaches the connections, so that other connections may take over their instances.
 	RunDetached RunState = iota + 1
-	// RunSilent: instances without other owners are unhealthy. Only v0.8.0 and earlier releases propose it.
+	// RunSilent marks the instances as unhealthy, unless they have another healthy owner. Only v0.8.0 and earlier
+	// releases propose it.
 	RunSilent
-	// RunLost: the connections are closed.
+	// RunLost closes the connections.
 	RunLost
 )
 
-// MemberLost is a command of a cluster: the leader has lost contact with a run of a member
-// for some time, so its connections have probably ended.
+// MemberLost is a command of a cluster. The leader proposes it when it has had no contact with a run of a member for
+// some time, so that the connections of that run have probably ended. The command applies State to all of them.
 type MemberLost struct {
 	Meta
 	Run   MemberRun `json:"home"`
 	State RunState  `json:"state"`
-	// Present are clients that are connected to another member, but have not registered their
-	// instances there yet; sorted. With RunSilent, these instances keep their health.
+	// Present lists, sorted, the connections whose clients have reconnected to another member, but have not registered
+	// their instances there yet. RunSilent leaves the health of these instances alone.
 	Present []ClientID `json:"present,omitempty"`
 }
 
@@ -95,8 +96,8 @@ func (s *Store) MemberRuns() []MemberRun {
 	return runs
 }
 
-// AssignRun assigns the connections of a former standalone server to a run of this member that
-// has ended.
+// AssignRun assigns run to all connections that have none. It is for a standalone server that becomes a member: its
+// former connections then belong to a run that has ended.
 func (s *Store) AssignRun(run MemberRun) {
 	s.clients.mu.Lock()
 	defer s.clients.mu.Unlock()

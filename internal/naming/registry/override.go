@@ -73,8 +73,8 @@ func (o *Override) Apply(m Metadata) Metadata {
 	return m
 }
 
-// storedOverride is a stored override. goneAt is when its instance was removed, on the lease
-// clock, or present.
+// storedOverride is an override in a shard. goneAt is when its instance was removed, on the lease clock. It has the
+// value present while the instance exists.
 type storedOverride struct {
 	Override
 	goneAt time.Duration
@@ -138,11 +138,12 @@ type DropOverride struct {
 	Meta
 	Service ServiceKey  `json:"service"`
 	Target  InstanceKey `json:"target"`
-	// Age is the time since the request in milliseconds, if a member of a cluster has had to delay it. An override that
-	// has changed since stays.
+	// Age is the time since the request in milliseconds, if a member of a cluster has had to delay the command. An
+	// override that was changed after the request stays.
 	Age int64 `json:"age,omitempty"`
-	// KeepsValues ends only what belongs to the process that has deregistered: its drain, and enabled=true. A next
-	// process that registers as disabled therefore starts disabled. The other values belong to the address.
+	// KeepsValues limits the command to what belongs to the process that has deregistered: its drain, and enabled=true.
+	// So if the next process registers as disabled, it starts disabled. The other values belong to the address, and
+	// stay.
 	KeepsValues bool `json:"keepsValues,omitempty"`
 }
 

@@ -75,11 +75,11 @@ type Owner struct {
 	Kind        OwnerKind   `json:"kind"`
 	Fingerprint Fingerprint `json:"fingerprint,omitempty"`
 	Client      ClientID    `json:"client,omitempty"`
-	// Run is where the connection ends; zero on a standalone server.
+	// Run is the run of the member that the client is connected to. It is zero on a standalone server.
 	Run MemberRun `json:"home,omitzero"`
 }
 
-// MemberRun is one run of a member of the cluster: its connections end with it.
+// MemberRun identifies one run of a member, from its start to its stop. The connections to the member end with the run.
 type MemberRun struct {
 	Member string `json:"member"`
 	Epoch  uint64 `json:"epoch"` // counts the starts of the member

@@ -2,14 +2,13 @@ package registry
 
 import "time"
 
-// Ownership is one owner of one instance; see [Store.EachOwnership].
+// Ownership is a pair of an instance and one of its owners; see [Store.EachOwnership].
 type Ownership struct {
 	Service ServiceKey
 	// Instance is what readers see, which depends on all owners.
 	Instance *Instance
 	Owner    Owner
-	// LastBeat is the lease-clock time of the latest beat or registration of an
-	// HTTP owner, 0 for others.
+	// LastBeat is the lease-clock time of the latest beat or registration of an HTTP owner. It is 0 for other owners.
 	LastBeat time.Duration
 	// Agent is the client library of an HTTP owner, empty when it is not known.
 	Agent string
@@ -32,8 +31,8 @@ func (s *Store) EachOwnership(visit func(Ownership)) {
 	})
 }
 
-// EachBeating is [Store.EachOwnership] for HTTP owners alone. It skips the services that have
-// none.
+// EachBeating is like [Store.EachOwnership], but visits only HTTP owners, which are those that send beats. It skips the
+// services that have none.
 func (s *Store) EachBeating(visit func(Ownership)) {
 	s.eachService(func(svc *service) {
 		if svc.beating == 0 {

@@ -2,9 +2,11 @@ package registry
 
 import "slices"
 
-// OwnershipsAround is [Store.EachOwnership] for the instances at an IP address. If one of their connections also
-// registers for other addresses, one such registration that counts accepts comes last. It shows that the connection is no process.
-// OwnershipsAround makes one binary search in each service. counts must not use the store.
+// OwnershipsAround returns the owners of all instances at an IP address. It makes one binary search in each service.
+//
+// A connection among those owners may also register instances at other IP addresses, which shows that it does not stand
+// for a single process. For each such connection, the result ends with one of those registrations, if counts returns
+// true for any. counts must not use the store.
 func (s *Store) OwnershipsAround(ip string, counts func(ServiceKey, *Instance) bool) (list []Ownership) {
 	ip = CanonicalIP(ip)
 	connections := map[*client]bool{}

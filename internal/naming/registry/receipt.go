@@ -6,15 +6,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// Receipt is the progress of the pushes to one subscriber.
+// Receipt is the delivery status of the pushes to one subscriber.
 type Receipt struct {
-	// Revision is the newest revision that the subscriber acknowledged, 0 for none. At is
-	// when, in wall-clock milliseconds. Took is the time since the change, 0 when the
+	// Revision is the newest revision that the subscriber has acknowledged, or 0. At is the time of that
+	// acknowledgement, in wall-clock milliseconds. Took is the time from the change to the acknowledgement, or 0 if the
 	// push reported no change.
 	Revision, At int64
 	Took         time.Duration
-	// Failed is the newest revision that could not be pushed, and Reason says why; 0 for
-	// none.
+	// Failed is the newest revision that could not be pushed, or 0. Reason and ReasonCode say why.
 	Failed     int64
 	Reason     string
 	ReasonCode phrase.Code
@@ -33,7 +32,7 @@ type (
 	}
 )
 
-// Receipt returns the progress of the pushes to s.
+// Receipt returns the delivery status of the pushes to s.
 func (s *Subscriber) Receipt() Receipt {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,8 +45,8 @@ func (s *Subscriber) Receipt() Receipt {
 	return r
 }
 
-// Acknowledge records that s acknowledged a revision. It returns false when s had
-// acknowledged it, or a later one, before.
+// Acknowledge records that s has acknowledged a revision. It returns false, and records nothing, if s has already
+// acknowledged that revision or a later one.
 func (s *Subscriber) Acknowledge(revision, at int64, took time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -58,9 +57,8 @@ func (s *Subscriber) Acknowledge(revision, at int64, took time.Duration) bool {
 	return true
 }
 
-// PushFailed records that a revision could not be pushed to s. It returns false when that
-// is known, or s has acknowledged the revision or a later one. The text of reason must be a
-// constant.
+// PushFailed records that a revision could not be pushed to s. It returns false, and records nothing, if that revision
+// or a later one has already failed or been acknowledged. The text of reason must be a constant.
 func (s *Subscriber) PushFailed(revision int64, reason phrase.Phrase) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

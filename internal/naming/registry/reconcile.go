@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// loadShown creates or updates a service according to e.
+// loadShown gives a service the clusters of e and at least its revision, and its kind if the service has none. It
+// creates the service if it does not exist.
 func (s *Store) loadShown(e *shownEntry, m Meta) {
 	sh := s.shard(e.ServiceKey)
 	sh.mu.Lock()
@@ -27,7 +28,8 @@ func (s *Store) loadShown(e *shownEntry, m Meta) {
 	}
 }
 
-// reconciler changes a store to match a snapshot of a cluster.
+// reconciler changes a store to match a snapshot of a cluster. It first loads the snapshot entries that differ from the
+// store, and collects in its maps what the snapshot contains. It then removes what is not in those maps.
 type reconciler struct {
 	store *Store
 	meta  Meta
@@ -39,9 +41,9 @@ type reconciler struct {
 	names      map[string]Namespace
 }
 
-// Reconcile changes the store to match a snapshot of a cluster, except for the ephemeral registrations; see
-// [Store.SetRegistrations]. It changes only what differs, so readers never see an empty registry and subscribers are
-// notified only of real changes.
+// Reconcile changes the store to match a snapshot of a cluster. It leaves the ephemeral registrations alone; the caller
+// updates those with [Store.SetRegistrations]. It changes only what differs, so readers never see an empty registry and
+// subscribers are notified only of real changes.
 func (s *Store) Reconcile(snap *Snapshot, m Meta) {
 	r := &reconciler{
 		store: s, meta: m, persistent: map[InstanceRef]bool{}, durable: map[ServiceKey]bool{}, shown: map[ServiceKey]bool{},
@@ -61,8 +63,8 @@ func (s *Store) Reconcile(snap *Snapshot, m Meta) {
 	s.restoreRevisions(snap)
 }
 
-// restoreRevisions sets the durable revisions to those in a snapshot. Loading its instances has
-// raised them to the time of this member.
+// restoreRevisions resets the durable revisions to those in a snapshot. Loading the snapshot's instances has raised
+// them to this member's own time, but they must depend on the log alone.
 func (s *Store) restoreRevisions(snap *Snapshot) {
 	for _, e := range snap.entries {
 		if e.Service == nil {
@@ -77,6 +79,7 @@ func (s *Store) restoreRevisions(snap *Snapshot) {
 	}
 }
 
+// entry reconciles the store with one snapshot entry.
 func (r *reconciler) entry(e *snapshotEntry) {
 	switch {
 	case e.Namespace != nil:
@@ -133,6 +136,7 @@ func (r *reconciler) registration(e *snapshotEntry) {
 	}
 }
 
+// override loads an override if it differs.
 func (r *reconciler) override(e *snapshotEntry) {
 	o := e.Override
 	if r.overrides[o.ServiceKey] == nil {

@@ -8,9 +8,11 @@ import (
 	"time"
 )
 
-// record is one instance with its owners. The lock of the service's shard guards
-// everything but lastBeat, which is stored under the read lock. There may be millions of
-// records, so that fields that few need are behind one pointer.
+// record is one instance with its owners. Their registrations form a stack: top is the latest, and [record.below]
+// returns the earlier ones.
+//
+// The lock of the service's shard guards everything but lastBeat, which is stored under the read lock. There may be
+// millions of records, so the fields that few of them need are behind one pointer.
 type record struct {
 	svc  *service
 	inst *Instance // as readers see it
@@ -34,8 +36,8 @@ type ownership struct {
 	client  *client   // the owner's connection; nil for the other kinds of owner
 	kind    OwnerKind
 	healthy bool
-	agent   agent  // what an HTTP owner calls itself
-	place   uint32 // of the record in client.records
+	agent   agent  // the client library of an HTTP owner
+	place   uint32 // the position of the record in client.records; see [recordSet]
 	changed Tick   // when an ephemeral owner in a cluster registered; 0 if that is not known
 }
 
@@ -46,7 +48,7 @@ func (h *ownership) owner() Owner {
 	return Owner{Kind: h.kind, Fingerprint: Fingerprint(h.client.fingerprint.Load()), Client: h.client.id, Run: h.client.memberRun()}
 }
 
-// belongsTo reports whether o is the owner.
+// belongsTo reports whether h is the registration of o.
 func (h *ownership) belongsTo(o Owner) bool {
 	return h.kind == o.Kind && (h.client == nil || h.client.id == o.Client)
 }
@@ -162,9 +164,9 @@ func (r *record) release(o Owner) {
 	}
 }
 
-// visibleOwnership returns the registration that readers see: the latest one, or the latest that is no
-// copy of `rollcall mirror` if there is one. A copy would hide what the client itself has
-// registered, and whether the client is still there.
+// visibleOwnership returns the registration that readers see. That is the latest one that is not a copy, or the latest
+// copy if there are only copies. A copy must not hide what the client itself has registered, or whether the client is
+// still there.
 func (r *record) visibleOwnership() *ownership {
 	below := r.below()
 	if len(below) == 0 || !r.top.base.IsCopy() {
@@ -194,8 +196,8 @@ func (r *record) silence(now time.Duration) time.Duration {
 	return now - time.Duration(r.lastBeat.Load())
 }
 
-// visibleInstance returns what readers see: the entries, or else the registration that [record.visibleOwnership] returns, with the fields
-// of the override and the health of the instance.
+// visibleInstance builds the instance that readers see. It starts from the entries if there are several, and otherwise
+// from [record.visibleOwnership]. It then applies the health of the instance and the override o, which may be nil.
 func (r *record) visibleInstance(o *Override) *Instance {
 	healthy := r.healthy()
 	base := r.visibleOwnership().base

@@ -18,30 +18,33 @@ type Register struct {
 	Service  ServiceKey `json:"service"`
 	Owner    Owner      `json:"owner"`
 	Instance Instance   `json:"instance"`
-	// Kind is the kind that the API gives to a new service. Services of the other kind
-	// refuse the registration. KindAny gives none and is never refused.
+	// Kind is the kind that the API gives to a new service. An existing service of the other kind refuses the
+	// registration. KindAny sets no kind, and is never refused.
 	Kind Kind `json:"serviceKind,omitempty"`
 	// TakeHealth sets the health of an owner that registers again. Without it the health
 	// stays, as in 1.x.
 	TakeHealth bool `json:"takeHealth,omitempty"`
 	// Agent is the client library of an HTTP owner. It is not stored durably.
 	Agent string `json:"-"`
-	// FromBeat: a beat registers an instance that does not exist. The command does
-	// nothing if the instance was deregistered less than [DeregisteredMemory] ago. Fields
-	// that a beat does not carry are as before the instance expired.
+	// FromBeat is true if a beat registers an instance that does not exist. The command does nothing if the instance
+	// was deregistered less than [DeregisteredMemory] ago. Fields that a beat does not carry get the values that they
+	// had before the instance expired.
 	FromBeat bool `json:"-"`
-	// Changed is when the client made the registration, in a cluster. A proposal has Age instead, until it gets its
-	// place in the log: the milliseconds from the request to the proposal.
+	// Changed is when the client made the registration, in a cluster. A proposal has Age instead, which is the time
+	// from the request to the proposal in milliseconds. [Committed.Apply] computes Changed.
 	Changed Tick  `json:"changed,omitempty"`
 	Age     int64 `json:"age,omitempty"`
-	// restored: the command repeats a registration that a snapshot or another store has. A missing serial number
-	// stays missing, and the other owners stay.
+	// restored is true if the command recreates a registration from a snapshot or from another store. It then assigns
+	// no new serial number, and takes over from no other owner.
 	restored bool
-	// staysDetached is true if the log knows that the connection has ended after the registration.
+	// staysDetached is true if the log knows that the connection ended after this registration. The command then does
+	// not mark the connection as open again.
 	staysDetached bool
-	// stored is the instance as another store has it, or nil. Stores share it if they can, to save memory.
+	// stored is the instance as another store has it, or nil. The committed and the listed state share that object if
+	// they can, to save memory.
 	stored *Instance
-	// wasShared is [record.isShared] before the command. If stored is set, that store has decided it.
+	// wasShared is the result of [record.isShared] before the command. If stored is set, it keeps the value that the
+	// other store has computed, so that both stores take over the same entries.
 	wasShared bool
 }
 
@@ -171,7 +174,7 @@ func (c *Register) register(s *Store, sh *shard) error {
 	}
 	h.client.addRecord(svc.records[i])
 	if c.Provisional || c.restored {
-		return nil // only a new, final registration replaces other owners
+		return nil // a provisional or restored registration takes over from no other owner
 	}
 	if h.client.memberRun() != (MemberRun{}) && !c.staysDetached {
 		h.client.detached.Store(false) // the client is connected after all
@@ -190,7 +193,7 @@ func (s *Store) declareKind(svc *service, c *Register) {
 	}
 }
 
-// insert adds an instance at its place in the service.
+// insert adds a new instance at the index at of the service's sorted records.
 func (s *Store) insert(sh *shard, svc *service, at int, key InstanceKey, h ownership, c *Register) {
 	var serial int32
 	if h.kind == OwnerDurable {
@@ -219,7 +222,7 @@ func (s *Store) insert(sh *shard, svc *service, at int, key InstanceKey, h owner
 	})
 }
 
-// renew registers an instance that exists, for a known or another owner.
+// renew applies a registration of an existing instance, by one of its owners or by a new one.
 func (s *Store) renew(sh *shard, r *record, key InstanceKey, h ownership, c *Register) {
 	kind := OwnerAdded
 	known := r.top.base
@@ -248,8 +251,7 @@ func (s *Store) renew(sh *shard, r *record, key InstanceKey, h ownership, c *Reg
 	s.refresh(sh, r, c.Meta, kind, c.Owner)
 }
 
-// countOwner adds n to the instances of the service that have an HTTP owner, if kind is
-// that one.
+// countOwner adds n to the service's count of instances with an HTTP owner. It does nothing for other kinds of owner.
 func (svc *service) countOwner(kind OwnerKind, n int32) {
 	if kind == OwnerHTTP {
 		svc.beating += n
@@ -322,9 +324,9 @@ func (sh *shard) metadata(svc *service, m Metadata) Metadata {
 	return Metadata(sh.interner.intern(string(m)))
 }
 
-// Prepare completes the registration of a persistent instance before it enters the
-// log, with what depends on ephemeral instances: the serial number, and whether the
-// registration gives the service its kind.
+// Prepare completes the registration of a persistent instance before it enters the log. It makes the decisions that
+// depend on ephemeral instances, which a replay may not have: the serial number, and whether the registration gives the
+// service its kind.
 func (s *Store) Prepare(c *Register) {
 	sh := s.shard(c.Service)
 	sh.mu.RLock()

@@ -32,7 +32,7 @@ type Registration struct {
 	stored   *Instance // see [Register]
 }
 
-// Key returns the key of the registration, which is one of the given service.
+// Key returns the key of the registration, which belongs to the given service.
 func (r *Registration) Key(service ServiceKey) RegistrationKey {
 	return registrationKey(service, r.Instance.Key(), r.Owner)
 }

@@ -42,8 +42,8 @@ type Query struct {
 type Selection struct {
 	// Instances are the selected entries. The slice may share memory with the view.
 	Instances []*Instance
-	// Protected: the protect threshold is reached, so that all instances are shown as
-	// healthy. See [Selection.Healthy].
+	// Protected is true if the protect threshold is reached, so that all instances are shown as healthy. See
+	// [Selection.Healthy].
 	Protected bool
 	// Candidates is the number of instances in the requested clusters. 1.x needs it to tell
 	// an empty service from one whose instances were filtered out.

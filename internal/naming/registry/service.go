@@ -20,15 +20,14 @@ const (
 // ServiceInfo holds the settings of a service. It is immutable in a [Store].
 type ServiceInfo struct {
 	Metadata Metadata `json:"metadata,omitempty"`
-	// ProtectThreshold: when the share of healthy instances is at or below it, look-ups
-	// show all instances as healthy. It should be from 0 to 1; 1.x stores any number.
+	// ProtectThreshold is the share of healthy instances at or below which look-ups show all instances as healthy. It
+	// should be from 0 to 1; 1.x stores any number.
 	ProtectThreshold float32  `json:"protectThreshold"`
 	Selector         Selector `json:"selector"`
 	Kind             Kind     `json:"kind,omitempty"`
 	// Disabled services refuse look-ups (0.9 and 1.x).
 	Disabled bool `json:"disabled,omitempty"`
-	// Set: somebody chose these settings. It is false for a service that was created by
-	// its first instance.
+	// Set is true if somebody chose these settings. It is false for a service that was created by its first instance.
 	Set bool `json:"set,omitempty"`
 	// Legacy holds the settings of the 0.9 API; nil when it set none.
 	Legacy *LegacyInfo `json:"legacy,omitempty"`

@@ -99,8 +99,8 @@ func (c *ChangeService) apply(s *Store) (Result, error) {
 	return Result{}, nil
 }
 
-// UpdateService replaces all settings of a service. Released versions logged every
-// change so; now a [ChangeService] does.
+// UpdateService replaces all settings of a service. Older releases logged every change in this form; newer ones use
+// [ChangeService].
 type UpdateService struct {
 	Meta
 	Service ServiceKey  `json:"service"`
@@ -208,8 +208,8 @@ func (c *ChangeCluster) apply(s *Store) (Result, error) {
 	return Result{}, nil
 }
 
-// SetCluster replaces all settings of a cluster. Released versions logged every change
-// so; now a [ChangeCluster] does.
+// SetCluster replaces all settings of a cluster. Older releases logged every change in this form; newer ones use
+// [ChangeCluster].
 type SetCluster struct {
 	Meta
 	Service ServiceKey `json:"service"`

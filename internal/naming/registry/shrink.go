@@ -3,9 +3,9 @@ package registry
 // leastShrunk is the size below which a map is never replaced.
 const leastShrunk = 64
 
-// remove deletes key from m and returns the map to use from then on. A Go map keeps the
-// memory of its largest size, so remove returns a new one when less than a quarter of the
-// largest size is left. most stores that size and belongs to m.
+// remove deletes key from m and returns the map to use from then on. A Go map keeps the memory of its largest size, so
+// remove returns a new one when less than a quarter of the largest size is left. most points to that size, which the
+// caller stores beside m.
 func remove[K comparable, V any](m map[K]V, key K, most *int) map[K]V {
 	*most = max(*most, len(m))
 	delete(m, key)

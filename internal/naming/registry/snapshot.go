@@ -21,15 +21,15 @@ type snapshotEntry struct {
 	// Shown is the visible state of a service in a cluster. Ephemeral instances may have
 	// created the service, its clusters and its kind.
 	Shown *shownEntry `json:"shown,omitempty"`
-	// Detached is a connection in a cluster whose instances other connections may take over. Snapshots keep
-	// the name that the first releases have given it.
+	// Detached is a connection in a cluster whose instances other connections may take over. Its JSON name stays
+	// "away", because stored snapshots use it.
 	Detached *detachedEntry `json:"away,omitempty"`
-	// Left is a recently ended registration in a cluster.
+	// Left is a tombstone in a cluster.
 	Left *tombstoneEntry `json:"left,omitempty"`
 }
 
-// switchesEntry has the settings that all data has. `rollcall restore` takes any other entry of an export for
-// data that needs a confirmation.
+// switchesEntry holds the settings that every snapshot has, even that of an empty registry. `rollcall restore` treats
+// any other entry of an export as user data, and then asks for a confirmation.
 type switchesEntry struct {
 	Switches
 	// Generation is missing in data of releases before v0.6.0.
@@ -76,7 +76,7 @@ type detachedEntry struct {
 	LastHeard Tick `json:"lastHeard,omitempty"`
 }
 
-// tombstoneEntry records when a client ended its registration.
+// tombstoneEntry is a [tombstone] in a snapshot.
 type tombstoneEntry struct {
 	ServiceKey
 	Instance InstanceKey `json:"instance"`
@@ -117,6 +117,7 @@ func (s *Store) Comparable() func(io.Writer) error {
 	return s.captureDurable(s.backupOverrides(), true)
 }
 
+// captureDurable implements [Store.Durable] with the given overrides. If blank is true, it resets revisions and health.
 func (s *Store) captureDurable(overrides []snapshotEntry, blank bool) func(io.Writer) error {
 	var services []snapshotEntry
 	registered := s.newRegistrations(s.counts.persistent.Load())
@@ -180,7 +181,7 @@ func (s *Store) Ephemeral() func(io.Writer) error {
 	s.eachService(func(svc *service) {
 		registered.begin(svc)
 		for _, r := range svc.records {
-			for _, h := range slices.Backward(r.below()) { // the latest last, so that it is the latest again
+			for _, h := range slices.Backward(r.below()) { // oldest first, so that loading restores the order
 				if h.kind.ephemeral() {
 					registered.add(&h)
 				}
@@ -220,7 +221,7 @@ func (s *Store) newRegistrations(instances int64) *registrations {
 	}
 }
 
-// span are the registrations of one service.
+// span is the range of the registrations of one service.
 type span struct {
 	svc      *service // of which only the key may be read
 	from, to int      // in owners

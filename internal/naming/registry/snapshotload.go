@@ -68,7 +68,8 @@ func (s *Store) Merge(snap *Snapshot, m Meta) {
 	}
 }
 
-// MergedAt returns the time of the last [Store.Merge] on the lease clock. A lease that began then is no sign of a client.
+// MergedAt returns the time of the last [Store.Merge] on the lease clock. A lease that began at that time comes from
+// the snapshot, and does not show that its client is alive.
 func (s *Store) MergedAt() time.Duration { return time.Duration(s.mergedAt.Load()) }
 
 // Append adds the entries of another part of the same snapshot.

@@ -80,8 +80,8 @@ type Store struct {
 	clients         clients
 	agents          agents
 	counts          counts
-	// blank holds, by kind, the settings of services that nobody has configured. cluster
-	// is a DEFAULT cluster without settings. Almost all services share them.
+	// blank holds, by kind, the settings of services that nobody has configured. cluster is the DEFAULT cluster with
+	// default settings. Almost all services share these objects.
 	blank   [KindPersistent + 1]*ServiceInfo
 	cluster *Cluster
 	// floor is at least the last revision of every service that was removed, and every
@@ -104,15 +104,14 @@ type shard struct {
 	// cleanAt.
 	emptied []*service
 	cleanAt time.Duration
-	held    []*service // services whose brake holds
-	// deregistered and expired are for beats that arrive after their instance was
-	// removed.
+	held    []*service // services in which the [Brake] delays removals
+	// deregistered and expired remember recently removed instances, for beats that arrive afterwards.
 	deregistered recent[struct{}]
 	expired      recent[unsentFields]
 	interner     interner
 	event        Event // the one being emitted, so that emitting allocates nothing
 
-	mostServices, mostSubs int // see remove
+	mostServices, mostSubs int // the peak sizes of services and subs; see [remove]
 	udpSubs                int // the number of UDP subscribers in subs
 	// audiences counts the calls of [Store.Audience]. It needs no lock.
 	audiences atomic.Uint32
@@ -135,7 +134,7 @@ type service struct {
 	durable   *durableState        // nil when the durable log has nothing of it
 	queued    bool                 // in the shard's list of emptied services
 	emptiedAt time.Duration        // when it last became empty
-	brake     *brakeState          // nil before anybody was to be removed
+	brake     *brakeState          // nil until an instance is first due for removal
 	view      atomic.Pointer[View] // nil when it must be built anew
 	listTime  atomic.Int64         // the least time of its next list
 }
@@ -166,8 +165,9 @@ func (s *Store) shard(key ServiceKey) *shard {
 type Meta struct {
 	At    command.Instant `json:"at"`
 	Cause command.Cause   `json:"cause"`
-	// Provisional is set for a change that only this member of a cluster makes for now. It increases the revision
-	// of the service by one and not to the present time, so that the revision stays close to that of the other members.
+	// Provisional is set for a change that a member lists before the log has committed it. It increases the revision of
+	// the service by one instead of raising it to the present time, so that the revision stays close to that of the
+	// other members.
 	Provisional bool `json:"-"`
 	// Date is set when a member proposes the command.
 	Date Date `json:"-"`
@@ -190,14 +190,16 @@ type Result struct {
 	// KeepsOverride is true if a [Deregister] leaves the override to another client: an HTTP client has named an
 	// instance that it does not own, or another connection has an entry of its own.
 	KeepsOverride bool
-	// Outdated is true if [Committed] has a later change of the same registration or override, and keeps it.
-	// It is also true if the guard of a [TakeOut] no longer holds.
+	// Outdated is true if the command was ignored, because [Committed] has a later change of the same registration or
+	// override, or because the guard of a [TakeOut] has failed.
 	Outdated bool
-	// Late is true if a later change has prevented the command or a part of it.
+	// Late is true if a registration or deregistration has lost, wholly or in part, against a later request. If the
+	// client is still waiting, its member may propose the command again with a new time.
 	Late bool
 	// HasOthers is true if the effect of a registration or deregistration on [Committed] may depend on other owners.
 	HasOthers bool
-	// BeginsSharing is true if a registration has made an instance of [Committed] look like that of several clients.
+	// BeginsSharing is true if a registration has made an instance of [Committed] shared: its connections now have
+	// different entries. They may belong to several clients, or to one that has reconnected with new metadata.
 	BeginsSharing bool
 }
 

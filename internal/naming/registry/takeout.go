@@ -9,13 +9,17 @@ import (
 // TakeOutName is the name of [TakeOut] in the log.
 const TakeOutName = "take-out"
 
-// TakeOut is a durable command: a [ChangeInstances] that takes instances out of traffic. Its changes may name their
-// authors, and [MaxMarks] applies to each namespace.
+// TakeOut is a durable command that takes instances out of traffic: it drains or disables them, or sets their weight to
+// 0. Unlike a plain [ChangeInstances], it can guard the last available instance of a service, its changes may name
+// their authors, and [MaxMarks] applies to each namespace separately.
 type TakeOut struct {
 	ChangeInstances
 	// Guarded lists the services that must not lose their last available instance. If one would, the command changes
-	// nothing, and its result is Outdated. Only a cluster may set it: the log of a standalone server has neither
-	// ephemeral instances nor health, so a replay could have another result.
+	// nothing, and its result is Outdated. For example, if two operators each drain one of a service's two instances at
+	// the same time, the command that is second in the log fails.
+	//
+	// Guarded may be set only in a cluster. The log of a standalone server has neither ephemeral instances nor health,
+	// so a replay could have another result.
 	Guarded []ServiceKey `json:"guarded,omitempty"`
 }
 
@@ -29,7 +33,8 @@ func (c *TakeOut) apply(s *Store) (Result, error) {
 	return c.applyWithLimit(s, func(m *Mark) bool { return m.Namespace == c.SetMark.Namespace })
 }
 
-// checkRestarts refuses to replace the drain of another restart, unless the change names that restart in EndRestart.
+// checkRestarts returns an error if a restart would replace the drain that another restart holds. A change may do that
+// only if it names the other restart in EndRestart.
 func (c *TakeOut) checkRestarts(s *Store) error {
 	for i := range c.Changes {
 		e := &c.Changes[i]
@@ -55,7 +60,7 @@ func (c *ChangeInstances) TakesOut() bool {
 	return c.SetMark != nil || slices.ContainsFunc(c.Changes, func(e InstanceChange) bool { return e.Set.TakesOut() })
 }
 
-// AuthorOf returns the user of a cause, or else its address.
+// AuthorOf returns the user of a cause. If there is no user, it returns the address of the request, or "".
 func AuthorOf(cause command.Cause) string {
 	if cause.Actor == "" && cause.From.IsValid() {
 		return cause.From.String()
@@ -84,9 +89,15 @@ func NewTakeOut(c *ChangeInstances, guarded []ServiceKey) *TakeOut {
 	return cmd
 }
 
-// DiscountAwaited lets the guard of a command ignore the instances that are awaited now, although the log knows no waits.
-// The guard ignores each instance that a change takes out. So each awaited instance gets such a change, with a
-// requirement that it does not meet, and the log skips that change after the guard.
+// DiscountAwaited modifies c so that its guard does not count the currently awaited instances as ones that stay
+// available. It does nothing unless c.SkipMissing is set.
+//
+// The guard cannot look at waits itself, because they are not in the log. But it does not count an instance that one of
+// the changes takes out. So DiscountAwaited adds a dummy change that disables each awaited instance, with a requirement
+// that the instance does not meet. The guard sees that change, and the command then skips it.
+//
+// For example, a service has the instances A and B, and B is awaited. A drain of A gets a dummy change for B, so the
+// guard finds that no instance would stay, and rejects the command.
 func (s *Store) DiscountAwaited(c *TakeOut) {
 	if !c.SkipMissing {
 		return
@@ -101,12 +112,14 @@ func (s *Store) DiscountAwaited(c *TakeOut) {
 	}
 }
 
-// Emptied returns those of the given services from which a command would take the last available instance. An awaited
-// instance does not count as one that stays.
+// Emptied returns those of the given services that would lose their last available instance if c were applied. An
+// awaited instance does not count as one that stays available.
 func (s *Store) Emptied(c *ChangeInstances, services []ServiceKey) []ServiceKey {
 	return s.emptied(c, services, true)
 }
 
+// emptied implements [Store.Emptied]. skipsAwaited must be false when a log entry is applied, because its effect must
+// not depend on waits.
 func (s *Store) emptied(c *ChangeInstances, services []ServiceKey, skipsAwaited bool) (emptied []ServiceKey) {
 	taken := map[InstanceRef]bool{}
 	for i := range c.Changes {

@@ -2,13 +2,26 @@ package registry
 
 import "slices"
 
-// The protocol does not link a client's new connection to its former one. If an instance has one client, any new
-// registration is taken for that client's, and replaces the detached connections. If several clients share the
-// instance, only the metadata tells them apart. A registration then replaces only the entries with equal metadata.
+// A takeover moves an instance from a client's former connection to its new one, without a gap in the list. The
+// protocol does not link the two connections, so the store infers the link:
+//
+//   - If the instance has one client, any new registration counts as that client's. It replaces the registrations of
+//     the detached connections, even if the metadata has changed.
+//   - If the instance is shared by several clients, only the metadata tells them apart. A registration then replaces
+//     only the entries with equal metadata.
+//
+// For example, two clients register one address with the metadata web and admin, and both connections are detached.
+// When the first client registers web again, the entry admin must stay until its own client returns or its connection
+// is closed.
+//
+// The registration and the detachment can come in either order. [Store.replaceDetached] handles a registration that
+// comes second, and [Store.yieldToSuccessors] a detachment that comes second.
 
+// isDetached reports whether the owner is a detached connection.
 func (h *ownership) isDetached() bool { return h.client != nil && h.client.detached.Load() }
 
-// isShared reports whether connections have registered different entries for the instance.
+// isShared reports whether connections have registered different entries for the instance, which suggests that they
+// belong to different clients. One connection with several entries does not make an instance shared.
 func (r *record) isShared() bool {
 	if len(r.below()) == 0 || !r.inst.HasSeveralEntries() {
 		return false
@@ -18,8 +31,8 @@ func (r *record) isShared() bool {
 	return slices.ContainsFunc(sources[1:], func(h ownership) bool { return !first.Covers(h.base) || !h.base.Covers(first) })
 }
 
-// replaceDetached lets the latest registration of an instance replace those of detached connections. wasShared is
-// [record.isShared] before that registration. The caller holds the shard's lock, as for the next two functions.
+// replaceDetached lets the latest registration of an instance take over from the detached connections. wasShared is the
+// result of [record.isShared] before that registration. The caller holds the shard's lock.
 func (s *Store) replaceDetached(sh *shard, r *record, m Meta, wasShared bool) {
 	for _, h := range slices.Clone(r.below()) {
 		switch {
@@ -32,8 +45,9 @@ func (s *Store) replaceDetached(sh *shard, r *record, m Meta, wasShared bool) {
 	}
 }
 
-// yieldToSuccessors ends what a client has registered elsewhere before its connection was detached. A detached
-// connection is no successor. Neither is an older one, which may be that of a process that has vanished.
+// yieldToSuccessors removes from owner, a connection that was just detached, what its client has already registered
+// elsewhere. Any other owner of the instance counts as a successor, except a detached connection and an older
+// connection. The older one may belong to a process that has vanished. The caller holds the shard's lock.
 func (s *Store) yieldToSuccessors(sh *shard, r *record, m Meta, owner Owner) {
 	successors := slices.DeleteFunc(r.ownerships(), func(h ownership) bool {
 		return h.belongsTo(owner) || h.isDetached() || h.owner().Client.IsOlderThan(owner.Client)
@@ -47,8 +61,8 @@ func (s *Store) yieldToSuccessors(sh *shard, r *record, m Meta, owner Owner) {
 	}
 }
 
-// releaseEntries removes the entries of an owner that the connections among its successors have, and the owner with
-// its last entry.
+// releaseEntries removes from an owner the entries that a connection among its successors also has. It removes the
+// owner if no entry is left. The caller holds the shard's lock.
 func (s *Store) releaseEntries(sh *shard, r *record, m Meta, owner Owner, successors []ownership) {
 	h := r.ownershipOf(owner)
 	var rest []Instance
@@ -66,8 +80,8 @@ func (s *Store) releaseEntries(sh *shard, r *record, m Meta, owner Owner, succes
 	}
 }
 
-// Bystanders returns the other connections whose entries stay beside i when a connection registers it, although they
-// may be detached.
+// Bystanders returns the connections that count as other clients of the address when client registers i. The instance
+// is shared, and they have an entry that i lacks. That entry is not taken over, even if they are detached.
 func (s *Store) Bystanders(service ServiceKey, i *Instance, client ClientID) (bystanders []Owner) {
 	s.eachOtherSource(service, i, client, func(h ownership, isShared bool) {
 		if isShared && !i.Covers(h.base) {
@@ -77,14 +91,16 @@ func (s *Store) Bystanders(service ServiceKey, i *Instance, client ClientID) (by
 	return bystanders
 }
 
-// Predecessor is a connection whose instance a registration takes over, if the connection has ended.
+// Predecessor is a connection that the registering client may have used before. If it has ended, the registration takes
+// over its instance.
 type Predecessor struct {
 	Owner
-	// SharesEntry is true if it has registered an entry with the same metadata.
+	// SharesEntry is true if the connection has an entry with the same metadata as the new registration.
 	SharesEntry bool
 }
 
-// Predecessors returns the other connections that the client of a connection may have used for i before. Copies have none.
+// Predecessors returns the other connections that the client may have used for i before. They share an entry with i, or
+// own an instance that is not shared. A copy neither has a predecessor nor is one.
 func (s *Store) Predecessors(service ServiceKey, i *Instance, client ClientID) (predecessors []Predecessor) {
 	s.eachOtherSource(service, i, client, func(h ownership, isShared bool) {
 		sharesEntry := i.SharesEntry(h.base)
@@ -95,7 +111,8 @@ func (s *Store) Predecessors(service ServiceKey, i *Instance, client ClientID) (
 	return predecessors
 }
 
-// eachOtherSource calls f for the other connections that have entries at the address of i, with [record.isShared].
+// eachOtherSource calls f for each connection other than client that has entries in the instance of i. isShared is the
+// result of [record.isShared]. f runs with the shard's read lock held.
 func (s *Store) eachOtherSource(service ServiceKey, i *Instance, client ClientID, f func(h ownership, isShared bool)) {
 	sh := s.shard(service)
 	sh.mu.RLock()
@@ -112,7 +129,8 @@ func (s *Store) eachOtherSource(service ServiceKey, i *Instance, client ClientID
 	}
 }
 
-// NoteTakeover records that a connection to this server registers an instance that has [Store.Predecessors].
+// NoteTakeover records that a connection to this server has registered an instance with [Store.Predecessors]. Its
+// client may be moving between members, which affects whether the connection is detached or closed when it ends.
 func (s *Store) NoteTakeover(id ClientID) {
 	if c := s.clients.get(id); c != nil {
 		c.hasTakenOver.Store(true)

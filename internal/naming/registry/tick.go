@@ -2,11 +2,10 @@ package registry
 
 import "time"
 
-// Tick is a time on the log's own clock, in units of 16 ms. It orders the changes that clients make of
-// one instance through different members of a cluster: a delayed change must not replace a later one. 0 means
-// that the time is not known.
+// Tick is a time on the log's clock, in units of 16 ms. It orders the requests for one instance that reach different
+// members of a cluster: a delayed request must not replace a later one. 0 means that the time is not known.
 //
-// Ticks repeat after 795 days, so a tick has no meaning but its [Tick.Age].
+// Ticks wrap around after 795 days, so compare them only by their [Tick.Age].
 type Tick uint32
 
 // tickMillis is the length of a tick in milliseconds. Changes that follow each other
@@ -24,8 +23,8 @@ func TickOf(millis int64) Tick {
 // Duration returns the length of t ticks.
 func (t Tick) Duration() time.Duration { return time.Duration(t) * tickMillis * time.Millisecond }
 
-// Age returns the time from t to now, less any whole periods of 795 days. No tick lies in the future, so none
-// is younger than a request that is made now.
+// Age returns the time from t to now, modulo 795 days. It never takes t for a time in the future, so no stored tick can
+// be later than a request that is made now.
 func (t Tick) Age(now Tick) time.Duration {
 	return (now - t).Duration()
 }

@@ -8,18 +8,22 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// An instance is awaited while only ended connections keep it listed. Callers' lists show it like a running instance.
-// Every other reader must treat it as unknown. [record.wait] is the one source of that knowledge: see [Store.Awaited],
+// An instance is awaited while only ended connections keep it listed, and the server waits for their client to
+// reconnect. Callers get it like a running instance, but its process may be dead. So every other reader must treat its
+// state as unknown. For example, an awaited instance must not be the reason why an operator may drain the only other
+// instance of a service.
+//
+// [record.wait] alone decides whether an instance is awaited. Readers get its result through [Store.Awaited],
 // [Event.Wait], [InstanceStatus.Wait] and [Ownership.Wait].
 //
-// No command's effect depends on a wait, and no snapshot contains one.
+// Invariant: no command's effect depends on a wait, and no snapshot contains one.
 
 // Wait describes the wait for the client of an ended connection. It is immutable.
 type Wait struct {
 	Cause WaitCause
 	// Since is when the connection ended, in wall-clock milliseconds.
 	Since int64
-	// Limit is the time from then until the removal; 0 stands for the setting recovery.reconnect-time.
+	// Limit is the time from Since until the instances are removed. 0 stands for the setting recovery.reconnect-time.
 	Limit time.Duration
 }
 
@@ -28,14 +32,16 @@ func (w *Wait) Age(now command.Instant) time.Duration {
 	return time.Duration(max(now.Wall-w.Since, 0)) * time.Millisecond
 }
 
-// OutlastsHealth reports whether an instance is still unknown once it has become unhealthy. A server may be to blame for a late
-// client. Behind a proxy, the client has then crashed. w may be nil.
+// OutlastsHealth reports whether an awaited instance may still be running after it has become unhealthy. That holds
+// unless only a proxy explains the wait: a server's fault can make a client late, but a client that is late after the
+// end of its proxy counts as crashed. It returns false if w is nil.
 func (w *Wait) OutlastsHealth() bool { return w != nil && !w.Cause.IsProxy() }
 
-// WaitCause says what, other than its client, may have ended a connection. It is empty if that is not known.
+// WaitCause is the reason to assume that a connection has ended although its client still runs. It is empty if the
+// reason is not known.
 type WaitCause string
 
-// The causes. Their values appear in the log and in the operator API.
+// The causes, which [WaitCause.Phrase] describes. Their values appear in the log and in the operator API.
 const (
 	WaitServerLost   WaitCause = "server-lost"
 	WaitRedirect     WaitCause = "redirect"
@@ -46,7 +52,8 @@ const (
 	WaitProxy        WaitCause = "proxy"
 )
 
-// IsGuess reports whether neither a server nor a trusted proxy explains the wait. A crash behind NAT looks the same.
+// IsGuess reports whether the only evidence for the wait is that most connections from one untrusted address ended
+// together. That suggests the end of a proxy, but a crash behind NAT looks the same.
 func (c WaitCause) IsGuess() bool { return c == WaitProxy }
 
 // IsProxy reports whether only a proxy, trusted or not, explains the wait.
@@ -78,8 +85,8 @@ type WaitSink interface {
 	EmitWait(e *Event)
 }
 
-// wait returns the latest wait among the owners of an instance. It returns nil if there is none, or if an owner that is
-// not awaited reports the instance as healthy.
+// wait returns the latest wait among the owners of an instance, or nil if the instance is not awaited. It is not
+// awaited if no owner has a wait, or if an owner without a wait reports it as healthy.
 func (r *record) wait() (latest *Wait) {
 	isConfirmed := r.anyOwner(func(h *ownership) bool {
 		w := h.client.currentWait()
@@ -94,7 +101,7 @@ func (r *record) wait() (latest *Wait) {
 	return latest
 }
 
-// currentWait returns nil if c is nil or is not awaited.
+// currentWait returns the wait for the client of c. It returns nil if there is none, or if c is nil.
 func (c *client) currentWait() *Wait {
 	if c == nil {
 		return nil
@@ -127,7 +134,8 @@ func (s *Store) Awaited(key ServiceKey) (waits map[InstanceKey]*Wait) {
 // WaitOf returns the wait for the client of a connection, or nil.
 func (s *Store) WaitOf(id ClientID) *Wait { return s.clients.get(id).currentWait() }
 
-// BeginWait records that the client of a connection is awaited. A wait that has begun only gets its missing limit.
+// BeginWait records that the client of a connection is awaited. If the connection has a wait already, that wait stays,
+// and only takes the limit of w if it has none.
 func (s *Store) BeginWait(id ClientID, w Wait, at command.Instant) {
 	c := s.clients.get(id)
 	if c == nil {
