@@ -82,7 +82,7 @@ func (o *orphans) others(instance registry.InstanceKey) []registry.Registration 
 	return slices.DeleteFunc(all, func(r registry.Registration) bool { return r.Owner.Client == "" || r.Owner.Client == o.asking })
 }
 
-// addDeregistered adds the orphans that the deregistration of an instance ends, and returns its farewell.
+// addDeregistered adds the orphans that the deregistration of an instance ends, and returns its scope.
 func (o *orphans) addDeregistered(ctx context.Context, i *registry.Instance, wasRegistered bool) registry.Farewell {
 	key := i.Key().Identity()
 	others := o.others(key)
@@ -92,7 +92,7 @@ func (o *orphans) addDeregistered(ctx context.Context, i *registry.Instance, was
 			o.named[r.Owner.Client] = true
 		}
 	}
-	farewell := registry.FarewellOf(i)
+	deregisterScope := registry.FarewellOf(i)
 	// A client with a connected neighbour is not the last one, even if the neighbour's member fails a moment later.
 	hasNeighbour := wasRegistered && slices.ContainsFunc(others, func(r registry.Registration) bool {
 		return !r.Instance.IsCopy() && !o.named[r.Owner.Client] && o.stateOf(ctx, r.Owner) == ConnectionOpen
@@ -100,27 +100,27 @@ func (o *orphans) addDeregistered(ctx context.Context, i *registry.Instance, was
 	switch {
 	case wasRegistered && !hasNeighbour:
 	case hasNeighbour, len(o.named) > 0:
-		farewell.Scope = registry.SameEntries
+		deregisterScope.Scope = registry.SameEntries
 	default:
-		farewell.Scope = registry.AllEntries
+		deregisterScope.Scope = registry.AllEntries
 	}
-	isLast := farewell.Scope == registry.AllIfLast && !slices.ContainsFunc(others, func(r registry.Registration) bool {
+	isLast := deregisterScope.Scope == registry.AllIfLast && !slices.ContainsFunc(others, func(r registry.Registration) bool {
 		return !r.Instance.IsCopy() && o.stateOf(ctx, r.Owner) != ConnectionGone
 	})
 	for _, r := range others {
-		if farewell.Ends(&r.Instance, isLast) {
+		if deregisterScope.Ends(&r.Instance, isLast) {
 			o.add(ctx, r.Owner, key, o.deregistered())
 		}
 	}
-	return farewell
+	return deregisterScope
 }
 
 // addReleased is [orphans.addDeregistered] for an instance that a batch has left out. The log has a tombstone for it
 // already, which is replaced if it ends too much.
 func (o *orphans) addReleased(ctx context.Context, i *registry.Instance) {
-	farewell := o.addDeregistered(ctx, i, true)
-	if o.core.IsClustered() && farewell.Scope != registry.FarewellOf(i).Scope {
-		o.addFarewell(i, o.cause)
+	deregisterScope := o.addDeregistered(ctx, i, true)
+	if o.core.IsClustered() && deregisterScope.Scope != registry.FarewellOf(i).Scope {
+		o.addTombstone(i, o.cause)
 	}
 }
 
@@ -200,7 +200,7 @@ func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, pr
 					cmd.EndsOverride = true
 					cmd.KeepsValues = true
 				} else if o.core.IsClustered() {
-					o.addFarewell(&orphan.Instance, leftOut)
+					o.addTombstone(&orphan.Instance, leftOut)
 				}
 			case successor != nil && isCommitted && !successor.Covers(&orphan.Instance):
 				o.add(ctx, owner, instance, replaced)
@@ -209,14 +209,14 @@ func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, pr
 	}
 }
 
-// addFarewell adds a deregistration of the entries of i by the asking connection. Its tombstone ends them when the log
+// addTombstone adds a deregistration of the entries of i by the asking connection. Its tombstone ends them when the log
 // detaches a former connection that has them.
-func (o *orphans) addFarewell(i *registry.Instance, cause command.Cause) {
-	farewell := registry.FarewellOf(i)
-	farewell.Scope = registry.SameEntries
+func (o *orphans) addTombstone(i *registry.Instance, cause command.Cause) {
+	deregisterScope := registry.FarewellOf(i)
+	deregisterScope.Scope = registry.SameEntries
 	owner := registry.Owner{Kind: registry.OwnerConnection, Client: o.asking}
 	o.commands = append(o.commands, &registry.Deregister{
-		Meta: o.core.meta(cause), Service: o.service, Owner: owner, Instance: i.Key().Identity(), Farewell: farewell,
+		Meta: o.core.meta(cause), Service: o.service, Owner: owner, Instance: i.Key().Identity(), Farewell: deregisterScope,
 	})
 }
 

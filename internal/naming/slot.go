@@ -148,9 +148,9 @@ func (c *Core) Leave(ctx context.Context, cause command.Cause, key registry.Serv
 	var own []*registry.Deregister
 	leave := func(i *registry.Instance, isRegistered bool) {
 		before := len(former.commands)
-		farewell := former.addDeregistered(ctx, i, isRegistered)
+		deregisterScope := former.addDeregistered(ctx, i, isRegistered)
 		owner := registry.Owner{Kind: registry.OwnerConnection, Client: client}
-		cmd := &registry.Deregister{Meta: c.meta(cause), Service: key, Owner: owner, Instance: i.Key().Identity(), Farewell: farewell}
+		cmd := &registry.Deregister{Meta: c.meta(cause), Service: key, Owner: owner, Instance: i.Key().Identity(), Farewell: deregisterScope}
 		cmd.EndsOverride = c.endsOverride(cmd, len(former.commands)-before)
 		cmd.KeepsValues = c.keepsValues(key, cmd.Instance)
 		own = append(own, cmd)
