@@ -45,7 +45,7 @@ type entry struct {
 
 var errNoLeader = errors.New("the member is cut off")
 
-// logTime returns the time on the log's clock, which begins with the cluster.
+// logTime returns the time on the log clock, which begins with the cluster.
 func (c *testCluster) logTime() int64 { return 1 + time.Since(c.began).Milliseconds() }
 
 // commit applies a command on all members that are not cut off, and returns the result of its proposer.

@@ -13,7 +13,9 @@ type End struct {
 	Client registry.ClientID
 	SDK    registry.SDKKind
 	Cause  registry.WaitCause
-	At     time.Time
+	// At is when the wait began. Both deadlines count from it. For a lost member, it is normally the time of that
+	// member's last report, and not the moment at which the leader detached its connections.
+	At time.Time
 	// Run identifies the run of the lost member that had the connection. It is zero for a connection to this server.
 	Run registry.MemberRun
 	// Hangs is true if the lost member may still run, so that its clients notice nothing until their calls time out.
@@ -50,8 +52,9 @@ func RedoTime(sdk registry.SDKKind) time.Duration {
 // Deadlines returns how long after the end of the connection its instances become unhealthy, and how long after it they
 // are removed. Neither time exceeds reconnectTime, the setting recovery.reconnect-time.
 //
-// For example, if the server of a Java client crashes, the client gets 10 s to find another server and 5 s to register.
-// Its instances become unhealthy after 15 s, and are removed after reconnectTime.
+// For example, if the server of a Java client is known to have stopped, the client gets 10 s to find another server and
+// 5 s to register. Its instances become unhealthy after 15 s, and are removed after reconnectTime. If the server is
+// only silent, the client gets 25 s instead of 10 s, because it notices nothing until its calls time out.
 func (e *End) Deadlines(reconnectTime time.Duration) (unhealthy, removal time.Duration) {
 	if e.Limit > 0 {
 		reconnectTime = min(reconnectTime, e.Limit)

@@ -3,7 +3,7 @@
 //
 // A connection that ends is either closed or detached. Closing removes its instances at once. A connection is detached
 // if something other than its client, such as a server or a proxy, may have ended it. Its instances then get a grace
-// period with two deadlines: they become unhealthy at the first, and are removed at the second. Three rules set those
+// period with two deadlines: they become unhealthy at the first, and are removed at the second. Four rules set those
 // deadlines:
 //
 //  1. The first deadline is the time that the client needs to find a server, plus the time that its SDK needs to
@@ -11,6 +11,8 @@
 //  2. A deadline is postponed while other clients that were disconnected together are still returning, by at most
 //     [MaxExtension] (group.go).
 //  3. Time does not count while the server could not have noticed a return (timeline.go).
+//  4. A client that has reconnected after the loss of its server, but has not registered yet, gets its [RedoTime] to do
+//     so ([Waits.SpareReconnected]).
 //
 // [Waits] tracks the detached connections. The gRPC front-end, the leader and a restarted server report events to it.
 // The first two also poll [Waits.Due], carry out the verdicts, and confirm them with [Waits.Done]. [ProxyEnded] tells

@@ -132,7 +132,7 @@ func (w *Waits) verdictFor(now time.Time, a *awaited) Verdict {
 // of a quorum delay it without limit. For example, a deadline of 15 s expires:
 //
 //   - after 35 s, if the server stalls for 20 s;
-//   - after 30 s, if other clients keep returning for 20 s;
+//   - after 30 s, if the last other client returns after 20 s, because each return postpones it by [QuietTime];
 //   - after 315 s, if the stall or the returns never end;
 //   - after 615 s, if there is no quorum for 600 s.
 func (w *Waits) timeLeft(now, since time.Time, deadline, hold time.Duration) time.Duration {

@@ -16,7 +16,7 @@ import (
 // A Committed is not safe for concurrent use.
 type Committed struct {
 	store *Store
-	// now is the highest time of any applied log entry, in milliseconds on the log's clock. It need not be the time of
+	// now is the highest time of any applied log entry, in milliseconds on the log clock. It need not be the time of
 	// the last one, because each log entry has the time of its proposal.
 	now        int64
 	sweptAt    int64 // the value of now at the last sweep
@@ -45,7 +45,7 @@ func (t overrideTimes) Emit(e *Event) {
 	}
 }
 
-// Apply applies the command of a log entry. at is the time of that entry, in milliseconds on the log's clock.
+// Apply applies the command of a log entry. at is the time of that entry, in milliseconds on the log clock.
 //
 // Apply modifies cmd: it writes its decisions into the command. The command then has the same effect on the listed
 // state, although that store compares no times and may have other instances. For example, Apply deletes the changes of

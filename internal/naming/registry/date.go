@@ -16,7 +16,7 @@ const datePrefix byte = 6
 //
 // Commands of v0.7.0 and earlier have no date. Their ages count back from the time of their log entry.
 type Date struct {
-	// Proposed is the time of the proposal, in milliseconds on the log's clock. It is 0 if the command has no date.
+	// Proposed is the time of the proposal, in milliseconds on the log clock. It is 0 if the command has no date.
 	Proposed int64
 	// Idle is the time from the client's last sign of life to the proposal, in milliseconds. It may be set before
 	// Proposed is.

@@ -54,7 +54,7 @@
 //     alive, so it must be cloned first.
 //
 // docs/internals/architecture.md describes the clocks that the comments name: the wall clock, the revision time, the
-// lease clock and the log's clock.
+// lease clock and the log clock.
 //
 // # Concurrency
 //

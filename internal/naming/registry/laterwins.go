@@ -309,7 +309,7 @@ func (c *Committed) isHeardAfter(h *ownership, t Tick) bool {
 func (c *Committed) isLater(t, u Tick) bool { return t.isLater(u, TickOf(c.now)) }
 
 // RequestTimes returns the times with which the log compares a request for an instance: those of its registrations, its
-// tombstones and its override. They are in milliseconds on the log's clock, rounded down to a [Tick].
+// tombstones and its override. They are in milliseconds on the log clock, rounded down to a [Tick].
 func (c *Committed) RequestTimes(ref InstanceRef) (times []int64) {
 	add := func(t Tick) {
 		if t != 0 {
@@ -329,7 +329,7 @@ func (c *Committed) RequestTimes(ref InstanceRef) (times []int64) {
 }
 
 // HasDeregisteredAt reports whether a connection has a tombstone for an instance in the same [Tick] as millis, which is
-// a time on the log's clock.
+// a time on the log clock.
 func (c *Committed) HasDeregisteredAt(key RegistrationKey, millis int64) bool {
 	return slices.ContainsFunc(c.tombstones[key.Ref()], func(t tombstone) bool { return t.client == key.Client && t.changed == TickOf(millis) })
 }

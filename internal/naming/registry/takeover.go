@@ -5,10 +5,12 @@ import "slices"
 // A takeover moves an instance from a client's former connection to its new one, without a gap in the list. The
 // protocol does not link the two connections, so the store infers the link:
 //
-//   - If the instance has one client, any new registration counts as that client's. It replaces the registrations of
-//     the detached connections, even if the metadata has changed.
+//   - If the instance has one client, a new registration over an open connection counts as that client's. It replaces
+//     the registrations of the detached connections, even if the metadata has changed.
 //   - If the instance is shared by several clients, only the metadata tells them apart. A registration then replaces
 //     only the entries with equal metadata.
+//
+// Repairs and restored registrations take nothing over, and a provisional one does so only when it is committed.
 //
 // For example, two clients register one address with the metadata web and admin, and both connections are detached.
 // When the first client registers web again, the entry admin must stay until its own client returns or its connection

@@ -2,7 +2,7 @@ package registry
 
 import "time"
 
-// Tick is a time on the log's clock, in units of 16 ms. It orders the requests for one instance that reach different
+// Tick is a time on the log clock, in units of 16 ms. It orders the requests for one instance that reach different
 // members of a cluster: a delayed request must not replace a later one. 0 means that the time is not known.
 //
 // Ticks wrap around after 795 days, so compare them only by their [Tick.Age].

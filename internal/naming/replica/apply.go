@@ -8,7 +8,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// Apply applies one committed command. at is the time on the log's clock, in milliseconds.
+// Apply applies one committed command. at is the time on the log clock, in milliseconds.
 func (r *State) Apply(data []byte, _ uint64, at int64) command.Result {
 	cmd, err := registry.DecodeCommand(data)
 	if err != nil {
@@ -201,7 +201,7 @@ func (r *State) overlay(ref registry.InstanceRef, m registry.Meta) {
 	r.store.FollowService(r.committed, ref.Service, m)
 }
 
-// logAge returns how long ago a time on the log's clock was; 0 if that is not known.
+// logAge returns how long ago a time on the log clock was; 0 if that is not known.
 func (r *State) logAge(at int64) time.Duration {
 	if r.isReplaying() || at == 0 {
 		return 0

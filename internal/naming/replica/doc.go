@@ -12,7 +12,7 @@
 //
 // # The later request wins
 //
-// The member notes when it hears a request, on its monotonic clock. It converts that time to the log's clock with each
+// The member notes when it hears a request, on its monotonic clock. It converts that time to the log clock with each
 // proposal, and registry.Committed ignores what is older than the state. A proposal can therefore be repeated or delayed
 // without harm. The clocks of members trail by the delay of their links, so a request that loses while its client waits
 // is dated anew and proposed again.

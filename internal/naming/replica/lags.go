@@ -8,7 +8,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// When a majority of the members restarts, the log's clock continues from its last entry, and so is behind by the
+// When a majority of the members restarts, the log clock continues from its last entry, and so is behind by the
 // downtime. It jumps ahead when a member that kept running returns. The period in between is a lag (consensus.Lag),
 // and requests from that period have timestamps that are too early.
 //
@@ -18,7 +18,7 @@ import (
 // For example, A and B are down from second 0 to 20, and C accepts v1 at second 10. At second 25, A commits v2 with
 // the timestamp 5. C returns, learns that 5 means 25, and proposes v1 with a timestamp just below 5. So v2 stays.
 
-// learnLags updates the lags of the log's clock, and reports whether that has worked.
+// learnLags updates the lags of the log clock, and reports whether that has worked.
 func (r *Replica) learnLags(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, maxProposalTimeout)
 	defer cancel()
@@ -30,7 +30,7 @@ func (r *Replica) learnLags(ctx context.Context) bool {
 }
 
 // noteConflictingWrites remembers the time of the latest committed request for the instance of a change, because its
-// tombstone may expire when the log's clock jumps ahead. The caller holds mu, as for the functions below.
+// tombstone may expire when the log clock jumps ahead. The caller holds mu, as for the functions below.
 func (r *State) noteConflictingWrites(p *provisionalChange) {
 	for _, at := range r.committed.RequestTimes(p.key.Ref()) {
 		p.lastConflictAt = max(p.lastConflictAt, at)
@@ -40,7 +40,7 @@ func (r *State) noteConflictingWrites(p *provisionalChange) {
 // maxConflicts limits the conflicting writes that a provisional change remembers.
 const maxConflicts = 8
 
-// conflictingWrite has the times of a committed request and of its proposal, on the log's clock.
+// conflictingWrite has the times of a committed request and of its proposal, on the log clock.
 type conflictingWrite struct{ requested, proposed int64 }
 
 // commit applies a command to the committed state. The provisional changes of its instance remember when it was proposed.

@@ -7,7 +7,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// A member has a provisional registration, and the log gets a conflicting write that is dated 2 s earlier. The log's clock
+// A member has a provisional registration, and the log gets a conflicting write that is dated 2 s earlier. The log clock
 // was 8 s behind until some time, so that write is the later request if it was proposed until then.
 func TestOnlyWritesFromALagAreCorrected(t *testing.T) {
 	const provisional, conflicting = 1, 2

@@ -240,7 +240,7 @@ type clockReading struct {
 
 func (r *Replica) readClocks() clockReading { return clockReading{time.Now(), r.log.LogTime()} }
 
-// clockHasJumped reports whether this member's copy of the log's clock has jumped ahead since a reading. That happens
+// clockHasJumped reports whether this member's copy of the log clock has jumped ahead since a reading. That happens
 // after a restart, when the member first hears from the leader. A command that was dated before the jump could lose
 // against an earlier request, so it is proposed again.
 func (r *Replica) clockHasJumped(then clockReading) bool {

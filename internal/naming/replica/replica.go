@@ -20,7 +20,7 @@ type Log interface {
 	ProposeAll(ctx context.Context, commands []registry.Command) []command.Result
 	// HasLeader reports whether this member has contact with a leader. It must not block.
 	HasLeader() bool
-	// LagCorrection returns a function that corrects the times of periods in which the log's clock was behind; nil if there
+	// LagCorrection returns a function that corrects the times of periods in which the log clock was behind; nil if there
 	// are none. After a change of the leader, it blocks until this member knows those periods and has applied their entries.
 	LagCorrection(ctx context.Context) (func(millis int64) int64, error)
 	// HasClient asks another member whether a client uses one of its connections, and blocks until the
@@ -32,7 +32,7 @@ type Log interface {
 type LogPosition interface {
 	// Self returns this run of this member; zero until the log has been replayed.
 	Self() registry.MemberRun
-	// LogTime returns the current time on the log's clock in milliseconds; 0 if it is not known.
+	// LogTime returns the current time on the log clock in milliseconds; 0 if it is not known.
 	LogTime() int64
 }
 

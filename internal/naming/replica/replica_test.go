@@ -41,7 +41,7 @@ type testCluster struct {
 	// that member has applied it; nil for none.
 	next   func(of *testMember) registry.Command
 	replay replay
-	lag    int64 // how far the log's clock is behind, in milliseconds
+	lag    int64 // how far the log clock is behind, in milliseconds
 }
 
 type testEntry struct {
@@ -155,7 +155,7 @@ func (m *testMember) encode(c registry.Command) []byte {
 	return data
 }
 
-// now returns the time on the log's clock.
+// now returns the time on the log clock.
 func (c *testCluster) now() int64 { return 1_000_000 + time.Since(c.start).Milliseconds() - c.lag }
 
 // catchUp applies the rest of the log. It returns the results by index in the log.

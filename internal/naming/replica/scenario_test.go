@@ -37,7 +37,7 @@ type scenario struct {
 	connections map[string]scenarioConnection // by their names in the file
 	abandoned   map[registry.ClientID]bool    // the connections that answer no probes
 	cutOffAt    map[*testMember]time.Time
-	lagFrom     int64 // the time from which the log's clock continued after "restart majority"
+	lagFrom     int64 // the time from which the log clock continued after "restart majority"
 }
 
 type scenarioConnection struct {
@@ -269,7 +269,7 @@ func (s *scenario) declare(m *testMember, state registry.RunState) {
 	s.leader().decide(lost)
 }
 
-// restartMajority does to the log's clock what a restart of a majority does: it continues from the last entry.
+// restartMajority does to the log clock what a restart of a majority does: it continues from the last entry.
 func (s *scenario) restartMajority() {
 	c := s.cluster
 	if len(c.log) == 0 {
@@ -279,7 +279,7 @@ func (s *scenario) restartMajority() {
 	c.lag += c.now() - s.lagFrom
 }
 
-// heal ends the faults of some members. They have kept running, so they also end a lag of the log's clock.
+// heal ends the faults of some members. They have kept running, so they also end a lag of the log clock.
 func (s *scenario) heal(members ...*testMember) {
 	for _, m := range members {
 		m.linked = true
@@ -309,7 +309,7 @@ func (s *scenario) runLoops(d time.Duration, members ...*testMember) {
 	}
 }
 
-// behindLog is the log of a member whose copy of the log's clock is behind until it proposes a client's request.
+// behindLog is the log of a member whose copy of the log clock is behind until it proposes a client's request.
 type behindLog struct {
 	*testMember
 	by time.Duration

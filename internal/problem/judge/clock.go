@@ -8,7 +8,9 @@ const MaxStepBack = 5 * second
 // with the new time.
 //
 // Open problems stay open. Starts, departures and demands that now lie in the future are moved to now, as if the judge
-// had just learned of them. The records of listeners and their lifetimes are dropped.
+// had just learned of them. The records of listeners and their lifetimes are dropped. So are failed starts, the waits
+// that count toward a crash loop, and the demands for unknown services. A shortage keeps its counts, but its timers
+// start again.
 func (j *Judge) FollowClock(now int64) {
 	if j.Now-now <= MaxStepBack {
 		return

@@ -6,7 +6,8 @@
 // The table in docs/problems.md defines the rules for outages, and rules.go follows it row by row. The judge does not
 // guess what people intended. Answer a false alarm with a silence or a filter, not with another rule.
 //
-// All times and durations are in milliseconds, and times are those of the cluster's clock.
+// All times and durations are in milliseconds, and times are those of the wall clock on which the members agree. That
+// clock can be set back; see [Judge.FollowClock].
 //
 // # Where to start
 //
@@ -39,6 +40,8 @@
 //   - A mark is an operator's statement that an application must run. It acts like a permanent caller.
 //   - A shortage compares an application that has lost instances with its usual size. The lost instances that it still
 //     lacks are missing (shortage.go).
+//   - A crash loop is an application whose processes keep dying soon after their start. It shows as replacements that
+//     are lost again (shortage.go), or, behind a proxy, as repeated waits (waits.go).
 //   - An incident is the one open problem of an application, with an entry for each affected service (incidents.go). A
 //     note is a bad state that has not yet lasted long enough to open one.
 //   - The cluster is unsettled while clients may be looking for a member, as after a restart. A timeout then does not

@@ -224,9 +224,9 @@ func (ev *evaluation) judgeMark() (found []Entry) {
 // judgeSize applies rows 3 and 4 of the table in docs/problems.md. It returns the entries of an application that has
 // lost at least two processes and at least half of all, whether or not it has callers.
 //
-// The loss of all processes is critical at once if one of them had run for establishedTime. Otherwise a new problem is
-// a note until half have been missing for warningTime and no instance is young, because a deployment may still be
-// replacing the lost ones.
+// The loss of all processes is critical at once if one of them had run for establishedTime. Otherwise a deployment
+// may still be replacing the lost ones, so a new problem stays a note until two things hold: half have been missing
+// for warningTime, and no running instance is young.
 func (ev *evaluation) judgeSize() (found []Entry) {
 	a, s := ev.app, &ev.size
 	if !s.isHalfLost() {

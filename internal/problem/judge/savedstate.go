@@ -12,7 +12,8 @@ import (
 	"slices"
 )
 
-// savedState is what a judge saves. It leaves out the registrations, which [Judge.Sync] reads again.
+// savedState is what a judge saves. It leaves out the registrations, which [Judge.Sync] reads again. It also leaves out
+// the demands for unknown services, the pending resumes, and the listeners of unchanged configurations.
 type savedState struct {
 	Now        int64            `json:"now"`
 	Restored   int64            `json:"restored,omitempty"`

@@ -50,9 +50,10 @@ func (a *app) noteArrival(inst *instance, at int64) {
 // missingProcesses returns the lost processes that the application still lacks, newest first. It clears
 // [instance.Missing] in the other lost processes.
 //
-// Invariant: once losses and starts have paused, an application that still runs lacks no more instances than it is
-// below its usual size. For example, four instances run, a deployment starts four more, and a minute later it kills the
-// old ones. Four are lost, but the usual size is four and four are up, so none is missing.
+// Invariant: once losses and starts have paused, the number of missing instances is at most the usual size minus the
+// number that are up, provided that at least one is up. For example, four instances run, a deployment starts four
+// more, and a minute later it kills the old ones. Four are lost, but the usual size is four and four are up, so none
+// is missing.
 func (j *Judge) missingProcesses(a *app) [][]*instance {
 	s := a.Shortage
 	if s == nil {

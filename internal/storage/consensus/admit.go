@@ -95,8 +95,8 @@ func (c *cluster) checkMoved(recorded Member, other peer.Identity) error {
 
 // ignoresBanBy reports whether this member ignores a ban from the server with the given ID.
 //
-// A member and its copy ban each other. The one whose start the log has recorded ignores that ban. The only member
-// of a cluster needs no such acceptance, and neither does its copy. Nobody knows which data is right, so both keep
+// A member and its copy ban each other. The one whose start the log has recorded ignores that ban. If the cluster
+// has only one member, both that member and its copy ignore it. Nobody knows which data is right, so both keep
 // running; see [cluster.separateFromCopy].
 func (c *cluster) ignoresBanBy(id string) bool {
 	return id == c.cfg.ID && (c.isStartRecorded() || c.isOnlyMember())

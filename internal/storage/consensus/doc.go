@@ -18,7 +18,8 @@
 // Begin with [Log] and [FSM] in consensus.go. Then follow one command through a cluster:
 //
 //  1. [Log.Propose] (propose.go) queues the command.
-//  2. The proposer (proposer.go) puts it in a numbered batch, and sends that batch until it is applied.
+//  2. The proposer (proposer.go) puts it in a numbered batch, and sends that batch until it is applied. An old batch
+//     for which no caller waits is sent without its commands.
 //  3. The leader appends the batch to the log (cluster.go), and the library replicates it (transport.go).
 //  4. Every member applies the batch (fsm.go). The member that proposed it returns the result to the caller.
 //
@@ -40,7 +41,9 @@
 // Term, commit index, snapshot, pre-vote and read index mean what they mean in Raft. The following words are
 // specific to this package:
 //
-//   - An observer is a non-voting member. It receives the log and serves clients.
+//   - An observer is a non-voting member. It receives the log and serves clients. A joining member starts as one,
+//     because a voter that lacks the log would enlarge the majority without helping to commit. The leader promotes it
+//     once it keeps up, unless the cluster has five voters (membership.go).
 //   - The configuration is the library's list of voters and non-voters. The table of members adds the address, the
 //     latest start and the known commands of each [Member], and remembers removed members.
 //   - A run is the life of one process of a member, and has a random ID. The epoch counts the member's starts. It

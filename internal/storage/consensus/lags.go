@@ -9,7 +9,8 @@ import (
 
 // Members that restart resume the log clock from its last entry, so the clock misses their downtime. The first
 // report from a member that kept running moves the leader's clock forward. The leader records that step as a [Lag]
-// and tells all members, so that they can correct the timestamps that are too early.
+// and tells all members, so that they can tell when the requests of that period were really made. Package replica
+// then backdates its older, uncommitted changes, which would otherwise win against those requests.
 //
 // The clock never goes back, and committed timestamps never change. For example, a majority stops at second 100 and
 // is down for 20 s. Five seconds after its restart, the clock shows 105, and a member that kept running reports
@@ -38,7 +39,7 @@ type Lag struct {
 // Lags is a list of lags. They may overlap, and their corrections then add up.
 type Lags []Lag
 
-// Correct returns the time that the log's clock would have shown without the lags.
+// Correct returns the time that the log clock would have shown without the lags.
 func (lags Lags) Correct(millis int64) int64 {
 	corrected := millis
 	for _, lag := range lags {

@@ -5,10 +5,13 @@ import (
 	"time"
 )
 
-// logClock is the log's own clock, in milliseconds. Each entry holds the time at which
-// the leader stored it. Members follow the leader through the times of entries and
-// reports, and continue with their monotonic clocks, so differences and jumps of wall
-// clocks have no effect. The clock never goes back. It is safe for concurrent use.
+// logClock is the log clock, in milliseconds. A batch holds the time at which its sender
+// made it, which the leader computes as its own time minus the batch's age. The times of
+// consecutive entries can therefore decrease.
+//
+// Members follow the leader through the times of entries and reports, and continue with
+// their monotonic clocks, so differences and jumps of wall clocks have no effect. The
+// clock never goes back. It is safe for concurrent use.
 type logClock struct{ last atomic.Pointer[logTime] }
 
 // logTime is a time of the leader and the local time at which it was learned.
@@ -49,6 +52,6 @@ func (c *logClock) known() int64 {
 	return 0
 }
 
-// Time returns the current time on the log's clock in milliseconds, or 0 if it is not known yet.
+// Time returns the current time on the log clock in milliseconds, or 0 if it is not known yet.
 // [FSM.Apply] gets the times of entries on this clock.
 func (l *Log) Time() int64 { return l.fsm.clock.known() }

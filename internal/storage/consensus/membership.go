@@ -18,9 +18,9 @@ const (
 	// safer. Further members serve clients as observers.
 	maxVoters = 5
 	// reportsOnTime is the number of consecutive reports in which an observer must have kept up before it is
-	// promoted. It has kept up if it has applied everything that the leader had applied at its previous report. The
-	// criterion is time and not a number of entries, because that number may stand for a few bytes or for
-	// gigabytes.
+	// promoted. An observer has kept up if it has reached the index that the leader had applied when the observer
+	// last reported. The criterion is time and not a number of entries, because that number may stand for a few bytes
+	// or for gigabytes.
 	reportsOnTime = 2
 	// promoteEvery is how often the leader looks for observers to promote.
 	promoteEvery = 500 * time.Millisecond

@@ -16,8 +16,9 @@ import (
 // It blocks until the commit or until ctx ends. One sync of the disk commits all
 // proposals that are waiting. [ErrUncertain], which also wraps the error of ctx, means
 // that cmd may or may not take effect. All other errors mean that it will not:
-// [ErrTooLarge], [ErrNoLeader], [ErrClosed], [*UnknownCommandError], and the
-// [*datadir.DiskError] of a failed write.
+// [ErrTooLarge], [ErrNoLeader], [ErrClosed], [*UnknownCommandError], the
+// [*datadir.DiskError] of a failed write, and the bare error of ctx if cmd was still
+// queued. A timeout can thus have either meaning, so test for ErrUncertain first.
 func (l *Log) Propose(ctx context.Context, cmd []byte) (any, error) {
 	if len(cmd) > MaxCommand {
 		return nil, ErrTooLarge

@@ -224,8 +224,8 @@ func (p *proposer) sync(ctx context.Context) error {
 	return err
 }
 
-// wait blocks until a proposal has a result, ctx ends, or there has been no leader for
-// electionTime.
+// wait blocks until a proposal has a result or ctx ends. Every electionTime, it also looks
+// for a leader. If there is none and the proposal is not in a batch yet, it returns [ErrNoLeader].
 func (p *proposer) wait(ctx context.Context, w *proposal) (any, error) {
 	patience := time.NewTimer(electionTime)
 	defer patience.Stop()

@@ -22,8 +22,7 @@ const (
 	joinEvery   = 200 * time.Millisecond
 	// reportTimeout is the maximum duration of one report.
 	reportTimeout = 2 * time.Second
-	// silentAfter is how long after its last report the leader considers a member
-	// reachable.
+	// silentAfter is how long a member counts as reachable after its last report.
 	silentAfter = 3 * time.Second
 )
 
@@ -81,7 +80,9 @@ func (c *cluster) storeSharedReports(reports map[string]sharedReport) {
 	defer c.reportsMu.Unlock()
 	now := time.Now()
 	for id, h := range reports {
-		c.reports[id] = memberReport{at: now.Add(-time.Duration(h.Millis) * time.Millisecond), epoch: h.Epoch, applied: h.Applied, symptom: h.Symptom, digest: h.Digest}
+		c.reports[id] = memberReport{
+			at: now.Add(-time.Duration(h.Millis) * time.Millisecond), epoch: h.Epoch, applied: h.Applied, symptom: h.Symptom, digest: h.Digest,
+		}
 	}
 }
 

@@ -11,7 +11,8 @@ import (
 // SyncRead blocks until this member has applied every change that was acknowledged, by any member,
 // before the call. It writes nothing; see [cluster.confirm]. On a standalone server it returns at once.
 //
-// It returns [ErrNoLeader] after 3 s without a leader, [ErrClosed], or the error of ctx.
+// While it waits, it looks for a leader every 3 s, and returns [ErrNoLeader] if there is none. It can also return
+// [ErrClosed] or the error of ctx.
 func (l *Log) SyncRead(ctx context.Context) error { return l.sync(ctx, false) }
 
 // Sync is like [Log.SyncRead], but also waits for the commands that this member has proposed before the call,
