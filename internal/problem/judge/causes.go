@@ -114,7 +114,7 @@ func (j *Judge) isAlarming(t *Tally, g *Group) bool {
 // suspectsOf returns the versions with strong evidence against them. suspects holds the versions that running clients
 // of the application have failed with, and suspectsOf appends those that a process has failed to start with.
 //
-// Invariant: no version is suspected while the application has an available instance that has run for youngTime,
+// Invariant: an incident names no suspect while the application has an available instance that has run for youngTime,
 // because a needless rollback makes an incident worse. For example, if three of four processes crash after a fetch, the
 // version becomes a suspect only when the fourth crashes too.
 func (j *Judge) suspectsOf(a *app, suspects []*Suspect) []*Suspect {

@@ -62,7 +62,8 @@
 //   - A turnover is a sample of the lifetimes of short-lived clients, such as workers and jobs (turnover.go).
 //   - A suspect is a version with strong evidence against it. If the failed clients had no instances, there is no
 //     incident, and the version gets an alarm instead (causes.go).
-//   - A suspicion records that a publication has been a suspect, so that no rollback to it is suggested (versions.go).
+//   - A suspicion keeps a publication from being suggested for a rollback. It is recorded for a suspect, and also when
+//     half of an application's fetchers have failed while other processes still run (versions.go).
 //
 // # Example
 //

@@ -28,8 +28,8 @@ type cluster struct {
 	App string `json:"app,omitempty"`
 	// Served is true while an instance of this site is available.
 	Served bool `json:"served,omitempty"`
-	// Last is the departure that has left the cluster empty. It is nil if the cluster is served, or if an operator has
-	// resolved the outage.
+	// Last is the departure that has left the cluster empty. It is nil if the cluster is served or never was, or if an
+	// operator has resolved the outage.
 	Last *Departure `json:"last,omitempty"`
 
 	// available and unavailable have the instances of this site.

@@ -33,7 +33,7 @@ type logStore struct {
 	recent atomic.Pointer[logfile.Recent] // entries that inspect has read; nil once the start is complete
 
 	applied *atomic.Uint64 // see [logfile.Options]
-	// covered returns the index up to which old entries can be deleted. If it is nil, the library decides alone.
+	// compactionLimit returns the index up to which old entries can be deleted. If it is nil, the library decides alone.
 	compactionLimit func() (uint64, error)
 
 	// committed is the index up to which the log was known to be committed at the start.
