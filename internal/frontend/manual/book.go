@@ -86,14 +86,11 @@ func removeLanguageLine(document ast.Node, markdown []byte) {
 }
 
 // decorate adds to the HTML of a page what Markdown cannot express. Code and tables can be scrolled with the
-// keyboard, an empty cell is no header, and the kinds of the changelog's entries become labels.
+// keyboard, and an empty cell is no header.
 func decorate(html string) string {
 	return strings.NewReplacer(
 		"<pre>", `<div class="code"><pre tabindex="0">`, "</pre>", "</pre></div>",
 		"<table>", `<div class="table" tabindex="0"><table>`, "</table>", "</table></div>",
 		"<th></th>", "<td></td>",
-		"[CHANGE]", `<span class="label change">CHANGE</span>`,
-		"[FEATURE]", `<span class="label feature">FEATURE</span>`,
-		"[FIX]", `<span class="label">FIX</span>`,
 	).Replace(html)
 }

@@ -54,7 +54,7 @@ func sample() fstest.MapFS {
 
 func sampleAppendix() fstest.MapFS {
 	return fstest.MapFS{
-		"CHANGELOG.md":           {Data: []byte("# Changelog\n\n- [FIX] See [this](docs/backups.md#restore) and [that](examples/go).\n")},
+		"CHANGELOG.md":           {Data: []byte("# Changelog\n\n- See [this](docs/backups.md#restore) and [that](examples/go).\n")},
 		"examples/go/README.md":  {Data: []byte("# Go\n\nRead [the code](main.go) and [more](../../docs/tokens.md).\n")},
 		"examples/go/main.go":    {Data: []byte("package main // <b>\n")},
 		"examples/git/README.md": {Data: []byte("# Git\n")},
@@ -79,7 +79,7 @@ func TestPages(t *testing.T) {
 		{"/docs/backups.md", 200, `<a rel="prev" href="tokens.md">`, ""},
 		{"/docs/backups.md", 200, `<a rel="next" href="CHANGELOG.md">`, ""},
 		{"/docs/backups.md", 200, `<a href="#restore-1">Restore</a>`, ""},
-		{"/docs/CHANGELOG.md", 200, `FIX</span> See <a href="backups.md#restore">this</a> and <a href="examples/go.md">`, ""},
+		{"/docs/CHANGELOG.md", 200, `See <a href="backups.md#restore">this</a> and <a href="examples/go.md">`, ""},
 		{"/docs/examples/go.md", 200, `<a href="../examples/go.md#maingo">the code</a> and <a href="../tokens.md">`, ""},
 		{"/docs/examples/go.md", 200, `<code class="language-go">package main // &lt;b&gt;`, ""},
 		{"/docs/examples/git.md", 200, `rel="prev"`, `rel="next"`},
