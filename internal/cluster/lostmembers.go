@@ -18,6 +18,32 @@ type silence struct {
 	hasStopped bool      // its process has ended
 	isDetached bool      // this member has proposed to detach its connections
 	declaredAt time.Time // when it last proposed that; zero if never
+
+	// The connections of a run that has not ended; see [silence.noteRegistrations].
+	wasOpen      map[registry.ClientID]bool      // those that were not detached at the last check; nil before the first
+	registeredAt map[registry.ClientID]time.Time // those that have registered during the silence
+	reports      bool                            // the member is impaired, but its reports arrive
+}
+
+// noteRegistrations records the connections that have become open in the log since the last check, which only a
+// committed registration causes. Their waits begin now, and not at the start of the silence.
+//
+// For example, a member's disk has been full for 44 s. It has room again and commits a registration, but still counts as
+// impaired until it has caught up. That running provider must not be removed at the 45 s deadline of the others.
+// A member that does not report gets no such credit, because its proposal may be as old as its silence.
+func (s *silence) noteRegistrations(clients []registry.ClientID, isDetached func(registry.ClientID) bool) {
+	isOpen := map[registry.ClientID]bool{}
+	registeredAt := map[registry.ClientID]time.Time{}
+	for _, id := range clients {
+		isOpen[id] = !isDetached(id)
+		if s.reports && s.wasOpen != nil && isOpen[id] && !s.wasOpen[id] {
+			registeredAt[id] = time.Now()
+		} else if at, ok := s.registeredAt[id]; ok {
+			registeredAt[id] = at
+		}
+	}
+	s.wasOpen = isOpen
+	s.registeredAt = registeredAt
 }
 
 // proposeAgain forgets which silent members were declared lost.
@@ -64,6 +90,7 @@ func (t *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.
 			t.silent[run] = s
 		}
 		s.hasStopped = s.hasStopped || !isCurrentRun
+		s.reports = isCurrentRun && reports
 	}
 	var ends []reconnect.End
 	for run, clients := range t.store.ClientsOfRuns(slices.Collect(maps.Keys(t.silent))) {
@@ -76,9 +103,13 @@ func (t *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.
 // had begun. But this member cannot judge the time before it has opened its ports.
 func (t *LeaderTasks) appendEnds(ends []reconnect.End, run registry.MemberRun, clients []registry.ClientID) []reconnect.End {
 	s := t.silent[run]
+	if !s.hasStopped {
+		s.noteRegistrations(clients, t.store.IsDetached)
+	}
 	ends = slices.Grow(ends, len(clients))
 	for _, id := range clients {
-		e := reconnect.End{Client: id, SDK: t.store.FingerprintOf(id).SDK(), Run: run, Cause: registry.WaitServerLost, At: s.since, Hangs: !s.hasStopped}
+		began := later(s.since, s.registeredAt[id])
+		e := reconnect.End{Client: id, SDK: t.store.FingerprintOf(id).SDK(), Run: run, Cause: registry.WaitServerLost, At: began, Hangs: !s.hasStopped}
 		if begun := t.begunWait(id); begun != nil {
 			e.Cause = begun.Cause
 			e.At = later(time.Now().Add(-begun.Age(t.clock.Now())), t.opened)

@@ -382,3 +382,33 @@ func TestRestartIsDeclaredAgainOnlyIfTheProposalWasLost(t *testing.T) {
 		})
 	}
 }
+
+// A member whose disk was full has room again. It commits a registration, but its next report still says that it is
+// impaired, and the deadline of its old connections is about to expire.
+func TestRegistrationAtAnImpairedMemberBeginsItsOwnWait(t *testing.T) {
+	for name, client := range map[string]registry.ClientID{"a new connection": "new", "a detached connection": "c"} {
+		t.Run(name, func(t *testing.T) {
+			withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+				m.state = impaired
+				c.run(44*time.Second, nil)
+				c.register(m.connection(client))
+				healthy, listed := c.run(time.Minute, nil)
+				expectSeconds(t, "listed", listed, 45)
+				if client == "new" { // the other one is unhealthy already, and only a repair would restore its health
+					expectSeconds(t, "healthy", healthy, 30)
+				}
+			})
+		})
+	}
+}
+
+// The proposal of a member that no longer reports may have been on its way for a long time.
+func TestLateRegistrationOfASilentMemberGetsNoMoreTime(t *testing.T) {
+	withConnection(t, func(t *testing.T, c *trio, m *trioMember) {
+		m.state = frozen
+		c.run(35*time.Second, nil)
+		c.register(m.connection("late"))
+		_, listed := c.run(time.Minute, nil)
+		expectSeconds(t, "listed", listed, 10)
+	})
+}
