@@ -207,7 +207,8 @@ func (w *world) awaitRecovery() bool {
 }
 
 // isCurrent reports whether a member has a leader and is not behind. The member notices a fault only after
-// seconds, so its own opinion is not enough: it must also reach a leader that can commit.
+// seconds, so its own opinion is not enough: the leader that it knows must still lead, be reachable, and be able to commit.
+// For example, a member with a slow link keeps sending its changes to the former leader for a while after a transfer.
 func (w *world) isCurrent(run *simRun) bool {
 	c := run.components
 	if c.node == nil {
@@ -216,7 +217,8 @@ func (w *world) isCurrent(run *simRun) bool {
 	return run.works() && c.node.IsCurrent() && !c.log.IsLate() && slices.ContainsFunc(w.serving(), func(leader *simRun) bool {
 		there, _ := w.net.Path(run.machine.address(), leader.machine.address())
 		back, _ := w.net.Path(leader.machine.address(), run.machine.address())
-		return leader.components.log.IsLeader() && leader.machine.inMajority.Load() && (leader == run || there && back)
+		isItsLeader := leader.components.log.IsLeader() && leader.components.dir.ID() == c.log.Leader()
+		return isItsLeader && leader.machine.inMajority.Load() && (leader == run || there && back)
 	})
 }
 

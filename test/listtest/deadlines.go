@@ -50,8 +50,14 @@ func (j *Judge) awaitDeparture(p *provider) {
 
 // mustBeListed has the limit for a connected provider during faults. The entry may be missing for FollowTime although
 // both members are current: a command from the time of a fault can remove it late, and nobody can repair that in advance.
+//
+// Other members get the entry through the log, so their time starts again with each new leader: the provider's member must
+// send its open proposals again. Being current does not cover that, because a transfer of the leadership can fit between two samples.
 func (j *Judge) mustBeListed(o *observer, r *request, missing time.Time) bool {
 	conditions := []time.Time{missing, j.providers[r.Provider].connected, r.member.current, o.current}
+	if o != r.member {
+		conditions = append(conditions, j.cluster.elected)
+	}
 	return !slices.ContainsFunc(conditions, func(since time.Time) bool { return !j.lasts(since, FollowTime) })
 }
 

@@ -79,6 +79,8 @@ func rules() []rule {
 		{"missing while connected", RunningAreListed, faulty + "list B; {5s|6s}"},
 		{"missing at a member that is behind", RunningAreListed, faulty + "list B; behind {B|C}; 60s"},
 		{"connected to a member that is behind", RunningAreListed, faulty + "list B; behind {A|C}; 60s"},
+		{"missing after a transfer of the leadership", RunningAreListed, faulty + "list B; 3s; elect C; {5s|6s}"},
+		{"missing at its own member after a transfer", RunningAreListed, faulty + "list A; 3s; elect C; {2s|3s}"},
 		{"provisional on a slow link", RunningAreListed, "inside; {throttle|}; provisional A; register a1; list A a1; 60s"},
 		{"committed on a slow link", RunningAreListed, "inside; throttle; {provisional A|}; register a1; list A a1; 60s"},
 		{"missing at its own member on a slow link", RunningAreListed, "inside; throttle; provisional A; register a1; list A {a1|}; 60s"},

@@ -149,6 +149,11 @@ func (s *script) memberStep(verb string, args []string) (known bool) {
 		m := &s.world.Members[slices.IndexFunc(s.world.Members, isNamed)]
 		m.HasLeader = true
 		m.Late = verb == "late"
+	case "elect":
+		s.world.Leader = args[0]
+		for n, m := range s.world.Members {
+			s.world.Members[n].Leads = isNamed(m)
+		}
 	case "behind":
 		s.world.Members[slices.IndexFunc(s.world.Members, isNamed)].Current = false
 	case "kill":
