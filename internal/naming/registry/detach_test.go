@@ -57,6 +57,26 @@ func TestDetachBesideOtherConnection(t *testing.T) {
 	}
 }
 
+// An HTTP or persistent owner counts as a successor even if it has registered first, so the connection's client is not
+// awaited. Guarantee 5 in docs/cluster-failures.md states that limit. Lifting it needs a new command, because the
+// detachments in the logs of released versions must keep their effect.
+func TestDetachBesideOwnerWithoutConnection(t *testing.T) {
+	for _, other := range []Owner{httpOwner, durableOwner} {
+		w := newWorld(t)
+		w.register(other, first, weight(2))
+		want := w.owners(first)
+		w.OpenClient("moving")
+		w.register(connection("moving"), first, weight(3))
+		if w.owners(first) == want {
+			t.Fatalf("beside the %s owner: the connection has not become an owner", other.Kind)
+		}
+		w.must(&DetachClient{Meta: w.meta(), Client: "moving"})
+		if got, listed := w.owners(first), w.find(first).Weight; got != want || listed != 2 {
+			t.Errorf("beside the %s owner: owners %q and weight %v, want %q and 2", other.Kind, got, listed, want)
+		}
+	}
+}
+
 // The ID of a connection has the time of its machine's clock, so a client's former connection can seem to be the newer one.
 func TestEndedConnectionIsNoSuccessor(t *testing.T) {
 	const former, present = "9000_10.0.0.1_5000", "2000_10.0.0.1_5001"
