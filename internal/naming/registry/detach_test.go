@@ -77,6 +77,19 @@ func TestDetachBesideOwnerWithoutConnection(t *testing.T) {
 	}
 }
 
+// The manual advises that an HTTP process deregisters when it stops, so that the next process at its address is awaited.
+func TestDetachAfterHTTPDeregistration(t *testing.T) {
+	w := newWorld(t)
+	w.register(httpOwner, first)
+	w.deregister(httpOwner, first)
+	w.OpenClient("moving")
+	w.register(connection("moving"), first)
+	w.must(&DetachClient{Meta: w.meta(), Client: "moving"})
+	if got := w.owners(first); got != "moving" {
+		t.Errorf("owners %q, want moving", got)
+	}
+}
+
 // The ID of a connection has the time of its machine's clock, so a client's former connection can seem to be the newer one.
 func TestEndedConnectionIsNoSuccessor(t *testing.T) {
 	const former, present = "9000_10.0.0.1_5000", "2000_10.0.0.1_5001"
