@@ -18,6 +18,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer/peertest"
 	"github.com/rollcall-registry/rollcall/test/waittest"
 )
@@ -116,10 +117,26 @@ func TestDeregistrationAtAnotherMember(t *testing.T) {
 	m := newTeam(t, 3)
 	m.callGRPC(m.connectGRPC(0), "InstanceRequest", registerOrders)
 	waittest.Until(t, "the instance is replicated", func() bool { return m.listsOrders(1) })
+	member := m.members[1].components.Load()
+	orders := registry.ServiceKey{Namespace: "public", Group: "DEFAULT_GROUP", Name: "orders"}
+	instance := member.store.View(orders).Instances[0].Key()
+	first := member.store.Registrations(registry.InstanceRef{Service: orders, Instance: instance})[0].Owner
+
+	// A deregistration always spares a newer connection, and the clocks of two members can differ by milliseconds.
+	waittest.Until(t, "the member's clock has reached the start of the first connection", func() bool {
+		return !first.Client.BeginsAfter(member.core.ConnectionTime())
+	})
 	second := m.connectGRPC(1)
 	m.callGRPC(second, "InstanceRequest", deregisterOrders)
 	waittest.Until(t, "the instance of the connected client stays", func() bool { return m.listsOrders(1) })
+
+	// Only a refused connection proves that a member has stopped. Right after the stop, a call may still use
+	// an idle connection, and fail with another error.
 	m.stops[0]()
+	waittest.Until(t, "the stopped member refuses connections", func() bool {
+		_, err := member.log.Call(t.Context(), first.Run.Member, "any", nil)
+		return peer.IsStopped(err)
+	})
 	m.callGRPC(second, "InstanceRequest", deregisterOrders)
 	if m.listsOrders(1) {
 		t.Error("the instance is listed after its deregistration")
