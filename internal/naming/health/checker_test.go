@@ -353,8 +353,10 @@ func TestOperatorSetsHealth(t *testing.T) {
 			if f.healthy(r.Service, r.Instance.Key()) {
 				t.Fatal("the operator's word does not count")
 			}
-			if took := f.wait(r, true); took > 10*time.Second {
-				t.Errorf("took %v", took)
+			before := f.count("10.0.0.1:8080")
+			f.wait(r, true)
+			if n := f.count("10.0.0.1:8080") - before; n != 3 {
+				t.Errorf("healthy after %d answers, want 3", n)
 			}
 		}
 	})

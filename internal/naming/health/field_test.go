@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
@@ -42,6 +43,7 @@ func newField(t *testing.T) *field {
 	f.store = registry.NewStore(registry.DefaultConfig(), f.out)
 	f.checker = NewChecker(DefaultConfig(), f.store, f, nil, slog.New(slog.DiscardHandler))
 	f.checker.Prober = f
+	f.checker.random = rand.New(rand.NewPCG(1, 2)).Float64
 	f.out.set(f.checker)
 	return f
 }
