@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -265,6 +266,7 @@ func TestCloneIsNoticedAndParted(t *testing.T) {
 				must(t, os.CopyFS(cloned, os.DirFS(production.dataDir)))
 				clone := standalone(t, dir, cloned, "production")
 				clone.host = "staging"
+				pass(interval / 2) // so that neither lists the location while the other writes; the next test has that case
 				clone.start(t)
 				writer := map[string]*member{"clone": clone, "production": production}[first]
 				set(writer, &writer.data, first+" 2")
@@ -287,6 +289,37 @@ func TestCloneIsNoticedAndParted(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A backup without a manifest looks like the leftover of a failed attempt, so a clone that sees it adopts its
+// number. The conflict then shows when the clone has written the next backup.
+func TestCloneThatSeesAnUnfinishedBackupIsNoticed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, cloned := t.TempDir(), t.TempDir()
+		production := standalone(t, dir, t.TempDir(), "production").start(t)
+		must(t, os.CopyFS(cloned, os.DirFS(production.dataDir)))
+		clone := standalone(t, dir, cloned, "production")
+		pass(interval / 2)
+		clone.start(t)
+		set(production, &production.data, "production 2")
+		pass(interval / 2)
+		expectBackups(t, dir, 2, "production 2")
+
+		manifests, err := filepath.Glob(filepath.Join(dir, "*"+manifestSuffix))
+		must(t, err)
+		newest := slices.Max(manifests)
+		hidden := filepath.Join(t.TempDir(), "manifest")
+		must(t, os.Rename(newest, hidden))
+		pass(interval / 2) // the clone lists the location
+		must(t, os.Rename(hidden, newest))
+
+		pass(3 * interval)
+		for _, m := range []*member{production, clone} {
+			m.expectHold(t, false)
+			m.expect(t, opsv1.BackupsOK, opsv1.KindBackupConflict)
+		}
+		expectRestored(t, Source{Location: dir}, "error: several clusters")
+	})
 }
 
 func TestNumbersNeverGoBack(t *testing.T) {
