@@ -354,7 +354,9 @@ func TestOperatorSetsHealth(t *testing.T) {
 				t.Fatal("the operator's word does not count")
 			}
 			before := f.count("10.0.0.1:8080")
-			f.wait(r, true)
+			if took := f.wait(r, true); took > 10*time.Second {
+				t.Errorf("took %v", took)
+			}
 			if n := f.count("10.0.0.1:8080") - before; n != 3 {
 				t.Errorf("healthy after %d answers, want 3", n)
 			}
