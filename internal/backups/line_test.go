@@ -313,7 +313,7 @@ func TestCloneThatSeesAnUnfinishedBackupIsNoticed(t *testing.T) {
 		pass(interval / 2) // the clone lists the location
 		must(t, os.Rename(hidden, newest))
 
-		pass(3 * interval)
+		pass(3*interval - interval/2) // the manual allows three intervals from the backup
 		for _, m := range []*member{production, clone} {
 			m.expectHold(t, false)
 			m.expect(t, opsv1.BackupsOK, opsv1.KindBackupConflict)
