@@ -7,8 +7,9 @@ import (
 	"github.com/rollcall-registry/rollcall/client/internal/httpmode"
 )
 
-// ConfigSetup lets package configs use the options of this package. Programs call configs.New
-// instead.
+// ConfigSetup lets package configs use the options of this package.
+//
+// Deprecated: ConfigSetup returns an internal type. Use configs.New instead.
 func ConfigSetup(options []Option) (configwire.Setup, error) {
 	c, err := build(options)
 	if err != nil {

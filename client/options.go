@@ -374,8 +374,10 @@ func WithUDP(address string) Option {
 	}
 }
 
-// WithTransport replaces the protocols. It is for package clienttest; no other package can
-// create a transport.
+// WithTransport replaces the protocols.
+//
+// Deprecated: Programs cannot create a transport, because its type is internal. Use package
+// clienttest instead.
 func WithTransport(build func() wire.Transport) Option {
 	return func(c *config) {
 		if build == nil {

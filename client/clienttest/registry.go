@@ -58,7 +58,7 @@ func (r *Registry) Client(tb testing.TB, options ...rollcall.Option) *rollcall.C
 // Option returns an option that connects a client to the registry. It can be used for several
 // clients.
 func (r *Registry) Option() rollcall.Option {
-	return rollcall.WithTransport(func() wire.Transport { return &transport{registry: r} })
+	return rollcall.WithTransport(func() wire.Transport { return &transport{registry: r} }) //nolint:staticcheck // deprecated only for callers outside the SDK
 }
 
 // Set replaces the instances of a service, except those that clients registered. Without

@@ -61,14 +61,16 @@ type Client struct {
 
 // New checks the options and returns a client. It ignores options that concern only services.
 func New(options ...rollcall.Option) (*Client, error) {
-	setup, err := rollcall.ConfigSetup(options)
+	setup, err := rollcall.ConfigSetup(options) //nolint:staticcheck // deprecated only for callers outside the SDK
 	if err != nil {
 		return nil, err
 	}
 	return NewFromSetup(setup), nil
 }
 
-// NewFromSetup lets package configstest create a client. Programs call [New] instead.
+// NewFromSetup lets package configstest create a client.
+//
+// Deprecated: NewFromSetup takes an internal type. Use [New] instead, or package configstest in tests.
 func NewFromSetup(setup configwire.Setup) *Client {
 	c := &Client{
 		setup: setup, transport: &chooser{setup: setup}, entries: map[configwire.Key]*entry{},

@@ -25,14 +25,14 @@ type Server struct {
 
 // NewClient returns a client of s. It ignores options for connections. The caller closes it.
 func (s *Server) NewClient(options ...rollcall.Option) (*configs.Client, error) {
-	setup, err := rollcall.ConfigSetup(append([]rollcall.Option{rollcall.WithServers("memory")}, options...))
+	setup, err := rollcall.ConfigSetup(append([]rollcall.Option{rollcall.WithServers("memory")}, options...)) //nolint:staticcheck // deprecated only for callers outside the SDK
 	if err != nil {
 		return nil, err
 	}
 	setup.GRPC = transport{s}
 	setup.HTTP = nil
 	setup.Refresh = nil
-	return configs.NewFromSetup(setup), nil
+	return configs.NewFromSetup(setup), nil //nolint:staticcheck // deprecated only for callers outside the SDK
 }
 
 // Client is [Server.NewClient] for a test, at whose end the client is closed.
