@@ -3,36 +3,19 @@
 package released
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"go/importer"
 	"go/token"
 	"go/types"
-	"io"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 )
 
-const module = "github.com/rollcall-registry/rollcall/"
-
 // goAPI returns a line for each exported name of the packages that users may import.
-func goAPI(t *testing.T) []string {
+func goAPI(t *testing.T, p *program) []string {
 	t.Helper()
-	compiled, ours := packages(t)
-	imports := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
-		return os.Open(compiled[path])
-	})
 	var lines []string
-	for _, path := range ours {
-		pkg, err := imports.Import(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		d := describer{pkg: pkg, prefix: "go " + strings.TrimPrefix(path, module) + " "}
+	for _, pkg := range p.public(t) {
+		d := describer{pkg: pkg, prefix: "go " + strings.TrimPrefix(pkg.Path(), module) + " "}
 		for _, name := range pkg.Scope().Names() {
 			if token.IsExported(name) {
 				d.object(pkg.Scope().Lookup(name))
@@ -41,35 +24,6 @@ func goAPI(t *testing.T) []string {
 		lines = append(lines, d.lines...)
 	}
 	return lines
-}
-
-// packages returns the compiled form of every package that ours need, and the paths of ours.
-func packages(t *testing.T) (compiled map[string]string, ours []string) {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-json=ImportPath,Export,Name,DepOnly",
-		"./client/...", "./server", "./api/...")
-	cmd.Dir = "../.."
-	cmd.Stderr = os.Stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	compiled = make(map[string]string)
-	for list := json.NewDecoder(bytes.NewReader(out)); ; {
-		var p struct {
-			ImportPath, Export, Name string
-			DepOnly                  bool
-		}
-		if err := list.Decode(&p); errors.Is(err, io.EOF) {
-			return compiled, ours
-		} else if err != nil {
-			t.Fatal(err)
-		}
-		compiled[p.ImportPath] = p.Export
-		if !p.DepOnly && p.Name != "main" && !strings.Contains(p.ImportPath, "/internal/") {
-			ours = append(ours, p.ImportPath)
-		}
-	}
 }
 
 // A describer writes lines about one package.
@@ -109,6 +63,9 @@ func (d *describer) object(o types.Object) {
 func (d *describer) typeName(o *types.TypeName) {
 	if o.IsAlias() {
 		d.add("type %s = %s", o.Name(), d.text(types.Unalias(o.Type())))
+		if part := internalStruct(o.Type()); part != nil {
+			d.fields(o.Name(), part)
+		}
 		return
 	}
 	switch under := o.Type().Underlying().(type) {
@@ -158,15 +115,22 @@ func (d *describer) fields(path string, s *types.Struct) {
 			continue
 		}
 		name := path + "." + f.Name()
-		if named, ok := types.Unalias(f.Type()).(*types.Named); ok && named.Obj().Pkg() != nil &&
-			strings.Contains(named.Obj().Pkg().Path(), "/internal/") {
-			if part, ok := named.Underlying().(*types.Struct); ok {
-				d.fields(name, part)
-				continue
-			}
+		if part := internalStruct(f.Type()); part != nil {
+			d.fields(name, part)
+			continue
 		}
 		d.add("field %s %s", name, d.text(f.Type()))
 	}
+}
+
+// internalStruct returns t if it is a struct of an internal package, and otherwise nil.
+func internalStruct(t types.Type) *types.Struct {
+	named, ok := types.Unalias(t).(*types.Named)
+	if !ok || named.Obj().Pkg() == nil || !isInternal(named.Obj().Pkg().Path()) {
+		return nil
+	}
+	s, _ := named.Underlying().(*types.Struct)
+	return s
 }
 
 // unnamed returns t without the names of parameters and results.

@@ -20,10 +20,20 @@ import (
 var update = flag.Bool("update", false, "write today's names to testdata, for a release")
 
 func TestReleasedNamesExist(t *testing.T) {
-	today := slices.Concat(goAPI(t), commands(t), settings(t))
+	p := loadProgram(t)
+	compare(t, "released.txt", goAPI(t, p), commands(t), settings(t), chartValues(t), instruments(t, p))
+	compare(t, "json.txt", publicJSON(t, p), webhooks(t, p), commandJSON(t, p))
+	compare(t, "parameters.txt", operatorAPI(t, p))
+	compare(t, "codes.txt", codes(t, p))
+}
+
+// compare reports each line of a file in testdata that is in none of today's lists.
+func compare(t *testing.T, file string, lists ...[]string) {
+	t.Helper()
+	today := slices.Concat(lists...)
 	slices.Sort(today)
 	today = slices.Compact(today)
-	path := filepath.Join("testdata", "released.txt")
+	path := filepath.Join("testdata", file)
 	if *update {
 		if err := os.WriteFile(path, []byte(strings.Join(today, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
@@ -44,7 +54,14 @@ func TestReleasedNamesExist(t *testing.T) {
 // closest returns today's declaration with the same name for an error message, or an empty text.
 func closest(today []string, line string) string {
 	words := strings.Fields(line)
-	for n := len(words) - 1; n >= 3; n-- {
+	nameWords := 3
+	switch words[0] {
+	case "parameter":
+		nameWords = 5
+	case "call":
+		nameWords = 4
+	}
+	for n := len(words) - 1; n >= nameWords; n-- {
 		prefix := strings.Join(words[:n], " ") + " "
 		if i, _ := slices.BinarySearch(today, prefix); i < len(today) && strings.HasPrefix(today[i], prefix) {
 			return "\ntoday:\n\t" + today[i]
