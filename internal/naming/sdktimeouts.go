@@ -9,7 +9,7 @@ import (
 type AfterTimeout uint8
 
 const (
-	// MayGiveUp means that it is not known whether the SDK repeats the call.
+	// MayGiveUp means that the SDK is not known to repeat the call, nor to need a new connection.
 	MayGiveUp AfterTimeout = iota
 	// RepeatsCalls means that the SDK sends the call again on the same connection.
 	RepeatsCalls
@@ -20,6 +20,7 @@ const (
 // AfterTimeout returns how the SDK recovers from a timeout. Source: the SDKs; docs/compatibility.md has the table.
 func (s SDK) AfterTimeout() AfterTimeout {
 	var repeatsSince []int
+	older := NeedsNewConnection
 	switch s.Name {
 	case "rollcall-go":
 		return RepeatsCalls
@@ -31,6 +32,9 @@ func (s SDK) AfterTimeout() AfterTimeout {
 		repeatsSince = []int{1, 2, 0}
 	case "python": // 2.0.11 repeats calls too, but sends the same version string as 2.0.9, which does not
 		repeatsSince = []int{3, 0, 0}
+		// 2.x goes on with its other calls after a timeout, and a new connection would harm it: up to 2.0.6 it can
+		// deadlock, and up to 2.0.9 it forgets its batches.
+		older = MayGiveUp
 	default:
 		return MayGiveUp
 	}
@@ -39,7 +43,7 @@ func (s SDK) AfterTimeout() AfterTimeout {
 		return MayGiveUp
 	}
 	if slices.Compare(version, repeatsSince) < 0 {
-		return NeedsNewConnection
+		return older
 	}
 	return RepeatsCalls
 }

@@ -10,7 +10,7 @@ func TestAfterTimeout(t *testing.T) {
 		"Nacos-Java-Client:v2.0.0-BETA":   NeedsNewConnection,
 		"Nacos-Java-Client:v2.2.0.1":      RepeatsCalls,
 		"Nacos-Java-Client:vnull":         MayGiveUp,
-		"Nacos-Python-Client:v2.0.0":      NeedsNewConnection,
+		"Nacos-Python-Client:v2.0.0":      MayGiveUp,
 		"Nacos-Python-Client:v3.2.0":      RepeatsCalls,
 		"Nacos-CSharp-Client:v1.3.10":     RepeatsCalls,
 		"Rollcall-Go-Client:v1.0.0-devel": RepeatsCalls,

@@ -27,6 +27,8 @@ type driver struct {
 	// batches, persists and configures: the SDK can register several instances in one call,
 	// register persistent instances, and has a configuration client.
 	batches, persists, configures bool
+	// forgetsBatches: the SDK does not register its batches again on a new connection.
+	forgetsBatches bool
 	// logsIn and signs: the SDK can log in with a user, and sign requests with an access key.
 	logsIn, signs bool
 	// renewsOnly: the SDK logs in again when its session is about to end, but not when the server
@@ -129,7 +131,7 @@ func drivers() []*driver {
 		{
 			// Registers and subscribes once on each connection, and fails to repeat a batch. It sends the same version as 2.0.11.
 			name: "python-2.0.9", tools: []string{"python3"}, prepare: preparePython("2.0.9", "driver2.py"), timeout: 3 * time.Second,
-			groups: true, namespaces: true, pushed: true, grpc: true, configures: true, keepsLast: true, redo: 45 * time.Second,
+			groups: true, namespaces: true, pushed: true, grpc: true, batches: true, forgetsBatches: true, configures: true, keepsLast: true, redo: 45 * time.Second,
 			only: []string{"restart", "timeout-in-pause", "timeout-in-stall"},
 		},
 		{

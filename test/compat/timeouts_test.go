@@ -15,6 +15,9 @@ import (
 // listenTimeout is how long the SDKs wait for the answer to a listen.
 const listenTimeout = 3 * time.Second
 
+// forcedReconnectWait is several times what a server waits before it ends the connection of a client that has given up a call.
+const forcedReconnectWait = 15 * time.Second
+
 func hasTimeout(d *driver) bool { return d.timeout > 0 }
 
 const noTimeout = "is not among the SDKs that are tested with timeouts"
@@ -54,12 +57,16 @@ func timeouts(delay delayCall) func(*testing.T, *bench) {
 		} {
 			t.Run(call.name, func(t *testing.T) {
 				if call.name == "batch" && !b.driver.batches {
-					t.Skipf("%s repeats no batch registration", b.driver.name)
+					t.Skipf("%s has no batch registration", b.driver.name)
 				}
 				t.Parallel()
 				m := newMove(t, b)
-				m.run(call.text, func(forward func()) { delay(m.to, call.timeout, forward) })
-				m.awaitInstances()
+				if call.name == "batch" && b.driver.forgetsBatches {
+					m.stay(call.text, func(forward func()) { delay(m.from, call.timeout, forward) })
+				} else {
+					m.run(call.text, func(forward func()) { delay(m.to, call.timeout, forward) })
+					m.awaitInstances()
+				}
 				m.awaitPushes()
 			})
 		}
@@ -99,7 +106,7 @@ func newMove(t *testing.T, b *bench) *move {
 		m.insist("subscribe", Instance{Service: p.service, Group: p.group})
 		m.subscribed = append(m.subscribed, p)
 	}
-	if b.driver.batches {
+	if b.driver.batches && !b.driver.forgetsBatches {
 		m.instances = []Instance{minimalInstance(batched, 8080), minimalInstance(batched, 8081)}
 		m.batch(batched, m.instances...)
 	}
@@ -128,23 +135,55 @@ func (m *move) publish(content string) {
 
 // run kills the client's member, and calls delay when the proxy has a request with text for the next one.
 func (m *move) run(text string, delay func(forward func())) {
+	m.link.target(m.t, m.to)
+	m.hold(text, delay, func() {
+		m.from.kill()
+		if m.driver.listensLate { // it would not repeat an earlier listen for minutes
+			m.post(order{Op: "config_listen", Instance: Instance{Group: configGroup}, DataID: moveDataID})
+		}
+	})
+}
+
+// stay replaces run for an SDK that would lose its batches in any move. The client stays at its member, where a batch
+// and then a look-up time out. Its first connection must keep all instances.
+func (m *move) stay(batchText string, delay func(forward func())) {
+	p := m.driver.place("batched")
+	batch := []Instance{minimalInstance(p, 8080), minimalInstance(p, 8081)}
+	m.hold(batchText, delay, func() { m.post(order{Op: "batch", Instance: Instance{Service: p.service, Group: p.group}, Batch: batch}) })
+	eventually(m.t, requestWait, "the batch that has timed out", func() bool {
+		_, ok := m.third.candidate(p, batch[0].addr())
+		return ok
+	})
+	const service = "looked-up"
+	m.hold(service, delay, func() { m.post(order{Op: "lookup", Instance: Instance{Service: service, Group: p.group}}) })
+	var lost Instance
+	hasLost := func() bool {
+		return slices.ContainsFunc(slices.Concat(m.instances, batch), func(inst Instance) bool {
+			lost = inst
+			got, ok := m.third.candidate(m.driver.place(inst.Service), inst.addr())
+			return !ok || !got.Healthy || got.Awaited != nil || got.Owners[0].Client != m.connection
+		})
+	}
+	if holds(forcedReconnectWait, hasLost) {
+		m.t.Fatalf("%s of %s has lost its connection:\n%s", lost.addr(), lost.Service, formatEvents(m.third.history(m.driver.place(lost.Service), lost.addr())))
+	}
+}
+
+// hold calls provoke, and then calls delay when the proxy has a request with text.
+func (m *move) hold(text string, delay func(forward func()), provoke func()) {
 	held := make(chan struct{})
 	forwarded, forward := context.WithCancel(m.t.Context())
 	defer forward()
-	m.link.target(m.t, m.to)
 	m.link.grpcPort().Before(text, func() {
 		close(held)
 		<-forwarded.Done()
 	})
-	m.from.kill()
-	if m.driver.listensLate { // it would not repeat an earlier listen for minutes
-		m.post(order{Op: "config_listen", Instance: Instance{Group: configGroup}, DataID: moveDataID})
-	}
+	provoke()
 	select {
 	case <-held:
 		delay(forward)
 	case <-time.After(requestWait):
-		m.t.Fatalf("%s has sent no request with %s after the end of its member", m.name, text)
+		m.t.Fatalf("%s has sent no request with %s", m.name, text)
 	}
 }
 
