@@ -88,9 +88,7 @@ func runJobs(lifetime, pause time.Duration) func(*cell) []*modelProgram {
 		provider.start(forever)
 		const hosts = 4
 		for n := range hosts {
-			p := &modelProgram{cell: c, name: "job", addresses: c.column.route(11 + n), restartAfter: pause}
-			p.jobs = []connectionJob{p.listening()}
-			p.start(lifetime)
+			c.newListener(11+n, pause).start(lifetime)
 			time.Sleep((lifetime + pause) / hosts)
 		}
 		c.startCaller()

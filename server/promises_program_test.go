@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/json"
@@ -73,6 +74,8 @@ type modelProgram struct {
 	addresses    programAddresses
 	jobs         []connectionJob
 	restartAfter time.Duration // see [promise]
+	// survives is how long it runs with deadlyContent; 0 means deadlyDelay.
+	survives time.Duration
 
 	content    atomic.Value              // the string that it has last read from ordersConfig
 	listener   atomic.Pointer[modelConn] // the connection on which it listens, or nil
@@ -103,6 +106,13 @@ func (c *cell) newProvider(host int) *modelProgram {
 		metadata := map[string]string{"application": p.name, "dubbo": "2.0.2", "side": "provider"}
 		p.jobs = append(p.jobs, p.providing(20880, metadata, "providers:com.example.Orders::"))
 	}
+	return p
+}
+
+// newListener installs a program without instances on a numbered host. It only listens to ordersConfig.
+func (c *cell) newListener(host int, restartAfter time.Duration) *modelProgram {
+	p := &modelProgram{cell: c, name: "job", addresses: c.column.route(host), restartAfter: restartAfter}
+	p.jobs = []connectionJob{p.listening()}
 	return p
 }
 
@@ -253,6 +263,6 @@ func (p *modelProgram) read(conn *modelConn, notify string) {
 	p.logf("reads %q", answer.Content)
 	p.content.Store(answer.Content)
 	if answer.Content == deadlyContent {
-		time.AfterFunc(deadlyDelay, conn.client.crash)
+		time.AfterFunc(cmp.Or(p.survives, deadlyDelay), conn.client.crash)
 	}
 }

@@ -16,7 +16,8 @@ import (
 //
 //	go test ./server -v -run 'TestPromises/outage/nat/python-2'
 //
-// The cells below TestPromises/day repeat the main promises against the background of an [ordinaryDay].
+// The cells below TestPromises/day repeat the main promises against the background of an [ordinaryDay]. Those
+// below TestPromises/slow have versions whose crashes resemble such a day.
 
 // promise is a row of the table.
 type promise struct {
@@ -116,6 +117,11 @@ func TestPromises(t *testing.T) {
 			for _, c := range day.cells(row) {
 				run("day/"+day.name+"/", c)
 			}
+		}
+	}
+	for _, row := range slowDeaths() {
+		for _, c := range (ordinaryDay{}).cells(row) {
+			run("slow/", c)
 		}
 	}
 }

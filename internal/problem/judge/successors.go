@@ -32,10 +32,9 @@ func (n *counter) followReconnections(f *fetcher, s *sameClient) {
 
 // followRestarts advances to the newest listener of a client whose process has gone, and counts its restarts.
 //
-// A replacement of the process is usual, and does not count as a restart, in three cases:
+// A replacement of the process is usual, and does not count as a restart, in two cases:
 //
 //   - The process has lived as long as such clients did before the version.
-//   - It has had the content for survivalTime, and other workers have kept its instance available.
 //   - It started with the content, and has lived for youngTime and at least half as long as the process that fetched
 //     it.
 //
@@ -53,13 +52,16 @@ func (n *counter) followRestarts(f *fetcher, s *sameClient) {
 		life := gone - f.started
 		switch {
 		case f.usual.isReached(life),
-			hasStayed && n.hasSurvived(f),
 			f.started > f.Since && life >= max(youngTime, firstLife/2):
 			f.restarts = 0
 		case f.last.hasLeft() && next.Started && gone-f.Since <= n.window:
 			f.mayHaveCrashed = true
 			f.restarts++
-			n.tally.ReturnedAt = max(n.tally.ReturnedAt, next.Since)
+			// Commands begin their watch again at ReturnedAt. They need not if the worker has run with the content for
+			// a while, and other workers have kept its instance available.
+			if !hasStayed || !n.hasSurvived(f) {
+				n.tally.ReturnedAt = max(n.tally.ReturnedAt, next.Since)
+			}
 		default:
 			f.mayHaveCrashed = true
 		}

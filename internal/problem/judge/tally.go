@@ -22,7 +22,7 @@ const (
 	reconnectGrace = 8 * second
 	// reregisterTime is how long a client that still listens may need to register again. The Python SDK tries every 30 s.
 	reregisterTime = 45 * second
-	// survivalTime is how long a worker must have had a content for its replacement not to look like a crash.
+	// survivalTime is how long a worker must have had a content for its end not to look like a crash at the fetch.
 	survivalTime = 10 * second
 	// loopRestarts is the number of unusual restarts in a row that show a crash loop; see [counter.followRestarts].
 	loopRestarts = 2

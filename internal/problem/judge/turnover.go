@@ -161,6 +161,8 @@ func (j *Judge) lifespanBefore(p Publication, app string) (s lifespan) {
 	}
 	slices.Sort(lengths)
 	s.least = lengths[len(lengths)/8] * 3 / 4 // the shortest eighth may have crashed
-	s.most = 2 * lengths[len(lengths)-1]
+	// Very different lives belong to different programs with one name. Without the second bound, a job that runs for
+	// 5 s and pods that were replaced after an hour would make every age between them usual.
+	s.most = min(2*lengths[len(lengths)-1], 8*s.least)
 	return s
 }
