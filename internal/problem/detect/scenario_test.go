@@ -330,7 +330,7 @@ func (s *scenario) act(verb string, all []string) {
 		for _, p := range s.selected(words, options) {
 			s.actOn(verb, p)
 		}
-	case "publish", "unpublish", "rollback":
+	case "publish", "promote", "unpublish", "rollback":
 		s.changeConfig(verb, words, options)
 	case "delete":
 		s.apply(&registry.CreateService{Meta: s.meta(byAlice), Service: serviceNamed(words[0])})
@@ -395,6 +395,8 @@ func (s *scenario) changeConfig(verb string, words []string, options map[string]
 	s.serial++
 	change := catalog.Change{Content: fmt.Sprint("pool: ", s.serial)}
 	switch verb {
+	case "promote":
+		change = catalog.Change{Action: catalog.Promote}
 	case "unpublish":
 		change = catalog.Change{Action: catalog.Delete}
 	case "rollback":

@@ -56,7 +56,8 @@ func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 		case l.MD5 == v.MD5 && l.Since >= began:
 			s.newcomers = append(s.newcomers, l)
 		case l.MD5 == v.MD5: // it had the same content before this publication
-		case l.Left == 0 && j.goneAt(l) != 0 && len(c.Gray) == 0:
+		case l.Left == 0 && j.goneAt(l) >= v.StoredAt()-clockSlack && len(c.Gray) == 0:
+			// A member that was lost before a promotion cannot have delivered it.
 			s.atLostMember = append(s.atLostMember, l)
 		default:
 			t.Others++
