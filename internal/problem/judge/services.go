@@ -170,13 +170,22 @@ func (j *Judge) RecordOutage(key registry.ServiceKey, clusterName string, last *
 	}
 }
 
-// ProviderOf returns the application that was the last to be linked to a service as its provider. If none is known, it
-// returns the application that is named after the service.
+// ProviderOf returns the application that was the last to be linked to a service as its provider, or the last to
+// leave it if the service is empty. If none is known, it returns the application that is named after the service.
 func (j *Judge) ProviderOf(key registry.ServiceKey) application.Key {
-	if svc := j.services[key]; svc != nil && len(svc.providers) > 0 {
-		return svc.providers[len(svc.providers)-1].app.Key
+	svc := j.services[key]
+	if svc == nil || len(svc.providers) == 0 {
+		return application.Key(key)
 	}
-	return application.Key(key)
+	last := svc.providers[len(svc.providers)-1]
+	if !svc.hasRegistrations() {
+		for _, p := range svc.providers {
+			if p.Departed > last.Departed {
+				last = p
+			}
+		}
+	}
+	return last.app.Key
 }
 
 // NoteRestore records that the server has started from a backup.
