@@ -53,3 +53,23 @@ func TestClockIsSetBack(t *testing.T) {
 		})
 	}
 }
+
+// An outage is resolved while the clock is an hour ahead. That does not cover a mark from after the correction.
+func TestCorrectedClockMutesNoMark(t *testing.T) {
+	simulate(t, 1, func(r *rig) {
+		s := &scenario{rig: r, file: t.Name()}
+		play := func(steps ...string) {
+			s.lines = steps
+			s.run(0, len(steps))
+		}
+		r.members[0].stop()
+		r.skew.Store(time.Hour.Milliseconds())
+		r.members[0].start()
+		play("start 1 orders", "start 1 gateway calls=orders", "wait 5m", "kill orders", "wait 1m")
+		r.want(opsv1.KindServiceDown)
+		play("resolve orders", "wait 10s")
+		r.skew.Store(0)
+		play("wait 10s", "shows: nothing", "mark orders", "wait 150s")
+		r.want(opsv1.KindServiceDown)
+	})
+}

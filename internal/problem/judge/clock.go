@@ -7,10 +7,10 @@ const MaxStepBack = 5 * second
 // FollowClock adjusts the state if the clock was set back by more than [MaxStepBack]. Call it before passing events
 // with the new time.
 //
-// Open problems stay open. Starts, departures and demands that now lie in the future are moved to now, as if the judge
-// had just learned of them. The records of listeners and their lifetimes are dropped. So are failed starts, the waits
-// that count toward a crash loop, and the demands for unknown services. A shortage keeps its counts, but its timers
-// start again.
+// Open problems stay open. Starts, departures, resolutions and demands that now lie in the future are moved to now, as
+// if the judge had just learned of them. The records of listeners and their lifetimes are dropped. So are failed
+// starts, the waits that count toward a crash loop, and the demands for unknown services. A shortage keeps its counts,
+// but its timers start again.
 func (j *Judge) FollowClock(now int64) {
 	if j.Now-now <= MaxStepBack {
 		return
@@ -22,6 +22,7 @@ func (j *Judge) FollowClock(now int64) {
 	}
 	for _, a := range j.apps {
 		a.LastGoodStart = min(a.LastGoodStart, now)
+		a.AcceptedAt = min(a.AcceptedAt, now)
 		a.FailedStart = 0
 		a.Mark = nil
 		redate(a.Last)
