@@ -39,12 +39,13 @@ func (s Source) lossOf(m *material, accepted chain) *Loss {
 
 // lostNames returns the names for which former is valid and leaf is not, and whether those are all of its names.
 func lostNames(leaf, former *x509.Certificate) (lost []string, isAll bool) {
-	names := alternativeNames(former)
+	// A listed name may never have been valid, such as an IP address that is given as a DNS name.
+	names := slices.DeleteFunc(alternativeNames(former), func(name string) bool { return former.VerifyHostname(name) != nil })
 	// Without alternative names, Java and OpenSSL compare the host with the common name.
 	common := former.Subject.CommonName
 	isHost := common == "localhost" || strings.Contains(common, ".") && !strings.Contains(common, " ")
 	isKept := len(leaf.DNSNames) == 0 && strings.EqualFold(leaf.Subject.CommonName, common)
-	if len(names) == 0 && isHost && !isKept {
+	if len(alternativeNames(former)) == 0 && isHost && !isKept {
 		names = []string{common}
 	}
 	for _, name := range names {

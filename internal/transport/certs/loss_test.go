@@ -49,6 +49,8 @@ func TestWhatARenewalHasLost(t *testing.T) {
 		before, after certstest.Pair
 		want          Loss
 	}{
+		"an address as a DNS name":   {named(t, root, "b.example.test", "10.0.0.1"), named(t, root, "b.example.test", "10.0.0.1"), Loss{}},
+		"only such a name":           {named(t, root, "10.0.0.1"), named(t, root, "10.0.0.1"), Loss{}},
 		"the same chain":             {full, under(lower, upper), Loss{}},
 		"another intermediate":       {full, under(next, upper), Loss{}},
 		"a shorter chain":            {full, under(direct), Loss{}},
