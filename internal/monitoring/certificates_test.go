@@ -54,7 +54,10 @@ func TestNoticeFollowsTheLifetimeOfACertificate(t *testing.T) {
 				time.Sleep(lifetime - notice - time.Second)
 				wantSeverity(t, "before the notice", w, "")
 				time.Sleep(time.Second)
-				wantSeverity(t, "overdue", w, problem.Warning)
+				advice := wantSeverity(t, "overdue", w, problem.Warning).Advice
+				if !strings.Contains(advice.EN, "must trust the new one before") || !strings.Contains(advice.ZH, "先让客户端信任") {
+					t.Errorf("the advice %q does not say that clients must trust a self-signed successor first", advice)
+				}
 				urgent := min(lifetime/25, 7*day)
 				time.Sleep(notice - urgent - time.Second)
 				wantSeverity(t, "after the latest automatic renewal", w, problem.Warning)
