@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/application"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
@@ -76,7 +77,8 @@ func (sc *scope) each(ctx context.Context, f history.Filter, visit func(c pastCh
 		if e.Kind == history.ConfigChanged {
 			config := c.event().Config
 			subject = registry.ServiceKey{Namespace: config.Namespace, Group: config.Group, Name: config.DataID}
-			isInside = isInside || sc.configs[config.ConfigKey]
+			// Dubbo writes its metadata at each start, which would crowd out the publishes of people.
+			isInside = (isInside || sc.configs[config.ConfigKey]) && !catalog.Key(config.ConfigKey).WrittenByFramework()
 		} else if e.Instance != nil {
 			app = sc.appOfEntry(e)
 			isCopy := naming.IsCopier(e.Owner) // the entry may lack the metadata that marks a copy

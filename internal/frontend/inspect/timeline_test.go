@@ -370,3 +370,23 @@ func (r *timelineRig) checkPeak(want int) {
 		r.t.Errorf("the timeline has up to %d processes, want %d", peak, want)
 	}
 }
+
+func TestFrameworkDataHidesNoPublish(t *testing.T) {
+	r := newTimelineRig(t)
+	publish := func(dataID string) {
+		r.history.Note(history.Note{Kind: history.ConfigChanged, At: r.now.UnixMilli(), Config: history.ConfigVersion{Group: "dubbo", DataID: dataID}}, nil)
+		r.now = r.now.Add(time.Second)
+	}
+	publish("dubbo.properties")
+	for n := range maxMarks + 20 {
+		publish(fmt.Sprintf("com.example.Facade%d:1.0.0::provider:shop", n))
+	}
+	timeline := r.ask(r.Inspector, time.Hour)
+	if len(timeline.Marks) != 1 || timeline.Marks[0].Config.DataID != "dubbo.properties" || timeline.MarksTruncated {
+		t.Errorf("the timeline has %d marks, want only that of dubbo.properties", len(timeline.Marks))
+	}
+	latest, _, err := r.LatestChanges(t.Context(), application.Key{}, 10)
+	if err != nil || len(latest.Changes) != 1 || latest.Changes[0].Config.DataID != "dubbo.properties" || latest.Truncated {
+		t.Errorf("LatestChanges = %d changes, %v; want only that of dubbo.properties", len(latest.Changes), err)
+	}
+}
