@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -25,6 +26,8 @@ const (
 	// portAttempts is how many free ports the server tries, for one whose gRPC port is free,
 	// too.
 	portAttempts = 20
+	// firstDynamicPort begins the range of ports that no service has reserved (RFC 6335).
+	firstDynamicPort = 49152
 )
 
 // listeners holds the open ports. grpc is nil if there is no additional port.
@@ -77,11 +80,30 @@ func (s *Server) openPorts(ctx context.Context) (*listeners, error) {
 	if err != nil {
 		return nil, err
 	}
+	l.clients[0] = s.leaveRoomForGRPC(ctx, l.clients[0])
 	if l.grpc, err = s.listenGRPC(ctx, l.clients[0].Addr()); err != nil {
 		l.close()
 		return nil, err
 	}
 	return l, nil
+}
+
+// leaveRoomForGRPC replaces the first listener if the system has chosen a port for it that is too high to add
+// grpcOffset. It names the lower port itself, because a system that counts upwards would choose a high one again.
+func (s *Server) leaveRoomForGRPC(ctx context.Context, first net.Listener) net.Listener {
+	const highest = maxPort - grpcOffset
+	host, port, _ := net.SplitHostPort(s.cfg.Listen[0]) // valid, because first listens there
+	if _, bound := hostPort(first.Addr()); bound <= highest || port != "0" || s.cfg.GRPCListen != "" {
+		return first
+	}
+	for range portAttempts {
+		lower := firstDynamicPort + rand.N(highest-firstDynamicPort)
+		if ln, err := open(ctx, "listen", net.JoinHostPort(host, strconv.Itoa(lower))); err == nil {
+			_ = first.Close()
+			return ln
+		}
+	}
+	return first
 }
 
 // listenGRPC opens the additional port for gRPC. If its port follows from a free port

@@ -50,3 +50,40 @@ func TestMemberChecksPortsFirst(t *testing.T) {
 		cancel()
 	}
 }
+
+// boundPort stands for a listener whose port the system has chosen.
+type boundPort struct {
+	net.Listener
+	port     int
+	isClosed bool
+}
+
+func (b *boundPort) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: b.port} }
+
+func (b *boundPort) Close() error {
+	b.isClosed = true
+	return nil
+}
+
+func TestFreePortLeavesRoomForGRPC(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		listen, grpc string
+		bound        int
+		wantLower    bool
+	}{
+		"too high":               {"127.0.0.1:0", "", 64536, true},
+		"the highest that fits":  {"127.0.0.1:0", "", 64535, false},
+		"the operator's choice":  {"127.0.0.1:65000", "", 65000, false},
+		"without a gRPC port":    {"127.0.0.1:0", grpcOff, 65000, false},
+		"with another gRPC port": {"127.0.0.1:0", "127.0.0.1:9848", 65000, false},
+	} {
+		s := &Server{cfg: Config{Listen: []string{tt.listen}, GRPCListen: tt.grpc}}
+		first := &boundPort{port: tt.bound}
+		ln := s.leaveRoomForGRPC(t.Context(), first)
+		if _, port := hostPort(ln.Addr()); (port < tt.bound) != tt.wantLower || first.isClosed != tt.wantLower {
+			t.Errorf("%s: port %d became %d, and was closed: %t", name, tt.bound, port, first.isClosed)
+		}
+		_ = ln.Close()
+	}
+}
