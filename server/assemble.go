@@ -111,7 +111,7 @@ func (s *Server) newHost() (h host, err error) {
 	h.budget = budget.New(budget.Limits{
 		Bodies: s.cfg.HTTP.MaxBodyMemory, Messages: s.cfg.GRPCConn.MaxMessageMemory, Answers: s.cfg.HTTP.MaxAnswerMemory, Work: s.cfg.workMemory(),
 	})
-	h.observer = monitoring.Observer{Metrics: metrics.New(), Activity: &inspect.Activity{}}
+	h.observer = monitoring.Observer{Metrics: monitoring.NewMetrics(s.version), Activity: &inspect.Activity{}}
 	h.refused = &monitoring.EarlyRefusals{}
 	h.certs = s.certs
 	h.tls, err = s.cfg.TLS.load(s.certs)

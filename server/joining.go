@@ -47,7 +47,7 @@ func (s *Server) serveWhileWaiting(ctx context.Context, c *components, delay tim
 // serveJoinStatus serves the HTTP ports until ctx ends. The port for gRPC stays closed.
 func (s *Server) serveJoinStatus(ctx context.Context, c *components) error {
 	pages := manual.New(docs.Pages(), rollcall.Appendix(), s.logger).Routes()
-	status, err := ops.NewJoiningServer(s.cfg.HTTP, s.whyWaiting, monitoring.Joining(c.log, s.waitReason).Write, s.logger, pages...)
+	status, err := ops.NewJoiningServer(s.cfg.HTTP, s.whyWaiting, monitoring.Joining(s.version, c.log, s.waitReason).Write, s.logger, pages...)
 	if err != nil {
 		return err
 	}

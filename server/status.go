@@ -19,7 +19,7 @@ func (s *Server) openStatusPort(ctx context.Context, c *components) (net.Addr, [
 	}
 	metrics := func(w io.Writer) (contentType string, err error) {
 		if s.components.Load() == nil {
-			return monitoring.Joining(c.log, s.waitReason).Write(w)
+			return monitoring.Joining(s.version, c.log, s.waitReason).Write(w)
 		}
 		return c.observer.Metrics.Write(w)
 	}

@@ -83,8 +83,8 @@ func (s *Sources) memberProblems() (samples []metrics.Sample) {
 // Joining returns the metrics of a member that waits for its cluster. They leave out the registry,
 // whose data is incomplete.
 // waits returns why the server waits, or "".
-func Joining(log *state.Log, waits func() start.Reason) *metrics.Metrics {
-	m := metrics.New()
+func Joining(version string, log *state.Log, waits func() start.Reason) *metrics.Metrics {
+	m := NewMetrics(version)
 	registerMembership(m, log, false)
 	registerWaiting(m, waits)
 	return m

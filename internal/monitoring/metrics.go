@@ -10,6 +10,8 @@
 package monitoring
 
 import (
+	"runtime"
+
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
@@ -69,6 +71,14 @@ type Sources struct {
 	TLS       *portmux.TLS // nil without TLS
 	Certs     *certs.Set
 	Refused   *EarlyRefusals
+}
+
+// NewMetrics returns the metrics that a server of this version has before any component registers its own.
+func NewMetrics(version string) *metrics.Metrics {
+	m := metrics.New()
+	m.Gauge("build_info", "Always 1. The labels give the versions of the server and of Go.", func() float64 { return 1 },
+		label("version", version), label("goversion", runtime.Version()))
+	return m
 }
 
 // declareSeries creates the series that the alerts in docs/monitoring.md use with the value
