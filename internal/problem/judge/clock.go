@@ -30,6 +30,9 @@ func (j *Judge) FollowClock(now int64) {
 			inst.Started = min(inst.Started, now)
 			redate(inst.Left)
 		}
+		for _, p := range a.Provides {
+			p.Departed = min(p.Departed, now)
+		}
 		for _, log := range a.Waits {
 			log.Since = min(log.Since, now)
 			log.ReturnedAt = min(log.ReturnedAt, now)

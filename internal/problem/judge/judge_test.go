@@ -441,20 +441,24 @@ func TestShortageOfRelease5StaysOpen(t *testing.T) {
 }
 
 func TestEmptyServiceBelongsToItsLastProvider(t *testing.T) {
-	w := newWorld()
-	const service = "providers:com.example.Orders::"
-	provide := func(app, ip string) (id string) {
-		metadata := registry.NewMetadata(map[string]string{"application": app, "dubbo": "2.0.2", "side": "provider"})
-		return w.put(service, registry.Instance{IP: ip, Cluster: "c", Healthy: true, Enabled: true, Weight: 1, Metadata: metadata}, request)
-	}
-	shop := provide("shop", "10.0.0.1")
-	w.pass(minute)
-	laptop := provide("laptop", "10.8.0.1")
-	w.pass(5 * second)
-	w.remove(laptop, request)
-	w.pass(5 * second)
-	w.remove(shop, crash)
-	if got := w.ProviderOf(serviceNamed(service)).Name; got != "shop" {
-		t.Errorf("the provider is %s, want shop", got)
+	for _, setBack := range []int64{0, hour} {
+		w := newWorld()
+		const service = "providers:com.example.Orders::"
+		provide := func(app, ip string) (id string) {
+			metadata := registry.NewMetadata(map[string]string{"application": app, "dubbo": "2.0.2", "side": "provider"})
+			return w.put(service, registry.Instance{IP: ip, Cluster: "c", Healthy: true, Enabled: true, Weight: 1, Metadata: metadata}, request)
+		}
+		shop := provide("shop", "10.0.0.1")
+		w.pass(minute)
+		laptop := provide("laptop", "10.8.0.1")
+		w.pass(5 * second)
+		w.remove(laptop, request)
+		w.time -= setBack
+		w.FollowClock(w.time)
+		w.pass(5 * second)
+		w.remove(shop, crash)
+		if got := w.ProviderOf(serviceNamed(service)).Name; got != "shop" {
+			t.Errorf("with a clock that was %d ms ahead, the provider is %s, want shop", setBack, got)
+		}
 	}
 }
