@@ -52,7 +52,7 @@ func WithLevel(level *slog.LevelVar) Option {
 }
 
 // WithVersion sets the version that the server reports in the list of members, where the members of
-// a cluster compare it. The default is "unknown".
+// a cluster compare it, and in the metric rollcall_build_info. The default is "unknown".
 func WithVersion(version string) Option {
 	return func(s *Server) { s.version = cmp.Or(version, s.version) }
 }

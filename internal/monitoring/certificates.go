@@ -65,7 +65,8 @@ func expiryProblem(e certs.Expiry, now time.Time) problem.Problem {
 	p := problem.Problem{
 		Kind: opsv1.KindCertificate, Subject: e.Setting, Local: true, Severity: problem.Warning,
 		Summary: problem.Textf("The certificate %q in %s expires at %s.", "证书“%s”（%s）将于 %s 过期。", e.Subject, e.Setting, date),
-		Advice: problem.Textf("Renew the certificate. If it is self-signed, its clients must trust the new one before you install it. The server reloads the files automatically.",
+		Advice: problem.Textf("Renew the certificate. If it is self-signed, its clients must trust the new one before you install it. "+
+			"The server reloads the files automatically.",
 			"请更新证书。如果是自签名证书，必须先让客户端信任新证书，再安装它。服务端会自动读取新文件。"),
 		Brief: problem.Brief{Text: "a certificate in " + e.Setting + " is valid until " + date, Time: e.At.UnixMilli()},
 	}

@@ -13,7 +13,7 @@ const (
 	MayGiveUp AfterTimeout = iota
 	// RepeatsCalls means that the SDK sends the call again on the same connection.
 	RepeatsCalls
-	// NeedsNewConnection means that the SDK registers and subscribes only once on each connection.
+	// NeedsNewConnection means that the SDK gives up its remaining registrations and subscriptions until it reconnects.
 	NeedsNewConnection
 )
 

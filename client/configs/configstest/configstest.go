@@ -25,7 +25,8 @@ type Server struct {
 
 // NewClient returns a client of s. It ignores options for connections. The caller closes it.
 func (s *Server) NewClient(options ...rollcall.Option) (*configs.Client, error) {
-	setup, err := rollcall.ConfigSetup(append([]rollcall.Option{rollcall.WithServers("memory")}, options...)) //nolint:staticcheck // deprecated only for callers outside the SDK
+	//nolint:staticcheck // deprecated only for callers outside the SDK
+	setup, err := rollcall.ConfigSetup(append([]rollcall.Option{rollcall.WithServers("memory")}, options...))
 	if err != nil {
 		return nil, err
 	}

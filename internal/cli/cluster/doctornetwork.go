@@ -23,7 +23,8 @@ func (d *doctor) checkCertificate(context.Context) finding {
 	expiry := certs.FirstExpiry("tls.cert", d.resp.TLS.PeerCertificates)
 	end := expiry.At.UTC().Format(time.RFC3339)
 	if time.Now().After(expiry.Overdue) {
-		return summary(action("Renew the certificate. If it is self-signed, its clients must trust the new one before you install it. The server reloads the files automatically.",
+		return summary(action("Renew the certificate. If it is self-signed, its clients must trust the new one before you install it. "+
+			"The server reloads the files automatically.",
 			"the certificate expires on %s", end))
 	}
 	return fine("the certificate for clients is valid until %s", end)

@@ -56,7 +56,7 @@ func lostNames(leaf, former *x509.Certificate) (lost []string, isAll bool) {
 	return lost, len(lost) > 0 && len(lost) == len(names)
 }
 
-// alternativeNames returns the host names and addresses for which a certificate is valid.
+// alternativeNames returns the host names and addresses that a certificate lists.
 func alternativeNames(c *x509.Certificate) []string {
 	names := slices.Clone(c.DNSNames)
 	for _, ip := range c.IPAddresses {
