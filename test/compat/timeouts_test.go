@@ -149,7 +149,9 @@ func (m *move) run(text string, delay func(forward func())) {
 func (m *move) stay(batchText string, delay func(forward func())) {
 	p := m.driver.place("batched")
 	batch := []Instance{minimalInstance(p, 8080), minimalInstance(p, 8081)}
-	m.hold(batchText, delay, func() { m.post(order{Op: "batch", Instance: Instance{Service: p.service, Group: p.group}, Batch: batch}) })
+	m.hold(batchText, delay, func() {
+		m.post(order{Op: "batch", Instance: Instance{Service: p.service, Group: p.group}, Batch: batch})
+	})
 	eventually(m.t, requestWait, "the batch that has timed out", func() bool {
 		_, ok := m.third.candidate(p, batch[0].addr())
 		return ok
