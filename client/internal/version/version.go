@@ -34,7 +34,7 @@ func Core(version string) string {
 }
 
 // unknown is the version of a build from a clone. It names the release that the changelog calls Unreleased.
-const unknown = "v1.0.0-devel"
+const unknown = "v1.1.0-devel"
 
 // untagged begins the version that Go makes up for a commit without a tag before it. The time and the
 // commit follow.
