@@ -15,7 +15,7 @@ import (
 type historyPage[E any] struct {
 	Entries []E           `json:"entries"`
 	Gaps    []history.Gap `json:"gaps,omitempty"`
-	// Coverage is set in the first page of a query of the audit trail, except by members of v0.9.0.
+	// Coverage is set in the first page of a query of the audit trail.
 	Coverage *history.Coverage `json:"coverage,omitempty"`
 	// Cursor is the last record that was looked at; 0 if there was none.
 	Cursor  uint64 `json:"cursor"`

@@ -37,7 +37,7 @@ type Listen struct {
 	MD5     catalog.MD5 `json:"md5"`
 	Since   int64       `json:"since"`
 	Changed bool        `json:"changed,omitempty"`
-	// Born is when the listener was created. Members of v0.9.0 do not report it.
+	// Born is when the listener was created. The saved state of v0.9.0 lacks it.
 	Born int64 `json:"born,omitempty"`
 	// Resumed is true if the client has only reconnected with the content.
 	Resumed bool `json:"resumed,omitempty"`

@@ -19,8 +19,8 @@ import (
 
 // The newest protocol versions of earlier releases.
 const (
-	tooOldVersion   = 5
-	previousVersion = 6
+	tooOldVersion   = 6
+	previousVersion = 7
 )
 
 // releasedHello returns the hello of an earlier release.

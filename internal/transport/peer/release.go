@@ -11,10 +11,10 @@ import (
 // A release speaks its own version of the protocol and that of the release before it, so only consecutive
 // releases connect. The steps of a release raise all three constants.
 const (
-	oldestVersion = 6
-	newestVersion = 7
+	oldestVersion = 7
+	newestVersion = 8
 	// PreviousRelease is the oldest release whose members may share a cluster with this one.
-	PreviousRelease = "v0.9.0"
+	PreviousRelease = "v1.0.0"
 )
 
 // ErrTooOld is wrapped by the error for a connection to a member of a release before [PreviousRelease].
