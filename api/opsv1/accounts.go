@@ -39,7 +39,7 @@ type Self struct {
 }
 
 // MirrorLabel is the label of the gRPC connections of `rollcall mirror`. Its value is the address of the other
-// registry, or "true" up to v0.5.0.
+// registry. Old mirrors send "true" instead.
 const MirrorLabel = "rollcall.mirror"
 
 // Users is the answer of GET /rollcall/v1/users.
@@ -78,7 +78,7 @@ type Done struct {
 // Revoked is the answer to a change that takes access away.
 type Revoked struct {
 	Done
-	// Notices name the ways in that remain, and the clients that were cut off. Servers up to v0.8.0 send none.
+	// Notices name the ways in that remain, and the clients that were cut off.
 	Notices []Notice `json:"notices,omitempty"`
 }
 
@@ -112,7 +112,7 @@ type AccessKey struct {
 	Secret string `json:"secret,omitempty"`
 	User   string `json:"user"`
 	Region string `json:"region,omitempty"`
-	// Use is only in lists. Servers up to v0.7.0 send none.
+	// Use is only in lists.
 	Use *KeyUse `json:"use,omitempty"`
 }
 
@@ -126,7 +126,7 @@ type KeyUse struct {
 	Clients []KeyClient `json:"clients,omitempty"`
 	// MoreClients is set if Clients has only the first 100.
 	MoreClients bool `json:"moreClients,omitempty"`
-	// Applications count all clients, the largest application first. Servers up to v0.8.0 send none.
+	// Applications count all clients, the largest application first.
 	Applications []KeyApplication `json:"applications,omitempty"`
 	// Total is the sum of their clients.
 	Total int `json:"total,omitempty"`

@@ -130,7 +130,7 @@ type ApplicationConfig struct {
 	User    string `json:"user,omitempty"`
 	// ByAddress is true if nothing but their address links the listeners to the application.
 	ByAddress bool `json:"byAddress,omitempty"`
-	// Uncertain is set only by servers up to v0.4.0, for listeners that may belong to another application.
+	// Uncertain is no longer set. It marked listeners that might belong to another application.
 	Uncertain bool                  `json:"uncertain,omitempty"`
 	Listeners []ApplicationListener `json:"listeners"`
 }
@@ -245,8 +245,7 @@ type AddressChange struct {
 	// the action has ended. A dry run lacks the mark that it would add.
 	Maintenance []Maintenance `json:"maintenance,omitempty"`
 	Ended       []Maintenance `json:"ended,omitempty"`
-	// AsWeight is true if the drain has only set the weight to 0, which v0.5.0 does during an upgrade from v0.4.0.
-	// Dubbo ignores that weight.
+	// AsWeight is no longer set. It meant that the drain had only set the weight to 0, which Dubbo ignores.
 	AsWeight bool `json:"asWeight,omitempty"`
 	// OtherPorts are available ports of the same application and machine that may belong to the process. The server
 	// cannot pair the HTTP and Dubbo ports of an application that runs there several times.

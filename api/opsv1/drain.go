@@ -23,7 +23,7 @@ type Maintenance struct {
 type MaintenanceList struct {
 	Maintenance []Maintenance `json:"maintenance"`
 	// OutOfTraffic has the instances that get no calls for another reason than maintenance or their health.
-	// It has at most 10,000 instances, and Omitted counts the others. Servers up to v0.5.0 do not send it.
+	// It has at most 10,000 instances, and Omitted counts the others.
 	OutOfTraffic []OutOfTraffic `json:"outOfTraffic,omitzero"`
 	Omitted      int            `json:"omitted,omitempty"`
 	// Instances counts the registered instances that are out of traffic, including those in maintenance.
@@ -71,7 +71,7 @@ type Restart struct {
 	// Stopped is true if an instance has left since the restart began. It is false with the parameter ended.
 	Stopped bool `json:"stopped,omitempty"`
 	// LastOf has the services that need the process, because no other instance has been available ever since the restart
-	// began. It is empty with the parameter ended, and v0.6.0 does not send it.
+	// began. It is empty with the parameter ended.
 	LastOf []Service `json:"lastOf"`
 	// Interrupted has one instance for each service whose other instances have all been awaited since the restart began.
 	// Wait until that instance has been back for as long as the drain has waited. LastOf has its service while it is awaited.

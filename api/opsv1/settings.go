@@ -3,8 +3,7 @@ package opsv1
 // Settings is the answer of GET /rollcall/v1/settings. POST /rollcall/v1/settings/apply answers with the
 // settings that it has changed, and their former values in InForce.
 type Settings struct {
-	// Recorded is false until the leader of a new cluster has stored the first values. In v0.4.0, it is also
-	// false while a member runs an earlier release.
+	// Recorded is false until the leader of a new cluster has stored the first values.
 	Recorded bool      `json:"recorded"`
 	Settings []Setting `json:"settings"`
 	// Doubt describes an open question about the data or its backups, which a confirmation ends. It is set

@@ -208,7 +208,7 @@ type InstanceState struct {
 	Override  *Override `json:"override,omitempty"`
 	// Drained is true if look-ups leave the instance out because of a drain or maintenance. Its Weight is then 0.
 	Drained bool `json:"drained,omitempty"`
-	// KeptWeight is the weight that a drained instance has again afterwards. Servers up to v0.5.0 do not send it.
+	// KeptWeight is the weight that a drained instance has again afterwards.
 	KeptWeight *float64 `json:"keptWeight,omitempty"`
 	// Awaited is set while only ended connections keep the instance listed.
 	Awaited *Wait `json:"awaited,omitempty"`
