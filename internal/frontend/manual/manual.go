@@ -29,6 +29,8 @@ const (
 	chinese = "zh-CN"
 	// changelog is the page of the changes in each release.
 	changelog = "CHANGELOG.md"
+	// earlyChanges is the page of the changes before the first stable release.
+	earlyChanges = "upgrade-from-0.md"
 )
 
 // policy is the Content-Security-Policy. Pages can be read and searched without their script.

@@ -23,6 +23,7 @@ func movedPages() map[string]string {
 // They apply to the translation too.
 func formerAnchors() map[place][]string {
 	return map[place][]string{
+		{changelog, "earlier-releases"}:                        {"v010", "v020", "v030", "v040", "v050", "v060", "v070", "v080", "v090"},
 		{"backups-reference.md", "encrypted-backups"}:          {"rotate-the-key", "更换密钥"},
 		{"cluster-failures.md", "deadlines-for-grpc-clients"}:  {"when-grpc-clients-switch-members", "grpc-客户端切换节点时"},
 		{"cluster-failures.md", "other-guarantees"}:            {"guarantees", "一致性保证"},

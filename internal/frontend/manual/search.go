@@ -149,13 +149,13 @@ func score(r *result, q query, weights []float64) float64 {
 	return sum
 }
 
-// importance favours the first group of pages, which has the guides, and holds back the changelog, which also
-// describes what is no longer true.
+// importance favours the first group of pages, which has the guides, and holds back the lists of changes, which
+// also describe what is no longer true.
 func (b *book) importance(name, language string) float64 {
 	switch {
 	case groupOf(b.contents[language], name) == 0:
 		return 1.5
-	case name == changelog:
+	case name == changelog, strings.TrimPrefix(name, chinese+"/") == earlyChanges:
 		return 0.3
 	}
 	return 1
