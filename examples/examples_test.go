@@ -38,6 +38,8 @@ func TestExamples(t *testing.T) {
 		{"page of the SDK", testSDKPage},
 		{"python", testPython},
 		{"spring-cloud", testSpringCloud},
+		{"junit", testJUnit},
+		{"one port", testOnePort},
 		{"dubbo", testDubbo},
 	} {
 		t.Run(example.folder, func(t *testing.T) { example.test(t, binary) })
@@ -121,13 +123,17 @@ func testDubbo(t *testing.T, binary string) {
 func java(t *testing.T, folder string) []string {
 	t.Helper()
 	need(t, "mvn", "java")
-	run(t, nil, "mvn", "--batch-mode", "--quiet", "--file", folder, "package")
+	run(t, nil, "mvn", "--batch-mode", "--quiet", "--file", folder, "-Dmaven.test.skip", "package")
+	return slices.Concat([]string{"java"}, javaOptions(t.TempDir()), []string{"-jar", folder + "/target/greeter.jar"})
+}
+
+// javaOptions returns the options of a short-lived JVM with the given home directory.
+func javaOptions(home string) []string {
 	return []string{
-		"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
-		"-Duser.home=" + t.TempDir(), // The SDK keeps logs and copies of configurations there.
+		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
+		"-Duser.home=" + home, // The SDK keeps logs and copies of configurations there.
 		// On a busy machine, the SDK needs more than its default of 3 s to load its own classes.
 		"-Dnacos.remote.client.grpc.server.check.timeout=60000", "-Dspring.cloud.nacos.config.timeout=60000",
-		"-jar", folder + "/target/greeter.jar",
 	}
 }
 

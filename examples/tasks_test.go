@@ -85,6 +85,11 @@ func tasks(webhook string) map[string]task {
 		},
 		"connect.md": {setup: running + "rollcall namespaces add dev\nrollcall register -n dev orders 127.0.0.1:8080\n" +
 			"echo 'a: 1' | rollcall config publish -n dev orders.yaml\n"},
+		"develop.md": {
+			setup:  "mkdir -p configs/DEFAULT_GROUP\necho 'greeting: Hello' > configs/DEFAULT_GROUP/greeter.yaml\n",
+			before: map[string]string{"roles add": "rollcall namespaces add test\nrollcall users add dana --new-password-file admin-password"},
+			skip:   []string{"mvn ", "java ", "docker "}, // testJUnit and testOnePort
+		},
 		"company-login.md": {setup: running + "rollcall namespaces add dev\nrollcall roles add dev nacos\n", skip: []string{"--sso", "--device", "--account"}},
 		"concepts.md":      {setup: running},
 		"dns.md":           {},
