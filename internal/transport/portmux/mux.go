@@ -230,9 +230,10 @@ func (m *Mux) protocol(ctx context.Context, nc net.Conn, first *sniffer) (inner 
 }
 
 // protocolWithin does the TLS handshake and returns the protocol within TLS.
-func (m *Mux) protocolWithin(ctx context.Context, nc net.Conn) (inner net.Conn, name string, prefix []byte, err error) {
+func (m *Mux) protocolWithin(ctx context.Context, nc *replay) (inner net.Conn, name string, prefix []byte, err error) {
 	tc, err := m.cfg.TLS.handshake(ctx, nc, m.tls, m.cfg.Timeout)
 	if err != nil {
+		m.reportAlert(nc, err)
 		return nil, "", nil, err
 	}
 	if agreed := tc.ConnectionState().NegotiatedProtocol; agreed != "" {

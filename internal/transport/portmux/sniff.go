@@ -87,6 +87,7 @@ func (s *sniffer) protocol() (string, error) {
 type replay struct {
 	net.Conn
 	prefix []byte
+	last   tail // of what Read has returned after prefix
 }
 
 // NetConn returns the connection below, like that of package tls.
@@ -98,5 +99,7 @@ func (c *replay) Read(p []byte) (int, error) {
 		c.prefix = c.prefix[n:]
 		return n, nil
 	}
-	return c.Conn.Read(p)
+	n, err := c.Conn.Read(p)
+	c.last.add(p[:n])
+	return n, err
 }

@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/backoff"
 )
 
 // TLSConfig has the TLS settings that all ports of a server share.
@@ -27,6 +29,8 @@ type TLS struct {
 	cfg    TLSConfig
 	slots  chan struct{} // holds a token for each handshake
 	counts struct{ done, failed, clear atomic.Uint64 }
+
+	alertWarnings backoff.Gate
 }
 
 // NewTLS returns the TLS that a server's ports share.
