@@ -163,7 +163,7 @@ func TestFloods(t *testing.T) {
 			}
 			_ = r.WriteDataPadded(1, false, nil, make([]byte, 100))
 		},
-		"bytes of a message": func(r *grpcconntest.Raw, n int) {
+		"bytes of a message": func(r *grpcconntest.Raw, n int) { // CVE-2026-84304
 			if n == 0 {
 				r.Open(1, grpcconntest.Request(grpcconntest.StreamPath))
 				_ = r.WriteData(1, false, []byte{0, 0, 1, 0, 0})
@@ -177,17 +177,17 @@ func TestFloods(t *testing.T) {
 			}
 			_ = r.WriteData(1, false, []byte("x"))
 		},
-		"streams that are reset": func(r *grpcconntest.Raw, n int) {
+		"streams that are reset": func(r *grpcconntest.Raw, n int) { // GO-2026-6061
 			r.Open(uint32(n)*2+1, grpcconntest.Request(grpcconntest.StreamPath))
 			_ = r.WriteRSTStream(uint32(n)*2+1, http2.ErrCodeCancel)
 		},
-		"CONTINUATION": func(r *grpcconntest.Raw, n int) {
+		"CONTINUATION": func(r *grpcconntest.Raw, n int) { // GO-2024-2687
 			if n == 0 {
 				_ = r.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: r.Block(grpcconntest.Request(grpcconntest.StreamPath))})
 			}
 			_ = r.WriteContinuation(1, false, nil)
 		},
-		"CONTINUATION with fields": func(r *grpcconntest.Raw, n int) {
+		"CONTINUATION with fields": func(r *grpcconntest.Raw, n int) { // GO-2024-2687
 			if n == 0 {
 				_ = r.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: r.Block(grpcconntest.Request(grpcconntest.StreamPath))})
 			}

@@ -167,6 +167,7 @@ func closed(t *testing.T, nc net.Conn, what string) {
 	}
 }
 
+// The wait for the HTTP/2 preface has a timeout (GO-2026-6089).
 func TestDeadlines(t *testing.T) {
 	address, _ := start(t, func(c *Config, _ *Backends) { c.Timeout, c.Idle = 50*time.Millisecond, 50*time.Millisecond })
 	closed(t, dial(t, address), "a client that sends nothing")
@@ -330,6 +331,7 @@ func (l *brokenListener) Accept() (net.Conn, error) {
 	return nil, err
 }
 
+// A lack of file descriptors does not end Serve (CVE-2023-4785).
 func TestAcceptErrors(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -136,6 +136,12 @@ func callScripts() []script {
 			frame(0xbb, 0xff, 9, "")(r)
 			r.Call(1, "{}")
 		}},
+		{name: "GO-2026-4559: the frame types after CONTINUATION", stream: 1, want: whole, say: func(r *Raw) {
+			for kind := http2.FrameContinuation + 1; kind <= 0x0f; kind++ {
+				frame(kind, 0, 0, "")(r)
+			}
+			r.Call(1, "{}")
+		}},
 		{name: "unknown settings", stream: 1, want: whole, say: func(r *Raw) {
 			_ = r.WriteSettings(http2.Setting{ID: 0xabc, Val: 1 << 31}, http2.Setting{ID: http2.SettingHeaderTableSize, Val: 0})
 			r.Call(1, "{}")
@@ -153,6 +159,7 @@ func headerScripts() []script {
 		{name: "an unknown method", stream: 1, say: requestWith(":path", "/Request/nothing"), want: "HTTP 200, status 12"},
 		{name: "an unknown service", stream: 1, say: requestWith(":path", "/Nothing/request"), want: "HTTP 200, status 12"},
 		{name: "a path that is none", stream: 1, say: requestWith(":path", "nothing"), want: "HTTP 200, status 12"},
+		{name: "GO-2026-4762: a method without its first slash", stream: 1, say: requestWith(":path", UnaryPath[1:]), want: "HTTP 200, status 12"},
 		{name: "GET", stream: 1, say: requestWith(":method", "GET"), want: "HTTP 405, status 13"},
 		{name: "another content type", stream: 1, say: requestWith("content-type", "application/json"), want: "HTTP 415, status 3"},
 		{name: "gRPC's name in another", stream: 1, say: requestWith("content-type", "application/grpc-web"), want: "HTTP 415, status 3"},
@@ -169,7 +176,7 @@ func headerScripts() []script {
 		{name: "a timeout below 0", stream: 1, say: requestWith("grpc-timeout", "-1S"), want: "HTTP 400, status 13"},
 		{name: "a timeout too long", stream: 1, say: requestWith("grpc-timeout", "123456789S"), want: "HTTP 400, status 13"},
 		{name: "host", stream: 1, say: requestWith(":authority", "", "host", "test"), want: whole},
-		{name: "neither host nor authority", stream: 1, say: requestWith(":authority", ""), want: "HTTP 400, status 13"},
+		{name: "CVE-2026-84445: neither host nor authority", stream: 1, say: requestWith(":authority", ""), want: "HTTP 400, status 13"},
 		{name: "a field about the connection", stream: 1, say: requestWith("connection", "keep-alive"), want: "reset PROTOCOL_ERROR"},
 		{name: "a name in capitals", stream: 1, say: requestWith("Name", "x"), want: "reset PROTOCOL_ERROR"},
 		{name: "a value with a line feed", stream: 1, say: requestWith("name", "x\ny"), want: "reset PROTOCOL_ERROR"},
@@ -360,6 +367,7 @@ func connScripts() []script {
 		{name: "a setting of windows too large", say: frame(http2.FrameSettings, 0, 0, "\x00\x04\x80\x00\x00\x00"), want: "GOAWAY FLOW_CONTROL_ERROR"},
 		{name: "a setting of pushes that is neither", say: frame(http2.FrameSettings, 0, 0, "\x00\x02\x00\x00\x00\x02"), want: "GOAWAY PROTOCOL_ERROR"},
 		{name: "a setting of frames too small", say: frame(http2.FrameSettings, 0, 0, "\x00\x05\x00\x00\x00\x01"), want: "GOAWAY PROTOCOL_ERROR"},
+		{name: "GO-2026-4918: a frame size of 0", say: frame(http2.FrameSettings, 0, 0, "\x00\x05\x00\x00\x00\x00"), want: "GOAWAY PROTOCOL_ERROR"},
 		{name: "a ping of a stream", say: frame(http2.FramePing, 0, 1, "12345678"), want: "GOAWAY PROTOCOL_ERROR"},
 		{name: "a ping too short", say: frame(http2.FramePing, 0, 0, "1234567"), want: "GOAWAY FRAME_SIZE_ERROR"},
 		{name: "WINDOW_UPDATE of 0", say: frame(http2.FrameWindowUpdate, 0, 0, "\x00\x00\x00\x00"), want: "GOAWAY PROTOCOL_ERROR"},
