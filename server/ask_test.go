@@ -143,6 +143,9 @@ func (m *team) checkOperatorAPI(i int) {
 	if len(why.Subscribers) != 5 || len(why.Candidates) != 1 || why.Candidates[0].Owners[0].Agent == "" || len(why.Unanswered) != 0 {
 		m.t.Errorf("member %d: got explanation %+v", i, why)
 	}
+	if len(why.Candidates) == 1 && len(why.Candidates[0].RegisteredFrom) != 1 {
+		m.t.Errorf("member %d: registered from %q, want the address of one client", i, why.Candidates[0].RegisteredFrom)
+	}
 	if why.Change == nil || why.Change.Kind != "registered" || len(why.History) != 1 || len(why.History[0].Members) != 3 {
 		m.t.Errorf("member %d: got change %+v and history %+v, want one registration that 3 members recorded", i, why.Change, why.History)
 	}

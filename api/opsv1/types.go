@@ -253,6 +253,10 @@ type Candidate struct {
 	// Shown is the health in the result of the look-up. If the protect threshold is reached, all
 	// instances are shown as healthy.
 	Shown bool `json:"shownHealthy"`
+	// RegisteredFrom has the IP addresses of the instance's clients that differ from the registered one. The cause may be a
+	// wrong network interface, NAT or a proxy. Host names, persistent registrations and copies are not compared, and the
+	// address of an HTTP client is known only while the history has its registration. Servers before v1.1.0 do not send it.
+	RegisteredFrom []string `json:"registeredFrom,omitempty"`
 }
 
 // OverrideEnded is the answer of DELETE /rollcall/v1/override.

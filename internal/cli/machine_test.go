@@ -61,3 +61,30 @@ func TestOneActionIsOneLine(t *testing.T) {
 		}
 	}
 }
+
+func TestWhyStatesBothAddresses(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t).with("ROLLCALL_NAMESPACE=")
+	w.run(stopExpiry().args, exitOK)
+	w.run("register bridge 172.17.0.1:80", exitOK)
+	w.run("register same 127.0.0.1:80", exitOK)
+	w.run("register named localhost:80", exitOK)
+	w.run("register --persistent database 127.0.0.2:1", exitOK)
+	w.run("register --metadata rollcall.mirrored-from=nacos copy 10.0.0.8:80", exitOK)
+	w.run("register --metadata rollcall.mirrored-from=nacos orders 10.0.0.5:8080", exitOK)
+	connect(t, w.server, "Nacos-Java-Client:v2.4.3") // registers 10.0.0.5:8080 in orders, beside the copy
+
+	const differs = " was registered from a different address: 127.0.0.1."
+	manual := w.server.URL() + "/docs/troubleshooting.md#some-calls-fail"
+	for _, subject := range []string{"bridge", "bridge 172.17.0.1:80", "172.17.0.1", "172.17.0.1:80"} {
+		w.run("why "+subject, exitOK, "172.17.0.1:80"+differs, manual)
+		w.run("why --json "+subject, exitOK, `"registeredFrom"`)
+	}
+	w.run("why orders", exitOK, "10.0.0.5:8080"+differs)
+	w.run("why 10.0.0.5", exitOK, "10.0.0.5:8080"+differs)
+	for _, subject := range []string{"same", "127.0.0.1", "named", "database", "copy"} {
+		if got := w.run("why "+subject, exitOK); strings.Contains(got.stdout, manual) {
+			t.Errorf("why %s: want no note about addresses in\n%s", subject, got.stdout)
+		}
+	}
+}

@@ -149,6 +149,15 @@ func (m *machine) instances(ctx context.Context, c *remote.Client) ([]machineIns
 
 // services returns the services with an instance that covers selects.
 func (m *machine) services(ctx context.Context, c *remote.Client, covers func(ip string, port int32) bool) (services []opsv1.Service, err error) {
+	instances, err := m.addresses(ctx, c, covers)
+	for _, i := range instances {
+		services = append(services, i.Service)
+	}
+	return slices.Compact(services), err
+}
+
+// addresses returns the instances that covers selects, ordered by service.
+func (m *machine) addresses(ctx context.Context, c *remote.Client, covers func(ip string, port int32) bool) (instances []opsv1.ClientInstance, err error) {
 	for offset, total := 0, 1; offset < total; offset += remote.PageSize {
 		var page opsv1.Addresses
 		q := remote.Query("namespace", m.namespace, "search", m.search(), "offset", strconv.Itoa(offset), "limit", strconv.Itoa(remote.PageSize))
@@ -158,11 +167,11 @@ func (m *machine) services(ctx context.Context, c *remote.Client, covers func(ip
 		total = page.Total
 		for _, i := range page.Instances {
 			if covers(i.IP, i.Port) {
-				services = append(services, i.Service)
+				instances = append(instances, i)
 			}
 		}
 	}
-	return slices.Compact(services), nil // the answer is ordered by service
+	return instances, nil
 }
 
 // nothingRegistered returns the sentence for a machine without instances.

@@ -20,6 +20,7 @@ type machineExplanation struct {
 	Processes   []machineProcess    `json:"processes"`
 	Problems    []opsv1.Incident    `json:"problems"`
 	Maintenance []opsv1.Maintenance `json:"maintenance"`
+	Mismatches  []mismatch          `json:"addressMismatches,omitempty"`
 	historyAnswer
 }
 
@@ -34,6 +35,10 @@ func (m *machine) explain(ctx context.Context, c *remote.Client) error {
 	if err != nil {
 		return err
 	}
+	mismatches, err := m.mismatches(ctx, c, processes)
+	if err != nil {
+		return err
+	}
 	q := remote.Query("namespace", m.namespace, "ip", m.host, "port", m.port)
 	changes, isCut, err := lastRows(ctx, c, []*feed{{read: eventPage, client: c, query: q}}, machineChanges)
 	if err != nil {
@@ -42,7 +47,7 @@ func (m *machine) explain(ctx context.Context, c *remote.Client) error {
 	linkStates(changes)
 	linkFetches(ctx, c, changes)
 	isRunning := slices.ContainsFunc(processes, func(p machineProcess) bool { return p.State != opsv1.InstanceMissing })
-	answer := machineExplanation{append([]machineProcess{}, processes...), append([]opsv1.Incident{}, problems...), marks, historyAnswerOf(changes)}
+	answer := machineExplanation{append([]machineProcess{}, processes...), append([]opsv1.Incident{}, problems...), marks, mismatches, historyAnswerOf(changes)}
 	answer.Truncated = isCut
 	err = c.Show(answer, func(w io.Writer) {
 		for i := range problems {
@@ -56,6 +61,7 @@ func (m *machine) explain(ctx context.Context, c *remote.Client) error {
 			fmt.Fprintln(w, describeMark(c, &marks[i], "is"))
 		}
 		machineProcessRows(w, processes)
+		printMismatches(w, c, mismatches)
 		if len(changes) > 0 {
 			fmt.Fprintln(w)
 			entryRows(w, changes, historyColumns(c, &historyFlags{}, changes))

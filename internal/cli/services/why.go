@@ -29,6 +29,8 @@ command also shows:
   - which subscribers have received that change
   - which configurations its host fetched before a failure
 
+If a client has registered an address other than the one that it connects from, both are shown.
+
 The exit code is 1 if the service or the instance does not exist.` + machineHelp + " They show the processes, their problems\nand the latest changes.",
 		Example: `  rollcall why orders
   rollcall why 10.0.0.7
@@ -86,6 +88,7 @@ func explain(ctx context.Context, c *remote.Client, s serviceName, q url.Values)
 			fmt.Fprintln(w)
 		}
 		fmt.Fprintln(w, strings.ReplaceAll(table.Printable(plainCause(e.Summary)), ". ", ".\n"))
+		printMismatches(w, c, appendMismatches(nil, e.Candidates))
 		candidateRows(w, &e)
 		if e.Omitted > 0 {
 			fmt.Fprintf(w, "and %d more; see `%s`\n", e.Omitted, c.Hint("instances", nil, s.String()))

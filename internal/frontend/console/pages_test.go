@@ -268,6 +268,12 @@ func testWhy(t *testing.T, chromium context.Context) {
 	p.see(".history .event.off", "orders at 10.0.0.2:80 was removed")
 	p.fill("main select[name=kind]", "registered")
 	p.until(`document.querySelectorAll('.history .event').length === 1`)
+
+	post(t, s, "POST", "/nacos/v1/ns/instance", "serviceName=bridge", "ip=172.17.0.1", "port=80",
+		`metadata={"preserved.heart.beat.timeout":"600000","preserved.ip.delete.timeout":"600000"}`)
+	p.open("#/instance/public/DEFAULT_GROUP/bridge?ip=172.17.0.1&port=80")
+	p.see(".mismatches", "172.17.0.1:80 was registered from a different address: 127.0.0.1.")
+	p.see(".mismatches a[href='docs/troubleshooting.md#some-calls-fail']", "if calls fail")
 }
 
 func testPast(t *testing.T, chromium context.Context) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -118,17 +117,10 @@ func (a *API) Away(awaited []registry.ClientID) []registry.ClientID {
 		if who == nil || !who.naming || time.Since(c.openedAt) >= reconnect.RedoTime(who.sdk.Kind) || a.store.HasInstances(c.id) {
 			continue
 		}
-		isBack[program{addressOf(c.id), who.fingerprint()}] = true
-		isBack[program{address: addressOf(c.id)}] = true // for a connection without a recorded fingerprint
+		isBack[program{c.id.Address(), who.fingerprint()}] = true
+		isBack[program{address: c.id.Address()}] = true // for a connection without a recorded fingerprint
 	}
-	return slices.DeleteFunc(slices.Clone(awaited), func(id registry.ClientID) bool { return isBack[program{addressOf(id), a.store.FingerprintOf(id)}] })
-}
-
-// addressOf returns the address in a result of [API.newID].
-func addressOf(id registry.ClientID) string {
-	_, rest, _ := strings.Cut(string(id), "_")
-	address, _, _ := strings.Cut(rest, "_")
-	return address
+	return slices.DeleteFunc(slices.Clone(awaited), func(id registry.ClientID) bool { return isBack[program{id.Address(), a.store.FingerprintOf(id)}] })
 }
 
 // noteReturn tells the waits if an event shows that a client has taken an instance over from its former connection.

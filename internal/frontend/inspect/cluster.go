@@ -133,9 +133,9 @@ func (in *Inspector) explainInCluster(ctx context.Context, q *Question, out *ops
 	for i := range out.Subscribers {
 		out.Subscribers[i].Member = self.Server
 	}
-	candidates := make(map[registry.InstanceKey]*opsv1.InstanceState, len(out.Candidates))
+	candidates := make(map[registry.InstanceKey]*opsv1.Candidate, len(out.Candidates))
 	for i := range out.Candidates {
-		candidates[instanceKey(&out.Candidates[i].Instance)] = &out.Candidates[i].InstanceState
+		candidates[instanceKey(&out.Candidates[i].Instance)] = &out.Candidates[i]
 	}
 	for n := range answers {
 		p := &answers[n]
@@ -149,7 +149,10 @@ func (in *Inspector) explainInCluster(ctx context.Context, q *Question, out *ops
 		out.Subscribers = addMember(out.Subscribers, other.Subscribers, p.Server)
 		for i := range other.Candidates {
 			if c := candidates[instanceKey(&other.Candidates[i].Instance)]; c != nil {
-				complete(c, &other.Candidates[i].InstanceState)
+				complete(&c.InstanceState, &other.Candidates[i].InstanceState)
+				for _, client := range other.Candidates[i].RegisteredFrom { // the other member may have a longer history
+					addClientAddress(c, client)
+				}
 			}
 		}
 	}

@@ -44,6 +44,9 @@ func (in *Inspector) explain(ctx context.Context, q *Question) (opsv1.Explanatio
 	if err != nil {
 		return out, err
 	}
+	if err := in.addRegisteredFrom(ctx, q, out.Candidates, past.records); err != nil {
+		return out, err
+	}
 	out.History = wireEvents(past.records[:min(len(past.records), explainHistory)])
 	out.HistoryTruncated = len(past.records) > explainHistory
 	out.HistoryPartial = past.partial

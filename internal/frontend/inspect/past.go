@@ -26,14 +26,19 @@ type past struct {
 	elsewhere []opsv1.Service
 }
 
+// filter selects the records that the question is about.
+func (q *Question) filter() history.Filter {
+	return history.Filter{
+		Namespace: q.Service.Namespace, Group: q.Service.Group, Service: q.Service.Name,
+		IP: q.Instance.IP, Port: q.Instance.Port, Cluster: q.Instance.Cluster,
+	}
+}
+
 // readPast finds out how the present state came about.
 func (in *Inspector) readPast(ctx context.Context, q *Question, now *opsv1.Explanation) (past, error) {
 	var p past
 	var err error
-	f := history.Filter{
-		Namespace: q.Service.Namespace, Group: q.Service.Group, Service: q.Service.Name,
-		IP: q.Instance.IP, Port: q.Instance.Port, Cluster: q.Instance.Cluster,
-	}
+	f := q.filter()
 	if p.records, p.partial, err = in.newest(ctx, f, explainHistory+1); err != nil {
 		return p, err
 	}

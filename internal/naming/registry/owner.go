@@ -53,6 +53,13 @@ func (id ClientID) begun() (millis int64, ok bool) {
 	return millis, err == nil
 }
 
+// Address returns the IP address that the client connects from, which follows the time in the ID. It is empty if the ID has none.
+func (id ClientID) Address() string {
+	_, rest, _ := strings.Cut(string(id), "_")
+	address, _, _ := strings.Cut(rest, "_")
+	return address
+}
+
 // Hash returns a short form of the ID that is the same on all members. It is 0 only for the empty ID.
 func (id ClientID) Hash() uint64 {
 	if id == "" {

@@ -202,6 +202,8 @@ type OwnerStatus struct {
 	Healthy bool `json:"healthy"`
 	// Agent is the client library of an HTTP owner, empty when it is not known.
 	Agent string `json:"agent,omitempty"`
+	// IsCopy is the result of [Instance.IsCopy] for this owner's registration.
+	IsCopy bool `json:"-"`
 }
 
 // InstanceStatus is an instance with its owners and its override.
@@ -252,7 +254,7 @@ func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []Instance
 }
 
 func (s *Store) ownerStatus(h *ownership) OwnerStatus {
-	return OwnerStatus{Owner: h.owner(), Healthy: h.healthy, Agent: s.agents.text(h.agent)}
+	return OwnerStatus{Owner: h.owner(), Healthy: h.healthy, Agent: s.agents.text(h.agent), IsCopy: h.base.IsCopy()}
 }
 
 // Presence says what exists of an instance and its surroundings.

@@ -7,6 +7,7 @@ import { cause, kind, state, subject, time } from '../event.js'
 import { ago, number, t } from '../i18n.js'
 import { keeper, sdk, standing } from '../instance.js'
 import { Refresher } from '../live.js'
+import { manualLink } from '../manual.js'
 import { namespaceBadge } from '../namespace.js'
 import { problemList } from '../problems.js'
 import { mayChange } from '../rights.js'
@@ -122,6 +123,7 @@ function content(s, instance, e) {
   if (instance.ip) words.push(endpointOf(instance))
   return html`
     <section class="card answer ${tone(instance, e)}">${summary(s, instance.ip && endpointOf(instance), e).map((line, i) => i ? html`<p>${line}</p>` : html`<p><strong>${line}</strong></p>`)}</section>
+    ${mismatches(e.candidates)}
     ${e.fetches?.length ? html`<section><h2>${t('why.fetches')}</h2><ul class="card lines">${e.fetches.map((f) => html`<li><span>${subject(f)}</span>${time(f.time)}</li>`)}</ul></section>` : nothing}
     ${alone ? facts(s, alone) : nothing}
     ${e.elsewhere?.length ? html`<p>${t('elsewhere')}</p><ul>${e.elsewhere.map((o) => html`<li><a href=${link('why', [o.namespace, o.group, o.service], instance)}>${name(serviceName(o))}</a> ${namespaceBadge(o.namespace)}</li>`)}</ul>` : nothing}
@@ -132,6 +134,17 @@ function content(s, instance, e) {
     </div>
     ${alone || !e.candidates.length ? nothing : candidates(s, e)}
     ${command(rollcall(['why', ...words], { namespace: s.namespace === 'public' ? '' : s.namespace }))}`
+}
+
+/**
+ * Draws both addresses of each instance that was registered from a different address.
+ * @param {{ ip: string, port: number, registeredFrom?: string[] }[]} instances
+ */
+function mismatches(instances) {
+  const lines = instances.flatMap((i) => i.registeredFrom ? [t('why.from', { address: plain(endpoint(i)), from: plain(i.registeredFrom.join(', ')) })] : [])
+  if (!lines.length) return nothing
+  return html`<section class="card mismatches">${[...new Set(lines)].map((line) => html`<p>${line}</p>`)}
+    <p class="muted">${t('why.from.normal')} ${manualLink('troubleshooting', t('why.from.manual'), 'some-calls-fail')}</p></section>`
 }
 
 // tone returns the colour of the answer.
