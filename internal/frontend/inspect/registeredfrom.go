@@ -41,7 +41,7 @@ func (in *Inspector) addRegisteredFrom(ctx context.Context, q *Question, candida
 		return nil // readPast has found no older records
 	}
 	f := q.filter()
-	f.Kinds = ownershipEvents
+	f.Kinds = ownershipEvents()
 	f.Before = newest[len(newest)-1].Seq
 	f.Limit = ownershipPage
 	for n := 0; n < maxPages && len(pending) > 0; n++ {
@@ -81,8 +81,10 @@ func canonicalKey(key registry.InstanceKey) registry.InstanceKey {
 	return key
 }
 
-// ownershipEvents are the events with which an owner registers or leaves.
-var ownershipEvents = []registry.EventKind{registry.InstanceRegistered, registry.OwnerAdded, registry.InstanceRemoved, registry.OwnerRemoved}
+// ownershipEvents returns the events with which an owner registers or leaves.
+func ownershipEvents() []registry.EventKind {
+	return []registry.EventKind{registry.InstanceRegistered, registry.OwnerAdded, registry.InstanceRemoved, registry.OwnerRemoved}
+}
 
 // httpCandidates has the candidates whose HTTP client is still to be found, by canonical key. Only the history has
 // the address of such a client.
@@ -92,7 +94,7 @@ type httpCandidates map[registry.InstanceKey]*opsv1.Candidate
 func (pending httpCandidates) resolve(records []history.Record) {
 	for n := range records {
 		e := &records[n].Event
-		if e.Instance == nil || e.Owner.Kind != registry.OwnerHTTP || !slices.Contains(ownershipEvents, e.Kind) {
+		if e.Instance == nil || e.Owner.Kind != registry.OwnerHTTP || !slices.Contains(ownershipEvents(), e.Kind) {
 			continue
 		}
 		key := canonicalKey(e.Instance.Key())
