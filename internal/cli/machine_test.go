@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"net/http"
 	"strconv"
 	"strings"
 	"testing"
@@ -87,4 +88,18 @@ func TestWhyStatesBothAddresses(t *testing.T) {
 			t.Errorf("why %s: want no note about addresses in\n%s", subject, got.stdout)
 		}
 	}
+}
+
+func TestWhyWorksWithoutTheAddressesOfClients(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.run(stopExpiry().args, exitOK)
+	w.run("register bridge 172.17.0.1:80", exitOK)
+	proxy := w.proxy(func(r *http.Request) int {
+		if strings.HasSuffix(r.URL.Path, "/explain") {
+			return http.StatusInternalServerError
+		}
+		return 0
+	})
+	w.run("why 172.17.0.1 --server "+proxy.URL, exitOK, "bridge", "it is unknown whether")
 }

@@ -37,7 +37,7 @@ func (m *machine) explain(ctx context.Context, c *remote.Client) error {
 	}
 	mismatches, err := m.mismatches(ctx, c, processes)
 	if err != nil {
-		return err
+		fmt.Fprintf(c.Notes, "it is unknown whether clients have registered other addresses than their own: %q\n", err)
 	}
 	q := remote.Query("namespace", m.namespace, "ip", m.host, "port", m.port)
 	changes, isCut, err := lastRows(ctx, c, []*feed{{read: eventPage, client: c, query: q}}, machineChanges)

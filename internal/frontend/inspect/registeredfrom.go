@@ -10,7 +10,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
-// ownershipPage is how many records are read at a time in the search for HTTP registrations.
+// ownershipPage limits the search for HTTP registrations. It reads only one page, because an instance may be older than
+// the history, and the console repeats its question.
 const ownershipPage = 1000
 
 // addRegisteredFrom sets [opsv1.Candidate.RegisteredFrom]. newest has the records of [Inspector.readPast].
@@ -37,25 +38,16 @@ func (in *Inspector) addRegisteredFrom(ctx context.Context, q *Question, candida
 	}
 
 	pending.resolve(newest)
-	if len(newest) <= explainHistory {
-		return nil // readPast has found no older records
+	if len(pending) == 0 || len(newest) <= explainHistory { // all are known, or readPast has found no older records
+		return nil
 	}
 	f := q.filter()
 	f.Kinds = ownershipEvents()
 	f.Before = newest[len(newest)-1].Seq
 	f.Limit = ownershipPage
-	for n := 0; n < maxPages && len(pending) > 0; n++ {
-		page, err := in.cfg.Changes.Query(ctx, f)
-		if err != nil {
-			return err
-		}
-		pending.resolve(page.Records)
-		if !page.Truncated {
-			break
-		}
-		f.Before = page.Cursor
-	}
-	return nil
+	page, err := in.cfg.Changes.Query(ctx, f)
+	pending.resolve(page.Records)
+	return err
 }
 
 // addClientAddress adds the address of a client to c.RegisteredFrom if it differs from the registered one. It does
