@@ -15,7 +15,7 @@ const requiredCommand = "dated"
 // checkSkippedRelease returns an error if this member skips a release while others still run the old one. It
 // runs before the data directory is migrated, so that the old release can start again.
 func (s *Server) checkSkippedRelease(ctx context.Context) error {
-	if !s.cfg.Cluster.Enabled() || !state.SkipsRelease(s.cfg.DataDir, raftDir) {
+	if !s.cfg.Cluster.Enabled() || !state.MaySkipRelease(s.cfg.DataDir, raftDir) {
 		return nil
 	}
 	cluster, err := s.clusterConfig()

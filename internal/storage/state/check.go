@@ -55,11 +55,12 @@ func CheckDir(path, raftDir string) (string, error) {
 // previousFormat is the data format of [consensus.PreviousRelease].
 const previousFormat = 7
 
-// SkipsRelease reports whether the data directory at path is that of a stopped member of a release before
-// [consensus.PreviousRelease]. It is false for a directory that cannot be opened.
-func SkipsRelease(path, raftDir string) bool {
+// MaySkipRelease reports whether the data directory at path is that of a stopped member and needs a migration. Such a
+// directory may be from a release before [consensus.PreviousRelease] even if it has that release's format, because
+// several releases can share a format. MaySkipRelease is false for a directory that cannot be opened.
+func MaySkipRelease(path, raftDir string) bool {
 	report, err := datadir.Check(path)
-	if err != nil || report.InUse || !report.Migrates || report.Format >= previousFormat {
+	if err != nil || report.InUse || !report.Migrates {
 		return false
 	}
 	isMember, _ := consensus.IsMember(filepath.Join(path, raftDir))

@@ -98,7 +98,15 @@ func TestCheckOfAMemberThatSkipsARelease(t *testing.T) {
 	if got, err := CheckDir(path, "raft"); err != nil || !strings.Contains(got, "before "+consensus.PreviousRelease) {
 		t.Errorf("CheckDir of a stopped member = %q, %v; want the condition of its start", got, err)
 	}
-	if !SkipsRelease(path, "raft") || SkipsRelease(path, "no-member") || SkipsRelease(t.TempDir(), "raft") {
-		t.Error("SkipsRelease must be true only for the old directory of a member")
+	if !MaySkipRelease(path, "raft") || MaySkipRelease(path, "no-member") || MaySkipRelease(t.TempDir(), "raft") {
+		t.Error("MaySkipRelease must be true only for the old directory of a member")
+	}
+	for format, want := range map[int]bool{datadir.CurrentFormat() - 1: true, datadir.CurrentFormat(): false} {
+		if err := os.WriteFile(filepath.Join(path, "format.json"), fmt.Appendf(nil, `{"format":%d,"id":"a"}`, format), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := MaySkipRelease(path, "raft"); got != want {
+			t.Errorf("MaySkipRelease of format %d = %t, want %t", format, got, want)
+		}
 	}
 }
