@@ -150,6 +150,21 @@ func (c *Committed) InstancesOfClient(id ClientID) []InstanceRef {
 	return refs
 }
 
+// AddStored adds the objects in which the registrations of a connection are stored to a set; see [Registration.Stored].
+// Each object is immutable and belongs to one instance. So a caller that finds its own object in the set knows that the
+// log has that registration, without a search in the service.
+func (c *Committed) AddStored(set map[*Instance]bool, id ClientID) {
+	owner := c.store.clients.get(id)
+	if owner == nil {
+		return
+	}
+	for r := range owner.records.all() {
+		if h := r.ownershipOf(Owner{Kind: OwnerConnection, Client: owner.id}); h != nil {
+			set[h.base] = true
+		}
+	}
+}
+
 // CountInstances returns the number of instances of a connection.
 func (c *Committed) CountInstances(id ClientID) int {
 	owner := c.store.clients.get(id)

@@ -101,8 +101,13 @@ func (r *State) differences(id registry.ClientID) (found map[registry.ServiceKey
 	}
 	known := 0
 	isDetached := r.committed.IsDetached(id)
+	stored := map[*registry.Instance]bool{}
+	r.committed.AddStored(stored, id)
 	for service, b := range desired.batches {
-		present, differs := r.compare(id, service, b)
+		present, differs := len(b.instances), false
+		if slices.ContainsFunc(b.instances, func(want *registry.Instance) bool { return !stored[want] }) {
+			present, differs = r.compare(id, service, b)
+		}
 		known += present
 		switch {
 		case !differs && !isDetached && b.detachments == desired.detachments:
