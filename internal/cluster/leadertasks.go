@@ -88,6 +88,7 @@ type LeaderTasks struct {
 	gaps        gaps
 	runsChecked time.Time // when the runs of members were last checked
 	silent      map[registry.MemberRun]*silence
+	ends        []reconnect.End // the buffer of [LeaderTasks.updateSilent]
 	drains      registry.DrainTimer
 }
 

@@ -31,11 +31,12 @@ type silence struct {
 // For example, a member's disk has been full for 44 s. It has room again and commits a registration, but still counts as
 // impaired until it has caught up. That running provider must not be removed at the 45 s deadline of the others.
 // A member that does not report gets no such credit, because its proposal may be as old as its silence.
-func (s *silence) noteRegistrations(clients []registry.ClientID, isDetached func(registry.ClientID) bool) {
+func (s *silence) noteRegistrations(clients []registry.ClientState) {
 	isOpen := map[registry.ClientID]bool{}
 	registeredAt := map[registry.ClientID]time.Time{}
-	for _, id := range clients {
-		isOpen[id] = !isDetached(id)
+	for _, c := range clients {
+		id := c.ID
+		isOpen[id] = !c.IsDetached
 		if s.reports && s.wasOpen != nil && isOpen[id] && !s.wasOpen[id] {
 			registeredAt[id] = time.Now()
 		} else if at, ok := s.registeredAt[id]; ok {
@@ -92,25 +93,28 @@ func (t *LeaderTasks) updateSilent(members []Member, lastSeen func(Member) time.
 		s.hasStopped = s.hasStopped || !isCurrentRun
 		s.reports = isCurrentRun && reports
 	}
-	var ends []reconnect.End
-	for run, clients := range t.store.ClientsOfRuns(slices.Collect(maps.Keys(t.silent))) {
-		ends = t.appendEnds(ends, run, clients)
+	t.ends = t.ends[:0]
+	for run := range t.silent {
+		t.ends = t.appendEnds(t.ends, run, t.store.ClientStates(run))
 	}
-	t.waits.SetLost(ends)
+	t.waits.SetLost(t.ends)
+	if len(t.ends) == 0 {
+		t.ends = nil // it may have been large
+	}
 }
 
 // appendEnds appends the connections of a silent run. The loss of their member does not start the waits again that the member
 // had begun. But this member cannot judge the time before it has opened its ports.
-func (t *LeaderTasks) appendEnds(ends []reconnect.End, run registry.MemberRun, clients []registry.ClientID) []reconnect.End {
+func (t *LeaderTasks) appendEnds(ends []reconnect.End, run registry.MemberRun, clients []registry.ClientState) []reconnect.End {
 	s := t.silent[run]
 	if !s.hasStopped {
-		s.noteRegistrations(clients, t.store.IsDetached)
+		s.noteRegistrations(clients)
 	}
 	ends = slices.Grow(ends, len(clients))
-	for _, id := range clients {
-		began := later(s.since, s.registeredAt[id])
-		e := reconnect.End{Client: id, SDK: t.store.FingerprintOf(id).SDK(), Run: run, Cause: registry.WaitServerLost, At: began, Hangs: !s.hasStopped}
-		if begun := t.begunWait(id); begun != nil {
+	for _, c := range clients {
+		began := later(s.since, s.registeredAt[c.ID])
+		e := reconnect.End{Client: c.ID, SDK: c.Fingerprint.SDK(), Run: run, Cause: registry.WaitServerLost, At: began, Hangs: !s.hasStopped}
+		if begun := c.Wait; isBegunByItsMember(begun) {
 			e.Cause = begun.Cause
 			e.At = later(time.Now().Add(-begun.Age(t.clock.Now())), t.opened)
 			e.Hangs = false
@@ -124,13 +128,8 @@ func (t *LeaderTasks) appendEnds(ends []reconnect.End, run registry.MemberRun, c
 	return ends
 }
 
-// begunWait returns the wait that a connection's own member has begun, or nil.
-func (t *LeaderTasks) begunWait(id registry.ClientID) *registry.Wait {
-	if w := t.store.WaitOf(id); w != nil && w.Limit > 0 {
-		return w
-	}
-	return nil
-}
+// isBegunByItsMember reports whether a connection's own member has begun its wait, which may be nil.
+func isBegunByItsMember(w *registry.Wait) bool { return w != nil && w.Limit > 0 }
 
 // memberOf returns the member whose current run is run.
 func memberOf(members []Member, run registry.MemberRun) (m Member, ok bool) {
@@ -187,7 +186,7 @@ func (t *LeaderTasks) lostMembers(ctx context.Context, members []Member, now com
 
 // areAllDetached reports whether the log has detached every connection of a run.
 func (t *LeaderTasks) areAllDetached(run registry.MemberRun) bool {
-	return !slices.ContainsFunc(t.store.ClientsOf(run), func(id registry.ClientID) bool { return !t.store.IsDetached(id) })
+	return !slices.ContainsFunc(t.store.ClientStates(run), func(c registry.ClientState) bool { return !c.IsDetached })
 }
 
 // declare returns the command that changes all connections of a silent run.
@@ -206,7 +205,7 @@ func (t *LeaderTasks) carryOut(verdicts []reconnect.Verdict, run registry.Member
 	for _, v := range verdicts {
 		m := registry.Meta{At: now, Cause: v.Cause}
 		switch {
-		case !t.store.HasInstances(v.Client), isOver && t.begunWait(v.Client) == nil:
+		case !t.store.HasInstances(v.Client), isOver && !isBegunByItsMember(t.store.WaitOf(v.Client)):
 		case v.Remove:
 			commands = append(commands, &registry.CloseClient{Meta: m, Client: v.Client})
 		default:

@@ -25,6 +25,7 @@ type Waits struct {
 	mu       sync.Mutex
 	awaited  map[registry.ClientID]*awaited
 	groups   map[netip.Addr]*group // by [End.groupKey]
+	round    uint64                // counts the calls of [Waits.SetLost]
 	timeline timeline
 	servers
 }
@@ -33,6 +34,7 @@ type Waits struct {
 type awaited struct {
 	End
 	unhealthyAt time.Time // when the instances were marked unhealthy; zero before that
+	round       uint64    // the last call of [Waits.SetLost] that named the connection
 }
 
 func (a *awaited) isUnhealthy() bool { return !a.unhealthyAt.IsZero() }
@@ -52,22 +54,20 @@ func (w *Waits) Begin(e End) {
 // SetLost replaces the set of awaited connections of lost members. This member may itself have been declared lost, so
 // ends can include its own connections. The waits that [Waits.Begin] has started stay unchanged.
 func (w *Waits) SetLost(ends []End) {
-	isLost := make(map[registry.ClientID]bool, len(ends))
-	for _, e := range ends {
-		isLost[e.Client] = true
-	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	maps.DeleteFunc(w.awaited, func(id registry.ClientID, a *awaited) bool { return !a.isLocal() && !isLost[id] })
+	w.round++
 	for _, e := range ends {
 		switch a := w.awaited[e.Client]; {
 		case a == nil:
-			w.awaited[e.Client] = &awaited{End: e}
+			w.awaited[e.Client] = &awaited{End: e, round: w.round}
 		case !a.isLocal():
 			e.SDK = max(e.SDK, a.SDK) // keep the kind that SpareReconnected has inferred
 			a.End = e
+			a.round = w.round
 		}
 	}
+	maps.DeleteFunc(w.awaited, func(_ registry.ClientID, a *awaited) bool { return a.round != w.round && !a.isLocal() })
 }
 
 // Verdict says what to do about a connection whose client is not back in time.

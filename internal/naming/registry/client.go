@@ -15,6 +15,8 @@ type clients struct {
 	mu   sync.RWMutex
 	byID map[ClientID]*client
 	most int // see remove
+	// byRun has the connections of each run that has some, in no order. It is empty on a standalone server.
+	byRun map[MemberRun]*runClients
 }
 
 // client is one open connection. Its lock may be taken while a shard's lock is held. While
@@ -22,7 +24,9 @@ type clients struct {
 // other way round.
 type client struct {
 	id  ClientID
-	run *MemberRun // nil on a standalone server
+	run *runClients // nil on a standalone server
+	// placeInRun is the position in run.clients. The lock of [clients] guards it.
+	placeInRun uint32
 	// detached is set if the connection has ended, and its instances wait for the client to reconnect. See
 	// [DetachClient] and [Store.OpenDetachedClient].
 	detached     atomic.Bool
@@ -49,7 +53,7 @@ func (c *client) memberRun() MemberRun {
 	if c.run == nil {
 		return MemberRun{}
 	}
-	return *c.run
+	return c.run.MemberRun
 }
 
 func (cs *clients) get(id ClientID) *client {
@@ -60,11 +64,11 @@ func (cs *clients) get(id ClientID) *client {
 
 // OpenClient opens a connection, so that it can register and subscribe. It has no effect if
 // the connection is open. The store keeps id, which must not be request memory.
-func (s *Store) OpenClient(id ClientID) { s.clients.open(&client{id: id}) }
+func (s *Store) OpenClient(id ClientID) { s.clients.open(&client{id: id}, MemberRun{}) }
 
 // OpenClientAt is OpenClient for a connection in a cluster.
 func (s *Store) OpenClientAt(id ClientID, run MemberRun) {
-	s.clients.open(&client{id: id, run: &run})
+	s.clients.open(&client{id: id}, run)
 }
 
 // OpenDetachedClient opens a connection that is remembered from before a restart. Its instances
@@ -73,10 +77,10 @@ func (s *Store) OpenClientAt(id ClientID, run MemberRun) {
 func (s *Store) OpenDetachedClient(id ClientID) {
 	c := &client{id: id}
 	c.detached.Store(true)
-	s.clients.open(c)
+	s.clients.open(c, MemberRun{})
 }
 
-func (cs *clients) open(c *client) {
+func (cs *clients) open(c *client, run MemberRun) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if cs.byID == nil {
@@ -84,6 +88,7 @@ func (cs *clients) open(c *client) {
 	}
 	if cs.byID[c.id] == nil {
 		cs.byID[c.id] = c
+		cs.addToRun(c, run)
 	}
 }
 
@@ -104,9 +109,8 @@ func clientClosed(id ClientID) *command.Error {
 // log defines which connections exist. Such a connection belongs to another member, or this member has just closed it
 // and the log does not say so yet.
 func (cs *clients) lockOwner(o Owner) *client {
-	if o.Run != (MemberRun{}) {
-		run := o.Run // so that only this copy is allocated
-		cs.open(&client{id: o.Client, run: &run})
+	if o.Run != (MemberRun{}) && cs.get(o.Client) == nil {
+		cs.open(&client{id: o.Client}, o.Run)
 	}
 	c := cs.lockOpen(o.Client)
 	if c != nil && o.Fingerprint != 0 {
@@ -206,6 +210,7 @@ func (c *CloseClient) apply(s *Store) (Result, error) {
 	s.clients.mu.Lock()
 	cl := s.clients.byID[c.Client]
 	s.clients.byID = remove(s.clients.byID, c.Client, &s.clients.most)
+	s.clients.removeFromRun(cl)
 	s.clients.mu.Unlock()
 	if cl == nil {
 		return Result{}, nil

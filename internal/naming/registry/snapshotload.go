@@ -107,9 +107,9 @@ func (s *Store) load(e *snapshotEntry, m Meta) {
 	case e.Shown != nil:
 		s.loadShown(e.Shown, m)
 	case e.Detached != nil:
-		c := &client{id: e.Detached.Client, run: &e.Detached.Run, lastHeard: e.Detached.LastHeard}
+		c := &client{id: e.Detached.Client, lastHeard: e.Detached.LastHeard}
 		c.detached.Store(true)
-		s.clients.open(c)
+		s.clients.open(c, e.Detached.Run)
 	case e.Override != nil:
 		_, _ = s.Apply(&SetOverride{Meta: m, Service: e.Override.ServiceKey, Entries: []TargetOverride{e.Override.TargetOverride}})
 	}
