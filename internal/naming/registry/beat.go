@@ -86,7 +86,7 @@ func (sh *shard) beat(b *Beat) (state BeatState, recovered bool) {
 	h := r.ownershipOfKind(OwnerHTTP)
 	if h == nil {
 		// A mirrored copy is removed together with its original, so the client must make its own registration.
-		state.Known = !r.inst.Ephemeral || !r.visibleOwnership().base.IsCopy()
+		state.Known = !r.inst.Ephemeral || !r.visibleOwnership().isCopy()
 		return state, false
 	}
 	r.lastBeat.Store(int64(b.At.Lease))

@@ -77,7 +77,7 @@ func (c *Deregister) targetedOwnership(r *record) *ownership {
 	}
 	all := r.ownerships()
 	for n := range all {
-		if h := &all[n]; h.client != nil && !h.isDetached() && !h.base.IsCopy() && c.Farewell.Ends(h.base, false) {
+		if h := &all[n]; h.client != nil && !h.isDetached() && !h.isCopy() && c.Farewell.Ends(h.base, false) {
 			return h
 		}
 	}

@@ -182,8 +182,8 @@ func changedLast(entries []Instance, known *Instance) {
 // sources returns the registrations that contribute entries to the instance, latest first. Only those of connections
 // do. Copies contribute only while the instance has no original.
 func (r *record) sources() []ownership {
-	copiesCount := r.visibleOwnership().base.IsCopy()
-	return slices.DeleteFunc(r.ownerships(), func(h ownership) bool { return h.client == nil || !copiesCount && h.base.IsCopy() })
+	copiesCount := r.visibleOwnership().isCopy()
+	return slices.DeleteFunc(r.ownerships(), func(h ownership) bool { return h.client == nil || !copiesCount && h.isCopy() })
 }
 
 // entries returns a copy of the entries that the owners have registered, or nil if there is only one.
@@ -239,7 +239,7 @@ func (r *record) entryStatuses() []EntryStatus {
 // hasOtherEntry reports whether a connected client has registered an entry that i lacks.
 func (r *record) hasOtherEntry(i *Instance) bool {
 	return slices.ContainsFunc(r.ownerships(), func(h ownership) bool {
-		return h.client != nil && !h.isDetached() && !h.base.IsCopy() && !i.Covers(h.base)
+		return h.client != nil && !h.isDetached() && !h.isCopy() && !i.Covers(h.base)
 	})
 }
 

@@ -51,6 +51,7 @@ type Rare struct {
 	Beat      BeatTimes `json:"-"`
 	Generator string    `json:"-"`
 	Site      string    `json:"-"`
+	isCopy    bool      // see [ownership.isCopy]
 }
 
 // IsZero reports whether nothing needs to be stored. All fields but ID and Entries are derived from the
@@ -59,7 +60,10 @@ func (r *Rare) IsZero() bool { return r == nil || r.ID == "" && r.Entries == nil
 
 // rareOf returns the rare fields of an instance, nil when all are empty. It returns known, which may be nil, if that is equal.
 func rareOf(id string, m Metadata, known *Rare) *Rare {
-	r := Rare{ID: id, Beat: beatTimesOf(m), Generator: m.getRare(KeyIDGenerator), Site: m.getRare(SiteKey)}
+	r := Rare{ID: id, Beat: beatTimesOf(m), Generator: m.getRare(KeyIDGenerator), isCopy: m.labelsCopy()}
+	if r.isCopy {
+		r.Site, _ = m.Get(SiteKey)
+	}
 	if r == (Rare{}) {
 		return nil
 	}
@@ -85,11 +89,14 @@ func (i *Instance) IsInTraffic() bool { return i.Enabled && i.Weight > 0 }
 
 // IsCopy reports whether the instance was copied from another registry, by `rollcall mirror` or as a fallback. A copy
 // never hides the registration of a client, and does not count as that registration when the client sends a heartbeat.
-func (i *Instance) IsCopy() bool {
-	if !strings.Contains(string(i.Metadata), "rollcall.") {
+func (i *Instance) IsCopy() bool { return i.Metadata.labelsCopy() }
+
+// labelsCopy reports whether m has one of the keys of copies.
+func (m Metadata) labelsCopy() bool {
+	if !strings.Contains(string(m), "rollcall.") {
 		return false // much faster than decoding the keys
 	}
-	for key := range i.Metadata.quotedValues() {
+	for key := range m.quotedValues() {
 		if key == mirroredFrom || key == SiteKey {
 			return true
 		}

@@ -107,7 +107,7 @@ func (c *Committed) isReplacedAfter(cmd *Register, key RegistrationKey, heard Ti
 		if h.client == nil || !c.isLater(h.changed, heard) {
 			return false
 		}
-		takesOver := !cmd.isRepair() && !r.isShared() && !h.base.IsCopy() && !cmd.Instance.IsCopy()
+		takesOver := !cmd.isRepair() && !r.isShared() && !h.isCopy() && !cmd.Instance.IsCopy()
 		return takesOver || h.base.SharesEntry(&cmd.Instance)
 	})
 }
@@ -344,6 +344,6 @@ func (c *Committed) hasOthers(key RegistrationKey) bool {
 func (c *Committed) hasConnectedClient(ref InstanceRef) bool {
 	r := c.record(ref)
 	return r != nil && slices.ContainsFunc(r.ownerships(), func(h ownership) bool {
-		return h.client != nil && !h.isDetached() && !h.base.IsCopy()
+		return h.client != nil && !h.isDetached() && !h.isCopy()
 	})
 }

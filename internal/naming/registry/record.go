@@ -48,6 +48,9 @@ func (h *ownership) owner() Owner {
 	return Owner{Kind: h.kind, Fingerprint: Fingerprint(h.client.fingerprint.Load()), Client: h.client.id, Run: h.client.memberRun()}
 }
 
+// isCopy is like [Instance.IsCopy], but does not search the metadata, because the store has done that at the registration.
+func (h *ownership) isCopy() bool { return h.base.Rare != nil && h.base.Rare.isCopy }
+
 // belongsTo reports whether h is the registration of o.
 func (h *ownership) belongsTo(o Owner) bool {
 	return h.kind == o.Kind && (h.client == nil || h.client.id == o.Client)
@@ -169,10 +172,10 @@ func (r *record) release(o Owner) {
 // still there.
 func (r *record) visibleOwnership() *ownership {
 	below := r.below()
-	if len(below) == 0 || !r.top.base.IsCopy() {
+	if len(below) == 0 || !r.top.isCopy() {
 		return &r.top
 	}
-	if i := slices.IndexFunc(below, func(h ownership) bool { return !h.base.IsCopy() }); i >= 0 {
+	if i := slices.IndexFunc(below, func(h ownership) bool { return !h.isCopy() }); i >= 0 {
 		return &below[i]
 	}
 	return &r.top
@@ -186,8 +189,8 @@ func (r *record) healthy() bool {
 		return r.top.healthy
 	}
 	visible := r.visibleOwnership()
-	copiesCount := visible.base.IsCopy() || visible.kind == OwnerHTTP
-	reportsHealthy := func(h ownership) bool { return h.healthy && (copiesCount || !h.base.IsCopy()) }
+	copiesCount := visible.isCopy() || visible.kind == OwnerHTTP
+	reportsHealthy := func(h ownership) bool { return h.healthy && (copiesCount || !h.isCopy()) }
 	return reportsHealthy(r.top) || slices.ContainsFunc(r.below(), reportsHealthy)
 }
 

@@ -106,7 +106,7 @@ type Predecessor struct {
 func (s *Store) Predecessors(service ServiceKey, i *Instance, client ClientID) (predecessors []Predecessor) {
 	s.eachOtherSource(service, i, client, func(h ownership, isShared bool) {
 		sharesEntry := i.SharesEntry(h.base)
-		if (sharesEntry || !isShared) && !i.IsCopy() && !h.base.IsCopy() {
+		if (sharesEntry || !isShared) && !i.IsCopy() && !h.isCopy() {
 			predecessors = append(predecessors, Predecessor{h.owner(), sharesEntry})
 		}
 	})

@@ -254,7 +254,7 @@ func (s *Store) InstanceStatuses(key ServiceKey, now command.Instant) []Instance
 }
 
 func (s *Store) ownerStatus(h *ownership) OwnerStatus {
-	return OwnerStatus{Owner: h.owner(), Healthy: h.healthy, Agent: s.agents.text(h.agent), IsCopy: h.base.IsCopy()}
+	return OwnerStatus{Owner: h.owner(), Healthy: h.healthy, Agent: s.agents.text(h.agent), IsCopy: h.isCopy()}
 }
 
 // Presence says what exists of an instance and its surroundings.
