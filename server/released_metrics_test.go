@@ -53,7 +53,8 @@ func TestReleasedMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(released)) {
-		if line = strings.TrimSpace(line); !slices.Contains(today, line) {
+		line = strings.TrimSpace(line)
+		if !slices.Contains(today, line) {
 			t.Errorf("the last release has this metric, and dashboards and alerts may depend on it: %s", line)
 		}
 	}
