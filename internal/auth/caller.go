@@ -126,7 +126,7 @@ func (c Caller) Name() string { return c.id.Name }
 // false once the credential is revoked: by a new password, a logout, or the removal of the user,
 // token, key or certificate. The expiry of a session does not revoke it, because clients log in
 // again without renewing their subscriptions. But it is false while an external user has no valid
-// session at all.
+// session at all, and after a browser's session has expired.
 func (c Caller) May(action Action, r Resource) bool { return c.Rights().Allow(action, r) }
 
 // Rights returns the current permissions of the caller. Use it instead of [Caller.May] to check

@@ -31,6 +31,9 @@ var logCommands = command.Table[Command]{
 	{Name: "auth/extend-sessions", Type: &ExtendSessions{}},
 	{Name: "auth/revoke-here", Type: &RevokeHere{}},
 	{Name: "auth/drop-expired-tokens", Type: &DropExpiredTokens{}},
+	{Name: "auth/add-logout", Type: &AddLogout{}},
+	{Name: "auth/drop-expired-logouts", Type: &DropExpiredLogouts{}},
+	{Name: "auth/keep-logouts", Type: &KeepLogouts{}},
 }
 
 // CommandNames returns the names of all commands that [DecodeChange] knows.

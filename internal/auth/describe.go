@@ -20,6 +20,8 @@ func Describe(c Command) phrase.Phrase {
 		return phrase.New("password-changed", "password of user %{user}q changed", "修改 {user} 的密码", c.Name)
 	case *RevokeTokens:
 		return phrase.New("sessions-ended", "sessions of user %{user}q ended", "结束 {user} 的会话", c.Name)
+	case *AddLogout:
+		return phrase.New("logged-out", "user %{user}q logged out of the console", "{user} 退出控制台登录", c.User)
 	case *DeleteUser:
 		return phrase.New("user-deleted", "user %{user}q deleted", "删除用户 {user}", c.Name)
 	case *RemoveUser:
@@ -37,7 +39,7 @@ func Describe(c Command) phrase.Phrase {
 		return Describe((*AddPermission)(c))
 	case *RevokeHere:
 		return phrase.New("only-at-this-site", "%{cause}v, only at this site", "{cause}（仅限本站点）", Describe(c.plain()))
-	case *Revoke, *ExtendSessions:
+	case *Revoke, *ExtendSessions, *DropExpiredLogouts, *KeepLogouts:
 		return phrase.Phrase{}
 	case *AddRole:
 		return phrase.New("role-given", "role %{role}q given to user %{user}q", "授予 {user} 角色 {role}", c.Role, c.User)

@@ -92,6 +92,7 @@ type Directory struct {
 	rights      map[string]*Rights
 	revoked     []string  // fingerprints of revoked credentials, the newest last
 	replaced    *document // the content before the last restore; see [Accounts.KeepRevoked]
+	logouts     logouts
 	following   Following
 	expected    Following // see [Directory.ExpectFollowing]
 }
@@ -145,7 +146,7 @@ func (d *Directory) currentRights(id Identity) (rights *Rights, sessionsEnd int6
 		valid = d.subjects[id.credential] == id.Name
 	case byPassword, bySession, byNacosToken:
 		user := d.users[id.Name]
-		valid = user != nil && user.Generation == id.generation
+		valid = user != nil && user.Generation == id.generation && !d.logouts.has(id.Name, id.credential)
 		if valid {
 			sessionsEnd = user.SessionsEnd
 		}

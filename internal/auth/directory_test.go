@@ -152,6 +152,9 @@ func everything() []Command {
 		&LeaveRole{Role: "c", User: "bob"},
 		&RemoveUser{Name: "bob"},
 		&Revoke{Fingerprints: []string{"00"}},
+		&AddLogout{User: "eve", Logout: Logout{ID: "a", Generation: 2, Expires: 9}, Now: 1, MaxOfUser: 2, Max: 3},
+		&KeepLogouts{User: "root", Logouts: []Logout{{ID: "b", Generation: 2, Expires: 4}}},
+		&DropExpiredLogouts{Before: 5},
 	}
 }
 

@@ -19,6 +19,7 @@ type document struct {
 	Certificates map[string]string `json:"certificates,omitempty"`
 	Signing      []SigningKey      `json:"signing,omitempty"`
 	Revoked      []string          `json:"revoked,omitempty"`
+	Logouts      logouts           `json:"logouts,omitempty"`
 }
 
 // Snapshot returns a function that writes the current content of the directory. The function may
@@ -38,7 +39,7 @@ func (d *Directory) document() *document {
 // lockedDocument is [Directory.document] for a caller that holds mu.
 func (d *Directory) lockedDocument() *document {
 	doc := &document{
-		Roles: d.roleMembers(), Permissions: d.allPermissions(), Tokens: d.allTokens(),
+		Roles: d.roleMembers(), Permissions: d.allPermissions(), Tokens: d.allTokens(), Logouts: maps.Clone(d.logouts),
 		Certificates: maps.Clone(d.subjects), Signing: slices.Clone(d.signing), Revoked: slices.Clone(d.revoked),
 		AccessKeys: slices.SortedFunc(maps.Values(d.accessKeys), func(a, b AccessKey) int { return cmp.Compare(a.ID, b.ID) }),
 	}
@@ -80,6 +81,7 @@ func (d *Directory) replace(doc document, replaced *document) {
 	d.subjects = make(map[string]string, len(doc.Certificates))
 	d.signing = doc.Signing
 	d.revoked = doc.Revoked
+	d.logouts = make(logouts, len(doc.Logouts))
 	d.replaced = replaced
 	d.rights = make(map[string]*Rights, len(doc.Users))
 	for _, u := range doc.Users {
@@ -100,5 +102,6 @@ func (d *Directory) replace(doc document, replaced *document) {
 		}
 	}
 	maps.Copy(d.subjects, doc.Certificates)
+	maps.Copy(d.logouts, doc.Logouts)
 	d.recompute(slices.Collect(maps.Keys(d.users))...)
 }

@@ -38,8 +38,8 @@ func (c *DropExpiredTokens) apply(d *Directory) error {
 	return nil
 }
 
-// RemoveExpiredTokens removes machine tokens 30 days after they have expired, while isLeader reports true.
-// It returns when ctx ends.
+// RemoveExpiredTokens removes machine tokens 30 days after they have expired, and the logouts of expired sessions,
+// while isLeader reports true. It returns when ctx ends.
 func (a *Accounts) RemoveExpiredTokens(ctx context.Context, isLeader func() bool) {
 	ticker := time.NewTicker(expiredTokenPause)
 	defer ticker.Stop()
@@ -50,9 +50,14 @@ func (a *Accounts) RemoveExpiredTokens(ctx context.Context, isLeader func() bool
 			return
 		case <-ticker.C:
 		}
-		c := &DropExpiredTokens{Before: clock.Now().Add(-expiredTokenLife).UnixMilli()}
+		now := clock.Now()
+		if !isLeader() {
+			continue
+		}
+		a.removeExpiredLogouts(ctx, now)
+		c := &DropExpiredTokens{Before: now.Add(-expiredTokenLife).UnixMilli()}
 		// A follower loses the tokens with its next copy.
-		if !isLeader() || a.isReadOnly(c) || !slices.ContainsFunc(a.MachineTokens(), c.concerns) {
+		if a.isReadOnly(c) || !slices.ContainsFunc(a.MachineTokens(), c.concerns) {
 			continue
 		}
 		// The log reports its failures, and the next round tries again.

@@ -302,10 +302,17 @@ func (g *Guard) admitted(a Admission) (User, bool) {
 }
 
 // StartSession issues a session token for an external user.
-func (g *Guard) StartSession(a Admission) (Login, error) {
+func (g *Guard) StartSession(a Admission) (Login, error) { return g.startSession(a, "") }
+
+// StartBrowserSession is like [Guard.StartSession], but [Guard.LogOut] can end the session.
+func (g *Guard) StartBrowserSession(a Admission) (Login, error) {
+	return g.startSession(a, NewSecret())
+}
+
+func (g *Guard) startSession(a Admission, sessionID string) (Login, error) {
 	user, ok := g.admitted(a)
 	if !ok {
 		return Login{}, refuse(BadToken, "the sessions of user %q were revoked during the login: log in again", a.User)
 	}
-	return g.loginAs(user)
+	return g.loginAs(user, sessionID)
 }

@@ -74,8 +74,9 @@ type Identity struct {
 	Name string
 
 	method     method
+	expires    uint32   // of a browser's session, in Unix seconds, and otherwise 0. It fits into the padding after method
 	machine    *machine // for byToken
-	credential string   // the ID of the access key, or the subject of the certificate
+	credential string   // the ID of the access key or of a browser's session, or the subject of the certificate
 	generation uint64   // of the user, for passwords and sessions
 }
 
@@ -125,6 +126,7 @@ type session struct {
 	generation uint64
 	expires    time.Time
 	key        string // ID of the signing key; empty for a token of Nacos
+	id         string // empty unless the session is a browser's
 }
 
 // NewGuard returns a guard for the local users of a directory. now is the wall clock.
@@ -199,6 +201,9 @@ func (g *Guard) rightsOf(id Identity) *Rights {
 	if id.method == byToken && id.machine.expired(g.now()) {
 		return nil
 	}
+	if id.expires != 0 && g.now().Unix() >= int64(id.expires) {
+		return nil // the directory may have forgotten its logout
+	}
 	rights, sessionsEnd := g.dir.currentRights(id)
 	if g.sessionsEnded(id.Name, sessionsEnd) {
 		return nil
@@ -254,11 +259,14 @@ func (g *Guard) identifyToken(token string) (Identity, error) {
 		return Identity{}, Refuse(TokenExpired, phrase.New("token-expired", "the token has expired: log in again", "令牌已过期，请重新登录。")).of(s.user, "")
 	}
 	user, ok := g.dir.user(s.user)
-	if !ok || user.Generation != s.generation {
+	if !ok || user.Generation != s.generation || g.dir.isLoggedOut(s) {
 		return Identity{}, Refuse(BadToken, phrase.New("token-revoked", "the token was revoked: log in again", "令牌已被吊销，请重新登录。")).of(s.user, "")
 	}
 	g.sessionEnds.extend(user, s.expires)
 	id := Identity{Name: s.user, method: bySession, generation: s.generation}
+	if s.id != "" {
+		id.credential, id.expires = s.id, uint32(s.expires.Unix())
+	}
 	if s.key == "" {
 		id.method = byNacosToken
 	}

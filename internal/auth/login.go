@@ -27,7 +27,12 @@ type Login struct {
 }
 
 // Login checks a password and issues a session token.
-func (g *Guard) Login(c Credentials) (Login, error) {
+func (g *Guard) Login(c Credentials) (Login, error) { return g.loginByPassword(c, "") }
+
+// LoginBrowser is like [Guard.Login], but [Guard.LogOut] can end the session.
+func (g *Guard) LoginBrowser(c Credentials) (Login, error) { return g.loginByPassword(c, NewSecret()) }
+
+func (g *Guard) loginByPassword(c Credentials, sessionID string) (Login, error) {
 	if c.User == "" || trimPassword(c.Password) == "" {
 		g.failed.Add(1)
 		return Login{}, g.asFailedLogin(c.User, Refuse(NoCredentials, phrase.New("login-incomplete", "username and password are required", "需要用户名和密码。")))
@@ -37,14 +42,14 @@ func (g *Guard) Login(c Credentials) (Login, error) {
 		g.failed.Add(1)
 		return Login{}, g.asFailedLogin(c.User, err)
 	}
-	return g.loginAs(user)
+	return g.loginAs(user, sessionID)
 }
 
 // loginAs issues a session token for a verified user.
-func (g *Guard) loginAs(user User) (Login, error) {
+func (g *Guard) loginAs(user User, sessionID string) (Login, error) {
 	g.logged.Add(1)
 	now := g.now()
-	token, err := g.issue(user, now)
+	token, err := g.issue(user, sessionID, now)
 	g.sessionEnds.extend(user, now.Add(g.cfg.TokenTTL))
 	return Login{User: user.Name, Token: token, TTL: g.cfg.TokenTTL, Admin: g.dir.IsAdmin(user.Name)}, err
 }

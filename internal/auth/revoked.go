@@ -126,6 +126,15 @@ func (a *Accounts) KeepRevoked(ctx context.Context, cause command.Cause) (notes 
 	if before == nil {
 		return nil, nil
 	}
+	notes, err = a.revokeAgain(ctx, cause, before, restored)
+	if err != nil {
+		return notes, err
+	}
+	return notes, a.keepLogouts(ctx, cause, before.Logouts, restored.Logouts)
+}
+
+// revokeAgain is the part of [Accounts.KeepRevoked] for the credentials that have fingerprints.
+func (a *Accounts) revokeAgain(ctx context.Context, cause command.Cause, before, restored *document) (notes []string, err error) {
 	valid := before.credentials() // a certificate may have been assigned again
 	c := &Revoke{Fingerprints: slices.DeleteFunc(before.Revoked, func(f string) bool { return valid[f] != "" })}
 	if len(c.Fingerprints) == 0 {

@@ -29,8 +29,8 @@ func NewSigningKey(now time.Time) SigningKey {
 	return SigningKey{ID: rand.Text()[:8], Secret: secret, Created: now.UnixMilli()}
 }
 
-// issue returns a session token for a user.
-func (g *Guard) issue(user User, now time.Time) (string, error) {
+// issue returns a session token for a user. sessionID may be empty.
+func (g *Guard) issue(user User, sessionID string, now time.Time) (string, error) {
 	key, ok := g.dir.signingKey("")
 	if !ok {
 		return "", errors.New("issue a token: there is no signing key")
@@ -38,7 +38,7 @@ func (g *Guard) issue(user User, now time.Time) (string, error) {
 	expires := now.Add(g.cfg.TokenTTL + time.Second - 1) // a token has whole seconds: round up
 	token := jwt.NewWithClaims(jwt.SigningMethodHS256, claims{
 		RegisteredClaims: jwt.RegisteredClaims{
-			Subject: user.Name, IssuedAt: jwt.NewNumericDate(now), ExpiresAt: jwt.NewNumericDate(expires),
+			ID: sessionID, Subject: user.Name, IssuedAt: jwt.NewNumericDate(now), ExpiresAt: jwt.NewNumericDate(expires),
 		},
 		Generation: user.Generation,
 	})
@@ -79,10 +79,10 @@ func (g *Guard) verify(token string) (session, error) {
 	if !ok {
 		return session{}, errUnknownKey()
 	}
-	if _, err := g.parser.Parse(token, func(*jwt.Token) (any, error) { return key.Secret, nil }); err != nil {
+	if _, err := g.parser.ParseWithClaims(token, &c, func(*jwt.Token) (any, error) { return key.Secret, nil }); err != nil {
 		return session{}, errBadToken()
 	}
-	return session{user: c.Subject, generation: c.Generation, expires: c.ExpiresAt.Time, key: key.ID}, nil
+	return session{user: c.Subject, generation: c.Generation, expires: c.ExpiresAt.Time, key: key.ID, id: c.ID}, nil
 }
 
 // newParser returns a parser that accepts only HMAC-SHA256. [Guard.identifyToken] checks the expiry.

@@ -142,7 +142,9 @@ func (l *Log) Unavailable(err error) error {
 		return refusal
 	case errors.As(err, &unknown):
 		l.logger.Warn("a change was refused, because a member's version does not support it", "err", unknown)
-		return command.Refuse(command.Unavailable, "", "", "%v", unknown)
+		return command.Refusal(command.Unavailable, "", "",
+			phrase.New("member-lacks-command", "member %s at %{address}s runs a version that does not know the command %q; upgrade or remove that member first",
+				"节点 {address} 的版本不支持此变更，请先升级或移除该节点。", unknown.Member.ID, unknown.Member.Address, unknown.Command))
 	case ownFault(err) != "":
 		why = phrase.Plain(ownFault(err))
 	case errors.Is(err, consensus.ErrNoLeader) && l.IsClustered():
