@@ -94,3 +94,40 @@ func TestLogoutAppliesAtAllMembers(t *testing.T) {
 		}
 	}
 }
+
+// TestConsoleLogoutSurvivesRestart ends one of two sessions while a member is down, and then restarts all members.
+func TestConsoleLogoutSurvivesRestart(t *testing.T) {
+	t.Parallel()
+	m := newTeam(t, 3, func(cfg *Config) {
+		cfg.Auth.Enabled = true
+		cfg.Auth.AdminPassword = "a-long-password"
+	})
+	waittest.Until(t, "a login", func() bool { return m.login(0) != "" })
+	logIn := func() *http.Cookie {
+		resp, err := http.PostForm("http://"+m.server(0)+"/rollcall/v1/login?cookie=true", url.Values{"username": {"nacos"}, "password": {"a-long-password"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		return resp.Cookies()[0]
+	}
+	ended, other := logIn(), logIn()
+	m.stops[2]()
+	waittest.Until(t, "the logout is stored", func() bool {
+		return strings.Contains(m.call(0, "POST", "/rollcall/v1/logout", "Cookie", ended.Name+"="+ended.Value), `"ended":true`)
+	})
+	for _, stop := range m.stops {
+		stop()
+	}
+	for i, s := range m.members {
+		m.start(i, s.cfg)
+	}
+	for i := range m.members {
+		m.await(i)
+		waittest.Until(t, "a member refuses only the ended session", func() bool {
+			accepted, _, _ := m.try(i, "GET", "/rollcall/v1/self", "accessToken", other.Value)
+			refused, _, _ := m.try(i, "GET", "/rollcall/v1/self", "accessToken", ended.Value)
+			return accepted == http.StatusOK && refused == http.StatusForbidden
+		})
+	}
+}

@@ -14,6 +14,15 @@ type Login struct {
 	Self
 }
 
+// Logout says what has become of the session in a deleted cookie.
+type Logout struct {
+	// Ended is true if copies of the session no longer work.
+	Ended bool `json:"ended"`
+	// Reason says why the session may still be valid. It is empty if it has ended, or if the cookie had no session.
+	Reason     string  `json:"reason,omitempty"`
+	ReasonCode *Phrase `json:"reasonCode,omitempty"`
+}
+
 // Self is the answer of GET /rollcall/v1/self: the user who makes the request.
 type Self struct {
 	User  string `json:"user"`
@@ -73,6 +82,8 @@ func PasswordID(hash string) string {
 // such as a weak password.
 type Done struct {
 	Warning string `json:"warning,omitempty"`
+	// Logout is set only by POST /rollcall/v1/logout. Servers before v1.1.0 omit it, and leave the session valid.
+	Logout *Logout `json:"logout,omitempty"`
 }
 
 // Revoked is the answer to a change that takes access away.

@@ -168,7 +168,7 @@ var sections = []struct {
 	}},
 	{"Accounts", []call{
 		{id: "login", route: "POST /login", summary: "Get a session token", params: "form: username! password! cookie", answer: "Login", public: true},
-		{id: "logout", route: "POST /logout", summary: "Delete the session cookie", answer: "Done", public: true},
+		{id: "logout", route: "POST /logout", summary: "End the session in the cookie, and delete the cookie", answer: "Done", public: true},
 		{id: "getSelf", route: "GET /self", summary: "Show the caller's user and permissions", answer: "Self"},
 		{id: "countAccounts", route: "GET /accounts", summary: "Count users, permissions, tokens, keys and certificates", answer: "AccountCounts"},
 		{id: "listUsers", route: "GET /users", summary: "List users with their roles", answer: "Users"},

@@ -6,6 +6,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/chromedp/chromedp"
+
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
@@ -43,5 +45,24 @@ func testLogout(t *testing.T, chromium context.Context) {
 
 	last.script(`window.fetch = realFetch`)
 	last.click(".logout button", "Try again")
-	expectEverywhere("dialog.login.first", "rollcall users logout")
+	expectEverywhere("dialog.login.first", "your session has ended")
+}
+
+// testUnconfirmedLogout checks that the browser logs out, and warns, if the session may still be valid.
+func testUnconfirmedLogout(t *testing.T, chromium context.Context) {
+	s := servertest.New(t, servertest.WithOwnHost(), func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, password })
+	p := newTab(t, chromium, s.URL(), "status of 403")
+	p.login("nacos")
+	// A server before v1.1.0 answers with an empty object.
+	p.see(".state", "Live")
+	p.script(`const real = fetch; window.fetch = (url, init) => real(url, init).then((r) => String(url).includes('logout') ? new Response('{}') : r)`)
+	p.click("#user-menu button", "Log out")
+	p.see("dialog.login .banner", "rollcall users logout")
+
+	// Its sessions have no ID, like those of commands.
+	evaluate[string](p, `fetch('rollcall/v1/login', { method: 'POST', body: new URLSearchParams({ username: 'nacos', password: '`+password+`' }) })
+		.then((r) => r.json()).then(({ token }) => document.cookie = 'rollcall-' + location.port + '=' + token + '; path=/rollcall/v1')`)
+	p.do(chromedp.Reload())
+	p.click("#user-menu button", "Log out")
+	p.see("dialog.login .banner", "older version")
 }

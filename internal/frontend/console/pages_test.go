@@ -67,6 +67,7 @@ func TestConsole(t *testing.T) {
 		"callers and callees":       testCalls,
 		"login, expired in a form":  testLogin,
 		"logout in all tabs":        testLogout,
+		"unconfirmed logout":        testUnconfirmedLogout,
 		"settings and namespaces":   testSettings,
 		"languages":                 testLanguages,
 		"errors":                    testErrors,

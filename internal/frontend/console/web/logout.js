@@ -7,7 +7,7 @@ import { forgetDrafts } from './configs/drafts.js'
 import { keep, t } from './i18n.js'
 import { noteLogout } from './session.js'
 
-/** @typedef {{ state: 'pending' | 'done' | 'failed', reason?: string }} Progress */
+/** @typedef {{ state: 'pending' | 'done' | 'failed', reason?: string, outcome?: import('./types.js').Logout }} Progress */
 
 const stored = 'rollcall-logout'
 const patience = 30e3 // ms
@@ -43,8 +43,10 @@ export async function logout() {
 /** @returns {Promise<Progress>} */
 async function deleteCookie() {
   try {
-    const { ok, status } = await fetch(address('logout'), { method: 'POST', keepalive: true, signal: AbortSignal.timeout(patience) })
-    return ok ? { state: 'done' } : { state: 'failed', reason: t('refused', { status }) }
+    const response = await fetch(address('logout'), { method: 'POST', keepalive: true, signal: AbortSignal.timeout(patience) })
+    if (!response.ok) return { state: 'failed', reason: t('refused', { status: response.status }) }
+    const answer = await response.json().catch(() => ({})) // the headers have already deleted the cookie
+    return { state: 'done', outcome: answer.logout }
   } catch {
     return { state: 'failed', reason: t('unreachable') }
   }
@@ -60,7 +62,7 @@ function announce(progress) {
  * Replaces the page by the progress of the logout.
  * @param {Progress} progress
  */
-function show({ state, reason }) {
+function show({ state, reason, outcome }) {
   stopPage()
   forgetDrafts()
   document.title = 'Rollcall'
@@ -69,6 +71,6 @@ function show({ state, reason }) {
     ${state === 'failed' ? html`<h1 class="fault">${t('logout.failed')}</h1><p>${reason} ${t('logout.failed.why')}</p>` : html`<h1>${t('logout.pending')}</h1>`}
     <p><button class="primary" @click=${logout}>${t('logout.again')}</button></p></section>`, notice)
   if (state !== 'done') return
-  noteLogout()
+  noteLogout(outcome)
   location.reload()
 }

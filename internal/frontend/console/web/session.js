@@ -2,7 +2,7 @@
 
 import { html, render } from './lit/lit-html.js'
 import { namespace } from './about.js'
-import { errorText } from './errors.js'
+import { errorText, serverCause } from './errors.js'
 import { t } from './i18n.js'
 import { languageButtons } from './language.js'
 
@@ -113,12 +113,22 @@ function askLogin() {
   })
 }
 
-/** Makes the next login page of this tab say how to revoke a copied session. */
-export function noteLogout() {
-  sessionStorage.setItem(loggedOut, 'true')
+/**
+ * Makes the next login page of this tab say whether the session has ended.
+ * @param {import('./types.js').Logout} [outcome] undefined if the server did not tell
+ */
+export function noteLogout(outcome) {
+  sessionStorage.setItem(loggedOut, JSON.stringify({ outcome }))
 }
 
 function advice(methods) {
-  if (!sessionStorage.getItem(loggedOut)) return html`<p class="muted">${t(methods.ldap ? 'login.ldap' : 'login.first')}</p>`
-  return html`<p class="muted" role="status">${t('logout.done')}<br><code>rollcall users logout NAME</code></p>`
+  const noted = sessionStorage.getItem(loggedOut)
+  if (!noted) return html`<p class="muted">${t(methods.ldap ? 'login.ldap' : 'login.first')}</p>`
+  /** @type {{ outcome?: import('./types.js').Logout }} */
+  const { outcome } = JSON.parse(noted)
+  if (outcome && !outcome.reason) return html`<p class="muted" role="status">${t(outcome.ended ? 'logout.ended' : 'logout.done')}</p>`
+  return html`<div class="banner warn" role="status">
+    <div>${t('logout.unconfirmed')}<br><code>rollcall users logout NAME</code></div>
+    ${outcome?.reason ? html`<div>${t('logout.reason', { reason: serverCause(outcome.reason, outcome.reasonCode) })}</div>` : ''}
+  </div>`
 }

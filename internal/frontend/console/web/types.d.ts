@@ -5,6 +5,7 @@ export type Update = (then?: () => void) => void
 export type Route = { page: string, parts: string[], query: URLSearchParams }
 export type Query = Record<string, string | undefined>
 
+export type Logout = { ended: boolean, reason?: string, reasonCode?: Phrase }
 export type Namespace = { id: string, name: string, description?: string, listed?: boolean }
 export type About = { version?: string, server: string, members: number, down?: string[], leaderless?: boolean, problems?: number, critical?: number, silenced?: number, problemsUnknown?: boolean, namespaces: Namespace[] }
 export type Phrase = { code: string, values?: Record<string, string>, cause?: Phrase }

@@ -99,7 +99,7 @@ func (a nacosAPI) routes(user, role, permission, list string) []httpd.Route {
 // login answers every login of Nacos clients, which send user and password in the
 // query, in the form, or one in each.
 func (a nacosAPI) login(x *httpd.Exchange) {
-	login, err := a.checkLogin(x, "http")
+	login, err := a.checkLogin(x, "http", a.guard.Login)
 	if err != nil {
 		a.refuseLogin(x, err)
 		return
@@ -140,9 +140,9 @@ func (a nacosAPI) refuseLogin(x *httpd.Exchange, err error) {
 	a.form.refuseLogin(x, refusal)
 }
 
-// checkLogin checks the password of a login, and records the outcome in the audit trail.
-func (a *API) checkLogin(x *httpd.Exchange, api string) (auth.Login, error) {
-	login, err := a.guard.Login(loginCredentials(x))
+// checkLogin checks the password of a login with logIn, and records the outcome in the audit trail.
+func (a *API) checkLogin(x *httpd.Exchange, api string, logIn func(auth.Credentials) (auth.Login, error)) (auth.Login, error) {
+	login, err := logIn(loginCredentials(x))
 	if err == nil {
 		a.authorizer.RecordLogin(loginCause(x, api), login.User)
 	} else if refusal, ok := errors.AsType[*auth.Error](err); ok {

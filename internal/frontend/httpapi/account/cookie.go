@@ -1,12 +1,15 @@
 package account
 
 import (
+	"errors"
 	"net"
 	"net/http"
 	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -58,9 +61,17 @@ func cookieValue(x *httpd.Exchange, name string) string {
 	return ""
 }
 
-// logout answers POST /rollcall/v1/logout. It deletes the cookie; the token stays valid until
-// it expires.
+// logout answers POST /rollcall/v1/logout. It ends the session in the cookie. It deletes the cookie even if
+// that fails, so that the next user of the browser is not logged in.
 func (a *API) logout(x *httpd.Exchange) (any, error) {
 	setCookie(x, "", -time.Second)
-	return opsv1.Done{}, nil
+	err := a.guard.LogOut(x.Context(), cause(x, "logout"), cookieToken(x))
+	if err == nil || errors.Is(err, &auth.Error{Reason: auth.BadToken}) {
+		return opsv1.Done{Logout: &opsv1.Logout{Ended: err == nil}}, nil
+	}
+	why := opswire.Explain(x, a.log, err).Body
+	return opsv1.Done{
+		Warning: "a copy of the session may work until it expires",
+		Logout:  &opsv1.Logout{Reason: why.Error, ReasonCode: why.ErrorCode},
+	}, nil
 }

@@ -120,6 +120,8 @@ func TestBrowserLogin(t *testing.T) {
 	if self.User != "carol" || self.Source != "oidc" || len(self.Grants) != 1 {
 		t.Errorf("logged in as %+v", self)
 	}
+	r.ask("", "POST /rollcall/v1/logout", "Cookie", session.Name+"="+session.Value).want(200, `"ended":true`)
+	r.ask(session.Value, "GET "+selfPath).want(403, "revoked")
 }
 
 func TestCommandLogin(t *testing.T) {

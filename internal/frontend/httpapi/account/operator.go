@@ -90,12 +90,17 @@ func pathValue(x *httpd.Exchange, name string) string { return strings.Clone(x.P
 // operatorLogin answers POST /rollcall/v1/login. With cookie=true, for browsers, it sends the
 // token as a cookie and not in the body.
 func (a *API) operatorLogin(x *httpd.Exchange) (any, error) {
-	login, err := a.checkLogin(x, "operator")
+	isBrowser := param(x, "cookie") == "true"
+	logIn := a.guard.Login
+	if isBrowser {
+		logIn = a.guard.LoginBrowser
+	}
+	login, err := a.checkLogin(x, "operator", logIn)
 	if err != nil {
 		return nil, err
 	}
 	token := login.Token
-	if param(x, "cookie") == "true" {
+	if isBrowser {
 		setCookie(x, token, login.TTL)
 		token = ""
 	}

@@ -32,7 +32,10 @@ export default {
   "logout.failed": "You are still logged in",
   "logout.failed.why": "Anyone who uses this browser can open the console again. Try again, or delete this site's cookies.",
   "logout.again": "Try again",
-  "logout.done": "You are logged out. If somebody has copied your session, that copy works until it expires. An administrator can revoke it with:",
+  "logout.done": "You are logged out.",
+  "logout.ended": "You are logged out, and your session has ended.",
+  "logout.unconfirmed": "This browser is logged out, but a copy of your session may work until it expires. An administrator can end all your sessions with:",
+  "logout.reason": "Reason: {reason}",
   "user": "User",
   "password": "Password",
 

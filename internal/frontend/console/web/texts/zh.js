@@ -32,7 +32,10 @@ export default {
   "logout.failed": "你仍处于登录状态",
   "logout.failed.why": "使用此浏览器的人仍能重新打开控制台。请重试，或删除本站的 Cookie。",
   "logout.again": "重试",
-  "logout.done": "你已退出登录。如果有人复制了你的会话，副本在过期前仍然有效。管理员可以用以下命令吊销：",
+  "logout.done": "你已退出登录。",
+  "logout.ended": "你已退出登录，会话已结束。",
+  "logout.unconfirmed": "此浏览器已退出登录，但会话的副本在过期前可能仍然有效。管理员可以用以下命令结束你的所有会话：",
+  "logout.reason": "原因：{reason}",
   "user": "用户名",
   "password": "密码",
 
