@@ -8,11 +8,13 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
 	"math/big"
 	"net"
+	"slices"
 	"time"
 )
 
@@ -26,6 +28,8 @@ const MinSecret = 32
 type Security struct {
 	// Secret is shared by all members of the cluster and must be known to nobody else.
 	Secret []byte
+	// SecondSecret, if not empty, is also accepted from members that connect to this one. This member never dials with it.
+	SecondSecret []byte
 	// Certificate returns the current certificate of this member. If nil, the member creates one
 	// for encryption only, and the secret authenticates it.
 	Certificate func() *tls.Certificate
@@ -44,16 +48,59 @@ func (s *Security) Validate() error {
 	if len(s.Secret) > 0 && len(s.Secret) < MinSecret {
 		faults = append(faults, fmt.Errorf("the cluster's secret has %d bytes and needs at least %d", len(s.Secret), MinSecret))
 	}
+	if len(s.SecondSecret) > 0 {
+		faults = append(faults, ValidateSecondSecret(s.Secret, s.SecondSecret))
+	}
 	if s.Roots != nil && s.Certificate == nil {
 		faults = append(faults, errors.New("a cluster with a CA needs a certificate for each member"))
 	}
 	return errors.Join(faults...)
 }
 
+// ValidateSecondSecret returns an error unless second can be the second secret beside main.
+func ValidateSecondSecret(main, second []byte) error {
+	switch {
+	case len(main) == 0:
+		return errors.New("a second secret needs a main secret")
+	case len(second) < MinSecret:
+		return fmt.Errorf("the second secret has %d bytes and needs at least %d", len(second), MinSecret)
+	case hmac.Equal(main, second): // half of a swap, after which the member would refuse the overwritten secret
+		return errors.New("the second secret equals the main secret; one must be the old secret, and the other the new one")
+	}
+	return nil
+}
+
+// Fingerprints lets members compare their secrets without sending them. A field is empty if there is no such secret.
+// Only members may see fingerprints, because they allow testing guesses offline.
+type Fingerprints struct {
+	Main   string `json:"main,omitempty"`
+	Second string `json:"second,omitempty"`
+}
+
+// Accepts reports whether a fingerprint is one of the two.
+func (f Fingerprints) Accepts(fingerprint string) bool {
+	return fingerprint == f.Main || fingerprint == f.Second
+}
+
+// Fingerprints returns the fingerprints of the secrets. s may be nil.
+func (s *Security) Fingerprints() Fingerprints {
+	if s == nil {
+		return Fingerprints{}
+	}
+	return Fingerprints{Main: fingerprint(s.Secret), Second: fingerprint(s.SecondSecret)}
+}
+
+func fingerprint(secret []byte) string {
+	if len(secret) == 0 {
+		return ""
+	}
+	return hex.EncodeToString(proof(secret, nil, "rollcall fingerprint"))
+}
+
 // guard encrypts and authenticates connections according to a [Security].
 type guard struct {
-	secret []byte // empty if only certificates are checked
-	config *tls.Config
+	secrets [][]byte // the main one first; empty if only certificates are checked
+	config  *tls.Config
 }
 
 func newGuard(s *Security) (*guard, error) {
@@ -83,7 +130,8 @@ func newGuard(s *Security) (*guard, error) {
 		config.ClientAuth = tls.RequireAnyClientCert
 		config.VerifyConnection = func(state tls.ConnectionState) error { return verify(state, s.Roots()) }
 	}
-	return &guard{secret: s.Secret, config: config}, nil
+	secrets := slices.DeleteFunc([][]byte{s.Secret, s.SecondSecret}, func(secret []byte) bool { return len(secret) == 0 })
+	return &guard{secrets: secrets, config: config}, nil
 }
 
 // verify checks that the other side's certificate was signed by one of the roots.
@@ -139,10 +187,10 @@ func (g *guard) secure(raw net.Conn, dialed bool) (net.Conn, error) {
 		}
 		return nil, fmt.Errorf("TLS handshake: %w", err)
 	}
-	if len(g.secret) == 0 {
+	if len(g.secrets) == 0 {
 		return conn, nil
 	}
-	if err := prove(conn, dialed, g.secret); err != nil {
+	if err := prove(conn, dialed, g.secrets); err != nil {
 		return nil, err
 	}
 	return conn, nil
@@ -157,40 +205,35 @@ const (
 
 // prove exchanges proofs of the secret. Each is an HMAC of key material that TLS
 // derives from the session (RFC 9266), so it is valid only for this session. The
-// dialer sends its proof first; the acceptor answers only if that is correct.
-func prove(conn *tls.Conn, dialed bool, secret []byte) error {
+// dialer proves the first of its secrets. The acceptor answers only if it has that secret, and proves the same one.
+func prove(conn *tls.Conn, dialed bool, secrets [][]byte) error {
 	state := conn.ConnectionState()
 	session, err := state.ExportKeyingMaterial("EXPORTER-rollcall-member", nil, sha256.Size)
 	if err != nil {
 		return fmt.Errorf("derive key material from the TLS session: %w", err)
 	}
-	send := func(role string) error {
-		_, err := conn.Write(proof(secret, session, role))
-		return err
-	}
-	receive := func(role string) error {
-		var got [sha256.Size]byte
-		if _, err := io.ReadFull(conn, got[:]); err != nil {
-			if dialed && errors.Is(err, io.EOF) {
-				return ErrSecret // the other side closed the connection instead of answering
-			}
+	var got [sha256.Size]byte
+	if dialed {
+		if _, err := conn.Write(proof(secrets[0], session, roleDialer)); err != nil {
 			return err
 		}
-		if !hmac.Equal(got[:], proof(secret, session, role)) {
+		_, err := io.ReadFull(conn, got[:])
+		// An acceptor refuses by closing the connection instead of answering.
+		if errors.Is(err, io.EOF) || err == nil && !hmac.Equal(got[:], proof(secrets[0], session, roleAcceptor)) {
 			return ErrSecret
 		}
-		return nil
-	}
-	if dialed {
-		if err := send(roleDialer); err != nil {
-			return err
-		}
-		return receive(roleAcceptor)
-	}
-	if err := receive(roleDialer); err != nil {
 		return err
 	}
-	return send(roleAcceptor)
+	if _, err := io.ReadFull(conn, got[:]); err != nil {
+		return err
+	}
+	for _, secret := range secrets {
+		if hmac.Equal(got[:], proof(secret, session, roleDialer)) {
+			_, err := conn.Write(proof(secret, session, roleAcceptor))
+			return err
+		}
+	}
+	return ErrSecret
 }
 
 func proof(secret, session []byte, role string) []byte {

@@ -5,6 +5,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"sync"
@@ -34,6 +35,29 @@ func TestSecretAndCertificateAreBothChecked(t *testing.T) {
 		for _, pair := range [][2]*Node{{a, b}, {b, a}} {
 			if _, err := pair[0].Call(t.Context(), pair[1].Addr().String(), "echo", nil); (err == nil) != tt.accepted {
 				t.Errorf("%s: Call = %v, want success: %v", name, err, tt.accepted)
+			}
+		}
+	}
+}
+
+func TestRoundsOfARotation(t *testing.T) {
+	next := bytes.Repeat([]byte("n"), MinSecret)
+	rounds := []*Security{{Secret: secret}, {Secret: secret, SecondSecret: next}, {Secret: next, SecondSecret: secret}, {Secret: next}}
+	connects := [4][4]bool{ // by the rounds of the dialer and the acceptor
+		{true, true, true, false},
+		{true, true, true, false},
+		{false, true, true, true},
+		{false, true, true, true},
+	}
+	for i, dialer := range rounds {
+		for j, acceptor := range rounds {
+			a, b := member(t, Identity{ID: "a"}, dialer), member(t, Identity{ID: "b"}, acceptor)
+			want := connects[i][j]
+			if _, err := a.Call(t.Context(), b.Addr().String(), "echo", nil); want && err != nil || !want && !errors.Is(err, ErrSecret) {
+				t.Errorf("round %d calls round %d: got %v, want success: %v", i, j, err, want)
+			}
+			if got := acceptor.Fingerprints().Accepts(dialer.Fingerprints().Main); got != want {
+				t.Errorf("round %d calls round %d: the fingerprints say %v, want %v", i, j, got, want)
 			}
 		}
 	}
