@@ -17,14 +17,15 @@ import (
 
 // ClusterConfig holds the settings of a member of a cluster.
 type ClusterConfig struct {
-	Listen    string   `config:"cluster-listen" scope:"member" value:"host:port" help:"Address on which this server accepts connections from other members of its cluster. If unset, the server is standalone. After a start with this setting, the data directory cannot be used standalone." unset:"standalone"`
-	Advertise string   `config:"cluster-advertise" scope:"member" value:"host:port" help:"Address at which other members reach this one, if it differs from cluster-listen." unset:"the address of cluster-listen"`
-	Secret    string   `config:"cluster-secret-file" scope:"member" value:"file" help:"File with the secret that all members share: at least 32 random bytes, as text or binary. Leading and trailing white space is ignored."`
-	Cert      string   `config:"cluster-cert" scope:"member" value:"file" help:"Certificate of this member (PEM). It is required with cluster-ca."`
-	Key       string   `config:"cluster-key" scope:"member" value:"file" help:"Private key of cluster-cert (PEM)."`
-	CA        string   `config:"cluster-ca" scope:"member" empty:"protects" value:"file" help:"CA certificate (PEM) that authenticates the members. Anyone with a certificate of this CA can join, so use a CA for this cluster only."`
-	Join      []string `config:"join" scope:"member" empty:"warn" value:"host:port" help:"Addresses of other members, as set by their cluster-listen. A server without data joins their cluster. One reachable member is enough."`
-	Expect    int      `config:"bootstrap-expect" scope:"member" help:"Number of servers without data that form a new cluster together. All of them need the same join list."`
+	Listen       string   `config:"cluster-listen" scope:"member" value:"host:port" help:"Address on which this server accepts connections from other members of its cluster. If unset, the server is standalone. After a start with this setting, the data directory cannot be used standalone." unset:"standalone"`
+	Advertise    string   `config:"cluster-advertise" scope:"member" value:"host:port" help:"Address at which other members reach this one, if it differs from cluster-listen." unset:"the address of cluster-listen"`
+	Secret       string   `config:"cluster-secret-file" scope:"member" value:"file" help:"File with the secret that all members share: at least 32 random bytes, as text or binary. Leading and trailing white space is ignored."`
+	SecondSecret string   `config:"cluster-second-secret-file" scope:"member" value:"file" help:"File with a second secret that this member also accepts from other members, while you rotate the cluster secret. The member itself always dials with that of cluster-secret-file."`
+	Cert         string   `config:"cluster-cert" scope:"member" value:"file" help:"Certificate of this member (PEM). It is required with cluster-ca."`
+	Key          string   `config:"cluster-key" scope:"member" value:"file" help:"Private key of cluster-cert (PEM)."`
+	CA           string   `config:"cluster-ca" scope:"member" empty:"protects" value:"file" help:"CA certificate (PEM) that authenticates the members. Anyone with a certificate of this CA can join, so use a CA for this cluster only."`
+	Join         []string `config:"join" scope:"member" empty:"warn" value:"host:port" help:"Addresses of other members, as set by their cluster-listen. A server without data joins their cluster. One reachable member is enough."`
+	Expect       int      `config:"bootstrap-expect" scope:"member" help:"Number of servers without data that form a new cluster together. All of them need the same join list."`
 }
 
 // Enabled reports whether the server is a member of a cluster.
@@ -33,7 +34,7 @@ func (c ClusterConfig) Enabled() bool { return c.Listen != "" }
 // Validate returns an error that lists everything wrong with the settings.
 func (c ClusterConfig) Validate() error {
 	if !c.Enabled() {
-		if c.Advertise != "" || c.Secret != "" || c.CA != "" || len(c.Join) > 0 || c.Expect > 0 {
+		if c.Advertise != "" || c.Secret != "" || c.SecondSecret != "" || c.CA != "" || len(c.Join) > 0 || c.Expect > 0 {
 			return errors.New("cluster-listen: required if any other cluster setting is used")
 		}
 		return nil
@@ -47,6 +48,9 @@ func (c ClusterConfig) Validate() error {
 	}
 	if c.Secret == "" && c.CA == "" {
 		errs = append(errs, errors.New("cluster-secret-file: a secret or cluster-ca is required to authenticate members"))
+	}
+	if c.SecondSecret != "" && c.Secret == "" {
+		errs = append(errs, errors.New("cluster-second-secret-file: it needs cluster-secret-file"))
 	}
 	if (c.Cert == "") != (c.Key == "") || (c.CA != "" && c.Cert == "") {
 		errs = append(errs, errors.New("cluster-cert, cluster-key: set both or neither; both are required with cluster-ca"))
@@ -63,15 +67,15 @@ func (c ClusterConfig) Validate() error {
 // security reads the files with which members authenticate each other.
 func (c ClusterConfig) security(certificates *certs.Set) (*peer.Security, error) {
 	s := &peer.Security{}
-	if c.Secret != "" {
-		key, raw, err := textfile.ReadKey(c.Secret)
-		if err != nil {
-			return nil, fmt.Errorf("cluster-secret-file: %w", err)
-		}
-		// The bytes of the file stay the secret if only the encoding makes it long enough.
-		s.Secret = raw
-		if len(key) >= peer.MinSecret {
-			s.Secret = key
+	var mainErr, secondErr error
+	s.Secret, mainErr = readSecret("cluster-secret-file", c.Secret)
+	s.SecondSecret, secondErr = readSecret("cluster-second-secret-file", c.SecondSecret)
+	if err := errors.Join(mainErr, secondErr); err != nil {
+		return nil, err
+	}
+	if c.SecondSecret != "" {
+		if err := peer.ValidateSecondSecret(s.Secret, s.SecondSecret); err != nil {
+			return nil, fmt.Errorf("cluster-second-secret-file: %s: %w", c.SecondSecret, err)
 		}
 	}
 	files, err := certificates.Load(certs.Source{
@@ -93,6 +97,21 @@ func (c ClusterConfig) security(certificates *certs.Set) (*peer.Security, error)
 		return nil, fmt.Errorf("%s: %w", strings.Join(slices.DeleteFunc([]string{c.Secret, c.CA}, func(p string) bool { return p == "" }), ", "), err)
 	}
 	return s, nil
+}
+
+// readSecret returns the secret in the file of a setting, or nil if path is empty.
+func readSecret(setting, path string) ([]byte, error) {
+	if path == "" {
+		return nil, nil
+	}
+	key, raw, err := textfile.ReadKey(path)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", setting, err)
+	}
+	if len(key) < peer.MinSecret {
+		return raw, nil // the bytes of the file stay the secret if only the encoding makes it long enough
+	}
+	return key, nil
 }
 
 // clusterConfig returns the settings of the log for a member of a cluster.

@@ -2,11 +2,13 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
 	"github.com/rollcall-registry/rollcall"
 	"github.com/rollcall-registry/rollcall/docs"
+	"github.com/rollcall-registry/rollcall/internal/cluster"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/ops"
 	"github.com/rollcall-registry/rollcall/internal/frontend/manual"
 	"github.com/rollcall-registry/rollcall/internal/monitoring"
@@ -44,10 +46,20 @@ func (s *Server) serveWhileWaiting(ctx context.Context, c *components, delay tim
 	}
 }
 
+// whyStarting returns what keeps the server from finishing its start, if that needs an operator.
+func (s *Server) whyStarting(c *components) error {
+	err := s.whyWaiting()
+	if err == nil && s.components.Load() == nil && c.node != nil && !c.node.SecretsMatch() {
+		return fmt.Errorf("the server is not ready: %w", cluster.ErrSecrets)
+	}
+	return err
+}
+
 // serveJoinStatus serves the HTTP ports until ctx ends. The port for gRPC stays closed.
 func (s *Server) serveJoinStatus(ctx context.Context, c *components) error {
 	pages := manual.New(docs.Pages(), rollcall.Appendix(), s.logger).Routes()
-	status, err := ops.NewJoiningServer(s.cfg.HTTP, s.whyWaiting, monitoring.Joining(s.version, c.log, s.waitReason).Write, s.logger, pages...)
+	why := func() error { return s.whyStarting(c) }
+	status, err := ops.NewJoiningServer(s.cfg.HTTP, why, monitoring.Joining(s.version, c.log, s.waitReason).Write, s.logger, pages...)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -27,6 +28,29 @@ func TestFormsOfClusterSecret(t *testing.T) {
 			case len(text) >= 32 && string(s.Secret) != text, len(text) < 32 && string(s.Secret) != raw:
 				t.Errorf("%s: the secret of %q is %q", name, content, s.Secret)
 			}
+		}
+	}
+}
+
+func TestCheckOfSecondSecret(t *testing.T) {
+	t.Parallel()
+	secret := strings.Repeat("s", 32)
+	first, second := textfiletest.Save(t, secret), textfiletest.Save(t, strings.Repeat("n", 32))
+	for name, tt := range map[string]struct{ main, second, fault string }{
+		"valid":   {first, second, ""},
+		"missing": {first, second + ".lost", ".lost"},
+		"empty":   {first, textfiletest.Save(t, "\n"), "has 0 bytes"},
+		"short":   {first, textfiletest.Save(t, "short"), "has 5 bytes"},
+		"equal":   {first, textfiletest.Save(t, secret+"\r\n"), "equals the main secret"},
+		"alone":   {"", second, "needs cluster-secret-file"},
+	} {
+		cfg := DefaultConfig()
+		cfg.DataDir = t.TempDir()
+		cfg.Cluster = ClusterConfig{Listen: "127.0.0.1:7848", Secret: tt.main, SecondSecret: tt.second}
+		_, err := Check(cfg)
+		_, fault, _ := strings.Cut(fmt.Sprint(err), "cluster-second-secret-file: ")
+		if (err == nil) != (tt.fault == "") || !strings.Contains(fault, tt.fault) {
+			t.Errorf("%s: got %v, want the fault %q", name, err, tt.fault)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (s *Server) openStatusPort(ctx context.Context, c *components) (net.Addr, [
 		return c.observer.Metrics.Write(w)
 	}
 	siteReadiness := s.siteReadiness(c)
-	ready := func() error { return cmp.Or(s.whyWaiting(), siteReadiness()) }
+	ready := func() error { return cmp.Or(s.whyStarting(c), siteReadiness()) }
 	status, err := ops.NewStatusServer(s.cfg.HTTP, ops.Config{Ready: ready, Self: s.operatorSelf(c), Metrics: metrics, Log: s.logger})
 	if err != nil {
 		return nil, nil, err

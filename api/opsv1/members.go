@@ -10,6 +10,22 @@ type Members struct {
 	// Tolerates is the number of further voters that may fail before the cluster loses its majority.
 	Tolerates int      `json:"tolerates"`
 	Members   []Member `json:"members"`
+	// SecondSecret is missing unless a member is known to have a second cluster secret.
+	SecondSecret *SecondSecret `json:"secondSecret,omitempty"`
+}
+
+// SecondSecret is the state of a rotation of the cluster secret. Of the two secrets, it describes the one with
+// which the answering member does not dial.
+type SecondSecret struct {
+	// AcceptedByAll says whether all members accept it, and DialedByAny whether it is the main secret of any.
+	// Each is yes, no or unknown.
+	AcceptedByAll string `json:"acceptedByAll"`
+	DialedByAny   string `json:"dialedByAny"`
+	// RefusedBy and DialedBy have the IDs of the members that do not accept it, and of those that dial with it.
+	RefusedBy []string `json:"refusedBy,omitempty"`
+	DialedBy  []string `json:"dialedBy,omitempty"`
+	// Unknown has the IDs of the members that do not answer, or whose version cannot tell.
+	Unknown []string `json:"unknown,omitempty"`
 }
 
 // Member is one server of a cluster.
@@ -74,6 +90,7 @@ const (
 	ProblemOverload    = "overload"    // it is short of processor time, and has another problem with the cluster
 	ProblemDamage      = "damage"      // it has found a damaged file while running
 	ProblemSettings    = "settings"    // its settings differ from those of most members, or from those in force
+	ProblemSecret      = "secret"      // it refuses the cluster secret of another member, or the reverse, during a rotation
 )
 
 // MemberDrained is the answer of POST /rollcall/v1/members/{id}/drain.

@@ -19,7 +19,7 @@ type diagnosis struct {
 
 // list returns the members with their problems.
 func (d *diagnosis) list() opsv1.Members {
-	list := opsv1.Members{Leader: d.leader, Members: []opsv1.Member{}}
+	list := opsv1.Members{Leader: d.leader, Members: []opsv1.Member{}, SecondSecret: d.secondSecret()}
 	var highest uint64
 	for i := range d.members {
 		highest = max(highest, d.applied(&d.members[i]))
@@ -88,7 +88,8 @@ func (d *diagnosis) isUp(m *consensus.MemberStatus) bool {
 // works reports whether a member would count towards a majority.
 func (d *diagnosis) works(m *consensus.MemberStatus) bool {
 	c := d.contacts[m.ID]
-	return d.isUp(m) && !blocksLog(d.logSymptom(m)) && (!c.answers() || c.status.HasLeader) && !isStopped(c.err)
+	return d.isUp(m) && !blocksLog(d.logSymptom(m)) && (!c.answers() || c.status.HasLeader) && !isStopped(c.err) &&
+		len(d.mismatches(m.ID, staysRefused)) == 0
 }
 
 // logSymptom returns the symptom of the log of a member, by its own or the leader's account.
@@ -107,11 +108,16 @@ func blocksLog(p consensus.Symptom) bool {
 // contactProblems returns the problems of a running member with the log and the other members.
 func (d *diagnosis) contactProblems(m *consensus.MemberStatus) (list []opsv1.MemberProblem) {
 	c, symptom := d.contacts[m.ID], d.logSymptom(m)
-	if symptom.Kind != "" {
+	mismatches := d.mismatches(m.ID, staysRefused)
+	if len(mismatches) > 0 {
+		list = append(list, secretProblem(mismatches))
+	}
+	isExplained := len(mismatches) > 0 && (symptom.Kind == consensus.SymptomLink || symptom.IsAboutSecret())
+	if symptom.Kind != "" && !isExplained {
 		list = append(list, asMemberProblem(symptom))
 	}
 	switch {
-	case blocksLog(symptom): // it explains the rest
+	case blocksLog(symptom), len(mismatches) > 0: // it explains the rest
 	case hasLasted(c.failing):
 		list = append(list, unreachableProblem(m.Address, c.err))
 	case hasLasted(c.leaderless), m.Self && d.leader == "":
@@ -236,7 +242,7 @@ func (d *diagnosis) usual(valueOf func(status) (value string, has bool)) (usual 
 func isLoggedHere(kind string) bool {
 	return slices.Contains([]string{
 		opsv1.ProblemAuth, opsv1.ProblemVersion, opsv1.ProblemDistant, opsv1.ProblemLag, opsv1.ProblemUnreachable, opsv1.ProblemSettings,
-		opsv1.ProblemOverload,
+		opsv1.ProblemOverload, opsv1.ProblemSecret,
 	}, kind)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
+	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
 const (
@@ -52,6 +53,8 @@ type status struct {
 	// Waiting is [Node.keepsClientsWaiting]. Prompt is true unless the member is stalled.
 	Waiting bool `json:"waiting,omitempty"`
 	Prompt  bool `json:"prompt,omitempty"`
+	// Secrets must not be shown to operators.
+	Secrets peer.Fingerprints `json:"secrets,omitzero"`
 	Settings
 }
 
@@ -166,7 +169,7 @@ func (n *Node) ownStatus() status {
 		HostStats: n.hostStats(), Version: n.version, Auth: n.auth, Clients: n.clients.Count(),
 		HasLeader: n.log.HasLeader(), Applied: n.log.Stats().Applied, Offset: n.link.Time.Clock.Offset(), Symptom: n.log.Symptom(),
 		Behind: n.isBehind(), Overloaded: n.isOverloaded(), Damage: n.log.Damage(), Settings: n.settings(),
-		Waiting: n.keepsClientsWaiting(), Prompt: !n.clients.IsStalled(),
+		Waiting: n.keepsClientsWaiting(), Prompt: !n.clients.IsStalled(), Secrets: n.log.Secrets(),
 	}
 }
 

@@ -23,6 +23,7 @@ const (
 func (n *Node) AwaitOthers(ctx context.Context) {
 	n.isLoaded.Store(true)
 	defer n.isOpen.Store(true)
+	n.compareSecrets(ctx)
 	if len(n.Tasks.store.MemberRuns()) == 0 || !n.log.HasLeader() {
 		return // no clients are expected, or no other members
 	}

@@ -42,7 +42,15 @@ func (m *Membership) diagnose() *diagnosis {
 // Readiness reports whether load balancers should send clients to this member. warning is empty
 // if nothing is wrong with it.
 func (n *Node) Readiness() (ready bool, warning string) {
-	return n.diagnose().readiness(n.id, n.log.Symptom(), n.isBehind(), n.drainedAt.Load() != nil)
+	d, symptom := n.diagnose(), n.log.Symptom()
+	ready, warning = d.readiness(n.id, symptom, n.isBehind(), n.drainedAt.Load() != nil)
+	switch {
+	case d.secretsMatch(n.id, symptom):
+		return ready, warning
+	case warning == "":
+		return ready, ErrSecrets.Error()
+	}
+	return ready, warning + "; " + ErrSecrets.Error()
 }
 
 // Leaderless reports whether this member has no contact with a leader.

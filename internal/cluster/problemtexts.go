@@ -104,6 +104,16 @@ func unreachableProblem(address string, err error) opsv1.MemberProblem {
 			"请检查节点之间双向的防火墙，以及它的 cluster-advertise。"))
 }
 
+func secretProblem(others []string) opsv1.MemberProblem {
+	return memberProblem(opsv1.ProblemSecret,
+		problem.Textf("its cluster secrets do not match those at %s, so connections fail in at least one direction",
+			"该节点的集群密钥与 %s 的不匹配，因此至少有一个方向无法建立连接。", strings.Join(others, ", ")),
+		problem.Text{
+			EN: consensus.SkippedRoundAdvice + ". Do that before you restart other members.",
+			ZH: "如果轮换时跳过了某一轮，请用两个密钥重启该节点：cluster-secret-file 与多数节点保持一致，另一个密钥放在 cluster-second-secret-file 中。在此之前不要重启其他节点。",
+		})
+}
+
 func noLeaderProblem() opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemNoLeader,
 		problem.Textf("it gets no changes from the other members and removes no dead instances, because it has no contact with a leader",

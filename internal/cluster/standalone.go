@@ -36,6 +36,9 @@ func (Standalone) Leaderless() bool { return false }
 // IsCurrent returns true.
 func (Standalone) IsCurrent() bool { return true }
 
+// SecretsMatch returns true.
+func (Standalone) SecretsMatch() bool { return true }
+
 // Remove returns an error.
 func (Standalone) Remove(context.Context, string) error { return errStandalone }
 

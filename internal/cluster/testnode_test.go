@@ -32,6 +32,8 @@ type testCluster struct {
 	nodes   []*testNode // sorted by ID
 	// addresses has the nodes whose address does not follow from their ID.
 	addresses map[string]string
+	// configure, if not nil, changes the settings of a log before its node starts.
+	configure func(*consensus.Config)
 	// leader, first and second are the nodes by their roles at the start of the test.
 	leader, first, second *testNode
 }
@@ -129,6 +131,9 @@ func (c *testCluster) newNode(id string, founders []string) *testNode {
 		return nil
 	}
 	raft.Cluster = &consensus.ClusterConfig{Listen: c.address(id), Join: founders, Expect: len(founders), Network: n.host}
+	if c.configure != nil {
+		c.configure(&raft)
+	}
 	services := replica.NewState(n.store, n.clock)
 	domains := state.Table{{FSM: services, Commands: registry.CommandNames(), NameOf: registry.CommandName}}
 	log, err := state.New(state.Config{Consensus: raft, Domains: domains, ReadOnly: func() bool { return false }}, logger)

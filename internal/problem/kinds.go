@@ -103,6 +103,7 @@ var kinds = []Kind{
 	{Name: member + opsv1.ProblemBehind, Severities: onlyWarning, InRestarts: true, State: Text{"cannot confirm that its data is current", "无法确认其数据是否最新"}},
 	{Name: member + opsv1.ProblemDamage, Severities: onlyWarning, State: Text{"has found a damaged file", "发现了损坏的文件"}},
 	{Name: member + opsv1.ProblemSettings, Severities: onlyWarning, State: Text{"has settings that differ from most members", "的设置与多数节点不同"}},
+	{Name: member + opsv1.ProblemSecret, Severities: onlyCritical, State: Text{"has cluster secrets that do not match", "的集群密钥与其他节点不匹配"}},
 	{Name: member + opsv1.ProblemCopying, Severities: onlyNote, InRestarts: true, State: Text{"is copying data from other members", "正在从其他节点复制数据"}},
 	// Package consensus names these.
 	{Name: member + "disk", Severities: onlyCritical, State: logState},

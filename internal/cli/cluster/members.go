@@ -32,7 +32,10 @@ func MembersCommand(p *program.Process) *cobra.Command {
 		Long: `List the members of a cluster with their roles and problems, as seen by the server that you ask. LAG
 is the number of log entries that a member has not applied yet. A voter is a full member: it takes
 part in leader elections and counts toward the majority. The console shows voters as Leader or
-Follower.`,
+Follower.
+
+While you rotate the cluster secret, a line below the list says whether all members accept the second
+secret, and whether any dials with it.`,
 		Example: `  rollcall members
   rollcall members drain 3f2a91
   rollcall members remove 3f2a91`,
@@ -159,6 +162,9 @@ func printMemberNotes(w io.Writer, all *opsv1.Members) {
 		fmt.Fprintln(w, "this member has no contact with a leader, and gets no changes from the other members")
 	case problems > 0:
 		fmt.Fprintln(w, tolerance(all))
+	}
+	if all.SecondSecret != nil {
+		fmt.Fprintln(w, describeSecondSecret(all))
 	}
 	if all.Provisional > 0 {
 		fmt.Fprintf(w, "%d changes are not replicated yet; this member is resending them to the cluster\n", all.Provisional)

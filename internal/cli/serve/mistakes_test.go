@@ -84,7 +84,7 @@ var guards = map[string]mistake{
 // less, or is refused together with the settings that need them.
 var emptyIsSafe = strings.Fields(`
 	grpc-listen status-listen advertise start-empty udp-host push.udp-allow pprof-listen notify.console-url
-	cluster-listen cluster-advertise cluster-secret-file cluster-cert cluster-key tls.key
+	cluster-listen cluster-advertise cluster-secret-file cluster-second-secret-file cluster-cert cluster-key tls.key
 	fallback fallback-services site-token-file site-cert site-key
 	admin-password-file login.nacos-key-file login.nacos-key-until
 	ldap.url ldap.bind-dn ldap.bind-password-file ldap.base ldap.user-attribute ldap.group-base ldap.group-filter ldap.roles

@@ -67,7 +67,9 @@ func (c *cluster) symptom() Symptom {
 		return Symptom{SymptomApply, err.Error()}
 	}
 	var link, copying Symptom
-	switch contact := c.directLeader(); {
+	switch contact, refusal := c.directLeader(), c.refusalOfLeader(); {
+	case contact == "" && refusal.Kind != "":
+		link = refusal
 	case contact == "" && c.awaitsDNS():
 		copying = Symptom{SymptomCopying, awaitsDNSText}
 	case contact == "":
@@ -177,7 +179,7 @@ func (p *symptoms) noticedByLeader(id string) Symptom {
 
 const (
 	checkLink        = "check that the other members can connect to its cluster port (firewall, cluster-advertise, DNS)"
-	checkCredentials = "all members need the same cluster-secret-file and cluster-ca"
+	checkCredentials = "all members need the same cluster-secret-file and cluster-ca. " + SkippedRoundAdvice
 )
 
 // noteRefusal records the error of a call if it shows that the other server does not accept this one.

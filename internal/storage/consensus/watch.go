@@ -122,6 +122,7 @@ func (w *watcher) checkLeader() {
 		w.lastLeader = time.Now()
 		w.leaderless = false
 	case w.leaderless || time.Since(w.lastLeader) < leaderlessLog || w.awaitsDNS():
+	case w.refusalOfLeader().Kind != "": // checkSymptoms logs it, and the network is not the cause
 	case known != "":
 		w.log.Warn("this member cannot reach the leader, so it gets no changes. Other members can reach the leader. Check the network between this member and the leader",
 			"leader", known, "address", w.addressOf(known), "own_address", w.identity().Address)

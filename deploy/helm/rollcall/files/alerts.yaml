@@ -205,7 +205,7 @@ groups:
           description: 'The member has a leader, but gets changes late. It sends the clients of configurations to other members.'
           runbook: /docs/monitoring.md#rollcallmemberbehind
       - alert: RollcallMemberBroken
-        expr: 'max by (job, member, kind) (rollcall_cluster_member_problem{kind=~"auth|digest|other-cluster|replaced|log|apply|disk|join"}) == 1'
+        expr: 'max by (job, member, kind) (rollcall_cluster_member_problem{kind=~"auth|digest|other-cluster|replaced|log|apply|disk|join|secret"}) == 1'
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -30,6 +30,8 @@ type Self interface {
 	Leaderless() bool
 	// IsCurrent reports whether this server is standalone, or has a leader and is not behind.
 	IsCurrent() bool
+	// SecretsMatch reports whether this server is standalone, or its cluster secrets fit those of the other members.
+	SecretsMatch() bool
 }
 
 // members answers GET /rollcall/v1/members.

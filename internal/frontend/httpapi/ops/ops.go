@@ -174,7 +174,7 @@ func (a *API) StatusRoutes() []httpd.Route {
 func (a *API) livez(x *httpd.Exchange) { x.Text(200, "ok") }
 
 // readyz answers whether the server should get clients. With the parameter strict, a member also
-// needs a leader, so that a rolling restart does not continue without it.
+// needs a leader and matching secrets, so that a rolling restart does not continue without it.
 func (a *API) readyz(x *httpd.Exchange) {
 	if err := a.cfg.Ready(); err != nil {
 		if errors.Is(err, ErrWaiting) {
@@ -187,7 +187,7 @@ func (a *API) readyz(x *httpd.Exchange) {
 	warning := ""
 	if a.cfg.Self != nil {
 		ready, warning = a.cfg.Self.Readiness()
-		if _, strict := x.Params().Get("strict"); strict && !a.cfg.Self.IsCurrent() {
+		if _, strict := x.Params().Get("strict"); strict && !(a.cfg.Self.IsCurrent() && a.cfg.Self.SecretsMatch()) {
 			ready = false
 		}
 	}
