@@ -50,7 +50,8 @@ func (n *Node) whileOutdated(ctx context.Context, f func(servers, answering []st
 		var servers, answering []string
 		if time.Since(since.outdated) >= RedirectAfter {
 			isOverloaded := n.wasOverloaded() || !since.hasRedirected && n.waits.IsLargeGroupReturning(time.Now()) // the returns of its own clients do not stop it
-			isOverloaded = isOverloaded && !n.hasSkippedRound()                                                    // that outage does not end with the load, and the leader does not wait for it
+			// A refused secret does not end with the load, and the leader does not wait for such a member.
+			isOverloaded = isOverloaded && !n.hasSkippedRound()
 			var question []byte
 			if isOverloaded {
 				question = []byte(needsRoom)

@@ -34,7 +34,7 @@ is the number of log entries that a member has not applied yet. A voter is a ful
 part in leader elections and counts toward the majority. The console shows voters as Leader or
 Follower.
 
-While you rotate the cluster secret, a line below the list says whether all members accept the second
+While you rotate the cluster secret, the command also says whether all members accept the second
 secret, and whether any dials with it.`,
 		Example: `  rollcall members
   rollcall members drain 3f2a91
