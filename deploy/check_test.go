@@ -75,14 +75,15 @@ func (p pod) check(t *testing.T) {
 	authority := certstest.NewAuthority(t)
 	pair := authority.Issue(t, 1, time.Now().AddDate(1, 0, 0))
 	for name, content := range map[string][]byte{
-		"config/rollcall.yaml":    []byte(local.Replace(p.settings)),
-		"secrets/admin-password":  []byte("a password for the test"),
-		"secrets/cluster-secret":  bytes.Repeat([]byte("a secret "), 8),
-		"site/token":              []byte("a token"),
-		"site/ca.crt":             authority.PEM(),
-		"tls/tls.crt":             pair.Cert,
-		"tls/tls.key":             pair.Key,
-		"mounts/client-ca/ca.crt": authority.PEM(),
+		"config/rollcall.yaml":     []byte(local.Replace(p.settings)),
+		"secrets/admin-password":   []byte("a password for the test"),
+		"secrets/cluster-secret":   bytes.Repeat([]byte("a secret "), 8),
+		"secrets/cluster-secret-2": bytes.Repeat([]byte("another "), 8),
+		"site/token":               []byte("a token"),
+		"site/ca.crt":              authority.PEM(),
+		"tls/tls.crt":              pair.Cert,
+		"tls/tls.key":              pair.Key,
+		"mounts/client-ca/ca.crt":  authority.PEM(),
 	} {
 		path := filepath.Join(root, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -123,5 +124,39 @@ func TestServerAcceptsWhatTheChartRenders(t *testing.T) {
 				t.Errorf("the probes ask the port %q, want %q", p.probes, test.probes)
 			}
 		})
+	}
+}
+
+func TestRoundsOfARotation(t *testing.T) {
+	t.Parallel()
+	for _, keys := range [][2]string{{"cluster-secret", "cluster-secret-2"}, {"cluster-secret-2", "cluster-secret"}, {"cluster-secret-2", ""}} {
+		p := render(t, "--set", "clusterSecret.key="+keys[0]+",clusterSecret.secondKey="+keys[1])
+		p.check(t)
+		files := map[string]string{}
+		for _, arg := range p.args {
+			flag, file, _ := strings.Cut(arg, "=/etc/rollcall/secrets/")
+			files[flag] = file
+		}
+		if got := [2]string{files["--cluster-secret-file"], files["--cluster-second-secret-file"]}; got != keys {
+			t.Errorf("the pod reads %q, want %q", got, keys)
+		}
+	}
+	for _, value := range []string{"clusterSecret.secondKey=cluster-secret", "clusterSecret.key=admin-password", "settings.cluster-second-secret-file=a"} {
+		if _, err := helm(t, "template", "rollcall", chart, "--set", value); err == nil {
+			t.Errorf("the chart accepts %s", value)
+		}
+	}
+}
+
+// Pods of the previous revision still read the old key during the last round.
+func TestChartKeepsBothSecrets(t *testing.T) {
+	t.Parallel()
+	dir := installedChart(t)
+	path := filepath.Join(dir, "templates", "secret.yaml")
+	const stored = `dict "data" (dict "cluster-secret" "b2xk" "cluster-secret-2" "bmV3")`
+	certstest.WriteFile(t, path, []byte(strings.Replace(read(t, path), `lookup "v1" "Secret" .Release.Namespace (include "rollcall.name" .)`, stored, 1)))
+	out, err := helm(t, "template", "rollcall", dir, "--show-only", "templates/secret.yaml", "--set", "clusterSecret.key=cluster-secret-2")
+	if err != nil || !strings.Contains(out, "  cluster-secret: \"b2xk\"\n  cluster-secret-2: \"bmV3\"\n") {
+		t.Errorf("want both stored secrets, got %v:\n%s", err, out)
 	}
 }

@@ -17,6 +17,11 @@ fullnameOverride: ''
 # creates random values, and keeps them through upgrades and removal. That needs access to the
 # cluster, so with `helm template` and Argo CD you must name a Secret.
 existingSecret: ''
+# The keys of the Secret that members use. Change them only to rotate the cluster secret; see docs/kubernetes.md.
+# Their names begin with cluster-secret.
+clusterSecret:
+  key: cluster-secret # members dial with this secret
+  secondKey: '' # and also accept this one
 
 # Settings of the server, as in its YAML file. A change restarts the pods one at a time.
 settings: {}

@@ -60,6 +60,11 @@ the members whose pods were scaled away still count as failed voters. Run `rollc
 {{ .Values.tls.secretName | default (printf "%s-tls" (include "rollcall.name" .)) | quote }}
 {{- end }}
 
+{{/* The key of the Secret that has the main cluster secret. */}}
+{{- define "rollcall.clusterSecretKey" -}}
+{{ (.Values.clusterSecret).key | default "cluster-secret" }}
+{{- end }}
+
 {{/* The job in Prometheus. Alerts treat the servers of one job as one cluster. */}}
 {{- define "rollcall.job" -}}
 {{ .Release.Namespace }}/{{ include "rollcall.name" . }}
@@ -79,7 +84,7 @@ the members whose pods were scaled away still count as failed voters. Run `rollc
 {{/* The settings file of the server. */}}
 {{- define "rollcall.settings" -}}
 {{- $settings := deepCopy (.Values.settings | default dict) -}}
-{{- range list "listen" "grpc-listen" "status-listen" "advertise" "data-dir" "admin-password-file" "cluster-listen" "cluster-advertise" "cluster-secret-file" "join" "bootstrap-expect" -}}
+{{- range list "listen" "grpc-listen" "status-listen" "advertise" "data-dir" "admin-password-file" "cluster-listen" "cluster-advertise" "cluster-secret-file" "cluster-second-secret-file" "join" "bootstrap-expect" -}}
   {{- if hasKey $settings . }}{{ fail (printf "settings.%s: the chart sets it; remove it" .) }}{{ end -}}
 {{- end -}}
 {{- $tls := get $settings "tls" | default dict -}}

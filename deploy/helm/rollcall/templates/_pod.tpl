@@ -43,7 +43,11 @@ spec:
         - --advertise=$(POD_NAME).{{ $service }}.$(POD_NAMESPACE).svc:8848
         - --cluster-listen=:7848
         - --cluster-advertise=$(POD_NAME).{{ $service }}:7848
-        - --cluster-secret-file=/etc/rollcall/secrets/cluster-secret
+        - --cluster-secret-file=/etc/rollcall/secrets/{{ include "rollcall.clusterSecretKey" . }}
+        {{- with (.Values.clusterSecret).secondKey }}
+        {{- if eq . (include "rollcall.clusterSecretKey" $) }}{{ fail "clusterSecret.secondKey: it must differ from clusterSecret.key" }}{{ end }}
+        - --cluster-second-secret-file=/etc/rollcall/secrets/{{ . }}
+        {{- end }}
         # The first three form the cluster, and further ones join it.
         {{- range until 3 }}
         - --join={{ $name }}-{{ . }}.{{ $service }}:7848

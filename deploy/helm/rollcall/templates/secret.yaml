@@ -9,5 +9,10 @@ metadata:
     helm.sh/resource-policy: keep
 data:
   admin-password: {{ get $old "admin-password" | default (randAlphaNum 32 | b64enc) | quote }}
-  cluster-secret: {{ get $old "cluster-secret" | default (randAlphaNum 64 | b64enc) | quote }}
+  {{- /* Earlier cluster secrets stay, because pods of the previous revision need them until the rollout ends. */}}
+  {{- range concat (keys $old) (list (include "rollcall.clusterSecretKey" .) (.Values.clusterSecret).secondKey) | compact | uniq | sortAlpha }}
+  {{- if hasPrefix "cluster-secret" . }}
+  {{ . }}: {{ get $old . | default (randAlphaNum 64 | b64enc) | quote }}
+  {{- end }}
+  {{- end }}
 {{- end }}
