@@ -79,9 +79,9 @@ func tasks(webhook string) map[string]task {
 			skip: []string{"kubectl", "chart-password", "mv rollcall-data"}, // test/upgrade has the earlier releases
 		},
 		"cluster-reference.md": {
+			until:   "### Move to new machines", // TestReplacement in test/deployments
 			replace: []string{"96e56c67", secondMember, "3f2a91", ""},
 			before:  map[string]string{"members remove": threeMembers + "\nkill ${others[1]}; wait ${others[1]}"},
-			skip:    []string{"members recover"}, // other machines
 		},
 		"connect.md": {setup: running + "rollcall namespaces add dev\nrollcall register -n dev orders 127.0.0.1:8080\n" +
 			"echo 'a: 1' | rollcall config publish -n dev orders.yaml\n"},
