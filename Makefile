@@ -99,6 +99,9 @@ test-deployments: $(if $(BINARY),,build) ## follow docs/deploy.md with Spring Cl
 test-production: build ## run Spring Cloud and Dubbo against the production cluster of docs/cluster.md, without reruns (Linux, Maven)
 	TEST=TestProduction scripts/test-deployments.sh '$(abspath $(BIN))'
 
+test-replacement: $(if $(BINARY),,build) ## replace that cluster's secret, certificate and machines under load (BINARY; Linux, Maven)
+	TEST=TestReplacement scripts/test-deployments.sh '$(abspath $(or $(BINARY),$(BIN)))'
+
 test-kubernetes: ## run the Helm chart on a real control plane (STEPS; as root)
 	scripts/test-kubernetes.sh $(RELEASED) $(STEPS)
 

@@ -26,6 +26,7 @@ jobs:
           - test-memory
           - test-mutants
           - test-production
+          - test-replacement
           - test-storm
           - vuln
     uses: ./.github/workflows/check.yaml

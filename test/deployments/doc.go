@@ -4,4 +4,7 @@
 //
 // TestProduction connects the same applications to the cluster of the guide "In production" in
 // docs/cluster.md. It is part of `make check`.
+//
+// TestReplacement replaces the secret, the certificate and the machines of that cluster under load, as
+// docs/cluster-reference.md says. Run it with `make test-replacement`.
 package deployments
