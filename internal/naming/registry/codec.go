@@ -29,6 +29,7 @@ var logCommands = command.Table[Command]{
 	{"drop-override", &DropOverride{}},
 	{ChangeInstancesName, &ChangeInstances{}},
 	{TakeOutName, &TakeOut{}},
+	{MarkNetworkName, &markNetwork{}},
 	{"end-drains", &EndDrains{}},
 	{"create-service", &CreateService{}},
 	{"update-service", &UpdateService{}},
@@ -95,6 +96,9 @@ func EncodeCommand(c Command) ([]byte, error) {
 	if d, ok := c.(*Deregister); ok && d.EndsOverride {
 		c = &finalDeregister{*d}
 	}
+	if t, ok := c.(*TakeOut); ok && t.SetMark != nil && t.SetMark.IsNetwork() {
+		c = &markNetwork{*t}
+	}
 	name := logCommands.NameOf(c)
 	if name == "" {
 		return nil, fmt.Errorf("encode command: %T is not durable", c)
@@ -157,6 +161,9 @@ func decodeCommand(data []byte) (Command, error) {
 	if final, ok := c.(*finalDeregister); ok {
 		final.EndsOverride = true
 		return &final.Deregister, nil
+	}
+	if network, ok := c.(*markNetwork); ok {
+		return &network.TakeOut, nil
 	}
 	return c, nil
 }

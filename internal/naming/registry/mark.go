@@ -2,6 +2,7 @@ package registry
 
 import (
 	"cmp"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strconv"
@@ -14,17 +15,32 @@ const MaxMarks = 1000
 
 // MarkKey identifies a [Mark].
 type MarkKey struct {
-	// IP is canonical; see [CanonicalIP].
+	// IP is canonical; see [CanonicalIP]. It is empty for a network.
 	IP string `json:"ip"`
-	// Port is the port by which the operator named a process; 0 for a machine.
+	// Network is zero for a machine or a process. It has no host bits, and is not IPv4-mapped.
+	Network netip.Prefix `json:"network,omitzero"`
+	// Port is the port by which the operator named a process; 0 for a machine or a network.
 	Port int32 `json:"port,omitempty"`
 	// Namespace is empty for all namespaces.
 	Namespace string `json:"ns,omitempty"`
 }
 
-// Address returns IP or IP:PORT.
+// IsNetwork reports whether the key is that of a network.
+func (k MarkKey) IsNetwork() bool { return k.Network.IsValid() }
+
+// CoversIP reports whether a registered address is the key's IP address, or is in its network.
+func (k MarkKey) CoversIP(ip string) bool {
+	if k.IsNetwork() {
+		return k.Network.Contains(hostAddress(ip))
+	}
+	return k.IP == CanonicalIP(ip)
+}
+
+// Address returns IP, IP:PORT, or a network in CIDR notation.
 func (k MarkKey) Address() string {
 	switch {
+	case k.IsNetwork():
+		return k.Network.String()
 	case k.Port == 0:
 		return k.IP
 	case strings.Contains(k.IP, ":"):
@@ -35,11 +51,12 @@ func (k MarkKey) Address() string {
 }
 
 func (k MarkKey) compare(o MarkKey) int {
-	return cmp.Or(strings.Compare(k.IP, o.IP), cmp.Compare(k.Port, o.Port), strings.Compare(k.Namespace, o.Namespace))
+	return cmp.Or(strings.Compare(k.IP, o.IP), k.Network.Addr().Compare(o.Network.Addr()), cmp.Compare(k.Network.Bits(), o.Network.Bits()),
+		cmp.Compare(k.Port, o.Port), strings.Compare(k.Namespace, o.Namespace))
 }
 
-// Mark records that a machine or a process is in maintenance. All of its instances are drained, including those that
-// register later. A mark is immutable.
+// Mark records that a network, a machine or a process is in maintenance. All of its instances are drained, including
+// those that register later. A mark is immutable.
 type Mark struct {
 	MarkKey
 	// Ports are the ports of the process, sorted; none for a machine.
@@ -57,7 +74,12 @@ func (m *Mark) CoversPort(port int32) bool { return m.Port == 0 || slices.Contai
 // Covers reports whether the mark applies to an instance. It does not apply to a copy from another
 // site, where the same private address is another machine.
 func (m *Mark) Covers(service ServiceKey, i *Instance) bool {
-	return m.IP == CanonicalIP(i.IP) && m.CoversPort(i.Port) && cmp.Or(m.Namespace, service.Namespace) == service.Namespace && i.Site() == ""
+	return m.CoversIP(i.IP) && m.CoversPort(i.Port) && m.appliesTo(service, i)
+}
+
+// appliesTo is [Mark.Covers] for an instance whose address matches.
+func (m *Mark) appliesTo(service ServiceKey, i *Instance) bool {
+	return cmp.Or(m.Namespace, service.Namespace) == service.Namespace && i.Site() == ""
 }
 
 // describe returns the detail of the events of a mark.
@@ -70,8 +92,9 @@ func (m *Mark) describe() string {
 
 // markSet is an immutable set of marks. Nil is the empty set.
 type markSet struct {
-	sorted []*Mark
-	byIP   map[string][]*Mark
+	sorted   []*Mark
+	byIP     map[string][]*Mark
+	networks networkIndex
 }
 
 func newMarkSet(marks []*Mark) *markSet {
@@ -81,7 +104,11 @@ func newMarkSet(marks []*Mark) *markSet {
 	set := &markSet{sorted: slices.Clone(marks), byIP: map[string][]*Mark{}}
 	slices.SortFunc(set.sorted, func(a, b *Mark) int { return a.compare(b.MarkKey) })
 	for _, m := range set.sorted {
-		set.byIP[m.IP] = append(set.byIP[m.IP], m)
+		if m.IsNetwork() {
+			set.networks.add(m)
+		} else {
+			set.byIP[m.IP] = append(set.byIP[m.IP], m)
+		}
 	}
 	return set
 }
@@ -103,15 +130,18 @@ func (set *markSet) find(key MarkKey) *Mark {
 	return marks[i]
 }
 
-// Marks returns all marks, sorted by address. The caller may change the slice.
+// Marks returns all marks, sorted by address, networks first. The caller may change the slice.
 func (s *Store) Marks() []*Mark { return slices.Clone(s.marks.Load().all()) }
 
-// MarkOf returns the mark that covers an instance, or nil. The mark of a machine takes precedence over that of a
-// process. The instance need not be registered. MarkOf takes no lock, so a [Sink] may call it.
+// MarkOf returns the mark that covers an instance, or nil. A network takes precedence over a machine, and a machine
+// over a process. The instance need not be registered. MarkOf takes no lock, so a [Sink] may call it.
 func (s *Store) MarkOf(service ServiceKey, i *Instance) *Mark {
 	set := s.marks.Load()
 	if set == nil {
 		return nil
+	}
+	if m := set.networks.find(service, i); m != nil || len(set.byIP) == 0 {
+		return m
 	}
 	for _, m := range set.byIP[CanonicalIP(i.IP)] {
 		if m.Covers(service, i) {
@@ -139,8 +169,10 @@ func (s *Store) setMarks(marks []*Mark, m Meta) {
 	next := newMarkSet(marks)
 	before := s.marks.Swap(next) // first, so that a concurrent registration sees it or is updated below
 	var addresses []string
+	hasNetwork := false
 	note := func(kind EventKind, mark *Mark) {
 		addresses = append(addresses, mark.IP)
+		hasNetwork = hasNetwork || mark.IsNetwork()
 		s.sink.Emit(&Event{Kind: kind, At: m.At, Cause: m.Cause, Service: ServiceKey{Namespace: mark.Namespace}, Detail: mark.describe()})
 	}
 	for _, mark := range before.all() {
@@ -160,22 +192,31 @@ func (s *Store) setMarks(marks []*Mark, m Meta) {
 		sh := &s.shards[i]
 		sh.mu.Lock()
 		for _, svc := range sh.services {
+			if hasNetwork { // records are sorted as text, so those of a network are not adjacent
+				s.refreshDrains(sh, svc.records, m)
+				continue
+			}
 			for _, ip := range addresses {
-				s.refreshDrains(sh, svc, ip, m)
+				s.refreshDrains(sh, svc.recordsAtIP(ip), m)
 			}
 		}
 		sh.mu.Unlock()
 	}
 }
 
-// refreshDrains updates the instances of a service at an IP address after its marks have changed. The caller
-// holds the shard's lock.
-func (s *Store) refreshDrains(sh *shard, svc *service, ip string, m Meta) {
+// recordsAtIP returns the records with a canonical IP address. The caller holds the shard's lock.
+func (svc *service) recordsAtIP(ip string) []*record {
 	from, _ := svc.index(InstanceKey{IP: ip})
-	for _, r := range svc.records[from:] {
-		if r.address() != ip {
-			return
-		}
+	to := from
+	for to < len(svc.records) && svc.records[to].address() == ip {
+		to++
+	}
+	return svc.records[from:to]
+}
+
+// refreshDrains updates instances after the marks have changed. The caller holds the shard's lock.
+func (s *Store) refreshDrains(sh *shard, records []*record, m Meta) {
+	for _, r := range records {
 		o := s.effectiveOverride(sh, r)
 		switch isDrained := o != nil && o.Drain != nil; {
 		case isDrained == r.inst.Drained:
