@@ -250,7 +250,11 @@ func (s *Store) effectiveOverride(sh *shard, r *record) *Override {
 // markEntries returns the marks as lines of a snapshot.
 func (s *Store) markEntries() (entries []snapshotEntry) {
 	for _, m := range s.marks.Load().all() {
-		entries = append(entries, snapshotEntry{Mark: m})
+		if m.IsNetwork() {
+			entries = append(entries, snapshotEntry{Network: m})
+		} else {
+			entries = append(entries, snapshotEntry{Mark: m})
+		}
 	}
 	return entries
 }
@@ -258,7 +262,7 @@ func (s *Store) markEntries() (entries []snapshotEntry) {
 // marks returns the marks in a snapshot.
 func (snap *Snapshot) marks() (marks []*Mark) {
 	for i := range snap.entries {
-		if m := snap.entries[i].Mark; m != nil {
+		if m := cmp.Or(snap.entries[i].Mark, snap.entries[i].Network); m != nil {
 			marks = append(marks, m)
 		}
 	}

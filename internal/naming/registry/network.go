@@ -2,8 +2,9 @@ package registry
 
 import (
 	"encoding/binary"
+	"math"
 	"net/netip"
-	"slices"
+	"sort"
 	"strings"
 )
 
@@ -41,8 +42,8 @@ func hostAddress(ip string) netip.Addr {
 type networkIndex struct {
 	// nodes are sorted by their first address, IPv4 before IPv6. A network precedes those within it.
 	nodes []networkNode
-	// starts4 has the first addresses of the IPv4 nodes. Every registration searches them, and numbers compare faster.
-	starts4 []uint32
+	// outermost has the IPv4 nodes without a parent, in the same order.
+	outermost []ipv4Range
 }
 
 type networkNode struct {
@@ -50,26 +51,31 @@ type networkNode struct {
 	parent int // the nearest earlier node that contains this one; -1 for none
 }
 
+// ipv4Range is a range of IPv4 addresses.
+type ipv4Range struct{ first, last uint32 }
+
 // add appends the mark of a network. Marks must be added in the order of their keys.
 func (x *networkIndex) add(m *Mark) {
-	first := m.Network.Addr()
+	addr := m.Network.Addr()
 	parent := len(x.nodes) - 1
-	for parent >= 0 && !x.nodes[parent].mark.Network.Contains(first) {
+	for parent >= 0 && !x.nodes[parent].mark.Network.Contains(addr) {
 		parent = x.nodes[parent].parent
 	}
 	x.nodes = append(x.nodes, networkNode{m, parent})
-	if first.Is4() {
-		x.starts4 = append(x.starts4, numberOf(first))
+	if addr.Is4() && parent < 0 {
+		first := binary.BigEndian.Uint32(addr.AsSlice())
+		x.outermost = append(x.outermost, ipv4Range{first, first | math.MaxUint32>>m.Network.Bits()})
 	}
 }
 
 // find implements [Store.NetworkOf].
 func (x *networkIndex) find(service ServiceKey, i *Instance) *Mark {
-	if len(x.nodes) == 0 {
+	if len(x.nodes) == 0 || !x.mayContain(i.IP) {
 		return nil
 	}
 	addr := hostAddress(i.IP)
-	for n := x.countUpTo(addr) - 1; n >= 0; n = x.nodes[n].parent {
+	after := sort.Search(len(x.nodes), func(n int) bool { return addr.Less(x.nodes[n].mark.Network.Addr()) })
+	for n := after - 1; n >= 0; n = x.nodes[n].parent {
 		if m := x.nodes[n].mark; m.Network.Contains(addr) && m.appliesTo(service, i) {
 			return m
 		}
@@ -77,23 +83,22 @@ func (x *networkIndex) find(service ServiceKey, i *Instance) *Mark {
 	return nil
 }
 
-// countUpTo returns the number of nodes that begin at or before an address.
-func (x *networkIndex) countUpTo(addr netip.Addr) int {
-	if next := addr.Next(); next.Is4() {
-		n, _ := slices.BinarySearch(x.starts4, numberOf(next))
-		return n
-	}
-	n, _ := slices.BinarySearchFunc(x.nodes, addr, func(node networkNode, addr netip.Addr) int {
-		if addr.Less(node.mark.Network.Addr()) {
-			return 1
+// mayContain rules out host names, and the IPv4 addresses that are in no network. Nearly every registration ends
+// here, so it saves the time of validating the address.
+func (x *networkIndex) mayContain(ip string) bool {
+	var number, octet uint32
+	for _, c := range []byte(ip) {
+		switch digit := c - '0'; {
+		case digit <= 9:
+			octet = octet*10 + uint32(digit)
+		case c == '.':
+			number, octet = number<<8|octet, 0
+		default:
+			return strings.Contains(ip, ":")
 		}
-		return -1
-	})
-	return n
-}
-
-// numberOf returns an IPv4 address as a number.
-func numberOf(addr netip.Addr) uint32 {
-	octets := addr.As4()
-	return binary.BigEndian.Uint32(octets[:])
+	}
+	number = number<<8 | octet
+	ranges := x.outermost
+	n := sort.Search(len(ranges), func(n int) bool { return number <= ranges[n].last })
+	return n < len(ranges) && ranges[n].first <= number
 }

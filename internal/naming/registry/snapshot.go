@@ -17,6 +17,7 @@ type snapshotEntry struct {
 	Instance  *instanceEntry `json:"instance,omitempty"`
 	Override  *overrideEntry `json:"override,omitempty"`
 	Mark      *Mark          `json:"mark,omitempty"`
+	Network   *Mark          `json:"network,omitempty"` // apart from Mark, so that v1.0 refuses a backup that it would misread
 	Unhealthy *healthEntry   `json:"unhealthy,omitempty"`
 	// Shown is the visible state of a service in a cluster. Ephemeral instances may have
 	// created the service, its clusters and its kind.

@@ -45,7 +45,8 @@ func (e *snapshotEntry) check() error {
 		return errors.New("an instance entry has no instance data")
 	case e.Switches != nil && e.Switches.Generation != nil && !e.Switches.Generation.Value.IsValid():
 		return fmt.Errorf("the unknown Nacos generation %d", e.Switches.Generation.Value)
-	case e.Switches != nil, e.Namespace != nil, e.Service != nil, e.Instance != nil, e.Override != nil, e.Mark != nil, e.Unhealthy != nil, e.Shown != nil, e.Detached != nil, e.Left != nil:
+	case e.Switches != nil, e.Namespace != nil, e.Service != nil, e.Instance != nil, e.Override != nil, e.Mark != nil, e.Network != nil,
+		e.Unhealthy != nil, e.Shown != nil, e.Detached != nil, e.Left != nil:
 		return nil
 	}
 	return errors.New("the entry type is unknown; a newer version of Rollcall wrote it")
