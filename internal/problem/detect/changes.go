@@ -25,7 +25,17 @@ func (m *Monitor) Emit(e *registry.Event) {
 	}
 	c.Cause.Actor = strings.Clone(c.Cause.Actor) // it may be memory of the request
 	c.Cause.Detail = strings.Clone(c.Cause.Detail)
+	c.InNetwork = m.isInNetwork(&c)
 	m.queue.add(&c)
+}
+
+// isInNetwork returns the value of [judge.Change.InNetwork].
+func (m *Monitor) isInNetwork(c *judge.Change) bool {
+	if c.Instance == nil || !c.Instance.Drained {
+		return false
+	}
+	mark := m.cfg.Registry.MarkOf(c.Service, c.Instance)
+	return mark != nil && mark.IsNetwork()
 }
 
 // EmitWait implements [registry.WaitSink].
@@ -68,6 +78,7 @@ func (m *Monitor) readInstances() (found bool) {
 			c.Instance = o.Instance
 			c.Client = o.Owner.Client
 			c.Wait = o.Wait
+			c.InNetwork = m.isInNetwork(&c)
 			goOn = goOn && yield(&c)
 		})
 	})

@@ -33,7 +33,7 @@ type Registry interface {
 	EachOwnership(func(registry.Ownership))
 	// HeldServices returns the services in which the brake delays the removal of silent instances.
 	HeldServices() []registry.ServiceKey
-	// MarkOf returns the maintenance that covers an instance, or nil.
+	// MarkOf returns the maintenance that covers an instance, or nil. A network takes precedence. It takes no lock.
 	MarkOf(registry.ServiceKey, *registry.Instance) *registry.Mark
 	// Audience returns the subscribers of a service at this member, in no order.
 	Audience(registry.ServiceKey) []*registry.Subscriber

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -343,6 +344,8 @@ func (s *scenario) act(verb string, all []string) {
 		s.locked(func() { s.resolutions = append(s.resolutions, r) })
 	case "mark", "unmark":
 		s.setMark(words[0], verb == "mark")
+	case "keep-out", "let-in":
+		s.keepOut(words[0], verb == "keep-out")
 	case "attempt":
 		s.attempt(words[0], options)
 	case "copy":
@@ -418,6 +421,17 @@ func (s *scenario) setMark(name string, mustRun bool) {
 		}
 		s.marks = marks
 	})
+}
+
+func (s *scenario) keepOut(network string, begins bool) {
+	key := registry.MarkKey{Network: netip.MustParsePrefix(network)}
+	change := &registry.ChangeInstances{Meta: s.meta(byAlice)}
+	if begins {
+		change.SetMark = &registry.Mark{MarkKey: key, Author: "alice", Reason: "VPN"}
+	} else {
+		change.EndMarks = []registry.MarkKey{key}
+	}
+	s.apply(change)
 }
 
 // attempt starts a process that listens to its configurations, and ends before it registers.

@@ -2,6 +2,7 @@ package detect
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -88,7 +89,7 @@ func (m *Monitor) appendIncident(list []problem.Problem, in *judge.Incident, ent
 		p.Recovering = e.Recovering
 		p.Summary = summaryOf(asService(name), e, in.Lost, in.Size)
 		p.AppSummary = summaryOfApplication(in.App, e, in.Lost, in.Size)
-		p.Cause = problem.Join(m.causeOf(in.App, e), describeRepeats(in, e))
+		p.Cause = problem.Join(m.causeOf(in.App, e), m.describeKeptOut(in.App, e), describeRepeats(in, e))
 		if e.State == judge.InterfaceDropped {
 			p.AppSummary = summaryOfDropped(in)
 		}
@@ -215,6 +216,18 @@ func (m *Monitor) causeOf(app application.Key, e *judge.Entry) problem.Text {
 	return problem.Join(cause, m.describeMaintenance(serviceKey(app, e.Service), d))
 }
 
+// describeKeptOut names the network in maintenance in which a process has registered, unless the cause names it already.
+func (m *Monitor) describeKeptOut(app application.Key, e *judge.Entry) problem.Text {
+	if e.KeptOutAt == "" || e.Recovering {
+		return problem.Text{}
+	}
+	network := m.describeMaintenance(serviceKey(app, e.Service), &judge.Departure{IP: e.KeptOutAt})
+	if strings.Contains(m.causeOf(app, e).EN, network.EN) {
+		return problem.Text{}
+	}
+	return problem.Join(problem.Textf("A process has registered at %s, but gets no calls.", "有进程在 %s 注册，但不会收到调用。", e.KeptOutAt), network)
+}
+
 // describeMaintenance says who keeps the address of a departure out of traffic, if anybody does.
 func (m *Monitor) describeMaintenance(service registry.ServiceKey, d *judge.Departure) problem.Text {
 	mark := m.cfg.Registry.MarkOf(service, &registry.Instance{IP: d.IP, Port: d.Port})
@@ -222,6 +235,9 @@ func (m *Monitor) describeMaintenance(service registry.ServiceKey, d *judge.Depa
 		return problem.Text{}
 	}
 	text := problem.Textf("%s is in maintenance", "%s 正在维护", mark.Address())
+	if mark.IsNetwork() {
+		text = problem.Textf("The network %s", "网段 %s", text)
+	}
 	if mark.Author != "" {
 		text = problem.Textf("%s, started by %s", "%s（由 %s 发起）", text, mark.Author)
 	}
@@ -290,7 +306,7 @@ func (m *Monitor) pendingNote(note *judge.Incident, e *judge.Entry) problem.Prob
 	}
 	p.Cause = problem.Textf("The severity rises from note to warning unless a new process starts within a minute.", "如果一分钟内没有新进程加入，将升级为警告。")
 	if e.State != judge.Degraded {
-		p.Cause = problem.Join(m.causeOf(note.App, e),
+		p.Cause = problem.Join(m.causeOf(note.App, e), m.describeKeptOut(note.App, e),
 			problem.Textf("The severity rises from note to warning if the problem lasts for a minute.", "持续一分钟将升级为警告。"))
 	}
 	return p

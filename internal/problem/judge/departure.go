@@ -16,6 +16,8 @@ type Change struct {
 	Client registry.ClientID
 	// Wait is [registry.Event.Wait].
 	Wait *registry.Wait
+	// InNetwork is true if a network in maintenance covers the instance.
+	InNetwork bool
 }
 
 // How says how an instance stopped being available.

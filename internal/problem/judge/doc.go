@@ -34,6 +34,7 @@
 //     reconnects resumes its run, and keeps its age (resume.go).
 //   - An instance is awaited while the server waits for its client to reconnect. Whether it runs is then unknown
 //     (waits.go).
+//   - An instance is kept out if it is in a network in maintenance, and has never been available.
 //   - A list is what a caller gets: the instances of some clusters of a service. It is served while one of them is
 //     available, and empty otherwise (services.go).
 //   - A demand records that callers ask for a list, and how long they have waited for it (demands.go).

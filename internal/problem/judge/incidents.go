@@ -75,6 +75,8 @@ type Entry struct {
 	HasInstances bool `json:"-"`
 	// IsLoop is true if callers may still get instances that count as lost; see [app.isLooping].
 	IsLoop bool `json:"loop,omitempty"`
+	// KeptOutAt is the IP address of a process of the application that has registered in a network in maintenance, or empty.
+	KeptOutAt string `json:"-"`
 	// LastBad is the last round in which the service had the state.
 	LastBad    int64 `json:"lastBad"`
 	Recovering bool  `json:"recovering,omitempty"`

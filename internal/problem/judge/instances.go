@@ -63,6 +63,9 @@ type instance struct {
 	Missing bool `json:"vacant,omitempty"`
 	IsDubbo bool `json:"dubbo,omitempty"`
 
+	// isKeptOut is true if it is in a network in maintenance, and has never been available. Developers' laptops are like
+	// that every day, so it opens no problem. [Judge.Sync] restores the field.
+	isKeptOut                bool
 	app                      *app
 	registrations, available int32
 }
@@ -160,6 +163,15 @@ func (a *app) noteUptime(inst *instance, now int64) {
 	if uptime >= youngTime {
 		a.LastGoodStart = max(a.LastGoodStart, inst.Started)
 	}
+}
+
+// keptOutAt returns the IP address of a registered instance of the application that is kept out, or "".
+func (a *app) keptOutAt() string {
+	i := slices.IndexFunc(a.Instances, func(inst *instance) bool { return inst.isKeptOut && isRegistered(inst) })
+	if i < 0 {
+		return ""
+	}
+	return a.Instances[i].IP
 }
 
 // runsWell reports whether an available instance of the application has at least the given uptime.

@@ -101,7 +101,7 @@ func (j *Judge) adoptSiblings(inst *instance, c *Change) {
 			r := registration{svc, cl, sibling.address()}
 			if found, isAvailable := r.instance(); found == sibling {
 				same := &registry.Instance{IP: sibling.IP, Port: sibling.Port, Cluster: cl.Name, Healthy: true, Enabled: isAvailable, Weight: 1}
-				j.register(r, &Change{Kind: registry.InstanceRegistered, At: c.At, Service: svc.Key, Instance: same, Client: c.Client})
+				j.register(r, &Change{Kind: registry.InstanceRegistered, At: c.At, Service: svc.Key, Instance: same, Client: c.Client, InNetwork: c.InNetwork})
 			}
 		}
 		if len(former.Instances) == 1 && sibling.registrations == 0 && former.Incident == nil {

@@ -75,6 +75,7 @@ func (j *Judge) register(r registration, c *Change) {
 		cl.with(wasAvailable).remove(inst)
 		cl.with(isAvailable).add(inst)
 	}
+	inst.isKeptOut = c.InNetwork && inst.Started == 0
 	if part.IsDubbo {
 		inst.IsDubbo = true
 		p.IsDubbo = true
@@ -85,7 +86,7 @@ func (j *Judge) register(r registration, c *Change) {
 		j.addAvailable(r, inst, c.At)
 	case wasAvailable && !isAvailable:
 		j.removeAvailable(r, inst, j.departureOf(c))
-	case cl.App == "":
+	case cl.App == "" && !inst.isKeptOut:
 		cl.markEmpty(p.app, &Departure{How: Unready, At: c.At, IP: c.Instance.IP, Port: c.Instance.Port})
 	}
 	j.noteWait(r, inst, c.Wait, c.At)

@@ -71,10 +71,13 @@ func (ev *evaluation) findEntries() []Entry {
 	ofMark := ev.judgeMark()
 	found = worse(found, ofMark)
 	ofSize := ev.judgeSize()
-	if slices.ContainsFunc(found, func(e Entry) bool { return e.State == ServedElsewhere }) {
-		return found
+	if !slices.ContainsFunc(found, func(e Entry) bool { return e.State == ServedElsewhere }) {
+		found = worse(found, ofSize)
 	}
-	return worse(found, ofSize)
+	for i := range found {
+		found[i].KeptOutAt = ev.app.keptOutAt()
+	}
+	return found
 }
 
 // worse returns whichever of a and b contains the worst entry. It returns a in a tie.
