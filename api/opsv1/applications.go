@@ -236,6 +236,8 @@ type TimelineMark struct {
 type AddressChange struct {
 	// Instances lists the instances that the action has changed, or would change in a dry run.
 	Instances []AddressInstance `json:"instances"`
+	// Applications lists the applications that lose available processes when a network goes into maintenance.
+	Applications []ApplicationImpact `json:"applications,omitempty"`
 	// Unchanged counts the instances at the address that need no change. Forbidden counts the instances
 	// that the user may not change.
 	Unchanged int  `json:"unchanged"`

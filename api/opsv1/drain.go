@@ -1,10 +1,13 @@
 package opsv1
 
-// Maintenance is the mark of a machine or a process. All instances there are drained, including those
-// that register later.
+// Maintenance is the mark of a network, a machine or a process. All instances there are drained, including
+// those that register later.
 type Maintenance struct {
-	IP string `json:"ip"`
-	// Port is the port by which the process was named, and Ports has all its ports. Both are absent for a machine.
+	// IP is an address, or a network in CIDR notation if Network is true.
+	IP      string `json:"ip"`
+	Network bool   `json:"network,omitempty"`
+	// Port is the port by which the process was named, and Ports has all its ports. Both are absent for a machine
+	// or a network.
 	Port  int32   `json:"port,omitempty"`
 	Ports []int32 `json:"ports,omitempty"`
 	// Namespace is absent if the mark covers all namespaces.
@@ -17,6 +20,14 @@ type Maintenance struct {
 	Until int64 `json:"until,omitempty"`
 	// Forbidden is true if the user may not end the maintenance. Only GET /maintenance and the calls that change instances set it.
 	Forbidden bool `json:"forbidden,omitempty"`
+}
+
+// ApplicationImpact says what the maintenance of a network does to an application.
+type ApplicationImpact struct {
+	ApplicationName
+	// Leaving and Staying count its available processes inside and outside the network.
+	Leaving int `json:"leaving"`
+	Staying int `json:"staying"`
 }
 
 // MaintenanceList is the answer of GET /rollcall/v1/maintenance.

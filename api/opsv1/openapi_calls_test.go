@@ -81,7 +81,7 @@ var sections = []struct {
 		{
 			id: "changeAddress", route: "POST /address/{action}", summary: "Drain, disable or mark for maintenance all instances of a " +
 				"machine or a process that the user may change, or undo that",
-			params: "action.address address.whole! namespace.address dryRun confirm.address refuseAtOnce for.drain reason.maintenance wait.drain restart.drain",
+			params: "action.address address.network! namespace.address dryRun confirm.address refuseAtOnce for.drain reason.maintenance wait.drain restart.drain",
 			answer: "AddressChange",
 		},
 	}},
@@ -271,6 +271,7 @@ var parameters = map[string][2]string{
 	"for.drain":            {"string", "The time limit of a drain or of maintenance, such as 2m. There is none by default."},
 	"reason.maintenance":   {"string", "Why the address is in maintenance; up to 500 characters."},
 	"wait.drain":           {"string", "Delay the answer: auto waits for the acknowledgements of the subscribers and for the caches of the callers, push only for the former. A duration of up to 10m waits for that time."},
+	"address.network":      {"string", "IP for a machine, or IP:PORT for a process. The actions maintain and undrain also take a network, such as 10.8.0.0/24."},
 	"address.whole":        {"string", "IP for a machine, or IP:PORT for a process."},
 	"namespace.address":    {"string", "Only this namespace; all by default. IP:PORT needs a namespace or * if it is registered in several."},
 	"refuseAtOnce":         {"boolean", "Do not wait up to 50 s for awaited instances before refusing to take the last available instance."},

@@ -25,8 +25,9 @@ import (
 type addressAction struct {
 	cmd         *cobra.Command
 	dryRun, yes bool
-	at          endpoint // set by run
-	command     []string // of `drain ADDRESS -- COMMAND`
+	at          endpoint     // set by run
+	network     netip.Prefix // set by applies; valid if the address is a network
+	command     []string     // of `drain ADDRESS -- COMMAND`
 }
 
 // addAddressForm lets a command take an address without a service.
@@ -47,8 +48,9 @@ ports (IP:PORT). It covers all namespaces unless you specify one. The history re
 	return a
 }
 
-// applies reports whether the arguments have only an address. It refuses the flags of the other form.
-func (a *addressAction) applies(args []string) (bool, error) {
+// applies reports whether the arguments have only an address. It refuses the flags of the other form. It rewrites
+// a network in args to its standard spelling.
+func (a *addressAction) applies(args []string) (isWhole bool, err error) {
 	others := []string{"dry-run", "yes", "keep"}
 	advice := "this flag applies only to a whole machine or process; omit the service"
 	if len(args) == 1 {
@@ -60,7 +62,10 @@ func (a *addressAction) applies(args []string) (bool, error) {
 			return false, program.Usagef("%s: %s", name, advice)
 		}
 	}
-	return len(args) == 1, nil
+	if len(args) == 1 {
+		args[0], err = a.readNetwork(args[0])
+	}
+	return len(args) == 1, err
 }
 
 // namespace returns the namespace to which the action is limited; empty for all.
@@ -90,7 +95,9 @@ func parseWholeAddress(text string) (at endpoint, ok bool) {
 func (a *addressAction) run(ctx context.Context, c *remote.Client, action, address string, options url.Values) (change opsv1.AddressChange, err error) {
 	var isAddress bool
 	a.at, isAddress = parseWholeAddress(address)
-	if !isAddress {
+	if a.network.IsValid() {
+		a.at = endpoint{host: address}
+	} else if !isAddress {
 		return change, program.Usagef("%s: %q is not an address; write `rollcall %[1]s SERVICE IP:PORT`, or only IP or IP:PORT", a.cmd.Name(), address)
 	}
 	send := func(dryRun bool) (done opsv1.AddressChange, err error) {
@@ -98,7 +105,7 @@ func (a *addressAction) run(ctx context.Context, c *remote.Client, action, addre
 		form.Set("refuseAtOnce", "true") // the command waits, so that it can say why
 		maps.Copy(form, options)
 		err = c.Submit(ctx, http.MethodPost, "/address/"+action, form, &done)
-		return done, err
+		return done, a.explainOldServer(c, err)
 	}
 	change, needsConsent, err := a.sendAfterWaits(ctx, c, send)
 	if err != nil {
@@ -143,6 +150,14 @@ func describeLast(instances []opsv1.AddressInstance) string {
 	return strings.Join(names[:named], ", ") + andMore(len(names)-named)
 }
 
+// whyNeeded says which services need the address.
+func (a *addressAction) whyNeeded(change *opsv1.AddressChange) string {
+	if a.network.IsValid() {
+		return fmt.Sprintf("%s has all available instances of %s", a.at, describeLast(change.Instances))
+	}
+	return fmt.Sprintf("%s is the last available instance of %s", a.at, describeLast(change.Instances))
+}
+
 func isLast(i opsv1.AddressInstance) bool { return i.Last }
 
 // predictRefusal says after a dry run why the real run would not succeed.
@@ -150,7 +165,7 @@ func (a *addressAction) predictRefusal(c *remote.Client, change *opsv1.AddressCh
 	if !a.yes && len(change.Awaited) > 0 {
 		fmt.Fprintf(c.Notes, "warning: without --yes, this command would be refused unless %s reconnects\n", describeInterrupted(change.Awaited))
 	} else if !a.yes && slices.ContainsFunc(change.Instances, isLast) {
-		fmt.Fprintf(c.Notes, "warning: %s is the last available instance of %s. Without --yes, this command would be refused\n", a.at, describeLast(change.Instances))
+		fmt.Fprintf(c.Notes, "warning: %s. Without --yes, this command would be refused\n", a.whyNeeded(change))
 	}
 	if change.Forbidden > 0 {
 		fmt.Fprintf(c.Notes, "warning: this command would fail, because you have no write permission for %d of the instances at %s\n", change.Forbidden, a.at)
@@ -159,8 +174,7 @@ func (a *addressAction) predictRefusal(c *remote.Client, change *opsv1.AddressCh
 
 // askForConsent returns the error for an action that would take the last available instance from services.
 func (a *addressAction) askForConsent(c *remote.Client, address string, change *opsv1.AddressChange) error {
-	refusal := fmt.Sprintf("was changed, because %s is the last available instance of %s. To continue anyway, run `%s`",
-		a.at, describeLast(change.Instances), a.lineWithConsent(c, address))
+	refusal := fmt.Sprintf("was changed, because %s. To continue anyway, run `%s`", a.whyNeeded(change), a.lineWithConsent(c, address))
 	if len(change.Awaited) > 0 {
 		return fmt.Errorf("%s did not reconnect in time, or did not stay. Nothing %s", describeInterrupted(change.Awaited), refusal)
 	}
@@ -197,7 +211,7 @@ func (a *addressAction) flagsWithConsent() []string {
 	return words
 }
 
-func addressRows(w io.Writer, action string, change *opsv1.AddressChange) {
+func changedRows(w io.Writer, change *opsv1.AddressChange) {
 	if len(change.Instances) > 0 {
 		table.Row(w, "INSTANCE", "APPLICATION", "NAMESPACE", "SERVICE", "REMARK")
 	}
@@ -207,6 +221,14 @@ func addressRows(w io.Writer, action string, change *opsv1.AddressChange) {
 			remark = "last available"
 		}
 		table.Row(w, table.HostPort(i.IP, i.Port), i.Application, i.Namespace, nameOf(i.Service), remark)
+	}
+}
+
+func addressRows(w io.Writer, action string, change *opsv1.AddressChange) {
+	if len(change.Applications) > 0 {
+		impactRows(w, change)
+	} else {
+		changedRows(w, change)
 	}
 	outcome := "changed"
 	ending := "has ended"

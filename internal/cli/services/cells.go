@@ -66,7 +66,9 @@ func remarks(i *opsv1.InstanceState) string {
 	if !i.Enabled {
 		words = append(words, "disabled")
 	}
-	if i.Maintenance != nil {
+	if m := i.Maintenance; m != nil && m.Network {
+		words = append(words, networkRemark(m))
+	} else if m != nil {
 		words = append(words, "in maintenance")
 	}
 	if i.Override != nil && i.Override.Drained {

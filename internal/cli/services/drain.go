@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -49,6 +50,8 @@ whether the process is still drained.
 
 --keep puts the address into maintenance until you run "rollcall undrain". Instances that
 register there later are also drained. "rollcall maintenance" lists everything out of traffic.
+With --keep, the address may be a network, such as 10.8.0.0/24. --dry-run then shows how many
+processes of each application would leave traffic, and how many would stay.
 
 --deregister cannot remove the instance of a connected gRPC client. Such an instance stays
 drained, and the exit code is 1.
@@ -59,7 +62,8 @@ To prepare a Rollcall server for a restart, use "rollcall members drain".`,
 		Example: `  rollcall drain 10.0.0.7:8080 -- systemctl restart orders
   rollcall drain orders 10.0.0.7:8080
   rollcall drain --wait 30s --deregister orders 10.0.0.7:8080
-  rollcall drain --keep --reason 'new disk' 10.0.0.7`,
+  rollcall drain --keep --reason 'new disk' 10.0.0.7
+  rollcall drain --keep --reason 'office VPN' -n test 10.8.0.0/24`,
 		Args: program.Args(2, 2),
 	}
 	d := drain{}
@@ -79,21 +83,18 @@ To prepare a Rollcall server for a restart, use "rollcall members drain".`,
 	flags.DurationVar(&d.wait.fixed, "wait", 0, "Wait for this fixed time, instead of waiting for the callers.")
 	flags.BoolVar(&d.deregister, "deregister", false, "Deregister the instance after the wait.")
 	flags.StringVar(&d.limit, "for", "", "End the drain after this `duration`, such as 10m or 2d.")
-	flags.BoolVar(&d.keep, "keep", false, "Put the address into maintenance, which also drains instances that register later.")
+	flags.BoolVar(&d.keep, "keep", false, "Put the address or network into maintenance, which also drains instances that register later.")
 	flags.StringVarP(&d.reason, "reason", "m", "", "With --keep: a `text` that explains the maintenance to other operators.")
 	argcheck.Refuse(flags, "for")
 	return remote.SDKCommand(p, cmd, "http", func(ctx context.Context, c *remote.Client, args []string) error {
 		d.wait.isFixed = flags.Changed("wait")
 		args, whole.command = splitCommand(cmd, args)
-		if err := cmp.Or(d.check(), d.checkCommand(whole)); err != nil {
+		isWhole, err := whole.applies(args)
+		if err := cmp.Or(d.check(), err, d.checkCommand(whole)); err != nil {
 			return err
 		}
 		if !d.wait.isFixed {
 			c.ExtendTimeout(pollingWait)
-		}
-		isWhole, err := whole.applies(args)
-		if err != nil {
-			return err
 		}
 		if whole.command != nil {
 			r := restart{drain: &d, process: p, client: c, whole: whole, address: args[0]}
@@ -274,6 +275,7 @@ func UndrainCommand(p *program.Process) *cobra.Command {
 It does not enable a disabled instance or change metadata.
 
 To end maintenance, specify the address and namespace that you passed to "rollcall drain --keep".
+For a network, such as 10.8.0.0/24, this ends no drain or other maintenance within the network.
 
 On a Nacos server, undrain changes the weight from 0 to 1.`,
 		Example: `  rollcall undrain orders 10.0.0.7:8080`,
@@ -304,18 +306,30 @@ func undrainAddress(ctx context.Context, c *remote.Client, whole *addressAction,
 	if err != nil {
 		return err
 	}
-	hasChanged := len(change.Instances)+len(change.Ended) > 0
 	var failures []error
 	for i := range change.Maintenance {
 		m := &change.Maintenance[i]
-		isPart := m.Port != 0 && whole.at.port == "" || m.Namespace != "" && whole.within(c) == "" && hasChanged
-		if !isPart && !change.DryRun {
+		if !whole.isPart(c, m, &change) && !change.DryRun {
 			failures = append(failures, errors.New(staysInMaintenance(c, m)))
 			continue
 		}
 		fmt.Fprintln(c.Notes, "note:", staysInMaintenance(c, m))
 	}
 	return errors.Join(failures...)
+}
+
+// isPart reports whether a mark that stays after an undrain covers only a part of what the user has named.
+func (a *addressAction) isPart(c *remote.Client, m *opsv1.Maintenance, change *opsv1.AddressChange) bool {
+	hasChanged := len(change.Instances)+len(change.Ended) > 0
+	isOneNamespace := m.Namespace != "" && a.within(c) == "" && hasChanged
+	switch {
+	case a.network.IsValid():
+		return isOneNamespace || hasChanged && (!m.Network || networkOf(m).Bits() > a.network.Bits())
+	case m.Network:
+		return isOneNamespace && !slices.ContainsFunc(change.Instances, func(i opsv1.AddressInstance) bool { return i.Namespace == m.Namespace })
+	default:
+		return isOneNamespace || m.Port != 0 && a.at.port == ""
+	}
 }
 
 func undrainInstance(ctx context.Context, c *remote.Client, r *registration) error {

@@ -326,7 +326,7 @@ func (e *entry) words() (kind string, service opsv1.Service, about, why string) 
 		about = table.HostPort(v.Instance.IP, v.Instance.Port)
 	}
 	if v.Others > 0 {
-		about += " and " + strconv.Itoa(v.Others) + " more at that address"
+		about += " and " + strconv.Itoa(v.Others) + " more at " + cmp.Or(v.Cause.Detail, "that address")
 	}
 	why = plainCause(v.Cause.Text)
 	byOperator := strings.HasPrefix(v.Kind, "override")

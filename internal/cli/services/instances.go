@@ -66,7 +66,8 @@ func noteLeftOut(ctx context.Context, c *remote.Client, s serviceName, filter *i
 	}
 	noteLeaderless(c, all.Leaderless)
 	count := map[string]int{}
-	for _, i := range slices.DeleteFunc(all.Instances, filter.drops) {
+	selected := slices.DeleteFunc(all.Instances, filter.drops)
+	for _, i := range selected {
 		if i.Awaited != nil {
 			fmt.Fprintf(c.Notes, "note: %s is %s\n", table.Printable(table.HostPort(i.IP, i.Port)), describeWait(i.Awaited))
 		}
@@ -79,6 +80,7 @@ func noteLeftOut(ctx context.Context, c *remote.Client, s serviceName, filter *i
 	for _, state := range slices.Sorted(maps.Keys(count)) {
 		fmt.Fprintf(c.Notes, "note: %s instances are left out (%d); `%s` shows all\n", state, count[state], c.Hint("instances list", nil, s.String()))
 	}
+	noteNetworks(c, selected)
 }
 
 func listInstancesCommand(p *program.Process) *cobra.Command {

@@ -86,7 +86,7 @@ func (m *machine) marks(ctx context.Context, c *remote.Client) ([]opsv1.Maintena
 	noteLeaderless(c, all.Leaderless)
 	marks := []opsv1.Maintenance{}
 	for _, mark := range all.Maintenance {
-		if m.has(mark.IP) && (m.port == "" || mark.Port == 0 || slices.Contains(mark.Ports, int32(m.number))) {
+		if isInNetwork(&mark, m.host) || m.has(mark.IP) && (m.port == "" || mark.Port == 0 || slices.Contains(mark.Ports, int32(m.number))) {
 			marks = append(marks, mark)
 		}
 	}

@@ -21,8 +21,8 @@ func MaintenanceCommand(p *program.Process) *cobra.Command {
 	return remote.Command(p, &cobra.Command{
 		Use:   "maintenance",
 		Short: "List everything that is out of traffic",
-		Long: `List everything that is out of traffic: machines and processes in maintenance, drains, and
-instances that are disabled or have the weight 0. The list covers all namespaces unless you
+		Long: `List everything that is out of traffic: networks, machines and processes in maintenance, drains,
+and instances that are disabled or have the weight 0. The list covers all namespaces unless you
 specify one. For each entry, it shows the command that restores traffic.
 
 "not registered" means that an instance is absent, and will be out of traffic if it returns.`,

@@ -45,7 +45,7 @@ func splitCommand(cmd *cobra.Command, args []string) (operands, command []string
 	}
 	_, isAddress := parseWholeAddress(args[0])
 	_, notInstance := netip.ParseAddrPort(args[1]) // a service may be named like an address
-	if !isAddress || notInstance == nil {
+	if !isAddress && !looksLikeNetwork(args[0]) || notInstance == nil {
 		return args, nil
 	}
 	return args[:1], args[1:]

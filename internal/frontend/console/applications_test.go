@@ -105,6 +105,7 @@ func testApplications(t *testing.T, chromium context.Context) {
 	}
 	useMap(p)
 	drainMachine(p)
+	drainNetwork(p)
 	before := placesOnMap(p, mall, ".box.ok")
 	f.breakMall(p)
 	if after := placesOnMap(p, mall, ".box.bad"); after != before {
@@ -202,6 +203,24 @@ func drainMachine(p *tab) {
 	p.confirm("Undrain")
 	p.until(`!document.querySelector('#maintenance')`)
 	p.see(".filters output", "50 of 50")
+}
+
+func drainNetwork(p *tab) {
+	p.click(".head button", "machine")
+	p.fill("dialog input[name=address]", "10.40.9.11/31")
+	p.see("dialog .plan", "write 10.40.9.10/31")
+	p.fill("dialog input[name=address]", "10.40.0.0/16")
+	p.see("dialog .preview li", "traffic, 0 will stay")
+	p.until(`document.querySelector('dialog footer .primary').disabled`)
+	p.fill("dialog input[name=address]", "10.8.0.0/24")
+	p.fill("dialog input[name=reason]", "VPN")
+	p.see("dialog .plan", "No process would leave")
+	p.see("dialog pre", "rollcall drain 10.8.0.0/24 --keep --reason VPN")
+	p.confirm("Drain")
+	p.see("#maintenance tbody tr", "10.8.0.0/24")
+	p.click("#maintenance button", "Undrain")
+	p.confirm("Undrain")
+	p.until(`!document.querySelector('#maintenance')`)
 }
 
 func followOutage(p *tab) {

@@ -114,6 +114,7 @@ func foldRepeats(events []opsv1.Event) []opsv1.Event {
 func foldActions(events []opsv1.Event) []opsv1.Event {
 	type registration struct {
 		opsv1.Service
+		ip      string
 		port    int32
 		cluster string
 	}
@@ -122,18 +123,19 @@ func foldActions(events []opsv1.Event) []opsv1.Event {
 		time  int64
 		seen  map[registration]bool
 	}
-	open := map[string]*action{} // by IP address
+	open := map[string]*action{} // by IP address or network
 	folded := events[:0]
 	for _, e := range events {
 		if e.Instance == nil || !traffic.IsAddressOp(e.Cause.Op) {
 			folded = append(folded, e)
 			continue
 		}
-		changed := registration{e.Service, e.Instance.Port, e.Instance.Cluster}
-		a := open[e.Instance.IP]
+		changed := registration{e.Service, e.Instance.IP, e.Instance.Port, e.Instance.Cluster}
+		address := cmp.Or(e.Cause.Detail, e.Instance.IP) // the detail of such a cause is a network
+		a := open[address]
 		if a == nil || folded[a.index].Cause.Text != e.Cause.Text || a.seen[changed] || max(e.Time-a.time, a.time-e.Time) > actionPause {
 			a = &action{index: len(folded), seen: map[registration]bool{}}
-			open[e.Instance.IP] = a
+			open[address] = a
 			folded = append(folded, e)
 		} else {
 			folded[a.index].Others++

@@ -56,6 +56,9 @@ func (s *sentences) maintenance(q *Question, e *opsv1.Explanation) {
 	for _, m := range marks {
 		address := registry.MarkKey{IP: m.IP, Port: m.Port}.Address()
 		text := address + " has been in maintenance since " + stamp(m.Since)
+		if m.Network {
+			text = "The network " + text
+		}
 		if m.Until != 0 {
 			text += " until " + stamp(m.Until)
 		}

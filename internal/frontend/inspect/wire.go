@@ -83,9 +83,14 @@ func WireMark(m *registry.Mark) *opsv1.Maintenance {
 	if m == nil {
 		return nil
 	}
-	return &opsv1.Maintenance{
+	out := &opsv1.Maintenance{
 		IP: m.IP, Port: m.Port, Ports: m.Ports, Namespace: m.Namespace, Author: m.Author, Reason: m.Reason, Since: m.Since, Until: m.Until,
 	}
+	if m.IsNetwork() {
+		out.IP = m.Address() // the commands of v1.0 print this field as it is
+		out.Network = true
+	}
+	return out
 }
 
 func wireCode(c phrase.Code) *opsv1.Phrase { return phrase.Decode[opsv1.Phrase](c) }

@@ -103,6 +103,8 @@ type Plan struct {
 	// Mark is the mark that is added, or nil. Ends are the marks that end.
 	Mark *registry.Mark
 	Ends []*registry.Mark
+	// Impacts is set if the plan adds the mark of a network.
+	Impacts []Impact
 	// OtherPorts may belong to the process that is taken out of traffic, but the plan leaves them alone.
 	OtherPorts []int32
 	// Elsewhere are the available instances at the address that stay in traffic, because they are in other namespaces.
@@ -171,8 +173,11 @@ func (e *MarkForbiddenError) Phrase() phrase.Phrase {
 		"维护会覆盖在该地址注册的所有实例，因此需要对所有服务的写权限；请指定一个您拥有该权限的命名空间。")
 }
 
-// PlanAddress plans an order for all instances of a machine or a process.
+// PlanAddress plans an order for all instances of a network, a machine or a process.
 func (c *Controller) PlanAddress(ctx context.Context, order Order, a Address, mayChange Permit) (*Plan, error) {
+	if a.Network.IsValid() {
+		return c.planNetwork(ctx, order, a, mayChange)
+	}
 	if order.beginsRestart() {
 		return c.planRestart(ctx, order, a, mayChange)
 	}
@@ -233,6 +238,11 @@ func (c *Controller) checkMarkAddress(a Address, targets []Target) error {
 			phrase.New("mark-no-ip", "address: %{address}.64q is not an IP address, and no instance is registered with that name",
 				"{address} 不是 IP 地址，也没有实例用这个名称注册。", a.IP))
 	}
+	return c.checkMarkNamespace(a)
+}
+
+// checkMarkNamespace refuses a mark in a namespace that nothing uses.
+func (c *Controller) checkMarkNamespace(a Address) error {
 	_, exists := c.store.NamespaceByID(a.Namespace)
 	if a.Namespace == "" || a.Namespace == registry.DefaultNamespace || exists || slices.Contains(c.store.ServiceNamespaces(), a.Namespace) {
 		return nil
@@ -282,16 +292,21 @@ func (c *Controller) addTargets(plan *Plan, targets []Target) error {
 		if !change.IsZero() || plan.order.Action == Drain && c.others != nil {
 			plan.command.Changes = append(plan.command.Changes, change)
 		}
-		if change.IsZero() && !plan.marksChange(t) {
-			plan.Unchanged = append(plan.Unchanged, t)
-			continue
-		}
-		plan.Steps = append(plan.Steps, Step{Target: t})
+		plan.add(t, !change.IsZero() || plan.marksChange(t))
 	}
 	if plan.order.Action.TakesOut() {
 		c.markLastInstances(plan)
 	}
 	return nil
+}
+
+// add adds an instance as a step, or as unchanged.
+func (p *Plan) add(t Target, changes bool) {
+	if changes {
+		p.Steps = append(p.Steps, Step{Target: t})
+	} else {
+		p.Unchanged = append(p.Unchanged, t)
+	}
 }
 
 // changeOf returns the change of the override of an instance. registered is the instance without its override,
@@ -327,6 +342,9 @@ func (c *Controller) Carry(ctx context.Context, cause command.Cause, plan *Plan,
 	var guarded []registry.ServiceKey
 	if !confirmed {
 		guarded = plan.services()
+	}
+	if network := plan.address.Network; network.IsValid() {
+		cause.Detail = network.String() // for the history of each instance
 	}
 	cmd := plan.command
 	cmd.Meta = registry.Meta{At: c.core.Now(), Cause: cause}

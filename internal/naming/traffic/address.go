@@ -3,6 +3,7 @@ package traffic
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -12,9 +13,11 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// Address selects a machine or a process.
+// Address selects a network, a machine or a process.
 type Address struct {
 	IP string
+	// Network is set instead of IP and Port; see [registry.MarkKey].
+	Network netip.Prefix
 	// Port is any port of the process; 0 for the machine.
 	Port int32
 	// Namespace is empty for all namespaces.
@@ -24,7 +27,7 @@ type Address struct {
 }
 
 func (a Address) markKey() registry.MarkKey {
-	return registry.MarkKey{IP: registry.CanonicalIP(a.IP), Port: a.Port, Namespace: a.Namespace}
+	return registry.MarkKey{IP: registry.CanonicalIP(a.IP), Network: a.Network, Port: a.Port, Namespace: a.Namespace}
 }
 
 func (a Address) includes(namespace string) bool {
@@ -55,7 +58,10 @@ func (t Target) isDubbo() bool { return application.PartOf(t.Service, t.Instance
 func (t Target) compare(o Target) int {
 	a := t.Instance
 	b := o.Instance
-	return cmp.Or(strings.Compare(t.Service.String(), o.Service.String()), strings.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port), strings.Compare(a.Cluster, b.Cluster))
+	if t.Service != o.Service {
+		return strings.Compare(t.Service.String(), o.Service.String())
+	}
+	return cmp.Or(strings.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port), strings.Compare(a.Cluster, b.Cluster))
 }
 
 // instancesAt returns the instances of a machine or a process, sorted; see [application.ProcessesAt].
@@ -165,20 +171,23 @@ func portsOf(a Address, targets []Target) []int32 {
 	return slices.Compact(ports)
 }
 
-// MarksAt returns those of all marks that cover a machine or a process, or a part of it. It changes all.
+// MarksAt returns those of all marks that cover an address, or a part of it. It changes all.
 func MarksAt(all []*registry.Mark, a Address) []*registry.Mark {
-	ip := registry.CanonicalIP(a.IP)
+	at := a.markKey()
 	return slices.DeleteFunc(all, func(m *registry.Mark) bool {
-		overlaps := m.IP == ip && (a.Port == 0 || m.CoversPort(a.Port)) && (m.Namespace == "" || a.includes(m.Namespace))
+		sharesIP := m.CoversIP(at.IP) || at.CoversIP(m.IP) || m.Network.Overlaps(at.Network)
+		overlaps := sharesIP && (a.Port == 0 || m.CoversPort(a.Port)) && (m.Namespace == "" || a.includes(m.Namespace))
 		return !overlaps
 	})
 }
 
 // marksOf returns the marks that were made for this very address and namespace. A mark of a machine does not end with one of its
-// processes, nor the other way round, because each has a reason of its own.
+// processes, nor the other way round, because each has a reason of its own. Neither ends the mark of its network.
 func (c *Controller) marksOf(a Address) []*registry.Mark {
 	marks := MarksAt(c.store.Marks(), a)
-	return slices.DeleteFunc(marks, func(m *registry.Mark) bool { return (m.Port == 0) != (a.Port == 0) || m.Namespace != a.Namespace })
+	return slices.DeleteFunc(marks, func(m *registry.Mark) bool {
+		return m.IsNetwork() || (m.Port == 0) != (a.Port == 0) || m.Namespace != a.Namespace
+	})
 }
 
 // CountAvailableSiblings counts the other instances of the process of an instance that are available.

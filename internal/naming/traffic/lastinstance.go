@@ -28,39 +28,26 @@ func (c *Controller) markLastInstances(plan *Plan) {
 		hasInterfaces = hasInterfaces || application.IsInterface(step.Service)
 	}
 	mayPass := true
+	remainders := map[registry.ServiceKey]*remainder{}
 	for n := range plan.Steps {
 		step := &plan.Steps[n]
-		view := c.store.View(step.Service)
-		if view == nil || !step.Instance.IsAvailable() {
-			continue
+		if remainders[step.Service] == nil {
+			remainders[step.Service] = c.remainderOf(step.Service, taken)
 		}
-		awaited := c.store.Awaited(step.Service)
-		isLastWith := func(value func(*registry.Instance) string) bool {
-			return step.Instance.AnyEntry(func(own *registry.Instance) bool {
-				want := value(own)
-				replaces := func(entry *registry.Instance) bool { return entry.IsAvailable() && value(entry) == want }
-				return own.IsAvailable() && !slices.ContainsFunc(view.Instances, func(i *registry.Instance) bool {
-					return !taken[targetID{step.Service, i.Key()}] && awaited[i.Key().Identity()] == nil && i.AnyEntry(replaces)
-				})
-			})
-		}
-		switch {
-		case isLastWith(func(*registry.Instance) string { return "" }):
+		switch rest := remainders[step.Service]; {
+		case rest == nil || !step.Instance.IsAvailable():
+		case len(rest.available) == 0:
 			step.IsLast = true
-			plan.OthersDrained = max(plan.OthersDrained, countDrained(view))
-			next := slices.IndexFunc(view.Instances, func(i *registry.Instance) bool {
-				w := awaited[i.Key().Identity()]
-				return !taken[targetID{step.Service, i.Key()}] && w != nil && mayServe(i, w)
-			})
-			mayPass = mayPass && next >= 0
+			plan.OthersDrained = max(plan.OthersDrained, rest.drained)
+			mayPass = mayPass && rest.awaited != nil
 			if mayPass {
-				plan.Awaited = append(plan.Awaited, Interrupted{Service: step.Service, Instance: view.Instances[next].Key(), IsAwaited: true})
+				plan.Awaited = append(plan.Awaited, Interrupted{Service: step.Service, Instance: rest.awaited.Key(), IsAwaited: true})
 			}
-		case application.IsInterface(step.Service) && isLastWith(metadataValue("protocol")):
+		case application.IsInterface(step.Service) && rest.lacks(SubsetProtocol, step.Instance):
 			step.LastOf = SubsetProtocol
-		case step.isDubbo() && !hasInterfaces && isLastWith(metadataValue("dubbo.metadata.revision")):
+		case step.isDubbo() && !hasInterfaces && rest.lacks(SubsetRevision, step.Instance):
 			step.LastOf = SubsetRevision
-		case isLastWith(func(i *registry.Instance) string { return i.Cluster }):
+		case rest.lacks(SubsetCluster, step.Instance):
 			step.LastOf = SubsetCluster
 		}
 	}
@@ -70,19 +57,62 @@ func (c *Controller) markLastInstances(plan *Plan) {
 	}
 }
 
-func countDrained(view *registry.View) (count int) {
-	for _, i := range view.Instances {
-		if i.Drained {
-			count++
-		}
-	}
-	return count
+// remainder is what a plan leaves of a service. It is computed once, because a network may take thousands of instances.
+type remainder struct {
+	available []*registry.Instance // the available entries that are not awaited
+	awaited   *registry.Instance   // an instance that would serve if its client returned, or nil
+	drained   int                  // counts the instances that are drained already
+	has       map[subsetValue]bool // what [remainder.lacks] has found so far
 }
 
-// metadataValue returns a function that reads one key of an instance's metadata.
-func metadataValue(key string) func(*registry.Instance) string {
-	return func(i *registry.Instance) string {
-		value, _ := i.Metadata.Get(key)
-		return value
+type subsetValue struct {
+	subset Subset
+	value  string
+}
+
+// remainderOf returns what stays of a service without the taken instances; nil if there is no such service.
+func (c *Controller) remainderOf(service registry.ServiceKey, taken map[targetID]bool) *remainder {
+	view := c.store.View(service)
+	if view == nil {
+		return nil
 	}
+	rest := &remainder{has: map[subsetValue]bool{}}
+	awaited := c.store.Awaited(service)
+	for _, i := range view.Instances {
+		switch w := awaited[i.Key().Identity()]; {
+		case i.Drained:
+			rest.drained++
+		case taken[targetID{service, i.Key()}]:
+		case w == nil:
+			rest.available = slices.AppendSeq(rest.available, i.Entries())
+		case rest.awaited == nil && mayServe(i, w):
+			rest.awaited = i
+		}
+	}
+	rest.available = slices.DeleteFunc(rest.available, func(entry *registry.Instance) bool { return !entry.IsAvailable() })
+	return rest
+}
+
+// lacks reports whether an available entry of an instance has no replacement in its subset.
+func (r *remainder) lacks(subset Subset, i *registry.Instance) bool {
+	return i.AnyEntry(func(own *registry.Instance) bool {
+		want := subsetValue{subset, subset.valueOf(own)}
+		if _, isKnown := r.has[want]; !isKnown {
+			r.has[want] = slices.ContainsFunc(r.available, func(entry *registry.Instance) bool { return subset.valueOf(entry) == want.value })
+		}
+		return own.IsAvailable() && !r.has[want]
+	})
+}
+
+// valueOf returns the cluster, the protocol or the revision of an entry.
+func (s Subset) valueOf(entry *registry.Instance) (value string) {
+	switch s {
+	case SubsetCluster:
+		value = entry.Cluster
+	case SubsetProtocol:
+		value, _ = entry.Metadata.Get("protocol")
+	case SubsetRevision:
+		value, _ = entry.Metadata.Get("dubbo.metadata.revision")
+	}
+	return value
 }

@@ -59,6 +59,9 @@ func isRestartID(id string) bool {
 // RestartState describes the instances at an address that a user may change, for the restart with an ID. sinceEnd is the
 // time since the restart command ended. If it is 0, neither heartbeats nor probes are considered.
 func (c *Controller) RestartState(ctx context.Context, id string, a Address, mayChange Permit, sinceEnd time.Duration, probe ProbeFunc) (RestartState, error) {
+	if a.Network.IsValid() {
+		return RestartState{}, networkNeedsMark(a)
+	}
 	if err := c.core.Sync(ctx); err != nil {
 		return RestartState{}, err
 	}

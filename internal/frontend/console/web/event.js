@@ -71,7 +71,7 @@ export function time(ms) {
 export function subject(e, note = nothing) {
   const i = e.instance
   if (e.config) return html`<a href=${configLink(e.config, { tab: 'versions', version: e.config.version })}>${name(e.config.dataId)}</a> <small>v${e.config.version}</small> ${note} ${place(e.config)}`
-  if (e.others) return html`<span class="address">${plain(i.ip)}</span> ${t('address.instances', { n: e.others + 1 })}`
+  if (e.others) return html`<span class="address">${plain(e.cause.detail || i.ip)}</span> ${t('address.instances', { n: e.others + 1 })}`
   return html`${i ? html`<a class="address" href=${instanceLink(e, i)}>${plain(endpoint(i))}</a> ` : nothing}
     ${e.service ? html`<a href=${serviceLink(e)}>${name(e.service)}</a>` : nothing}
     ${note} ${place(e)}`

@@ -25,7 +25,8 @@ export function standing(i) {
   }
   if (i.maintenance) {
     marks.push(mark('off', t('maintenance')))
-    reasons.push(aboutMark(i.maintenance))
+    const network = i.maintenance.network && t('maintenance.network', { address: plain(i.maintenance.ip) })
+    reasons.push(...[network, aboutMark(i.maintenance)].filter(Boolean))
   } else if (i.drained) {
     marks.push(mark('off', t('drained')))
     if (i.override?.drainedUntil) reasons.push(t('drained.until', { time: when(i.override.drainedUntil) }))

@@ -3,6 +3,7 @@ package ops
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -39,7 +40,7 @@ func (a *API) drainRoutes() []httpd.Route {
 	}
 }
 
-// changeAddress answers POST /rollcall/v1/address/{action}. Parameters: address (IP or IP:PORT), namespace
+// changeAddress answers POST /rollcall/v1/address/{action}. Parameters: address (IP, IP:PORT or a network), namespace
 // (all by default), dryRun, confirm, refuseAtOnce, restart, and those of [readOrder] and [readWait].
 func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	p := x.Params()
@@ -105,6 +106,10 @@ func (a *API) planAddress(x *httpd.Exchange, order traffic.Order, address traffi
 	if order.Action == traffic.Undrain && (order.Restart != "" || slices.ContainsFunc(traffic.MarksAt(a.cfg.Naming.Marks(), address), mayEnd)) {
 		plan.Forbidden = 0
 		return plan, nil // the drain of the restart has ended by itself, or the answer names the marks that stay
+	}
+	if address.Network.IsValid() {
+		return nil, opswire.NewRefusal(404, phrase.New("network-not-marked", "%{network}s is not in maintenance; `rollcall maintenance -n '*'` lists all namespaces",
+			"{network} 没有处于维护中；`rollcall maintenance -n '*'` 会列出所有命名空间的维护。", address.Network.String()))
 	}
 	// The answer is the same if the user may change none, so that it tells nothing about the others.
 	refusal := opswire.NewRefusal(404,
@@ -296,10 +301,14 @@ func readOrder(p *httpd.Params, action traffic.Action) (traffic.Order, error) {
 
 // readAddress reads the parameters address and namespace.
 func readAddress(p *httpd.Params) (traffic.Address, error) {
-	text := strings.TrimSpace(p.Optional("address", ""))
-	a := traffic.Address{IP: strings.TrimSuffix(strings.TrimPrefix(text, "["), "]"), Namespace: selection(p).Namespace}
+	given := strings.TrimSpace(p.Optional("address", ""))
+	network, text, err := textvalue.ParseNetwork(given)
+	if err != nil {
+		return traffic.Address{}, opswire.NewRefusal(400, phrase.Of(fmt.Errorf("address: %.64q %w", given, err)))
+	}
+	a := traffic.Address{IP: strings.TrimSuffix(strings.TrimPrefix(text, "["), "]"), Network: network, Namespace: selection(p).Namespace}
 	a.SpansNamespaces = p.Optional("namespace", "") == "*"
-	if _, err := netip.ParseAddr(a.IP); err == nil || a.IP != "" && !strings.Contains(text, ":") {
+	if _, err := netip.ParseAddr(a.IP); err == nil || network.IsValid() || a.IP != "" && !strings.Contains(text, ":") {
 		return a, nil
 	}
 	host, digits, err := net.SplitHostPort(text)
@@ -415,6 +424,10 @@ func wirePlan(plan *traffic.Plan) opsv1.AddressChange {
 			ClientInstance: inspect.WireAddress(step.Service, i.Key()),
 			Application:    cmp.Or(step.Application, application.OfInstance(step.Service, i).Name), Last: step.IsLast, LastOf: string(step.LastOf), MirroredFrom: i.MirroredFrom(),
 		})
+	}
+	for _, i := range plan.Impacts {
+		name := opsv1.ApplicationName{Namespace: i.App.Namespace, Group: i.App.Group, Application: i.App.Name}
+		out.Applications = append(out.Applications, opsv1.ApplicationImpact{ApplicationName: name, Leaving: i.Leaving, Staying: i.Staying})
 	}
 	for _, m := range plan.Ends {
 		out.Ended = append(out.Ended, *inspect.WireMark(m))

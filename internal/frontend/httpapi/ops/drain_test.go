@@ -16,6 +16,7 @@ func TestDrainedInstancesAreInNoLookUp(t *testing.T) {
 	t.Parallel()
 	for _, action := range []string{
 		"address/drain?address=10.0.0.1", "address/maintain?address=10.0.0.1:80", "instances/drain?service=orders&instance=10.0.0.1:80",
+		"address/maintain?address=10.0.0.0/31",
 	} {
 		r := newQuietRig(t)
 		r.register("serviceName=orders", "ip=10.0.0.1", "port=80", "ephemeral=false", "clusterName=east")

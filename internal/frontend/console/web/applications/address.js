@@ -1,4 +1,4 @@
-// The dialog that takes a machine or a process out of traffic, or undoes that.
+// The dialog that takes a network, a machine or a process out of traffic, or undoes that.
 
 /** @import { FieldEvent } from '../types.js' */
 /** @import { AddressChange } from './types.js' */
@@ -15,6 +15,7 @@ import { may } from '../rights.js'
 import { ask, endpoint, fault, mark, name, place, plain, say } from '../ui.js'
 
 const actions = ['drain', 'undrain', 'disable', 'enable']
+const networkActions = ['drain', 'undrain']
 const typingPause = 250 // ms
 /** @type {Record<string, string>} */
 const opposites = { drain: 'undrain', disable: 'enable' }
@@ -39,7 +40,9 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
   let redraw = () => {}
   let timer = 0
   let asked = 0
-  const isMaintenance = () => action === 'drain' && isKept
+  // A network of one address counts as that address.
+  const isNetwork = () => address.includes('/') && !/^[\d.]+\/32\b|\/128\b/.test(address)
+  const isMaintenance = () => action === 'drain' && (isKept || isNetwork())
   const path = () => `address/${isMaintenance() ? 'maintain' : action}`
   // Only a user who may write all namespaces can mark them all.
   const mustLimit = () => isMaintenance() && !may('w', 'naming', '**', '*', '*')
@@ -77,12 +80,16 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
   const scope = () => choice(t('namespace'), html`
       ${mustLimit() ? nothing : segment(t('namespace.all'), !within(), () => { isLimitedToHome = false })}
       ${segment(t('address.only', { namespace: namespaceName(home) }), !!within(), () => { isLimitedToHome = true })}`)
-  const duration = () => html`${choice(t('address.lifetime'), html`
+  const duration = () => html`${isNetwork() ? nothing : choice(t('address.lifetime'), html`
       ${segment(t('address.until.limit'), !isKept, () => { isKept = false })}${segment(t('address.until.ended'), isKept, () => { isKept = true })}`)}
-    ${isKept ? html`<div class="fields">
+    ${isMaintenance() ? html`<div class="fields">
       <label>${t('maintenance.reason')}<input name="reason" maxlength="500" autocomplete="off" .value=${reason} @input=${(/** @type {FieldEvent} */ event) => { reason = event.target.value }}></label>
       <label>${t('address.limit')}<input name="limit" autocomplete="off" placeholder="2h" .value=${limit} @input=${(/** @type {FieldEvent} */ event) => { limit = event.target.value }}></label></div>`
     : drainLimitField(drainLimit, (value) => { drainLimit = value })}`
+  const explanation = () => {
+    if (isNetwork()) return action === 'undrain' ? 'address.network.undrain' : 'address.network.maintain'
+    return isMaintenance() ? 'address.maintain' : `address.${action}`
+  }
   const options = () => {
     if (isMaintenance()) return { namespace: within(), reason: reason.trim(), for: limit.trim() }
     return { namespace: within(), for: action === 'drain' ? drainLimit.trim() : '' }
@@ -97,11 +104,11 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
       redraw = draw
       return html`${target()}
         ${home === '*' ? nothing : scope()}
-        ${choice(t('actions'), actions.map((a) => segment(t(a), a === action, () => { action = a })))}
+        ${choice(t('actions'), (isNetwork() ? networkActions : actions).map((a) => segment(t(a), a === action, () => { action = a })))}
         ${action === 'drain' ? duration() : nothing}
-        <p class="muted">${t(isMaintenance() ? 'address.maintain' : `address.${action}`)}</p>
+        <p class="muted">${t(explanation())}</p>
         ${action === 'disable' ? lifetime(true) : nothing}
-        <div class="plan" aria-live="polite">${fault(error)}${plan ? planList(plan) : nothing}</div>
+        <div class="plan" aria-live="polite">${fault(error)}${plan ? html`${isNetwork() ? impactList(plan) : processList(plan)}${planNotes(plan)}` : nothing}</div>
         ${emptied() ? html`<label class="check banner bad"><input type="checkbox" name="confirm" .checked=${isConfirmed}
           @input=${(/** @type {FieldEvent} */ event) => { isConfirmed = event.target.checked }}>${t('address.last', { n: emptied() })}</label>` : nothing}`
     },
@@ -131,16 +138,38 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
  * Draws the applications that an action changes, each with its ports. Their services unfold.
  * @param {AddressChange} plan
  */
-function planList(plan) {
+function processList(plan) {
   const sorted = plan.instances.toSorted((a, b) => a.application.localeCompare(b.application) || a.port - b.port)
   const processes = [...Map.groupBy(sorted, (i) => JSON.stringify([i.namespace, i.application])).values()]
   /** @type {(list: AddressChange['instances']) => string} */
   const addresses = (list) => [endpoint(list[0]), ...[...new Set(list.map((i) => i.port))].slice(1)].join(', ')
-  return html`${processes.length ? html`<div class="preview"><ul>${processes.map((list) => html`<li><details>
+  return processes.length ? html`<div class="preview"><ul>${processes.map((list) => html`<li><details>
       <summary><strong>${name(list[0].application)}</strong> <span class="address">${plain(addresses(list))}</span> ${namespaceBadge(list[0].namespace)}
         <span class="badge">${t('services.count', { n: list.length })}</span> ${list.some((i) => i.last) ? mark('bad', t('address.last.one')) : nothing}</summary>
-      ${list.map((i) => html`<p class="data">${name(i.service)} ${place({ group: i.group })}</p>`)}</details></li>`)}</ul></div>` : html`<p>${t('address.nothing')}</p>`}
-    ${plan.ended?.map((m) => html`<p>${t('address.mark.ends', { address: plain(maintained(m)) })} <small>${aboutMark(m)}</small></p>`)}
+      ${list.map((i) => html`<p class="data">${name(i.service)} ${place({ group: i.group })}</p>`)}</details></li>`)}</ul></div>` : html`<p>${t('address.nothing')}</p>`
+}
+
+/**
+ * Draws how many processes of each application leave traffic with a network, and how many stay.
+ * @param {AddressChange} plan
+ */
+function impactList({ applications, instances, ended }) {
+  if (ended) return html`<p>${t('address.network.returning', { n: instances.length })}</p>`
+  if (!applications) return html`<p>${t('address.network.empty')}</p>`
+  /** @type {(a: { namespace: string, group: string, application: string }) => string} */
+  const keyOf = (a) => JSON.stringify([a.namespace, a.group, a.application])
+  const emptied = new Set(instances.filter((i) => i.last).map(keyOf))
+  return html`<div class="preview" tabindex="0"><ul>${applications.map((a) => html`<li><strong>${name(a.application)}</strong> ${place({ group: a.group })}
+    ${namespaceBadge(a.namespace)} ${t('address.network.impact', { n: a.leaving, staying: a.staying })}
+    ${emptied.has(keyOf(a)) ? mark('bad', t('address.last.one')) : nothing}</li>`)}</ul></div>`
+}
+
+/**
+ * Draws the marks that end or stay, and the warnings.
+ * @param {AddressChange} plan
+ */
+function planNotes(plan) {
+  return html`${plan.ended?.map((m) => html`<p>${t('address.mark.ends', { address: plain(maintained(m)) })} <small>${aboutMark(m)}</small></p>`)}
     ${plan.maintenance?.map((m) => html`<p class="banner warn">${t('address.mark.stays', { address: plain(maintained(m)) })} ${aboutMark(m)}</p>`)}
     ${plan.elsewhere ? html`<p class="banner warn">${t('address.elsewhere', { n: plan.elsewhere })}</p>` : nothing}
     ${plan.instances.some((i) => i.lastOf) ? html`<p class="banner warn">${t('address.last.subset')}</p>` : nothing}

@@ -1,7 +1,7 @@
 // The card that lists all that is out of traffic: maintenance, drains, and instances that are disabled or have the weight 0.
 
 /** @import { Update } from '../types.js' */
-/** @import { Maintenance, MaintenanceList, OutOfTraffic } from './types.js' */
+/** @import { AddressChange, Maintenance, MaintenanceList, OutOfTraffic } from './types.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { namespace } from '../about.js'
 import { keyOf } from '../actions.js'
@@ -94,11 +94,13 @@ export class MaintenanceCard {
       title: t('undrain.title', { what: plain(address) }),
       place: placeOf(m),
       action: t('undrain'),
-      body: () => html`<p>${t('address.undrain')}</p>`,
+      body: () => html`<p>${t(m.network ? 'address.network.undrain' : 'address.undrain')}</p>`,
       command: () => rollcall(['undrain', address], { namespace: m.namespace }),
       run: async () => {
-        await send('POST', 'address/undrain', {}, { address, namespace: m.namespace ?? '' })
-        say(t('maintenance.ended', { address: plain(address) }))
+        /** @type {AddressChange} */
+        const changed = await send('POST', 'address/undrain', {}, { address, namespace: m.namespace ?? '' })
+        const isStillMarked = changed.maintenance?.some((other) => m.network || other.network)
+        say(isStillMarked ? t('undrain.marked', { what: plain(address) }) : t('maintenance.ended', { address: plain(address) }))
         this.#done()
       },
     })

@@ -22,13 +22,14 @@ export type Change = Service & {
 }
 export type Mark = { time: number, config?: ConfigKey & { version: number }, application?: string, severity?: string }
 export type Timeline = { from: number, to: number, points: { time: number, healthy: number, unhealthy: number }[], marks: Mark[], marksTruncated?: boolean, damaged?: number }
-export type Maintenance = { ip: string, port?: number, namespace?: string, author?: string, reason?: string, since: number, until?: number }
+export type Maintenance = { ip: string, network?: boolean, port?: number, namespace?: string, author?: string, reason?: string, since: number, until?: number }
 export type OutOfTraffic = {
   state: string, action: string, instances: (Service & Address & { cluster: string })[], absent?: boolean, byClient?: boolean, author?: string, since?: number, until?: number,
 }
 export type MaintenanceList = { maintenance: Maintenance[], outOfTraffic?: OutOfTraffic[], omitted?: number }
 export type AddressChange = {
   instances: (Service & Address & { application: string, last?: boolean, lastOf?: string, mirroredFrom?: string })[], unchanged: number, forbidden?: number,
+  applications?: { namespace: string, group: string, application: string, leaving: number, staying: number }[],
   maintenance?: Maintenance[], ended?: Maintenance[], awaited?: unknown[], otherPorts?: number[], elsewhere?: number, asWeight?: boolean,
   callers?: { pending: number, unanswered?: string[], remainingMillis: number },
 }
