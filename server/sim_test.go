@@ -72,6 +72,7 @@ func simWorkloads() []namedWorkload {
 		{"namespaces", runNamespaces},
 		{"configs", runConfigs},
 		{"lists", runLists},
+		{"maintenance", runMaintenance},
 	}
 }
 
