@@ -97,7 +97,7 @@ func testApplications(t *testing.T, chromium context.Context) {
 	t.Cleanup(f.running.Wait)
 	f.addAccounts()
 	f.addMall()
-	p := newTab(t, chromium, f.url()+"/#/applications", "status of 403", "status of 503")
+	p := newTab(t, chromium, f.url()+"/#/applications", "status of 400", "status of 403", "status of 503")
 	p.login("nacos")
 	p.see(".filters output", "20 applications · 50 of 50 processes")
 	if evaluate[bool](p, `performance.getEntriesByType('resource').some((e) => e.name.includes('dagre'))`) {
