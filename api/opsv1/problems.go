@@ -148,11 +148,44 @@ type VersionVerdict struct {
 	OthersFailed int `json:"othersFailed"`
 	// Failures has the first of the failed clients.
 	Failures []ClientFailure `json:"failures,omitempty"`
+	// Excused counts the clients that ended with the content but do not count as failed, the largest number first. It
+	// includes clients that started with the content, so the numbers can exceed Fetched.
+	Excused []Excuse `json:"excused,omitempty"`
 	// Applications has the first of the applications with failed clients, the failing ones first.
 	Applications []ApplicationVerdict `json:"applications,omitempty"`
 	// Primary is the URL of the site at which the configuration can be changed, if it is a copy. Versions have
 	// other numbers there.
 	Primary string `json:"primary,omitempty"`
+}
+
+// Excuse counts the clients of one application that ended with a version, and do not count as failed for one reason.
+type Excuse struct {
+	// Reason is "usual-age", "replaced", "started-with-version", "stopped", "instance-available" or "late".
+	// Later releases may add reasons.
+	Reason string `json:"reason"`
+	// Application is empty if it is not known, or if the verdict already has 20 excuses.
+	Application string `json:"application,omitempty"`
+	Clients     int    `json:"clients"`
+	// Ran is how long these clients listened in all, with any version.
+	Ran DurationRange `json:"ran"`
+	// RanBefore is the same for such clients that ended with earlier versions. It is missing if there were too few.
+	RanBefore DurationRange `json:"ranBefore,omitzero"`
+}
+
+// The values of [Excuse.Reason].
+const (
+	ExcuseUsualAge           = "usual-age"            // they ran about as long as before the version
+	ExcuseReplaced           = "replaced"             // new listeners took their place, and there is no crash loop
+	ExcuseStartedWithVersion = "started-with-version" // they never ran with another content
+	ExcuseStopped            = "stopped"              // an operator drained, disabled or removed their instances
+	ExcuseInstanceAvailable  = "instance-available"   // their instances outlived them
+	ExcuseLate               = "late"                 // they ended too long after the fetch
+)
+
+// DurationRange has the shortest and the longest of some durations.
+type DurationRange struct {
+	MinMillis int64 `json:"minMillis"`
+	MaxMillis int64 `json:"maxMillis"`
 }
 
 // ApplicationVerdict counts the clients of one application that fetched a version.

@@ -70,6 +70,7 @@ type session struct {
 	sdk     *sdk.Client // for Nacos; nil until it is needed
 
 	warnedTruncated bool     // see [session.warnTruncated]
+	saidExcuses     []excuse // by the latest step of a rollout
 	notedStopped    []string // see [session.noteStopped]
 }
 

@@ -38,8 +38,9 @@ address. The command rolls back if at least half of the updated clients of any a
 fewer clients fail, the rollout continues only after new clients have replaced them. Each step also
 updates and watches about the same percentage of clients at follower sites.
 
-Workers and jobs that end as they did before the rollout do not fail. If updated clients lose their
-server, the step waits for them to reconnect, and stops the rollout after --wait-timeout.
+Workers and jobs that end as they did before the rollout do not fail. Each step reports the clients
+that ended without counting as failed, and why. If updated clients lose their server, the step waits
+for them to reconnect, and stops the rollout after --wait-timeout.
 
 An application can also keep running but fail every request. To detect such failures, add a check.
 Each check is also tried before the first step.

@@ -86,6 +86,7 @@ func (e *harmError) Error() string { return e.reason }
 func (st *stepper) run(ctx context.Context, finish func(context.Context) error) error {
 	defer st.checks.close()
 	err := st.runSteps(ctx)
+	st.sayExcuses()
 	if err == nil {
 		err = finish(ctx)
 	}
@@ -220,6 +221,7 @@ func (st *stepper) watchStep(ctx context.Context) error {
 		case err != nil:
 			return err
 		case isQuiet && answering:
+			st.sayExcuses()
 			return st.checks.conclude(ctx, st.rollouts, st.percent)
 		case st.checks.pending != nil && time.Now().After(deadline):
 			return st.checks.pending

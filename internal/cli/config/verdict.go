@@ -176,6 +176,9 @@ func (s *session) describeVerdicts(w io.Writer, verdicts []opsv1.VersionVerdict)
 			}
 			fmt.Fprintf(w, "%s\n\n", s.wayBack(v))
 		}
+		for _, e := range v.Excused {
+			fmt.Fprintf(w, "Not counted as failed with version %d of %s: %s.\n", v.Version, s.name(v.ConfigKey), describeExcuse(&e))
+		}
 	}
 }
 

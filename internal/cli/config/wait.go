@@ -35,6 +35,8 @@ type delivery struct {
 	Lost int `json:"lost,omitempty"`
 	// Verdict is set if clients went away after fetching the change, or were lost with their member.
 	Verdict *opsv1.VersionVerdict `json:"verdict,omitempty"`
+	// Excused counts the clients that ended with the change, but do not count as failed.
+	Excused []excuse `json:"excused,omitempty"`
 	// Truncated is set if there are too many listeners to notice lost ones.
 	Truncated bool `json:"truncated,omitempty"`
 }
@@ -144,6 +146,7 @@ func isFinal(err error) bool {
 // awaitDelivery waits until all listeners of outcomes have fetched them, watches them for the
 // time of --observe, and fills d.
 func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutcome, f *changeFlags, d *delivery) error {
+	defer s.noteExcuses(d)
 	start := time.Now()
 	known := stragglers{}
 	var shown opsv1.ConfigCount
@@ -160,6 +163,7 @@ func (s *session) awaitDelivery(ctx context.Context, outcomes []opsv1.ConfigOutc
 			*d = delivery{Listeners: &status.ConfigCount, Behind: behind(status), Unanswered: status.Unanswered, Lost: lost, Truncated: list.truncated}
 			d.Behind = d.Behind[:min(len(d.Behind), maxBehind)]
 			d.Verdict = worstVerdict(status.Verdicts, outcomes)
+			d.Excused = excusesOf(status.Verdicts, outcomes...)
 			if suspect.confirms(d.Verdict) {
 				return s.explainLoss(d.Verdict)
 			}
@@ -238,6 +242,7 @@ func (s *session) observeClients(ctx context.Context, outcomes []opsv1.ConfigOut
 			extend()
 		}
 		d.Verdict = worstVerdict(list.Verdicts, outcomes)
+		d.Excused = excusesOf(list.Verdicts, outcomes...)
 		if suspect.confirms(d.Verdict) {
 			return s.explainLoss(d.Verdict)
 		}

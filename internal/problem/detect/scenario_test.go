@@ -278,6 +278,10 @@ func (s *scenario) verdict(m *member, name string) string {
 	for _, app := range v.Applications {
 		text += fmt.Sprintf("; %s has lost %d of %d", app.Name, app.Failed, app.Fetched)
 	}
+	for _, e := range v.Excused {
+		text += fmt.Sprintf("; %d excused as %s after %d-%ds, before %d-%ds",
+			e.Clients, e.Reason, e.Ran.MinMillis/1000, e.Ran.MaxMillis/1000, e.RanBefore.MinMillis/1000, e.RanBefore.MaxMillis/1000)
+	}
 	for _, f := range v.Failures {
 		text += fmt.Sprintf("; %s %s", cmp.Or(f.Instance, f.Address), f.Kind)
 	}

@@ -64,6 +64,11 @@ func (m *Monitor) verdict(t *judge.Tally) opsv1.VersionVerdict {
 	case t.Missing > 0: // the command line of v0.8.0 fails for this state, so awaited clients alone must not cause it
 		out.State = opsv1.VerdictUnknown
 	}
+	for _, e := range t.Excused {
+		out.Excused = append(out.Excused, opsv1.Excuse{
+			Reason: string(e.Reason), Application: e.App, Clients: e.Clients, Ran: wireRange(e.Ran), RanBefore: wireRange(e.RanBefore),
+		})
+	}
 	for _, g := range t.Groups[:min(len(t.Groups), maxVerdictApps)] {
 		out.Applications = append(out.Applications, opsv1.ApplicationVerdict{Name: g.Name, Failing: g.Failing, Fetched: g.Fetched, Failed: g.Failed})
 		for _, f := range g.Failures[:min(len(g.Failures), judge.MaxFailures-len(out.Failures))] {
@@ -71,6 +76,10 @@ func (m *Monitor) verdict(t *judge.Tally) opsv1.VersionVerdict {
 		}
 	}
 	return out
+}
+
+func wireRange(r judge.Range) opsv1.DurationRange {
+	return opsv1.DurationRange{MinMillis: r.Min, MaxMillis: r.Max}
 }
 
 // wireClients returns the first of some clients.

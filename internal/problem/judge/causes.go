@@ -196,8 +196,8 @@ func (j *Judge) changeBetween(key catalog.Key, since, until int64) (Version, boo
 // Tallies returns the tallies of the live versions of a configuration. Call it after a round.
 //
 // If key has no data ID, Tallies covers the namespace of key, or all namespaces if that is empty. It then returns only
-// the tallies of suspects, and those with clients that have failed, are missing or awaited, or have come back after a
-// possible crash.
+// the tallies of suspects, and those with clients that have failed, are missing, awaited or excused, or have come back
+// after a possible crash.
 func (j *Judge) Tallies(key catalog.Key) (found []Tally) {
 	selects := func(other catalog.Key) bool {
 		return other == key || key.DataID == "" && (key.Namespace == "" || key.Namespace == other.Namespace)
@@ -215,7 +215,9 @@ func (j *Judge) Tallies(key catalog.Key) (found []Tally) {
 			continue
 		}
 		for _, t := range j.tallies(watched, w, 0) {
-			if t.Failed+t.Missing+len(t.Awaited) > 0 || t.ReturnedAt != 0 || key.DataID != "" && t.Fetched > 0 {
+			// Excuses alone must not replace the evidence against a suspect, which is added below.
+			hasExcuses := t.Fetched > 0 && len(t.Excused) > 0 && suspects[t.Version.Publication] == nil
+			if t.Failed+t.Missing+len(t.Awaited) > 0 || t.ReturnedAt != 0 || hasExcuses || key.DataID != "" && t.Fetched > 0 {
 				found = append(found, *t)
 				found[len(found)-1].Harmful = suspects[t.Version.Publication] != nil
 				delete(suspects, t.Version.Publication)

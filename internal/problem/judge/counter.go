@@ -15,6 +15,7 @@ type sameClient struct {
 	fetchers     []*Listen // switched to the content while they were running
 	newcomers    []*Listen // started with the content, or came from another member
 	atLostMember []*Listen // were last seen with other content, at a member that is lost
+	hasFailed    bool      // one of the fetchers has failed
 }
 
 // counter computes the [Tally] of one version.
@@ -119,6 +120,7 @@ func (n *counter) countSameClient(s *sameClient) {
 	for _, l := range s.fetchers {
 		n.countFetcher(l, s)
 	}
+	n.excuseNewcomers(s)
 	for _, l := range s.newcomers {
 		n.countLaterRun(l)
 		if !l.Resumed && cmp.Or(n.goneAt(l), n.Now)-l.Since >= youngTime {
@@ -149,6 +151,7 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 	name, basis := application.OfClient(n.client(l))
 	f := &fetcher{Listen: l, group: n.group(name), last: l, started: l.born()}
 	f.group.Fetched++
+	failedBefore := f.group.Failed
 	n.followReconnections(f, s)
 	gone := n.goneAt(f.last)
 	// A client that goes on listening may deregister and register again, as some versions of Spring do.
@@ -165,6 +168,7 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 		f.hasInstance = false
 		n.countGone(f, s)
 	case departed != nil && departed.Left.How == Stopped: // an operator's stop is no failure
+		n.excuseIfLeft(f, wasStopped)
 	case departed != nil:
 		a := departed.app
 		hasOutlived := basis == application.ByAddress && gone == 0
@@ -174,11 +178,19 @@ func (n *counter) countFetcher(l *Listen, s *sameClient) {
 			mayReturn: n.mayRegisterAgain(f, departed.Left),
 		})
 	case gone != 0 && n.sharesStoppedInstance(f):
+		n.excuseIfLeft(f, wasStopped)
 	case gone != 0:
 		n.countGone(f, s)
 	case !f.hasInstance && n.countWaits(f):
 	case !slices.Contains(n.Answering, f.last.Run):
 		n.countAbsent(f)
+	}
+	if f.group.Failed > failedBefore {
+		s.hasFailed = true
+		return
+	}
+	for _, e := range f.unusualEnds {
+		n.tally.addExcuse(e)
 	}
 }
 
@@ -201,9 +213,11 @@ func (n *counter) countGone(f *fetcher, s *sameClient) {
 	case gone == 0:
 		n.countAbsent(f)
 	case gone-f.Since > n.window: // it left too late to blame the content
+		n.excuseGone(f, endedLate)
 	case f.hasInstance && n.Now-gone > detectionTime && (hasLeft || !n.Unsettled):
 		// The process still runs, because its instance would have timed out by now. That does not follow for the client
 		// of a lost member while the cluster is unsettled, because timeouts are then delayed.
+		n.excuseGone(f, keptItsInstance)
 	case n.hasFinished(f):
 		n.finished = append(n.finished, f)
 	case hasLeft:
@@ -330,6 +344,7 @@ func (n *counter) conclude(isResolved bool) {
 		g.Failing = 2*g.Failed >= g.Fetched && !isCleared
 		t.Groups = append(t.Groups, g)
 	}
+	slices.SortFunc(t.Excused, compareExcuses)
 	slices.SortFunc(t.Groups, func(a, b *Group) int {
 		if a.Failing != b.Failing {
 			if a.Failing {

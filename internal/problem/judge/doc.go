@@ -59,6 +59,7 @@
 //     (successors.go).
 //   - A tally counts the fetchers of a version, and how many of them have failed. In a tally, a missing client is one
 //     that has lost its member and has not come back (tally.go).
+//   - An excuse counts the clients that have ended with a version without failing, and says why (excuses.go).
 //   - An attempt is a client that read configurations and then ended, which may have been a failed start (uses.go).
 //   - A turnover is a sample of the lifetimes of short-lived clients, such as workers and jobs (turnover.go).
 //   - A suspect is a version with strong evidence against it. If the failed clients had no instances, there is no

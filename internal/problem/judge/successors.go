@@ -21,6 +21,7 @@ type fetcher struct {
 	// restarts counts the consecutive unusual restarts. mayHaveCrashed is true if any replacement was unusual.
 	restarts       int
 	mayHaveCrashed bool
+	unusualEnds    []Excuse // see [counter.noteReplacement]
 }
 
 // followReconnections advances to the newest listener of the same process.
@@ -48,6 +49,7 @@ func (n *counter) followRestarts(f *fetcher, s *sameClient) {
 	hasStayed := n.hasStayedAvailable(f)
 	for i := n.successor(f, s); i >= 0; i = n.successor(f, s) {
 		next := s.takeNewcomer(i)
+		n.noteReplacement(f)
 		gone := n.goneAt(f.last)
 		life := gone - f.started
 		switch {
@@ -175,6 +177,8 @@ func (n *counter) judgeFinished() {
 	for _, f := range n.finished {
 		if early := n.earlyEnds[f.App]; early > 0 || early == 0 && isSudden(f) && sudden[f.group] > 1 {
 			f.group.fail(n.failureOf(f, n.goneAt(f.last)))
+		} else {
+			n.excuse(f, endedAtUsualAge)
 		}
 	}
 }

@@ -125,6 +125,8 @@ func (j *Judge) sweepTurnovers() {
 // lifespan says how long some clients usually live. The zero value means that they do not usually end.
 type lifespan struct {
 	least, most int64
+	// observed has the shortest and the longest life of the sample.
+	observed Range
 	// regularSince is the time since which the clients are known to end routinely. It is 0 until a second generation of
 	// them has ended, because a single deployment also ends one generation.
 	regularSince int64
@@ -160,6 +162,7 @@ func (j *Judge) lifespanBefore(p Publication, app string) (s lifespan) {
 		return lifespan{}
 	}
 	slices.Sort(lengths)
+	s.observed = Range{lengths[0], lengths[len(lengths)-1]}
 	s.least = lengths[len(lengths)/8] * 3 / 4 // the shortest eighth may have crashed
 	// Very different lives belong to different programs with one name. Without the second bound, a job that runs for
 	// 5 s and pods that were replaced after an hour would make every age between them usual.

@@ -52,7 +52,12 @@ export type Silence = {
   id: number, namespace?: string, group?: string, application?: string, host?: string, kind?: string,
   until?: number, daily?: string, zone?: string, by?: string, reason: string, mayEnd: boolean,
 }
-export type Verdict = ProblemConfig & { state: string, fetched: number, failed: number, missing?: number, awaited?: number, tentative?: boolean, failures?: { address: string, app?: string, kind: string, time: number }[] }
+export type DurationRange = { minMillis: number, maxMillis: number }
+export type Excuse = { reason: string, application?: string, clients: number, ran: DurationRange, ranBefore?: DurationRange }
+export type Verdict = ProblemConfig & {
+  state: string, fetched: number, failed: number, missing?: number, absent?: number, awaited?: number, tentative?: boolean,
+  failures?: { address: string, app?: string, kind: string, time: number }[], excused?: Excuse[],
+}
 export type ConfigSite = { site: string, state: string }
 export type SiteLink = ConfigSite & { url?: string, detail?: string, detailCode?: Phrase, lastContact: number, lagMillis?: number, services?: number }
 export type Sites = { site: string, primary?: SiteLink, followers: SiteLink[], fallback?: SiteLink[], warning?: string, warningCode?: Phrase }

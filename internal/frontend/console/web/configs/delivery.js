@@ -15,6 +15,7 @@ import { ask, mark, name, plain, restByCommand, say } from '../ui.js'
 import { ratio, textOf } from '../widgets.js'
 import { authorOf, configLink, messageField, ruleText, versionLabel } from './common.js'
 import { askAboutDifference } from './difference.js'
+import { excuses } from './excuses.js'
 
 const few = 6 // applications and late clients in the summary
 
@@ -40,6 +41,7 @@ export function deliverySummary({ key, status }) {
     <p role="status">${status.total ? mark(complete ? 'ok' : 'warn', t('delivery.count', { n: status.current, all: status.total })) : mark('off', t('delivery.none'))}</p>
     ${apps.length ? html`<ul class="lines">${apps.slice(0, few).map(([app, count]) => html`<li><span>${app ? name(app) : t('unknown')}</span>${progress(count)}</li>`)}</ul>` : nothing}
     ${late.length ? html`<p class="muted">${t('delivery.late')}</p><ul class="lines">${late.map((l) => html`<li><span class="address">${name(l.address)}</span><small>${held(l)}</small></li>`)}</ul>` : nothing}
+    ${status.verdicts?.map(excuses)}
     ${siteDelivery(status.sites)}
     ${status.total ? html`<a href=${configLink(key, { tab: 'listeners' })}>${t('delivery.all')}</a>` : nothing}</section>`
 }
@@ -99,7 +101,7 @@ export function listeners(shown) {
     render() {
       const { status } = shown
       if (!status) return nothing
-      const lost = lossesOf(status).map(lostClients)
+      const lost = [lossesOf(status).map(lostClients), status.verdicts?.map(excuses)]
       if (!status.total) return html`${lost}<p class="empty">${t('delivery.none')}</p>`
       return html`${lost}<p class="muted">${t('delivery.count', { n: status.current, all: status.total })} · ${t('delivery.why')}</p>
         <table class="plain"><thead><tr><th>${t('app')}</th><th>${t('address')}</th><th>${t('state')}</th><th>${t('version')}</th><th>${t('since')}</th><th>${t('sdk')}</th></tr></thead>
@@ -126,6 +128,25 @@ export function releases(shown) {
 }
 
 /**
+ * Draws what became of the clients of a gray release, unless all of them still run.
+ * @param {Status | undefined} status is undefined if it could not be read
+ * @param {Version} release
+ */
+function canaryWarnings(status, release) {
+  const version = String(release.version)
+  const v = status?.verdicts?.find((one) => one.gray === release.gray?.name)
+  const absent = Math.max(v?.absent ?? 0, v?.missing ?? 0)
+  const warnings = [
+    v && lossesOf(status).includes(v) && lossText(v),
+    absent && t('delivery.missing', { n: absent, version }),
+    v?.awaited && t('delivery.awaited', { n: v.awaited, version }),
+    (!status || status.unanswered) && t('gray.unchecked', { version }),
+  ].filter(Boolean)
+  return html`${warnings.length ? html`<div class="banner ${v && isFailing(v) ? 'bad' : 'warn'}" role="alert">
+    ${warnings.map((text) => html`<div><strong>${text}</strong></div>`)}${t('gray.lost')}</div>` : nothing}${v ? excuses(v) : nothing}`
+}
+
+/**
  * Promotes or aborts a gray release.
  * @param {Shown} shown
  * @param {Version} release
@@ -145,12 +166,16 @@ async function end({ key, reload }, release, method, path, form) {
  * @param {Version} release
  */
 async function promote(shown, release) {
-  const { content } = await get('config', { ...shown.key, version: release.version })
+  const [{ content }, status] = await Promise.all([
+    get('config', { ...shown.key, version: release.version }),
+    get('config/status', { ...shown.key, limit: 1 }).catch(() => undefined), // the page's status may be outdated
+  ])
   const { normal } = shown
   askAboutDifference({
     title: t('gray.promote.title', { name: plain(shown.key.dataId), version: release.version }), place: placeOf(shown.key),
     action: t('gray.promote'), dataId: shown.key.dataId, type: release.type,
     before: { label: normal ? versionLabel(normal) : t('none'), content: normal?.content }, after: { label: versionLabel(release), content },
+    first: canaryWarnings(status, release),
     more: html`${release.overtakenBy ? html`<p class="banner warn">${t('gray.older', { version: release.overtakenBy })}</p>
       <label class="check"><input type="checkbox" name="overwrite" value=${release.overtakenBy} required>${t('gray.overwrite', { version: release.overtakenBy })}</label>` : nothing}${messageField(release.message)}`,
     run: (form) => end(shown, release, 'POST', 'config/promote', form),
