@@ -118,7 +118,7 @@ func (s *Server) newHTTP(c *components, a *namingAPIs) (*httpd.Server, error) {
 	}
 	nacosConfigs := cs.New(cs.Deps{Store: c.configs, HasNamespace: hasNamespace, ClientCaches: c.grpc.ClientCaches, Levels: s.levels, Log: s.logger})
 	configOps := configops.New(configops.Deps{
-		Store: c.configs, Verdicts: c.problems.Verdicts, ApplicationOf: c.clientNames().ApplicationOf,
+		Store: c.configs, Verdicts: c.problems.Verdicts, ApplicationOf: c.clientNames().ApplicationOf, TrafficOf: c.problems.TrafficOf,
 		Sites: c.site.ConfigSites, Reach: func() configops.Reach { return c.site.Reach() }, Log: s.logger,
 	})
 	logins := account.New(c.users.service, c.users.guard, c.users.authorizer, c.users.providers, inspector, s.generationSetting(c.cores).InForce,

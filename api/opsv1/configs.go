@@ -321,6 +321,10 @@ type ConfigListener struct {
 	// Refused is set if the client has no valid credentials, or may not read the configuration. It is then
 	// not current, whatever it holds.
 	Refused bool `json:"refused,omitempty"`
+	// OutOfTraffic is set if the client has instances, and all are out of traffic. NetworkMaintenance is also set if all
+	// are in networks in maintenance. Rollouts and verdicts then ignore the client.
+	OutOfTraffic       bool `json:"outOfTraffic,omitempty"`
+	NetworkMaintenance bool `json:"networkMaintenance,omitempty"`
 }
 
 // ConfigCount counts listeners, and how many of them are up to date.

@@ -148,6 +148,9 @@ type VersionVerdict struct {
 	OthersFailed int `json:"othersFailed"`
 	// Failures has the first of the failed clients.
 	Failures []ClientFailure `json:"failures,omitempty"`
+	// NetworkMaintenance counts the clients that changed to this content, and whose instances are all in networks in
+	// maintenance. The numbers above leave out all clients in such networks.
+	NetworkMaintenance int `json:"networkMaintenance,omitempty"`
 	// Excused counts the clients that ended with the content but do not count as failed, the largest number first. It
 	// includes clients that started with the content, so the numbers can exceed Fetched.
 	Excused []Excuse `json:"excused,omitempty"`
@@ -160,7 +163,7 @@ type VersionVerdict struct {
 
 // Excuse counts the clients of one application that ended with a version, and do not count as failed for one reason.
 type Excuse struct {
-	// Reason is "usual-age", "replaced", "started-with-version", "stopped", "instance-available" or "late".
+	// Reason is "usual-age", "replaced", "started-with-version", "stopped", "instance-available", "late" or "network-maintenance".
 	// Later releases may add reasons.
 	Reason string `json:"reason"`
 	// Application is empty if it is not known, or if the verdict already has 20 excuses.
@@ -180,6 +183,7 @@ const (
 	ExcuseStopped            = "stopped"              // an operator drained, disabled or removed their instances
 	ExcuseInstanceAvailable  = "instance-available"   // their instances outlived them
 	ExcuseLate               = "late"                 // they ended too long after the fetch
+	ExcuseNetworkMaintenance = "network-maintenance"  // their instances were in networks in maintenance
 )
 
 // DurationRange has the shortest and the longest of some durations.

@@ -27,13 +27,17 @@ func (c *canaries) update(status *opsv1.ConfigStatus) {
 	if i := slices.IndexFunc(status.Verdicts, isOfRollout); i >= 0 {
 		v = status.Verdicts[i]
 	}
-	if v.Fetched < c.fetched {
+	fetched := v.Fetched + v.NetworkMaintenance
+	if fetched < c.fetched {
 		maps.Copy(c.listening, c.forgotten)
 		c.forgotten = c.listening
 	}
-	c.fetched = v.Fetched
+	c.fetched = fetched
 	c.listening = map[string]bool{}
 	for _, l := range status.Listeners {
+		if isInNetwork(l) {
+			delete(c.forgotten, clientName(l.App, l.Address))
+		}
 		if isTester(l) {
 			c.listening[clientName(l.App, l.Address)] = true
 		}

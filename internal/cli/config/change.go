@@ -33,6 +33,8 @@ type changeFlags struct {
 	// without the listeners of members that do not answer.
 	minListeners     int
 	ignoreUnanswered bool
+	// ignoresNetworks makes the wait after a rollout skip the same listeners as its steps; see [dropNetworks].
+	ignoresNetworks bool
 }
 
 func addChangeFlags(cmd *cobra.Command) *changeFlags {

@@ -79,6 +79,8 @@ func describeExcuse(e *opsv1.Excuse) string {
 		return clients + " ended, but an operator had drained, disabled or removed the instance"
 	case opsv1.ExcuseInstanceAvailable:
 		return clients + " stopped listening, but the instance is still available"
+	case opsv1.ExcuseNetworkMaintenance:
+		return clients + " ended in a network in maintenance"
 	case opsv1.ExcuseLate:
 		return clients + " ended too long after the fetch to blame the version"
 	}

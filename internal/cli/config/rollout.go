@@ -32,6 +32,7 @@ func rolloutCommand(p *program.Process) *cobra.Command {
 		Long: `Publish FILE to a growing percentage of the gRPC clients. Each step waits until the selected clients
 have fetched the content, and then watches them for the --hold time. After the last step, all
 clients get the content. The number of selected IP addresses is rounded down, with a minimum of one.
+Clients whose instances are all in networks in maintenance do not count, and hold up no step.
 
 A client fails if it stops listening or loses its instance. Clients are matched to instances by IP
 address. The command rolls back if at least half of the updated clients of any application fail. If
@@ -98,7 +99,9 @@ type rollout struct {
 	// judgedAtEnd has [opsv1.ConfigSite.Judged] of each site at the end of the current step; nil before that.
 	judgedAtEnd map[string]int64
 	// watch is the observation of the latest step that was watched, or nil.
-	watch *observation
+	watch           *observation
+	hasIgnored      bool // see [rollout.ignoreNetworks]
+	warnedAtPercent int  // see [rollout.warnOutOfTraffic]
 
 	result struct {
 		opsv1.ConfigKey
@@ -131,7 +134,8 @@ func (r *rollout) runAlone(ctx context.Context, st *stepper) error {
 	switch err := r.prepare(ctx); {
 	case errors.Is(err, errNoTesters):
 		return fmt.Errorf("no gRPC client listens to %s, so a rollout would test nothing. "+
-			"Mirrors and clients of other gray releases are not counted. Use `%s` instead, and add --gray addresses=IP to select clients",
+			"Mirrors, clients of other gray releases and clients in networks in maintenance are not counted. "+
+			"Use `%s` instead, and add --gray addresses=IP to select clients",
 			r.name(key), r.hint("publish", key, []string{"--wait"}, "FILE"))
 	case err != nil:
 		return err
@@ -238,6 +242,7 @@ func (r *rollout) readStatus(ctx context.Context) error {
 	r.excuseMembers(&status, r.flags)
 	r.status = status
 	r.canaries.update(&status)
+	r.ignoreNetworks()
 	return nil
 }
 
@@ -283,7 +288,7 @@ func (r *rollout) ruleOf(percent int) catalog.Rule {
 	switch {
 	case last == nil:
 		return rule
-	case last.Gray.Percent == percent: // an interrupted rollout continues
+	case last.Gray.Percent == percent && !r.hasIgnored: // an interrupted rollout continues with the same canaries
 		return catalog.Rule(last.Gray.GrayRule)
 	}
 	return rule.Including(catalog.Rule(last.Gray.GrayRule))
@@ -291,7 +296,7 @@ func (r *rollout) ruleOf(percent int) catalog.Rule {
 
 // canTest reports whether a new rollout can give its content to a listener that would use it.
 func canTest(l opsv1.ConfigListener) bool {
-	return l.Protocol == "grpc" && l.Gray == "" && l.App != remote.AppName
+	return l.Protocol == "grpc" && l.Gray == "" && l.App != remote.AppName && !isInNetwork(l)
 }
 
 func (r *rollout) publishStep(ctx context.Context, percent int) error {

@@ -194,6 +194,11 @@ func (s *session) listenerRows(w io.Writer, listeners []opsv1.ConfigListener, wi
 		if l.Looping {
 			remarks = append(remarks, "fetches in a loop; check the client's character encoding")
 		}
+		if l.NetworkMaintenance {
+			remarks = append(remarks, "network in maintenance")
+		} else if l.OutOfTraffic {
+			remarks = append(remarks, "out of traffic")
+		}
 		if l.Gray != "" {
 			remarks = append(remarks, "gray release "+l.Gray)
 		}

@@ -85,6 +85,7 @@ func (e *harmError) Error() string { return e.reason }
 // run goes through the steps, and then calls finish, which gives the content to all clients.
 func (st *stepper) run(ctx context.Context, finish func(context.Context) error) error {
 	defer st.checks.close()
+	st.flags.ignoresNetworks = true
 	err := st.runSteps(ctx)
 	st.sayExcuses()
 	if err == nil {
@@ -126,13 +127,8 @@ func (st *stepper) runSteps(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(st.rollouts, func(r *rollout) bool { return r.result.Fetched == 0 }) {
-			if st.percent == 100 {
-				return errors.New("no client has fetched the content, so it is untested")
-			}
-			if i == len(steps)-1 {
-				steps = append(steps, min(st.percent+10, 100))
-			}
+		if steps, err = st.addStepIf(steps, (*rollout).isUntested); err != nil {
+			return err
 		}
 		if !hasGrown {
 			// With few clients, a larger share may select no further client. The selected clients may
@@ -145,8 +141,24 @@ func (st *stepper) runSteps(ctx context.Context) error {
 		if err := st.watchStep(ctx); err != nil {
 			return err
 		}
+		// The network of the canaries may have gone into maintenance during the step.
+		if steps, err = st.addStepIf(steps, func(r *rollout) bool { return r.hasIgnored && r.isUntested() }); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// addStepIf makes sure that another step follows the current one if any rollout is untested.
+func (st *stepper) addStepIf(steps []int, isUntested func(*rollout) bool) ([]int, error) {
+	switch {
+	case !slices.ContainsFunc(st.rollouts, isUntested):
+	case st.percent == 100:
+		return nil, errors.New("no client has fetched the content, so it is untested")
+	case st.percent == steps[len(steps)-1]:
+		steps = append(steps, min(st.percent+10, 100))
+	}
+	return steps, nil
 }
 
 // startStep publishes the current step, and waits until the selected clients and the follower sites have it.
@@ -215,6 +227,9 @@ func (st *stepper) watchStep(ctx context.Context) error {
 		isQuiet, err := st.observe(ctx, deadline, (*rollout).isQuiet)
 		if err != nil {
 			return err
+		}
+		for _, r := range st.rollouts {
+			r.warnOutOfTraffic()
 		}
 		answering, err := st.checks.askSelected(ctx, st.rollouts, isQuiet)
 		switch {

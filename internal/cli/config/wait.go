@@ -267,6 +267,9 @@ func (s *session) listenersOf(ctx context.Context, outcomes []opsv1.ConfigOutcom
 			return nil, err
 		}
 		s.excuseMembers(&status, f)
+		if f.ignoresNetworks {
+			dropNetworks(&status)
+		}
 		if err := s.checkNotReplaced(&outcomes[i], status.Config); err != nil {
 			return nil, err
 		}
@@ -291,6 +294,9 @@ func (s *session) listenersInNamespace(ctx context.Context, outcomes []opsv1.Con
 		return nil, err
 	}
 	s.excuseMembers(&status, f)
+	if f.ignoresNetworks {
+		dropNetworks(&status)
+	}
 	if len(behind(&status)) < status.Total-status.Current {
 		return nil, nil //nolint:nilnil // see above
 	}

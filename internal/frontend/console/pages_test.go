@@ -78,6 +78,7 @@ func TestConsole(t *testing.T) {
 		"edit a configuration":      testEdit,
 		"conflict during a read":    testConflictDuringRead,
 		"release and copy":          testRelease,
+		"lost canaries":             testLostCanaries,
 		"copy under a new name":     testCopy,
 		"export":                    testExport,
 		"choose gray clients":       testGrayClients,

@@ -262,11 +262,12 @@ func (m *Monitor) round(now int64) judge.Result {
 
 func (m *Monitor) moment(now int64) judge.Moment {
 	moment := judge.Moment{
-		Now:           now,
-		Unsettled:     now < m.unsettledUntil,
-		ReconnectTime: m.settleTime(),
-		Config:        m.cfg.Configs.Peek,
-		Answering:     []string{m.run},
+		Now:            now,
+		Unsettled:      now < m.unsettledUntil,
+		ReconnectTime:  m.settleTime(),
+		Config:         m.cfg.Configs.Peek,
+		HasNetworkMark: m.hasNetworkMark,
+		Answering:      []string{m.run},
 	}
 	for _, p := range m.peers {
 		if p.failure == "" {

@@ -52,7 +52,7 @@ func (m *Monitor) verdict(t *judge.Tally) opsv1.VersionVerdict {
 		State:         opsv1.VerdictFine,
 		Fetched:       t.Fetched, Failed: t.Failed, Missing: t.Missing, Listening: t.Listening, Others: t.Others, OthersFailed: t.OthersFailed,
 		Awaited: len(t.Awaited), AwaitedClients: wireClients(t.Awaited), Returned: t.ReturnedAt,
-		Absent: len(t.Absent), AbsentClients: wireClients(t.Absent),
+		Absent: len(t.Absent), AbsentClients: wireClients(t.Absent), NetworkMaintenance: t.InNetwork,
 	}
 	_, out.Primary = m.primaryOf(v.Key)
 	switch {
@@ -76,6 +76,21 @@ func (m *Monitor) verdict(t *judge.Tally) opsv1.VersionVerdict {
 		}
 	}
 	return out
+}
+
+// TrafficOf reports whether all instances of a listener are out of traffic, and whether all are in networks in
+// maintenance; see [judge.Judge.TrafficOf].
+func (m *Monitor) TrafficOf(namespace, ip, app string) (isOut, inNetwork bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.catchUp()
+	t := m.judge.TrafficOf(namespace, ip, app)
+	return t.IsOut, t.InNetwork
+}
+
+func (m *Monitor) hasNetworkMark(namespace, ip string) bool {
+	mark := m.cfg.Registry.MarkOf(registry.ServiceKey{Namespace: namespace}, &registry.Instance{IP: ip})
+	return mark != nil && mark.IsNetwork()
 }
 
 func wireRange(r judge.Range) opsv1.DurationRange {

@@ -197,7 +197,7 @@ func (j *Judge) changeBetween(key catalog.Key, since, until int64) (Version, boo
 //
 // If key has no data ID, Tallies covers the namespace of key, or all namespaces if that is empty. It then returns only
 // the tallies of suspects, and those with clients that have failed, are missing, awaited or excused, or have come back
-// after a possible crash.
+// after a possible crash. A version that clients in networks in maintenance have fetched is included too.
 func (j *Judge) Tallies(key catalog.Key) (found []Tally) {
 	selects := func(other catalog.Key) bool {
 		return other == key || key.DataID == "" && (key.Namespace == "" || key.Namespace == other.Namespace)
@@ -215,9 +215,9 @@ func (j *Judge) Tallies(key catalog.Key) (found []Tally) {
 			continue
 		}
 		for _, t := range j.tallies(watched, w, 0) {
-			// Excuses alone must not replace the evidence against a suspect, which is added below.
-			hasExcuses := t.Fetched > 0 && len(t.Excused) > 0 && suspects[t.Version.Publication] == nil
-			if t.Failed+t.Missing+len(t.Awaited) > 0 || t.ReturnedAt != 0 || hasExcuses || key.DataID != "" && t.Fetched > 0 {
+			// Clients that do not count must not replace the evidence against a suspect, which is added below.
+			hasUncounted := (t.InNetwork > 0 || t.Fetched > 0 && len(t.Excused) > 0) && suspects[t.Version.Publication] == nil
+			if t.Failed+t.Missing+len(t.Awaited) > 0 || t.ReturnedAt != 0 || hasUncounted || key.DataID != "" && t.Fetched > 0 {
 				found = append(found, *t)
 				found[len(found)-1].Harmful = suspects[t.Version.Publication] != nil
 				delete(suspects, t.Version.Publication)

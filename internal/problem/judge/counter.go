@@ -48,7 +48,7 @@ func (j *Judge) count(c *catalog.Config, v *catalog.Version, w *watch) *Tally {
 		n.window = rolloutBlameWindow
 	}
 	began := t.Version.Published - clockSlack
-	listens := j.listensSince(w, began)
+	listens := n.skipNetworks(j.listensSince(w, began), func(l *Listen) bool { return l.MD5 == v.MD5 && l.Since >= began })
 	var s sameClient
 	for i, l := range listens {
 		switch {

@@ -23,6 +23,7 @@ const (
 	keptItsInstance    ExcuseReason = "instance-available"
 	endedLate          ExcuseReason = "late"
 	startedWithVersion ExcuseReason = "started-with-version"
+	wasInNetwork       ExcuseReason = "network-maintenance"
 )
 
 // Excuse counts the clients of one application that have ended with a version, and have not failed for one reason.

@@ -68,6 +68,7 @@ func (j *Judge) sweep() {
 	j.ends = slices.DeleteFunc(j.ends, func(end End) bool { return j.Now-end.At > endRetention })
 	j.sweepWatches()
 	j.sweepTurnovers()
+	j.sweepSources()
 	j.sweepPendingResumes()
 }
 

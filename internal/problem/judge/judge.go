@@ -38,9 +38,10 @@ type Judge struct {
 
 	// Indexes of the instances.
 	hosts          hosts
-	clients        map[uint64]*instance // by [registry.ClientID.Hash]
-	relays         map[uint64]bool      // the connections that register on behalf of others
-	departed       int                  // the number of known instances that are not up
+	clients        map[uint64]*instance   // by [registry.ClientID.Hash]
+	relays         map[uint64]bool        // the connections that register on behalf of others
+	registeredFrom map[string][]*instance // see [Judge.noteSource]
+	departed       int                    // the number of known instances that are not up
 	pendingResumes map[*instance]pendingResume
 	// needsSync is true from [Load] until [Judge.Sync] has determined which instances are still registered.
 	needsSync bool
@@ -68,6 +69,7 @@ func New() *Judge {
 		hosts:          hosts{seed: maphash.MakeSeed()},
 		clients:        map[uint64]*instance{},
 		relays:         map[uint64]bool{},
+		registeredFrom: map[string][]*instance{},
 		pendingResumes: map[*instance]pendingResume{},
 		watches:        map[catalog.Key]*watch{},
 		answeredAt:     map[string]int64{},
@@ -91,6 +93,8 @@ type Moment struct {
 	MustRun map[application.Key]int64
 	// Config returns a configuration, or nil if there is none.
 	Config func(catalog.Key) *catalog.Config
+	// HasNetworkMark reports whether an address is in a network in maintenance. It may be nil.
+	HasNetworkMark func(namespace, ip string) bool
 	// Resolutions has the problems that operators have resolved in the last day.
 	Resolutions []problem.Resolution
 }

@@ -46,6 +46,8 @@ type Listen struct {
 	// Left is when it stopped listening, or 0. Moved is true if its member redirected it.
 	Left  int64 `json:"left,omitempty"`
 	Moved bool  `json:"moved,omitempty"`
+	// InNetwork is true if all instances of the client were last seen in networks in maintenance. The judge sets it.
+	InNetwork bool `json:"inNetwork,omitempty"`
 }
 
 // born returns the earliest time at which the listener is known to have existed.
@@ -96,6 +98,8 @@ func (j *Judge) RecordListen(l Listen) {
 	if len(l.DataIDs) == 0 {
 		l.DataIDs = []string{l.Key.DataID}
 	}
+	l.InNetwork = l.InNetwork || !isNew && w.listens[key].InNetwork
+	j.updateNetwork(&l)
 	j.linkListen(&l)
 	w.listens[key] = &l
 	w.hasFetchers = w.hasFetchers || l.Changed

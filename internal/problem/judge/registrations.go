@@ -92,6 +92,7 @@ func (j *Judge) register(r registration, c *Change) {
 	j.noteWait(r, inst, c.Wait, c.At)
 	if c.Client != "" && c.Kind != registry.OwnerRemoved {
 		j.noteClient(inst, &part)
+		j.noteSource(inst, c)
 	}
 	if isNew || c.Kind == registry.OwnerAdded {
 		j.dropOwnDemands(r.service)

@@ -65,6 +65,8 @@ type Tally struct {
 	// Absent lists the clients that have lost their member and are not back. Missing counts them only after a few
 	// seconds.
 	Absent []AwaitedClient
+	// InNetwork counts the fetchers in networks in maintenance. The fields above leave out all listeners there.
+	InNetwork int
 	// Excused counts the clients that have ended with the content, but have not failed.
 	Excused []Excuse
 	// Harmful is true if the version is the suspected cause of an open problem.

@@ -64,7 +64,8 @@ func newRigInMemory(t *testing.T) rig {
 		ApplicationOf: func(registry.ClientID, string, string, ...string) (name string, basis application.Basis) {
 			return name, basis
 		},
-		Sites: func(context.Context, *catalog.Config) []opsv1.ConfigSite { return nil },
+		TrafficOf: func(string, string, string) (isOut, inNetwork bool) { return false, false },
+		Sites:     func(context.Context, *catalog.Config) []opsv1.ConfigSite { return nil },
 	}).Routes()
 	hooks := httpd.Hooks{Authorize: account.Authorize(r.accounts.Authorizer)}
 	r.server = httpapitest.Server(t, httpd.DefaultConfig(), hooks, r.routes...)

@@ -826,6 +826,7 @@ export default {
   "excuse.started-with-version": "{clients} ended after {ran}, but had started with this version instead of switching to it{before}.",
   "excuse.stopped": "{clients} ended, but an operator had drained, disabled or removed the instance.",
   "excuse.instance-available": "{clients} stopped listening, but the instance is still available.",
+  "excuse.network-maintenance": "{clients} ended in a network in maintenance.",
   "excuse.late": "{clients} ended too long after the fetch to blame the version.",
   "gray.short": "Gray",
   "gray.normal": "Stable",

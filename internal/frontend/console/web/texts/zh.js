@@ -826,6 +826,7 @@ export default {
   "excuse.started-with-version": "{clients}运行 {ran}后结束，但启动时就使用该版本，并非在运行中切换{before}。",
   "excuse.stopped": "{clients}已结束，但运维人员此前已将其实例摘流、下线或删除。",
   "excuse.instance-available": "{clients}停止了监听，但其实例仍然可用。",
+  "excuse.network-maintenance": "{clients}已结束，但位于维护中的网段。",
   "excuse.late": "{clients}在获取版本很久之后才结束，不归咎于该版本。",
   "gray.short": "灰度",
   "gray.normal": "正式",

@@ -1,0 +1,77 @@
+package config
+
+import (
+	"slices"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+)
+
+// A client that gets no calls proves nothing about a content. A rollout ignores the clients in networks in maintenance,
+// where that state lasts. It only warns of other clients that are out of traffic, because any deployment has some.
+
+func isInNetwork(l opsv1.ConfigListener) bool { return l.NetworkMaintenance }
+
+// dropNetworks removes the listeners in networks in maintenance from a status, so that nothing selects, checks or
+// waits for them. It returns these listeners.
+func dropNetworks(status *opsv1.ConfigStatus) (dropped []opsv1.ConfigListener) {
+	for _, l := range status.Listeners {
+		if !isInNetwork(l) {
+			continue
+		}
+		dropped = append(dropped, l)
+		status.ConfigCount = countWithout(status.ConfigCount, &l)
+		if n, ok := status.Releases[l.Gray]; ok {
+			status.Releases[l.Gray] = countWithout(n, &l)
+		}
+	}
+	status.Listeners = slices.DeleteFunc(status.Listeners, isInNetwork)
+	return dropped
+}
+
+func countWithout(n opsv1.ConfigCount, l *opsv1.ConfigListener) opsv1.ConfigCount {
+	n.Total--
+	if l.Current {
+		n.Current--
+	}
+	return n
+}
+
+// ignoreNetworks applies [dropNetworks] to r.status, and says so the first time.
+func (r *rollout) ignoreNetworks() {
+	dropped := dropNetworks(&r.status)
+	if len(dropped) == 0 || r.hasIgnored {
+		return
+	}
+	r.hasIgnored = true
+	var names []string
+	for _, l := range dropped {
+		names = append(names, clientName(l.Application, l.Address))
+	}
+	r.note("note: the rollout of %s ignores %s in networks in maintenance. Such clients may get the content, but cannot test it",
+		r.name(r.draft.ConfigKey), nameClients(len(names), names))
+}
+
+// isUntested reports whether no client that counts has fetched the content.
+func (r *rollout) isUntested() bool { return r.result.Fetched == 0 }
+
+// warnOutOfTraffic warns, once in a step, if none of the clients with the content gets calls.
+func (r *rollout) warnOutOfTraffic() {
+	if r.warnedAtPercent == r.result.Percent {
+		return
+	}
+	var names []string
+	for _, l := range r.status.Listeners {
+		switch {
+		case !isTester(l):
+		case !l.OutOfTraffic:
+			return
+		default:
+			names = append(names, clientName(l.Application, l.Address))
+		}
+	}
+	if len(names) > 0 {
+		r.warnedAtPercent = r.result.Percent
+		r.note("warning: this step may miss a bad content, because all clients with version %d of %s are out of traffic: %s",
+			r.release, r.name(r.draft.ConfigKey), nameClients(len(names), names))
+	}
+}

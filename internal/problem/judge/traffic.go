@@ -1,0 +1,129 @@
+package judge
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/application"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+)
+
+// A client in a network in maintenance, such as a developer's laptop, gets no calls, and starts and stops at will. It
+// is evidence neither for nor against a version, so tallies leave it out.
+
+// maxFromHost limits the instances that are linked to the address from which they were registered. An address with that
+// many is a gateway, and links none.
+const maxFromHost = 64
+
+// Traffic says whether the instances of a listener get calls. Both fields are false if it has none.
+type Traffic struct {
+	// IsOut is true if all of them are out of traffic, and InNetwork if all are in networks in maintenance.
+	IsOut, InNetwork bool
+}
+
+// TrafficOf describes the instances of a listener, given the namespace of its configuration, the address that it
+// reports, and its application, which may be empty.
+func (j *Judge) TrafficOf(namespace, ip, name string) Traffic {
+	return j.traffic(ownInstances(j.instancesOfHost(registry.CanonicalIP(ip)).where(isRegistered), namespace, name))
+}
+
+func (j *Judge) traffic(instances byAddress) Traffic {
+	t := Traffic{IsOut: len(instances) > 0, InNetwork: len(instances) > 0}
+	for _, inst := range instances {
+		inNetwork := j.isCoveredByNetwork(inst)
+		t.InNetwork = t.InNetwork && inNetwork
+		t.IsOut = t.IsOut && (inNetwork || !inst.Up && (inst.Left == nil || !inst.Left.IsLoss()))
+	}
+	return t
+}
+
+func (j *Judge) isCoveredByNetwork(inst *instance) bool {
+	return !inst.Up && j.HasNetworkMark != nil && j.HasNetworkMark(inst.app.Key.Namespace, inst.IP)
+}
+
+// instancesOfHost returns the instances at an address, and those that were registered from it, such as at a Docker
+// bridge. The result is not sorted, and is valid until the next change.
+func (j *Judge) instancesOfHost(ip string) byAddress {
+	if others := j.registeredFrom[ip]; len(others) > 0 && len(others) < maxFromHost {
+		return slices.Concat(j.hosts.at(ip), others)
+	}
+	return j.hosts.at(ip)
+}
+
+// ownInstances narrows the instances of a host to a namespace, and then to an application. It skips a condition that
+// none meets, because a program may use another namespace or name for its configurations.
+func ownInstances(instances byAddress, namespace, name string) byAddress {
+	if own := instances.where(func(inst *instance) bool { return inst.app.Key.Namespace == namespace }); len(own) > 0 {
+		instances = own
+	}
+	if own := instances.where(func(inst *instance) bool { return inst.app.Key.Name == name }); len(own) > 0 {
+		instances = own
+	}
+	return instances
+}
+
+// noteSource links an instance to the address of the connection that has registered it, if the two differ.
+func (j *Judge) noteSource(inst *instance, c *Change) {
+	from := registry.CanonicalIP(c.Client.Address())
+	if from == "" || from == inst.IP {
+		return
+	}
+	if list := j.registeredFrom[from]; len(list) < maxFromHost && !slices.Contains(list, inst) && !c.Instance.IsCopy() {
+		j.registeredFrom[strings.Clone(from)] = append(list, inst)
+	}
+}
+
+func (j *Judge) sweepSources() {
+	for from, list := range j.registeredFrom {
+		j.registeredFrom[from] = slices.DeleteFunc(list, func(inst *instance) bool { return !isRegistered(inst) })
+		if len(j.registeredFrom[from]) == 0 {
+			delete(j.registeredFrom, from)
+		}
+	}
+}
+
+// updateNetwork sets l.InNetwork. It keeps the value if no instance of the listener is known, because a program that
+// shuts down deregisters first.
+func (j *Judge) updateNetwork(l *Listen) {
+	instances := j.instancesOfHost(l.IP)
+	if !l.InNetwork && !slices.ContainsFunc(instances, j.isCoveredByNetwork) {
+		return
+	}
+	isThere := func(inst *instance) bool { return isRegistered(inst) || l.Left != 0 && inst.ranAt(l.Left-returnTime) }
+	name, _ := application.OfClient(j.clientAt(l.IP, l.App, l.DataIDs, isThere))
+	if own := ownInstances(instances.where(isThere), l.Key.Namespace, name); len(own) > 0 && j.HasNetworkMark != nil {
+		l.InNetwork = j.traffic(own).InNetwork
+	}
+}
+
+// skipNetworks removes the listeners in networks in maintenance from the result of [Judge.listensSince], and returns the
+// rest. Those of them that hasVersion selects are excused if they have ended.
+func (n *counter) skipNetworks(listens []*Listen, hasVersion func(*Listen) bool) []*Listen {
+	skipped := map[clientKey][]*Listen{}
+	var clients []clientKey // those of skipped, in a repeatable order
+	for i, l := range slices.Backward(listens) {
+		client := clientKey{l.IP, l.App}
+		if n.goneAt(l) == 0 {
+			n.updateNetwork(l)
+		} else if i+1 < len(listens) && listens[i+1].InNetwork && client == (clientKey{listens[i+1].IP, listens[i+1].App}) {
+			l.InNetwork = true // without its successors, a worker that ended before the maintenance would seem to have failed
+		}
+		if !l.InNetwork || !hasVersion(l) {
+			continue
+		}
+		if l.Changed {
+			n.tally.InNetwork++
+		}
+		if skipped[client] == nil {
+			clients = append(clients, client)
+		}
+		skipped[client] = append(skipped[client], l)
+	}
+	for _, client := range clients {
+		slices.Reverse(skipped[client])
+		for _, f := range n.endsAmong(skipped[client]) {
+			n.excuse(f, wasInNetwork)
+		}
+	}
+	return slices.DeleteFunc(listens, func(l *Listen) bool { return l.InNetwork })
+}
