@@ -142,8 +142,8 @@ function canaryWarnings(status, release) {
     v?.awaited && t('delivery.awaited', { n: v.awaited, version }),
     (!status || status.unanswered) && t('gray.unchecked', { version }),
   ].filter(Boolean)
-  return html`${warnings.length ? html`<div class="banner ${v && isFailing(v) ? 'bad' : 'warn'}" role="alert">
-    ${warnings.map((text) => html`<div><strong>${text}</strong></div>`)}${t('gray.lost')}</div>` : nothing}${v ? excuses(v) : nothing}`
+  return html`${v ? excuses(v) : nothing}${warnings.length ? html`<div class="banner ${v && isFailing(v) ? 'bad' : 'warn'}" role="alert">
+    ${warnings.map((text) => html`<div><strong>${text}</strong></div>`)}${t('gray.lost')}</div>` : nothing}`
 }
 
 /**
@@ -175,8 +175,8 @@ async function promote(shown, release) {
     title: t('gray.promote.title', { name: plain(shown.key.dataId), version: release.version }), place: placeOf(shown.key),
     action: t('gray.promote'), dataId: shown.key.dataId, type: release.type,
     before: { label: normal ? versionLabel(normal) : t('none'), content: normal?.content }, after: { label: versionLabel(release), content },
-    first: canaryWarnings(status, release),
-    more: html`${release.overtakenBy ? html`<p class="banner warn">${t('gray.older', { version: release.overtakenBy })}</p>
+    more: html`${canaryWarnings(status, release)}
+      ${release.overtakenBy ? html`<p class="banner warn">${t('gray.older', { version: release.overtakenBy })}</p>
       <label class="check"><input type="checkbox" name="overwrite" value=${release.overtakenBy} required>${t('gray.overwrite', { version: release.overtakenBy })}</label>` : nothing}${messageField(release.message)}`,
     run: (form) => end(shown, release, 'POST', 'config/promote', form),
   })
