@@ -14,6 +14,9 @@ func TestRolloutWithClientsOutOfTraffic(t *testing.T) {
 	columns := []circumstance{
 		{name: "direct", route: direct}, {name: "second-address", route: withSecondAddress, isCluster: true}, {name: "nat", route: behindNAT},
 	}
+	if testing.Short() {
+		columns = columns[:1]
+	}
 	for _, row := range []promise{
 		{name: "laptops-stop", check: laptopsHoldUpNoStep},
 		{name: "laptops-survive", check: laptopsHideNoCrash},

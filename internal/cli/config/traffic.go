@@ -48,7 +48,7 @@ func (r *rollout) ignoreNetworks() {
 		names = append(names, clientName(l.Application, l.Address))
 	}
 	r.note("note: the rollout of %s ignores %s in networks in maintenance. Such clients may get the content, but cannot test it",
-		r.name(r.draft.ConfigKey), nameClients(len(names), names))
+		r.name(r.draft.ConfigKey), nameOnce(names))
 }
 
 // isUntested reports whether no client that counts has fetched the content.
@@ -72,6 +72,11 @@ func (r *rollout) warnOutOfTraffic() {
 	if len(names) > 0 {
 		r.warnedAtPercent = r.result.Percent
 		r.note("warning: this step may miss a bad content, because all clients with version %d of %s are out of traffic: %s",
-			r.release, r.name(r.draft.ConfigKey), nameClients(len(names), names))
+			r.release, r.name(r.draft.ConfigKey), nameOnce(names))
 	}
+}
+
+// nameOnce is like [nameClients], but does not repeat the name that the workers of a host share.
+func nameOnce(names []string) string {
+	return nameClients(len(names), slices.Compact(slices.Sorted(slices.Values(names))))
 }
