@@ -88,10 +88,12 @@ func TestRotationOfTheSecret(t *testing.T) {
 	l.finish()
 }
 
-// A member starts two rounds ahead of the others, or two behind, as after it was down.
+// A member starts two or three rounds ahead of the others, or two behind, as after it was down.
 func TestStartInAnotherRound(t *testing.T) {
 	t.Parallel()
-	for name, round := range map[string]struct{ others, own int }{"skips 1": {0, 2}, "skips 2": {1, 3}, "missed 1 and 2": {2, 0}, "missed 2 and 3": {3, 1}} {
+	for name, round := range map[string]struct{ others, own int }{
+		"skips 1": {0, 2}, "skips 2": {1, 3}, "missed 1 and 2": {2, 0}, "missed 2 and 3": {3, 1}, "skips 1 and 2": {0, 3},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			members := newClusterInRound(t, round.others)
