@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall"
 	"github.com/rollcall-registry/rollcall/docs"
 	"github.com/rollcall-registry/rollcall/internal/cluster"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/account"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/ops"
 	"github.com/rollcall-registry/rollcall/internal/frontend/manual"
 	"github.com/rollcall-registry/rollcall/internal/monitoring"
@@ -29,7 +30,7 @@ func (s *Server) startJoinStatus(ctx context.Context, c *components) (stop func(
 	return s.serveWhileWaiting(ctx, c, joinStatusAfter)
 }
 
-// serveWhileWaiting serves probes, metrics and the manual on the HTTP ports after a delay, until stop is called.
+// serveWhileWaiting serves probes, metrics, the manual and logouts on the HTTP ports after a delay, until stop is called.
 func (s *Server) serveWhileWaiting(ctx context.Context, c *components, delay time.Duration) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var serving sync.WaitGroup
@@ -57,9 +58,9 @@ func (s *Server) whyStarting(c *components) error {
 
 // serveJoinStatus serves the HTTP ports until ctx ends. The port for gRPC stays closed.
 func (s *Server) serveJoinStatus(ctx context.Context, c *components) error {
-	pages := manual.New(docs.Pages(), rollcall.Appendix(), s.logger).Routes()
 	why := func() error { return s.whyStarting(c) }
-	status, err := ops.NewJoiningServer(s.cfg.HTTP, why, monitoring.Joining(s.version, c.log, s.waitReason).Write, s.logger, pages...)
+	routes := append(manual.New(docs.Pages(), rollcall.Appendix(), s.logger).Routes(), account.LogoutWhileStarting(s.logger))
+	status, err := ops.NewJoiningServer(s.cfg.HTTP, why, monitoring.Joining(s.version, c.log, s.waitReason).Write, s.logger, routes...)
 	if err != nil {
 		return err
 	}

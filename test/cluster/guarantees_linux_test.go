@@ -84,6 +84,11 @@ func TestDeadJoinList(t *testing.T) {
 			t.Errorf("%s while waiting: status %d, %s", path, status, body)
 		}
 	}
+	for _, path := range []string{"/rollcall/v1/logout", "/nacos/rollcall/v1/logout"} {
+		if status, body := early.call(http.MethodPost, path); status != http.StatusOK || !strings.Contains(string(body), "server-starting") {
+			t.Errorf("%s while waiting: status %d, %s", path, status, body)
+		}
+	}
 
 	first.start()
 	early.Await()

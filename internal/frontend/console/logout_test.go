@@ -65,4 +65,14 @@ func testUnconfirmedLogout(t *testing.T, chromium context.Context) {
 	p.do(chromedp.Reload())
 	p.click("#user-menu button", "Log out")
 	p.see("dialog.login .banner", "older version")
+
+	// A starting server cannot show the login page, so the warning must appear without a reload.
+	p.login("nacos")
+	p.see(".state", "Live")
+	p.script(`const real = fetch, logout = { ended: false, reason: 'it is starting', reasonCode: { code: 'server-starting' } }
+		window.fetch = (url, init) => real(url, init).then((r) => String(url).includes('logout') ? Response.json({ logout }) : r)`)
+	p.click("#user-menu button", "Log out")
+	p.see(".logout .banner", "This browser is logged out")
+	p.click(".logout button", "Log in")
+	p.see("dialog.login .banner", "is starting")
 }

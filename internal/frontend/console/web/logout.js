@@ -5,7 +5,7 @@ import { html, render } from './lit/lit-html.js'
 import { address, base } from './api.js'
 import { forgetDrafts } from './configs/drafts.js'
 import { keep, t } from './i18n.js'
-import { noteLogout } from './session.js'
+import { logoutOutcome, noteLogout } from './session.js'
 
 /** @typedef {{ state: 'pending' | 'done' | 'failed', reason?: string, outcome?: import('./types.js').Logout }} Progress */
 
@@ -72,5 +72,8 @@ function show({ state, reason, outcome }) {
     <p><button class="primary" @click=${logout}>${t('logout.again')}</button></p></section>`, notice)
   if (state !== 'done') return
   noteLogout(outcome)
-  location.reload()
+  if (outcome?.reasonCode?.code !== 'server-starting') return location.reload()
+  // A starting server has no login page, so a reload would hide the warning.
+  render(html`<section class="card">${logoutOutcome(outcome)}
+    <p><button class="primary" @click=${() => location.reload()}>${t('login')}</button></p></section>`, notice)
 }

@@ -126,6 +126,14 @@ function advice(methods) {
   if (!noted) return html`<p class="muted">${t(methods.ldap ? 'login.ldap' : 'login.first')}</p>`
   /** @type {{ outcome?: import('./types.js').Logout }} */
   const { outcome } = JSON.parse(noted)
+  return logoutOutcome(outcome)
+}
+
+/**
+ * Says whether a logout has ended the session.
+ * @param {import('./types.js').Logout} [outcome]
+ */
+export function logoutOutcome(outcome) {
   if (outcome && !outcome.reason) return html`<p class="muted" role="status">${t(outcome.ended ? 'logout.ended' : 'logout.done')}</p>`
   return html`<div class="banner warn" role="status">
     <div>${t('logout.unconfirmed')}<br><code>rollcall users logout NAME</code></div>

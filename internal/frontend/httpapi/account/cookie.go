@@ -2,6 +2,7 @@ package account
 
 import (
 	"errors"
+	"log/slog"
 	"net"
 	"net/http"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -69,9 +71,26 @@ func (a *API) logout(x *httpd.Exchange) (any, error) {
 	if err == nil || errors.Is(err, &auth.Error{Reason: auth.BadToken}) {
 		return opsv1.Done{Logout: &opsv1.Logout{Ended: err == nil}}, nil
 	}
-	why := opswire.Explain(x, a.log, err).Body
+	return unconfirmedLogout(x, a.log, err), nil
+}
+
+// LogoutWhileStarting returns the logout route of a server that has not loaded its accounts, such as a member that was
+// restarted without a quorum. It only deletes the cookie, which the console's scripts cannot do.
+func LogoutWhileStarting(log *slog.Logger) httpd.Route {
+	// The console recognizes the code, because such a server cannot show the login page.
+	starting := auth.Refuse(auth.Unavailable,
+		phrase.New("server-starting", "the server is loading its data or waiting for its cluster", "服务端正在加载数据或等待集群。"))
+	return httpd.Change("POST", operatorAPI+"logout", httpd.Open, opswire.Serve(log, func(x *httpd.Exchange) (any, error) {
+		setCookie(x, "", -time.Second)
+		return unconfirmedLogout(x, log, starting), nil
+	}))
+}
+
+// unconfirmedLogout returns the answer to a logout whose session may still be valid because of err.
+func unconfirmedLogout(x *httpd.Exchange, log *slog.Logger, err error) opsv1.Done {
+	why := opswire.Explain(x, log, err).Body
 	return opsv1.Done{
 		Warning: "a copy of the session may work until it expires",
 		Logout:  &opsv1.Logout{Reason: why.Error, ReasonCode: why.ErrorCode},
-	}, nil
+	}
 }

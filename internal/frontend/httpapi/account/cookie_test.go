@@ -2,9 +2,11 @@ package account
 
 import (
 	"errors"
+	"log/slog"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/auth/authtest"
+	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
 func TestLogout(t *testing.T) {
@@ -39,4 +41,14 @@ func TestLogout(t *testing.T) {
 	if len(r.changes) != 1 || r.changes[0].Actor != "alice" || r.changes[0].Op != "logout" {
 		t.Errorf("the changes are %+v, want one logout by alice", r.changes)
 	}
+}
+
+func TestLogoutWhileStarting(t *testing.T) {
+	r := &rig{t: t}
+	r.serve(nil, []httpd.Route{LogoutWhileStarting(slog.New(slog.DiscardHandler))})
+	got := r.ask("", "POST /rollcall/v1/logout", "Cookie", "rollcall=token").want(200, `"warning"`, `"ended":false`, `"code":"server-starting"`)
+	if cookie := got.cookie(); cookie.Name != "rollcall" || cookie.MaxAge >= 0 {
+		t.Errorf("a logout sets the cookie %s", cookie)
+	}
+	r.ask("", "POST /rollcall/v1/logout", "Sec-Fetch-Site", "cross-site").want(403)
 }

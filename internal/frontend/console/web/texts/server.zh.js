@@ -271,6 +271,7 @@ export default {
   'search-too-long': '搜索的文本最多 {limit} 字节，请只输入其中一部分。',
   'selector-invalid': '选择器应写成 CONSUMER.label.zone = PROVIDER.label.zone 的形式。',
   'server-holds': '服务端的数据比备份更旧，因此配置为只读，也无法判断某个配置是否存在。请运行 `rollcall settings apply` 查看。',
+  'server-starting': '服务端正在加载数据或等待集群。',
   'service-empty': '已 {duration} 没有实例',
   'service-exists': '服务 {name} 已存在。',
   'service-name-invalid': '名称“{name}”无效，只能包含以下字符：0-9a-zA-Z-._:',
