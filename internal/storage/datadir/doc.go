@@ -18,6 +18,7 @@
 //	ephemeral, ephemeral-damaged-TIME         recovery
 //	list-time                                 recovery
 //	history/, pushes/, audit/                 history
+//	problem-history/                          history
 //	audit/counts, audit/coverage              audit
 //	accepted-SETTING                          transport/certs
 //	before-restore-TIME, restoring, restored  state

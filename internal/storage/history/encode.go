@@ -56,6 +56,9 @@ func appendNote(b []byte, seq uint64, e *registry.Event, count uint64, extra *no
 		b = append(b, `,"`+fieldCount+`":`...)
 		b = strconv.AppendUint(b, count, 10)
 	}
+	if extra.problem != "" {
+		b = append(append(b, `,"`+fieldProblem+`":`...), extra.problem...)
+	}
 	return appendSeal(b, start)
 }
 

@@ -95,8 +95,9 @@ type Repeat struct {
 
 // noteFields are the fields of a note that an event lacks.
 type noteFields struct {
-	config ConfigVersion
-	repeat Repeat
+	config  ConfigVersion
+	repeat  Repeat
+	problem string // see [Problems.Append]
 }
 
 // ConfigVersion names a version of a configuration.
@@ -115,7 +116,7 @@ type ConfigVersion struct {
 func (l *Log) Note(n Note, trail *Log) uint64 {
 	return l.record(&registry.Event{
 		Kind: n.Kind, At: command.Instant{Wall: n.At}, Service: n.Service, Cause: n.Cause, Detail: n.Detail, DetailCode: n.DetailCode,
-	}, noteFields{n.Config, n.Repeat}, trail)
+	}, noteFields{config: n.Config, repeat: n.Repeat}, trail)
 }
 
 // Note returns the note from which a record was made.

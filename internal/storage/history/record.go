@@ -104,6 +104,7 @@ const (
 	fieldRepeatOf    = "ro"
 	fieldFirstRepeat = "rf"
 	fieldLastRepeat  = "rl"
+	fieldProblem     = "pr" // an object, and the last member before the checksum
 	// "z" is the checksum; see line.go.
 )
 
