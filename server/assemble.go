@@ -37,6 +37,7 @@ const (
 	raftDir       = "raft"
 	historyDir    = "history"
 	pushesDir     = "pushes"
+	problemsDir   = "problem-history"
 	auditDir      = "audit"
 	ephemeralFile = "ephemeral"
 	listTimeFile  = "list-time"
@@ -184,6 +185,7 @@ func (c *cores) expireStandalone(ctx context.Context) error {
 func (s *Server) addAlerting(below *workers) (_ *alerting, err error) {
 	c := &alerting{workers: below, memberWarner: below.warner()}
 	c.problems = s.newProblemMonitor(below, c.memberWarner.MemberProblems, c.askProblemSources)
+	c.recorder = s.newProblemRecorder(below, c.problems)
 	c.notifier, err = s.newNotifier(below.cores, c.problems)
 	return c, err
 }
@@ -258,6 +260,9 @@ func (s *Server) newStorage(dir *datadir.Dir, first *firstRestore, table state.T
 		return st, err
 	}
 	st.trail.WatchMembers(st.log.RemovedMembers)
+	if st.problemHistory, err = history.NewProblems(s.cfg.History, dir.Path(problemsDir), s.logger); err != nil {
+		return st, err
+	}
 	if s.cfg.RecordPushes {
 		st.pushes, err = history.NewPushes(s.cfg.History, dir.Path(pushesDir), s.logger)
 	}

@@ -189,7 +189,7 @@ func newInspector(c *components) *inspect.Inspector {
 		Naming: c.core, ConfigCounts: c.configs.Counts, Roster: naming.NewRoster(c.core, c.grpc, waiting),
 		Changes: c.trail, Feed: c.feed, Activity: c.observer.Activity, Agents: c.grpc.Agents, OwnProblems: c.warner().AllProblems, Problems: c.problems.List,
 		DescribeClient: c.clientNames().DescribeClient, TimeLeft: c.grpc.TimeLeft,
-		Monitor: c.problems, Configs: c.configs,
+		Monitor: c.problems, Recorder: c.recorder, Configs: c.configs,
 		Authorizer: c.users.required, KeyConnections: c.grpc.KeyConnections,
 		LoggedOut: c.grpc.LoggedOut, LinkedSites: c.site.LinkedSites, AccountFollowers: c.site.AccountFollowers,
 		Others:  c.others(),

@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/notify"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
+	"github.com/rollcall-registry/rollcall/internal/problem/review"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/sites/fallback"
 	"github.com/rollcall-registry/rollcall/internal/storage/audit"
@@ -64,6 +65,8 @@ type storage struct {
 	history *history.Log
 	trail   *audit.Trail // the history with its audit trail
 	pushes  *history.Log // nil if pushes are not recorded
+
+	problemHistory *history.Problems
 }
 
 // cores adds the APIs of the domains, which front-ends call.
@@ -107,6 +110,7 @@ type workers struct {
 type alerting struct {
 	*workers
 	problems *detect.Monitor
+	recorder *review.Recorder
 	notifier *notify.Notifier
 	// memberWarner finds the problems of this server and of the other members.
 	memberWarner monitoring.Warner

@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/monitoring"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
+	"github.com/rollcall-registry/rollcall/internal/problem/review"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
 
@@ -55,6 +56,16 @@ func (s *Server) newProblemMonitor(c *workers, ownView, all problem.Source) *det
 		Now: func() int64 { return c.clock.Now().Wall }, Logger: s.logger,
 	}
 	return detect.New(cfg)
+}
+
+func (s *Server) newProblemRecorder(c *workers, monitor *detect.Monitor) *review.Recorder {
+	return review.New(review.Config{
+		Store: c.problemHistory, Find: c.configs.Peek, Now: func() int64 { return c.clock.Now().Wall }, Logger: s.logger.With("component", "problems"),
+		View: func() review.View {
+			list := monitor.Latest()
+			return review.View{Open: list.Problems, Ends: list.Ends, Settled: list.Settled, IsCutOff: c.node != nil && !c.log.HasLeader(), IsMember: c.isMember}
+		},
+	})
 }
 
 // savedProblems is the path of a file. It implements [detect.Storage].

@@ -32,7 +32,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err := s.checkSecondCluster(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
-	dir, err := datadir.Open(s.cfg.DataDir, s.logger, append(audit.Dirs(auditDir), historyDir, pushesDir)...)
+	dir, err := datadir.Open(s.cfg.DataDir, s.logger, append(audit.Dirs(auditDir), historyDir, pushesDir, problemsDir)...)
 	if err != nil {
 		return consensus.WithRoleAdvice(err, filepath.Join(s.cfg.DataDir, raftDir))
 	}
@@ -172,6 +172,7 @@ func servingTasks(c *components, clients []task) (tasks []task) {
 	clustered := c.node != nil
 	// Writers to the disk stop last, so that they store what the others do while they stop.
 	add(c.pushes != nil, "history of pushes", c.pushes.Run)
+	add(always, "history of problems", c.problemHistory.Run)
 	add(always, "disk watch", func(ctx context.Context) error {
 		c.dir.WatchSpace(ctx, datadir.SpaceInterval, datadir.SpaceFloor)
 		return nil
@@ -206,6 +207,7 @@ func servingTasks(c *components, clients []task) (tasks []task) {
 	// These use the components above.
 	add(clustered, "backdated lists", c.pushBackdatedLists)
 	add(always, "problems", c.problems.Run)
+	add(always, "recording of problems", c.recorder.Run)
 	add(always, "notifications", c.notifier.Run)
 	add(always, "sites", c.site.Run)
 	add(always, "unused Dubbo revisions", func(ctx context.Context) error {
@@ -252,6 +254,9 @@ func (s *Server) beginChanges(ctx context.Context, c *components, first *firstRe
 		if err := c.pushes.OpenPushes(); err != nil {
 			return err
 		}
+	}
+	if err := c.problemHistory.Open(); err != nil {
+		return err
 	}
 	c.openEvents(moreSinks...)
 	c.users.authorizer.BeginKeyUses()

@@ -50,6 +50,6 @@ func (s *simulation) openSockets(context.Context, *taskGroup, *components) (Addr
 
 func (s *simulation) selectTasks(all []task) []task {
 	return slices.DeleteFunc(all, func(t task) bool {
-		return t.name == memoryWatchTask || t.name == udpPushTask || s.skipsProblems && t.name == "problems"
+		return t.name == memoryWatchTask || t.name == udpPushTask || s.skipsProblems && (t.name == "problems" || t.name == "recording of problems")
 	})
 }

@@ -21,8 +21,8 @@ type Problems struct {
 	TotalIncidents     int `json:"totalIncidents"`
 	TotalNoteIncidents int `json:"totalNoteIncidents"`
 	Silenced           int `json:"silenced"`
-	// Ended is set if the query has ended=true. It has the problems of applications that this member has seen end
-	// within the last day, the latest first, and without texts. A restart forgets them.
+	// Ended is set if the query has ended=true. It has the problems of applications that have ended within the last day,
+	// the latest first, and without texts. GET /rollcall/v1/history/problems has all past problems.
 	Ended []Problem `json:"ended,omitempty"`
 	// Shared says what the failures of several applications have in common, such as a host or a version.
 	Shared        string `json:"shared,omitempty"`
@@ -42,6 +42,8 @@ type Problem struct {
 	// Severity is critical, warning or note.
 	Severity string `json:"severity"`
 	Since    int64  `json:"since"`
+	// Ended is when the problem ended. It is missing while the problem is open, and if its end was not seen.
+	Ended int64 `json:"ended,omitempty"`
 	ProblemTexts
 	// Chinese has the same texts in Chinese.
 	Chinese ProblemTexts `json:"zh"`

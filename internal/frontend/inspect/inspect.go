@@ -24,6 +24,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
+	"github.com/rollcall-registry/rollcall/internal/problem/review"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
@@ -58,6 +59,8 @@ type Config struct {
 	OwnProblems problem.Source
 	// Problems returns the open problems of the cluster; may be nil.
 	Problems func() *detect.List
+	// Recorder has the history of problems; may be nil.
+	Recorder *review.Recorder
 	// DescribeClient returns what is known about the application of a client; may be nil.
 	DescribeClient func(connection registry.ClientID, ip, named string) application.Client
 	// Monitor knows the applications and instances that have left the registry; may be nil.

@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem/review"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
@@ -30,6 +31,7 @@ type question struct {
 
 	History     *pageQuestion         `json:"history,omitempty"`
 	Pushes      *pageQuestion         `json:"pushes,omitempty"`
+	Problems    *review.Query         `json:"problems,omitempty"`
 	Explain     *serviceQuestion      `json:"explain,omitempty"`
 	Subscribers *serviceQuestion      `json:"subscribers,omitempty"`
 	Instances   *serviceQuestion      `json:"instances,omitempty"`
@@ -153,6 +155,8 @@ func (in *Inspector) answer(ctx context.Context, q *question) (any, error) {
 	case q.Pushes != nil:
 		c := in.pushes()
 		return c.readForPeer(ctx, q.Pushes, in.self().ID)
+	case q.Problems != nil:
+		return in.ownRecordedProblems(ctx, q.Problems)
 	case q.Explain != nil:
 		return in.explainToPeer(ctx, q.Explain)
 	case q.Subscribers != nil:

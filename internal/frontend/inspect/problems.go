@@ -20,8 +20,6 @@ type ProblemQuery struct {
 	Kinds   []string
 	// Limit is the maximum number of problems, and of notes.
 	Limit int
-	// Ended adds the problems that have ended, as far as the monitor remembers them.
-	Ended bool
 }
 
 func (q *ProblemQuery) selects(p *problem.Problem) bool {
@@ -61,24 +59,7 @@ func (in *Inspector) Problems(q ProblemQuery) opsv1.Problems {
 	for _, incident := range incidents {
 		out.Silenced += btoi(incident.Lead().Silence != nil)
 	}
-	if q.Ended {
-		out.Ended = wireFirst(in.endedProblems(&q), q.Limit, wireProblem)
-	}
 	return out
-}
-
-// endedProblems returns the ended problems that q selects and the user may see, the latest first.
-func (in *Inspector) endedProblems(q *ProblemQuery) (selected []*problem.Problem) {
-	if in.cfg.Monitor == nil {
-		return nil
-	}
-	visible := in.problemFilter()
-	for _, ended := range slices.Backward(in.cfg.Monitor.Ended()) {
-		if p := visible(&ended); p != nil && q.selects(p) {
-			selected = append(selected, p)
-		}
-	}
-	return selected
 }
 
 // wireFirst converts up to limit elements. The result is not nil.

@@ -12,7 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/problem/review"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 )
 
@@ -129,7 +129,10 @@ func (in *Inspector) Timeline(ctx context.Context, key application.Key, since ti
 		return out, false, err
 	}
 	out, err = cached.update(ctx, sc, since.UnixMilli())
-	problems := in.problemMarks(sc, out.From)
+	if err != nil {
+		return out, true, err
+	}
+	problems, err := in.problemMarks(ctx, sc, out.From)
 	out.MarksTruncated = max(len(out.Marks), len(problems)) >= maxMarks
 	out.Marks = emptyIfNil(slices.Concat(out.Marks, problems))
 	slices.SortStableFunc(out.Marks, func(a, b opsv1.TimelineMark) int { return cmp.Compare(a.Time, b.Time) })
@@ -198,27 +201,18 @@ func addEarlier(points []opsv1.TimelinePoint, p opsv1.TimelinePoint, step int64)
 }
 
 // problemMarks returns the beginnings of the open and the ended problems in a scope.
-func (in *Inspector) problemMarks(sc *scope, from int64) (marks []opsv1.TimelineMark) {
-	var ended []problem.Problem
-	if in.cfg.Monitor != nil {
-		ended = in.cfg.Monitor.Ended()
+func (in *Inspector) problemMarks(ctx context.Context, sc *scope, from int64) (marks []opsv1.TimelineMark, err error) {
+	q := review.Query{Since: from, Namespace: sc.namespace, OfServices: true, Limit: maxMarks}
+	if sc.app != nil {
+		q.Group = sc.app.key.Group
+		q.Application = sc.app.key.Name
 	}
-	slices.Reverse(ended)
-	type beginning struct {
-		app application.Key
-		at  int64
-	}
-	seen := map[beginning]bool{}
-	for _, p := range slices.Concat(in.problems().Problems, ended) {
-		if p.Service == nil || p.Severity == problem.Note || !sc.visible(serviceKey(p.Service)) {
-			continue
-		}
-		b := beginning{appOfProblem(&p), p.Since.UnixMilli()}
-		isInside := cmp.Or(sc.namespace, b.app.Namespace) == b.app.Namespace && (sc.app == nil || b.app == sc.app.key)
-		if isInside && b.at >= from && !seen[b] && len(marks) < maxMarks {
-			seen[b] = true
-			marks = append(marks, opsv1.TimelineMark{Time: b.at, Application: b.app.Name, Severity: string(p.Severity)})
+	page, _, err := in.recordedProblems(ctx, &q, sc.reader.unanswered...)
+	for i := range page.Records {
+		if r := &page.Records[i]; r.Since >= from {
+			lead := r.Incident().Lead()
+			marks = append(marks, opsv1.TimelineMark{Time: r.Since, Application: lead.App(), Severity: string(lead.Severity)})
 		}
 	}
-	return marks
+	return marks, err
 }

@@ -75,7 +75,6 @@ func (m *Monitor) newList(all []problem.Problem, now int64) *List {
 	}
 	list.date(m.shared)
 	m.logChanges(opened, before)
-	m.noteEnded(before, now)
 	return list
 }
 

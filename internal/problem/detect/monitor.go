@@ -97,9 +97,8 @@ type Monitor struct {
 	shared    []problem.Problem // what the other members are told
 	incidents []uint32          // see [report.Incidents]
 	list      *List
-	listedAt  time.Time      // when list was finished
-	listTook  time.Duration  // how long that round took
-	ended     []endedProblem // see [Monitor.Ended]
+	listedAt  time.Time     // when list was finished
+	listTook  time.Duration // how long that round took
 	// endsKey identifies judgedEnds by their number and their first and last time.
 	endsKey    [3]int64
 	judgedEnds map[string]problem.End // see [Monitor.ends]
@@ -193,6 +192,13 @@ func (m *Monitor) settleTime() int64 { return m.cfg.ReconnectTime.Milliseconds()
 // List returns the open problems, judged up to a second ago. It does not wait for other members, which
 // report once a second.
 func (m *Monitor) List() *List { return m.recentList(roundTime) }
+
+// Latest returns the list of the last round. Unlike [Monitor.List], it never starts a round.
+func (m *Monitor) Latest() *List {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.list
+}
 
 // recentList returns the latest list if that is fresh, and otherwise judges again.
 func (m *Monitor) recentList(maxAge time.Duration) *List {

@@ -7,6 +7,8 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
+	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem/review"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -17,8 +19,8 @@ func (a *API) problems(x *httpd.Exchange) (any, error) {
 	if q.Namespace == "*" {
 		q.Namespace = ""
 	}
-	var err error
-	if q.Ended, err = opswire.Boolean(p, "ended"); err != nil {
+	withEnded, err := opswire.Boolean(p, "ended")
+	if err != nil {
 		return nil, err
 	}
 	_, q.Limit, err = window(p)
@@ -26,7 +28,29 @@ func (a *API) problems(x *httpd.Exchange) (any, error) {
 	if err = cmp.Or(err, localErr); err != nil {
 		return nil, err
 	}
-	return in.Problems(q), nil
+	out := in.Problems(q)
+	if withEnded {
+		err = in.AddEndedProblems(x.Context(), &q, &out)
+	}
+	return out, opswire.During("read the history of problems", err)
+}
+
+// problemHistory answers GET /rollcall/v1/history/problems. Parameters: namespace, group, service, dataId, ip, kind (a list), since, until, limit.
+func (a *API) problemHistory(x *httpd.Exchange) (any, error) {
+	p := x.Params()
+	since, sinceErr := instant(p, "since", x.Received())
+	until, untilErr := instant(p, "until", x.Received())
+	limit, limitErr := opswire.Limit(p, defaultPage)
+	in, localErr := a.inspector(x)
+	if err := cmp.Or(sinceErr, untilErr, limitErr, localErr); err != nil {
+		return nil, err
+	}
+	key := selection(p)
+	out, err := in.ProblemHistory(x.Context(), &review.Query{
+		Since: max(since.UnixMilli(), 0), Until: max(until.UnixMilli(), 0), Namespace: key.Namespace, Group: key.Group, Service: key.Name,
+		DataID: p.Optional("dataId", ""), Host: registry.CanonicalIP(p.Optional("ip", "")), Kinds: list(p, "kind"), Limit: limit,
+	})
+	return out, opswire.During("read the history of problems", err)
 }
 
 // resourceNotify is the resource of test messages, which only administrators may send.

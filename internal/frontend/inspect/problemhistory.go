@@ -1,0 +1,125 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/problem/review"
+)
+
+// ProblemHistory returns the problems that the members have recorded, each once.
+func (in *Inspector) ProblemHistory(ctx context.Context, q *review.Query) (opsv1.ProblemHistory, error) {
+	page, unanswered, err := in.recordedProblems(ctx, q)
+	return opsv1.ProblemHistory{
+		Time: in.cfg.Naming.Now().Wall, Problems: wireFirst(page.Records, q.Limit, wireRecorded),
+		Omitted: page.Total - len(page.Records), Begins: page.Begins, Damaged: page.Damaged, Unanswered: unanswered,
+	}, err
+}
+
+// AddEndedProblems adds the problems of applications that have ended within the last day, the latest first.
+func (in *Inspector) AddEndedProblems(ctx context.Context, q *ProblemQuery, out *opsv1.Problems) error {
+	query := review.Query{
+		Since: out.Time - (24 * time.Hour).Milliseconds(), Namespace: q.Namespace, Kinds: q.Kinds, OfServices: true, NotOpen: true, Limit: q.Limit,
+	}
+	if q.Service.Name != "" {
+		query.Namespace = q.Service.Namespace
+		query.Group = q.Service.Group
+		query.Service = q.Service.Name
+	}
+	page, unanswered, err := in.recordedProblems(ctx, &query, out.Unanswered...)
+	out.Unanswered = slices.Concat(out.Unanswered, unanswered)
+	for i := range page.Records {
+		r := &page.Records[i]
+		entries := r.Incident().Entries
+		if n := slices.IndexFunc(entries, query.SelectsEntry); n >= 0 && r.Ended != 0 {
+			p := wireProblem(entries[n])
+			out.Ended = append(out.Ended, opsv1.Problem{
+				ID: p.ID, Kind: p.Kind, Subject: p.Subject, Severity: p.Severity, Since: r.Since, Ended: r.Ended,
+				Service: p.Service, Application: p.Application, Incident: p.Incident,
+			})
+		}
+	}
+	slices.SortStableFunc(out.Ended, func(a, b opsv1.Problem) int { return cmp.Compare(b.Ended, a.Ended) })
+	return err
+}
+
+// recordedProblems merges the pages of all members but those in except.
+func (in *Inspector) recordedProblems(ctx context.Context, q *review.Query, except ...opsv1.Unanswered) (review.Page, []opsv1.Unanswered, error) {
+	own, err := in.ownRecordedProblems(ctx, q)
+	if err != nil {
+		return review.Page{}, nil, err
+	}
+	answers, unanswered := askOthers[review.Page](ctx, in, &question{Problems: q}, except...)
+	answers = append(answers, memberAnswer[review.Page]{in.self(), own})
+	slices.SortFunc(answers, func(a, b memberAnswer[review.Page]) int { return cmp.Compare(a.ID, b.ID) })
+	all := review.Page{Begins: own.Begins}
+	restrict := in.recordFilter()
+	for _, a := range answers {
+		for _, r := range a.answer.Records {
+			if restrict(&r); len(r.Entries) > 0 {
+				all.Records = append(all.Records, r)
+			}
+		}
+		if a.answer.Total > len(a.answer.Records) {
+			all.Total = max(all.Total, a.answer.Total)
+		}
+		all.Begins = min(all.Begins, cmp.Or(a.answer.Begins, all.Begins))
+		all.Damaged += a.answer.Damaged
+	}
+	all.Records = review.Merge(all.Records)
+	all.Total = max(all.Total, len(all.Records))
+	all.Records = all.Records[:min(len(all.Records), q.Limit)]
+	return all, unanswered, nil
+}
+
+func (in *Inspector) ownRecordedProblems(ctx context.Context, q *review.Query) (review.Page, error) {
+	if in.cfg.Recorder == nil {
+		return review.Page{}, nil
+	}
+	in.problems() // renews the list, so that the answer has a problem that was just resolved
+	return in.cfg.Recorder.Query(ctx, q, in.recordFilter())
+}
+
+// recordFilter returns a function that removes from a record what the user could not see of an open problem.
+func (in *Inspector) recordFilter() func(*review.Record) {
+	visible := in.problemFilter()
+	return func(r *review.Record) {
+		r.Suspected = problem.Config{}
+		r.Entries = slices.DeleteFunc(r.Entries, func(p problem.Problem) bool { return visible(&p) == nil })
+		r.Suspects = slices.DeleteFunc(r.Suspects, func(s opsv1.SuspectedVersion) bool {
+			return visible(&problem.Problem{Config: &problem.Config{Namespace: s.Namespace, Group: s.Group, DataID: s.DataID}}) == nil
+		})
+	}
+}
+
+func wireRecorded(r review.Record) opsv1.RecordedProblem {
+	incident := r.Incident()
+	if lead := incident.Lead(); lead.Summary.EN == "" && lead.Service != nil { // a record has texts only for its first services
+		lead.Summary = problem.Textf("Service %s is down or degraded.", "服务 %s 不可用或部分不可用。", problem.ServiceName(*lead.Service))
+	}
+	out := opsv1.RecordedProblem{
+		Incident: wireIncident(incident), State: opsv1.RecordedEnded, Reason: string(r.End.Reason), By: r.End.By,
+		DownMillis: r.DownTime.Milliseconds(), Repeats: r.Repeats, Silenced: r.Silenced, Suspects: r.Suspects,
+	}
+	out.Services = wireFirst(incident.Services(), out.TotalServices, func(s problem.Service) opsv1.Service { return wireService(serviceKey(&s)) })
+	out.Since = r.Since
+	out.Ended = r.Ended
+	out.Hosts = r.Hosts
+	out.Recovering = false
+	if out.Config != nil {
+		out.Config.RollbackTo = 0 // that advice may be outdated
+	}
+	switch {
+	case r.IsOpen:
+		out.State = opsv1.RecordedOpen
+	case r.Ended == 0:
+		out.State = opsv1.RecordedUnknown
+		out.LastSeen = r.Seen
+		out.DownMillis = 0
+	}
+	return out
+}

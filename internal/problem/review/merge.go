@@ -1,0 +1,78 @@
+package review
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// slack is how far apart two members may see the same event.
+const slack = 5 * second
+
+// Merge joins the records that have the same key and overlap in time, and returns the problem that began last first. It changes records.
+// Where they disagree, the earlier one wins, so pass them in the same order at every member.
+func Merge(records []Record) (merged []Record) {
+	slices.SortStableFunc(records, func(a, b Record) int {
+		return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Since, b.Since), cmp.Compare(a.Opened, b.Opened))
+	})
+	for i := range records {
+		r := &records[i]
+		if n := len(merged) - 1; n >= 0 && merged[n].Key == r.Key && r.Since <= merged[n].Until() {
+			merged[n].join(r)
+		} else {
+			merged = append(merged, *r)
+		}
+	}
+	slices.SortStableFunc(merged, func(a, b Record) int { return cmp.Compare(b.Since, a.Since) })
+	return merged
+}
+
+// Until returns the time up to which the problem is known to have lasted. For an open problem, that is later than any time.
+func (r *Record) Until() int64 {
+	if r.IsOpen {
+		return math.MaxInt64
+	}
+	return max(r.Ended, r.Seen)
+}
+
+func (r *Record) join(other *Record) {
+	if other.knowsEndBetter(r) {
+		r.IsOpen = other.IsOpen
+		r.Seen = other.Seen
+		r.Ended = other.Ended
+		r.End = other.End
+		r.InDoubt = other.InDoubt
+		r.DownTime = other.DownTime
+	}
+	r.Repeats = max(r.Repeats, other.Repeats)
+	r.Silenced = r.Silenced && other.Silenced
+	r.addHosts(other.Hosts)
+	r.addEntries(other.Incident().Entries)
+	for _, s := range other.Suspects {
+		r.addSuspect(s)
+	}
+}
+
+// knowsEndBetter reports whether r decides about the end instead of other. An end holds unless the problem was certainly open later.
+// So a member that returns with an outdated list does not prolong a problem.
+func (r *Record) knowsEndBetter(other *Record) bool {
+	switch order := cmp.Compare(r.certainty(), other.certainty()); {
+	case order > 0:
+		return r.Until() >= other.Seen-slack
+	case order < 0:
+		return other.Until() < r.Seen-slack
+	}
+	return r.Until() > other.Until()
+}
+
+func (r *Record) certainty() int {
+	switch {
+	case r.Ended != 0 && !r.InDoubt:
+		return 3
+	case r.IsOpen && !r.InDoubt:
+		return 2
+	case r.Ended != 0 || r.IsOpen:
+		return 1
+	}
+	return 0
+}

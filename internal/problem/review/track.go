@@ -1,0 +1,147 @@
+package review
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+)
+
+const (
+	second = int64(1000)
+	minute = 60 * second
+
+	// confirmTime is how long a member must list a problem after an absence to end the doubt. Members that disagree settle that sooner.
+	confirmTime = 30 * second
+	// longAbsence is the absence after which a member cannot tell when a problem ended, or whether a problem of the server is still the same.
+	longAbsence = 5 * minute
+	// takeOverTime is how long a new leader or a restarted member may need to find a problem of the server again.
+	takeOverTime = minute
+
+	// A problem that opens again within flapTime is flapping. After maxFlaps such problems, further ones are counted in the last.
+	flapTime = 10 * minute
+	maxFlaps = 5
+	// After promptWrites records of one problem, its changes are written once in writePause.
+	promptWrites = 20
+	writePause   = 5 * minute
+	// rewriteTime is the age at which the record of an open problem is repeated, so that it does not expire.
+	rewriteTime = 12 * 60 * minute
+)
+
+// track follows one problem in the list, and stays for flapTime after its end.
+type track struct {
+	Record
+	isClosed   bool
+	recovering bool
+	lastEntry  problem.Problem // that spoke for the problem
+	listedAt   int64           // 0 if it was not listed since the last absence
+	doubtedAt  int64           // when the last absence ended
+	flaps      int             // earlier problems in a row with this key
+	// earlierDownTime is that of the repeats before the present one.
+	earlierDownTime time.Duration
+
+	isDirty   bool
+	writes    int
+	writtenAt int64
+}
+
+func (t *track) isOfApplication() bool { return t.lastEntry.Incident != "" }
+
+func isOfMember(p *problem.Problem) bool { return problem.KindOf(p.Kind).State.EN != "" }
+
+func (t *track) doubt(now int64) {
+	t.InDoubt = true
+	t.doubtedAt = now
+}
+
+// isSame reports whether a listed problem that began at since is the one of t, which is not closed.
+func (t *track) isSame(since int64) bool {
+	if t.isOfApplication() { // its beginning outlasts a restart
+		return since <= max(t.Seen, t.listedAt, t.Since+slack)
+	}
+	return t.IsOpen && !t.InDoubt || since <= t.Seen+longAbsence
+}
+
+// takesRepeat reports whether a problem that opens after the end of t is counted in t.
+func (t *track) takesRepeat(now int64) bool {
+	if t.End.Reason == problem.Resolved || t.Ended == 0 {
+		return false
+	}
+	mayHaveMoved := !t.isOfApplication() && !isOfMember(&t.lastEntry) && now-t.Ended <= takeOverTime
+	return mayHaveMoved || t.flaps+1 >= maxFlaps
+}
+
+func (t *track) reopen() {
+	t.Repeats++
+	t.Ended = 0
+	t.End = problem.End{}
+	t.InDoubt = false
+	t.earlierDownTime = t.DownTime
+	t.isClosed = false
+	t.isDirty = true
+}
+
+// update records what the list says about the problem now.
+func (t *track) update(incident problem.Incident, view *View, now int64) {
+	lead := incident.Lead()
+	t.IsOpen = true
+	t.listedAt = now
+	t.lastEntry = problem.Problem{Kind: lead.Kind, Subject: lead.Subject, Incident: lead.Incident}
+	if view.IsCutOff && t.isOfApplication() {
+		t.doubt(now)
+	}
+	t.InDoubt = t.InDoubt && (!view.Settled || now-t.doubtedAt < confirmTime)
+	if !t.InDoubt {
+		t.Seen = max(now, t.Since) // the clock may have been set back
+	}
+	changed := t.addEntries(incident.Entries)
+	for _, p := range incident.Entries {
+		changed = t.addSuspectsOf(p) || changed
+		t.DownTime = max(t.DownTime, t.earlierDownTime+p.DownTime)
+	}
+	t.addHosts(lead.Hosts)
+	suspected := *cmp.Or(lead.Config, &problem.Config{})
+	silenced := t.Silenced && lead.Silence != nil
+	if changed || t.Severity != lead.Severity || t.Suspected != suspected || t.Silenced != silenced || t.recovering != lead.Recovering {
+		t.isDirty = true
+	}
+	t.Severity = lead.Severity
+	t.Suspected = suspected
+	t.Silenced = silenced
+	t.recovering = lead.Recovering
+}
+
+// close records that the problem has left the list. It sets an end only if this member has watched it happen.
+func (t *track) close(view *View, now int64) {
+	end := view.endOf(&t.lastEntry)
+	wasOutdated := t.InDoubt && now-t.Seen > longAbsence && end.Reason != problem.Resolved
+	if t.listedAt != 0 && end.Reason != "" && !wasOutdated {
+		t.Ended = max(now, t.Since)
+		t.End = end
+	}
+	t.IsOpen = false
+	t.isClosed = true
+	t.isDirty = true
+}
+
+// endOf says why an entry has left the list. The reason is empty if it is unknown, as after the member has taken over the list of another.
+func (v *View) endOf(p *problem.Problem) problem.End {
+	end, isTold := v.Ends[p.ID()]
+	switch {
+	case isTold, p.Incident != "" && p.Kind != opsv1.KindExpiryDelayed: // the brake gives no reason for its release
+		return end
+	case isOfMember(p) && !v.IsMember(p.Subject):
+		return problem.End{Reason: problem.Deleted}
+	}
+	return problem.End{Reason: problem.Recovered}
+}
+
+// isDue reports whether a record should be written now.
+func (t *track) isDue(now int64) bool {
+	age := max(now-t.writtenAt, t.writtenAt-now)
+	if !t.isDirty {
+		return t.IsOpen && age >= rewriteTime
+	}
+	return t.writes < promptWrites || age >= writePause || t.isClosed && t.Repeats == 0
+}
