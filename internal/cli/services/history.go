@@ -42,6 +42,9 @@ each change.
 The list includes new configuration versions. If an instance fails within ten minutes after its host
 fetched a version, that version is shown with the failure.
 
+Below the changes come the latest problems of the period, each with its end and the version that was
+suspected. --kind problem shows only problems, with all their services. --follow shows only changes.
+
 --kind audit shows administrators the audit trail: logins, reads, exports, backups and changes.
 --actor and --config include its records too. There, --ip is the address of the caller.
 
@@ -50,6 +53,7 @@ fetched a version, that version is shown with the failure.
 		Example: `  rollcall history --since 1h orders
   rollcall history --kind registered,removed orders 10.0.0.7:8080
   rollcall history --ip 10.0.0.7
+  rollcall history --kind problem --since 72h
   rollcall history --kind audit --actor alice
   rollcall history --pushes --follow orders`,
 		Args:              program.Args(0, 2),
@@ -81,6 +85,9 @@ fetched a version, that version is shown with the failure.
 		if err := f.splitConfig(ctx, c); err != nil {
 			return err
 		}
+		if f.showsOnlyProblems() {
+			return showProblems(ctx, c, &f)
+		}
 		if f.follow {
 			return followHistory(ctx, c, &f)
 		}
@@ -99,7 +106,7 @@ func completeHistory(p *program.Process, cmd *cobra.Command) {
 		"registered", "updated", "removed", "healthy", "unhealthy", "service-created", "service-updated", "service-removed",
 		"subscribed", "unsubscribed", "expiry-held", "expiry-released", "switch-set", "account-changed", "access-refused",
 		"config-changed", "config-fetched", "owner-added", "owner-removed", "override-set", "override-dropped", "cluster-updated",
-		"maintenance-began", "maintenance-ended", "deregistration-ignored",
+		"maintenance-began", "maintenance-ended", "deregistration-ignored", kindProblem,
 		"namespace-created", "namespace-updated", "namespace-removed", "backup-restored",
 		"setting-changed", "silence-added", "silence-ended", "problem-resolved", "mark-changed", "history-started", "history-stopped", "history-lost",
 	}, auditKinds()...), cobra.ShellCompDirectiveNoFileComp))
@@ -157,6 +164,8 @@ func (f *historyFlags) check() error {
 	switch {
 	case f.config != "" && (f.service != "" || f.pushes):
 		return errors.New("--config cannot be combined with a service or --pushes")
+	case f.showsOnlyProblems() && (len(f.kinds) > 1 || f.follow || f.actor != "" || f.cluster != "" || f.port != ""):
+		return errors.New("--kind problem cannot be combined with other kinds, a port, --cluster, --actor or --follow")
 	case f.follow && f.until != "":
 		return errors.New("--until cannot be combined with --follow")
 	case f.pushes && (f.ip != "" || f.port != "" || f.cluster != "" || f.actor != "" || len(f.kinds) > 0):
@@ -234,7 +243,9 @@ func showHistory(ctx context.Context, c *remote.Client, f *historyFlags) error {
 	for _, each := range feeds {
 		answer.add(each.gaps)
 	}
+	f.addProblems(ctx, c, &answer)
 	err = c.Show(answer, func(w io.Writer) {
+		defer answer.printProblems(w, c)
 		if len(entries) == 0 {
 			fmt.Fprintf(w, "no events match%s\n", hint)
 			return
@@ -261,6 +272,9 @@ type historyAnswer struct {
 	Pushes []*opsv1.Push  `json:"pushes,omitempty"`
 	// Truncated is true if --limit has left out older entries.
 	Truncated bool `json:"truncated,omitempty"`
+	// Problems has the latest problems, oldest first. OmittedProblems is the least number of older ones.
+	Problems        []opsv1.RecordedProblem `json:"problems,omitempty"`
+	OmittedProblems int                     `json:"omittedProblems,omitempty"`
 	historyGaps
 }
 
