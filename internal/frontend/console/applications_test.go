@@ -234,7 +234,7 @@ func followOutage(p *tab) {
 	p.until(`document.querySelector('.problems a[href^="docs/problems.md#"]') && !document.querySelector('.problems strong').innerText.includes(%q)`, mall)
 	p.until(`document.querySelector('.box.bad')?.textContent.includes('0/3')`)
 	p.see(".changes li", "19 services")
-	p.click(".problems a", "View")
+	p.click(".problems a", "Details")
 	p.see("h1", "payment-center")
 	p.until(`[...document.querySelectorAll('#processes tbody tr')].filter((e) => e.innerText.includes('Missing')).length === 3`)
 	p.see("#processes", "the process crashed")

@@ -41,10 +41,16 @@ func testPeriod(t *testing.T, chromium context.Context) {
 		p.script(`history.back()`)
 		p.see("button.period", "2:30:00")
 		p.see("main .empty", "no matching entries")
+		p.click("button[title=Earlier]", "")
+		p.see("button.period", "1:45:00")
+		p.click("button[title=Later]", "")
+		p.click("button.period", "2:30:00")
+		p.click("#period button", "Show until now")
+		p.until(`location.hash.endsWith('since=%d') && document.querySelector('button[title=Later]').disabled`, night.UnixMilli())
+		p.see(".history", "orders at 10.0.0.1:80 registered")
 	}
 	p.click("#period button", "Whole history")
 	p.see(".history", "Server started") // although a namespace is chosen
-	p.see(".reach", "Older problems are missing")
 	p.fill("main input[name=service]", "bill")
 	p.fill("main input[name=service]", "billing")
 	p.see("main .empty", "no matching entries")
@@ -98,6 +104,7 @@ func testGroups(t *testing.T, chromium context.Context) {
 		{"two of Dubbo on a host", `lost('A'), lost('A', 20881), lost('B', 20881), lost('B')`, "2 bad,2 bad"},
 		{"two of Spring on a host", `lost('shop', 8080), lost('shop', 8081)`, "1 bad,1 bad"},
 		{"crash loop", `lost('A'), lost('B'), lost('A'), lost('B')`, "2 bad,2 bad"},
+		{"reconnection", `{ ...lost('A'), kind: 'owner removed' }, { ...lost('A'), kind: 'owner added' }`, "1 off,1 off"},
 		{"two causes", `lost('A'), { ...lost('B'), cause: { kind: 'request' } }`, "1 bad,1 off"},
 		{"two namespaces", `lost('A'), { ...lost('B'), namespace: 'test' }`, "1 bad,1 bad"},
 		{"a minute apart", `{ ...lost('A'), time: 60000 }, lost('B')`, "1 bad,1 bad"},

@@ -85,7 +85,7 @@ func testIncident(t *testing.T, chromium context.Context) {
 	p.open(linkedView())
 	p.see(".head .namespace", "mall")
 	p.see(".problems", "alice")
-	p.see(".problems button", "Roll back payment-center.yaml to v1")
+	p.see(".problems .main-action button", "Roll back payment-center.yaml to v1")
 	p.click(".problems a", "What happened?")
 	p.see(".history .key.bad", "payment-center")
 	for _, text := range []string{"payment-center.yaml v2", "alice", "Tune the pool", "Suspected cause"} {
@@ -102,7 +102,7 @@ func testIncident(t *testing.T, chromium context.Context) {
 	p.expectAccessible()
 
 	p.open("#/history?namespace=*")
-	p.see(".history .key.info .namespace", "mall")
+	p.until(`document.querySelector('.history .key.info') && !document.querySelector('.history .namespace')`) // she has only one
 	text := evaluate[string](p, `document.querySelector('.history').innerText`)
 	if strings.Contains(text, "hidden.yaml") || strings.Contains(text, "Server started") {
 		t.Errorf("the history shows what the user may not read:\n%s", text)
@@ -111,6 +111,8 @@ func testIncident(t *testing.T, chromium context.Context) {
 	p.see("dialog hgroup .namespace", "mall")
 	p.confirm("Roll back")
 	p.see(".history", "payment-center.yaml v3")
+	p.until(`!document.querySelector('.history button.danger')`)
+	p.see(".history .key.info", "Suspected cause")
 }
 
 // expectAccessible checks that the page fits the width of the window, and that axe-core finds no fault.

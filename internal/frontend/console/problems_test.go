@@ -54,5 +54,6 @@ func testDecisions(t *testing.T, chromium context.Context) {
 	p.until(`!document.querySelector('%s')`, card)
 	p.open("#/history")
 	p.see(".history .event", "shop at 10.0.0.1:20880 stopped answering")
-	p.see(".history .event:has(.badge.ok)", "shop had a")
+	p.see(".history .event", "Application shop")
+	p.see(".past-problems .badge", "Resolved")
 }

@@ -8,14 +8,14 @@ import { instanceLink, serviceLink } from './route.js'
 import { endpoint, mark, name, place, plain } from './ui.js'
 
 const signs = {
-  registered: 'ok', healthy: 'ok', 'owner added': 'ok', 'expiry released': 'ok',
+  registered: 'ok', healthy: 'ok', 'expiry released': 'ok',
   'config changed': 'info', unhealthy: 'bad', 'push failed': 'bad', 'access refused': 'bad', 'service removed': 'bad', 'namespace removed': 'bad',
-  'expiry held': 'warn', 'history lost': 'warn', 'owner removed': 'warn', 'override set': 'warn', 'maintenance began': 'warn', 'deregistration ignored': 'warn',
+  'expiry held': 'warn', 'history lost': 'warn', 'override set': 'warn', 'maintenance began': 'warn', 'deregistration ignored': 'warn',
 }
 
 /**
  * Returns the colour of an entry. A deregistration is part of every rollout, and the server cleans up empty services
- * by itself, so neither looks like a failure.
+ * by itself, so neither looks like a failure. Nor does a change of owners, as in a reconnection: the instance stays.
  * @param {{ kind: string, cause: { kind: string, op?: string } }} e
  * @returns {string}
  */

@@ -39,12 +39,12 @@ export function namespaceBadge(id, shown = namespaceName(id)) {
 
 /**
  * Reports whether an entry of a list needs its badge. It needs none if the whole list is about its namespace, or if
- * the server has only the default one.
+ * the user sees no other.
  * @param {string} id
  * @param {string} [listed] the namespace of the list, or *
  */
 export function needsBadge(id, listed = home) {
-  return id !== listed && (id !== 'public' || about.namespaces.length > 1)
+  return id !== listed && (about.namespaces.length > 1 || id !== (about.namespaces[0]?.id ?? 'public'))
 }
 
 /**

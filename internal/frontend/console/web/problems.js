@@ -70,7 +70,7 @@ function fingerprint(answer) {
 }
 
 /** @param {Problem} p */
-function textsOf(p) {
+export function textsOf(p) {
   if (language !== 'zh') return p
   const isUntranslated = p.cause && p.zh.cause === p.cause
   return isUntranslated ? { ...p.zh, cause: serverCause(p.cause ?? '', p.causeCode) } : p.zh
@@ -130,7 +130,7 @@ export const summaryOf = (p) => withNames(textsOf(p).summary)
  * Draws a sentence of the server, in which backticks enclose commands.
  * @param {string} text
  */
-function sentence(text) {
+export function sentence(text) {
   return text.split(/`([^`]+)`/).map((part, i) => i % 2 ? html`<code>${plain(part)}</code>` : withNames(part))
 }
 
@@ -143,7 +143,6 @@ function sentence(text) {
 function item(p, now, withDetails, done) {
   const { cause, advice } = textsOf(p)
   const namespace = (p.service ?? p.config)?.namespace
-  const page = pageOf(p)
   return html`<li class=${p.silence ? 'silenced' : p.severity}><div>
       <p>${place({ namespace })} <strong>${summaryOf(p)}</strong> <small title=${when(p.since)}>${t('problems.for', { time: lasting(Math.max(now - p.since, 1000), 0) })}</small>
         ${p.recovering ? html`<span class="badge info">${t('problems.recovering')}</span>` : nothing}</p>
@@ -152,10 +151,25 @@ function item(p, now, withDetails, done) {
       ${withDetails ? changedBefore(p) : nothing}
       ${withDetails && advice ? html`<p class="muted">${sentence(advice)}</p>` : nothing}
       ${servicesOf(p)}</div>
-    <div class="actions">${p.config && !p.recovering ? wayBack(p.config, done) : nothing}${decisions(p, summaryOf(p))}
-      ${historyAround(p.since, namespace)}
-      ${page && !location.hash.startsWith(page) ? html`<a class="button" href=${page}>${t('look')}</a>` : nothing}
-      <small>${manualLink('problems', t('manual'), sectionOf(p))}</small></div></li>`
+    ${actionsOf(p, done)}</li>`
+}
+
+/**
+ * Draws the actions of a problem. The main one is the way back from a suspected version, or else the first link.
+ * @param {Incident} p
+ * @param {() => void} [done]
+ */
+function actionsOf(p, done) {
+  const { config: c } = p
+  const page = pageOf(p)
+  const back = c && !p.recovering ? wayBack(c, done) : nothing
+  const mayGoBack = c && may('w', 'config', c.namespace, c.group, c.dataId)
+  const details = page && !location.hash.startsWith(page) ? html`<a class="button" href=${page}>${t('problems.details')}</a>` : nothing
+  const links = [historyAround(p.since, (p.service ?? c)?.namespace), details]
+  if (!p.incident) links.reverse() // the history says little about a member or a backup
+  const [main, ...others] = (mayGoBack ? [back, ...links] : [...links, back]).filter((action) => action !== nothing)
+  return html`<div class="actions"><span class=${p.silence || p.severity === 'note' ? '' : 'main-action'}>${main}</span>
+    <span class="other-actions">${others}${decisions(p, summaryOf(p))}<small>${manualLink('problems', t('manual'), sectionOf(p))}</small></span></div>`
 }
 
 /**
@@ -177,7 +191,7 @@ function silenceOf({ silence }) {
  * Draws the services of an application, folded.
  * @param {Incident} p
  */
-function servicesOf({ services, totalServices = 0 }) {
+export function servicesOf({ services, totalServices = 0 }) {
   if (!services?.length) return nothing
   const more = totalServices - services.length
   return html`<details class="notes"><summary>${t('problems.services', { n: totalServices })}</summary>

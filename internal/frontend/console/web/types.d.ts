@@ -46,7 +46,7 @@ export type Problem = ProblemTexts & {
 export type Incident = Problem & { services?: Service[], totalServices?: number, hosts?: string[], changed?: ProblemConfig[] }
 export type Problems = {
   time: number, problems: Incident[], notes: Incident[], total: number, totalNotes: number, unanswered?: Unanswered[],
-  ended?: Incident[], incidents?: Incident[], noteIncidents?: Incident[], totalIncidents?: number, totalNoteIncidents?: number, silenced?: number, shared?: string, zhShared?: string,
+  incidents?: Incident[], noteIncidents?: Incident[], totalIncidents?: number, totalNoteIncidents?: number, silenced?: number, shared?: string, zhShared?: string,
 }
 export type Silence = {
   id: number, namespace?: string, group?: string, application?: string, host?: string, kind?: string,

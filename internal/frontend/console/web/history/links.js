@@ -7,25 +7,26 @@ import { link } from '../route.js'
 
 // A cause precedes its problem, so the period reaches further back than ahead.
 const before = 10 * 60e3 // ms
-const after = 5 * 60e3
+const after = 60e3
 
 /**
  * Returns the link to the history between two times, which are widened to whole seconds.
  * @param {string} namespace
  * @param {number} since
- * @param {number} until
+ * @param {number} [until] without it, the period ends now
  * @returns {string}
  */
 export function periodLink(namespace, since, until) {
-  return link('history', [], { namespace, since: Math.floor(since / 1e3) * 1e3, until: Math.ceil(until / 1e3) * 1e3 })
+  return link('history', [], { namespace, since: Math.floor(since / 1e3) * 1e3, until: until && Math.ceil(until / 1e3) * 1e3 })
 }
 
 /**
- * Draws the link to the history around the beginning of a problem, if the user may read it.
+ * Draws the link to the history of a problem, if the user may read it.
  * @param {number} time
  * @param {string} [namespace]
+ * @param {number} [end] is missing while the problem is open
  */
-export function historyAround(time, namespace = '*') {
+export function historyAround(time, namespace = '*', end) {
   if (!may('r', 'naming', namespace)) return nothing
-  return html`<a class="button" href=${periodLink(namespace, time - before, time + after)}>${t('history.around')}</a>`
+  return html`<a class="button" href=${periodLink(namespace, time - before, end && end + after)}>${t('history.around')}</a>`
 }

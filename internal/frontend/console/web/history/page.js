@@ -1,23 +1,21 @@
-// The history: what happened to processes and configurations in a period, and which problems began.
+// The history: what happened to processes and configurations in a period, and which problems were open.
 
-/** @import { FieldEvent, Incident, Problems, Query, Route, Update } from '../types.js' */
-/** @import { ProblemRow } from './types.js' */
+/** @import { FieldEvent, Query, Route, Update } from '../types.js' */
+/** @import { ProblemHistory } from './types.js' */
 import { html, nothing } from '../lit/lit-html.js'
-import { get } from '../api.js'
 import { t, when } from '../i18n.js'
 import { notices } from '../notices.js'
 import { parseAddress } from '../pages/why.js'
-import { Poller } from '../poller.js'
 import { advance, link, rewrite } from '../route.js'
 import { scope } from '../session.js'
 import { damageNote, fault, more } from '../ui.js'
 import { Feed } from './feed.js'
 import { periodControl, timeOf } from './period.js'
+import { ProblemFeed } from './problemfeed.js'
+import { allProblems, pastProblems } from './problems.js'
 import { HistoryTable } from './table.js'
 
 const page = 100 // rows
-const mostProblems = 200
-const pause = 4e3 // ms between reads of the problems, which no event announces
 const settled = 60e3 // ms after its end, a period gets no more entries
 
 const kinds = {
@@ -55,14 +53,15 @@ export default function history(to, update) {
   let shown = page
   const feed = new Feed(update)
   const table = new HistoryTable(update)
-  /** @type {Poller<Problems>} */
-  const problems = new Poller(() => get('problems', { ...where, ended: true, limit: mostProblems }), update, pause)
+  const problems = new ProblemFeed(where, update)
   /** @param {Query} next */
   const select = (next) => {
     query = next
     shown = page
     const isFiltered = service || query.service || query.dataId || query.ip || !showsProblems(query)
-    feed.select(parameters(where, query), !!where.namespace && !isFiltered)
+    const params = parameters(where, query)
+    if (query.kind !== 'problem') feed.select(params, !!where.namespace && !isFiltered)
+    problems.select(showsProblems(query) ? params : undefined)
     update()
   }
   /** @type {(changes: Query, record?: (changes: Query) => void) => void} */
@@ -73,31 +72,33 @@ export default function history(to, update) {
   const filters = filterFields(service ? ['ip', 'actor'] : ['service', 'dataId', 'ip', 'actor'], set)
   const timeline = () => {
     if (!feed.groups) return nothing
-    const rows = [...problemRows(problems.answer, query, feed.edge), ...feed.groups].sort((a, b) => b.time - a.time)
-    const suspects = (problems.answer?.incidents ?? []).flatMap((p) => p.config && !p.recovering ? [p.config] : [])
+    const rows = [...problems.rows(feed.edge), ...feed.groups].sort((a, b) => b.time - a.time)
     const showOlder = () => {
       if (rows.length <= shown) feed.older()
       shown = Math.min(shown, rows.length) + page
       update()
     }
-    return html`${rows.length ? table.render(rows.slice(0, shown), suspects) : html`<p class="empty">${t(feed.next ? 'history.none.yet' : 'history.none')}</p>`}
+    return html`${rows.length ? table.render(rows.slice(0, shown), problems.suspects()) : html`<p class="empty">${t(feed.next ? 'history.none.yet' : 'history.none')}</p>`}
       ${more(feed.next || rows.length > shown, showOlder)}`
   }
-  const body = () => html`
-    <div class="filters history-filters" role="search">${periodControl(query, set)}${filters(query)}</div>
-    ${fault(feed.error ?? problems.error)}
-    ${limitNotes(feed, query, problems.answer)}
+  const changes = () => html`
+    ${limitNotes(feed, problems.answer)}
+    ${pastProblems(problems.answer, () => set({ kind: 'problem' }))}
     ${feed.isPaused ? html`<p class="banner actions" role="status"><span>${t('history.paused')}</span><button @click=${() => select(query)}>${t('refresh')}</button></p>` : nothing}
     ${timeline()}`
+  const onlyProblems = () => showsProblems(query) ? allProblems(problems.answer) : html`<p class="empty">${t('history.none')}</p>`
+  const body = () => html`
+    <div class="filters history-filters" role="search">${periodControl(query, set)}${filters(query)}</div>
+    ${fault(feed.error ?? problems.error)}${damageNote(feed.isDamaged || problems.answer?.damaged)}
+    ${query.kind === 'problem' ? onlyProblems() : changes()}`
   select(Object.fromEntries(to.query))
-  problems.now()
   return {
     follow: scope(),
     title: () => t('history'),
     refresh() {
-      const now = problems.answer?.time ?? 0
+      const now = problems.time
       const isSettled = feed.groups && timeOf(query.until, now) < now - settled
-      if (!isSettled) feed.refresh()
+      if (!isSettled && query.kind !== 'problem') feed.refresh()
     },
     /** @param {Route} next */
     turn: (next) => select(Object.fromEntries(next.query)),
@@ -143,51 +144,29 @@ function filterFields(names, set) {
     return html`${names.map((name) => html`<input type="text" name=${name} .value=${query[name] ?? ''} placeholder=${t(`history.${name}`)} aria-label=${t(`history.${name}`)}
         spellcheck="false" autocomplete="off" @input=${onType}>`)}
       <select name="kind" aria-label=${t('kind')} @change=${(/** @type {FieldEvent} */ event) => set({ kind: event.target.value })}>
-        ${option('', t('history.quiet'))}${option('all', t('all'))}${option('audit', t('history.audit'))}
+        ${option('', t('history.quiet'))}${option('all', t('all'))}${option('problem', t('review.only'))}${option('audit', t('history.audit'))}
         ${Object.entries(kinds).map(([topic, list]) => html`<optgroup label=${t(`history.of.${topic}`)}>${list.map((k) => option(k, t(`kind.${k}`)))}</optgroup>`)}</select>`
   }
 }
 
 /**
- * Reports whether the filters can select problems, which have neither a user nor a kind of the history.
+ * Reports whether the filters can select problems, which have no user.
  * @param {Query} query
  */
 function showsProblems({ actor, kind }) {
-  return !actor && (!kind || kind === 'all')
-}
-
-/**
- * Returns the problems that match the filters and began in the period.
- * @param {Problems | undefined} answer
- * @param {Query} query
- * @param {number} edge the time back to which the entries were read
- * @returns {ProblemRow[]}
- */
-function problemRows(answer, query, edge) {
-  if (!answer || !showsProblems(query)) return []
-  const since = Math.max(timeOf(query.since, answer.time) || 0, edge)
-  const until = timeOf(query.until, answer.time) || Infinity
-  /** @param {Incident} p */
-  const matches = (p) => p.since >= since && p.since <= until &&
-    (!query.service || [p.service, ...p.services ?? []].some((s) => s?.service === query.service)) &&
-    (!query.dataId || p.config?.dataId === query.dataId) && (!query.ip || p.hosts?.includes(parseAddress(query.ip).ip))
-  const open = answer.incidents ?? []
-  // The services of one incident may recover one by one, and each is then listed as ended.
-  const incidents = Map.groupBy([...open, ...answer.ended ?? []].filter(matches), (p) => `${p.incident ?? p.id} ${p.since}`)
-  return [...incidents].map(([id, [problem]]) => ({ id, time: problem.since, problem, isOver: !open.includes(problem) }))
+  return !actor && (!kind || kind === 'all' || kind === 'problem')
 }
 
 /**
  * Says what the timeline may lack.
  * @param {Feed} feed
- * @param {Query} query
- * @param {Problems} [problems]
+ * @param {ProblemHistory} [problems]
  */
-function limitNotes({ isDamaged, limits }, query, problems) {
-  const hasTooMany = Math.max(problems?.incidents?.length ?? 0, problems?.ended?.length ?? 0) >= mostProblems
-  return html`${damageNote(isDamaged)}
-    ${limits.inapplicable?.length ? html`<p class="fault" role="status">${t('history.inapplicable')}</p>` : nothing}
+function limitNotes({ groups, limits }, problems) {
+  const { begins = 0, omitted } = problems ?? {}
+  const hasEarlierRows = groups?.some((g) => g.time < begins - settled)
+  return html`${limits.inapplicable?.length ? html`<p class="fault" role="status">${t('history.inapplicable')}</p>` : nothing}
     ${notices(limits.notices)}
     <p class="muted reach" role="status">${limits.begins ? html`<strong>${t('history.begins', { time: when(limits.begins) })}</strong>` : nothing}
-      ${showsProblems(query) ? t(hasTooMany ? 'history.problems.many' : 'history.problems.old', { n: mostProblems }) : nothing}</p>`
+      ${hasEarlierRows ? t('review.begins', { time: when(begins) }) : nothing} ${omitted ? t('review.omitted', { n: omitted }) : nothing}</p>`
 }

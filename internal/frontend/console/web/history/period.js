@@ -51,6 +51,22 @@ function describe({ since = '', until = '' }) {
   return `${from ? format.format(from) : plain(since) || t('history.always')} – ${to ? format.format(to) : plain(until) || t('past.now')}`
 }
 
+/**
+ * Returns a period moved by half its length, so that what was at its edge stays in view. A period that reaches the present ends "now".
+ * @param {Period} period
+ * @param {number} direction -1 or 1
+ * @returns {Period | undefined} undefined if it cannot move there
+ */
+function moved({ since, until }, direction) {
+  const now = Date.now()
+  const from = timeOf(since, now)
+  const to = timeOf(until, now) || now
+  const step = direction * Math.max((to - from) / 2, units.s)
+  if (!(from <= to && from + step > 0) || direction > 0 && !until) return undefined
+  const text = (/** @type {number} */ time) => String(Math.round(time / units.s) * units.s)
+  return direction > 0 && to + step >= now ? { since: text(now - (to - from)), until: '' } : { since: text(from + step), until: text(to + step) }
+}
+
 /** @param {string} name */
 const field = (name) => /** @type {HTMLInputElement} */ (document.querySelector(`#period [name=${name}]`))
 
@@ -83,13 +99,20 @@ export function periodControl(period, choose) {
     const [since, until] = [field('since'), field('until')].map(({ value }) => value && String(new Date(value).getTime()))
     pick({ since, until })
   }
-  return html`<button class="period" popovertarget="period" title=${t('period')}>${icon('clock')}<span>${describe(period)}</span><small>${offset}</small>${icon('down')}</button>
+  const untilNow = () => pick({ since: field('since').value && String(new Date(field('since').value).getTime()), until: '' })
+  /** @type {(direction: number, label: string) => unknown} */
+  const stepButton = (direction, label) => html`<button class="step-period" title=${label} aria-label=${label} ?disabled=${!moved(period, direction)}
+    @click=${() => choose(moved(period, direction) ?? period)}>${icon(direction < 0 ? 'left' : 'right')}</button>`
+  return html`<div class="period-steps">${stepButton(-1, t('period.earlier'))}
+      <button class="period" popovertarget="period" title=${t('period')}>${icon('clock')}<span>${describe(period)}</span><small>${offset}</small>${icon('down')}</button>
+      ${stepButton(1, t('period.later'))}</div>
     <div id="period" class="popup" popover role="group" aria-label=${t('period')} @beforetoggle=${prepare}>
       <div class="ranges">${quickRanges.map((since) => html`<button aria-current=${since === (period.since ?? '') && !period.until ? 'true' : nothing}
         @click=${() => pick({ since, until: '' })}>${t(`period.${since || 'all'}`)}</button>`)}</div>
       <form @submit=${apply} @input=${check}>
         ${['since', 'until'].map((name) => html`<label>${t(`period.${name}`)}<input name=${name} type="datetime-local" step="1" min="1970-01-02T00:00" max="9999-01-01T00:00"></label>`)}
         <button class="primary">${t('period.apply')}</button>
+        <button type="button" @click=${untilNow}>${t('period.now')}</button>
         <p class="muted">${t('period.zone', { zone: new Intl.DateTimeFormat().resolvedOptions().timeZone, offset })}</p>
       </form>
     </div>`

@@ -13,6 +13,7 @@ import { pageOf, summaryOf, wayBack } from '../problems.js'
 import { instanceLink, serviceLink } from '../route.js'
 import { endpoint, name, place, plain } from '../ui.js'
 import { applicationOf, hasInterfaces } from './groups.js'
+import { stateBadge } from './problems.js'
 
 /**
  * The parts of a row. The sign, an icon, repeats what the colour says.
@@ -41,7 +42,7 @@ export class HistoryTable {
 
   /**
    * @param {Row[]} rows
-   * @param {ProblemConfig[]} suspects the versions that open problems name
+   * @param {ProblemConfig[]} suspects the versions that problems name. Only those of open problems have a way back.
    */
   render(rows, suspects) {
     return html`<table class="plain history"><thead><tr><th>${t('time')}</th><th>${t('history.what')}</th><th>${t('user')}</th><th>${t('cause')}</th></tr></thead>
@@ -112,6 +113,7 @@ function verbOf(e) {
     if (isSilent) return t('did.expire')
     if (c.kind === 'connection closed') return t('did.disconnect')
   }
+  if (kind.startsWith('owner ') && !e.client) return kindText(e) // the owner is no connection
   const action = kind.startsWith('override') ? c.op?.replace(' address', '') : ''
   const key = [`did.${action}`, `did.${kind}`].find(has)
   return key ? t(key) : kindText(e)
@@ -173,13 +175,11 @@ function entryLine(e, suspects) {
  * @param {ProblemRow} row
  * @returns {Line}
  */
-function problemLine({ problem: p, isOver }) {
+function problemLine({ problem: p, isRecovering }) {
   const page = pageOf(p)
-  // The server keeps no texts of a problem that has ended.
-  const summary = isOver ? t(p.severity === 'critical' ? 'history.problem.critical' : 'history.problem.warning', { name: plain(p.application) }) : summaryOf(p)
   return {
-    tone: p.severity === 'critical' ? 'bad' : 'warn', sign: 'alert', isKey: !isOver,
-    text: html`<span class="verb">${t('history.problem')}</span> ${page ? html`<a class="who" href=${page}>${summary}</a>` : summary} ${place({ namespace: (p.service ?? p.config)?.namespace })}
-      <span class="badge ${isOver ? 'ok' : ''}">${t(isOver ? 'history.problem.over' : p.recovering ? 'problems.recovering' : 'history.problem.open')}</span>`,
+    tone: p.silenced ? 'off' : p.severity === 'critical' ? 'bad' : 'warn', sign: 'alert', isKey: p.state === 'open',
+    text: html`<span class="verb">${t('history.problem')}</span> ${page ? html`<a class="who" href=${page}>${summaryOf(p)}</a>` : summaryOf(p)}
+      ${place({ namespace: (p.service ?? p.config)?.namespace })} ${isRecovering ? html`<span class="badge">${t('problems.recovering')}</span>` : stateBadge(p)}`,
   }
 }
