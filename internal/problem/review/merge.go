@@ -17,7 +17,7 @@ func Merge(records []Record) (merged []Record) {
 	})
 	for i := range records {
 		r := &records[i]
-		if n := len(merged) - 1; n >= 0 && merged[n].Key == r.Key && r.Since <= merged[n].Until() {
+		if n := len(merged) - 1; n >= 0 && merged[n].Key == r.Key && r.Since-merged[n].margin() <= merged[n].Until() {
 			merged[n].join(r)
 		} else {
 			merged = append(merged, *r)
@@ -33,6 +33,19 @@ func (r *Record) Until() int64 {
 		return math.MaxInt64
 	}
 	return max(r.Ended, r.Seen)
+}
+
+// margin returns how long after [Record.Until] another member may have seen the same problem begin.
+func (r *Record) margin() int64 {
+	switch isOfServer := r.Namespace == ""; {
+	case isOfServer && r.Ended == 0:
+		return minute // Seen is stored only that often
+	case isOfServer:
+		return 2 * second // each member dates such a problem by its own round
+	case r.Ended == 0:
+		return slack
+	}
+	return 0
 }
 
 func (r *Record) join(other *Record) {

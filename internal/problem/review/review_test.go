@@ -157,6 +157,8 @@ func TestSpans(t *testing.T) {
 		{"isolated member", []*member{m().list(10, a).cutOff(true).list(300, a), witness().list(9).list(5, down("a", 110))}, "0-100 recovered, 110-open"},
 		{"new disk", []*member{m().pause(50).list(50, a).list(1), m().list(10, a).crash(200)}, "0-100 recovered"},
 		{"open at one member", []*member{m().list(10, lost(0)).list(50), m().list(60, lost(0))}, "0-open"},
+		{"all witnesses crash", []*member{m().list(9, lost(0)).crash(5), m().list(1).list(8, lost(1)).crash(5)}, "0-1 unseen"},
+		{"brief, and seen in turn", []*member{m().list(1, lost(0)).list(1), m().list(2).list(1, lost(2)).list(1)}, "0-3 recovered"},
 		{"two outages", []*member{m().list(10, lost(0)).list(10).list(10, lost(20)).list(1)}, "0-10 recovered, 20-30 recovered"},
 		{"undated after a restart", []*member{m().list(10, lost(0)).crash(10).list(10, lost(20))}, "0-open"},
 		{"undated after a long stop", []*member{m().list(70, lost(0)).crash(930).list(10, lost(1000))}, "0-60 unseen, 1000-open"},
