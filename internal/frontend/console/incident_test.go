@@ -85,7 +85,7 @@ func testIncident(t *testing.T, chromium context.Context) {
 	p.open(linkedView())
 	p.see(".head .namespace", "mall")
 	p.see(".problems", "alice")
-	p.see(".problems .main-action button", "Roll back payment-center.yaml to v1")
+	p.see(".problems button", "Roll back payment-center.yaml to v1")
 	p.click(".problems a", "What happened?")
 	p.see(".history .key.bad", "payment-center")
 	for _, text := range []string{"payment-center.yaml v2", "alice", "Tune the pool", "Suspected cause"} {

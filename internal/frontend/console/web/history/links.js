@@ -8,6 +8,8 @@ import { link } from '../route.js'
 // A cause precedes its problem, so the period reaches further back than ahead.
 const before = 10 * 60e3 // ms
 const after = 60e3
+// A longer period would bury the beginning of the problem under later rows.
+const longest = 3600e3
 
 /**
  * Returns the link to the history between two times, which are widened to whole seconds.
@@ -28,5 +30,6 @@ export function periodLink(namespace, since, until) {
  */
 export function historyAround(time, namespace = '*', end) {
   if (!may('r', 'naming', namespace)) return nothing
-  return html`<a class="button" href=${periodLink(namespace, time - before, end && end + after)}>${t('history.around')}</a>`
+  const until = (end ?? Date.now()) > time + longest ? time + longest : end && end + after
+  return html`<a class="button" href=${periodLink(namespace, time - before, until)}>${t('history.around')}</a>`
 }

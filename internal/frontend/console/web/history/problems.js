@@ -3,7 +3,7 @@
 /** @import { ProblemHistory, RecordedProblem, SuspectedVersion, VersionChange } from './types.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { configLink } from '../configs/common.js'
-import { has, language, lasting, t, when } from '../i18n.js'
+import { ago, has, language, lasting, t, when } from '../i18n.js'
 import { sentence, servicesOf, summaryOf, textsOf } from '../problems.js'
 import { name, place, plain } from '../ui.js'
 import { historyAround } from './links.js'
@@ -58,10 +58,13 @@ const fact = (label, value) => value ? html`<dt>${label}</dt><dd>${value}</dd>` 
 function card(p) {
   const namespace = (p.service ?? p.config)?.namespace
   const { cause } = textsOf(p)
+  const down = duration(p.downMillis ?? 0)
   return html`<li class=${p.silenced ? 'silenced' : p.severity}><div>
-      <p>${place({ namespace })} <strong>${summaryOf(p)}</strong> <span class="badge">${t(p.severity === 'critical' ? 'review.critical' : 'review.warning')}</span>
-        ${p.silenced ? html`<span class="badge">${t('review.silenced')}</span>` : nothing} ${stateBadge(p)}</p>
-      <dl>${fact(t('review.down'), p.downMillis && html`<b>${duration(p.downMillis)}</b>`)}${fact(t('review.open'), spanOf(p))}
+      <p>${stateBadge(p)} <span class="badge">${t(p.severity === 'critical' ? 'review.critical' : 'review.warning')}</span>
+        ${p.silenced ? html`<span class="badge">${t('review.silenced')}</span>` : nothing} ${place({ namespace })}
+        <small>${t('review.reported', { ago: ago(Date.now() - p.since) })}</small></p>
+      <p><strong>${summaryOf(p)}</strong></p>
+      <dl>${fact(t('review.down'), p.downMillis && html`<b>${p.reason === 'recovered' ? down : t('history.cut', { count: down })}</b>`)}${fact(t('review.open'), spanOf(p))}
         ${p.suspects?.map(suspectFacts)}${fact(t('review.seen'), cause && sentence(cause))}</dl>
       ${servicesOf(p)}</div>
     ${historyAround(p.since, namespace, p.ended ?? p.lastSeen)}</li>`

@@ -362,6 +362,7 @@ export default {
   "review.reason.forgotten": "No longer watched",
   "review.reason.replaced": "Replaced",
   "review.by": "{reason} ({user})",
+  "review.reported": "Reported {ago}:",
   "review.down": "Downtime",
   "review.open": "Problem open",
   "review.seen": "Observed",

@@ -362,6 +362,7 @@ export default {
   "review.reason.forgotten": "不再跟踪",
   "review.reason.replaced": "已被取代",
   "review.by": "{reason}（{user}）",
+  "review.reported": "{ago}报告：",
   "review.down": "中断时长",
   "review.open": "问题持续",
   "review.seen": "现象",
