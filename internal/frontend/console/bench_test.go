@@ -3,6 +3,7 @@
 package console_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
 	"os"
@@ -98,6 +99,48 @@ func BenchmarkLive(b *testing.B) {
 		times = append(times, evaluate[float64](p, `window.shown`)-float64(began.UnixMicro())/1000)
 		change("DELETE", strconv.Itoa(port))
 		p.until(`!document.getElementById('instances').innerText.includes(%q)`, address)
+	}
+	reportMillis(b, times)
+}
+
+// BenchmarkHistory measures the time from opening the history to its first rows and past problems. Three members have
+// 100,000 changes of instances and 200 ended problems each.
+func BenchmarkHistory(b *testing.B) {
+	const events, problems, writers = 100_000, 200, 50
+	f := &fleet{t: b, members: servertest.NewCluster(b, 3)}
+	for n := range problems {
+		service := fmt.Sprint("serviceName=lost", n)
+		f.send("", "POST", "/nacos/v1/ns/instance", "", service, "ip=10.1.0.1", "port=80",
+			`metadata={"preserved.heart.beat.interval":"500","preserved.heart.beat.timeout":"2000","preserved.ip.delete.timeout":"2500"}`)
+		f.send("", "GET", "/nacos/v1/ns/instance/list", "", service, "app=checkout")
+	}
+	f.poll("the problems", func() bool { return len(f.problemHistory("", "kind=service-down", "limit=1000").Problems) == problems })
+	for n := range problems {
+		f.operate("POST", "/problems/resolve", fmt.Sprint("problem=lost", n))
+	}
+	transport := http.DefaultTransport.(*http.Transport)
+	defer func(before int) { transport.MaxIdleConnsPerHost = before }(transport.MaxIdleConnsPerHost)
+	transport.MaxIdleConnsPerHost = writers
+	for w := range writers {
+		f.running.Go(func() {
+			for n := range events / writers / 2 {
+				for _, method := range []string{"POST", "DELETE"} {
+					f.send("", method, "/nacos/v1/ns/instance", "", fmt.Sprint("serviceName=busy", w), fmt.Sprint("ip=10.0.0.", 1+w), fmt.Sprint("port=", 1+n))
+				}
+			}
+		})
+	}
+	f.running.Wait()
+	p := newTab(b, browser(b), f.url()+"/#/history")
+	p.see(".past-problems", "lost")
+	var times []float64
+	for b.Loop() {
+		p.do(chromedp.Reload())
+		times = append(times, evaluate[float64](p, `new Promise((done) => {
+			const isShown = () => document.querySelector('.history .event') && document.querySelector('.past-problems')
+			const look = () => isShown() ? done(performance.now()) : requestAnimationFrame(look)
+			look()
+		})`))
 	}
 	reportMillis(b, times)
 }

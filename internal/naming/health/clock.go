@@ -71,7 +71,7 @@ func NewClock(cfg Config, logger *slog.Logger) *Clock {
 	start := time.Now()
 	return newClock(cfg, logger, func() (int64, time.Duration) {
 		now := time.Now()
-		return now.UnixMilli(), now.Sub(start)
+		return now.UnixMilli() + cfg.ClockOffset.Milliseconds(), now.Sub(start)
 	})
 }
 

@@ -19,6 +19,9 @@ type Config struct {
 	ProbeMinInterval time.Duration  `config:"health.probe-min-interval" scope:"member" help:"Minimum time between two probes of an instance. It overrides shorter intervals in the Nacos switches tcpHealthParams, httpHealthParams and mysqlHealthParams. Between 100ms and 1h."`
 	ProbeAllow       []netip.Prefix `config:"health.probe-allow" scope:"cluster" empty:"protects" help:"Restrict probes to these networks. Link-local and cloud metadata addresses, such as 169.254.0.0/16, are blocked unless listed here." unset:"all addresses except link-local and cloud metadata addresses"`
 	ProbeDeny        []netip.Prefix `config:"health.probe-deny" scope:"cluster" empty:"protects" help:"Networks that probes never connect to, even if health.probe-allow contains them. Instances in these networks keep their current health status." unset:"no addresses"`
+
+	// ClockOffset is added to the time of the machine. Tests use it to start a server days later.
+	ClockOffset time.Duration `config:"-"`
 }
 
 // DefaultConfig returns the default settings.
