@@ -102,6 +102,9 @@ test-production: build ## run Spring Cloud and Dubbo against the production clus
 test-replacement: $(if $(BINARY),,build) ## replace that cluster's secret, certificate and machines under load (BINARY; Linux, Maven)
 	TEST=TestReplacement scripts/test-deployments.sh '$(abspath $(or $(BINARY),$(BIN)))'
 
+test-laptops: $(if $(BINARY),,build) ## start and stop Spring Cloud and Dubbo in a network in maintenance, under load (BINARY; Linux, Maven)
+	TEST=TestLaptops scripts/test-deployments.sh '$(abspath $(or $(BINARY),$(BIN)))'
+
 test-kubernetes: ## run the Helm chart on a real control plane (STEPS; as root)
 	scripts/test-kubernetes.sh $(RELEASED) $(STEPS)
 

@@ -22,6 +22,7 @@ jobs:
           - release-test
           - test-deployments
           - test-faults
+          - test-laptops
           - test-long
           - test-memory
           - test-mutants
