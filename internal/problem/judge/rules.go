@@ -175,7 +175,7 @@ func (ev *evaluation) openEntry(e *Entry) *Entry {
 // interface only after a process has run without the interface for youngTime. For example, the first interface that a
 // restarted process registers does not make its other interfaces count as dropped.
 func (ev *evaluation) hasDropped(p *providedService, e *Entry) bool {
-	if !p.IsDubbo || p.service.hasRegistrations() {
+	if !p.IsDubbo || p.service.isProvided() {
 		return false
 	}
 	switch before := ev.openEntry(e); {

@@ -65,6 +65,13 @@ func (svc *service) hasRegistrations() bool {
 	return slices.ContainsFunc(svc.Clusters, (*cluster).hasRegistrations)
 }
 
+// isProvided is like hasRegistrations, but ignores the instances that are kept out.
+func (svc *service) isProvided() bool {
+	return slices.ContainsFunc(svc.Clusters, func(cl *cluster) bool {
+		return len(cl.available)+len(cl.copies) > 0 || slices.ContainsFunc(cl.unavailable, func(inst *instance) bool { return !inst.isKeptOut })
+	})
+}
+
 func (svc *service) hasEmptyCluster() bool {
 	return slices.ContainsFunc(svc.Clusters, func(cl *cluster) bool { return cl.Last != nil })
 }
