@@ -275,6 +275,10 @@ func TestHistoryIsReadThrough(t *testing.T) {
 	t.Parallel()
 	var asked []string
 	server := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/problems") { // like a server of v1.0
+			http.NotFound(w, r)
+			return
+		}
 		q := r.URL.Query()
 		asked = append(asked, q.Get("cursor")+"/"+q.Get("limit"))
 		answer := opsv1.History{}
@@ -425,7 +429,7 @@ func TestCompletion(t *testing.T) {
 		{[]string{"history", "--service", "or"}, "orders\n:4\n"},
 		{[]string{"history", "--kind", "re"}, "registered\nupdated\nremoved\nhealthy\nunhealthy\nservice-created\nservice-updated\n" +
 			"service-removed\nsubscribed\nunsubscribed\nexpiry-held\nexpiry-released\nswitch-set\naccount-changed\naccess-refused\nconfig-changed\nconfig-fetched\n" +
-			"owner-added\nowner-removed\noverride-set\noverride-dropped\ncluster-updated\nmaintenance-began\nmaintenance-ended\nderegistration-ignored\nnamespace-created\nnamespace-updated\nnamespace-removed\n" +
+			"owner-added\nowner-removed\noverride-set\noverride-dropped\ncluster-updated\nmaintenance-began\nmaintenance-ended\nderegistration-ignored\nproblem\nnamespace-created\nnamespace-updated\nnamespace-removed\n" +
 			"backup-restored\nsetting-changed\nsilence-added\nsilence-ended\nproblem-resolved\nmark-changed\nhistory-started\nhistory-stopped\nhistory-lost\n" +
 			"audit\nlogged-in\nconfig-read\nconfigs-searched\nexported\nbackup-made\nchange-requested\nrecords-omitted\n:4\n"},
 		{[]string{"why", "orders", "--api", ""}, "v1\nv2\nv3\ngrpc\n:4\n"},

@@ -63,6 +63,7 @@ func (f *historyFlags) addProblems(ctx context.Context, c *remote.Client, answer
 	c.NoteDamage(found.Damaged)
 	answer.Problems = found.Problems
 	answer.OmittedProblems = found.Omitted
+	answer.UnansweredProblems = found.Unanswered
 }
 
 // showProblems prints the latest problems with all their services, oldest first.
@@ -137,8 +138,10 @@ func printRecorded(w io.Writer, c *remote.Client, p *opsv1.RecordedProblem, maxS
 // describeCourse says how long a problem lasted, and how it ended.
 func describeCourse(p *opsv1.RecordedProblem) (text string) {
 	seconds := func(ms int64) time.Duration { return time.Duration(max(ms/1000, 1)) * time.Second }
-	if p.DownMillis > 0 {
+	if p.DownMillis > 0 && p.Reason == "recovered" {
 		text = fmt.Sprintf("Down for %v. ", seconds(p.DownMillis))
+	} else if p.DownMillis > 0 {
+		text = fmt.Sprintf("Down for at least %v. ", seconds(p.DownMillis))
 	}
 	switch p.State {
 	case opsv1.RecordedOpen:
