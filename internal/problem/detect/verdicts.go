@@ -16,8 +16,8 @@ const maxVerdictApps = 20
 // Verdicts asks all members, and says what became of the clients of each live version of a
 // configuration. It leaves out versions that no running client has changed to recently.
 //
-// For a key without a data ID, it returns the verdicts on all versions in the namespace that have lost
-// clients. An empty namespace then stands for all.
+// For a key without a data ID, it returns the verdicts on all versions in the namespace that have lost,
+// excused or ignored clients. An empty namespace then stands for all.
 func (m *Monitor) Verdicts(ctx context.Context, key catalog.Key) []opsv1.VersionVerdict {
 	m.askForFacts(ctx)
 	if key.DataID != "" {

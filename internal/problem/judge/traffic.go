@@ -50,16 +50,34 @@ func (j *Judge) instancesOfHost(ip string) byAddress {
 	return j.hosts.at(ip)
 }
 
-// ownInstances narrows the instances of a host to a namespace, and then to an application. It skips a condition that
-// none meets, because a program may use another namespace or name for its configurations.
+// ownInstances narrows the instances of a host to those of an application, or to a namespace if name is empty. Other
+// namespaces count only if the application has no instance in this one: it may keep its configurations apart.
 func ownInstances(instances byAddress, namespace, name string) byAddress {
-	if own := instances.where(func(inst *instance) bool { return inst.app.Key.Namespace == namespace }); len(own) > 0 {
-		instances = own
+	inNamespace := func(inst *instance) bool { return inst.app.Key.Namespace == namespace }
+	if name == "" {
+		return instances.where(inNamespace)
 	}
-	if own := instances.where(func(inst *instance) bool { return inst.app.Key.Name == name }); len(own) > 0 {
-		instances = own
+	named := instances.where(func(inst *instance) bool { return inst.app.Key.Name == name })
+	if own := named.where(inNamespace); len(own) > 0 {
+		return own
 	}
-	return instances
+	return named
+}
+
+// instancesOfListener returns the instances of a listener, among those that isThere selects.
+func (j *Judge) instancesOfListener(l *Listen, isThere func(*instance) bool) byAddress {
+	name, _ := application.OfClient(j.clientAt(l.IP, l.App, l.DataIDs, isThere))
+	return ownInstances(j.instancesOfHost(l.IP).where(isThere), l.Key.Namespace, name)
+}
+
+// hasFailedInTraffic reports whether a listener has lost an available instance since it got its content. That remains
+// evidence if its network goes into maintenance afterwards.
+func (j *Judge) hasFailedInTraffic(l *Listen) bool {
+	own := j.instancesOfListener(l, func(inst *instance) bool { return mayBeProcessOf(inst, l) })
+	return slices.ContainsFunc(own, func(inst *instance) bool {
+		d := inst.Left
+		return d != nil && (d.How != Stopped || d.WasAwaited && l.hasLeft())
+	})
 }
 
 // noteSource links an instance to the address of the connection that has registered it, if the two differ.
@@ -85,14 +103,12 @@ func (j *Judge) sweepSources() {
 // updateNetwork sets l.InNetwork. It keeps the value if no instance of the listener is known, because a program that
 // shuts down deregisters first.
 func (j *Judge) updateNetwork(l *Listen) {
-	instances := j.instancesOfHost(l.IP)
-	if !l.InNetwork && !slices.ContainsFunc(instances, j.isCoveredByNetwork) {
+	if !l.InNetwork && !slices.ContainsFunc(j.instancesOfHost(l.IP), j.isCoveredByNetwork) {
 		return
 	}
 	isThere := func(inst *instance) bool { return isRegistered(inst) || l.Left != 0 && inst.ranAt(l.Left-returnTime) }
-	name, _ := application.OfClient(j.clientAt(l.IP, l.App, l.DataIDs, isThere))
-	if own := ownInstances(instances.where(isThere), l.Key.Namespace, name); len(own) > 0 && j.HasNetworkMark != nil {
-		l.InNetwork = j.traffic(own).InNetwork
+	if own := j.instancesOfListener(l, isThere); len(own) > 0 && j.HasNetworkMark != nil {
+		l.InNetwork = j.traffic(own).InNetwork && !j.hasFailedInTraffic(l)
 	}
 }
 
@@ -106,7 +122,8 @@ func (n *counter) skipNetworks(listens []*Listen, hasVersion func(*Listen) bool)
 		if n.goneAt(l) == 0 {
 			n.updateNetwork(l)
 		} else if i+1 < len(listens) && listens[i+1].InNetwork && client == (clientKey{listens[i+1].IP, listens[i+1].App}) {
-			l.InNetwork = true // without its successors, a worker that ended before the maintenance would seem to have failed
+			// Without its successors, a worker that ended before the maintenance would seem to have failed.
+			l.InNetwork = l.InNetwork || !n.hasFailedInTraffic(l)
 		}
 		if !l.InNetwork || !hasVersion(l) {
 			continue
