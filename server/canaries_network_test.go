@@ -22,6 +22,7 @@ func TestRolloutWithClientsOutOfTraffic(t *testing.T) {
 		{name: "laptops-survive", check: laptopsHideNoCrash},
 		{name: "only-laptops", check: laptopsTestNothing},
 		{name: "marked-during-step", check: markedCanariesAreReplaced},
+		{name: "marked-and-killed", check: markedCanariesThatEndAreReplaced},
 		{name: "drained", check: drainedCanariesCauseWarning},
 	} {
 		for _, column := range columns {
@@ -92,13 +93,22 @@ func laptopsTestNothing(c *cell) {
 	run.wantOutput("1 of 1 client fetched")
 }
 
-func markedCanariesAreReplaced(c *cell) {
+func markedCanariesAreReplaced(c *cell) { c.wantStepAfterMark(func(...*modelProgram) {}) }
+
+func markedCanariesThatEndAreReplaced(c *cell) { c.wantStepAfterMark(killTogether) }
+
+// wantStepAfterMark puts the network of the only canary into maintenance during the last step, and calls then.
+func (c *cell) wantStepAfterMark(then func(canaries ...*modelProgram)) {
 	providers := []*modelProgram{c.newProvider(4), c.newProvider(8)}
 	for _, p := range providers {
 		p.start(forever)
 	}
 	time.Sleep(11 * time.Second)
-	run := c.rollOutWith(func() { c.markNetworkAt(withContent(providers, harmlessContent)[0].addresses.registered, 30) })
+	run := c.rollOutWith(func() {
+		canary := withContent(providers, harmlessContent)[0]
+		c.markNetworkAt(canary.addresses.registered, 30)
+		then(canary)
+	})
 	run.wantSuccess(time.Minute + defaultObserve)
 	run.wantOutput("60%: 1 of 1 client fetched")
 }

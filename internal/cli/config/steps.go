@@ -142,7 +142,7 @@ func (st *stepper) runSteps(ctx context.Context) error {
 			return err
 		}
 		// The network of the canaries may have gone into maintenance during the step.
-		if steps, err = st.addStepIf(steps, func(r *rollout) bool { return r.hasIgnored && r.isUntested() }); err != nil {
+		if steps, err = st.addStepIf(steps, func(r *rollout) bool { return r.hasClientsInNetworks() && r.isUntested() }); err != nil {
 			return err
 		}
 	}
@@ -165,9 +165,11 @@ func (st *stepper) addStepIf(steps []int, isUntested func(*rollout) bool) ([]int
 // It reports whether further clients may have the content now.
 func (st *stepper) startStep(ctx context.Context, isFirst bool) (hasGrown bool, err error) {
 	before := map[*rollout]int{}
+	namesBefore := map[*rollout]map[string]bool{}
 	for _, r := range st.rollouts {
 		if !isFirst {
 			before[r] = r.judge().Fetched
+			namesBefore[r] = r.canaries.listening
 		}
 		if err := r.publishStep(ctx, max(st.percent, r.result.Percent)); err != nil {
 			return false, err
@@ -178,7 +180,7 @@ func (st *stepper) startStep(ctx context.Context, isFirst bool) (hasGrown bool, 
 	}
 	for _, r := range st.rollouts {
 		v := &r.result.verdict
-		if v.Fetched == before[r] && len(r.watchedSites()) == 0 {
+		if v.Fetched == before[r] && !r.hasOtherCanaries(namesBefore[r]) && len(r.watchedSites()) == 0 {
 			continue
 		}
 		hasGrown = true

@@ -51,6 +51,23 @@ func (r *rollout) ignoreNetworks() {
 		r.name(r.draft.ConfigKey), nameOnce(names))
 }
 
+// hasClientsInNetworks reports whether the rollout has met clients in networks in maintenance. Only the verdict has
+// those that ended before a status listed them as such.
+func (r *rollout) hasClientsInNetworks() bool {
+	return r.hasIgnored || slices.ContainsFunc(r.status.Verdicts, func(v opsv1.VersionVerdict) bool { return isOfRollout(v) && v.NetworkMaintenance > 0 })
+}
+
+// hasOtherCanaries reports whether new canaries may have replaced some whose network went into maintenance, which
+// leaves their number the same. before has the names of the earlier ones.
+func (r *rollout) hasOtherCanaries(before map[string]bool) bool {
+	for name := range r.canaries.listening {
+		if !before[name] {
+			return r.hasClientsInNetworks()
+		}
+	}
+	return false
+}
+
 // isUntested reports whether no client that counts has fetched the content.
 func (r *rollout) isUntested() bool { return r.result.Fetched == 0 }
 

@@ -21,3 +21,15 @@ func TestStepDoesNotWaitForNetworksInMaintenance(t *testing.T) {
 		t.Errorf("got %+v, want only the last listener", r.status)
 	}
 }
+
+func TestStepNoticesThatMarkedCanariesWereReplaced(t *testing.T) {
+	r := &rollout{canaries: canaries{listening: map[string]bool{"new": true}}}
+	before := map[string]bool{"old": true}
+	if r.hasOtherCanaries(before) {
+		t.Error("without a network in maintenance, got other canaries, want only their number to count")
+	}
+	r.status.Verdicts = []opsv1.VersionVerdict{{ProblemConfig: opsv1.ProblemConfig{Gray: rolloutRelease}, NetworkMaintenance: 1}}
+	if other, same := r.hasOtherCanaries(before), r.hasOtherCanaries(r.canaries.listening); !other || same {
+		t.Errorf("got %t for another canary and %t for the same, want true and false", other, same)
+	}
+}
