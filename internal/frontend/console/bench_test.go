@@ -106,7 +106,7 @@ func BenchmarkLive(b *testing.B) {
 // BenchmarkHistory measures the time from opening the history to its first rows and past problems. Three members have
 // 100,000 changes of instances and 200 ended problems each.
 func BenchmarkHistory(b *testing.B) {
-	const events, problems, writers = 100_000, 200, 50
+	const events, problems, writers = 100_000, 200, 250
 	f := &fleet{t: b, members: servertest.NewCluster(b, 3)}
 	for n := range problems {
 		service := fmt.Sprint("serviceName=lost", n)
