@@ -14,11 +14,6 @@ func (c *Core) MarkOf(key registry.ServiceKey, i *registry.Instance) *registry.M
 	return c.store.MarkOf(key, i)
 }
 
-// NetworkOf returns the mark of a network that covers an instance, or nil; see [registry.Store.NetworkOf].
-func (c *Core) NetworkOf(key registry.ServiceKey, i *registry.Instance) *registry.Mark {
-	return c.store.NetworkOf(key, i)
-}
-
 // OutOfTraffic is [registry.Store.OutOfTraffic].
 func (c *Core) OutOfTraffic() []registry.Excluded { return c.store.OutOfTraffic() }
 

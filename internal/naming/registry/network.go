@@ -15,16 +15,6 @@ const MarkNetworkName = "mark-network"
 // markNetwork is the type under which logCommands has that name.
 type markNetwork struct{ TakeOut }
 
-// NetworkOf returns the mark of the smallest network that covers an instance, or nil. The instance need not be
-// registered. NetworkOf takes no lock, so a [Sink] may call it.
-func (s *Store) NetworkOf(service ServiceKey, i *Instance) *Mark {
-	set := s.marks.Load()
-	if set == nil {
-		return nil
-	}
-	return set.networks.find(service, i)
-}
-
 // hostAddress returns a registered address without its zone, and with mapped IPv4 unmapped. For a host name it
 // returns the zero address, which is in no network.
 func hostAddress(ip string) netip.Addr {

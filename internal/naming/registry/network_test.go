@@ -107,7 +107,7 @@ func (w *world) checkMarks(when string, services []ServiceKey, expected func(Ser
 			want := expected(service, i)
 			isMarked := want != MarkKey{}
 			isCovered := slices.ContainsFunc(w.Marks(), func(m *Mark) bool { return m.Covers(service, i) })
-			if i.Drained != isMarked || isCovered != isMarked || (w.NetworkOf(service, i) != nil) != want.IsNetwork() ||
+			if i.Drained != isMarked || isCovered != isMarked ||
 				(st.Mark != nil) != isMarked || isMarked && st.Mark.Address() != want.Address() {
 				w.t.Fatalf("%s: %s in %s: drained %t, covered %t, mark %+v; want the mark %q", when, i.IP, service, i.Drained, isCovered, st.Mark, want.Address())
 			}
