@@ -59,7 +59,12 @@ func TestRollingUpgrade(t *testing.T) {
 	l.awaitStored("with a leader of the new version")
 	checkExpiry(t, members, "silent-2")
 	checkPublish(t, members, "with one old member")
+	checkNetworkIsRefused(t, members, old)
 	upgrade(old)
+	until(t, "the upgraded cluster takes a network", func() bool {
+		status, _ := old.call(http.MethodPost, maintainNetwork)
+		return status == http.StatusOK
+	})
 	checkExpiry(t, members, "silent-3")
 	checkPublish(t, members, "after the upgrade")
 	if copies, _ := filepath.Glob(filepath.Join(old.Dir, "before-format-*")); len(copies) == 0 {
@@ -70,6 +75,21 @@ func TestRollingUpgrade(t *testing.T) {
 		checkPublish(t, members, "after the return")
 	}
 	l.finish()
+}
+
+const maintainNetwork = "/rollcall/v1/address/maintain?address=192.0.2.0/24"
+
+// checkNetworkIsRefused checks that the new members refuse a network, and name the member of v1.0. Remove in v1.2.0.
+func checkNetworkIsRefused(t *testing.T, members []*member, old *member) {
+	t.Helper()
+	for _, m := range members {
+		if m == old {
+			continue
+		}
+		if status, body := m.call(http.MethodPost, maintainNetwork); status == http.StatusOK || !strings.Contains(string(body), old.IP) {
+			t.Errorf("%s answers a network with status %d and %s, want a refusal that names %s", m.IP, status, body, old.IP)
+		}
+	}
 }
 
 // checkPublish publishes at each member, and checks that all members get the content.
