@@ -155,6 +155,10 @@ func (r *Recorder) observe() {
 		listed[t] = true
 	}
 	for key, t := range r.tracks {
+		if view.IsCutOff && !listed[t] && !t.isClosed && t.mayNeedLeader() { // nobody reports it now, which is no recovery
+			t.doubt(now)
+			t.listedAt = 0
+		}
 		mayReturn := t.listedAt == 0 && (!view.Settled || now-t.doubtedAt < takeOverTime)
 		if t.IsOpen = listed[t]; !t.IsOpen && !t.isClosed && !mayReturn {
 			t.close(&view, now)
@@ -255,6 +259,7 @@ func (r *Recorder) noteStillOpen(now int64) {
 	hasOpen := false
 	for _, t := range r.tracks {
 		if t.isClosed && t.isDirty || !t.isClosed && t.InDoubt {
+			r.rewriteServerProblems(now)
 			return
 		}
 		hasOpen = hasOpen || t.IsOpen
@@ -262,5 +267,15 @@ func (r *Recorder) noteStillOpen(now int64) {
 	if hasOpen {
 		r.cfg.Store.Append(kindStillOpen, now, []byte("{}"))
 		r.stillOpenAt = now
+	}
+}
+
+// rewriteServerProblems stores [Record.Seen] of the open problems of the server once a minute. A restart dates them anew,
+// so only that time tells whether they are the same.
+func (r *Recorder) rewriteServerProblems(now int64) {
+	for _, t := range r.tracks {
+		if t.IsOpen && !t.InDoubt && !t.isOfApplication() && now-t.writtenAt >= minute {
+			r.write(t, now)
+		}
 	}
 }

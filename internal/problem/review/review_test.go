@@ -136,6 +136,8 @@ func TestSpans(t *testing.T) {
 	witness := func() *member { return m().list(100, a).list(1) }
 	lost := func(since int64) problem.Problem { return ofServer("member-down", since) }
 	backup := func(since int64) problem.Problem { return ofServer(opsv1.KindBackupFailing, since) }
+	disk := ofServer(opsv1.KindDiskSpace, 0)
+	disk.Local = true
 	for _, tt := range []struct {
 		name    string
 		members []*member
@@ -163,6 +165,10 @@ func TestSpans(t *testing.T) {
 		{"undated after a restart", []*member{m().list(10, lost(0)).crash(10).list(10, lost(20))}, "0-open"},
 		{"undated after a long stop", []*member{m().list(70, lost(0)).crash(930).list(10, lost(1000))}, "0-60 unseen, 1000-open"},
 		{"change of leader", []*member{m().list(10, backup(0)).list(20).list(10, backup(30)).list(1).crash(1)}, "0-40 recovered"},
+		{"long election", []*member{m().list(10, backup(0)).cutOff(true).list(120).cutOff(false).list(5).list(40, backup(135))}, "0-open"},
+		{"ends without a leader", []*member{m().list(10, backup(0)).cutOff(true).list(120).cutOff(false).list(70)}, "0-9 unseen"},
+		{"own disk without a leader", []*member{m().cutOff(true).list(10, disk).list(1)}, "0-10 recovered"},
+		{"restart without a leader", []*member{m().cutOff(true).list(600, a, lost(0)).crash(10).list(5, a, lost(610))}, "0-open, 0-open"},
 	} {
 		for range 2 {
 			if got := spans(tt.members...); got != tt.want {

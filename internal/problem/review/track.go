@@ -50,6 +50,11 @@ func (t *track) isOfApplication() bool { return t.lastEntry.Incident != "" }
 
 func isOfMember(p *problem.Problem) bool { return problem.KindOf(p.Kind).State.EN != "" }
 
+// mayNeedLeader reports whether the problem may belong to a task of the leader, such as backups.
+func (t *track) mayNeedLeader() bool {
+	return !t.isOfApplication() && !isOfMember(&t.lastEntry) && !t.lastEntry.Local
+}
+
 func (t *track) doubt(now int64) {
 	t.InDoubt = true
 	t.doubtedAt = now
@@ -87,7 +92,7 @@ func (t *track) update(incident problem.Incident, view *View, now int64) {
 	lead := incident.Lead()
 	t.IsOpen = true
 	t.listedAt = now
-	t.lastEntry = problem.Problem{Kind: lead.Kind, Subject: lead.Subject, Incident: lead.Incident}
+	t.lastEntry = problem.Problem{Kind: lead.Kind, Subject: lead.Subject, Local: lead.Local, Incident: lead.Incident}
 	if view.IsCutOff && t.isOfApplication() {
 		t.doubt(now)
 	}
