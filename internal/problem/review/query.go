@@ -85,14 +85,11 @@ func identityOf(object []byte) identity {
 // Query returns the problems that this member has recorded. restrict removes from a record what the user may not see. It
 // is applied before q, so that neither filters nor counts reveal anything.
 func (r *Recorder) Query(ctx context.Context, q *Query, restrict func(*Record)) (page Page, err error) {
+	found := latest{limit: q.Limit}
 	add := func(rec Record) {
 		if restrict(&rec); q.selects(&rec) {
-			rec.shorten()
 			page.Total++
-			page.Records = append(page.Records, rec)
-		}
-		if len(page.Records) > 2*q.Limit {
-			page.keepLatest(q.Limit)
+			found.add(rec)
 		}
 	}
 	known := map[identity]bool{}
@@ -117,7 +114,7 @@ func (r *Recorder) Query(ctx context.Context, q *Query, restrict func(*Record)) 
 		return Page{}, err
 	}
 	page.Damaged += missing
-	page.keepLatest(q.Limit)
+	page.Records = found.records
 	size := 0
 	for i := range page.Records {
 		page.Records[i].describeSuspects(r.cfg.Find) // a rollback may follow the end
@@ -144,7 +141,31 @@ func (r *Recorder) tracked(q *Query) (records []Record) {
 	return records
 }
 
-func (p *Page) keepLatest(n int) {
-	slices.SortFunc(p.Records, func(a, b Record) int { return cmp.Or(cmp.Compare(b.Since, a.Since), cmp.Compare(a.Key, b.Key)) })
-	p.Records = p.Records[:min(len(p.Records), max(n, 0))]
+// latest collects the records that began last. It also limits their entries, because one record may take megabytes.
+type latest struct {
+	limit   int
+	records []Record // the latest first
+	entries int
+	dropped *Record // the time and key of the latest record that did not fit. An older one would leave a gap in the page.
+}
+
+func compareAges(a, b Record) int {
+	return cmp.Or(cmp.Compare(b.Since, a.Since), cmp.Compare(a.Key, b.Key))
+}
+
+func (l *latest) add(r Record) {
+	if l.dropped != nil && compareAges(r, *l.dropped) >= 0 {
+		return
+	}
+	r.Entries = slices.Clone(r.Entries) // frees the room of those that the user may not see
+	r.shorten()
+	i, _ := slices.BinarySearchFunc(l.records, r, compareAges)
+	l.records = slices.Insert(l.records, i, r)
+	l.entries += len(r.Entries)
+	for n := len(l.records); n > max(l.limit, 0) || n > 1 && l.entries > maxEntries; n-- {
+		last := &l.records[n-1]
+		l.dropped = &Record{Key: last.Key, Since: last.Since}
+		l.entries -= len(last.Entries)
+		l.records = slices.Delete(l.records, n-1, n)
+	}
 }

@@ -234,6 +234,22 @@ func TestFloodIsCounted(t *testing.T) {
 	}
 }
 
+func TestLargeRecordsShortenThePage(t *testing.T) {
+	large := slices.Repeat([]problem.Problem{down("a", 0)}, maxEntries/2-1)
+	found := latest{limit: 100}
+	for _, since := range []int64{3, 5, 2, 4} {
+		found.add(Record{Since: since, Entries: large})
+	}
+	found.add(Record{Since: 1, Entries: large[:1]})
+	var got []int64
+	for _, r := range found.records {
+		got = append(got, r.Since)
+	}
+	if want := []int64{5, 4}; !slices.Equal(got, want) {
+		t.Errorf("got the problems since %v, want %v", got, want)
+	}
+}
+
 func TestSuccessor(t *testing.T) {
 	gray := &catalog.Rule{Addresses: "10.0.0.1"}
 	versions := []*catalog.Version{
