@@ -49,6 +49,23 @@ func (in *Inspector) AddEndedProblems(ctx context.Context, q *ProblemQuery, out 
 
 // recordedProblems merges the pages of all members but those in except.
 func (in *Inspector) recordedProblems(ctx context.Context, q *review.Query, except ...opsv1.Unanswered) (review.Page, []opsv1.Unanswered, error) {
+	all, unanswered, err := in.collectRecords(ctx, q, except...)
+	if err != nil {
+		return review.Page{}, nil, err
+	}
+	all.Records = review.CheckEnds(review.Merge(all.Records), q, func(earlier *review.Query) []review.Record {
+		page, missing, askErr := in.collectRecords(ctx, earlier, slices.Concat(except, unanswered)...)
+		unanswered = append(unanswered, missing...)
+		err = askErr
+		return page.Records
+	})
+	all.Total = max(all.Total, len(all.Records))
+	all.Records = all.Records[:min(len(all.Records), q.Limit)]
+	return all, unanswered, err
+}
+
+// collectRecords returns the records of all members but those in except, in the order of the members.
+func (in *Inspector) collectRecords(ctx context.Context, q *review.Query, except ...opsv1.Unanswered) (review.Page, []opsv1.Unanswered, error) {
 	own, err := in.ownRecordedProblems(ctx, q)
 	if err != nil {
 		return review.Page{}, nil, err
@@ -70,9 +87,6 @@ func (in *Inspector) recordedProblems(ctx context.Context, q *review.Query, exce
 		all.Begins = min(all.Begins, cmp.Or(a.answer.Begins, all.Begins))
 		all.Damaged += a.answer.Damaged
 	}
-	all.Records = review.Merge(all.Records)
-	all.Total = max(all.Total, len(all.Records))
-	all.Records = all.Records[:min(len(all.Records), q.Limit)]
 	return all, unanswered, nil
 }
 

@@ -179,6 +179,25 @@ func TestSpans(t *testing.T) {
 	}
 }
 
+func TestPeriodAfterTheTrueEnd(t *testing.T) {
+	a := down("a", 0)
+	resolved := problem.End{Reason: problem.Resolved, By: "mia"}
+	witness := newMember(t).ends(resolved).list(100, a).list(1)
+	late := newMember(t).ends(resolved).list(10, a).crash(9000).list(2, a).list(1)
+	for want, members := range [][]*member{{late, witness}, {late}} {
+		ask := func(q *Query) (records []Record) {
+			for _, m := range members {
+				records = append(records, m.page(*q).Records...)
+			}
+			return records
+		}
+		q := &Query{Since: epoch + 60*minute}
+		if got := CheckEnds(Merge(ask(q)), q, ask); len(got) != want {
+			t.Errorf("%d members: got %+v, want %d problems", len(members), got, want)
+		}
+	}
+}
+
 func TestEndRepeatsTheFacts(t *testing.T) {
 	mild := down("a", 0)
 	mild.Severity = problem.Warning
