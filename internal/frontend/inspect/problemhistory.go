@@ -53,7 +53,7 @@ func (in *Inspector) recordedProblems(ctx context.Context, q *review.Query, exce
 	if err != nil {
 		return review.Page{}, nil, err
 	}
-	all.Records = review.CheckEnds(review.Merge(all.Records), q, func(earlier *review.Query) []review.Record {
+	all.Records = review.MergePeriod(all.Records, q, func(earlier *review.Query) []review.Record {
 		page, missing, askErr := in.collectRecords(ctx, earlier, slices.Concat(except, unanswered)...)
 		unanswered = append(unanswered, missing...)
 		err = askErr

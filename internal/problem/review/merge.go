@@ -27,24 +27,24 @@ func Merge(records []Record) (merged []Record) {
 	return merged
 }
 
-// CheckEnds removes the merged problems that reach into the period of q only by the outdated list of a member. The record of
-// their true end lies before that period, so q has missed it. ask returns the records of all members for another query.
-func CheckEnds(merged []Record, q *Query, ask func(*Query) []Record) []Record {
+// MergePeriod is [Merge] for the records that q has selected. A record from an outdated list may reach into the period of q
+// although the true end lies before it. MergePeriod looks for that end with ask, which returns the records of all members.
+func MergePeriod(records []Record, q *Query, ask func(*Query) []Record) []Record {
 	earlier := *q
 	earlier.Until = 0
 	doubted := map[string]bool{}
-	for i := range merged {
-		if r := &merged[i]; r.InDoubt && r.Seen < q.Since {
+	for i := range records {
+		if r := &records[i]; r.InDoubt && r.Seen < q.Since {
 			doubted[r.Key] = true
 			earlier.Since = min(earlier.Since, r.Since)
 			earlier.Until = max(earlier.Until, r.Since+slack)
 		}
 	}
 	if len(doubted) == 0 {
-		return merged
+		return Merge(records)
 	}
 	witnesses := slices.DeleteFunc(ask(&earlier), func(r Record) bool { return !doubted[r.Key] || r.Until() >= q.Since })
-	return slices.DeleteFunc(Merge(append(merged, witnesses...)), func(r Record) bool { return r.Until() < q.Since })
+	return slices.DeleteFunc(Merge(append(records, witnesses...)), func(r Record) bool { return r.Until() < q.Since })
 }
 
 // Until returns the time up to which the problem is known to have lasted. For an open problem, that is later than any time.

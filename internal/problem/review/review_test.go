@@ -184,7 +184,8 @@ func TestPeriodAfterTheTrueEnd(t *testing.T) {
 	resolved := problem.End{Reason: problem.Resolved, By: "mia"}
 	witness := newMember(t).ends(resolved).list(100, a).list(1)
 	late := newMember(t).ends(resolved).list(10, a).crash(9000).list(2, a).list(1)
-	for want, members := range [][]*member{{late, witness}, {late}} {
+	relapse := newMember(t).list(100, a).list(1).pause(4899).list(5, down("a", 5000))
+	for want, members := range map[string][]*member{"[]": {late, witness}, "[0]": {late}, "[5000]": {late, relapse}} {
 		ask := func(q *Query) (records []Record) {
 			for _, m := range members {
 				records = append(records, m.page(*q).Records...)
@@ -192,8 +193,12 @@ func TestPeriodAfterTheTrueEnd(t *testing.T) {
 			return records
 		}
 		q := &Query{Since: epoch + 60*minute}
-		if got := CheckEnds(Merge(ask(q)), q, ask); len(got) != want {
-			t.Errorf("%d members: got %+v, want %d problems", len(members), got, want)
+		var got []int64
+		for _, r := range MergePeriod(ask(q), q, ask) {
+			got = append(got, (r.Since-epoch)/second)
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("got the problems since %v, want %s", got, want)
 		}
 	}
 }
