@@ -101,8 +101,15 @@ var rows = []row{
 	},
 	{"internal/frontend/httpapi/opswire", []string{"internal/command", "internal/naming", "internal/frontend/inspect", "internal/activesettings", "internal/problem/triage", "internal/configs", "internal/auth", "internal/transport/httpd", "api"}, "it maps the errors of the domains to statuses"},
 	{"internal/frontend/httpapi/siteops", []string{"internal/frontend/httpapi/opswire", "internal/sites", "internal/command", "internal/transport/httpd", "internal/auth", "api"}, "only these routes know other sites"},
-	{"internal/frontend/inspect", []string{"internal/configs", "internal/paging", "internal/problem/detect", "internal/problem/review", "internal/cmdline", "internal/auth", "internal/command", "internal/naming", "internal/naming/registry", "internal/storage/history", "api"}, "the operator API, the console and other members import it, not the other way round"},
-	{"internal/frontend/httpapi/ops", []string{"internal/problem/review", "internal/problem/triage", "internal/activesettings", "internal/configs", "internal/textvalue", "internal/command", "internal/frontend/httpapi", "internal/transport/httpd", "internal/frontend/inspect", "internal/naming", "internal/naming/registry", "internal/auth", "internal/storage/history", "api"}, "the operator API also reads the history"},
+	{"internal/frontend/inspect", []string{
+		"internal/configs", "internal/paging", "internal/problem/detect", "internal/problem/review", "internal/cmdline", "internal/auth",
+		"internal/command", "internal/naming", "internal/naming/registry", "internal/storage/history", "api",
+	}, "the operator API, the console and other members import it, not the other way round"},
+	{"internal/frontend/httpapi/ops", []string{
+		"internal/problem/review", "internal/problem/triage", "internal/activesettings", "internal/configs", "internal/textvalue",
+		"internal/command", "internal/frontend/httpapi", "internal/transport/httpd", "internal/frontend/inspect", "internal/naming",
+		"internal/naming/registry", "internal/auth", "internal/storage/history", "api",
+	}, "the operator API also reads the history"},
 	{"internal/frontend/grpcapi", []string{"internal/frontend/nacostext", "internal/configs", "internal/command", "internal/transport/grpcconn", "internal/transport/admission", "internal/transport/socket", "internal/naming", "internal/naming/registry", "internal/frontend/hosts", "internal/auth", "api"}, "a front-end decodes, calls naming and encodes"},
 	{"internal/frontend/dnsapi", []string{"internal/command", "internal/naming/registry"}, "a front-end decodes, calls naming and encodes"},
 	{"internal/textvalue", nil, "it parses values without knowing their use"},

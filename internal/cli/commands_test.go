@@ -429,7 +429,8 @@ func TestCompletion(t *testing.T) {
 		{[]string{"history", "--service", "or"}, "orders\n:4\n"},
 		{[]string{"history", "--kind", "re"}, "registered\nupdated\nremoved\nhealthy\nunhealthy\nservice-created\nservice-updated\n" +
 			"service-removed\nsubscribed\nunsubscribed\nexpiry-held\nexpiry-released\nswitch-set\naccount-changed\naccess-refused\nconfig-changed\nconfig-fetched\n" +
-			"owner-added\nowner-removed\noverride-set\noverride-dropped\ncluster-updated\nmaintenance-began\nmaintenance-ended\nderegistration-ignored\nproblem\nnamespace-created\nnamespace-updated\nnamespace-removed\n" +
+			"owner-added\nowner-removed\noverride-set\noverride-dropped\ncluster-updated\nmaintenance-began\nmaintenance-ended\n" +
+			"deregistration-ignored\nproblem\nnamespace-created\nnamespace-updated\nnamespace-removed\n" +
 			"backup-restored\nsetting-changed\nsilence-added\nsilence-ended\nproblem-resolved\nmark-changed\nhistory-started\nhistory-stopped\nhistory-lost\n" +
 			"audit\nlogged-in\nconfig-read\nconfigs-searched\nexported\nbackup-made\nchange-requested\nrecords-omitted\n:4\n"},
 		{[]string{"why", "orders", "--api", ""}, "v1\nv2\nv3\ngrpc\n:4\n"},

@@ -58,7 +58,7 @@ func (x *networkIndex) add(m *Mark) {
 	}
 }
 
-// find implements [Store.NetworkOf].
+// find returns the mark of the smallest network that covers an instance, or nil.
 func (x *networkIndex) find(service ServiceKey, i *Instance) *Mark {
 	if len(x.nodes) == 0 || !x.mayContain(i.IP) {
 		return nil
