@@ -63,7 +63,10 @@ func (s *Server) newProblemRecorder(c *workers, monitor *detect.Monitor) *review
 		Store: c.problemHistory, Find: c.configs.Peek, Now: func() int64 { return c.clock.Now().Wall }, Logger: s.logger.With("component", "problems"),
 		View: func() review.View {
 			list := monitor.Latest()
-			return review.View{Open: list.Problems, Ends: list.Ends, Settled: list.Settled, IsCutOff: c.node != nil && !c.log.HasLeader(), IsMember: c.isMember}
+			return review.View{
+				Open: list.Problems, Ends: list.Ends, Resolutions: c.triageState.Resolutions(), Settled: list.Settled,
+				IsCutOff: c.node != nil && !c.log.HasLeader(), IsMember: c.isMember,
+			}
 		},
 	})
 }

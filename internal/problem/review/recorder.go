@@ -43,6 +43,8 @@ type View struct {
 	Open []problem.Problem
 	// Ends says why problems have ended lately, by their IDs.
 	Ends map[string]problem.End
+	// Resolutions are those of the last day, oldest first.
+	Resolutions []problem.Resolution
 	// Settled is false while problems from before the start of this server may still be missing.
 	Settled bool
 	// IsCutOff is true while this member gets no changes from a leader.
@@ -97,8 +99,10 @@ func (r *Recorder) start(ctx context.Context) {
 	now := r.cfg.Now()
 	tracks := map[string]*track{}
 	known := map[string]bool{}
+	stillOpenAt := map[string]int64{}
 	var stillOpen int64
-	_, err := r.cfg.Store.Scan(ctx, 0, func(kind string, at int64, object []byte) bool {
+	oldest := now // of the records that are continued
+	missing, err := r.cfg.Store.Scan(ctx, 0, func(kind string, at int64, object []byte) bool {
 		if kind == kindStillOpen {
 			stillOpen = max(stillOpen, at)
 			return true
@@ -106,7 +110,8 @@ func (r *Recorder) start(ctx context.Context) {
 		key := identityOf(object).key
 		if !known[key] && kind != kindEnded {
 			if rec, err := decode(object); err == nil {
-				rec.Seen = max(rec.Seen, stillOpen)
+				oldest = min(oldest, at)
+				stillOpenAt[rec.Key] = stillOpen
 				tracks[rec.Key] = &track{Record: rec, lastEntry: rec.Entries[0], writes: 1, writtenAt: at}
 				tracks[rec.Key].doubt(now)
 			}
@@ -114,6 +119,14 @@ func (r *Recorder) start(ctx context.Context) {
 		known[key] = true
 		return true
 	})
+	if err == nil && missing > 0 { // older losses do not matter
+		missing, err = r.cfg.Store.Scan(ctx, 0, func(_ string, at int64, _ []byte) bool { return at >= oldest })
+	}
+	if err == nil && missing == 0 { // a missing record may be an end, after which kindStillOpen meant other problems
+		for key, t := range tracks {
+			t.Seen = max(t.Seen, stillOpenAt[key])
+		}
+	}
 	if err != nil && ctx.Err() == nil {
 		r.cfg.Logger.Warn("the history of problems cannot be read; problems from before this start may be listed twice in it", "err", err)
 	}

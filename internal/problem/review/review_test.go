@@ -37,13 +37,32 @@ func (m *member) Append(kind string, at int64, object []byte) {
 
 func (m *member) Begins(context.Context) (int64, error) { return epoch, nil }
 
-func (m *member) Scan(_ context.Context, since int64, visit func(string, int64, []byte) bool) (int, error) {
+func (m *member) Scan(_ context.Context, since int64, visit func(string, int64, []byte) bool) (missing int, _ error) {
 	for _, r := range slices.Backward(m.records) {
-		if r.at >= since && !visit(r.kind, r.at, r.object) {
+		if r.object == nil {
+			missing++
+		} else if r.at >= since && !visit(r.kind, r.at, r.object) {
 			break
 		}
 	}
-	return 0, nil
+	return missing, nil
+}
+
+// lose loses the stored records of a kind.
+func (m *member) lose(kind string) *member {
+	for i := range m.records {
+		if m.records[i].kind == kind {
+			m.records[i].object = nil
+		}
+	}
+	return m
+}
+
+// resolved tells the member that mia has resolved the problem of an application at a second.
+func (m *member) resolved(application string, at int64) *member {
+	r := problem.Resolution{Time: epoch + at*second, By: "mia", Namespace: "prod", Group: "g", Application: application}
+	m.view.Resolutions = append(m.view.Resolutions, r)
+	return m.ends(problem.End{Reason: problem.Resolved, By: r.By})
 }
 
 func newMember(t *testing.T) *member {
@@ -146,6 +165,11 @@ func TestSpans(t *testing.T) {
 		{"not recorded", []*member{m().list(5, note, ofServer(opsv1.KindServerWaiting, 0))}, ""},
 		{"restart after the end", []*member{witness().crash(9000), witness(), m()}, "0-100 recovered"},
 		{"resolved", []*member{m().list(9, a).ends(problem.End{Reason: problem.Resolved, By: "mia"}).list(1)}, "0-9 resolved mia"},
+		{"resolved while stopped", []*member{m().list(10, a).crash(9000).list(2, a).resolved("a", 100).list(1)}, "0-100 resolved mia"},
+		{"resolved while cut off", []*member{m().list(10, a).cutOff(true).list(90, a).cutOff(false).resolved("a", 50).list(1)}, "0-50 resolved mia"},
+		{"resolution has expired", []*member{m().list(70, a).crash(9000).list(2, a).resolved("a", -1).resolved("b", 100).list(1)}, "0-60 unseen"},
+		{"lost end", []*member{witness().list(200, lost(101)).lose(kindEnded).crash(5), witness()}, "0-100 recovered, 101-101 unseen"},
+		{"earlier loss", []*member{witness().lose(kindOpened).list(200, lost(101)).crash(5)}, "0-100 recovered, 101-300 unseen"},
 		{"no reason", []*member{m().list(9, a).ends(problem.End{}).list(1)}, "0-8 unseen"},
 		{"relapse between two looks", []*member{m().list(9, a).list(5, down("a", 9))}, "0-8 recovered, 9-open"},
 		{"restart in the middle", []*member{m().list(10, a).crash(20).list(2).list(8, a).list(1)}, "0-40 recovered"},
@@ -183,7 +207,7 @@ func TestPeriodAfterTheTrueEnd(t *testing.T) {
 	a := down("a", 0)
 	resolved := problem.End{Reason: problem.Resolved, By: "mia"}
 	witness := newMember(t).ends(resolved).list(100, a).list(1)
-	late := newMember(t).ends(resolved).list(10, a).crash(9000).list(2, a).list(1)
+	late := newMember(t).list(10, a).crash(9000).list(2, a)
 	relapse := newMember(t).list(100, a).list(1).pause(4899).list(5, down("a", 5000))
 	for want, members := range map[string][]*member{"[]": {late, witness}, "[0]": {late}, "[5000]": {late, relapse}} {
 		ask := func(q *Query) (records []Record) {

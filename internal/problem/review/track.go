@@ -2,6 +2,7 @@ package review
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -117,17 +118,38 @@ func (t *track) update(incident problem.Incident, view *View, now int64) {
 	t.recovering = lead.Recovering
 }
 
-// close records that the problem has left the list. It sets an end only if this member has watched it happen.
+// close records that the problem has left the list. It sets an end only if this member has watched it happen, or a resolution dates it.
 func (t *track) close(view *View, now int64) {
 	end := view.endOf(&t.lastEntry)
-	wasOutdated := t.InDoubt && now-t.Seen > longAbsence && end.Reason != problem.Resolved
-	if t.listedAt != 0 && end.Reason != "" && !wasOutdated {
+	wasOutdated := t.InDoubt && now-t.Seen > longAbsence
+	switch {
+	case t.InDoubt && end.Reason == problem.Resolved: // perhaps during the absence
+		if i := slices.IndexFunc(view.Resolutions, t.isResolvedBy); i >= 0 {
+			t.Ended = view.Resolutions[i].Time
+			t.End = problem.End{Reason: problem.Resolved, By: view.Resolutions[i].By}
+		}
+	case t.listedAt != 0 && end.Reason != "" && !wasOutdated:
 		t.Ended = max(now, t.Since)
 		t.End = end
 	}
 	t.IsOpen = false
 	t.isClosed = true
 	t.isDirty = true
+}
+
+// isResolvedBy reports whether r names the problem, and was made after it was last seen open.
+func (t *track) isResolvedBy(r problem.Resolution) bool {
+	return r.Time >= max(t.Since, t.Seen-slack) && slices.ContainsFunc(t.Entries, func(p problem.Problem) bool {
+		switch id, _ := r.ServerProblem(); {
+		case id != "":
+			return id == p.ID()
+		case p.Service != nil:
+			return r.Namespace == p.Namespace() && r.Group == p.Group() && r.Application == p.App()
+		case p.Config != nil:
+			return r.Config != nil && r.Config.Namespace == p.Namespace() && r.Config.Group == p.Group() && r.Config.DataID == p.Config.DataID
+		}
+		return false
+	})
 }
 
 // endOf says why an entry has left the list. The reason is empty if it is unknown, as after the member has taken over the list of another.
