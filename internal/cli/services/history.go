@@ -275,6 +275,8 @@ type historyAnswer struct {
 	// Problems has the latest problems, oldest first. OmittedProblems is the least number of older ones.
 	Problems        []opsv1.RecordedProblem `json:"problems,omitempty"`
 	OmittedProblems int                     `json:"omittedProblems,omitempty"`
+	// ProblemsBegin is the time back to which the records of problems reach.
+	ProblemsBegin int64 `json:"problemsBegin,omitempty"`
 	// UnansweredProblems lists the members whose records of problems are missing.
 	UnansweredProblems []opsv1.Unanswered `json:"unansweredProblems,omitempty"`
 	historyGaps

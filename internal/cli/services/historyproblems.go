@@ -62,6 +62,7 @@ func (f *historyFlags) addProblems(ctx context.Context, c *remote.Client, answer
 	}
 	c.NoteDamage(found.Damaged)
 	answer.Problems = found.Problems
+	answer.ProblemsBegin = found.Begins
 	answer.OmittedProblems = found.Omitted
 	answer.UnansweredProblems = found.Unanswered
 }
@@ -80,10 +81,12 @@ func showProblems(ctx context.Context, c *remote.Client, f *historyFlags) error 
 	err = c.Show(found, func(w io.Writer) {
 		if len(found.Problems) == 0 {
 			fmt.Fprintf(w, "no problems match; the records reach back to %s\n", table.Stamp(found.Begins))
+			return
 		}
 		for i := range found.Problems {
 			printRecorded(w, c, &found.Problems[i], len(found.Problems[i].Services))
 		}
+		printReach(w, found.Begins)
 	})
 	if found.Omitted > 0 {
 		fmt.Fprintf(c.Notes, "note: older problems are not shown (at least %d); raise --limit, or select a service or a period\n", found.Omitted)
@@ -101,6 +104,18 @@ func (a *historyAnswer) printProblems(w io.Writer, c *remote.Client) {
 	}
 	if a.OmittedProblems > 0 {
 		fmt.Fprintf(w, "Older problems are not shown (at least %d); use --kind problem.\n", a.OmittedProblems)
+	}
+	// The two histories of a new server do not begin at the same instant.
+	isOlder := func(e *opsv1.Event) bool { return e.Time < a.ProblemsBegin-time.Minute.Milliseconds() }
+	if len(a.Problems) > 0 || slices.ContainsFunc(a.Events, isOlder) {
+		printReach(w, a.ProblemsBegin)
+	}
+}
+
+// printReach says where the records of problems begin, because older ones may have been deleted for space.
+func printReach(w io.Writer, begins int64) {
+	if begins != 0 {
+		fmt.Fprintf(w, "The records of problems reach back to %s; problems that ended earlier are unknown.\n", table.Stamp(begins))
 	}
 }
 

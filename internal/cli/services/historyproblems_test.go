@@ -21,3 +21,14 @@ func TestDescribeCourse(t *testing.T) {
 		}
 	}
 }
+
+func TestEventsBeforeTheRecordsOfProblems(t *testing.T) {
+	for begins, want := range map[int64]bool{0: false, 1001: false, 3_600_000: true} {
+		var out strings.Builder
+		answer := historyAnswer{Events: []*opsv1.Event{{Time: 1000}}, ProblemsBegin: begins}
+		answer.printProblems(&out, nil)
+		if strings.Contains(out.String(), "reach back to") != want {
+			t.Errorf("records since %d: got %q, want their beginning named: %v", begins, out.String(), want)
+		}
+	}
+}
