@@ -29,6 +29,7 @@ const (
 	Summaries        Kind = "summaries of services"
 	AllClients       Kind = "all clients"
 	PageOfHistory    Kind = "page of history"
+	PastProblems     Kind = "past problems"
 	PastState        Kind = "past state"
 	Changes          Kind = "changes of applications"
 )
@@ -58,6 +59,7 @@ var table = map[Kind]list{
 	Summaries:        {memory: allNames, waits: true},
 	AllClients:       {memory: allClients, waits: true},
 	PageOfHistory:    {memory: pageOfHistory, waits: true},
+	PastProblems:     {memory: pastProblems, waits: true},
 	PastState:        {memory: pastState, waits: true},
 	Changes:          {memory: changes, waits: true},
 }
@@ -186,6 +188,12 @@ func pageOfHistory(_ *naming.Core, x *httpd.Exchange) int64 {
 	limit, _ := x.Params().Int("limit", defaultLimit) // the handler refuses an invalid one
 	return min(recordBytes*int64(max(limit, defaultLimit)), historyMemory)
 }
+
+// PastProblemsMemory is the memory for a page of each member's history of problems. A page has up to 3 MiB
+// whatever the limit, because one problem may have thousands of services.
+const PastProblemsMemory = 32 << 20
+
+func pastProblems(*naming.Core, *httpd.Exchange) int64 { return PastProblemsMemory }
 
 // changes is the memory for a scan of the instances, and for a short page of each member's history.
 func changes(core *naming.Core, _ *httpd.Exchange) int64 {

@@ -134,7 +134,7 @@ func (a *API) routes() []httpd.Route {
 		httpd.Get(base+"/settings", resourceMembers, a.reply(a.settingsInForce)),
 		httpd.Change("POST", base+"/settings/apply", resourceMembers, a.serve(a.applySettings)),
 		lists.PageOfHistory.Mark(listOf(historyTarget, "/history", a.reply(a.history))),
-		lists.PageOfHistory.Mark(httpd.Get(base+"/history/problems", httpd.LoggedIn, a.reply(a.problemHistory))),
+		lists.PastProblems.Mark(httpd.Get(base+"/history/problems", httpd.LoggedIn, a.reply(a.problemHistory))),
 		lists.PastState.Mark(listOf(historyTarget, "/past", a.reply(a.past))),
 		listOf(historyTarget, "/events", a.serve(a.events)),
 		lists.PageOfHistory.Mark(listOf(historyTarget, "/pushes", a.reply(a.pushes))),

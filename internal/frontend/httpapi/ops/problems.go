@@ -5,6 +5,8 @@ import (
 	"context"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/budget"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/lists"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -27,6 +29,11 @@ func (a *API) problems(x *httpd.Exchange) (any, error) {
 	in, localErr := a.inspector(x)
 	if err = cmp.Or(err, localErr); err != nil {
 		return nil, err
+	}
+	if withEnded { // the open problems alone never wait for memory
+		if err = budget.Reserve(x.Context(), lists.PastProblemsMemory); err != nil {
+			return nil, err
+		}
 	}
 	out := in.Problems(q)
 	if withEnded {
