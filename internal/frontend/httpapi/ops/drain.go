@@ -92,6 +92,9 @@ func (a *API) planAddress(x *httpd.Exchange, order traffic.Order, address traffi
 	}
 	mayChange, err := permitOf(x.Caller().Rights(), order)
 	if err != nil {
+		if address.Network.IsValid() {
+			err = &traffic.MarkForbiddenError{} // no time limit would help
+		}
 		noteRefusal(err)
 		return nil, err
 	}

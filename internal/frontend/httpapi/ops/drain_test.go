@@ -113,6 +113,12 @@ func TestDrainTokenCanDoNothingElse(t *testing.T) {
 			t.Errorf("%s: %d %s", call, status, body)
 		}
 	}
+	for _, action := range []string{"maintain?for=5m&", "undrain?"} {
+		status, body := r.do("POST", "/rollcall/v1/address/"+action+"address=127.0.0.0/24&namespace=prod&accessToken="+hook.Token, http.NoBody)
+		if status != http.StatusForbidden || !strings.Contains(body, "requires write permission for all services") {
+			t.Errorf("%s for a network: %d %s", action, status, body)
+		}
+	}
 	var done opsv1.AddressChange
 	if err := json.Unmarshal([]byte(r.must("POST", "/rollcall/v1/address/drain?for=2m"+common)), &done); err != nil || len(done.Instances) == 0 {
 		t.Fatalf("the hook gets %+v, %v", done, err)
