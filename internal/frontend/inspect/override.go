@@ -43,6 +43,10 @@ func (in *Inspector) marksAt(q *Question) (marks []opsv1.Maintenance) {
 // maintenance names the marks that cover the address that was asked about, or else the instances of the service.
 func (s *sentences) maintenance(q *Question, e *opsv1.Explanation) {
 	const most = 5
+	isCopy := func(c opsv1.Candidate) bool { return c.Metadata[registry.SiteKey] != "" }
+	if len(e.Maintenance) > 0 && slices.ContainsFunc(e.Candidates, isCopy) {
+		s.add("%s has a copy from another site, and copies are exempt from this site's maintenance.", q.address())
+	}
 	marks := slices.Clone(e.Maintenance)
 	for i := range e.Candidates {
 		m := e.Candidates[i].Maintenance
