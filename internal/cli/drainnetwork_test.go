@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/servertest"
@@ -24,6 +27,7 @@ func TestNetworkMaintenanceCommands(t *testing.T) {
 		step{"instances list orders", exitOK, `network 127.8.0.0/24 in maintenance ("VPN")`},
 		step{"why orders", exitOK, "The network 127.8.0.0/24 has been in maintenance"},
 		step{"why 127.8.0.3", exitOK, `127.8.0.0/24 is in maintenance in namespace test ("VPN")`},
+		step{"why 127.8.0.0/24", exitFailed, "lists the networks in maintenance"},
 		step{"maintenance", exitOK, "127.8.0.0/24  all"},
 
 		step{"drain --keep --wait 0s -n * 127.8.0.1/32", exitOK, "127.8.0.1 is in maintenance"},
@@ -45,4 +49,15 @@ func TestNetworkMaintenanceCommands(t *testing.T) {
 		step{"drain --keep 127.8.0.0/24 -- true", exitUsage, "`rollcall drain --keep 127.8.0.0/24 && COMMAND`"},
 		step{"drain --wait 0s 127.8.0.2/32:80", exitOK, "1 changed"},
 	)
+}
+
+func TestUndrainOfANetworkNamesTheRequiredVersion(t *testing.T) {
+	t.Parallel()
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusNotFound)
+		_, _ = io.WriteString(w, `{"error":"no instance is registered","errorCode":{"code":"nothing-at-address"}}`)
+	}))
+	defer old.Close()
+	runSteps(t, []string{"ROLLCALL_SERVER=" + old.URL}, step{"undrain 127.8.0.0/24", exitFailed, "needs Rollcall v1.1.0"})
 }

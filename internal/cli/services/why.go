@@ -106,6 +106,9 @@ func explain(ctx context.Context, c *remote.Client, s serviceName, q url.Values)
 			fmt.Fprintln(c.Notes, "note: "+strings.TrimPrefix(hint, "; "))
 		}
 	}
+	if !e.Exists && looksLikeNetwork(s.name) {
+		fmt.Fprintf(c.Notes, "note: why takes a service or one address, not a network; `%s` lists the networks in maintenance\n", c.Hint("maintenance", nil))
+	}
 	if err == nil && (!e.Exists || aboutOne && len(e.Candidates) == 0) {
 		return program.ErrReported
 	}
