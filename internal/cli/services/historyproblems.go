@@ -81,6 +81,7 @@ func showProblems(ctx context.Context, c *remote.Client, f *historyFlags) error 
 	err = c.Show(found, func(w io.Writer) {
 		if len(found.Problems) == 0 {
 			fmt.Fprintf(w, "no problems match; the records reach back to %s\n", table.Stamp(found.Begins))
+			f.noteSearched(c)
 			return
 		}
 		for i := range found.Problems {
@@ -92,6 +93,15 @@ func showProblems(ctx context.Context, c *remote.Client, f *historyFlags) error 
 		fmt.Fprintf(c.Notes, "note: older problems are not shown (at least %d); raise --limit, or select a service or a period\n", found.Omitted)
 	}
 	return err
+}
+
+// noteSearched explains an empty result for a service, whose namespace the user may not have chosen.
+func (f *historyFlags) noteSearched(c *remote.Client) {
+	if f.service == "" {
+		return
+	}
+	fmt.Fprintf(c.Notes, "note: searched for the service %q in the namespace %q; -n and -g choose the namespace and the group\n", f.service, c.NamespaceID())
+	fmt.Fprintln(c.Notes, "note: for an application, give one of its services, or omit the name to list all problems")
 }
 
 // printProblems prints the problems below the events.
@@ -153,14 +163,18 @@ func printRecorded(w io.Writer, c *remote.Client, p *opsv1.RecordedProblem, maxS
 // describeCourse says how long a problem lasted, and how it ended.
 func describeCourse(p *opsv1.RecordedProblem) (text string) {
 	seconds := func(ms int64) time.Duration { return time.Duration(max(ms/1000, 1)) * time.Second }
-	if p.DownMillis > 0 && p.Reason == "recovered" {
+	if p.DownMillis > 0 && (p.Reason == "recovered" || p.Recovering) {
 		text = fmt.Sprintf("Down for %v. ", seconds(p.DownMillis))
 	} else if p.DownMillis > 0 {
 		text = fmt.Sprintf("Down for at least %v. ", seconds(p.DownMillis))
 	}
 	switch p.State {
 	case opsv1.RecordedOpen:
-		text += "The problem is still open."
+		if p.Recovering {
+			text += "The application is recovering; the problem ends once that has held for 2 minutes."
+		} else {
+			text += "The problem is still open."
+		}
 	case opsv1.RecordedEnded:
 		reason := cmp.Or(map[string]string{"forgotten": "no longer watched, without a recovery"}[p.Reason], p.Reason)
 		if p.By != "" {

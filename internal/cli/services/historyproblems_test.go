@@ -5,19 +5,39 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 )
 
 func TestDescribeCourse(t *testing.T) {
+	recovering := opsv1.Incident{Problem: opsv1.Problem{Recovering: true}}
 	for want, p := range map[string]opsv1.RecordedProblem{
 		"Down for 5s. The problem ended": {State: opsv1.RecordedEnded, Reason: "recovered", DownMillis: 5000},
 		"Down for at least 5s.":          {State: opsv1.RecordedEnded, Reason: "resolved", DownMillis: 5000},
 		": resolved by mia.":             {State: opsv1.RecordedEnded, Reason: "resolved", By: "mia"},
+		"Down for 5s. The application":   {State: opsv1.RecordedOpen, Incident: recovering, DownMillis: 5000},
 		"without a recovery":             {State: opsv1.RecordedEnded, Reason: "forgotten"},
 		"The end was not seen.":          {State: opsv1.RecordedUnknown, LastSeen: 1000},
 		"still open. It opened 8 times":  {State: opsv1.RecordedOpen, Repeats: 7},
 	} {
 		if got := describeCourse(&p); !strings.Contains(got, want) {
 			t.Errorf("got %q, want it to contain %q", got, want)
+		}
+	}
+}
+
+func TestNoteSearched(t *testing.T) {
+	for _, tt := range []struct{ namespace, service, want string }{
+		{"", "pay", `the service "pay" in the namespace "public"`},
+		{"mall", "pay", `the service "pay" in the namespace "mall"`},
+		{"mall", "", ""},
+	} {
+		var notes strings.Builder
+		f := historyFlags{service: tt.service}
+		c := remote.Client{Namespace: tt.namespace}
+		c.Notes = &notes
+		f.noteSearched(&c)
+		if got := notes.String(); !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+			t.Errorf("%q in %q: got %q, want %q", tt.service, tt.namespace, got, tt.want)
 		}
 	}
 }

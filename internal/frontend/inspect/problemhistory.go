@@ -123,7 +123,7 @@ func wireRecorded(r review.Record) opsv1.RecordedProblem {
 	out.Since = r.Since
 	out.Ended = r.Ended
 	out.Hosts = r.Hosts
-	out.Recovering = false
+	out.Recovering = r.Recovering
 	if out.Config != nil {
 		out.Config.RollbackTo = 0 // that advice may be outdated
 	}

@@ -71,6 +71,7 @@ func (r *Record) margin() int64 {
 func (r *Record) join(other *Record) {
 	if other.knowsEndBetter(r) {
 		r.IsOpen = other.IsOpen
+		r.Recovering = other.Recovering
 		r.Seen = other.Seen
 		r.Ended = other.Ended
 		r.End = other.End

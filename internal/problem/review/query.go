@@ -135,7 +135,9 @@ func (r *Recorder) tracked(q *Query) (records []Record) {
 	defer r.mu.Unlock()
 	for _, t := range r.tracks {
 		if q.maySelect(t.Namespace, t.Since) {
-			records = append(records, t.clone())
+			rec := t.clone()
+			rec.Recovering = t.IsOpen && t.recovering
+			records = append(records, rec)
 		}
 	}
 	return records

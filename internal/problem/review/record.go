@@ -36,6 +36,8 @@ type Record struct {
 	Seen int64 `json:"seen"`
 	// IsOpen is true while the member lists the problem. It means nothing in a stored record.
 	IsOpen bool `json:"open,omitempty"`
+	// Recovering is true while the problem is open only because its recovery must hold. It is not stored.
+	Recovering bool `json:"recovering,omitempty"`
 	// Ended and End are zero unless the member saw the end.
 	Ended int64       `json:"ended,omitempty"`
 	End   problem.End `json:"end,omitzero"`

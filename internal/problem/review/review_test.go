@@ -329,3 +329,26 @@ func FuzzStoredRecord(f *testing.F) {
 		}
 	})
 }
+
+func TestRecovering(t *testing.T) {
+	well := down("a", 0)
+	well.Recovering = true
+	m := newMember(t)
+	absent := newMember(t).list(2, down("a", 0)).crash(1)
+	for _, step := range []struct {
+		name string
+		open []problem.Problem
+		want bool
+	}{
+		{"down", []problem.Problem{down("a", 0)}, false},
+		{"runs again", []problem.Problem{well}, true},
+		{"another service is down", []problem.Problem{well, down("b", 0)}, false},
+		{"all run again", []problem.Problem{well}, true},
+		{"ended", nil, false},
+	} {
+		got := Merge(slices.Concat(absent.page(Query{}).Records, m.list(10, step.open...).page(Query{}).Records))
+		if len(got) != 1 || got[0].Recovering != step.want {
+			t.Errorf("%s: got %+v, want one record with Recovering %v", step.name, got, step.want)
+		}
+	}
+}

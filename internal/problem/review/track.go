@@ -109,13 +109,14 @@ func (t *track) update(incident problem.Incident, view *View, now int64) {
 	t.addHosts(lead.Hosts)
 	suspected := *cmp.Or(lead.Config, &problem.Config{})
 	silenced := t.Silenced && lead.Silence != nil
-	if changed || t.Severity != lead.Severity || t.Suspected != suspected || t.Silenced != silenced || t.recovering != lead.Recovering {
+	recovering := lead.Recovering && !slices.ContainsFunc(incident.Entries, func(p *problem.Problem) bool { return p.Service != nil && !p.Recovering })
+	if changed || t.Severity != lead.Severity || t.Suspected != suspected || t.Silenced != silenced || t.recovering != recovering {
 		t.isDirty = true
 	}
 	t.Severity = lead.Severity
 	t.Suspected = suspected
 	t.Silenced = silenced
-	t.recovering = lead.Recovering
+	t.recovering = recovering
 }
 
 // close records that the problem has left the list. It sets an end only if this member has watched it happen, or a resolution dates it.

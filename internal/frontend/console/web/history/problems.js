@@ -64,7 +64,7 @@ function card(p) {
         ${p.silenced ? html`<span class="badge">${t('review.silenced')}</span>` : nothing} ${place({ namespace })}
         <small>${t('review.reported', { ago: ago(Date.now() - p.since) })}</small></p>
       <p><strong>${summaryOf(p)}</strong></p>
-      <dl>${fact(t('review.down'), p.downMillis && html`<b>${p.reason === 'recovered' ? down : t('history.cut', { count: down })}</b>`)}${fact(t('review.open'), spanOf(p))}
+      <dl>${fact(t('review.down'), p.downMillis && html`<b>${p.reason === 'recovered' || p.recovering ? down : t('history.cut', { count: down })}</b>`)}${fact(t('review.open'), spanOf(p))}
         ${p.suspects?.map(suspectFacts)}${fact(t('review.seen'), cause && sentence(cause))}</dl>
       ${servicesOf(p)}</div>
     ${historyAround(p.since, namespace, p.ended ?? p.lastSeen)}</li>`

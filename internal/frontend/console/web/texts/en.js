@@ -388,7 +388,7 @@ export default {
   "did.healthy": "became healthy",
   "did.unhealthy": "became unhealthy",
   "did.owner added": "registered over a new connection",
-  "did.owner removed": "stays registered without an earlier connection",
+  "did.owner removed": "lost one of its connections, but is still registered",
   "did.deregistration ignored": "stayed registered despite a deregistration",
   "did.override set": "was changed by an operator",
   "did.override dropped": "was reset",

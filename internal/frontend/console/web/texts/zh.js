@@ -388,7 +388,7 @@ export default {
   "did.healthy": "恢复健康",
   "did.unhealthy": "变为不健康",
   "did.owner added": "通过新连接注册",
-  "did.owner removed": "原连接已结束，实例仍在",
+  "did.owner removed": "的一个连接已结束，但实例仍保持注册",
   "did.deregistration ignored": "的注销请求被忽略",
   "did.override set": "被运维修改",
   "did.override dropped": "已重置",
