@@ -86,8 +86,10 @@ func checkNetworkIsRefused(t *testing.T, members []*member, old *member) {
 		if m == old {
 			continue
 		}
-		if status, body := m.call(http.MethodPost, maintainNetwork); status == http.StatusOK || !strings.Contains(string(body), old.IP) {
-			t.Errorf("%s answers a network with status %d and %s, want a refusal that names %s", m.IP, status, body, old.IP)
+		for _, path := range []string{maintainNetwork + "&dryRun=true", maintainNetwork} {
+			if status, body := m.call(http.MethodPost, path); status == http.StatusOK || !strings.Contains(string(body), old.IP) {
+				t.Errorf("%s answers %s with status %d and %s, want a refusal that names %s", m.IP, path, status, body, old.IP)
+			}
 		}
 	}
 }
