@@ -14,7 +14,7 @@ import (
 // detailsWithoutWords are the details that need no code, because they consist of names, parameters or a user's own text.
 // Each has its package and its expression.
 var detailsWithoutWords = []string{
-	"registry: c.ID", "registry: c.Namespace.ID", "registry: cluster.Name", "registry: mark.describe()",
+	"registry: c.ID", "registry: c.Namespace.ID", "registry: cluster.Name", "registry: mark.describe()", "traffic: network.String()",
 	`registry: c.Entry + "=" + c.Value`, `registry: "nacos-generation=" + strconv.Itoa(int(c.Value))`,
 	"audit: detail", "audit: file", "audit: e.Message", `audit: fmt.Sprintf("%.128s", f.App)`,
 	// The console shows the version instead.
