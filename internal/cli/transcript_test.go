@@ -141,6 +141,7 @@ func (s *theatre) calm(text string) string {
 		{`slowest after \d+(\.\d+)?(µs|ms|s)`, "slowest after SOON"},
 		{`(ephemeral +)\d+(\.\d+)?m?s `, "${1}AGE "},
 		{`"(time|changed|seq|revision|sinceBeat|expiresIn|since|took|lag|waitingFor|lastSeen|sinceSeen|acknowledgedAt|acknowledged|index|bytes|next|opened)": [\d.]+`, `"$1": N`},
+		{`"problemsBegin": \d+`, `"problemsBegin": N`},
 		{`\d+ bytes`, "N bytes"},
 		{`at byte \d+`, "at byte N"},
 		{`"id": "[0-9a-f]{32}"`, `"id": "ID"`},
