@@ -102,6 +102,7 @@ func testIncident(t *testing.T, chromium context.Context) {
 	p.expectAccessible()
 
 	p.open("#/history?namespace=*")
+	p.do(chromedp.Reload())                                                                                   // the previous view would meet the next condition too
 	p.until(`document.querySelector('.history .key.info') && !document.querySelector('.history .namespace')`) // she has only one
 	text := evaluate[string](p, `document.querySelector('.history').innerText`)
 	if strings.Contains(text, "hidden.yaml") || strings.Contains(text, "Server started") {
