@@ -46,7 +46,8 @@ func (a *addressAction) readNetwork(text string) (string, error) {
 // explainOldServer rewords the refusal of a server that takes a network for a wrong address.
 func (a *addressAction) explainOldServer(c *remote.Client, err error) error {
 	refused, ok := errors.AsType[*remote.StatusError](err)
-	if ok && a.network.IsValid() && (refused.HasCode("mark-no-ip") || refused.HasCode("nothing-at-address") || strings.Contains(err.Error(), "is not an address")) {
+	if ok && a.network.IsValid() &&
+		(refused.HasCode("mark-no-ip") || refused.HasCode("nothing-at-address") || strings.Contains(err.Error(), "is not an address")) {
 		return fmt.Errorf("%s does not support the maintenance of networks, which needs Rollcall v1.1.0 or later on all members", c.Server())
 	}
 	return err
