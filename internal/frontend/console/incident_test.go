@@ -102,7 +102,8 @@ func testIncident(t *testing.T, chromium context.Context) {
 	p.expectAccessible()
 
 	p.open("#/history?namespace=*")
-	p.do(chromedp.Reload())                                                                                   // the previous view would meet the next condition too
+	// Without a reload, the previous view would meet the next condition too.
+	p.do(chromedp.Reload())
 	p.until(`document.querySelector('.history .key.info') && !document.querySelector('.history .namespace')`) // she has only one
 	text := evaluate[string](p, `document.querySelector('.history').innerText`)
 	if strings.Contains(text, "hidden.yaml") || strings.Contains(text, "Server started") {
