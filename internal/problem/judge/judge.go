@@ -38,10 +38,10 @@ type Judge struct {
 
 	// Indexes of the instances.
 	hosts          hosts
-	clients        map[uint64]*instance   // by [registry.ClientID.Hash]
-	relays         map[uint64]bool        // the connections that register on behalf of others
-	registeredFrom map[string][]*instance // see [Judge.noteSource]
-	departed       int                    // the number of known instances that are not up
+	clients        map[uint64]*instance    // by [registry.ClientID.Hash]
+	relays         map[uint64]bool         // the connections that register on behalf of others
+	registeredFrom map[string][]sourceLink // see [Judge.noteSource]
+	departed       int                     // the number of known instances that are not up
 	pendingResumes map[*instance]pendingResume
 	// needsSync is true from [Load] until [Judge.Sync] has determined which instances are still registered.
 	needsSync bool
@@ -69,7 +69,7 @@ func New() *Judge {
 		hosts:          hosts{seed: maphash.MakeSeed()},
 		clients:        map[uint64]*instance{},
 		relays:         map[uint64]bool{},
-		registeredFrom: map[string][]*instance{},
+		registeredFrom: map[string][]sourceLink{},
 		pendingResumes: map[*instance]pendingResume{},
 		watches:        map[catalog.Key]*watch{},
 		answeredAt:     map[string]int64{},

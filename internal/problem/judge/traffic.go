@@ -45,7 +45,11 @@ func (j *Judge) isCoveredByNetwork(inst *instance) bool {
 // bridge. The result is not sorted, and is valid until the next change.
 func (j *Judge) instancesOfHost(ip string) byAddress {
 	if others := j.registeredFrom[ip]; len(others) > 0 && len(others) < maxFromHost {
-		return slices.Concat(j.hosts.at(ip), others)
+		all := slices.Clone(j.hosts.at(ip))
+		for _, link := range others {
+			all = append(all, link.inst)
+		}
+		return all
 	}
 	return j.hosts.at(ip)
 }
@@ -80,20 +84,40 @@ func (j *Judge) hasFailedInTraffic(l *Listen) bool {
 	})
 }
 
+// sourceLink is an instance with the latest connection that has registered it from some address.
+type sourceLink struct {
+	inst   *instance
+	client uint64 // see [registry.ClientID.Hash]
+}
+
+// isStale reports whether the instance has gone, or newer connections have replaced that of the link.
+func (l sourceLink) isStale() bool {
+	for c := l.inst.Clients; c != nil; c = c.Earlier {
+		if c.Hash == l.client {
+			return !isRegistered(l.inst)
+		}
+	}
+	return true
+}
+
 // noteSource links an instance to the address of the connection that has registered it, if the two differ.
 func (j *Judge) noteSource(inst *instance, c *Change) {
 	from := registry.CanonicalIP(c.Client.Address())
 	if from == "" || from == inst.IP {
 		return
 	}
-	if list := j.registeredFrom[from]; len(list) < maxFromHost && !slices.Contains(list, inst) && !c.Instance.IsCopy() {
-		j.registeredFrom[strings.Clone(from)] = append(list, inst)
+	list := j.registeredFrom[from]
+	link := sourceLink{inst: inst, client: c.Client.Hash()}
+	if n := slices.IndexFunc(list, func(have sourceLink) bool { return have.inst == inst }); n >= 0 {
+		list[n] = link
+	} else if len(list) < maxFromHost && !c.Instance.IsCopy() {
+		j.registeredFrom[strings.Clone(from)] = append(list, link)
 	}
 }
 
 func (j *Judge) sweepSources() {
 	for from, list := range j.registeredFrom {
-		j.registeredFrom[from] = slices.DeleteFunc(list, func(inst *instance) bool { return !isRegistered(inst) })
+		j.registeredFrom[from] = slices.DeleteFunc(list, sourceLink.isStale)
 		if len(j.registeredFrom[from]) == 0 {
 			delete(j.registeredFrom, from)
 		}
