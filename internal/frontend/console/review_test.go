@@ -173,7 +173,8 @@ func (s *stage) checkAnswers() {
 		if text, _ := json.Marshal(got); len(got) != 1 || len(got[0].Services) != 1 || strings.Contains(string(text), ".yaml") {
 			s.t.Errorf("member %d: a user with one service got %s", i, text)
 		}
-		if got = append(at.recordedProblems("fiona"), at.recordedProblems("omar", "dataId=payment-center.yaml")...); len(got) != 0 {
+		got = append(at.recordedProblems("fiona"), at.recordedProblems("omar", "dataId=payment-center.yaml")...)
+		if len(got) != 0 {
 			s.t.Errorf("member %d: users without the rights got %+v", i, got)
 		}
 	}

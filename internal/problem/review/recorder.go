@@ -173,7 +173,8 @@ func (r *Recorder) observe() {
 			t.listedAt = 0
 		}
 		mayReturn := t.listedAt == 0 && (!view.Settled || now-t.doubtedAt < takeOverTime)
-		if t.IsOpen = listed[t]; !t.IsOpen && !t.isClosed && !mayReturn {
+		t.IsOpen = listed[t]
+		if !t.IsOpen && !t.isClosed && !mayReturn {
 			t.close(&view, now)
 		}
 		isOver := t.isClosed && (now-t.Until() > flapTime || len(r.tracks) > maxTracks)
