@@ -45,15 +45,17 @@ func TestReview(t *testing.T) {
 	s := newStage(t)
 	s.stageOutages()
 	s.restartDaysLater()
-	s.checkAnswers()
+	outage := s.checkAnswers()
 
-	output := s.command("history")
+	// The command shows only the latest problems, and the members of a busy machine add many of their own.
+	until := time.UnixMilli(outage.Since).Add(time.Second).Format(time.RFC3339)
+	output := s.command("history", "--until", until)
 	for _, want := range []string{"Application payment-center", "Down for", "version 2 of payment-center.yaml, made by alice", "Rolled back to version 1 by mia"} {
 		if !strings.Contains(output, want) {
 			t.Errorf("rollcall history lacks %q:\n%s", want, output)
 		}
 	}
-	if got := s.command("history", "--kind", "problem"); strings.Count(got, "providers:") < 2 || strings.Contains(got, "registered") {
+	if got := s.command("history", "--kind", "problem", "--until", until); strings.Count(got, "providers:") < 2 || strings.Contains(got, "registered") {
 		t.Errorf("got %s, want only problems, with their services", got)
 	}
 
@@ -115,6 +117,19 @@ func (s *stage) stageOutages() {
 	})
 	s.members = append(s.members, servertest.New(s.t, func(c *server.Config) { *c = s.configs[2] }))
 	s.await("the recovery", func(p opsv1.RecordedProblem) bool { return p.Application == "payment-center" && p.Ended != 0 })
+	isOpen := func(p opsv1.RecordedProblem) bool {
+		return p.Application == "payment-center" && p.State == opsv1.RecordedOpen
+	}
+	for i := range s.members {
+		s.poll("the end at each member", func() bool {
+			return !slices.ContainsFunc(s.at(i).problemHistory("nacos", "local=true").Problems, isOpen)
+		})
+	}
+}
+
+// at returns a fleet that sends its requests to member i.
+func (s *stage) at(i int) *fleet {
+	return &fleet{t: s.t, members: s.members[i:], tokens: s.tokens}
 }
 
 // restartDaysLater restarts all members. The second one loses its records of problems.
@@ -157,11 +172,11 @@ func (s *stage) reconnect(name, network string) {
 	}
 }
 
-// checkAnswers asks each member, as an administrator and as users with few rights.
-func (s *stage) checkAnswers() {
+// checkAnswers asks each member, as an administrator and as users with few rights. It returns the outage of the application.
+func (s *stage) checkAnswers() opsv1.RecordedProblem {
 	var first []opsv1.RecordedProblem
 	for i := range s.members {
-		at := &fleet{t: s.t, members: s.members[i:], tokens: s.tokens}
+		at := s.at(i)
 		got := at.recordedProblems("nacos", "dataId=payment-center.yaml")
 		if i == 0 {
 			first = got
@@ -178,6 +193,7 @@ func (s *stage) checkAnswers() {
 			s.t.Errorf("member %d: users without the rights got %+v", i, got)
 		}
 	}
+	return first[0]
 }
 
 func (f *fleet) recordedProblems(user string, pairs ...string) []opsv1.RecordedProblem {
@@ -196,8 +212,10 @@ func (f *fleet) problemHistory(user string, pairs ...string) (answer opsv1.Probl
 	return answer
 }
 
+// await waits until the first member has recorded a problem. The merged history would not do: members notice an event up to a
+// round apart, so the only witness could be the second member, which later loses its records.
 func (s *stage) await(what string, matches func(opsv1.RecordedProblem) bool) {
-	s.poll(what, func() bool { return slices.ContainsFunc(s.problemHistory("nacos").Problems, matches) })
+	s.poll(what, func() bool { return slices.ContainsFunc(s.problemHistory("nacos", "local=true").Problems, matches) })
 }
 
 // poll waits for a condition that may take minutes.
