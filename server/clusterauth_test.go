@@ -109,6 +109,9 @@ func TestConsoleLogoutSurvivesRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer resp.Body.Close()
+		if len(resp.Cookies()) == 0 {
+			t.Fatalf("the login set no cookie: %s", resp.Status)
+		}
 		return resp.Cookies()[0]
 	}
 	ended, other := logIn(), logIn()
