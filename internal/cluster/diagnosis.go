@@ -47,7 +47,9 @@ func (d *diagnosis) list() opsv1.Members {
 			one.Problems = slices.Concat(d.contactProblems(m), d.ownProblems(m, one.Lag))
 		} else {
 			one.State = "down"
-			one.Problems = []opsv1.MemberProblem{downProblem(m, d.contacts[m.ID].err)}
+			if c.err != nil { // otherwise it has not been asked yet, for example because it has just joined
+				one.Problems = []opsv1.MemberProblem{downProblem(m, c.err)}
+			}
 		}
 		if p, found := d.versionProblem(m); found {
 			one.Problems = append(one.Problems, p)

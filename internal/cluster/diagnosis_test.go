@@ -176,6 +176,23 @@ func TestDiagnosis(t *testing.T) {
 	}
 }
 
+func TestNewMemberIsAskedBeforeItHasAProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := diagnoseAfter(func(_, _, _ *poll) {})
+		d.members = append(d.members, consensus.MemberStatus{})
+		d.members[3].ID = "d"
+		if got := d.list().Members[3]; got.State == "up" || len(got.Problems) > 0 {
+			t.Errorf("before the first call: got %+v, want a member that is not up and has no problem", got)
+		}
+		var c contact
+		c.record(status{}, answerTime, context.DeadlineExceeded, 0)
+		d.contacts["d"] = c
+		if got := d.list().Members[3].Problems; len(got) != 1 || got[0].Kind != opsv1.ProblemDown {
+			t.Errorf("after a failed call: got %+v, want the problem %q", got, opsv1.ProblemDown)
+		}
+	})
+}
+
 func TestOthersMayBeCurrent(t *testing.T) {
 	const patience = time.Minute
 	refused := syscall.ECONNREFUSED

@@ -71,7 +71,7 @@ func downProblem(m *consensus.MemberStatus, err error) opsv1.MemberProblem {
 	forGood := problem.Textf("If the member is permanently lost, run `rollcall members remove ID`. "+
 		"If a majority of the members is permanently lost, run `rollcall members recover` instead.",
 		"如果该节点已永久丢失，请运行 `rollcall members remove ID`。如果多数节点已永久丢失，请改用 `rollcall members recover`。")
-	what := problem.Textf("it does not answer", "该节点没有响应。")
+	var what problem.Text
 	advice := problem.Join(problem.Textf("Check the member's process, its machine and the network to %s.", "请检查其进程、机器，以及到 %s 的网络。", m.Address), forGood)
 	start := problem.Join(problem.Textf("Start the member with its data directory. If its disk was reverted to a snapshot, use an empty directory instead. "+
 		"If the member stops again, read its log.",
@@ -89,7 +89,7 @@ func downProblem(m *consensus.MemberStatus, err error) opsv1.MemberProblem {
 		what = problem.Textf("it does not answer: the process is paused, or its machine or network is down", "该节点没有响应：进程被暂停、网络中断，或机器已宕机。")
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
 		what = problem.Textf("there is no route to %s", "没有到 %s 的路由。", m.Address)
-	case err != nil:
+	default:
 		what = problem.Textf("the connection to it fails: %v", "无法连接该节点：%v", err)
 		advice = problem.Textf("Read the logs of that member and of the member that reports the problem. Keep both data directories.", "请查看该节点和报告此问题的节点的日志，并保留它们的数据目录。")
 	}
