@@ -23,6 +23,7 @@ STEPS: dict[str, Callable[[Release], None]] = {
     "upgrade": steps.upgrade,
     "wrong-setting": steps.wrong_setting,
     "scale": steps.scale,
+    "rotate-secret": steps.rotate_secret,
     "lose-one-volume": steps.lose_one_volume,
     "lose-two-volumes": steps.lose_two_volumes,
     "lose-all-volumes": steps.lose_all_volumes,

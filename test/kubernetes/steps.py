@@ -1,6 +1,7 @@
 """The steps of the test. Each begins and ends with three working members."""
 
 import json
+import secrets
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -10,6 +11,8 @@ from release import BACKUPS, Release, get, kubectl
 
 # A problem is sent when it has lasted 10 s.
 ALERT_SECONDS = 20
+# A healthy pod is ready within this time, because the DNS caches its previous address for 30 s.
+READY_SECONDS = 40
 
 
 def upgrade(release: Release) -> None:
@@ -60,6 +63,28 @@ def scale(release: Release) -> None:
     assert not traffic.failures(), traffic.failures()
 
 
+def rotate_secret(release: Release) -> None:
+    """Three rounds replace the cluster secret without a failed request. A skipped round stops at the first pod."""
+    old, new = "cluster-secret", "cluster-secret-2"
+    put_secret(new)
+    with release.traffic() as traffic:
+        release.upgrade(f"clusterSecret.key={new},clusterSecret.secondKey={old}")
+        until("the last pod reports the skipped round", lambda: "skipped" in release.log_of("rollcall-2"))
+        time.sleep(READY_SECONDS)
+        status = get("statefulset", "rollcall")["status"]
+        assert (status["updatedReplicas"], status["readyReplicas"]) == (1, 2), status
+
+        for key, second in ((old, new), (new, old), (new, "")):
+            release.upgrade(f"clusterSecret.key={key},clusterSecret.secondKey={second}", "--wait")
+            release.await_members(3)
+            if second:
+                until("the round is complete", lambda: is_round_complete(release))
+        kubectl("patch", "secret", "rollcall", "--patch", json.dumps({"data": {old: None}}))
+        kubectl("delete", "pod", "rollcall-0")
+        release.await_members(3)
+    assert not traffic.failures(), traffic.failures()
+
+
 def lose_one_volume(release: Release) -> None:
     """A pod with an empty volume replaces its member."""
     with release.traffic() as traffic:
@@ -107,8 +132,20 @@ def upgrade_release(release: Release) -> None:
 def go_back(release: Release, chart: Path, backup_time: str) -> None:
     """The last release starts with the last scheduled backup from before the upgrade."""
     release.uninstall()
+    put_secret("cluster-secret")  # a rotation deletes the default key
     release.install(chart, f"image.tag=released,settings.restore={BACKUPS},settings.restore-time={backup_time}")
     assert release.rollcall("config", "get", "app.yaml").strip() == "pool: 10"
+
+
+def is_round_complete(release: Release) -> bool:
+    """Reports whether all members accept the second secret, and none dials with it."""
+    state = json.loads(release.rollcall("members", "--json"))["secondSecret"]
+    return (state["acceptedByAll"], state["dialedByAny"]) == ("yes", "no")
+
+
+def put_secret(key: str) -> None:
+    """Stores a new cluster secret under a key of the Secret."""
+    kubectl("patch", "secret", "rollcall", "--patch", json.dumps({"stringData": {key: secrets.token_urlsafe(48)}}))
 
 
 def await_backup(release: Release) -> None:
