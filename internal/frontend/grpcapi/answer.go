@@ -78,6 +78,9 @@ func (x *call) dispatch() (kind string) {
 		return other
 	}
 	if x.who == nil {
+		x.who = x.awaitSetup()
+	}
+	if x.who == nil {
 		x.refuseUnregistered()
 		return x.route.request
 	}

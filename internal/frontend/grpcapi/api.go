@@ -125,6 +125,7 @@ type API struct {
 	audit      func(command.Cause, string) // may be nil
 
 	requests      atomic.Uint64 // the last ID of a request to a client
+	earlyCalls    atomic.Int32  // that wait for a setup
 	fuzzies       fuzzies       // of services
 	configFuzzies fuzzies
 	shedding      chan shed // holds the latest call of Shed that has not begun

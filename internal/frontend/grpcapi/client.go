@@ -32,6 +32,7 @@ type client struct {
 	// identity is how the client describes itself in its setup; nil while it is not
 	// registered.
 	identity atomic.Pointer[identity]
+	setup    dueSetup
 	// caller is the sender of the last request with valid credentials; nil if there is none.
 	caller  atomic.Pointer[auth.Caller]
 	signers signers

@@ -7,7 +7,7 @@
 // stream. Its subscriptions end with the connection. So do its instances, unless something other
 // than the client may have ended the connection (release.go); package reconnect then times the wait.
 // A client that is silent is sent a ClientDetectionRequest, and evicted if it does not answer.
-// abandoned.go says what becomes of a call that its client has given up.
+// abandoned.go says what becomes of a call that its client has given up, and early.go of one that overtakes the setup.
 //
 // Messages to a client are kept as state, not in a queue: when the client has read a message,
 // the transport asks for the next one, and a push carries the newest state of its service. So

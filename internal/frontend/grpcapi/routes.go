@@ -25,9 +25,10 @@ type route struct {
 	action auth.Action
 
 	// blocks reports whether serve may wait for the disk or for other members; nil means
-	// never. A call that does not block is answered by the goroutine that reads the connection.
+	// that it does not. A call that does not block is answered by the goroutine that reads the connection.
 	blocks func(*API, *grpcv2.Payload) bool
 	// mayRunLate is true if serve is called even after the client has given up the call; see abandoned.go.
+	// Such a call also waits for a setup that it has overtaken; see early.go.
 	mayRunLate bool
 	// anySize sends an answer even if it exceeds the default limit of the client's SDK. Users of
 	// large configurations raise that limit.
@@ -125,13 +126,22 @@ func noHandlerText(requestType string) string {
 // Blocks implements grpcconn.Session.
 func (c *client) Blocks(request *grpcv2.Payload) bool {
 	r := routeOf(request.Type)
-	return r != nil && r.blocks != nil && r.blocks(c.api, request)
+	if r == nil {
+		return false
+	}
+	return r.mayRunLate && c.setup.admit() || r.blocks != nil && r.blocks(c.api, request)
 }
 
 // Subject implements grpcconn.Session. A client's registrations and deregistrations in one service have the same subject.
-// Subscriptions need none, because they never block.
+// Its subscriptions to that service have another, because an early one blocks.
 func (c *client) Subject(request *grpcv2.Payload) uint64 {
-	if request.Type != grpcv2.InstanceType && request.Type != grpcv2.BatchInstance {
+	var changed string
+	switch request.Type {
+	case grpcv2.InstanceType, grpcv2.BatchInstance:
+		changed = "instances"
+	case grpcv2.SubscribeService:
+		changed = "subscription"
+	default:
 		return 0
 	}
 	service, err := grpcv2.DecodeService(request.Body)
@@ -139,7 +149,7 @@ func (c *client) Subject(request *grpcv2.Payload) uint64 {
 		return 0 // the request will be refused
 	}
 	key := keyOf(&service)
-	return maphash.Comparable(c.api.seed, [...]string{request.ClientIP, key.Namespace, key.Group, key.Name}) | 1
+	return maphash.Comparable(c.api.seed, [...]string{changed, request.ClientIP, key.Namespace, key.Group, key.Name}) | 1
 }
 
 func always(*API, *grpcv2.Payload) bool { return true }

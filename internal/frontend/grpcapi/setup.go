@@ -89,6 +89,7 @@ func identityOf(s *grpcv2.Setup, clientIP string) (who *identity, dropped int) {
 // setUp handles a ConnectionSetupRequest: it registers the client that sent it. A
 // second setup on a stream changes nothing, and is acknowledged.
 func (s *clientStream) setUp(p *grpcv2.Payload) {
+	defer s.client.setup.end()
 	a := s.client.api
 	setup, err := grpcv2.DecodeSetup(p.Body)
 	if err != nil {

@@ -69,8 +69,7 @@ func (c *client) clientOf(p *grpcv2.Payload) *client {
 	if shared == nil {
 		return c
 	}
-	app, _ := p.Header("app")
-	caller := identity{ip: p.ClientIP, app: app, module: moduleOf(p.Type)}
+	caller := callerOf(p)
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	for _, each := range shared.clients {
@@ -79,6 +78,12 @@ func (c *client) clientOf(p *grpcv2.Payload) *client {
 		}
 	}
 	return c
+}
+
+// callerOf returns what a call says about its client.
+func callerOf(p *grpcv2.Payload) identity {
+	app, _ := p.Header("app")
+	return identity{ip: p.ClientIP, app: app, module: moduleOf(p.Type)}
 }
 
 // moduleOf returns the module of the connection on which SDKs make such a request;
@@ -117,8 +122,7 @@ func (c *client) touchOthers(p *grpcv2.Payload) {
 	if shared == nil {
 		return
 	}
-	app, _ := p.Header("app")
-	caller := identity{ip: p.ClientIP, app: app}
+	caller := callerOf(p)
 	now := c.api.core.Now()
 	shared.mu.Lock()
 	defer shared.mu.Unlock()

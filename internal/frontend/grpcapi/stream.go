@@ -29,6 +29,9 @@ type clientStream struct {
 
 // Open implements grpcconn.Session.
 func (c *client) Open(s grpcconn.Stream) grpcconn.Frames {
+	if c.identity.Load() == nil {
+		c.setup.begin()
+	}
 	return &clientStream{client: c, stream: s}
 }
 
@@ -36,6 +39,7 @@ func (c *client) Open(s grpcconn.Stream) grpcconn.Frames {
 // answered, and it may open another stream.
 func (s *clientStream) Ended() {
 	c := s.client
+	c.setup.end()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if i := slices.Index(c.streams, s); i >= 0 {

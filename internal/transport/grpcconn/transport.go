@@ -34,7 +34,7 @@ type Handler interface {
 type Session interface {
 	// Blocks reports whether Answer may take long for a request, for example because it waits
 	// for the disk. Only then may a transport call Answer in a goroutine of its own. Blocks
-	// itself must not block.
+	// is called once for each call, when it arrives, and must not block.
 	Blocks(*grpcv2.Payload) bool
 	// Subject identifies what a request changes, or returns 0 if its order does not matter. A transport
 	// answers the calls of a connection that have the same subject one after the other, in the order of their

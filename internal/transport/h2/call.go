@@ -251,7 +251,7 @@ func (c *conn) answer(st *stream) {
 		c.server.monitor.Arm()
 	}
 	// A large message may have to wait for memory. Only a call in a goroutine has a context that shows its timeout.
-	blocks := len(st.request) > memoryKept || st.hasTimedOut() || c.session.Blocks(p)
+	blocks := c.session.Blocks(p) || len(st.request) > memoryKept || st.hasTimedOut()
 	var subject uint64
 	if c.subjects.prune() || blocks {
 		subject = c.session.Subject(p)
