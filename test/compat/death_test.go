@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 )
 
 // beats checks that heartbeats keep an instance healthy for longer than its timeout, or a probe and its timeout.
@@ -135,10 +136,14 @@ func restart(t *testing.T, b *bench) {
 	if _, ok := s.candidate(p, inst.addr()); !ok {
 		t.Errorf("the restarted server answers without the instance")
 	}
-	throughout(t, b.driver.grace(), "the instance is healthy after the restart", func() bool {
+	restarted := time.Now()
+	isUnusable := func() bool {
 		got, ok := s.candidate(p, inst.addr())
-		return ok && got.Healthy
-	})
+		return !ok || !got.Healthy
+	}
+	if holds(b.driver.grace(), isUnusable) {
+		t.Fatalf("the instance is missing or unhealthy after the restart; history:\n%s", formatEvents(s.history(p, inst.addr())))
+	}
 	for _, ch := range sub.since(p.service, killed) {
 		if h, ok := find(ch.hosts, inst.addr()); !ok || !h.Healthy {
 			t.Errorf("after the restart the subscriber received %+v", ch.hosts)
@@ -158,6 +163,7 @@ func restart(t *testing.T, b *bench) {
 	got := sub.awaitChange(p.service, start, b.driver.recoveryTime(), "a change after the restart", only(inst.addr(), other.addr()))
 	t.Logf("a change %s after the restart was received after %s", b.driver.grace(), got.at.Sub(start).Round(time.Millisecond))
 	if b.driver.grpc { // the instance must belong to the new connection by now
+		time.Sleep(time.Until(restarted.Add(reconnect.MoveTime + time.Second))) // an earlier close may only mean that the client connects twice
 		start = time.Now()
 		provider.signal(syscall.SIGKILL)
 		sub.awaitChange(p.service, start, pushWithin, "the end of the client", only(other.addr()))

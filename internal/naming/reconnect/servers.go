@@ -116,7 +116,7 @@ func (w *Waits) ConfirmQuorum(since time.Time) {
 	w.timeline.confirmQuorum(since)
 }
 
-// NoteLoss records that a member has stopped serving, so that its clients are moving to other members.
+// NoteLoss records that clients have lost their server: a member has stopped serving, or this server has restarted.
 func (w *Waits) NoteLoss(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -140,7 +140,7 @@ func (w *Waits) WasIsolated(now, opened time.Time) bool {
 }
 
 // MayBeMoving reports whether a client that closes its connection may only be changing servers, after a redirect or the
-// loss of a member. opened is when the connection was opened, and hasTakenOver is true if it has taken over instances
+// loss of a server. opened is when the connection was opened, and hasTakenOver is true if it has taken over instances
 // from another connection. There are two cases:
 //
 //   - While they move, SDKs often open two connections, take their instances over with the first, and then close it.

@@ -152,9 +152,13 @@ func (k *Snapshotter) Run(ctx context.Context) error {
 	}
 }
 
-// awaitClients begins the waits for the restored gRPC clients.
+// awaitClients begins the waits for the restored gRPC clients. They have lost their server like the clients of a lost member,
+// and may likewise connect twice.
 func (k *Snapshotter) awaitClients() {
 	now := time.Now()
+	if len(k.clients) > 0 {
+		k.waits.NoteLoss(now)
+	}
 	for _, id := range k.clients {
 		k.waits.Begin(reconnect.End{Client: id, SDK: k.store.FingerprintOf(id).SDK(), Cause: registry.WaitServerLost, At: now})
 	}

@@ -231,6 +231,32 @@ func TestRestoredClientsAreAwaitedByTheirSDKs(t *testing.T) {
 	})
 }
 
+// The Java SDK connects twice if its server ends during a health check. It may register on the first connection, and then closes it.
+func TestRestoredClientsMayConnectTwice(t *testing.T) {
+	for name, tt := range map[string]struct {
+		former       registry.Owner
+		closedAfter  time.Duration
+		hasTakenOver bool
+		want         bool
+	}{
+		"returned client":       {former: connected("c1"), closedAfter: time.Second, hasTakenOver: true, want: true},
+		"new client":            {former: connected("c1"), closedAfter: time.Second},
+		"after a minute":        {former: connected("c1"), closedAfter: time.Minute, hasTakenOver: true},
+		"no former gRPC client": {former: overHTTP, closedAfter: time.Second, hasTakenOver: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			h := open(t, t.TempDir(), startTime.Wall).run()
+			h.register(tt.former, 1)
+			after := open(t, h.killed(), startTime.Wall).run()
+			time.Sleep(tt.closedAfter)
+			now := time.Now()
+			if got := after.waits.MayBeMoving(now, now.Add(-200*time.Millisecond), registry.SDKQuick, tt.hasTakenOver); got != tt.want {
+				t.Errorf("%s: MayBeMoving = %t, want %t", name, got, tt.want)
+			}
+		})
+	}
+}
+
 // TestSnapshotsAreTaken checks that a snapshot is written each interval and that the history
 // before it may then be deleted.
 func TestSnapshotsAreTaken(t *testing.T) {
