@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/servertest"
 	"github.com/rollcall-registry/rollcall/test/waittest"
@@ -136,6 +137,45 @@ func TestGRPCInstancesOutliveARestart(t *testing.T) {
 	if got := portsOfOrders(t, server); got != "" {
 		t.Errorf("after the client deregistered it: %q", got)
 	}
+}
+
+// After a restart, an SDK may register on one connection, and then close it for another.
+func TestGRPCClientConnectsTwiceAfterARestart(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	server := servertest.New(t, servertest.WithDataDir(dir))
+	former, _ := joinNaming(t, server.Addr())
+	changeOrders(t, former, grpcv2.Register, 1)
+	server.Stop(t)
+
+	server = servertest.New(t, servertest.WithDataDir(dir))
+	first, _ := joinNaming(t, server.Addr())
+	changeOrders(t, first, grpcv2.Register, 1)
+	first.Close()
+	waittest.Until(t, "the instance to be awaited", func() bool {
+		got := onlyInstanceOfOrders(t, server)
+		return got.Awaited != nil && got.Awaited.Cause == "after-fault"
+	})
+	second, _ := joinNaming(t, server.Addr())
+	changeOrders(t, second, grpcv2.Register, 1)
+	if got := onlyInstanceOfOrders(t, server); got.Awaited != nil || !got.Healthy {
+		t.Errorf("after the second registration: %+v", got)
+	}
+}
+
+// onlyInstanceOfOrders fails the test unless orders has exactly one instance.
+func onlyInstanceOfOrders(t testing.TB, server *servertest.Server) opsv1.Candidate {
+	t.Helper()
+	answer, err := http.Get(server.URL() + "/rollcall/v1/explain?service=orders")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	var why opsv1.Explanation
+	if err := json.NewDecoder(answer.Body).Decode(&why); err != nil || len(why.Candidates) != 1 {
+		t.Fatalf("got the instances %+v and the error %v, want one instance", why.Candidates, err)
+	}
+	return why.Candidates[0]
 }
 
 // A client that registers an instance without waiting for the acknowledgement of its setup
