@@ -12,7 +12,7 @@ const (
 	// StallDelay is the queueing delay of calls from which a server counts as stalled. The calls of SDKs time out after
 	// 3 s.
 	StallDelay = 2 * time.Second
-	// MoveTime is the time after the loss of a member within which its clients have settled at other members. SDKs
+	// MoveTime is the time after the loss of a server within which its clients have settled on new connections. SDKs
 	// give up a dead connection or a long poll within 45 s.
 	MoveTime = time.Minute
 )
