@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 )
 
 // beats checks that heartbeats keep an instance healthy for longer than its timeout, or a probe and its timeout.
@@ -136,7 +135,6 @@ func restart(t *testing.T, b *bench) {
 	if _, ok := s.candidate(p, inst.addr()); !ok {
 		t.Errorf("the restarted server answers without the instance")
 	}
-	restarted := time.Now()
 	isUnusable := func() bool {
 		got, ok := s.candidate(p, inst.addr())
 		return !ok || !got.Healthy
@@ -163,7 +161,6 @@ func restart(t *testing.T, b *bench) {
 	got := sub.awaitChange(p.service, start, b.driver.recoveryTime(), "a change after the restart", only(inst.addr(), other.addr()))
 	t.Logf("a change %s after the restart was received after %s", b.driver.grace(), got.at.Sub(start).Round(time.Millisecond))
 	if b.driver.grpc { // the instance must belong to the new connection by now
-		time.Sleep(time.Until(restarted.Add(reconnect.MoveTime + time.Second))) // an earlier close may only mean that the client connects twice
 		start = time.Now()
 		provider.signal(syscall.SIGKILL)
 		sub.awaitChange(p.service, start, pushWithin, "the end of the client", only(other.addr()))

@@ -33,6 +33,7 @@ type servers struct {
 	cluster      Cluster
 	stalledAt    time.Time // when this server was last stalled
 	lostAt       time.Time // see NoteLoss
+	restartedAt  time.Time // see NoteRestart
 	isolatedAt   time.Time // see NoteIsolation
 	redirectedAt time.Time // when a redirected client last returned
 	// stallsFrom and stallsTo are the start and the end of the latest series of stalls of any member. Stalls belong to
@@ -116,7 +117,14 @@ func (w *Waits) ConfirmQuorum(since time.Time) {
 	w.timeline.confirmQuorum(since)
 }
 
-// NoteLoss records that clients have lost their server: a member has stopped serving, or this server has restarted.
+// NoteRestart records that this standalone server has restarted, so that its clients are reconnecting.
+func (w *Waits) NoteRestart(now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.restartedAt = now
+}
+
+// NoteLoss records that a member has stopped serving, so that its clients are moving to other members.
 func (w *Waits) NoteLoss(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -144,11 +152,15 @@ func (w *Waits) WasIsolated(now, opened time.Time) bool {
 // from another connection. There are two cases:
 //
 //   - While they move, SDKs often open two connections, take their instances over with the first, and then close it.
+//     The Java SDK also does so after a standalone server's restart, but at once, so only a new connection counts then.
 //   - The Python SDK also closes a connection from before the loss, if it had left another one open at the lost member.
 //     An unknown SDK may do the same.
 func (w *Waits) MayBeMoving(now, opened time.Time, sdk registry.SDKKind, hasTakenOver bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if hasTakenOver && now.Sub(w.restartedAt) < MoveTime && now.Sub(opened) < RedoTime(registry.SDKQuick) {
+		return true
+	}
 	sinceLoss := now.Sub(w.lostAt)
 	areMoving := sinceLoss < MoveTime || now.Sub(w.redirectedAt) < QuietTime
 	if hasTakenOver && areMoving && now.Sub(opened) < MoveTime {

@@ -157,7 +157,7 @@ func (k *Snapshotter) Run(ctx context.Context) error {
 func (k *Snapshotter) awaitClients() {
 	now := time.Now()
 	if len(k.clients) > 0 {
-		k.waits.NoteLoss(now)
+		k.waits.NoteRestart(now)
 	}
 	for _, id := range k.clients {
 		k.waits.Begin(reconnect.End{Client: id, SDK: k.store.FingerprintOf(id).SDK(), Cause: registry.WaitServerLost, At: now})

@@ -253,6 +253,9 @@ func TestRestoredClientsMayConnectTwice(t *testing.T) {
 			if got := after.waits.MayBeMoving(now, now.Add(-200*time.Millisecond), registry.SDKQuick, tt.hasTakenOver); got != tt.want {
 				t.Errorf("%s: MayBeMoving = %t, want %t", name, got, tt.want)
 			}
+			if after.waits.MayBeMoving(now.Add(5*time.Second), now, registry.SDKQuick, tt.hasTakenOver) {
+				t.Errorf("%s: the close of a connection that has lasted 5 s is excused", name)
+			}
 		})
 	}
 }
