@@ -15,6 +15,9 @@ const (
 	// MoveTime is the time after the loss of a server within which its clients have settled on new connections. SDKs
 	// give up a dead connection or a long poll within 45 s.
 	MoveTime = time.Minute
+	// ReplaceTime is the time within which an SDK that connects twice closes its first connection. The Java SDK needs
+	// less than a second, and the rest is a margin for a busy client.
+	ReplaceTime = 5 * time.Second
 )
 
 // Cluster is what a member knows about its cluster. The zero value is that of a standalone server.
@@ -153,12 +156,13 @@ func (w *Waits) WasIsolated(now, opened time.Time) bool {
 //
 //   - While they move, SDKs often open two connections, take their instances over with the first, and then close it.
 //     The Java SDK also does so after a standalone server's restart, but at once, so only a new connection counts then.
+//     Slower SDKs do not count then, because their long deadlines would keep dead providers listed.
 //   - The Python SDK also closes a connection from before the loss, if it had left another one open at the lost member.
 //     An unknown SDK may do the same.
 func (w *Waits) MayBeMoving(now, opened time.Time, sdk registry.SDKKind, hasTakenOver bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if hasTakenOver && now.Sub(w.restartedAt) < MoveTime && now.Sub(opened) < RedoTime(registry.SDKQuick) {
+	if hasTakenOver && sdk == registry.SDKQuick && now.Sub(w.restartedAt) < MoveTime && now.Sub(opened) < ReplaceTime {
 		return true
 	}
 	sinceLoss := now.Sub(w.lostAt)

@@ -256,6 +256,11 @@ func TestRestoredClientsMayConnectTwice(t *testing.T) {
 			if after.waits.MayBeMoving(now.Add(5*time.Second), now, registry.SDKQuick, tt.hasTakenOver) {
 				t.Errorf("%s: the close of a connection that has lasted 5 s is excused", name)
 			}
+			for _, sdk := range []registry.SDKKind{registry.SDKMedium, registry.SDKSlow} {
+				if after.waits.MayBeMoving(now, now.Add(-200*time.Millisecond), sdk, tt.hasTakenOver) {
+					t.Errorf("%s: the close is excused for SDKs of kind %d, which have a long deadline", name, sdk)
+				}
+			}
 		})
 	}
 }
