@@ -13,6 +13,7 @@ import (
 )
 
 // TestManualHasTheFigures compares all durations of some passages of the manual with those of the judge.
+// Where the judge needs no figure, the test takes the server's.
 func TestManualHasTheFigures(t *testing.T) {
 	english := readPage(t, "../../docs/cluster-failures.md")
 	chinese := readPage(t, "../../docs/zh-CN/cluster-failures.md")
@@ -29,7 +30,7 @@ func TestManualHasTheFigures(t *testing.T) {
 		{`1\. \*\*` + string(RunningAreListed) + item, `1\. \*\*` + item, figures{FollowTime}},
 		{`2\. \*\*` + string(LaterRequestWins) + item, `2\. \*\*` + item, figures{TimeError}},
 		{`3\. \*\*` + string(ListenersFollow) + item, `3\. \*\*` + item, figures{FollowTime}},
-		{`4\. \*\*` + string(StoppedLeave) + item, `4\. \*\*` + item, figures{closeTime, silenceTime, deadLimit, giveUpTime}},
+		{`4\. \*\*` + string(StoppedLeave) + item, `4\. \*\*` + item, figures{closeTime, silenceTime, deadLimit, reconnect.ReplaceTime, giveUpTime}},
 		{`5\. \*\*` + string(MoveMakesNoGap) + item, `5\. \*\*` + item, figures{reconnectTime, row(registry.SDKQuick)[1], silenceTime}},
 		{`\| Java, Go` + deadlines, `\| Java、Go` + deadlines, row(registry.SDKQuick)},
 		{`\| Rust` + deadlines, `\| Rust` + deadlines, row(registry.SDKMedium)},
