@@ -23,3 +23,14 @@ func TestHarmRises(t *testing.T) {
 		t.Error("5 lost processes do not rank above 3")
 	}
 }
+
+// The services of a dead application may expire a moment apart. Its review must not stay with the text for the first service.
+func TestWholeApplicationIsWorseThanOneService(t *testing.T) {
+	for _, state := range []judge.State{judge.EmptyAfterLoss, judge.EmptyAfterStop} {
+		service := harmOf(&judge.Entry{State: state, HasCallers: true, HasProcess: true}, 2)
+		whole := harmOf(&judge.Entry{State: state, HasCallers: true}, 2)
+		if whole <= service {
+			t.Errorf("%v: the whole application has harm %d, want more than the %d of one service", state, whole, service)
+		}
+	}
+}

@@ -194,6 +194,7 @@ func summaryOf(subject problem.Text, e *judge.Entry, lost, size int) problem.Tex
 }
 
 // harmOf ranks the texts of [summaryOf]. A degraded service is ranked by its lost processes, and one that is down by what its callers suffer.
+// The outage of its whole application ranks highest. The history stores the ranks, so they must keep their numbers.
 func harmOf(e *judge.Entry, lost int) int64 {
 	const (
 		mayBeServed = iota
@@ -201,6 +202,7 @@ func harmOf(e *judge.Entry, lost int) int64 {
 		allLost
 		someCallers
 		allCallers
+		wholeApplication
 	)
 	switch {
 	case !e.State.IsDown():
@@ -213,8 +215,10 @@ func harmOf(e *judge.Entry, lost int) int64 {
 		return withoutCallers
 	case e.IsPartial, e.State == judge.EmptyAfterStop && e.IsIdle:
 		return someCallers
+	case e.HasProcess:
+		return allCallers
 	}
-	return allCallers
+	return wholeApplication
 }
 
 func (m *Monitor) causeOf(app application.Key, e *judge.Entry) problem.Text {
