@@ -194,7 +194,8 @@ func summaryOf(subject problem.Text, e *judge.Entry, lost, size int) problem.Tex
 }
 
 // harmOf ranks the texts of [summaryOf]. A degraded service is ranked by its lost processes, and one that is down by what its callers suffer.
-// The outage of its whole application ranks highest. The history stores the ranks, so they must keep their numbers.
+// If all callers suffer, the outage of the whole application ranks above that of one service.
+// The history stores the ranks, so they must keep their numbers.
 func harmOf(e *judge.Entry, lost int) int64 {
 	const (
 		mayBeServed = iota
