@@ -137,7 +137,7 @@ func RecoverMembers(cfg Config, keep []string, logger *slog.Logger) (err error) 
 func recoverMembers(cfg Config, keep []string, logger *slog.Logger) (err error) {
 	dir, err := datadir.Open(cfg.DataDir, logger)
 	if err != nil {
-		return err
+		return adviseMember(err)
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
 	d := newDomains(cfg, health.NewClock(cfg.Health, logger), true)
