@@ -115,8 +115,8 @@ test-platforms: ## start the Windows program under Wine, and the ARM program und
 test-containers: bin/all.work ## run both images, the Compose files and the manual's recipes on Docker (BINARY, RUN, GO_IMAGE; Linux, Maven)
 	scripts/test-containers.sh '$(abspath $(BINARY))'
 
-test-disk-faults: ## fail each rename, deletion and sync of restores, snapshots and other operations in turn (Linux)
-	$(TRIAL) ./test/cluster -run '^TestDiskFaults$$' -parallel 6 -disk-faults
+test-disk-faults: ## fail each rename, deletion and sync of restores, snapshots and other operations in turn, and start on full and read-only disks (Linux, as root)
+	$(TRIAL) ./test/cluster -run '^TestDiskFaults' -parallel 6 -disk-faults
 
 test-memory: ## send the worst inputs to a server with 2 GiB (Linux)
 	$(TRIAL) ./test/memory -full

@@ -81,6 +81,8 @@ install_long() {
   for program in cargo debootstrap rpm; do
     has $program || from_apt $program
   done
+  has mkfs.ext4 || from_apt e2fsprogs
+  has mkfs.xfs || from_apt xfsprogs
   has nft || from_apt nftables
   has systemd-nspawn || from_apt systemd-container
 }

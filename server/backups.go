@@ -55,7 +55,7 @@ func (s *Server) newBackups(c *cores) (*backups.Scheduler, error) {
 		Data: backupData{c.log, c.domains}, Log: c.taskLog(), Ledger: c.keeper,
 		Settings: c.inForce.ofBackups, Others: c.others(), Starter: s.starter(), Hold: c.configState.Hold, Host: func() string { return s.hostName().EN },
 		DescribeEndOfHold: c.configs.DescribeEndOfHold, Written: c.audit.BackupWritten,
-		IsPromoted: c.siteState.IsPromoted, DataDir: c.dir.Path("."), Getenv: s.getenv, Logger: s.logger,
+		IsPromoted: c.siteState.IsPromoted, DataDir: backupNotesDir(c.dir), Getenv: s.getenv, Logger: s.logger,
 	})
 	c.keeper.ConfirmAlso(scheduler)
 	return scheduler, nil

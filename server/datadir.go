@@ -19,11 +19,31 @@ func (s *Server) openDataDir() (*datadir.Dir, error) {
 	if readOnly, ok := errors.AsType[*datadir.ReadOnlyError](err); ok {
 		return s.openCopy(readOnly.Err)
 	}
-	return dir, err
+	if err != nil {
+		return nil, err
+	}
+	// A server that can start on its full disk needs no copy, and resumes by itself once there is room.
+	full := consensus.CheckFullDisk(dir.Path(raftDir))
+	if full == nil {
+		return dir, nil
+	}
+	if err := dir.Close(); err != nil {
+		return nil, err
+	}
+	return s.openCopy(full)
 }
 
 func (s *Server) openCopy(cause error) (*datadir.Dir, error) {
 	return datadir.OpenCopy(s.cfg.DataDir, cause, s.logger, append(audit.Dirs(auditDir), historyDir, pushesDir, problemsDir)...)
+}
+
+// backupNotesDir returns where the server notes the number of its last backup. If only a temporary copy had the note,
+// the next start would find a newer backup than it knows, and hold. On a full disk, the server deletes the outdated note instead.
+func backupNotesDir(dir *datadir.Dir) string {
+	if datadir.IsFull(dir.ReadOnly()) {
+		return dir.Location()
+	}
+	return dir.Path(".")
 }
 
 // isForMember reports whether the settings or the data directory are those of a member of a cluster.

@@ -41,14 +41,21 @@ func (w Warner) AllProblems() []problem.Problem {
 func (w Warner) storageProblems() (list []problem.Problem) {
 	advice := problem.Textf("Free some disk space or repair the disk. Do not delete anything in the data directory.", "请清理或修复磁盘，但不要删除数据目录中的任何文件。")
 	if err := cmp.Or(w.Dir.ReadOnly(), w.Log.Health()); err != nil {
-		list = append(list, problem.Problem{
+		failing := problem.Problem{
 			Kind: opsv1.KindStorageFailing, Subject: "data-dir", Local: true, Severity: problem.Critical, Advice: advice,
 			Summary: problem.Textf("Persistent data cannot be changed.", "无法修改持久化数据。"),
 			Cause:   problem.Quote(err.Error()),
 			Brief:   problem.Brief{Text: "persistent data cannot be changed: " + err.Error()},
-		})
+		}
+		if w.Dir.ReadOnly() != nil {
+			failing.Advice = problem.Textf("Free some disk space or repair the disk, and then restart the server, which runs from a temporary copy. "+
+				"Do not delete anything in the data directory.", "请清理或修复磁盘，然后重启服务端，因为它正在使用临时副本。不要删除数据目录中的任何文件。")
+		}
+		list = append(list, failing)
 	}
-	if space, known := w.Dir.LastSpace(); known && space.Low() {
+	switch space, known := w.Dir.LastSpace(); {
+	case !known:
+	case space.Low():
 		free := space.Free >> 20
 		list = append(list, problem.Problem{
 			Kind: opsv1.KindDiskSpace, Subject: "data-dir", Local: true, Severity: problem.Warning, Advice: advice,
@@ -58,6 +65,14 @@ func (w Warner) storageProblems() (list []problem.Problem) {
 				Text: fmt.Sprintf("%d MiB are free on the disk of the data directory; persistent changes are refused when the disk is full", free),
 				Free: space.Free,
 			},
+		})
+	case space.LacksInodes:
+		list = append(list, problem.Problem{
+			Kind: opsv1.KindDiskSpace, Subject: "data-dir", Local: true, Severity: problem.Warning,
+			Summary: problem.Textf("The disk of the data directory has run out of inodes.", "数据目录所在磁盘的 inode 已耗尽。"),
+			Advice: problem.Textf("Delete files on that disk, but none in the data directory. Until then, the server cannot write snapshots.",
+				"请删除该磁盘上的部分文件，但不要删除数据目录中的文件。在此之前，服务端无法写入快照。"),
+			Brief: problem.Brief{Text: "the disk of the data directory has run out of inodes, so snapshots cannot be written", Free: space.Free},
 		})
 	}
 	return list

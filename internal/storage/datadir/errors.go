@@ -62,11 +62,14 @@ func Explain(op, path string, err error) error {
 	return &DiskError{Op: op, Path: path, Err: err}
 }
 
+// IsFull reports whether err means that the disk or the user's quota has no space or no inodes left.
+func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
 // remedy returns advice for an operator, or "".
 func remedy(err error) string {
 	switch {
 	case errors.Is(err, syscall.ENOSPC):
-		return "free some space on this disk, or move the data directory to a larger one"
+		return "free some space on this disk, or move the data directory to a larger one. If space is free, the disk has no inodes left (df -i)"
 	case errors.Is(err, syscall.EDQUOT):
 		return "raise the disk quota of this user, or free some space"
 	case errors.Is(err, syscall.EFBIG):

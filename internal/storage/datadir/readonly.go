@@ -12,7 +12,7 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// source is a read-only data directory.
+// source is a data directory that cannot be written.
 type source struct {
 	path  string // absolute
 	id    string
@@ -112,9 +112,13 @@ func (s *source) openCopy(logger *slog.Logger, steps migrations, segmented []str
 		return nil, err
 	}
 	d.source = s
-	d.log.Error("the data directory cannot be written, so the server runs from a temporary copy. Persistent changes are refused, and ephemeral instances are not saved. "+
-		"Make the directory writable, then restart",
-		"err", s.cause, "copy", temp)
+	const state = "the data directory cannot be written, so the server runs from a temporary copy. " +
+		"Persistent changes are refused, and ephemeral instances are not saved. "
+	if IsFull(s.cause) {
+		d.log.Error(state+"The disk is full: restart the server once there is room", "err", s.cause, "copy", temp)
+	} else {
+		d.log.Error(state+"Make the directory writable, then restart", "err", s.cause, "copy", temp)
+	}
 	return d, nil
 }
 

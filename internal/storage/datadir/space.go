@@ -9,6 +9,8 @@ import (
 type Space struct {
 	Free  uint64 // available to the server's user
 	Total uint64
+	// LacksInodes is true if the disk can hardly take further files, however much space is free.
+	LacksInodes bool
 }
 
 // A server reads its free space every SpaceInterval, and warns below SpaceFloor, because a snapshot
@@ -28,7 +30,7 @@ func SpaceOf(path string) (Space, error) {
 }
 
 // Space returns the disk space of the file system that contains the directory.
-func (d *Dir) Space() (Space, error) { return SpaceOf(d.location()) }
+func (d *Dir) Space() (Space, error) { return SpaceOf(d.Location()) }
 
 // LastSpace returns the space that [Open] or [Dir.WatchSpace] has read last, and false if that failed.
 // It does not wait for a disk that hangs.
@@ -50,8 +52,8 @@ func (d *Dir) readSpace() (Space, error) {
 	return s, nil
 }
 
-// location returns the directory as the operator configured it, not its copy.
-func (d *Dir) location() string {
+// Location returns the directory as the operator configured it, not its copy.
+func (d *Dir) Location() string {
 	if d.source != nil {
 		return d.source.path
 	}
@@ -87,9 +89,9 @@ func (d *Dir) spaceLow(s Space, floor uint64, was bool) bool {
 	switch {
 	case low && !was:
 		d.log.Warn("disk space is low; persistent changes will be refused when it runs out",
-			"path", d.location(), "free_bytes", s.Free, "floor_bytes", floor)
+			"path", d.Location(), "free_bytes", s.Free, "floor_bytes", floor)
 	case was && !low:
-		d.log.Info("disk space is no longer low", "path", d.location(), "free_bytes", s.Free)
+		d.log.Info("disk space is no longer low", "path", d.Location(), "free_bytes", s.Free)
 	}
 	return low
 }

@@ -18,3 +18,14 @@ func TestSpaceWhereBlocksAndTransfersDiffer(t *testing.T) {
 		}
 	}
 }
+
+func TestLackOfInodes(t *testing.T) {
+	for _, test := range []struct {
+		files, free uint64
+		want        bool
+	}{{1000, 0, true}, {1000, 500, false}, {0, 0, false}} { // Btrfs reports no inodes at all
+		if got := spaceOf(&unix.Statfs_t{Files: test.files, Ffree: test.free}).LacksInodes; got != test.want {
+			t.Errorf("with %d of %d inodes free, LacksInodes = %t", test.free, test.files, got)
+		}
+	}
+}

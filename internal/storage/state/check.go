@@ -103,8 +103,11 @@ func describeWayBack(report datadir.Report, isMember bool) string {
 
 // spaceWarning returns a warning to append if the disk is almost full, or "".
 func spaceWarning(space datadir.Space) string {
-	if !space.Low() {
-		return ""
+	switch {
+	case space.Low():
+		return fmt.Sprintf(", but only %d bytes are free on its disk: persistent changes will be refused when the disk is full", space.Free)
+	case space.LacksInodes:
+		return ", but its disk has run out of inodes: delete some files outside the directory before you start the server"
 	}
-	return fmt.Sprintf(", but only %d bytes are free on its disk: persistent changes will be refused when the disk is full", space.Free)
+	return ""
 }

@@ -129,3 +129,9 @@ func TestWayBackThatLosesLeastComesFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckWarnsOfALackOfInodes(t *testing.T) {
+	if got := spaceWarning(datadir.Space{Free: 1 << 30, LacksInodes: true}); !strings.Contains(got, "inodes") {
+		t.Errorf("spaceWarning = %q, want a warning of inodes", got)
+	}
+}

@@ -197,10 +197,14 @@ func (l *Log) WhyBehind() string {
 }
 
 func (l *Log) checkWritable() error {
-	if l.cfg.ReadOnly() {
-		return refuse(phrase.New("data-read-only", "the server's data directory is read-only", "服务端的数据目录是只读的。"))
+	switch {
+	case !l.cfg.ReadOnly():
+		return nil
+	case datadir.IsFull(l.cfg.Dir.ReadOnly()):
+		return refuse(phrase.New("disk-full-at-start", "the server's disk was full at its start; restart the server once there is room",
+			"服务端启动时磁盘已满，请在腾出空间后重启服务端。"))
 	}
-	return nil
+	return refuse(phrase.New("data-read-only", "the server's data directory is read-only", "服务端的数据目录是只读的。"))
 }
 
 func refuse(why phrase.Phrase) error {

@@ -67,6 +67,7 @@ export default {
   'deregistration-ignored': '只有它的 gRPC 客户端才能注销它；要停止调用，请使用 `rollcall drain` 或设置 enabled=false',
   'diff-too-large': '两个版本共有 {n} 行，服务端最多比较 {limit} 行。',
   'disk-full': '磁盘空间不足（{error}）。',
+  'disk-full-at-start': '服务端启动时磁盘已满，请在腾出空间后重启服务端。',
   'disk-short': '磁盘空间不足，服务端不再存储新数据。请删除配置，或扩大磁盘。服务端原始信息：{cause}',
   'drain-ended': '摘流在等待期间已被结束，{count} 个实例可能再次收到调用。',
   'drain-over': '摘流的时限已到',
