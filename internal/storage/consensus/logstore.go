@@ -15,7 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/logfile"
 )
 
-// retryPersist is the pause between attempts to store a term or a vote.
+// retryPersist is the pause between attempts at a write that must not fail.
 const retryPersist = 250 * time.Millisecond
 
 // logStore is the library's view of a [logfile.Store]. It tracks the health of the disk, retries when
@@ -44,6 +44,11 @@ type logStore struct {
 	isNew bool
 	// contradicted, if not nil, is called instead of deleting committed entries that the leader lacks.
 	contradicted func()
+	// awaitRetry, if not nil, pauses before a write is repeated; see [logStore.truncate]. It returns false once the
+	// member is stopping. It is nil on a standalone server.
+	awaitRetry func() bool
+	// truncatedAt is the first index of a truncation, until the next StoreLogs has returned. Otherwise it is 0.
+	truncatedAt atomic.Uint64
 
 	bytes     atomic.Int64  // size of the commands since the newest snapshot
 	writes    atomic.Uint64 // successful StoreLogs
@@ -84,13 +89,27 @@ func (s *logStore) GetLog(index uint64, entry *raft.Log) error {
 func (s *logStore) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log{entry}) }
 
 // StoreLogs implements [raft.LogStore]. It returns when the entries are on the disk.
-// It stores either all of them or none.
+// It stores either all of them or none. It repeats a failed write only if the entries replace truncated ones.
 func (s *logStore) StoreLogs(entries []*raft.Log) error {
 	// With one processor, the library would start a write for the first of many
 	// concurrent callers, and the others could not run while it waits for the disk.
 	// Each would then need a write of its own. Gosched lets the other callers add
 	// their entries to the next write first.
 	runtime.Gosched()
+	replaces := s.truncatedAt.Load() == entries[0].Index
+	defer s.truncatedAt.Store(0)
+	err := s.storeOnce(entries)
+	for err != nil && replaces && s.mayRetry() {
+		err = s.storeOnce(entries)
+	}
+	return err
+}
+
+// mayRetry pauses, and reports whether a write may then be repeated.
+func (s *logStore) mayRetry() bool { return s.awaitRetry != nil && s.awaitRetry() }
+
+// storeOnce writes the entries, and records the duration and the result.
+func (s *logStore) storeOnce(entries []*raft.Log) error {
 	start := time.Now()
 	s.disk.begin(writesEntries)
 	if err := s.write(entries); err != nil {
@@ -149,6 +168,8 @@ func (s *logStore) DeleteRange(first, last uint64) error {
 	switch err = cmp.Or(errStart, err); {
 	case err != nil:
 		return datadir.Explain("read", s.path, err)
+	case last < s.truncatedAt.Load():
+		return nil // the library's last index is stale, so this compaction might leave no entry; the next one catches up
 	case s.contradicted != nil && first > start && last >= end && first <= max(s.committed, s.applied.Load()):
 		s.contradicted()
 		return fmt.Errorf("entry %d is committed and must not be replaced", first)
@@ -159,10 +180,35 @@ func (s *logStore) DeleteRange(first, last uint64) error {
 			return datadir.Explain("compact", s.path, err)
 		}
 	}
-	if first <= start && last < end {
+	remove := func() error { return s.file.Remove(first, last) }
+	switch {
+	case last >= end:
+		return s.truncate(first, remove)
+	case first <= start:
 		return s.file.Trim(last)
 	}
-	return s.file.Remove(first, last)
+	return remove()
+}
+
+// truncate calls remove, which deletes the entries from first to the end of the log.
+//
+// The library corrects its own last index only when it has stored the entries that replace them. If it got an error
+// in between, it would look for the deleted entries in every later request of the leader, and never store another.
+// So once the entries are gone, both writes are repeated until they succeed or the member stops. A deletion that
+// fails has still taken effect if only its last sync has failed.
+func (s *logStore) truncate(first uint64, remove func() error) error {
+	s.truncatedAt.Store(first)
+	for err := remove(); err != nil; err = remove() {
+		if last, readErr := s.LastIndex(); readErr != nil || last >= first {
+			s.truncatedAt.Store(0)
+			return err
+		}
+		s.disk.set(writesEntries, err)
+		if !s.mayRetry() {
+			return err
+		}
+	}
+	return nil
 }
 
 // replaceBy makes a member's log consistent with the snapshot at. If the log has an entry of another term at the

@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
 // leaderlessStart is how long a member waits for a leader at its start. After that it
@@ -88,6 +90,8 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	defer c.rounds.close()
 	c.raft.Store(n.raft)
 	n.logs.contradicted = c.stopContradicted
+	// Retries must end before the background tasks can, because some of those wait for the library.
+	n.logs.awaitRetry = func() bool { return sleep.For(work, retryPersist) }
 	election := &firstElection{cluster: c, node: n}
 	c.peers.Handle(callCandidacy, election.answer)
 	c.peers.Start()
