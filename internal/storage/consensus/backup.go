@@ -168,6 +168,7 @@ func (l *Log) install(n *node, meta *raft.SnapshotMeta, snapshot io.Reader) erro
 	l.fsm.loadsBackup.Store(true)
 	defer l.fsm.loadsBackup.Store(false)
 	before := l.fsm.restores.Load()
+	n.snaps.writeErr.Store(nil)
 	err := n.raft.Restore(meta, snapshot, 0)
 	if err := l.fsm.lastRestoreError(); err != nil {
 		return fmt.Errorf("restore backup: %w: %w", ErrUncertain, err)
@@ -185,9 +186,12 @@ func (l *Log) install(n *node, meta *raft.SnapshotMeta, snapshot io.Reader) erro
 		return nil
 	case n.snaps.strays.exist():
 		return fmt.Errorf("restore backup: %w: %w", ErrUncertain, err)
-	default:
-		return fmt.Errorf("restore backup: %w", l.explain(err))
 	}
+	err = l.explain(err)
+	if cause := n.snaps.writeErr.Load(); cause != nil && !errors.Is(err, ErrUncertain) {
+		err = *cause
+	}
+	return fmt.Errorf("restore backup: %w", err)
 }
 
 // snapshotFromBackup returns the snapshot to install for the backup in the first size bytes of spool. A [BackupFSM]

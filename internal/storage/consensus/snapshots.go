@@ -38,8 +38,10 @@ type snapshotStore struct {
 	writing atomic.Pointer[sinkGuard]
 	// failing is set if the latest snapshot could not be written.
 	failing atomic.Bool
-	damage  *damage // records snapshots that cannot be read; may be nil
-	strays  strays
+	// writeErr is the latest error of writing a snapshot. The library passes on only its text.
+	writeErr atomic.Pointer[error]
+	damage   *damage // records snapshots that cannot be read; may be nil
+	strays   strays
 	// hasStored is set once a snapshot has been written, even one that is no newer than the last.
 	hasStored atomic.Bool
 }
@@ -166,7 +168,8 @@ func (s *snapshotInfo) follows(index, term uint64) bool {
 // Create implements [raft.SnapshotStore].
 func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 	servers raft.Configuration, serversIndex uint64, transport raft.Transport,
-) (raft.SnapshotSink, error) {
+) (_ raft.SnapshotSink, err error) {
+	defer func() { s.noteWriteErr(err) }()
 	if err := s.strays.withdraw(0); err != nil { // a stray may pass for newer than this snapshot
 		return nil, err
 	}
@@ -184,6 +187,13 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 	guard := &sinkGuard{SnapshotSink: sink, store: s, index: index, term: term}
 	s.writing.Store(guard)
 	return guard, nil
+}
+
+// noteWriteErr records err as a [*datadir.DiskError], unless it is nil.
+func (s *snapshotStore) noteWriteErr(err error) {
+	if err != nil {
+		s.writeErr.Store(new(datadir.Explain("write a snapshot in", s.dir, err)))
+	}
 }
 
 // checkRoom returns an error if a snapshot would fill the disk. The log needs the
@@ -221,6 +231,7 @@ func (g *sinkGuard) Write(p []byte) (int, error) {
 	g.size.Add(int64(n))
 	if err != nil {
 		g.store.failing.Store(true)
+		g.store.noteWriteErr(err)
 	}
 	return n, err
 }
@@ -232,6 +243,7 @@ func (g *sinkGuard) Close() error {
 	err := g.moveIntoPlace()
 	g.end()
 	g.store.failing.Store(err != nil)
+	g.store.noteWriteErr(err)
 	if err != nil {
 		return datadir.Explain("write a snapshot in", g.store.dir, err)
 	}

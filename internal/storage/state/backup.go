@@ -37,8 +37,14 @@ type Restored struct {
 
 // Restore replaces the durable state with a backup. If the backup is damaged, the error wraps
 // [consensus.ErrBadBackup]. If it wraps [consensus.ErrUncertain], the backup of the former state stays, and the
-// result names it.
-func (l *Log) Restore(r io.Reader) (Restored, error) { return l.restore(r, true) }
+// result names it. Any other fault of the disk is returned as a refusal for the client; see [Log.Unavailable].
+func (l *Log) Restore(r io.Reader) (Restored, error) {
+	restored, err := l.restore(r, true)
+	if ownFault(err) != "" && !errors.Is(err, consensus.ErrUncertain) {
+		err = l.Unavailable(err)
+	}
+	return restored, err
+}
 
 // restore implements [Log.Restore]. keep says whether the former state is saved.
 func (l *Log) restore(r io.Reader, keep bool) (Restored, error) {

@@ -36,8 +36,13 @@ func runServer(t *testing.T, table Table) *testServer {
 
 func newServer(t *testing.T, table Table, cluster *consensus.ClusterConfig) *testServer {
 	t.Helper()
+	return newServerIn(t, t.TempDir(), table, cluster)
+}
+
+func newServerIn(t *testing.T, path string, table Table, cluster *consensus.ClusterConfig) *testServer {
+	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
-	dir, err := datadir.Open(t.TempDir(), logger)
+	dir, err := datadir.Open(path, logger)
 	if err != nil {
 		t.Fatal(err)
 	}
