@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -88,6 +89,11 @@ func flip(at int) func([]byte) []byte {
 	}
 }
 
+// replace returns an edit that replaces the first occurrence of a text.
+func replace(text, by string) func([]byte) []byte {
+	return func(b []byte) []byte { return bytes.Replace(b, []byte(text), []byte(by), 1) }
+}
+
 // oldMark moves the mark of a completed start to the path that earlier versions used.
 func oldMark(t *testing.T, cfg Config) {
 	t.Helper()
@@ -163,6 +169,12 @@ func TestDamage(t *testing.T) {
 				return bytes.Replace(b, []byte(`"Index":`), []byte(`"Index":1`), 1)
 			})
 		}, ""},
+		{"the newest snapshot lacks the index of its configuration", func(t *testing.T, cfg Config) {
+			edit(t, filepath.Join(snapshotsOf(t, cfg)[0], "meta.json"), replace(`"ConfigurationIndex"`, `"ConfigurationIndey"`))
+		}, ""},
+		{"the newest snapshot lacks its members", func(t *testing.T, cfg Config) {
+			edit(t, filepath.Join(snapshotsOf(t, cfg)[0], "meta.json"), replace(`"Servers"`, `"Servert"`))
+		}, ""},
 		{"the newest snapshot is missing", func(t *testing.T, cfg Config) { os.RemoveAll(snapshotsOf(t, cfg)[0]) }, ""},
 		{"no snapshot can be read", func(t *testing.T, cfg Config) {
 			for _, path := range snapshotsOf(t, cfg) {
@@ -211,6 +223,42 @@ func TestDamage(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A restore leaves a gap in the log, which only its snapshot covers.
+func TestDamagedSnapshotOfRestoreIsNamed(t *testing.T) {
+	for _, hasOlder := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			cfg := simulatedConfig(t)
+			r := start(t, cfg)
+			backup := r.backUpAndChange(t)
+			if hasOlder {
+				if err := r.Compact(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if _, err := r.Restore(backup); err != nil {
+				t.Fatal(err)
+			}
+			if err := r.stop(); err != nil {
+				t.Fatal(err)
+			}
+			newest := snapshotsOf(t, cfg)[0]
+			edit(t, filepath.Join(newest, "state.bin"), flip(0))
+			wantError(t, "Check", Check(cfg.Dir), newest+" is damaged", "restore the data directory from a backup")
+		})
+	}
+}
+
+func TestDamagedIdentityGetsTheAdviceForMembers(t *testing.T) {
+	bubble(t, func(t *testing.T, c *trio) {
+		cfg := c.crashedSole()
+		edit(t, identityPath(cfg.Dir), flip(0))
+		_, _, err := readIdentity(cfg.Dir)
+		for what, err := range map[string]error{"readIdentity": err, "Check": Check(cfg.Dir), "Run": c.start(cfg).ended()} {
+			wantError(t, what, err, "raft.member is damaged", "Move "+filepath.Dir(cfg.Dir)+" away, and start the server with --join")
+		}
+	})
 }
 
 // removeEntry deletes one entry from the log at path. A crash cannot cause this.

@@ -64,7 +64,7 @@ func readIdentity(dir string) (id identity, ok bool, err error) {
 		return id, false, datadir.Explain("read", path, err)
 	}
 	if err := json.Unmarshal(text, &id); err != nil {
-		return id, false, fmt.Errorf("%s is damaged: %w. Move the file away to let the server join its cluster again", path, err)
+		return id, false, WithRoleAdvice(damaged(path, err), dir)
 	}
 	return id, true, nil
 }

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -56,13 +57,26 @@ func inspectFiles(dir string) (f findings, err error) {
 		return f, err
 	}
 	if f.log, err = logfile.Inspect(dir, f.newest.index); err != nil {
-		return f, err
+		return f, cmp.Or(f.checkGap(dir), err)
 	}
 	if err := f.checkCoverage(); err != nil {
 		return f, damaged(dir, err)
 	}
 	f.journalErr = cmp.Or(checkJournal(dir), f.checkEnd(dir))
 	return f, nil
+}
+
+// checkGap returns an error that names a damaged snapshot, if the log would be valid with that snapshot. For
+// example, a restore leaves a gap in the log that only its snapshot covers.
+func (f findings) checkGap(dir string) error {
+	if len(f.damaged) == 0 {
+		return nil
+	}
+	name := f.damaged[0]
+	if _, err := logfile.Inspect(dir, name.index); err != nil {
+		return nil //nolint:nilerr // the log itself is damaged, which the caller reports
+	}
+	return damaged(filepath.Join(dir, snapshotsName, name.id), errors.New("this snapshot cannot be read, and the log does not have all of its changes"))
 }
 
 // checkEnd returns an error if the log ends before an entry that this member has applied. Without this check,
@@ -101,6 +115,8 @@ func (f findings) checkCoverage() error {
 		return fmt.Errorf("no snapshot can be read (%s)", f.damaged[0])
 	case f.newest.index > 0 && f.log.Term == 0, f.begun && f.empty():
 		return fmt.Errorf("%s is missing or empty", logfile.Name)
+	case len(f.damaged) > 0 && f.log.First > f.newest.index+1:
+		return fmt.Errorf("the snapshot %s cannot be read and the log begins at entry %d", f.damaged[0], f.log.First)
 	case f.log.First > f.newest.index+1:
 		return fmt.Errorf("the log begins at entry %d but the newest valid snapshot ends at %d", f.log.First, f.newest.index)
 	case len(f.damaged) > 0 && f.log.Last < f.damaged[0].index:

@@ -82,12 +82,14 @@ func listSnapshots(path string) ([]snapshotName, error) {
 }
 
 // isValidSnapshot reports whether a snapshot is valid. The library verifies the checksum of the
-// state. The metadata have no checksum, so they are compared with the name.
+// state. The metadata have no checksum, so they are compared with the name. They must also have a
+// configuration, because the library starts no election without one.
 func isValidSnapshot(files *raft.FileSnapshotStore, name snapshotName) bool {
 	meta, state, err := files.Open(name.id)
 	if err != nil {
 		return false
 	}
 	state.Close()
-	return meta.ID == name.id && meta.Term == name.term && meta.Index == name.index
+	hasConfiguration := meta.ConfigurationIndex > 0 && len(meta.Configuration.Servers) > 0
+	return hasConfiguration && meta.ID == name.id && meta.Term == name.term && meta.Index == name.index
 }
