@@ -27,6 +27,7 @@ type findings struct {
 	newest  snapshotName   // the newest valid snapshot; zero if there is none
 	damaged []snapshotName // newer snapshots that are damaged; the log covers their entries
 	log     logfile.Findings
+	unused  bool // see [isUnused]
 	// journalErr is set if a member has lost its journal. Only [Recover] accepts such a log.
 	journalErr error
 }
@@ -56,6 +57,10 @@ func inspectFiles(dir string) (f findings, err error) {
 	if f.newest, f.damaged, err = inspectSnapshots(dir); err != nil {
 		return f, err
 	}
+	if !f.begun && isUnused(dir) {
+		f.unused = true
+		return f, nil
+	}
 	if f.log, err = logfile.Inspect(dir, f.newest.index); err != nil {
 		return f, cmp.Or(f.checkGap(dir), err)
 	}
@@ -64,6 +69,21 @@ func inspectFiles(dir string) (f findings, err error) {
 	}
 	f.journalErr = cmp.Or(checkJournal(dir), f.checkEnd(dir))
 	return f, nil
+}
+
+// isUnused reports whether the first start in dir has ended at the first write to the log file, which a power loss
+// can leave incomplete. It returns false at any sign of a later step, and after any error.
+func isUnused(dir string) bool {
+	self, _, err := readIdentity(dir)
+	if err != nil || self.Cluster != "" {
+		return false
+	}
+	files, err := os.ReadDir(dir)
+	if err != nil || len(files) != 2 { // the log file and the directory of snapshots
+		return false
+	}
+	snapshots, err := os.ReadDir(filepath.Join(dir, snapshotsName))
+	return err == nil && len(snapshots) == 0 && logfile.IsUnused(dir)
 }
 
 // checkGap returns an error that names a damaged snapshot, if the log would be valid with that snapshot. For
@@ -143,7 +163,7 @@ func (f findings) setAside(cfg Config, logger *slog.Logger) error {
 	// An interrupted first start leaves a term but no list of members, and the library
 	// would never elect a leader. A member of a cluster keeps the file if it may contain
 	// a vote; the first election has term 2.
-	if f.log.Exists && f.empty() && (cfg.Cluster == nil || f.log.Term == 1) {
+	if f.unused || f.log.Exists && f.empty() && (cfg.Cluster == nil || f.log.Term == 1) {
 		path := filepath.Join(cfg.Dir, logfile.Name)
 		return datadir.Explain("remove", path, os.Remove(path))
 	}
