@@ -100,7 +100,14 @@ func removeTemps(dir string) (int, error) {
 // copyTree copies the directories and regular files below src to dst and syncs them. It
 // creates dst. It leaves out paths, relative to src, for which skip returns true.
 func copyTree(src, dst string, skip func(rel string) bool) error {
-	return filepath.WalkDir(src, func(path string, entry fs.DirEntry, err error) error {
+	return copyTreeWith(SyncDir, src, dst, skip)
+}
+
+// copyTreeWith implements [copyTree]. It calls syncDir for each directory once that is complete, because copyFile
+// does not sync a directory that holds only directories.
+func copyTreeWith(syncDir func(string) error, src, dst string, skip func(rel string) bool) error {
+	var dirs []string
+	err := filepath.WalkDir(src, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -115,10 +122,20 @@ func copyTree(src, dst string, skip func(rel string) bool) error {
 		case skip(rel) || !entry.IsDir() && !entry.Type().IsRegular():
 			return nil
 		case entry.IsDir():
+			dirs = append(dirs, target)
 			return os.MkdirAll(target, dirMode)
 		}
 		return copyFile(path, target)
 	})
+	if err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		if err := syncDir(dir); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func copyFile(src, dst string) error {
