@@ -164,6 +164,7 @@ func (c *simConn) serve(d time.Duration) (moveTo string, asked bool) {
 			moveTo = net.JoinHostPort(request.Host, request.Port)
 			asked = true
 			c.world.calm.set(false)
+			c.world.redirects.Add(1)
 			c.world.record(listtest.Redirect{Conn: c.number})
 		}
 	}

@@ -158,7 +158,7 @@ func (s *simMachine) launch(cluster ClusterConfig) *simRun {
 	server.platform = &simulation{sink: run, listen: run.listen, skipsProblems: w.skipsProblems, adapt: func(p *components) {
 		run.components = p
 		p.clock.Skew(func() time.Duration { return time.Duration(s.skew.Load()) })
-		p.clock.BeforeTick = run.paused.wait
+		p.clock.BeforeTick = run.delayTick
 		p.expirer.BeforeTick = run.paused.wait
 		p.checker.Prober = run
 	}}
@@ -271,6 +271,14 @@ func (r *simRun) pause() (resume func()) {
 	return func() {
 		open()
 		time.AfterFunc(rand.N(wakeTime), restore)
+	}
+}
+
+// delayTick holds the server's clock up while the process is paused or short of CPU.
+func (r *simRun) delayTick() {
+	r.paused.wait()
+	if r.machine.world.shortOfCPU.Load() {
+		time.Sleep(simLateTick)
 	}
 }
 

@@ -10,6 +10,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
 
+// simLateTick is how late the timers of a server are while it is short of processor time.
+const simLateTick = 350 * time.Millisecond
+
 // simulation is the [platform] of a server that runs in virtual time. It opens no sockets.
 type simulation struct {
 	sink  registry.Sink     // gets all events; may be nil
@@ -27,7 +30,7 @@ func Simulated(network peer.Network, listen func(context.Context) error, isBusy 
 		s.network = network
 		s.platform = &simulation{listen: listen, adapt: func(c *components) {
 			if isBusy {
-				c.clock.BeforeTick = func() { time.Sleep(350 * time.Millisecond) }
+				c.clock.BeforeTick = func() { time.Sleep(simLateTick) }
 			}
 		}}
 	}

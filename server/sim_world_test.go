@@ -33,8 +33,10 @@ type world struct {
 	majority since
 	// While slowDisks is set, each write to a log takes simSlowWrite.
 	slowDisks atomic.Bool
-	// connections counts those of gRPC clients.
-	connections atomic.Int32
+	// While shortOfCPU is set, the timers of all members are late, so that they find themselves overloaded.
+	shortOfCPU atomic.Bool
+	// connections counts those of gRPC clients, and redirects the requests to move that they have got.
+	connections, redirects atomic.Int32
 	// Workloads set these before the first server starts.
 	judges     []*listtest.Judge
 	onEvents   []func(*simRun, *registry.Event) // get the events of all servers; they must not block

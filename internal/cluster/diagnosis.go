@@ -272,10 +272,10 @@ func (d *diagnosis) readiness(self string, symptom consensus.Symptom, behind, dr
 		return !replaceable, "this member is not applying replicated changes" + stale
 	case symptom.Kind == consensus.SymptomCopying:
 		return !replaceable, "this member is behind, and is copying the missing changes"
+	case d.isOneWay: // it cannot ask the others, but they run
+		return false, "this member hears the leader, but cannot connect to it"
 	case d.leader == "":
 		return !replaceable, "this member has no contact with a leader" + stale
-	case d.isOneWay: // it cannot ask the others, but the leader runs
-		return false, "this member hears the leader, but cannot connect to it"
 	case behind:
 		return !replaceable, "this member is behind: it cannot confirm that it has the latest changes"
 	case drained && othersServe:

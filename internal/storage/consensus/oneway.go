@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 	"github.com/rollcall-registry/rollcall/internal/transport/peer"
 )
@@ -17,6 +19,10 @@ import (
 //
 // Unanswered reports do not prove that fault, because an overloaded leader answers late too. The kernel of such a
 // leader still accepts connections at once, so the member tests that.
+//
+// The fault can cause elections. For example, if one follower of three is down and the other cannot dial out, the leader
+// lacks a majority of reports, and hands over every few seconds; see [watcher.checkReports]. No term is then long enough
+// for the tests, so their failures add up across elections, whoever wins.
 
 const (
 	// connectTime limits one test. It allows for a lost SYN, which TCP repeats after a second.
@@ -26,6 +32,8 @@ const (
 	// oneWayAfter is how long the tests must keep failing. If the leader's own port is blocked, all followers fail them,
 	// so that leader gets the time to hand over first.
 	oneWayAfter = (maxUnreported + 1) * watchEvery
+	// electionGap is the longest time without a leader that counts as an election. After a longer outage, the tests start over.
+	electionGap = 8 * heartbeat
 	// maxRejected is the number of rejected reports in a row that a stale connection does not explain.
 	maxRejected = 3
 )
@@ -51,14 +59,18 @@ func (o *oneWay) noteReport(err error) {
 }
 
 // IsOneWay reports whether this member hears a leader to which it cannot connect, neither directly nor through another member.
+// The result holds during an election.
 func (l *Log) IsOneWay() bool {
 	c := l.runningCluster()
 	return c != nil && c.isOneWay()
 }
 
 func (c *cluster) isOneWay() bool {
-	return c.oneWay.found.Load() && c.followedLeader(c.raft.Load()) != "" && !c.isHeard()
+	return c.oneWay.found.Load() && hasRecentLeader(c.raft.Load()) && !c.isHeard()
 }
+
+// hasRecentLeader reports whether a member hears a leader, or has lost it for no longer than an election takes.
+func hasRecentLeader(r *raft.Raft) bool { return time.Since(r.LastContact()) <= electionGap }
 
 // isHeard reports whether a leader has lately answered a report of this member.
 func (c *cluster) isHeard() bool {
@@ -69,23 +81,25 @@ func (c *cluster) isHeard() bool {
 // watchOneWay tests the way to the leader while reports get no answers, until ctx ends.
 func (c *cluster) watchOneWay(ctx context.Context) {
 	r := c.raft.Load()
-	excused := time.Now() // when there was last no leader, or the way to it was open
-	var failing time.Time // when the first of the consecutive failed tests ended
+	excused := time.Now()     // when there was last an outage, or the way to the leader was open
+	var failing time.Duration // how long the consecutive failed tests have taken, with their pauses
 	for sleep.For(ctx, oneWayCheck) {
 		leader := c.followedLeader(r)
+		began := time.Now()
 		switch {
 		case c.isHeard():
-			failing = time.Time{}
+			failing = 0
 			c.setOneWay(leader, false)
-		case leader == "" || time.Since(r.LastContact()) > heartbeat:
-			excused, failing = time.Now(), time.Time{}
+		case !hasRecentLeader(r):
+			excused, failing = time.Now(), 0
+		case leader == "" || time.Since(r.LastContact()) > heartbeat: // the leader may have stopped, so a test would prove nothing
 		case time.Since(excused) < silentAfter:
 		case c.canConnect(ctx, leader):
-			excused, failing = time.Now(), time.Time{}
+			excused, failing = time.Now(), 0
 			c.setOneWay(leader, false)
-		case failing.IsZero():
-			failing = time.Now()
-		case time.Since(failing) >= oneWayAfter && ctx.Err() == nil:
+		case failing < oneWayAfter:
+			failing += oneWayCheck + min(time.Since(began), connectTime) // a test takes longer only if this process was paused
+		case ctx.Err() == nil:
 			c.setOneWay(leader, true)
 		}
 	}

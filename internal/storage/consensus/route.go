@@ -110,6 +110,7 @@ func (w *watcher) checkReports() {
 		return
 	}
 	w.unreported = 0
-	w.log.Warn("most voters cannot connect to this leader, so another member takes over; check this server's cluster port", "own_address", w.address)
+	w.log.Warn("most voters cannot connect to this leader, so it hands the leadership over; "+
+		"check this server's cluster port, and whether the other members run and may open connections", "own_address", w.address)
 	w.handOver()
 }
