@@ -119,6 +119,40 @@ func (s *simMachine) wantOneWay() {
 	}
 }
 
+// isDialed matches the connections that other members open to the member of the machine.
+func (s *simMachine) isDialed(from, to string) bool { return to == s.address() && from != to }
+
+func TestBlockedMemberOfABusyClusterMovesItsClients(t *testing.T) {
+	for name, tt := range map[string]struct {
+		victim int
+		blocks func(s *simMachine, from, to string) bool
+	}{
+		"a follower's port":          {1, (*simMachine).isDialed},
+		"the leader's port":          {0, (*simMachine).isDialed},
+		"a follower cannot dial out": {1, (*simMachine).dialsOut},
+	} {
+		for kind, block := range simFirewalls() {
+			t.Run(name+", "+kind, func(t *testing.T) {
+				withProviders(t, 3, func(w *world, machines []*simMachine, providers []*simProvider) {
+					w.startProviders(providers)
+					w.shortOfCPU.Store(true)
+					w.pass(10 * time.Second)
+					defer block(w.net, func(from, to string) bool { return tt.blocks(machines[tt.victim], from, to) })()
+					for range 60 {
+						w.second()
+						if machines[2].lacksAny(providers) {
+							w.t.Fatalf("%s a member outside the firewall has lost a running provider", simTime())
+						}
+					}
+					if got := w.redirects.Load(); got != 1 {
+						w.t.Errorf("%d clients were redirected, want only that of the blocked member", got)
+					}
+				})
+			})
+		}
+	}
+}
+
 // stutter stalls connections for a time in each period, like a process that gets no processor time meanwhile.
 func (w *world) stutter(stall, period time.Duration, match peertest.Match) {
 	w.spawn(func() time.Duration {

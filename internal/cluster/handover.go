@@ -53,7 +53,7 @@ func (n *Node) whileOutdated(ctx context.Context, f func(servers, answering []st
 			// A refused secret does not end with the load, and the leader does not wait for such a member.
 			isOverloaded = isOverloaded && !n.hasSkippedRound()
 			var question []byte
-			if isOverloaded {
+			if isOverloaded && !since.isIsolated {
 				question = []byte(needsRoom)
 			}
 			others := n.askOthers(ctx, question)

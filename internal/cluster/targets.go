@@ -137,6 +137,9 @@ type outage struct {
 	outdated      time.Time // it is not current
 	cutOff        time.Time // it has no contact with any member
 	othersCurrent time.Time // another member is current
+	// isIsolated is true if the last check found it cut off for [overloadPatience]. Its clients must then move even to busy
+	// members, because the leader does not wait for it. The clock alone cannot tell: after a pause, cutOff is merely old.
+	isIsolated    bool
 	hasRedirected bool
 }
 
@@ -148,6 +151,7 @@ func newOutage() outage {
 // note records the result of a check.
 func (o *outage) note(found others, lastContact time.Time) {
 	o.cutOff = later(o.cutOff, lastContact)
+	o.isIsolated = time.Since(o.cutOff) >= overloadPatience
 	if len(found.current) == 0 {
 		o.othersCurrent = time.Now()
 	}
@@ -161,7 +165,7 @@ func (o *outage) note(found others, lastContact time.Time) {
 // room, for a long time.
 func (o *outage) targets(found others, overloaded bool) []string {
 	switch {
-	case !overloaded, time.Since(o.cutOff) >= overloadPatience:
+	case !overloaded, o.isIsolated:
 		return found.best()
 	case time.Since(o.othersCurrent) >= overloadPatience:
 		return found.current
