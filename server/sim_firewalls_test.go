@@ -184,14 +184,14 @@ func TestBusyClusterWithoutAFirewallKeepsItsClients(t *testing.T) {
 		}},
 		"a leader that keeps crashing": {maxTerms: 12, begin: func(w *world, machines []*simMachine) {
 			machines[2].stop()
-			for n := range time.Duration(4) {
-				w.after(n*14*time.Second, func() { w.after((n+1)*2*time.Second, machines[0].crash()) })
+			for n := range 4 {
+				w.after(time.Duration(n*14)*time.Second, func() { w.after(time.Duration(2*n+2)*time.Second, machines[0].crash()) })
 			}
 		}},
 		"a leader that keeps pausing": {maxTerms: 12, begin: func(w *world, machines []*simMachine) {
 			machines[2].stop()
-			for n := range time.Duration(5) {
-				w.after(n*10*time.Second, func() { w.after((n+2)*time.Second, pause(w, machines[0], nil)) })
+			for n := range 5 {
+				w.after(time.Duration(n*10)*time.Second, func() { w.after(time.Duration(n+2)*time.Second, pause(w, machines[0], nil)) })
 			}
 		}},
 	} {
