@@ -55,6 +55,8 @@ type simClient struct {
 	next   int        // the machine to which it connects next
 	// detour is the time since its last HTTP request that it has spent on unreachable members of the majority.
 	detour time.Duration
+	// isAstray is true while the client is outside the majority, which has sent it there.
+	isAstray bool
 }
 
 type clientState struct {
@@ -257,6 +259,17 @@ func (c *simClient) noteDetour(s *simMachine) {
 	}
 }
 
+// noteRedirect ends the client's steady state if the majority has sent it to an isolated member, and that member sends it
+// on to a stopped one, which it cannot tell from the others. The client may then fall back to the isolated member, and
+// miss the deadline of 15 s that began with the first redirect. Guarantee 5 states that exception.
+func (c *simClient) noteRedirect(from, to *simMachine) {
+	if from.inMajority.Load() {
+		c.isAstray = !to.inMajority.Load()
+	} else if run, _ := to.reach(c.machine); run == nil && c.isAstray {
+		c.setSteady(false)
+	}
+}
+
 // beat registers the instance, or sends a heartbeat if it has.
 func (c *simClient) beat(ctx context.Context, run *simRun) error {
 	r := naming.Registration{Service: simService(), Instance: c.instance(), Agent: c.agent()}
@@ -295,6 +308,7 @@ func (c *simClient) stayConnected() (pause time.Duration) {
 		}
 		if n := slices.IndexFunc(c.world.machines, func(s *simMachine) bool { return s.clientAddress() == moveTo }); n >= 0 {
 			c.next = n
+			c.noteRedirect(c.conn.run.machine, c.world.machines[n])
 		}
 		// A client that closes a connection unasked gives up its instance, so it registers first.
 		c.former = append(c.former, c.conn)
@@ -312,6 +326,7 @@ func (c *simClient) stayConnected() (pause time.Duration) {
 		conn := newSimConn(c.origin(), run)
 		if conn.call(grpcv2.InstanceType, c.instanceRequest(grpcv2.Register)) {
 			c.conn = conn
+			c.isAstray = c.isAstray && !s.inMajority.Load()
 			c.due = time.Now().Add(simBeat)
 			c.noteRegistered()
 			c.switchedTo.Store(nil)
