@@ -356,11 +356,12 @@ func (c *simClient) abandon(conn *simConn, closes bool) {
 	c.lingering.Add(1)
 	c.world.clients.Go(func() {
 		defer c.lingering.Add(-1)
-		delivered := conn.linger(closes)
-		if run := c.switchedTo.Load(); delivered && run != nil && !run.current.lasts(0) {
-			// The new member cannot replicate the registration, so the former one must take the close for the end of the program.
-			c.setSteady(false)
-		}
+		conn.linger(closes, func() {
+			if run := c.switchedTo.Load(); run != nil && !run.current.lasts(0) {
+				// The new member cannot replicate the registration, so the former one must take the close for the end of the program.
+				c.setSteady(false)
+			}
+		})
 	})
 }
 

@@ -173,20 +173,19 @@ func (c *simConn) serve(d time.Duration) (moveTo string, asked bool) {
 
 // linger waits until the server has ended a connection that the client no longer uses. If the client closes
 // it, the server learns that as soon as the network allows. Otherwise the server has to find out by itself.
-// It reports whether the client's close has ended the connection.
-func (c *simConn) linger(closes bool) (delivered bool) {
+// If the close ends the connection, linger first calls onDelivery, so that the judge learns of the close before its effects.
+func (c *simConn) linger(closes bool, onDelivery func()) {
 	for c.world.ctx.Err() == nil && !c.run.ended.Load() {
 		if c.closed.Load() || closes && c.carries() {
-			delivered = !c.closed.Load()
-			if delivered {
+			if !c.closed.Load() {
+				onDelivery()
 				c.world.record(listtest.Close{Conn: c.number})
 			}
 			c.close()
-			return delivered
+			return
 		}
 		time.Sleep(500 * time.Millisecond)
 	}
-	return false
 }
 
 // close ends the connection at once.

@@ -146,6 +146,6 @@ func (s *simSDK) abandon(conn *simConn, closes bool, after time.Duration) {
 	conn.isGivenUp.Store(true)
 	s.world.clients.Go(func() {
 		time.Sleep(after)
-		conn.linger(closes)
+		conn.linger(closes, func() {})
 	})
 }
