@@ -151,12 +151,12 @@ func (b durableData) Restore(r io.Reader) (made opsv1.BackupInfo, err error) {
 	case err != nil:
 		return made, err
 	}
-	if err := b.backups.Restored(context.Background()); err != nil {
-		return made, fmt.Errorf("the backup was restored, but the server is still on hold: %w", err)
-	}
 	made = wireBackup(restored.BackupInfo)
 	made.Replaced = restored.Replaced
 	made.Kept = strings.Join(restored.Kept, " ")
+	if err := b.backups.Restored(context.Background()); err != nil {
+		return made, fmt.Errorf("%w: %w", ops.ErrStillHeld, err)
+	}
 	return made, nil
 }
 

@@ -59,12 +59,16 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 		return err
 	}
 	m.logs = logs
+	before := m.snaps.last.Load()
 	err = errors.Join(recoverLog(cfg, m, logs, keep, raftConfig(cfg, hlog)), logs.close())
+	if err != nil && m.snaps.last.Load() == before && !m.snaps.strays.exist() {
+		return err // only a new snapshot changes the voters
+	}
 	if err == nil {
 		err = logfile.RemoveCommitFile(cfg.Dir) // it may name entries of a lost journal
 	}
 	if err != nil || !member {
-		return err
+		return incompleteRecovery(cfg.Dir, err)
 	}
 	self.Recovered = m.snaps.last.Load().index
 	self.FoundedEmpty = false // the operator keeps this cluster, see [cluster.noteOtherCluster]
@@ -77,7 +81,15 @@ func Recover(cfg Config, fsm FSM, keep []string, logger *slog.Logger) error {
 		self.Epoch = max(self.Epoch, recorded.Epoch) // the log may have a start of the copy
 		self.separate()                              // the server that has banned it may still run
 	}
-	return self.write(cfg.Dir)
+	return incompleteRecovery(cfg.Dir, self.write(cfg.Dir))
+}
+
+// incompleteRecovery explains an error that has occurred after [Recover] may have changed the voters. It returns nil for nil.
+func incompleteRecovery(dir string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("the recovery of %s is incomplete, so repeat the command before you start the server: %w", dir, err)
 }
 
 func recoverLog(cfg Config, m *raftFSM, logs *logStore, keep []string, conf *raft.Config) error {

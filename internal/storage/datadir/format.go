@@ -115,23 +115,26 @@ func (d *Dir) migrate(have format, steps migrations) error {
 			return fmt.Errorf("copy the data directory before migrating it: %w", err)
 		}
 	}
+	if err := d.runSteps(have, steps); err != nil {
+		return fmt.Errorf("the migration is incomplete, and continues at the next start: %w (the original data is in %s)", err, saved)
+	}
+	d.log.Info("migrated the data directory", "path", d.path, "format", steps.current(), "copy", saved)
+	return nil
+}
+
+func (d *Dir) runSteps(have format, steps migrations) error {
 	for have.Format < steps.current() {
 		have.MigratingTo = steps.current()
 		if err := have.write(d.path); err != nil {
 			return err
 		}
 		if err := steps[have.Format-1](d.path); err != nil {
-			return fmt.Errorf("migrate %s from format %d to %d: %w (the original data is in %s)",
-				d.path, have.Format, have.Format+1, err, saved)
+			return fmt.Errorf("migrate %s from format %d to %d: %w", d.path, have.Format, have.Format+1, err)
 		}
 		have.Format++
 	}
 	have.MigratingTo = 0
-	if err := have.write(d.path); err != nil {
-		return err
-	}
-	d.log.Info("migrated the data directory", "path", d.path, "format", have.Format, "copy", saved)
-	return nil
+	return have.write(d.path)
 }
 
 // saveCopy copies the directory to saved and replaces an earlier copy. The copy gets its

@@ -94,10 +94,13 @@ func (l *Log) RestoreAtStart(backup io.Reader, storedAs string, encrypted bool) 
 	err = datadir.WriteFile(l.cfg.Dir.Path(restoringFile), func(w io.Writer) error {
 		return json.NewEncoder(w).Encode(FirstRestore{Cluster: cmp.Or(storedAs, info.Cluster), Time: time.Now().UTC(), Made: info.Time, Encrypted: encrypted})
 	})
-	if err != nil {
-		return err
+	if err == nil {
+		err = l.markRestored()
 	}
-	return l.markRestored()
+	if err != nil {
+		return fmt.Errorf("the restore is incomplete, so start the server again with the same settings: %w", err)
+	}
+	return nil
 }
 
 // SkipRestore is for a member that has got its data from its cluster instead of the backup.

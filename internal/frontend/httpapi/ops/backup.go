@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -21,6 +22,9 @@ import (
 // ErrCluster is returned by [Durable].Restore on a member of a cluster.
 var ErrCluster = errors.New("a running cluster cannot restore a backup. To undo configuration changes, use `rollcall config rollback --to TIME`. " +
 	"For a full restore, stop all members, move their data directories away, and start the members with --restore")
+
+// ErrStillHeld is wrapped by the error of [Durable].Restore if the state was replaced, but the server's hold could not be ended.
+var ErrStillHeld = errors.New("the restore is incomplete: the backup was restored, but the server is still on hold")
 
 // InvalidBackupError is returned by [Durable].Restore for a file that is damaged or no backup. Clients see its text.
 type InvalidBackupError struct{ Err error }
@@ -130,14 +134,22 @@ func (a *API) restore(x *httpd.Exchange) (any, error) {
 	body := counted{r: x.BodyReader(), atEnd: func(n int64) error { return budget.Reserve(x.Context(), n) }}
 	generation := a.cfg.Naming.Generation()
 	info, err := a.restoreAndRecord(x, &body)
-	if err != nil {
+	if !hasReplaced(err) {
 		return nil, restoreFailure(&body, err)
 	}
 	a.log.Warn("durable state restored from a backup",
 		"made", info.Time, "member", info.ID, "bytes", body.n, "client", x.Client().String())
 	notes := slices.Concat(a.settleGeneration(x, generation), a.keepRevoked(x), a.siteNotes())
+	if err != nil {
+		x.LogInternalError(a.log, err)
+		sentences := append([]string{"Remove the cause, which the server's log names, and repeat the restore"}, notes...)
+		return nil, opswire.Refusef(500, "%v. %s", ErrStillHeld, strings.Join(sentences, "; "))
+	}
 	return opsv1.Restored{BackupInfo: info, Notes: notes}, nil
 }
+
+// hasReplaced reports whether a restore that has returned err has replaced the state.
+func hasReplaced(err error) bool { return err == nil || errors.Is(err, ErrStillHeld) }
 
 // settleGeneration puts a given generation into force again after a restore. It returns a note if the backup has
 // another generation than the one before.
@@ -202,7 +214,7 @@ func (a *API) restoreAndRecord(x *httpd.Exchange, backup io.Reader) (opsv1.Backu
 	stop := a.cfg.Configs.WatchRestore()
 	made, err := a.cfg.Durable.Restore(backup)
 	replaced := stop()
-	if err == nil {
+	if hasReplaced(err) {
 		a.cfg.Restored(cause(x, "restore"), made.Time, replaced)
 	}
 	return made, err
