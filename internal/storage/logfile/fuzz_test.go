@@ -43,7 +43,7 @@ func FuzzReadFrame(f *testing.F) {
 // seedJournal returns a journal with frames in both halves.
 func seedJournal(f *testing.F, path string) []byte {
 	f.Helper()
-	j, err := openJournal(path, 0, 256, false)
+	j, err := openJournal(path, journalState{}, 256, false)
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -76,7 +76,8 @@ func FuzzReadJournal(f *testing.F) {
 		if err := os.WriteFile(path, data, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		frames, round, err := readJournal(path)
+		frames, state, err := readJournal(path)
+		round := state.round
 		if bytes.Equal(data, sound) && len(frames) != 5 { // the first one is that of the reset
 			t.Fatalf("a sound journal has %d frames, %v", len(frames), err)
 		}

@@ -1,14 +1,12 @@
 package logfile
 
 import (
-	"cmp"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"os"
 	"path/filepath"
-	"slices"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -32,6 +30,9 @@ const (
 // The file has two halves, which are used in turn: one is written while the entries of the
 // other are moved. Each write is a frame. Its round grows with each change of the half. Only
 // frames of the last two rounds count; others are outdated.
+//
+// A reader finds frames by frameMagic. Clients choose the content of entries and can compute checksums, so entries
+// that contain frameMagic never go to the journal; see [journal.accepts].
 type journal struct {
 	file  *os.File
 	path  string
@@ -45,22 +46,46 @@ type journal struct {
 // the content and the round, with 32 bits each.
 const (
 	frameHead  = 16
-	frameMagic = 0x314A4352 // "RCJ1"
-	frameAlign = 8          // frames begin at multiples of it
+	frameMagic = "RCJ1"
+	frameAlign = 8 // frames begin at multiples of it
 )
 
-// openJournal opens the journal at path, or creates one. round is the last one in it, and
-// all of its entries must have been moved.
-func openJournal(path string, round uint32, half int64, sync bool) (*journal, error) {
+// openJournal opens the journal at path, or creates one. All of its entries must have been moved. It erases a
+// journal with stray magic, which new frames could uncover.
+func openJournal(path string, state journalState, half int64, sync bool) (*journal, error) {
+	if state.hasStrayMagic {
+		if err := eraseJournal(path, half, sync); err != nil {
+			return nil, datadir.Explain("replace", path, err)
+		}
+		state = journalState{}
+	}
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, datadir.Explain("open", path, err)
 	}
-	j := &journal{file: file, path: path, half: half, sync: sync, round: round}
+	j := &journal{file: file, path: path, half: half, sync: sync, round: state.round}
 	if err := errors.Join(j.allocate(), j.reset()); err != nil {
 		return nil, errors.Join(datadir.Explain("write", path, err), file.Close())
 	}
 	return j, nil
+}
+
+// eraseJournal atomically replaces the journal at path by an empty one. A journal that is half overwritten
+// with zeros could have outdated frames without the newer ones that outdate them.
+func eraseJournal(path string, half int64, sync bool) error {
+	file, err := os.CreateTemp(filepath.Dir(path), datadir.TempPattern(JournalName))
+	if err != nil {
+		return err
+	}
+	empty := &journal{file: file, path: file.Name(), half: half, sync: sync}
+	err = errors.Join(empty.allocate(), file.Close())
+	if err == nil {
+		err = os.Rename(empty.path, path)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(empty.path))
+	}
+	return datadir.SyncDir(filepath.Dir(path))
 }
 
 // allocate fills a file of another size with zeros, so that later writes need no new blocks.
@@ -101,16 +126,23 @@ func (j *journal) switchHalf() {
 	j.at = 0
 }
 
+// accepts reports whether a frame that [appendFrame] began may be written to the journal at all.
+func (j *journal) accepts(frame []byte) bool {
+	return int64(len(frame)) <= j.half && !bytes.Contains(frame, []byte(frameMagic))
+}
+
 // fits reports whether a frame fits into what is left of the current half.
 func (j *journal) fits(frame []byte) bool { return j.at+int64(len(frame)) <= j.half }
 
 // write completes and writes a frame that [appendFrame] began. If it fails, the next frame
 // replaces this one.
 func (j *journal) write(frame []byte) error {
-	binary.LittleEndian.PutUint32(frame[4:], frameMagic)
+	copy(frame[4:], frameMagic)
 	binary.LittleEndian.PutUint32(frame[8:], uint32(len(frame)-frameHead))
 	binary.LittleEndian.PutUint32(frame[12:], j.round)
 	binary.LittleEndian.PutUint32(frame, frameSum(frame))
+	// Without padding, the end of this frame and the rest of an overwritten one could form frameMagic together.
+	frame = append(frame, make([]byte, aligned(len(frame))-len(frame))...)
 	if _, err := j.file.WriteAt(frame, int64(j.round%2)*j.half+j.at); err != nil {
 		return err
 	}
@@ -119,7 +151,7 @@ func (j *journal) write(frame []byte) error {
 			return err
 		}
 	}
-	j.at += int64(aligned(len(frame)))
+	j.at += int64(len(frame))
 	return nil
 }
 
@@ -147,96 +179,4 @@ func appendFrame(b []byte, committed uint64, entries []*raft.Log) []byte {
 		b = append(b, e.Data...)
 	}
 	return b
-}
-
-// frame is the content of a frame.
-type frame struct {
-	round     uint32
-	committed uint64
-	entries   []*raft.Log
-}
-
-// firstIndex returns the index of the first entry, or 0.
-func (f frame) firstIndex() uint64 {
-	if len(f.entries) == 0 {
-		return 0
-	}
-	return f.entries[0].Index
-}
-
-// readFrame decodes the content of a frame. The entries share memory with it.
-func readFrame(content []byte) (f frame, err error) {
-	r := Fields{Rest: content}
-	f.committed = r.Number()
-	for len(r.Rest) > 0 {
-		e := &raft.Log{Index: r.Number(), Term: r.Number(), Type: raft.LogType(r.octet())}
-		e.AppendedAt = time.Unix(0, r.signed())
-		e.Extensions = r.Bytes()
-		e.Data = r.Bytes()
-		if len(e.Extensions) == 0 {
-			e.Extensions = nil
-		}
-		f.entries = append(f.entries, e)
-	}
-	if r.Failed {
-		return f, errors.New("a journal frame contains a truncated entry")
-	}
-	return f, nil
-}
-
-// readJournal returns the frames of the journal at path, in order, and the last round. A
-// missing journal has none.
-//
-// A frame that was not written completely is left out, and so is a damaged one. The entries
-// of a damaged frame are then missing between others, which the caller notices, unless it is
-// the last one.
-func readJournal(path string) (frames []frame, round uint32, err error) {
-	data, err := os.ReadFile(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, 0, nil
-	}
-	if err != nil {
-		return nil, 0, datadir.Explain("read", path, err)
-	}
-	for at := 0; at+frameHead <= len(data); {
-		n, content, ok := frameAt(data[at:])
-		if !ok {
-			at += frameAlign
-			continue
-		}
-		f, err := readFrame(content)
-		if err != nil {
-			return nil, 0, damaged(path, err)
-		}
-		f.round = n
-		frames = append(frames, f)
-		round = max(round, n)
-		at += aligned(frameHead + len(content))
-	}
-	frames = slices.DeleteFunc(frames, func(f frame) bool { return f.round+1 < round })
-	slices.SortStableFunc(frames, func(a, b frame) int { return cmp.Compare(a.round, b.round) })
-	return withoutFailed(frames), round, nil
-}
-
-// withoutFailed leaves out each frame whose successor begins with the same index, which shows that its write has
-// failed. The successor usually overwrites such a frame, but not if it goes to the other half.
-func withoutFailed(frames []frame) (kept []frame) {
-	for i, f := range frames {
-		isRepeated := i+1 < len(frames) && f.firstIndex() != 0 && f.firstIndex() == frames[i+1].firstIndex()
-		if !isRepeated {
-			kept = append(kept, f)
-		}
-	}
-	return kept
-}
-
-// frameAt returns the round and the content of the frame at the start of data. ok is false
-// if there is no valid frame.
-func frameAt(data []byte) (round uint32, content []byte, ok bool) {
-	length := uint64(binary.LittleEndian.Uint32(data[8:]))
-	if binary.LittleEndian.Uint32(data[4:]) != frameMagic || length > uint64(len(data)-frameHead) {
-		return 0, nil, false
-	}
-	frame := data[:frameHead+length]
-	return binary.LittleEndian.Uint32(frame[12:]), frame[frameHead:], frameSum(frame) == binary.LittleEndian.Uint32(frame)
 }

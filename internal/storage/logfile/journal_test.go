@@ -18,7 +18,7 @@ const testHalf = 4 << 10
 
 func openTestJournal(t *testing.T) *journal {
 	t.Helper()
-	j, err := openJournal(filepath.Join(t.TempDir(), JournalName), 0, testHalf, true)
+	j, err := openJournal(filepath.Join(t.TempDir(), JournalName), journalState{}, testHalf, true)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -71,7 +71,7 @@ func Open(dir string, opts Options) (*Store, error) {
 // the journal of a member of a cluster.
 func (s *Store) openTail(dir string, opts Options) error {
 	path := filepath.Join(dir, JournalName)
-	frames, round, err := readJournal(path)
+	frames, state, err := readJournal(path)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (s *Store) openTail(dir string, opts Options) error {
 	if opts.Simulated {
 		half = simulatedHalf
 	}
-	journal, err := openJournal(path, round, half, !opts.Simulated)
+	journal, err := openJournal(path, state, half, !opts.Simulated)
 	if err != nil {
 		return err
 	}

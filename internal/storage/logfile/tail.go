@@ -1,6 +1,7 @@
 package logfile
 
 import (
+	"errors"
 	"sync"
 	"time"
 
@@ -19,6 +20,9 @@ type tail struct {
 	moving  chan struct{} // closed when the goroutine that moves older ends; nil if there is none
 	hurry   chan struct{} // closed to make that goroutine move the rest without pauses
 	buf     []byte        // of the last frame, reused
+	// mayRemain is set while the entries of a failed write may be in the log file. A start would prefer them to
+	// entries in the journal, so their successors go to the log file too.
+	mayRemain bool
 
 	mu           sync.RWMutex // guards the fields below
 	older, newer []*raft.Log  // the entries in each half of the journal; together without gaps
@@ -72,14 +76,16 @@ func (t *tail) store(entries []*raft.Log, committed uint64) error {
 		t.buf = frame
 	}
 	_, last := t.bounds()
-	large := int64(len(frame)) > t.journal.half
-	if large || last != 0 && entries[0].Index != last+1 { // a gap follows the installation of a snapshot
+	direct := t.mayRemain || !t.journal.accepts(frame)
+	if direct || last != 0 && entries[0].Index != last+1 { // a gap follows the installation of a snapshot
 		if err := t.moveAll(); err != nil {
 			return err
 		}
 	}
-	if large {
-		return t.move(entries)
+	if direct {
+		err := t.move(entries)
+		t.mayRemain = err != nil && (t.mayRemain || errors.Is(err, ErrMayRemain))
+		return err
 	}
 	if !t.journal.fits(frame) {
 		if err := t.switchHalf(); err != nil {
