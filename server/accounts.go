@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/identity/ldap"
 	"github.com/rollcall-registry/rollcall/internal/identity/oidc"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
+	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
 
@@ -58,7 +59,7 @@ func (s *Server) newAccounts(d domains, log *state.Log, members *cluster.Members
 }
 
 // ensureAdmin creates or resets the first administrator, if authentication is on.
-func (s *Server) ensureAdmin(ctx context.Context, accounts *auth.Accounts) error {
+func (s *Server) ensureAdmin(ctx context.Context, accounts *auth.Accounts, dir *datadir.Dir) error {
 	if !s.cfg.Auth.Enabled {
 		return nil
 	}
@@ -69,6 +70,9 @@ func (s *Server) ensureAdmin(ctx context.Context, accounts *auth.Accounts) error
 	random, err := accounts.EnsureAdmin(ctx, admin, s.logger)
 	if random != "" && s.showPassword != nil {
 		s.showPassword(admin.Name, random)
+	}
+	if err == nil && (admin.Reset || random != "") {
+		s.warnIfTemporary(dir, "the administrator's new password")
 	}
 	return err
 }

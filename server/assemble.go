@@ -243,7 +243,7 @@ func (s *Server) newStorage(dir *datadir.Dir, first *firstRestore, table state.T
 		raft.SnapshotEvery = 64
 	}
 	raft.DiskFault = s.diskFault
-	// A starting server may change its copy of a read-only directory: it needs an administrator.
+	// A starting server may change its copy of a read-only directory: it needs an administrator. See [Server.warnIfTemporary].
 	readOnly := func() bool { return dir.ReadOnly() != nil && !errors.Is(s.readiness(), errStarting) }
 	st.dir = dir
 	if st.log, err = state.New(state.Config{Consensus: raft, Domains: table, Dir: dir, ReadOnly: readOnly}, s.logger); err != nil {

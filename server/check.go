@@ -28,7 +28,7 @@ func Check(cfg Config) (string, error) {
 	}
 	description, dirErr := state.CheckDir(cfg.DataDir, raftDir)
 	warnings, filesErr := cfg.checkFiles()
-	if err := errors.Join(filesErr, dirErr); err != nil {
+	if err := errors.Join(filesErr, dirErr, cfg.checkMemberDir()); err != nil {
 		return "", err
 	}
 	for _, warning := range append(warnings, cfg.Audit.Warnings(filepath.Join(cfg.DataDir, auditDir))...) {

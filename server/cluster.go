@@ -114,7 +114,7 @@ func (s *Server) clusterConfig() (*consensus.ClusterConfig, error) {
 func RecoverMembers(cfg Config, keep []string, logger *slog.Logger) (err error) {
 	dir, err := datadir.Open(cfg.DataDir, logger)
 	if err != nil {
-		return err
+		return adviseMember(err)
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
 	d := newDomains(cfg, health.NewClock(cfg.Health, logger), true)

@@ -30,8 +30,12 @@ func (s *Server) importConfigs(ctx context.Context, c *components) error {
 		return err
 	}
 	importer := initial.Importer{Store: c.configs, CreateNamespace: createNamespace, Log: s.logger}
+	wasNew := c.configs.IsNew()
 	if err := importer.Import(ctx, s.cfg.ImportConfigs); err != nil {
 		return fmt.Errorf("import-configs: %w", err)
+	}
+	if wasNew && !c.configs.IsNew() {
+		s.warnIfTemporary(c.dir, "the import of configurations")
 	}
 	return nil
 }

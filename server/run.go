@@ -11,7 +11,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/members"
 	"github.com/rollcall-registry/rollcall/internal/naming/push"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
@@ -32,7 +31,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err := s.checkSecondCluster(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
-	dir, err := datadir.Open(s.cfg.DataDir, s.logger, append(audit.Dirs(auditDir), historyDir, pushesDir)...)
+	dir, err := s.openDataDir()
 	if err != nil {
 		return consensus.WithRoleAdvice(err, filepath.Join(s.cfg.DataDir, raftDir))
 	}
@@ -257,6 +256,7 @@ func (s *Server) beginChanges(ctx context.Context, c *components, first *firstRe
 	c.users.authorizer.BeginKeyUses()
 	if first.loaded {
 		c.audit.RestoredAtStart(first.file)
+		s.warnIfTemporary(c.dir, "the restore")
 	}
 	c.keeper.Start(ctx)
 	s.checkData(ctx, c.backups)
@@ -265,7 +265,7 @@ func (s *Server) beginChanges(ctx context.Context, c *components, first *firstRe
 			return err
 		}
 	}
-	if err := s.ensureAdmin(ctx, c.users.service); err != nil {
+	if err := s.ensureAdmin(ctx, c.users.service, c.dir); err != nil {
 		return err
 	}
 	// In a cluster, the clients of another member may have made changes already.

@@ -23,8 +23,8 @@ type Report struct {
 	// Copy is the path of that copy, and CopySize the free space in bytes that it needs.
 	Copy     string
 	CopySize uint64
-	// ReadOnly is the reason why the directory cannot be written, or nil. A server would
-	// then use a copy; see [Dir.ReadOnly].
+	// ReadOnly is the reason why the directory cannot be written, or nil. A standalone server would
+	// then use a copy; see [OpenCopy].
 	ReadOnly error
 }
 
@@ -47,9 +47,8 @@ func check(path string, steps migrations) (Report, error) {
 	if report.InUse, err = inUse(path); err != nil {
 		return report, err
 	}
-	if data := readable(path); data != nil {
-		report.ReadOnly = data.cause
-	} else if err := Writable(path); err != nil {
+	report.ReadOnly = whyReadOnly(path)
+	if err := Writable(path); err != nil && report.ReadOnly == nil {
 		return report, err
 	}
 	have, err := readFormat(path)

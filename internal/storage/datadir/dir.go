@@ -35,19 +35,13 @@ type Dir struct {
 // directory (mode 0700), locks it, checks its format, migrates an older format after making
 // a copy, and removes temporary files of a crashed server.
 //
-// If the directory is read-only, Open uses a temporary copy; see [Dir.ReadOnly]. segmented
-// names the subdirectories that have many or large files, written one after another. Only
-// the newest two files of each are copied; the others are linked.
-//
 // Errors are one sentence for an operator. Use [errors.Is] to test for [ErrLocked] and
-// [ErrNewer]. The caller must call [Dir.Close].
-func Open(path string, logger *slog.Logger, segmented ...string) (d *Dir, err error) {
-	steps := allMigrations()
-	if data := readable(path); data != nil {
-		d, err = data.openCopy(logger, steps, segmented)
-	} else {
-		d, err = open(path, logger, steps)
+// [ErrNewer]. A directory that has data but is read-only gives a [*ReadOnlyError]. The caller must call [Dir.Close].
+func Open(path string, logger *slog.Logger) (*Dir, error) {
+	if cause := whyReadOnly(path); cause != nil {
+		return nil, &ReadOnlyError{Err: cause}
 	}
+	d, err := open(path, logger, allMigrations())
 	if err != nil {
 		return nil, err
 	}

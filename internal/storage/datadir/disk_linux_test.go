@@ -46,7 +46,11 @@ func TestReadOnlyDataIsServedFromACopy(t *testing.T) {
 		t.Errorf("Check = %+v, %v, want the reason for which it is read-only", report, err)
 	}
 	var log bytes.Buffer
-	d, err := Open(path, slog.New(slog.NewTextHandler(&log, nil)), "history", "absent")
+	_, cause := Open(path, quiet())
+	if _, ok := errors.AsType[*ReadOnlyError](cause); !ok {
+		t.Fatalf("Open = %v, want a ReadOnlyError", cause)
+	}
+	d, err := OpenCopy(path, cause, slog.New(slog.NewTextHandler(&log, nil)), "history", "absent")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +63,7 @@ func TestReadOnlyDataIsServedFromACopy(t *testing.T) {
 		}
 	}
 	put(t, d.Path("history/3"), "newer") // a copy, not a link to the read-only file
-	if _, err := Open(path, quiet()); !errors.Is(err, ErrLocked) {
+	if _, err := OpenCopy(path, cause, quiet()); !errors.Is(err, ErrLocked) {
 		t.Errorf("opening it a second time: %v, want ErrLocked", err)
 	}
 	if err := d.Close(); err != nil {

@@ -30,22 +30,51 @@ func (d *Dir) ReadOnly() error {
 	return d.source.cause
 }
 
-// readable returns the data directory at path if it can be read but not written. Otherwise
+// ReadOnlyError is the error of [Open] for a data directory that can be read but not written.
+type ReadOnlyError struct {
+	Err error // the cause; never nil
+}
+
+// Error returns the text of the cause.
+func (e *ReadOnlyError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *ReadOnlyError) Unwrap() error { return e.Err }
+
+// whyReadOnly returns the cause if path is a data directory that can be read but not written. Otherwise
 // it returns nil, and [open] reports any other problem.
-func readable(path string) *source {
+func whyReadOnly(path string) error {
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return nil
+		return nil //nolint:nilerr // open reports it
 	}
-	cause := Writable(path)
-	if cause == nil || errors.Is(cause, os.ErrNotExist) {
-		return nil
+	if _, err := readFormat(path); err != nil {
+		return nil //nolint:nilerr // open reports it
+	}
+	return Writable(path)
+}
+
+// OpenCopy is like [Open], but uses a temporary copy of a directory that cannot be written; see [Dir.ReadOnly].
+// cause says why it cannot. A member of a cluster must never use a copy, because the others rely on what it has stored.
+//
+// segmented names the subdirectories that have many or large files, written one after another. Only
+// the newest two files of each are copied; the others are linked.
+func OpenCopy(name string, cause error, logger *slog.Logger, segmented ...string) (*Dir, error) {
+	path, err := filepath.Abs(name)
+	if err != nil {
+		return nil, fmt.Errorf("data directory %s: %w", name, err)
 	}
 	have, err := readFormat(path)
 	if err != nil {
-		return nil
+		return nil, err
 	}
-	return &source{path: path, id: have.ID, cause: cause}
+	s := &source{path: path, id: have.ID, cause: cause}
+	d, err := s.openCopy(logger, allMigrations(), segmented)
+	if err != nil {
+		return nil, err
+	}
+	_, _ = d.readSpace() // WatchSpace logs a failure
+	return d, nil
 }
 
 // openCopy locks the directory and opens a copy of it in the system's temporary directory.
