@@ -106,7 +106,7 @@ spec:
           labelSelector: {matchLabels: {app.kubernetes.io/name: "rollcall"}}
       containers:
         - name: rollcall
-          image: "registry.example.com/rollcall:v1.0.2-devel"
+          image: "registry.example.com/rollcall:v1.0.2"
           imagePullPolicy: IfNotPresent
           args:
             - serve

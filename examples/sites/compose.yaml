@@ -2,7 +2,7 @@
 name: rollcall-sites
 
 x-site: &site
-  image: ${IMAGE:-rollcall:v1.0.2-devel}
+  image: ${IMAGE:-rollcall:v1.0.2}
   restart: unless-stopped
   stop_grace_period: 30s
   environment:
