@@ -30,7 +30,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: recover
-          image: "registry.example.com/rollcall:v1.1.2-devel"
+          image: "registry.example.com/rollcall:v1.2.0-devel"
           imagePullPolicy: IfNotPresent
           args: [members, recover, --data-dir=/var/lib/rollcall/data, "--voters=ID"]
           resources:
