@@ -31,7 +31,7 @@ jobs:
           cache-dependency-path: |
             **/go.sum
             scripts/install-tools.sh
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             ~/.cache/rollcall-compat
@@ -52,7 +52,7 @@ jobs:
         run: sudo find ~/.cache ~/go bin -user root -exec chown --no-dereference "$USER" {} +
       - name: Keep the logs
         if: failure() || cancelled()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: logs-${{ inputs.stage || inputs.target }}-${{ github.run_attempt }}
           path: |
