@@ -149,7 +149,6 @@ var libraries = []struct {
 	why     string
 }{
 	{"github.com/hashicorp/raft", []string{"internal/storage/consensus", "internal/storage/logfile"}, "only the log uses the Raft library"},
-	{"github.com/hashicorp/raft-boltdb", []string{"internal/storage/consensus", "internal/storage/logfile"}, "only the log uses the Raft library"},
 	{"github.com/spf13", []string{"internal/cli"}, "only the command line reads flags"},
 	{"go.yaml.in/yaml", []string{"internal/configs/syntax", "internal/configs/archive", "internal/configs/folder", "internal/cli/settings", "internal/tools/bench/plan"}, "settings and configurations are each parsed in one place"},
 	{"github.com/KimMachineGun/automemlimit", []string{"internal/cli"}, "the limit belongs to the process, not to a server in it"},

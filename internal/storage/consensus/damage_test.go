@@ -2,6 +2,8 @@ package consensus
 
 import (
 	"bytes"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,7 +13,6 @@ import (
 	"testing/synctest"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/rollcall-registry/rollcall/internal/storage/logfile"
 )
@@ -264,16 +265,23 @@ func TestDamagedIdentityGetsTheAdviceForMembers(t *testing.T) {
 // removeEntry deletes one entry from the log at path. A crash cannot cause this.
 func removeEntry(t *testing.T, path string, which func(last uint64) uint64) {
 	t.Helper()
-	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path})
+	editLog(t, filepath.Dir(path), func(s *logfile.Store) error {
+		last, err := s.LastIndex()
+		if err != nil {
+			return err
+		}
+		return s.Remove(which(last), which(last))
+	})
+}
+
+// editLog opens the log file in dir for one change.
+func editLog(t *testing.T, dir string, change func(*logfile.Store) error) {
+	t.Helper()
+	s, err := logfile.Open(dir, logfile.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer bolt.Close()
-	last, err := bolt.LastIndex()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := bolt.DeleteRange(which(last), which(last)); err != nil {
+	if err := errors.Join(change(s), s.Close()); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -317,25 +325,15 @@ func TestChangedBytesAreDetected(t *testing.T) {
 // TestInterruptedFirstStart creates the files that a crash can leave at each point of
 // the first start. The next start must succeed.
 func TestInterruptedFirstStart(t *testing.T) {
-	bolt := func(t *testing.T, cfg Config) *raftboltdb.BoltStore {
-		s, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(cfg.Dir, logfile.Name)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { s.Close() })
-		return s
-	}
 	for name, leave := range map[string]func(t *testing.T, cfg Config){
 		"an empty file": func(t *testing.T, cfg Config) {
 			edit(t, filepath.Join(cfg.Dir, logfile.Name), func([]byte) []byte { return nil })
 		},
-		"an empty log": func(t *testing.T, cfg Config) { bolt(t, cfg).Close() },
+		"an empty log": func(t *testing.T, cfg Config) { editLog(t, cfg.Dir, func(*logfile.Store) error { return nil }) },
 		"a term": func(t *testing.T, cfg Config) {
-			s := bolt(t, cfg)
-			if err := s.SetUint64([]byte(logfile.TermKey), 1); err != nil {
-				t.Fatal(err)
-			}
-			s.Close()
+			editLog(t, cfg.Dir, func(s *logfile.Store) error {
+				return s.SetValue([]byte(logfile.TermKey), binary.BigEndian.AppendUint64(nil, 1))
+			})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

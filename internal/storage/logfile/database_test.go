@@ -2,7 +2,9 @@ package logfile
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -12,7 +14,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"go.etcd.io/bbolt"
 )
 
 func fileEntries(first uint64, count, size int) []raft.Log {
@@ -41,44 +43,62 @@ func filledLogFile(t *testing.T, count int) *database {
 	return f
 }
 
-// Released versions wrote the file with raft-boltdb.
+// Released versions wrote the file with raft-boltdb. Its version 2.3.1 has written testdata/raft-boltdb.db,
+// with the entries and the term of this test.
 func TestLogFileHasTheFormatOfRaftBoltDB(t *testing.T) {
-	path := filepath.Join(t.TempDir(), Name)
-	entries := fileEntries(1, 2, 5000)
-	library, err := raftboltdb.NewBoltStore(path)
+	entries, term := fileEntries(1, 2, 5000), binary.BigEndian.AppendUint64(nil, 7)
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("testdata")); err != nil {
+		t.Fatal(err)
+	}
+	stored, err := openDatabase(filepath.Join(dir, "raft-boltdb.db"), false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(library.StoreLog(&entries[0]), library.SetUint64([]byte("a"), 7), library.Close()); err != nil {
-		t.Fatal(err)
+	got := make([]raft.Log, len(entries))
+	gotTerm, err := stored.value([]byte(TermKey))
+	if err := errors.Join(err, stored.read(1, &got[0]), stored.read(2, &got[1])); err != nil {
+		t.Error(err)
 	}
-
-	f, err := openDatabase(path, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := make([]raft.Log, 2)
-	a, errA := f.value([]byte("a"))
-	if _, err := f.value([]byte("b")); err == nil || err.Error() != raftboltdb.ErrKeyNotFound.Error() {
+	if _, err := stored.value([]byte("b")); err == nil || err.Error() != "not found" { // the library compares the text
 		t.Errorf("a missing value: %v", err)
 	}
-	if err := f.read(2, new(raft.Log)); err != raft.ErrLogNotFound { //nolint:errorlint // as the library compares it
+	if err := stored.read(3, new(raft.Log)); err != raft.ErrLogNotFound { //nolint:errorlint // as the library compares it
 		t.Errorf("a missing entry: %v", err)
 	}
-	if err := errors.Join(errA, f.read(1, &got[0]), f.write(entries[1:]), f.setValue([]byte("b"), a), f.close()); err != nil {
+	want := contentOf(t, stored)
+	if err := stored.close(); err != nil {
 		t.Fatal(err)
+	}
+	if !bytes.Equal(gotTerm, term) || !reflect.DeepEqual(got, entries) { // the file is no longer mapped, so these are copies
+		t.Errorf("got the term %v and the entries %.300v", gotTerm, got)
 	}
 
-	if library, err = raftboltdb.NewBoltStore(path); err != nil {
+	written := filledLogFile(t, 0)
+	if err := errors.Join(written.write(entries), written.setValue([]byte(TermKey), term)); err != nil {
 		t.Fatal(err)
 	}
-	b, errB := library.GetUint64([]byte("b"))
-	if err := errors.Join(errB, library.GetLog(2, &got[1]), library.Close()); err != nil {
+	if got := contentOf(t, written); !maps.Equal(got, want) {
+		t.Errorf("wrote %.100q, want %.100q", got, want)
+	}
+}
+
+// contentOf returns the stored bytes of all values, by bucket and key.
+func contentOf(t *testing.T, f *database) map[string]string {
+	t.Helper()
+	content := map[string]string{}
+	err := f.db.View(func(tx *bbolt.Tx) error {
+		return tx.ForEach(func(name []byte, bucket *bbolt.Bucket) error {
+			return bucket.ForEach(func(key, value []byte) error {
+				content[string(name)+"/"+string(key)] = string(value)
+				return nil
+			})
+		})
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
-	if b != 7 || !reflect.DeepEqual(got, entries) { // the file is no longer mapped, so these are copies
-		t.Errorf("got the value %d and the entries %.300v", b, got)
-	}
+	return content
 }
 
 func TestLogFileDeletes(t *testing.T) {
@@ -102,11 +122,11 @@ func TestLogFileIsNotKeptResident(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	maps, err := os.ReadFile("/proc/self/smaps")
+	mappings, err := os.ReadFile("/proc/self/smaps")
 	if err != nil {
 		t.Skip("needs Linux:", err)
 	}
-	_, rest, _ := strings.Cut(string(maps), f.db.Path())
+	_, rest, _ := strings.Cut(string(mappings), f.db.Path())
 	_, rest, _ = strings.Cut(rest, "Rss:")
 	if kib, err := strconv.Atoi(strings.Fields(rest)[0]); err != nil || kib<<10 > 5*maxMapped {
 		t.Errorf("%d KiB of a file with %d KiB of entries are resident (%v)", kib, count, err)
