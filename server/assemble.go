@@ -132,7 +132,6 @@ func (s *Server) addCores(below *base) (_ *cores, err error) {
 		}
 		c.core = naming.NewClustered(s.cfg.Limits, c.store, c.log, c.clock, c.namingHooks, rest, s.logger)
 		c.traffic = traffic.New(c.core, c.store, c.members)
-		c.traffic.CheckCommand = c.log.RefuseUnknown
 	} else {
 		c.core = naming.New(s.cfg.Limits, c.store, c.log, c.clock, c.namingHooks, s.logger)
 		c.traffic = traffic.New(c.core, c.store, nil)

@@ -10,7 +10,7 @@ import (
 
 // requiredCommand is the newest command of the log that [consensus.PreviousRelease] knows. The record of a stopped member
 // has no protocol version, so its commands tell whether the member is too old.
-const requiredCommand = "dated"
+const requiredCommand = "mark-network"
 
 // checkSkippedRelease returns an error if this member skips a release while others still run the old one. It
 // runs before the data directory is migrated, so that the old release can start again.

@@ -59,8 +59,7 @@ func (d *diagnosis) mismatches(id string, refused func(contact) bool) (addresses
 	secrets := map[string]peer.Fingerprints{} // zero for the members that refuse own.Main
 	for other, c := range d.contacts {
 		if c.answers() {
-			// A member of v1.0.0 sends none, and has only the secret that it has accepted. Remove in v1.2.0.
-			secrets[other] = cmp.Or(c.status.Secrets, peer.Fingerprints{Main: own.Main})
+			secrets[other] = c.status.Secrets
 		} else if refused(c) {
 			secrets[other] = peer.Fingerprints{}
 		}
@@ -114,7 +113,7 @@ func (d *diagnosis) secondSecret() *opsv1.SecondSecret {
 	for i := range d.members {
 		id := d.members[i].ID
 		switch c := d.contacts[id]; {
-		case !c.answers(), c.status.Secrets.Main == "":
+		case !c.answers():
 			s.Unknown = append(s.Unknown, id)
 		case c.status.Secrets.Main == second:
 			s.DialedBy = append(s.DialedBy, id)

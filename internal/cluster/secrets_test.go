@@ -28,7 +28,7 @@ func diagnoseRounds(rounds []string) *diagnosis {
 			switch {
 			case rounds[i] == "down":
 				p.err, p.silent = syscall.ECONNREFUSED, true
-			case rounds[i] != "v1.0" && !p.Secrets.Accepts(a.Secrets.Main):
+			case !p.Secrets.Accepts(a.Secrets.Main):
 				p.err = peer.ErrSecret
 			}
 		}
@@ -42,21 +42,18 @@ func TestSecretsOfMembers(t *testing.T) {
 		wrong  string // the members with the problem
 	}{
 		{"0 0 0", "<nil>", ""},
-		{"0 0 v1.0", "<nil>", ""},
 		{"0 down 3", "<nil>", ""},
 		{"0 0 1", "no no [a b] [] []", ""},
 		{"1 1 1", "yes no [] [] []", ""},
 		{"1 1 typo", "no no [c] [] []", ""},
 		{"1 1 down", "unknown unknown [] [] [c]", ""},
-		{"1 0 v1.0", "no unknown [b] [] [c]", ""},
-		{"1 1 v1.0", "unknown unknown [] [] [c]", ""},
 		{"1 1 2", "yes yes [] [c] []", ""},
 		{"2 2 1", "yes yes [] [c] []", ""},
 		{"2 2 2", "yes no [] [] []", ""},
 		{"3 2 2", "no no [a] [] []", ""},
 		{"0 1 2", "no yes [a] [c] []", "ac"},
 		{"2 1 0", "unknown yes [] [b] [c]", "ac"},
-		{"1 2 v1.0", "unknown yes [] [b] [c]", "bc"},
+		{"1 2 0", "no yes [c] [b] []", "bc"},
 		{"3 2 1", "no yes [a] [c] []", "ac"},
 		{"0 0 2", "no yes [a b] [c] []", "c"},
 		{"0 2 2", "no yes [a] [b c] []", "a"},

@@ -161,7 +161,7 @@ func (d *downgrade) afterFullUpgrade(t *testing.T) {
 	awaitContent(t, d.members, "after the upgrade")
 }
 
-// withNewBackup goes back after the use of features that the released version lacks.
+// withNewBackup lets the released version restore a backup of this version, with a logout and a network in it.
 func (d *downgrade) withNewBackup(t *testing.T) {
 	const password = "the password of this test"
 	d.stopAll()
@@ -172,26 +172,11 @@ func (d *downgrade) withNewBackup(t *testing.T) {
 	d.startAll(t, thisVersion, "--auth", "on")
 	logIn(t, d.members)
 	first := d.members[0]
-	if copies, _ := filepath.Glob(filepath.Join(first.Dir, "before-format-*")); len(copies) == 0 {
-		t.Skip("the released version has the same data format")
-	}
 	first.logOutOfConsole(t)
-	if len(d.members) > 1 {
-		kept := first.Dir
-		first.Stop(syscall.SIGTERM)
-		first.Binary = d.released
-		first.Dir = t.TempDir()
-		first.start()
-		until(t, "the cluster refuses the old member", func() bool { return first.HasLogged("too old for the cluster") })
-		first.Stop(syscall.SIGKILL)
-		first.restartWith(t, thisVersion, kept)
-	}
-	for _, path := range []string{maintainNetwork, strings.Replace(maintainNetwork, "maintain", "undrain", 1)} {
-		until(t, path, func() bool {
-			status, _ := first.call(http.MethodPost, path)
-			return status == http.StatusOK
-		})
-	}
+	until(t, "a network is in maintenance", func() bool {
+		status, _ := first.call(http.MethodPost, "/rollcall/v1/address/maintain?address=192.0.2.0/24")
+		return status == http.StatusOK
+	})
 	d.publishAndBackUp(t, "after the upgrade")
 	source := d.folder // as with the chart
 	if len(d.members) == 1 {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -60,12 +59,7 @@ func TestRollingUpgrade(t *testing.T) {
 	l.awaitStored("with a leader of the new version")
 	checkExpiry(t, members, "silent-2")
 	checkPublish(t, members, "with one old member")
-	checkNetworkIsRefused(t, members, old)
 	upgrade(old)
-	until(t, "the upgraded cluster takes a network", func() bool {
-		status, _ := old.call(http.MethodPost, maintainNetwork)
-		return status == http.StatusOK
-	})
 	checkExpiry(t, members, "silent-3")
 	checkPublish(t, members, "after the upgrade")
 	if copies, _ := filepath.Glob(filepath.Join(old.Dir, "before-format-*")); len(copies) == 0 {
@@ -76,30 +70,6 @@ func TestRollingUpgrade(t *testing.T) {
 		checkPublish(t, members, "after the return")
 	}
 	l.finish()
-}
-
-const maintainNetwork = "/rollcall/v1/address/maintain?address=192.0.2.0/24"
-
-// checkNetworkIsRefused checks that the new members refuse a network, and name the member of v1.0. Remove in v1.2.0.
-func checkNetworkIsRefused(t *testing.T, members []*member, old *member) {
-	t.Helper()
-	version, err := exec.CommandContext(t.Context(), old.Binary, "version").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !strings.HasPrefix(string(version), "rollcall v1.0.") {
-		return // UPGRADE_FROM names a release that has networks
-	}
-	for _, m := range members {
-		if m == old {
-			continue
-		}
-		for _, path := range []string{maintainNetwork + "&dryRun=true", maintainNetwork} {
-			if status, body := m.call(http.MethodPost, path); status == http.StatusOK || !strings.Contains(string(body), old.IP) {
-				t.Errorf("%s answers %s with status %d and %s, want a refusal that names %s", m.IP, path, status, body, old.IP)
-			}
-		}
-	}
 }
 
 // checkPublish publishes at each member, and checks that all members get the content.

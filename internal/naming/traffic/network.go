@@ -53,12 +53,6 @@ func (c *Controller) planNetwork(ctx context.Context, order Order, a Address, ma
 	if err := c.checkMarkNamespace(a); err != nil {
 		return nil, err
 	}
-	// The log would refuse the mark too, but a dry run does not reach it. Remove in v1.2.0.
-	if c.CheckCommand != nil {
-		if err := c.CheckCommand(registry.MarkNetworkName); err != nil {
-			return nil, err
-		}
-	}
 	plan.Mark = &registry.Mark{MarkKey: a.markKey(), Reason: order.Reason, Since: plan.at, Until: limitAfter(plan.at, order.For)}
 	processes := c.allProcesses()
 	for _, t := range instancesIn(processes, &registry.Mark{MarkKey: registry.MarkKey{Network: a.Network}}) {

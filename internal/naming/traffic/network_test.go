@@ -66,12 +66,3 @@ func TestNetworkTakesOnlyMaintenance(t *testing.T) {
 		r.Refused(string(order.Action), err, command.InvalidArgument)
 	}
 }
-
-func TestNetworkIsNotPlannedBesideAnOldMember(t *testing.T) {
-	r := newRig(t)
-	r.CheckCommand = errors.New
-	if _, err := r.PlanAddress(t.Context(), Order{Action: Maintain}, network("10.0.0.0/24"), anyService); err == nil || err.Error() != "mark-network" {
-		t.Errorf("got %v, want the refusal of mark-network", err)
-	}
-	r.order(Order{Action: Maintain}, machine)
-}

@@ -32,9 +32,6 @@ type Core interface {
 
 // Controller plans orders and carries them out. It must get the events of the store, and is safe for concurrent use.
 type Controller struct {
-	// CheckCommand, if set, returns the log's refusal of a command that a member does not know. Set it before the first use.
-	CheckCommand func(name string) error
-
 	core     Core
 	store    *registry.Store
 	others   members.Cluster

@@ -19,8 +19,8 @@ import (
 
 // The newest protocol versions of earlier releases.
 const (
-	tooOldVersion   = 6
-	previousVersion = 7
+	tooOldVersion   = 7
+	previousVersion = 8
 )
 
 // releasedHello returns the hello of an earlier release.

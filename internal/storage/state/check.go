@@ -54,7 +54,7 @@ func CheckDir(path, raftDir string) (string, error) {
 }
 
 // previousFormat is the data format of [consensus.PreviousRelease].
-const previousFormat = 7
+const previousFormat = 8
 
 // MaySkipRelease reports whether the data directory at path is that of a stopped member and needs a migration. Such a
 // directory may be from a release before [consensus.PreviousRelease] even if it has that release's format, because

@@ -22,13 +22,10 @@ func TestCheckNamesTheWayBack(t *testing.T) {
 	}{
 		"a stopped server": {want: "before-format-"},
 		"a running server": {running: true, want: "before-format-"},
-		"a running member": {running: true, member: true, want: "rollcall backup FILE"},
+		"a stopped member": {member: true, want: "rollcall backup FILE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			format := datadir.CurrentFormat() - 1
-			if test.member && format < previousFormat {
-				t.Skip("a member of the previous release needs no migration")
-			}
 			path := t.TempDir()
 			dir, err := datadir.Open(path, slog.New(slog.DiscardHandler))
 			if err != nil {
@@ -87,11 +84,19 @@ func TestCheckOfAMemberThatSkipsARelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer dir.Close()
-	for name, content := range map[string]string{"format.json": `{"format":4,"id":"a"}`, "raft.member": "{}"} {
-		if err := os.WriteFile(filepath.Join(path, name), []byte(content), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(path, "raft.member"), []byte("{}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	setFormat := func(format int) {
+		if err := os.WriteFile(filepath.Join(path, "format.json"), fmt.Appendf(nil, `{"format":%d,"id":"a"}`, format), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+	setFormat(previousFormat)
+	if _, err := CheckDir(path, "raft"); err != nil {
+		t.Errorf("CheckDir of a running member of the previous release: %v", err)
+	}
+	setFormat(previousFormat - 1)
 	if _, err := CheckDir(path, "raft"); !errors.Is(err, consensus.ErrTooOld) {
 		t.Errorf("CheckDir of a running member = %v, want the release to upgrade to", err)
 	}
@@ -103,9 +108,7 @@ func TestCheckOfAMemberThatSkipsARelease(t *testing.T) {
 		t.Error("MaySkipRelease must be true only for the old directory of a member")
 	}
 	for format, want := range map[int]bool{datadir.CurrentFormat() - 1: true, datadir.CurrentFormat(): false} {
-		if err := os.WriteFile(filepath.Join(path, "format.json"), fmt.Appendf(nil, `{"format":%d,"id":"a"}`, format), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		setFormat(format)
 		if got := MaySkipRelease(path, "raft"); got != want {
 			t.Errorf("MaySkipRelease of format %d = %t, want %t", format, got, want)
 		}

@@ -127,14 +127,6 @@ func (f *future) Poll() command.Result {
 	return f.log.results([]consensus.Proposed{now})[0]
 }
 
-// RefuseUnknown is like [consensus.Log.CheckCommand], but returns an error for the client.
-func (l *Log) RefuseUnknown(name string) error {
-	if err := l.CheckCommand(name); err != nil {
-		return l.Unavailable(err)
-	}
-	return nil
-}
-
 // Unavailable converts an error of package consensus to an error for the client, and logs
 // the original. It returns other errors unchanged.
 func (l *Log) Unavailable(err error) error {

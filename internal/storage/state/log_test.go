@@ -86,9 +86,6 @@ func TestMemberNamesTheCommandsOfAllDomains(t *testing.T) {
 				t.Errorf("Propose(%s) = %v, want success: %v", data, err, known)
 			}
 		}
-		if known, newer := s.RefuseUnknown("register"), s.RefuseUnknown("newer"); known != nil || !command.HasCode(newer, command.Unavailable) {
-			t.Errorf("RefuseUnknown = %v for a known command, and %v for a newer one", known, newer)
-		}
 	})
 }
 

@@ -9,12 +9,13 @@ import (
 )
 
 // A release speaks its own version of the protocol and that of the release before it, so only consecutive
-// releases connect. The steps of a release raise all three constants.
+// releases connect. Each minor version raises all three constants, even if no message changes, because the
+// version is how a later release recognizes it.
 const (
-	oldestVersion = 7
-	newestVersion = 8
+	oldestVersion = 8
+	newestVersion = 9
 	// PreviousRelease is the oldest release whose members may share a cluster with this one.
-	PreviousRelease = "v1.0.0"
+	PreviousRelease = "v1.1.0"
 )
 
 // ErrTooOld is wrapped by the error for a connection to a member of a release before [PreviousRelease].
