@@ -84,6 +84,10 @@ func TestVersionScriptReleases(t *testing.T) {
 
 	c.run(`version record HEAD 'costs $1 & \more'; sed -n 5p CHANGELOG.md`, "| [v9.8.0](#v980) |", hash[:8]+"` | 99 | costs $1 & \\more |")
 	c.run(`cat test/released/commit docs/since.md docs/install.md`, hash, "before v9.8.0", "git checkout "+hash[:8], "`VERSION=v9.8.0`")
+	if changed := c.run(`git diff --name-only HEAD^ -- . ':!*.md'`); changed != "test/released/commit" {
+		t.Errorf("the record changes %s, want only documents and test/released/commit", changed)
+	}
+	c.run(`version begin v9.8.1 && cat docs/since.md docs/install.md`, "before v9.8.0", "`VERSION=v9.8.0`")
 	if after := c.run(`git grep -h '9\.8\.1.devel'`); after != strings.ReplaceAll(before, "9.8.0", "9.8.1") {
 		t.Errorf("the next version is in\n%s\nbut the last one was in\n%s", after, before)
 	}
@@ -92,11 +96,19 @@ func TestVersionScriptReleases(t *testing.T) {
 	}
 }
 
+// Others may commit while a release is checked.
+func TestVersionScriptRecordsTheTag(t *testing.T) {
+	c := newCheckout(t)
+	hash := c.run(`version release v9.8.0 >/dev/null; git tag -am release v9.8.0; git rev-parse HEAD`)
+	c.run(`version begin v9.9.0; change later; version record v9.8.0 first`)
+	c.run(`cat CHANGELOG.md test/released/commit client/internal/version/version.go`, "`"+hash[:8]+"`", hash, `"v9.9.0-devel"`)
+}
+
 func TestVersionScriptMergesPatchRelease(t *testing.T) {
 	c := newCheckout(t)
 	c.run(`version release v9.8.0; git branch old; version record HEAD first
-		change second; version release v9.10.0; version record HEAD second
-		git switch -q old; change fix; version release v9.8.1; git switch -q main
+		version begin v9.10.0; change second; version release v9.10.0; version record HEAD second
+		git switch -q old; version begin v9.8.1; change fix; version release v9.8.1; git switch -q main
 		version record old fixes; git merge-base --is-ancestor old main`)
 	if changed := c.run(`git diff --name-only HEAD^`); changed != "CHANGELOG.md" {
 		t.Errorf("the merge changes %s, want only the changelog", changed)
@@ -115,7 +127,11 @@ func TestVersionScriptRefuses(t *testing.T) {
 		{"", "version record HEAD text", "is no release"},
 		{"version release v9.8.0", "version release v9.8.0", "already has v9.8.0"},
 		{"", "version record HEAD 'a|b'", "one line"},
-		{"version record HEAD text", "version record HEAD^ text", "already has v9.8.0"},
+		{"git tag v9.8.0; git commit -qm later --allow-empty", "version record HEAD text", "not the commit with the tag v9.8.0"},
+		{"version record v9.8.0 text", "version record v9.8.0 text", "already has v9.8.0"},
+		{"", "version begin v9.8.0", "already has v9.8.0"},
+		{"git switch -qc other; change fix; version release v9.8.1; git switch -q main", "version record other text", "must have the code of v9.8.1"},
+		{"version begin v9.8.1", "version record other text", "must have the code of v9.8.1"},
 		{"", "version release v9.8.1", "is empty"},
 		{"echo tag=v9.8.1-devel >>docs/since.md; change fix", "version release v9.8.1", "keep the old version"},
 		{"echo edit >>README.md", "version release v9.8.1", "uncommitted changes"},

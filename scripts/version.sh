@@ -7,9 +7,9 @@ usage() {
 Usage: version.sh [-C TREE] COMMAND
 
   release VERSION        check and note the released names, and give the source this version, such as v1.2.3
-  record COMMIT SUMMARY  add that release to the changelog's table, and begin the next patch version if needed.
-                         The commit of a release from another branch is merged first
-  begin VERSION          give the source this version with -devel, when work on a minor version or a patch branch begins
+  record TAG SUMMARY     add that release to the changelog's table. A commit serves in place of a tag.
+                         A release from another branch is merged first
+  begin VERSION          give the source this version with -devel, before the first change of the product after a release
 
 TREE is a checkout of Rollcall. The default is the one that has this script.
 TEXT
@@ -59,6 +59,8 @@ name_latest() {
     is_before "$1" "$latest" || perl -pi -e "s/$pattern/$1/" $readme
   done
 }
+
+is_latest() { grep -qwF "is $1" README.md; }
 
 # insert_by_version PREFIX VERSION TEXT adds a text to the changelog, above the first line that has the prefix
 # and a version that is not higher. So a release comes above its candidates.
@@ -117,35 +119,35 @@ merge() {
 }
 
 record() {
-  local hash version subject next
+  local hash version tagged
   hash=$(git rev-parse --verify --quiet --end-of-options "$1^{commit}") || fail "there is no commit \"$1\""
   version=$(version_of "$hash")
   is_version "$version" || fail "$1 has the version \"$version\", so it is no release; run \"version.sh release\" first"
   [[ -n $2 && $2 != *[$'|\n']* ]] || fail "the summary must be one line without |, because it goes into a table"
   ! grep -qF "| [$version]" CHANGELOG.md || fail "the table of CHANGELOG.md already has $version"
-  ! is_before "$current" "$version" || fail "$version is newer than this tree, which is at $current; record it on its own branch"
+  tagged=$(git rev-parse --verify --quiet "refs/tags/$version^{commit}") || tagged=$hash
+  [ "$tagged" = "$hash" ] || fail "$1 is not the commit with the tag $version; run \"version.sh record $version SUMMARY\""
 
-  git merge-base --is-ancestor "$hash" HEAD || merge "$hash" "$version"
+  if ! git merge-base --is-ancestor "$hash" HEAD; then
+    is_before "$version" "$current" ||
+      fail "this tree is at $current, so it must have the code of $version; merge $1 with git, or begin a version after $version"
+    merge "$hash" "$version"
+  elif is_latest "$version"; then
+    echo "$hash" >test/released/commit
+  fi
   insert_by_version '\| \[?' "$version" \
     "| [$version](#${version//./}) | $(git log -1 --format=%cs "$hash") | \`${hash:0:8}\` | $(format_of "$hash") | $2 |"$'\n'
-  if grep -qwF "is $version" README.md; then
+  if is_latest "$version"; then
     perl -pi -e "s/git checkout \\K[0-9a-f]{8}(.*VERSION=)v[\\d.]+/${hash:0:8}\${1}$version/" docs/install.md docs/zh-CN/install.md
   fi
-  subject="release: record $version"
-  if [ "$version" = "$current" ]; then
-    echo "$hash" >test/released/commit
-    next=${version%.*}.$((${version##*.} + 1))
-    set_version "$next-devel"
-    subject+=", and begin $next"
-  fi
-  commit "$subject" "A commit cannot contain its own hash, so the table of releases gets it afterwards."
+  commit "release: record $version" "A commit cannot contain its own hash, so the table of releases gets it afterwards."
 }
 
 begin() {
   require_new "$1"
   [ "$1" != "$current" ] || fail "this tree is already at $1"
   set_version "$1-devel"
-  commit "release: begin $1" "A build between releases reports the next version."
+  commit "release: begin $1" "The product is about to differ from the last release, so a build reports the next version."
 }
 
 # undo restores the tree after a failure. It was clean, so all changes are this script's.

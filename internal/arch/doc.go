@@ -1,6 +1,7 @@
 // Package arch contains only tests. They check which packages may import each other, that
 // packages have no init functions and no mutable global variables, and that files, functions,
-// settings and metrics named in the documentation exist.
+// settings and metrics named in the documentation exist. They also check that the version is that of a release
+// only while the product equals that release.
 //
 // A failure includes the reason of the rule. If a rule makes code worse, change the rule and its
 // reason here.

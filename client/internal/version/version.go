@@ -14,7 +14,7 @@ const module = "github.com/rollcall-registry/rollcall"
 var release = ""
 
 // Text returns the semantic version of Rollcall in this program, with its v. A program that was built
-// between two releases has the next version with -devel, and its commit if that is known.
+// from unreleased code has the next version with -devel, and its commit if that is known.
 func Text() string {
 	if release != "" {
 		return release
@@ -34,7 +34,7 @@ func Core(version string) string {
 	return version
 }
 
-// source is the version of this source. Between releases, it is the next version with -devel. The commit of a
+// source is the version of this source. While the product differs from the last release, it is the next version with -devel. A
 // release has no such suffix, because a build may see no tags, as in Docker.
 const source = "v1.2.0-devel"
 
