@@ -54,8 +54,12 @@ generate: ## write the generated files
 tidy: ## update go.mod and go.sum of all modules
 	for module in . bench release tools; do go -C $$module mod tidy || exit; done
 
-arch: ## test only the import rules and the documents
-	go test ./internal/arch
+# These packages also have other tests. The pattern selects those that read a document and need no whole deployment.
+DOCUMENT_TESTS := Manual|Guide|CommandsAreDescribed|Checklist|ReferencePage|AlertsLeadToHelp|RecipesStop|^TestHook$$
+arch: bin/gotestsum bin/all.work ## test only the import rules, the version and the documents
+	bin/gotestsum -- -vet=off ./internal/arch ./internal/frontend/manual ./internal/start ./test/listtest
+	GOWORK=$(CURDIR)/bin/all.work bin/gotestsum -- -vet=off -tags $(TEST_TAGS),integration -run '$(DOCUMENT_TESTS)' \
+	  ./internal/cli ./internal/cli/serve ./deploy ./release ./test/compat ./test/deployments
 
 golden: ## test only against the recordings of real servers
 	go test -count=1 -parallel 8 ./test/golden/...
@@ -83,8 +87,8 @@ test-long: bin/gotestsum bin/all.work ## run all tests with the race detector, a
 fuzz: ## run each fuzz target (FUZZTIME=10s)
 	@scripts/fuzz.sh
 
-compat: ## drive the program with the official SDKs (SDK=go-v1,java-1.4)
-	$(TRIAL) -timeout 90m -parallel 12 ./test/compat -sdk $(or $(SDK),all)
+compat: ## drive the program with the official SDKs (SDK=go-v1,java-1.4, RUN, SKIP); after a failure, it says how to repeat only that part
+	scripts/compat.sh $(TRIAL) -timeout 90m -parallel 12
 
 compat-config: ## let all SDKs use configurations for ten minutes (SDK)
 	$(TRIAL) -parallel 40 ./test/compat -sdk $(or $(SDK),all) -run 'TestSDKs/each/.*/^config$$' -config-for 10m

@@ -28,7 +28,8 @@ jobs:
     uses: ./.github/workflows/target.yaml
     with:
       target: check
-      stage: ${{ matrix.stage }}
+      part: ${{ matrix.stage }}
+      variables: STAGES=${{ matrix.stage }}
 
   smoke:
     strategy:

@@ -9,13 +9,15 @@ permissions:
   contents: read
 
 jobs:
+  compat:
+    uses: ./.github/workflows/compat.yaml
+
   long:
     strategy:
       fail-fast: false
       matrix:
         target:
           - api-check
-          - compat
           - compat-config
           - examples
           - fuzz

@@ -12,9 +12,7 @@ jobs:
     uses: ./.github/workflows/check.yaml
 
   compat:
-    uses: ./.github/workflows/target.yaml
-    with:
-      target: compat
+    uses: ./.github/workflows/compat.yaml
 
   publish:
     needs: [check, compat]

@@ -8,8 +8,11 @@ on:
         description: A target of the Makefile
         type: string
         required: true
-      stage:
-        description: A stage of the target check
+      variables:
+        description: Variables for make, as NAME=VALUE and separated by spaces
+        type: string
+      part:
+        description: The name of the job's cache and logs, if several jobs run the target
         type: string
 
 permissions:
@@ -18,7 +21,7 @@ permissions:
 jobs:
   make:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (inputs.stage || inputs.target == 'test') && 60 || 300 }}
+    timeout-minutes: ${{ (inputs.target == 'check' || inputs.target == 'test') && 60 || 300 }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -36,16 +39,17 @@ jobs:
           path: |
             ~/.cache/rollcall-compat
             ~/.m2/repository
-          key: clients-${{ inputs.stage || inputs.target }}-${{ hashFiles('test/compat/**', 'examples/**/pom.xml') }}
+          key: clients-${{ inputs.part || inputs.target }}-${{ hashFiles('test/compat/**', 'examples/**/pom.xml') }}
       # On this runner, only root may mount small disks and create network namespaces.
-      - name: make ${{ inputs.target }} ${{ inputs.stage }}
+      - name: make ${{ inputs.target }} ${{ inputs.variables }}
         shell: bash # sets pipefail
         run: |
           mkdir -p bin
-          sudo --preserve-env env PATH="$PATH" HOME="$HOME" MAVEN_OPTS="-Duser.home=$HOME" .ci/run "$TARGET" STAGES="$STAGE" 2>&1 | tee bin/run.log
+          read -ra variables <<<"$VARIABLES"
+          sudo --preserve-env env PATH="$PATH" HOME="$HOME" MAVEN_OPTS="-Duser.home=$HOME" .ci/run "$TARGET" "${variables[@]}" 2>&1 | tee bin/run.log
         env:
-          STAGE: ${{ inputs.stage }}
           TARGET: ${{ inputs.target }}
+          VARIABLES: ${{ inputs.variables }}
           CHROMIUM: /usr/bin/google-chrome # the runner's chromium is a snapshot without an AppArmor profile
       - name: Let the runner read its caches and the logs
         if: always()
@@ -54,7 +58,7 @@ jobs:
         if: failure() || cancelled()
         uses: actions/upload-artifact@v6
         with:
-          name: logs-${{ inputs.stage || inputs.target }}-${{ github.run_attempt }}
+          name: logs-${{ inputs.part || inputs.target }}-${{ github.run_attempt }}
           path: |
             bin/results
             bin/**/*.log

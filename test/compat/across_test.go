@@ -15,9 +15,21 @@ import (
 	"time"
 )
 
-// across registers an instance of one service with each SDK and over each version of the HTTP API.
+// TestAcrossSDKs registers an instance of one service with each SDK and over each version of the HTTP API.
 // All subscribers must receive each change, and all SDKs and HTTP APIs must show the same list.
-func across(t *testing.T, benches []*bench) {
+func TestAcrossSDKs(t *testing.T) {
+	all := slices.DeleteFunc(chosen(t), func(d *driver) bool { return d.only != nil })
+	if testing.Short() {
+		t.Skip("make compat runs it: it takes minutes")
+	}
+	bin := rollcall(t)
+	var benches []*bench
+	for _, d := range all {
+		t.Run(d.name, func(t *testing.T) { benches = append(benches, newBench(t, d, bin)) }) // a missing tool skips only this SDK
+	}
+	if len(benches) < 2 {
+		t.Skip("needs two SDKs")
+	}
 	g := startAll(t, benches)
 	defer func() {
 		if t.Failed() {

@@ -17,36 +17,20 @@ var (
 	binary = flag.String("rollcall", "", "binary to test; built from this checkout if empty")
 )
 
-// TestSDKs runs each scenario with each SDK, and then one scenario with all SDKs together.
+// TestSDKs runs each scenario with each SDK.
 // Scenarios run concurrently, as many as -parallel allows, because they wait most of the time.
 // With -short, only the short scenarios run.
 func TestSDKs(t *testing.T) {
 	all := chosen(t)
 	bin := rollcall(t)
-	var benches []*bench
 	t.Run("each", func(t *testing.T) {
 		for _, d := range all {
 			t.Run(d.name, func(t *testing.T) {
-				if tool := d.missing(); tool != "" {
-					tooltest.Missing(t, tool)
-				}
-				b := &bench{driver: d, command: d.command(t), bin: bin}
-				if d.only == nil {
-					benches = append(benches, b)
-				}
+				b := newBench(t, d, bin)
 				t.Parallel() // waits until all SDKs are prepared
 				b.play(t)
 			})
 		}
-	})
-	if testing.Short() {
-		return
-	}
-	t.Run("across", func(t *testing.T) {
-		if len(benches) < 2 {
-			t.Skip("needs two SDKs")
-		}
-		across(t, benches)
 	})
 }
 
@@ -149,6 +133,15 @@ type bench struct {
 	driver  *driver
 	command []string // starts the driver
 	bin     string   // the rollcall binary
+}
+
+// newBench builds the program of a driver.
+func newBench(t *testing.T, d *driver, bin string) *bench {
+	t.Helper()
+	if tool := d.missing(); tool != "" {
+		tooltest.Missing(t, tool)
+	}
+	return &bench{driver: d, command: d.command(t), bin: bin}
 }
 
 // client starts the driver's program against a server.

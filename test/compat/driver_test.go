@@ -67,7 +67,7 @@ type driver struct {
 	// timeout is how long the SDK waits for the answer to a naming call. It is set for the drivers
 	// that run the scenarios with timeouts.
 	timeout time.Duration
-	// only names the scenarios of a driver that cannot run most of them. Such a driver takes no part in "across".
+	// only names the scenarios of a driver that cannot run most of them. Such a driver takes no part in TestAcrossSDKs.
 	only []string
 }
 
