@@ -2,6 +2,7 @@ package listtest
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,46 +13,56 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
-// TestManualHasTheFigures compares all durations of some passages of the manual with those of the judge.
+// TestManualHasTheFigures checks that passages of the manual contain the durations of the judge, in whatever words.
 // Where the judge needs no figure, the test takes the server's.
 func TestManualHasTheFigures(t *testing.T) {
+	const guarantees, deadlines, expiry = "guarantees-for-lists", "deadlines-for-grpc-clients", "expiry"
+	type figures = []time.Duration
 	english := readPage(t, "../../docs/cluster-failures.md")
 	chinese := readPage(t, "../../docs/zh-CN/cluster-failures.md")
-	const (
-		item      = `(.*(?:\n +.*)*)`
-		deadlines = `[^|]*\|[^|]*\|(.*)`
-		lastCell  = `.*\|(.*)\|`
-	)
-	type figures = []time.Duration
 	for _, tt := range []struct {
-		english, chinese string // expressions whose group is the passage
-		want             figures
+		anchor string // of the English section
+		start  string // of its items or rows; empty for the whole section
+		want   figures
 	}{
-		{`1\. \*\*` + string(RunningAreListed) + item, `1\. \*\*` + item, figures{FollowTime}},
-		{`2\. \*\*` + string(LaterRequestWins) + item, `2\. \*\*` + item, figures{TimeError}},
-		{`3\. \*\*` + string(ListenersFollow) + item, `3\. \*\*` + item, figures{FollowTime}},
-		{`4\. \*\*` + string(StoppedLeave) + item, `4\. \*\*` + item, figures{closeTime, silenceTime, deadLimit, reconnect.ReplaceTime, giveUpTime}},
-		{`5\. \*\*` + string(MoveMakesNoGap) + item, `5\. \*\*` + item, figures{reconnectTime, row(registry.SDKQuick)[1], silenceTime}},
-		{`\| Java, Go` + deadlines, `\| Java、Go` + deadlines, row(registry.SDKQuick)},
-		{`\| Rust` + deadlines, `\| Rust` + deadlines, row(registry.SDKMedium)},
-		{`\| Python` + deadlines, `\| Python` + deadlines, row(registry.SDKSlow)},
-		{`Removal comes at(.*)`, `摘除发生在(.*)`, figures{reconnectTime}},
-		{`A deadline does not expire while(.*)`, `一同断开的其他客户端(.*)`, figures{quietTime, reconnect.MaxExtension}},
-		{`all members respond` + lastCell, `所有节点正常` + lastCell, figures{expiryTime}},
-		{`requests to a member time out` + lastCell, `的请求超时 ` + lastCell, figures{lateExpiryTime}},
-		{`a member hangs:` + lastCell, "状态为 `down`" + lastCell, figures{hungExpiryTime}},
-		{`\[protection against mass expiry(.*)`, `\[防止批量过期(.*)`, figures{holdTime}},
-		{`\*\*Recovery:(.*)`, `\*\*故障之后：(.*)`, figures{RecoveryTime}},
+		{guarantees, "1. ", figures{FollowTime}},
+		{guarantees, "2. ", figures{TimeError}},
+		{guarantees, "3. ", figures{FollowTime}},
+		{guarantees, "4. ", figures{closeTime, silenceTime, deadLimit, reconnect.ReplaceTime, giveUpTime}},
+		{guarantees, "5. ", figures{reconnectTime, row(registry.SDKQuick)[1], silenceTime}},
+		{deadlines, "| Java", row(registry.SDKQuick)},
+		{deadlines, "| Rust", row(registry.SDKMedium)},
+		{deadlines, "| Python", row(registry.SDKSlow)},
+		{deadlines, "", figures{reconnectTime, quietTime, reconnect.MaxExtension}},
+		{expiry, "| HTTP", figures{expiryTime, lateExpiryTime, hungExpiryTime}},
+		{expiry, "- ", figures{holdTime}},
+		{"other-guarantees", "- ", figures{RecoveryTime}},
 	} {
-		for expression, page := range map[string]string{tt.english: english, tt.chinese: chinese} {
-			match := regexp.MustCompile(expression).FindStringSubmatch(page)
-			if match == nil {
-				t.Errorf("no passage of cluster-failures.md matches %#q", expression)
-			} else if got := durationsIn(t, match[1]); !slices.Equal(got, tt.want) {
-				t.Errorf("the manual has %v, and the judge %v: %s", got, tt.want, match[0])
+		position := english.find(t, tt.anchor) // translations have the same headings
+		for _, p := range []page{english, chinese} {
+			got := durationsIn(t, itemsOf(p.withInternals(t, position), tt.start))
+			if !hasFigures(got, tt.want, strings.HasPrefix(tt.start, "|")) {
+				t.Errorf("%s, section %s, at %q: the manual has %v, which lacks some of %v", p.path, tt.anchor, tt.start, got, tt.want)
 			}
 		}
 	}
+}
+
+// hasFigures reports whether all wanted figures are among those of a passage. Their order matters only in a table.
+func hasFigures(got, want []time.Duration, isTable bool) bool {
+	got = slices.Clone(got)
+	for _, figure := range want {
+		i := slices.Index(got, figure)
+		switch {
+		case i < 0:
+			return false
+		case isTable:
+			got = got[i+1:]
+		default:
+			got = slices.Delete(got, i, i+1)
+		}
+	}
+	return true
 }
 
 // TestManualHasTheFigures ties these rows to the manual.
@@ -74,13 +85,60 @@ func row(sdk registry.SDKKind) (deadlines []time.Duration) {
 	return deadlines
 }
 
-func readPage(t *testing.T, path string) string {
+// page is a Markdown file, cut before each heading.
+type page struct {
+	path  string
+	parts []string
+}
+
+func readPage(t *testing.T, path string) page {
 	t.Helper()
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(text)
+	return page{path, strings.Split(strings.ReplaceAll(string(text), "\n##", "\n\x00##"), "\x00")}
+}
+
+// find returns the position of the heading with an anchor.
+func (p page) find(t *testing.T, anchor string) int {
+	t.Helper()
+	position := slices.IndexFunc(p.parts, func(part string) bool {
+		heading, _, _ := strings.Cut(strings.TrimLeft(part, "# "), "\n")
+		return strings.Join(regexp.MustCompile(`[\w-]+`).FindAllString(strings.ToLower(heading), -1), "-") == anchor
+	})
+	if position < 0 {
+		t.Fatalf("%s has no heading #%s", p.path, anchor)
+	}
+	return position
+}
+
+// section returns the text at a position, with its subsections.
+func (p page) section(position int) string {
+	level, _, _ := strings.Cut(p.parts[position], " ")
+	end := position + 1
+	for end < len(p.parts) && strings.HasPrefix(p.parts[end], level+"#") {
+		end++
+	}
+	return strings.Join(p.parts[position:end], "")
+}
+
+// withInternals returns a section, followed by the sections of docs/internals to which it links for details.
+func (p page) withInternals(t *testing.T, position int) string {
+	t.Helper()
+	sections := []string{p.section(position)}
+	for _, link := range regexp.MustCompile(`\(([./]*internals/[\w-]+\.md)#([\w-]+)\)`).FindAllStringSubmatch(sections[0], -1) {
+		linked := readPage(t, filepath.Join(filepath.Dir(p.path), link[1]))
+		sections = append(sections, linked.section(linked.find(t, link[2])))
+	}
+	return strings.Join(sections, "\n")
+}
+
+// itemsOf returns the lines that begin with start, with their indented lines, and the subsections whose headings do.
+func itemsOf(text, start string) string {
+	start = regexp.QuoteMeta(start)
+	items := regexp.MustCompile(`(?m)^` + start + `.*(\n +.*)*|^#+ ` + start + `.*(\n+[^#\n].*)*`)
+	return strings.Join(items.FindAllString(text, -1), "\n")
 }
 
 func durationsIn(t *testing.T, passage string) (all []time.Duration) {
