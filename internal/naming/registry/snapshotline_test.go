@@ -96,42 +96,6 @@ func TestServiceLines(t *testing.T) {
 	}
 }
 
-// Every field of an instance is written and read, including fields that are added later.
-func TestEveryFieldIsKept(t *testing.T) {
-	kind := reflect.TypeFor[Instance]()
-	for n := range kind.NumField() {
-		if kind.Field(n).Name == "Drained" {
-			continue // it is derived from overrides and marks
-		}
-		i := plainInstance
-		field := reflect.ValueOf(&i).Elem().Field(n)
-		switch field.Kind() {
-		case reflect.String:
-			field.SetString(`{"x":"\"<&> é"}`)
-		case reflect.Float64:
-			field.SetFloat(1e-7)
-		case reflect.Bool:
-			field.SetBool(!field.Bool())
-		case reflect.Int32:
-			field.SetInt(-9)
-		case reflect.Uint8:
-			field.SetUint(1)
-		case reflect.Pointer:
-			field.Set(reflect.ValueOf(&Rare{ID: "own"}))
-		default:
-			t.Fatalf("%s: the test has no value for a field of this kind", kind.Field(n).Name)
-		}
-		line := lineOf(t, orders(), &ownership{base: &i})
-		snap, err := ReadSnapshot(strings.NewReader(line))
-		if err != nil || len(snap.entries) != 1 {
-			t.Fatalf("%s: %v from %s", kind.Field(n).Name, err, line)
-		}
-		if got := *snap.entries[0].Instance.Instance; !reflect.DeepEqual(got, i) {
-			t.Errorf("%s: decoded as %+v, want %+v", kind.Field(n).Name, got, i)
-		}
-	}
-}
-
 // If the fast decoder and encoding/json both accept a line, their results are equal.
 func FuzzSnapshotLine(f *testing.F) {
 	line := lineOf(f, orders(), &ownership{base: &plainInstance})

@@ -2,6 +2,7 @@ package history
 
 import (
 	"bytes"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -23,5 +24,23 @@ func TestRemovalKeepsOnlyTheNameOfTheApplication(t *testing.T) {
 		if got := record.Event.Instance.Metadata; got != want {
 			t.Errorf("name of %d bytes: got %.40q, want %.40q", len(name), got, want)
 		}
+	}
+}
+
+// A standalone server restores its ephemeral instances from these records.
+func TestEveryFieldIsKept(t *testing.T) {
+	want := &registry.Instance{
+		IP: "10.0.0.7", Port: 8080, Cluster: "c", App: "a", Metadata: `{"k":"v"}`, Weight: 0.5, Serial: 3, Rare: &registry.Rare{ID: "own"},
+		Healthy: true, Enabled: true, Ephemeral: true, Marked: true, HideID: true, Unclustered: registry.BlankCluster,
+	}
+	for field, value := range reflect.ValueOf(*want).Fields() {
+		if value.IsZero() && field.Name != "Drained" { // which is derived from overrides and marks
+			t.Errorf("give the field %s a value in this test, and keep it in appendInstance and parseInstance", field.Name)
+		}
+	}
+	record, err := parseRecord(bytes.TrimSpace(appendRecord(nil, 1, &registry.Event{Kind: registry.InstanceRegistered, Instance: want, Base: want}, 0)))
+	must(t, err)
+	if !reflect.DeepEqual(record.Event.Base, want) {
+		t.Errorf("decoded as %+v, want %+v", record.Event.Base, want)
 	}
 }
