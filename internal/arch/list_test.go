@@ -29,6 +29,8 @@ type listedPackage struct {
 	GoFiles        []string
 	IgnoredGoFiles []string // files for other platforms
 	Imports        []string
+	TestImports    []string
+	XTestImports   []string
 }
 
 // ours reports whether p belongs to this module.
@@ -62,7 +64,7 @@ func list(t *testing.T) map[string]*listedPackage {
 
 // listOnce runs go list once for all tests.
 var listOnce = sync.OnceValues(func() (map[string]*listedPackage, error) {
-	cmd := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,Doc,Standard,GoFiles,IgnoredGoFiles,Imports", "./...")
+	cmd := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,Doc,Standard,GoFiles,IgnoredGoFiles,Imports,TestImports,XTestImports", "./...")
 	cmd.Dir = filepath.Join("..", "..")
 	var stderr strings.Builder
 	cmd.Stderr = &stderr

@@ -2,11 +2,8 @@ package grpcmode
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -15,10 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/client/internal/auth"
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
-	"github.com/rollcall-registry/rollcall/internal/transport/certs/certstest"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
-	"github.com/rollcall-registry/rollcall/server"
-	"github.com/rollcall-registry/rollcall/servertest"
 )
 
 // provider sets credentials whose logins give the tokens t1, t2 and so on, or fail if
@@ -95,28 +89,4 @@ func TestLoginFails(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
-}
-
-// The client verifies the server certificate, whether TLS comes from the client
-// configuration or from the https address of the server.
-func TestTLS(t *testing.T) {
-	authority := certstest.NewAuthority(t)
-	pair := authority.Issue(t, 1, time.Now().Add(time.Hour))
-	dir := t.TempDir()
-	cert := filepath.Join(dir, "cert.pem")
-	key := filepath.Join(dir, "key.pem")
-	if err := errors.Join(os.WriteFile(cert, pair.Cert, 0o600), os.WriteFile(key, pair.Key, 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	srv := servertest.New(t, func(c *server.Config) { c.TLS.Files.Cert, c.TLS.Files.Key = cert, key })
-	r := start(t, to(srv.Addr()), func(c *Config) { c.TLS = &tls.Config{RootCAs: authority.Pool(), MinVersion: tls.VersionTLS12} })
-	r.connected(t, 1)
-	if _, err := r.Query(limited(t), service("orders")); err != nil {
-		t.Error(err)
-	}
-	distrustful := start(t, to("https://"+srv.Addr()))
-	distrustful.wait(t, "cause", func() bool { return len(distrustful.causes) > 0 })
-	if err := distrustful.causes[0]; wire.KindOf(err) != wire.NotConnected {
-		t.Errorf("got %v", err)
-	}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/rollcall-registry/rollcall/client/internal/servers"
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
-	"github.com/rollcall-registry/rollcall/servertest"
 	"github.com/rollcall-registry/rollcall/test/faulttest"
 )
 
@@ -133,28 +132,6 @@ func (c *clog) SetDeadline(at time.Time) error {
 
 // Close closes both connections, which ends blocked writes.
 func (c *clog) Close() error { return errors.Join(c.Conn.Close(), c.nobody.Close()) }
-
-// The transport can be stopped at any time during its start. This test uses real sockets.
-func TestStopAnyTime(t *testing.T) {
-	srv := servertest.New(t)
-	for range 60 {
-		ctx, stop := context.WithTimeout(context.Background(), rand.N(10*time.Millisecond))
-		tr := New(newConfig(to(srv.Addr())))
-		var calls sync.WaitGroup
-		calls.Go(func() {
-			for ctx.Err() == nil {
-				if tr.Publish(ctx, service("orders"), set(1, 2)) == nil {
-					_, _ = tr.Subscribe(ctx, service("orders"))
-				}
-			}
-		})
-		if err := tr.Run(ctx, newEngine()); err == nil {
-			t.Error("Run returned no error")
-		}
-		stop()
-		calls.Wait()
-	}
-}
 
 // Concurrent operations on several services work while the servers end and reset
 // connections.

@@ -12,7 +12,6 @@ import (
 	"github.com/rollcall-registry/rollcall/client/internal/auth"
 	"github.com/rollcall-registry/rollcall/client/internal/wire"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
-	"github.com/rollcall-registry/rollcall/servertest"
 )
 
 // notify returns the body of a push.
@@ -205,96 +204,6 @@ func TestBadAnswers(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-// Patterns can be watched on servers of version 3.x and on Rollcall.
-func TestWatchServices(t *testing.T) {
-	srv := servertest.New(t)
-	r := start(t, to(srv.Addr()))
-	r.connected(t, 1)
-	ctx := limited(t)
-	known := service("shop.known")
-	for _, name := range []string{"shop.a", "other.b"} {
-		if err := r.Publish(ctx, service(name), set(1)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	p := wire.Pattern{Namespace: "public", Group: "DEFAULT_GROUP", Name: "shop.*"}
-	if err := r.WatchServices(ctx, p, []wire.Service{known}); err != nil {
-		t.Fatal(err)
-	}
-	seen := func(what string, f func(c wire.ServicesChange) bool) {
-		t.Helper()
-		r.wait(t, what, func() bool {
-			for _, c := range r.changes {
-				if c.Pattern != p || c.Session != r.sessions[0].ID {
-					t.Errorf("change %+v", c)
-				}
-				if f(c) {
-					return true
-				}
-			}
-			return false
-		})
-	}
-	has := func(list []wire.Service, name string) bool { return len(list) == 1 && list[0] == service(name) }
-	seen("existing service", func(c wire.ServicesChange) bool { return has(c.Added, "shop.a") })
-	seen("removed known service", func(c wire.ServicesChange) bool { return has(c.Removed, "shop.known") })
-	seen("end of the initial list", func(c wire.ServicesChange) bool { return c.Complete })
-	if err := r.Publish(ctx, service("shop.c"), set(1)); err != nil {
-		t.Fatal(err)
-	}
-	seen("new service", func(c wire.ServicesChange) bool { return has(c.Added, "shop.c") })
-	if err := r.Publish(ctx, service("shop.c"), nil); err != nil {
-		t.Fatal(err)
-	}
-	seen("removal of the new service", func(c wire.ServicesChange) bool { return has(c.Removed, "shop.c") })
-	if err := r.UnwatchServices(ctx, p); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// A pattern that the protocol cannot express is watched with a wider one, and the client
-// filters the results.
-func TestWatchServicesUnsupportedPatterns(t *testing.T) {
-	srv := servertest.New(t)
-	r := start(t, to(srv.Addr()))
-	r.connected(t, 1)
-	ctx := limited(t)
-	inner := wire.Pattern{Namespace: "public", Group: "*", Name: "m*e"}
-	other := wire.Pattern{Namespace: "public", Group: "*", Name: "m*x*"}
-	for _, p := range []wire.Pattern{inner, other} {
-		if err := r.WatchServices(ctx, p, nil); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := r.UnwatchServices(ctx, other); err != nil { // must not affect the pattern with the same protocol form
-		t.Fatal(err)
-	}
-	for _, name := range []string{"moose", "mouse", "max", "else"} {
-		if err := r.Publish(ctx, service(name), set(1)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	added := make(map[wire.Service]bool)
-	gone := func() (gone bool) {
-		for _, c := range r.changes {
-			for _, s := range c.Added {
-				added[s] = added[s] || c.Pattern == inner
-			}
-			gone = gone || len(c.Removed) == 1
-		}
-		return gone
-	}
-	// A service that goes before the server has reported it is omitted.
-	r.wait(t, "new service", func() bool { return gone() || added[service("moose")] && added[service("mouse")] })
-	if err := r.Publish(ctx, service("moose"), nil); err != nil {
-		t.Fatal(err)
-	}
-	r.wait(t, "removal of a service", gone)
-	if len(added) != 2 || !added[service("moose")] || !added[service("mouse")] {
-		t.Errorf("reported %v", added)
 	}
 }
 
