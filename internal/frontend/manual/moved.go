@@ -26,7 +26,7 @@ func formerAnchors() map[place][]string {
 		{changelog, "earlier-releases"}:                               {"v010", "v020", "v030", "v040", "v050", "v060", "v070", "v080", "v090"},
 		{"backups-reference.md", "encrypted-backups"}:                 {"rotate-the-key", "更换密钥"},
 		{"cluster-failures.md", "deadlines-for-grpc-clients"}:         {"when-grpc-clients-switch-members", "grpc-客户端切换节点时"},
-		{"cluster-failures.md", "other-guarantees"}:                   {"guarantees", "一致性保证"},
+		{"cluster-failures.md", "other-guarantees"}:                   {"guarantees", "一致性保证", "members-of-earlier-releases", "旧版本的节点"},
 		{"compatibility.md", "versions-of-nacos"}:                     {"nacoss-own-tests", "nacos-自己的测试"},
 		{"operations.md", "upgrade"}:                                  {"skip-a-release", "跨版本升级", "go-back", "回退"},
 		{"performance.md", "a-fleet-beside-nacos-and-r-nacos"}:        {"a-fleet-beside-r-nacos"},
