@@ -23,7 +23,8 @@
 // The cost of unanimity is that a change needs "rollcall settings apply" while a voter is down.
 //
 //   - The first record does not wait for agreement, which might never come. It prefers a value to the
-//     default, because the default is more likely a forgotten flag.
+//     default, because the default is more likely a forgotten flag. Backups, site replication and
+//     notifications wait up to 10 s for this record.
 //   - Credentials and target URLs stay out of the log, so a leader that lacks a target hands over.
 //   - A restored server has no record, so the backup scheduler also refuses to end encryption without a
 //     confirmation.
