@@ -20,7 +20,7 @@ type facts struct {
 
 func having(backups ...Backup) Survey { return Survey{Newest: backups} }
 
-// table is the rule. The manual shows its rows, of which the first that applies decides.
+// table is the rule. docs/internals/starts.md shows its rows, of which the first that applies decides.
 func table() []row {
 	var (
 		data       = Disk{HasData: true, Line: "a", Noted: 4, IsNoted: true}
@@ -179,36 +179,28 @@ func TestHoldOffersTheRestoreFirst(t *testing.T) {
 	}
 }
 
-func TestManualShowsTheTable(t *testing.T) {
-	var english, outcomes []string
+func TestInternalsShowTheTable(t *testing.T) {
+	var want []string
 	for _, r := range table() {
-		outcome := fmt.Sprintf("| %s |", r.action)
+		outcome := string(r.action)
 		if r.action == Found {
-			outcome = "| start empty |"
+			outcome = "start empty"
 		}
 		if r.reason != "" {
-			outcome = fmt.Sprintf("| %s: `%s` |", r.action, r.reason)
+			outcome = fmt.Sprintf("%s: `%s`", r.action, r.reason)
 		}
-		outcomes = append(outcomes, outcome)
-		english = append(english, fmt.Sprintf("| %s | %s %s", r.disk, r.when, outcome))
+		want = append(want, fmt.Sprintf("| %s | %s | %s |", r.disk, r.when, outcome))
 	}
-	if got := rowsOf(t, "backups-reference.md", "| has data |", "| is empty |"); !slices.Equal(got, english) {
-		t.Errorf("the manual should have these rows:\n%s", strings.Join(english, "\n"))
-	}
-	if got := rowsOf(t, "zh-CN/backups-reference.md", "| 有数据 |", "| 为空 |"); !slices.EqualFunc(got, outcomes, strings.HasSuffix) {
-		t.Errorf("the Chinese rows should end with:\n%s", strings.Join(outcomes, "\n"))
-	}
-}
-
-func rowsOf(t *testing.T, page, withData, empty string) []string {
-	t.Helper()
-	text, err := os.ReadFile("../../docs/" + page)
+	text, err := os.ReadFile("../../docs/internals/starts.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool {
-		return !strings.HasPrefix(line, withData) && !strings.HasPrefix(line, empty)
+	got := slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool {
+		return !strings.HasPrefix(line, "| has data |") && !strings.HasPrefix(line, "| is empty |")
 	})
+	if !slices.Equal(got, want) {
+		t.Errorf("docs/internals/starts.md should have these rows:\n%s", strings.Join(want, "\n"))
+	}
 }
 
 func TestRehearse(t *testing.T) {

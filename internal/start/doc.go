@@ -1,6 +1,6 @@
 // Package start decides what a starting server does. [Decide] is the only place with that rule. The server
 // asks it at each start, `rollcall serve --check` prints its answer, and [Rehearse] uses it to predict a
-// start after the loss of all disks. docs/backups-reference.md shows its table.
+// start after the loss of all disks. docs/internals/starts.md shows its table.
 //
 // A server never says that a configuration is missing while a backup may have it. So a server without data
 // restores or waits, and one whose data is older than its backups holds.
