@@ -33,4 +33,20 @@
 //   - Exclusions have their own keys, because !dev is a tag in YAML. Contradictory filters are found by
 //     offering the target a sample of each message. They are only reported, because earlier releases accepted
 //     them. An unknown application is only a note, because it cannot be created in advance.
+//
+// # Rules that the manual leaves out
+//
+//   - A chat gets an update once the new state of an open problem has lasted 10 s, and none for a silenced
+//     problem. Problems of the server have their own rate limit. If an outage ends before its alert is sent, the
+//     alert uses the past tense and gives no advice. A recovery names the downtime, except just after a change
+//     of the leader.
+//   - The statuses 400, 403, 413, 422 and 451 count as a refusal of the text. If every shorter form is refused
+//     too, an open problem is retried every minute, an all-clear is dropped after an hour, and a change is
+//     dropped after two rounds.
+//   - A leader that could not record an alert is the only member that knows of it. If it stops, the all-clear
+//     is lost, unless a new leader has sent the alert too.
+//   - Changes from before a target was added, or from before a restore, are not sent.
+//   - Contradictory filters and unknown namespaces are warnings. An application stays known for a week after
+//     its last instance has left, also across restarts, and for as long as it is marked as must-run. The
+//     exclusions are checked only for a display name in except-namespaces.
 package notify
