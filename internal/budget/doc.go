@@ -10,7 +10,9 @@
 //
 // Both return at once if the need is small. Otherwise they wait for their turn, and fail if that
 // takes too long or the client leaves. Clients take turns, so that one with many requests does not
-// lock out the others.
+// lock out the others. A client is a user, or an address if there is no login. A request that needs more
+// than all work memory runs alone. A large request is cancelled when its client closes or half-closes the
+// connection, but a write that is already in the log may still take effect.
 //
 // # Transfers
 //
@@ -19,7 +21,16 @@
 // strangers an eighth. A transfer that finds no room takes the memory of those that have been stalled for
 // longest, and their clients are disconnected.
 //
-// A [Push] waits for its memory instead, before its message is built.
+// The strangers at one address may have a sixteenth, and a single transfer may exceed any share. Strangers
+// exist only with authentication on, and their shares do not limit small transfers. An HTTP upload is a
+// stranger's unless its credentials are in a header or the query. A gRPC connection is one until its first
+// call with valid credentials.
+//
+// An upload that sends nothing for http.body-timeout gets status 408, and a large one gets an extra second
+// for every 128 KiB received. Concurrent reads of one configuration share one copy.
+//
+// A [Push] waits for its memory instead, before its message is built. It therefore sends the latest list.
+// Small pushes never wait.
 //
 // # Order
 //
@@ -29,7 +40,9 @@
 // # The memory limit of the process
 //
 // If the process has a memory limit, [Budget.Run] measures how much of it the stored data takes.
-// Requests get only the rest, and [Budget.CheckGrowth] refuses new data before the rest is gone.
+// Requests get only the rest, and [Budget.CheckGrowth] refuses new data before the rest is gone. If slow
+// connections then take another 8 % of the limit, the server also refuses requests over 4 KiB, and gRPC
+// clients with many unread answers, until those connections time out.
 //
 // # Design
 //
