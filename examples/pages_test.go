@@ -38,7 +38,8 @@ func testGoInstall(t *testing.T, _ string) {
 	}
 	gopath := t.TempDir()
 	env := []string{"GOPATH=" + gopath, "GOBIN=", "GOMODCACHE=" + strings.TrimSpace(string(modules))}
-	got := pasteInto(t, "..", env, blockOfPage(t, "install.md", "go install")+"command -v rollcall")
+	commands := blockOfPage(t, "install.md", "go install -tags grpcnotrace ./cmd/rollcall\nexport")
+	got := pasteInto(t, "..", env, commands+"command -v rollcall")
 	if !regexp.MustCompile(`^rollcall v\d+\.\d+\.\d+`).MatchString(got) || !strings.Contains(got, gopath) {
 		t.Errorf("want a version, and the program in %s, got:\n%s", gopath, got)
 	}
