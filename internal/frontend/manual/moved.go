@@ -24,6 +24,8 @@ func movedPages() map[string]string {
 func formerAnchors() map[place][]string {
 	return map[place][]string{
 		{changelog, "earlier-releases"}:                               {"v010", "v020", "v030", "v040", "v050", "v060", "v070", "v080", "v090"},
+		{"README.md", "reference"}:                                    {"apis"},
+		{"README.md", "参数与协议"}:                                        {"api"},
 		{"backups-reference.md", "encrypted-backups"}:                 {"rotate-the-key", "更换密钥"},
 		{"cluster-failures.md", "deadlines-for-grpc-clients"}:         {"when-grpc-clients-switch-members", "grpc-客户端切换节点时"},
 		{"cluster-failures.md", "other-guarantees"}:                   {"guarantees", "一致性保证", "members-of-earlier-releases", "旧版本的节点"},
