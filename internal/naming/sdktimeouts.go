@@ -17,7 +17,7 @@ const (
 	NeedsNewConnection
 )
 
-// AfterTimeout returns how the SDK recovers from a timeout. Source: the SDKs; docs/compatibility.md has the table.
+// AfterTimeout returns how the SDK recovers from a timeout. Source: the SDKs; test/compat/README.md has the table.
 func (s SDK) AfterTimeout() AfterTimeout {
 	var repeatsSince []int
 	older := NeedsNewConnection
