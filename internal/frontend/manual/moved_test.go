@@ -25,7 +25,7 @@ func addAddresses(released string, b *book) string {
 	}
 	for name, p := range b.pages {
 		for _, s := range p.sections {
-			// The anchors of the changelog's features are numbered, so they change with each release.
+			// The anchors of the headings within a release are numbered, so they change with each release.
 			isLasting := name != changelog || s.Level == 2 && strings.HasPrefix(s.Heading, "v")
 			if isLasting && !slices.Contains(anchors[name], s.Anchor) {
 				anchors[name] = append(anchors[name], s.Anchor)
