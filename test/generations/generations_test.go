@@ -235,6 +235,20 @@ func TestChanged(t *testing.T) {
 	}
 }
 
+// TestBatchOfNullChangesAll checks that each API takes instances=null for all instances.
+func TestBatchOfNullChangesAll(t *testing.T) {
+	t.Parallel()
+	s := open(t)
+	s.http(t, "POST", "/v2/ns/instance", query(base("all")...))
+	params := query("serviceName=all", "groupName=g", `metadata={"c":"1"}`, "instances=null")
+	for _, api := range []string{"/v1", "/v2", "/v3/admin"} {
+		s.http(t, "PUT", api+"/ns/instance/metadata/batch", params)
+		s.shows(t, "all", "PUT of "+api, &instance{1, true, `{"c":"1"}`})
+		s.http(t, "DELETE", api+"/ns/instance/metadata/batch", params)
+		s.shows(t, "all", "DELETE of "+api, &instance{1, true, `{}`})
+	}
+}
+
 // TestPersistent checks persistent instances, and setting their health by a request.
 func TestPersistent(t *testing.T) {
 	t.Parallel()

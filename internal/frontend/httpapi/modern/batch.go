@@ -58,7 +58,7 @@ func updatedName(i *registry.Instance) string {
 }
 
 // ListedInstances returns a function that selects the instances in the parameter
-// instances, whatever their kind. Without the parameter it selects all.
+// instances, whatever their kind. Without the parameter, or with an empty list, it selects all.
 func ListedInstances(p *httpd.Params) (func(*registry.Instance) bool, error) {
 	text, _ := p.Get("instances")
 	if text == "" {

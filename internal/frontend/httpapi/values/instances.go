@@ -19,12 +19,16 @@ type Listed struct {
 const maxListed = 1 << 20
 
 // ParseInstances reads a JSON array of instances. Without clusterName an instance is in
-// cluster DEFAULT, and without ephemeral it is ephemeral.
+// cluster DEFAULT, and without ephemeral it is ephemeral. The text null is an empty list, as in Nacos;
+// nacos-py-client sends it if its caller names no instances.
 func ParseInstances(text string) ([]Listed, error) {
 	if len(text) > maxListed {
 		return nil, illegalInstances("it is larger than 1 MiB")
 	}
 	array := javajson.Parse(text)
+	if array.Raw == "null" {
+		return nil, nil
+	}
 	if !array.IsArray() {
 		return nil, illegalInstances("it is not a JSON array")
 	}
