@@ -15,3 +15,17 @@ func TestProbeNamesEphemeralInstances(t *testing.T) {
 		}
 	}
 }
+
+// Git Bash passes a Windows path for an argument that begins with a slash.
+func TestProbeRefusesAWindowsPath(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.run("register --persistent db "+w.server.Addr(), exitOK)
+	for _, path := range []string{"health", "/:/health", "/c:/health", "/health?disk=C:/", "/healthz"} {
+		w.run("services probe --kind http db --path "+path, exitOK, "changed db")
+	}
+	for _, path := range []string{"C:/Git/healthz", `d:\msys64\healthz`, "H:/"} {
+		w.run("services probe --kind http db --path "+path, exitUsage, "is a Windows path", "MSYS_NO_PATHCONV=1")
+	}
+	w.run("service db --json", exitOK, `"/healthz"`)
+}

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -121,14 +122,26 @@ func probeCommand(p *program.Process) *cobra.Command {
 	cluster := flags.String("cluster", rollcall.DefaultCluster, "The service cluster to configure.")
 	kind := flags.String("kind", "", "Probe with tcp, http or none.")
 	flags.Int("port", 0, "Port to probe; 0 uses each instance's own port.")
-	flags.String("path", "", "Path to request with http.")
+	path := flags.String("path", "", "Path to request with http.")
 	flags.String("headers", "", "Headers to send with http, as `name:value|name:value`.")
 	flags.Int("status", 0, "Status code that an http probe expects.")
+	cmd.PreRunE = func(*cobra.Command, []string) error { return checkProbePath(*path) }
 	return serviceChangeCommand(p, cmd, http.MethodPatch, "/cluster", "changed", func(ctx context.Context, c *remote.Client, s serviceName) {
 		if !strings.EqualFold(*kind, "none") {
 			noteUnprobed(ctx, c, s, cmp.Or(*cluster, rollcall.DefaultCluster))
 		}
 	})
+}
+
+// checkProbePath refuses a Windows path. Git Bash turns the argument /healthz into C:/Program Files/Git/healthz, and a
+// probe of that path would make running instances unhealthy.
+func checkProbePath(path string) error {
+	hasDrive := len(path) > 2 && unicode.IsLetter(rune(path[0])) && (path[1:3] == ":/" || path[1:3] == `:\`)
+	if hasDrive {
+		return program.Usagef("--path: %q is a Windows path, not a URL path such as /healthz; "+
+			"Git Bash rewrites such arguments unless you put MSYS_NO_PATHCONV=1 before the command", path)
+	}
+	return nil
 }
 
 // noteUnprobed counts the ephemeral instances of a cluster, which the server never probes.
