@@ -99,8 +99,8 @@ func (e *End) reason(d time.Duration) phrase.Phrase {
 			"most connections of its proxy or NAT address ended together, and the client did not reconnect within %{duration}s",
 			"其代理或 NAT 地址的多数连接同时断开，客户端未在 {duration} 内重连", d)
 	case registry.WaitAfterFault:
-		return phrase.New("not-back-after-fault", "the connection ended soon after a fault of a server, and the client did not reconnect within %{duration}s",
-			"连接在服务端故障后不久断开，客户端未在 {duration} 内重连", d)
+		return phrase.New("not-back-after-fault", "the client may have been changing servers, and did not reconnect within %{duration}s",
+			"客户端当时可能正在切换服务端，但未在 {duration} 内重连", d)
 	default:
 		return phrase.New("client-not-back", "the client did not reconnect in time", "客户端未按时重连")
 	}

@@ -265,3 +265,16 @@ func TestReconnectedClientGetsTimeToRegister(t *testing.T) {
 		}
 	}
 }
+
+// The cause after-fault also covers a client that was once redirected, so its texts must not claim a fault.
+func TestAfterFaultSaysOnlyWhatIsKnown(t *testing.T) {
+	end := End{Cause: registry.WaitAfterFault}
+	for got, want := range map[string]string{
+		end.Cause.Phrase().Text:          "its client may have been changing servers",
+		end.reason(5 * time.Second).Text: "the client may have been changing servers, and did not reconnect within 5s",
+	} {
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -69,7 +69,7 @@ func (c WaitCause) Phrase() phrase.Phrase {
 	case WaitStall:
 		return phrase.New("awaited-stall", "its connection ended while the server was overloaded", "连接在服务端过载期间断开")
 	case WaitAfterFault:
-		return phrase.New("awaited-after-fault", "its connection ended soon after a fault of a server", "连接在服务端故障后不久断开")
+		return phrase.New("awaited-after-fault", "its client may have been changing servers", "客户端可能正在切换服务端")
 	case WaitMirror:
 		return phrase.New("awaited-mirror", "the mirror that copies it has disconnected", "复制它的 rollcall mirror 已断开")
 	case WaitTrustedProxy, WaitProxy:
