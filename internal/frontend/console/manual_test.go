@@ -55,4 +55,11 @@ func TestManualInBrowser(t *testing.T) {
 	p.do(chromedp.Navigate(manual + "zh-CN/search?q=配置回滚"))
 	p.until(`document.documentElement.dataset.theme === 'dark' && document.querySelector('.result mark')`)
 	check(400, "light")
+
+	for _, folder := range []string{"zh-CN/", "zh-CN"} {
+		p.do(chromedp.Navigate(manual + folder))
+		if got := evaluate[string](p, `location.href`); got != manual+"zh-CN/README.md" {
+			t.Errorf("%s leads to %s, want the Chinese index", folder, got)
+		}
+	}
 }

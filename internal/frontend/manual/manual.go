@@ -71,11 +71,16 @@ func home(x *httpd.Exchange) {
 	if strings.HasPrefix(x.Header("Accept-Language"), "zh") {
 		page = path.Join(chinese, index)
 	}
-	if !strings.HasSuffix(x.Path(), "/") {
-		page = path.Join(path.Base(base), page)
-	}
 	x.SetHeader("Vary", "Accept-Language")
-	redirect(x, page)
+	redirect(x, inFolder(x, base, page))
+}
+
+// inFolder returns the relative location of a page in the requested folder, whose path may lack the final slash.
+func inFolder(x *httpd.Exchange, folder, page string) string {
+	if strings.HasSuffix(x.Path(), "/") {
+		return page
+	}
+	return path.Join(path.Base(folder), page)
 }
 
 func redirect(x *httpd.Exchange, location string) {
@@ -98,6 +103,8 @@ func (m *Manual) serve(x *httpd.Exchange) {
 		m.search(x, b, name)
 	case b.pages[name] != nil:
 		m.show(x, 200, b.view(name))
+	case b.pages[path.Join(name, index)] != nil:
+		redirect(x, inFolder(x, name, index))
 	default:
 		m.missing(x, b, name)
 	}

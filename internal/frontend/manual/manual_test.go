@@ -71,6 +71,9 @@ func TestPages(t *testing.T) {
 	}{
 		{"/docs", 302, "", ""},
 		{"/docs/", 302, "", ""},
+		{"/docs/zh-CN", 302, "", ""},
+		{"/docs/zh-CN/", 302, "", ""},
+		{"/docs/images/", 404, "no such page", ""},
 		{"/docs/README.md", 200, `<a href="backups.md#restore">backups</a>`, "English |"},
 		{"/docs/README.md", 200, `<a href="images/a.png"><img src="images/a.png" alt="A picture" width="256" height="32"></a>`, "<th></th>"},
 		{"/docs/README.md", 200, "Logins</a> after", ""},

@@ -8,6 +8,7 @@ func synonyms() [][]string {
 	return [][]string{
 		{"rollback", "roll back", "rolls back", "rolled back", "revert"},
 		{"backup", "back up"},
+		{"member", "members", "node", "nodes"},
 		{"login", "log in", "sign in"},
 		{"lookup", "look-up", "look up"},
 		{"gray release", "grey release", "canary"},

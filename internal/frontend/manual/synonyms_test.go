@@ -34,3 +34,31 @@ func TestSearchKnowsTheWordsOfOperators(t *testing.T) {
 		}
 	}
 }
+
+func TestSearchTakesNodesForMembers(t *testing.T) {
+	b, err := readBook(docs.Pages(), rollcall.Appendix())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for query, anchor := range map[string]string{
+		"add a node":     "add-a-member",
+		"remove a node":  "remove-a-member",
+		"restart a node": "restart-add-and-remove-members",
+		"drain nodes":    "drain-a-member",
+	} {
+		results, _ := b.search(query, "en")
+		var anchors []string
+		for _, r := range results[:min(len(results), 3)] {
+			anchors = append(anchors, r.Anchor)
+		}
+		if !slices.Contains(anchors, anchor) {
+			t.Errorf("%s leads with %q, want %s among them", query, anchors, anchor)
+		}
+	}
+	// Names that only begin with the word are no members.
+	for _, name := range []string{"Node.js", "NodePort"} {
+		if _, groups := cutSynonyms(fold(name)); len(groups) > 0 {
+			t.Errorf("%s has the synonyms %q, want none", name, groups)
+		}
+	}
+}
