@@ -17,6 +17,9 @@ type ApplicationSummary struct {
 	Services  int          `json:"services"`
 	Callers   int          `json:"callers"` // applications
 	Callees   int          `json:"callees"` // applications
+	// HiddenCallers and HiddenCallees count the callers and callees that the user may not read. Callers and Callees leave them out.
+	HiddenCallers int `json:"hiddenCallers,omitempty"`
+	HiddenCallees int `json:"hiddenCallees,omitempty"`
 	// Down is true if it has a critical problem now, or no available instance after a failure.
 	Down bool `json:"down,omitempty"`
 	// Severity is that of its open problem, critical or warning. It is empty if there is none.

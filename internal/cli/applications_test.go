@@ -43,3 +43,21 @@ func TestApplicationsAndAddresses(t *testing.T) {
 		}
 	}
 }
+
+// An owner who reads "CALLED BY 0" may stop the service.
+func TestApplicationsCountHiddenNeighbours(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t, withLogin).with("ROLLCALL_NAMESPACE=public")
+	session := sessionOf(t, w.server, "nacos")
+	admin := w.with("ROLLCALL_TOKEN=" + session)
+	admin.run("register --persistent orders 10.0.0.1:80", exitOK)
+	admin.run("register --persistent shop "+w.server.Addr(), exitOK)
+	subscribe(t, w.server, "orders&accessToken="+session)
+	for service, want := range map[string]string{"orders": "1 1 0", "shop": "1 0 1"} {
+		token := run(t, Process{Environ: admin.environ}, "tokens", "add", service, "--allow", "r public:DEFAULT_GROUP:naming/"+service).stdout
+		got := w.with("ROLLCALL_TOKEN="+strings.TrimSpace(token)).run("applications", exitOK).stdout
+		if !regexp.MustCompile(service + ` \d/1 ` + want).MatchString(strings.Join(strings.Fields(got), " ")) {
+			t.Errorf("the owner of %s got\n%s\nwant the services, callers and callees %s", service, got, want)
+		}
+	}
+}

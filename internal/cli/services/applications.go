@@ -115,7 +115,8 @@ func applicationRows(w io.Writer, heading string, list []opsv1.ApplicationSummar
 		a := &list[i]
 		n := a.Processes
 		table.Row(w, slices.Concat([]string{applicationName(a)}, table.Optional(isMixed, a.Namespace), []string{
-			fmt.Sprintf("%d/%d", n.Available, n.Total), strconv.Itoa(a.Services), strconv.Itoa(a.Callers), strconv.Itoa(a.Callees), applicationState(a),
+			fmt.Sprintf("%d/%d", n.Available, n.Total), strconv.Itoa(a.Services),
+			strconv.Itoa(a.Callers + a.HiddenCallers), strconv.Itoa(a.Callees + a.HiddenCallees), applicationState(a),
 		})...)
 	}
 	printRest(w, total-len(list))

@@ -276,3 +276,21 @@ func checkApplicationPages(p *tab) {
 	}
 	p.size(1280, 900, "light")
 }
+
+// testHiddenCallers lists an application for a user who may read neither its caller nor its callee.
+func testHiddenCallers(t *testing.T, chromium context.Context) {
+	f := &fleet{t: t, host: servertest.OwnHost(), tokens: map[string]string{}}
+	f.startMembers()
+	t.Cleanup(f.running.Wait)
+	f.addAccounts()
+	f.addMall("mall-gateway", "search-service", "product-center")
+	f.operate("POST", "/users", "name=omar", "password="+password)
+	f.operate("POST", "/roles", "user=omar", "role=omar")
+	f.operate("POST", "/permissions", "role=omar", "action=r", "resource="+mall+":DEFAULT_GROUP:naming/search-service")
+	p := newTab(t, chromium, f.url()+"/#/applications", "status of 403", "status of 503")
+	p.login("omar")
+	p.until(`[...document.querySelectorAll('#applications td.number')].map((e) => e.textContent).join() === '1,1,1'`)
+	p.click("#applications a", "search-service")
+	p.see("#callers h2", "Called by 1")
+	p.see("#callees h2", "Calls 1")
+}

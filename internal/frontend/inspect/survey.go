@@ -371,6 +371,7 @@ func (a *surveyedApp) summary() opsv1.ApplicationSummary {
 		ApplicationSize: opsv1.ApplicationSize{Instances: size.Total, Available: size.Available, Unhealthy: size.Unhealthy, Stopped: size.Stopped, Missing: size.Missing},
 		Processes:       countProcesses(slices.Values(a.processes), len(missing)),
 		Services:        len(a.services), Callers: len(a.callers), Callees: len(a.callees), MustRun: a.remembered != nil && a.remembered.MustRun,
+		HiddenCallers: a.hiddenCallers, HiddenCallees: len(a.hiddenCallees),
 	}
 	if p := a.problem; p != nil {
 		out.Severity = string(p.Severity)

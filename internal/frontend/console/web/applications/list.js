@@ -105,5 +105,5 @@ function table(list) {
       <td class="main"><a class="title" href=${appLink(a)} title=${plain(a.application)}>${name(a.application)}</a><span class="narrow">${place(a)}</span><div class="wide">${place({ group: a.group })}</div></td>
       ${namespace === '*' ? html`<td class="wide">${namespaceBadge(a.namespace)}</td>` : nothing}
       <td>${appSize(a)}</td><td class="health wide"><div class="marks">${appHealth(a)}</div></td>
-      <td class="number wide">${number(a.services)}</td><td class="number wide">${number(a.callers)}</td><td class="number wider">${number(a.callees)}</td></tr>`)}</tbody></table>`
+      <td class="number wide">${number(a.services)}</td><td class="number wide">${number(a.callers + (a.hiddenCallers ?? 0))}</td><td class="number wider">${number(a.callees + (a.hiddenCallees ?? 0))}</td></tr>`)}</tbody></table>`
 }
