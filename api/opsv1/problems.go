@@ -3,7 +3,7 @@ package opsv1
 // Problems is the answer of GET /rollcall/v1/problems. It has what the user may read.
 type Problems struct {
 	Time int64 `json:"time"`
-	// Problems are the open problems, the critical ones first, and then the newest first.
+	// Problems are the open problems, the critical ones first, and then the newest first. Recovering ones come last.
 	Problems []Problem `json:"problems"`
 	// Notes are states that may be intended, such as a subscription to a service that never had an
 	// instance. They are sent to nobody.
@@ -12,8 +12,8 @@ type Problems struct {
 	Total      int `json:"total"`
 	TotalNotes int `json:"totalNotes"`
 	// Incidents and NoteIncidents have the same problems and notes, with one element for all entries of an
-	// application. Silenced ones come last, and within a severity the namespaces take turns. Earlier
-	// versions do not send them.
+	// application. Those that fail now come first, then recovering ones, and then silenced ones. Within a
+	// severity the namespaces take turns. Earlier versions do not send them.
 	Incidents     []Incident `json:"incidents,omitempty"`
 	NoteIncidents []Incident `json:"noteIncidents,omitempty"`
 	// TotalIncidents and TotalNoteIncidents count them before the limit was applied. Silenced is the part

@@ -71,6 +71,8 @@ type ServiceSummary struct {
 	Changed  int64 `json:"changed"` // when the service last changed
 	// OpenProblem is the kind of the service's most severe open [Problem], or empty.
 	OpenProblem string `json:"openProblem,omitempty"`
+	// Recovering is true if that problem is recovering.
+	Recovering bool `json:"recovering,omitempty"`
 }
 
 // Services is the answer of GET /rollcall/v1/services.

@@ -51,18 +51,39 @@ func (i Incident) services() (list []Service) {
 	return slices.Compact(list)
 }
 
-// urgency is lowest for critical problems, and highest for silenced ones.
-func urgency(p *Problem) int {
+// bySeverity is lowest for critical problems, and highest for silenced ones.
+func bySeverity(p *Problem) int {
 	if p.Silence != nil {
 		return 3 + p.Severity.Rank()
 	}
 	return p.Severity.Rank()
 }
 
-// Incidents groups entries, and returns the most urgent incident first. Within one severity the
+// failingFirst is like [bySeverity], but ranks recovering problems after those that fail now, and before notes.
+func failingFirst(p *Problem) int {
+	rank := p.Severity.Rank()
+	if p.Recovering || p.Severity == Note {
+		rank += 2
+	}
+	if p.Silence != nil {
+		rank += 5
+	}
+	return rank
+}
+
+// Incidents groups entries, and returns the most severe incident first. Within one severity the
 // namespaces take turns, so that many failures in one namespace do not hide the failures in another.
 // Otherwise the order of the entries is kept.
-func Incidents(entries []*Problem) []Incident {
+//
+// The most severe entry leads an incident even after its recovery, because records and notifications report what has happened.
+func Incidents(entries []*Problem) []Incident { return groupEntries(entries, bySeverity) }
+
+// CurrentIncidents is like [Incidents], for views of the present state. What fails now precedes what is recovering, both in
+// the list and within an incident. For example, a degraded service precedes one that was down and runs again.
+func CurrentIncidents(entries []*Problem) []Incident { return groupEntries(entries, failingFirst) }
+
+// groupEntries returns the incidents of the entries. A lower urgency comes first.
+func groupEntries(entries []*Problem, urgency func(*Problem) int) []Incident {
 	var incidents []Incident
 	index := map[string]int{}
 	for _, p := range entries {
@@ -82,7 +103,7 @@ func Incidents(entries []*Problem) []Incident {
 	length := map[queue]int{}
 	turn := make(map[*Problem]int, len(incidents))
 	for _, incident := range incidents {
-		slices.SortStableFunc(incident.Entries, compareEntries)
+		slices.SortStableFunc(incident.Entries, func(a, b *Problem) int { return cmp.Or(cmp.Compare(urgency(a), urgency(b)), compareEntries(a, b)) })
 		lead := incident.Lead()
 		q := queue{urgency(lead), lead.Namespace()}
 		turn[lead] = length[q]
@@ -94,7 +115,7 @@ func Incidents(entries []*Problem) []Incident {
 	return incidents
 }
 
-// compareEntries puts the most urgent entry first. That of a service precedes that of a version,
+// compareEntries orders entries of the same urgency. That of a service precedes that of a version,
 // because it names the version too.
 func compareEntries(a, b *Problem) int {
 	order := func(p *Problem) int {
@@ -108,7 +129,7 @@ func compareEntries(a, b *Problem) int {
 		}
 		return 0
 	}
-	return cmp.Or(cmp.Compare(urgency(a), urgency(b)), cmp.Compare(order(a), order(b)))
+	return cmp.Compare(order(a), order(b))
 }
 
 const (
@@ -119,8 +140,8 @@ const (
 	maxNamespaces = 5
 )
 
-// Shared says what the failures of several applications have in common: a version, a host, a cluster, or
-// their namespaces. It ignores silenced incidents, notes and the problems of the server.
+// Shared says what the failures of several applications have in common: a version, a host or a cluster. If they
+// are in several namespaces, it counts them by namespace. It ignores silenced incidents, notes and the problems of the server.
 func Shared(incidents []Incident) (shared Text) {
 	versions, hosts, namespaces := map[Text]int{}, map[string]int{}, map[string]int{}
 	clusters := map[string]int{}
@@ -157,8 +178,9 @@ func Shared(incidents []Incident) (shared Text) {
 		shared = Join(shared, Textf("%d of %d applications lost instances in the cluster %s.", "%[2]d 个应用中有 %[1]d 个在集群 %[3]s 中丢失了实例。",
 			clusters[common[0]], total, common[0]))
 	}
-	if total >= minSharing {
-		shared = Join(shared, describeNamespaces(namespaces, total))
+	// A single namespace says nothing: each problem names its own, and the list may be limited to it.
+	if total >= minSharing && len(namespaces) > 1 {
+		shared = Join(shared, describeNamespaces(namespaces))
 	}
 	return shared
 }
@@ -174,11 +196,8 @@ func byCount[K comparable](counts map[K]int, minCount int, compare func(a, b K) 
 	return keys
 }
 
-func describeNamespaces(counts map[string]int, total int) Text {
+func describeNamespaces(counts map[string]int) Text {
 	names := byCount(counts, 1, strings.Compare)
-	if len(names) == 1 {
-		return Textf("All %d affected applications are in the namespace %s.", "受影响的 %d 个应用都在命名空间 %s 中。", total, names[0])
-	}
 	var parts []Text
 	for _, name := range names[:min(len(names), maxNamespaces)] {
 		parts = append(parts, Textf("%d in the namespace %s", "%d 个在命名空间 %s", counts[name], name))

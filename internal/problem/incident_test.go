@@ -47,6 +47,17 @@ func TestNothingCrowdsOutACriticalIncident(t *testing.T) {
 	}
 }
 
+// A record of the incident must stay critical, although the critical part has recovered.
+func TestWorstEntryLeadsAfterItsRecovery(t *testing.T) {
+	recovered := outage("prod", "shop", "A")
+	recovered.Recovering = true
+	degraded := outage("prod", "shop", "B")
+	degraded.Severity = Warning
+	if lead := Incidents([]*Problem{degraded, recovered})[0].Lead(); lead != recovered {
+		t.Errorf("%s leads, want %s", lead.Subject, recovered.Subject)
+	}
+}
+
 func TestShared(t *testing.T) {
 	after := func(p *Problem) *Problem {
 		p.Config = &Config{Namespace: "public", Group: "DEFAULT_GROUP", DataID: "common.yaml", Version: 2}
@@ -61,11 +72,7 @@ func TestShared(t *testing.T) {
 		{"nothing in common", []*Problem{outage("prod", "a", "a", "h1"), outage("prod", "b", "b", "h2")}, ""},
 		{"a host", []*Problem{outage("prod", "a", "a", "h1", "h2"), outage("dev", "b", "b", "h2")}, "2 of 2 applications lost instances on the host h2."},
 		{"a version", []*Problem{after(outage("prod", "a", "a")), after(outage("prod", "b", "b"))}, "2 of 2 applications failed after version 2 of common.yaml was published."},
-		{
-			"a namespace",
-			[]*Problem{outage("prod", "a", "a"), outage("prod", "b", "b"), outage("prod", "c", "c")},
-			"All 3 affected applications are in the namespace prod.",
-		},
+		{"a namespace", []*Problem{outage("prod", "a", "a"), outage("prod", "b", "b"), outage("prod", "c", "c")}, ""},
 		{
 			"namespaces",
 			[]*Problem{outage("prod", "a", "a"), outage("dev", "b", "b"), outage("dev", "c", "c")},

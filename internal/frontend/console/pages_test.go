@@ -60,6 +60,7 @@ func TestConsole(t *testing.T) {
 		"find a failing instance and take it out": testOperate,
 		"live updates":              testLive,
 		"problems by namespace":     testProblemsByNamespace,
+		"recovering problems":       testRecovering,
 		"hidden callers":            testHiddenCallers,
 		"names in the history":      testHistoryNames,
 		"late start":                testLateStart,

@@ -58,3 +58,38 @@ func testDecisions(t *testing.T, chromium context.Context) {
 	p.click(".tabs a", "Problems")
 	p.see(".past-problems .badge", "Resolved")
 }
+
+// testRecovering lets three applications recover that failed after another one, which stays down.
+func testRecovering(t *testing.T, chromium context.Context) {
+	s := servertest.New(t, keepSilentClients)
+	clients := startRing(t, s, "prod", 4)
+	p := newTab(t, chromium, s.URL()+"/#/overview?namespace=prod")
+	const card = "main > .problems > li"
+	clients[3].Close()
+	p.see(card, "app-03")
+	for _, c := range clients[:3] {
+		c.Close()
+	}
+	p.until(`document.querySelectorAll('%s.critical').length === 4`, card)
+	startRing(t, s, "prod", 3)
+	p.until(`[...document.querySelectorAll(%q)].filter((e) => e.innerText.includes('Recovering')).length === 3`, card)
+	if got := evaluate[string](p, `[...document.querySelectorAll('`+card+`')].map((e) => e.className).join()`); got != "critical,warning,warning,warning" {
+		t.Errorf("the cards are %s, want the outage, and then three calm ones", got)
+	}
+	p.see(card+":first-child", "app-03")
+	p.see(card+":first-child", "closed its connection")
+	p.see(".open-problems.bad", "4 problems")
+	p.expectAccessible()
+
+	p.open("#/services?namespace=prod")
+	p.see("#services tbody tr:first-child", "app-03")
+	p.see("#services tbody tr:last-child", "Recovering")
+	p.open("#/history?namespace=prod&kind=problem")
+	p.see(".past-problems .badge.warn", "Recovering")
+	p.open("#/history?namespace=prod")
+	p.see(".history .key.bad", "app-03")
+	p.see(".history .key.warn", "Recovering")
+
+	startRing(t, s, "prod", 4)
+	p.see(".open-problems.warn", "4 problems")
+}

@@ -148,7 +148,7 @@ func (in *Inspector) problemsOfApp(key application.Key) []opsv1.Incident {
 			entries = append(entries, p)
 		}
 	}
-	return wireFirst(problem.Incidents(entries), len(entries), wireIncident)
+	return wireFirst(problem.CurrentIncidents(entries), len(entries), wireIncident)
 }
 
 // instances returns the registered and the missing processes, and the same for each of their ports. Those that have
@@ -203,7 +203,7 @@ func (in *Inspector) CountProblems(about *opsv1.About) {
 			entries = append(entries, p)
 		}
 	}
-	incidents := problem.Incidents(entries)
+	incidents := problem.CurrentIncidents(entries)
 	about.Problems = len(incidents)
 	about.ProblemsUnknown = len(list.Unanswered) > 0
 	index := map[string]int{}
@@ -220,7 +220,7 @@ func (in *Inspector) CountProblems(about *opsv1.About) {
 		case lead.Silence != nil:
 			about.Silenced++
 			count.Silenced++
-		case lead.Severity == problem.Critical:
+		case lead.Severity == problem.Critical && !lead.Recovering:
 			about.Critical++
 			count.Critical++
 		}

@@ -46,8 +46,9 @@ func (in *Inspector) Problems(q ProblemQuery) opsv1.Problems {
 			problems = append(problems, p)
 		}
 	}
-	incidents := problem.Incidents(problems)
-	noteIncidents := problem.Incidents(notes)
+	slices.SortStableFunc(problems, func(a, b *problem.Problem) int { return btoi(a.Recovering) - btoi(b.Recovering) })
+	incidents := problem.CurrentIncidents(problems)
+	noteIncidents := problem.CurrentIncidents(notes)
 	shared := problem.Shared(incidents)
 	out := opsv1.Problems{
 		Time: in.cfg.Naming.Now().Wall, Unanswered: list.Unanswered, Shared: shared.EN, ChineseShared: shared.ZH,

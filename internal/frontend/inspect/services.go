@@ -101,9 +101,8 @@ func rank(s *opsv1.ServiceSummary, order string) int64 {
 	case ByInstances:
 		return int64(s.Instances)
 	case ByProblems:
-		// Services without a usable instance come first, then failures before what operators did.
-		down := s.Instances > 0 && s.Problems == s.Instances || s.OpenProblem == opsv1.KindServiceDown
-		return int64(btoi(down))<<61 | int64(btoi(s.OpenProblem != ""))<<60 | int64(s.Instances-s.Healthy+s.Missing)<<30 | int64(s.Problems)
+		// Failures come before what operators did.
+		return troubleOf(s)<<60 | int64(s.Instances-s.Healthy+s.Missing)<<30 | int64(s.Problems)
 	case BySubscribers:
 		return int64(s.Subscribers)
 	case ByChange:
@@ -111,6 +110,13 @@ func rank(s *opsv1.ServiceSummary, order string) int64 {
 	default:
 		return 0 // they are sorted by name already
 	}
+}
+
+// troubleOf is highest for a service without a usable instance, then for one that fails otherwise, and then for one that is recovering.
+func troubleOf(s *opsv1.ServiceSummary) int64 {
+	isFailing := s.OpenProblem != "" && !s.Recovering
+	isDown := s.Instances > 0 && s.Problems == s.Instances || isFailing && s.OpenProblem == opsv1.KindServiceDown
+	return int64(btoi(isDown)<<2 | btoi(isFailing)<<1 | btoi(s.Recovering))
 }
 
 // summaries leaves out services that were removed meanwhile.
@@ -140,6 +146,7 @@ func (in *Inspector) summary(key registry.ServiceKey, view *registry.View, probl
 	}
 	if p := problems.OfService(key); p != nil {
 		s.OpenProblem = p.Kind
+		s.Recovering = p.Recovering
 	}
 	for _, i := range view.Instances {
 		if !i.Enabled {

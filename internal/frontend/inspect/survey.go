@@ -388,23 +388,25 @@ func (a *surveyedApp) summary() opsv1.ApplicationSummary {
 	return out
 }
 
-// compareUrgency puts critical problems first, then warnings, then losses, and orders the rest by name.
+// compareUrgency puts critical problems first, then warnings, other outages, recoveries and losses. It orders the rest by name.
 func compareUrgency(a, b opsv1.ApplicationSummary) int {
 	return cmp.Or(cmp.Compare(urgencyOf(&a), urgencyOf(&b)),
 		cmp.Compare(a.Application, b.Application), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group))
 }
 
 // calm is the urgency of an application that has lost nothing.
-const calm = 4
+const calm = 5
 
 func urgencyOf(s *opsv1.ApplicationSummary) int {
 	switch {
-	case s.Recovering, s.Down && s.Severity == "":
-		return 2
-	case s.Severity != "":
+	case s.Severity != "" && !s.Recovering:
 		return problem.Severity(s.Severity).Rank()
-	case s.Missing+s.Unhealthy > 0:
+	case s.Down:
+		return 2
+	case s.Recovering:
 		return 3
+	case s.Missing+s.Unhealthy > 0:
+		return 4
 	}
 	return calm
 }

@@ -135,6 +135,12 @@ export function sentence(text) {
 }
 
 /**
+ * Returns the severity whose colour a problem has. Red is only for what fails now.
+ * @param {{ severity: string, recovering?: boolean }} p
+ */
+export const alarmOf = (p) => p.recovering && p.severity === 'critical' ? 'warning' : p.severity
+
+/**
  * @param {Incident} p
  * @param {number} now
  * @param {boolean} withDetails
@@ -143,7 +149,7 @@ export function sentence(text) {
 function item(p, now, withDetails, done) {
   const { cause, advice } = textsOf(p)
   const namespace = (p.service ?? p.config)?.namespace
-  return html`<li class=${p.silence ? 'silenced' : p.severity}><div>
+  return html`<li class=${p.silence ? 'silenced' : alarmOf(p)}><div>
       <p>${place({ namespace })} <strong>${summaryOf(p)}</strong> <small title=${when(p.since)}>${t('problems.for', { time: lasting(Math.max(now - p.since, 1000), 0) })}</small>
         ${p.recovering ? html`<span class="badge info">${t('problems.recovering')}</span>` : nothing}</p>
       ${silenceOf(p)}

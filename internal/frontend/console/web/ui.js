@@ -47,7 +47,7 @@ export function health(s) {
 
 /**
  * Shows what has failed in a service that has instances.
- * @param {{ instances: number, healthy: number, problems: number, missing?: number, openProblem?: string }} s
+ * @param {{ instances: number, healthy: number, problems: number, missing?: number, openProblem?: string, recovering?: boolean }} s
  */
 function failures(s) {
   if (s.problems === s.instances) return mark('bad', t('health.down'))
@@ -56,6 +56,7 @@ function failures(s) {
     return html`${unhealthy ? mark('warn', t('health.unhealthy', { n: unhealthy })) : nothing}
       ${s.missing ? mark('warn', t('health.missing', { n: s.missing })) : nothing}`
   }
+  if (s.recovering) return mark('warn', t('problems.recovering'))
   if (s.openProblem === 'service-degraded') return mark('warn', t('health.degraded'))
   return s.problems || s.openProblem ? nothing : mark('ok', t('health.all'))
 }

@@ -4,7 +4,7 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { configLink } from '../configs/common.js'
 import { ago, has, language, lasting, t, when } from '../i18n.js'
-import { sentence, servicesOf, summaryOf, textsOf } from '../problems.js'
+import { alarmOf, sentence, servicesOf, summaryOf, textsOf } from '../problems.js'
 import { name, place, plain } from '../ui.js'
 
 /**
@@ -25,8 +25,9 @@ export const isAlarming = (p) => p.state === 'open' && !p.silenced
  * @param {RecordedProblem} p
  */
 export function stateBadge(p) {
-  const reason = has(`review.reason.${p.reason}`) ? t(`review.reason.${p.reason}`) : t(`review.state.${p.state}`)
-  const tone = isAlarming(p) ? p.severity === 'critical' ? 'bad' : 'warn' : p.reason === 'recovered' ? 'ok' : ''
+  const state = p.state === 'open' && p.recovering ? t('problems.recovering') : t(`review.state.${p.state}`)
+  const reason = has(`review.reason.${p.reason}`) ? t(`review.reason.${p.reason}`) : state
+  const tone = isAlarming(p) ? alarmOf(p) === 'critical' ? 'bad' : 'warn' : p.reason === 'recovered' ? 'ok' : ''
   return html`<span class="badge ${tone}">${p.by ? t('review.by', { reason, user: plain(p.by) }) : reason}</span>`
 }
 
@@ -48,7 +49,7 @@ export const hasWholeDowntime = (p) => p.reason === 'recovered' || !!p.recoverin
  * @param {unknown} action
  */
 export function problemCard(p, action) {
-  return html`<ul class="problems chosen-problem"><li class=${isAlarming(p) ? p.severity : ''}><div>
+  return html`<ul class="problems chosen-problem"><li class=${isAlarming(p) ? alarmOf(p) : ''}><div>
       <p>${stateBadge(p)} <span class="badge">${severityOf(p)}</span>
         ${p.silenced ? html`<span class="badge">${t('review.silenced')}</span>` : nothing} ${place({ namespace: (p.service ?? p.config)?.namespace })}
         <small>${t('review.reported', { ago: ago(Date.now() - p.since) })}</small></p>
@@ -86,7 +87,6 @@ function spanOf(p) {
     t(`review.span.${p.state}`, { period, since: when(p.since), until: when(until), time: duration(lengthOf(p)) }),
     p.downMillis && p.reason === 'recovered' && t('review.wait'),
     p.ranAgain && t('review.ranAgain', { time: when(p.ranAgain) }),
-    p.recovering && t('problems.recovering'),
     p.repeats && t('review.repeats', { n: p.repeats + 1 }),
   ].filter(Boolean).join(' · ')
 }

@@ -9,7 +9,7 @@ import { idOf } from '../configs/common.js'
 import { cause, causeText, kindText, state, subject, toneOf } from '../event.js'
 import { exact, has, language, t } from '../i18n.js'
 import { icon } from '../icons.js'
-import { pageOf, summaryOf, wayBack } from '../problems.js'
+import { alarmOf, pageOf, summaryOf, wayBack } from '../problems.js'
 import { instanceLink, serviceLink } from '../route.js'
 import { endpoint, name, place, plain } from '../ui.js'
 import { applicationOf, hasInterfaces } from './groups.js'
@@ -175,11 +175,12 @@ function entryLine(e, suspects) {
  * @param {ProblemRow} row
  * @returns {Line}
  */
-function problemLine({ problem: p, isRecovering, isChosen }) {
+function problemLine({ problem, isRecovering, isChosen }) {
+  const p = { ...problem, recovering: isRecovering }
   const page = pageOf(p)
   return {
-    tone: !isAlarming(p) ? 'off' : p.severity === 'critical' ? 'bad' : 'warn', sign: 'alert', isKey: p.state === 'open' || isChosen,
-    text: html`<span class="verb">${t('history.problem')}</span> ${isRecovering ? html`<span class="badge">${t('problems.recovering')}</span>` : stateBadge(p)}
+    tone: !isAlarming(p) ? 'off' : alarmOf(p) === 'critical' ? 'bad' : 'warn', sign: 'alert', isKey: p.state === 'open' || isChosen,
+    text: html`<span class="verb">${t('history.problem')}</span> ${stateBadge(p)}
       ${page ? html`<a class=${p.state === 'open' ? 'who' : 'muted'} href=${page}>${summaryOf(p)}</a>` : summaryOf(p)} ${place({ namespace: (p.service ?? p.config)?.namespace })}`,
   }
 }

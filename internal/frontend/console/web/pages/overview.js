@@ -98,7 +98,7 @@ function tiles(o, { total, namespaces, processes: size }, configs) {
 function reassurance(o, problems) {
   const open = problems?.totalIncidents ?? problems?.total
   if (open && open === problems.silenced) return mark('off', t('problems.quiet', { n: open }))
-  if (open) return mark('bad', t('problems.count', { n: open - (problems.silenced ?? 0) }))
+  if (open) return mark(problemCounts().critical ? 'bad' : 'warn', t('problems.count', { n: open - (problems.silenced ?? 0) }))
   if (!problems || problems.unanswered) return mark('off', t('problems.unknown'))
   return mark('ok', t(o.instances ? 'overview.well' : 'services.empty'))
 }
