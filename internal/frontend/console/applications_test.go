@@ -294,3 +294,37 @@ func testHiddenCallers(t *testing.T, chromium context.Context) {
 	p.see("#callers h2", "Called by 1")
 	p.see("#callees h2", "Calls 1")
 }
+
+// testProcessAction disables one of three processes, of which two share a machine.
+func testProcessAction(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	for _, address := range []string{"10.0.0.1:80", "10.0.0.1:81", "10.0.0.2:80"} {
+		register(t, s, "orders", address)
+	}
+	register(t, s, "billing", "10.0.0.1:90")
+	p := newTab(t, chromium, s.URL()+"/#/application/public/DEFAULT_GROUP/orders")
+	p.click("#processes tr:first-child button", "Disable")
+	p.see("dialog h2", "Disable 10.0.0.1:80?")
+	p.see("dialog .plan", "Afterwards, 2 of 3 processes of orders are available.")
+	if text := evaluate[string](p, `document.querySelector('dialog').innerText`); strings.Contains(text, "Undrain") || strings.Contains(text, "application's page") {
+		t.Errorf("the dialog offers other actions, or the page that is open:\n%s", text)
+	}
+	p.expectAccessible()
+	p.click("dialog button", "Machine 10.0.0.1")
+	p.see("dialog h2", "Disable 10.0.0.1?")
+	p.see("dialog .plan", "Afterwards, 1 of 3 processes of orders is available.")
+	p.click("dialog button", "Process 10.0.0.1:80")
+	p.see("dialog .plan", "2 of 3")
+	p.confirm("Disable")
+
+	// The process is out of traffic already, so a drain takes no further one.
+	p.see("#processes", "Disabled")
+	p.click("#processes tr:first-child button", "Drain")
+	p.see("dialog h2", "Drain 10.0.0.1:80?")
+	p.see("dialog .plan", "2 of 3")
+	p.click("dialog footer button", "Cancel")
+	p.click("#processes button", "Enable")
+	p.see("dialog h2", "Enable 10.0.0.1:80?")
+	p.confirm("Enable")
+	p.see(".head", "3/3")
+}

@@ -62,6 +62,7 @@ func TestConsole(t *testing.T) {
 		"problems by namespace":     testProblemsByNamespace,
 		"recovering problems":       testRecovering,
 		"hidden callers":            testHiddenCallers,
+		"action on a process":       testProcessAction,
 		"names in the history":      testHistoryNames,
 		"late start":                testLateStart,
 		"escaping":                  testEscaping,

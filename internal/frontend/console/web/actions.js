@@ -141,7 +141,7 @@ export function enable(s, instances, enabled) {
     place: placeOfService(s),
     action: t(verb),
     danger: !enabled,
-    body: (draw) => html`<p>${t(`${verb}.why`, { n: instances.length })}</p>${enabled ? '' : lifetime(true)}${list(instances)}${enabled ? '' : left(draw)}`,
+    body: (draw) => html`<p>${t(`${verb}.why`, { n: instances.length })}</p>${enabled ? '' : lifetime(t('lifetime.repair'))}${list(instances)}${enabled ? '' : left(draw)}`,
     command: () => ofInstances(verb, s, instances),
     run: () => change(s, instances, { enabled }, (i) => ({ enabled: i.enabled }), t(`${verb}.done`, { what: about(instances) })),
   })

@@ -6,10 +6,10 @@ import { self } from './session.js'
 
 /**
  * Returns a paragraph about the lifetime of an override, for the generation of the server.
- * @param {boolean} [disables] adds the advice to use maintenance for a longer repair
+ * @param {string} [advice] follows the lifetime
  * @returns {unknown} a template
  */
-export function lifetime(disables = false) {
+export function lifetime(advice = '') {
   const text = self?.nacosGeneration === 2 ? t('lifetime.address') : t('lifetime.registration')
-  return html`<p class="muted">${text} ${disables ? t('lifetime.repair') : ''}</p>`
+  return html`<p class="muted">${text} ${advice}</p>`
 }

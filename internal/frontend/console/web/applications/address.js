@@ -1,7 +1,7 @@
 // The dialog that takes a network, a machine or a process out of traffic, or undoes that.
 
 /** @import { FieldEvent } from '../types.js' */
-/** @import { AddressChange } from './types.js' */
+/** @import { AddressChange, AppDetails, Process } from './types.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { namespace, namespaceName } from '../about.js'
 import { defaultDrainLimit, drainLimitField } from '../actions.js'
@@ -22,9 +22,10 @@ const opposites = { drain: 'undrain', disable: 'enable' }
 
 /**
  * Opens the dialog. Without an IP address, the user types one. home is the namespace to which the user can limit the action.
- * @param {{ ip?: string, port?: number, home?: string, action?: string, done: () => void }} request
+ * app is the application whose row the user has clicked. That click has chosen the action, so the dialog does not offer others.
+ * @param {{ ip?: string, port?: number, home?: string, action?: string, app?: AppDetails, done: () => void }} request
  */
-export function changeAddress({ ip = '', port, home = namespace, action = 'drain', done }) {
+export function changeAddress({ ip = '', port, home = namespace, action = 'drain', app, done }) {
   const process = port ? endpoint({ ip, port }) : ''
   let address = process || ip
   /** @type {AddressChange | undefined} */
@@ -96,7 +97,7 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
   }
   preview()
   ask({
-    title: t('address.title'),
+    get title() { return app ? t(`${action}.title`, { what: plain(address) }) : t('address.title') },
     get place() { return placeOf({ namespace: within() }) },
     get action() { return t(action) },
     /** @param {() => void} draw */
@@ -104,11 +105,11 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
       redraw = draw
       return html`${target()}
         ${home === '*' ? nothing : scope()}
-        ${choice(t('actions'), (isNetwork() ? networkActions : actions).map((a) => segment(t(a), a === action, () => { action = a })))}
+        ${app ? nothing : choice(t('actions'), (isNetwork() ? networkActions : actions).map((a) => segment(t(a), a === action, () => { action = a })))}
         ${action === 'drain' ? duration() : nothing}
         <p class="muted">${t(explanation())}</p>
-        ${action === 'disable' ? lifetime(true) : nothing}
-        <div class="plan" aria-live="polite">${fault(error)}${plan ? html`${isNetwork() ? impactList(plan) : processList(plan)}${planNotes(plan)}` : nothing}</div>
+        ${action === 'disable' ? lifetime(t('address.repair')) : nothing}
+        <div class="plan" aria-live="polite">${fault(error)}${plan ? html`${isNetwork() ? impactList(plan) : processList(plan)}${app && action in opposites ? remainingProcesses(app, plan) : nothing}${planNotes(plan)}` : nothing}</div>
         ${emptied() ? html`<label class="check banner bad"><input type="checkbox" name="confirm" .checked=${isConfirmed}
           @input=${(/** @type {FieldEvent} */ event) => { isConfirmed = event.target.checked }}>${t('address.last', { n: emptied() })}</label>` : nothing}`
     },
@@ -147,6 +148,20 @@ function processList(plan) {
       <summary><strong>${name(list[0].application)}</strong> <span class="address">${plain(addresses(list))}</span> ${namespaceBadge(list[0].namespace)}
         <span class="badge">${t('services.count', { n: list.length })}</span> ${list.some((i) => i.last) ? mark('bad', t('address.last.one')) : nothing}</summary>
       ${list.map((i) => html`<p class="data">${name(i.service)} ${place({ group: i.group })}</p>`)}</details></li>`)}</ul></div>` : html`<p>${t('address.nothing')}</p>`
+}
+
+/**
+ * Draws how many processes of an application are available after a plan has taken its instances out of traffic.
+ * @param {AppDetails} app
+ * @param {AddressChange} plan
+ */
+function remainingProcesses({ summary, processes }, plan) {
+  const changed = plan.instances.filter((i) => i.namespace === summary.namespace && i.group === summary.group && i.application === summary.application)
+  /** @type {(p: Process) => boolean} */
+  const leaves = (p) => changed.filter((i) => i.ip === p.ip && p.ports.includes(i.port)).length >= p.available
+  // An awaited process may have crashed, so it does not count as available.
+  const n = summary.processes.available - processes.filter((p) => p.state === 'available' && (p.awaited || leaves(p))).length
+  return html`<p class="banner ${n ? '' : 'bad'}">${t('address.remaining', { n, all: summary.processes.total, application: plain(summary.application) })}</p>`
 }
 
 /**

@@ -96,7 +96,7 @@ function instances(a, showAll, done) {
   const refusal = may('w', 'naming', a.summary.namespace, a.summary.group) ? '' : lacksPermission(a.summary, a.summary.application)
   const used = a.configs.filter((c) => c.version)
   /** @type {(i: Process, action: string) => unknown} */
-  const button = (i, action) => rowAction(t(action), plain(endpoint(i)), () => changeAddress({ ip: i.ip, port: i.port, home: a.summary.namespace, action, done }), refusal)
+  const button = (i, action) => rowAction(t(action), plain(endpoint(i)), () => changeAddress({ ip: i.ip, port: i.port, home: a.summary.namespace, action, app: a, done }), refusal)
   return html`${refusalNote(refusal)}<table id="processes" class="plain">
     <thead><tr><th>${t('address')}</th><th>${t('state')}</th><th>${t('version')}</th><th>${t('configs.noun')}</th><td></td></tr></thead>
     <tbody>${shown.map((i) => html`<tr>

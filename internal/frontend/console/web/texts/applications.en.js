@@ -92,6 +92,8 @@ export default {
   "address.drain": "Drained instances are hidden from look-ups. The drain ends when they deregister, you undrain them, or the time limit expires. A killed process stays drained if it restarts within 60 s.",
   "address.undrain": "This ends the drains and the maintenance at this address. The instances get their previous weights.",
   "address.disable": "Look-ups will no longer return the instances.",
+  "address.repair": "For a longer repair, choose Drain instead, and select “Until I end it”.",
+  "address.remaining": "Afterwards, {n} of {all} {all:process|processes} of {application} {n:is|are} available.",
   "address.enable": "Instances that an operator has disabled get traffic again.",
   "address.nothing": "Nothing would change.",
   "address.last": "I know that {n} {n:service|services} will have no available instance.",

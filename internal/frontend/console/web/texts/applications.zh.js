@@ -92,6 +92,8 @@ export default {
   "address.drain": "在注销、恢复流量或到达时限之前，这些实例不会出现在查询中。被强制结束的进程如果在 60 秒内重新注册，仍处于摘流状态。",
   "address.undrain": "结束此地址上的摘流及其维护，权重恢复如前。",
   "address.disable": "客户端不再获取这些实例。",
+  "address.repair": "耗时更长的检修请改用摘流，并选择“直到我手动结束”。",
+  "address.remaining": "操作后，{application} 的 {all} 个进程中有 {n} 个可用。",
   "address.enable": "客户端将重新获取被运维人员下线的实例。",
   "address.nothing": "没有需要修改的实例。",
   "address.last": "我已知晓：{n} 个服务将没有可用实例。",
