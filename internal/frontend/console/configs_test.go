@@ -313,3 +313,22 @@ func testRules(t *testing.T, chromium context.Context) {
 		}
 	}
 }
+
+// testDifferenceContrast changes a key, a text, a number and a comment, which each have their own colour.
+func testDifferenceContrast(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	put(t, s, "app.yaml", "timeout: 10\nhost: \"east\" # before\nsame: 1\nold: true\n")
+	put(t, s, "app.yaml", "deadline: 25\nhost: \"north\" # after\nsame: 1\nnew: false\n")
+	p := newTab(t, chromium, s.URL()+"/#/namespaces")
+	for width, shown := range map[int64]string{1280: ".cm-merge-a .cm-changedText", 390: ".cm-deletedText"} {
+		p.open("#/namespaces")
+		p.see("h1", "Namespaces")
+		p.size(width, 900, "light")
+		p.open("#/config/public/DEFAULT_GROUP/app.yaml?tab=versions")
+		p.until(`document.querySelector('.difference .code')?.shadowRoot?.querySelector(%q)`, shown)
+		for _, theme := range []string{"light", "dark"} {
+			p.size(width, 900, theme)
+			p.expectAccessible()
+		}
+	}
+}

@@ -86,6 +86,7 @@ export function openFinder() {
   let text = ''
   let answered = '' // the text that sections belong to
   let selected = 0
+  let isEntered = false // the user has pressed Enter before the answer for text has come
   /** @type {Section[]} */
   let sections = []
   /** @type {unknown} */
@@ -101,17 +102,27 @@ export function openFinder() {
     if (answered !== asked || selected >= results().length) selected = 0
     answered = asked
     draw()
+    if (!isEntered || asked !== text) return
+    isEntered = false
+    // After a failure, the result that the user expects may be missing.
+    if (dialog.open && !error && results().length) openSelected()
   })
   const close = () => {
     refresher.stop()
     dialog.close()
     dialog.remove()
   }
+  const openSelected = () => {
+    close()
+    location.hash = results()[selected].href
+  }
   /** @param {KeyboardEvent} event */
   const press = (event) => {
     const all = results()
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
-    if (event.isComposing || !all.length) return
+    if (event.isComposing) return
+    if (event.key === 'Enter') isEntered = answered !== text
+    if (!all.length) return
     if (step) {
       event.preventDefault()
       selected = (selected + step + all.length) % all.length
@@ -119,8 +130,7 @@ export function openFinder() {
       dialog.querySelector('[aria-selected=true]')?.scrollIntoView({ block: 'nearest' })
     } else if (event.key === 'Enter' && answered === text) {
       event.preventDefault()
-      close()
-      location.hash = all[selected].href
+      openSelected()
     }
   }
   /** @param {Result} r */
@@ -131,7 +141,7 @@ export function openFinder() {
   const draw = () => render(html`
     <label>${icon('search')}<input role="combobox" autofocus autocomplete="off" spellcheck="false" placeholder=${t('find')} aria-label=${t('find')}
       aria-controls="found" aria-expanded=${sections.length > 0} aria-activedescendant=${sections.length ? `found-${selected}` : nothing}
-      @keydown=${press} @input=${(/** @type {FieldEvent} */ event) => { text = event.target.value.trim(); refresher.request() }}><kbd>Esc</kbd></label>
+      @keydown=${press} @input=${(/** @type {FieldEvent} */ event) => { text = event.target.value.trim(); isEntered = false; refresher.request() }}><kbd>Esc</kbd></label>
     ${fault(error)}
     <div id="found" role="listbox" aria-label=${t('find')} ?hidden=${!sections.length}>${sections.map((s) => html`
       <div role="group" aria-label=${s.title}><p aria-hidden="true">${s.title}${s.total ? ` · ${s.total}` : ''}</p>${s.results.map(option)}</div>`)}</div>

@@ -3,6 +3,7 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { t } from '../i18n.js'
 import { ask, fault } from '../ui.js'
+import { loadEditor } from './loadeditor.js'
 import { isRevealed, revealButton } from './reveal.js'
 
 /** @typedef {{ label: string, content?: string }} Side */
@@ -33,7 +34,7 @@ export class Difference {
     if (a !== this.#shown[0] || b !== this.#shown[1] || isRevealed !== this.#shown[2]) {
       this.#shown = [a, b, isRevealed]
       const shown = this.#shown
-      import('./editor.js').then(({ showDifference }) => {
+      loadEditor(this.#host).then(({ showDifference }) => {
         if (shown !== this.#shown) return
         this.#view?.destroy()
         this.#view = showDifference(this.#host, a, b, { type: type ?? '', dataIds: this.#dataIds, isRevealed })

@@ -5,6 +5,7 @@
 import { upload } from '../api.js'
 import { idOf, typeByEnding } from './common.js'
 import { keepDraft, readDraft } from './drafts.js'
+import { loadEditor } from './loadeditor.js'
 
 const pause = 300 // ms after the last key until the draft is stored and checked
 const largestChecked = 1 << 20 // characters; longer contents are checked when they are published
@@ -52,7 +53,7 @@ export class Edit {
    * @param {() => void} onSave
    */
   async open(readOnly, onSave) {
-    const { Editor } = await import('./editor.js')
+    const { Editor } = await loadEditor(this.host)
     if (this.#stopped) return
     this.editor = new Editor(this.host, { readOnly, dataId: () => this.key.dataId, onSave, onChange: () => { this.#typed = true; this.#changed() } })
     this.editor.setType(this.attributes.type)

@@ -41,6 +41,8 @@ const theme = cm.EditorView.theme({
   '&.cm-merge-b .cm-changedLine': { background: tint('ok', 12) },
   '&.cm-merge-a .cm-changedText, &.cm-merge-b .cm-deletedChunk .cm-deletedText': { background: tint('bad', 26) },
   '&.cm-merge-b .cm-changedText': { background: tint('ok', 28) },
+  // The colours of the syntax have too little contrast on these backgrounds.
+  '.cm-changedText, .cm-changedText *, .cm-deletedText, .cm-deletedText *': { color: 'var(--text)' },
   '.cm-mask': { padding: '0 3px', borderRadius: '4px', background: tint('muted', 16), color: 'var(--text)' },
   '.cm-collapsedLines:before, .cm-collapsedLines:after': { content: 'none' },
   '.cm-collapsedLines': { background: 'var(--soft)', color: 'var(--muted)' },

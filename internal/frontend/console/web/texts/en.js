@@ -957,6 +957,7 @@ export default {
   "export.several": "The configurations are in {n} namespaces, so you get {n} archives.",
   "export.count": "The archive will contain {n} {n:configuration|configurations} of {namespace}.",
   "export.done": "Exported {n} {n:configuration|configurations}.",
+  "editor.loading": "Loading…",
   "editor.Find": "Find",
   "editor.Replace": "Replace",
   "editor.next": "Next",

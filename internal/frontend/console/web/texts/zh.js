@@ -957,6 +957,7 @@ export default {
   "export.several": "这些配置属于 {n} 个命名空间，将得到 {n} 个 ZIP 文件。",
   "export.count": "将导出 {namespace} 中的 {n} 个配置。",
   "export.done": "已导出 {n} 个配置。",
+  "editor.loading": "加载中…",
   "editor.Find": "查找",
   "editor.Replace": "替换为",
   "editor.next": "下一个",
