@@ -53,7 +53,8 @@ func TestWorstEntryLeadsAfterItsRecovery(t *testing.T) {
 	recovered.Recovering = true
 	degraded := outage("prod", "shop", "B")
 	degraded.Severity = Warning
-	if lead := Incidents([]*Problem{degraded, recovered})[0].Lead(); lead != recovered {
+	lead := Incidents([]*Problem{degraded, recovered})[0].Lead()
+	if lead != recovered {
 		t.Errorf("%s leads, want %s", lead.Subject, recovered.Subject)
 	}
 }

@@ -306,7 +306,8 @@ func testProcessAction(t *testing.T, chromium context.Context) {
 	p.click("#processes tr:first-child button", "Disable")
 	p.see("dialog h2", "Disable 10.0.0.1:80?")
 	p.see("dialog .plan", "Afterwards, 2 of 3 processes of orders are available.")
-	if text := evaluate[string](p, `document.querySelector('dialog').innerText`); strings.Contains(text, "Undrain") || strings.Contains(text, "application's page") {
+	text := evaluate[string](p, `document.querySelector('dialog').innerText`)
+	if strings.Contains(text, "Undrain") || strings.Contains(text, "application's page") {
 		t.Errorf("the dialog offers other actions, or the page that is open:\n%s", text)
 	}
 	p.expectAccessible()

@@ -58,7 +58,8 @@ func TestManualInBrowser(t *testing.T) {
 
 	for _, folder := range []string{"zh-CN/", "zh-CN"} {
 		p.do(chromedp.Navigate(manual + folder))
-		if got := evaluate[string](p, `location.href`); got != manual+"zh-CN/README.md" {
+		got := evaluate[string](p, `location.href`)
+		if got != manual+"zh-CN/README.md" {
 			t.Errorf("%s leads to %s, want the Chinese index", folder, got)
 		}
 	}

@@ -64,7 +64,8 @@ func TestFailingApplicationsComeFirst(t *testing.T) {
 		{},
 	}
 	for i := range len(descending) - 1 {
-		if a, b := descending[i], descending[i+1]; compareUrgency(a, b) >= 0 {
+		a, b := descending[i], descending[i+1]
+		if compareUrgency(a, b) >= 0 {
 			t.Errorf("%+v does not precede %+v", a, b)
 		}
 	}
@@ -78,7 +79,8 @@ func TestFailingServicesComeFirst(t *testing.T) {
 		{Instances: 9, Healthy: 5, Problems: 4},
 	}
 	for i := range len(descending) - 1 {
-		if a, b := descending[i], descending[i+1]; rank(&a, ByProblems) <= rank(&b, ByProblems) {
+		a, b := descending[i], descending[i+1]
+		if rank(&a, ByProblems) <= rank(&b, ByProblems) {
 			t.Errorf("%+v does not precede %+v", a, b)
 		}
 	}

@@ -57,7 +57,8 @@ func TestSearchTakesNodesForMembers(t *testing.T) {
 	}
 	// Names that only begin with the word are no members.
 	for _, name := range []string{"Node.js", "NodePort"} {
-		if _, groups := cutSynonyms(fold(name)); len(groups) > 0 {
+		_, groups := cutSynonyms(fold(name))
+		if len(groups) > 0 {
 			t.Errorf("%s has the synonyms %q, want none", name, groups)
 		}
 	}
