@@ -113,7 +113,7 @@ func (f *File) Copy(from *File, name string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("in the source, %w", err)
 	}
-	return f.insert(f.respell(v.Name), spelled, want)
+	return f.insertYAML(f.respell(v.Name), spelled, want, from.innerDots(v.Name, want[0].keyPlace().key))
 }
 
 // spell returns how the format of f writes a new value.
@@ -130,7 +130,7 @@ func (f *File) insert(name, spelled string, want []entry) (*File, error) {
 		return nil, err
 	}
 	if f.isYAML() {
-		return f.insertYAML(name, spelled, want)
+		return f.insertYAML(name, spelled, want, nil)
 	}
 	return f.insertProperties(name, []string{f.propertyLine(name, spelled)}, want)
 }

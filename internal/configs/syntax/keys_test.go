@@ -204,3 +204,25 @@ func TestCopyKey(t *testing.T) {
 		t.Errorf("a copy over another value: got %v, want %v", err, ErrPresent)
 	}
 }
+
+// TestCopyKeepsTheTree has copies that Rollcall would read back correctly in other forms too, unlike Spring or a plain YAML library.
+func TestCopyKeepsTheTree(t *testing.T) {
+	const target = "props:\n  threads: 4\n"
+	for _, c := range []struct{ from, key, added string }{
+		{"d: &d {order: 1, id: x}\nl:\n- <<: *d\n  id: a\n", "l", "l:\n  - id: a\n    order: 1\n"},
+		{"a: &a {x: 1}\nb: &b {<<: *a, z: 2}\nc: &c {z: 3}\nl: [{<<: [*c, *b]}]", "l", "l: [{z: 3, x: 1}]\n"},
+		{"props:\n  sql.show: true\n", "props.sql.show", "  sql.show: true\n"},
+		{"props:\n  sql: {log: 1}\n  sql.show: true\n", "props.sql.show", "  sql.show: true\n"},
+		{"props:\n  sql.log: 1\n  sql: {show: true}\n", "props.sql.show", "  sql:\n    show: true\n"},
+		{"a.b:\n  c:\n    d.e: [1]\n", "a.b.c.d.e", "a.b:\n  c:\n    d.e: [1]\n"},
+		{"x: &x {worker.id: 1}\na:\n  b: {<<: *x}\n", "a.b.worker.id", "a:\n  b:\n    worker.id: 1\n"},
+		{"cors:\n  '[/**]': {max.age: 1}\n", "cors[/**].max.age", "cors:\n  \"[/**]\":\n    max.age: 1\n"},
+	} {
+		got, err := mustRead(t, asYAML, target).Copy(mustRead(t, asYAML, c.from), c.key)
+		if err != nil {
+			t.Errorf("%s from %q: %v", c.key, c.from, err)
+		} else if got.Content() != target+c.added {
+			t.Errorf("%s from %q: got %q, want %q", c.key, c.from, got.Content(), target+c.added)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package syntax
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -108,10 +109,7 @@ func (f *File) replaceYAML(e *entry, value string) (splice, error) {
 // spellingOf returns a value as another file can have it after the colon of a key without indentation.
 // A list with dashes begins with a line break.
 func (f *File) spellingOf(v Value, entries []entry) (string, error) {
-	place := entries[0].yaml
-	if v.List && place.list != nil {
-		place = place.list.yamlPlace
-	}
+	place := entries[0].keyPlace()
 	n := followAlias(place.node)
 	if place.renamed {
 		return "", errRenamed(v.Key)
@@ -162,9 +160,53 @@ func (f *File) respell(name string) string {
 	return joinParts(parent.name, parts)
 }
 
-// insertYAML adds a key at the end of its deepest existing parent.
-func (f *File) insertYAML(name, spelled string, want []entry) (*File, error) {
+// innerDots says which parts of a name continue a dotted key instead of beginning a level. It counts from the last
+// part, because another file may have some of the parents. For sql.show below props, the result is [true false false].
+func (f *File) innerDots(name string, key *yaml.Node) (inner []bool) {
+	for key != nil {
+		text := followAlias(key).Value
+		for i := range slices.Backward(namePart.FindAllString(text, -1)) {
+			inner = append(inner, i > 0)
+		}
+		name = strings.TrimSuffix(strings.TrimSuffix(name, text), ".")
+		key = f.keyAbove(name, key)
+	}
+	return inner
+}
+
+// keyAbove returns the key of the mapping that has a name and contains a key, or nil for a document.
+func (f *File) keyAbove(name string, key *yaml.Node) (above *yaml.Node) {
+	for i := range f.branches {
+		b := &f.branches[i]
+		if b.name != name || name == "" {
+			continue
+		}
+		if slices.Contains(followAlias(b.node).Content, key) {
+			return b.key
+		}
+		above = b.key // it may have the key through <<
+	}
+	return above
+}
+
+// joinDotted joins the last parts of a name as [File.innerDots] says.
+func joinDotted(parts []string, inner []bool) (levels []string) {
+	for i, part := range parts {
+		fromEnd := len(parts) - 1 - i
+		if i > 0 && fromEnd < len(inner) && inner[fromEnd] {
+			levels[len(levels)-1] = joinName(levels[len(levels)-1], part)
+		} else {
+			levels = append(levels, part)
+		}
+	}
+	return levels
+}
+
+// insertYAML adds a key at the end of its deepest existing parent. Below that, a copied key keeps the levels of its
+// source, which inner describes, because only Spring takes sql.show and a show below sql for the same key.
+func (f *File) insertYAML(name, spelled string, want []entry, inner []bool) (*File, error) {
 	parent, parts := f.parentOf(name)
+	parts = joinDotted(parts, inner)
 	insertAt := func(offset, indent int, filled *branch) (*File, error) {
 		key := Key{name, strings.Count(f.text[:offset], "\n") + 1}
 		return f.apply(f.newLines(offset, f.yamlLines(indent, parts, spelled)), edit{Key: key, want: want, filled: filled})

@@ -26,6 +26,14 @@ type branch struct {
 	yamlPlace
 }
 
+// keyPlace returns the place of the key that e belongs to: that of its list, or its own.
+func (e *entry) keyPlace() yamlPlace {
+	if list := e.yaml.list; list != nil {
+		return list.yamlPlace
+	}
+	return e.yaml
+}
+
 // readYAML fills in the entries and branches.
 func (f *File) readYAML() error {
 	documents, err := parseUnchanged(f.text)
@@ -129,18 +137,12 @@ func (f *File) flattenMapping(b branch, mapping *yaml.Node, seen map[scalar]bool
 	var merged []*yaml.Node
 	for pair := range slices.Chunk(mapping.Content, 2) {
 		key, value := followAlias(pair[0]), followAlias(pair[1])
-		read := scalar{"!!str", key.Value}
-		if isPlain(key) {
-			read = resolve(key.Value)
-		}
+		read := readKey(key)
 		switch {
 		case key.Kind != yaml.ScalarNode:
 			return fmt.Errorf("line %d has a mapping or a list in place of a key", key.Line)
 		case key.Tag == "!!merge":
-			sources := []*yaml.Node{value}
-			if value.Kind == yaml.SequenceNode {
-				sources = value.Content
-			}
+			sources := mergeSources(value)
 			f.room.take(len(sources) * nodeBytes)
 			merged = append(merged, sources...)
 		case seen[read]:
@@ -166,6 +168,40 @@ func (f *File) flattenMapping(b branch, mapping *yaml.Node, seen map[scalar]bool
 		}
 	}
 	return nil
+}
+
+// readKey returns the form in which the keys of one mapping are compared.
+func readKey(key *yaml.Node) scalar {
+	if isPlain(key) {
+		return resolve(key.Value)
+	}
+	return scalar{"!!str", key.Value}
+}
+
+// mergeSources returns the mappings that the value of << names.
+func mergeSources(value *yaml.Node) []*yaml.Node {
+	if value.Kind == yaml.SequenceNode {
+		return value.Content
+	}
+	return []*yaml.Node{value}
+}
+
+// mergedPairs returns the keys and values of a mapping, followed by those that it merges. It skips the keys in seen.
+func mergedPairs(mapping *yaml.Node, seen map[scalar]bool) (pairs []*yaml.Node) {
+	var merged []*yaml.Node
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		switch key := followAlias(pair[0]); {
+		case key.Tag == "!!merge":
+			merged = append(merged, mergeSources(followAlias(pair[1]))...)
+		case !seen[readKey(key)]:
+			seen[readKey(key)] = true
+			pairs = append(pairs, pair...)
+		}
+	}
+	for _, source := range merged {
+		pairs = append(pairs, mergedPairs(followAlias(source), seen)...)
+	}
+	return pairs
 }
 
 func joinName(parent, key string) string {
@@ -195,7 +231,7 @@ func (f *File) encodeList(key Key, entries []entry) (string, error) {
 	return f.encodeYAML(list.node)
 }
 
-// standalone returns a copy of a node without comments, anchors and aliases. It is incomplete if the room runs out.
+// standalone returns a copy of a node without comments, anchors, aliases and merges. It is incomplete if the room runs out.
 func standalone(n *yaml.Node, depth int, r *room) *yaml.Node {
 	n = followAlias(n)
 	if !r.take(depth*defaultIndent*(strings.Count(n.Value, "\n")+1) + len(n.Value)) {
@@ -208,7 +244,11 @@ func standalone(n *yaml.Node, depth int, r *room) *yaml.Node {
 	if n.Style == yaml.FoldedStyle { // the library adds line breaks to folded texts
 		copied.Style = yaml.LiteralStyle
 	}
-	for _, child := range n.Content {
+	children := n.Content
+	if n.Kind == yaml.MappingNode { // Spring reads << only before an alias, and fails if the mapping is written out
+		children = mergedPairs(n, map[scalar]bool{})
+	}
+	for _, child := range children {
 		copied.Content = append(copied.Content, standalone(child, depth+1, r))
 	}
 	return copied
