@@ -3,6 +3,7 @@ package cli
 import (
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -38,18 +39,125 @@ func TestConfigSetKey(t *testing.T) {
 	w.runDiscreetly("config get o.yaml --key=", exitUsage, "--key is empty")
 }
 
-func TestConfigSetKeyKeepsConcurrentPublish(t *testing.T) {
+// asNacos returns a workplace whose server lacks the operator API. before sees each request first.
+func (w *workplace) asNacos(before func(*http.Request)) *workplace {
+	return w.with("ROLLCALL_SERVER=" + w.proxy(func(r *http.Request) int {
+		if strings.Contains(r.URL.Path, "/rollcall/") {
+			return http.StatusNotFound
+		}
+		before(r)
+		return 0
+	}).URL)
+}
+
+func TestConfigKeysKeepConcurrentPublish(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		command, meanwhile, want string
+		code                     int
+	}{
+		{"set-key o.properties a=2", "a=1\nb=2\n", "a=2\nb=2\n", exitOK},
+		{"delete-key o.properties a", "a=1\nb=2\n", "b=2\n", exitOK},
+		{"copy s.properties o.properties --key c", "a=1\nb=2\n", "a=1\nb=2\nc=1\n", exitOK},
+		{"set-key o.properties a=2", "a=3\nb=1\n", "a=3\nb=1\n", exitFailed},
+		{"delete-key o.properties a", "a=3\nb=1\n", "a=3\nb=1\n", exitFailed},
+	} {
+		w := newWorkplace(t)
+		w.pipe("c=1\n", "config publish s.properties", exitOK)
+		w.pipe("a=1\nb=1\n", "config publish o.properties", exitOK)
+		proxy := w.proxy(func(r *http.Request) int {
+			if r.Method == http.MethodPost {
+				w.pipe(c.meanwhile, "config publish o.properties", exitOK)
+			}
+			return 0
+		})
+		texts := []string{"version 3"}
+		if c.code == exitFailed {
+			texts = []string{"is at version 2", `the key "a" has changed`, "run the command again"}
+		}
+		w.run("config "+c.command+" -s "+proxy.URL, c.code, texts...)
+		w.wantContent("o.properties", c.want)
+	}
+}
+
+func TestConfigKeysKeepConcurrentPublishInNacos(t *testing.T) {
+	t.Parallel()
+	for _, attributes := range []string{"", " --description kept"} { // with attributes, the command compares the contents itself
+		w := newWorkplace(t)
+		w.pipe("a=1\nb=1\n", "config publish o.properties"+attributes, exitOK)
+		var reads atomic.Int32
+		w.asNacos(func(r *http.Request) {
+			isRead := r.Method == http.MethodGet && r.URL.Query().Get("dataId") == "o.properties"
+			if isRead && reads.Add(1) == 2 || r.Method == http.MethodPost && attributes == "" {
+				w.pipe("a=1\nb=2\n", "config publish o.properties", exitOK)
+			}
+		}).run("config delete-key o.properties a", exitOK, "updated", "see docs/config-commands.md")
+		w.wantContent("o.properties", "b=2\n")
+	}
+}
+
+func TestConfigDeleteKey(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t)
-	w.pipe("a=1\n", "config publish o.properties", exitOK)
-	proxy := w.proxy(func(r *http.Request) int {
-		if r.Method == http.MethodPost {
-			w.pipe("a=1\nb=2\n", "config publish o.properties", exitOK)
-		}
-		return 0
-	})
-	w.run("config set-key o.properties a=2 -s "+proxy.URL, exitFailed, "is at version 2", "run the command again")
-	w.wantContent("o.properties", "a=1\nb=2\n")
+	w.pipe("a: hush\nb: ${a}\n# why\ncache:\n  ttl: hush\n  size: 1\nhosts: [hush]\n", "config publish o.yaml", exitOK)
+	w.run("config delete-key o.yaml cache.ttl --dry-run", exitDiffers, "-  ttl: hush")
+	w.runDiscreetly("config delete-key o.yaml cache.ttl cache.tll", exitFailed, `no key "cache.tll"`, "Nothing was changed")
+	w.runDiscreetly("config delete-key o.yaml a", exitFailed, `used by the key "b"`, "config edit o.yaml")
+	w.runDiscreetly("config delete-key o.yaml hosts[0]", exitFailed, "only as a whole", "config edit o.yaml")
+	w.runDiscreetly("config delete-key o.yaml a=hush", exitUsage, "without its value")
+	w.runDiscreetly("config delete-key o.yaml a a", exitUsage, "twice")
+	w.runDiscreetly("config delete-key --wait o.yaml cache.ttl cache.size", exitOK, "updated o.yaml, version 2", "#what-a-rollback-cannot-undo")
+	w.runDiscreetly("config delete-key --json o.yaml a b", exitOK, `"version": 3`)
+	w.wantContent("o.yaml", "hosts: [hush]\n")
+	w.runDiscreetly("config history o.yaml", exitOK, "deleted cache.ttl, cache.size")
+}
+
+func TestConfigKeysInLists(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("routes:\n- uri: hush\n- uri: hush\n", "config publish -n test o.yaml", exitOK)
+	w.pipe("routes:\n- uri: hush\n", "config publish o.yaml", exitOK)
+	const diff, carry = "config diff --keys --from-namespace test", "config copy -n test o.yaml --to-namespace prod --key "
+	w.runDiscreetly(diff, exitOK, "differs (2 items in test, 1 in prod)")
+	w.runDiscreetly(diff+" --json", exitOK, `"source": 2`)
+	for _, refused := range []string{carry + "routes", carry + "routes[1]", "config set-key o.yaml routes[1].uri=x", "config set-key --add o.yaml routes[1].uri=x"} {
+		w.runDiscreetly(refused, exitFailed, "config edit")
+	}
+	w.runDiscreetly("config set-key o.yaml routes[0].uri=lb://orders", exitOK, "version 2")
+	w.wantContent("o.yaml", "routes:\n- uri: lb://orders\n")
+}
+
+func TestConfigKeysInOtherSpellings(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("myDb:\n  k: hush\n", "config publish -n test o.yaml", exitOK)
+	w.pipe("my-db:\n  a: hush\n", "config publish o.yaml", exitOK)
+	w.pipe("aGVsbG8=", "config publish cipher-a.yaml", exitOK) // cannot hide a missing key, because test lacks it
+	const diff, carry = "config diff --keys --from-namespace test", "config copy -n test --to-namespace prod "
+	const note = "has myDb.k as my-db.k"
+	w.runDiscreetly(diff, exitDiffers, "myDb.k", "the keys of cipher-a.yaml are not listed")
+	w.runDiscreetly(carry+"o.yaml --key myDb.k", exitOK, "updated", note)
+	w.runDiscreetly(carry+"o.yaml --key myDb.k", exitOK, "unchanged", note)
+	w.runDiscreetly(diff, exitOK, note)
+
+	w.pipe("group.order-tx=hush\n", "config publish -n test c.properties", exitOK)
+	w.pipe("group.order_tx=hush\n", "config publish c.properties", exitOK)
+	w.runDiscreetly(diff, exitDiffers, "group.order-tx  spelled group.order_tx in prod", "1 spelled differently")
+	w.runDiscreetly(diff+" --json", exitDiffers, `"targetKey": "group.order_tx"`)
+	w.runDiscreetly(carry+"c.properties --key group.order-tx", exitFailed, "spelled differently", "config edit")
+	w.run("config get c.properties --key group.orderTx", exitOK, "hush")
+}
+
+func TestConfigKeyNotes(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("ratio: 0.5\n---\nspring.config.activate.on-profile: dev\npool: 5\n", "config publish o.yaml", exitOK)
+	for _, number := range []string{"0.10", "0.1"} {
+		w.run("config set-key o.yaml ratio="+number, exitOK, "read as text: ratio", "config edit")
+	}
+	for _, command := range []string{"set-key o.yaml --add pool=50", "get o.yaml --key pool", "delete-key o.yaml pool"} {
+		w.run("config "+command, exitOK, "documents for profiles; pool is in line 4")
+	}
 }
 
 func TestConfigKeysBetweenNamespaces(t *testing.T) {
@@ -63,12 +171,8 @@ func TestConfigKeysBetweenNamespaces(t *testing.T) {
 			w.pipe("db.host=hush-prod\n", "config publish p.properties", exitOK)
 			w.pipe("{}", "config publish flags.json", exitOK)
 			if kind == "Nacos" {
-				w = w.with("ROLLCALL_SERVER=" + w.proxy(func(r *http.Request) int {
-					if strings.Contains(r.URL.Path, "/rollcall/") {
-						return http.StatusNotFound
-					}
-					return 0
-				}).URL)
+				w = w.asNacos(func(*http.Request) {})
+				w.run("config set-key o.yaml extra=1 --steps 50%", exitFailed, "--steps needs Rollcall")
 				w.run("config set-key o.yaml extra=1 --wait", exitFailed, "nothing was changed")
 			}
 			const diff, carry = "config diff --keys --from-namespace test", "config copy -n test o.yaml --to-namespace prod --key cache.ttl"
@@ -84,6 +188,7 @@ func TestConfigKeysBetweenNamespaces(t *testing.T) {
 			w.runDiscreetly(diff+" --json", exitOK, `"onlyInSource": 0`)
 			w.runDiscreetly("config search --key db.host --json", exitOK, `"key": "db.host"`)
 
+			w.pipe("a: 1", "config publish -n test broken.yaml", exitOK)
 			w.pipe("a: [hush", "config publish broken.yaml --force", exitOK)
 			w.runDiscreetly(diff, exitFailed, "skipped broken.yaml: invalid YAML", "differs")
 			w.runDiscreetly("config search --key db.host", exitFailed, "skipped broken.yaml", "o.yaml:1: db.host\np.properties:1: db.host\n")

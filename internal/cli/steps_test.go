@@ -240,3 +240,54 @@ func TestRolloutWaitsForAClientThatStartsBroken(t *testing.T) {
 	rollout.waitFor("does not pass its check")
 	w.wantContent("o.yaml", "a: 1")
 }
+
+func TestSetKeyInSteps(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("a: 1 # why\nb: 1\n", "config publish o.yaml", exitOK)
+	const set = "config set-key o.yaml --steps 25% --observe 0s "
+	w.run(set+"a=2", exitFailed, "no gRPC client listens", "Omit --steps")
+	w.run("config set-key o.yaml a=2 --hold 1s", exitUsage, "need --steps")
+	broken := w.startWebApps(4)
+	w.run(set+"a=2 --dry-run", exitDiffers, "+a: 2 # why")
+	w.run(set+"a=1", exitOK, "already has this content")
+	w.run(set+"a=broken --hold 1h"+bothChecks, exitFailed, "rolled back")
+	if n := broken.Load(); n != 1 {
+		t.Errorf("%d of 4 applications got the broken value, want 1", n)
+	}
+	w.run(set+"a=2 --hold 0s --json", exitOK, `"state": "promoted"`)
+	w.run(set+"a=3 --hold 0s --diff", exitOK, "+a: 3 # why", "promoted")
+	w.wantContent("o.yaml", "a: 3 # why\nb: 1\n")
+	w.run("config history o.yaml", exitOK, "set a")
+}
+
+// TestSetKeyInStepsKeepsHotfix publishes a hotfix before each request of a rollout in turn.
+func TestSetKeyInStepsKeepsHotfix(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("a: 1\n", "config publish o.yaml", exitOK)
+	w.startWebApps(2)
+	for i, c := range []struct {
+		path, want string
+		hasRelease bool
+	}{
+		{"/config/status", "nothing was published", false},
+		{"/configs/apply", "nothing was published", false},
+		{"/config/promote", "would undo", true},
+	} {
+		hotfix := fmt.Sprintf("a: 1\nhotfix: %d\n", i)
+		proxy := w.proxy(func(r *http.Request) int {
+			if strings.HasSuffix(r.URL.Path, c.path) {
+				w.pipe(hotfix, "config publish o.yaml", exitOK)
+			}
+			return 0
+		})
+		w.run("config set-key o.yaml a=2 --steps 50% --hold 0s -s "+proxy.URL, exitFailed, c.want)
+		refusal := "has no gray release"
+		if c.hasRelease {
+			refusal = "undo"
+		}
+		w.run("config promote o.yaml", exitFailed, refusal)
+		w.wantContent("o.yaml", hotfix)
+	}
+}

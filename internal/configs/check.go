@@ -19,10 +19,12 @@ const (
 	maxTag       = 16
 	maxTags      = 5
 	maxTagsEntry = 64
-	maxMessage   = 1024
 	maxLabel     = 256
 	maxLongText  = 32768
 )
+
+// MaxMessage limits the message of a version, in characters.
+const MaxMessage = 1024
 
 // CheckKey returns an error unless the names are valid as in Nacos 1.4.8: letters and digits of
 // any script, and "_-.:". Its Param is "dataId", "group" or "namespace", and its code is
@@ -138,7 +140,7 @@ func (s *Store) CheckChange(c *catalog.Change) error {
 
 func (s *Store) checkValues(c *catalog.Change) error {
 	if o := c.Original; o != nil {
-		if err := checkTexts(text{"src_user", &o.By, maxLabel}, text{"message", &o.Message, maxMessage}); err != nil {
+		if err := checkTexts(text{"src_user", &o.By, maxLabel}, text{"message", &o.Message, MaxMessage}); err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // PlanErase returns what [Store.Erase] would erase now, or its error.
 func (s *Store) PlanErase(ctx context.Context, e catalog.Erase) (catalog.Erasure, error) {
-	if err := checkTexts(text{"message", &e.Message, maxMessage}); err != nil {
+	if err := checkTexts(text{"message", &e.Message, MaxMessage}); err != nil {
 		return catalog.Erasure{}, err
 	}
 	if err := s.CheckHold(); err != nil { // the restore that ends a hold would bring the contents back

@@ -47,13 +47,7 @@ last step.
 	cmd.Flags().BoolVar(&options.prune, "prune", false, "Delete configurations whose files were removed. Applies only to configurations that the folder owns.")
 	steps := addStepFlags(cmd, "")
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) (err error) {
-		if cmd.Flags().Changed("steps") {
-			f.wait = true
-			options.stepper, err = s.newStepper(cmd, f, steps)
-		} else if slices.ContainsFunc([]string{"hold", "keep", "check-url", "check-command"}, cmd.Flags().Changed) {
-			err = program.Usagef("--hold, --keep, --check-url and --check-command need --steps, such as --steps 10%%,50%%")
-		}
-		if err != nil {
+		if options.stepper, err = s.optionalStepper(cmd, f, steps); err != nil {
 			return err
 		}
 		return s.applyFolder(ctx, args[0], options, f)

@@ -33,8 +33,8 @@ func Command(p *program.Process) *cobra.Command {
 		Long: `Read and change the configurations of applications. NAME is DATAID or GROUP/DATAID. The default
 group is DEFAULT_GROUP. Without a subcommand, "config" lists the configurations of the namespace.
 
-These subcommands also work with Nacos: list, get, search, watch, publish, edit, set-key, copy,
-delete, export, import and diff.`,
+These subcommands also work with Nacos: list, get, search, watch, publish, edit, set-key,
+delete-key, copy, delete, export, import and diff.`,
 		Example: `  rollcall config export -n prod ./prod                      # export a namespace to a folder
   rollcall config apply -n prod --dry-run ./prod             # see what the folder would change
   rollcall config publish --wait orders.yaml ./orders.yaml   # publish, and wait for the clients
@@ -48,7 +48,9 @@ delete, export, import and diff.`,
 		subs  []*cobra.Command
 	}{
 		{"Read:", []*cobra.Command{listCommand(p), getCommand(p), searchCommand(p), historyCommand(p), diffCommand(p), statusCommand(p), watchCommand(p)}},
-		{"Change:", []*cobra.Command{publishCommand(p), editCommand(p), setKeyCommand(p), copyCommand(p), deleteCommand(p), rollbackCommand(p), eraseCommand(p)}},
+		{"Change:", []*cobra.Command{
+			publishCommand(p), editCommand(p), setKeyCommand(p), deleteKeyCommand(p), copyCommand(p), deleteCommand(p), rollbackCommand(p), eraseCommand(p),
+		}},
 		{"Change step by step:", []*cobra.Command{rolloutCommand(p), promoteCommand(p), abortCommand(p)}},
 		{"Folders and archives:", []*cobra.Command{applyCommand(p), exportCommand(p), importCommand(p)}},
 	} {

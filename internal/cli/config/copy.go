@@ -26,8 +26,11 @@ copied. NEWNAME is DATAID, GROUP/DATAID or NAMESPACE/GROUP/DATAID. Omitted parts
 the original. If the new name exists, the command fails unless you add --overwrite.
 
 With --key, add only the named keys to an existing YAML or properties configuration, which keeps its
-other lines and its attributes. A key that the target has with another value is an error. --diff and
---dry-run print values, including those in neighbouring lines, which may be secrets.`,
+other lines and its attributes. Whole lists and multi-line values can be copied. A key that the target
+has with another value or in another spelling is an error, and so is a file whose documents use
+profiles. If someone else publishes other keys meanwhile, the command edits the newer version.
+
+--diff and --dry-run print values, including those in neighbouring lines, which may be secrets.`,
 		Example: `  rollcall config copy orders.yaml refunds.yaml
   rollcall config copy orders.yaml --to-group SHOP
   rollcall config copy -n test orders.yaml --to-namespace prod --overwrite --dry-run
@@ -153,9 +156,8 @@ func (s *session) replace(ctx context.Context, f *changeFlags, d *draft, current
 
 // defaultMessage sets the message unless the user has given one. Nacos stores no messages.
 func (s *session) defaultMessage(f *changeFlags, text string) {
-	const most = 1024 // characters; a server refuses a longer message
 	if f.message == "" && !s.nacos {
-		f.message = fmt.Sprintf("%.*s", most, table.Printable(text))
+		f.message = fmt.Sprintf("%.*s", configs.MaxMessage, table.Printable(text))
 	}
 }
 

@@ -40,8 +40,10 @@ The exit code is 3 if there are differences, and 1 if a file has a syntax error.
 versions do not affect the exit code.
 
 With --keys, the last three forms compare the keys of YAML and properties, and print no values. The
-exit code is then 3 only if the other side has keys that this side lacks, and 1 if a YAML or
-properties configuration cannot be read. In properties, a stray line counts as a key and is printed.`,
+exit code is then 3 only if this side lacks keys of the other side, or spells them differently, as
+in max-size and maxSize. If only a parent is spelled differently, there is a note. A list is one key,
+so missing items count as a different value. The exit code is 1 if the keys of a configuration that
+the other side has cannot be read. In properties, a stray line counts as a key and is printed.`,
 		Example: `  rollcall config diff orders.yaml
   rollcall config diff -n prod ./prod
   rollcall config diff -n prod --from-namespace staging

@@ -18,6 +18,8 @@ const (
 	onlyInSource = "onlyInSource"
 	onlyInTarget = "onlyInTarget"
 	differs      = "differs"
+	// spelledDifferently is for a key whose last part the target spells differently. It counts as missing.
+	spelledDifferently = "spelledDifferently"
 )
 
 // keyComparison is the result of diff --keys.
@@ -34,20 +36,71 @@ type keyDifference struct {
 	opsv1.ConfigKey        // of the target
 	Key             string `json:"key"`
 	State           string `json:"state"`
+	// TargetKey is the target's spelling of a key in the state spelledDifferently.
+	TargetKey string `json:"targetKey,omitempty"`
+	// Items is set for two lists of different lengths.
+	Items *listLengths `json:"items,omitempty"`
 }
 
-func (r *keyComparison) addAll(config opsv1.ConfigKey, state string, names []string) {
-	r.Counts[state] += len(names)
-	for _, name := range names {
-		r.Differences = append(r.Differences, keyDifference{config, name, state})
+type listLengths struct {
+	Source int `json:"source"`
+	Target int `json:"target"`
+}
+
+// addAll adds the differences of one configuration.
+func (r *keyComparison) addAll(config opsv1.ConfigKey, c *syntax.Comparison) {
+	add := func(d keyDifference) {
+		d.ConfigKey = config
+		r.Counts[d.State]++
+		r.Differences = append(r.Differences, d)
 	}
+	for _, name := range c.OnlyInSource {
+		add(keyDifference{Key: name, State: onlyInSource})
+	}
+	for _, pair := range c.OtherSpelling {
+		add(keyDifference{Key: pair.Source, State: spelledDifferently, TargetKey: pair.Target})
+	}
+	for _, name := range c.OnlyInTarget {
+		add(keyDifference{Key: name, State: onlyInTarget})
+	}
+	for _, pair := range c.Different {
+		d := keyDifference{Key: pair.Target, State: differs}
+		if pair.SourceItems != pair.TargetItems {
+			d.Items = &listLengths{pair.SourceItems, pair.TargetItems}
+		}
+		add(d)
+	}
+}
+
+// describe returns the state of a key in words.
+func (r *keyComparison) describe(d *keyDifference) string {
+	switch {
+	case d.State == onlyInSource:
+		return "only in " + r.Source
+	case d.State == onlyInTarget:
+		return "only in " + r.Target
+	case d.State == spelledDifferently:
+		return "spelled " + d.TargetKey + " in " + r.Target
+	case d.Items != nil:
+		return fmt.Sprintf("%s (%s in %s, %d in %s)", differs, count(d.Items.Source, "item"), r.Source, d.Items.Target, r.Target)
+	}
+	return differs
+}
+
+func (r *keyComparison) summary() string {
+	text := fmt.Sprintf("%s only in %s, %d only in %s, %d with different values",
+		count(r.Counts[onlyInSource], "key"), r.Source, r.Counts[onlyInTarget], r.Target, r.Counts[differs])
+	if n := r.Counts[spelledDifferently]; n > 0 {
+		text += fmt.Sprintf(", %d spelled differently", n)
+	}
+	return text
 }
 
 // diffKeys prints the keys that differ between two sides.
 func (s *session) diffKeys(ctx context.Context, both *sides) error {
 	r := &keyComparison{
 		Source: both.sourceLabel, Target: both.targetLabel,
-		Differences: []keyDifference{}, Counts: map[string]int{onlyInSource: 0, onlyInTarget: 0, differs: 0},
+		Differences: []keyDifference{}, Counts: map[string]int{onlyInSource: 0, onlyInTarget: 0, differs: 0, spelledDifferently: 0},
 	}
 	all := snapshot{}
 	for key := range both.source {
@@ -65,18 +118,17 @@ func (s *session) diffKeys(ctx context.Context, both *sides) error {
 	if both.named && len(r.OtherFormats) > 0 {
 		return fmt.Errorf("%s: %w; omit --keys to compare the texts", s.name(r.OtherFormats[0]), syntax.ErrNoKeys)
 	}
-	words := map[string]string{onlyInSource: "only in " + r.Source, onlyInTarget: "only in " + r.Target, differs: differs}
 	err := s.Show(r, func(w io.Writer) {
 		if len(r.Differences) > 0 {
 			table.Row(w, "CONFIGURATION", "KEY", "STATE")
 		}
-		for _, d := range r.Differences {
-			table.Row(w, s.name(d.ConfigKey), d.Key, words[d.State])
+		for i := range r.Differences {
+			d := &r.Differences[i]
+			table.Row(w, s.name(d.ConfigKey), d.Key, r.describe(d))
 		}
 	})
-	s.note("%s %s, %d %s, %d with different values",
-		count(r.Counts[onlyInSource], "key"), words[onlyInSource], r.Counts[onlyInTarget], words[onlyInTarget], r.Counts[differs])
-	if err := cmp.Or(err, s.reportSkips(&r.skips)); err != nil || r.Counts[onlyInSource] == 0 {
+	s.note("%s", r.summary())
+	if err := cmp.Or(err, s.reportSkips(&r.skips)); err != nil || r.Counts[onlyInSource]+r.Counts[spelledDifferently] == 0 {
 		return err
 	}
 	return program.ErrDiffers
@@ -109,9 +161,12 @@ func (s *session) compareKeys(ctx context.Context, r *keyComparison, source, tar
 			return new(syntax.File)
 		}
 		file, err := readKeys(c.DataID, &c.ConfigVersion)
-		if err != nil {
+		switch {
+		case err != nil && source.MD5 == "": // without a source, no key can be missing
+			s.note("note: the keys of %s are not listed: %v", s.name(c.ConfigKey), err)
+		case err != nil:
 			r.Skipped = append(r.Skipped, skipped{c.ConfigKey, fmt.Sprintf("%v (in %s)", err, label)})
-		} else if file.ProfileLine() != 0 {
+		case file.ProfileLine() != 0:
 			s.note("note: %s has documents for profiles; a key counts as present if any document has it", s.name(c.ConfigKey))
 		}
 		return file
@@ -120,8 +175,9 @@ func (s *session) compareKeys(ctx context.Context, r *keyComparison, source, tar
 	if from == nil || to == nil {
 		return
 	}
-	lacking, extra, different := syntax.CompareKeys(from, to)
-	r.addAll(target.ConfigKey, onlyInSource, lacking)
-	r.addAll(target.ConfigKey, onlyInTarget, extra)
-	r.addAll(target.ConfigKey, differs, different)
+	comparison := syntax.CompareKeys(from, to)
+	r.addAll(target.ConfigKey, &comparison)
+	for _, pair := range comparison.OtherParent {
+		s.noteOtherParent(target.ConfigKey, pair)
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/configs/keyedit"
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
 )
 
@@ -24,12 +25,20 @@ func addKeyFlag(cmd *cobra.Command, usage string) *string {
 	return name
 }
 
+func contentOf(dataID string, v *opsv1.ConfigVersion) keyedit.Content {
+	return keyedit.Content{DataID: dataID, Type: v.Type, DataKey: v.DataKey, Text: v.Content}
+}
+
 // readKeys parses a version of a configuration.
 func readKeys(dataID string, v *opsv1.ConfigVersion) (*syntax.File, error) {
-	if syntax.HasKeys(v.Type, dataID) && isEncrypted(dataID, v.DataKey) {
-		return nil, errors.New("the content is encrypted, so its keys cannot be read")
+	return contentOf(dataID, v).Read()
+}
+
+// noteProfiles says where a key is if the file has profiles, because the key may then apply to only one of them.
+func (s *session) noteProfiles(file *syntax.File, name string) {
+	if found := file.Search(name); len(found) > 0 && file.ProfileLine() != 0 {
+		s.note("note: the file has documents for profiles; %s is in line %d, and applies only where that document is active", name, found[0].Line)
 	}
-	return syntax.ReadKeys(v.Type, dataID, v.Content)
 }
 
 // foundKey is a key in the output of --json.
@@ -62,6 +71,7 @@ func (s *session) showKey(c *opsv1.Config, name string) error {
 	if v.Name != name {
 		s.note("note: line %d spells the key %s", v.Line, v.Name)
 	}
+	s.noteProfiles(file, v.Name)
 	if v.Rewritten {
 		s.note("note: the value in line %d has no quotes, so Spring reads it as a number or boolean and spells it differently", v.Line)
 	}

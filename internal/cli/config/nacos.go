@@ -147,6 +147,9 @@ func (s *session) checkNacosFlags(f *changeFlags, d *draft) error {
 	return nil
 }
 
+// errChangedMeanwhile is matched by the error for a conflict that the command has found itself, before it published.
+var errChangedMeanwhile = errors.New("has changed meanwhile")
+
 func (s *session) nacosPublish(ctx context.Context, f *changeFlags, d *draft, current *opsv1.Config) (*opsv1.ConfigOutcome, error) {
 	if err := s.checkNacosFlags(f, d); err != nil {
 		return nil, err
@@ -180,7 +183,7 @@ func (s *session) nacosPublish(ctx context.Context, f *changeFlags, d *draft, cu
 	}
 	if d.ifUnchanged {
 		if now, err := s.lookUp(ctx, d.ConfigKey); err != nil || now.MD5 != current.MD5 {
-			return nil, cmp.Or(err, fmt.Errorf("%s has changed meanwhile", s.name(d.ConfigKey)))
+			return nil, cmp.Or(err, fmt.Errorf("%s %w", s.name(d.ConfigKey), errChangedMeanwhile))
 		}
 	}
 	version.Type = typ

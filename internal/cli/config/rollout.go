@@ -73,11 +73,8 @@ continue, or finish with "config promote" or "config abort".`,
 		if err != nil {
 			return err
 		}
-		r := s.newRollout(f, d)
-		if err = r.runAlone(ctx, st); s.JSON && r.result.State != "" {
-			return cmp.Or(err, s.Show(&r.result, nil))
-		}
-		return err
+		instead := fmt.Sprintf("Use `%s` instead, and add --gray addresses=IP to select clients", s.hint("publish", key, []string{"--wait"}, "FILE"))
+		return s.newRollout(f, d).runAlone(ctx, st, instead)
 	})
 }
 
@@ -93,6 +90,9 @@ type rollout struct {
 	*session
 	flags *changeFlags
 	draft *draft
+	// edited is the version from which the draft was made, or nil for a file. The rollout begins only while that version is
+	// the normal one, because the server would not notice that a promotion undoes an earlier publish.
+	edited *opsv1.Config
 
 	base         int64 // the normal version at the start, or 0
 	release      int64 // the current version of the gray release, or 0
@@ -133,15 +133,21 @@ func (s *session) say(format string, args ...any) {
 	fmt.Fprintf(out, "%s %s\n", time.Now().UTC().Format(time.TimeOnly), fmt.Sprintf(format, args...))
 }
 
-// runAlone is `config rollout`.
-func (r *rollout) runAlone(ctx context.Context, st *stepper) error {
+// runAlone rolls out one configuration, and prints the result. instead is the advice if no client can test it.
+func (r *rollout) runAlone(ctx context.Context, st *stepper, instead string) error {
+	err := r.prepareAndRun(ctx, st, instead)
+	if r.JSON && r.result.State != "" {
+		return cmp.Or(err, r.Show(&r.result, nil))
+	}
+	return err
+}
+
+func (r *rollout) prepareAndRun(ctx context.Context, st *stepper, instead string) error {
 	key := r.draft.ConfigKey
 	switch err := r.prepare(ctx); {
 	case errors.Is(err, errNoTesters):
 		return fmt.Errorf("no gRPC client listens to %s, so a rollout would test nothing. "+
-			"Mirrors, clients of other gray releases and clients in networks in maintenance are not counted. "+
-			"Use `%s` instead, and add --gray addresses=IP to select clients",
-			r.name(key), r.hint("publish", key, []string{"--wait"}, "FILE"))
+			"Mirrors, clients of other gray releases and clients in networks in maintenance are not counted. %s", r.name(key), instead)
 	case err != nil:
 		return err
 	case r.result.State == opsv1.ConfigUnchanged:
@@ -183,6 +189,9 @@ func (r *rollout) prepare(ctx context.Context) error {
 	}
 	r.base = normal.Version
 	switch {
+	case r.edited != nil && r.edited.Version != normal.Version:
+		return fmt.Errorf("nothing was published, because %s has published version %d of %s meanwhile; run the command again",
+			table.Printable(formatAuthor(normal.Author)), normal.Version, r.name(key))
 	case gray != nil && gray.MD5 != sum:
 		return fmt.Errorf("%s has an unfinished rollout with different content; see `%s`", r.name(key), r.hint("status", key, nil))
 	case gray != nil && gray.OvertakenBy != 0:
@@ -317,7 +326,7 @@ func (r *rollout) publishStep(ctx context.Context, percent int) error {
 	d.IfVersion = new(r.release)
 	f := *r.flags
 	f.message = cmp.Or(f.message, "rollout")
-	done, err := r.publish(ctx, &f, &d, r.status.Config)
+	done, err := r.publishRelease(ctx, &f, &d)
 	if err != nil {
 		return err
 	}
@@ -325,6 +334,25 @@ func (r *rollout) publishStep(ctx context.Context, percent int) error {
 	r.result.State = stateUnfinished
 	r.result.Percent = percent
 	return nil
+}
+
+// publishRelease publishes the draft of a step. The first checks can take minutes, so an edited text gets its gray
+// release in one request with an unchanged publish of the edited version, whose condition then holds for both.
+func (r *rollout) publishRelease(ctx context.Context, f *changeFlags, d *draft) (*opsv1.ConfigOutcome, error) {
+	if r.edited == nil || r.release != 0 {
+		return r.publish(ctx, f, d, r.status.Config)
+	}
+	unchanged := &draft{ConfigChange: opsv1.ConfigChange{ConfigKey: d.ConfigKey, Content: r.edited.Content, IfVersion: &r.edited.Version}, file: d.file}
+	done, err := r.write(ctx, f.request(), d, unchanged)
+	switch {
+	case isConflict(err):
+		return nil, fmt.Errorf("%w; nothing was published, so run the command again", err)
+	case err != nil:
+		return nil, err
+	case len(done.Outcomes) == 0:
+		return nil, r.ReadError(ctx, errors.New("the response contains no result"))
+	}
+	return &done.Outcomes[0], nil
 }
 
 // isDelivered reports whether the selected clients and the follower sites have the content.

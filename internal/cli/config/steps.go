@@ -16,7 +16,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
-// stepFlags are the flags with which rollout and apply release in steps.
+// stepFlags are the flags with which rollout, apply and set-key release in steps.
 type stepFlags struct {
 	shares       string
 	hold         time.Duration
@@ -75,6 +75,18 @@ func (s *session) newStepper(cmd *cobra.Command, f *changeFlags, options *stepFl
 	}
 	st.checks, err = s.newChecks(options, f.waitTimeout)
 	return st, err
+}
+
+// optionalStepper is [session.newStepper] for a command that publishes at once by default. It returns nil without --steps.
+func (s *session) optionalStepper(cmd *cobra.Command, f *changeFlags, options *stepFlags) (st *stepper, err error) {
+	if cmd.Flags().Changed("steps") {
+		f.wait = true
+		return s.newStepper(cmd, f, options)
+	}
+	if slices.ContainsFunc([]string{"hold", "keep", "check-url", "check-command"}, cmd.Flags().Changed) {
+		err = program.Usagef("--hold, --keep, --check-url and --check-command need --steps, such as --steps 10%%,50%%")
+	}
+	return nil, err
 }
 
 // harmError says why the new content must be taken back.

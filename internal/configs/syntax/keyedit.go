@@ -2,21 +2,26 @@ package syntax
 
 import (
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // An edit splices the text, because the YAML library cannot write a file back as it was. [File.apply] then parses
 // the result and compares all keys, so the code that finds the place does not have to understand every construct.
 
-// ErrPresent is matched by the error for a copy of a key that the target has with another value.
+// ErrPresent is matched by the error for a copy of a key that the target has with another single value.
 var ErrPresent = errors.New("exists with another value")
 
 // maxNewName limits the name of an added key, in bytes. YAML reads no key of more than 1024 characters.
 const maxNewName = 1000
+
+// maxExpansion limits the bytes that aliases and indentation may add to a new key, beyond twice the size of its origin.
+// Without it, a small file could make an edit allocate gigabytes.
+const maxExpansion = 1 << 20
 
 // splice replaces the bytes from start to end.
 type splice struct {
@@ -27,13 +32,13 @@ type splice struct {
 // edit is what a splice is meant to do.
 type edit struct {
 	Key
-	want []entry // the entries of the key afterwards
+	want []entry // the entries of the key afterwards; nil for a deletion
 	// filled is the empty key, such as "cache:", that becomes the parent of a new key.
 	filled *branch
 }
 
-// Set returns the file with another value for an existing key. It changes only the bytes of the value, and
-// returns f itself if the key has that value. name must be spelled as in the file.
+// Set returns the file with another value for an existing key, or for an existing value in a list. It changes only
+// the bytes of the value, and returns f itself if the key has that value. name must be spelled as in the file.
 func (f *File) Set(name, value string) (*File, error) {
 	v, entries, err := f.find(name)
 	if err != nil {
@@ -42,11 +47,9 @@ func (f *File) Set(name, value string) (*File, error) {
 	e := &entries[0]
 	switch {
 	case v.Name != name:
-		return nil, v.errorf("is spelled differently from %.300q; use the spelling of the file", name)
+		return nil, errSpelling(v.Key, name)
 	case v.List || strings.HasSuffix(name, "[]"):
-		return nil, v.errorf("is a list")
-	case e.yaml.list != nil:
-		return nil, v.errorf("is part of a list")
+		return nil, errList(v.Key)
 	case e.value == value && !e.rewritten:
 		return f, nil
 	}
@@ -61,10 +64,28 @@ func (f *File) Set(name, value string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return f.apply(s, edit{Key: v.Key, want: []entry{{id: e.id, value: value}}})
+	return f.apply(s, edit{Key: v.Key, want: []entry{{name: name, value: value}}})
 }
 
-// validName matches the names that [File.Add] accepts. It is compiled on use, because its tables are large and servers never need them.
+func errSpelling(key Key, name string) error {
+	return key.refuse(phrase.New("key-spelling", "is spelled differently from %{name}.300q; use the spelling of the file", "与“{name}”写法不同，请使用文件中的写法", name))
+}
+
+func errList(key Key) error { return key.refuse(phrase.New("key-is-list", "is a list", "是列表")) }
+
+func errMultiLine(key Key) error {
+	return key.refuse(phrase.New("key-multi-line", "has a multi-line value", "的值有多行"))
+}
+
+func errExpansion(key Key) error {
+	return key.refuse(phrase.New("key-expands", "would become too large through aliases or indentation", "经别名展开或缩进后会过大"))
+}
+
+func inSource(err error) error {
+	return phrase.Errorf("key-in-source", "in the source, %{cause}w", "在来源中，{cause}", err)
+}
+
+// validName matches the names that [File.Add] accepts. It is compiled on use, because its tables are large and rarely needed.
 const validName = `^(\[[^\]\pC]+\]|[^.\[\]\pC\pZ]+)(\.?\[[^\]\pC]+\]|\.[^.\[\]\pC\pZ]+)*$`
 
 // Add is like [File.Set], but adds lines for a key that is absent.
@@ -73,37 +94,51 @@ func (f *File) Add(name, value string) (*File, error) {
 		return changed, err
 	}
 	if !regexp.MustCompile(validName).MatchString(name) || !utf8.ValidString(name) {
-		return nil, fmt.Errorf("%.300q is not a valid key; write a dotted path without spaces, such as pool.size", name)
+		return nil, phrase.New("key-invalid", "%{key}.300q is not a valid key; write a dotted path without spaces, such as pool.size",
+			"“{key}”不是有效的键，请使用不含空格、以点分隔的路径，例如 pool.size", name)
 	}
-	return f.insert(name, f.spell(value), []entry{{id: KeyID(name), value: value}})
+	return f.insert(name, f.spell(value), []entry{{name: name, value: value}})
 }
 
 // Copy returns the file with a key of another file added, which may be a list. It keeps the spelling of the
-// value, and returns f itself if f has the key with the same value.
+// value, and returns f itself if f has the key with the same value and the same [StrictID].
 func (f *File) Copy(from *File, name string) (*File, error) {
+	if InList(name) {
+		return nil, errNewItem(name)
+	}
 	v, want, err := from.find(name)
 	if err == nil {
 		err = from.checkAddable(v.Name)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("in the source, %w", err)
+		return nil, inSource(err)
 	}
 	if err := f.checkAddable(v.Name); err != nil {
 		return nil, err
 	}
 	switch present, entries, err := f.find(name); {
-	case err == nil && sameValues(entries, want):
-		return f, nil
-	case err == nil:
-		return nil, fmt.Errorf("the key %.300q in line %d %w", present.Name, present.Line, ErrPresent)
-	case !errors.Is(err, ErrAbsent):
+	case errors.Is(err, ErrAbsent):
+		return f.insertCopy(from, v, want)
+	case err != nil:
 		return nil, err
+	case StrictID(present.Name) != StrictID(v.Name):
+		return nil, present.refuse(phrase.New("key-spelling-of-source", "is spelled differently from %{name}.300q in the source", "与来源中的“{name}”写法不同", v.Name))
+	case sameValues(entries, want):
+		return f, nil
+	case present.List || v.List:
+		return nil, present.refuse(phrase.New("key-list-exists", "exists with another value, and a copy does not change lists", "已存在且值不同，复制不会修改列表"))
+	default:
+		return nil, present.refuse(phrase.Errorf("key-exists", "%w", "已存在，且值不同", ErrPresent))
 	}
+}
+
+// insertCopy adds an absent key, which has the value v and the entries want in from.
+func (f *File) insertCopy(from *File, v Value, want []entry) (*File, error) {
 	switch {
 	case f.typ != from.typ && (v.List || v.Rewritten):
-		return nil, v.errorf("of the source has a value that cannot be copied to another format")
+		return nil, inSource(v.refuse(phrase.New("key-other-format", "has a value that cannot be copied to another format", "的值无法复制到另一种格式")))
 	case f.typ != from.typ && from.isYAML() && want[0].yaml.renamed:
-		return nil, fmt.Errorf("in the source, %w", errRenamed(v.Key))
+		return nil, inSource(errRenamed(v.Key))
 	case f.typ != from.typ:
 		return f.insert(f.respell(v.Name), f.spell(v.Text), want)
 	case !f.isYAML():
@@ -111,7 +146,10 @@ func (f *File) Copy(from *File, name string) (*File, error) {
 	}
 	spelled, err := from.spellingOf(v, want)
 	if err != nil {
-		return nil, fmt.Errorf("in the source, %w", err)
+		return nil, inSource(err)
+	}
+	if len(spelled) > 2*len(from.text)+maxExpansion {
+		return nil, inSource(errExpansion(v.Key))
 	}
 	return f.insertYAML(f.respell(v.Name), spelled, want, from.innerDots(v.Name, want[0].keyPlace().key))
 }
@@ -138,15 +176,21 @@ func (f *File) insert(name, spelled string, want []entry) (*File, error) {
 // checkAddable returns an error if a key can neither be added to f nor be copied from it.
 func (f *File) checkAddable(name string) error {
 	if len(name) > maxNewName || strings.Count(name, ".")+strings.Count(name, "[") >= springDepth {
-		return fmt.Errorf("the key %.300q is too long to add; the limits are %d bytes and %d levels", name, maxNewName, springDepth)
+		return phrase.New("key-too-long", "the key %{key}.300q is too long to add; the limits are %{bytes}d bytes and %{levels}d levels",
+			"键“{key}”太长，无法添加，最多 {bytes} 字节、{levels} 层", name, maxNewName, springDepth)
 	}
-	if listIndex.MatchString(name) {
-		return fmt.Errorf("the key %.300q is part of a list, and cannot be added by itself", name)
+	if InList(name) {
+		return errNewItem(name)
 	}
 	if line := f.ProfileLine(); line != 0 {
-		return fmt.Errorf("it is unclear which document the key %.300q belongs in, because line %d limits a document to a profile", name, line)
+		return phrase.New("key-document-unclear", "it is unclear which document the key %{key}.300q belongs in, because line %{line}d limits a document to a profile",
+			"第 {line} 行把一个文档限定给了某个 profile，因此无法确定键“{key}”属于哪个文档", name, line)
 	}
 	return f.checkLineEnds(name)
+}
+
+func errNewItem(name string) error {
+	return phrase.New("key-new-item", "the key %{key}.300q is part of a list, and cannot be added by itself", "键“{key}”是列表的一部分，不能单独添加", name)
 }
 
 // checkLineEnds refuses the line ends on which editors and parsers disagree. name is for the message.
@@ -159,7 +203,8 @@ func (f *File) checkLineEnds(name string) error {
 	for line := range strings.Lines(f.text) {
 		number++
 		if strings.ContainsAny(strings.TrimSuffix(line, "\r\n"), odd) {
-			return fmt.Errorf("the key %.300q cannot be edited, because line %d has a line break other than LF or CRLF", name, number)
+			return phrase.New("key-line-break", "the key %{key}.300q cannot be edited, because line %{line}d has a line break other than LF or CRLF",
+				"第 {line} 行的换行符既不是 LF 也不是 CRLF，因此无法修改键“{key}”", name, number)
 		}
 	}
 	return nil
@@ -192,7 +237,8 @@ func (f *File) newLines(offset int, lines []string) splice {
 func (f *File) apply(s splice, e edit) (*File, error) {
 	after, err := readFile(f.typ, f.mark+f.text[:s.start]+s.text+f.text[s.end:])
 	if err != nil {
-		return nil, e.errorf("cannot be written, because the result would be unreadable (%s)", err.Error())
+		return nil, e.refuse(phrase.New("key-result-unreadable", "cannot be changed, because the result would be unreadable (%{cause}s)",
+			"无法修改，因为修改后的内容将无法读取（{cause}）", phrase.Of(err)))
 	}
 	id := KeyID(e.Name)
 	others := func(entries []entry) []entry {
@@ -201,13 +247,17 @@ func (f *File) apply(s splice, e edit) (*File, error) {
 		})
 	}
 	if other := firstChange(others(f.entries), others(after.entries)); other != nil {
-		return nil, e.errorf("cannot be written without also changing the key %.300q, for example through an anchor", other.name)
+		return nil, e.refuse(phrase.New("key-shared", "cannot be changed without also changing the key %{other}.300q, for example through an anchor",
+			"无法单独修改，键“{other}”也会随之改变，例如通过锚点", other.name))
 	}
-	if _, got, err := after.find(e.Name); err != nil || !sameValues(got, e.want) {
-		return nil, e.errorf("would not be read back with the new value")
+	switch _, got, err := after.find(e.Name); {
+	case e.want == nil && !errors.Is(err, ErrAbsent):
+		return nil, e.refuse(phrase.New("key-stays", "would still exist, for example through <<", "删除后仍然存在，例如通过 <<"))
+	case e.want != nil && (err != nil || !sameValues(got, e.want)):
+		return nil, e.refuse(phrase.New("key-not-read-back", "would not be read back with the new value", "写入后无法读回新值"))
 	}
 	if after.hasBadTab() && !f.hasBadTab() {
-		return nil, e.errorf("is followed by a tab, which Spring cannot read after quotes")
+		return nil, e.refuse(phrase.New("key-before-tab", "is followed by a tab, which Spring cannot read after quotes", "后面有制表符，而 Spring 无法读取引号后的制表符"))
 	}
 	return after, nil
 }
@@ -218,7 +268,7 @@ func firstChange(a, b []entry) *entry {
 		a, b = b, a
 	}
 	for i := range a {
-		if i == len(b) || a[i].name != b[i].name || !sameEntry(a[i], b[i]) {
+		if i == len(b) || a[i].name != b[i].name || a[i].value != b[i].value || a[i].rewritten != b[i].rewritten {
 			return &a[i]
 		}
 	}

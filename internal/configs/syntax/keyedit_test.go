@@ -35,6 +35,8 @@ func (m *model) generate(typ, parent, margin string) {
 				m.text.WriteString(margin + key + ":" + end)
 			}
 			m.generate(typ, parent+key+".", margin+pick(m.random, "  ", "    "))
+		case m.random.IntN(5) == 0:
+			m.generateList(typ, parent, key, margin)
 		case typ == asYAML:
 			v := pick(m.random, [][2]string{{"1", "1"}, {"中 文", "中 文"}, {"'a''#'", "a'#"}, {`"\"\t"`, "\"\t"}, {"", ""}, {"&x z", "z"}}...)
 			m.text.WriteString(margin + key + ": " + v[0] + end)
@@ -43,6 +45,26 @@ func (m *model) generate(typ, parent, margin string) {
 			v := pick(m.random, [][2]string{{"1", "1"}, {`中\u6587 `, "中文 "}, {`a\\`, `a\`}, {"", ""}}...)
 			m.text.WriteString(margin + parent + key + pick(m.random, "=", " = ", ": ", " ") + v[0] + "\n")
 			m.values[parent+key] = v[1]
+		}
+	}
+}
+
+// generateList writes a list of single values, or of mappings that have a further list.
+func (m *model) generateList(typ, parent, key, margin string) {
+	items := []string{"[0]", "[1]"}
+	dash := "\n" + margin + pick(m.random, "", "  ")
+	written := pick(m.random, " [v, 'v']", dash+"- v"+dash+`- "v"`)
+	if m.random.IntN(2) == 0 {
+		items = []string{"[0].id", "[0].f[0]", "[1].id"}
+		written = pick(m.random, " [{id: v, f: [v]}, {id: v}]", dash+"- id: v"+dash+"  f:"+dash+"  - v"+dash+"- {id: v}")
+	}
+	if typ == asYAML {
+		m.text.WriteString(margin + key + ":" + written + "\n")
+	}
+	for _, item := range items {
+		m.values[parent+key+item] = "v"
+		if typ == asProperties {
+			m.text.WriteString(parent + key + item + "=v\n")
 		}
 	}
 }
@@ -67,14 +89,58 @@ func TestRandomEdits(t *testing.T) {
 			}
 			checkEdit(t, f, after.Content(), name, m.values[name])
 			f = mustRead(t, typ, after.Content())
-			got := map[string]string{}
-			for _, e := range f.entries {
-				got[e.name] = e.value
-			}
-			if !maps.Equal(got, m.values) || !slices.Equal(notes.FindAllString(f.text, -1), notes.FindAllString(text, -1)) {
+			if !maps.Equal(valuesOf(f), m.values) || !slices.Equal(notes.FindAllString(f.text, -1), notes.FindAllString(text, -1)) {
 				t.Fatalf("seed %d: got %q, want the values %q and the comments of %q", seed, f.Content(), m.values, text)
 			}
 		}
+		for len(f.Keys()) > 1 {
+			name := pick(m.random, f.Keys()...).Name
+			after, err := deleteUnused(f, name)
+			if err != nil {
+				t.Fatalf("seed %d: delete %s in %q: %v", seed, name, f.Content(), err)
+			}
+			checkDeletion(t, f, after.Content(), name)
+			f = mustRead(t, typ, after.Content())
+			maps.DeleteFunc(m.values, func(key, _ string) bool { return key == name || strings.HasPrefix(key, name+"[") })
+			if !maps.Equal(valuesOf(f), m.values) {
+				t.Fatalf("seed %d: without %s: got %q, want the values %q", seed, name, f.Content(), m.values)
+			}
+		}
+	}
+}
+
+func valuesOf(f *File) map[string]string {
+	values := map[string]string{}
+	for _, e := range f.entries {
+		values[e.name] = e.value
+	}
+	return values
+}
+
+// otherValues returns the names and values of a file in their order, except those at or below a name.
+func otherValues(f *File, name string) (values []string) {
+	id := KeyID(name)
+	for _, e := range f.entries {
+		if e.id != id && !(isBelow(e.id, id) && keyOf(e.id) == id) {
+			values = append(values, fmt.Sprintf("%q=%q %t in document %d", e.name, e.value, e.rewritten, e.document))
+		}
+	}
+	return values
+}
+
+// checkDeletion checks that content is before without some lines, and lacks exactly one key.
+func checkDeletion(t *testing.T, before *File, content, name string) {
+	t.Helper()
+	after := mustRead(t, before.typ, content)
+	rest := slices.Collect(strings.Lines(after.text))
+	for line := range strings.Lines(before.text) {
+		if len(rest) > 0 && rest[0] == line {
+			rest = rest[1:]
+		}
+	}
+	want := otherValues(before, name)
+	if len(rest) > 0 || before.mark != after.mark || len(after.entries) != len(want) || !slices.Equal(otherValues(after, name), want) {
+		t.Fatalf("deleting %q turns %q into %q", name, before.Content(), content)
 	}
 }
 
@@ -89,11 +155,18 @@ func checkEdit(t *testing.T, before *File, content, name, value string) {
 	if got, err := after.Get(name); err != nil || got.Text != value || got.Rewritten {
 		fail("the key has another value")
 	}
-	lost, added, changed := CompareKeys(before, after)
-	for _, key := range slices.Concat(lost, added, changed) {
+	c := CompareKeys(before, after)
+	keys := slices.Concat(c.OnlyInSource, c.OnlyInTarget)
+	for _, pair := range slices.Concat(c.Different, c.OtherSpelling, c.OtherParent) {
+		keys = append(keys, pair.Target)
+	}
+	for _, key := range keys {
 		if id := KeyID(key); id != KeyID(name) && !isBelow(KeyID(name), id) { // its list, or its formerly empty parent
 			fail(key + " has changed")
 		}
+	}
+	if InList(name) && !slices.Equal(otherValues(before, name), otherValues(after, name)) {
+		fail("another value has changed")
 	}
 	old, now := differingLines(before.text, after.text)
 	_, entries, err := before.find(name)
@@ -133,6 +206,8 @@ func FuzzEditKey(f *testing.F) {
 	f.Add(true, "\uFEFFa: &x # 注\r\n  b: '1' # c\r\nc: {d: , e: *x}", "a.f", "0123")
 	f.Add(true, "a:\n- b: |\n    x\nc:\n  <<: {d: @v@}\n---\n? e\n: \"x\"\nf:", "f.g[h]", "a: b #c")
 	f.Add(false, "# c\na.b = \\u4e2d\\\n  x\nc[0]:1\n#---\nd", "a.c", " \\中")
+	f.Add(true, "r:\n# c\n- id: &i a # c\n  f: [x, {y: *i}]\n-\nm:\n  # c\n  n:\n    o: |+\n      x\n\nz: ${m}", "r[0].f[0]", "a,b")
+	f.Add(false, "l[0]=a\n! c\nm=1\nl[1].n=b\\\n#c\nz=${m:1}", "l[1].n", "2")
 	f.Fuzz(func(t *testing.T, isYAML bool, content, name, value string) {
 		typ := asProperties
 		if isYAML {
@@ -143,12 +218,21 @@ func FuzzEditKey(f *testing.F) {
 			return
 		}
 		keys := append([]Key{{Name: name}}, before.Keys()...)
+		for _, e := range before.entries[:min(len(before.entries), 8)] {
+			if after, err := before.Set(e.name, value); err == nil {
+				checkEdit(t, before, after.Content(), e.name, value)
+			}
+		}
 		for _, key := range keys[:min(len(keys), 8)] {
+			if after, err := before.Delete(key.Name); err == nil {
+				checkDeletion(t, before, after.Content(), key.Name)
+			}
 			if after, err := before.Add(key.Name, value); err == nil {
 				checkEdit(t, before, after.Content(), key.Name, value)
 			}
 			if copied, err := mustRead(t, typ, "# empty\n").Copy(before, key.Name); err == nil {
-				if _, added, changed := CompareKeys(before, copied); len(copied.Keys()) != 1 || len(added)+len(changed) > 0 {
+				c := CompareKeys(before, copied)
+				if len(otherValues(copied, key.Name)) > 0 || len(c.OnlyInTarget)+len(c.Different)+len(c.OtherSpelling) > 0 {
 					t.Fatalf("the copy of %q from %q is %q", key.Name, content, copied.Content())
 				}
 			}

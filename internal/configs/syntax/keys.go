@@ -1,7 +1,7 @@
 package syntax
 
 import (
-	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"regexp"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 var (
@@ -159,8 +160,11 @@ func KeyID(name string) string {
 			return -1
 		}
 		return unicode.ToLower(r)
-	}, strings.ReplaceAll(name, ".[", "["))
+	}, plainName(name))
 }
+
+// plainName returns a name without the optional dots before brackets.
+func plainName(name string) string { return strings.ReplaceAll(name, ".[", "[") }
 
 // listIndex matches the index of an item, or the [] with which properties write a list in one line.
 var listIndex = regexp.MustCompile(`\[[0-9]*\]`)
@@ -172,6 +176,9 @@ func keyOf(name string) string {
 	}
 	return name
 }
+
+// InList reports whether a name is that of a list item, or of a value in one, such as routes[0].uri.
+func InList(name string) bool { return listIndex.MatchString(name) }
 
 // isBelow reports whether a name continues the path parent.
 func isBelow(name, parent string) bool {
@@ -192,13 +199,14 @@ func (e *entry) key() Key {
 	return Key{keyOf(e.name), e.line}
 }
 
-// Keys returns the keys in the order of the file. It returns a repeated key only once.
+// Keys returns the keys in the order of the file. It returns a repeated key once for each spelling.
 func (f *File) Keys() (keys []Key) {
 	seen := map[string]bool{}
 	for i := range f.entries {
 		e := &f.entries[i]
-		if id := keyOf(e.id); !seen[id] {
-			seen[id] = true
+		name := keyOf(plainName(e.name))
+		if !seen[name] {
+			seen[name] = true
 			keys = append(keys, e.key())
 		}
 	}
@@ -223,7 +231,7 @@ func (f *File) Search(name string) (found []Key) {
 func (f *File) Get(name string) (Value, error) {
 	v, entries, err := f.find(name)
 	if err == nil && f.isYAML() && !v.List && v.Text == "" && entries[0].yaml.node.Style == yaml.TaggedStyle {
-		return v, v.errorf("has a tag and no value; quote a value that begins with !")
+		return v, v.refuse(phrase.New("key-only-tag", "has a tag and no value; quote a value that begins with !", "只有标签而没有值，以 ! 开头的值需要加引号"))
 	}
 	if err != nil || !v.List {
 		return v, err
@@ -250,7 +258,7 @@ func (f *File) find(name string) (v Value, entries []entry, err error) {
 				v = Value{Key: e.key(), List: true}
 			}
 		} else if seen[e.id] || seen[id] || e.id == id || e.document != entries[0].document {
-			return v, nil, v.errorf("is repeated in line %d", e.key().Line)
+			return v, nil, v.refuse(phrase.New("key-repeated", "is repeated in line %{line}d", "在第 {line} 行重复出现", e.key().Line))
 		}
 		seen[e.id] = true
 		entries = append(entries, e)
@@ -260,15 +268,18 @@ func (f *File) find(name string) (v Value, entries []entry, err error) {
 	}
 	for _, b := range f.branches {
 		if b.id == id {
-			return v, nil, Key{b.name, b.line}.errorf("is a mapping, not a single value")
+			return v, nil, Key{b.name, b.line}.refuse(phrase.New("key-is-mapping", "is a mapping, not a single value", "是映射，不是单个值"))
 		}
 	}
-	return v, nil, fmt.Errorf("%w %.300q", ErrAbsent, name)
+	if items := f.Search(name + "[0]"); len(items) > 0 {
+		return v, nil, Key{name, items[0].Line}.refuse(phrase.New("key-is-inner-list", "is a list inside a list; name one of its values", "是列表中的列表，请指定其中的一个值"))
+	}
+	return v, nil, phrase.Errorf("key-absent", "%w %{key}.300q", "没有键“{key}”", ErrAbsent, name)
 }
 
-// errorf returns an error whose sentence has the key as its subject.
-func (k Key) errorf(format string, args ...any) error {
-	return fmt.Errorf("the key %.300q in line %d %s", k.Name, k.Line, fmt.Sprintf(format, args...))
+// refuse returns an error whose sentence has the key as its subject, and a predicate such as "is a list".
+func (k Key) refuse(predicate error) error {
+	return phrase.Errorf("key-refused", "the key %{key}.300q in line %{line}d %{cause}w", "第 {line} 行的键“{key}”{cause}", k.Name, k.Line, predicate)
 }
 
 // ProfileLine returns the first line that limits one of several documents to a profile or platform, or 0.
@@ -277,51 +288,33 @@ func (f *File) ProfileLine() int {
 		return 0
 	}
 	for i := range f.entries {
-		if e := &f.entries[i]; e.belongsTo("spring.profiles") || isBelow(e.id, "spring.config.activate") {
+		if e := &f.entries[i]; e.limitsDocument() {
 			return e.line
 		}
 	}
 	return 0
 }
 
-// CompareKeys returns the names of the keys that only a has, that only b has, and that have different values.
-// A file has a key if any of its documents does.
-func CompareKeys(a, b *File) (onlyA, onlyB, different []string) {
-	inA, inB := a.entriesByKey(), b.entriesByKey()
-	for _, key := range a.Keys() {
-		if inB[KeyID(key.Name)] == nil {
-			onlyA = append(onlyA, key.Name)
+// limitsDocument reports whether e limits its document to a profile or platform.
+func (e *entry) limitsDocument() bool {
+	return e.belongsTo("spring.profiles") || isBelow(e.id, "spring.config.activate")
+}
+
+// Fingerprint is equal for two versions of a file if a key, or its absence, is the same in both.
+type Fingerprint [sha256.Size]byte
+
+// Fingerprint returns the fingerprint of a key in any spelling, and of the keys below it. For a value in a list it covers
+// the whole item, because routes[1].uri may keep its value although another route has moved to that place.
+func (f *File) Fingerprint(name string) Fingerprint {
+	id := KeyID(name)
+	if index := listIndex.FindStringIndex(id); index != nil {
+		id = id[:index[1]]
+	}
+	hash := sha256.New()
+	for i := range f.entries {
+		if e := &f.entries[i]; e.id == id || isBelow(e.id, id) {
+			fmt.Fprintf(hash, "%d %t %q %d %s", e.document, e.rewritten, e.name, len(e.value), e.value)
 		}
 	}
-	for _, key := range b.Keys() {
-		switch id := KeyID(key.Name); {
-		case inA[id] == nil:
-			onlyB = append(onlyB, key.Name)
-		case !sameValues(inA[id], inB[id]):
-			different = append(different, key.Name)
-		}
-	}
-	return onlyA, onlyB, different
-}
-
-func (f *File) entriesByKey() map[string][]entry {
-	byKey := map[string][]entry{}
-	for _, e := range f.entries {
-		id := keyOf(e.id)
-		byKey[id] = append(byKey[id], e)
-	}
-	return byKey
-}
-
-func sameEntry(a, b entry) bool {
-	return a.id == b.id && a.value == b.value && a.rewritten == b.rewritten
-}
-
-// sameValues compares the entries of two keys. The order of the fields in a list item does not matter.
-func sameValues(a, b []entry) bool {
-	sorted := func(entries []entry) []entry {
-		entries = slices.SortedStableFunc(slices.Values(entries), func(x, y entry) int { return cmp.Compare(x.id, y.id) })
-		return slices.CompactFunc(entries, sameEntry)
-	}
-	return slices.EqualFunc(sorted(a), sorted(b), sameEntry)
+	return Fingerprint(hash.Sum(nil))
 }

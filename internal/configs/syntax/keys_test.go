@@ -3,6 +3,7 @@ package syntax
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -87,8 +88,35 @@ func TestSearchKey(t *testing.T) {
 func TestCompareKeys(t *testing.T) {
 	a := mustRead(t, asYAML, "pool: {max-size: '1', idle: 2}\npin: 0123\nsame: [{x: 1, z: 2}]\nlonger: [1, 2]\n'[A]': 1")
 	b := mustRead(t, asProperties, "pool.maxSize=1\npin=0123\nsame[0].z=2\nsame[0].x=1\nlonger[0]=1\n[a]=1")
-	if got, want := fmt.Sprint(CompareKeys(a, b)), "[pool.idle [A]] [[a]] [pin longer]"; got != want {
+	if got, want := fmt.Sprint(CompareKeys(a, b)), "{[pool.idle [A]] [[a]] [{pool.max-size pool.maxSize 0 0}] [] [{pin pin 0 0} {longer longer 2 1}]}"; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestSpellingsInComparisonAndCopy(t *testing.T) {
+	for _, c := range []struct {
+		source, target, key string
+		want                Comparison
+		refusal             string // of the copy; without one, the target stays as it is
+	}{
+		{"a.b: 1", "a: {b: 1}", "a.b", Comparison{}, ""},
+		{"a.[b]: 1", "a:\n  '[b]': 1", "a[b]", Comparison{}, ""},
+		{"m.tx-group: 1", "m.tx_group: 1", "m.tx-group", Comparison{OtherSpelling: []KeyPair{{Source: "m.tx-group", Target: "m.tx_group"}}}, "spelled differently"},
+		{"m.tx-group: 1", "m.tx_group: 2", "m.tx_group", Comparison{OtherSpelling: []KeyPair{{Source: "m.tx-group", Target: "m.tx_group"}}}, "spelled differently"},
+		{"myDb.k: 1", "my-db.k: 1", "myDb.k", Comparison{OtherParent: []KeyPair{{Source: "myDb.k", Target: "my-db.k"}}}, ""},
+		{"sms_1_1: a\nsms_11: a", "sms_11: a", "sms_1_1", Comparison{OnlyInSource: []string{"sms_1_1"}}, "repeated"},
+		{"a-b.k: 1\nab.k: 1", "ab.k: 1", "a-b.k", Comparison{OnlyInSource: []string{"a-b.k"}}, "repeated"},
+		{"l: [{maxSize: 1}]", "l: [{max-size: 1}]", "l", Comparison{Different: []KeyPair{{"l", "l", 1, 1}}}, "does not change lists"},
+		{"l: [{a: 1, b: [1, 2]}, 2]", "l: []", "l[1]", Comparison{Different: []KeyPair{{"l", "l", 2, 0}}}, "part of a list"},
+	} {
+		source, target := mustRead(t, asYAML, c.source), mustRead(t, asYAML, c.target)
+		if got := CompareKeys(source, target); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%q and %q: got %+v, want %+v", c.source, c.target, got, c.want)
+		}
+		got, err := target.Copy(source, c.key)
+		if c.refusal == "" && got != target || c.refusal != "" && !strings.Contains(fmt.Sprint(err), c.refusal) {
+			t.Errorf("copy of %s from %q to %q: got the error %v, want %q", c.key, c.source, c.target, err, c.refusal)
+		}
 	}
 }
 
@@ -115,6 +143,10 @@ func TestEditKey(t *testing.T) {
 		{asYAML, "a:\n  b: 1\n---\nc: 1\n", "a.d", "1", "a:\n  b: 1\n  d: 1\n---\nc: 1\n"},
 		{asYAML, "# sql\na: |\n  x", "b", "1", "b: 1\n# sql\na: |\n  x"},
 		{asYAML, "# empty\n", "a.b", "1", "# empty\na:\n  b: 1\n"},
+		{asYAML, "r:\n- id: a\n  uri: x # c\n- id: b\n  uri: x\n", "r[1].uri", "lb://orders", "r:\n- id: a\n  uri: x # c\n- id: b\n  uri: lb://orders\n"},
+		{asYAML, "r:\n- f:\n  - Strip=1\n", "r[0].f[0]", "Strip=2", "r:\n- f:\n  - Strip=2\n"},
+		{asYAML, "l: [a, 'b']", "l[0]", "x,y", `l: ["x,y", 'b']`},
+		{asYAML, "l:\n-\n- b\n", "l[0]", "a", "l:\n- a\n- b\n"},
 		{asProperties, "a = 1\n", "a", ` 中\`, `a = \ \u4E2D\\` + "\n"},
 		{asProperties, "a 1", "a", "=x", `a \=x`},
 		{asProperties, "a", "a", "1", "a=1"},
@@ -142,7 +174,11 @@ func TestRefusedEdits(t *testing.T) {
 		{asYAML, "a.b: hush\na: {b: hush}", "a.b", "in line 1 is repeated in line 2"},
 		{asYAML, "a: hush\n---\na: hush", "a", "repeated in line 3"},
 		{asYAML, "a: [hush]", "a", "is a list"},
-		{asYAML, "a: [hush]", "a[0]", "part of a list"},
+		{asYAML, "a: [{b: [hush]}]", "a[0].b", "a list inside a list"},
+		{asYAML, "a: [{b: []}, hush]", "a[0].b", `"a[0].b" in line 1 is a list`},
+		{asYAML, "a:\n- x\n- b: |\n    hush", "a[1].b", `"a[1].b" in line 3 has a multi-line value`},
+		{asYAML, "a:\n- &x hush\n- *x", "a[0]", `also changing the key "a[1]"`},
+		{asYAML, "a:\n- b: hush", "a[0].c", "part of a list"},
 		{asYAML, "a: [hush]", "a[1]", "part of a list"},
 		{asYAML, "a: {b: hush}", "a", "is a mapping"},
 		{asYAML, "a: {b: hush}", "a.c", "braces"},

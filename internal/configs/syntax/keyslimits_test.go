@@ -53,3 +53,17 @@ func TestLimitsOfKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestNewKeysDoNotExpand(t *testing.T) {
+	repeat := strings.Repeat
+	indented := mustRead(t, asYAML, "a:\n"+repeat(" ", 100_000)+"b: 1\n")
+	aliased := mustRead(t, asYAML, "v: &v "+repeat("x", 100_000)+"\nl: ["+repeat("*v,", 50)+"]\n")
+	_, deep := indented.Add(repeat("k.", 40)+"k", "1")
+	_, long := indented.Copy(mustRead(t, asYAML, "a.l:\n"+repeat("- 1\n", 1000)), "a.l")
+	_, repeated := mustRead(t, asYAML, "a: 1").Copy(aliased, "l")
+	for name, err := range map[string]error{"deep key": deep, "long list": long, "aliases": repeated} {
+		if !strings.Contains(fmt.Sprint(err), "too large") {
+			t.Errorf("%s: got %v, want a refusal", name, err)
+		}
+	}
+}

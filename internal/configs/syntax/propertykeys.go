@@ -131,7 +131,7 @@ func escapeProperty(text, special string) string {
 func (f *File) replaceProperty(e *entry, value string) (splice, error) {
 	p := e.property
 	if p.continued {
-		return splice{}, e.key().errorf("has a multi-line value")
+		return splice{}, errMultiLine(Key{e.name, e.line})
 	}
 	spelled := f.spell(value)
 	if p.separator == "" {

@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 const (
@@ -83,21 +85,26 @@ func (f *File) span(n *yaml.Node) (start, end int, ok bool) {
 }
 
 func errRenamed(key Key) error {
-	return key.errorf("has an unquoted part such as 404 or on, which Spring renames; put that part in quotes")
+	return key.refuse(phrase.New("key-renamed", "has an unquoted part such as 404 or on, which Spring renames; put that part in quotes",
+		"含有 404、on 这类未加引号的部分，Spring 会将其改名，请给该部分加上引号"))
 }
 
 func (f *File) replaceYAML(e *entry, value string) (splice, error) {
 	n := e.yaml.node
 	start, end, ok := f.span(n)
+	key := Key{e.name, e.line}
+	before := strings.TrimRight(f.text[:start], " ")
 	switch {
 	case e.yaml.renamed:
-		return splice{}, errRenamed(e.key())
+		return splice{}, errRenamed(key)
+	case followAlias(n).Kind == yaml.SequenceNode: // an empty one inside a list
+		return splice{}, errList(key)
 	case n.Style&yaml.TaggedStyle != 0:
-		return splice{}, e.key().errorf("has a value with a tag")
+		return splice{}, key.refuse(phrase.New("key-tagged", "has a value with a tag", "的值带有标签"))
 	case !ok:
-		return splice{}, e.key().errorf("has a multi-line value")
-	case start == end && n.Anchor == "" && !strings.HasSuffix(strings.TrimRight(f.text[:start], " "), ":"):
-		return splice{}, e.key().errorf("has no colon")
+		return splice{}, errMultiLine(key)
+	case start == end && n.Anchor == "" && !strings.HasSuffix(before, ":") && !strings.HasSuffix(before, " -") && !strings.HasSuffix(before, "\n-"):
+		return splice{}, key.refuse(phrase.New("key-no-colon", "has no colon", "后面没有冒号"))
 	}
 	spelled := spellYAML(value, n.Style, e.yaml.inFlow)
 	if start == end && !strings.HasSuffix(f.text[:start], " ") {
@@ -209,6 +216,10 @@ func (f *File) insertYAML(name, spelled string, want []entry, inner []bool) (*Fi
 	parts = joinDotted(parts, inner)
 	insertAt := func(offset, indent int, filled *branch) (*File, error) {
 		key := Key{name, strings.Count(f.text[:offset], "\n") + 1}
+		margins := int64(indent+len(parts)*f.indentStep()) * int64(len(parts)+strings.Count(spelled, "\n"))
+		if margins > int64(2*len(spelled)+maxExpansion) {
+			return nil, errExpansion(key)
+		}
 		return f.apply(f.newLines(offset, f.yamlLines(indent, parts, spelled)), edit{Key: key, want: want, filled: filled})
 	}
 	if parent == nil {
@@ -218,13 +229,15 @@ func (f *File) insertYAML(name, spelled string, want []entry, inner []bool) (*Fi
 	at := Key{name, parent.line}
 	switch {
 	case len(parts) == 0:
-		return nil, at.errorf("has an empty part")
+		return nil, at.refuse(phrase.New("key-empty-part", "has an empty part", "含有空的部分"))
 	case parent.renamed:
 		return nil, errRenamed(at)
 	case !strings.HasPrefix(name, parent.name):
-		return nil, Key{parent.name, parent.line}.errorf("is spelled differently; write %.300q", f.respell(name))
+		return nil, Key{parent.name, parent.line}.refuse(phrase.New("key-parent-spelling", "is spelled differently; write %{name}.300q",
+			"写法不同，请写成“{name}”", f.respell(name)))
 	case parent.inFlow || n.Style&yaml.FlowStyle != 0 || n.Kind == yaml.AliasNode:
-		return nil, at.errorf("cannot be added, because its parent is an alias or is written in braces")
+		return nil, at.refuse(phrase.New("key-parent-closed", "cannot be added, because its parent is an alias or is written in braces",
+			"无法添加，因为它的上级是别名或写在花括号中"))
 	case isEmpty(n):
 		return insertAt(f.endOfPair(parent.key), parent.key.Column-1+f.indentStep(), parent)
 	}
@@ -248,7 +261,8 @@ func levelsIn(parent *branch, parts []string) ([]string, error) {
 		key := parent.node.Content[i]
 		switch id := KeyID(key.Value); {
 		case id == first:
-			return nil, Key{joinName(parent.name, key.Value), key.Line}.errorf("has a value, so %.300q cannot be added below it", joinParts(parent.name, parts))
+			return nil, Key{joinName(parent.name, key.Value), key.Line}.refuse(phrase.New("key-parent-has-value", "has a value, so %{name}.300q cannot be added below it",
+				"已有值，因此不能在它下面添加“{name}”", joinParts(parent.name, parts)))
 		case isBelow(id, first):
 			return []string{joinParts("", parts)}, nil
 		}

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // yamlPlace says where a value is in the tree.
@@ -226,9 +228,13 @@ func isRewritten(text string) bool {
 func (f *File) encodeList(key Key, entries []entry) (string, error) {
 	list := entries[0].yaml.list
 	if list == nil || list.name != key.Name {
-		return "", key.errorf("is a list whose items are written as separate keys")
+		return "", errSeparateItems(key)
 	}
 	return f.encodeYAML(list.node)
+}
+
+func errSeparateItems(key Key) error {
+	return key.refuse(phrase.New("key-separate-items", "is a list whose items are written as separate keys", "是列表，但各项写成了单独的键"))
 }
 
 // standalone returns a copy of a node without comments, anchors, aliases and merges. It is incomplete if the room runs out.

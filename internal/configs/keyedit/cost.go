@@ -1,0 +1,58 @@
+package keyedit
+
+import (
+	"context"
+	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/budget"
+	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
+)
+
+// escapeFactor is how much longer a text usually gets at most when it is written: é becomes \u00E9.
+const escapeFactor = 3
+
+// Memory returns the most memory that [Content.Read] needs.
+func (c Content) Memory() int64 { return syntax.KeysCost(c.Type, c.DataID, c.Text).Memory }
+
+// Size returns about the greatest length of target after the edits.
+func (b *Batch) Size(target Content) int64 {
+	size := len(target.Text) + len(b.Source.Text)
+	for _, e := range b.Edits {
+		size += escapeFactor * (len(e.Key) + len(e.Value))
+	}
+	return int64(size)
+}
+
+// Compute is [Batch.Apply] for a server. It waits for its turn in the budget of the request, and returns only the
+// text of the result, because the parsed file is many times larger. Its errors include those of [budget.Compute].
+func (b *Batch) Compute(ctx context.Context, target Content) (text string, changed []Edit, err error) {
+	var ofSource int64
+	if b.Source != (Content{}) {
+		ofSource = b.Source.Memory()
+	}
+	ofResult := target.Memory() + ofSource
+	for _, e := range b.Edits {
+		const deepest, indent = 64, 8 // more levels cannot be added, and wider steps are not seen
+		levels := min(1+strings.Count(e.Key, ".")+strings.Count(e.Key, "["), deepest)
+		size := escapeFactor*(len(e.Key)+len(e.Value)) + levels*levels*indent
+		ofResult += 2 * syntax.Memory(levels+syntax.Items(e.Key+e.Value), size) // once for the parser, and once for the keys
+	}
+	checkGrowth := func(file *syntax.File) error {
+		after := target
+		after.Text = file.Content()
+		if after.Memory() > ofResult {
+			return phrase.New("keys-grow", "the edits make the content grow too much for one request; send fewer at a time", "这些修改使内容增长过多，请分几次提交")
+		}
+		return nil
+	}
+	// An edit holds the file before it and the file after it.
+	err = budget.Compute(ctx, budget.Cost{Memory: 2*ofResult + ofSource, Input: b.Size(target) * int64(len(b.Edits))}, func() error {
+		result, err := b.apply(ctx, target, checkGrowth)
+		if err == nil {
+			text, changed = result.File.Content(), result.Changed
+		}
+		return err
+	})
+	return text, changed, err
+}

@@ -1,0 +1,70 @@
+package keyedit
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/backoff"
+	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
+	"github.com/rollcall-registry/rollcall/internal/sleep"
+)
+
+// patience is how long [Repeat] begins further attempts.
+const patience = 10 * time.Second
+
+// pauses limits the random pause before an attempt. Each round has one winner, so the others have to spread out.
+var pauses = backoff.Policy{First: 20 * time.Millisecond, Max: 400 * time.Millisecond}
+
+// ChangedError is the error for a key that somebody else has changed since the first attempt.
+type ChangedError struct {
+	Key string
+	// Conflict is the error of the last publish. [Repeat] sets it.
+	Conflict error
+}
+
+// Error names the key.
+func (e *ChangedError) Error() string { return e.Phrase().Text }
+
+// Phrase returns the text of Error with its code.
+func (e *ChangedError) Phrase() phrase.Phrase {
+	return phrase.New("key-changed", "the key %{key}.300q has changed in the meantime", "键“{key}”刚刚被修改过。", e.Key)
+}
+
+// checkUnchanged compares the named keys with those of the first version that it has seen.
+func (b *Batch) checkUnchanged(file *syntax.File) error {
+	for i, e := range b.Edits {
+		switch now := file.Fingerprint(e.Key); {
+		case i == len(b.first):
+			b.first = append(b.first, now)
+		case now != b.first[i]:
+			return &ChangedError{Key: e.Key}
+		}
+	}
+	return nil
+}
+
+// Repeat calls attempt until it ends without a conflict, for about 10 s at most, and returns its last error. An attempt
+// reads the current version, applies one and the same [Batch], and publishes on the condition of that version.
+//
+// isConflict must match only errors that prove that nothing was stored. A publish that has timed out may have taken effect.
+func Repeat(ctx context.Context, isConflict func(error) bool, attempt func() error) error {
+	var conflict error
+	deadline := time.Now().Add(patience)
+	for most := pauses.First; ; most = pauses.Next(most) {
+		err := attempt()
+		if changed, ok := errors.AsType[*ChangedError](err); ok {
+			changed.Conflict = conflict
+			return err
+		}
+		if err == nil || !isConflict(err) || !time.Now().Before(deadline) {
+			return err
+		}
+		conflict = err
+		if !sleep.For(ctx, rand.N(most)) {
+			return context.Cause(ctx)
+		}
+	}
+}
