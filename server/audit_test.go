@@ -84,6 +84,33 @@ func TestAuditTrail(t *testing.T) {
 	}
 }
 
+// TestEditsOfKeysRecordTheirReads covers answers without a content that still tell something about a value.
+func TestEditsOfKeysRecordTheirReads(t *testing.T) {
+	t.Parallel()
+	s := newSecretSite(t)
+	const keys = "/rollcall/v1/config/keys?namespace=dev&dataId=a.yaml"
+	s.send(s.admin, "PUT /rollcall/v1/config?namespace=dev&dataId=a.yaml", "password: "+secretContent)
+	s.send(s.admin, "PUT /rollcall/v1/config?namespace=dev&dataId=b.yaml", "password: guess")
+	for _, c := range []struct {
+		user, request, body string
+		status              int
+		read                []string
+	}{
+		{"reader", "GET " + keys + "&key=password", "", 200, []string{"a.yaml"}},
+		{"right", "POST " + keys, `{"edits":[{"op":"set","key":"password","value":"` + secretContent + `"}]}`, 200, []string{"a.yaml"}},
+		{"wrong", "POST " + keys, `{"edits":[{"op":"copy","key":"password"}],"from":{"dataId":"b.yaml"}}`, 422, []string{"a.yaml", "b.yaml"}},
+	} {
+		if status, answer := s.send(s.user(c.user, "dev:*:*"), c.request, c.body); status != c.status {
+			t.Fatalf("%s: got %d %s, want status %d", c.user, status, answer, c.status)
+		}
+		for _, name := range c.read {
+			waittest.Until(t, "the trail says that "+c.user+" has read "+name, func() bool {
+				return slices.Contains(s.trail(s.admin, "dataId="+name+"&actor="+c.user), "config read")
+			})
+		}
+	}
+}
+
 // TestEachContentLeavesARecord calls every route. After each answer with the content, the trail must name the
 // user and the configuration. A new user then takes over.
 func TestEachContentLeavesARecord(t *testing.T) {

@@ -295,6 +295,7 @@ func TestOpenAPIAnswers(t *testing.T) {
 	c.call(200, "PUT /config/gray", key+"&addresses=127.0.0.1", "timeout: 90\n")
 	c.call(200, "DELETE /config/gray", key, "")
 	c.call(200, "POST /config/rollback", key+"&version=1", "")
+	c.call(200, "POST /config/keys", key+"&dryRun=true&diff=true", `{"edits":[{"op":"add","key":"pool.size","value":"40"}]}`)
 	c.call(200, "POST /config/erase", key+"&versions=1&dryRun=true", "")
 	c.call(200, "POST /configs/rollback", "to=1h&dryRun=true&diff=true", "")
 	c.call(200, "POST /configs/apply", "", `{"dryRun":true,"diff":true,"changes":[{"dataId":"stock.json","content":"{}"}]}`)

@@ -112,7 +112,11 @@ var sections = []struct {
 		{id: "deleteConfig", route: "DELETE /config", summary: "Delete a configuration and end its gray releases", params: configKey + change + "ifVersion", answer: "ConfigOutcome"},
 		{id: "listConfigVersions", route: "GET /config/versions", summary: "List the versions of a configuration, newest first", params: configKey + page, answer: "ConfigVersions"},
 		{id: "diffConfig", route: "GET /config/diff", summary: "Compare two versions; by default the current one with the one before", params: configKey + "from to", answer: "ConfigDiff"},
-		{id: "listContentKeys", route: "GET /config/keys", summary: "List the keys in YAML or properties", params: configKey + "version", answer: "ContentKeys"},
+		{id: "listContentKeys", route: "GET /config/keys", summary: "List the keys in YAML or properties", params: configKey + "version key.content", answer: "ContentKeys"},
+		{
+			id: "editContentKeys", route: "POST /config/keys", summary: "Set, add, delete and copy keys; also needs the permission to read the target and the source",
+			params: configKey + change + "ifVersion", body: "ContentEdits", answer: "ConfigOutcome",
+		},
 		{id: "rollbackConfig", route: "POST /config/rollback", summary: "Publish an earlier content again; by default the last one that differs", params: configKey + change + "ifVersion version", answer: "ConfigOutcome"},
 		{
 			id: "eraseConfig", route: "POST /config/erase", summary: "Erase the contents of old versions at this site, all or none; for administrators",
@@ -256,6 +260,7 @@ var parameters = map[string][2]string{
 	"search.address":     {"string", "A part of IP:PORT."},
 	"search.clients":     {"string", "A part of the address or the application."},
 	"key":                {"string", "The key of the metadata; by default one that holds a version."},
+	"key.content":        {"string", "Also return the value of this key, which may be in any spelling."},
 	"member.settings":    {"string", "The whole ID of a voter; by default the member that answers."},
 	"confirm.settings":   {"boolean", "Also end backups, their encryption or targets, and change the settings of sites."},
 	"verify":             {"boolean", "Read each backup and compare it with its checksum."},

@@ -60,6 +60,22 @@ func put(target, content string) call {
 	return call{method: "PUT", target: operator + target, body: content}
 }
 
+// manyKeys returns the largest YAML whose keys can be read.
+func manyKeys(sc scale, prefix string) string {
+	return numbered(sc.items, prefix+"%06d: "+fill("v", sc.content/sc.items-12), "\n")
+}
+
+// mostEdits returns a request with as many edits of all kinds as the route accepts.
+func mostEdits() string {
+	const each = 50
+	return `{"from":{"dataId":"b.yaml"},"edits":[` + strings.Join([]string{
+		numbered(each, `{"op":"set","key":"a0000%02d","value":"1"}`, ","),
+		numbered(each, `{"op":"delete","key":"a0001%02d"}`, ","),
+		numbered(each, `{"op":"add","key":"new.k%d","value":"1"}`, ","),
+		numbered(each, `{"op":"copy","key":"b%06d"}`, ","),
+	}, ",") + "]}"
+}
+
 // stored returns the requests that fill the server.
 func stored(sc scale) []call {
 	lines := sc.content / 25
@@ -67,6 +83,8 @@ func stored(sc scale) []call {
 		{method: "POST", target: nacos, contentType: typeForm, body: "group=g&dataId=key&content=x&encryptedDataKey=" + fill("0", 32_000)}, // has ID 1
 		put("/config?group=g&dataId=lines", numbered(lines, "key%07d = old value", "\n")),
 		put("/config?group=g&dataId=lines", numbered(lines, "key%07d = new value", "\n")),
+		put("/config?namespace=keys&dataId=a.yaml", manyKeys(sc, "a")),
+		put("/config?namespace=keys&dataId=b.yaml", manyKeys(sc, "b")),
 		put("/config?group=g&dataId=escapes", fill("<", sc.content)),
 		put("/config/gray?group=g&dataId=escapes&tag=a", fill(">", sc.content)),
 		{method: "POST", target: operator + "/configs/apply?namespace=many", body: `{"changes":[` + numbered(sc.items, `{"dataId":"c%d","content":"x"}`, ",") + "]}"},
@@ -115,6 +133,7 @@ func calls(sc scale) []call {
 		check("properties", "a.properties", fill("a\\\n", sc.content), 200),
 		apply("apply of large contents", numbered(sc.write/sc.content, `{"dataId":"a%d","content":"`+fill("x", sc.content)+`"}`, ",")),
 		apply("apply of many contents", numbered(sc.items, `{"dataId":"a%d","content":"x"}`, ",")),
+		{"edits of keys", "POST", operator + "/config/keys?dryRun=true&diff=true&namespace=keys&dataId=a.yaml", typeJSON, mostEdits(), 200},
 		importing("import of large contents", archive(large...), 200),
 		importing("import of many contents", archive(small...), 200),
 		importing("import with a tag prefix", archive(".metadata.yml", tagPrefix), 400),
@@ -129,6 +148,7 @@ func calls(sc scale) []call {
 		get("Nacos list with contents", nacos+"?search=blur&group=g&dataId=l*"),
 		get("old version", "/nacos/v1/cs/history/previous?group=g&dataId=lines&id=3"),
 		get("difference", operator+"/config/diff?group=g&dataId=lines"),
+		get("keys with a value", operator+"/config/keys?namespace=keys&dataId=a.yaml&key=a000001"),
 		get("export", operator+"/configs/export?group=g"),
 		get("export of many", nacos+"?exportV2=true&tenant=many&dataId=c1*"),
 		get("page of many", operator+"/configs?namespace=many&limit=10000"),

@@ -216,6 +216,11 @@ func (change *Change) checkConditions(key Key, gray string, current *Version) er
 	}
 }
 
+// CheckVersion returns the error of a write with the condition want, if current is the normal version of the key.
+func (k Key) CheckVersion(current *Version, want int64) error {
+	return (&Change{IfVersion: &want}).checkConditions(k, "", current)
+}
+
 // Release returns the current version of a gray release. The name may be empty if there is only
 // one. The error lists the names.
 func (c *Config) Release(name string) (*Version, error) {

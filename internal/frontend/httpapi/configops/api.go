@@ -87,6 +87,7 @@ func (a *API) Routes() []httpd.Route {
 		one("GET", "/config/versions", auth.Read, a.versions),
 		one("GET", "/config/diff", auth.Read, a.diff),
 		one("GET", "/config/keys", auth.Read, a.keys),
+		streamed(one("POST", "/config/keys", auth.Write, a.editKeys)),
 		one("POST", "/config/rollback", auth.Write, a.rollback),
 		streamed(one("PUT", "/config/gray", auth.Write, a.publishGray)),
 		one("DELETE", "/config/gray", auth.Write, a.abort),

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/netip"
+	"reflect"
 	"strings"
 	"unicode/utf8"
 
@@ -73,23 +74,34 @@ func (a *API) writeAll(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalo
 	return answer, nil
 }
 
-// decodeApply reads a request. namespace applies if the request names none.
-func decodeApply(body, namespace string) (*opsv1.ConfigApply, []catalog.Change, error) {
+// decodeBody reads a body that is one JSON value.
+func decodeBody(body string, v any) error {
 	body = strings.TrimPrefix(body, "\ufeff")
 	if !utf8.ValidString(body) {
-		return nil, nil, refuse(400, "the request is not valid UTF-8")
+		return refuse(400, "the request is not valid UTF-8")
 	}
-	var request opsv1.ConfigApply
 	decoder := json.NewDecoder(strings.NewReader(body))
 	decoder.DisallowUnknownFields() // a misspelled dryRun must not apply the changes
-	if err := decoder.Decode(&request); err != nil {
+	if err := decoder.Decode(v); err != nil {
 		if bad, ok := errors.AsType[*json.SyntaxError](err); ok {
-			return nil, nil, refuse(400, "the request is not valid JSON at byte %d", bad.Offset)
+			return refuse(400, "the request is not valid JSON at byte %d", bad.Offset)
 		}
-		return nil, nil, refuse(400, "the request cannot be read: %.200s", err.Error())
+		if bad, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && bad.Type.Kind() == reflect.String {
+			return refuse(400, "the request cannot be read: %.200s must be a string; put it in quotes", bad.Field)
+		}
+		return refuse(400, "the request cannot be read: %.200s", err.Error())
 	}
 	if strings.TrimSpace(body[decoder.InputOffset():]) != "" {
-		return nil, nil, refuse(400, "the request has more than one JSON value")
+		return refuse(400, "the request has more than one JSON value")
+	}
+	return nil
+}
+
+// decodeApply reads a request. namespace applies if the request names none.
+func decodeApply(body, namespace string) (*opsv1.ConfigApply, []catalog.Change, error) {
+	var request opsv1.ConfigApply
+	if err := decodeBody(body, &request); err != nil {
+		return nil, nil, err
 	}
 	request.Namespace = cmp.Or(request.Namespace, namespace)
 	type release struct {

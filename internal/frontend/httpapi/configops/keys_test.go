@@ -16,10 +16,19 @@ func TestContentKeys(t *testing.T) {
 	r.send(200, "PUT /config?dataId=cipher-a.properties&dataKey=key", "c2VjcmV0")
 	r.send(200, "PUT /config?dataId=a.json", "{}")
 	equal(t, "keys", keys("a.yaml&version=1").Keys,
-		[]opsv1.ContentKey{{Name: "pool.max-size", ID: "pool.maxsize", Line: 2}, {Name: "hosts", ID: "hosts", Line: 3}})
+		[]opsv1.ContentKey{{Name: "pool.max-size", ID: "pool.maxsize", StrictID: "pool.max-size", Line: 2}, {Name: "hosts", ID: "hosts", StrictID: "hosts", Line: 3}})
 	equal(t, "a syntax error is unreadable", keys("a.yaml").Unreadable != "", true)
 	equal(t, "encrypted", keys("cipher-a.properties").Unreadable, "the content is encrypted")
 	equal(t, "JSON is another format", keys("a.json").OtherFormat, true)
+	one := keys("a.yaml&version=1&key=pool.maxSize")
+	equal(t, "a key and its value", []string{one.Key.Name, *one.Value}, []string{"pool.max-size", "1"})
+	equal(t, "a list", keys("a.yaml&version=1&key=hosts").List, true)
+	for query, status := range map[string]int{
+		"a.yaml&version=1&key=": 400, "a.yaml&version=1&key=b": 404, "a.yaml&version=1&key=pool": 422,
+		"a.yaml&key=a": 422, "cipher-a.properties&key=a": 422, "a.json&key=a": 422,
+	} {
+		r.send(status, "GET /config/keys?dataId="+query, "")
+	}
 	r.send(404, "GET /config/keys?dataId=a.yaml&version=9", "")
 	r.send(200, "DELETE /config?dataId=a.yaml", "")
 	r.send(404, "GET /config/keys?dataId=a.yaml", "")

@@ -27,6 +27,11 @@ func (a *API) find(x *httpd.Exchange, p *params) (*catalog.Config, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
+	return a.lookUp(x, key)
+}
+
+// lookUp returns a configuration, which may be a deleted one.
+func (a *API) lookUp(x *httpd.Exchange, key catalog.Key) (*catalog.Config, error) {
 	c, err := a.store.Get(x.Context(), key)
 	if err == nil && c == nil {
 		return nil, a.notFound(x, key)
