@@ -260,6 +260,7 @@ func testCompareWith(t *testing.T, chromium context.Context) {
 	p.open("#/compare?from=public&to=prod&search=orders-dev")
 	p.click("#compare tbody button", "")
 	p.see("dialog .only-keys", "Keys only in public (1)")
+	p.see("dialog .only-keys .warn", "PASSWORD ↔ password")
 }
 
 // testTabInEditor passes through the editor with Tab, which indents only after another key.

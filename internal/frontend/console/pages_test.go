@@ -102,6 +102,7 @@ func TestConsole(t *testing.T) {
 		"edits of masks":            testMaskEdits,
 		"secrets by name":           testNamedSecrets,
 		"compare with any other":    testCompareWith,
+		"copy keys":                 testCopyKeys,
 		"erase a version":           testErase,
 		"common prefix":             testCommonPrefix,
 		"patches":                   testPatches,

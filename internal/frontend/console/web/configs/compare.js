@@ -46,7 +46,7 @@ const same = ({ from, to }) => from?.md5 === to?.md5
 async function look({ key, from, to }) {
   const [target, source] = await Promise.all([to, from].map((c) => c && get('config', ofConfig(c))))
   const [before, after] = [target, source].map((c) => c ? { label: `${namespaceName(c.namespace)} · ${versionLabel(c)}`, content: c.content } : { label: t('none') })
-  const above = target && source && await compareKeys([target, source], (c) => namespaceName(c.namespace))
+  const above = target && source && await compareKeys([target, source], (c) => namespaceName(c.namespace), [target])
   before.label = `${t('compare.to')}: ${before.label}`
   after.label = `${t('compare.from')}: ${after.label}`
   askAboutDifference({ title: plain(key.dataId), place: from && t('compare.colours'), dataId: key.dataId, type: key.type, above, before, after })

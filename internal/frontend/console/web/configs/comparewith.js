@@ -40,7 +40,7 @@ export function compareWith(own) {
   let offered
   let unlisted = 0
   let chosen = ''
-  /** @type {{ other: Config, keys: unknown, difference: Difference } | undefined} */
+  /** @type {{ other: Config, keys: () => unknown, difference: Difference } | undefined} */
   let compared
   /** @type {unknown} */
   let error
@@ -60,7 +60,7 @@ export function compareWith(own) {
     const key = offered?.find((c) => idOf(c) === id)
     if (!key) return
     const other = await get('config', ofConfig(key))
-    const keys = await compareKeys([own, other], fullName)
+    const keys = await compareKeys([own, other], fullName, [own, other])
     if (id === chosen) compared ??= { other, keys, difference: new Difference(own.dataId, other.dataId) }
     draw()
   }
@@ -95,7 +95,7 @@ export function compareWith(own) {
     /** @param {() => void} drawDialog */
     body(drawDialog) {
       draw = drawDialog
-      return html`${fields()}${fault(error)}${compared?.keys ?? nothing}${compared?.difference.render(sideOf(own), sideOf(compared.other), own.type, draw) ?? nothing}
+      return html`${fields()}${fault(error)}${compared?.keys() ?? nothing}${compared?.difference.render(sideOf(own), sideOf(compared.other), own.type, draw) ?? nothing}
         <p><a href=${link('compare', [], { from: own.namespace })}>${t('compare.title')}</a></p>`
     },
   })

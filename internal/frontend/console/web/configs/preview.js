@@ -1,13 +1,13 @@
 // The preview of a copy or an import: what would happen to each configuration, with its difference.
 
-/** @import { Outcome, Outcomes } from '../types.js' */
+/** @import { Config, Outcome, Outcomes } from '../types.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { namespaceName } from '../about.js'
 import { get } from '../api.js'
 import { serverText } from '../errors.js'
 import { t } from '../i18n.js'
 import { fault, name, plain } from '../ui.js'
-import { ofConfig, typeByEnding } from './common.js'
+import { ofConfig, typeByEnding, versionLabel } from './common.js'
 import { Difference } from './difference.js'
 
 const page = 200 // outcomes
@@ -23,12 +23,16 @@ export class Preview {
   #limit = page
   #answer
   #draw
+  /** @type {Map<Outcome, Config | undefined>} */
+  #sources
 
   /**
    * @param {Outcomes} answer of a dry run with differences
    * @param {() => void} draw
+   * @param {Config[]} [sources] the version from which each outcome is copied
    */
-  constructor(answer, draw) {
+  constructor(answer, draw, sources = []) {
+    this.#sources = new Map(answer.outcomes.map((o, n) => [o, sources[n]]))
     this.#answer = answer
     this.#draw = draw
     for (const outcome of answer.outcomes.filter((o) => o.change === 'updated' && o.diff).slice(0, mostUnfolded)) this.#unfold(outcome)
@@ -63,9 +67,20 @@ export class Preview {
     return html`<li><button type="button" @click=${showMore}>${t('and.more', { n: total - this.#limit })}</button></li>`
   }
 
+  /**
+   * Names the version and the author of a source. With masked secrets, two versions can look the same.
+   * @param {Outcome} o
+   */
+  #origin(o) {
+    const source = this.#sources.get(o)
+    if (!source) return nothing
+    const place = [namespaceName(source.namespace), source.group !== o.group && source.group, source.dataId !== o.dataId && source.dataId].filter(Boolean).join(' / ')
+    return html`<small class="origin">${t('preview.from', { origin: `${plain(place)} · ${versionLabel(source)}` })}</small>`
+  }
+
   /** @param {Outcome} o */
   #entry(o) {
-    const title = html`<span class="badge ${tones[o.change]}">${t(`change.${o.change}`)}</span> ${name(o.dataId)} <small>${name(o.group)}</small> ${o.warning ? html`<small class="fault">${serverText(o.warning, o.warningCode)}</small>` : nothing}`
+    const title = html`<span class="badge ${tones[o.change]}">${t(`change.${o.change}`)}</span> ${name(o.dataId)} <small>${name(o.group)}</small> ${this.#origin(o)} ${o.warning ? html`<small class="fault">${serverText(o.warning, o.warningCode)}</small>` : nothing}`
     if (!o.diff) return html`<li>${title}</li>`
     const { difference, before, after, error } = this.#unfolded.get(o) ?? {}
     const current = { label: o.change === 'created' ? t('none') : `${namespaceName(o.namespace)} · v${o.before}`, content: before }

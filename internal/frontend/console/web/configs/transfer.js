@@ -33,13 +33,14 @@ const report = (answer) => Object.entries(answer.counts).map(([change, n]) => t(
  * @param {unknown} [spec.place]
  * @param {string} spec.action
  * @param {string} [spec.hint] is shown while change has nothing to do
- * @param {string} spec.target the namespace that is chosen at first
- * @param {string} spec.policy
+ * @param {string} [spec.target] the namespace that is chosen at first; without it, the dialog asks for neither a namespace nor a policy
+ * @param {string} [spec.policy]
+ * @param {Config[]} [spec.sources] the version from which each outcome comes, once change has returned
  * @param {unknown} spec.fields
  * @param {(form: FormData, previewed?: Outcomes) => Promise<Outcomes | undefined>} spec.change is a dry run without previewed
  * @param {(answer: Outcomes) => void} [spec.done]
  */
-function askWithPreview({ title, place, action, hint, target, policy, fields, change, done }) {
+export function askWithPreview({ title, place, action, hint, target, policy, sources, fields, change, done }) {
   /** @type {Outcomes | undefined} */
   let previewed
   /** @type {Preview | undefined} */
@@ -53,7 +54,7 @@ function askWithPreview({ title, place, action, hint, target, policy, fields, ch
   let timer = 0
   const tryOut = async () => {
     const mine = ++asked
-    const form = document.querySelector('dialog.ask form')
+    const form = document.querySelector('dialog.ask[open] form') // a closed dialog stays for a moment
     if (!(form instanceof HTMLFormElement)) return
     previewed = error = undefined
     busy = true
@@ -63,7 +64,7 @@ function askWithPreview({ title, place, action, hint, target, policy, fields, ch
     if (result.status === 'fulfilled') previewed = result.value
     else error = result.reason
     preview?.stop()
-    preview = previewed && new Preview(previewed, redraw)
+    preview = previewed && new Preview(previewed, redraw, sources)
     invalid ||= !!error?.config?.syntax
     busy = false
     redraw()
@@ -100,8 +101,8 @@ function askWithPreview({ title, place, action, hint, target, policy, fields, ch
     body(draw) {
       redraw = draw
       return html`<fieldset @input=${onType} @change=${onChoose}>${fields}
-        <div class="fields"><label>${t('copy.target')}<select name="namespace" required>${namespaceOptions(target, writable)}</select></label>
-          <label>${t('policy')}<select name="policy">${['skip', 'overwrite'].map((p) => html`<option value=${p} ?selected=${p === policy}>${t(`policy.${p}`)}</option>`)}</select></label></div>
+        ${target === undefined ? nothing : html`<div class="fields"><label>${t('copy.target')}<select name="namespace" required>${namespaceOptions(target, writable)}</select></label>
+          <label>${t('policy')}<select name="policy">${['skip', 'overwrite'].map((p) => html`<option value=${p} ?selected=${p === policy}>${t(`policy.${p}`)}</option>`)}</select></label></div>`}
         ${invalid ? html`<label class="check"><input type="checkbox" name="force">${t('publish.force')}</label>` : nothing}
         ${previewOrReason()}${messageField()}</fieldset>`
     },
@@ -177,7 +178,7 @@ export function copy(keys, target, done) {
   askWithPreview({
     title: keys.length === 1 ? t('copy.title.one', { name: plain(first.dataId) }) : t('copy.title', { n: keys.length }),
     place: html`${t('compare.from')} ${[...new Set(keys.map((key) => key.namespace))].map((id) => namespaceBadge(id))} ${keys.length === 1 ? plain(first.group) : nothing}`,
-    action: t('copy.action'), done, hint: t('copy.same'),
+    action: t('copy.action'), done, hint: t('copy.same'), sources,
     fields: target ? nothing : nameFields(keys),
     policy: target ? 'overwrite' : 'skip',
     target: target ?? first.namespace,
