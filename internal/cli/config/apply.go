@@ -22,17 +22,25 @@ func applyCommand(p *program.Process) *cobra.Command {
 		Short: "Publish the files of a folder, in one atomic change",
 		Long: `Publish all files DIR/GROUP/DATAID in one atomic change. "config export" writes a folder in this
 layout. With --group, the files may also be directly in DIR, as in a mounted ConfigMap. Unchanged
-files create no version. Hidden files and editor backups are skipped. Dubbo's run-time metadata is
-overwritten only with --framework-data.
+files create no version. Dubbo's run-time metadata is overwritten only with --framework-data.
+
+Hidden files, files outside a group's folder and editor backups (~, #...#, .bak, .orig, .rej, .swp,
+.swo, .tmp) are skipped. They are listed, except for git's own files and documentation. Relative
+symbolic links within the folder are followed. Other links, subfolders of a group, and names that
+differ only in case are refused.
 
 The server records which folder owns each configuration. If you remove a file, --prune deletes its
 configuration only if the folder owns it. Applying a file makes the folder the owner if the
-configuration is new or belongs to another folder. To also take over configurations that were
-published by hand or by an SDK, add --adopt.
+configuration is new, or came from another folder, "rollcall import" or a mirror. To also take over
+configurations that were published by hand or by an SDK, add --adopt. A takeover creates a version,
+but notifies no client, and the former owner no longer prunes the configuration.
 
-With --steps, changed files are rolled out gradually, as with "config rollout". If the clients of
-any configuration fail, all changes are rolled back. New and deleted files take effect after the
-last step.
+Without --source, a folder is identified by the path of the git remote "origin" and its path in the
+repository. Outside git, it is identified by the host name and its path.
+
+With --steps, changed files are rolled out gradually, as with "config rollout", each to its own
+listeners. If the clients of any configuration fail, all changes are rolled back. New and deleted
+files take effect after the last step, in one atomic change.
 
 --dry-run needs only read permission.`,
 		Example: `  rollcall config apply -n prod --adopt ./prod               # once, after an export

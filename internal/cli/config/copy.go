@@ -23,7 +23,8 @@ func copyCommand(p *program.Process) *cobra.Command {
 		Short:   "Copy a configuration to another name, group or namespace",
 		Long: `Copy the content and all attributes of a configuration. Gray releases and old versions are not
 copied. NEWNAME is DATAID, GROUP/DATAID or NAMESPACE/GROUP/DATAID. Omitted parts default to those of
-the original. If the new name exists, the command fails unless you add --overwrite.
+the original. If the new name exists, the command fails unless you add --overwrite. The default
+message names the source, its version and its author.
 
 With --key, add only the named keys to an existing YAML or properties configuration, which keeps its
 other lines and its attributes. Whole lists and multi-line values can be copied. A key that the target

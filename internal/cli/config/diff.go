@@ -43,7 +43,11 @@ With --keys, the last three forms compare the keys of YAML and properties, and p
 exit code is then 3 only if this side lacks keys of the other side, or spells them differently, as
 in max-size and maxSize. If only a parent is spelled differently, there is a note. A list is one key,
 so missing items count as a different value. The exit code is 1 if the keys of a configuration that
-the other side has cannot be read. In properties, a stray line counts as a key and is printed.`,
+the other side has cannot be read. In properties, a stray line counts as a key and is printed.
+
+Keys cannot be read if a configuration has a syntax error, is encrypted, has a type that contradicts
+its name, or has more than about 100,000 lines and values. Many aliases lower that limit. Other
+formats, such as JSON, only get a note.`,
 		Example: `  rollcall config diff orders.yaml
   rollcall config diff -n prod ./prod
   rollcall config diff -n prod --from-namespace staging

@@ -27,7 +27,8 @@ func eraseCommand(p *program.Process) *cobra.Command {
 		Use:   "erase NAME VERSION...",
 		Short: "Erase the contents of old versions, such as a leaked password",
 		Long: `Erase the contents of old versions from all members and later backups. This needs an administrator,
-and cannot be undone. Author, time and message stay. A version that is being served is refused.
+and cannot be undone. Author, time, message and attributes stay, and the history records the
+erasure. A rollback to an erased version is refused. A version that is being served is refused.
 Versions without content, such as the end of a gray release, are skipped.
 
 Without --yes, the command shows a preview and exits with 1. The preview names other versions with

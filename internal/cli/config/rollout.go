@@ -32,6 +32,8 @@ func rolloutCommand(p *program.Process) *cobra.Command {
 		Long: `Publish FILE to a growing percentage of the gRPC clients. Each step waits until the selected clients
 have fetched the content, and then watches them for the --hold time. After the last step, all
 clients get the content. The number of selected IP addresses is rounded down, with a minimum of one.
+Clients that share an address are selected together, and a step that adds no client is skipped.
+"rollcall mirror configs" does not count as a client.
 Clients whose instances are all in networks in maintenance do not count, and hold up no step.
 Clients there without instances can fail, but each step takes its percentage from the others.
 
@@ -45,16 +47,22 @@ that ended without counting as failed, and why. If updated clients lose their se
 for them to reconnect, and stops the rollout after --wait-timeout.
 
 An application can also keep running but fail every request. To detect such failures, add a check.
-Each check is also tried before the first step.
-  - --check-url must return a 2xx status. Three failures in a row stop the rollout.
-  - --check-text specifies a text that the response must contain. Without this flag, the "code"
-    field of a JSON response is checked. A code from 400 to 599 fails, and so does a change from 0
-    or 200 to another code.
-  - --check-command must exit with 0. It receives the addresses of the selected clients in
-    $ROLLOUT_ADDRESSES, and the percentage in $ROLLOUT_PERCENT.
+Each check is also tried before the first step. A client's URL is ignored until it has passed once,
+so an instance that was already broken does not stop the rollout.
+  - --check-url must return a 2xx status. Three failures in a row stop the rollout. {port} requires
+    read permission for the services.
+  - --check-text specifies a text that the first MiB of the response must contain. Without this
+    flag, the "code" field of a JSON response is checked. A code from 400 to 599 fails, and so does
+    a change from 0 or 200 to another code. An unfamiliar code such as 1000 before the first step is
+    accepted with a warning.
+  - --check-command must exit with 0 within --wait-timeout. It receives the addresses of the
+    selected clients in $ROLLOUT_ADDRESSES, and the percentage in $ROLLOUT_PERCENT.
 
 After a rollback, the command repeats the failed URLs for up to 15s, and lists those that still fail.
-It does not repeat --check-command.
+It does not repeat --check-command, which may have side effects. With --json, .recovery.state is:
+  recovered  each URL has passed again; correct the content
+  failing    restart the clients in .recovery.failures, which still get calls
+  unknown    the recovery was not checked; check the clients yourself
 
 If you interrupt this command, the rollout stays at its current step. Run the command again to
 continue, or finish with "config promote" or "config abort".`,

@@ -31,6 +31,7 @@ func formerAnchors() map[place][]string {
 		{"cluster-failures.md", "other-guarantees"}:                   {"guarantees", "一致性保证", "members-of-earlier-releases", "旧版本的节点"},
 		{"compatibility.md", "versions-of-nacos"}:                     {"nacoss-own-tests", "nacos-自己的测试"},
 		{"console.md", "history"}:                                     {"rows", "记录的合并"},
+		{"config-commands.md", "what---wait-checks"}:                  {"with-a-member-down", "有节点宕机时"},
 		{"operations.md", "upgrade"}:                                  {"skip-a-release", "跨版本升级", "go-back", "回退"},
 		{"performance.md", "a-fleet-beside-nacos-and-r-nacos"}:        {"a-fleet-beside-r-nacos"},
 		{"problems.md", "how-problems-are-judged"}:                    {"versions", "版本", "the-way-back", "回滚到哪个版本"},
