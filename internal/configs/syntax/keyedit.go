@@ -140,7 +140,7 @@ func (f *File) insertCopy(from *File, v Value, want []entry) (*File, error) {
 	case f.typ != from.typ && from.isYAML() && want[0].yaml.renamed:
 		return nil, inSource(errRenamed(v.Key))
 	case f.typ != from.typ:
-		return f.insert(f.respell(v.Name), f.spell(v.Text), want)
+		return f.insert(f.respell(v.Name, levels{}), f.spell(v.Text), want)
 	case !f.isYAML():
 		return f.insertProperties(v.Name, from.propertyLines(want), want)
 	}
@@ -151,7 +151,8 @@ func (f *File) insertCopy(from *File, v Value, want []entry) (*File, error) {
 	if len(spelled) > 2*len(from.text)+maxExpansion {
 		return nil, inSource(errExpansion(v.Key))
 	}
-	return f.insertYAML(f.respell(v.Name), spelled, want, from.innerDots(v.Name, want[0].keyPlace().key))
+	nesting := from.levelsOf(v.Name, want[0].keyPlace().key)
+	return f.insertYAML(f.respell(v.Name, nesting), spelled, want, nesting)
 }
 
 // spell returns how the format of f writes a new value.
@@ -168,7 +169,7 @@ func (f *File) insert(name, spelled string, want []entry) (*File, error) {
 		return nil, err
 	}
 	if f.isYAML() {
-		return f.insertYAML(name, spelled, want, nil)
+		return f.insertYAML(name, spelled, want, levels{})
 	}
 	return f.insertProperties(name, []string{f.propertyLine(name, spelled)}, want)
 }

@@ -262,3 +262,18 @@ func TestCopyKeepsTheTree(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyKeepsDottedAndNestedKeysApart(t *testing.T) {
+	const nested, dotted = "sql:\n  log: 1\n", "sql.show: true\n"
+	for _, c := range []struct{ target, key, want string }{
+		{nested, "sql.show", nested + dotted},
+		{dotted, "sql.log", dotted + nested},
+	} {
+		got, err := mustRead(t, asYAML, c.target).Copy(mustRead(t, asYAML, nested+dotted), c.key)
+		if err != nil {
+			t.Errorf("%s to %q: %v", c.key, c.target, err)
+		} else if got.Content() != c.want {
+			t.Errorf("%s to %q: got %q, want %q", c.key, c.target, got.Content(), c.want)
+		}
+	}
+}

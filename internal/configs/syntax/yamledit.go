@@ -2,7 +2,6 @@ package syntax
 
 import (
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -136,11 +135,11 @@ func (f *File) spellingOf(v Value, entries []entry) (string, error) {
 
 // parentOf returns the deepest branch above a key, and the levels of the name below that branch.
 // The branch is nil if the file has no mapping.
-func (f *File) parentOf(name string) (parent *branch, parts []string) {
+func (f *File) parentOf(name string, from levels) (parent *branch, parts []string) {
 	id := KeyID(name)
 	for i := range f.branches {
 		b := &f.branches[i]
-		if b.list == nil && (b.key == nil || isBelow(id, b.id)) && (parent == nil || len(b.id) >= len(parent.id)) {
+		if b.list == nil && (b.key == nil || isBelow(id, b.id) && !from.avoids(name, b)) && (parent == nil || len(b.id) >= len(parent.id)) {
 			parent = b
 		}
 	}
@@ -148,7 +147,7 @@ func (f *File) parentOf(name string) (parent *branch, parts []string) {
 	if parent != nil {
 		parts = parts[min(len(namePart.FindAllString(parent.name, -1)), len(parts)):]
 	}
-	return parent, parts
+	return parent, from.join(parts)
 }
 
 func joinParts(name string, parts []string) string {
@@ -159,61 +158,17 @@ func joinParts(name string, parts []string) string {
 }
 
 // respell returns a name with its existing parents spelled as in the file.
-func (f *File) respell(name string) string {
-	parent, parts := f.parentOf(name)
+func (f *File) respell(name string, from levels) string {
+	parent, parts := f.parentOf(name, from)
 	if parent == nil {
 		return name
 	}
 	return joinParts(parent.name, parts)
 }
 
-// innerDots says which parts of a name continue a dotted key instead of beginning a level. It counts from the last
-// part, because another file may have some of the parents. For sql.show below props, the result is [true false false].
-func (f *File) innerDots(name string, key *yaml.Node) (inner []bool) {
-	for key != nil {
-		text := followAlias(key).Value
-		for i := range slices.Backward(namePart.FindAllString(text, -1)) {
-			inner = append(inner, i > 0)
-		}
-		name = strings.TrimSuffix(strings.TrimSuffix(name, text), ".")
-		key = f.keyAbove(name, key)
-	}
-	return inner
-}
-
-// keyAbove returns the key of the mapping that has a name and contains a key, or nil for a document.
-func (f *File) keyAbove(name string, key *yaml.Node) (above *yaml.Node) {
-	for i := range f.branches {
-		b := &f.branches[i]
-		if b.name != name || name == "" {
-			continue
-		}
-		if slices.Contains(followAlias(b.node).Content, key) {
-			return b.key
-		}
-		above = b.key // it may have the key through <<
-	}
-	return above
-}
-
-// joinDotted joins the last parts of a name as [File.innerDots] says.
-func joinDotted(parts []string, inner []bool) (levels []string) {
-	for i, part := range parts {
-		fromEnd := len(parts) - 1 - i
-		if i > 0 && fromEnd < len(inner) && inner[fromEnd] {
-			levels[len(levels)-1] = joinName(levels[len(levels)-1], part)
-		} else {
-			levels = append(levels, part)
-		}
-	}
-	return levels
-}
-
-// insertYAML adds a key at the end of its deepest existing parent. Below that, a copied key keeps the levels of its
-// source, which inner describes, because only Spring takes sql.show and a show below sql for the same key.
-func (f *File) insertYAML(name, spelled string, want []entry, inner []bool) (*File, error) {
-	parent, parts := f.parentOf(name)
-	parts = joinDotted(parts, inner)
+// insertYAML adds a key at the end of its deepest existing parent.
+func (f *File) insertYAML(name, spelled string, want []entry, from levels) (*File, error) {
+	parent, parts := f.parentOf(name, from)
 	insertAt := func(offset, indent int, filled *branch) (*File, error) {
 		key := Key{name, strings.Count(f.text[:offset], "\n") + 1}
 		margins := int64(indent+len(parts)*f.indentStep()) * int64(len(parts)+strings.Count(spelled, "\n"))
@@ -234,14 +189,14 @@ func (f *File) insertYAML(name, spelled string, want []entry, inner []bool) (*Fi
 		return nil, errRenamed(at)
 	case !strings.HasPrefix(name, parent.name):
 		return nil, Key{parent.name, parent.line}.refuse(phrase.New("key-parent-spelling", "is spelled differently; write %{name}.300q",
-			"写法不同，请写成“{name}”", f.respell(name)))
+			"写法不同，请写成“{name}”", f.respell(name, from)))
 	case parent.inFlow || n.Style&yaml.FlowStyle != 0 || n.Kind == yaml.AliasNode:
 		return nil, at.refuse(phrase.New("key-parent-closed", "cannot be added, because its parent is an alias or is written in braces",
 			"无法添加，因为它的上级是别名或写在花括号中"))
 	case isEmpty(n):
 		return insertAt(f.endOfPair(parent.key), parent.key.Column-1+f.indentStep(), parent)
 	}
-	parts, err := levelsIn(parent, parts)
+	parts, err := levelsIn(parent, parts, from)
 	if err != nil {
 		return nil, err
 	}
@@ -253,9 +208,9 @@ func (f *File) insertYAML(name, spelled string, want []entry, inner []bool) (*Fi
 	return insertAt(f.startOfPair(last), last.Column-1, nil)
 }
 
-// levelsIn returns the keys to write for the parts of a name below a mapping. They become one dotted key if
-// the mapping has such a key with the same beginning: com.shop.db follows the style of com.shop.web.
-func levelsIn(parent *branch, parts []string) ([]string, error) {
+// levelsIn returns the keys to write for the parts of a name below a mapping. Without a source, they become one dotted
+// key if the mapping has such a key with the same beginning: com.shop.db follows the style of com.shop.web.
+func levelsIn(parent *branch, parts []string, from levels) ([]string, error) {
 	first := KeyID(parts[0])
 	for i := 0; i < len(parent.node.Content); i += 2 {
 		key := parent.node.Content[i]
@@ -263,7 +218,7 @@ func levelsIn(parent *branch, parts []string) ([]string, error) {
 		case id == first:
 			return nil, Key{joinName(parent.name, key.Value), key.Line}.refuse(phrase.New("key-parent-has-value", "has a value, so %{name}.300q cannot be added below it",
 				"已有值，因此不能在它下面添加“{name}”", joinParts(parent.name, parts)))
-		case isBelow(id, first):
+		case from.source == nil && isBelow(id, first):
 			return []string{joinParts("", parts)}, nil
 		}
 	}
