@@ -24,6 +24,8 @@ const (
 	maxEdits = 200
 	// maxEditsBody limits their JSON, in bytes.
 	maxEditsBody = 1 << 20
+
+	exampleEdits = `{"edits": [{"op": "set", "key": "pool.size", "value": "40"}]}`
 )
 
 // keyEditing is one request of POST /config/keys.
@@ -47,6 +49,9 @@ func (a *API) editKeys(x *httpd.Exchange) (any, error) {
 		return nil, nil
 	}
 	e := &keyEditing{API: a, x: x, target: p.key(), options: p.options(), ifVersion: p.ifVersion()}
+	if p.rule() != (catalog.Rule{}) || p.text("gray") != "" || p.text("version") != "" {
+		p.fail("POST /config/keys edits the current version for all clients, and accepts neither a gray release nor version; for a condition, use ifVersion")
+	}
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -77,7 +82,7 @@ func decodeEdits(body string) (edits []keyedit.Edit, from *opsv1.ContentSource, 
 	}
 	var request opsv1.ContentEdits
 	if err := decodeBody(body, &request); err != nil {
-		return nil, nil, refuse(400, "%v. The body has only edits and from; other parameters belong in the URL", err)
+		return nil, nil, refuse(400, "%v. A body looks like %s; parameters such as dryRun belong in the URL", err, exampleEdits)
 	}
 	seen := map[string]bool{}
 	for i, wire := range request.Edits {
@@ -102,7 +107,7 @@ func decodeEdits(body string) (edits []keyedit.Edit, from *opsv1.ContentSource, 
 	}
 	switch copies := slices.ContainsFunc(edits, func(e keyedit.Edit) bool { return e.Op == keyedit.Copy }); {
 	case len(edits) == 0:
-		return nil, nil, refuse(400, `the request has no edits; write, for example, {"edits": [{"op": "set", "key": "pool.size", "value": "40"}]}`)
+		return nil, nil, refuse(400, "the request has no edits; write, for example, %s", exampleEdits)
 	case copies != (request.From != nil):
 		return nil, nil, refuse(400, `the operation copy and the field from need each other; write, for example, "from": {"namespace": "test"}`)
 	}

@@ -57,6 +57,9 @@ func TestRefusedKeyEdits(t *testing.T) {
 	}{
 		{400, editProd, `{"edits": []}`, "no edits"},
 		{400, editProd, `{"dryRun": true, "edits": [` + good + "]}", "belong in the URL"},
+		{400, editProd + "&percent=10", setting("pool", "1"), "for all clients"},
+		{400, editProd + "&gray=beta", setting("pool", "1"), "for all clients"},
+		{400, editProd + "&version=1", setting("pool", "1"), "use ifVersion"},
 		{400, editProd + "&dry-run=true", setting("pool", "1"), "write dryRun"},
 		{400, editProd, after(`{"op": "set", "key": "mock", "value": false}`), "must be a string"},
 		{400, editProd, after(`{"op": "set", "key": "mock", "value": null}`), "edits[1].value is missing"},
