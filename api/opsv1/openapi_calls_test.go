@@ -112,7 +112,10 @@ var sections = []struct {
 		{id: "deleteConfig", route: "DELETE /config", summary: "Delete a configuration and end its gray releases", params: configKey + change + "ifVersion", answer: "ConfigOutcome"},
 		{id: "listConfigVersions", route: "GET /config/versions", summary: "List the versions of a configuration, newest first", params: configKey + page, answer: "ConfigVersions"},
 		{id: "diffConfig", route: "GET /config/diff", summary: "Compare two versions; by default the current one with the one before", params: configKey + "from to", answer: "ConfigDiff"},
-		{id: "listContentKeys", route: "GET /config/keys", summary: "List the keys in YAML or properties", params: configKey + "version key.content", answer: "ContentKeys"},
+		{
+			id: "listContentKeys", route: "GET /config/keys", summary: "List the keys in YAML or properties",
+			params: configKey + "version key.content", answer: "ContentKeys",
+		},
 		{
 			id: "editContentKeys", route: "POST /config/keys", summary: "Set, add, delete and copy keys; also needs the permission to read the target and the source",
 			params: configKey + change + "ifVersion", body: "ContentEdits", answer: "ConfigOutcome",

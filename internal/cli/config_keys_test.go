@@ -120,7 +120,8 @@ func TestConfigKeysInLists(t *testing.T) {
 	const diff, carry = "config diff --keys --from-namespace test", "config copy -n test o.yaml --to-namespace prod --key "
 	w.runDiscreetly(diff, exitOK, "differs (2 items in test, 1 in prod)")
 	w.runDiscreetly(diff+" --json", exitOK, `"source": 2`)
-	for _, refused := range []string{carry + "routes", carry + "routes[1]", "config set-key o.yaml routes[1].uri=x", "config set-key --add o.yaml routes[1].uri=x"} {
+	const setNewItem = "config set-key o.yaml routes[1].uri=x"
+	for _, refused := range []string{carry + "routes", carry + "routes[1]", setNewItem, setNewItem + " --add"} {
 		w.runDiscreetly(refused, exitFailed, "config edit")
 	}
 	w.runDiscreetly("config set-key o.yaml routes[0].uri=lb://orders", exitOK, "version 2")

@@ -133,7 +133,8 @@ func (s *Store) WriteOne(ctx context.Context, change catalog.Change, author cata
 
 // prepare checks a request, corrects its types and adds the syntax warnings.
 func (s *Store) prepare(ctx context.Context, r *Request) error {
-	if err := checkTexts(text{"message", &r.Message, MaxMessage}, text{"src_user", &r.Author.Stated, maxLabel}, text{"source", &r.Author.Source, maxLabel}); err != nil {
+	err := checkTexts(text{"message", &r.Message, MaxMessage}, text{"src_user", &r.Author.Stated, maxLabel}, text{"source", &r.Author.Source, maxLabel})
+	if err != nil {
 		return err
 	}
 	refuse := r.Syntax == SyntaxRefuse || r.Syntax == SyntaxAsConfigured && s.cfg.RefuseBadSyntax

@@ -53,7 +53,8 @@ Use "config edit" for what this command refuses:
 			for _, name := range names {
 				s.noteProfiles(before, name)
 			}
-			s.note("note: running Spring applications may keep a deleted value until they restart; see %s#what-a-rollback-cannot-undo", s.manualPage("config-commands.md"))
+			s.note("note: running Spring applications may keep a deleted value until they restart; see %s#what-a-rollback-cannot-undo",
+				s.manualPage("config-commands.md"))
 		}
 		return e.run(ctx)
 	})

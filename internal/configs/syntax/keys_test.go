@@ -88,8 +88,13 @@ func TestSearchKey(t *testing.T) {
 func TestCompareKeys(t *testing.T) {
 	a := mustRead(t, asYAML, "pool: {max-size: '1', idle: 2}\npin: 0123\nsame: [{x: 1, z: 2}]\nlonger: [1, 2]\n'[A]': 1")
 	b := mustRead(t, asProperties, "pool.maxSize=1\npin=0123\nsame[0].z=2\nsame[0].x=1\nlonger[0]=1\n[a]=1")
-	if got, want := fmt.Sprint(CompareKeys(a, b)), "{[pool.idle [A]] [[a]] [{pool.max-size pool.maxSize 0 0}] [] [{pin pin 0 0} {longer longer 2 1}]}"; got != want {
-		t.Errorf("got %s, want %s", got, want)
+	want := Comparison{
+		OnlyInSource: []string{"pool.idle", "[A]"}, OnlyInTarget: []string{"[a]"},
+		OtherSpelling: []KeyPair{{Source: "pool.max-size", Target: "pool.maxSize"}},
+		Different:     []KeyPair{{Source: "pin", Target: "pin"}, {Source: "longer", Target: "longer", SourceItems: 2, TargetItems: 1}},
+	}
+	if got := CompareKeys(a, b); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 

@@ -216,7 +216,8 @@ func levelsIn(parent *branch, parts []string, from levels) ([]string, error) {
 		key := parent.node.Content[i]
 		switch id := KeyID(key.Value); {
 		case id == first:
-			return nil, Key{joinName(parent.name, key.Value), key.Line}.refuse(phrase.New("key-parent-has-value", "has a value, so %{name}.300q cannot be added below it",
+			taken := Key{joinName(parent.name, key.Value), key.Line}
+			return nil, taken.refuse(phrase.New("key-parent-has-value", "has a value, so %{name}.300q cannot be added below it",
 				"已有值，因此不能在它下面添加“{name}”", joinParts(parent.name, parts)))
 		case from.source == nil && isBelow(id, first):
 			return []string{joinParts("", parts)}, nil
