@@ -32,7 +32,7 @@ type ContentKey struct {
 
 // ContentEdits is the body of POST /rollcall/v1/config/keys. The edits become one version, all or none.
 //
-// If somebody else publishes meanwhile, the server edits the newer version, for up to 10 s. It answers 409 instead if one of
+// If somebody else publishes meanwhile, the server edits the newer version, for about 10 s. It answers 409 instead if one of
 // the named keys has changed, or if the request has ifVersion. Status 422 means that an edit is not possible.
 type ContentEdits struct {
 	// Edits has up to 200 edits of different keys, which are made in this order.

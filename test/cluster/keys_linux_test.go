@@ -75,7 +75,9 @@ func TestConcurrentKeyEditsAllSucceed(t *testing.T) {
 		}
 		clients.Wait()
 	}
-	wantLines(t, members, lines)
+	if !t.Failed() {
+		wantLines(t, members, lines)
+	}
 }
 
 func TestOneOfTwoEditsOfAKeyIsRefused(t *testing.T) {

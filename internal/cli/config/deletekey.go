@@ -23,7 +23,7 @@ Parents that become empty go too. So do the comments inside a key and directly a
 a comment that begins the file. Running Spring applications may keep a deleted value until they restart.
 
 All keys are deleted in one version. Nothing is published if one key cannot be deleted, or does not
-exist. If someone else publishes meanwhile, the command edits the newer version, for up to 10s. It
+exist. If someone else publishes meanwhile, the command edits the newer version, for about 10s. It
 fails if they have changed one of its keys.
 
 Use "config edit" for what this command refuses:

@@ -29,7 +29,7 @@ VALUE is text: it gets the quotes or escapes with which Spring reads it as you t
 
 All keys are published as one version. Nothing is published if one key cannot be set, or if all keys
 have their values already. If someone else publishes meanwhile, the command edits the newer version,
-for up to 10s. It fails if they have changed one of its keys, or the list item that it edits.
+for about 10s. It fails if they have changed one of its keys, or the list item that it edits.
 
 With --steps, the change is rolled out gradually, as with "config rollout". The rollout stops if
 someone else publishes meanwhile.

@@ -129,3 +129,19 @@ func TestRepeatEnds(t *testing.T) {
 		}
 	})
 }
+
+func TestRepeatAllowsForSlowAttempts(t *testing.T) {
+	for each, want := range map[time.Duration]int{2 * time.Second: minAttempts, maxPatience / 2: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			attempts := 0
+			err := Repeat(t.Context(), isConflict, func() error {
+				attempts++
+				time.Sleep(each)
+				return errConflict
+			})
+			if attempts != want || !isConflict(err) {
+				t.Errorf("attempts of %v: got %v after %d, want a conflict after %d", each, err, attempts, want)
+			}
+		})
+	}
+}

@@ -12,8 +12,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
 
-// patience is how long [Repeat] begins further attempts.
-const patience = 10 * time.Second
+const (
+	// patience is how long [Repeat] usually begins further attempts.
+	patience = 10 * time.Second
+	// minAttempts extends that time up to maxPatience, if the server is slow or the content is large. Each conflict means
+	// that another client has succeeded, so this many clients can edit at once, however long an attempt takes.
+	minAttempts = 20
+	maxPatience = time.Minute
+)
 
 // pauses limits the random pause before an attempt. Each round has one winner, so the others have to spread out.
 var pauses = backoff.Policy{First: 20 * time.Millisecond, Max: 400 * time.Millisecond}
@@ -46,24 +52,25 @@ func (b *Batch) checkUnchanged(file *syntax.File) error {
 	return nil
 }
 
-// Repeat calls attempt until it ends without a conflict, for about 10 s at most, and returns its last error. An attempt
+// Repeat calls attempt until it ends without a conflict, for about 10 s, and returns its last error. An attempt
 // reads the current version, applies one and the same [Batch], and publishes on the condition of that version.
 //
 // isConflict must match only errors that prove that nothing was stored. A publish that has timed out may have taken effect.
 func Repeat(ctx context.Context, isConflict func(error) bool, attempt func() error) error {
 	var conflict error
-	deadline := time.Now().Add(patience)
-	for most := pauses.First; ; most = pauses.Next(most) {
+	start := time.Now()
+	for attempts := 1; ; attempts++ {
 		err := attempt()
 		if changed, ok := errors.AsType[*ChangedError](err); ok {
 			changed.Conflict = conflict
 			return err
 		}
-		if err == nil || !isConflict(err) || !time.Now().Before(deadline) {
+		spent := time.Since(start)
+		if err == nil || !isConflict(err) || spent >= maxPatience || spent >= patience && attempts >= minAttempts {
 			return err
 		}
 		conflict = err
-		if !sleep.For(ctx, rand.N(most)) {
+		if !sleep.For(ctx, rand.N(pauses.After(attempts))) {
 			return context.Cause(ctx)
 		}
 	}
