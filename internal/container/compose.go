@@ -11,7 +11,8 @@ type service struct{ volumes, environment []string }
 // ComposeLines returns what a Compose service of Nacos still lacks to run Rollcall, as YAML with comments. It
 // returns "" if nothing is missing, or if there is no sign of Nacos.
 //
-// A process cannot see its container's health check, so that line only accompanies the others.
+// A process cannot see its container's health check and published ports, or whether a pod's volume is persistent.
+// The lines about these only accompany the others.
 func (s *Setup) ComposeLines(state State) string {
 	var missing service
 	s.addVolume(&missing, state)
@@ -27,21 +28,33 @@ func (s *Setup) ComposeLines(state State) string {
 	if s.isAnonymous() {
 		declared = []string{volumeName + ":"}
 	}
-	notes := []string{"# Rollcall ignores " + strings.Join(s.ofNacos, ", ") + ".", "# You can remove them once you have added the lines that you need."}
-	if state.NacosClustered && !state.Clustered {
-		notes = append(notes, "# Together with these lines, set ROLLCALL_CLUSTER_LISTEN, ROLLCALL_CLUSTER_ADVERTISE, ROLLCALL_CLUSTER_SECRET_FILE, ROLLCALL_JOIN",
-			"# and ROLLCALL_BOOTSTRAP_EXPECT, because servers that each have data cannot form a cluster.")
-	}
 	own := slices.Concat(
 		section("volumes:", missing.volumes),
 		section("environment: # if yours is a list, write - NAME=VALUE, without quotes", missing.environment),
 		section("healthcheck:", healthCheck),
 	)
 	return strings.Join(slices.Concat(
-		notes,
+		s.notes(state),
 		section("services:", section("nacos: # the name of your service", own)),
 		section("volumes:", declared),
 	), "\n") + "\n"
+}
+
+// notes returns the comments above the service.
+func (s *Setup) notes(state State) []string {
+	notes := []string{
+		"# Rollcall ignores " + strings.Join(s.ofNacos, ", ") + ".",
+		"# You can remove them once you have added the lines that you need.",
+		"# The console uses the HTTP port, by default 8848, so nothing listens on 8080.",
+	}
+	if s.inKubernetes {
+		notes = append(notes, "# Mount a persistent volume at "+s.dataDir+", or use the Helm chart. Otherwise each restart of the container loses the data.")
+	}
+	if state.NacosClustered && !state.Clustered {
+		notes = append(notes, "# Together with these lines, set ROLLCALL_CLUSTER_LISTEN, ROLLCALL_CLUSTER_ADVERTISE, ROLLCALL_CLUSTER_SECRET_FILE, ROLLCALL_JOIN",
+			"# and ROLLCALL_BOOTSTRAP_EXPECT, because servers that each have data cannot form a cluster.")
+	}
+	return notes
 }
 
 // section returns a heading and its indented lines, or nil if there are no lines.
@@ -96,16 +109,28 @@ func (s *Setup) addLogins(to *service, state State) {
 	if state.HasAdmin && (state.HasData || !s.isAnonymous()) { // the account outlasts the change
 		password = append(password, "ROLLCALL_RESET_ADMIN: 'true' # replaces the present password; remove it after one start")
 	}
-	if s.nacosHadLogins {
-		to.environment = append(append(to.environment, "# Nacos's accounts are not imported. Create other users with `rollcall users add`."), password...)
-		return
-	}
+	open := []string{"ROLLCALL_AUTH: 'off' # everybody who can reach the server may read and change everything"}
 	if state.NeedsConfigs {
-		to.environment = append(to.environment, "# Add the import first: an open, empty server makes Java clients delete their local copies.")
+		open = slices.Insert(open, 0, "# Add the import first: an open, empty server makes Java clients delete their local copies.")
 	}
-	to.environment = append(to.environment, "ROLLCALL_AUTH: 'off' # everybody who can reach the server may read and change everything",
-		"# If your applications log in, use this instead:")
-	for _, line := range password {
-		to.environment = append(to.environment, "# "+line)
+	const accounts = "# Nacos's accounts are not imported. Create other users with `rollcall users add`."
+	switch {
+	case s.nacosWasOpen:
+		to.environment = slices.Concat(to.environment, open, alternative("# If your applications log in, use this instead:", password))
+	case s.nacosHadLogins:
+		to.environment = slices.Concat(to.environment, []string{accounts}, password)
+	default:
+		const choose = "# Choose between logins and an open server, because the variables do not say which Nacos had."
+		to.environment = slices.Concat(to.environment, []string{choose, accounts}, password,
+			alternative("# If Nacos was open, as Nacos 2 is by default, use this instead:", open))
 	}
+}
+
+// alternative returns a heading, and lines that take effect only when the operator uncomments them.
+func alternative(heading string, lines []string) []string {
+	all := []string{heading}
+	for _, line := range lines {
+		all = append(all, "# "+strings.TrimPrefix(line, "# "))
+	}
+	return all
 }

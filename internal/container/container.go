@@ -15,12 +15,14 @@ import (
 type Setup struct {
 	// volume is the name of the anonymous volume that has the data directory, or empty. It is mounted at point.
 	volume, point string
+	dataDir       string
 	inKubernetes  bool
 
 	// ofNacos has the variables and mount points of Nacos's image. ofNacosData has those that show that Nacos has kept data.
 	ofNacos, ofNacosData []string
 	nacosHadMySQL        bool
-	nacosHadLogins       bool
+	// Neither is true if the variables do not say whether Nacos required logins.
+	nacosHadLogins, nacosWasOpen bool
 }
 
 // State is what the advice needs to know about the server.
@@ -43,7 +45,7 @@ var anonymousVolume = regexp.MustCompile(`/([0-9a-f]{64})/_data$`)
 
 // Inspect reads the mounts and the environment. root is the root of the file system, and dataDir is an absolute path.
 func Inspect(root fs.FS, dataDir string, getenv func(name string) string) Setup {
-	s := Setup{inKubernetes: getenv("KUBERNETES_SERVICE_HOST") != ""}
+	s := Setup{dataDir: dataDir, inKubernetes: getenv("KUBERNETES_SERVICE_HOST") != ""}
 	s.noteNacosVariables(getenv)
 	var ofData mounts.Mount
 	for _, m := range mounts.Current(root) {

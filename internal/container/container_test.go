@@ -18,7 +18,8 @@ const (
 	random    = "/var/lib/docker/volumes/" + id + "/_data"
 	anonymous = random + ":/var/lib/rollcall "
 	named     = "/var/lib/docker/volumes/shop_rollcall/_data:/var/lib/rollcall "
-	mysql     = "MODE=standalone MYSQL_SERVICE_DB_NAME=secret "
+	mysql     = "MODE=standalone SPRING_DATASOURCE_PLATFORM=mysql MYSQL_SERVICE_DB_NAME=secret "
+	pod       = "KUBERNETES_SERVICE_HOST=kubernetes "
 )
 
 // inspect takes words of the forms NAME=VALUE and SOURCE:POINT.
@@ -48,6 +49,9 @@ func TestAnonymousVolume(t *testing.T) {
 		"host of MySQL":          {anonymous + "MYSQL_SERVICE_HOST=db", problem.Note},
 		"similar mount":          {anonymous + "/a:/home/nacos/config", problem.Note},
 		"database":               {anonymous + mysql, problem.Warning},
+		"PostgreSQL":             {anonymous + "SPRING_DATASOURCE_PLATFORM=postgresql", problem.Warning},
+		"only a database's name": {anonymous + "MYSQL_SERVICE_DB_NAME=nacos", problem.Warning},
+		"platform Derby":         {anonymous + "SPRING_DATASOURCE_PLATFORM=derby", problem.Note},
 		"data of Nacos":          {anonymous + "/a:/home/nacos/data", problem.Warning},
 		"Derby":                  {anonymous + "/a:/home/nacos/data/derby-data", problem.Warning},
 		"home of Nacos":          {anonymous + "/a:/home/nacos", problem.Warning},
@@ -59,7 +63,7 @@ func TestAnonymousVolume(t *testing.T) {
 		"bind mount":             {mysql + "/srv/rollcall:/var/lib/rollcall", ""},
 		"covered":                {anonymous + named, ""},
 		"similar folder":         {random + ":/var/lib/roll", ""},
-		"Kubernetes":             {anonymous + mysql + "KUBERNETES_SERVICE_HOST=kubernetes", ""},
+		"Kubernetes":             {anonymous + mysql + pod, ""},
 	} {
 		setup := inspect(tt.definition)
 		var got problem.Severity
@@ -100,7 +104,7 @@ func summarize(t *testing.T, lines string) string {
 }
 
 func TestComposeLines(t *testing.T) {
-	const logins = "NACOS_AUTH_ENABLE=true"
+	const logins, open = "NACOS_AUTH_ENABLE=true", "NACOS_AUTH_ENABLE=false "
 	empty := container.State{NeedsConfigs: true, RequiresLogin: true, HasAdmin: true}
 	filled := container.State{HasData: true, RequiresLogin: true, HasAdmin: true}
 	for name, tt := range map[string]struct {
@@ -108,17 +112,25 @@ func TestComposeLines(t *testing.T) {
 		state            container.State
 		want, has, lacks string
 	}{
-		"MySQL":           {anonymous + mysql, empty, "rollcall ./import IMPORT_CONFIGS AUTH", "fresh dump of", "secret"},
-		"only a mount":    {named + "/a:/home/nacos/logs", empty, "./import IMPORT_CONFIGS AUTH", "fresh export", "\nvolumes:"},
-		"logins":          {anonymous + logins, empty, "rollcall ./import IMPORT_CONFIGS ADMIN_PASSWORD", "rollcall, ready", "ROLLCALL_AUTH"},
-		"no logins":       {named + `NACOS_AUTH_ENABLE="False"`, filled, "AUTH", "ROLLCALL_ADMIN_PASSWORD", "import"},
-		"stored password": {named + logins, filled, "ADMIN_PASSWORD RESET_ADMIN", "", "ROLLCALL_AUTH"},
-		"data":            {anonymous + mysql, filled, "./rollcall.backup rollcall RESTORE AUTH", "rollcall login", "import"},
-		"open and empty":  {named + mysql, container.State{NeedsConfigs: true}, "./import IMPORT_CONFIGS", "", "log in"},
-		"Kubernetes":      {anonymous + mysql + "KUBERNETES_SERVICE_HOST=kubernetes", filled, "AUTH", "", "healthcheck"},
-		"cluster":         {anonymous + "NACOS_SERVERS=a", container.State{NacosClustered: true}, "rollcall", "ROLLCALL_JOIN", "import"},
-		"complete":        {named + mysql + logins, container.State{RequiresLogin: true, LoginsConfigured: true}, "", "", "\n"},
-		"no Nacos":        {anonymous + "MODE=production SERVER_PORT=80 MYSQL_SERVICE_HOST=db", empty, "", "", "\n"},
+		"MySQL":             {anonymous + mysql + open, empty, "rollcall ./import IMPORT_CONFIGS AUTH", "fresh dump of", "secret"},
+		"Derby":             {named + open + "MYSQL_SERVICE_DB_NAME=nacos", empty, "./import IMPORT_CONFIGS AUTH", "fresh export", "nacos.sql"},
+		"PostgreSQL":        {named + open + "SPRING_DATASOURCE_PLATFORM=postgresql", empty, "./import IMPORT_CONFIGS AUTH", "fresh export", "nacos.sql"},
+		"Nacos 3":           {named + "NACOS_AUTH_TOKEN=secret", filled, "ADMIN_PASSWORD RESET_ADMIN", "# ROLLCALL_AUTH: 'off'", "secret"},
+		"logins unknown":    {named + "MODE=standalone", filled, "ADMIN_PASSWORD RESET_ADMIN", "Choose", "import first"},
+		"unknown and empty": {named + "MODE=standalone", empty, "./import IMPORT_CONFIGS ADMIN_PASSWORD RESET_ADMIN", "import first", "pod"},
+		"unusual value":     {named + "NACOS_AUTH_ENABLE=no", filled, "ADMIN_PASSWORD RESET_ADMIN", "Choose", "import first"},
+		"console":           {named + open, filled, "AUTH", "nothing listens on 8080", "Choose"},
+		"only a mount":      {named + "/a:/home/nacos/logs", empty, "./import IMPORT_CONFIGS ADMIN_PASSWORD RESET_ADMIN", "fresh export", "\nvolumes:"},
+		"logins":            {anonymous + logins, empty, "rollcall ./import IMPORT_CONFIGS ADMIN_PASSWORD", "rollcall, ready", "ROLLCALL_AUTH"},
+		"no logins":         {named + `NACOS_AUTH_ENABLE="False"`, filled, "AUTH", "ROLLCALL_ADMIN_PASSWORD", "import"},
+		"stored password":   {named + logins, filled, "ADMIN_PASSWORD RESET_ADMIN", "", "ROLLCALL_AUTH"},
+		"data":              {anonymous + mysql + open, filled, "./rollcall.backup rollcall RESTORE AUTH", "rollcall login", "import"},
+		"open and empty":    {named + mysql, container.State{NeedsConfigs: true}, "./import IMPORT_CONFIGS", "", "log in"},
+		"Kubernetes":        {anonymous + mysql + pod + open, filled, "AUTH", "persistent volume at /var/lib/rollcall", "healthcheck"},
+		"complete pod":      {mysql + pod, container.State{}, "", "", "\n"},
+		"cluster":           {anonymous + "NACOS_SERVERS=a", container.State{NacosClustered: true}, "rollcall", "ROLLCALL_JOIN", "import"},
+		"complete":          {named + mysql + logins, container.State{RequiresLogin: true, LoginsConfigured: true}, "", "", "\n"},
+		"no Nacos":          {anonymous + "MODE=production SERVER_PORT=80 MYSQL_SERVICE_HOST=db", empty, "", "", "\n"},
 	} {
 		setup := inspect(tt.definition)
 		lines := setup.ComposeLines(tt.state)

@@ -4,7 +4,9 @@ import "strings"
 
 const (
 	nacosHome = "/home/nacos"
-	// nacosDatabase shows that Nacos has used MySQL. MYSQL_SERVICE_HOST does not, because Kubernetes sets it for a Service named mysql.
+	// nacosPlatform selects the database. Without it, a standalone Nacos uses Derby, even if nacosDatabase is set.
+	nacosPlatform = "SPRING_DATASOURCE_PLATFORM"
+	// nacosDatabase shows that Nacos was meant to keep its data. MYSQL_SERVICE_HOST does not, because Kubernetes sets it for a Service named mysql.
 	nacosDatabase = "MYSQL_SERVICE_DB_NAME"
 )
 
@@ -12,7 +14,7 @@ const (
 // SERVER_PORT and NACOS_SERVER_PORT. Source: the README of nacos-group/nacos-docker.
 var nacosVariables = []string{
 	"PREFER_HOST_MODE", "NACOS_SERVERS", "NACOS_REPLICAS", "NACOS_APPLICATION_PORT",
-	"SPRING_DATASOURCE_PLATFORM", nacosDatabase, "EMBEDDED_STORAGE",
+	nacosPlatform, nacosDatabase, "EMBEDDED_STORAGE",
 	"NACOS_AUTH_ENABLE", "NACOS_AUTH_TOKEN", "NACOS_AUTH_IDENTITY_KEY",
 	"JVM_XMS", "JVM_XMX", "JVM_XMN",
 }
@@ -29,12 +31,18 @@ func (s *Setup) noteNacosVariables(getenv func(name string) string) {
 			s.ofNacos = append(s.ofNacos, name)
 		}
 	}
+	platform := value(nacosPlatform)
+	if platform != "" && platform != "derby" {
+		s.ofNacosData = append(s.ofNacosData, nacosPlatform)
+	}
 	if value(nacosDatabase) != "" {
 		s.ofNacosData = append(s.ofNacosData, nacosDatabase)
 	}
-	s.nacosHadMySQL = value(nacosDatabase) != "" || value("SPRING_DATASOURCE_PLATFORM") == "mysql"
+	s.nacosHadMySQL = platform == "mysql"
+	// The default depends on the version: Nacos 2 is open, and Nacos 3.3 requires logins.
 	logins := value("NACOS_AUTH_ENABLE")
-	s.nacosHadLogins = logins != "" && logins != "false"
+	s.nacosHadLogins = logins == "true"
+	s.nacosWasOpen = logins == "false"
 }
 
 // noteNacosMount counts mounted settings as a sign of data, because they usually name a database.

@@ -103,6 +103,21 @@ func TestSwapByTheLog(t *testing.T) {
 	}
 }
 
+// TestSwapByTheLogNeedsAChoice follows the log of a server that cannot know whether Nacos required logins.
+func TestSwapByTheLogNeedsAChoice(t *testing.T) {
+	p := newProject(t)
+	p.compose(nacosService)
+	log := p.upUntilReady()
+	p.followLog(log)
+	p.write("import/nacos.sql", nacosDump)
+	if _, err := p.try("docker compose up --wait"); err == nil {
+		t.Fatal("the server has started without a choice between logins and an open server")
+	}
+	p.followLog(strings.NewReplacer("ROLLCALL_ADMIN_PASSWORD:", "#", "# ROLLCALL_AUTH:", "ROLLCALL_AUTH:").Replace(log))
+	p.run("docker compose up --wait")
+	p.checkEditOutlastsDown()
+}
+
 // TestSwapByTheLogAfterUse follows the log of a server that already has a configuration and a random password.
 func TestSwapByTheLogAfterUse(t *testing.T) {
 	p := newProject(t)

@@ -45,7 +45,7 @@ var nacosSettings = []nacosSetting{
 	},
 	{
 		[]string{"NACOS_SERVER_IP", "PREFER_HOST_MODE", "PREFERRED_NETWORKS", "IGNORED_INTERFACES", "USE_ONLY_SITE_INTERFACES", "nacos.inetutils.*"},
-		"advertise", "use {advertise} for the address at which clients reach this server, and {cluster-advertise} for other members",
+		"advertise", "not needed on a standalone server; in a cluster, {advertise} is the address for clients, and {cluster-advertise} that for other members",
 	},
 	{[]string{"nacos.server.grpc.port.offset"}, "grpc-listen", "set the gRPC port with {--grpc-listen}"},
 	{[]string{"NACOS_APPLICATION_PORT", "NACOS_SERVER_PORT", "SERVER_PORT", "server.port", "nacos.server.main.port"}, "listen", "set the port with {--listen}"},
@@ -68,7 +68,7 @@ var nacosSettings = []nacosSetting{
 	},
 	{
 		[]string{"NACOS_AUTH_IDENTITY_*", "nacos.core.auth.server.identity.*"},
-		"cluster-secret-file", "members of a cluster authenticate each other with {cluster-secret-file}",
+		"cluster-secret-file", "not needed on a standalone server; members of a cluster authenticate each other with {cluster-secret-file}",
 	},
 	{
 		[]string{"SPRING_DATASOURCE_PLATFORM", "MYSQL_SERVICE_DB_NAME", "EMBEDDED_STORAGE", "spring.datasource.platform", "spring.sql.init.platform", "db.*"},

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -10,6 +11,16 @@ func TestPortOfNacosIsNamedInTheImage(t *testing.T) {
 		values := map[string]given{"listen": {texts: []string{listen}, source: "ROLLCALL_LISTEN"}}
 		if got := nacosEnv([]string{"NACOS_APPLICATION_PORT=8858"}, values); len(got) != want {
 			t.Errorf("with %s, got %v, want %d hints", listen, got, want)
+		}
+	}
+}
+
+// A standalone server does not start with a setting of the cluster.
+func TestHintsKeepClusterSettingsFromStandaloneServers(t *testing.T) {
+	for _, variable := range []string{"PREFER_HOST_MODE=hostname", "NACOS_SERVER_IP=10.0.0.1", "NACOS_AUTH_IDENTITY_KEY=key"} {
+		hints := nacosEnv([]string{"MODE=standalone", variable}, nil)
+		if len(hints) != 1 || !strings.HasPrefix(hints[0].Advice, "not needed on a standalone server") {
+			t.Errorf("%s: got %v, want one hint that exempts a standalone server", variable, hints)
 		}
 	}
 }
