@@ -94,6 +94,17 @@ func TestGuide(t *testing.T) {
 	}
 }
 
+// A drain that expires before its pod is killed returns a dying process to traffic. One that sends heartbeats stays listed for 30 s longer.
+func TestDrainOutlastsThePod(t *testing.T) {
+	g := readGuide(t, "../../docs/deploy.md")
+	_, rest, _ := strings.Cut(strings.Join(g.preStop, " "), "&for=")
+	text, _, _ := strings.Cut(rest, "&")
+	limit, err := time.ParseDuration(text)
+	if want := g.gracePeriod + 30*time.Second; err != nil || limit < want {
+		t.Errorf("the hook drains for %q, want at least %v", text, want)
+	}
+}
+
 func TestRecipesStopAtARefusal(t *testing.T) {
 	const standIns = "rollcall() { return 1; }; systemctl() { echo ran; }; kubectl() { echo ran; }\n"
 	g := readGuide(t, "../../docs/deploy.md")
