@@ -164,3 +164,18 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		}
 	}
 }
+
+func TestHelmTestAsksTheService(t *testing.T) {
+	for values, want := range map[string]string{
+		"replicas=1,service.port=80":                     "--server=http://rollcall.east.svc:80\n",
+		"tls.enabled=true":                               "--server=http://rollcall.east.svc:8848\n",
+		"tls.enabled=true,tls.only=true":                 "--server=https://rollcall.east.svc:8848\n",
+		"tls.enabled=true,settings.tls.client-ca=ca.crt": "could not find template",
+	} {
+		out, err := helm(t, "template", "rollcall", chart, "--namespace", "east", "--api-versions", "apps/v1/StatefulSet",
+			"--show-only", "templates/test.yaml", "--set", values)
+		if !strings.Contains(out, want) || strings.Contains(out, "app.kubernetes.io/name") || strings.Contains(out, "tls.key") {
+			t.Errorf("%s: got %v, want %q, and neither the Service's selector nor the private key in\n%s", values, err, want, out)
+		}
+	}
+}

@@ -61,7 +61,7 @@ func TestChartAcceptsTheValuesOfTheManual(t *testing.T) {
 // earlier values are those for backups, which some of the commands need.
 func TestHelmCommandsOfTheManual(t *testing.T) {
 	earlier := writeValues(t, "settings: {backup-to: s3://backups/rollcall}")
-	placeholders := strings.NewReplacer("=ID", "="+strings.Repeat("a", 32), "values.yaml", earlier, "'", "",
+	placeholders := strings.NewReplacer("=ID", "="+strings.Repeat("a", 32), "=REVISION", "=2", "values.yaml", earlier, "'", "",
 		"${OLD:?}", "cluster-secret-1", "${NEW:?}", "cluster-secret-2")
 	rendered := 0
 	for _, command := range commandsOfPage(pages(t)) {
@@ -89,7 +89,7 @@ func TestHelmCommandsOfTheManual(t *testing.T) {
 func TestCommandsOfTheManualFindTheRelease(t *testing.T) {
 	page := pages(t)
 	for _, command := range commandsOfPage(page + read(t, "../docs/notifications.md")) {
-		if !strings.Contains(command, " -n rollcall") {
+		if !strings.Contains(command, " -n rollcall") && !strings.HasPrefix(command, "kubectl delete node ") { // a node is in no namespace
 			t.Errorf("%s\nlacks the namespace", command)
 		}
 	}

@@ -172,8 +172,9 @@ spec:
           secret: {secretName: "rollcall", defaultMode: 0440}
         - name: tls
           secret: {secretName: "rollcall-tls", defaultMode: 0440, optional: true}
+        # A server that cannot write to its volume runs from a copy here, so a size limit would get it evicted.
         - name: tmp
-          emptyDir: {sizeLimit: 256Mi}
+          emptyDir: {}
   volumeClaimTemplates:
     # Kubernetes adds apiVersion and kind, so without them Argo CD may report a difference.
     - apiVersion: v1

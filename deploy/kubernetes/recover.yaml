@@ -4,9 +4,10 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: rollcall-2-rec-0495
+  name: rollcall-2-rec-dd0e
   labels:
     app.kubernetes.io/name: "rollcall"
+    app.kubernetes.io/component: recover
 spec:
   # The first attempts fail while the server still has the data directory.
   backoffLimit: 4

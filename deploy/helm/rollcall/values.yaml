@@ -27,6 +27,9 @@ clusterSecret:
 settings: {}
 # Before `helm upgrade` changes the pods, a Job checks the settings with the new image.
 upgradeCheck: true
+# For an upgrade that repairs unready pods: the number of its Helm revision, which the chart's refusal names.
+# In that revision, only the pods that you delete are replaced. Later revisions ignore the value.
+manualRollout: 0
 # Secrets with files for settings. Each is mounted at /etc/rollcall/mounts/NAME.
 mountSecrets: []
 

@@ -56,6 +56,15 @@ has removed it, and the chart takes the deletion of its claim as the sign of tha
 the members whose pods were scaled away still count as failed voters. Run `rollcall members remove ID` for each of them, delete the claims from data-{{ include "rollcall.name" . }}-{{ int .Values.replicas }} on, and run `helm upgrade` again
 {{- end }}
 
+{{/*
+The name of a Job of the recovery. The arguments are the root and the pod. A Job runs once and cannot change, so each
+revision needs another name. Argo CD renders every revision as the first, so the name also depends on the voters.
+*/}}
+{{- define "rollcall.recoveryJob" -}}
+{{- $root := first . -}}
+{{ last . }}-rec-{{ printf "%d %v" $root.Release.Revision (values $root.Values.recover | sortAlpha) | sha256sum | trunc 4 }}
+{{- end }}
+
 {{- define "rollcall.tlsSecret" -}}
 {{ .Values.tls.secretName | default (printf "%s-tls" (include "rollcall.name" .)) | quote }}
 {{- end }}

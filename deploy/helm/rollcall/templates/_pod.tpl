@@ -129,8 +129,9 @@ spec:
       secret: {secretName: {{ .Values.existingSecret | default $name | quote }}, defaultMode: 0440}
     - name: tls
       secret: {secretName: {{ include "rollcall.tlsSecret" . }}, defaultMode: 0440, optional: {{ not .Values.tls.enabled }}}
+    # A server that cannot write to its volume runs from a copy here, so a size limit would get it evicted.
     - name: tmp
-      emptyDir: {sizeLimit: 256Mi}
+      emptyDir: {}
     {{- with (.Values.site).secretName }}
     - name: site
       secret: {secretName: {{ quote . }}, defaultMode: 0440}
@@ -148,4 +149,19 @@ spec:
       secret: {secretName: {{ quote $target.secretName }}, defaultMode: 0440}
     {{- end }}
     {{- with .Values.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
+{{- end }}
+
+{{/* What the pods of the recovery and of `helm test` have in common. */}}
+{{- define "rollcall.jobPodSpec" -}}
+restartPolicy: Never
+enableServiceLinks: false
+automountServiceAccountToken: false
+{{- with .Values.podSecurityContext }}
+securityContext: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- range $key, $value := pick .Values "imagePullSecrets" "serviceAccountName" "nodeSelector" "tolerations" }}
+{{- if $value }}
+{{ dict $key $value | toYaml }}
+{{- end }}
+{{- end }}
 {{- end }}

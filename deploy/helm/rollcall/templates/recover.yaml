@@ -7,27 +7,17 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- /* A Job cannot change, so a corrected list of voters needs another name. */}}
-  name: {{ $pod }}-rec-{{ sha256sum $voters | trunc 4 }}
+  name: {{ include "rollcall.recoveryJob" (list $ $pod) }}
   labels:
     {{- include "rollcall.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: recover
 spec:
   # The first attempts fail while the server still has the data directory.
   backoffLimit: 4
   template:
     metadata: {{- include "rollcall.jobPodMetadata" $ | nindent 6 }}
     spec:
-      restartPolicy: Never
-      enableServiceLinks: false
-      automountServiceAccountToken: false
-      {{- with $.Values.podSecurityContext }}
-      securityContext: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- range $key, $value := pick $.Values "imagePullSecrets" "serviceAccountName" "nodeSelector" "tolerations" }}
-      {{- if $value }}
-      {{- dict $key $value | toYaml | nindent 6 }}
-      {{- end }}
-      {{- end }}
+      {{- include "rollcall.jobPodSpec" $ | nindent 6 }}
       containers:
         - name: recover
           {{- include "rollcall.image" $ | nindent 10 }}

@@ -19,6 +19,7 @@
   {{- else if and $restarts (gt $members $replicas) -}}
     {{- fail (printf "this change restarts the pods, but %s" (include "rollcall.surplus" $)) -}}
   {{- end -}}
+  {{- include "rollcall.protectMajority" (list $ . $restarts) -}}
 {{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -33,7 +34,7 @@ spec:
   # not become ready replaced when the manifest is corrected.
   podManagementPolicy: Parallel
   # Without a partition, the first pod keeps its earlier revision if it is deleted while a rollout is stuck.
-  updateStrategy: {type: RollingUpdate}
+  updateStrategy: {type: {{ include "rollcall.isManualRollout" . | empty | ternary "RollingUpdate" "OnDelete" }}}
   selector: {matchLabels: { {{- include "rollcall.selector" . -}} }}
   template:
     {{- $pod | nindent 4 }}
