@@ -110,7 +110,7 @@ test-replacement: $(if $(BINARY),,build) ## replace that cluster's secret, certi
 test-laptops: $(if $(BINARY),,build) ## start and stop Spring Cloud and Dubbo in a network in maintenance, under load (BINARY; Linux, Maven)
 	TEST=TestLaptops scripts/test-deployments.sh '$(abspath $(or $(BINARY),$(BIN)))'
 
-test-kubernetes: ## run the Helm chart on a real control plane (STEPS; as root)
+test-kubernetes: ## run the Helm chart on three real nodes (STEPS; Linux, Maven, as root)
 	scripts/test-kubernetes.sh $(PREVIOUS) $(STEPS)
 
 test-platforms: ## start the Windows program under Wine, and the ARM program under QEMU (Linux on amd64)

@@ -59,7 +59,7 @@ lint_python() {
 
 lint_shell() {
   installed shellcheck || return 0
-  shellcheck --severity warning .ci/run scripts/*.sh test/containers/*.sh
+  shellcheck --severity warning .ci/run scripts/*.sh test/containers/*.sh test/kubernetes/*.sh
 }
 
 lint_workflows() {

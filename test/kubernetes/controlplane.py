@@ -1,4 +1,4 @@
-"""Starts etcd, the API server, the controllers, kube-proxy and CoreDNS in the current network namespace."""
+"""Starts etcd, the API server, the controllers, the scheduler and CoreDNS in the current network namespace."""
 
 import json
 import os
@@ -10,13 +10,12 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-# The address of the only node. Pods are in 10.244.0.0/16, and Services in 10.96.0.0/16.
-NODE = "10.244.0.1"
-
-PROGRAMS = ["etcd", "kube-apiserver", "kube-controller-manager", "kube-proxy", "coredns", "kubectl", "helm", "nft"]
-CONTROLLERS = (
-    "statefulset,job,endpoint,endpointslice,garbagecollector,namespace,serviceaccount,pvc-protection,disruption"
-)
+ROOT = Path(__file__).resolve().parents[2]
+# The address of the control plane and the test. Node N has 10.200.0.N, and its pods are in 10.244.N.0/24.
+HOST = "10.200.0.254"
+BRIDGE = "br0"
+# The namespace of the manual. It is the default of kubectl and Helm.
+NAMESPACE = "rollcall"
 
 # A Kubernetes object, or a part of one.
 Object = dict[str, Any]
@@ -34,6 +33,15 @@ class CommandError(Exception):
     """A command has ended with an exit code other than 0."""
 
 
+def refusal(action: Callable[[], object]) -> str:
+    """Returns the error of an action that must fail."""
+    try:
+        action()
+    except CommandError as error:
+        return str(error)
+    raise AssertionError("the action was accepted")
+
+
 def until(what: str, condition: Callable[[], object], seconds: float = 300) -> None:
     """Waits until the condition is true. A failing command or request counts as false."""
     deadline = time.monotonic() + seconds
@@ -48,26 +56,53 @@ def until(what: str, condition: Callable[[], object], seconds: float = 300) -> N
     raise AssertionError(f"not after {seconds} s: {what}{failure}")
 
 
-def api(path: str, method: str = "GET", body: Object | None = None) -> Object | None:
-    """Calls the core API. Returns None if the call fails, for example because the object is gone."""
-    content_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
-    data = json.dumps(body).encode() if body else None
-    url = "http://127.0.0.1:8001/api/v1/" + path
-    request = urllib.request.Request(url, data, {"Content-Type": content_type}, method=method)
+def kubectl(*args: str, stdin: str = "") -> str:
+    return run("kubectl", *args, stdin=stdin)
+
+
+def create(version: str, kind: str, metadata: Object, **fields: object) -> None:
+    kubectl(
+        "create",
+        "--filename=-",
+        stdin=json.dumps({"apiVersion": version, "kind": kind, "metadata": metadata, **fields}),
+    )
+
+
+def api(path: str) -> Object | None:
+    """Reads from the API, which is cheaper than kubectl. Returns None if that fails, such as for a missing object."""
     try:
-        with urllib.request.urlopen(request, timeout=20) as response:
+        with urllib.request.urlopen("http://127.0.0.1:8001" + path, timeout=20) as response:
             answer: Object = json.load(response)
             return answer
     except OSError:
         return None
 
 
-def start(lab: Path) -> None:
-    """Starts the control plane with its state and logs in lab. It ends with the PID namespace."""
+def get(kind: str, name: str, namespace: str = NAMESPACE) -> Object:
+    group = "apis/apps" if kind in ("statefulset", "deployment") else "api"
+    found = api(f"/{group}/v1/namespaces/{namespace}/{kind}s/{name}")
+    if not found:
+        raise CommandError(f"cannot get the {kind} {name}")
+    return found
+
+
+def is_ready(pod_or_node: Object | None) -> bool:
+    conditions = (pod_or_node or {}).get("status", {}).get("conditions", [])
+    return any((condition["type"], condition["status"]) == ("Ready", "True") for condition in conditions)
+
+
+def create_namespace(name: str) -> None:
+    """Creates a namespace with the Pod Security level restricted."""
+    create("v1", "Namespace", {"name": name, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}})
+    until("the namespace is ready", lambda: get("serviceaccount", "default", name))
+
+
+def start(lab: Path, logs: Path) -> None:
+    """Starts the control plane with its state in lab. It ends with the PID namespace."""
 
     def spawn(*command: str) -> None:
-        with (lab / "logs" / f"{command[0]}.log").open("w") as log:
-            subprocess.Popen(["nice", "-n", "5", *command], cwd=lab, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        with (logs / f"{command[0]}.log").open("w") as log:
+            subprocess.Popen(command, cwd=lab, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     create_network(lab)
     write_credentials(lab)
@@ -76,9 +111,10 @@ def start(lab: Path) -> None:
         "kube-apiserver",
         "--etcd-servers=http://127.0.0.1:2379",
         "--cert-dir=certs",
-        f"--bind-address={NODE}",
-        f"--advertise-address={NODE}",
+        f"--bind-address={HOST}",
+        f"--advertise-address={HOST}",
         "--service-cluster-ip-range=10.96.0.0/16",
+        "--kubelet-preferred-address-types=InternalIP",
         "--token-auth-file=tokens.csv",
         "--authorization-mode=RBAC",
         "--service-account-key-file=accounts.key",
@@ -93,32 +129,20 @@ def start(lab: Path) -> None:
         "--leader-elect=false",
         "--secure-port=0",
         f"--flex-volume-plugin-dir={lab}/flex",
-        f"--controllers={CONTROLLERS}",
+        "--service-account-private-key-file=accounts.key",
+        "--root-ca-file=certs/apiserver.crt",
     )
-    node = {"metadata": {"name": "node"}, "status": {"addresses": [{"type": "InternalIP", "address": NODE}]}}
-    until("the node exists", lambda: api("nodes", "POST", node))
-    # The zeros keep kube-proxy from changing settings of the whole machine.
-    spawn(
-        "kube-proxy",
-        "--kubeconfig=kubeconfig",
-        "--proxy-mode=nftables",
-        "--hostname-override=node",
-        "--masquerade-all",
-        "--oom-score-adj=0",
-        "--conntrack-max-per-core=0",
-        "--conntrack-tcp-timeout-established=0",
-        "--conntrack-tcp-timeout-close-wait=0",
-    )
+    spawn("kube-scheduler", "--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0")
     # Many clusters cache names for 30 s, so members call a restarted pod at its old address.
     (lab / "Corefile").write_text(f"""
         .:53 {{
-            bind {NODE}
+            bind {HOST}
             template ANY ANY {{
                 rcode NXDOMAIN
             }}
         }}
         cluster.local:53 {{
-            bind {NODE}
+            bind {HOST}
             kubernetes cluster.local {{
                 kubeconfig {lab}/kubeconfig lab
                 ttl 30
@@ -129,19 +153,15 @@ def start(lab: Path) -> None:
     spawn("coredns", "-conf", "Corefile")
 
 
-def resolver_settings(namespace: str) -> str:
-    """Returns the resolv.conf of a pod."""
-    return f"search {namespace}.svc.cluster.local svc.cluster.local cluster.local\nnameserver {NODE}\noptions ndots:5\n"
-
-
 def create_network(lab: Path) -> None:
-    """Creates the bridge of the pods, and lets the clients of the test resolve names like a pod."""
+    """Creates the bridge of the nodes, and lets the clients of the test reach and resolve what a pod does."""
     run("ip", "link", "set", "lo", "up")
-    run("ip", "link", "add", "br0", "up", "address", "02:00:00:00:00:01", "type", "bridge")
-    run("ip", "addr", "add", f"{NODE}/16", "dev", "br0")
-    run("ip", "route", "add", "10.96.0.0/16", "dev", "br0")
-    run("sysctl", "-w", "net.ipv4.ip_forward=1")
-    (lab / "resolv.conf").write_text(resolver_settings("default"))
+    run("ip", "link", "add", BRIDGE, "up", "address", "02:00:00:00:00:fe", "type", "bridge")
+    run("ip", "addr", "add", f"{HOST}/24", "dev", BRIDGE)
+    for node in (1, 2, 3):
+        run("ip", "route", "add", f"10.244.{node}.0/24", "via", f"10.200.0.{node}")
+    run("ip", "route", "add", "10.96.0.0/16", "via", "10.200.0.1")  # the Services, through the node that never fails
+    (lab / "resolv.conf").write_text(f"search svc.cluster.local cluster.local\nnameserver {HOST}\noptions ndots:5\n")
     run("mount", "--bind", str(lab / "resolv.conf"), "/etc/resolv.conf")
 
 
@@ -154,8 +174,8 @@ def write_credentials(lab: Path) -> None:
         "apiVersion": "v1",
         "kind": "Config",
         "current-context": "lab",
-        "contexts": [{"name": "lab", "context": {"cluster": "lab", "user": "admin"}}],
-        "clusters": [{"name": "lab", "cluster": {"server": f"https://{NODE}:6443", "insecure-skip-tls-verify": True}}],
+        "contexts": [{"name": "lab", "context": {"cluster": "lab", "user": "admin", "namespace": NAMESPACE}}],
+        "clusters": [{"name": "lab", "cluster": {"server": f"https://{HOST}:6443", "insecure-skip-tls-verify": True}}],
         "users": [{"name": "admin", "user": {"token": token}}],
     }
     path = lab / "kubeconfig"

@@ -1,95 +1,107 @@
-"""Runs the Helm chart on a real control plane. `make test-kubernetes` calls it in namespaces of its own."""
+"""Runs the Helm chart on three real nodes. `make test-kubernetes` builds what it needs, and calls it."""
 
 import argparse
 import logging
 import os
 import shutil
+import signal
+import subprocess
 import sys
-import threading
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
-import controlplane
-import node
+import machine
+import outages
+import providers
 import steps
-from release import Release
+import volumes
+from clients import Calls
+from controlplane import until
+from lab import Lab
+from release import CHART, Release
+from shop import Shop
 
 log = logging.getLogger("test")
 
-CHART = Path(__file__).resolve().parents[2] / "deploy/helm/rollcall"
-
 STEPS: dict[str, Callable[[Release], None]] = {
     "upgrade": steps.upgrade,
+    "operate": steps.operate,
     "wrong-setting": steps.wrong_setting,
+    "member-down": outages.member_down,
+    "repair-by-upgrade": outages.repair_by_upgrade,
     "scale": steps.scale,
     "rotate-secret": steps.rotate_secret,
-    "lose-one-volume": steps.lose_one_volume,
-    "lose-two-volumes": steps.lose_two_volumes,
-    "lose-all-volumes": steps.lose_all_volumes,
+    "power-cut": outages.power_cut,
+    "lose-one-volume": volumes.lose_one_volume,
+    "lose-two-volumes": volumes.lose_two_volumes,
+    "lose-one-node": volumes.lose_one_node,
+    "lose-two-nodes": volumes.lose_two_nodes,
+    "lose-all-volumes": volumes.lose_all_volumes,
 }
+PROVIDER_STEPS: dict[str, Callable[[Shop], None]] = {"roll-providers": providers.roll, "kill-provider": providers.kill}
 # This step begins with the last release, and returns to it after the other steps.
 RELEASED = "released"
+NAMES = [RELEASED, *PROVIDER_STEPS, *STEPS]
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("folder", type=Path, help="has the binaries current, next and released, and released-chart")
-    parser.add_argument("steps", nargs="*", help=f"any of {', '.join([RELEASED, *STEPS])}; by default all")
+    parser.add_argument("folder", type=Path, help="has what scripts/test-kubernetes.sh has built")
+    parser.add_argument("steps", nargs="*", help=f"any of {', '.join(NAMES)}; by default all")
+    parser.add_argument("--group", type=Path, action="append", help=argparse.SUPPRESS)
     args = parser.parse_args()
-    chosen = args.steps or [RELEASED, *STEPS]
-    unknown = set(chosen) - {RELEASED, *STEPS}
+    unknown = set(args.steps) - set(NAMES)
     if unknown:
         parser.error(f"unknown steps: {', '.join(sorted(unknown))}")
-    missing = [program for program in controlplane.PROGRAMS if not shutil.which(program)]
-    if missing:
-        sys.exit(f"not in PATH: {', '.join(missing)}; see test/kubernetes/README.md")
+    if not args.group:
+        sys.exit(run_isolated(args.folder))
     if os.getpid() != 1:
         sys.exit("this program changes the network and the mounts; run it with `make test-kubernetes`")
 
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(name)s: %(message)s", datefmt="%T")
-    folder = args.folder.resolve()
-    lab = start_lab(folder)
-    run_steps(Release(lab, folder / "current", CHART), folder / "released-chart", chosen)
+    run_steps(Release(Lab(args.folder.resolve(), args.group)), args.steps or NAMES)
     log.info("all steps have passed")
 
 
-def start_lab(folder: Path) -> Path:
-    """Starts the control plane and the node, and returns the folder with their state."""
-    lab = folder / "lab"
-    shutil.rmtree(lab, ignore_errors=True)
-    (lab / "logs").mkdir(parents=True)
-    log.info("the logs are in %s", lab / "logs")
-    # Proxies and settings of the caller do not apply in the lab.
-    for name in list(os.environ):
-        if name.lower().endswith("_proxy") or name.startswith(("ROLLCALL_", "HELM_", "XDG_")):
-            del os.environ[name]
-    os.environ["HOME"] = str(lab)
-    controlplane.start(lab)
-    images = {tag: folder / tag for tag in ("released", "current", "next")}
-    threading.Thread(target=node.run_pods, args=(lab, images), daemon=True).start()
-    return lab
+def run_isolated(folder: Path) -> int:
+    """Runs this program again in namespaces of its own, and then removes everything but the logs."""
+    for number in (signal.SIGHUP, signal.SIGTERM):
+        signal.signal(number, signal.default_int_handler)
+    shutil.rmtree(folder / "lab", ignore_errors=True)
+    try:
+        with machine.own_groups() as groups:
+            return subprocess.call([*machine.ISOLATE, *sys.orig_argv, *(f"--group={group}" for group in groups)])
+    finally:
+        shutil.rmtree(folder / "lab/state", ignore_errors=True)
 
 
-def run_steps(release: Release, released_chart: Path, chosen: list[str]) -> None:
+def run_steps(release: Release, chosen: list[str]) -> None:
     log.info("== install")
+    released_chart = release.lab.work / "released-chart"
     if RELEASED in chosen:
         release.install(released_chart, "image.tag=released")
     else:
         release.install(CHART, "image.tag=current")
     release.rollcall("config", "publish", "app.yaml", stdin="pool: 10")
+    shop = Shop(release)
+    until("a call succeeds", Calls(shop.caller).call)
     steps.await_backup(release)
     before_upgrade = time.strftime("%FT%TZ", time.gmtime(time.time() + 1))
-    if RELEASED in chosen:
-        log.info("== upgrade the last release")
-        steps.upgrade_release(release)
-    for name, step in STEPS.items():
+
+    plan = [
+        (RELEASED, partial(steps.upgrade_release, release)),
+        *((name, partial(step, shop)) for name, step in PROVIDER_STEPS.items()),
+        *((name, partial(step, release)) for name, step in STEPS.items()),
+        (RELEASED, partial(steps.go_back, release, released_chart, before_upgrade)),
+    ]
+    for name, action in plan:
         if name in chosen:
             log.info("== %s", name)
-            step(release)
-    if RELEASED in chosen:
-        log.info("== go back to the last release")
-        steps.go_back(release, released_chart, before_upgrade)
+            with Calls(shop.caller) as calls:
+                action()
+            assert not calls.failures(), calls.failures()
 
 
 if __name__ == "__main__":

@@ -6,13 +6,17 @@ import signal
 import subprocess
 from pathlib import Path
 
+import manual
 from clients import WEBHOOK, Traffic, Webhook
-from controlplane import NODE, Object, run, until
+from controlplane import HOST, NAMESPACE, ROOT, Object, create, create_namespace, get, kubectl, run, until
+from lab import Lab
 
+CHART = ROOT / "deploy/helm/rollcall"
 PASSWORD = "the password of this test"
 BACKUPS = "/backups"  # the mount itself, because a new server waits for a folder that is missing
 
 VALUES = {
+    "image": {"repository": "rollcall"},
     "existingSecret": "rollcall",
     "notify": {"targets": [{"format": "webhook", "secretName": "webhook"}]},
     "settings": {"backup-to": BACKUPS, "backup-interval": "5s"},
@@ -21,62 +25,60 @@ VALUES = {
 }
 
 
-def kubectl(*args: str, stdin: str = "") -> str:
-    return run("kubectl", *args, stdin=stdin)
-
-
-def get(kind: str, name: str) -> Object:
-    found: Object = json.loads(kubectl("get", kind, name, "--output=json"))
-    return found
-
-
 class Release:
-    """The release in the namespace default, with a provider of the service orders and a webhook."""
+    """The release rollcall, with a provider of the service orders and a webhook."""
 
-    def __init__(self, lab: Path, binary: Path, chart: Path) -> None:
+    def __init__(self, lab: Lab) -> None:
         self.lab = lab
-        self.binary = binary
-        self.chart = chart
         self.webhook = Webhook()
         self.provider: subprocess.Popen[bytes] | None = None
-        (lab / "password").write_text(PASSWORD)
-        (lab / "values.json").write_text(json.dumps(VALUES))
-        until("the namespace is ready", lambda: get("serviceaccount", "default"))
-        kubectl("label", "namespace", "default", "pod-security.kubernetes.io/enforce=restricted")
+        self.recoveries: set[str] = set()  # the Jobs that have run
+        # The operator's folder has what the commands of the manual expect.
+        self.folder = lab.state / "operator"
+        run("helm", "package", str(CHART), f"--destination={self.folder}/dist")
+        (self.folder / "rollcall").symlink_to(lab.work / "current")
+        (self.folder / "password").write_text(PASSWORD)
+        (self.folder / "values.json").write_text(json.dumps(VALUES))
+        os.environ["PATH"] = f"{self.folder}:{os.environ['PATH']}"
+        os.environ.update(ROLLCALL_USER="nacos", ROLLCALL_PASSWORD_FILE=f"{self.folder}/password")
+
+        create_namespace(NAMESPACE)
         secrets = [f"--from-literal=admin-password={PASSWORD}", "--from-literal=cluster-secret=" + "secret-" * 8]
         kubectl("create", "secret", "generic", "rollcall", *secrets)
         kubectl("create", "secret", "generic", "webhook", f"--from-literal=url={WEBHOOK}")
-        claim = {
-            "apiVersion": "v1",
-            "kind": "PersistentVolumeClaim",
-            "metadata": {"name": "backups"},
-            "spec": {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}},
-        }
-        kubectl("create", "--filename=-", stdin=json.dumps(claim))
+        claim = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
+        create("v1", "PersistentVolumeClaim", {"name": "backups"}, spec=claim)
 
     def install(self, chart: Path, values: str) -> None:
-        run("helm", "install", "rollcall", str(chart), f"--values={self.lab}/values.json", "--set", values)
+        run("helm", "install", "rollcall", str(chart), f"--values={self.folder}/values.json", "--set", values)
         self.await_members(3)
         if self.provider:
             self.provider.kill()  # the Service has a new address
-        with (self.lab / "logs/provider.log").open("a") as log:
-            command = self.command("register", "--beat", "orders", f"{NODE}:8080")
+        with (self.lab.logs / "orders.log").open("a") as log:
+            command = self.command("register", "--beat", "orders", f"{HOST}:8080")
             self.provider = subprocess.Popen(command, stdout=log, stderr=log)
-        until("the provider is listed", lambda: NODE in self.rollcall("instances", "orders"))
+        until("the provider is listed", lambda: HOST in self.rollcall("instances", "orders"))
 
     def uninstall(self) -> None:
         run("helm", "uninstall", "rollcall")
         kubectl("delete", "pvc", "--selector=app.kubernetes.io/name=rollcall")
 
     def upgrade(self, values: str, *flags: str) -> None:
-        run("helm", "upgrade", "rollcall", str(self.chart), "--reset-then-reuse-values", "--set", values, *flags)
+        run("helm", "upgrade", "rollcall", str(CHART), "--reset-then-reuse-values", "--set", values, *flags)
+
+    def revision(self) -> int:
+        return int(json.loads(run("helm", "get", "metadata", "rollcall", "--output=json"))["revision"])
 
     def address(self) -> str:
         return f"{get('service', 'rollcall')['spec']['clusterIP']}:8848"
 
     def command(self, *args: str, server: str = "") -> list[str]:
-        login = ["--user=nacos", f"--password-file={self.lab}/password"]
-        return [str(self.binary), *args, f"--server={server or self.address()}", *login]
+        return ["rollcall", *args, f"--server={server or self.address()}"]
+
+    def paste(self, commands: str, **placeholders: str) -> str:
+        """Runs commands of the manual. Those of rollcall go to the Service."""
+        os.environ["ROLLCALL_SERVER"] = self.address()
+        return manual.paste(self.folder, commands, **placeholders)
 
     def rollcall(self, *args: str, server: str = "", stdin: str = "") -> str:
         return run(*self.command(*args, server=server), stdin=stdin)
@@ -120,7 +122,3 @@ class Release:
                 os.kill(int(path.parent.name), signal.SIGKILL)
                 return
         raise AssertionError(f"{pod} does not run")
-
-    def log_of(self, pods: str) -> str:
-        """Returns the output of all pods whose names have matched a pattern."""
-        return "".join(path.read_text() for path in (self.lab / "logs").glob(f"{pods}.log"))

@@ -1,13 +1,14 @@
-"""The steps of the test. Each begins and ends with three working members."""
+"""The steps that change the release. Each begins and ends with three working members."""
 
 import json
 import secrets
 import time
-from collections.abc import Callable
 from pathlib import Path
 
-from controlplane import CommandError, Object, until
-from release import BACKUPS, Release, get, kubectl
+import manual
+import outages
+from controlplane import NAMESPACE, CommandError, Object, get, kubectl, refusal, run, until
+from release import BACKUPS, Release
 
 # A problem is sent when it has lasted 10 s.
 ALERT_SECONDS = 20
@@ -32,11 +33,11 @@ def wrong_setting(release: Release) -> None:
     """A wrong setting is refused. Without that check it stops the rollout, and the other pods can still restart."""
     revision = get("statefulset", "rollcall")["status"]["updateRevision"]
     assert "rollcall-check" in refusal(lambda: release.upgrade("settings.backup-intervall=5m"))
-    assert "backup-intervall" in release.log_of("rollcall-check-*")
+    assert "backup-intervall" in release.lab.log_of("rollcall-check-*")
     assert get("statefulset", "rollcall")["status"]["updateRevision"] == revision
 
     release.upgrade("settings.backup-intervall=5m,upgradeCheck=false")
-    until("the last pod fails", lambda: "backup-intervall" in release.log_of("rollcall-2"))
+    until("the last pod fails", lambda: "backup-intervall" in release.lab.log_of("rollcall-2"))
     release.kill_container("rollcall-1")
     until("a publish succeeds", lambda: release.rollcall("config", "publish", "wrong.yaml", stdin="a: 1"), seconds=120)
     release.upgrade("settings.backup-intervall=null,upgradeCheck=true")
@@ -44,10 +45,11 @@ def wrong_setting(release: Release) -> None:
 
 
 def scale(release: Release) -> None:
-    """Five members become three, and nothing may restart a pod until the other two are removed."""
+    """Three members become five, and three again. Nothing may restart a pod until the other two are removed."""
     with release.traffic() as traffic:
         release.upgrade("replicas=5")
         release.await_members(5)
+        outages.five_members(release)
         assert "change only replicas" in refusal(lambda: release.upgrade("replicas=3,image.tag=released"))
         release.upgrade("replicas=3")
         until("two members are down", lambda: len(lost_members(release)) == 2)
@@ -69,7 +71,7 @@ def rotate_secret(release: Release) -> None:
     put_secret(new)
     with release.traffic() as traffic:
         release.upgrade(f"clusterSecret.key={new},clusterSecret.secondKey={old}")
-        until("the last pod reports the skipped round", lambda: "skipped" in release.log_of("rollcall-2"))
+        until("the last pod reports the skipped round", lambda: "skipped" in release.lab.log_of("rollcall-2"))
         time.sleep(READY_SECONDS)
         status = get("statefulset", "rollcall")["status"]
         assert (status["updatedReplicas"], status["readyReplicas"]) == (1, 2), status
@@ -85,40 +87,20 @@ def rotate_secret(release: Release) -> None:
     assert not traffic.failures(), traffic.failures()
 
 
-def lose_one_volume(release: Release) -> None:
-    """A pod with an empty volume replaces its member."""
-    with release.traffic() as traffic:
-        release.lose_volumes(1)
-        release.await_members(3)
-    assert not traffic.failures(), traffic.failures()
-
-
-def lose_two_volumes(release: Release) -> None:
-    """The cluster goes on with the last copy, and nothing advises to discard that copy."""
-    release.rollcall("config", "publish", "last-copy.yaml", stdin="a: 1")
-    survivor = get("pod", "rollcall-2")["status"]["podIP"]
-    release.rollcall("config", "get", "last-copy.yaml", server=survivor)
-    release.lose_volumes(0, 1)
-    until("an empty pod names the remedy", lambda: "members recover" in release.log_of("rollcall-0"))
-    assert "restore again" not in release.log_of("rollcall-0")
-    member = next(m for m in release.members(survivor) if m.get("self"))
-    release.upgrade(f"recover.rollcall-2={member['id']}", "--wait", "--wait-for-jobs")
-    release.upgrade("recover=null")
+def operate(release: Release) -> None:
+    """`helm test` passes only while the Service answers, and the manual's backup works without a port-forward."""
+    run("helm", "test", "rollcall")
+    selector = get("service", "rollcall")["spec"]["selector"]
+    kubectl("patch", "service", "rollcall", "--patch", json.dumps({"spec": {"selector": {"matches": "nothing"}}}))
+    until("the Service has no pods", lambda: not get("endpoint", "rollcall").get("subsets"))
+    assert "rollcall-test" in refusal(lambda: run("helm", "test", "rollcall"))
+    kubectl(
+        "patch", "service", "rollcall", "--patch", json.dumps({"spec": {"selector": {"matches": None, **selector}}})
+    )
     release.await_members(3)
-    assert release.rollcall("config", "get", "last-copy.yaml").strip() == "a: 1"
 
-
-def lose_all_volumes(release: Release) -> None:
-    """The cluster restores its newest backup by itself, and tells no client that a configuration is gone."""
-    release.upgrade("autoRestore.enabled=true")
-    release.await_members(3)
-    release.rollcall("config", "publish", "restored.yaml", stdin="a: 1")
-    await_backup(release)
-    with release.traffic() as traffic:
-        release.lose_volumes(0, 1, 2)
-        release.await_members(3)
-    assert not {"status 404", "wrong answer"} & traffic.outcomes["read"].keys(), traffic.failures()
-    assert release.rollcall("config", "get", "restored.yaml").strip() == "a: 1"
+    release.paste(manual.block("kubernetes.md", "rollcall backup"))
+    assert b"pool: 10" in (release.folder / "rollcall.backup").read_bytes()
 
 
 def upgrade_release(release: Release) -> None:
@@ -165,14 +147,5 @@ def lost_members(release: Release) -> list[Object]:
 
 def try_eviction() -> str:
     eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "rollcall-0"}}
-    path = "/api/v1/namespaces/default/pods/rollcall-0/eviction?dryRun=All"
+    path = f"/api/v1/namespaces/{NAMESPACE}/pods/rollcall-0/eviction?dryRun=All"
     return kubectl("create", "--raw", path, "--filename=-", stdin=json.dumps(eviction))
-
-
-def refusal(action: Callable[[], object]) -> str:
-    """Returns the error of an action that must fail."""
-    try:
-        action()
-    except CommandError as error:
-        return str(error)
-    raise AssertionError("the action was accepted")
