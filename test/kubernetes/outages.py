@@ -11,6 +11,8 @@ from release import Release
 
 # Callers notice a wrong list within this time: an instance expires after 30 s, and Spring caches lists for 35 s.
 NOTICE_SECONDS = 70
+# kube-proxy stops sending connections to an unready pod within this time, like the pause of the chart's preStop hook.
+ROUTING_SECONDS = 5
 
 
 def member_down(release: Release) -> None:
@@ -36,9 +38,10 @@ def five_members(release: Release) -> None:
         assert "rollcall-1" in refusal(lambda: release.upgrade("replicas=3"))
         with down(release, 0):
             assert_refused(release, "rollcall-0, rollcall-1")
-    with down(release, 0):
+    with down(release, 0), release.traffic() as traffic:
         release.upgrade("podAnnotations.step=five")
         await_stuck_rollout(updated=5, ready=4)
+    assert not traffic.failures(), traffic.failures()
     release.await_members(5)
 
 
@@ -103,6 +106,7 @@ def down(release: Release, ordinal: int) -> Iterator[None]:
     release.kill_container(pod)
     until(f"{pod} fails to start", lambda: "permission denied" in kubectl("logs", pod))
     await_unready(ordinal)
+    time.sleep(ROUTING_SECONDS)
     yield
     node.run("chmod", mode, str(data))
     until(f"{pod} is ready", lambda: is_ready(get("pod", pod)), seconds=600)

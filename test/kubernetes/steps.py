@@ -49,7 +49,9 @@ def scale(release: Release) -> None:
     with release.traffic() as traffic:
         release.upgrade("replicas=5")
         release.await_members(5)
-        outages.five_members(release)
+    assert not traffic.failures(), traffic.failures()
+    outages.five_members(release)  # a killed server refuses requests until the Service drops it
+    with release.traffic() as traffic:
         assert "change only replicas" in refusal(lambda: release.upgrade("replicas=3,image.tag=released"))
         release.upgrade("replicas=3")
         until("two members are down", lambda: len(lost_members(release)) == 2)
