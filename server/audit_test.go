@@ -97,6 +97,7 @@ func TestEditsOfKeysRecordTheirReads(t *testing.T) {
 		read                []string
 	}{
 		{"reader", "GET " + keys + "&key=password", "", 200, []string{"a.yaml"}},
+		{"guesser", "GET " + keys + "&key=absent", "", 404, []string{"a.yaml"}},
 		{"right", "POST " + keys, `{"edits":[{"op":"set","key":"password","value":"` + secretContent + `"}]}`, 200, []string{"a.yaml"}},
 		{"wrong", "POST " + keys, `{"edits":[{"op":"copy","key":"password"}],"from":{"dataId":"b.yaml"}}`, 422, []string{"a.yaml", "b.yaml"}},
 	} {

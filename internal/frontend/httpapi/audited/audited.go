@@ -62,9 +62,11 @@ func record(recorder *audit.Recorder, d decision, x *httpd.Exchange) {
 	if len(disclosed) == 0 && (d == contents || d == domain || d == byParameters) {
 		return
 	}
-	// A change that has failed in the server may have taken effect. A refused edit of keys tells something about the
-	// contents that it has read, such as that a key has another value.
-	if status := x.Status(); status >= 400 && d != domain && (status < 500 || d != change && d != registration) {
+	// A change that has failed in the server may have taken effect. A refusal that concerns a key tells something about the
+	// contents that were read, such as that the key is absent or has another value.
+	status := x.Status()
+	isAboutContent := d == domain || d == contents && (status == 404 || status == 422)
+	if status >= 400 && !isAboutContent && (status < 500 || d != change && d != registration) {
 		return
 	}
 	cause := causeOf(x)
