@@ -28,8 +28,9 @@ export function copyKeys(source, target, names) {
     async change(form, previewed) {
       const seen = previewed?.outcomes[0]
       const ifVersion = seen?.change === 'updated' ? seen.before : seen?.version
+      const options = { message: textOf(form, 'message'), force: form.has('force'), dryRun: !seen, diff: !seen, ifVersion }
       /** @type {Outcome} */
-      const outcome = await upload('POST', 'config/keys', { ...ofConfig(target), message: textOf(form, 'message'), dryRun: !seen, diff: !seen, ifVersion }, body)
+      const outcome = await upload('POST', 'config/keys', { ...ofConfig(target), ...options }, body)
       return { outcomes: [outcome], counts: { [outcome.change]: 1 } }
     },
   })
