@@ -171,8 +171,7 @@ func (e *keyEditing) attempt() (none opsv1.ConfigOutcome, err error) {
 		return none, e.explain(e.x, e.target.CheckVersion(v, *e.ifVersion))
 	}
 	content := contentOf(e.target, v)
-	size := e.batch.Size(content)
-	if err := budget.Reserve(e.x.Context(), size+configs.WriteMemory(1, size)); err != nil {
+	if err := e.reserve(e.batch.Size(content)); err != nil {
 		return none, err
 	}
 	audited.Disclose(e.x, e.target, v)
@@ -184,6 +183,9 @@ func (e *keyEditing) attempt() (none opsv1.ConfigOutcome, err error) {
 	if err != nil {
 		return none, err
 	}
+	if err := e.reserve(int64(len(text))); err != nil { // it can exceed the estimate, because each copy of an alias has the whole value
+		return none, err
+	}
 	options := *e.options
 	options.Message = cmp.Or(options.Message, fmt.Sprintf("%.*s", configs.MaxMessage, keyedit.Describe(changed, e.origin())))
 	answer, err := e.write(e.x, &options, []catalog.Change{{Key: e.target, Content: text, IfVersion: &v.Number}})
@@ -191,6 +193,11 @@ func (e *keyEditing) attempt() (none opsv1.ConfigOutcome, err error) {
 		return none, err
 	}
 	return answer.Outcomes[0], nil
+}
+
+// reserve raises the memory of the request to what it needs to publish a content of size bytes.
+func (e *keyEditing) reserve(size int64) error {
+	return budget.Reserve(e.x.Context(), size+configs.WriteMemory(1, size))
 }
 
 // refused returns the answer for an edit that is not possible, with what the caller can do instead.
