@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: test-kubernetes.sh RELEASED_COMMIT [STEP...]
-# Runs the Helm chart on three real nodes, in about 45 minutes. See test/kubernetes/README.md.
+# Runs the Helm chart on three real nodes, in about an hour. See test/kubernetes/README.md.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
