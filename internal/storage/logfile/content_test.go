@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/rollcall-registry/rollcall/test/seedtest"
 )
 
 // forge returns an intact frame, as a client could put it into a configuration.
@@ -77,7 +79,7 @@ func hostileData(random *rand.Rand, m *memberLog, index uint64) []byte {
 
 // TestContentIsNeverReadAsFrames stores entries that contain frames, across changes of the half, restarts and crashes.
 func TestContentIsNeverReadAsFrames(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range uint64(seedtest.Count(8)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 0))
