@@ -128,6 +128,9 @@ func TestRollout(t *testing.T) {
 	overtaken.waitFor("watching them")
 	w.pipe("a: hotfix", "config publish o.yaml", exitOK, "gray release for 50% of the gRPC clients is still active")
 	overtaken.waitFor("which a promotion would overwrite")
+	if advice := overtaken.stderr.String(); !strings.Contains(advice, "config promote --force o.yaml") || strings.Contains(advice, "config promote o.yaml") {
+		t.Errorf("the advice must name the promotion that the server accepts:\n%s", advice)
+	}
 	w.run("config rollout o.yaml @next --steps 50% --hold 0s", exitFailed, "cannot continue", "would undo version")
 	w.run("config status o.yaml", exitOK, "gray release would undo version", "config promote --force o.yaml")
 	w.run("config promote o.yaml", exitFailed, "rollcall: version", "a promotion would undo that version", "config abort o.yaml")

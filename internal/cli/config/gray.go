@@ -69,12 +69,17 @@ func overtaking(err error) *opsv1.ConfigVersion {
 // overtakenAdvice says what to do with a gray release that lacks the change of a normal version.
 // gray is the name of the release, or empty if it is the only one. conditions are further flags for the promotion.
 func (s *session) overtakenAdvice(key opsv1.ConfigKey, version int64, gray string, conditions ...string) string {
-	var flags []string
-	if gray != "" {
-		flags = []string{"--gray", gray}
-	}
+	flags := grayFlag(gray)
 	return fmt.Sprintf("  To see that change: %s\n  To keep it:         %s, then merge the change into your file and release again\n  To undo it:         %s",
 		s.hint("diff", key, nil, number(version)), s.hint("abort", key, flags), s.hint("promote", key, append(append(flags, conditions...), "--force")))
+}
+
+// grayFlag returns the flag that selects a gray release in a hint. An empty name needs none.
+func grayFlag(name string) []string {
+	if name == "" {
+		return nil
+	}
+	return []string{"--gray", name}
 }
 
 func abortCommand(p *program.Process) *cobra.Command {

@@ -170,12 +170,25 @@ func (r *rollout) prepareAndRun(ctx context.Context, st *stepper, instead string
 // errNoTesters means that no client could get the content of a step.
 var errNoTesters = errors.New("no gRPC client listens")
 
-// releaseFlag returns the flag that promote and abort need if there are several releases.
-func (r *rollout) releaseFlag() []string {
+// releaseName returns the name that promote and abort need if there are several releases, or "".
+func (r *rollout) releaseName() string {
 	if c := r.status.Config; c != nil && len(c.Releases) > 1 {
-		return []string{"--gray", rolloutRelease}
+		return rolloutRelease
 	}
-	return nil
+	return ""
+}
+
+// releaseFlag returns the flag that passes [rollout.releaseName].
+func (r *rollout) releaseFlag() []string { return grayFlag(r.releaseName()) }
+
+// adviceToFinish returns the commands that end an unfinished rollout.
+func (r *rollout) adviceToFinish() string {
+	key := r.draft.ConfigKey
+	if gray := liveVersion(r.status.Config, rolloutRelease); gray != nil && gray.OvertakenBy != 0 {
+		return r.overtakenAdvice(key, gray.OvertakenBy, r.releaseName())
+	}
+	return fmt.Sprintf("to see its state: %s\nto promote it:    %s\nto abort it:      %s",
+		r.hint("status", key, nil), r.hint("promote", key, r.releaseFlag()), r.hint("abort", key, r.releaseFlag()))
 }
 
 // prepare checks that the rollout can start, or continue one with the same content.

@@ -97,10 +97,8 @@ func (s *session) describeVersions(w io.Writer, key opsv1.ConfigKey, status *ops
 		v := &c.Releases[i]
 		n := status.Releases[v.Gray.Name]
 		var gray string // the name, if commands need it
-		var flags []string
 		if len(c.Releases) > 1 {
 			gray = v.Gray.Name
-			flags = []string{"--gray", gray}
 		}
 		fmt.Fprintf(w, "\n%s for %s: %s\n", s.paint(yellow, "Gray release "+table.Printable(v.Gray.Name)), table.Printable(formatRule(v.Gray)), describe(v))
 		fmt.Fprintf(w, "  The gray release selects %d of %s. Selected listeners that are up to date: %d.\n", n.Total, count(status.Total, "listener"), n.Current)
@@ -112,7 +110,7 @@ func (s *session) describeVersions(w io.Writer, key opsv1.ConfigKey, status *ops
 		if v.Gray.Name == rolloutRelease {
 			fmt.Fprintln(w, "  Only a running `config rollout` advances the rollout. If the command was interrupted, run it again to continue.")
 		}
-		fmt.Fprintf(w, "  To promote it: %s\n  To abort it:   %s\n", s.hint("promote", key, flags), s.hint("abort", key, flags))
+		fmt.Fprintf(w, "  To promote it: %s\n  To abort it:   %s\n", s.hint("promote", key, grayFlag(gray)), s.hint("abort", key, grayFlag(gray)))
 	}
 	if len(c.Releases) > 0 {
 		fmt.Fprintln(w)

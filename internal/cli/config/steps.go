@@ -108,9 +108,7 @@ func (st *stepper) run(ctx context.Context, finish func(context.Context) error) 
 	}
 	var advice strings.Builder
 	for _, r := range st.unfinished() {
-		key := r.draft.ConfigKey
-		fmt.Fprintf(&advice, "\nto see its state: %s\nto promote it:    %s\nto abort it:      %s",
-			r.hint("status", key, nil), r.hint("promote", key, r.releaseFlag()), r.hint("abort", key, r.releaseFlag()))
+		advice.WriteString("\n" + r.adviceToFinish())
 	}
 	if err != nil && advice.Len() > 0 {
 		return fmt.Errorf("the rollout is unfinished at %d%%:\n%w%s", st.percent, err, &advice)
