@@ -140,16 +140,25 @@ func (c *cluster) restart(t *testing.T, n int) {
 // wait of a drain and into every start of a program.
 const memberPause = 8 * time.Second
 
+// calmPause is a time between two rolling restarts in which `drain -- COMMAND` can go ahead. A provider that was moved to
+// another member must first stay connected for the 40 s of the drain's wait, because a restart after a crash looks the same.
+const calmPause = 50 * time.Second
+
 // restartUntil restarts one member after another until done is closed, and each at least once.
-func (c *cluster) restartUntil(t *testing.T, done <-chan struct{}) {
+// After the last member, it waits for roundPause.
+func (c *cluster) restartUntil(t *testing.T, done <-chan struct{}, roundPause time.Duration) {
 	t.Helper()
 	for n := 0; ; n++ {
+		pause := memberPause
+		if n > 0 && n%len(c.members) == 0 {
+			pause = roundPause
+		}
 		select {
 		case <-done:
 			if n >= len(c.members) {
 				return
 			}
-		case <-time.After(memberPause):
+		case <-time.After(pause):
 		}
 		c.restart(t, n%len(c.members))
 	}

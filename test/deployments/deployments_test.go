@@ -36,23 +36,24 @@ func TestDeployments(t *testing.T) {
 	s := newShop(t, *binary, *logs)
 	t.Run("applications", s.testApplications)
 	for _, step := range []struct {
-		name           string
-		deploy         func(*testing.T, guide) error
-		membersRestart bool
+		name   string
+		deploy func(*testing.T, guide) error
+		// roundPause is the time between two rolling restarts of the members, or 0 if they do not restart.
+		roundPause time.Duration
 	}{
-		{"restart", s.restartProviders(syscall.SIGTERM), false},
-		{"restart-killed", s.restartProviders(syscall.SIGKILL), false},
-		{"restart-with-members", s.restartProviders(syscall.SIGTERM), true},
-		{"two-protocols", s.restartAfterPlainDrain, false},
-		{"maintenance", s.maintainMachine, false},
-		{"maintenance-with-members", s.maintainMachine, true},
-		{"prestop", s.replacePod, true},
-		{"last-pod", s.evictLastPod, false},
+		{"restart", s.restartProviders(syscall.SIGTERM), 0},
+		{"restart-killed", s.restartProviders(syscall.SIGKILL), 0},
+		{"restart-with-members", s.restartProviders(syscall.SIGTERM), calmPause},
+		{"two-protocols", s.restartAfterPlainDrain, 0},
+		{"maintenance", s.maintainMachine, 0},
+		{"maintenance-with-members", s.maintainMachine, memberPause},
+		{"prestop", s.replacePod, memberPause},
+		{"last-pod", s.evictLastPod, 0},
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			deploy := func() error { return step.deploy(t, g) }
-			if step.membersRestart {
-				s.countCalls(t, func() error { return s.whileMembersRestart(t, deploy) })
+			if step.roundPause > 0 {
+				s.countCalls(t, func() error { return s.whileMembersRestart(t, step.roundPause, deploy) })
 			} else {
 				s.countCalls(t, deploy)
 			}
@@ -109,15 +110,15 @@ func (s *shop) countLateCalls(t *testing.T) (late int) {
 	return late
 }
 
-// whileMembersRestart runs a deployment during a rolling restart of Rollcall.
-func (s *shop) whileMembersRestart(t *testing.T, deploy func() error) (err error) {
+// whileMembersRestart runs a deployment during rolling restarts of Rollcall.
+func (s *shop) whileMembersRestart(t *testing.T, roundPause time.Duration, deploy func() error) (err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		err = deploy()
 	}()
 	defer func() { <-done }() // also if the test fails
-	s.restartUntil(t, done)
+	s.restartUntil(t, done, roundPause)
 	<-done
 	return err
 }
