@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: test-deployments.sh ABSOLUTE_PATH_OF_ROLLCALL [STEP...]
-# Follows docs/deploy.md with Spring Cloud and Dubbo under load, in about 21 minutes. TEST names another test of test/deployments.
+# Follows docs/deploy.md with Spring Cloud and Dubbo under load, in about 27 minutes. TEST names another test of test/deployments.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
