@@ -45,7 +45,7 @@ func chooseScale() scale {
 	if *full {
 		return scale{
 			env: []string{"GOMEMLIMIT=1843MiB"}, peak: 1843 * mib,
-			content: 10*mib - 1000, body: 8*mib - 1000, write: 120 * mib, items: 95_000, instances: 500, clients: 30, ballast: 18,
+			content: 10*mib - 1000, body: 8*mib - 1000, write: 120 * mib, items: 95_000, instances: 500, clients: 30, ballast: 16,
 		}
 	}
 	return scale{
