@@ -22,11 +22,12 @@ func TestBench(t *testing.T) {
 	server := servertest.New(t)
 	dir := t.TempDir()
 	file := func(name string) string { return filepath.Join(dir, name) }
+	// A much smaller count can end before the sampler has run, and a comparison needs samples.
 	writeFile(t, file("mine.yaml"), []byte(`
 name: mine
 defaults: {protocol: [http, grpc], connections: 2, warmup: 10ms, duration: 10s}
 workloads:
-  - {workload: query, services: 3, instances: 2, count: 100}
+  - {workload: query, services: 3, instances: 2, count: 2000}
 `))
 	args := []string{"bench", "-s", server.Addr(), "--grpc", server.Addr(), "--scenario", file("mine.yaml")}
 	got := run(t, Process{}, append(args, "--save", file("a.json"), "--html", file("a.html"), "--interval", "20ms")...)
