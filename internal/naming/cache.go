@@ -8,7 +8,6 @@ import (
 	"unsafe"
 	"weak"
 
-	"github.com/rollcall-registry/rollcall/internal/gzippart"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -136,16 +135,6 @@ func (e *Encoder) Encode(view *registry.View, key string, build func([]byte) []b
 			return p.bytes
 		}
 	}
-}
-
-// Compress returns the compressed form of text, which must be the same for all calls with this view
-// and key. It is cached like the forms of [Encoder.Encode].
-func (e *Encoder) Compress(view *registry.View, key string, text []byte) gzippart.Part {
-	const prefix = "gzip of "
-	if part := keptForm(view, prefix+key); part != nil { // does not allocate the key
-		return part
-	}
-	return e.Encode(view, prefix+key, func(b []byte) []byte { return gzippart.Append(b, text) })
 }
 
 func keptForm(view *registry.View, key string) []byte {

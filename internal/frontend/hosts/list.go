@@ -33,8 +33,6 @@ type List struct {
 	// Protected is set if too few instances are healthy, so that all are listed as
 	// healthy.
 	Protected bool
-	// Key identifies Array among the forms of its view.
-	Key string
 }
 
 // Select returns the instances of a service that f selects, by the rules of 2.x. view is nil
@@ -44,10 +42,7 @@ func Select(e *naming.Encoder, view *registry.View, f Filter) List {
 		return List{Array: []byte("[]")}
 	}
 	chosen := choose(view, f)
-	key := chosen.key(plainKeys)
-	list := listOf(e.Encode(view, key, func(b []byte) []byte { return chosen.appendTail(b, view) }))
-	list.Key = key
-	return list
+	return listOf(e.Encode(view, chosen.key(plainKeys), func(b []byte) []byte { return chosen.appendTail(b, view) }))
 }
 
 // CompressedTail returns the compressed form of the [List.Tail] that [Select] returns. The

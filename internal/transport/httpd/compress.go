@@ -2,10 +2,9 @@ package httpd
 
 import (
 	"bytes"
+	"strings"
 
 	"github.com/klauspost/compress/gzip"
-
-	"github.com/rollcall-registry/rollcall/internal/gzippart"
 )
 
 // compressor is a gzip writer and the memory it writes to.
@@ -17,38 +16,18 @@ type compressor struct {
 // wantsGzip reports whether the answer should be compressed.
 func (x *Exchange) wantsGzip() bool {
 	least := x.conn.server.cfg.GzipMinBytes
-	return least > 0 && x.answer.size() >= least && x.answer.encoding == "" && x.acceptsGzip()
+	return least > 0 && x.answer.size() >= least && !x.ignoresEncodings() && x.acceptsGzip()
 }
 
-// JSONAround answers 200 with the JSON in x.Scratch, into which shared is inserted at an offset. If
-// the answer is to be compressed, JSONAround calls compressed for the compressed form of shared,
-// which the caller can cache. It must be the handler's last call.
-func (x *Exchange) JSONAround(offset int, shared []byte, compressed func() gzippart.Part) {
-	before, after := x.Scratch[:offset], x.Scratch[offset:]
-	x.JSONParts(200, before, shared, after)
-	if !x.wantsGzip() || len(shared) <= len(x.Scratch) { // the rest would stay uncompressed
-		return
-	}
-	part := compressed()
-	start := len(x.Scratch)
-	x.Scratch = gzippart.AppendBefore(x.Scratch, before)
-	end := len(x.Scratch)
-	x.Scratch = part.AppendAfter(x.Scratch, before, after)
-	x.JSONParts(200, x.Scratch[start:end], part.Blocks(), x.Scratch[end:])
-	x.answer.encoding = "gzip"
-	x.SetHeader("Vary", "Accept-Encoding")
-}
-
-// ShareCompressed lets equal answers share their compressed form. If the answer is to be compressed,
-// it calls cache, which returns the result of an earlier call of compress or else calls it. An empty
-// result must not be kept. ShareCompressed must be the handler's last call.
-func (x *Exchange) ShareCompressed(cache func(compress func() []byte) []byte) {
-	if !x.wantsGzip() {
-		return
-	}
-	if small := cache(x.compressed); len(small) > 0 {
-		x.SetHeader("Vary", "Accept-Encoding")
-		x.answer.setCompressed(small)
+// ignoresEncodings reports whether the request is for a path of Nacos. Nacos ignores Accept-Encoding and
+// Content-Encoding, so several of its SDKs name gzip there although they neither read nor write it.
+func (x *Exchange) ignoresEncodings() bool {
+	first, _, _ := strings.Cut(strings.TrimPrefix(x.inner, "/"), "/")
+	switch first {
+	case "v1", "v2", "v3", "actuator", "prometheus", "serverlist":
+		return true
+	default:
+		return false
 	}
 }
 
@@ -66,7 +45,8 @@ func (x *Exchange) compress() {
 	if memory := x.conn.answerMemory; memory != nil {
 		memory.CountAnyway(small)
 	}
-	x.answer.setCompressed(small)
+	x.answer.set(x.answer.status, x.answer.contentType, small)
+	x.answer.encoding = "gzip"
 }
 
 // compressed returns the gzip form of the body, or nil if the server lacks the memory for it.
@@ -80,11 +60,6 @@ func (x *Exchange) compressed() (small []byte) {
 		small = z.compress(parts[:])
 	})
 	return small
-}
-
-func (a *answer) setCompressed(body []byte) {
-	a.set(a.status, a.contentType, body)
-	a.encoding = "gzip"
 }
 
 // compressorBytes is the memory of a gzip writer.

@@ -59,8 +59,8 @@ type Config struct {
 	ProxyProtocol bool `config:"http.proxy-protocol" scope:"member" help:"Whether trusted proxies may begin a connection with a PROXY header."`
 
 	// GzipMinBytes is the smallest body that is compressed for a client which
-	// accepts gzip; 0 never compresses.
-	GzipMinBytes int `config:"http.gzip-min" scope:"member" unit:"bytes" help:"Minimum size of answers that are compressed, for clients that accept gzip; 0 turns compression off."`
+	// accepts gzip; 0 never compresses. It does not apply to the paths of Nacos.
+	GzipMinBytes int `config:"http.gzip-min" scope:"member" unit:"bytes" help:"Minimum size at which answers of the console and the operator API are compressed with gzip; 0 turns compression off. Answers of Nacos's API are never compressed."`
 	// CORS lets web pages of any origin read answers, as Nacos does.
 	CORS bool `config:"http.cors" scope:"member" help:"Whether to allow cross-origin requests (CORS) from any origin, as Nacos does."`
 }

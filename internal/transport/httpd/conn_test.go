@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
-	"github.com/rollcall-registry/rollcall/internal/gzippart"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -100,13 +99,9 @@ func TestTextTypes(t *testing.T) {
 
 func TestGzip(t *testing.T) {
 	text := strings.Repeat(`{"ip":"10.0.0.7"},`, 10_000)
+	large := func(x *httpd.Exchange) { x.JSON(200, []byte(text)) }
 	address := start(t, httpd.DefaultConfig(),
-		route("GET", "/large", func(x *httpd.Exchange) { x.JSON(200, []byte(text)) }),
-		route("GET", "/shared", func(x *httpd.Exchange) {
-			shared := []byte(text[100 : len(text)-50])
-			x.Scratch = append(x.Scratch[:0], text[:100]+text[len(text)-50:]...)
-			x.JSONAround(100, shared, func() gzippart.Part { return gzippart.Append(nil, shared) })
-		}),
+		route("GET", "/{a}/{b}", large), route("GET", "/{a}", large),
 		route("GET", "/small", func(x *httpd.Exchange) { x.JSON(200, []byte(text[:1000])) }))
 	tests := []struct {
 		target, accept string
@@ -119,8 +114,17 @@ func TestGzip(t *testing.T) {
 		{"/large", "deflate", false},
 		{"/large", "", false},
 		{"/small", "gzip", false},
-		{"/shared", "gzip", true},
-		{"/shared", "", false},
+		{"/rollcall/v1", "gzip", true},
+		{"/metrics", "gzip", true},
+		// The C++ SDK and Java 1.3.2 announce gzip, but cannot read it.
+		{"/v1/ns", "gzip", false},
+		{"/nacos/v1/cs", "gzip,deflate,sdch", false},
+		{"/nacos/%76%31/cs", "gzip", false},
+		{"/nacos/v2/ns", "gzip", false},
+		{"/nacos/v3/client", "gzip", false},
+		{"/nacos/prometheus", "gzip", false},
+		{"/nacos/actuator/prometheus", "gzip", false},
+		{"/nacos/serverlist", "gzip", false},
 	}
 	c := dial(t, address)
 	for _, tt := range tests {

@@ -48,12 +48,8 @@ func mediaType(contentType []byte) []byte {
 	return bytes.TrimSpace(t)
 }
 
-// isCompressed reports whether Content-Encoding names a compression. Other values are
-// ignored: clients of Nacos 1.x send their charset there.
+// isCompressed reports whether Content-Encoding names a compression. Other values, such as a charset, are ignored.
 func isCompressed(coding []byte) bool {
-	if len(coding) == 0 || isName(coding, "UTF-8") {
-		return false
-	}
 	for _, name := range []string{"gzip", "x-gzip", "deflate", "br", "zstd", "compress", "x-compress"} {
 		if hasToken(coding, name) {
 			return true
@@ -66,7 +62,7 @@ func isCompressed(coding []byte) bool {
 // reports whether readParts must parse the body.
 func (c *conn) checkBody() (multipartForm bool, f *requestFault) {
 	x := c.x
-	if isCompressed(x.head.get("Content-Encoding")) {
+	if !x.ignoresEncodings() && isCompressed(x.head.get("Content-Encoding")) {
 		return false, refused(415, "the request body is compressed, which is not supported: send it uncompressed, without Content-Encoding")
 	}
 	return x.takesForm() && x.route.MaxBodyBytes == 0 && isMultipart(x.head.get("Content-Type")), nil

@@ -43,6 +43,7 @@ func formServer(t testing.TB, cfg httpd.Config) (address string) {
 	})
 	router, err := httpd.NewRouter(cfg.ContextPath, httpd.Hooks{}, groups, []httpd.Route{
 		{Methods: methods, Path: "/v1/ns/echo", Handler: echo, Resource: httpd.Open, Action: httpd.Read},
+		{Methods: methods, Path: "/rollcall/v1/echo", Handler: echo, Resource: httpd.Open, Action: httpd.Read},
 		{Methods: methods, Path: "/v2/echo", Handler: echo, Resource: httpd.Open, Action: httpd.Read},
 	})
 	if err != nil {
@@ -107,20 +108,25 @@ func TestMultipartMemory(t *testing.T) {
 	}
 }
 
-// TestCompressedBody checks that a compressed body is refused. Clients of 1.x send their
-// charset in Content-Encoding, which is ignored.
+// TestCompressedBody checks that the operator API refuses a compressed body, and that Nacos's API
+// ignores Content-Encoding. Java 1.3.1 and 1.3.2 name gzip there for plain forms.
 func TestCompressedBody(t *testing.T) {
 	address := formServer(t, httpd.DefaultConfig())
 	for coding, status := range map[string]int{
 		"gzip": 415, "GZIP": 415, "x-gzip": 415, "deflate": 415, "br": 415, "zstd": 415, "identity, gzip": 415,
 		"UTF-8": 200, "utf-8": 200, "GBK": 200, "identity": 200, "": 200,
 	} {
-		got := dial(t, address).ask(withBody("POST", "/v1/ns/echo", "a=1", "Content-Encoding: "+coding))
+		for _, target := range []string{"/nacos/v1/ns/echo", "/v2/echo"} {
+			if got := dial(t, address).ask(withBody("PUT", target, "a=1", "Content-Encoding: "+coding)); got.StatusCode != 200 || got.body != "a=1\n" {
+				t.Errorf("%s with %q: %d %q, want the form", target, coding, got.StatusCode, got.body)
+			}
+		}
+		got := dial(t, address).ask(withBody("POST", "/rollcall/v1/echo", "a=1", "Content-Encoding: "+coding))
 		if got.StatusCode != status || status == 200 && got.body != "a=1\n" || status != 200 && !strings.Contains(got.body, "without Content-Encoding") {
 			t.Errorf("%q: %d %q, want %d", coding, got.StatusCode, got.body, status)
 		}
 	}
-	if got := dial(t, address).ask(request("POST", "/v1/ns/echo?a=1", "Content-Encoding: gzip")); got.StatusCode != 200 {
+	if got := dial(t, address).ask(request("POST", "/rollcall/v1/echo?a=1", "Content-Encoding: gzip")); got.StatusCode != 200 {
 		t.Errorf("without a body: %d %q", got.StatusCode, got.body)
 	}
 }

@@ -79,7 +79,6 @@ func (c call) readRequest() (key catalog.Key, client catalog.Client, err error) 
 func (c call) sendV1(found configs.Answer) {
 	c.setVersionHeaders(found)
 	c.x.AnswerString(200, typeText, found.Version.Content)
-	c.shareCompressed(found.Version, "text", "")
 }
 
 // sendV2 answers a read with the content in an envelope.
@@ -93,7 +92,6 @@ func (c call) sendV2(found configs.Answer) error {
 	x.Scratch = append(modern.BeginAnswer(x.Scratch[:0]), '}')
 	last := len(x.Scratch) - 1
 	x.JSONParts(200, x.Scratch[:last], encoded, x.Scratch[last:])
-	c.shareCompressed(found.Version, "json", "")
 	return nil
 }
 
@@ -112,14 +110,6 @@ func (c call) setVersionHeaders(found configs.Answer) {
 	} else if v.Gray != nil {
 		x.SetHeader("Vipserver-Tag", v.Gray.Tag)
 	}
-}
-
-// shareCompressed compresses the answer once for all readers of a version, because after a change they
-// all come at once. form names the layout of the answer, and contentType is the type in it, if any.
-func (c call) shareCompressed(v *catalog.Version, form, contentType string) {
-	c.x.ShareCompressed(func(compress func() []byte) []byte {
-		return v.Encoded("gzip "+form+" "+contentType, compress)
-	})
 }
 
 func (c call) noCache() {
@@ -157,7 +147,6 @@ func (c call) sendV3(found configs.Answer) error {
 	rest[0] = ',' // the object begins with the shared content
 	c.x.Scratch = append(modern.BeginAnswer(c.x.Scratch[:0]), `{"content":`...)
 	c.x.JSONParts(200, c.x.Scratch, encoded, append(rest, '}'))
-	c.shareCompressed(v, "client", found.Type)
 	return nil
 }
 

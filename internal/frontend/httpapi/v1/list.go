@@ -2,7 +2,6 @@ package v1
 
 import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
-	"github.com/rollcall-registry/rollcall/internal/gzippart"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -55,7 +54,7 @@ func (a *API) answer(x *httpd.Exchange, list registry.List, q *values.Lookup, ca
 	case l.hosts.array != nil: // the hosts are shared by all answers with the same form
 		x.Scratch = append(x.Scratch[:0], beforeHosts...)
 		x.Scratch = l.appendAfterHosts(x.Scratch)
-		x.JSONAround(len(beforeHosts), l.hosts.array, func() gzippart.Part { return a.encoder.Compress(view, f.key(), l.hosts.array) })
+		x.JSONParts(200, x.Scratch[:len(beforeHosts)], l.hosts.array, x.Scratch[len(beforeHosts):])
 	default:
 		x.Scratch = l.append(x.Scratch[:0])
 		x.JSON(200, x.Scratch)

@@ -159,7 +159,7 @@ func (a *API) answerList(x *httpd.Exchange, key registry.ServiceKey, given regis
 	b = strconv.AppendInt(append(b, `,"lastRefTime":`...), given.Time, 10)
 	b = append(b, `,"checksum":"","allIPs":false,"reachProtectionThreshold":`...)
 	b = strconv.AppendBool(b, list.Protected)
-	a.DataWithList(x, append(b, `,"valid":true}`...), hostsAt, given.View, list)
+	modern.DataWithList(x, append(b, `,"valid":true}`...), hostsAt, list.Array)
 }
 
 // catalog answers GET /catalog/instances with a page of instances, including disabled

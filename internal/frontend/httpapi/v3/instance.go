@@ -114,7 +114,7 @@ func (a *API) list(x *httpd.Exchange) {
 	}
 	list := hosts.Select(a.Encoder, given.View, hosts.Filter{Clusters: l.clusters})
 	b := modern.BeginAnswer(x.Scratch[:0])
-	a.DataWithList(x, b, len(b), given.View, list)
+	modern.DataWithList(x, b, len(b), list.Array)
 }
 
 // adminList answers GET /admin/ns/instance/list: all instances of one cluster, or of all clusters.
