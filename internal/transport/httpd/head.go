@@ -19,7 +19,7 @@ type head struct {
 
 	method, target span
 	major, minor   byte // digits of the HTTP version
-	host           int  // index in fields, -1 if missing
+	hasHost        bool
 	length         int  // Content-Length, chunked or noBody
 	close, keep    bool // options of the Connection header
 }
@@ -48,7 +48,7 @@ const (
 // reset prepares h for the next request. It keeps the memory unless a large head grew
 // it.
 func (h *head) reset() {
-	*h = head{raw: shrink(h.raw), fields: h.fields[:0], host: -1, length: noBody}
+	*h = head{raw: shrink(h.raw), fields: h.fields[:0], length: noBody}
 }
 
 // scan parses the lines that have become complete since the last call, and reports
@@ -150,10 +150,10 @@ func hasControl(b []byte) bool {
 func (h *head) applyHeader(name, value []byte) *requestFault {
 	switch {
 	case isName(name, "Host"):
-		if h.host >= 0 {
+		if h.hasHost {
 			return refused(400, "the request has two Host headers")
 		}
-		h.host = len(h.fields) - 1
+		h.hasHost = true
 	case isName(name, "Connection"):
 		h.close = h.close || hasToken(value, "close")
 		h.keep = h.keep || hasToken(value, "keep-alive")
@@ -185,7 +185,7 @@ func (h *head) validate() *requestFault {
 	switch {
 	case h.major != '1':
 		return refused(505, "the protocol version is not HTTP/1")
-	case h.is11() && (h.host < 0 || h.fields[h.host].value.from == h.fields[h.host].value.to):
+	case h.is11() && !h.hasHost: // its value may be empty (RFC 9112 3.2), as in the probes of some load balancers
 		return refused(400, "the Host header is missing")
 	case !h.is11() && h.length == chunked:
 		return refused(400, "HTTP/1.0 has no Transfer-Encoding")

@@ -87,7 +87,7 @@ func TestHeadRefuses(t *testing.T) {
 			t.Errorf("%q %q: got %v, want %q", line, tt.headers, f, tt.want)
 		}
 	}
-	for _, text := range []string{"GET / HTTP/1.1\r\n\r\n", "GET / HTTP/1.1\r\nHost:\r\n\r\n"} {
+	for _, text := range []string{"GET / HTTP/1.1\r\n\r\n", "GET / HTTP/1.1\r\nHosts: h\r\n\r\n"} {
 		if _, _, f := scanned(text, 1); f == nil || !strings.Contains(f.message, "Host") {
 			t.Errorf("%q: got %v", text, f)
 		}

@@ -23,7 +23,7 @@ func (x *Exchange) CheckOrigin() error {
 	if origin == "" {
 		return nil
 	}
-	if page, err := url.Parse(origin); err == nil && strings.EqualFold(page.Host, host) { // "null" has no host
+	if page, err := url.Parse(origin); err == nil && host != "" && strings.EqualFold(page.Host, host) { // "null" has no host
 		return nil
 	}
 	return fmt.Errorf("%s: the page is from %.300q, but the request is for the host %.300q. "+
