@@ -54,7 +54,8 @@ const MachinePrefix = "rollcall_"
 const machineIdentity = "token:"
 
 // Credentials are the credentials of a request. Only the first one that is present is verified, in
-// the order token, signature, password, certificate.
+// the order token, signature, password, certificate. A password also counts if the signature fails, because
+// Nacos ignores access keys, so an application may have kept one that means nothing.
 type Credentials struct {
 	// Token is a session token or a machine token.
 	Token          string
@@ -176,11 +177,12 @@ func (g *Guard) identify(c Credentials) (Identity, error) {
 		return g.identifyToken(c.Token)
 	case c.Signature != nil:
 		key, err := g.verifySignature(*c.Signature, c.Service, g.now())
+		if err != nil && c.User != "" && c.Password != "" {
+			return g.identifyPassword(c)
+		}
 		return Identity{Name: key.User, method: byAccessKey, credential: key.ID}, err
 	case c.User != "":
-		user, err := g.checkPassword(c, false)
-		g.sessionEnds.extend(user, g.now().Add(g.cfg.TokenTTL))
-		return Identity{Name: user.Name, method: byPassword, generation: user.Generation}, g.asFailedLogin(c.User, err)
+		return g.identifyPassword(c)
 	case c.Certificate != nil:
 		subject := c.Certificate.Subject.String()
 		if user, ok := g.dir.userOfCertificate(subject); ok {
@@ -193,6 +195,12 @@ func (g *Guard) identify(c Credentials) (Identity, error) {
 	return Identity{}, Refuse(NoCredentials, phrase.New("no-credentials", "the request has no credentials: "+
 		`log in, use an access key, or send a token as "Authorization: Bearer TOKEN"; if the client has a password, look for its refused login`,
 		"请求没有携带凭据，请登录。"))
+}
+
+func (g *Guard) identifyPassword(c Credentials) (Identity, error) {
+	user, err := g.checkPassword(c, false)
+	g.sessionEnds.extend(user, g.now().Add(g.cfg.TokenTTL))
+	return Identity{Name: user.Name, method: byPassword, generation: user.Generation}, g.asFailedLogin(c.User, err)
 }
 
 // rightsOf returns the current rights of an identity, or nil if its credential has been revoked or

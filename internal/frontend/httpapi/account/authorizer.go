@@ -128,12 +128,15 @@ func credentials(x *httpd.Exchange, need auth.Access) auth.Credentials {
 		return c
 	}
 	c.Signature = signature(x)
-	if c.Signature != nil {
-		return c
-	}
 	if user, password, ok := headerLogin(x); ok {
 		c.User = user
 		c.Password = password
+		return c
+	}
+	if c.Signature != nil {
+		if !aboutAccounts(x.Route().Resource) { // there, the parameters name the account that the request changes
+			c.User, c.Password = p.Optional("username", ""), password(x, "password")
+		}
 		return c
 	}
 	c.User = p.Optional("username", "")
