@@ -47,10 +47,10 @@ func (x *Exchange) overloaded(err error) {
 	x.Text(503, err.Error())
 }
 
-// reserveForBody reserves the memory for decoding a large body. It returns false if it has
+// reserveForDecoding reserves the memory for decoding a large body or query. It returns false if it has
 // answered the request.
-func (x *Exchange) reserveForBody() bool {
-	switch size := int64(len(x.body)); {
+func (x *Exchange) reserveForDecoding() bool {
+	switch size := int64(max(len(x.body), len(x.query))); {
 	case size <= keepBytes:
 		return true
 	case x.route.MaxFormBytes > 0:
@@ -94,16 +94,28 @@ func (c *conn) disconnect() {
 	_ = c.nc.Close()
 }
 
-// reserveHead counts the memory of large headers until releaseHead.
-func (c *conn) reserveHead() *requestFault {
+// reserveHead counts the memory of a large head until releaseHead: a reader of that size, and the copy in the exchange.
+// A head that is not small counts like a large body. Its sender is a stranger, because credentials are read only
+// from a complete head.
+func (c *conn) reserveHead(size int) *requestFault {
 	c.releaseHead()
-	c.headMemory = c.server.budget.NewTransfer(budget.Buffers, budget.Client{Address: c.peer.Addr(), Disconnect: c.disconnect})
+	client := budget.Client{Address: c.peer.Addr(), Disconnect: c.disconnect}
+	if size <= largeReaderBytes {
+		c.headMemory = c.server.budget.NewTransfer(budget.Buffers, client)
+	} else {
+		client.Stranger = c.server.router.hooks.Identify != nil
+		c.headMemory = c.server.budget.NewTransfer(budget.Bodies, client)
+	}
 	c.headMemory.Start()
-	size := 2*c.server.cfg.MaxHeaderBytes + readerBytes // the reader, and the copy in the exchange
-	if err := c.headMemory.Resize(int64(size)); err != nil {
+	err := c.headMemory.Resize(2 * int64(size))
+	switch {
+	case err == nil:
+		return nil
+	case client.Stranger: // the budget would advise moving the credentials into the head
+		return refused(503, "the server is receiving too many requests with a long query or large headers (http.max-body-memory); try again")
+	default:
 		return refused(503, err.Error())
 	}
-	return nil
 }
 
 func (c *conn) releaseHead() {

@@ -14,7 +14,8 @@ type Config struct {
 	ContextPath string `config:"http.context-path" scope:"member" value:"path" help:"Path prefix for all routes. They are also served without the prefix. Nacos clients expect /nacos." unset:"root only"`
 
 	// MaxHeaderBytes limits the request line and headers together (1 KiB to
-	// 1 MiB). More is answered 431.
+	// 1 MiB). More is answered 431. The default is that of Nacos's start script,
+	// because the Python SDK sends the content of a configuration in the query.
 	MaxHeaderBytes int `config:"http.max-header" scope:"member" unit:"bytes" help:"Maximum size of the request line and all headers together."`
 	// MaxBodyBytes limits a request body, after chunk decoding (1 KiB to 1 GiB).
 	// More is answered 413, before the body is read if its length is announced.
@@ -69,7 +70,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		ContextPath:     "/nacos",
-		MaxHeaderBytes:  64 << 10,
+		MaxHeaderBytes:  512 << 10,
 		MaxBodyBytes:    8 << 20,
 		MaxBodyMemory:   256 << 20,
 		MaxAnswerMemory: 256 << 20,

@@ -174,12 +174,13 @@ func (c *conn) ReleaseBuffer() {
 	if c.reader == nil {
 		return
 	}
-	pool := &c.server.readers
-	if c.reader.Size() > readerBytes {
-		pool = &c.server.largeReaders
-	}
 	c.reader.Reset(nil)
-	pool.Put(c.reader)
+	switch c.reader.Size() {
+	case readerBytes:
+		c.server.readers.Put(c.reader)
+	case largeReaderBytes:
+		c.server.largeReaders.Put(c.reader)
+	}
 	c.reader = nil
 }
 
@@ -286,7 +287,7 @@ func (c *conn) dispatch() {
 			c.x.Caused(500, "internal error; the server's log has the details under id "+id)
 		}
 	}()
-	if c.x.reserveForBody() {
+	if c.x.reserveForDecoding() {
 		c.server.router.serve(c.x)
 	}
 }
@@ -311,6 +312,7 @@ func (c *conn) refuseRequest(f *requestFault) {
 	}
 	c.now = time.Now()
 	c.x.dropRequest()
+	c.ReleaseBuffer() // the budget may have refused to count it
 	c.x.Page(f.status, f.message)
 	c.observe(&unreadable, c.now.Sub(c.started))
 	if c.render(false) == nil && c.flush() == nil {

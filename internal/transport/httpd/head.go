@@ -12,10 +12,11 @@ import (
 // that determine the length of the body occur once. Anything that two servers could
 // read differently would allow request smuggling.
 type head struct {
-	raw    []byte // what the spans refer to; empty until take
-	end    int    // offset after the last scanned line
-	lines  int
-	fields []headField
+	raw     []byte // what the spans refer to; empty until take
+	end     int    // offset after the last scanned line
+	pending int    // bytes after end that have no line end
+	lines   int
+	fields  []headField
 
 	method, target span
 	major, minor   byte // digits of the HTTP version
@@ -55,11 +56,14 @@ func (h *head) reset() {
 // whether the head is complete. b always begins at the start of the head.
 func (h *head) scan(b []byte) (complete bool, f *requestFault) {
 	for f == nil {
-		n := bytes.IndexByte(b[h.end:], '\n')
+		from := h.end
+		n := bytes.IndexByte(b[from+h.pending:], '\n')
 		if n < 0 {
+			h.pending = len(b) - from
 			return false, nil
 		}
-		from := h.end
+		n += h.pending
+		h.pending = 0
 		h.end += n + 1
 		h.lines++
 		switch line := b[from : from+n]; {

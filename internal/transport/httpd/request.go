@@ -74,6 +74,11 @@ func (c *conn) readRequest() *requestFault {
 // quadratic work.
 func (c *conn) readHead() *requestFault {
 	c.limit = c.started.Add(c.server.cfg.HeaderTimeout)
+	if size := c.reader.Size(); size > readerBytes { // kept, because this request was pipelined behind a large head
+		if f := c.reserveHead(size); f != nil {
+			return f
+		}
+	}
 	if f := c.skipEmptyLines(); f != nil {
 		return f
 	}
@@ -94,13 +99,9 @@ func (c *conn) readHead() *requestFault {
 			return nil
 		}
 		if len(arrived) == c.reader.Size() {
-			if err := c.server.budget.CheckBuffers(); err != nil {
-				return refused(503, err.Error())
-			}
-			if f := c.reserveHead(); f != nil {
+			if f := c.growReader(); f != nil {
 				return f
 			}
-			c.growReader()
 		}
 		if _, err := c.reader.Peek(len(arrived) + 1); err != nil {
 			return readFault(err)
@@ -138,13 +139,26 @@ func buffered(r *bufio.Reader) []byte {
 	return b
 }
 
-// growReader replaces the reader by one that has room for the largest allowed headers.
-func (c *conn) growReader() {
-	large := c.server.largeReaders.Get().(*bufio.Reader)
-	// Its first bytes are those that the small reader has buffered.
+// growReader replaces a full reader by a larger one, so that the memory of a head grows with the bytes that arrive.
+func (c *conn) growReader() *requestFault {
+	if err := c.server.budget.CheckBuffers(); err != nil {
+		return refused(503, err.Error())
+	}
+	size := max(largeReaderBytes, min(2*c.reader.Size(), c.server.cfg.MaxHeaderBytes+1))
+	if f := c.reserveHead(size); f != nil {
+		return f
+	}
+	var large *bufio.Reader
+	if size == largeReaderBytes {
+		large = c.server.largeReaders.Get().(*bufio.Reader)
+	} else {
+		large = bufio.NewReaderSize(nil, size)
+	}
+	// Its first bytes are those that the full reader has buffered.
 	large.Reset(io.MultiReader(bytes.NewReader(bytes.Clone(buffered(c.reader))), c))
 	c.ReleaseBuffer()
 	c.reader = large
+	return nil
 }
 
 // readBody reads the body, whatever the method. On a route with MaxBodyBytes it only

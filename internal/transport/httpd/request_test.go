@@ -209,20 +209,22 @@ func TestSizeLimits(t *testing.T) {
 		status    int
 	}{
 		{"7 KB query", request("POST", "/echo?"+strings.Repeat("q", 7<<10), "Content-Length: 0"), 200},
+		{"100 KB query", request("POST", "/echo?"+strings.Repeat("q", 100<<10), "Content-Length: 0"), 200},
+		{"400 KB query", request("POST", "/echo?"+strings.Repeat("q", 400<<10), "Content-Length: 0"), 200},
 		{"head at the limit", request("POST", "/echo?"+strings.Repeat("q", cfg.MaxHeaderBytes-len(head)), "Content-Length: 0"), 200},
 		{"head one byte above it", request("POST", "/echo?"+strings.Repeat("q", cfg.MaxHeaderBytes-len(head)+1), "Content-Length: 0"), 431},
 		{"512 KB query", request("POST", "/echo?"+strings.Repeat("q", 512<<10), "Content-Length: 0"), 431},
 		{"2 MB query", request("POST", "/echo?"+strings.Repeat("q", 2<<20), "Content-Length: 0"), 431},
 		{"200 headers", request("POST", "/echo", append(slices.Repeat([]string{"X-A: b"}, 200), "Content-Length: 0")...), 200},
 		{"GO-2023-1704: 2000 headers", request("POST", "/echo", append(slices.Repeat([]string{"X-A: b"}, 2000), "Content-Length: 0")...), 431},
-		{"GO-2025-4012: tiny cookies", request("POST", "/echo", "Cookie: "+strings.Repeat("c=;", 30_000)), 431},
+		{"GO-2025-4012: tiny cookies", request("POST", "/echo", "Cookie: "+strings.Repeat("c=;", cfg.MaxHeaderBytes/2)), 431},
 		{"63 KB header", request("POST", "/echo", "X-A: "+strings.Repeat("b", 63<<10), "Content-Length: 0"), 200},
 		{"body at the limit", withBody("POST", "/echo", strings.Repeat("b", cfg.MaxBodyBytes)), 200},
 		{"body one byte above it", withBody("POST", "/echo", strings.Repeat("b", cfg.MaxBodyBytes+1)), 413},
 		{"10 MB body", withBody("POST", "/echo", strings.Repeat("b", 10<<20)), 413},
 		{"10 MB in chunks", request("POST", "/echo", "Transfer-Encoding: chunked") +
 			strings.Repeat("10000\r\n"+strings.Repeat("b", 0x10000)+"\r\n", 160) + "0\r\n\r\n", 413},
-		{"endless trailer", request("POST", "/echo", "Transfer-Encoding: chunked") + "0\r\n" + strings.Repeat("X-A: b\r\n", 20_000), 431},
+		{"endless trailer", request("POST", "/echo", "Transfer-Encoding: chunked") + "0\r\n" + strings.Repeat("X-A: b\r\n", cfg.MaxHeaderBytes/4), 431},
 	}
 	for _, tt := range tests {
 		c := dial(t, address)

@@ -36,13 +36,17 @@ type Server struct {
 	// Memory that a connection uses only while it handles a request.
 	exchanges    sync.Pool // *Exchange
 	readers      sync.Pool // *bufio.Reader of readerBytes
-	largeReaders sync.Pool // *bufio.Reader that holds the largest head
+	largeReaders sync.Pool // *bufio.Reader of largeReaderBytes
 	compressors  sync.Pool // *compressor
 }
 
 // readerBytes is the size of the read buffer that a request starts with. The headers of
 // every known client fit.
 const readerBytes = 4 << 10
+
+// largeReaderBytes is the size of the reader for a head that exceeds readerBytes. The rare heads that exceed it too
+// get readers that are not pooled.
+const largeReaderBytes = budget.SmallBytes + readerBytes
 
 // New returns a server that counts the memory of its requests in a budget, or all errors in cfg, joined.
 // It starts no goroutine.
@@ -55,7 +59,7 @@ func New(cfg Config, memory *budget.Budget, router *Router, log *slog.Logger) (*
 	s.pollers = admission.New(pollersFactor*cfg.MaxConns, pollersFactor*cfg.MaxConnsPerIP)
 	s.exchanges.New = func() any { return newExchange() }
 	s.readers.New = func() any { return bufio.NewReaderSize(nil, readerBytes) }
-	s.largeReaders.New = func() any { return bufio.NewReaderSize(nil, cfg.MaxHeaderBytes+readerBytes) }
+	s.largeReaders.New = func() any { return bufio.NewReaderSize(nil, largeReaderBytes) }
 	s.compressors.New = func() any {
 		// The level is valid, so there is no error.
 		w, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed)
