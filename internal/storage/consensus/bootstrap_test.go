@@ -3,6 +3,7 @@ package consensus
 import (
 	"bytes"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -126,6 +127,44 @@ func TestWipedFoundersAwaitStoppedSurvivors(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.agree("x", 1)
+	})
+}
+
+// The three members in the join list lose their data, while two others keep calling their addresses. Those
+// connections must not carry anything to a new cluster.
+func TestWipedFoundersLeaveRunningSurvivorsAlone(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it simulates a long time")
+	}
+	bubble(t, func(t *testing.T, c *trio) {
+		for _, id := range []string{"a", "b", "c", "d", "e"} {
+			cfg := c.config(id, at("a"), at("b"), at("c"))
+			cfg.Cluster.Expect = 3
+			c.start(cfg)
+			if id >= "c" {
+				until(t, id+" is ready", c.members[id].isReady)
+			}
+		}
+		until(t, "five voters", func() bool { return strings.Count(c.roles(), "voter") == 4 })
+		c.leader().propose(t, "x")
+		c.agree("x", 1)
+		lost := []*running{c.members["a"], c.members["b"], c.members["c"]}
+		c.halt(lost...)
+		for _, m := range lost {
+			c.start(c.wiped(m))
+			time.Sleep(5 * time.Second) // the survivors connect while the server has no cluster
+		}
+		time.Sleep(time.Minute)
+		for _, id := range []string{"d", "e"} {
+			select {
+			case <-c.members[id].end:
+				t.Errorf("the survivor %s has stopped: %v", id, c.members[id].err)
+			default:
+			}
+			if slices.ContainsFunc(c.members["new-a"].Members(), func(m MemberStatus) bool { return m.ID == id }) {
+				t.Errorf("the survivor %s is a member of the empty cluster", id)
+			}
+		}
 	})
 }
 

@@ -123,7 +123,9 @@ func (c *cluster) changeIdentity(change func(*identity)) error {
 	if err := self.write(c.cfg.Dir); err != nil {
 		return err
 	}
-	c.self.Store(&self)
+	if before := c.self.Swap(&self); before.Cluster != self.Cluster {
+		c.peers.ClusterChanged()
+	}
 	return nil
 }
 

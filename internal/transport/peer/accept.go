@@ -46,7 +46,8 @@ func (n *Node) admit(raw net.Conn) {
 	defer stop()
 	_ = raw.SetDeadline(time.Now().Add(handshakeTime)) // an error also fails the next read
 	direct := &socket.Direct{Conn: raw}
-	conn, other, err := n.acceptor(direct)
+	ownCluster := n.cfg.Self().Cluster
+	secured, other, err := n.acceptor(direct)
 	if err != nil {
 		n.untrack(raw)
 		_ = raw.Close()
@@ -57,7 +58,14 @@ func (n *Node) admit(raw net.Conn) {
 	if other.Stream == questionStream {
 		direct.Enable()
 	}
-	n.streams[other.Stream].deliver(&Conn{Conn: conn, Peer: other.Identity, Wanted: other.To, closed: func() { n.untrack(raw) }})
+	conn, err := n.openConn(raw, secured, ownCluster, other.Identity)
+	if err != nil {
+		n.untrack(raw)
+		_ = raw.Close() // the dialer tries again
+		return
+	}
+	conn.Wanted = other.To
+	n.streams[other.Stream].deliver(conn)
 }
 
 // reportHandshake counts and logs the failed handshake of an accepted connection.
@@ -114,6 +122,7 @@ func (n *Node) untrack(conn net.Conn) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.conns, conn)
+	delete(n.open, conn)
 }
 
 // warn logs each message at most once per [warnEvery], because anyone who can reach the port

@@ -44,11 +44,16 @@ func (n *Node) DialMember(ctx context.Context, address, member, stream string) (
 	}
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	direct := &socket.Direct{Conn: raw}
-	conn, other, err := n.dialer(direct, address, member, stream)
+	ownCluster := n.cfg.Self().Cluster
+	secured, other, err := n.dialer(direct, address, member, stream)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	} else if err != nil && !isInterruption(err) {
 		err = &HandshakeError{err}
+	}
+	var conn *Conn
+	if err == nil {
+		conn, err = n.openConn(raw, secured, ownCluster, other.Identity)
 	}
 	if err != nil {
 		_ = raw.Close()
@@ -57,7 +62,7 @@ func (n *Node) DialMember(ctx context.Context, address, member, stream string) (
 	if stream == questionStream {
 		direct.Enable()
 	}
-	return &Conn{Conn: conn, Peer: other.Identity}, nil
+	return conn, nil
 }
 
 func (n *Node) dialer(raw net.Conn, address, member, stream string) (conn net.Conn, other *hello, err error) {

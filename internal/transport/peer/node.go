@@ -29,7 +29,7 @@ type Config struct {
 	Network Network
 	// Security is nil only for networks inside one process.
 	Security *Security
-	// Self returns the current identity of this member.
+	// Self returns the current identity of this member. It must not block. See [Node.ClusterChanged].
 	Self func() Identity
 	// Admit returns an error if another member must not connect. It is called for each
 	// authenticated connection, in both directions, and must not block.
@@ -60,6 +60,7 @@ type Node struct {
 
 	mu     sync.Mutex
 	conns  map[net.Conn]struct{} // open accepted connections
+	open   map[net.Conn]string   // accepted and dialed connections after their handshake, with the other side's cluster
 	askers map[route]*asker
 	warned map[string]time.Time // when each message was last logged
 }
@@ -68,7 +69,8 @@ type Node struct {
 func Open(ctx context.Context, address string, cfg Config, logger *slog.Logger) (*Node, error) {
 	n := &Node{
 		cfg: cfg, log: logger, streams: map[string]*stream{}, askers: map[route]*asker{},
-		slots: make(chan struct{}, maxHandshakes), conns: map[net.Conn]struct{}{}, warned: map[string]time.Time{},
+		slots: make(chan struct{}, maxHandshakes), conns: map[net.Conn]struct{}{}, open: map[net.Conn]string{},
+		warned: map[string]time.Time{},
 	}
 	if cfg.Security != nil {
 		var err error

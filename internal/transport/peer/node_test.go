@@ -33,8 +33,15 @@ var secret = bytes.Repeat([]byte("s"), MinSecret)
 // member opens a node on a free port, with the calls "echo" and "fail".
 func member(t *testing.T, id Identity, security *Security) *Node {
 	t.Helper()
+	return changingMember(t, func() Identity { return id }, security)
+}
+
+// changingMember is like member for an identity that may change.
+func changingMember(t *testing.T, self func() Identity, security *Security) *Node {
+	t.Helper()
+	id := self()
 	n, err := Open(t.Context(), "127.0.0.1:0", Config{
-		Network: TCP{}, Security: security, Self: func() Identity { return id },
+		Network: TCP{}, Security: security, Self: self,
 		Admit: func(other Identity) error {
 			if other.ID == id.ID {
 				return errors.New("two members have the ID " + id.ID)

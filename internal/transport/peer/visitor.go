@@ -1,6 +1,9 @@
 package peer
 
-import "context"
+import (
+	"context"
+	"net"
+)
 
 // Visitor asks servers who they are. It belongs to no cluster and accepts no connections, so its questions have no
 // effect on any membership. It is safe for concurrent use.
@@ -8,7 +11,7 @@ type Visitor struct{ node *Node }
 
 // NewVisitor returns a visitor. security is nil only for networks inside one process.
 func NewVisitor(network Network, security *Security) (_ *Visitor, err error) {
-	n := &Node{ctx: context.Background(), cfg: Config{
+	n := &Node{open: map[net.Conn]string{}, ctx: context.Background(), cfg: Config{
 		Network: network,
 		Self:    func() Identity { return Identity{ID: "visitor"} },
 		Admit:   func(Identity) error { return nil },

@@ -1,0 +1,38 @@
+package peer
+
+import (
+	"errors"
+	"net"
+)
+
+// errClusterChanged ends a handshake in which this server has announced a cluster that is no longer its own.
+var errClusterChanged = errors.New("this server has joined a cluster during the handshake")
+
+// openConn returns the connection of a completed handshake, and remembers it for [Node.ClusterChanged]. raw carries
+// conn, and ownCluster was this server's cluster before the handshake.
+func (n *Node) openConn(raw, conn net.Conn, ownCluster string, other Identity) (*Conn, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if now := n.cfg.Self().Cluster; now != ownCluster && now != other.Cluster {
+		return nil, errClusterChanged
+	}
+	n.open[raw] = other.Cluster
+	return &Conn{Conn: conn, Peer: other, closed: func() { n.untrack(raw) }}, nil
+}
+
+// ClusterChanged must be called after the cluster in [Config].Self has changed. It closes the connections, in both
+// directions, of all servers that have not announced the new cluster.
+//
+// Only the handshake compares clusters, and a server without one is compatible with all. Without this call, its
+// connections would outlast its choice, and carry reports and proposals between two clusters.
+func (n *Node) ClusterChanged() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	own := n.cfg.Self().Cluster
+	for raw, cluster := range n.open {
+		if cluster != own {
+			_ = raw.Close() // both sides notice, and the next handshake decides
+			delete(n.open, raw)
+		}
+	}
+}
