@@ -13,6 +13,7 @@ jobs:
       fail-fast: false
       matrix:
         sdk: # a test compares them with test/compat/driver_test.go
+          - go-1.0.9
           - go-v1
           - node-1.1
           - node-2.6
@@ -20,6 +21,8 @@ jobs:
           - python-1.0
           - java-0.9
           - java-1.1
+          - java-1.2.0
+          - java-1.3
           - java-1.4
           - go-2.2.5
           - go-2.2.7

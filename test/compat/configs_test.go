@@ -36,7 +36,7 @@ const (
 
 func hasConfigCommands(d *driver) bool { return d.configures && d.name != "rust-0.8" }
 
-const noConfigCommands = "has no commands for configurations in its driver"
+const noConfigCommands = "lacks commands for configurations in its driver"
 
 // listensAgain reports whether the listeners of a driver resume as soon as it has reconnected.
 func listensAgain(d *driver) bool { return hasConfigCommands(d) && !d.listensLate }
@@ -70,7 +70,7 @@ func (c *client) received(dataID string) []string {
 func (c *client) awaitContent(dataID, want string, within time.Duration) {
 	c.t.Helper()
 	if !holds(within, func() bool { got := c.received(dataID); return len(got) > 0 && got[len(got)-1] == want }) {
-		c.t.Fatalf("%s: the listener of %s got %q, want %q within %s", c.name, dataID, c.received(dataID), want, within)
+		c.t.Fatalf("%s: the listener of %s got %.100q, want %.100q within %s", c.name, dataID, c.received(dataID), want, within)
 	}
 }
 
@@ -146,13 +146,19 @@ func (s *server) expectIdle() {
 
 // configCalls makes every call outside the default namespace, as a user if the SDK can log in.
 func configCalls(t *testing.T, b *bench) {
-	p := b.driver.place("")
+	_, c := b.serveClient(t, b.driver.place(""))
+	b.everyCall(t, c)
+}
+
+// serveClient starts a server, and a client in the namespace of p. If the SDK can log in, the server requires that.
+func (b *bench) serveClient(t *testing.T, p place) (*server, *client) {
+	t.Helper()
 	if !b.driver.logsIn {
-		b.everyCall(t, b.client(t, serve(t, b.bin), p.namespace))
-		return
+		s := serve(t, b.bin)
+		return s, b.client(t, s, p.namespace)
 	}
 	s := serveWithLogin(t, b, p, longSession)
-	b.everyCall(t, startClient(t, b.driver.name, b.command, s.addr, p.namespace, "SDK_USERNAME=sdk", "SDK_PASSWORD="+userPassword))
+	return s, startClient(t, b.driver.name, b.command, s.addr, p.namespace, "SDK_USERNAME=sdk", "SDK_PASSWORD="+userPassword)
 }
 
 // configSigned makes every call with an access key.
@@ -302,7 +308,7 @@ func configIdle(t *testing.T, b *bench) {
 			for dataID, content := range want {
 				c.awaitContent(dataID, content, listenWait)
 			}
-			if !b.driver.missesRemovals {
+			if !b.driver.missesRemovals && !b.driver.loopsOnRemoval {
 				c.config("remove", "removed", "")
 			}
 			s.expectIdle()

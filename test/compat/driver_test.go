@@ -49,10 +49,16 @@ type driver struct {
 	labels bool
 	// unsignedPolls: the SDK does not sign its long polls, so it cannot listen with an access key.
 	unsignedPolls bool
+	// unsignedNaming: the SDK uses its access key only for configurations.
+	unsignedNaming bool
+	// unescapedBeats: the SDK does not escape the form of a heartbeat, so & and % in metadata break it, also with Nacos.
+	unescapedBeats bool
 	// updateRegisters: the SDK updates an instance by registering it again, which replaces all metadata.
 	updateRegisters bool
 	// loopsOnRefusal: the SDK repeats a forbidden read of a configuration without a pause.
 	loopsOnRefusal bool
+	// loopsOnRemoval: after a removal, the SDK listens with the md5 of an empty text instead of none, so each poll reports a change.
+	loopsOnRemoval bool
 	// staysAfter503: the configuration client does not try another server after status 503.
 	staysAfter503 bool
 	// stallsInRedo: the SDK does not try another server if its server stops between a reconnection
@@ -74,6 +80,11 @@ type driver struct {
 // drivers returns all drivers, each with the version of its SDK.
 func drivers() []*driver {
 	return []*driver{
+		{
+			// The SDK of Kratos 2.9.2.
+			name: "go-1.0.9", tools: []string{"go"}, prepare: prepareOlderGo("go-v1", "nacos-sdk-go@v1.0.9"), unsignedNaming: true, loopsOnRemoval: true,
+			groups: true, namespaces: true, updates: true, pushed: true, keepsLast: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
+		},
 		{
 			name: "go-v1", tools: []string{"go"}, prepare: prepareGo("go-v1"),
 			groups: true, namespaces: true, updates: true, pushed: true, keepsLast: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
@@ -108,19 +119,29 @@ func drivers() []*driver {
 			groups: true, namespaces: true, updates: true, pushed: true, keepsLast: true, configures: true,
 		},
 		{
+			name: "java-1.2.0", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("1.2.0", "v1"), unescapedBeats: true,
+			groups: true, namespaces: true, updates: true, pushed: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
+		},
+		{
+			// The SDK of Spring Cloud Alibaba 2.2.2. It sends plain forms with Content-Encoding: gzip, and its
+			// configuration client announces gzip but cannot read it.
+			name: "java-1.3", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("1.3.2", "v1"),
+			groups: true, namespaces: true, updates: true, pushed: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
+		},
+		{
 			name: "java-1.4", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("1.4.8", "v1"),
 			groups: true, namespaces: true, updates: true, pushed: true, configures: true, logsIn: true, signs: true, renewsOnly: true,
 		},
 		{
 			// The SDK of dubbo-go 3.3.1. It registers and subscribes once on each connection. After a
 			// timeout, its other calls fail inside the client until a health check has passed.
-			name: "go-2.2.5", tools: []string{"go"}, prepare: prepareOlderGo("2.2.5"), updateRegisters: true, keepsLast: true,
+			name: "go-2.2.5", tools: []string{"go"}, prepare: prepareOlderGo("go-v2", "nacos-sdk-go/v2@v2.2.5"), updateRegisters: true, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true,
 			logsIn: true, signs: true, renewsOnly: true, listensLate: true, missesRemovals: true, timeout: 5 * time.Second,
 		},
 		{
 			// The first Go SDK that repeats its registrations and subscriptions after a timeout.
-			name: "go-2.2.7", tools: []string{"go"}, prepare: prepareOlderGo("2.2.7"), updateRegisters: true, labels: true, keepsLast: true,
+			name: "go-2.2.7", tools: []string{"go"}, prepare: prepareOlderGo("go-v2", "nacos-sdk-go/v2@v2.2.7"), updateRegisters: true, labels: true, keepsLast: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true,
 			logsIn: true, signs: true, renewsOnly: true, listensLate: true, missesRemovals: true, timeout: 5 * time.Second,
 		},
@@ -132,7 +153,7 @@ func drivers() []*driver {
 			// Registers and subscribes once on each connection, and fails to repeat a batch. It sends the same version as 2.0.11.
 			name: "python-2.0.9", tools: []string{"python3"}, prepare: preparePython("2.0.9", "driver2.py"), timeout: 3 * time.Second,
 			groups: true, namespaces: true, pushed: true, grpc: true, batches: true, forgetsBatches: true, configures: true, keepsLast: true, redo: 45 * time.Second,
-			only: []string{"restart", "timeout-in-pause", "timeout-in-stall"},
+			only: []string{"large", "large-config", "restart", "timeout-in-pause", "timeout-in-stall"},
 		},
 		{
 			// Does not notice the end of its stream. Its gRPC library reconnects by itself, and the
@@ -152,8 +173,8 @@ func drivers() []*driver {
 			// Registers and subscribes once on each connection. It would fail the scenarios with timeouts,
 			// because it does not cancel a call that it gives up, so the server does not learn of the timeout.
 			name: "java-2.0.2", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.0.2", "v1"),
-			groups: true, namespaces: true, pushed: true, grpc: true,
-			only: []string{"restart"},
+			groups: true, namespaces: true, pushed: true, grpc: true, configures: true,
+			only: []string{"large", "large-config", "restart"},
 		},
 		{
 			name: "java-2.1", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.1.2", "v2"), renewsOnly: true,
@@ -184,9 +205,9 @@ func drivers() []*driver {
 			// The client of r-nacos. Its health check is ServerCheckRequest, and it answers no probe. Its listeners
 			// hear only of new and removed addresses. It renews its subscriptions without their namespace.
 			name: "rust-rnacos-0.3", tools: []string{"cargo"}, prepare: prepareRust("rust-rnacos"),
-			groups: true, pushed: true, grpc: true,
+			groups: true, pushed: true, grpc: true, configures: true,
 			only: []string{
-				"all-fields", "beats", "large", "special-characters", "paused", "killed",
+				"all-fields", "beats", "large", "large-config", "special-characters", "paused", "killed",
 				"restart", "data-loss", "cut", "refused", "members", "failover", "change-during-subscription",
 			},
 		},

@@ -106,10 +106,10 @@ func revoked(t *testing.T, b *bench) {
 	t.Logf("registers again %s after the session ended", time.Since(ended).Round(time.Second))
 }
 
-// registerAsUser starts an SDK that logs in as the user sdk, and registers an instance.
-func (b *bench) registerAsUser(t *testing.T, s *server, p place) (*client, Instance) {
+// registerAsUser starts an SDK that logs in as the user sdk, and registers an instance. env has further variables of the driver.
+func (b *bench) registerAsUser(t *testing.T, s *server, p place, env ...string) (*client, Instance) {
 	t.Helper()
-	c := startClient(t, b.driver.name, b.command, s.addr, p.namespace, "SDK_USERNAME=sdk", "SDK_PASSWORD="+userPassword)
+	c := startClient(t, b.driver.name, b.command, s.addr, p.namespace, append(env, "SDK_USERNAME=sdk", "SDK_PASSWORD="+userPassword)...)
 	inst := b.driver.fullInstance(p, 8080)
 	c.do("register", inst)
 	c.lookup(p.service, p.group, requestWait, "the instance", only(inst.addr()))
@@ -128,6 +128,23 @@ func signed(t *testing.T, b *bench) {
 	inst := b.driver.fullInstance(p, 8080)
 	c.do("register", inst)
 	c.lookup(p.service, p.group, requestWait, "the instance", only(inst.addr()))
+	c.do("deregister", inst)
+	eventually(t, requestWait, "the deregistration", func() bool { _, ok := s.candidate(p, inst.addr()); return !ok })
+}
+
+// leftOverKey gives an SDK the right password, and an access key that the server does not know. The password must count,
+// as with Nacos. The naming client of Node.js has no token, so it sends the password together with the signature.
+func leftOverKey(t *testing.T, b *bench) {
+	p := b.driver.place("left-over-key")
+	s := serveWithLogin(t, b, p, longSession)
+	c, inst := b.registerAsUser(t, s, p, "SDK_ACCESS_KEY=left-over", "SDK_SECRET_KEY=of another server")
+	if !b.driver.grpc {
+		awaitBeat(t, s, p, inst)
+	}
+	c.config("publish", "app.yaml", "a: 1")
+	if got := c.config("get", "app.yaml", ""); got != "a: 1" {
+		t.Errorf("got %q, want the published content", got)
+	}
 	c.do("deregister", inst)
 	eventually(t, requestWait, "the deregistration", func() bool { _, ok := s.candidate(p, inst.addr()); return !ok })
 }

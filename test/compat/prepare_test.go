@@ -67,15 +67,15 @@ func prepareGo(module string) func(*testing.T, string) []string {
 	}
 }
 
-// prepareOlderGo builds the driver go-v2 with an older version of its SDK, from a copy of its go.mod.
+// prepareOlderGo builds a driver with an older version of its SDK, given as path@version, from a copy of its go.mod.
 // The other dependencies keep their versions, so all these drivers share most compiled packages.
-func prepareOlderGo(version string) func(*testing.T, string) []string {
+func prepareOlderGo(module, sdk string) func(*testing.T, string) []string {
 	return func(t *testing.T, parent string) []string {
-		dir := cached(t, parent, append(contentsOf(t, "go-v2/*.go", "go-v2/go.mod"), version), func(dir string) {
-			execute(t, "cp", "go-v2/go.mod", "go-v2/go.sum", dir)
+		dir := cached(t, parent, append(contentsOf(t, module+"/*.go", module+"/go.mod"), sdk), func(dir string) {
+			execute(t, "cp", module+"/go.mod", module+"/go.sum", dir)
 			modfile := filepath.Join(dir, "go.mod")
-			execute(t, "go", "mod", "edit", "-require=github.com/nacos-group/nacos-sdk-go/v2@v"+version, modfile)
-			execute(t, "go", "-C", "go-v2", "build", "-buildvcs=false", "-mod=mod", "-modfile", modfile, "-o", filepath.Join(dir, "driver"), ".")
+			execute(t, "go", "mod", "edit", "-require=github.com/nacos-group/"+sdk, modfile)
+			execute(t, "go", "-C", module, "build", "-buildvcs=false", "-mod=mod", "-modfile", modfile, "-o", filepath.Join(dir, "driver"), ".")
 		})
 		return []string{filepath.Join(dir, "driver")}
 	}

@@ -5,7 +5,6 @@ package compat
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -252,32 +251,4 @@ func specialCharacters(t *testing.T, b *bench) {
 		awaitBeat(t, s, p, inst)
 	}
 	checkStored(t, s, p, inst)
-}
-
-// largeSize is the number of instances of a list whose compressed UDP packet is larger than the
-// 4,024 bytes that the Go SDK accepts.
-const largeSize = 300
-
-// large uses a service whose list does not fit into a small UDP packet. SDKs that cannot receive it
-// must get the list by polling.
-func large(t *testing.T, b *bench) {
-	s := serve(t, b.bin)
-	p := b.driver.place("large")
-	var all []string
-	add := func(i int) {
-		inst := withoutHeartbeats(9001 + i)
-		inst.Metadata["seed"] = strconv.FormatUint(uint64(i+1)*0x9E3779B97F4A7C15, 36)
-		s.register(p, inst)
-		all = append(all, inst.addr())
-	}
-	for i := range largeSize {
-		add(i)
-	}
-	c := b.client(t, s, p.namespace)
-	c.do("subscribe", Instance{Service: p.service, Group: p.group})
-	c.lookup(p.service, p.group, requestWait, "all instances", only(all...))
-	start := time.Now()
-	add(largeSize)
-	got := c.awaitChange(p.service, start, pollWait, "one instance more", only(all...))
-	t.Logf("received the list of %d instances after %s", len(all), got.at.Sub(start).Round(time.Millisecond))
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"reflect"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -166,7 +167,7 @@ func obey(c naming_client.INamingClient, param vo.NacosClientParam, o *order, a 
 				for _, h := range hosts {
 					told.Hosts = append(told.Hosts, instance{
 						IP: h.Ip, Port: h.Port, Cluster: h.ClusterName, Weight: h.Weight,
-						Enabled: h.Enable, Healthy: h.Healthy, Metadata: h.Metadata,
+						Enabled: h.Enable, Healthy: healthy(h), Metadata: h.Metadata,
 					})
 				}
 				out.print(told) // err only means that the list is empty
@@ -209,6 +210,14 @@ func shown(h model.Instance) instance {
 		IP: h.Ip, Port: h.Port, Cluster: h.ClusterName, Weight: h.Weight,
 		Enabled: h.Enable, Healthy: h.Healthy, Metadata: h.Metadata,
 	}
+}
+
+// healthy returns the health that a listener gets. Version 1.0.9 has only the field Valid.
+func healthy(h model.SubscribeService) bool {
+	if field := reflect.ValueOf(h).FieldByName("Healthy"); field.IsValid() {
+		return field.Bool()
+	}
+	return h.Valid
 }
 
 func done(ok bool, err error) error {

@@ -5,8 +5,9 @@ use std::collections::HashMap;
 use std::error::Error;
 use std::sync::Arc;
 
+use nacos_rust_client::client::config_client::{listener::ConfigListener, ConfigKey};
 use nacos_rust_client::client::naming_client::{Instance, InstanceListener, QueryInstanceListParams, ServiceInstanceKey};
-use nacos_rust_client::client::{ClientBuilder, NamingClient};
+use nacos_rust_client::client::{ClientBuilder, ConfigClient, NamingClient};
 use serde::Deserialize;
 use serde_json::{json, Value};
 use tokio::io::{AsyncBufReadExt, BufReader};
@@ -26,6 +27,9 @@ struct Order {
     weight: f32,
     enabled: bool,
     metadata: Option<HashMap<String, String>>,
+    #[serde(rename = "dataId")]
+    data_id: String,
+    content: String,
 }
 
 fn shown(hosts: &Hosts) -> Value {
@@ -50,7 +54,20 @@ impl InstanceListener for Listener {
     }
 }
 
-async fn obey(naming: &NamingClient, o: Order) -> Result<Value, Box<dyn Error>> {
+struct Watch(ConfigKey);
+
+impl ConfigListener for Watch {
+    fn get_key(&self) -> ConfigKey {
+        self.0.clone()
+    }
+
+    fn change(&self, key: &ConfigKey, content: &str) {
+        println!("{}", json!({"dataId": key.data_id, "text": content}));
+    }
+}
+
+async fn obey(naming: &NamingClient, configs: &ConfigClient, o: Order) -> Result<Value, Box<dyn Error>> {
+    let key = configs.gene_config_key(&o.data_id, &o.group);
     let mut instance = Instance::new(&o.ip, o.port, &o.service, &o.group, &o.cluster, "", o.metadata);
     instance.weight = o.weight;
     instance.enabled = o.enabled;
@@ -63,6 +80,9 @@ async fn obey(naming: &NamingClient, o: Order) -> Result<Value, Box<dyn Error>> 
             let query = QueryInstanceListParams::new("", &group, &o.service, None, false);
             return Ok(json!({"hosts": shown(&naming.query_instances(query).await?)}));
         }
+        "config_get" => return Ok(json!({"text": configs.get_config(&key).await?})),
+        "config_publish" => configs.set_config(&key, &o.content).await?,
+        "config_listen" => configs.subscribe(Box::new(Watch(key))).await?,
         other => return Err(format!("no order {other}").into()),
     }
     Ok(json!({}))
@@ -72,17 +92,17 @@ async fn obey(naming: &NamingClient, o: Order) -> Result<Value, Box<dyn Error>> 
 async fn main() -> Result<(), Box<dyn Error>> {
     std::env::set_var("NACOS_CLIENT_IP", "127.0.0.1"); // otherwise the crate looks for a route to the internet
     let args: Vec<String> = std::env::args().collect();
-    let naming = ClientBuilder::new()
+    let (configs, naming) = ClientBuilder::new()
         .set_endpoint_addrs(&format!("{}:{}", args[1], args[2]))
         .set_tenant(args[3].clone())
         .set_use_grpc(true)
-        .build_naming_client();
+        .build();
     println!("{}", json!({"ready": "nacos_rust_client 0.3.3"}));
     let mut input = BufReader::new(tokio::io::stdin()).lines();
     while let Some(line) = input.next_line().await? {
         let order: Order = serde_json::from_str(&line)?;
         let id = order.id;
-        let mut report = obey(&naming, order).await.unwrap_or_else(|e| json!({"error": e.to_string()}));
+        let mut report = obey(&naming, &configs, order).await.unwrap_or_else(|e| json!({"error": e.to_string()}));
         report["id"] = json!(id);
         println!("{report}");
     }

@@ -72,6 +72,10 @@ struct Order {
     group: String,
     #[serde(default)]
     batch: Vec<Instance>,
+    #[serde(default, rename = "dataId")]
+    data_id: String,
+    #[serde(default)]
+    content: String,
     #[serde(flatten)]
     instance: Instance,
 }
@@ -98,6 +102,14 @@ struct Watch;
 impl ConfigChangeListener for Watch {
     fn notify(&self, config: ConfigResponse) {
         eprintln!("the listener received {config}");
+    }
+}
+
+struct ConfigListener;
+
+impl ConfigChangeListener for ConfigListener {
+    fn notify(&self, config: ConfigResponse) {
+        println!("{}", json!({"dataId": config.data_id(), "text": config.content()}));
     }
 }
 
@@ -131,9 +143,32 @@ impl Driver {
                 return Ok(json!({"text": "UP"}));
             }
             "config" => return Ok(json!({"text": self.config(o).await?})),
+            "config_get" => {
+                let found = self.configs().await?.get_config(o.data_id.clone(), o.group.clone()).await?;
+                return Ok(json!({"text": found.content()}));
+            }
+            "config_publish" => {
+                let configs = self.configs().await?;
+                if !configs.publish_config(o.data_id.clone(), o.group.clone(), o.content.clone(), None).await? {
+                    return Err("the SDK answered false".into());
+                }
+            }
+            "config_listen" => {
+                let configs = self.configs().await?;
+                configs.add_listener(o.data_id.clone(), o.group.clone(), Arc::new(ConfigListener)).await?
+            }
             _ => return Err(format!("no order {}", o.op).into()),
         }
         Ok(json!({}))
+    }
+
+    /// Returns the client for the commands config_*. The first call creates it.
+    async fn configs(&mut self) -> Result<&ConfigService, Failure> {
+        let client = match self.config.take() {
+            Some(client) => client,
+            None => ConfigServiceBuilder::new(self.props.clone()).build().await?,
+        };
+        Ok(self.config.insert(client))
     }
 
     /// Reads, watches and publishes a configuration. It keeps listening.
