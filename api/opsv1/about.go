@@ -11,8 +11,8 @@ type About struct {
 	// Leaderless is set if the member that answers has no contact with a leader.
 	Leaderless bool `json:"leaderless,omitempty"`
 	// Problems counts the open problems that the caller may read, one for each application. Silenced is a
-	// part of them. Critical is the part of the rest that is critical and not recovering. ProblemsUnknown is
-	// set if the problems of a member may be missing.
+	// part of them. Critical is the part of the rest that is critical, and fails now or has relapsed.
+	// ProblemsUnknown is set if the problems of a member may be missing.
 	Problems        int  `json:"problems"`
 	Critical        int  `json:"critical,omitempty"`
 	Silenced        int  `json:"silenced,omitempty"`

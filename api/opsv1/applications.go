@@ -25,6 +25,7 @@ type ApplicationSummary struct {
 	// Severity is that of its open problem, critical or warning. It is empty if there is none.
 	Severity   string `json:"severity,omitempty"`
 	Recovering bool   `json:"recovering,omitempty"`
+	Relapsed   bool   `json:"relapsed,omitempty"`
 	Silenced   bool   `json:"silenced,omitempty"`
 	// MustRun is true if it has the mark; see [MustRun].
 	MustRun bool `json:"mustRun,omitempty"`

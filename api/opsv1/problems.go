@@ -3,7 +3,8 @@ package opsv1
 // Problems is the answer of GET /rollcall/v1/problems. It has what the user may read.
 type Problems struct {
 	Time int64 `json:"time"`
-	// Problems are the open problems, the critical ones first, and then the newest first. Recovering ones come last.
+	// Problems are the open problems, the critical ones first, and then the newest first. Recovering ones
+	// come last, unless they have relapsed.
 	Problems []Problem `json:"problems"`
 	// Notes are states that may be intended, such as a subscription to a service that never had an
 	// instance. They are sent to nobody.
@@ -12,8 +13,8 @@ type Problems struct {
 	Total      int `json:"total"`
 	TotalNotes int `json:"totalNotes"`
 	// Incidents and NoteIncidents have the same problems and notes, with one element for all entries of an
-	// application. Those that fail now come first, then recovering ones, and then silenced ones. Within a
-	// severity the namespaces take turns. Earlier versions do not send them.
+	// application. Those that fail now or have relapsed come first, then recovering ones, and then silenced
+	// ones. Within a severity the namespaces take turns. Earlier versions do not send them.
 	Incidents     []Incident `json:"incidents,omitempty"`
 	NoteIncidents []Incident `json:"noteIncidents,omitempty"`
 	// TotalIncidents and TotalNoteIncidents count them before the limit was applied. Silenced is the part
@@ -60,6 +61,9 @@ type Problem struct {
 	Incident    string `json:"incident,omitempty"`
 	// Recovering is true while the application is well, but not yet for long enough to end the problem.
 	Recovering bool `json:"recovering,omitempty"`
+	// Relapsed is true if the application has gone down again after a recovery, as in a crash loop. The problem then
+	// stays urgent while it is recovering.
+	Relapsed bool `json:"relapsed,omitempty"`
 	// Silence is missing unless the problem is silenced.
 	Silence *ProblemSilence `json:"silence,omitempty"`
 	// Callers is missing unless the services of the incident have subscribers. The cause ends with the same facts.

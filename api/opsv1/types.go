@@ -73,6 +73,8 @@ type ServiceSummary struct {
 	OpenProblem string `json:"openProblem,omitempty"`
 	// Recovering is true if that problem is recovering.
 	Recovering bool `json:"recovering,omitempty"`
+	// Relapsed is true if that problem has relapsed.
+	Relapsed bool `json:"relapsed,omitempty"`
 }
 
 // Services is the answer of GET /rollcall/v1/services.

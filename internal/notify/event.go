@@ -163,10 +163,10 @@ func (c composer) opened(p *problem.Problem, r record) event {
 	e.about = p
 	e.Data.Cause = c.language.of(p.Cause)
 	e.Data.Callers = p.Callers.Wire()
-	if !p.Recovering {
+	if !p.IsCalm() {
 		e.Data.Advice = c.language.of(p.Advice)
 	}
-	if !p.Recovering && len(p.Command) <= maxText { // a part of it would be another command
+	if !p.IsCalm() && len(p.Command) <= maxText { // a part of it would be another command
 		e.Data.Command = p.Command
 	}
 	current.Sent = true

@@ -256,6 +256,20 @@ func TestFailureIsSentAfterAMessageThatAllRunsAgain(t *testing.T) {
 	})
 }
 
+func TestCrashLoopIsSentWithItsAdviceWhileItRuns(t *testing.T) {
+	simulate(t, func(r *rig) {
+		r.crash()
+		r.comeBack()
+		r.change(func(p *problem.Problem) {
+			p.Failures = 2
+			p.Advice = problem.Untranslated("Roll back.")
+			p.Command = "rollcall config rollback shop.yaml 1"
+		})
+		r.start(target("slack"))
+		r.wantText(20*time.Second, "Critical:", "Roll back.", "rollcall config rollback shop.yaml 1")
+	})
+}
+
 func TestWaitingRecoveryCoversTheNextOutageToo(t *testing.T) {
 	simulate(t, func(r *rig) {
 		r.start(target("slack"))

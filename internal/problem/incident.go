@@ -59,10 +59,10 @@ func bySeverity(p *Problem) int {
 	return p.Severity.Rank()
 }
 
-// failingFirst is like [bySeverity], but ranks recovering problems after those that fail now, and before notes.
+// failingFirst is like [bySeverity], but ranks calm problems after those that fail now, and before notes.
 func failingFirst(p *Problem) int {
 	rank := p.Severity.Rank()
-	if p.Recovering || p.Severity == Note {
+	if p.IsCalm() || p.Severity == Note {
 		rank += 2
 	}
 	if p.Silence != nil {
@@ -78,7 +78,7 @@ func failingFirst(p *Problem) int {
 // The most severe entry leads an incident even after its recovery, because records and notifications report what has happened.
 func Incidents(entries []*Problem) []Incident { return groupEntries(entries, bySeverity) }
 
-// CurrentIncidents is like [Incidents], for views of the present state. What fails now precedes what is recovering, both in
+// CurrentIncidents is like [Incidents], for views of the present state. What fails now precedes what is calm, both in
 // the list and within an incident. For example, a degraded service precedes one that was down and runs again.
 func CurrentIncidents(entries []*Problem) []Incident { return groupEntries(entries, failingFirst) }
 

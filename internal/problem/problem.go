@@ -89,6 +89,7 @@ type Problem struct {
 	// [SendAfter]. If it is zero, the time since the problem has opened counts.
 	Bad time.Duration `json:"bad,omitempty"`
 	// Recovering is true while the application is well, but not yet for long enough to end the problem.
+	// It does not say how urgent the problem is; see [Problem.IsCalm].
 	Recovering bool `json:"recovering,omitempty"`
 	// Down is true if callers get no instance, or the application has no process left. It is false for a degraded
 	// application, and for a dropped interface. While the problem is recovering, it describes the last bad state.
@@ -128,6 +129,13 @@ func (p *Problem) ID() string { return p.Kind + ":" + p.Subject }
 
 // Key identifies the incident of the problem. A problem without one is an incident by itself.
 func (p *Problem) Key() string { return cmp.Or(p.Incident, p.ID()) }
+
+// HasRelapsed reports whether the application has gone down again after a recovery, as in a crash loop.
+func (p *Problem) HasRelapsed() bool { return p.Failures > 1 }
+
+// IsCalm reports whether the problem is recovering and has not relapsed. Only a calm problem gives up its place, its
+// colour and its advice, because a crash loop is recovering between any two crashes.
+func (p *Problem) IsCalm() bool { return p.Recovering && !p.HasRelapsed() }
 
 // App returns the name of the application. A service for which none is known is its own application.
 // The entry for unlisted services has none, because it stands for many.

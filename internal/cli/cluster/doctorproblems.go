@@ -82,7 +82,7 @@ func noteFindings(list *opsv1.Problems, check string, names table.Names) (findin
 func findingOf(p *opsv1.Problem, names table.Names) finding {
 	since := time.UnixMilli(p.Since).UTC().Format(time.RFC3339)
 	text := names.In(strings.TrimSpace(p.Summary+" "+p.Cause)) + " Open since " + since + "."
-	if p.Recovering {
+	if p.Recovering && !p.Relapsed {
 		text += " The application is recovering."
 	}
 	if p.Silence != nil {

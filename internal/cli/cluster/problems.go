@@ -28,9 +28,10 @@ func ProblemsCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "problems",
 		Short: "List what is failing now, with causes; silence or resolve a problem",
-		Long: `List the open problems of all namespaces with their causes. What fails now comes first, then what is
-recovering, and then what is silenced. Failing services of the same application are grouped into one
-problem. With --namespace, the list has only the problems of that namespace and of the server itself.`,
+		Long: `List the open problems of all namespaces with their causes. What fails now or keeps going down comes
+first, then what is recovering, and then what is silenced. Failing services of the same application are
+grouped into one problem. With --namespace, the list has only the problems of that namespace and of the
+server itself.`,
 		Example: `  rollcall problems
   rollcall problems silence orders --for 2h -m 'moving to new hosts'
   rollcall problems resolve orders -m 'retired'`,

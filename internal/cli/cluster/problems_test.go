@@ -8,6 +8,15 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
+func TestCrashLoopIsNotCalledRecovering(t *testing.T) {
+	loop := opsv1.Problem{Severity: opsv1.SeverityCritical, Recovering: true, Relapsed: true}
+	var got strings.Builder
+	new(table.Output).PrintProblem(&got, &loop, 50_000)
+	if want := "critical for 50s, unstable:"; !strings.HasPrefix(got.String(), want) {
+		t.Errorf("got %q, want it to begin with %q", got.String(), want)
+	}
+}
+
 func TestProblemsArePrintedByApplication(t *testing.T) {
 	incident := func(summary string) opsv1.Incident {
 		return opsv1.Incident{Problem: opsv1.Problem{Severity: opsv1.SeverityCritical, ProblemTexts: opsv1.ProblemTexts{Summary: summary}}}

@@ -148,6 +148,8 @@ func applicationState(a *opsv1.ApplicationSummary) string {
 		return "only a client"
 	case a.Down:
 		parts = append(parts, "down")
+	case a.Recovering && a.Relapsed:
+		parts = append(parts, "unstable")
 	case a.Recovering:
 		parts = append(parts, "recovering")
 	case a.Severity != "":

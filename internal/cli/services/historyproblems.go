@@ -173,9 +173,12 @@ func describeCourse(p *opsv1.RecordedProblem) (text string) {
 	}
 	switch p.State {
 	case opsv1.RecordedOpen:
-		if p.Recovering {
+		switch {
+		case p.Recovering && p.Relapsed:
+			text += "The application is unstable; the problem ends once it has been well for 2 minutes."
+		case p.Recovering:
 			text += "The application is recovering; the problem ends once that has held for 2 minutes."
-		} else {
+		default:
 			text += "The problem is still open."
 		}
 	case opsv1.RecordedEnded:

@@ -10,11 +10,13 @@ import (
 
 func TestDescribeCourse(t *testing.T) {
 	recovering := opsv1.Incident{Problem: opsv1.Problem{Recovering: true}}
+	relapsed := opsv1.Incident{Problem: opsv1.Problem{Recovering: true, Relapsed: true}}
 	for want, p := range map[string]opsv1.RecordedProblem{
 		"Down for 5s. The problem ended": {State: opsv1.RecordedEnded, Reason: "recovered", DownMillis: 5000},
 		"Down for at least 5s.":          {State: opsv1.RecordedEnded, Reason: "resolved", DownMillis: 5000},
 		": resolved by mia.":             {State: opsv1.RecordedEnded, Reason: "resolved", By: "mia"},
 		"Down for 5s. The application":   {State: opsv1.RecordedOpen, Incident: recovering, DownMillis: 5000},
+		"The application is unstable":    {State: opsv1.RecordedOpen, Incident: relapsed},
 		"without a recovery":             {State: opsv1.RecordedEnded, Reason: "forgotten"},
 		"The end was not seen.":          {State: opsv1.RecordedUnknown, LastSeen: 1000},
 		"5s. The application ran again":  {State: opsv1.RecordedUnknown, DownMillis: 5000, RanAgain: 900},

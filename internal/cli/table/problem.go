@@ -17,7 +17,10 @@ const maxNamedServices = 3
 func (o *Output) PrintProblem(w io.Writer, p *opsv1.Problem, now int64) {
 	age := time.Duration(max(now-p.Since, 0)) * time.Millisecond
 	state := ""
-	if p.Recovering {
+	switch {
+	case p.Recovering && p.Relapsed:
+		state += ", unstable"
+	case p.Recovering:
 		state += ", recovering"
 	}
 	if p.Silence != nil {

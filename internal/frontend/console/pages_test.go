@@ -61,6 +61,7 @@ func TestConsole(t *testing.T) {
 		"live updates":              testLive,
 		"problems by namespace":     testProblemsByNamespace,
 		"recovering problems":       testRecovering,
+		"crash loop":                testCrashLoop,
 		"hidden callers":            testHiddenCallers,
 		"action on a process":       testProcessAction,
 		"enter before the results":  testEarlyEnter,

@@ -94,3 +94,36 @@ func testRecovering(t *testing.T, chromium context.Context) {
 	startRing(t, s, "prod", 4)
 	p.see(".open-problems.warn", "problem")
 }
+
+// testCrashLoop looks at an application that runs again after its second crash.
+func testCrashLoop(t *testing.T, chromium context.Context) {
+	s := servertest.New(t, keepSilentClients)
+	clients := startRing(t, s, "prod", 4)
+	p := newTab(t, chromium, s.URL()+"/#/overview?namespace=prod")
+	const card = "main > .problems > li"
+	clients[0].Close()
+	p.see(card+".critical", "app-00")
+	restarted := startRing(t, s, "prod", 1)
+	p.see(card+".warning", "Recovering")
+	restarted[0].Close()
+	p.see(card+".critical", "app-00")
+	startRing(t, s, "prod", 1)
+	p.see(card+".critical", "has gone down 2 times, and runs at the moment")
+	p.see(card+" .badge", "Unstable")
+	p.see(".open-problems.bad", "1 problem")
+	p.expectAccessible()
+
+	p.open("#/services?namespace=prod")
+	p.see("#services tbody tr:first-child .bad", "Unstable")
+	p.open("#/applications?namespace=prod")
+	p.see("tbody tr:first-child .bad", "Unstable")
+	p.open("#/history?namespace=prod&kind=problem")
+	p.see(".past-problems .badge.bad", "Unstable")
+	p.open("#/history?namespace=prod")
+	p.see(".history .key.bad", "Unstable")
+
+	p.open("#/overview?namespace=prod")
+	p.click("#user-menu button", "中文")
+	p.see(card+".critical", "已中断 2 次")
+	p.see(card+" .badge", "反复中断")
+}

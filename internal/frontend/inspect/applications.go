@@ -220,7 +220,7 @@ func (in *Inspector) CountProblems(about *opsv1.About) {
 		case lead.Silence != nil:
 			about.Silenced++
 			count.Silenced++
-		case lead.Severity == problem.Critical && !lead.Recovering:
+		case lead.Severity == problem.Critical && !lead.IsCalm():
 			about.Critical++
 			count.Critical++
 		}

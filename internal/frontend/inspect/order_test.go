@@ -54,9 +54,39 @@ func TestFailingProblemsComeFirst(t *testing.T) {
 	}
 }
 
+func TestCrashLoopStaysUrgent(t *testing.T) {
+	entry := func(name string, severity problem.Severity, failures int, isRecovering bool) problem.Problem {
+		return problem.Problem{
+			Subject: name, Incident: name, Severity: severity, Failures: failures, Recovering: isRecovering,
+			Service: &problem.Service{Namespace: "prod", Group: "g", Name: name},
+		}
+	}
+	in := newTimelineRig(t).Inspector
+	for _, runs := range []bool{false, true} {
+		list := &detect.List{Problems: []problem.Problem{
+			entry("back", problem.Critical, 1, true),
+			entry("loop", problem.Critical, 2, runs),
+			entry("down", problem.Critical, 1, false),
+		}}
+		in.cfg.Problems = func() *detect.List { return list }
+		all := in.Problems(ProblemQuery{Limit: 10})
+		for _, first := range []opsv1.Problem{all.Problems[0], all.Incidents[0].Problem} {
+			if first.Subject != "loop" || !first.Relapsed || first.Recovering != runs {
+				t.Errorf("runs %t: the first problem is %+v, want the loop", runs, first)
+			}
+		}
+		var about opsv1.About
+		in.CountProblems(&about)
+		if about.Critical != 2 {
+			t.Errorf("runs %t: got %d critical problems, want 2", runs, about.Critical)
+		}
+	}
+}
+
 func TestFailingApplicationsComeFirst(t *testing.T) {
 	descending := []opsv1.ApplicationSummary{
 		{Severity: opsv1.SeverityCritical, Down: true},
+		{ApplicationName: opsv1.ApplicationName{Application: "loop"}, Severity: opsv1.SeverityCritical, Recovering: true, Relapsed: true},
 		{Severity: opsv1.SeverityWarning},
 		{Down: true},
 		{Severity: opsv1.SeverityCritical, Recovering: true},
@@ -74,6 +104,7 @@ func TestFailingApplicationsComeFirst(t *testing.T) {
 func TestFailingServicesComeFirst(t *testing.T) {
 	descending := []opsv1.ServiceSummary{
 		{OpenProblem: opsv1.KindServiceDown, Missing: 1},
+		{OpenProblem: opsv1.KindServiceDown, Instances: 1, Healthy: 1, Recovering: true, Relapsed: true},
 		{OpenProblem: opsv1.KindServiceDegraded, Instances: 1, Healthy: 1, Missing: 2},
 		{OpenProblem: opsv1.KindServiceDown, Instances: 4, Healthy: 4, Missing: 3, Recovering: true},
 		{Instances: 9, Healthy: 5, Problems: 4},

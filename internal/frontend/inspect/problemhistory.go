@@ -14,8 +14,20 @@ import (
 // ProblemHistory returns the problems that the members have recorded, each once.
 func (in *Inspector) ProblemHistory(ctx context.Context, q *review.Query) (opsv1.ProblemHistory, error) {
 	page, unanswered, err := in.recordedProblems(ctx, q)
+	relapsed := map[string]bool{} // by key; a record does not count the failures
+	open := in.problems().Problems
+	for i := range open {
+		if open[i].HasRelapsed() {
+			relapsed[open[i].Key()] = true
+		}
+	}
+	wire := func(r review.Record) opsv1.RecordedProblem {
+		out := wireRecorded(r)
+		out.Relapsed = r.IsOpen && relapsed[r.Key]
+		return out
+	}
 	return opsv1.ProblemHistory{
-		Time: in.cfg.Naming.Now().Wall, Application: q.Application, Problems: wireFirst(page.Records, q.Limit, wireRecorded),
+		Time: in.cfg.Naming.Now().Wall, Application: q.Application, Problems: wireFirst(page.Records, q.Limit, wire),
 		Omitted: page.Total - len(page.Records), Begins: page.Begins, Damaged: page.Damaged, Unanswered: unanswered,
 	}, err
 }

@@ -46,7 +46,7 @@ func (in *Inspector) Problems(q ProblemQuery) opsv1.Problems {
 			problems = append(problems, p)
 		}
 	}
-	slices.SortStableFunc(problems, func(a, b *problem.Problem) int { return btoi(a.Recovering) - btoi(b.Recovering) })
+	slices.SortStableFunc(problems, func(a, b *problem.Problem) int { return btoi(a.IsCalm()) - btoi(b.IsCalm()) })
 	incidents := problem.CurrentIncidents(problems)
 	noteIncidents := problem.CurrentIncidents(notes)
 	shared := problem.Shared(incidents)
@@ -189,7 +189,7 @@ func wireProblem(p *problem.Problem) opsv1.Problem {
 		ProblemTexts: opsv1.ProblemTexts{Summary: p.Summary.EN, Cause: cause.EN, Advice: p.Advice.EN},
 		Chinese:      opsv1.ProblemTexts{Summary: p.Summary.ZH, Cause: cause.ZH, Advice: p.Advice.ZH},
 		CauseCode:    wireCode(p.CauseCode),
-		Application:  p.App(), Incident: p.Incident, Recovering: p.Recovering,
+		Application:  p.App(), Incident: p.Incident, Recovering: p.Recovering, Relapsed: p.HasRelapsed(),
 		Callers: p.Callers.Wire(),
 	}
 	if s := p.Silence; s != nil {

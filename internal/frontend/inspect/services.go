@@ -112,11 +112,12 @@ func rank(s *opsv1.ServiceSummary, order string) int64 {
 	}
 }
 
-// troubleOf is highest for a service without a usable instance, then for one that fails otherwise, and then for one that is recovering.
+// troubleOf is highest for a service without a usable instance, then for one that fails otherwise, and then for one whose problem is calm.
 func troubleOf(s *opsv1.ServiceSummary) int64 {
-	isFailing := s.OpenProblem != "" && !s.Recovering
+	isCalm := s.Recovering && !s.Relapsed
+	isFailing := s.OpenProblem != "" && !isCalm
 	isDown := s.Instances > 0 && s.Problems == s.Instances || isFailing && s.OpenProblem == opsv1.KindServiceDown
-	return int64(btoi(isDown)<<2 | btoi(isFailing)<<1 | btoi(s.Recovering))
+	return int64(btoi(isDown)<<2 | btoi(isFailing)<<1 | btoi(isCalm))
 }
 
 // summaries leaves out services that were removed meanwhile.
@@ -147,6 +148,7 @@ func (in *Inspector) summary(key registry.ServiceKey, view *registry.View, probl
 	if p := problems.OfService(key); p != nil {
 		s.OpenProblem = p.Kind
 		s.Recovering = p.Recovering
+		s.Relapsed = p.HasRelapsed()
 	}
 	for _, i := range view.Instances {
 		if !i.Enabled {

@@ -266,10 +266,16 @@ func (in *Inspector) addProblems(s *survey) {
 		a := s.app(appOfProblem(p))
 		a.isVisible = true
 		a.isListed = true
-		if a.problem == nil || a.problem.Recovering && !p.Recovering {
+		if a.problem == nil || replaces(p, a.problem) {
 			a.problem = p
 		}
 	}
+}
+
+// replaces reports whether p speaks for an application instead of an earlier entry of the list, which is at least as
+// severe. An entry that has relapsed yields only to one of its own severity, so that the application keeps its place.
+func replaces(p, earlier *problem.Problem) bool {
+	return earlier.Recovering && !p.Recovering && (earlier.IsCalm() || p.Severity == earlier.Severity)
 }
 
 func appOfProblem(p *problem.Problem) application.Key {
@@ -376,6 +382,7 @@ func (a *surveyedApp) summary() opsv1.ApplicationSummary {
 	if p := a.problem; p != nil {
 		out.Severity = string(p.Severity)
 		out.Recovering = p.Recovering
+		out.Relapsed = p.HasRelapsed()
 		out.Silenced = p.Silence != nil
 	}
 	isBad := a.problem != nil && !a.problem.Recovering
@@ -399,7 +406,7 @@ const calm = 5
 
 func urgencyOf(s *opsv1.ApplicationSummary) int {
 	switch {
-	case s.Severity != "" && !s.Recovering:
+	case s.Severity != "" && (!s.Recovering || s.Relapsed):
 		return problem.Severity(s.Severity).Rank()
 	case s.Down:
 		return 2

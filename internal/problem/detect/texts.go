@@ -76,7 +76,7 @@ func (m *Monitor) appendIncident(list []problem.Problem, in *judge.Incident, ent
 		markIncident(&p, in, hosts)
 		p.Severity = in.Severity
 		p.Recovering = in.Recovering
-		if p.Recovering {
+		if p.IsCalm() {
 			p.Advice = problem.Text{}
 			p.Command = ""
 		}
@@ -96,11 +96,11 @@ func (m *Monitor) appendIncident(list []problem.Problem, in *judge.Incident, ent
 		}
 		p.Advice = adviceOf(e)
 		if e.Recovering {
-			p.Summary = summaryOfRecovering(asService(name), e, p.DownTime)
-			p.Advice = problem.Text{}
+			p.Summary = summaryOfRecovering(asService(name), e, &p)
+			p.Advice = adviceOfRecovering(e, &p)
 		}
 		if e.Recovering && p.AppSummary.EN != "" {
-			p.AppSummary = summaryOfRecovering(asApplication(in.App), e, p.DownTime)
+			p.AppSummary = summaryOfRecovering(asApplication(in.App), e, &p)
 		}
 		link.addTo(&p)
 		list = append(list, p)
@@ -109,8 +109,9 @@ func (m *Monitor) appendIncident(list []problem.Problem, in *judge.Incident, ent
 }
 
 // summaryOfRecovering says in the past tense what was wrong with a service or its application.
-func summaryOfRecovering(subject problem.Text, e *judge.Entry, downTime time.Duration) problem.Text {
-	past := problem.Textf("%s was down%s for %v", "%s %s曾中断 %v", subject, clusterOf(e), max(downTime.Round(time.Second), time.Second))
+func summaryOfRecovering(subject problem.Text, e *judge.Entry, p *problem.Problem) problem.Text {
+	downTime := max(p.DownTime.Round(time.Second), time.Second)
+	past := problem.Textf("%s was down%s for %v", "%s %s曾中断 %v", subject, clusterOf(e), downTime)
 	present := problem.Textf("runs again", "现已恢复运行")
 	switch {
 	case e.IsLoop:
@@ -122,11 +123,25 @@ func summaryOfRecovering(subject problem.Text, e *judge.Entry, downTime time.Dur
 	case e.State == judge.InterfaceDropped:
 		past = problem.Textf("%s had an interface without a provider", "%s 曾有接口缺少提供者", subject)
 		present = problem.Textf("provides that interface again", "现已恢复")
+	case p.HasRelapsed():
+		past = problem.Textf("%s has gone down%s %d times", "%s %s已中断 %d 次", subject, clusterOf(e), p.Failures)
+		present = problem.Textf("runs at the moment", "目前暂时在运行")
 	}
 	if !e.IsServed {
 		return problem.Textf("%s.", "%s。", past)
 	}
 	return problem.Textf("%s, and %s.", "%s，%s。", past, present)
+}
+
+// adviceOfRecovering returns the advice for a service that is well at the moment. A calm problem needs none.
+func adviceOfRecovering(e *judge.Entry, p *problem.Problem) problem.Text {
+	switch {
+	case p.IsCalm():
+		return problem.Text{}
+	case e.IsLoop:
+		return adviceOf(e)
+	}
+	return problem.Textf("Read the application's log to see why it keeps going down.", "请查看应用日志，了解它反复中断的原因。")
 }
 
 // clusterOf names the empty cluster of an entry, if other clusters have instances.

@@ -207,7 +207,7 @@ func (link *versionLink) addTo(p *problem.Problem) {
 	}
 	p.Config = &link.suspects[0]
 	p.OtherConfigs = slices.Concat(link.suspects[1:], link.changed)
-	if !p.Recovering {
+	if !p.IsCalm() {
 		p.Command = link.command
 		p.Advice = link.advice
 	}

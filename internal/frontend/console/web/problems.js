@@ -17,7 +17,7 @@ import { may } from './rights.js'
 import { link, serviceLink } from './route.js'
 import { lacksPermission, rowAction } from './rowactions.js'
 import { decisions } from './silences.js'
-import { ask, name, place, plain, restByCommand, say } from './ui.js'
+import { ask, isCalm, name, place, plain, recoveryOf, restByCommand, say } from './ui.js'
 import { textOf } from './widgets.js'
 
 // Problems open with the passing of time, so no event announces them.
@@ -135,10 +135,10 @@ export function sentence(text) {
 }
 
 /**
- * Returns the severity whose colour a problem has. Red is only for what fails now.
- * @param {{ severity: string, recovering?: boolean }} p
+ * Returns the severity whose colour a problem has. Red is only for what fails now or keeps failing.
+ * @param {{ severity: string, recovering?: boolean, relapsed?: boolean }} p
  */
-export const alarmOf = (p) => p.recovering && p.severity === 'critical' ? 'warning' : p.severity
+export const alarmOf = (p) => isCalm(p) && p.severity === 'critical' ? 'warning' : p.severity
 
 /**
  * @param {Incident} p
@@ -151,7 +151,7 @@ function item(p, now, withDetails, done) {
   const namespace = (p.service ?? p.config)?.namespace
   return html`<li class=${p.silence ? 'silenced' : alarmOf(p)}><div>
       <p>${place({ namespace })} <strong>${summaryOf(p)}</strong> <small title=${when(p.since)}>${t('problems.for', { time: lasting(Math.max(now - p.since, 1000), 0) })}</small>
-        ${p.recovering ? html`<span class="badge info">${t('problems.recovering')}</span>` : nothing}</p>
+        ${p.recovering ? html`<span class="badge ${isCalm(p) ? 'info' : 'warn'}">${recoveryOf(p)}</span>` : nothing}</p>
       ${silenceOf(p)}
       ${withDetails && cause ? html`<p>${sentence(cause)}</p>` : nothing}
       ${withDetails ? changedBefore(p) : nothing}
@@ -168,7 +168,7 @@ function item(p, now, withDetails, done) {
 function actionsOf(p, done) {
   const { config: c } = p
   const page = pageOf(p)
-  const back = c && !p.recovering ? wayBack(c, done) : nothing
+  const back = c && !isCalm(p) ? wayBack(c, done) : nothing
   const mayGoBack = c && may('w', 'config', c.namespace, c.group, c.dataId)
   const details = page && !location.hash.startsWith(page) ? html`<a class="button" href=${page}>${t('problems.details')}</a>` : nothing
   const links = [historyOfProblem(p), details]

@@ -46,17 +46,30 @@ export function health(s) {
 }
 
 /**
+ * Reports whether a problem gives up its colour and its rollback. A crash loop does not, although it recovers after each crash.
+ * @param {{ recovering?: boolean, relapsed?: boolean }} p
+ */
+export const isCalm = (p) => !!p.recovering && !p.relapsed
+
+/**
+ * Returns the word for a problem that is recovering.
+ * @param {{ recovering?: boolean, relapsed?: boolean }} p
+ */
+export const recoveryOf = (p) => t(isCalm(p) ? 'problems.recovering' : 'problems.unstable')
+
+/**
  * Shows what has failed in a service that has instances.
- * @param {{ instances: number, healthy: number, problems: number, missing?: number, openProblem?: string, recovering?: boolean }} s
+ * @param {{ instances: number, healthy: number, problems: number, missing?: number, openProblem?: string, recovering?: boolean, relapsed?: boolean }} s
  */
 function failures(s) {
   if (s.problems === s.instances) return mark('bad', t('health.down'))
+  if (s.recovering && !isCalm(s)) return mark(s.openProblem === 'service-down' ? 'bad' : 'warn', recoveryOf(s))
   const unhealthy = s.instances - s.healthy
   if (unhealthy || s.missing) {
     return html`${unhealthy ? mark('warn', t('health.unhealthy', { n: unhealthy })) : nothing}
       ${s.missing ? mark('warn', t('health.missing', { n: s.missing })) : nothing}`
   }
-  if (s.recovering) return mark('warn', t('problems.recovering'))
+  if (s.recovering) return mark('warn', recoveryOf(s))
   if (s.openProblem === 'service-degraded') return mark('warn', t('health.degraded'))
   return s.problems || s.openProblem ? nothing : mark('ok', t('health.all'))
 }

@@ -4,7 +4,7 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { t } from '../i18n.js'
 import { link } from '../route.js'
-import { mark, name, place } from '../ui.js'
+import { isCalm, mark, name, place, recoveryOf } from '../ui.js'
 import { ratio } from '../widgets.js'
 
 /** @param {AppName} a */
@@ -41,7 +41,7 @@ export function appLabel(a) {
 export function stateOf(a) {
   if (!a.group) return { tone: 'off', text: t('app.client') }
   if (a.down) return { tone: 'bad', text: t('health.down') }
-  if (a.recovering) return { tone: 'warn', text: t('problems.recovering') }
+  if (a.recovering) return { tone: a.severity === 'critical' && !isCalm(a) ? 'bad' : 'warn', text: recoveryOf(a) }
   if (a.severity) return { tone: 'warn', text: t('health.degraded') }
   if (a.processes.missing) return { tone: 'warn', text: t('health.missing', { n: a.processes.missing }) }
   if (a.processes.unhealthy) return { tone: 'warn', text: t('health.unhealthy', { n: a.processes.unhealthy }) }

@@ -4,7 +4,7 @@ import type { Address, ConfigKey, Incident, Service, ServiceSummary } from '../t
 
 export type AppName = { namespace: string, group: string, application: string }
 export type Size = { total: number, available: number, unhealthy: number, stopped: number, missing: number }
-export type App = AppName & { processes: Size, services: number, callers: number, callees: number, down?: boolean, severity?: string, recovering?: boolean, silenced?: boolean, mustRun?: boolean, distance?: number, hiddenCallers?: number, hiddenCallees?: number }
+export type App = AppName & { processes: Size, services: number, callers: number, callees: number, down?: boolean, severity?: string, recovering?: boolean, relapsed?: boolean, silenced?: boolean, mustRun?: boolean, distance?: number, hiddenCallers?: number, hiddenCallees?: number }
 export type Apps = { applications: App[], total: number, namespaces: number, processes: Size }
 export type Cause = { text: string, kind: string, op?: string, actor?: string }
 export type Process = { ip: string, port: number, ports: number[], state: string, services: number, available: number, drained?: number, disabled?: number, version?: string, lost?: number, cause?: Cause, awaited?: import('../types.js').Wait }

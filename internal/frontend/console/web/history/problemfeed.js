@@ -4,6 +4,7 @@
 /** @import { ProblemHistory, ProblemRow, RecordedProblem } from './types.js' */
 import { get } from '../api.js'
 import { Poller } from '../poller.js'
+import { isCalm } from '../ui.js'
 import { problemKey } from './links.js'
 
 const limit = 200
@@ -88,10 +89,10 @@ export class ProblemFeed {
    * @returns {ProblemRow[]}
    */
   rows(edge) {
-    const recovering = new Set(this.#poller.answer?.open.filter((p) => p.recovering).map((p) => p.incident))
+    const recovering = new Map(this.#poller.answer?.open.filter((p) => p.recovering).map((p) => [p.incident, p]))
     const chosen = this.chosen && recordID(this.chosen)
     return (this.answer?.problems ?? []).filter((p) => p.since >= edge).map((p) => (
-      { id: recordID(p), time: p.since, problem: p, isRecovering: p.state === 'open' && recovering.has(p.incident), isChosen: recordID(p) === chosen }))
+      { id: recordID(p), time: p.since, problem: p, recovery: p.state === 'open' ? recovering.get(p.incident) : undefined, isChosen: recordID(p) === chosen }))
   }
 
   /**
@@ -102,7 +103,7 @@ export class ProblemFeed {
   suspects() {
     const { chosen } = this
     const open = (this.#poller.answer?.open ?? []).filter((p) => !chosen || chosen.state === 'open' && problemKey(p) === problemKey(chosen))
-    const present = open.flatMap((p) => p.config && !p.recovering ? [p.config] : [])
+    const present = open.flatMap((p) => p.config && !isCalm(p) ? [p.config] : [])
     const past = (chosen ? [chosen] : this.answer?.problems ?? []).flatMap((p) => p.suspects ?? [])
     return [...present, ...past.map(({ namespace, group, dataId, version }) => ({ namespace, group, dataId, version }))]
   }

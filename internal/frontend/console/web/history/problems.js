@@ -5,7 +5,7 @@ import { html, nothing } from '../lit/lit-html.js'
 import { configLink } from '../configs/common.js'
 import { ago, has, language, lasting, t, when } from '../i18n.js'
 import { alarmOf, sentence, servicesOf, summaryOf, textsOf } from '../problems.js'
-import { name, place, plain } from '../ui.js'
+import { name, place, plain, recoveryOf } from '../ui.js'
 
 /**
  * Returns how long a problem has been open.
@@ -25,7 +25,7 @@ export const isAlarming = (p) => p.state === 'open' && !p.silenced
  * @param {RecordedProblem} p
  */
 export function stateBadge(p) {
-  const state = p.state === 'open' && p.recovering ? t('problems.recovering') : t(`review.state.${p.state}`)
+  const state = p.state === 'open' && p.recovering ? recoveryOf(p) : t(`review.state.${p.state}`)
   const reason = has(`review.reason.${p.reason}`) ? t(`review.reason.${p.reason}`) : state
   const tone = isAlarming(p) ? alarmOf(p) === 'critical' ? 'bad' : 'warn' : p.reason === 'recovered' ? 'ok' : ''
   return html`<span class="badge ${tone}">${p.by ? t('review.by', { reason, user: plain(p.by) }) : reason}</span>`

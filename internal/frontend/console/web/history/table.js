@@ -175,8 +175,8 @@ function entryLine(e, suspects) {
  * @param {ProblemRow} row
  * @returns {Line}
  */
-function problemLine({ problem, isRecovering, isChosen }) {
-  const p = { ...problem, recovering: isRecovering }
+function problemLine({ problem, recovery, isChosen }) {
+  const p = { ...problem, recovering: !!recovery, relapsed: recovery?.relapsed }
   const page = pageOf(p)
   return {
     tone: !isAlarming(p) ? 'off' : alarmOf(p) === 'critical' ? 'bad' : 'warn', sign: 'alert', isKey: p.state === 'open' || isChosen,

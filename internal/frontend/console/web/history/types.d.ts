@@ -22,7 +22,7 @@ export type Subject = 'process' | 'machine' | 'services' | 'framework' | 'single
 
 /** Entries with one cause, newest first. They happened from time to latest. If isCut, older ones may not have been read. */
 export type Group = { id: string, subject: Subject, entries: Entry[], time: number, latest: number, isCut: boolean }
-export type ProblemRow = { id: string, time: number, problem: RecordedProblem, isRecovering: boolean, isChosen: boolean }
+export type ProblemRow = { id: string, time: number, problem: RecordedProblem, recovery?: { relapsed?: boolean }, isChosen: boolean }
 export type Row = Group | ProblemRow
 
 /** Each end is empty, an age such as 15m, or a time. */

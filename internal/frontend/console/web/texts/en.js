@@ -116,6 +116,7 @@ export default {
   "problems.for": "for {time}",
   "problems.details": "Details",
   "problems.recovering": "Recovering",
+  "problems.unstable": "Unstable",
   "problems.silenced": "Silenced until {time}",
   "problems.services": "{n} {n:service|services}",
   "silences": "{n} {n:silence|silences}",

@@ -116,6 +116,7 @@ export default {
   "problems.for": "已持续 {time}",
   "problems.details": "详情",
   "problems.recovering": "恢复中",
+  "problems.unstable": "反复中断",
   "problems.silenced": "已静默至 {time}",
   "problems.services": "{n} 个服务",
   "silences": "{n} 条静默规则",
