@@ -136,25 +136,32 @@ const (
 	// minSharing is the number of failures from which a common version, host or cluster is worth saying, unless
 	// all failures have it.
 	minSharing = 3
+	// maxTied is the number of versions, hosts or clusters that [Shared] names if they are equally frequent. If there
+	// are more, the failures point to none of them.
+	maxTied = 2
 	// maxNamespaces limits the namespaces that [Shared] names.
 	maxNamespaces = 5
 )
 
 // Shared says what the failures of several applications have in common: a version, a host or a cluster. If they
-// are in several namespaces, it counts them by namespace. It ignores silenced incidents, notes and the problems of the server.
+// are in several namespaces, it counts them by namespace. It counts only the failures of applications that are not silenced.
+//
+// An application counts for a host or a cluster only if all its losses are there. One that has lost instances on several
+// hosts says nothing against any of them.
 func Shared(incidents []Incident) (shared Text) {
 	versions, hosts, namespaces := map[Text]int{}, map[string]int{}, map[string]int{}
 	clusters := map[string]int{}
 	total := 0
 	for _, incident := range incidents {
 		lead := incident.Lead()
-		if lead.Service == nil || lead.Silence != nil || lead.Severity == Note {
+		hasFailed := lead.Kind == opsv1.KindServiceDown || lead.Kind == opsv1.KindServiceDegraded
+		if !hasFailed || lead.Silence != nil || lead.Severity == Note {
 			continue
 		}
 		total++
 		namespaces[lead.Namespace()]++
-		for _, host := range lead.Hosts {
-			hosts[host]++
+		if len(lead.Hosts) == 1 {
+			hosts[lead.Hosts[0]]++
 		}
 		if lead.Cluster != "" {
 			clusters[lead.Cluster]++
@@ -167,22 +174,35 @@ func Shared(incidents []Incident) (shared Text) {
 		return Text{}
 	}
 	enough := min(total, minSharing)
-	if common := byCount(versions, enough, func(a, b Text) int { return strings.Compare(a.EN, b.EN) }); len(common) > 0 {
-		shared = Textf("%d of %d applications failed after %s was published.", "%[2]d 个应用中有 %[1]d 个在 %[3]s 发布后出现故障。", versions[common[0]], total, common[0])
+	for _, version := range mostFrequent(versions, enough, func(a, b Text) int { return strings.Compare(a.EN, b.EN) }) {
+		shared = Join(shared, Textf("%d of %d applications failed after %s was published.", "%[2]d 个应用中有 %[1]d 个在 %[3]s 发布后出现故障。",
+			versions[version], total, version))
 	}
-	if common := byCount(hosts, enough, strings.Compare); len(common) > 0 {
+	for _, host := range mostFrequent(hosts, enough, strings.Compare) {
 		shared = Join(shared, Textf("%d of %d applications lost instances on the host %s.", "%[2]d 个应用中有 %[1]d 个在主机 %[3]s 上丢失了实例。",
-			hosts[common[0]], total, common[0]))
+			hosts[host], total, host))
 	}
-	if common := byCount(clusters, enough, strings.Compare); len(common) > 0 {
+	for _, cluster := range mostFrequent(clusters, enough, strings.Compare) {
 		shared = Join(shared, Textf("%d of %d applications lost instances in the cluster %s.", "%[2]d 个应用中有 %[1]d 个在集群 %[3]s 中丢失了实例。",
-			clusters[common[0]], total, common[0]))
+			clusters[cluster], total, cluster))
 	}
 	// A single namespace says nothing: each problem names its own, and the list may be limited to it.
 	if total >= minSharing && len(namespaces) > 1 {
 		shared = Join(shared, describeNamespaces(namespaces))
 	}
 	return shared
+}
+
+// mostFrequent returns the keys with the highest count, if that is at least minCount and they are at most maxTied.
+func mostFrequent[K comparable](counts map[K]int, minCount int, compare func(a, b K) int) []K {
+	for _, count := range counts {
+		minCount = max(minCount, count)
+	}
+	keys := byCount(counts, minCount, compare)
+	if len(keys) > maxTied {
+		return nil
+	}
+	return keys
 }
 
 // byCount returns the keys whose count is at least minCount, the most frequent first.
