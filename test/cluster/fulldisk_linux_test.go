@@ -14,12 +14,14 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/test/processtest"
 	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
 // TestDiskFaultsAtStart starts a standalone server and a member on a disk that is read-only or full, and then
 // repairs the disk. Without -disk-faults, it uses only file systems in memory.
 func TestDiskFaultsAtStart(t *testing.T) {
+	binary := processtest.Build(t)
 	t.Parallel()
 	for _, row := range []struct {
 		name, fileSystem string
@@ -30,6 +32,7 @@ func TestDiskFaultsAtStart(t *testing.T) {
 		{"read-only", "tmpfs", makeReadOnly, "read-only", true},
 		{"no inodes", "tmpfs", useUpInodes, "no space left", true},
 		{"read-only", "ext4", makeReadOnly, "read-only", true},
+		{"stopped", "ext4", stopAfterError, "read-only", true},
 		{"full", "ext4", fill, "no space left", false},
 		{"full", "xfs", fill, "no space left", true},
 	} {
@@ -65,9 +68,11 @@ func TestDiskFaultsAtStart(t *testing.T) {
 				return bytes.Contains(problems, []byte(row.cause)) || !row.needsCopy && bytes.Contains(problems, []byte("disk-space"))
 			})
 
-			repair()
 			if row.needsCopy {
 				m.Stop(syscall.SIGTERM)
+			}
+			repair()
+			if row.needsCopy {
 				m.startStandalone()
 				m.Await()
 				awaitContent(t, []*member{m}, "old")
@@ -96,6 +101,14 @@ func TestDiskFaultsAtStart(t *testing.T) {
 				t.Errorf("want %q in the output, and no copy", row.cause)
 			}
 			m.Stop(syscall.SIGKILL)
+			if row.cause == "read-only" {
+				for _, args := range [][]string{{"serve", "--check"}, {"members", "recover", "--voters", directoryID(t, m.Dir)}} {
+					out, err := exec.CommandContext(t.Context(), binary, append(args, "--data-dir", m.Dir)...).CombinedOutput()
+					if err == nil || !bytes.Contains(out, []byte("needs a writable data directory")) {
+						t.Errorf("%q: %v: %s; want a refusal of the read-only directory", args, err, out)
+					}
+				}
+			}
 			members[1].publish(t, "upgrade", "new")
 
 			repair()
@@ -166,6 +179,31 @@ func makeReadOnly(t *testing.T, mount string) (repair func()) {
 	t.Helper()
 	tooltest.Remount(t, mount, syscall.MS_RDONLY)
 	return func() { tooltest.Remount(t, mount, 0) }
+}
+
+// stopAfterError reports an error to the ext4 on a loop device, which then refuses writes.
+func stopAfterError(t *testing.T, mount string) (repair func()) {
+	t.Helper()
+	run := func(name string, args ...string) string {
+		out, err := exec.Command(name, args...).CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s %q: %v: %s", name, args, err, out)
+		}
+		return string(bytes.TrimSpace(out))
+	}
+	device := run("findmnt", "--noheadings", "--output", "SOURCE", "--types", "ext4", "--mountpoint", mount)
+	if !strings.HasPrefix(device, "/dev/loop") {
+		t.Fatalf("%s is on %s, want a loop device", mount, device)
+	}
+	image := run("losetup", "--noheadings", "--output", "BACK-FILE", device)
+	run("mount", "-o", "remount,errors=remount-ro", mount)
+	if err := os.WriteFile(filepath.Join("/sys/fs/ext4", filepath.Base(device), "trigger_fs_error"), []byte("test"), 0); err != nil {
+		t.Fatal(err)
+	}
+	return func() {
+		until(t, "the disk is unmounted", func() bool { return syscall.Unmount(mount, 0) == nil })
+		run("mount", "-o", "loop", image, mount)
+	}
 }
 
 // fill uses up all space, also the space that XFS keeps for new files.

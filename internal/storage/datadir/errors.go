@@ -75,7 +75,8 @@ func remedy(err error) string {
 	case errors.Is(err, syscall.EFBIG):
 		return "raise the file size limit of this process (ulimit -f)"
 	case errors.Is(err, syscall.EROFS):
-		return "the file system is read-only; mount it writable, or choose another data directory"
+		return "the file system is read-only; mount it writable, or choose another data directory. " +
+			"If it has stopped after an error (see dmesg), unmount it and run fsck first"
 	case errors.Is(err, fs.ErrPermission):
 		return accessAdvice(os.Geteuid())
 	case errors.Is(err, syscall.EIO):

@@ -51,7 +51,19 @@ func whyReadOnly(path string) error {
 	if _, err := readFormat(path); err != nil {
 		return nil //nolint:nilerr // open reports it
 	}
-	return Writable(path)
+	if err := Writable(path); err != nil {
+		return err
+	}
+	// An ext4 that has stopped after an error keeps its mount flags, so only opening a file for writing shows it.
+	// Creating a file would change the directory, and fail on a full disk.
+	f, err := os.OpenFile(filepath.Join(path, formatName), os.O_WRONLY, 0)
+	if err == nil {
+		_ = f.Close() // nothing was written
+	}
+	if !errors.Is(err, syscall.EROFS) {
+		return nil // the file is replaced and never written, so its own permissions do not matter
+	}
+	return Explain("write to", path, syscall.EROFS)
 }
 
 // OpenCopy is like [Open], but uses a temporary copy of a directory that cannot be written; see [Dir.ReadOnly].
