@@ -21,7 +21,7 @@ const (
 	KindAuditFull       = "audit-full"            // a part of the audit trail keeps its records for much less than audit.max-age
 	KindStorageFull     = "storage-full"          // the disk leaves no room for more configurations
 	KindMemoryFull      = "memory-full"           // the data leaves no memory for more
-	KindOverloaded      = "overloaded"            // large requests are refused for lack of memory, or pushes are late for lack of CPU time
+	KindOverloaded      = "overloaded"            // large requests are refused for lack of memory or CPU time, or pushes are late
 	KindCertificate     = "certificate"           // its renewal is overdue or has lost something, or its changed files cannot be used
 	KindLogin           = "login"                 // clients are refused, or a foreign signing key is accepted
 	KindNotifyFailing   = "notify-failing"        // a target of notifications takes no messages

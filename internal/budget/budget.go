@@ -71,6 +71,8 @@ type Budget struct {
 	stored  int64 // bytes of the heap that belong to no request
 	fullAt  int64 // the lowest value of stored since CheckGrowth began to fail; 0 while it succeeds
 
+	long longRequests
+
 	shares    map[share]int64    // bytes of transfers
 	partUsers map[sharedPart]int // transfers that have a part
 	stalled   []*Transfer        // as of scanned; the one that has been stalled for longest comes first
@@ -93,6 +95,7 @@ type pool struct {
 
 	refused      uint64
 	lastShortage time.Time
+	lackedTurn   bool       // at lastShortage
 	consumers    []Consumer // at consumersAt
 	consumersAt  time.Time
 }
@@ -101,6 +104,7 @@ type pool struct {
 func New(limits Limits) *Budget {
 	b := &Budget{begun: time.Now(), shares: map[share]int64{}, partUsers: map[sharedPart]int{}, room: math.MaxInt64}
 	b.callbacks = &sync.WaitGroup{}
+	b.long.admitted = map[string]int64{}
 	b.pools[Bodies].limit = limits.Bodies
 	b.pools[Messages].limit = limits.Messages
 	b.pools[Answers].limit = limits.Answers
@@ -165,6 +169,7 @@ func (b *Budget) notePeak() { b.peak = max(b.peak, b.total) }
 func (b *Budget) refuse(kind Kind, size int64) error {
 	b.pools[kind].refused++
 	b.noteShortage(kind)
+	b.pools[kind].lackedTurn = kind == Computation && size <= b.room-b.total
 	if size > b.room {
 		return unavailable(phrase.New("memory-short", "the request needs about %{needed}s of memory, and the server has %{left}s left; split the request, or give the server more memory",
 			"该请求约需 {needed} 内存，服务端只剩 {left}。请拆分请求，或为服务端增加内存。",
@@ -194,6 +199,8 @@ type Usage struct {
 	// largest first. Work and Computation have none. The list must not be changed.
 	LastShortage time.Time
 	Consumers    []Consumer
+	// LackedTurn is set if the last refused request waited for other computations, although the process had memory for it.
+	LackedTurn bool
 }
 
 // Usage returns the figures of all kinds, indexed by [Kind].
@@ -205,9 +212,10 @@ func (b *Budget) Usage() []Usage {
 		p := &b.pools[kind]
 		usage[kind] = Usage{
 			Kind: kind, Used: p.used, Limit: p.limit, Waiting: len(p.queue.waiters),
-			Refused: p.refused, LastShortage: p.lastShortage, Consumers: p.consumers,
+			Refused: p.refused, LastShortage: p.lastShortage, Consumers: p.consumers, LackedTurn: p.lackedTurn,
 		}
 	}
+	usage[Computation].Waiting += len(b.long.queue.waiters)
 	usage[Answers].Waiting = b.waitingPushes()
 	return usage
 }

@@ -14,6 +14,13 @@
 // than all work memory runs alone. A large request is cancelled when its client closes or half-closes the
 // connection, but a write that is already in the log may still take effect.
 //
+// # Long computations
+//
+// No computation may keep its turn for as long as others wait for theirs. One that can take more than a few
+// seconds calls [Yield] between its steps, and then continues in the background: new requests go first, and it
+// is never refused for having waited. It keeps its reserved memory meanwhile, so a request that knows
+// that it is long first calls [BeginLong].
+//
 // # Transfers
 //
 // A client decides how long the bytes of its bodies, messages and answers stay. Each is a [Transfer],
@@ -34,8 +41,8 @@
 //
 // # Order
 //
-// A request may wait for [Work] while it has a body, and for [Computation] while it has both. It
-// never waits in the other order, so requests cannot block each other for good.
+// A request may wait in [BeginLong] and then for [Work] while it has a body, and for [Computation] while
+// it has both. It never waits in the other order, so requests cannot block each other for good.
 //
 // # The memory limit of the process
 //

@@ -21,9 +21,11 @@ type waiter struct {
 	own, more int64 // the bytes that it has or waits for
 	// patient is set for an answer that has begun. It is never refused, because its client would get
 	// only a part.
-	patient  bool
-	round    uint64
-	admitted chan struct{} // closed when it has them
+	patient bool
+	// background is set for a computation that takes many turns. It lets others go first, and waits without a time limit.
+	background bool
+	round      uint64
+	admitted   chan struct{} // closed when it has them
 }
 
 // queue has the waiters in the order in which they are admitted. It serves clients in rounds: a
@@ -45,10 +47,14 @@ func (q *queue) push(w *waiter) bool {
 		q.waiters = slices.Insert(q.waiters, 0, w)
 		return true
 	}
+	if w.background {
+		q.pushBackground(w)
+		return true
+	}
 	w.round = q.round + 1
 	ofClient := 0
 	for _, other := range q.waiters {
-		if other.client == w.client {
+		if other.client == w.client && !other.background {
 			w.round = other.round + 1
 			ofClient++
 		}
@@ -62,6 +68,16 @@ func (q *queue) push(w *waiter) bool {
 	}
 	q.waiters = slices.Insert(q.waiters, place, w)
 	return true
+}
+
+// pushBackground adds a waiter at the end, and leaves a round free before it. So a new request waits for the running
+// turn only, however many long computations there are. They still advance, because each admission moves q.round.
+func (q *queue) pushBackground(w *waiter) {
+	w.round = q.round + 2
+	if n := len(q.waiters); n > 0 {
+		w.round = q.waiters[n-1].round + 2
+	}
+	q.waiters = append(q.waiters, w)
 }
 
 // remove takes a waiter out, or returns false if it was admitted.
@@ -84,7 +100,7 @@ func (b *Budget) acquire(ctx context.Context, kind Kind, w *waiter) error {
 	}
 	timeout := time.NewTimer(maxWait)
 	defer timeout.Stop()
-	if w.patient {
+	if w.patient || w.background {
 		timeout.Stop()
 	}
 	select {

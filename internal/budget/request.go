@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"time"
 )
 
 const (
@@ -39,6 +40,8 @@ type Request struct {
 	sending   *Transfer // nil until Send has moved reserved memory
 	computing *Cost     // of the running computation, or nil
 	streaming *Cost     // see ComputeBetweenSends
+	turnBegan time.Time // of the running computation
+	long      *waiter   // nil until BeginLong has admitted the request
 }
 
 // NewRequest returns a context for the requests of a sender, which must call [Request.End] after
@@ -62,6 +65,10 @@ func (r *Request) End() {
 	if r.reserved > 0 {
 		r.budget.leave(Work, r.reserved)
 		r.reserved = 0
+	}
+	if r.long != nil {
+		r.budget.endLong(r.long)
+		r.long = nil
 	}
 	r.sending.Release()
 	r.sending = nil
@@ -140,7 +147,7 @@ type Cost struct {
 var Long = Cost{Input: math.MaxInt64}
 
 // Compute calls f when a processor and the memory are free, and returns its error. f must not call
-// [Reserve], and may wait only in [Request.Send]. If f runs for long, it should return when ctx ends.
+// [Reserve], and may wait only in [Request.Send]. If f can run for more than a few seconds, it must call [Yield].
 //
 // If f is not called, the error has the code Unavailable, or is that of ctx. Compute calls f at once
 // if the cost is small, within another computation, or if ctx belongs to no request.
@@ -152,7 +159,7 @@ func Compute(ctx context.Context, cost Cost, f func() error) error {
 	if !ok || r.computing != nil {
 		return f()
 	}
-	if err := r.beginComputation(ctx, new(cost), &waiter{}); err != nil {
+	if err := r.beginComputation(ctx, new(cost), &waiter{background: r.long != nil}); err != nil {
 		return err
 	}
 	defer r.endComputation()
@@ -165,6 +172,7 @@ func (r *Request) beginComputation(ctx context.Context, cost *Cost, w *waiter) e
 	err := r.budget.acquire(ctx, Computation, w)
 	if err == nil {
 		r.computing = cost
+		r.turnBegan = time.Now()
 	}
 	return err
 }

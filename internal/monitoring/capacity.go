@@ -62,13 +62,19 @@ func (c Capacity) Problems() (found []problem.Problem) {
 	return found
 }
 
-// overload returns the problem of a kind of memory that was used up.
+// overload returns the problem of a kind of memory that was used up, or of computations that got no turn.
 func overload(usage *budget.Usage) problem.Problem {
 	p := problem.Problem{
 		Kind: opsv1.KindOverloaded, Subject: usage.Kind.String(), Local: true, Severity: problem.Warning,
 		Summary: problem.Textf("Large requests were refused for lack of memory (%s).", "内存不足，较大的请求已被拒绝（%s）。", usage.Kind),
 		Advice: problem.Textf("Send fewer large requests at once, or give the server more memory and raise %s.",
 			"请减少同时发送的大请求，或为服务端分配更多内存并调高 %s。", usage.Kind.Setting()),
+	}
+	if usage.LackedTurn {
+		p.Summary = problem.Textf("Large requests were refused, because too many were waiting for their turn to compute.", "排队等待计算的请求过多，较大的请求已被拒绝。")
+		p.Cause = problem.Textf("Syntax checks, comparisons, searches and edits of keys share half of the CPUs, and the largest ones run alone.",
+			"语法检查、对比、搜索和键的修改共用一半的 CPU，其中最大的请求只能单独运行。")
+		p.Advice = problem.Textf("Send fewer such requests at once, or give the server more CPU time.", "请减少同时发送的此类请求，或为服务端分配更多 CPU。")
 	}
 	if len(usage.Consumers) == 0 {
 		return p
