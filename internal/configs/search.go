@@ -50,6 +50,13 @@ const MaxSearchText = 1024
 // maxTagPatterns limits the tags with wildcards in a query, because each is compared with all stored tags.
 const maxTagPatterns = 32
 
+const (
+	// tagPatternInput is the [budget.Cost.Input] of comparing one pattern with the tags of one configuration.
+	tagPatternInput = 1 << 10
+	// longSearch is the [budget.Cost.Input] from which a search can take seconds.
+	longSearch = 1 << 30
+)
+
 // Search returns all configurations that match. Its time does not depend on the length of the
 // query. The error has the code InvalidArgument for a text beyond [MaxSearchText], and Unavailable
 // if the server is overloaded, or if nothing matches and the member is behind. It may be that of ctx.
@@ -78,11 +85,11 @@ func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
 	if m.dataID.wild {
 		dataID = ""
 	}
-	var listBytes int64
+	var listBytes, keys int64
 	var cost budget.Cost
 	if dataID == "" { // otherwise the index leads to a few keys
 		const pointerBytes, keyBytes = 8, 64
-		keys := int64(usage.Configs + usage.OldVersions) // a deleted key has old versions
+		keys = int64(usage.Configs + usage.OldVersions) // a deleted key has old versions
 		listBytes = pointerBytes * keys
 		cost.Input = keyBytes * keys
 	}
@@ -90,15 +97,9 @@ func (s *Store) Search(ctx context.Context, q Query) (Found, error) {
 		cost.Input += usage.Bytes + usage.OldBytes
 		cost.Memory = 2 * min(s.cfg.MaxContent, cost.Input) // a filter may copy one content
 	}
-	if err := budget.Reserve(ctx, listBytes); err != nil {
-		return Found{}, err
-	}
-	err = budget.Compute(ctx, cost, func() error {
-		found.Configs = slices.DeleteFunc(s.catalog.List(namespace, dataID), func(c *catalog.Config) bool {
-			return ctx.Err() != nil || !m.matches(c)
-		})
-		return ctx.Err()
-	})
+	cost.Input += tagPatternInput * int64(len(m.tagPatterns)) * keys
+	list := func() []*catalog.Config { return s.catalog.List(namespace, dataID) }
+	found.Configs, err = filterInTurns(ctx, listBytes, cost, list, m.matches)
 	if err != nil {
 		return Found{}, err
 	}
@@ -136,6 +137,32 @@ func newMatcher(q *Query) *matcher {
 		}
 	}
 	return m
+}
+
+// filterInTurns returns the matching items of a list, which takes listBytes. A long search takes turns with other computations.
+func filterInTurns[T any](ctx context.Context, listBytes int64, cost budget.Cost, list func() []T, matches func(T) bool) (found []T, err error) {
+	next := ctx.Err
+	if cost.Input > longSearch {
+		listBytes += cost.Memory // a filter keeps its buffer between turns
+		cost.Memory = 0
+		next = func() error { return budget.Yield(ctx, nil, nil) }
+		if err := budget.BeginLong(ctx, listBytes); err != nil {
+			return nil, err
+		}
+	}
+	if err := budget.Reserve(ctx, listBytes); err != nil {
+		return nil, err
+	}
+	err = budget.Compute(ctx, cost, func() (err error) {
+		found = slices.DeleteFunc(list(), func(item T) bool {
+			if err == nil {
+				err = next()
+			}
+			return err != nil || !matches(item)
+		})
+		return err
+	})
+	return found, err
 }
 
 func setOf(list []string) map[string]bool {

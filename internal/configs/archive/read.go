@@ -164,7 +164,10 @@ func (r *reader) list(ctx context.Context, data []byte) ([]entry, error) {
 	if err := budget.Reserve(ctx, directory); err != nil {
 		return nil, err
 	}
-	z, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	z, err := zip.NewReader(yieldingReader{ctx, bytes.NewReader(data)}, int64(len(data)))
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
 	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
 		return nil, phrase.Errorf("archive-not-zip", "%w: it is not a ZIP file, or it is incomplete", "这不是 ZIP 文件，或文件不完整。", ErrUnreadable)
 	}
@@ -197,6 +200,20 @@ func (r *reader) list(ctx context.Context, data []byte) ([]entry, error) {
 		}
 	}
 	return files, nil
+}
+
+// yieldingReader lets others compute while an entry is unpacked. Even a short file can have millions of empty blocks.
+type yieldingReader struct {
+	ctx  context.Context //nolint:containedctx // package zip passes none
+	data io.ReaderAt
+}
+
+// ReadAt implements [io.ReaderAt].
+func (r yieldingReader) ReadAt(p []byte, offset int64) (int, error) {
+	if err := budget.Yield(r.ctx, nil, nil); err != nil {
+		return 0, err
+	}
+	return r.data.ReadAt(p, offset)
 }
 
 // The memory of an archive's directory: that of each entry, and copies of the names and comments.
