@@ -32,8 +32,9 @@ type ContentKey struct {
 
 // ContentEdits is the body of POST /rollcall/v1/config/keys. The edits become one version, all or none.
 //
-// If somebody else publishes meanwhile, the server edits the newer version, for about 10 s. It answers 409 instead if one of
-// the named keys has changed, or if the request has ifVersion. Status 422 means that an edit is not possible.
+// If somebody else publishes meanwhile, the server edits the newer version, for 10 s, or for up to a minute if its attempts are slow.
+// It answers 409 instead if one of the named keys has changed, or if the request has ifVersion.
+// Status 422 means that an edit is not possible.
 type ContentEdits struct {
 	// Edits has up to 200 edits of different keys, which are made in this order.
 	Edits []ContentEdit `json:"edits"`

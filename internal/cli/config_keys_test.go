@@ -228,3 +228,18 @@ func TestConfigReviewOfGrayRelease(t *testing.T) {
 	w.run("config promote o.yaml --if-version 3 --force", exitOK)
 	w.wantContent("o.yaml", "b: 3")
 }
+
+func TestConfigKeysThatMayMislead(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("routes[0].uri=hush\n", "config publish o.properties", exitOK)
+	w.pipe("host=hush\nurl=${host}\nroutes.b=1\n", "config publish s.properties", exitOK)
+	w.runDiscreetly("config set-key o.properties routes.0.uri=x", exitFailed, `names like "routes[0].uri"`)
+	for _, line := range []string{"config set-key o.properties --add routes.0.uri=x", "config copy s.properties o.properties --key routes.b"} {
+		w.runDiscreetly(line, exitFailed, "add --force")
+		w.runDiscreetly(line+" --force", exitOK, "updated")
+	}
+	w.run("config copy s.properties o.properties --key url --dry-run", exitDiffers, "warning:", "the target lacks: host")
+	w.runDiscreetly("config copy s.properties o.properties --key url", exitOK, "updated", "the target lacks: host")
+	w.runDiscreetly("config set-key o.properties url=中", exitOK, `written as \uXXXX: url`)
+}

@@ -65,9 +65,8 @@ func manyKeys(sc scale, prefix string) string {
 	return numbered(sc.items, prefix+"%06d: "+fill("v", sc.content/sc.items-12), "\n")
 }
 
-// mostEdits returns a request with as many edits of all kinds as the route accepts.
-func mostEdits() string {
-	const each = 50
+// manyEdits returns a request with a number of edits of each of the four kinds.
+func manyEdits(each int) string {
 	return `{"from":{"dataId":"b.yaml"},"edits":[` + strings.Join([]string{
 		numbered(each, `{"op":"set","key":"a0000%02d","value":"1"}`, ","),
 		numbered(each, `{"op":"delete","key":"a0001%02d"}`, ","),
@@ -133,7 +132,8 @@ func calls(sc scale) []call {
 		check("properties", "a.properties", fill("a\\\n", sc.content), 200),
 		apply("apply of large contents", numbered(sc.write/sc.content, `{"dataId":"a%d","content":"`+fill("x", sc.content)+`"}`, ",")),
 		apply("apply of many contents", numbered(sc.items, `{"dataId":"a%d","content":"x"}`, ",")),
-		{"edits of keys", "POST", operator + "/config/keys?dryRun=true&diff=true&namespace=keys&dataId=a.yaml", typeJSON, mostEdits(), 200},
+		// Long edits are not refused but run in turn, so these are few. TestLongestEditsTakeTurns has the most.
+		{"edits of keys", "POST", operator + "/config/keys?dryRun=true&diff=true&namespace=keys&dataId=a.yaml", typeJSON, manyEdits(1), 200},
 		importing("import of large contents", archive(large...), 200),
 		importing("import of many contents", archive(small...), 200),
 		importing("import with a tag prefix", archive(".metadata.yml", tagPrefix), 400),

@@ -64,8 +64,7 @@ type server struct {
 
 // start starts a server with the limits of a scale.
 func start(t *testing.T, sc scale, flags ...string) *server {
-	const slowest = 20 * time.Minute // the most edits of keys parse the largest content 200 times
-	s := &server{client: &http.Client{Transport: &http.Transport{DisableCompression: true, DisableKeepAlives: true}, Timeout: slowest}}
+	s := &server{client: &http.Client{Transport: &http.Transport{DisableCompression: true, DisableKeepAlives: true}, Timeout: 5 * time.Minute}}
 	// The gRPC clients of these tests answer no probes.
 	flags = append(flags, "--grpc-probe-after=10m", "--listen=127.0.0.1:0", "--grpc-listen=off", "--data-dir="+t.TempDir())
 	s.Process = processtest.New(t, append(flags, sc.flags...)...)

@@ -16,6 +16,7 @@ func (s *session) copyKeys(ctx context.Context, f *changeFlags, from, target ops
 		return s.withNamesakes(ctx, err)
 	}
 	e := &keyEditor{session: s, flags: f, key: target, origin: origin(original)}
+	e.batch.Force = f.force
 	e.batch.Source = contentOf(from.DataID, &original.ConfigVersion)
 	source, err := e.batch.Source.Read()
 	if err != nil {

@@ -23,8 +23,8 @@ Parents that become empty go too. So do the comments inside a key and directly a
 a comment that begins the file. Running Spring applications may keep a deleted value until they restart.
 
 All keys are deleted in one version. Nothing is published if one key cannot be deleted, or does not
-exist. If someone else publishes meanwhile, the command edits the newer version, for about 10s. It
-fails if they have changed one of its keys.
+exist. If someone else publishes meanwhile, the command edits the newer version, for 10s, or for up
+to a minute if its attempts are slow. It fails if they have changed one of its keys.
 
 Use "config edit" for what this command refuses:
   - a mapping, a part of a list, a key between braces, or a key that occurs twice

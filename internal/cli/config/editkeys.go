@@ -9,8 +9,10 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs/keyedit"
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // keyEditor is one run of set-key, delete-key or copy --key. It edits the text itself instead of asking the server,
@@ -99,6 +101,19 @@ func (e *keyEditor) printNotes() {
 	if before, err := readKeys(e.key.DataID, &e.base.ConfigVersion); err == nil { // the edit has read the same text
 		e.annotate(before, e.result.File)
 	}
+	var escaped []string
+	for _, edit := range e.result.Changed {
+		if e.result.File.IsEscaped(edit.Key) {
+			escaped = append(escaped, edit.Key)
+		}
+	}
+	if len(escaped) > 0 {
+		e.note(`note: non-ASCII characters are written as \uXXXX: %s. Java's Properties reads that, but some SDKs do not; `+
+			"to write the characters themselves, use `rollcall config edit`", someOf(escaped))
+	}
+	if len(e.result.LeftBehind) > 0 {
+		e.note("warning: %s", table.Printable(keyedit.Warning(e.result.LeftBehind, phrase.Phrase{}).Text))
+	}
 }
 
 // wayOut says what the user can do instead of a refused edit.
@@ -110,6 +125,10 @@ func (e *keyEditor) wayOut(refusal *keyedit.Refusal) string {
 	switch isAbsent := errors.Is(refusal, syntax.ErrAbsent); {
 	case isEncrypted(e.key.DataID, e.base.DataKey):
 		return "Publish it with the SDK that encrypts it"
+	case errors.Is(refusal, syntax.ErrBelowList) && refusal.Edit.Op != keyedit.Set:
+		return "Check the name. If another program reads this key, add --force"
+	case errors.Is(refusal, syntax.ErrBelowList):
+		return "Check the name"
 	case isAbsent && syntax.InList(refusal.Edit.Key):
 		return "Items count from 0. To add to a list, use an editor: " + edit
 	case isAbsent && refusal.Edit.Op == keyedit.Set:

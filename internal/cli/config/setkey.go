@@ -29,7 +29,8 @@ VALUE is text: it gets the quotes or escapes with which Spring reads it as you t
 
 All keys are published as one version. Nothing is published if one key cannot be set, or if all keys
 have their values already. If someone else publishes meanwhile, the command edits the newer version,
-for about 10s. It fails if they have changed one of its keys, or the list item that it edits.
+for 10s, or for up to a minute if its attempts are slow. It fails if they have changed one of its
+keys, or the list item that it edits.
 
 With --steps, the change is rolled out gradually, as with "config rollout". The rollout stops if
 someone else publishes meanwhile.
@@ -55,7 +56,7 @@ Use "config edit" for what this command refuses:
 	}
 	f := addChangeFlags(cmd)
 	add := cmd.Flags().Bool("add", false, "Add the keys that do not exist. Without this flag, an unknown key is an error.")
-	allowEmpty := cmd.Flags().Bool("force", false, "Accept an empty value, as in KEY=.")
+	force := cmd.Flags().Bool("force", false, "Accept an empty value, as in KEY=. With --add, also accept a property below a list, such as routes.1.uri.")
 	valueFile := cmd.Flags().String("value-file", "", "Read the value of a single KEY from this `file` (- for standard input), without white space around it.")
 	argcheck.Refuse(cmd.Flags(), "value-file")
 	steps := addStepFlags(cmd, "")
@@ -69,7 +70,7 @@ Use "config edit" for what this command refuses:
 		if *add {
 			op = keyedit.Add
 		}
-		edits, err := parseAssignments(op, rest, *allowEmpty)
+		edits, err := parseAssignments(op, rest, *force)
 		if err != nil {
 			return err
 		}
@@ -77,7 +78,7 @@ Use "config edit" for what this command refuses:
 		if err != nil {
 			return err
 		}
-		e := &keyEditor{session: s, flags: f, key: key, batch: keyedit.Batch{Edits: edits}}
+		e := &keyEditor{session: s, flags: f, key: key, batch: keyedit.Batch{Edits: edits, Force: *force}}
 		e.annotate = func(before, after *syntax.File) { s.noteValues(edits, before, after) }
 		if st != nil && !f.dryRun {
 			return e.rollOut(ctx, st)

@@ -24,9 +24,26 @@ func (b *Batch) Size(target Content) int64 {
 	return int64(size)
 }
 
-// Compute is [Batch.Apply] for a server. It waits for its turn in the budget of the request, and returns only the
-// text of the result, because the parsed file is many times larger. Its errors include those of [budget.Compute].
-func (b *Batch) Compute(ctx context.Context, target Content) (text string, changed []Edit, err error) {
+// IsLong reports whether the edits may take more than about a second. See [budget.BeginLong].
+func (b *Batch) IsLong(target Content) bool {
+	const parsedInSecond = 200 << 20 // in the measure of [syntax.Memory]
+	items := syntax.Items(target.Text) + syntax.Items(b.Source.Text)
+	for _, e := range b.Edits {
+		items += syntax.Items(e.Value)
+	}
+	return len(b.Edits) > 1 && int64(len(b.Edits))*syntax.Memory(items, int(b.Size(target))) > parsedInSecond
+}
+
+// Outcome is a [Result] with only the text of the file, because the parsed file is many times larger.
+type Outcome struct {
+	Text       string
+	Changed    []Edit
+	LeftBehind []string
+}
+
+// Compute is [Batch.Apply] for a server. It waits for its turn in the budget of the request, and gives that turn up
+// between edits if others wait. Its errors include those of [budget.Compute].
+func (b *Batch) Compute(ctx context.Context, target Content) (outcome Outcome, err error) {
 	var ofSource int64
 	if b.Source != (Content{}) {
 		ofSource = b.Source.Memory()
@@ -50,9 +67,9 @@ func (b *Batch) Compute(ctx context.Context, target Content) (text string, chang
 	err = budget.Compute(ctx, budget.Cost{Memory: 2*ofResult + ofSource, Input: b.Size(target) * int64(len(b.Edits))}, func() error {
 		result, err := b.apply(ctx, target, checkGrowth)
 		if err == nil {
-			text, changed = result.File.Content(), result.Changed
+			outcome = Outcome{result.File.Content(), result.Changed, result.LeftBehind}
 		}
 		return err
 	})
-	return text, changed, err
+	return outcome, err
 }

@@ -62,6 +62,8 @@ func (r *Refusal) Unwrap() error { return r.Err }
 type Batch struct {
 	Edits  []Edit  // at least one
 	Source Content // of the copies
+	// Force adds and copies keys that [syntax.File.CheckNotBelowList] refuses.
+	Force bool
 	// Progress, if it is not nil, gets the number of edits that are done.
 	Progress func(done int)
 
@@ -73,6 +75,9 @@ type Result struct {
 	File *syntax.File
 	// Changed has the edits that had an effect.
 	Changed []Edit
+	// LeftBehind has the keys of the source that the copies use as placeholders, and that the result lacks.
+	// They get only a [Warning], because the application may have them from another file.
+	LeftBehind []string
 }
 
 // Apply makes the edits in their order. Its error is a [*Refusal], a [*ChangedError], or that of ctx.
@@ -85,21 +90,24 @@ func (b *Batch) Apply(ctx context.Context, target Content) (Result, error) {
 
 // apply is Apply with a check of each intermediate result.
 func (b *Batch) apply(ctx context.Context, target Content, check func(*syntax.File) error) (Result, error) {
-	file, source, err := b.read(target)
-	if err != nil {
+	w := &workspace{batch: b, target: target}
+	if err := w.readTarget(); err != nil {
 		return Result{}, err
 	}
-	if err := b.checkUnchanged(file); err != nil {
+	if err := w.readSource(); err != nil {
+		return Result{}, err
+	}
+	if err := b.checkUnchanged(ctx, w); err != nil {
 		return Result{}, err
 	}
 	var changed []Edit
 	for i, e := range b.Edits {
-		if ctx.Err() != nil { // one edit can take a second, because it parses the whole result
-			return Result{}, context.Cause(ctx)
+		if err := w.prepare(ctx, e.Op); err != nil {
+			return Result{}, err
 		}
-		after, err := e.apply(file, source)
+		after, err := b.edit(e, w.file, w.source)
 		if err != nil && len(changed) > 0 {
-			err = cmp.Or(e.refusalFor(target, source), err)
+			err = cmp.Or(b.refusalFor(e, target, w.source), err)
 		}
 		if err == nil {
 			err = check(after)
@@ -107,34 +115,28 @@ func (b *Batch) apply(ctx context.Context, target Content, check func(*syntax.Fi
 		if err != nil {
 			return Result{}, &Refusal{e, err}
 		}
-		if after != file {
+		if after != w.file {
 			changed = append(changed, e)
 		}
-		file = after
+		w.file = after
 		if b.Progress != nil {
 			b.Progress(i + 1)
 		}
 	}
-	return Result{file, changed}, checkUnused(ctx, file, changed)
+	if err := checkUnused(ctx, w, keysOf(changed, Delete)); err != nil {
+		return Result{}, err
+	}
+	missing, err := leftBehind(ctx, w, keysOf(changed, Copy))
+	return Result{w.file, changed, missing}, err
 }
 
-// read parses the target, and the source if there is one.
-func (b *Batch) read(target Content) (file, source *syntax.File, err error) {
-	first := b.Edits[0]
-	if file, err = target.Read(); err != nil {
-		return nil, nil, &Refusal{first, phrase.Errorf("keys-unreadable", "cannot change the key %{key}.300q: %{cause}w", "无法修改键“{key}”：{cause}", first.Key, err)}
+// edit returns file itself if there is nothing to change.
+func (b *Batch) edit(e Edit, file, source *syntax.File) (*syntax.File, error) {
+	if e.Op == Set || e.Op != Delete && !b.Force {
+		if err := file.CheckNotBelowList(e.Key); err != nil {
+			return nil, err
+		}
 	}
-	if b.Source == (Content{}) {
-		return file, new(syntax.File), nil
-	}
-	if source, err = b.Source.Read(); err != nil {
-		return nil, nil, &Refusal{first, phrase.Errorf("keys-source-unreadable", "cannot read the source: %{cause}w", "无法读取来源：{cause}", err)}
-	}
-	return file, source, nil
-}
-
-// apply returns file itself if there is nothing to change.
-func (e Edit) apply(file, source *syntax.File) (*syntax.File, error) {
 	switch e.Op {
 	case Set:
 		return file.Set(e.Key, e.Value)
@@ -150,28 +152,62 @@ func (e Edit) apply(file, source *syntax.File) (*syntax.File, error) {
 
 // refusalFor returns the error of e as the only edit, or nil. Unlike an error after other edits, it names the lines of the
 // stored content. That content is parsed again, because keeping it would take memory in all requests that succeed.
-func (e Edit) refusalFor(target Content, source *syntax.File) error {
+func (b *Batch) refusalFor(e Edit, target Content, source *syntax.File) error {
 	stored, err := target.Read()
 	if err == nil {
-		_, err = e.apply(stored, source)
+		_, err = b.edit(e, stored, source)
 	}
 	return err
 }
 
-// checkUnused refuses deletions of keys that the result still uses. It runs last, so that a key can go together with its users.
-func checkUnused(ctx context.Context, result *syntax.File, edits []Edit) error {
+func keysOf(edits []Edit, op Op) (keys []string) {
 	for _, e := range edits {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
+		if e.Op == op {
+			keys = append(keys, e.Key)
 		}
-		if e.Op != Delete {
-			continue
+	}
+	return keys
+}
+
+// checkUnused refuses deletions of keys that the result still uses. It runs last, so that a key can go together with its users.
+func checkUnused(ctx context.Context, w *workspace, deleted []string) error {
+	for _, key := range deleted {
+		if err := w.yield(ctx); err != nil {
+			return err
 		}
-		if err := result.CheckUnused(e.Key); err != nil {
-			return &Refusal{e, err}
+		if err := w.file.CheckUnused(key); err != nil {
+			return &Refusal{Edit{Op: Delete, Key: key}, err}
 		}
 	}
 	return nil
+}
+
+// leftBehind returns [Result.LeftBehind].
+func leftBehind(ctx context.Context, w *workspace, copied []string) ([]string, error) {
+	if len(copied) == 0 {
+		return nil, nil
+	}
+	if err := w.prepare(ctx, Copy); err != nil {
+		return nil, err
+	}
+	return w.file.LeftBehind(w.source, copied), nil
+}
+
+// Warning returns the text for [Result.LeftBehind], followed by another warning unless that is empty.
+func Warning(leftBehind []string, other phrase.Phrase) phrase.Phrase {
+	const most = 10
+	keys := strings.Join(leftBehind[:min(len(leftBehind), most)], ", ")
+	if len(leftBehind) > most {
+		keys += ", …"
+	}
+	if other.Text != "" {
+		return phrase.New("keys-left-behind-and",
+			"the copy uses placeholders for keys that the target lacks: %{keys}.500s. Add them, unless the application has them from elsewhere. Also: %{cause}s",
+			"复制的值通过占位符引用了目标中没有的键：{keys}。除非应用能从别处获得这些键，否则请添加。另外：{cause}", keys, other)
+	}
+	return phrase.New("keys-left-behind",
+		"the copy uses placeholders for keys that the target lacks: %{keys}.500s. Add them, unless the application has them from elsewhere",
+		"复制的值通过占位符引用了目标中没有的键：{keys}。除非应用能从别处获得这些键，否则请添加。", keys)
 }
 
 // Describe returns a message for the history, such as "set pool.size; copied cache.ttl from ORIGIN". It names no values.

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/budget"
 )
 
 func yaml(text string) Content { return Content{DataID: "a.yaml", Text: text} }
@@ -29,14 +31,108 @@ func TestApply(t *testing.T) {
 		{edits: []Edit{{Delete, "b", ""}, {Set, "l", "1"}}, refusal: `"l" in line 3 is a list`}, // the line of the stored content
 	} {
 		b := &Batch{Edits: c.edits, Source: yaml("c: {d: 3}")}
-		got, changed, err := b.Compute(t.Context(), yaml(target))
+		got, err := b.Compute(t.Context(), yaml(target))
 		if _, refused := errors.AsType[*Refusal](err); refused != (c.refusal != "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
 			t.Errorf("%v: got the error %v, want %q", c.edits, err, c.refusal)
 		}
-		if message := Describe(changed, "test"); got != c.want || message != c.message {
-			t.Errorf("%v: got %q and the message %q, want %q and %q", c.edits, got, message, c.want, c.message)
+		if message := Describe(got.Changed, "test"); got.Text != c.want || message != c.message {
+			t.Errorf("%v: got %q and the message %q, want %q and %q", c.edits, got.Text, message, c.want, c.message)
 		}
 	}
+}
+
+func properties(text string) Content { return Content{DataID: "a.properties", Text: text} }
+
+func TestKeysBelowLists(t *testing.T) {
+	const routes, example = "routes[0].uri=x\nroutes[1].uri=y\n", `names like "routes[0].uri"`
+	for _, c := range []struct {
+		target  Content
+		edit    Edit
+		force   bool
+		refusal string
+	}{
+		{properties(routes), Edit{Set, "routes.1.uri", "z"}, true, example},
+		{properties(routes), Edit{Add, "routes.1.uri", "z"}, false, example},
+		{properties(routes), Edit{Add, "Routes[-1].uri", "z"}, false, example},
+		{properties(routes), Edit{Copy, "routes.b.uri", ""}, false, example},
+		{properties("routes[]=x,y"), Edit{Add, "routes.1", "z"}, false, "is a list"},
+		{yaml("routes:\n- uri: x"), Edit{Set, "routes[b].uri", "z"}, false, example},
+		{yaml("routes: []"), Edit{Set, "routes.0", "z"}, false, "is a list"},
+		{properties(routes), Edit{Add, "routes.1.uri", "z"}, true, ""},
+		{properties(routes), Edit{Copy, "routes.b.uri", ""}, true, ""},
+		{properties(routes), Edit{Add, "routes2.uri", "z"}, false, ""},
+		{properties(routes + "routes.limit=1"), Edit{Set, "routes.limit", "2"}, false, ""},
+		{properties("pages[404]=x"), Edit{Add, "pages.other", "y"}, false, ""},
+	} {
+		b := &Batch{Edits: []Edit{c.edit}, Source: properties("routes.b.uri=z"), Force: c.force}
+		if _, err := b.Apply(t.Context(), c.target); (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
+			t.Errorf("%v in %q, force %t: got %v, want %q", c.edit, c.target.Text, c.force, err, c.refusal)
+		}
+	}
+}
+
+func TestCopiesNameKeysLeftBehind(t *testing.T) {
+	source := yaml("host: x\nmaxSize: 1\nl: [x]\nurl: ${host}/${host}\nsafe: ${host:y} ${HOME} ${HOST} ${here}\nhere: 1\nm:\n- ${max-size}${l[0]}\n")
+	for copies, want := range map[string]string{"url": "host", "url host": "", "safe": "", "m url": "maxSize l host"} {
+		b := &Batch{Source: source}
+		for key := range strings.FieldsSeq(copies) {
+			b.Edits = append(b.Edits, Edit{Op: Copy, Key: key})
+		}
+		got, err := b.Compute(t.Context(), yaml("here: ${host}"))
+		if err != nil || strings.Join(got.LeftBehind, " ") != want {
+			t.Errorf("copies of %s: got %q, %v; want %q", copies, got.LeftBehind, err, want)
+		}
+	}
+}
+
+func TestPropertiesKeepTheirWayOfWritingUnicode(t *testing.T) {
+	for _, c := range []struct {
+		target string
+		edit   Edit
+		want   string
+	}{
+		{"a=店\n", Edit{Set, "a", "中\u3000😀"}, "a=中\u3000😀\n"},
+		{"a=店\n", Edit{Add, "中", "\u0085\u2028"}, "a=店\n中=\\u0085\\u2028\n"},
+		{"a=店\n", Edit{Copy, "escaped", ""}, "a=店\nescaped=中\n"},
+		{"a=\\u5E97\n", Edit{Set, "a", "中"}, "a=\\u4E2D\n"},
+		{"a=\\u5E97\n", Edit{Copy, "plain", ""}, "a=\\u5E97\nplain=\\u4E2D\n"},
+		{"# 店\na=1\n", Edit{Set, "a", "中"}, "# 店\na=\\u4E2D\n"},
+		{"a=1\n", Edit{Copy, "plain", ""}, "a=1\nplain: 中\n"},
+	} {
+		b := &Batch{Edits: []Edit{c.edit}, Source: properties("plain: 中\nescaped: \\u4e2d")}
+		if got, err := b.Compute(t.Context(), properties(c.target)); err != nil || got.Text != c.want {
+			t.Errorf("%v in %q: got %q, %v; want %q", c.edit, c.target, got.Text, err, c.want)
+		}
+	}
+}
+
+// sender is a client of a budget.
+type sender string
+
+func (s sender) BeginLargeWork() string { return string(s) }
+func (sender) Client() budget.Client    { return budget.Client{} }
+
+func TestComputeTakesTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limited := budget.New(budget.Limits{Work: 1 << 20})
+		b := &Batch{Source: yaml("c: ${d}\nd: 1"), Edits: []Edit{{Set, "a", "2"}, {Delete, "b", ""}, {Copy, "c", ""}, {Add, "e", "3"}}}
+		served := make(chan error, len(b.Edits))
+		b.Progress = func(int) {
+			go func() {
+				served <- budget.Compute(new(limited.NewRequest(t.Context(), sender("other"))), budget.Long, func() error { return nil })
+			}()
+			time.Sleep(15 * time.Second) // two edits take longer than a request waits
+		}
+		got, err := b.Compute(new(limited.NewRequest(t.Context(), sender("editor"))), yaml("\ufeffa: 1\r\nb: 1\r\n"))
+		if want := "\ufeffa: 2\r\nc: ${d}\r\ne: 3\r\n"; err != nil || got.Text != want || len(got.Changed) != len(b.Edits) || len(got.LeftBehind) != 1 {
+			t.Errorf("got %q, %v; want %q", got, err, want)
+		}
+		for range b.Edits {
+			if err := <-served; err != nil {
+				t.Errorf("another request: %v", err)
+			}
+		}
+	})
 }
 
 func TestApplyEndsWithItsContext(t *testing.T) {
@@ -61,11 +157,11 @@ func TestComputeLimitsGrowth(t *testing.T) {
 		values.Edits = append(values.Edits, Edit{Add, fmt.Sprint(i, strings.Repeat("k.", 40), "k"), strings.Repeat("é,", 100)})
 	}
 	copies.Source = yaml(source)
-	if _, _, err := copies.Compute(t.Context(), yaml("a: 1")); !strings.Contains(fmt.Sprint(err), "grow too much") {
+	if _, err := copies.Compute(t.Context(), yaml("a: 1")); !strings.Contains(fmt.Sprint(err), "grow too much") {
 		t.Errorf("copies of one long alias: got %v, want a refusal", err)
 	}
 	for _, target := range []Content{yaml("a:\n    b: 1"), {DataID: "a.properties", Text: "a=1"}} {
-		if _, _, err := (&Batch{Edits: values.Edits}).Compute(t.Context(), target); err != nil {
+		if _, err := (&Batch{Edits: values.Edits}).Compute(t.Context(), target); err != nil {
 			t.Errorf("deep keys with long values in %s: %v", target.DataID, err)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/backoff"
-	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/sleep"
 )
@@ -40,9 +39,12 @@ func (e *ChangedError) Phrase() phrase.Phrase {
 }
 
 // checkUnchanged compares the named keys with those of the first version that it has seen.
-func (b *Batch) checkUnchanged(file *syntax.File) error {
+func (b *Batch) checkUnchanged(ctx context.Context, w *workspace) error {
 	for i, e := range b.Edits {
-		switch now := file.Fingerprint(e.Key); {
+		if err := w.yield(ctx); err != nil {
+			return err
+		}
+		switch now := w.file.Fingerprint(e.Key); {
 		case i == len(b.first):
 			b.first = append(b.first, now)
 		case now != b.first[i]:
@@ -52,8 +54,9 @@ func (b *Batch) checkUnchanged(file *syntax.File) error {
 	return nil
 }
 
-// Repeat calls attempt until it ends without a conflict, for about 10 s, and returns its last error. An attempt
-// reads the current version, applies one and the same [Batch], and publishes on the condition of that version.
+// Repeat calls attempt until it ends without a conflict, and returns its last error. It begins attempts for 10 s, or for
+// up to a minute if they are slow. An attempt reads the current version, applies one and the same [Batch], and
+// publishes on the condition of that version.
 //
 // isConflict must match only errors that prove that nothing was stored. A publish that has timed out may have taken effect.
 func Repeat(ctx context.Context, isConflict func(error) bool, attempt func() error) error {

@@ -2,7 +2,6 @@ package syntax
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -47,32 +46,6 @@ func (f *File) Delete(name string) (*File, error) {
 		return nil, err
 	}
 	return f.apply(s, edit{Key: v.Key})
-}
-
-// requiredPlaceholder matches ${name} without a default.
-var requiredPlaceholder = regexp.MustCompile(`\$\{[^${}:]+\}`)
-
-// CheckUnused returns an error if a value refers to a deleted key as ${key}, without a default. Spring would not start.
-func (f *File) CheckUnused(deleted string) error {
-	id := KeyID(deleted)
-	for i := range f.entries {
-		e := &f.entries[i]
-		for rest := e.value; strings.Contains(rest, "${"); {
-			at := requiredPlaceholder.FindStringIndex(rest)
-			if at == nil {
-				break
-			}
-			name := keyOf(rest[at[0]+len("${") : at[1]-len("}")])
-			rest = rest[at[1]:]
-			// Only a name like pool.max-size finds other spellings. So ${DB_HOST} does not use the key db-host.
-			isCanonical := name == strings.ToLower(name) && !strings.Contains(name, "_")
-			if name == deleted || isCanonical && KeyID(name) == id {
-				return phrase.New("key-used", "the key %{key}.300q is used by the key %{other}.300q as a placeholder without a default",
-					"键“{key}”被键“{other}”用作没有默认值的占位符", deleted, e.name)
-			}
-		}
-	}
-	return nil
 }
 
 // cutYAML returns the splice that removes a key, or its outermost parent that has no other key.

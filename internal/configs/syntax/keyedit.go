@@ -16,6 +16,9 @@ import (
 // ErrPresent is matched by the error for a copy of a key that the target has with another single value.
 var ErrPresent = errors.New("exists with another value")
 
+// ErrBelowList is matched by the error of [File.CheckNotBelowList] if the file could have the key all the same.
+var ErrBelowList = errors.New("Spring would ignore it or fail to start") //nolint:staticcheck // a name
+
 // maxNewName limits the name of an added key, in bytes. YAML reads no key of more than 1024 characters.
 const maxNewName = 1000
 
@@ -67,6 +70,34 @@ func (f *File) Set(name, value string) (*File, error) {
 	return f.apply(s, edit{Key: v.Key, want: []entry{{name: name, value: value}}})
 }
 
+// CheckNotBelowList returns an error for an absent key that continues the name of a list without an index, such as
+// routes.1.uri or routes[-1].uri. [File.Add] and [File.Copy] accept such a key in properties, because other programs may read it.
+func (f *File) CheckNotBelowList(name string) error {
+	if InList(name) || len(f.Search(name)) > 0 {
+		return nil
+	}
+	id := KeyID(name)
+	for i := range f.entries {
+		e := &f.entries[i]
+		var why error
+		// Without an item 0, names such as codes[404] are those of a map.
+		switch list, _, isItem := strings.Cut(e.id, "[0]"); {
+		case isItem && isBelow(id, list):
+			why = e.key().refuse(phrase.New("key-names-items", "is a list, whose values have names like %{name}.300q", "是列表，其中的值应写成“{name}”的形式", e.name))
+		case (e.yaml.list != nil || strings.HasSuffix(e.id, "[]")) && isBelow(id, strings.TrimSuffix(e.id, "[]")):
+			why = errList(e.key())
+		default:
+			continue
+		}
+		if f.isYAML() {
+			return phrase.Errorf("key-below-list", "there can be no key %{key}.300q, because %{cause}w", "不能有键“{key}”，因为{cause}", name, why)
+		}
+		return phrase.Errorf("key-below-property-list", "there is no key %{key}.300q, and %w, because %{cause}w",
+			"没有键“{key}”，即使添加，Spring 也会忽略它或无法启动，因为{cause}", name, ErrBelowList, why)
+	}
+	return nil
+}
+
 func errSpelling(key Key, name string) error {
 	return key.refuse(phrase.New("key-spelling", "is spelled differently from %{name}.300q; use the spelling of the file", "与“{name}”写法不同，请使用文件中的写法", name))
 }
@@ -100,8 +131,9 @@ func (f *File) Add(name, value string) (*File, error) {
 	return f.insert(name, f.spell(value), []entry{{name: name, value: value}})
 }
 
-// Copy returns the file with a key of another file added, which may be a list. It keeps the spelling of the
-// value, and returns f itself if f has the key with the same value and the same [StrictID].
+// Copy returns the file with a key of another file added, which may be a list. It keeps the spelling of the value,
+// except that properties write non-ASCII characters as f does. It returns f itself if f has the key with the same
+// value and the same [StrictID].
 func (f *File) Copy(from *File, name string) (*File, error) {
 	if InList(name) {
 		return nil, errNewItem(name)
@@ -142,7 +174,7 @@ func (f *File) insertCopy(from *File, v Value, want []entry) (*File, error) {
 	case f.typ != from.typ:
 		return f.insert(f.respell(v.Name, levels{}), f.spell(v.Text), want)
 	case !f.isYAML():
-		return f.insertProperties(v.Name, from.propertyLines(want), want)
+		return f.insertProperties(v.Name, f.copiedLines(from, want), want)
 	}
 	spelled, err := from.spellingOf(v, want)
 	if err != nil {
@@ -160,7 +192,7 @@ func (f *File) spell(value string) string {
 	if f.isYAML() {
 		return spellYAML(value, 0, false)
 	}
-	return escapeProperty(value, "")
+	return escapeProperty(value, "", f.hasPlainUnicode())
 }
 
 // insert adds an absent key, whose value is spelled in the format of f.
@@ -171,7 +203,7 @@ func (f *File) insert(name, spelled string, want []entry) (*File, error) {
 	if f.isYAML() {
 		return f.insertYAML(name, spelled, want, levels{})
 	}
-	return f.insertProperties(name, []string{f.propertyLine(name, spelled)}, want)
+	return f.insertProperties(name, []string{f.propertyLine(name, spelled, f.hasPlainUnicode())}, want)
 }
 
 // checkAddable returns an error if a key can neither be added to f nor be copied from it.

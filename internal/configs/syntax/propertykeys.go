@@ -3,8 +3,10 @@ package syntax
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -108,14 +110,45 @@ func unescapeProperty(text string) string {
 	return string(utf16.Decode(units))
 }
 
-// escapeProperty returns a text in ASCII, because Java reads properties as ISO 8859-1. It also escapes the characters in special.
-func escapeProperty(text, special string) string {
+// countNonASCII returns the number of characters beyond ASCII.
+func countNonASCII(text string) (n int) {
+	for _, r := range text {
+		if r >= utf8.RuneSelf {
+			n++
+		}
+	}
+	return n
+}
+
+// isPlainUnicode reports whether a property has non-ASCII characters without escapes.
+func (f *File) isPlainUnicode(e entry) bool {
+	return countNonASCII(f.text[e.property.start:e.property.end]) > 0
+}
+
+// isEscapedUnicode reports whether a property has non-ASCII characters as \uXXXX.
+func (f *File) isEscapedUnicode(e entry) bool {
+	return countNonASCII(e.name)+countNonASCII(e.value) > countNonASCII(f.text[e.property.start:e.property.end])
+}
+
+// hasPlainUnicode reports whether the readers of properties must read UTF-8. They then need not know \uXXXX.
+// Comments do not count, because they may be misread without harm.
+func (f *File) hasPlainUnicode() bool { return slices.ContainsFunc(f.entries, f.isPlainUnicode) }
+
+// IsEscaped reports whether the file is properties, and has non-ASCII characters of a key or its value as \uXXXX.
+func (f *File) IsEscaped(name string) bool {
+	_, entries, _ := f.find(name)
+	return !f.isYAML() && slices.ContainsFunc(entries, f.isEscapedUnicode)
+}
+
+// escapeProperty returns a text as a property has it, and also escapes the characters in special. Unless plainUnicode
+// is set, the result is ASCII, because Java reads properties as ISO 8859-1.
+func escapeProperty(text, special string, plainUnicode bool) string {
 	var b strings.Builder
 	for i, r := range text {
 		switch control := strings.IndexRune(propertyControls, r); {
 		case control >= 0:
 			b.WriteString(`\` + propertyLetters[control:control+1])
-		case r < ' ' || r > '~':
+		case unicode.IsControl(r), strings.ContainsRune("\u2028\u2029"+byteOrderMark, r), r > '~' && !plainUnicode:
 			for _, unit := range utf16.AppendRune(nil, r) {
 				fmt.Fprintf(&b, `\u%04X`, unit)
 			}
@@ -150,13 +183,28 @@ func (f *File) propertyLines(entries []entry) (lines []string) {
 	return lines
 }
 
+// copiedLines returns the lines for entries of other properties. They stay as they are written, unless f writes
+// non-ASCII characters in the other way.
+func (f *File) copiedLines(from *File, entries []entry) (lines []string) {
+	isPlain := f.hasPlainUnicode()
+	isEscaped := !isPlain && slices.ContainsFunc(f.entries, f.isEscapedUnicode)
+	for i, e := range entries {
+		if isPlain && from.isEscapedUnicode(e) || isEscaped && from.isPlainUnicode(e) {
+			lines = append(lines, f.propertyLine(e.name, escapeProperty(e.value, "", isPlain), isPlain))
+		} else {
+			lines = append(lines, from.propertyLines(entries[i:i+1])...)
+		}
+	}
+	return lines
+}
+
 // propertyLine returns the line of a new property. It has spaces around the = if the first property does.
-func (f *File) propertyLine(name, spelled string) string {
+func (f *File) propertyLine(name, spelled string, plainUnicode bool) string {
 	separator := "="
 	if len(f.entries) > 0 && f.entries[0].property.separator == " = " {
 		separator = " = "
 	}
-	return escapeProperty(name, " =:#!") + separator + spelled
+	return escapeProperty(name, " =:#!", plainUnicode) + separator + spelled
 }
 
 // insertProperties adds the lines of a key after the last property with the deepest common parent, or else at the end.

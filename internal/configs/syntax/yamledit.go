@@ -264,16 +264,19 @@ func (f *File) indentStep() int {
 func (f *File) endOfPair(key *yaml.Node) int {
 	end := f.lineStart(key.Line + 1)
 	offset := end
+	isOutside := false // after a comment at the level of the key or above; deeper comments then belong to that comment
 	for line := range strings.Lines(f.text[end:]) {
 		offset += len(line)
 		text := strings.TrimSpace(line)
 		column := len(line) - len(strings.TrimLeft(line, " ")) + 1
 		switch {
-		case text == "":
+		case text == "", isOutside && text[0] == '#':
 		case column > key.Column, column == key.Column && (text == "-" || strings.HasPrefix(text, "- ") || text[0] == ']' || text[0] == '}'):
-			end = offset
+			end, isOutside = offset, false
 		case text[0] != '#':
 			return end
+		default:
+			isOutside = true
 		}
 	}
 	return end

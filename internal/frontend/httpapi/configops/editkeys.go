@@ -2,6 +2,7 @@ package configops
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -49,6 +50,7 @@ func (a *API) editKeys(x *httpd.Exchange) (any, error) {
 		return nil, nil
 	}
 	e := &keyEditing{API: a, x: x, target: p.key(), options: p.options(), ifVersion: p.ifVersion()}
+	e.batch.Force = e.options.Force
 	if p.rule() != (catalog.Rule{}) || p.text("gray") != "" || p.text("version") != "" {
 		p.fail("POST /config/keys edits the current version for all clients, and accepts neither a gray release nor version; for a condition, use ifVersion")
 	}
@@ -125,6 +127,9 @@ func (e *keyEditing) run(from *opsv1.ContentSource) (outcome opsv1.ConfigOutcome
 		}
 		e.batch.Source = contentOf(e.from, e.fromVersion)
 	}
+	if err := e.awaitAdmission(); err != nil {
+		return outcome, err
+	}
 	mayRepeat := func(err error) bool { return e.ifVersion == nil && conflictOf(err) != nil }
 	err = keyedit.Repeat(e.x.Context(), mayRepeat, func() (err error) {
 		outcome, err = e.attempt()
@@ -136,6 +141,19 @@ func (e *keyEditing) run(from *opsv1.ContentSource) (outcome opsv1.ConfigOutcome
 		return outcome, r
 	}
 	return outcome, err
+}
+
+// awaitAdmission lets long edits wait for other long requests. That can take minutes, so each attempt reads the target again.
+func (e *keyEditing) awaitAdmission() error {
+	v, err := e.read(e.target, 0)
+	if err != nil {
+		return err
+	}
+	content := contentOf(e.target, v)
+	if !e.batch.IsLong(content) {
+		return nil
+	}
+	return budget.BeginLong(e.x.Context(), publishMemory(e.batch.Size(content)))
 }
 
 // conflictOf returns the details of a write that was refused because of another version, or nil.
@@ -171,39 +189,57 @@ func (e *keyEditing) attempt() (none opsv1.ConfigOutcome, err error) {
 		return none, e.explain(e.x, e.target.CheckVersion(v, *e.ifVersion))
 	}
 	content := contentOf(e.target, v)
-	if err := e.reserve(e.batch.Size(content)); err != nil {
+	if err := budget.Reserve(e.x.Context(), publishMemory(e.batch.Size(content))); err != nil {
 		return none, err
 	}
 	audited.Disclose(e.x, e.target, v)
 	audited.Disclose(e.x, e.from, e.fromVersion)
-	text, changed, err := e.batch.Compute(e.x.Context(), content)
+	result, err := e.batch.Compute(e.x.Context(), content)
 	if refusal, ok := errors.AsType[*keyedit.Refusal](err); ok {
 		return none, e.refused(refusal)
 	}
 	if err != nil {
 		return none, err
 	}
-	if err := e.reserve(int64(len(text))); err != nil { // it can exceed the estimate, because each copy of an alias has the whole value
+	// The text can exceed the estimate, because each copy of an alias has the whole value.
+	if err := budget.Reserve(e.x.Context(), publishMemory(int64(len(result.Text)))); err != nil {
 		return none, err
 	}
 	options := *e.options
-	options.Message = cmp.Or(options.Message, fmt.Sprintf("%.*s", configs.MaxMessage, keyedit.Describe(changed, e.origin())))
-	answer, err := e.write(e.x, &options, []catalog.Change{{Key: e.target, Content: text, IfVersion: &v.Number}})
+	options.Message = cmp.Or(options.Message, fmt.Sprintf("%.*s", configs.MaxMessage, keyedit.Describe(result.Changed, e.origin())))
+	answer, err := e.write(e.x, &options, []catalog.Change{{Key: e.target, Content: result.Text, IfVersion: &v.Number}})
 	if err != nil {
 		return none, err
 	}
-	return answer.Outcomes[0], nil
+	return withWarning(answer.Outcomes[0], result.LeftBehind), nil
 }
 
-// reserve raises the memory of the request to what it needs to publish a content of size bytes.
-func (e *keyEditing) reserve(size int64) error {
-	return budget.Reserve(e.x.Context(), size+configs.WriteMemory(1, size))
+// publishMemory returns the memory of a request that publishes a content of size bytes.
+func publishMemory(size int64) int64 { return size + configs.WriteMemory(1, size) }
+
+// withWarning adds a warning of the keys that copies have left behind to that of the syntax check.
+func withWarning(o opsv1.ConfigOutcome, leftBehind []string) opsv1.ConfigOutcome {
+	if len(leftBehind) == 0 {
+		return o
+	}
+	other := phrase.Plain(o.Warning)
+	if o.WarningCode != nil {
+		code, _ := json.Marshal(o.WarningCode) // it has only strings
+		other.Code = phrase.Code(code)
+	}
+	warning := keyedit.Warning(leftBehind, other)
+	o.Warning, o.WarningCode = warning.Text, phrase.Decode[opsv1.Phrase](warning.Code)
+	return o
 }
 
 // refused returns the answer for an edit that is not possible, with what the caller can do instead.
 func (e *keyEditing) refused(refusal *keyedit.Refusal) error {
 	advice := "To make this change, edit the whole content"
 	switch isAbsent := errors.Is(refusal, syntax.ErrAbsent) && !syntax.InList(refusal.Edit.Key); {
+	case errors.Is(refusal, syntax.ErrBelowList) && refusal.Edit.Op != keyedit.Set:
+		advice = "Check the name. If another program reads this key, send force=true"
+	case errors.Is(refusal, syntax.ErrBelowList):
+		advice = "Check the name"
 	case isAbsent && refusal.Edit.Op == keyedit.Set:
 		advice = `Check the name, or use the operation "add"`
 	case isAbsent:

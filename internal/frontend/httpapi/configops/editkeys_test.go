@@ -101,3 +101,27 @@ func TestKeyEditsRevealNothing(t *testing.T) {
 	r.as("dave", "r *:*:*").send(403, editProd, copyTTL)
 	r.as("eve", "rw prod:*:config/a.yaml", "r test:*:config/a.yaml").send(200, editProd, copyTTL)
 }
+
+func TestKeyEditsWarnOfPlaceholders(t *testing.T) {
+	r := newKeysRig(t)
+	r.send(200, "PUT /config"+inTest, "host: hush\ncache:\n  ttl: ${host}\n")
+	preview := call[opsv1.ConfigOutcome](r, 200, editProd+"&dryRun=true", copyTTL)
+	equal(t, "code", preview.WarningCode.Code, "keys-left-behind")
+	equal(t, "keys", preview.WarningCode.Values["keys"], "host")
+	equal(t, "warning of the publish", call[opsv1.ConfigOutcome](r, 200, editProd, copyTTL).Warning, preview.Warning)
+
+	both := withWarning(opsv1.ConfigOutcome{Warning: "doubtful", WarningCode: &opsv1.Phrase{Code: "syntax-warning"}}, []string{"host"})
+	if !strings.Contains(both.Warning, "host") || !strings.Contains(both.Warning, "doubtful") || both.WarningCode.Cause.Code != "syntax-warning" {
+		t.Errorf("with a warning of the syntax: got %q and %+v", both.Warning, both.WarningCode)
+	}
+}
+
+func TestKeyEditsBelowListNeedForce(t *testing.T) {
+	r := newKeysRig(t)
+	r.send(200, "PUT /config?dataId=r.properties", "routes[0].uri=x\n")
+	const edit, body = "POST /config/keys?dataId=r.properties", `{"edits": [{"op": "add", "key": "routes.0.uri", "value": "y"}]}`
+	if got := call[opsv1.Error](r, 422, edit, body).Error; !strings.Contains(got, "routes[0].uri") || !strings.Contains(got, "force=true") {
+		t.Errorf("got %q, want the name of the item, and the way out", got)
+	}
+	r.send(200, edit+"&force=true", body)
+}
