@@ -33,7 +33,7 @@ func TestLongestEditsTakeTurns(t *testing.T) {
 	var slowest time.Duration
 	for round := 0; !t.Failed(); round++ {
 		for _, c := range []call{
-			put("/config?namespace=shop&dataId=a.yaml", numbered(500, fmt.Sprint("key%d: ", round), "\n")),
+			put("/config?namespace=shop&dataId=a.yaml", numbered(500, fmt.Sprintf("key%%d: %d", round), "\n")),
 			put("/config?namespace=shop&dataId=large", fmt.Sprint(round, fill("x", sc.content/2))),
 			get("", "/nacos/v2/cs/config?namespaceId=shop&group=DEFAULT_GROUP&dataId=large"), // the first fetch encodes the version
 		} {
