@@ -62,16 +62,20 @@ func (r *Request) Value(key any) any {
 
 // End releases what the request has reserved.
 func (r *Request) End() {
-	if r.reserved > 0 {
-		r.budget.leave(Work, r.reserved)
-		r.reserved = 0
-	}
+	r.releaseWork()
 	if r.long != nil {
 		r.budget.endLong(r.long)
 		r.long = nil
 	}
 	r.sending.Release()
 	r.sending = nil
+}
+
+func (r *Request) releaseWork() {
+	if r.reserved > 0 {
+		r.budget.leave(Work, r.reserved)
+		r.reserved = 0
+	}
 }
 
 // Send calls write, which waits for the client to read a part of a streamed answer. So that a slow

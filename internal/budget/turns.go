@@ -55,21 +55,29 @@ type longRequests struct {
 // Call it before Reserve. Such requests keep that memory for minutes, so each client runs one at a time, and together
 // they get half of [Work]. Neither this wait nor those of the request in [Compute] have a time limit.
 //
+// A request that has reserved memory, such as that for decoding its parameters, returns it while it waits, because the
+// admitted requests might need it.
+//
 // The error has the code Unavailable if too many requests wait, or is that of ctx. BeginLong does nothing if ctx belongs
-// to no request, or to one that has memory already, because the admitted requests might need that memory.
+// to no request.
 func BeginLong(ctx context.Context, size int64) error {
 	r, ok := ctx.Value(requestKey{}).(*Request)
-	if !ok || r.long != nil || r.reserved > 0 || r.computing != nil {
+	if !ok || r.long != nil || r.computing != nil {
 		return nil
 	}
 	b := r.budget
-	w := &waiter{client: r.sender.BeginLargeWork(), more: size, admitted: make(chan struct{})}
+	w := &waiter{client: r.sender.BeginLargeWork(), more: max(size, r.reserved), admitted: make(chan struct{})}
+	hadMemory := r.reserved > 0
+	r.releaseWork()
 	if err := b.enqueueLong(w); err != nil {
 		return err
 	}
 	select {
 	case <-w.admitted:
 		r.long = w
+		if hadMemory {
+			return Reserve(ctx, w.more)
+		}
 		return nil
 	case <-ctx.Done():
 		b.endLong(w)

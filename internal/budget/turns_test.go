@@ -56,6 +56,28 @@ func TestLongRequestsDelayOthersByOneStep(t *testing.T) {
 	}
 }
 
+// A long query makes the transport reserve memory before the handler knows that the request is long.
+func TestLongRequestsWithMemoryWaitForAdmission(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBudget()
+		var all sync.WaitGroup
+		for range 10 {
+			all.Go(func() {
+				r := request(t.Context(), b, "a")
+				if err := errors.Join(Reserve(r, 2*mib), workLong(r, 30)); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		time.Sleep(time.Minute)
+		if used := b.Usage()[Work].Used; used != 4*mib {
+			t.Errorf("the requests of one client have %d MiB, want the 4 MiB of one", used/mib)
+		}
+		all.Wait()
+		wantEmpty(t, b)
+	})
+}
+
 func TestLongRequestEndsOnBusyServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBudget()

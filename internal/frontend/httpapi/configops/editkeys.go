@@ -237,7 +237,7 @@ func (e *keyEditing) refused(refusal *keyedit.Refusal) error {
 	advice := "To make this change, edit the whole content"
 	switch isAbsent := errors.Is(refusal, syntax.ErrAbsent) && !syntax.InList(refusal.Edit.Key); {
 	case errors.Is(refusal, syntax.ErrBelowList) && refusal.Edit.Op != keyedit.Set:
-		advice = "Check the name. If another program reads this key, send force=true"
+		advice = "Check the name. If another program reads this key, edit the whole content, or send force=true"
 	case errors.Is(refusal, syntax.ErrBelowList):
 		advice = "Check the name"
 	case isAbsent && refusal.Edit.Op == keyedit.Set:
