@@ -95,8 +95,8 @@ func (c *conn) disconnect() {
 }
 
 // reserveHead counts the memory of a large head until releaseHead: a reader of that size, and the copy in the exchange.
-// A head that is not small counts like a large body. Its sender is a stranger, because credentials are read only
-// from a complete head.
+// A head that is not small counts like a large body. Its sender is a stranger until it is complete, because only
+// then are the credentials read.
 func (c *conn) reserveHead(size int) *requestFault {
 	c.releaseHead()
 	client := budget.Client{Address: c.peer.Addr(), Disconnect: c.disconnect}
@@ -169,6 +169,7 @@ func (x *Exchange) dropRequest() {
 		x.Scratch = nil
 	}
 	x.conn.releaseRequest()
+	x.conn.headMemory.Start() // the head stays while the client reads
 }
 
 // BeginLargeWork implements [budget.Sender]. Watching a connection takes a goroutine, so small

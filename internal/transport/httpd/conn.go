@@ -252,7 +252,7 @@ func (c *conn) serveRequest() (keepAlive bool) {
 	c.waited = false
 	c.upload = noUpload
 	f := c.readRequest()
-	c.headMemory.Stop()
+	c.headMemory.Arrived()
 	c.bodyMemory.Arrived()
 	if f != nil {
 		c.refuseRequest(f)

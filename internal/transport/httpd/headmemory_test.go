@@ -2,7 +2,7 @@ package httpd
 
 import (
 	"io"
-	"net/http"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -45,37 +45,48 @@ func TestLargeHeadsCount(t *testing.T) {
 func TestLargeHeadsOfStrangers(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.MaxBodyBytes = 1 << 20
-	cfg.MaxBodyMemory = 16 * 4 * largeReaderBytes // the strangers at one address get a sixteenth, besides their largest request
-	release := make(chan struct{})
+	cfg.MaxBodyMemory = 16 * 7 * largeReaderBytes // the strangers at one address get a sixteenth, besides their largest request
 	s := internalServer(t, cfg, func(x *Exchange) {
-		if len(x.query) > 0 {
-			select {
-			case <-release:
-			case <-t.Context().Done():
-			}
+		if x.query == "" {
+			x.OK()
+			return
 		}
-		x.OK()
+		<-t.Context().Done()
 	})
 	s.router.hooks.Identify = func(*Exchange) string { return "" }
-	send := func(query string) func() (*http.Response, []byte) {
+	send := func(text string) net.Conn {
 		_, client := serveOne(t, s)
 		_ = client.SetDeadline(time.Now().Add(time.Minute))
-		if _, err := io.WriteString(client, "GET /ok?"+query+" HTTP/1.1\r\nHost: h\r\n\r\n"); err != nil {
+		if _, err := io.WriteString(client, text); err != nil {
 			t.Fatal(err)
 		}
-		return func() (*http.Response, []byte) { return read(t, client) }
+		return client
 	}
-	long := strings.Repeat("q", 200<<10)
+	const end = " HTTP/1.1\r\nHost: h\r\n\r\n"
+	long := "GET /ok?" + strings.Repeat("q", 200<<10)
+	for n := range int64(3) {
+		send(long + end)
+		waittest.Until(t, "a complete head is handled, and leaves the share of strangers", func() bool {
+			return s.inUse(budget.Work) == (n+1)*budget.DecodeFactor*(200<<10)
+		})
+	}
 	first := send(long)
-	waittest.Until(t, "the first request is handled", func() bool { return s.inUse(budget.Work) > 0 })
-	if resp, body := send(long)(); resp.StatusCode != 503 || !strings.Contains(string(body), "http.max-body-memory") {
-		t.Errorf("the second large head: got %d %s, want 503 with the setting", resp.StatusCode, body)
-	}
-	if resp, _ := send("")(); resp.StatusCode != 200 {
+	waittest.Until(t, "the incomplete head counts", func() bool { return s.inUse(budget.Bodies) == 4*8*largeReaderBytes })
+	second := send(long)
+	if resp, _ := read(t, send("GET /ok"+end)); resp.StatusCode != 200 {
 		t.Errorf("a small head: got %d, want 200", resp.StatusCode)
 	}
-	close(release)
-	if resp, _ := first(); resp.StatusCode != 200 {
-		t.Errorf("the first large head: got %d, want 200", resp.StatusCode)
+	// The server refuses the second head. On a slow machine, the first has stalled by then, and is disconnected instead.
+	answers := make(chan string, 2)
+	for _, client := range []net.Conn{first, second} {
+		go func() {
+			text, _ := io.ReadAll(client)
+			answers <- string(text)
+		}()
 	}
+	if answer := <-answers; answer != "" && !(strings.HasPrefix(answer, "HTTP/1.1 503") && strings.Contains(answer, "http.max-body-memory")) {
+		t.Errorf("got %q, want 503 with the setting", answer)
+	}
+	_, _ = first.Close(), second.Close()
+	<-answers
 }

@@ -87,7 +87,7 @@ func (c *conn) readHead() *requestFault {
 	for {
 		arrived := buffered(c.reader)
 		complete, f := h.scan(arrived)
-		if h.end > limit || !complete && len(arrived) > limit {
+		if h.end > limit || !complete && len(arrived) >= limit {
 			return refused(431, "the request line and headers are larger than the server accepts; send long parameters, such as a content, in the body")
 		}
 		if f != nil {
@@ -144,7 +144,7 @@ func (c *conn) growReader() *requestFault {
 	if err := c.server.budget.CheckBuffers(); err != nil {
 		return refused(503, err.Error())
 	}
-	size := max(largeReaderBytes, min(2*c.reader.Size(), c.server.cfg.MaxHeaderBytes+1))
+	size := max(largeReaderBytes, min(2*c.reader.Size(), c.server.cfg.MaxHeaderBytes))
 	if f := c.reserveHead(size); f != nil {
 		return f
 	}
