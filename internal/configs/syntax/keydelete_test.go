@@ -25,6 +25,7 @@ func TestDeleteKey(t *testing.T) {
 		{asYAML, "a:\n  b: 1\n#links:\n  # note\nc: 1", "a.b", "#links:\n  # note\nc: 1"},
 		{asYAML, "a:\n  b: 1\n  # goes\n#links:\n\n  # note\nc: 1", "a.b", "#links:\n\n  # note\nc: 1"},
 		{asYAML, "l:\n- a\n#- b\n  # goes\n- c\n  # goes\nz: 1", "l", "z: 1"},
+		{asYAML, "a:\n  b: \"x\n# c\n    #y\"\n  k: 1\n", "a.b", "a:\n  k: 1\n"},
 		{asYAML, "cache:\nz: 1\n", "cache", "z: 1\n"},
 		{asYAML, "a: 1\nb: ${a:2}\n", "a", "b: ${a:2}\n"},
 		{asYAML, "db-host: ${db-host}\nb: ${DB_HOST}\n", "db-host", "b: ${DB_HOST}\n"},

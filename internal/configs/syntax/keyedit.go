@@ -83,6 +83,9 @@ func (f *File) CheckNotBelowList(name string) error {
 		// Without an item 0, names such as codes[404] are those of a map.
 		switch list, _, isItem := strings.Cut(e.id, "[0]"); {
 		case isItem && isBelow(id, list):
+			if f.hasNamedItem(list) {
+				return nil
+			}
 			why = e.key().refuse(phrase.New("key-names-items", "is a list, whose values have names like %{name}.300q", "是列表，其中的值应写成“{name}”的形式", e.name))
 		case (e.yaml.list != nil || strings.HasSuffix(e.id, "[]")) && isBelow(id, strings.TrimSuffix(e.id, "[]")):
 			why = errList(e.key())
@@ -96,6 +99,17 @@ func (f *File) CheckNotBelowList(name string) error {
 			"没有键“{key}”，即使添加，Spring 也会忽略它或无法启动，因为{cause}", name, ErrBelowList, why)
 	}
 	return nil
+}
+
+// hasNamedItem reports whether a key continues the path parent without an index, as level[warn] does. That shows a map.
+func (f *File) hasNamedItem(parent string) bool {
+	return slices.ContainsFunc(f.entries, func(e entry) bool {
+		if !isBelow(e.id, parent) {
+			return false
+		}
+		at := listIndex.FindStringIndex(e.id[len(parent):])
+		return at == nil || at[0] > 0
+	})
 }
 
 func errSpelling(key Key, name string) error {

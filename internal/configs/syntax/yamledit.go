@@ -274,12 +274,30 @@ func (f *File) endOfPair(key *yaml.Node) int {
 		case column > key.Column, column == key.Column && (text == "-" || strings.HasPrefix(text, "- ") || text[0] == ']' || text[0] == '}'):
 			end, isOutside = offset, false
 		case text[0] != '#':
-			return end
+			return f.afterQuotes(end)
 		default:
 			isOutside = true
 		}
 	}
-	return end
+	return f.afterQuotes(end)
+}
+
+// afterQuotes moves the start of a line behind the quoted value that it is in, if any. The lines of such a value may look like comments.
+func (f *File) afterQuotes(offset int) int {
+	line := strings.Count(f.text[:offset], "\n") + 1
+	var last *yaml.Node
+	for i := range f.entries {
+		if n := f.entries[i].yaml.node; n != nil && n.Line < line && (last == nil || n.Line >= last.Line) {
+			last = n
+		}
+	}
+	if last == nil || last.Style&quotedStyles == 0 {
+		return offset
+	}
+	if _, end, _ := f.span(last); end > offset {
+		return f.lineStart(strings.Count(f.text[:end], "\n") + 2)
+	}
+	return offset
 }
 
 // startOfPair returns the offset of the line of a key, or of the comment right above it.
