@@ -64,7 +64,7 @@ func (n *Node) admit(raw net.Conn) {
 		_ = raw.Close() // the dialer tries again
 		return
 	}
-	conn.Wanted = other.To
+	conn.Wanted, conn.closed = other.To, func() { n.untrack(raw) }
 	n.streams[other.Stream].deliver(conn)
 }
 
@@ -122,7 +122,6 @@ func (n *Node) untrack(conn net.Conn) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.conns, conn)
-	delete(n.open, conn)
 }
 
 // warn logs each message at most once per [warnEvery], because anyone who can reach the port

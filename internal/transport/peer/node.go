@@ -60,7 +60,7 @@ type Node struct {
 
 	mu     sync.Mutex
 	conns  map[net.Conn]struct{} // open accepted connections
-	open   map[net.Conn]string   // accepted and dialed connections after their handshake, with the other side's cluster
+	open   map[*Conn]net.Conn    // accepted and dialed connections after their handshake, with their sockets
 	askers map[route]*asker
 	warned map[string]time.Time // when each message was last logged
 }
@@ -69,7 +69,7 @@ type Node struct {
 func Open(ctx context.Context, address string, cfg Config, logger *slog.Logger) (*Node, error) {
 	n := &Node{
 		cfg: cfg, log: logger, streams: map[string]*stream{}, askers: map[route]*asker{},
-		slots: make(chan struct{}, maxHandshakes), conns: map[net.Conn]struct{}{}, open: map[net.Conn]string{},
+		slots: make(chan struct{}, maxHandshakes), conns: map[net.Conn]struct{}{}, open: map[*Conn]net.Conn{},
 		warned: map[string]time.Time{},
 	}
 	if cfg.Security != nil {

@@ -16,8 +16,16 @@ func (n *Node) openConn(raw, conn net.Conn, ownCluster string, other Identity) (
 	if now := n.cfg.Self().Cluster; now != ownCluster && now != other.Cluster {
 		return nil, errClusterChanged
 	}
-	n.open[raw] = other.Cluster
-	return &Conn{Conn: conn, Peer: other, closed: func() { n.untrack(raw) }}, nil
+	c := &Conn{Conn: conn, Peer: other, node: n}
+	n.open[c] = raw
+	return c, nil
+}
+
+// forget is called when a connection is closed.
+func (n *Node) forget(c *Conn) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.open, c)
 }
 
 // ClusterChanged must be called after the cluster in [Config].Self has changed. It closes the connections, in both
@@ -29,10 +37,10 @@ func (n *Node) ClusterChanged() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	own := n.cfg.Self().Cluster
-	for raw, cluster := range n.open {
-		if cluster != own {
+	for c, raw := range n.open {
+		if c.Peer.Cluster != own {
 			_ = raw.Close() // both sides notice, and the next handshake decides
-			delete(n.open, raw)
+			delete(n.open, c)
 		}
 	}
 }

@@ -19,13 +19,17 @@ type Conn struct {
 	Peer Identity
 	// Wanted is the ID that the dialer of an accepted connection asked for; empty if it takes any server.
 	Wanted string
-	closed func() // called once by Close
+	closed func() // called once by Close; nil for dialed connections
+	node   *Node
 	once   sync.Once
 }
 
 // Close implements [net.Conn].
 func (c *Conn) Close() error {
-	c.once.Do(c.closed)
+	c.node.forget(c)
+	if c.closed != nil {
+		c.once.Do(c.closed)
+	}
 	return c.Conn.Close()
 }
 
