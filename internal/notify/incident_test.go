@@ -144,7 +144,7 @@ func TestDigestBeginsWithWhatFailuresShare(t *testing.T) {
 			p.Advice = p.Cause
 		})
 		lines := strings.Split(r.wantText(time.Minute, "payments", "dev-18 "), "\n")
-		if want := "501 of 501 applications lost instances on the host 10.0.0.5. Affected applications: 500 in the namespace dev, 1 in " +
+		if want := "501 of 501 applications lost instances only on the host 10.0.0.5. Affected applications: 500 in the namespace dev, 1 in " +
 			"the namespace prod."; lines[2] != want {
 			t.Errorf("the message begins with %q, want %q", lines[2], want)
 		}

@@ -179,7 +179,7 @@ func Shared(incidents []Incident) (shared Text) {
 			versions[version], total, version))
 	}
 	for _, host := range mostFrequent(hosts, enough, strings.Compare) {
-		shared = Join(shared, Textf("%d of %d applications lost instances on the host %s.", "%[2]d 个应用中有 %[1]d 个在主机 %[3]s 上丢失了实例。",
+		shared = Join(shared, Textf("%d of %d applications lost instances only on the host %s.", "%[2]d 个应用中有 %[1]d 个仅在主机 %[3]s 上丢失了实例。",
 			hosts[host], total, host))
 	}
 	for _, cluster := range mostFrequent(clusters, enough, strings.Compare) {

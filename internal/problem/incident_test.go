@@ -85,18 +85,18 @@ func TestShared(t *testing.T) {
 	}{
 		{"one application", []*Problem{outage("prod", "shop", "A", "h1"), outage("prod", "shop", "B", "h1")}, ""},
 		{"nothing in common", []*Problem{outage("prod", "a", "a", "h1"), outage("prod", "b", "b", "h2")}, ""},
-		{"a host", onHosts("h2", "h2"), "2 of 2 applications lost instances on the host h2."},
+		{"a host", onHosts("h2", "h2"), "2 of 2 applications lost instances only on the host h2."},
 		{"the same two hosts", []*Problem{outage("prod", "a", "a", "h1", "h2"), outage("prod", "b", "b", "h1", "h2")}, ""},
 		{"a host, and losses elsewhere", []*Problem{outage("prod", "a", "a", "h1", "h2"), outage("dev", "b", "b", "h2")}, ""},
-		{"a host that stands out", onHosts("h1", "h1", "h1", "h2", "h2", "h2", "h2"), "4 of 7 applications lost instances on the host h2."},
+		{"a host that stands out", onHosts("h1", "h1", "h1", "h2", "h2", "h2", "h2"), "4 of 7 applications lost instances only on the host h2."},
 		{
 			"two hosts alike",
 			onHosts("h1", "h1", "h1", "h2", "h2", "h2"),
-			"3 of 6 applications lost instances on the host h1. 3 of 6 applications lost instances on the host h2.",
+			"3 of 6 applications lost instances only on the host h1. 3 of 6 applications lost instances only on the host h2.",
 		},
 		{"many hosts alike", onHosts("h1", "h1", "h1", "h2", "h2", "h2", "h3", "h3", "h3"), ""},
 		{"a cluster", inCluster("east", onHosts("h1", "h2")), "2 of 2 applications lost instances in the cluster east."},
-		{"a service that has not failed", append(onHosts("h1", "h1"), delayed), "2 of 2 applications lost instances on the host h1."},
+		{"a service that has not failed", append(onHosts("h1", "h1"), delayed), "2 of 2 applications lost instances only on the host h1."},
 		{"a version", []*Problem{after(outage("prod", "a", "a")), after(outage("prod", "b", "b"))}, "2 of 2 applications failed after version 2 of common.yaml was published."},
 		{"a namespace", []*Problem{outage("prod", "a", "a"), outage("prod", "b", "b"), outage("prod", "c", "c")}, ""},
 		{
