@@ -106,7 +106,7 @@ spec:
           labelSelector: {matchLabels: {app.kubernetes.io/name: "rollcall"}}
       containers:
         - name: rollcall
-          image: "registry.example.com/rollcall:v1.2.1-devel"
+          image: "registry.example.com/rollcall:v1.2.1"
           imagePullPolicy: IfNotPresent
           args:
             - serve
