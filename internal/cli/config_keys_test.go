@@ -236,6 +236,7 @@ func TestConfigKeysThatMayMislead(t *testing.T) {
 	w.pipe("host=hush\nurl=${host}\nroutes.b=1\n", "config publish s.properties", exitOK)
 	w.runDiscreetly("config set-key o.properties routes.0.uri=x", exitFailed, `names like "routes[0].uri"`)
 	for _, line := range []string{"config set-key o.properties --add routes.0.uri=x", "config copy s.properties o.properties --key routes.b"} {
+		w.pipe("routes[0].uri=hush\n", "config publish o.properties", exitOK) // a forced key makes the list a map
 		w.runDiscreetly(line, exitFailed, "add --force")
 		w.runDiscreetly(line+" --force", exitOK, "updated")
 	}
