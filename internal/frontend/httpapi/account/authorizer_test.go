@@ -85,7 +85,7 @@ func TestCredentials(t *testing.T) {
 		{"the signature of another tenant", "/v2/who?tenant=prod&group=g", signed("dev+g+"), ""},
 		{"a password beside a signature", "/v2/who?username=nacos&password=" + authtest.Password, signed("x"), "nacos"},
 		{"a password beside a left-over key", "/v1/ns/who?ak=old&data=1&signature=x&username=nacos&password=" + authtest.Password, nil, "nacos"},
-		{"a password in headers beside a left-over key", "/v1/ns/who?ak=old&data=1&signature=x", []string{"username", "nacos", "password", authtest.Password}, "nacos"},
+		{"headers beside a left-over key", "/v1/ns/who?ak=old&data=1&signature=x", []string{"username", "nacos", "password", authtest.Password}, "nacos"},
 		{"a wrong password beside a left-over key", "/v1/ns/who?ak=old&data=1&signature=x&username=nacos&password=wrong", nil, ""},
 		{"a left-over password beside a key", "/v1/ns/who" + namingQuery + "&username=nacos&password=wrong", nil, "alice"},
 		{"a left-over key, and parameters of an account", "/v2/secret?ak=old&data=1&signature=x&username=nacos&password=" + authtest.Password, nil, ""},
