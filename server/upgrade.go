@@ -9,7 +9,8 @@ import (
 )
 
 // requiredCommand is the newest command of the log that [consensus.PreviousRelease] knows. The record of a stopped member
-// has no protocol version, so its commands tell whether the member is too old.
+// has no protocol version, so its commands tell whether the member is too old. v1.1 knows the same commands as v1.2, so only
+// its protocol version shows that it is too old, while it runs.
 const requiredCommand = "mark-network"
 
 // checkSkippedRelease returns an error if this member skips a release while others still run the old one. It

@@ -19,8 +19,8 @@ import (
 
 // The newest protocol versions of earlier releases.
 const (
-	tooOldVersion   = 7
-	previousVersion = 8
+	tooOldVersion   = 8
+	previousVersion = 9
 )
 
 // releasedHello returns the hello of an earlier release.

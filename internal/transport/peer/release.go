@@ -12,10 +12,10 @@ import (
 // releases connect. Each minor version raises all three constants, even if no message changes, because the
 // version is how a later release recognizes it.
 const (
-	oldestVersion = 8
-	newestVersion = 9
+	oldestVersion = 9
+	newestVersion = 10
 	// PreviousRelease is the oldest release whose members may share a cluster with this one.
-	PreviousRelease = "v1.1.0"
+	PreviousRelease = "v1.2.0"
 )
 
 // ErrTooOld is wrapped by the error for a connection to a member of a release before [PreviousRelease].
