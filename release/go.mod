@@ -8,7 +8,7 @@ require (
 	github.com/google/licensecheck v0.3.1
 	github.com/rollcall-registry/rollcall v0.0.0
 	github.com/spf13/cobra v1.10.2
-	golang.org/x/crypto/x509roots/fallback v0.0.0-20261202032733-168022f7de66
+	golang.org/x/crypto/x509roots/fallback v0.0.0-20261222204925-9fdfd382df7f
 	golang.org/x/mod v0.44.0
 	golang.org/x/tools v0.54.0
 	k8s.io/api v0.37.4 // v0.38.0 needs Go 1.27
