@@ -52,6 +52,8 @@ func testCompose(t *testing.T, binary string) {
 		}
 		service.Environment["ROLLCALL_ADMIN_PASSWORD"] = password
 		service.Environment["ROLLCALL_CLUSTER_LISTEN"] = hosts[name] + service.Environment["ROLLCALL_CLUSTER_LISTEN"]
+		const password = "the password in the file .env"
+		service.Environment["ROLLCALL_ADMIN_PASSWORD"] = password
 		for key, value := range service.Environment {
 			p.Env = append(p.Env, key+"="+local.Replace(value))
 		}
@@ -111,7 +113,9 @@ func testSwappedImage(t *testing.T, binary string) {
 	home := t.TempDir()
 	address := p.Await()
 	inside := []string{"ROLLCALL_LISTEN=" + address, "PATH=" + (&server{binary: binary}).path(), "XDG_CONFIG_HOME=" + home}
-	pasteInto(t, home, inside, strings.Join(service.Healthcheck.Test[1:], " ")+"\necho a | rollcall config publish a.txt --server "+address)
+	pasteInto(t, home, inside, strings.Join(service.Healthcheck.Test[1:], " ")+"\necho '"+password+"' > password"+
+		"\necho a | rollcall config publish a.txt --user nacos --password-file password --server "+address+
+		"\ncurl --fail 'http://"+address+"/nacos/v1/cs/configs?group=DEFAULT_GROUP&dataId=a.txt'")
 	eventually(t, "doctor names the variable of Nacos's cluster", func() bool {
 		findings, _ := output(t, inside, binary, "doctor", "--server", address, "--grpc", "off")
 		return strings.Contains(findings, "NACOS_REPLICAS")

@@ -26,6 +26,7 @@ const accessFile = "testdata/access.txt"
 const accessHead = `# Who may make which request while authentication is on, about a service in the namespace dev:
 #   a  anybody            r  a user who may read dev      w  a user who may read and write dev
 #   o  a user who may read and write the namespace dev2   A  an administrator
+#   n  a client without a login, with auth: anonymous, if ROLE_ANONYMOUS has all permissions
 # What anybody may ask has a reason, after two blanks and a #.
 `
 
@@ -71,24 +72,37 @@ func TestAccess(t *testing.T) {
 	t.Parallel()
 	s := servertest.New(t, withAuth)
 	visitors := newVisitors(t, s)
+	open := servertest.New(t, withAnonymous)
+	permitAll(t, open, loginAs(t, open, "nacos", adminPassword))
+	anonymous := []visitor{{'n', ""}}
 	var lines []string
 	methods := map[string][]string{} // methods by path and by the visitors that are allowed
 	for _, route := range s.Routes() {
-		letters := letThrough(visitors, func(c visitor) bool { return allowedHTTP(t, s, c, route) })
+		letters := letThrough(visitors, func(c visitor) bool { return allowedHTTP(t, s, c, route) }) +
+			letThrough(anonymous, func(c visitor) bool { return allowedHTTP(t, open, c, route) })
 		methods[letters+" "+route.Path] = append(methods[letters+" "+route.Path], route.Methods[0])
 	}
 	for path, of := range methods {
 		lines = append(lines, path+" "+strings.Join(of, ","))
 	}
-	slices.SortFunc(lines, func(a, b string) int { return strings.Compare(a[6:], b[6:]) })
-	client := grpctest.Dial(t, s.Addr())
-	stream := client.Open(t)
-	stream.Say(t, grpcv2.ConnectionSetup, `{"clientVersion":"Nacos-Java-Client:v3.0.3","labels":{"module":"naming"},"abilityTable":{"fuzzyWatch":true}}`)
-	stream.Expect(t, grpcv2.SetupAck)
+	slices.SortFunc(lines, func(a, b string) int { return strings.Compare(a[7:], b[7:]) })
+	client, openClient := dialNaming(t, s), dialNaming(t, open)
 	for _, kind := range grpcapi.RequestTypes() {
-		lines = append(lines, letThrough(visitors, func(c visitor) bool { return allowedGRPC(t, client, c, kind) })+" gRPC "+kind)
+		letters := letThrough(visitors, func(c visitor) bool { return allowedGRPC(t, client, c, kind) }) +
+			letThrough(anonymous, func(c visitor) bool { return allowedGRPC(t, openClient, c, kind) })
+		lines = append(lines, letters+" gRPC "+kind)
 	}
 	compareAccess(t, lines)
+}
+
+// dialNaming returns a client whose connection is set up.
+func dialNaming(t *testing.T, s *servertest.Server) *grpctest.Client {
+	client := grpctest.Dial(t, s.Addr())
+	stream := client.Open(t)
+	stream.Say(t, grpcv2.ConnectionSetup,
+		`{"clientVersion":"Nacos-Java-Client:v3.0.3","labels":{"module":"naming","AppName":"billing"},"abilityTable":{"fuzzyWatch":true}}`)
+	stream.Expect(t, grpcv2.SetupAck)
+	return client
 }
 
 // letThrough returns the letters of the visitors that are allowed, with - for the others.
@@ -168,23 +182,24 @@ func compareAccess(t *testing.T, lines []string) {
 	if err != nil && !*update {
 		t.Fatal(err)
 	}
-	reasons := map[string]string{} // by line
+	reasons := map[string]string{} // by request
 	var listed []string
 	for line := range strings.Lines(string(reviewed)) {
 		line, reason, _ := strings.Cut(strings.TrimSpace(line), "  # ")
 		if line != "" && line[0] != '#' {
 			listed = append(listed, line)
-			reasons[line] = reason
+			_, request, _ := strings.Cut(line, " ")
+			reasons[request] = reason
 		}
 	}
 	var file bytes.Buffer
 	file.WriteString(accessHead)
 	for _, line := range lines {
-		if letters := line[:5]; !slices.Contains([]string{"arwoA", "-rw-A", "--w-A", "----A", "-rwoA"}, letters) {
+		if letters := line[:5]; !slices.Contains([]string{"arwoA", "-rw-A", "--w-A", "----A", "-rwoA"}, letters) || letters == "arwoA" && line[5] != 'n' {
 			t.Errorf("%s: these permissions are inconsistent", line)
 		}
 		fmt.Fprint(&file, line)
-		switch reason := reasons[line]; {
+		switch reason := reasons[line[7:]]; {
 		case reason != "":
 			fmt.Fprintf(&file, "  # %s", reason)
 		case line[0] == 'a':

@@ -58,6 +58,14 @@ func (s *Server) newAccounts(d domains, log *state.Log, members *cluster.Members
 	return a, nil
 }
 
+// ensureAnonymous creates the user of clients without a login at the first start with that setting, and logs what is open.
+func (s *Server) ensureAnonymous(ctx context.Context, accounts *auth.Accounts, isMember bool) error {
+	if !s.cfg.Auth.allowsAnonymous() {
+		return nil
+	}
+	return accounts.EnsureAnonymous(ctx, s.logger, isMember)
+}
+
 // ensureAdmin creates or resets the first administrator, if authentication is on.
 func (s *Server) ensureAdmin(ctx context.Context, accounts *auth.Accounts, dir *datadir.Dir) error {
 	if !s.cfg.Auth.Enabled {

@@ -14,7 +14,7 @@ import (
 
 // AuthConfig configures authentication and the first administrator.
 type AuthConfig struct {
-	// Enabled requires every client to log in. The command line sets it from --auth and the
+	// Enabled requires every client to log in, except as Guard.Anonymous allows. The command line sets it from --auth and the
 	// addresses; a program that embeds the server sets it itself.
 	Enabled bool `config:"-"`
 	// AdminPassword is the password of the first administrator. When it and
@@ -56,9 +56,12 @@ func WithAdminPassword(f func(user, password string)) Option {
 	return func(s *Server) { s.showPassword = f }
 }
 
+func (c AuthConfig) allowsAnonymous() bool { return c.Enabled && c.Guard.Anonymous }
+
 // guardConfig returns the settings of the guard, with the key of Nacos.
 func (c AuthConfig) guardConfig() (cfg auth.Config, err error) {
 	cfg = c.Guard
+	cfg.Anonymous = c.allowsAnonymous()
 	if c.NacosKeyFile == "" && c.NacosKeyUntil == "" {
 		return cfg, nil
 	}

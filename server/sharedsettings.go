@@ -48,6 +48,9 @@ func (c Config) sharedSettings() map[string]string {
 	for field, value := range fieldsIn(reflect.ValueOf(c), scopeCluster) {
 		settings[field.Tag.Get("config")] = settingText(field, value)
 	}
+	if c.Auth.Enabled { // a member without authentication has a problem of its own
+		settings["auth"] = map[bool]string{true: "anonymous", false: "on"}[c.Auth.Guard.Anonymous]
+	}
 	for i, name := range c.Notify.TargetNames() {
 		settings["the filter of the target "+name] = filterText(c.Notify.Targets[i])
 	}

@@ -24,6 +24,7 @@ func (s *Server) addSiteLinks(below *alerting) (*siteLinks, error) {
 	deps := sites.Deps{
 		State: c.siteState, Log: c.taskLog(), Configs: c.configs, Client: client, Members: c.others(),
 		InheritGeneration: c.core.InheritGeneration, Verdicts: c.problems.KnownVerdicts, Now: c.clusterTime, Logger: s.logger,
+		DescribeAccess: func() []string { return c.users.guard.DescribePromotion() },
 	}
 	c.siteSource = fallback.NewSource(c.inForce.siteName, c.core)
 	if len(s.cfg.Sites.Fallback) > 0 {

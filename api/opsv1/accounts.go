@@ -31,6 +31,8 @@ type Self struct {
 	Source string `json:"source,omitempty"`
 	// Auth reports whether the server requires a login.
 	Auth bool `json:"auth"`
+	// Anonymous is true if SDKs may nevertheless make some calls without one; see [Anonymous].
+	Anonymous bool `json:"anonymous,omitempty"`
 	// Namespaces are the namespaces in the user's permissions; * stands for any characters.
 	// Administrators may access all namespaces.
 	Namespaces []string `json:"namespaces,omitempty"`

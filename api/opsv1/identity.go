@@ -9,6 +9,8 @@ type LoginMethods struct {
 	OIDC string `json:"oidc,omitempty"`
 	// LDAP is true if the passwords of a directory are accepted.
 	LDAP bool `json:"ldap"`
+	// Anonymous is as in [Self].
+	Anonymous bool `json:"anonymous,omitempty"`
 }
 
 // DeviceLogin is the answer of POST /rollcall/v1/oidc/device.

@@ -203,6 +203,11 @@ var sections = []struct {
 		{id: "listPermissions", route: "GET /permissions", summary: "List permissions", answer: "Permissions"},
 		{id: "addPermission", route: "POST /permissions", summary: "Give a permission to a role", params: "role! resource! action!", answer: "Done"},
 		{id: "deletePermission", route: "DELETE /permissions", summary: "Take a permission from a role", params: "role! resource! action!", answer: "Revoked"},
+		{id: "listAnonymous", route: "GET /anonymous", summary: "List what is open without a login, and the clients that use it", answer: "Anonymous"},
+		{
+			id: "closeAnonymous", route: "POST /anonymous/close", summary: "Require a login in one namespace, or in all",
+			params: "namespace.anonymous all.anonymous force.anonymous dryRun", answer: "AnonymousClosing",
+		},
 		{id: "listAccessKeys", route: "GET /access-keys", summary: "List access keys", answer: "AccessKeys"},
 		{id: "createAccessKey", route: "POST /access-keys", summary: "Create an access key. Only this answer has its secret", params: "user! region", answer: "AccessKey"},
 		{id: "deleteAccessKey", route: "DELETE /access-keys/{id}", summary: "Delete an access key", params: "id", answer: "Revoked"},
@@ -380,6 +385,10 @@ var parameters = map[string][2]string{
 	"looping":            {"boolean", "Only listeners that fetch the same version again and again."},
 	"names":              {"string", "Up to 10,000 configurations as GROUP/DATAID, separated by commas."},
 	"policy":             {"abort|skip|overwrite", "If a key exists: refuse the whole archive (the default), keep the key, or update it."},
+
+	"namespace.anonymous": {"string", "The ID of the namespace to close. Give this or all."},
+	"all.anonymous":       {"boolean", "Close every namespace."},
+	"force.anonymous":     {"boolean", "Close although clients without credentials exist, or may be unknown."},
 
 	"force.promote": {"boolean", "Promote the site although it may lack changes of a primary that works."},
 	"epoch":         {"string", "The epoch of the primary, from the answer without this parameter."},

@@ -116,6 +116,8 @@ type SitePlan struct {
 	TotalRevoked int `json:"totalRevoked,omitempty"`
 	// Own describes the configurations that only this site has. Only a promotion sets it.
 	Own *SiteOwn `json:"own,omitempty"`
+	// Access says what a promotion means for clients without a login.
+	Access []string `json:"access,omitempty"`
 	// Refusal says why a promotion needs force. It is empty if it does not.
 	Refusal string `json:"refusal,omitempty"`
 	// Done is false for a dry run and for a refused promotion.

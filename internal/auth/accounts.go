@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -31,6 +32,8 @@ type Accounts struct {
 	mapped     []string // the roles of external users; see [New]
 
 	minPasswordLength int // see [Config]
+
+	closing sync.Mutex // serializes [Accounts.CloseAnonymous]
 }
 
 // NewAccounts returns the operations on a directory whose changes go through log.
@@ -216,6 +219,9 @@ func (a *Accounts) DropRole(ctx context.Context, cause command.Cause, role, user
 // AddPermission adds a permission to a role.
 func (a *Accounts) AddPermission(ctx context.Context, cause command.Cause, p Permission) error {
 	if err := checkText("resource", p.Resource, maxPattern); err != nil {
+		return err
+	}
+	if err := a.restoreAnonymousRole(ctx, cause, p); err != nil {
 		return err
 	}
 	if slices.Contains(a.mapped, p.Role) {

@@ -140,6 +140,8 @@ func (d *Directory) currentRights(id Identity) (rights *Rights, sessionsEnd int6
 		if m := d.tokenHashes[string(id.machine.Hash)]; m != nil {
 			return m.rights, 0
 		}
+	case byNothing:
+		valid = true
 	case byAccessKey:
 		valid = d.accessKeys[id.credential].User == id.Name
 	case byCertificate:

@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// Users returns the names of all users, sorted.
+// Users returns the names of all users, sorted. It leaves out [AnonymousUser], which is no account that anybody has made or can change.
 func (d *Directory) Users() []string {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	return slices.Sorted(maps.Keys(d.users))
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.users)), func(name string) bool { return name == AnonymousUser })
 }
 
 // RoleMember says that a user has a role.

@@ -72,6 +72,9 @@ type Error struct {
 	Text       string
 	TextCode   phrase.Code   // empty if the text has no code
 	RetryAfter time.Duration // for Throttled
+	// Advice says why the request needs a login although the server admits anonymous clients. It is empty otherwise.
+	// Front-ends add it to the texts of Nacos.
+	Advice string
 
 	namespace  string // of the resource, for a missing permission
 	unknownKey bool   // see [errUnknownKey]

@@ -26,6 +26,9 @@ type Config struct {
 	// NacosKeyUntil.
 	NacosKey      string    `config:"-"`
 	NacosKeyUntil time.Time `config:"-"`
+	// Anonymous lets the calls of SDKs that have no credentials use the permissions of the role ROLE_ANONYMOUS.
+	// It has no effect while authentication is off.
+	Anonymous bool `config:"-"`
 }
 
 // DefaultConfig returns the default settings. Sessions last five hours, as in Nacos.
@@ -43,7 +46,10 @@ func (c Config) Validate() error {
 	return errors.Join(faults...)
 }
 
-const cachedTokens = 20_000 // a token takes about 300 bytes
+const (
+	cachedTokens        = 20_000 // a token takes about 300 bytes
+	cachedForeignTokens = 2000   // anybody can send them, with up to maxToken bytes
+)
 
 // MachinePrefix begins every machine token. It distinguishes them from session tokens, and lets
 // secret scanners find leaked ones.
@@ -67,6 +73,8 @@ type Credentials struct {
 	Service string
 	// Address is the address of the client. Failed logins are counted for it.
 	Address netip.Addr
+	// IsSDKCall is true for the kinds of request that may be anonymous; see [Config.Anonymous]. Those of a browser never are.
+	IsSDKCall, IsBrowser bool
 }
 
 // Identity is a verified caller.
@@ -91,6 +99,7 @@ const (
 	byAccessKey
 	byCertificate
 	byNacosToken
+	byNothing // see [AnonymousUser]
 )
 
 // Guard verifies credentials and checks permissions. It starts no goroutine.
@@ -107,6 +116,8 @@ type Guard struct {
 
 	nacos  *nacosTokens
 	tokens *cache[session]
+	// foreignTokens has the tokens of anonymous clients, with the time of their last check.
+	foreignTokens *cache[time.Time]
 	// Sets of results of [Guard.fingerprint]: one for passwords, and one for the addresses from which a
 	// password has worked.
 	rightPasswords, wrongPasswords, familiar *cache[struct{}]
@@ -136,8 +147,8 @@ func NewGuard(cfg Config, dir *Directory, now func() time.Time) *Guard {
 		cfg: cfg, dir: dir, now: now, parser: newParser(),
 		tokens: newCache[session](cachedTokens), nacos: newNacosTokens(cfg.NacosKey, cfg.NacosKeyUntil),
 		rightPasswords: newCache[struct{}](cachedPasswords), wrongPasswords: newCache[struct{}](cachedPasswords),
-		familiar: newCache[struct{}](familiarAddresses),
-		waiting:  make(chan struct{}, hashings+hashQueue), hashing: make(chan struct{}, hashings),
+		familiar: newCache[struct{}](familiarAddresses), foreignTokens: newCache[time.Time](cachedForeignTokens),
+		waiting: make(chan struct{}, hashings+hashQueue), hashing: make(chan struct{}, hashings),
 	}
 	rand.Read(g.key[:])
 	return g
@@ -238,11 +249,14 @@ func missingPermission(id Identity, r Resource, action Action) *Error {
 		return Refuse(Forbidden, phrase.New("nacos-token-not-administrator", "a Nacos token does not allow administration: log in to Rollcall",
 			"Nacos 令牌不能用于管理操作，请登录 Rollcall。"))
 	}
-	if r.Kind == KindAdmin {
+	if r.Kind == KindAdmin && id.method != byNothing {
 		return Refuse(Forbidden, phrase.New("not-administrator", "user %{user}q is not an administrator", "{user} 不是管理员。", id.Name))
 	}
 	refusal := Refuse(Forbidden, phrase.New("no-permission", "user %{user}q has no permission %{action}q on %{resource}s",
 		"{user} 没有 {resource} 的 {action} 权限。", id.Name, action, r))
+	if id.method == byNothing {
+		refusal = loginNeeded(r, action)
+	}
 	refusal.namespace = fmt.Sprintf("%.*s", maxText, r.Namespace) // a bounded copy of a request's text
 	return refusal
 }

@@ -119,7 +119,8 @@ func (a *Accounts) revoking(ctx context.Context, cause command.Cause, c Command)
 
 // KeepRevoked must be called after a backup was restored. It revokes again the credentials of the
 // backup that were revoked since, and returns a sentence about each. Users who were deleted since
-// come back with their passwords, because that is a reason to restore.
+// come back with their passwords, because that is a reason to restore. Further sentences say what the
+// restore has changed for clients without a login.
 func (a *Accounts) KeepRevoked(ctx context.Context, cause command.Cause) (notes []string, err error) {
 	before := a.takeReplaced()
 	restored := a.document()
@@ -130,7 +131,11 @@ func (a *Accounts) KeepRevoked(ctx context.Context, cause command.Cause) (notes 
 	if err != nil {
 		return notes, err
 	}
-	return notes, a.keepLogouts(ctx, cause, before.Logouts, restored.Logouts)
+	if err := a.keepLogouts(ctx, cause, before.Logouts, restored.Logouts); err != nil {
+		return notes, err
+	}
+	open, err := a.keepAnonymous(ctx, cause, before, restored)
+	return append(notes, open...), err
 }
 
 // revokeAgain is the part of [Accounts.KeepRevoked] for the credentials that have fingerprints.

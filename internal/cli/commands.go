@@ -107,6 +107,7 @@ func commandGroups(serveCommand func(*Process) *cobra.Command) []commandGroup {
 			"permissions":  access.PermissionsCommand,
 			"tokens":       access.TokensCommand,
 			"keys":         access.KeysCommand,
+			"anonymous":    access.AnonymousCommand,
 			"certificates": access.CertificatesCommand,
 		}},
 		{"Save and move data", builders{

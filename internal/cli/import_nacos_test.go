@@ -58,7 +58,12 @@ func recordedNacos(t *testing.T, version string, fault func(http.ResponseWriter,
 			w.WriteHeader(http.StatusGone)
 			return
 		}
-		if r.URL.Path == namedGrayPath || strings.Contains(r.URL.Path, "/admin/ai/") || r.URL.Query().Get("groupName") == "mcp-server-versions" {
+		if strings.HasSuffix(r.URL.Path, "/ns/instance/list") { // the import asks whether clients log in
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		isOfOtherServer := r.URL.Path == "/health" || r.URL.Path == "/v3/admin/core/state"
+		if isOfOtherServer || r.URL.Path == namedGrayPath || strings.Contains(r.URL.Path, "/admin/ai/") || r.URL.Query().Get("groupName") == "mcp-server-versions" {
 			http.NotFound(w, r)
 			return
 		}
@@ -84,10 +89,10 @@ type importTarget struct {
 	from  string
 }
 
-func newImportTarget(t *testing.T, from string) *importTarget {
+func newImportTarget(t *testing.T, from string, options ...servertest.Option) *importTarget {
 	t.Helper()
 	const password = "the-first-password"
-	s := servertest.New(t, func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, password })
+	s := servertest.New(t, append(options, func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, password })...)
 	file := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(file, []byte(password), 0o600); err != nil {
 		t.Fatal(err)

@@ -258,3 +258,23 @@ func TestImportWarnsOfTargetWithoutLogin(t *testing.T) {
 	open := &importTarget{t: t, login: []string{"--server", servertest.New(t).Addr()}}
 	open.want(source.from+source.login[1]+" --skip accounts", exitOK, "requires a login, but")
 }
+
+func TestImportAdvisesAnonymous(t *testing.T) {
+	t.Parallel()
+	m := newMoveFromV3(t, func(*http.Request) (int, string) { return 0, "" })
+	m.target.want(m.target.from, exitOK, "start Rollcall with --auth=anonymous", "Sentinel's dashboard", "metadata-type=remote")
+}
+
+func TestImportOpensNothing(t *testing.T) {
+	t.Parallel()
+	source := newImportTarget(t, "")
+	source.want("roles add ROLE_ANONYMOUS nacos", exitOK)
+	source.want("permissions add ROLE_ANONYMOUS rw *:*:*", exitOK)
+	target := newAnonymousTarget(t, source.login[1])
+	target.want("anonymous close public --force", exitOK)
+	target.want("permissions add ROLE_ANONYMOUS r dev:*:*", exitOK)
+	target.want(target.from, exitFailed, "never imported", "have to log in, but those of", "left-over password")
+	if got := run(t, Process{}, append([]string{"permissions"}, target.login...)...); strings.Contains(got.stdout, "*:*:*") {
+		t.Errorf("the import has copied the role:\n%s", got.stdout)
+	}
+}

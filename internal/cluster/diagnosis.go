@@ -151,7 +151,8 @@ func (d *diagnosis) ownProblems(m *consensus.MemberStatus, lag uint64) (list []o
 		list = append(list, lagProblem(lag, c.answered.Sub(c.goalSet)))
 	}
 	if !s.Auth && d.any(func(other status) bool { return other.Auth }) {
-		list = append(list, authProblem())
+		mode, _ := d.usual(func(other status) (string, bool) { return cmp.Or(other.Compared["auth"], "on"), other.Auth })
+		list = append(list, authProblem(cmp.Or(mode, "on")))
 	}
 	if s.Damage != "" {
 		list = append(list, damageProblem(s.Damage))

@@ -163,11 +163,12 @@ func lagProblem(entries uint64, age time.Duration) opsv1.MemberProblem {
 		problem.Textf("Check the member's disk, load and network.", "请检查其磁盘、负载和网络。"))
 }
 
-func authProblem() opsv1.MemberProblem {
+// authProblem advises mode, which is the setting auth of the other members.
+func authProblem(mode string) opsv1.MemberProblem {
 	return memberProblem(opsv1.ProblemAuth,
 		problem.Textf("authentication is off on this member, but on for other members. Anyone who can reach this member can read and change the whole cluster's data",
 			"其他节点开启了鉴权，而该节点没有，因此任何能访问它的人都可以读取和修改整个集群的数据。"),
-		problem.Textf("Restart the member with --auth=on.", "请使用 --auth=on 重启该节点。"))
+		problem.Textf("Restart the member with --auth=%s.", "请使用 --auth=%s 重启该节点。", mode))
 }
 
 func damageProblem(damage string) opsv1.MemberProblem {

@@ -101,6 +101,9 @@ const (
 // also checks [catalog.Usage.Total]. The members compare only the size of the contents, so that a stored
 // log keeps its outcomes. Concurrent writes may therefore exceed that limit a little.
 func (s *Store) setLimits(w *catalog.Write, size int64) error {
+	if s.opts.AnonymousUser != "" && w.Author.User == s.opts.AnonymousUser {
+		return s.setAnonymousLimits(w)
+	}
 	w.Limits = catalog.Limits{Versions: s.cfg.HistoryVersions}
 	limits := catalog.Limits{Configs: s.cfg.MaxCount, Bytes: s.cfg.MaxTotal, Versions: s.cfg.HistoryVersions}
 	usage := s.catalog.Usage()
@@ -131,6 +134,25 @@ func (s *Store) setLimits(w *catalog.Write, size int64) error {
 		return command.Refuse(command.LimitExceeded, "", "",
 			"all configurations together would have %d bytes, and the limit is %d. The namespace %s uses %d bytes. Delete some configurations, or raise configs.max-total",
 			after.Total(), s.cfg.MaxTotal, own.Namespace, own.Total())
+	}
+	return nil
+}
+
+// setAnonymousLimits is [Store.setLimits] for a client without a login. Anybody can be that client, so it may fill only half
+// of the store. It starts no gray release, because one key could have any number of them, and so it stops none.
+func (s *Store) setAnonymousLimits(w *catalog.Write) error {
+	if slices.ContainsFunc(w.Changes, func(c catalog.Change) bool { return c.Gray != nil || c.GrayName != "" }) {
+		return command.Refuse(command.InvalidArgument, "", "", "changing a gray release needs a login")
+	}
+	w.Limits = catalog.Limits{Versions: s.cfg.HistoryVersions}
+	before, after, planned := s.catalog.PlanUsage(w)
+	w.Limits.Configs, w.Limits.Bytes = max(s.cfg.MaxCount/2, 1), max(s.cfg.MaxTotal/2, 1)
+	isTooMany := after.Configs > w.Limits.Configs && after.Configs > before.Configs
+	isTooLarge := after.Total() > w.Limits.Bytes && after.Total() > before.Total()
+	if planned && (isTooMany || isTooLarge) {
+		return command.Refuse(command.LimitExceeded, "", "",
+			"there would be %d configurations with %d bytes, and clients without a login may fill only half of configs.max-count and configs.max-total. "+
+				"Give the client a login, delete some configurations, or raise these limits", after.Configs, after.Total())
 	}
 	return nil
 }

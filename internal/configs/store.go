@@ -57,6 +57,8 @@ type Options struct {
 	// a few, and must not block.
 	// If it returns true, the user's next such read is reported again.
 	Fetched func(Fetch) (isMissing bool)
+	// AnonymousUser is the author of changes without a login. That author has lower limits.
+	AnonymousUser string
 	// Members and Cluster are nil on a standalone server.
 	Members members.Cluster
 	Cluster Cluster

@@ -105,24 +105,29 @@ func (s *Setup) addLogins(to *service, state State) {
 	if !state.RequiresLogin || state.LoginsConfigured {
 		return
 	}
-	password := []string{"ROLLCALL_ADMIN_PASSWORD: ${ADMIN_PASSWORD:?} # the password with which applications log in as " + state.Admin}
+	password := []string{"ROLLCALL_ADMIN_PASSWORD: ${ADMIN_PASSWORD:?} # the password of the user " + state.Admin}
 	if state.HasAdmin && (state.HasData || !s.isAnonymous()) { // the account outlasts the change
 		password = append(password, "ROLLCALL_RESET_ADMIN: 'true' # replaces the present password; remove it after one start")
 	}
-	open := []string{"ROLLCALL_AUTH: 'off' # everybody who can reach the server may read and change everything"}
+	open := []string{
+		"ROLLCALL_AUTH: anonymous # people log in; everybody who can reach the server may register, look up and read",
+		"# Programs that publish need a login or a further permission:",
+		"# for Sentinel's dashboard, run `rollcall permissions add ROLE_ANONYMOUS w '*:SENTINEL_GROUP:config/*'`",
+		"# for Dubbo's metadata-type=remote, run `rollcall permissions add ROLE_ANONYMOUS w '*:*:config/APPLICATION'`",
+	}
 	if state.NeedsConfigs {
 		open = slices.Insert(open, 0, "# Add the import first: an open, empty server makes Java clients delete their local copies.")
 	}
 	const accounts = "# Nacos's accounts are not imported. Create other users with `rollcall users add`."
 	switch {
 	case s.nacosWasOpen:
-		to.environment = slices.Concat(to.environment, open, alternative("# If your applications log in, use this instead:", password))
+		to.environment = slices.Concat(to.environment, password, open)
 	case s.nacosHadLogins:
 		to.environment = slices.Concat(to.environment, []string{accounts}, password)
 	default:
-		const choose = "# Choose between logins and an open server, because the variables do not say which Nacos had."
+		const choose = "# Choose whether applications log in, because the variables do not say whether they did with Nacos."
 		to.environment = slices.Concat(to.environment, []string{choose, accounts}, password,
-			alternative("# If Nacos was open, as Nacos 2 is by default, use this instead:", open))
+			alternative("# If Nacos was open, as Nacos 2 is by default, also add this:", open))
 	}
 }
 

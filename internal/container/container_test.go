@@ -112,21 +112,25 @@ func TestComposeLines(t *testing.T) {
 		state            container.State
 		want, has, lacks string
 	}{
-		"MySQL":             {anonymous + mysql + open, empty, "rollcall ./import IMPORT_CONFIGS AUTH", "fresh dump of", "secret"},
-		"Derby":             {named + open + "MYSQL_SERVICE_DB_NAME=nacos", empty, "./import IMPORT_CONFIGS AUTH", "fresh export", "nacos.sql"},
-		"PostgreSQL":        {named + open + "SPRING_DATASOURCE_PLATFORM=postgresql", empty, "./import IMPORT_CONFIGS AUTH", "fresh export", "nacos.sql"},
-		"Nacos 3":           {named + "NACOS_AUTH_TOKEN=secret", filled, "ADMIN_PASSWORD RESET_ADMIN", "# ROLLCALL_AUTH: 'off'", "secret"},
+		"MySQL": {anonymous + mysql + open, empty, "rollcall ./import IMPORT_CONFIGS ADMIN_PASSWORD AUTH", "fresh dump of", "secret"},
+		"Derby": {
+			named + open + "MYSQL_SERVICE_DB_NAME=nacos", empty, "./import IMPORT_CONFIGS ADMIN_PASSWORD RESET_ADMIN AUTH", "fresh export", "nacos.sql",
+		},
+		"PostgreSQL": {
+			named + open + "SPRING_DATASOURCE_PLATFORM=postgresql", empty, "./import IMPORT_CONFIGS ADMIN_PASSWORD RESET_ADMIN AUTH", "fresh export", "nacos.sql",
+		},
+		"Nacos 3":           {named + "NACOS_AUTH_TOKEN=secret", filled, "ADMIN_PASSWORD RESET_ADMIN", "# ROLLCALL_AUTH: anonymous", "secret"},
 		"logins unknown":    {named + "MODE=standalone", filled, "ADMIN_PASSWORD RESET_ADMIN", "Choose", "import first"},
 		"unknown and empty": {named + "MODE=standalone", empty, "./import IMPORT_CONFIGS ADMIN_PASSWORD RESET_ADMIN", "import first", "pod"},
 		"unusual value":     {named + "NACOS_AUTH_ENABLE=no", filled, "ADMIN_PASSWORD RESET_ADMIN", "Choose", "import first"},
-		"console":           {named + open, filled, "AUTH", "nothing listens on 8080", "Choose"},
+		"console":           {named + open, filled, "ADMIN_PASSWORD RESET_ADMIN AUTH", "nothing listens on 8080", "Choose"},
 		"only a mount":      {named + "/a:/home/nacos/logs", empty, "./import IMPORT_CONFIGS ADMIN_PASSWORD RESET_ADMIN", "fresh export", "\nvolumes:"},
 		"logins":            {anonymous + logins, empty, "rollcall ./import IMPORT_CONFIGS ADMIN_PASSWORD", "rollcall, ready", "ROLLCALL_AUTH"},
-		"no logins":         {named + `NACOS_AUTH_ENABLE="False"`, filled, "AUTH", "ROLLCALL_ADMIN_PASSWORD", "import"},
+		"no logins":         {named + `NACOS_AUTH_ENABLE="False"`, filled, "ADMIN_PASSWORD RESET_ADMIN AUTH", "Sentinel's dashboard", "import"},
 		"stored password":   {named + logins, filled, "ADMIN_PASSWORD RESET_ADMIN", "", "ROLLCALL_AUTH"},
-		"data":              {anonymous + mysql + open, filled, "./rollcall.backup rollcall RESTORE AUTH", "rollcall login", "import"},
+		"data":              {anonymous + mysql + open, filled, "./rollcall.backup rollcall RESTORE ADMIN_PASSWORD RESET_ADMIN AUTH", "rollcall login", "import"},
 		"open and empty":    {named + mysql, container.State{NeedsConfigs: true}, "./import IMPORT_CONFIGS", "", "log in"},
-		"Kubernetes":        {anonymous + mysql + pod + open, filled, "AUTH", "persistent volume at /var/lib/rollcall", "healthcheck"},
+		"Kubernetes":        {anonymous + mysql + pod + open, filled, "ADMIN_PASSWORD RESET_ADMIN AUTH", "persistent volume at /var/lib/rollcall", "healthcheck"},
 		"complete pod":      {mysql + pod, container.State{}, "", "", "\n"},
 		"cluster":           {anonymous + "NACOS_SERVERS=a", container.State{NacosClustered: true}, "rollcall", "ROLLCALL_JOIN", "import"},
 		"complete":          {named + mysql + logins, container.State{RequiresLogin: true, LoginsConfigured: true}, "", "", "\n"},

@@ -64,6 +64,9 @@ func (s *Site) Promote(ctx context.Context, user string, force, dryRun bool) (op
 		return opsv1.SitePlan{}, invalid("site %s is a primary already", s.Name())
 	}
 	plan := s.planPromotion(ctx, r)
+	if s.deps.DescribeAccess != nil {
+		plan.Access = s.deps.DescribeAccess()
+	}
 	if r.Role == follower {
 		plan.Own = s.ownConfigs(r)
 	}

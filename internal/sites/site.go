@@ -42,6 +42,8 @@ type Deps struct {
 	Fallback func() []opsv1.FallbackSite
 	// Verdicts returns the verdicts on the versions that have lost clients. It does no I/O, and may be nil.
 	Verdicts func() []opsv1.VersionVerdict
+	// DescribeAccess says what a promotion means for clients without a login. It may be nil.
+	DescribeAccess func() []string
 	// InheritGeneration gets the generation of the primary before a copy is stored. It may be nil.
 	InheritGeneration func(context.Context, registry.Generation) error
 	// Now returns the time of the cluster.

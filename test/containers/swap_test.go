@@ -84,8 +84,9 @@ func TestSwapByTheLog(t *testing.T) {
 			tooltest.Path(t, "mvn")
 			p.compose(nacosService + fmt.Sprint("      - NACOS_AUTH_ENABLE=", logins))
 			p.followLog(p.upUntilReady())
-			if logins {
-				p.choosePassword()
+			p.choosePassword()
+			if !logins { // the application has no credentials
+				p.env = p.env[:len(p.env)-1]
 			}
 			if _, err := p.try("mkdir -m 755 import; docker compose up --wait"); err == nil {
 				t.Fatal("the server has started without its dump")
@@ -111,9 +112,10 @@ func TestSwapByTheLogNeedsAChoice(t *testing.T) {
 	p.followLog(log)
 	p.write("import/nacos.sql", nacosDump)
 	if _, err := p.try("docker compose up --wait"); err == nil {
-		t.Fatal("the server has started without a choice between logins and an open server")
+		t.Fatal("the server has started without a password")
 	}
-	p.followLog(strings.NewReplacer("ROLLCALL_ADMIN_PASSWORD:", "#", "# ROLLCALL_AUTH:", "ROLLCALL_AUTH:").Replace(log))
+	p.followLog(strings.Replace(log, "# ROLLCALL_AUTH:", "ROLLCALL_AUTH:", 1))
+	p.choosePassword()
 	p.run("docker compose up --wait")
 	p.checkEditOutlastsDown()
 }
@@ -140,6 +142,7 @@ func TestSwapByTheLogAfterUse(t *testing.T) {
 
 func TestSwapByTheManual(t *testing.T) {
 	p := newProject(t)
+	p.choosePassword()
 	p.compose(block(t, "docs/importing.md", "services:"))
 	p.write("sql/nacos.sql", nacosDump)
 	p.upUntilReady()

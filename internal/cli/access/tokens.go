@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"os"
 	"runtime"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -91,11 +90,7 @@ func listTokens(ctx context.Context, c *remote.Client) error {
 			if t.Expires != 0 {
 				expires = time.UnixMilli(t.Expires).UTC().Format(time.RFC3339)
 			}
-			var may []string
-			for _, g := range t.Grants {
-				may = append(may, g.Action+" "+g.Resource)
-			}
-			table.Row(w, t.Name, expires, strings.Join(may, ", "))
+			table.Row(w, t.Name, expires, listGrants(t.Grants))
 		}
 	})
 }

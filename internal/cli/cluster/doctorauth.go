@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,16 +27,45 @@ func (d *doctor) checkAuthentication(ctx context.Context) finding {
 	refused, isRefused := errors.AsType[*remote.StatusError](err)
 	if isRefused && refused.Denied() || self.Auth { // a client certificate may have logged in
 		d.guarded = true
-		return fine("clients have to log in")
+		return d.checkAnonymous(ctx, &anybody)
 	}
 	if err != nil {
 		return unknown("%v", err)
 	}
 	if address := d.outside(ctx); address != "" {
-		return action("Start the server with --auth=on, or let it listen on loopback only.",
+		return action("Start the server with --auth=on, or with --auth=anonymous if your applications have no credentials. Or let it listen on loopback only.",
 			"authentication is off, and other machines can reach the server at %s", address)
 	}
 	return fine("authentication is off; only this machine can reach the server")
+}
+
+// checkAnonymous says what a server with logins leaves open. That is only a note, because teams may stay there.
+func (d *doctor) checkAnonymous(ctx context.Context, anybody *remote.Client) finding {
+	var methods opsv1.LoginMethods
+	if err := anybody.Get(ctx, "/login", nil, &methods); err != nil {
+		if refused, ok := errors.AsType[*remote.StatusError](err); !ok || refused.Status >= 500 && refused.Status != http.StatusNotImplemented {
+			return unknown("people have to log in, but it is unknown whether SDKs do: %v", err)
+		}
+	}
+	if !methods.Anonymous {
+		return fine("clients have to log in")
+	}
+	const advice = "`rollcall anonymous` lists the clients without a login, and `rollcall anonymous close` ends their access."
+	var list opsv1.Anonymous
+	if d.Login == nil || d.Get(ctx, "/anonymous", nil, &list) != nil { // only administrators see the permissions
+		return note(advice, "people have to log in, but anybody can make the calls of SDKs within the role %s", opsv1.AnonymousRole)
+	}
+	var open []string
+	for _, g := range list.Grants {
+		namespace, _, _ := strings.Cut(g.Resource, ":")
+		open = append(open, cmp.Or(namespace, remote.PublicNamespace))
+	}
+	slices.Sort(open)
+	where := "these namespaces: " + strings.Join(slices.Compact(open), ", ")
+	if slices.Contains(open, "*") {
+		where = "all namespaces"
+	}
+	return note(advice, "people have to log in, but anybody can make the calls of SDKs in %s", where)
 }
 
 // outside returns an address of the server that is not on loopback, or "".

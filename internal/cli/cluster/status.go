@@ -206,6 +206,10 @@ func describeLogin(self *opsv1.Self) string {
 	switch {
 	case !self.Auth:
 		return "not required"
+	case self.Anonymous:
+		withLogins := *self
+		withLogins.Anonymous = false
+		return describeLogin(&withLogins) + "; SDKs need none"
 	case self.Admin:
 		return self.User + ", administrator"
 	case len(self.Namespaces) == 0:

@@ -143,7 +143,7 @@ func runImport(ctx context.Context, c *remote.Client, f *importFlags) error {
 		return err
 	}
 	warnOfGeneration(ctx, source, c)
-	warnOfOpenTarget(ctx, source, to)
+	adviseOnLogins(ctx, source, to)
 	notes := report.Notes
 	if !f.verify {
 		notes = slices.Concat(notes, report.Unknown)

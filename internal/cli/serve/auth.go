@@ -10,7 +10,7 @@ import (
 // can be reached from other machines.
 func authEnabled(auth string, addresses []string) bool {
 	if auth != "" {
-		return auth == "on"
+		return auth != "off"
 	}
 	return !allLoopback(addresses)
 }

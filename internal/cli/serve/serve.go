@@ -189,6 +189,7 @@ func (s *serve) setAuth() {
 	addresses := s.running.Server.Addresses()
 	cfg := &s.running.Server.Auth
 	cfg.Enabled = authEnabled(s.running.Access.Auth, addresses)
+	cfg.Guard.Anonymous = s.running.Access.Auth == "anonymous"
 	cfg.AdminPassword = s.process.Getenv(adminPassword)
 }
 
@@ -258,7 +259,7 @@ func (s *serve) derived(key string) string {
 	switch key {
 	case "auth":
 		if authEnabled(s.running.Access.Auth, cfg.Addresses()) {
-			return "on"
+			return cmp.Or(s.running.Access.Auth, "on")
 		}
 		return "off"
 	case "grpc-listen":
@@ -321,7 +322,7 @@ func (s *serve) announce(addrs server.Addrs) {
 	}
 	auth := "off"
 	if s.running.Server.Auth.Enabled {
-		auth = "on"
+		auth = cmp.Or(s.running.Access.Auth, "on")
 	}
 	dir := s.running.Server.DataDir
 	schemes := s.schemes()

@@ -56,7 +56,7 @@ var nacosSettings = []nacosSetting{
 	{[]string{"NACOS_CONSOLE_PORT", "NACOS_CONSOLE_CONTEXTPATH", "nacos.console.port"}, "", "the console uses the HTTP port, which you set with {--listen}"},
 	{
 		[]string{"NACOS_AUTH_ENABLE", "nacos.core.auth.enabled"},
-		"auth", "set {auth} to on or off; by default it is on if other machines can reach the server",
+		"auth", "set {auth} to on, or to anonymous if applications have no credentials; by default it is on if other machines can reach the server",
 	},
 	{
 		[]string{"NACOS_AUTH_TOKEN_EXPIRE_SECONDS", "nacos.core.auth.plugin.nacos.token.expire.seconds", "nacos.core.auth.default.token.expire.seconds"},

@@ -53,6 +53,9 @@ The command requires --force in these cases:
 		if err := c.Show(plan, func(w io.Writer) { writePromotion(w, &plan, *force) }); err != nil {
 			return err
 		}
+		for _, text := range plan.Access {
+			fmt.Fprintln(c.Notes, "note: "+table.Printable(text))
+		}
 		if plan.Refusal != "" && !*force {
 			return fmt.Errorf("site %s was not promoted, because %s; to promote it anyway, add --force", plan.Site, table.Printable(plan.Refusal))
 		}

@@ -76,6 +76,8 @@ func TestConsole(t *testing.T) {
 		"callers and callees":       testCalls,
 		"login, expired in a form":  testLogin,
 		"logout in all tabs":        testLogout,
+		"clients without a login":   testAnonymous,
+		"page of another site":      testOtherSite,
 		"unconfirmed logout":        testUnconfirmedLogout,
 		"settings and namespaces":   testSettings,
 		"languages":                 testLanguages,

@@ -48,6 +48,8 @@ func (x *call) authorize() (allowed bool, err error) {
 	x.client.signers.note(x.caller)
 	if refusal != nil {
 		x.deny(refusal)
+	} else if need.Action != 0 {
+		x.noteAnonymous(need.Resource.Namespace)
 	}
 	return refusal == nil, nil
 }
@@ -55,9 +57,11 @@ func (x *call) authorize() (allowed bool, err error) {
 // access returns the credentials of a call and the permission that its route needs. It decodes the
 // body only if the credentials or the permission depend on the body.
 func (x *call) access() (auth.Credentials, auth.Access, error) {
-	c := auth.Credentials{Certificate: x.client.conn.Certificate(), Address: x.client.peer.Addr()}
+	c := auth.Credentials{Certificate: x.client.conn.Certificate(), Address: x.client.peer.Addr(), IsSDKCall: x.route.isSDKCall}
 	need := auth.Access{Action: x.route.action}
-	c.Token, _ = x.Header(tokenHeader)
+	if token, _ := x.Header(tokenHeader); !x.client.api.authorizer.IgnoresToken(token) {
+		c.Token = token
+	}
 	if c.Token != "" && need.Action == 0 {
 		return c, need, nil
 	}
@@ -83,6 +87,8 @@ func (x *call) require(action auth.Action, r auth.Resource) bool {
 	refusal := x.caller.Check(action, r)
 	if refusal != nil {
 		x.deny(refusal)
+	} else {
+		x.noteAnonymous(r.Namespace)
 	}
 	return refusal == nil
 }
@@ -98,8 +104,8 @@ func (x *call) readCredentials(c *auth.Credentials, t *grpcv2.Target) {
 		}
 		return t.Headers[name]
 	}
-	c.Token = header(tokenHeader)
-	if c.Token != "" {
+	if token := header(tokenHeader); token != "" && !x.client.api.authorizer.IgnoresToken(token) {
+		c.Token = token
 		return
 	}
 	if scheme, token, _ := strings.Cut(header("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
@@ -134,7 +140,7 @@ func (x *call) deny(refusal *auth.Error) {
 	if x.who.newer {
 		text = text3
 	}
-	x.refuse(grpcv2.CodeForbidden, text)
+	x.refuse(grpcv2.CodeForbidden, strings.TrimSpace(text+" "+refusal.Advice))
 }
 
 // recordRefusal tells operators of a refusal, and of what the call has asked for.

@@ -24,30 +24,31 @@ func (c *client) noteCaller(caller auth.Caller) {
 }
 
 // mayRead reports whether a subscription that caller has made may get pushes. Newer credentials
-// of the same user on this connection count, too.
+// of the same user on this connection count, too, and so does a later login of an anonymous client.
 func (c *client) mayRead(caller auth.Caller, r auth.Resource) bool {
 	if caller.May(auth.Read, r) {
 		return true
 	}
 	last := c.caller.Load()
-	return last != nil && last.Name() == caller.Name() && last.May(auth.Read, r)
+	return last != nil && (last.Name() == caller.Name() || caller.IsAnonymous()) && last.May(auth.Read, r)
 }
 
 // rightsOf returns the permissions that [client.mayRead] goes by, or nil if the credentials were
 // revoked.
 func (c *client) rightsOf(caller auth.Caller) *auth.Rights {
 	rights := caller.Rights()
-	if last := c.caller.Load(); rights == nil && last != nil && last.Name() == caller.Name() {
+	if last := c.caller.Load(); last != nil && (rights == nil && last.Name() == caller.Name() || caller.IsAnonymous()) {
 		return last.Rights()
 	}
 	return rights
 }
 
 // recheckAccess suspends and resumes subscriptions by the current permissions. It also records that open connections
-// still use their access keys.
+// still use their access keys, or still have no login.
 func (a *API) recheckAccess() {
 	for _, c := range a.snapshot() {
 		c.signers.renew()
+		c.renewAnonymous()
 		c.recheckListens()
 		if c.rightsAreUnchanged() {
 			continue

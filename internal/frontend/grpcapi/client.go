@@ -34,8 +34,9 @@ type client struct {
 	identity atomic.Pointer[identity]
 	setup    dueSetup
 	// caller is the sender of the last request with valid credentials; nil if there is none.
-	caller  atomic.Pointer[auth.Caller]
-	signers signers
+	caller      atomic.Pointer[auth.Caller]
+	signers     signers
+	anonymousIn anonymousIn
 	// shared is set when several clients use the connection.
 	shared atomic.Pointer[sharedConn]
 	warned atomic.Bool // whether clients that cannot be distinguished were logged

@@ -76,6 +76,7 @@ func (x *call) configQuery() error {
 	} else if err != nil {
 		return x.refuseConfig(&q.ConfigKey, err)
 	}
+	x.noteAnonymous(configResource(key).Namespace)
 	if !x.caller.May(auth.Read, configResource(key)) {
 		return x.queryForbidden(&q, key)
 	}
@@ -114,7 +115,7 @@ func (x *call) queryForbidden(q *grpcv2.ConfigRequest, key catalog.Key) error {
 	if err != nil {
 		return x.refuseConfig(&q.ConfigKey, err)
 	}
-	if !refuse {
+	if !refuse && !x.caller.IsStrangerIn(configResource(key).Namespace) {
 		x.configMissing(q.Tag)
 		return nil
 	}

@@ -15,7 +15,9 @@ func (x *call) permitted(l *configs.Listener, known []configs.Known) []configs.K
 	var forbidden []configs.Known
 	known = slices.DeleteFunc(known, func(h configs.Known) bool {
 		allowed := rights.Allow(auth.Read, configResource(h.Key))
-		if !allowed {
+		if allowed {
+			x.noteAnonymous(configResource(h.Key).Namespace)
+		} else {
 			forbidden = append(forbidden, h)
 		}
 		return !allowed

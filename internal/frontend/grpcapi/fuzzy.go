@@ -111,6 +111,7 @@ func (x *call) startFuzzy(watches *fuzzies, q *grpcv2.FuzzyWatchRequest) error {
 			"Param 'groupKeyPattern' is illegal, the param length should not exceed %d.", maxPattern)
 	}
 	f := &fuzzy{of: watches, client: x.client, pattern: parsePattern(strings.Clone(q.Pattern)), caller: x.caller}
+	x.noteAnonymous(f.pattern.namespace)
 	f.rights.Store(x.caller.Rights())
 	f.state.enlarge = watches.enlarge
 	f.state.batch = watches.batch

@@ -33,6 +33,8 @@ type route struct {
 	// anySize sends an answer even if it exceeds the default limit of the client's SDK. Users of
 	// large configurations raise that limit.
 	anySize bool
+	// isSDKCall marks a request of applications, which the server may allow without a login.
+	isSDKCall bool
 }
 
 // routes has every request type that is served. Other types are answered with an error.
@@ -40,51 +42,51 @@ var routes = []*route{
 	{request: grpcv2.HealthCheck, response: grpcv2.HealthCheckResponse, serve: (*call).health, refuse: grpcv2.AppendFailure},
 	{
 		request: grpcv2.InstanceType, response: grpcv2.InstanceResponse, serve: (*call).instance, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: auth.Write, blocks: instanceBlocks, mayRunLate: true,
+		isSDKCall: true, target: serviceTarget, action: auth.Write, blocks: instanceBlocks, mayRunLate: true,
 	},
 	{
 		request: grpcv2.BatchInstance, response: grpcv2.BatchInstanceResponse, serve: (*call).batch, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: auth.Write, blocks: inCluster, mayRunLate: true,
+		isSDKCall: true, target: serviceTarget, action: auth.Write, blocks: inCluster, mayRunLate: true,
 	},
 	{
 		request: grpcv2.PersistentInstance, response: grpcv2.InstanceResponse, serve: (*call).persistent, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: auth.Write, blocks: always,
+		isSDKCall: true, target: serviceTarget, action: auth.Write, blocks: always,
 	},
 	{
 		request: grpcv2.ServiceQuery, response: grpcv2.QueryServiceResponse, serve: (*call).query, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: auth.Read,
+		isSDKCall: true, target: serviceTarget, action: auth.Read,
 	},
 	{
 		request: grpcv2.SubscribeService, response: grpcv2.SubscribeServiceResponse, serve: (*call).subscribe, refuse: grpcv2.AppendFailure,
-		target: serviceTarget, action: auth.Read, mayRunLate: true,
+		isSDKCall: true, target: serviceTarget, action: auth.Read, mayRunLate: true,
 	},
 	{
 		request: grpcv2.ServiceList, response: grpcv2.ServiceListResponse, serve: (*call).list, refuse: grpcv2.AppendServicesRefused,
-		target: groupTarget, action: auth.Read,
+		isSDKCall: true, target: groupTarget, action: auth.Read,
 	},
 	{
 		request: grpcv2.FuzzyWatch, response: grpcv2.FuzzyWatchResponse, serve: (*call).fuzzyWatch, refuse: grpcv2.AppendFailure,
-		target: patternTarget, action: auth.Read,
+		isSDKCall: true, target: patternTarget, action: auth.Read,
 	},
 	{
 		request: grpcv2.ConfigQuery, response: grpcv2.ConfigQueryResponse, serve: (*call).configQuery, refuse: grpcv2.AppendConfigMissing,
-		target: loggedIn, blocks: readsWait, anySize: true,
+		isSDKCall: true, target: loggedIn, blocks: readsWait, anySize: true,
 	},
 	{
 		request: grpcv2.ConfigListen, response: grpcv2.ConfigListenResponse, serve: (*call).configListen, refuse: grpcv2.AppendListenRefused,
-		target: loggedIn, blocks: always, mayRunLate: true,
+		isSDKCall: true, target: loggedIn, blocks: always, mayRunLate: true,
 	},
 	{
 		request: grpcv2.ConfigPublish, response: grpcv2.ConfigPublishResponse, serve: (*call).configPublish, refuse: grpcv2.AppendFailure,
-		target: loggedIn, blocks: always,
+		isSDKCall: true, target: loggedIn, blocks: always,
 	},
 	{
 		request: grpcv2.ConfigRemove, response: grpcv2.ConfigRemoveResponse, serve: (*call).configRemove, refuse: grpcv2.AppendFailure,
-		target: loggedIn, blocks: always,
+		isSDKCall: true, target: loggedIn, blocks: always,
 	},
 	{
 		request: grpcv2.ConfigFuzzyWatch, response: grpcv2.ConfigFuzzyWatchResponse, serve: (*call).configFuzzyWatch, refuse: grpcv2.AppendFailure,
-		target: loggedIn, blocks: always,
+		isSDKCall: true, target: loggedIn, blocks: always,
 	},
 }
 

@@ -71,6 +71,8 @@ type Config struct {
 	Authorizer *auth.Authorizer
 	// KeyConnections returns the open gRPC connections by the access keys that they have signed with.
 	KeyConnections func() map[string][]naming.Connection
+	// AnonymousConnections returns those without a login, by the namespaces that they have used.
+	AnonymousConnections func() map[string][]naming.Connection
 	// LoggedOut returns the open gRPC connections that have lost the login of a user.
 	LoggedOut func(user string) []naming.Connection
 	// LinkedSites returns the names of the followers or of the primary; it may be nil.

@@ -41,24 +41,31 @@ func (in *Inspector) AddKeyUses(ctx context.Context, list *opsv1.AccessKeys) err
 	sites.Wait()
 	answers = append(answers, memberAnswer[keyUses]{answer: own})
 	list.Unanswered = missing
+	var members []map[string]opsv1.KeyUse
 	for _, member := range answers {
 		list.UsesKnownSince = max(list.UsesKnownSince, member.answer.Since)
+		members = append(members, member.answer.ByKey)
 	}
 	for i := range list.AccessKeys {
 		key := &list.AccessKeys[i]
-		key.Use = sumKeyUses(key.ID, answers)
+		key.Use = sumUses(key.ID, members)
 		doubts := in.doubtsAboutUse(key.ID, list)
 		key.Use.Notices = slices.Concat(key.Use.Notices, doubts, []opsv1.Notice{usesKnownSince(list.UsesKnownSince)})
-		switch {
-		case len(key.Use.Clients) > 0:
-			key.Use.State = opsv1.KeyInUse
-		case len(doubts) > 0:
-			key.Use.State = opsv1.KeyUseUnknown
-		default:
-			key.Use.State = opsv1.KeyUnused
-		}
+		key.Use.State = stateOfUse(key.Use, len(doubts) == 0)
 	}
 	return nil
+}
+
+// stateOfUse returns [opsv1.KeyUse.State]. isComplete is false if there may be further clients.
+func stateOfUse(use *opsv1.KeyUse, isComplete bool) string {
+	switch {
+	case len(use.Clients) > 0:
+		return opsv1.KeyInUse
+	case isComplete:
+		return opsv1.KeyUnused
+	default:
+		return opsv1.KeyUseUnknown
+	}
 }
 
 func usesKnownSince(since int64) opsv1.Notice {
@@ -67,16 +74,22 @@ func usesKnownSince(since int64) opsv1.Notice {
 		"只知道 {moment}（最近一次有节点启动）之后、本站点运行中节点上的使用情况。此后没有运行过的定时任务不会显示。", noticeTime(since)))
 }
 
-// doubtsAboutUse returns why a key may have running clients that no member has named.
-func (in *Inspector) doubtsAboutUse(key string, list *opsv1.AccessKeys) (doubts []opsv1.Notice) {
-	if !in.cfg.Authorizer.KnowsClients(key, time.UnixMilli(list.UsesKnownSince)) {
+// doubtsAboutMembers returns why members may have running clients that they have not named.
+func doubtsAboutMembers(isYoung bool, missing []opsv1.Unanswered) (doubts []opsv1.Notice) {
+	if isYoung {
 		doubts = append(doubts, wireWarning(phrase.New("key-uses-young", "a server started less than two minutes ago, and may not have seen all clients yet",
 			"有节点启动不足两分钟，可能还没有见到所有客户端。")))
 	}
-	for _, member := range list.Unanswered {
+	for _, member := range missing {
 		doubts = append(doubts, wireWarning(phrase.New("key-uses-unanswered", "the clients of member %{member}s are unknown, because %s",
 			"节点 {member} 没有响应，其客户端未知。", cmp.Or(member.Server, member.ID), member.Problem)))
 	}
+	return doubts
+}
+
+// doubtsAboutUse returns why a key may have running clients that no member has named.
+func (in *Inspector) doubtsAboutUse(key string, list *opsv1.AccessKeys) []opsv1.Notice {
+	doubts := doubtsAboutMembers(!in.cfg.Authorizer.KnowsClients(key, time.UnixMilli(list.UsesKnownSince)), list.Unanswered)
 	for _, site := range list.UnknownSites {
 		doubts = append(doubts, wireWarning(phrase.New("key-uses-at-site", "the clients at the follower site %{site}s are unknown here; run `rollcall keys` there",
 			"这里看不到跟随站点 {site} 的客户端，请在该站点运行 `rollcall keys`。", site)))
@@ -84,11 +97,11 @@ func (in *Inspector) doubtsAboutUse(key string, list *opsv1.AccessKeys) (doubts 
 	return doubts
 }
 
-// sumKeyUses merges what the members know about a key.
-func sumKeyUses(key string, answers []memberAnswer[keyUses]) *opsv1.KeyUse {
+// sumUses merges what the members know about a key or a namespace.
+func sumUses(key string, members []map[string]opsv1.KeyUse) *opsv1.KeyUse {
 	sum := &opsv1.KeyUse{}
-	for _, member := range answers {
-		use := member.answer.ByKey[key]
+	for _, uses := range members {
+		use := uses[key]
 		sum.Last = max(sum.Last, use.Last)
 		sum.Clients = append(sum.Clients, use.Clients...)
 		sum.MoreClients = sum.MoreClients || use.MoreClients
@@ -128,7 +141,12 @@ func (in *Inspector) ownKeyUses() (keyUses, error) {
 	}
 	connections := in.cfg.KeyConnections()
 	uses, since := in.cfg.Authorizer.KeyUses()
-	own := keyUses{Since: since.UnixMilli(), ByKey: map[string]opsv1.KeyUse{}}
+	return keyUses{Since: since.UnixMilli(), ByKey: in.describeUses(uses, connections)}, nil
+}
+
+// describeUses names the HTTP and gRPC clients of each key or namespace.
+func (in *Inspector) describeUses(uses map[string]auth.KeyUse, connections map[string][]naming.Connection) map[string]opsv1.KeyUse {
+	described := map[string]opsv1.KeyUse{}
 	room := maxCountedClients
 	for key, use := range uses {
 		out := opsv1.KeyUse{Last: use.Last.UnixMilli(), MoreClients: len(use.Clients) == auth.MaxKeyClients}
@@ -142,9 +160,9 @@ func (in *Inspector) ownKeyUses() (keyUses, error) {
 		}
 		mergeKeyClients(&out, max(room, maxKeyClients))
 		room -= len(out.Clients)
-		own.ByKey[key] = out
+		described[key] = out
 	}
-	return own, nil
+	return described
 }
 
 func (in *Inspector) keyClientOf(conn *naming.Connection) opsv1.KeyClient {

@@ -29,20 +29,21 @@ const maxAnswer = 4 << 20
 type question struct {
 	Reader *reader `json:"reader,omitempty"`
 
-	History     *pageQuestion         `json:"history,omitempty"`
-	Pushes      *pageQuestion         `json:"pushes,omitempty"`
-	Problems    *review.Query         `json:"problems,omitempty"`
-	Explain     *serviceQuestion      `json:"explain,omitempty"`
-	Subscribers *serviceQuestion      `json:"subscribers,omitempty"`
-	Instances   *serviceQuestion      `json:"instances,omitempty"`
-	Counts      []registry.ServiceKey `json:"counts,omitempty"`
-	ClientIDs   *naming.ClientFilter  `json:"clientIDs,omitempty"`
-	Clients     []string              `json:"clients,omitempty"`
-	Calls       bool                  `json:"calls,omitempty"`
-	Overview    bool                  `json:"overview,omitempty"`
-	KeyUses     bool                  `json:"keyUses,omitempty"`
-	LoggedOut   *string               `json:"loggedOut,omitempty"`
-	Client      *clientQuestion       `json:"client,omitempty"`
+	History       *pageQuestion         `json:"history,omitempty"`
+	Pushes        *pageQuestion         `json:"pushes,omitempty"`
+	Problems      *review.Query         `json:"problems,omitempty"`
+	Explain       *serviceQuestion      `json:"explain,omitempty"`
+	Subscribers   *serviceQuestion      `json:"subscribers,omitempty"`
+	Instances     *serviceQuestion      `json:"instances,omitempty"`
+	Counts        []registry.ServiceKey `json:"counts,omitempty"`
+	ClientIDs     *naming.ClientFilter  `json:"clientIDs,omitempty"`
+	Clients       []string              `json:"clients,omitempty"`
+	Calls         bool                  `json:"calls,omitempty"`
+	Overview      bool                  `json:"overview,omitempty"`
+	KeyUses       bool                  `json:"keyUses,omitempty"`
+	AnonymousUses bool                  `json:"anonymousUses,omitempty"`
+	LoggedOut     *string               `json:"loggedOut,omitempty"`
+	Client        *clientQuestion       `json:"client,omitempty"`
 
 	ApplicationCalls bool `json:"applicationCalls,omitempty"`
 	// SubscribersOf asks for the calls, and for the applications that subscribe to each of these services.
@@ -183,6 +184,8 @@ func (in *Inspector) answer(ctx context.Context, q *question) (any, error) {
 			return nil, err
 		}
 		return in.ownLoggedOut(*q.LoggedOut)
+	case q.AnonymousUses:
+		return in.ownAnonymousUses()
 	case q.KeyUses:
 		return in.ownKeyUses()
 	case q.Client != nil:

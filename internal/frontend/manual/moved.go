@@ -35,6 +35,7 @@ func formerAnchors() map[place][]string {
 		{"operations.md", "upgrade"}:                                  {"skip-a-release", "跨版本升级", "go-back", "回退"},
 		{"performance.md", "a-fleet-beside-nacos-and-r-nacos"}:        {"a-fleet-beside-r-nacos"},
 		{"problems.md", "how-problems-are-judged"}:                    {"versions", "版本", "the-way-back", "回滚到哪个版本"},
+		{"security-reference.md", "anonymous-clients"}:                {"turn-it-on-for-a-server-in-use", "为运行中的服务端开启鉴权"},
 		{"troubleshooting.md", "a-change-is-fetched-but-not-applied"}: {"配置已拉取但没有生效"},
 		{"upgrade.md", "go-back"}:                                     {"if-you-must-go-back", "如果需要回退"},
 	}

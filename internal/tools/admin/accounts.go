@@ -182,3 +182,21 @@ func (s *Server) AddRole(ctx context.Context, r Role) error {
 func (s *Server) AddPermission(ctx context.Context, p opsv1.Permission) error {
 	return s.submit(ctx, http.MethodPost, operatorAPI+"/permissions", values("role", p.Role, "resource", p.Resource, "action", p.Action))
 }
+
+// ClientsLogIn reports whether the server refuses an SDK without credentials. s must have no login. The call that it
+// tries is that of applications, because Nacos 3 guards its admin API also while they need none.
+func (s *Server) ClientsLogIn(ctx context.Context) (bool, error) {
+	const probe = "rollcall-import-check"
+	path, query := "/nacos/v1/ns/instance/list", values("serviceName", probe)
+	if d, _ := s.dialect(ctx); d == nacos3 {
+		path = "/nacos/v3/client/ns/instance/list"
+	}
+	err := s.get(ctx, path, query, nil)
+	if Denied(err) {
+		return true, nil
+	}
+	if absent(err) {
+		err = nil
+	}
+	return false, err
+}

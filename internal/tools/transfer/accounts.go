@@ -49,7 +49,13 @@ func (r *run) accounts(ctx context.Context, namespaces []string) error {
 	if err != nil {
 		return err
 	}
-	theirs = withoutOrphans(theirs, ours)
+	for _, p := range theirs.Permissions {
+		if p.Role == opsv1.AnonymousRole {
+			r.leaveOut(KindPermission, permissionName(p), "Rollcall gives the permissions of this role to clients without a login, so they are never imported")
+		}
+	}
+	ours = withoutAnonymous(ours)
+	theirs = withoutOrphans(withoutAnonymous(theirs), ours)
 	leftOut, err := r.users(ctx, theirs.Users, ours.Users)
 	if err != nil {
 		return err
@@ -59,6 +65,14 @@ func (r *run) accounts(ctx context.Context, namespaces []string) error {
 		return err
 	}
 	return r.permissions(ctx, namespaces, theirs.Permissions, ours.Permissions, leftOutRoles)
+}
+
+// withoutAnonymous removes the built-in user and role of clients without a login. Members of v1.2 list that user.
+func withoutAnonymous(a admin.Accounts) admin.Accounts {
+	a.Users = slices.DeleteFunc(a.Users, func(u admin.User) bool { return u.Name == opsv1.AnonymousUser })
+	a.Roles = slices.DeleteFunc(a.Roles, func(r admin.Role) bool { return r.Role == opsv1.AnonymousRole })
+	a.Permissions = slices.DeleteFunc(a.Permissions, func(p opsv1.Permission) bool { return p.Role == opsv1.AnonymousRole })
+	return a
 }
 
 // withoutOrphans removes what Nacos keeps of deleted users: their roles, and the permissions of roles

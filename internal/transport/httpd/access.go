@@ -1,6 +1,8 @@
 package httpd
 
 import (
+	"cmp"
+
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
@@ -114,7 +116,23 @@ func (x *Exchange) ask(need auth.Access) bool {
 		return false
 	}
 	x.caller = caller
+	if need.Action != 0 {
+		x.NoteAnonymous(need.Resource.Namespace)
+	}
 	return true
+}
+
+// NoteAnonymous records that the request uses a namespace, if it is anonymous. A handler of a route with [Route.SDK]
+// and [LoggedIn] must call it, so that administrators see the client before they close that namespace.
+func (x *Exchange) NoteAnonymous(namespace string) {
+	if x.caller.IsAnonymous() {
+		x.caller.NoteAnonymous(namespace, x.KeyClient())
+	}
+}
+
+// KeyClient returns the sender of the request, for the lists of clients that use a credential.
+func (x *Exchange) KeyClient() auth.KeyClient {
+	return auth.KeyClient{Address: x.Client(), App: cmp.Or(x.Header("Client-AppName"), x.Params().Optional("app", ""))}
 }
 
 // Require reports whether the caller has a further permission. If not, it answers and

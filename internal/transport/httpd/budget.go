@@ -176,7 +176,7 @@ func (x *Exchange) dropRequest() {
 // requests do without it.
 func (c *conn) BeginLargeWork() (client string) {
 	c.x.WatchClient()
-	if user := c.x.User(); user != "" {
+	if user := c.x.User(); user != "" && !c.x.caller.IsAnonymous() {
 		return "user " + user
 	}
 	return c.x.Client().String()

@@ -31,6 +31,8 @@ type Route struct {
 	// BasicAuth also accepts user and password in HTTP basic authentication. Other routes ignore
 	// that header, because a proxy before the server may use it.
 	BasicAuth bool
+	// SDK marks a call of applications, which the server may allow without a login. All other routes are closed to anonymous clients.
+	SDK bool
 	// Unconditional marks a change that is the same whatever is stored, such as a registration. A member
 	// of a cluster does not catch up with the others before it.
 	Unconditional bool
@@ -59,6 +61,12 @@ func Get(path string, resource Resource, h Handler) Route {
 // Change returns a route that needs the permission to write.
 func Change(method, path string, resource Resource, h Handler) Route {
 	return Route{Methods: []string{method}, Path: path, Resource: resource, Action: Write, Handler: h}
+}
+
+// SDK returns r with [Route.SDK] set.
+func SDK(r Route) Route {
+	r.SDK = true
+	return r
 }
 
 // Unconditional returns r with [Route.Unconditional] set.

@@ -33,6 +33,10 @@ type API struct {
 type Clients interface {
 	// AddKeyUses adds the uses to a list of access keys.
 	AddKeyUses(context.Context, *opsv1.AccessKeys) error
+	// AnonymousClients returns the clients without a login, with an entry for each of the namespaces.
+	AnonymousClients(ctx context.Context, namespaces []string) (opsv1.Anonymous, error)
+	// CreatedNamespaces returns the IDs of the namespaces that administrators have created.
+	CreatedNamespaces() []string
 	// DescribeLockout returns what a revocation has left open and whom it has cut off.
 	DescribeLockout(context.Context, auth.Remaining) []opsv1.Notice
 }
@@ -100,6 +104,12 @@ func (a nacosAPI) routes(user, role, permission, list string) []httpd.Route {
 // query, in the form, or one in each.
 func (a nacosAPI) login(x *httpd.Exchange) {
 	login, err := a.checkLogin(x, "http", a.guard.Login)
+	if refusal, ok := errors.AsType[*auth.Error](err); ok && refusal.IsFinal() && auth.IsForeign(err) && a.guard.AdmitsAnonymous() && !isBrowser(x) {
+		// Several SDKs do not start after a refused login.
+		x.SetHeader(reasonHeader, "unknown user or wrong password, so this token has only the permissions of "+auth.AnonymousRole)
+		values.AnonymousLogin(x)
+		return
+	}
 	if err != nil {
 		a.refuseLogin(x, err)
 		return

@@ -21,8 +21,7 @@ func Authorize(authorizer *auth.Authorizer) httpd.AuthorizeFunc {
 	return func(x *httpd.Exchange, need auth.Access) (auth.Caller, *httpd.Denial) {
 		caller, refusal := decide(authorizer, x, need)
 		if caller.AccessKey() != "" {
-			app := cmp.Or(x.Header("Client-AppName"), x.Params().Optional("app", ""))
-			caller.NoteKeyRequest(auth.KeyClient{Address: x.Client(), App: app})
+			caller.NoteKeyRequest(x.KeyClient())
 		}
 		if refusal == nil {
 			return caller, nil
@@ -42,12 +41,14 @@ func Authorize(authorizer *auth.Authorizer) httpd.AuthorizeFunc {
 			authorizer.NoteRefused(client, refusal)
 		}
 		if strings.HasSuffix(x.Route().Path, "/address/{action}") && x.PathValue("action") == "drain" {
-			authorizer.NoteRefusedDrain(credentials(x, need), refusal)
+			authorizer.NoteRefusedDrain(credentials(authorizer, x, need), refusal)
 		}
 		explain(x, refusal)
 		denial := &httpd.Denial{Status: refusalStatus(refusal), Reason: reasonText(x.Route().Path, refusal)}
 		if strings.HasPrefix(x.Route().Path, operatorAPI) { // other routes answer exactly as Nacos does
 			denial.Code = refusal.TextCode
+		} else if !strings.Contains(denial.Reason, refusal.Advice) {
+			denial.Reason += " " + refusal.Advice
 		}
 		return auth.Caller{}, denial
 	}
@@ -69,11 +70,13 @@ func repeatedResource(x *httpd.Exchange, need auth.Access) (resource auth.Resour
 
 // Identify returns the hook that finds the user of a request before its body has arrived.
 func Identify(authorizer *auth.Authorizer) func(*httpd.Exchange) (user string) {
-	return func(x *httpd.Exchange) string { return authorizer.Identify(credentials(x, auth.Access{})).Name() }
+	return func(x *httpd.Exchange) string {
+		return authorizer.Identify(credentials(authorizer, x, auth.Access{})).Name()
+	}
 }
 
 func decide(authorizer *auth.Authorizer, x *httpd.Exchange, need auth.Access) (auth.Caller, *auth.Error) {
-	c := credentials(x, need)
+	c := credentials(authorizer, x, need)
 	if x.Route().Resource == httpd.Public && need.Action == 0 {
 		return authorizer.Identify(c), nil
 	}
@@ -108,8 +111,9 @@ func explain(x *httpd.Exchange, refusal *auth.Error) {
 // credentials returns the credentials of a request. Nacos clients send a token in the query,
 // the form or a header, or a user and password, or a signature. Browsers send a cookie or a
 // certificate.
-func credentials(x *httpd.Exchange, need auth.Access) auth.Credentials {
-	c := auth.Credentials{Service: need.Resource.Name, Address: x.Client()}
+func credentials(authorizer *auth.Authorizer, x *httpd.Exchange, need auth.Access) auth.Credentials {
+	c := auth.Credentials{Service: need.Resource.Name, Address: x.Client(), IsSDKCall: x.Route().SDK}
+	c.IsBrowser = c.IsSDKCall && authorizer.AllowsAnonymous() && isBrowser(x)
 	if scheme, token, _ := strings.Cut(x.Header("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
 		c.Token = strings.TrimSpace(token)
 	}
@@ -123,6 +127,9 @@ func credentials(x *httpd.Exchange, need auth.Access) auth.Credentials {
 			return c
 		}
 		c.Token = sent
+	}
+	if authorizer.IgnoresToken(c.Token) {
+		c.Token = ""
 	}
 	if c.Token != "" {
 		return c

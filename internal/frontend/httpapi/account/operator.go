@@ -52,6 +52,9 @@ func (a *API) operatorRoutes() []httpd.Route {
 		change("POST", "/permissions", a.givePermission),
 		change("DELETE", "/permissions", a.takePermission),
 
+		get("/anonymous", opswire.Reply(a.log, a.listAnonymous)),
+		change("POST", "/anonymous/close", a.closeAnonymous),
+
 		get("/access-keys", opswire.Reply(a.log, a.listAccessKeys)),
 		change("POST", "/access-keys", a.newAccessKey),
 		change("DELETE", "/access-keys/{id}", a.removeAccessKey),
@@ -119,6 +122,7 @@ func (a *API) self(x *httpd.Exchange) {
 // selfOf returns the rights of a user.
 func (a *API) selfOf(name string) opsv1.Self {
 	self := opsv1.Self{User: name, Source: a.accounts.Source(name), Admin: a.accounts.IsAdmin(name), Auth: true, HidesCopies: true, KeepsCopies: true, NacosGeneration: a.generation()}
+	self.Anonymous = a.guard.AdmitsAnonymous()
 	roles := map[string]bool{}
 	for _, m := range a.accounts.Roles() {
 		roles[m.Role] = roles[m.Role] || m.User == name

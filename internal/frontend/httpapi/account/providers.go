@@ -33,7 +33,7 @@ func (a *API) providerRoutes() []httpd.Route {
 
 // loginMethods answers GET /rollcall/v1/login. It does not ask the providers.
 func (a *API) loginMethods(x *httpd.Exchange) {
-	methods := opsv1.LoginMethods{LDAP: a.providers.LDAP != nil}
+	methods := opsv1.LoginMethods{LDAP: a.providers.LDAP != nil, Anonymous: a.guard.AdmitsAnonymous()}
 	if a.providers.OIDC != nil {
 		// The browser must start at the host of the callback, which needs its cookie.
 		methods.OIDC = a.publicURL() + oidcStart

@@ -172,4 +172,10 @@ type noClients struct{}
 
 func (noClients) AddKeyUses(context.Context, *opsv1.AccessKeys) error { return nil }
 
+func (noClients) AnonymousClients(context.Context, []string) (opsv1.Anonymous, error) {
+	return opsv1.Anonymous{Complete: true}, nil
+}
+
+func (noClients) CreatedNamespaces() []string { return nil }
+
 func (noClients) DescribeLockout(context.Context, auth.Remaining) []opsv1.Notice { return nil }

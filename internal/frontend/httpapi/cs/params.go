@@ -149,6 +149,7 @@ func (c call) permit(action auth.Action, key catalog.Key) error {
 	if !c.x.Require(action, resource(key)) {
 		return errAnswered
 	}
+	c.x.NoteAnonymous(resource(key).Namespace)
 	return nil
 }
 

@@ -190,8 +190,13 @@ func (c call) resolveNulls(keys []configs.Known) (asSent map[catalog.Key]catalog
 func (c call) splitForbidden(keys []configs.Known, client *catalog.Client) (allowed, forbidden []configs.Known) {
 	rights := c.x.Caller().Rights()
 	reported := false
+	noted := ""
 	allowed = slices.DeleteFunc(keys, func(h configs.Known) bool {
-		if rights.Allow(auth.Read, resource(h.Key)) {
+		if r := resource(h.Key); rights.Allow(auth.Read, r) {
+			if r.Namespace != noted {
+				noted = r.Namespace
+				c.x.NoteAnonymous(noted)
+			}
 			return false
 		}
 		forbidden = append(forbidden, h)

@@ -30,12 +30,13 @@ func (c call) read() error {
 	if err != nil {
 		return err
 	}
+	c.x.NoteAnonymous(resource(key).Namespace)
 	if !c.x.Caller().May(auth.Read, resource(key)) {
 		refuse, err := c.Store.ReadForbidden(c.x.Context(), key, &client)
 		if err != nil {
 			return err
 		}
-		if !refuse {
+		if !refuse && !c.x.Caller().IsStrangerIn(resource(key).Namespace) {
 			return c.missing()
 		}
 		if err := c.permit(auth.Read, key); err != nil {

@@ -3,6 +3,7 @@ package cs
 import (
 	"slices"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -24,9 +25,9 @@ func (a *API) Routes() []httpd.Route {
 		routes{a, &admin}.admin(),
 		routes{a, &console}.console(),
 		[]httpd.Route{
-			routes{a, &v2}.route("GET", "/v2/cs/config", call.read),
+			httpd.SDK(routes{a, &v2}.route("GET", "/v2/cs/config", call.read)),
 			routes{a, &detail}.route("GET", "/v2/cs/config/searchDetail", call.search),
-			routes{a, &client}.route("GET", "/v3/client/cs/config", call.read),
+			httpd.SDK(routes{a, &client}.route("GET", "/v3/client/cs/config", call.read)),
 			// Nacos has no such calls, but the first release of Rollcall had these routes.
 			routes{a, &admin}.publish("/v3/client/cs/config", call.publish),
 			routes{a, &admin}.route("DELETE", "/v3/client/cs/config", call.remove),
@@ -46,10 +47,10 @@ func (r routes) v1() []httpd.Route {
 	poll.Refused = func(x *httpd.Exchange) { call{r.api, r.dialect, x}.noteRefusedPoll() }
 	return []httpd.Route{
 		httpd.Get("/v1/cs/health", httpd.Open, func(x *httpd.Exchange) { x.Text(200, "UP") }),
-		r.route("GET", "/v1/cs/configs", call.getV1),
-		r.upload("/v1/cs/configs", max(r.maxEncodedContent(), archive.MaxSize), call.postV1),
-		r.route("DELETE", "/v1/cs/configs", call.deleteV1),
-		poll,
+		httpd.SDK(r.route("GET", "/v1/cs/configs", call.getV1)),
+		httpd.SDK(r.upload("/v1/cs/configs", max(r.maxEncodedContent(), archive.MaxSize), call.postV1)),
+		httpd.SDK(r.route("DELETE", "/v1/cs/configs", call.deleteV1)),
+		httpd.SDK(poll),
 		r.route("GET", "/v1/cs/configs/listener", call.listenersOfKey),
 		r.route("GET", "/v1/cs/listener", call.listenersAtAddress),
 		r.route("GET", "/v1/cs/configs/catalog", call.attributes),
@@ -64,9 +65,10 @@ func (r routes) v1() []httpd.Route {
 
 // sinceV2 returns the routes that 2.x has, and both the admin and the console API of 3.x.
 func (r routes) sinceV2(root string) []httpd.Route {
+	publish, remove := r.publish(root+"/config", call.publish), r.route("DELETE", root+"/config", call.remove)
+	publish.SDK, remove.SDK = r.dialect.version == 2, r.dialect.version == 2
 	return []httpd.Route{
-		r.publish(root+"/config", call.publish),
-		r.route("DELETE", root+"/config", call.remove),
+		publish, remove,
 		r.route("GET", root+"/history/list", call.history),
 		r.route("GET", root+"/history", call.historyRow),
 		r.route("GET", root+"/history/previous", call.previous),
@@ -152,16 +154,24 @@ func (r routes) maxEncodedContent() int { return 3 * int(r.api.Store.Config().Ma
 
 // In v1, parameters select the call.
 
+// withLogin makes a call that is for people, although it shares its route with a call of SDKs.
+func (c call) withLogin(handle func(call) error) error {
+	if c.x.Caller().IsAnonymous() && !c.x.Require(auth.Read, auth.Resource{Kind: auth.KindAdmin}) {
+		return errAnswered
+	}
+	return handle(c)
+}
+
 func (c call) getV1() error {
 	switch {
 	case c.param("show") == "all":
-		return c.details()
+		return c.withLogin(call.details)
 	case c.param("search") == "accurate", c.param("search") == "blur":
-		return c.search()
+		return c.withLogin(call.search)
 	case c.param("beta") == "true":
-		return c.beta()
+		return c.withLogin(call.beta)
 	case c.param("export") == "true", c.param("exportV2") == "true":
-		return c.export()
+		return c.withLogin(call.export)
 	}
 	return c.read()
 }
@@ -169,9 +179,9 @@ func (c call) getV1() error {
 func (c call) postV1() error {
 	switch {
 	case c.param("import") == "true":
-		return c.importArchive()
+		return c.withLogin(call.importArchive)
 	case c.param("clone") == "true":
-		return c.clone()
+		return c.withLogin(call.clone)
 	}
 	return c.publish()
 }
@@ -179,9 +189,9 @@ func (c call) postV1() error {
 func (c call) deleteV1() error {
 	switch {
 	case c.param("delType") == "ids":
-		return c.deleteIDs()
+		return c.withLogin(call.deleteIDs)
 	case c.param("beta") == "true":
-		return c.stopBeta()
+		return c.withLogin(call.stopBeta)
 	}
 	return c.remove()
 }

@@ -98,7 +98,7 @@ func reviewedAccess(t *testing.T) map[string]string {
 			continue
 		}
 		for method := range strings.SplitSeq(fields[2], ",") {
-			reviewed[method+" "+fields[1]] = fields[0]
+			reviewed[method+" "+fields[1]] = fields[0][:len(fields[0])-1] // the last letter is for auth: anonymous
 		}
 	}
 	return reviewed

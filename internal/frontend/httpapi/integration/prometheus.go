@@ -21,6 +21,7 @@ func discoveryRoutes(a *API) []httpd.Route {
 		lists.AllInstances.Mark(httpd.Get("/prometheus/namespaceId/{namespace}/service/{service}", httpd.Naming, a.serviceTargets)),
 	)
 	for i := range routes {
+		routes[i].SDK = true
 		routes[i].BasicAuth = true // jobs of Prometheus that were written for Nacos have basic_auth
 	}
 	return routes

@@ -87,9 +87,9 @@ func (a *API) Routes() []httpd.Route {
 	return []httpd.Route{
 		httpd.Unconditional(serviceCall("regService", write, serviceName, a.regService)),
 		serviceCall("deRegService", write, serviceName, a.deRegService),
-		httpd.Unconditional(serviceCall("clientBeat", write, a.beatTarget, a.byVersion(a.clientBeat, a.shared.Beat))),
-		serviceCall("srvIPXT", read, a.lookupTarget, a.byVersion(a.srvIPXT, a.shared.List)),
-		lists.AllNames.Mark(serviceCall("allDomNames", read, registryTarget, a.allDomNames)),
+		httpd.SDK(httpd.Unconditional(serviceCall("clientBeat", write, a.beatTarget, a.byVersion(a.clientBeat, a.shared.Beat)))),
+		httpd.SDK(serviceCall("srvIPXT", read, a.lookupTarget, a.byVersion(a.srvIPXT, a.shared.List))),
+		httpd.SDK(lists.AllNames.Mark(serviceCall("allDomNames", read, registryTarget, a.allDomNames))),
 
 		serviceCall("regDom", write, serviceName, a.regDom),
 		serviceCall("updateDom", write, dom, a.updateDom),

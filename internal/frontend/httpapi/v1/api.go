@@ -115,13 +115,18 @@ func New(p Deps) *API {
 func (a *API) Routes() []httpd.Route {
 	// 1.4.8 also serves the instance calls below /v1/ns/api (recorded:
 	// legacy-twins).
-	routes := append(a.instanceRoutes("/v1/ns/instance"), a.older.instanceRoutes("/v1/ns/api")...)
+	routes := append(a.instanceRoutes("/v1/ns/instance", true), a.older.instanceRoutes("/v1/ns/api", false)...)
 	return httpd.WithTarget(ServiceTarget, slices.Concat(routes,
 		a.serviceRoutes(), a.catalogRoutes(), a.clusterRoutes(), a.healthRoutes(), a.operatorRoutes(),
 		a.peerRoutes(), a.consoleRoutes(), a.coreRoutes())...)
 }
 
-func (a *API) instanceRoutes(base string) []httpd.Route {
+// instanceRoutes returns the routes below base. isOfSDKs is false for a base that no SDK calls.
+func (a *API) instanceRoutes(base string, isOfSDKs bool) []httpd.Route {
+	sdk := func(r httpd.Route) httpd.Route {
+		r.SDK = isOfSDKs
+		return r
+	}
 	read := func(path string, h httpd.Handler) httpd.Route {
 		return httpd.Get(base+path, httpd.Naming, h)
 	}
@@ -129,15 +134,15 @@ func (a *API) instanceRoutes(base string) []httpd.Route {
 		return httpd.Change(method, base+path, httpd.Naming, h)
 	}
 	return []httpd.Route{
-		httpd.Unconditional(write("POST", "", a.register)),
-		write("DELETE", "", a.byGeneration(a.deregister, a.deregisterAddress)),
-		write("PUT", "", a.byGeneration(a.replace, a.overlay)),
+		sdk(httpd.Unconditional(write("POST", "", a.register))),
+		sdk(write("DELETE", "", a.byGeneration(a.deregister, a.deregisterAddress))),
+		sdk(write("PUT", "", a.byGeneration(a.replace, a.overlay))),
 		write("PATCH", "", a.byGeneration(a.patch, a.overlayFields)),
-		httpd.Unconditional(write("PUT", "/beat", a.beat)),
+		sdk(httpd.Unconditional(write("PUT", "/beat", a.beat))),
 		write("PUT", "/metadata/batch", a.mergeMetadata),
 		write("DELETE", "/metadata/batch", a.byGeneration(a.removeMetadata, a.restoreMetadata)),
 		read("", a.instance),
-		read("/list", a.list),
+		sdk(read("/list", a.list)),
 		lists.OneService.Mark(withTarget(statusesTarget, read("/statuses", a.instanceStatuses))),
 	}
 }

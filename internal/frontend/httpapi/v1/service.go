@@ -20,7 +20,7 @@ func (a *API) serviceRoutes() []httpd.Route {
 		httpd.Change("PUT", base, httpd.Naming, a.updateService),
 		httpd.Change("DELETE", base, httpd.Naming, a.deleteService),
 		httpd.Get(base, httpd.Naming, a.service),
-		lists.PageOfNames.Mark(withTarget(groupTarget, httpd.Get(base+"/list", httpd.Naming, a.serviceList))),
+		httpd.SDK(lists.PageOfNames.Mark(withTarget(groupTarget, httpd.Get(base+"/list", httpd.Naming, a.serviceList)))),
 		lists.AllNames.Mark(withTarget(namesTarget, httpd.Get(base+"/names", httpd.Naming, a.serviceNames))),
 		lists.AllClients.Mark(withTarget(namespaceTarget, httpd.Get(base+"/subscribers", httpd.Naming, a.subscribers))),
 		httpd.Get(base+"/selector/types", httpd.Naming, a.selectorTypes),

@@ -48,15 +48,15 @@ func (a *API) instanceRoutes() []httpd.Route {
 	statuses := httpd.Get(base+"/statuses/{key}", httpd.Naming, a.statuses)
 	statuses.Target = statusesTarget
 	return []httpd.Route{
-		httpd.Unconditional(httpd.Change("POST", base, httpd.Naming, a.Named(a.Register))),
-		httpd.Change("DELETE", base, httpd.Naming, a.Named(a.DeregisterStrict)),
-		httpd.Change("PUT", base, httpd.Naming, a.Named(a.Update)),
+		httpd.SDK(httpd.Unconditional(httpd.Change("POST", base, httpd.Naming, a.Named(a.Register)))),
+		httpd.SDK(httpd.Change("DELETE", base, httpd.Naming, a.Named(a.DeregisterStrict))),
+		httpd.SDK(httpd.Change("PUT", base, httpd.Naming, a.Named(a.Update))),
 		httpd.Change("PATCH", base, httpd.Naming, a.Named(a.patch)),
 		httpd.Change("PUT", base+"/metadata/batch", httpd.Naming, batch(a.SetMetadata)),
 		httpd.Change("DELETE", base+"/metadata/batch", httpd.Naming, batch(a.RemoveMetadata)),
-		httpd.Unconditional(httpd.Change("PUT", base+"/beat", httpd.Naming, a.Checked(modern.CheckBeat, a.beat))),
+		httpd.SDK(httpd.Unconditional(httpd.Change("PUT", base+"/beat", httpd.Naming, a.Checked(modern.CheckBeat, a.beat)))),
 		httpd.Get(base, httpd.Naming, a.Named(a.instance)),
-		httpd.Get(base+"/list", httpd.Naming, a.Checked(modern.CheckList, a.list)),
+		httpd.SDK(httpd.Get(base+"/list", httpd.Naming, a.Checked(modern.CheckList, a.list))),
 		lists.OneService.Mark(anyMethod(statuses)),
 		lists.OneService.Mark(anyMethod(httpd.Get("/v2/ns/catalog/instances", httpd.Naming, a.Named(a.catalog)))),
 	}
@@ -70,7 +70,7 @@ func anyMethod(r httpd.Route) httpd.Route {
 
 func (a *API) serviceRoutes() []httpd.Route {
 	const base, health = "/v2/ns/service", "/v2/ns/health"
-	list := httpd.Get(base+"/list", httpd.Naming, a.Named(a.serviceList))
+	list := httpd.SDK(httpd.Get(base+"/list", httpd.Naming, a.Named(a.serviceList)))
 	list.Target = listedGroup
 	return []httpd.Route{
 		httpd.Change("POST", base, httpd.Naming, a.Named(a.CreateService)),

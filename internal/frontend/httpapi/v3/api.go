@@ -65,9 +65,9 @@ func (a *API) Routes() []httpd.Route {
 func (a *API) clientRoutes() []httpd.Route {
 	const base = "/v3/client/ns/instance"
 	return []httpd.Route{
-		httpd.Unconditional(httpd.Change("POST", base, httpd.Naming, a.Named(a.registerOrBeat))),
-		httpd.Change("DELETE", base, httpd.Naming, a.Named(a.Deregister)),
-		httpd.Get(base+"/list", httpd.Naming, a.Checked(modern.CheckList, a.list)),
+		httpd.SDK(httpd.Unconditional(httpd.Change("POST", base, httpd.Naming, a.Named(a.registerOrBeat)))),
+		httpd.SDK(httpd.Change("DELETE", base, httpd.Naming, a.Named(a.Deregister))),
+		httpd.SDK(httpd.Get(base+"/list", httpd.Naming, a.Checked(modern.CheckList, a.list))),
 	}
 }
 

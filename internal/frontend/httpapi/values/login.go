@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -45,6 +46,11 @@ const openTTL = time.Minute
 func OpenLogin(x *httpd.Exchange, username string, nowMillis int64) {
 	token := openToken(username, time.UnixMilli(nowMillis).Add(openTTL))
 	Login(x, LoginAnswer{User: username, Token: token, TTL: openTTL, Admin: true})
+}
+
+// AnonymousLogin answers a wrong password with a token that proves nothing. The SDK tries again when it ends.
+func AnonymousLogin(x *httpd.Exchange) {
+	Login(x, LoginAnswer{User: auth.AnonymousUser, Token: openToken(auth.AnonymousUser, x.Received().Add(openTTL)), TTL: openTTL})
 }
 
 // openToken returns an unsecured JWT (RFC 7519, 6). Consoles read its claims; no server

@@ -1,4 +1,5 @@
 import { html, nothing } from '../lit/lit-html.js'
+import { anonymousSection } from '../anonymous.js'
 import { base, get, send } from '../api.js'
 import { rollcall } from '../commands.js'
 import { describeGrant, grantDialog, grantFields, grantsOf } from '../grants.js'
@@ -12,8 +13,8 @@ export default function access(_, update) {
   let error
   const read = async () => {
     try {
-      const [users, permissions, tokens, keys] = await Promise.all(['users', 'permissions', 'tokens', 'access-keys'].map((path) => get(path)))
-      all = { ...users, ...permissions, ...tokens, ...keys }
+      const [users, permissions, tokens, keys, anonymous] = await Promise.all(['users', 'permissions', 'tokens', 'access-keys', 'anonymous'].map((path) => get(path)))
+      all = { ...users, ...permissions, ...tokens, ...keys, anonymous }
       error = undefined
     } catch (e) {
       error = e
@@ -26,7 +27,7 @@ export default function access(_, update) {
     title: () => t('access'),
     refresh: read,
     render: () => html`<div class="head"><h1 tabindex="-1">${t('access')}</h1><button class="primary" ?disabled=${!all} @click=${() => act(grantDialog(all))}>${t('grant')}</button></div>
-      ${fault(error)}${all ? html`${users(all, act)}${permissions(all, act)}${tokens(all, act)}${keys(all, act)}` : nothing}`,
+      ${fault(error)}${all ? html`${anonymousSection(all.anonymous, (use) => lastUse(use, all.usesKnownSince))}${users(all, act)}${permissions(all, act)}${tokens(all, act)}${keys(all, act)}` : nothing}`,
   }
 }
 

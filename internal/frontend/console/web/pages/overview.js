@@ -1,5 +1,6 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { namespace, namespaceName, problemCounts } from '../about.js'
+import { openNote } from '../anonymous.js'
 import { get } from '../api.js'
 import { changeList } from '../applications/changes.js'
 import { appLines, mapLink } from '../applications/common.js'
@@ -51,7 +52,7 @@ export default function overview(_, update) {
       silences.stop()
     },
     render: () => html`<div class="head"><h1 tabindex="-1">${t('overview')}</h1><p class="muted">${namespaceName(namespace)}</p>${elsewhere()}</div>
-      ${fault(reader.error)}${problemList(problems.answer)}${reader.answer ? content(reader.answer, problems.answer, picture, timeline, silences) : nothing}`,
+      ${openNote()}${fault(reader.error)}${problemList(problems.answer)}${reader.answer ? content(reader.answer, problems.answer, picture, timeline, silences) : nothing}`,
   }
 }
 
