@@ -145,7 +145,7 @@ vuln: ## look for known vulnerabilities (needs the internet)
 bench: ## run the benchmarks, and compare with the baseline (BENCH, BENCHTIME, COUNT, BASELINE; UPDATE=1 replaces it)
 	@scripts/bench.sh
 
-bench-calls: build bin/rollcall-$(RELEASED) ## compare single calls with the last release (MEMBERS, LOGIN=1, RNACOS, ROUNDS, SCENARIO, ARGS; Linux)
+bench-calls: build bin/rollcall-$(RELEASED) ## compare single calls with the last release (MEMBERS, LOGIN=1|anonymous, RNACOS, ROUNDS, SCENARIO, ARGS; Linux)
 	RELEASE=bin/rollcall-$(RELEASED) bench/calls/run.sh $(or $(MEMBERS),1) $(BIN) $(if $(ROUNDS),--rounds $(ROUNDS)) $(ARGS)
 
 bench-fleet: build ## load the program with a fleet of Dubbo and Spring applications (SCALE, MEMBERS)

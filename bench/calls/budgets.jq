@@ -3,12 +3,12 @@
 
 def at_most($name; $limit): {$name, value: ., $limit, kept: (. != null and . <= $limit)};
 
-# A figure may exceed that of the release by a tenth, and by its noise.
+# A figure may exceed that of the release, or that of a client with a login, by a tenth, and by its noise.
 def beside($release; figure; $name; $noise):
   figure as $own
   | ($release | figure) as $other
   | if $own > 0 and $other > 0 then $own / $other else null end
-  | at_most("\($name) over that of the release"; 1.1 + $noise);
+  | at_most("\($name) over that of \($release.server)"; 1.1 + $noise);
 
 def budgets_beside($release):
   if .config.workload == "fill" then
@@ -32,9 +32,10 @@ def rounded: if . == null then "unknown" else . * 100 | round / 100 end;
 .results as $all
 | [
     $all[]
-    | select(.server | startswith("rollcall"))
     | . as $own
-    | own_budgets, budgets_beside($all[] | select(.config == $own.config and .server == ($own.server | sub("rollcall"; "release"))))
+    | def results_of($from; $to): $all[] | select(.config == $own.config and .server == ($own.server | sub($from; $to)));
+      (select(.server | startswith("rollcall")) | own_budgets, budgets_beside(results_of("rollcall"; "release"))),
+      (select(.server | startswith("anonymous")) | budgets_beside(results_of("anonymous"; "rollcall")))
     | .title = ($own | title)
   ]
 | (.[] | "\(if .kept then "ok    " else "MISSED" end) \(.title): \(.name) \(.value | rounded), at most \(.limit | rounded)"),

@@ -5,7 +5,7 @@
 #
 # RELEASE   another build of Rollcall to compare with
 # RNACOS    the program of r-nacos to compare with
-# LOGIN     if not empty, the servers require a login
+# LOGIN     if not empty, the servers require a login; anonymous also measures clients without one, and with a left-over password
 # SCENARIO  the workloads (server.yaml or cluster.yaml beside this script); memory.yaml measures memory
 # NET       the first two numbers of the addresses of the servers (127.0)
 # RESULTS   a file in which the JSON stays
@@ -41,7 +41,7 @@ add_target() {
 	for i in $(members); do
 		if ((i != $2)); then options+=("member-pid=$(<"$dir/$i.pid")"); fi
 	done
-	if [[ $login ]]; then options+=(user=app "password-file=$dir/password"); fi
+	if [[ $login && $1 != anonymous* ]]; then options+=(user=app "password-file=$dir/password"); fi
 	if ((${#targets[@]} == 0)); then
 		targets=(--name "$1" --server "$net.$2:$port" "${options[@]/#/--}")
 	else
@@ -60,8 +60,13 @@ add_registry() {
 	if [[ $name == r-nacos ]]; then
 		start_rnacos
 	else
-		start_rollcall
-		if [[ $login ]]; then add_user; fi
+		if [[ $name == anonymous || $name == left-over ]]; then
+			auth=anonymous start_rollcall
+			admin permissions add ROLE_ANONYMOUS rw 'public:*:*' >/dev/null
+		else
+			start_rollcall
+			if [[ $login ]]; then add_user; fi
+		fi
 		if ((size > 1)); then leading=$(leader); fi
 	fi
 	if ((size == 1)); then
@@ -75,6 +80,10 @@ add_registry() {
 add_registry 1 rollcall "$rollcall"
 if [[ ${RELEASE:-} ]]; then add_registry 2 release "$RELEASE"; fi
 if [[ ${RNACOS:-} ]]; then add_registry 3 r-nacos "$RNACOS"; fi
+if [[ $login == anonymous ]]; then
+	add_registry 4 anonymous "$rollcall"
+	add_registry 5 left-over "$rollcall"
+fi
 
 ${load_cores:+taskset -c "$load_cores"} "$rollcall" bench --scenario "${SCENARIO:-$here/$scenario}" --save "$results" "${targets[@]}" "$@"
 echo
