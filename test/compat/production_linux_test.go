@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -12,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -173,23 +175,27 @@ func (site *production) publish(t *testing.T, group, dataID, content string) {
 	site.paste(t, fmt.Sprintf("rollcall config publish -n prod --group %s %s %s", group, dataID, site.write(t, dataID, content)))
 }
 
-// start runs a program until the test ends, and logs its output after a failure.
-func (site *production) start(t *testing.T, args ...string) {
+// start runs a program until the test ends or stop is called, and logs its output after a failure.
+func (site *production) start(t *testing.T, args ...string) (stop func()) {
 	t.Helper()
 	var output strings.Builder
-	cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
+	ctx, kill := context.WithCancel(t.Context())
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Dir = t.TempDir()
 	cmd.Stdout = &output
 	cmd.Stderr = &output
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Wait() // the context has killed it
+	stop = sync.OnceFunc(func() {
+		kill()
+		_ = cmd.Wait() // returns an error, since the process was killed
 		if t.Failed() {
 			t.Log(output.String())
 		}
 	})
+	t.Cleanup(stop)
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	return stop
 }
 
 // startSDK starts a driver with the TLS settings of the manual, and the key of an application.
@@ -230,8 +236,9 @@ func (site *production) connectSDK(t *testing.T, d *driver) {
 	site.await(t, "rollcall keys", "in use")
 }
 
-// connectSpring starts an application of Spring Cloud Alibaba 2021 with the options and properties of the guide.
-func (site *production) connectSpring(t *testing.T) {
+// springCommand builds an application of Spring Cloud Alibaba 2021, and returns the command that starts it, up to the main class.
+func springCommand(t *testing.T) []string {
+	t.Helper()
 	tooltest.Path(t, "mvn")
 	spring := &driver{name: "spring-2021", prepare: func(t *testing.T, parent string) []string {
 		dir := cached(t, parent, contentsOf(t, "spring2021/*"), func(dir string) {
@@ -240,10 +247,16 @@ func (site *production) connectSpring(t *testing.T) {
 		})
 		return []string{"java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Duser.home=.", "-cp", dir + ":" + dir + "/*"}
 	}}
-	// On a busy machine, loading the classes takes longer than the SDK waits.
-	patience := strings.Fields(`-Dnacos.remote.client.grpc.timeout=60000 -Dnacos.remote.client.grpc.server.check.timeout=60000
-		-Dnacos.remote.client.grpc.health.timeout=60000 -Dspring.cloud.nacos.config.timeout=60000`)
-	java := slices.Concat(spring.command(t), patience, strings.Fields(site.block(t, "-Dnacos.")))
+	return append(spring.command(t), strings.Fields(patience)...)
+}
+
+// patience has options of Java. On a busy machine, loading the classes takes longer than the SDK waits.
+const patience = `-Dnacos.remote.client.grpc.timeout=60000 -Dnacos.remote.client.grpc.server.check.timeout=60000
+	-Dnacos.remote.client.grpc.health.timeout=60000 -Dspring.cloud.nacos.config.timeout=60000`
+
+// connectSpring starts the application of [springCommand] with the options and properties of the guide.
+func (site *production) connectSpring(t *testing.T) {
+	java := slices.Concat(springCommand(t), strings.Fields(site.block(t, "-Dnacos.")))
 	address := freeAddr(t)
 	host, port, _ := strings.Cut(address, ":")
 	properties := site.write(t, "guide.properties", site.block(t, "discovery.namespace=")+"spring.config.import=nacos:shop.properties\n")
