@@ -11,7 +11,6 @@ import (
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
-	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // connectGRPC connects a client that subscribes to orders.
@@ -46,20 +45,6 @@ func (m *team) subscribeUDP(i int) {
 	m.call(i, "GET", "/nacos/v1/ns/instance/list?serviceName=orders&clientIP=127.0.0.1&udpPort="+port, "User-Agent", "Nacos-Java-Client:v1.4.2")
 }
 
-// awaitClocks waits until all clocks have passed the time of the member that is furthest ahead. The clocks can differ by
-// milliseconds, so a member could otherwise record a change after a later entry, and two pages would each list that change.
-func (m *team) awaitClocks() {
-	m.t.Helper()
-	times := func() (wall []int64) {
-		for _, s := range m.members {
-			wall = append(wall, s.components.Load().clock.Now().Wall)
-		}
-		return wall
-	}
-	latest := slices.Max(times())
-	waittest.Until(m.t, "all clocks have passed the latest one", func() bool { return slices.Min(times()) > latest })
-}
-
 // TestClusterAnswersTogether asks each member about clients that are connected to all of
 // them, first with all members and then with one cut off.
 func TestClusterAnswersTogether(t *testing.T) {
@@ -70,7 +55,6 @@ func TestClusterAnswersTogether(t *testing.T) {
 	m.connectGRPC(2)
 	m.subscribeUDP(1)
 	m.subscribeUDP(1)
-	m.awaitClocks()
 	m.callGRPC(provider, "InstanceRequest", `,"type":"registerInstance","instance":{"ip":"10.0.0.5","port":8080,"ephemeral":true}`)
 	m.call(2, "POST", "/nacos/v1/ns/instance?serviceName=orders&ip=10.0.0.6&port=80&metadata=preserved.heart.beat.timeout=600000", "User-Agent", "Nacos-Go-Client:v1.1.6")
 	for i := range m.members {

@@ -141,9 +141,9 @@ func (c *historyKind[E]) end(ctx context.Context) (historyPage[E], error) {
 	return historyPage[E]{Cursor: newest.Records[0].Seq}, nil
 }
 
-// lookahead is the number of entries that are read from each member beyond a page. The entries of
-// one millisecond may be in another order on each member, so the further entries tell which members
-// have recorded the last changes of the page.
+// lookahead is the number of entries that are read from each member beyond a page. Each member
+// has its own entries between the changes, so the further entries tell which members have recorded
+// the last changes of the page.
 const lookahead = 100
 
 // merged is a page of the histories of all members.
@@ -188,7 +188,7 @@ func (c *historyKind[E]) readAll(ctx context.Context, in *Inspector, f history.F
 		out.damaged += s.page.Damaged
 		out.trails.add(s.page.Gaps, s.page.Coverage, s.page.Damaged)
 		out.more = out.more || s.page.More || s.at < len(s.marks)
-		if seq := s.next(f.OldestFirst); seq != 0 {
+		if seq := s.next(f.OldestFirst); seq != 0 || len(s.marks) > 0 {
 			out.position.Seqs[s.ID] = seq
 		}
 	}
@@ -220,14 +220,14 @@ func (s *source[E]) take() *E {
 	return &s.page.Entries[s.at-1]
 }
 
-// next returns the position of the first entry that is not merged, as a cursor; 0 if the
-// page did not tell.
+// next returns the position of the first entry that is not merged, as a cursor. For an empty
+// page, 0 means that the page did not tell.
 func (s *source[E]) next(oldestFirst bool) uint64 {
 	switch {
 	case s.at < len(s.marks) && s.at > 0:
 		return s.marks[s.at-1].seq
 	case s.at < len(s.marks) && oldestFirst:
-		return s.from
+		return s.marks[0].seq - 1 // without a position, the member would continue at the page's last time, which may be later
 	case s.at < len(s.marks):
 		return s.marks[0].seq + 1
 	case oldestFirst:
@@ -278,9 +278,11 @@ func (m *merger[E]) run(limit int) {
 }
 
 // next returns the member whose next entry comes first, or nil if that is not known or there
-// are no more entries. Entries are ordered by time. Of one time, a change waits until all
-// members that recorded it have arrived there.
+// are no more entries. Entries are ordered by time, but a change waits until all members that
+// recorded it have arrived there, so that no page ends between their records. A change has the
+// leader's time, so a member may record it after a later entry of its own.
 func (m *merger[E]) next() (first *source[E]) {
+	firstWaits := false
 	for i := range m.sources {
 		s := &m.sources[i]
 		if s.at == len(s.marks) {
@@ -289,8 +291,9 @@ func (m *merger[E]) next() (first *source[E]) {
 			}
 			continue
 		}
-		if first == nil || m.precedes(s.time(), first.time()) || s.time() == first.time() && m.isLater(first) {
-			first = s
+		waits := m.isLater(s)
+		if first == nil || firstWaits && !waits || firstWaits == waits && m.precedes(s.time(), first.time()) {
+			first, firstWaits = s, waits
 		}
 	}
 	return first

@@ -111,6 +111,58 @@ func TestHistoriesMerge(t *testing.T) {
 	}
 }
 
+// readPages returns the details of all entries, which it reads page by page.
+func readPages(t *testing.T, in *Inspector, f history.Filter) (details []string) {
+	t.Helper()
+	var from Position
+	for range 1000 {
+		page, err := in.History(t.Context(), f, from)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, e := range page.Events {
+			details = append(details, e.Detail)
+		}
+		if page.Next == 0 {
+			break
+		}
+		if from, err = ParsePosition(page.Position); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return details
+}
+
+// Members apply changes late, so they record them after later entries of their own.
+func TestPagesHaveEachLateChangeOnce(t *testing.T) {
+	for seed := range uint64(40) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		histories := make([]recorded, 3)
+		var want []string
+		record := func(n int, at int64, kind registry.EventKind, detail string) {
+			event := registry.Event{Kind: kind, At: command.Instant{Wall: at}, Detail: detail}
+			histories[n] = append(histories[n], history.Record{Seq: uint64(len(histories[n]) + 1), Event: event})
+			want = append(want, detail)
+		}
+		for i := range int64(20) {
+			at := 1000 + 10*i
+			for n := range histories {
+				for own := range random.Int64N(3) {
+					record(n, at+random.Int64N(25), registry.Subscribed, fmt.Sprint("subscriber ", n, i, own))
+				}
+				record(n, at, registry.ServiceUpdated, fmt.Sprint("change ", i))
+			}
+		}
+		slices.Sort(want)
+		want = slices.Compact(want)
+		f := history.Filter{OldestFirst: seed%2 == 0, Limit: 1 + random.IntN(5)}
+		got := readPages(t, newMembers(histories)[random.IntN(3)], f)
+		if slices.Sort(got); !slices.Equal(got, want) {
+			t.Errorf("seed %d, %+v: got %d entries, want each of %d once", seed, f, len(got), len(want))
+		}
+	}
+}
+
 // TestPositionAtTheEnd follows histories: only what comes after the end is returned.
 func TestPositionAtTheEnd(t *testing.T) {
 	histories := []recorded{{{Seq: 5}}, {}}
