@@ -25,7 +25,7 @@ func TestReplyOfAbsentMember(t *testing.T) {
 		{"replaced", func(c *testCluster) {
 			c.first.stop()
 			c.addresses = map[string]string{"new": c.address(c.first.id)}
-			c.start("new", c.address("new"), "missing:1")
+			c.start("new", "missing:1") // it is no founder, so it ignores the calls of this cluster
 		}, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

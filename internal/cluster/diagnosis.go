@@ -15,7 +15,9 @@ type diagnosis struct {
 	members  []consensus.MemberStatus
 	contacts map[string]contact // by ID; has a current one for the member that answers
 	leader   string             // of the member that answers; empty if it has none
-	isOneWay bool               // the member that answers cannot dial out, so its failed calls say nothing about the others
+	// isRefused is set if other servers have refused the member that answers since its start.
+	isRefused bool
+	isOneWay  bool // the member that answers cannot dial out, so its failed calls say nothing about the others
 }
 
 // list returns the members with their problems.
@@ -267,6 +269,8 @@ func (d *diagnosis) readiness(self string, symptom consensus.Symptom, behind, dr
 	switch {
 	case symptom.Kind == consensus.SymptomJoin && d.leader == "":
 		return false, "this member cannot join its cluster, because the other members refuse it. This member's log has the reason"
+	case symptom.Kind == consensus.SymptomOtherCluster && d.isRefused && d.leader == "": // it may be a forgotten machine with old data
+		return false, "this member cannot join its cluster, because servers of another cluster answer instead. This member's log has the details"
 	case symptom.Kind == consensus.SymptomDisk:
 		return !replaceable, "this member cannot write to its disk" + stale
 	case symptom.Kind == consensus.SymptomApply:

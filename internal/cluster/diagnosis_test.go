@@ -264,3 +264,13 @@ func checkChinese(t *testing.T, list opsv1.Members) {
 		}
 	}
 }
+
+// A member that has only ever met another cluster may be a forgotten machine, whose data is outdated.
+func TestMemberThatAnotherClusterRefusesIsNotReady(t *testing.T) {
+	for _, isRefused := range []bool{false, true} {
+		d := diagnosis{isRefused: isRefused}
+		if ready, warning := d.readiness("a", consensus.Symptom{Kind: consensus.SymptomOtherCluster}, false, false); ready == isRefused {
+			t.Errorf("refused: %v, ready: %v, %s", isRefused, ready, warning)
+		}
+	}
+}

@@ -36,7 +36,7 @@ func (n *Node) Known() opsv1.Members {
 }
 
 func (m *Membership) diagnose() *diagnosis {
-	return &diagnosis{members: m.log.Members(), contacts: m.monitor.all(), leader: m.log.Leader(), isOneWay: m.log.IsOneWay()}
+	return &diagnosis{members: m.log.Members(), contacts: m.monitor.all(), leader: m.log.Leader(), isRefused: m.log.IsRefused(), isOneWay: m.log.IsOneWay()}
 }
 
 // Readiness reports whether load balancers should send clients to this member. warning is empty

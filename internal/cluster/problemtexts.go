@@ -55,7 +55,7 @@ func explainInChinese(kind consensus.SymptomKind) opsv1.MemberProblemTexts {
 		consensus.SymptomDigest:  {Text: "该节点的持久化数据与其他节点不一致。", Advice: "请比较各节点上 `rollcall export` 的结果，并将此问题作为缺陷上报。"},
 		consensus.SymptomJoin:    {Text: "该节点与其他节点互相拒绝连接。", Advice: "请检查各节点的集群密钥或证书是否一致。"},
 		consensus.SymptomOtherCluster: {
-			Text:   "该节点的 join 列表中有不属于本集群的服务端，或另一个集群的服务端在不断连接该节点。",
+			Text:   "存在两个集群：该节点发现了不属于本集群的服务端，或者它已通过 `rollcall members recover` 另组了集群。",
 			Advice: "请用 `rollcall export` 比较各个集群，选定要保留的一个。先停止其他集群的所有服务端，再移走它们的数据目录，并用 --join 启动。",
 		},
 		consensus.SymptomLink:     {Text: "该节点能连接 Leader，但 Leader 无法连接它。", Advice: "请检查节点之间双向的防火墙，以及它的 cluster-advertise。"},

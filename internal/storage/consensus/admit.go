@@ -14,6 +14,7 @@ import (
 func (c *cluster) admit(other peer.Identity) error {
 	self := c.identity()
 	if self.Cluster == "" && other.Cluster != "" {
+		c.survivors.Store(other.ID, other.Address)
 		select {
 		case c.invited <- other.Cluster:
 		default: // an invitation is already pending
@@ -24,6 +25,9 @@ func (c *cluster) admit(other peer.Identity) error {
 			return nil // the join list may name this server
 		}
 		return errCopy(self.ID, self.Address, other.Address)
+	}
+	if c.followsOtherLeader(other) {
+		c.symptoms.note(&c.symptoms.visitor, Symptom{SymptomOtherCluster, describeSplit(other.Address)})
 	}
 	if err := c.fsm.members.admits(other.ID, other.Epoch, other.Run); err != nil {
 		return err

@@ -90,9 +90,15 @@ type cluster struct {
 	oneWay        oneWay
 	digests       digests
 	firstContacts firstContacts
-	// survivors maps member IDs to addresses. It lists the members of a leaderless cluster that this server has
-	// discovered while trying to bootstrap; see the package comment.
+	// survivors maps member IDs to addresses. It lists the members of a cluster with which this server has had a
+	// connection while it had no cluster itself; see the package comment.
 	survivors sync.Map
+	// hasListened is set when this server, which has no data, has accepted connections for listenTime.
+	hasListened atomic.Bool
+	// isListed is set while this server, which has no cluster, finds itself in its join list.
+	isListed atomic.Bool
+	// hasBootstrapped is set if this run has written the cluster's first configuration.
+	hasBootstrapped atomic.Bool
 	// sentTo is the leader that last accepted a batch of this member. Only the proposer's goroutine uses it.
 	sentTo leadership
 	// reportAccepted is set when a leader has accepted a report of this run.
@@ -162,7 +168,7 @@ func openCluster(ctx context.Context, cfg Config, fsm *raftFSM, disk *diskHealth
 	}
 	c.self.Store(&self)
 	c.peers, err = peer.Open(ctx, cfg.Cluster.Listen, peer.Config{
-		Network: cfg.Cluster.network(), Security: cfg.Cluster.Security, Self: c.identity, Admit: c.admit, OnOtherCluster: c.noteOtherCluster,
+		Network: cfg.Cluster.network(), Security: cfg.Cluster.Security, Self: c.greeting, Admit: c.admit, OnOtherCluster: c.noteOtherCluster,
 	}, log)
 	if err != nil {
 		return nil, err

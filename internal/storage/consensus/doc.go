@@ -28,8 +28,8 @@
 //   - Start and shutdown: runcluster.go lists the background tasks of a member. node.go runs the library, and
 //     inspect.go verifies the files first.
 //   - Linearizable reads: sync.go, readindex.go and readrounds.go.
-//   - Membership: bootstrap.go, report.go, members.go and membership.go. admit.go and identity.go refuse copied
-//     data directories.
+//   - Membership: bootstrap.go, discover.go, report.go, members.go and membership.go. admit.go and identity.go
+//     refuse copied data directories. othercluster.go and joinlist.go detect a second cluster.
 //   - Additions to the library: notice.go, failover.go, firstelection.go and route.go.
 //   - Storage: logstore.go, snapshots.go, space.go, damage.go, backup.go and recover.go.
 //   - Time: logclock.go and lags.go.
@@ -73,7 +73,10 @@
 // forever. A member may still name a lost leader for up to 3 s, so an empty server at a member's address waits that
 // long before it joins.
 //
-// The empty servers also tell each other the address of each survivor. They bootstrap no new cluster until an empty
+// The join list may name no survivor. An empty server therefore also takes each member of a cluster that calls it
+// for one, and no cluster is bootstrapped until every founder has listened for 3 s.
+//
+// The empty servers tell each other the address of each survivor. They bootstrap no new cluster until an empty
 // server answers at that address. An unreachable address is not enough, because a survivor is also down while the
 // operator recovers it. The addresses are kept only in memory, so a restart forgets them.
 package consensus

@@ -138,7 +138,14 @@ func (c *cluster) ban(reason string) {
 	c.stop(errors.New(reason))
 }
 
-// identity returns the identity that this member announces when it connects.
+// greeting returns what this member announces when it connects.
+func (c *cluster) greeting() peer.Identity {
+	self := c.identity()
+	self.Leader = c.directLeader()
+	return self
+}
+
+// identity is like greeting, but leaves out the leader.
 func (c *cluster) identity() peer.Identity {
 	self := c.self.Load()
 	return peer.Identity{Cluster: self.Cluster, ID: c.cfg.ID, Epoch: self.Epoch, Run: self.Run, Address: c.address}

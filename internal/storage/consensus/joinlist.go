@@ -14,10 +14,11 @@ import (
 
 // A server with data never joins another cluster. If its join list names a server of another cluster, clients
 // probably use both clusters. To detect that, a standalone server checks the list before it becomes the first
-// member of a cluster, and a member polls the list for as long as it runs.
+// member of a cluster, and a member polls the list for as long as it runs. The poll also tells empty servers that
+// the cluster exists. After a recovery, nothing else calls the addresses of the lost members.
 
-// joinListEvery is the pause between two polls of the join list. The pause and the timeouts of one poll must add up
-// to less than recurWithin, so that consecutive findings count as one symptom.
+// joinListEvery is the time between the starts of two polls of the join list. It must be less than listenTime. The
+// timeouts of one poll must add up to less than recurWithin, so that consecutive findings count as one symptom.
 const joinListEvery = lastingAfter
 
 // listed is the answer of a server in the join list. Identity is zero if the server is down or refuses the connection.
@@ -82,11 +83,13 @@ func (c *cluster) watchJoinList(ctx context.Context) {
 	runs := map[string]string{} // of the servers that have answered, by address
 	isFellow := func(address string) bool { return c.isRunningMember(address, runs[address]) }
 	var loggedAt time.Time
-	for more := true; more; more = sleep.For(ctx, joinListEvery) {
+	for next := time.Now(); sleep.For(ctx, time.Until(next)); {
+		next = time.Now().Add(joinListEvery)
 		answers := askJoinList(ctx, visitor, own.Join, isFellow)
 		for _, other := range answers {
 			runs[other.address] = other.Run
 			c.separateFromCopy(other)
+			c.announceTo(ctx, other)
 			text := c.describeOtherCluster(other)
 			if text == "" {
 				continue
@@ -96,7 +99,6 @@ func (c *cluster) watchJoinList(ctx context.Context) {
 				c.log.Error("a server of the join list is not in this cluster", "address", other.address, "why", text)
 				loggedAt = time.Now()
 			}
-			c.announceTo(ctx, other)
 		}
 	}
 }
@@ -127,19 +129,21 @@ func (c *cluster) describeOtherCluster(other listed) string {
 	switch {
 	case other.Cluster != "" && other.Cluster != c.identity().Cluster:
 		return fmt.Sprintf("the server at %s in the join list belongs to another cluster; %s", other.address, c.adviseOn(other.address))
+	case other.ID != c.cfg.ID && c.followsOtherLeader(other.Identity):
+		return describeSplit(other.address)
 	case other.refusal != nil && c.isOnlyMember() && c.leads():
 		return fmt.Sprintf("it is the only member, and a server in the join list may belong to another cluster: %v; %s", other.refusal, checkCredentials)
 	}
 	return ""
 }
 
-// announceTo connects to a server of another cluster with this member's identity, so that the operators of that
-// cluster see the problem too. That server's own join list may not name this one.
+// announceTo connects to a server outside this cluster with this member's identity, because that server's own join
+// list may not name this one. Another cluster then reports the problem too, and an empty server bootstraps none.
 func (c *cluster) announceTo(ctx context.Context, other listed) {
-	if other.Cluster == "" || other.Cluster == c.identity().Cluster {
+	if other.ID == "" || other.Cluster == c.identity().Cluster && !c.followsOtherLeader(other.Identity) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout/2)
 	defer cancel()
-	_, _ = c.discoverOne(ctx, other.address) // it refuses the call
+	_, _ = c.discoverOne(ctx, other.address) // the handshake is enough
 }

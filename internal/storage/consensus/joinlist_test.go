@@ -21,7 +21,10 @@ func TestOtherClusterInTheJoinListIsASymptomWhileItRuns(t *testing.T) {
 	bubble(t, func(t *testing.T, c *trio) {
 		early := c.start(c.ranAlone(t, "d", at("a")))
 		until(t, "d is ready", early.isReady)
+		c.net.Cut(at("a"), at("d")) // an empty server would join d
 		other := c.start(c.config("a"))
+		until(t, "a is ready", other.isReady)
+		c.net.HealAll()
 		time.Sleep(time.Minute)
 		for _, m := range []*running{early, other} {
 			if got := m.Symptom(); got.Kind != SymptomOtherCluster {

@@ -119,7 +119,7 @@ func (c *cluster) promoteObservers(ctx context.Context) {
 			continue
 		}
 		if err := c.promote(); err != nil && c.leads() {
-			c.log.Warn("cannot promote a member to a voter", "err", err)
+			c.log.Warn("cannot change the voters", "err", err)
 		}
 	}
 }
@@ -129,6 +129,9 @@ func (c *cluster) promote() error {
 	servers, err := c.configuration()
 	if err != nil {
 		return err
+	}
+	if len(voters(servers)) > maxVoters && c.hasBootstrapped.Load() {
+		return c.demoteFounder(voters(servers))
 	}
 	for _, s := range servers {
 		if s.Suffrage == raft.Voter || len(voters(servers)) >= maxVoters {
@@ -142,6 +145,21 @@ func (c *cluster) promote() error {
 		return c.raft.Load().AddVoter(s.ID, s.Address, 0, raftTimeout).Error() // one member per call
 	}
 	return nil
+}
+
+// demoteFounder turns one voter of a new cluster into an observer, preferably one that is down. A cluster from an
+// earlier run keeps its voters, because their operator may have spread them over zones. The caller has called
+// lockMembership.
+func (c *cluster) demoteFounder(voters []raft.Server) error {
+	others := slices.DeleteFunc(voters, func(s raft.Server) bool { return string(s.ID) == c.cfg.ID })
+	surplus := others[len(others)-1]
+	for _, s := range others {
+		if _, ok := c.reachable(string(s.ID)); !ok {
+			surplus = s
+		}
+	}
+	c.log.Info("the new cluster has more than five voters, so a member becomes an observer", "member", string(surplus.ID))
+	return c.raft.Load().DemoteVoter(surplus.ID, 0, raftTimeout).Error()
 }
 
 // ErrUnsafe is wrapped by the error for the removal of a member without which the

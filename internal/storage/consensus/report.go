@@ -216,6 +216,7 @@ func (c *cluster) reportTo(ctx context.Context, address string, r report) (answe
 	}
 	if err != nil {
 		c.noteRefusal(err)
+		c.noteOtherClusterAt(address, err)
 		c.log.Debug("cannot send this member's status to another member", "to", address, "err", err)
 		return answer, err
 	}

@@ -30,7 +30,8 @@ const (
 	// SymptomJoin means that the member and the others refuse each other, for example because
 	// of another secret. A member that reaches nobody does not have this symptom.
 	SymptomJoin SymptomKind = "join"
-	// SymptomOtherCluster means that servers of another cluster are in the join list of the member, or keep connecting to it.
+	// SymptomOtherCluster means that servers of another cluster are in the join list of the member, answer at the
+	// address of another member, or keep connecting to it.
 	SymptomOtherCluster SymptomKind = "other-cluster"
 	// SymptomLink means that the member reaches the leader, but the leader does not reach it.
 	SymptomLink SymptomKind = "link"
@@ -78,7 +79,19 @@ func (c *cluster) symptom() Symptom {
 		copying = c.copyingSymptom()
 	}
 	_, differs := c.digests.get()
-	return cmp.Or(c.joinSymptom(), differs, link, copying, c.symptoms.lasting(&c.symptoms.listed), c.symptoms.lasting(&c.symptoms.visitor))
+	called := c.symptoms.lasting(&c.symptoms.called)
+	refused := c.joinSymptom()
+	if refused.Kind != "" {
+		refused = cmp.Or(called, refused) // the cause of the refusals
+	}
+	return cmp.Or(refused, differs, link, copying, c.symptoms.lasting(&c.symptoms.listed), called, c.symptoms.lasting(&c.symptoms.visitor))
+}
+
+// IsRefused reports whether other servers refuse this member, which has not joined them since its start. Its symptom
+// is then [SymptomJoin] or [SymptomOtherCluster], unless it has a more serious one.
+func (l *Log) IsRefused() bool {
+	c := l.runningCluster()
+	return c != nil && c.joinSymptom().Kind != ""
 }
 
 // symptomOf returns the symptom of any member. The member's own report takes precedence over what others have
@@ -118,6 +131,7 @@ type symptoms struct {
 	refusal  failures   // of this member's calls to others
 	visitor  failures   // connections of another cluster
 	listed   failures   // answers of another cluster in the join list
+	called   failures   // answers of another cluster to this member's reports and Raft messages
 	link     failures
 	dials    map[string]failures // of the library's connections, by member
 	leader   map[string]Symptom  // what the leader has noticed, by member
@@ -214,7 +228,11 @@ func (c *cluster) noteDial(id string, err error) {
 		c.symptoms.dials = map[string]failures{}
 	}
 	f := c.symptoms.dials[id]
-	f.add(dialSymptom(err))
+	if c.hasSplitOff(err) {
+		f.add(Symptom{SymptomOtherCluster, "it " + splitOffText})
+	} else {
+		f.add(dialSymptom(err))
+	}
 	c.symptoms.dials[id] = f
 }
 

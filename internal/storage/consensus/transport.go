@@ -265,6 +265,7 @@ func (c *cluster) dial(ctx context.Context, id string) (net.Conn, error) {
 	}
 	conn, err := c.peers.DialMember(ctx, address, id, raftStream)
 	c.noteDial(id, err)
+	c.noteOtherClusterAt(address, err)
 	if err != nil {
 		return nil, err
 	}

@@ -22,6 +22,9 @@ type Identity struct {
 	Run   string `json:"run"`
 	// Address is the host:port at which other members reach this one.
 	Address string `json:"address"`
+	// Leader is the ID of the member's leader at the time of the handshake. It is empty if the member has none, or
+	// runs v1.2.
+	Leader string `json:"leader,omitempty"`
 }
 
 // hello is the first message of each side of a connection.
@@ -51,6 +54,7 @@ var ErrOtherCluster = errors.New("members of different clusters")
 type RefusedError struct {
 	Address, Reason string
 	Member          string // ID of the member that refused
+	Leader          string // ID of its leader; see [Identity]
 	Banned          bool   // see [ErrBanned]
 }
 
@@ -136,7 +140,7 @@ func (n *Node) greet(conn net.Conn, address, member, stream string) (*hello, err
 		return nil, err
 	}
 	if other.Refused != "" {
-		return nil, &RefusedError{Address: address, Member: other.ID, Reason: other.Refused, Banned: other.Banned}
+		return nil, &RefusedError{Address: address, Member: other.ID, Leader: other.Leader, Reason: other.Refused, Banned: other.Banned}
 	}
 	if err := n.check(own, other); err != nil {
 		return nil, err
