@@ -35,17 +35,17 @@ func newLinks(t *testing.T, members []*member) *links {
 	return l
 }
 
-// fixedResolver returns a resolver that maps all names to one IPv4 address, without using the
+// fixedResolver returns a resolver that maps all names to the same IPv4 addresses, without using the
 // network.
-func fixedResolver(ip net.IP) *net.Resolver {
+func fixedResolver(ips []string) *net.Resolver {
 	return &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		client, server := net.Pipe()
-		go answerQuery(&dns.Conn{Conn: server}, ip) // ends with the connection
+		go answerQuery(&dns.Conn{Conn: server}, ips) // ends with the connection
 		return client, nil
 	}}
 }
 
-func answerQuery(conn *dns.Conn, ip net.IP) {
+func answerQuery(conn *dns.Conn, ips []string) {
 	defer conn.Close()
 	query, err := conn.ReadMsg()
 	if err != nil {
@@ -54,7 +54,9 @@ func answerQuery(conn *dns.Conn, ip net.IP) {
 	reply := new(dns.Msg).SetReply(query)
 	reply.Authoritative = true
 	if q := query.Question[0]; q.Qtype == dns.TypeA {
-		reply.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Name, Rrtype: q.Qtype, Class: q.Qclass}, A: ip}}
+		for _, ip := range ips {
+			reply.Answer = append(reply.Answer, &dns.A{Hdr: dns.RR_Header{Name: q.Name, Rrtype: q.Qtype, Class: q.Qclass}, A: net.ParseIP(ip)})
+		}
 	}
 	_ = conn.WriteMsg(reply) // the resolver reports a missing answer
 }

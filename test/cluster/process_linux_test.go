@@ -16,13 +16,13 @@ import (
 	"github.com/rollcall-registry/rollcall/test/processtest"
 )
 
-// ownIP is the environment variable with the address to which a member resolves all names; see
-// [links].
+// ownIP is the environment variable with the addresses, separated by commas, to which a member
+// resolves all names. It is the member's own by default; see [links].
 const ownIP = "RESOLVE_NAMES_TO"
 
 func TestMain(m *testing.M) {
-	if ip := os.Getenv(ownIP); ip != "" {
-		net.DefaultResolver = fixedResolver(net.ParseIP(ip))
+	if ips := os.Getenv(ownIP); ips != "" {
+		net.DefaultResolver = fixedResolver(strings.Split(ips, ","))
 	}
 	processtest.Main()
 	os.Exit(m.Run())
