@@ -196,7 +196,8 @@ func (w *waitLog) forMembers(found discovery) {
 		w.log.Warn("still waiting: this server is not in its join list, so it joins when the listed servers have formed a cluster. Their logs say what they wait for",
 			"join", own.Join)
 	default:
-		w.log.Warn("still waiting: no running cluster was found in the join list. To form a new cluster, start more servers with the same bootstrap-expect, and list them in join",
+		w.log.Warn("still waiting: no running cluster was found in the join list. "+
+			"To form a new cluster, start more servers with the same bootstrap-expect, and list them in join",
 			"join", own.Join, "expected", own.Expect, "present", len(found.founders))
 	}
 }

@@ -17,8 +17,8 @@ import (
 // adviseOn returns the advice for operators about a server of another cluster at address.
 func (c *cluster) adviseOn(address string) string {
 	if c.hasMemberAt(address) {
-		return "the other server uses the address of a member of this cluster, so it is probably a member that has lost its data. Keep the data directory of this server. " +
-			"Move the other server's data directory away, and start that server with --join"
+		return "the other server uses the address of a member of this cluster, so it is probably a member that has lost its data. " +
+			"Keep the data directory of this server. Move the other server's data directory away, and start that server with --join"
 	}
 	return twoClusters
 }
@@ -61,7 +61,8 @@ func (c *cluster) followsOtherLeader(other peer.Identity) bool {
 
 // describeSplit describes the server at address, for which [cluster.followsOtherLeader] is true.
 func describeSplit(address string) string {
-	return fmt.Sprintf("the server at %s follows a leader that is not in this cluster, so `rollcall members recover` has left two clusters running; %s", address, twoClusters)
+	return fmt.Sprintf("the server at %s follows a leader that is not in this cluster, so `rollcall members recover` has left two clusters running; %s",
+		address, twoClusters)
 }
 
 // hasSplitOff reports whether err is the ban of this leader by a member that has another leader.
