@@ -122,6 +122,9 @@ test-containers: bin/all.work ## run both images, the Compose files and the manu
 test-disk-faults: ## fail each rename, deletion and sync of restores, snapshots and other operations in turn, and start on full and read-only disks (Linux, as root)
 	$(TRIAL) ./test/cluster -run '^TestDiskFaults' -parallel 6 -disk-faults
 
+test-lost-majorities: ## lose most disks of clusters in 48 layouts (Linux)
+	$(TRIAL) ./test/cluster -run '^TestLostMajority$$' -parallel 4 -lost-majorities
+
 test-memory: ## send the worst inputs to a server with 2 GiB (Linux)
 	$(TRIAL) ./test/memory -full
 

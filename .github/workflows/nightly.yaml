@@ -25,6 +25,7 @@ jobs:
           - test-containers
           - test-deployments
           - test-faults
+          - test-lost-majorities
           - test-laptops
           - test-long
           - test-disk-faults
