@@ -32,7 +32,7 @@ func helm(t *testing.T, args ...string) (string, error) {
 }
 
 // helmOnly matches the lines that make no sense without Helm.
-var helmOnly = regexp.MustCompile(`(?m)^( *(# Source: |app.kubernetes.io/(instance|managed-by): ).*|  annotations:\n +(checksum/|# Argo CD .*\n).*|)\n`)
+var helmOnly = regexp.MustCompile(`(?m)^( *(# Source: |app.kubernetes.io/(instance|managed-by): ).*|  annotations:\n +(checksum/|# Argo CD .*\n).*(\n +helm.sh/.*)?|)\n`)
 
 // settingsChecksum matches the name of the ConfigMap. Without Helm, the operator chooses the names.
 var settingsChecksum = regexp.MustCompile(`"rollcall-[0-9a-f]{10}"`)
@@ -151,6 +151,7 @@ func TestChartRefusesWrongValues(t *testing.T) {
 
 		"recover.rollcall-2=2035c568":                     "recover",
 		"recover.other-2=" + someID:                       "name a pod",
+		"networkPolicy.from[0].matchLabels.team=shop":     "matchLabels",
 		"settings.tls.client-ca=ca.pem":                   "needs tls.enabled",
 		"site.follow={https://east}":                      "site.secretName",
 		"site.name=west,settings.site=east":               "settings.site",

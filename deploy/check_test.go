@@ -4,15 +4,14 @@ package deploy_test
 
 import (
 	"bytes"
-	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/rollcall-registry/rollcall/internal/cli"
 	"github.com/rollcall-registry/rollcall/internal/transport/certs/certstest"
@@ -22,7 +21,9 @@ import (
 type pod struct {
 	settings string
 	args     []string
-	probes   string // the name of the port that the readiness probe asks
+	env      []string // the variables from ConfigMaps, sorted
+	probes   string   // the name of the port that the readiness probe asks
+	checksum string   // of the pod template
 }
 
 // render returns the pod for some arguments of `helm template`.
@@ -33,38 +34,44 @@ func render(t *testing.T, values ...string) (p pod) {
 		t.Fatal(err, out)
 	}
 	type container struct {
-		Args  []string
+		Args    []string
+		EnvFrom []struct {
+			ConfigMap struct{ Name string } `yaml:"configMapRef"`
+		} `yaml:"envFrom"`
 		Probe struct {
 			Get struct{ Port string } `yaml:"httpGet"`
 		} `yaml:"readinessProbe"`
 	}
-	objects := yaml.NewDecoder(strings.NewReader(out))
-	for {
-		var object struct {
-			Kind string
-			Data map[string]string
-			Spec struct {
-				Template struct {
-					Spec struct{ Containers []container }
+	type object struct {
+		Kind     string
+		Metadata metadata
+		Data     map[string]string
+		Spec     struct {
+			Template struct {
+				Spec struct{ Containers []container }
+			}
+		}
+	}
+	configMaps := make(map[string]map[string]string) // Helm prints them before the StatefulSet
+	for _, o := range decode[object](t, out) {
+		switch o.Kind {
+		case "ConfigMap":
+			configMaps[o.Metadata.Name] = o.Data
+			p.settings += o.Data["rollcall.yaml"]
+		case "StatefulSet":
+			server := o.Spec.Template.Spec.Containers[0]
+			p.args = server.Args
+			p.probes = server.Probe.Get.Port
+			p.checksum = o.Metadata.Annotations["checksum/pod"]
+			for _, source := range server.EnvFrom {
+				for key, value := range configMaps[source.ConfigMap.Name] {
+					p.env = append(p.env, key+"="+value)
 				}
 			}
 		}
-		err := objects.Decode(&object)
-		if errors.Is(err, io.EOF) {
-			return p
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		switch object.Kind {
-		case "ConfigMap":
-			p.settings = object.Data["rollcall.yaml"]
-		case "StatefulSet":
-			server := object.Spec.Template.Spec.Containers[0]
-			p.args = server.Args
-			p.probes = server.Probe.Get.Port
-		}
 	}
+	slices.Sort(p.env)
+	return p
 }
 
 // check runs `serve --check` with the pod's settings. A temporary folder stands for its mounts.
@@ -96,7 +103,7 @@ func (p pod) check(t *testing.T) {
 		args = append(args, local.Replace(arg))
 	}
 	var stderr bytes.Buffer
-	if code := cli.Run(t.Context(), cli.Process{Args: append(args, "--check"), Stdout: io.Discard, Stderr: &stderr}); code != 0 {
+	if code := cli.Run(t.Context(), cli.Process{Args: append(args, "--check"), Environ: p.env, Stdout: io.Discard, Stderr: &stderr}); code != 0 {
 		t.Errorf("exit code %d: %s\nThe settings are:\n%s", code, &stderr, p.settings)
 	}
 }
@@ -124,6 +131,27 @@ func TestServerAcceptsWhatTheChartRenders(t *testing.T) {
 				t.Errorf("the probes ask the port %q, want %q", p.probes, test.probes)
 			}
 		})
+	}
+}
+
+func TestNewClusterNeedsEveryPod(t *testing.T) {
+	t.Parallel()
+	three := render(t)
+	var join []string
+	for n := range 9 {
+		join = append(join, fmt.Sprintf("rollcall-%d.rollcall-members:7848", n))
+		if len(join) < 3 {
+			continue
+		}
+		p := render(t, "--set", fmt.Sprint("replicas=", len(join)))
+		p.check(t)
+		want := []string{fmt.Sprint("ROLLCALL_BOOTSTRAP_EXPECT=", len(join)), "ROLLCALL_JOIN=" + strings.Join(join, ",")}
+		if !slices.Equal(p.env, want) {
+			t.Errorf("got the variables %q, want %q", p.env, want)
+		}
+		if p.checksum != three.checksum {
+			t.Errorf("scaling from 3 to %d restarts the pods", len(join))
+		}
 	}
 }
 

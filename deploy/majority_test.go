@@ -18,14 +18,29 @@ type running struct {
 	pods string
 	// isUnchanged is true if the upgrade keeps the pod template. isManual is true after a manual rollout that has replaced one pod.
 	isUnchanged, isManual bool
+	// isStopped is true if the StatefulSet is scaled to zero.
+	isStopped bool
+	// voters is what a hook of a recovery has left behind.
+	voters string
+	// serviceType is the type of the Service, or empty if the chart cannot see that.
+	serviceType string
 }
 
-// upgrade renders the StatefulSet as an upgrade of the release would, but as revision 1. The chart's lookups get their
-// answers from a table, and fail for a pod if the StatefulSet reports all pods as ready.
+// upgrade renders the StatefulSet as an upgrade of the release would, but as revision 1.
 func (r running) upgrade(t *testing.T, values string) (string, error) {
 	t.Helper()
+	return r.render(t, "statefulset.yaml", values)
+}
+
+// lookup matches a call of that function, whose last argument may have two levels of parentheses.
+var lookup = regexp.MustCompile(`lookup "\S+" "(\w+)" \S+ (\$name|\((?:[^()]|\([^()]*\))*\))`)
+
+// render renders one template for an upgrade. The chart's lookups get their answers from a table, and fail for
+// a pod if the StatefulSet reports all pods as ready.
+func (r running) render(t *testing.T, template, values string) (string, error) {
+	t.Helper()
 	values = fmt.Sprintf("replicas=%d,%s", len(r.pods), values)
-	args := []string{"--show-only", "templates/statefulset.yaml", "--set", strings.TrimSuffix(values, ",")}
+	args := []string{"--is-upgrade", "--show-only", "templates/" + template, "--set", strings.TrimSuffix(values, ",")}
 	checksum := "another"
 	if r.isUnchanged {
 		out, _ := helm(t, append([]string{"template", "rollcall", chart}, args...)...) // a failure repeats below
@@ -40,8 +55,7 @@ func (r running) upgrade(t *testing.T, values string) (string, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lookup := regexp.MustCompile(`lookup "\S+" "(StatefulSet|Pod|PersistentVolumeClaim)" \S+ (\$name|\(printf .* \.\))`)
-	for _, name := range []string{"statefulset.yaml", "_majority.tpl", "_helpers.tpl"} {
+	for _, name := range []string{"statefulset.yaml", "_majority.tpl", "_helpers.tpl", "recover.yaml", "_recover.tpl", "service.yaml"} {
 		path := filepath.Join(dir, "templates", name)
 		text := lookup.ReplaceAllString(read(t, path), fmt.Sprintf("(dig $2 dict (required `the chart may not get a $1` (get (fromJson `%s`) `$1`)))", table))
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -79,8 +93,18 @@ func (r running) objects(checksum string) map[string]any {
 		spec["updateStrategy"] = fields{"type": "OnDelete"}
 		status["updatedReplicas"] = 1
 	}
+	if r.isStopped {
+		spec["replicas"] = 0
+	}
+	configMaps, services := fields{}, fields{}
+	if r.voters != "" {
+		configMaps["rollcall-recover"] = fields{"data": fields{"VOTERS": r.voters}}
+	}
+	if r.serviceType != "" {
+		services["rollcall"] = fields{"spec": fields{"type": r.serviceType}}
+	}
 	set := fields{"metadata": fields{"annotations": fields{"checksum/pod": checksum}}, "spec": spec, "status": status}
-	all := fields{"StatefulSet": fields{"rollcall": set}, "PersistentVolumeClaim": claims}
+	all := fields{"StatefulSet": fields{"rollcall": set}, "PersistentVolumeClaim": claims, "ConfigMap": configMaps, "Service": services}
 	if strings.Trim(r.pods, "r") != "" {
 		all["Pod"] = pods
 	}
@@ -124,6 +148,7 @@ func TestUpgradeWhileAPodIsDown(t *testing.T) {
 		"the refusal has a way out": {running{pods: "urr"}, "", "--set manualRollout=1`"},
 		"missing pod":               {running{pods: "rmr"}, "", "not ready: rollcall-1."},
 		"terminating pod":           {running{pods: "trrur"}, "", "not ready: rollcall-0, rollcall-3."},
+		"all unready pods":          {running{pods: "uru"}, "", "not ready: rollcall-0, rollcall-2."},
 		"without the check's Job":   {running{pods: "urr"}, "upgradeCheck=false", "not ready: rollcall-0."},
 		"no restart":                {running{pods: "urr", isUnchanged: true}, "", rolls},
 		"standalone":                {running{pods: "u"}, "", rolls},
@@ -143,5 +168,14 @@ func TestUpgradeWhileAPodIsDown(t *testing.T) {
 				t.Errorf("got %v, want %q in\n%.1200s", err, tt.want, out)
 			}
 		})
+	}
+}
+
+func TestUpgradeToNodePortNeedsAPort(t *testing.T) {
+	for was, isRefused := range map[string]bool{"ClusterIP": true, "LoadBalancer": true, "NodePort": false, "": false} {
+		out, err := running{pods: "rrr", serviceType: was}.render(t, "service.yaml", "service.type=NodePort")
+		if (err != nil) != isRefused || strings.Contains(out, "such as 30848") != isRefused {
+			t.Errorf("from %q: got %v, want it refused: %t\n%s", was, err, isRefused, out)
+		}
 	}
 }

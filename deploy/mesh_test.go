@@ -19,10 +19,11 @@ type metadata struct {
 	Labels, Annotations map[string]string
 }
 
-// meshObject has the fields of a Kubernetes object that a service mesh reads.
+// meshObject has the fields of a Kubernetes object that a service mesh reads, and the data of a ConfigMap.
 type meshObject struct {
 	Kind     string
 	Metadata metadata
+	Data     map[string]string
 	Spec     struct {
 		Ports []struct {
 			Port        int
@@ -41,8 +42,17 @@ func objects(t *testing.T, chart, values string) map[string][]meshObject {
 		t.Fatal(err, out)
 	}
 	all := make(map[string][]meshObject)
-	for decoder := yaml.NewDecoder(strings.NewReader(out)); ; {
-		var o meshObject
+	for _, o := range decode[meshObject](t, out) {
+		all[o.Kind] = append(all[o.Kind], o)
+	}
+	return all
+}
+
+// decode returns the objects of some manifests.
+func decode[T any](t *testing.T, manifests string) (all []T) {
+	t.Helper()
+	for decoder := yaml.NewDecoder(strings.NewReader(manifests)); ; {
+		var o T
 		err := decoder.Decode(&o)
 		if errors.Is(err, io.EOF) {
 			return all
@@ -50,7 +60,7 @@ func objects(t *testing.T, chart, values string) map[string][]meshObject {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all[o.Kind] = append(all[o.Kind], o)
+		all = append(all, o)
 	}
 }
 

@@ -87,7 +87,9 @@ func checkManifests(t *testing.T, text string, replicas int32) {
 		case "v1 ConfigMap":
 			var settings corev1.ConfigMap
 			decode(&settings)
-			checkSettings(t, settings.Data["rollcall.yaml"])
+			if !strings.HasSuffix(settings.Name, "-members") { // that one has variables
+				checkSettings(t, settings.Data["rollcall.yaml"])
+			}
 		case "v1 Service":
 			var s corev1.Service
 			decode(&s)
@@ -102,6 +104,8 @@ func checkManifests(t *testing.T, text string, replicas int32) {
 			decode(new(corev1.Secret))
 		case "networking.k8s.io/v1 Ingress":
 			decode(new(networkingv1.Ingress))
+		case "networking.k8s.io/v1 NetworkPolicy":
+			decode(new(networkingv1.NetworkPolicy))
 		case "monitoring.coreos.com/v1 ServiceMonitor", "monitoring.coreos.com/v1 PrometheusRule":
 			if !strings.Contains(document, "shop/rollcall-1-x") {
 				t.Errorf("the %s does not name the job of the release", kind.Kind)

@@ -12,6 +12,17 @@ spec:
   maxUnavailable: 1
   selector: {matchLabels: {app.kubernetes.io/name: "rollcall"}}
 ---
+# List every pod here, and give their number. Otherwise empty pods can form a second cluster beside those with data.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: rollcall-members
+  labels:
+    app.kubernetes.io/name: "rollcall"
+data:
+  ROLLCALL_JOIN: "rollcall-0.rollcall-members:7848,rollcall-1.rollcall-members:7848,rollcall-2.rollcall-members:7848"
+  ROLLCALL_BOOTSTRAP_EXPECT: "3"
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -118,11 +129,9 @@ spec:
             - --cluster-listen=:7848
             - --cluster-advertise=$(POD_NAME).rollcall-members:7848
             - --cluster-secret-file=/etc/rollcall/secrets/cluster-secret
-            # The first three form the cluster, and further ones join it.
-            - --join=rollcall-0.rollcall-members:7848
-            - --join=rollcall-1.rollcall-members:7848
-            - --join=rollcall-2.rollcall-members:7848
-            - --bootstrap-expect=3
+          # join and bootstrap-expect are not in this template, so that a change of replicas restarts no pod.
+          envFrom:
+            - configMapRef: {name: rollcall-members}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

@@ -17,6 +17,7 @@ site: {name: '01', follow: ['https://127.0.0.1:8848'], fallback: ['https://127.0
 tls: {enabled: true, only: true, secretName: '456'}
 service: {type: LoadBalancer, port: 80, nodePort: 30848, annotations: {internal: 'true'}}
 ingress: {enabled: true, className: nginx, host: '*.example.com', tlsSecretName: wildcard, annotations: {note: "two\nlines: {{ x }}"}}
+networkPolicy: {enabled: true, from: [{namespaceSelector: {}}, {ipBlock: {cidr: 192.0.2.0/24}}]}
 serviceMonitor: {enabled: true, labels: {release: '1'}, interval: 1m30s}
 prometheusRule: {enabled: true, labels: {release: 'no'}}
 persistence: {size: 1.5Ti, storageClass: fast}

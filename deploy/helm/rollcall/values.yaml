@@ -78,6 +78,13 @@ ingress:
   tlsSecretName: ''
   annotations: {}
 
+# Admits only members to port 7848, and lets the servers work in a namespace that denies all other traffic.
+networkPolicy:
+  enabled: false
+  # Who may use the ports for clients, as peers of a NetworkPolicy; by default everybody.
+  # Include Prometheus, the ingress controller and other sites.
+  from: [] # such as [{namespaceSelector: {matchLabels: {team: shop}}}]
+
 # These need the Prometheus Operator. The labels are those by which your Prometheus selects objects.
 serviceMonitor:
   enabled: false

@@ -51,6 +51,15 @@ has removed it, and the chart takes the deletion of its claim as the sign of tha
 {{- $members -}}
 {{- end }}
 
+{{/* The variables with which an empty server finds its cluster. A new one needs every pod, because a missing pod may have data. */}}
+{{- define "rollcall.joinVariables" -}}
+{{- $name := include "rollcall.name" . -}}
+{{- $join := list -}}
+{{- range until (int .Values.replicas) }}{{ $join = append $join (printf "%s-%d.%s-members:7848" $name . $name) }}{{ end -}}
+ROLLCALL_JOIN: {{ join "," $join | quote }}
+ROLLCALL_BOOTSTRAP_EXPECT: {{ len $join | quote }}
+{{- end }}
+
 {{/* What to do after scaling down. */}}
 {{- define "rollcall.surplus" -}}
 the members whose pods were scaled away still count as failed voters. Run `rollcall members remove ID` for each of them, delete the claims from data-{{ include "rollcall.name" . }}-{{ int .Values.replicas }} on, and run `helm upgrade` again

@@ -3,6 +3,15 @@
 {{- if eq (int .Values.manualRollout) .Release.Revision }}true{{ end -}}
 {{- end }}
 
+{{/* "true" if a pod is ready, and not terminating. The arguments are the root and the pod's name. */}}
+{{- define "rollcall.isReady" -}}
+{{- $root := first . -}}
+{{- $pod := lookup "v1" "Pod" $root.Release.Namespace (last .) -}}
+{{- range dig "status" "conditions" list $pod -}}
+  {{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}true{{ end -}}
+{{- end -}}
+{{- end }}
+
 {{/*
 Fails if an upgrade would stop a ready pod that the majority needs. The arguments are the root, the running
 StatefulSet, and whether the pod template changes.
@@ -24,10 +33,7 @@ pods with lower numbers. The worst moment is therefore the restart of the last r
   {{- $unready := list -}}
   {{- $ignored := list -}}
   {{- range until (int (min $size $replicas)) -}}
-    {{- $pod := lookup "v1" "Pod" $root.Release.Namespace (printf "%s-%d" $name .) -}}
-    {{- $isReady := false -}}
-    {{- range dig "status" "conditions" list $pod }}{{ if and (eq .type "Ready") (eq .status "True") }}{{ $isReady = true }}{{ end }}{{ end -}}
-    {{- if and $isReady (not $pod.metadata.deletionTimestamp) -}}
+    {{- if include "rollcall.isReady" (list $root (printf "%s-%d" $name .)) -}}
       {{- $ignored = $unready -}}
     {{- else -}}
       {{- $unready = append $unready (printf "%s-%d" $name .) -}}
@@ -36,7 +42,7 @@ pods with lower numbers. The worst moment is therefore the restart of the last r
   {{- if and $shrinks $unready (le (mul 2 (sub $replicas (len $unready))) (int (include "rollcall.members" $root))) -}}
     {{- fail (printf "replicas: the remaining pods would have no majority, because these are not ready: %s. Repair them first" (join ", " $unready)) -}}
   {{- else if and $restarts (le (mul 2 (sub $size (add1 (len $ignored)))) $size) -}}
-    {{- fail (printf "this change restarts the pods, which would leave no majority, because these are not ready: %s. Repair them first. If this change is the repair, add `--set manualRollout=%d`: then only the pods that you delete get the change, until the next `helm upgrade`" (join ", " $ignored) $root.Release.Revision) -}}
+    {{- fail (printf "this change restarts the pods, which would leave no majority, because these are not ready: %s. Repair them first. If this change is the repair, add `--set manualRollout=%d`: then only the pods that you delete get the change, until the next `helm upgrade`" (join ", " $unready) $root.Release.Revision) -}}
   {{- end -}}
 {{- end -}}
 {{- end }}

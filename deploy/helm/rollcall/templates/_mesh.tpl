@@ -27,6 +27,7 @@ by a refused connection, and still talk while the sidecar ends. They encrypt the
 {{/* The metadata of a Job's pod. The Services must not select it, and a sidecar would keep it from ending. */}}
 {{- define "rollcall.jobPodMetadata" -}}
 {{- $labels := merge (dict "sidecar.istio.io/inject" "false") (include "rollcall.labels" . | fromYaml) (.Values.podLabels | default dict) -}}
+{{- if (.Values.networkPolicy).enabled }}{{ $_ := set $labels "rollcall-job" (include "rollcall.name" .) }}{{ end -}}
 labels: {{- omit $labels "app.kubernetes.io/name" | toYaml | nindent 2 }}
 annotations: {{- merge (dict "linkerd.io/inject" "disabled") (.Values.podAnnotations | default dict) | toYaml | nindent 2 }}
 {{- end }}

@@ -48,11 +48,9 @@ spec:
         {{- if eq . (include "rollcall.clusterSecretKey" $) }}{{ fail "clusterSecret.secondKey: it must differ from clusterSecret.key" }}{{ end }}
         - --cluster-second-secret-file=/etc/rollcall/secrets/{{ . }}
         {{- end }}
-        # The first three form the cluster, and further ones join it.
-        {{- range until 3 }}
-        - --join={{ $name }}-{{ . }}.{{ $service }}:7848
-        {{- end }}
-        - --bootstrap-expect=3
+      # join and bootstrap-expect are not in this template, so that a change of replicas restarts no pod.
+      envFrom:
+        - configMapRef: {name: {{ $service }}}
         {{- end }}
       {{- if or $cluster .Values.extraEnv }}
       env:

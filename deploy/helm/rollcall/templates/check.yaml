@@ -16,8 +16,14 @@ sync, even the first, where it would wait for the Secrets that the sync is to cr
 {{- if $wanted -}}
 {{- $check := printf "%s-check" $name -}}
 {{- $pod := fromYaml $template -}}
-{{- $container := omit (first $pod.spec.containers) "ports" "lifecycle" "startupProbe" "livenessProbe" "readinessProbe" "resources" -}}
+{{- $container := omit (first $pod.spec.containers) "ports" "lifecycle" "startupProbe" "livenessProbe" "readinessProbe" "resources" "envFrom" -}}
 {{- $_ := set $container "args" (append $container.args "--check") -}}
+{{- if gt (int .Values.replicas) 1 -}}
+  {{- /* Before the upgrade, the ConfigMap of the members is outdated or missing. */ -}}
+  {{- range $key, $value := include "rollcall.joinVariables" . | fromYaml -}}
+    {{- $_ = set $container "env" (prepend $container.env (dict "name" $key "value" $value)) -}}
+  {{- end -}}
+{{- end -}}
 {{- $_ = set $container "resources" (dict "requests" (dict "cpu" "50m" "memory" "128Mi") "limits" ((.Values.resources).limits | default dict)) -}}
 {{- $volumes := list (dict "name" "data" "emptyDir" dict) (dict "name" "config" "configMap" (dict "name" $check)) -}}
 {{- range $pod.spec.volumes }}{{ if ne .name "config" }}{{ $volumes = append $volumes . }}{{ end }}{{ end -}}

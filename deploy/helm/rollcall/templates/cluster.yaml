@@ -19,6 +19,20 @@ spec:
     - {name: http-clients, port: 8848{{ include "rollcall.httpProtocol" . }}}
     - {name: grpc-clients, port: 9848, appProtocol: tcp}
 ---
+# List every pod here, and give their number. Otherwise empty pods can form a second cluster beside those with data.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "rollcall.name" . }}-members
+  labels:
+    {{- include "rollcall.labels" . | nindent 4 }}
+  annotations:
+    # Argo CD and Helm would delete it when they go back to a chart without it, but containers cannot restart without it.
+    argocd.argoproj.io/sync-options: PruneLast=true
+    helm.sh/resource-policy: keep
+data:
+  {{- include "rollcall.joinVariables" . | nindent 2 }}
+---
 # Most members have to run, so one may be evicted at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,8 +1,28 @@
+{{- /*
+A rollback to the revision of a recovery creates its Jobs again, although all pods may have data by then. The Jobs
+therefore read their voters from a ConfigMap that only the upgrade of the recovery fills. The next upgrade empties it,
+and so does the rollback. A hook that refuses the rollback would leave the release pending, which blocks upgrades.
+
+Tools that only render the chart find no objects, and get the voters in the Jobs.
+*/ -}}
 {{- $name := include "rollcall.name" . -}}
 {{- $survivors := .Values.recover | default dict -}}
 {{- $voters := values $survivors | sortAlpha | join "," -}}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- $stored := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-recover" $name) -}}
+{{- if $survivors }}{{ include "rollcall.checkRecovery" (list . $running $stored) }}{{ end -}}
+{{- $hasHooks := false -}}
+{{- range keys $survivors }}{{ if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s" .) }}{{ $hasHooks = true }}{{ end }}{{ end -}}
+{{- if $hasHooks }}
+---
+{{ include "rollcall.votersHook" (list . "pre-install,pre-upgrade" $voters) }}
+---
+{{ include "rollcall.votersHook" (list . "pre-rollback" (include "rollcall.noVoters" .)) }}
+{{- else if $stored }}
+---
+{{ include "rollcall.votersHook" (list . "pre-install,pre-upgrade" (include "rollcall.noVoters" .)) }}
+{{- end }}
 {{- range $pod, $_ := $survivors }}
-{{- if not (regexMatch (printf "^%s-[0-8]$" $name) $pod) }}{{ fail (printf "recover.%s: name a pod of this release, such as %s-0" $pod $name) }}{{ end }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -21,7 +41,10 @@ spec:
       containers:
         - name: recover
           {{- include "rollcall.image" $ | nindent 10 }}
-          args: [members, recover, --data-dir=/var/lib/rollcall/data, {{ printf "--voters=%s" $voters | quote }}]
+          args: [members, recover, --data-dir=/var/lib/rollcall/data, {{ printf "--voters=%s" (ternary "$(VOTERS)" $voters $hasHooks) | quote }}]
+          {{- if $hasHooks }}
+          envFrom: [{configMapRef: {name: {{ $name }}-recover}}]
+          {{- end }}
           {{- with $.Values.resources }}
           resources: {{- toYaml . | nindent 12 }}
           {{- end }}

@@ -1,8 +1,11 @@
 {{- $service := .Values.service -}}
 {{- if and $service.nodePort (eq $service.type "ClusterIP") }}{{ fail "service.nodePort: it needs the service.type NodePort or LoadBalancer" }}{{ end -}}
-{{- /* An existing release may serve only HTTP clients, so upgrades are not refused. */ -}}
-{{- if and .Release.IsInstall (eq $service.type "NodePort") (not $service.nodePort) -}}
-  {{- fail "service.nodePort: choose one, such as 30848; SDKs expect gRPC at that port plus 1000, and Kubernetes would choose two unrelated ports" -}}
+{{- if and (eq $service.type "NodePort") (not $service.nodePort) -}}
+  {{- /* A Service that has this type already may serve only HTTP clients, so its upgrades are not refused. */ -}}
+  {{- $running := lookup "v1" "Service" .Release.Namespace (include "rollcall.name" .) -}}
+  {{- if or .Release.IsInstall (ne (dig "spec" "type" "NodePort" $running) "NodePort") -}}
+    {{- fail "service.nodePort: choose one, such as 30848; SDKs expect gRPC at that port plus 1000, and Kubernetes would choose two unrelated ports" -}}
+  {{- end -}}
 {{- end -}}
 {{- if and .Release.IsInstall (gt (int $service.nodePort) 31767) (le (int $service.nodePort) 32767) -}}
   {{- fail (printf "service.nodePort: gRPC needs %d as well, but node ports usually end at 32767; choose one from 30000 to 31767" (add $service.nodePort 1000)) -}}
