@@ -66,6 +66,9 @@ class Release:
     def upgrade(self, values: str, *flags: str) -> None:
         run("helm", "upgrade", "rollcall", str(CHART), "--reset-then-reuse-values", "--set", values, *flags)
 
+    def roll_back(self, *args: str) -> None:
+        run("helm", "rollback", "rollcall", *args)
+
     def revision(self) -> int:
         return int(json.loads(run("helm", "get", "metadata", "rollcall", "--output=json"))["revision"])
 
@@ -110,6 +113,10 @@ class Release:
     def lose_volumes(self, *ordinals: int) -> None:
         kubectl("delete", "pvc", *[f"data-rollcall-{n}" for n in ordinals], "--wait=false")
         kubectl("delete", "pod", *[f"rollcall-{n}" for n in ordinals])
+
+    def containers(self, *ordinals: int) -> list[str]:
+        """Returns the IDs of the containers of some pods. They change with each restart."""
+        return [get("pod", f"rollcall-{n}")["status"]["containerStatuses"][0]["containerID"] for n in ordinals]
 
     def kill_container(self, pod: str) -> None:
         """Kills the server of a pod. /proc has only the processes of the lab."""

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import manual
 import outages
-from controlplane import NAMESPACE, CommandError, Object, get, kubectl, refusal, run, until
-from release import BACKUPS, Release
+from controlplane import NAMESPACE, CommandError, Object, get, is_ready, kubectl, refusal, run, until
+from release import BACKUPS, CHART, Release
 
 # A problem is sent when it has lasted 10 s.
 ALERT_SECONDS = 20
@@ -45,12 +45,19 @@ def wrong_setting(release: Release) -> None:
 
 
 def scale(release: Release) -> None:
-    """Three members become five, and three again. Nothing may restart a pod until the other two are removed."""
+    """Three members become five and three again, without a restart. None is allowed until the other two are removed."""
+    containers = release.containers(0, 1, 2)
     with release.traffic() as traffic:
         release.upgrade("replicas=5")
         release.await_members(5)
     assert not traffic.failures(), traffic.failures()
+    assert release.containers(0, 1, 2) == containers
     outages.five_members(release)  # a killed server refuses requests until the Service drops it
+    scale_down(release)
+
+
+def scale_down(release: Release) -> None:
+    containers = release.containers(0, 1, 2)
     with release.traffic() as traffic:
         assert "change only replicas" in refusal(lambda: release.upgrade("replicas=3,image.tag=released"))
         release.upgrade("replicas=3")
@@ -65,6 +72,7 @@ def scale(release: Release) -> None:
         release.await_members(3)
         until("a pod may be evicted", try_eviction)
     assert not traffic.failures(), traffic.failures()
+    assert release.containers(0, 1, 2) == containers
 
 
 def rotate_secret(release: Release) -> None:
@@ -91,6 +99,8 @@ def rotate_secret(release: Release) -> None:
 
 def operate(release: Release) -> None:
     """`helm test` passes only while the Service answers, and the manual's backup works without a port-forward."""
+    assert "such as 30848" in refusal(lambda: release.upgrade("service.type=NodePort"))
+    release.upgrade("networkPolicy.enabled=true,networkPolicy.from[0].ipBlock.cidr=10.0.0.0/8")  # nothing enforces it
     run("helm", "test", "rollcall")
     selector = get("service", "rollcall")["spec"]["selector"]
     kubectl("patch", "service", "rollcall", "--patch", json.dumps({"spec": {"selector": {"matches": "nothing"}}}))
@@ -106,11 +116,27 @@ def operate(release: Release) -> None:
 
 
 def upgrade_release(release: Release) -> None:
-    """The last release is upgraded without a failed request."""
+    """The last release is upgraded, rolled back and upgraded again without a failed request."""
+
+    def upgrade_with_old_values() -> None:
+        with release.traffic() as traffic:
+            run("helm", "upgrade", "rollcall", str(CHART), "--reuse-values", "--set", "image.tag=current")
+            release.await_members(3)
+        assert not traffic.failures(), traffic.failures()
+
+    upgrade_with_old_values()
+    # A rollback deletes what the old chart lacks, but the pods that it has not reached yet must be able to restart.
+    with outages.down(release, 2):
+        release.roll_back()
+        outages.await_stuck_rollout(updated=1, ready=2)
+        killed = release.containers(0)
+        release.kill_container("rollcall-0")
+        until("rollcall-0 restarts", lambda: release.containers(0) != killed and is_ready(get("pod", "rollcall-0")))
+        until("a publish succeeds", lambda: release.rollcall("config", "publish", "rollback.yaml", stdin="a: 1"))
     with release.traffic() as traffic:
-        release.upgrade("image.tag=current")
         release.await_members(3)
     assert not traffic.failures(), traffic.failures()
+    upgrade_with_old_values()
 
 
 def go_back(release: Release, chart: Path, backup_time: str) -> None:
