@@ -50,7 +50,7 @@ def wrong_pod(release: Release) -> None:
     await_unready(2)
     notes = release.paste(wrong, ID=survivor)
     assert "recover.POD=null" in notes, notes
-    await_job_log(notes, "rollcall: ")
+    await_job_log(notes, "holds no data")
     assert "recover.POD=null" in refusal(lambda: recover(release, survivor))
     corrected = recovery("recover.rollcall-2=ID --set recover.rollcall-1=null")
     recover(release, survivor, corrected.replace("--reuse-values", "--reset-then-reuse-values"))

@@ -1,8 +1,9 @@
 {{/*
 What a Job gets as its voters if it must not recover. The command then fails, changes nothing, and quotes this text in its log.
+A comma would split it.
 */}}
 {{- define "rollcall.noVoters" -}}
-nobody (a rollback repeats no recovery; to start the servers, run helm upgrade with --reset-then-reuse-values --set recover=null)
+nobody (a rollback repeats no recovery; start the servers with helm upgrade --reset-then-reuse-values --set recover=null)
 {{- end }}
 
 {{/* How to take back a pod of an earlier attempt. Helm merges maps, and --reuse-values cannot remove a key. */}}
