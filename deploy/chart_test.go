@@ -32,7 +32,8 @@ func helm(t *testing.T, args ...string) (string, error) {
 }
 
 // helmOnly matches the lines that make no sense without Helm.
-var helmOnly = regexp.MustCompile(`(?m)^( *(# Source: |app.kubernetes.io/(instance|managed-by): ).*|  annotations:\n +(checksum/|# Argo CD .*\n).*(\n +helm.sh/.*)?|)\n`)
+var helmOnly = regexp.MustCompile(`(?m)^( *(# Source: |app.kubernetes.io/(instance|managed-by): ).*|` +
+	`  annotations:\n +(checksum/|# Argo CD .*\n).*(\n +helm.sh/.*)?|)\n`)
 
 // settingsChecksum matches the name of the ConfigMap. Without Helm, the operator chooses the names.
 var settingsChecksum = regexp.MustCompile(`"rollcall-[0-9a-f]{10}"`)
