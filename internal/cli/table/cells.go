@@ -10,7 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
+
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
 )
 
 // Row writes one row of a table for [layout.print].
@@ -22,16 +23,8 @@ func Row(w io.Writer, cells ...string) {
 	fmt.Fprintln(w, strings.Join(shown, "\t"))
 }
 
-// Printable replaces control characters, including those that change the direction of text. Some
-// texts come from clients, and a terminal could interpret them as commands.
-func Printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
-			return unicode.ReplacementChar
-		}
-		return r
-	}, text)
-}
+// Printable makes a text safe for a terminal; see [textvalue.Printable].
+func Printable(text string) string { return textvalue.Printable(text) }
 
 func HostPort(ip string, port int32) string {
 	return net.JoinHostPort(strings.Trim(ip, "[]"), strconv.Itoa(int(port)))
