@@ -291,6 +291,7 @@ func TestOpenAPIAnswers(t *testing.T) {
 	c.call(404, "POST /oidc/device", "", "")
 	c.call(404, "POST /oidc/token", "device=unknown", "")
 
+	c.call(200, "POST /config/rollout", key+"&steps=10,50&hold=1m&dryRun=true", "")
 	c.call(200, "POST /config/promote", key, "")
 	c.call(200, "PUT /config/gray", key+"&addresses=127.0.0.1", "timeout: 90\n")
 	c.call(200, "DELETE /config/gray", key, "")

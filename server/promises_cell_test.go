@@ -23,6 +23,8 @@ type cell struct {
 	column circumstance
 	kind   programKind
 	day    ordinaryDay // zero if nothing happens in the background
+	// serverRollsOut makes [cell.rollOut] use the operator API instead of the command.
+	serverRollsOut bool
 
 	t       *testing.T
 	ctx     context.Context // ends the programs

@@ -46,9 +46,9 @@ func ordinaryDays() []ordinaryDay {
 // dailyPromises returns the rows that run on each ordinary day.
 func dailyPromises() []promise {
 	return []promise{
-		{name: "harmless-rollout", check: ordinaryDayStopsNoRollout},
+		{name: "harmless-rollout", check: ordinaryDayStopsNoRollout, rollsOut: true},
 		{name: "harmless-publish", check: ordinaryDayPagesNobody},
-		{name: "deadly-rollout", check: ordinaryDayHidesNoDeadlyRollout},
+		{name: "deadly-rollout", check: ordinaryDayHidesNoDeadlyRollout, rollsOut: true},
 		{name: "deadly-publish-supervised", check: ordinaryDayHidesNoDeadlyPublish, restartAfter: time.Second},
 		{name: "outage", check: ordinaryDayHidesNoOutage},
 	}
@@ -171,7 +171,7 @@ func (r *commandRun) wantUsualTime(watch time.Duration) {
 
 func ordinaryDayStopsNoRollout(c *cell) {
 	c.beginDay()
-	c.command("config", "rollout", "--steps", "50%", ordersConfig, c.file(harmlessContent)).wantUsualTime(defaultHold + defaultObserve)
+	c.rollOut(50, defaultHold, harmlessContent).wantUsualTime(defaultHold + defaultObserve)
 	c.wantNoProblem(alertDelay)
 }
 
@@ -184,7 +184,7 @@ func ordinaryDayPagesNobody(c *cell) {
 // If a job was about to end anyway, only its next run shows the harm.
 func ordinaryDayHidesNoDeadlyRollout(c *cell) {
 	c.beginDay()
-	c.command("config", "rollout", "--steps", "50%", ordersConfig, c.file(deadlyContent)).wantFailure(max(c.blameLimit(), 30*time.Second), "rolled back")
+	c.rollOut(50, defaultHold, deadlyContent).wantFailure(max(c.blameLimit(), 30*time.Second), "rolled back")
 }
 
 func ordinaryDayHidesNoDeadlyPublish(c *cell) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -55,6 +56,39 @@ func (r *commandRun) execute(args ...string) {
 		Stdin: strings.NewReader(""), Stdout: r, Stderr: r, Dial: c.dial,
 	})
 	r.took = time.Since(began)
+}
+
+// rollOut rolls a content of ordersConfig out in one step.
+func (c *cell) rollOut(percent int, hold time.Duration, content string) *commandRun {
+	run := &commandRun{cell: c}
+	run.rollOut(percent, hold, content)
+	return run
+}
+
+// rollOut runs the command, or a script that lets the server do the same and reports in the command's words.
+func (r *commandRun) rollOut(percent int, hold time.Duration, content string) {
+	c := r.cell
+	if !c.serverRollsOut {
+		r.execute("config", "rollout", "--steps", fmt.Sprint(percent, "%"), "--hold", hold.String(), ordersConfig, c.file(content))
+		return
+	}
+	began := time.Now()
+	m := c.members[len(c.members)-1]
+	state := m.startRollout(percent, hold, content)
+	for (state.State == opsv1.RolloutRunning || state.State == opsv1.RolloutUnknown) && time.Since(began) < 10*time.Minute {
+		time.Sleep(time.Second / 2)
+		state = m.rollout()
+	}
+	r.code, r.took = 1, time.Since(began)
+	switch state.State {
+	case opsv1.RolloutPromoted:
+		r.code = 0
+		fmt.Fprintln(r, "the server has promoted version", state.Version)
+	case opsv1.RolloutAborted:
+		fmt.Fprintln(r, "the server has rolled back:", state.Reason)
+	default:
+		fmt.Fprintf(r, "the rollout is %s: %s\n", state.State, state.Reason)
+	}
 }
 
 // Write implements [io.Writer] for both outputs of the command.
@@ -112,7 +146,14 @@ func (c *cell) dial(_ context.Context, network, address string) (net.Conn, error
 // call returns the answer to an HTTP request from a member that never restarts.
 func (c *cell) call(method, path string) []byte {
 	c.t.Helper()
-	request, err := http.NewRequestWithContext(c.ctx, method, "http://"+c.members[len(c.members)-1].cfg.Advertise+path, http.NoBody)
+	return c.members[len(c.members)-1].call(http.StatusOK, method, path, "")
+}
+
+// call returns the answer to an HTTP request, which must have a status.
+func (m *cellMember) call(status int, method, path, content string) []byte {
+	c := m.cell
+	c.t.Helper()
+	request, err := http.NewRequestWithContext(c.ctx, method, "http://"+m.cfg.Advertise+path, strings.NewReader(content))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -124,7 +165,7 @@ func (c *cell) call(method, path string) []byte {
 	}
 	defer answer.Body.Close()
 	body, err := io.ReadAll(answer.Body)
-	if err != nil || answer.StatusCode != http.StatusOK {
+	if err != nil || answer.StatusCode != status {
 		c.t.Fatalf("%s %s: %s, %s, %v", method, path, answer.Status, body, err)
 	}
 	return body

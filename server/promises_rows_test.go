@@ -58,8 +58,7 @@ func (c *cell) alertLimit() time.Duration {
 
 func deadlyVersionStopsRollout(c *cell) {
 	providers := c.startProviders(4)
-	c.command("config", "rollout", "--steps", "25%", "--hold", stepHold.String(), ordersConfig, c.file(deadlyContent)).
-		wantFailure(c.blameLimit(), "rolled back")
+	c.rollOut(25, stepHold, deadlyContent).wantFailure(c.blameLimit(), "rolled back")
 	c.wantUnharmed(providers, 3)
 }
 
@@ -167,7 +166,7 @@ func reconnectionStopsNoRollout(c *cell) {
 			}
 		}
 	}}
-	run.execute("config", "rollout", "--steps", "50%", "--hold", stepHold.String(), ordersConfig, c.file(harmlessContent))
+	run.rollOut(50, stepHold, harmlessContent)
 	run.wantSuccess(harmlessLimit(stepHold))
 	run.wantOutput(" promoted ")
 	c.within(0, "all providers have the new version", func() bool { return len(withContent(providers, harmlessContent)) == len(providers) })

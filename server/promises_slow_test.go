@@ -5,8 +5,8 @@ import "time"
 // slowDeaths returns the rows whose version kills its clients so late that their ends could pass for routine.
 func slowDeaths() []promise {
 	return []promise{
-		{name: "beside-a-short-job", check: shortJobExcusesNoCrash, restartAfter: time.Second},
-		{name: "workers-in-turn", check: availableInstanceExcusesNoCrash, restartAfter: time.Second},
+		{name: "beside-a-short-job", check: shortJobExcusesNoCrash, rollsOut: true, restartAfter: time.Second},
+		{name: "workers-in-turn", check: availableInstanceExcusesNoCrash, rollsOut: true, restartAfter: time.Second},
 	}
 }
 
@@ -30,7 +30,7 @@ func shortJobExcusesNoCrash(c *cell) {
 		p.terminate()
 	}
 	time.Sleep(time.Minute)
-	c.command("config", "rollout", "--steps", "50%", ordersConfig, c.file(deadlyContent)).wantFailure(30*time.Second, "rolled back")
+	c.rollOut(50, defaultHold, deadlyContent).wantFailure(30*time.Second, "rolled back")
 }
 
 // Workers that have never ended before crash one by one, as with a leak, while the others keep the instance available.
@@ -43,5 +43,5 @@ func availableInstanceExcusesNoCrash(c *cell) {
 	}
 	c.startCaller()
 	time.Sleep(warmUp)
-	c.command("config", "rollout", "--steps", "50%", ordersConfig, c.file(deadlyContent)).wantFailure(time.Minute, "rolled back")
+	c.rollOut(50, defaultHold, deadlyContent).wantFailure(time.Minute, "rolled back")
 }

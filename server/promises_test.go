@@ -27,13 +27,15 @@ type promise struct {
 	restartAfter time.Duration
 	// reconnects is true if check calls [cell.reconnectAll].
 	reconnects bool
+	// rollsOut is true if check calls [cell.rollOut]. Such a row also runs below TestPromises/server, with the server as the runner.
+	rollsOut bool
 }
 
 func promises() []promise {
 	const atOnce = 500 * time.Millisecond
 	return []promise{
-		{name: "deadly-rollout", check: deadlyVersionStopsRollout},
-		{name: "deadly-rollout-supervised", check: deadlyVersionStopsRollout, restartAfter: atOnce},
+		{name: "deadly-rollout", check: deadlyVersionStopsRollout, rollsOut: true},
+		{name: "deadly-rollout-supervised", check: deadlyVersionStopsRollout, rollsOut: true, restartAfter: atOnce},
 		{name: "deadly-publish", check: deadlyVersionFailsPublish},
 		{name: "deadly-publish-supervised", check: deadlyVersionFailsPublish, restartAfter: atOnce},
 		{name: "deadly-apply", check: deadlyVersionFailsApply},
@@ -50,7 +52,7 @@ func promises() []promise {
 		{name: "silent-instance", check: silentInstanceExpires},
 		{name: "timed-drain", check: timedDrainEnds},
 		{name: "harmless-publish", check: reconnectionBlamesNoVersion, reconnects: true},
-		{name: "harmless-rollout", check: reconnectionStopsNoRollout, reconnects: true},
+		{name: "harmless-rollout", check: reconnectionStopsNoRollout, rollsOut: true, reconnects: true},
 		{name: "harmless-release", check: reconnectionRefusesNoRestart, reconnects: true},
 		{name: "harmless-reconnection", check: reconnectionOpensNoProblem, reconnects: true},
 	}
@@ -98,7 +100,14 @@ func TestPromises(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // saves much processor time
 	stride := cellStride()
 	count := 0
-	run := func(prefix string, c *cell) {
+	var inServer []func()
+	var run func(prefix string, c *cell)
+	run = func(prefix string, c *cell) {
+		if c.row.rollsOut && !c.serverRollsOut {
+			inServer = append(inServer, func() {
+				run("server/"+prefix, &cell{row: c.row, column: c.column, kind: c.kind, day: c.day, serverRollsOut: true})
+			})
+		}
 		count++
 		if count%stride == 0 {
 			name := fmt.Sprintf("%s%s/%s/%s-%d", prefix, c.row.name, c.column.name, c.kind.sdk.name, c.kind.connections)
@@ -123,6 +132,9 @@ func TestPromises(t *testing.T) {
 		for _, c := range (ordinaryDay{}).cells(row) {
 			run("slow/", c)
 		}
+	}
+	for _, runAgain := range inServer {
+		runAgain()
 	}
 }
 

@@ -362,6 +362,8 @@ type ConfigStatus struct {
 	Namesakes []ConfigListener `json:"namesakes,omitempty"`
 	// Sites says which follower sites have the newest version. Only a primary has it, and only for one key.
 	Sites []ConfigSite `json:"sites,omitempty"`
+	// Rollout is the latest rollout. It is missing unless the request asks for it, and there has been one.
+	Rollout *Rollout `json:"rollout,omitempty"`
 }
 
 // ConfigHealth is the answer of GET /rollcall/v1/configs/health.

@@ -2,15 +2,16 @@ package opsv1
 
 // The values of [Problem.Kind] for services and configurations.
 const (
-	KindServiceDown      = "service-down"      // no instance is known to be available
-	KindServiceDegraded  = "service-degraded"  // half of the processes have failed, or an interface is dropped
-	KindServiceShrunk    = "service-shrunk"    // a note: instances have left, which may be intended
-	KindServiceUnknown   = "service-unknown"   // a note: a subscribed service never had an instance
-	KindServicesUnlisted = "services-unlisted" // more services have a problem than the list names
-	KindExpiryDelayed    = "expiry-delayed"    // the brake delays the removal of silent instances
-	KindHarmfulVersion   = "harmful-version"   // clients went away after fetching a version
-	KindConfigLimit      = "config-limit"      // configurations use 80 % of a limit
-	KindConfigLoop       = "config-loop"       // clients fetch the same version again and again
+	KindServiceDown       = "service-down"       // no instance is known to be available
+	KindServiceDegraded   = "service-degraded"   // half of the processes have failed, or an interface is dropped
+	KindServiceShrunk     = "service-shrunk"     // a note: instances have left, which may be intended
+	KindServiceUnknown    = "service-unknown"    // a note: a subscribed service never had an instance
+	KindServicesUnlisted  = "services-unlisted"  // more services have a problem than the list names
+	KindExpiryDelayed     = "expiry-delayed"     // the brake delays the removal of silent instances
+	KindHarmfulVersion    = "harmful-version"    // clients went away after fetching a version
+	KindRolloutUnfinished = "rollout-unfinished" // a rollout of the server stays at a step
+	KindConfigLimit       = "config-limit"       // configurations use 80 % of a limit
+	KindConfigLoop        = "config-loop"        // clients fetch the same version again and again
 )
 
 // The values of [Problem.Kind] for a server and its settings.

@@ -1,11 +1,67 @@
 package opsv1
 
-// The states of a rollout.
+// The values of [Rollout.State], besides [ConfigUnchanged].
 const (
+	RolloutPlanned    = "planned"    // the answer to a dry run
+	RolloutRunning    = "running"    // a member runs it
+	RolloutUnknown    = "unknown"    // no member runs it, except perhaps one that does not answer
 	RolloutUnfinished = "unfinished" // its gray release remains, and waits for a person
+	RolloutManual     = "manual"     // a command, a person or the primary site has made its step
 	RolloutPromoted   = "promoted"
 	RolloutAborted    = "aborted"
 )
+
+// Rollout is the answer of /rollcall/v1/config/rollout. It describes the latest gray release of a configuration for
+// a percentage. Times are in milliseconds since 1970.
+//
+// Steps, HoldMillis, Member, Warnings and the clients come from the memory of the member that runs or ran the rollout.
+// They are missing or 0 after that member has stopped.
+type Rollout struct {
+	ConfigKey
+	// State is running, unknown, unfinished, manual, promoted or aborted. A POST may also answer planned for a dry run,
+	// and unchanged if all clients get the content already. Wait while it is running or unknown.
+	State string `json:"state"`
+	// Reason says why the rollout is unfinished or aborted.
+	Reason     string  `json:"reason,omitempty"`
+	ReasonCode *Phrase `json:"reasonCode,omitempty"`
+	// Percent is that of the latest step, and Release is the version of that step.
+	Percent int   `json:"percent"`
+	Release int64 `json:"release"`
+	// Version is the normal version that has the content, if the state is promoted or unchanged.
+	Version int64 `json:"version,omitempty"`
+	// Ended is the time of the promotion or the abort, and EndVersion is the version that ended the gray release.
+	Ended      int64 `json:"ended,omitempty"`
+	EndVersion int64 `json:"endVersion,omitempty"`
+	// User has started or continued the rollout. ByServer is set if a server runs it, or has made its latest step.
+	User     string `json:"user,omitempty"`
+	ByServer bool   `json:"byServer,omitempty"`
+	// Steps has the percentages that were asked for, and HoldMillis says how long each is watched.
+	Steps      []int `json:"steps,omitempty"`
+	HoldMillis int64 `json:"holdMillis,omitempty"`
+	// HoldEnds is the earliest end of the current step. It is missing until the selected clients have fetched the step.
+	HoldEnds int64 `json:"holdEnds,omitempty"`
+	// Member runs or ran the rollout, as host:port for clients. It is missing on a standalone server.
+	Member string `json:"member,omitempty"`
+	RolloutClients
+	// Warnings say why the rollout tests less than its user may expect.
+	Warnings []RolloutWarning `json:"warnings,omitempty"`
+	// Plan has the steps of a dry run, and Listeners counts all listeners at that time.
+	Plan      []RolloutStep `json:"plan,omitempty"`
+	Listeners int           `json:"listeners,omitempty"`
+}
+
+// RolloutStep is a step that a rollout would take. A step that adds no client is not watched.
+type RolloutStep struct {
+	Percent int `json:"percent"`
+	// Clients counts the present listeners that would have the new content after the step.
+	Clients int `json:"clients"`
+}
+
+// RolloutWarning is one of [Rollout.Warnings].
+type RolloutWarning struct {
+	Warning     string  `json:"warning"`
+	WarningCode *Phrase `json:"warningCode,omitempty"`
+}
 
 // RolloutClients compares the clients that have fetched the content of a rollout with the other listeners.
 type RolloutClients struct {

@@ -12,6 +12,7 @@ import (
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/client/configs"
+	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/test/waittest"
 )
@@ -222,6 +223,19 @@ func TestRolloutWatchesFollowers(t *testing.T) {
 		t.Errorf("the step 20%% reached %d of the 20 clients of the follower", n)
 	}
 	east.wantContent("o.yaml", "a: 2")
+
+	// The server follows the same rules.
+	const path = "/rollcall/v1/config/rollout?dataId=o.yaml"
+	if answer, _ := httpapitest.Send(t, "POST", west.server.URL()+path, "a: 3"); answer.Status/100 != 4 || !strings.Contains(answer.Body, "east") {
+		t.Errorf("the follower answers a start with %d %s, want a refusal that names its primary", answer.Status, answer.Body)
+	}
+	if answer, _ := httpapitest.Send(t, "POST", east.server.URL()+path+"&steps=20&hold=1h", "crash"); answer.Status != 200 {
+		t.Fatalf("the primary answers a start with %d %s", answer.Status, answer.Body)
+	}
+	waittest.Until(t, "the clients of west abort the rollout", func() bool {
+		answer, _ := httpapitest.Send(t, "GET", east.server.URL()+path, "")
+		return strings.Contains(answer.Body, `"state":"aborted"`) && strings.Contains(answer.Body, "at site west failed")
+	})
 }
 
 func TestRolloutWaitsForAClientThatStartsBroken(t *testing.T) {

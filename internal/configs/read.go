@@ -78,6 +78,9 @@ func (s *Store) ReadForbidden(ctx context.Context, key catalog.Key, client *cata
 // Peek is like Get, but does not sync. It serves callers that have synced once for many keys.
 func (s *Store) Peek(key catalog.Key) *catalog.Config { return s.catalog.Get(key) }
 
+// InRollout is [catalog.Catalog.InRollout]. It does not sync.
+func (s *Store) InRollout() []*catalog.Config { return s.catalog.InRollout() }
+
 // IsRecent is [catalog.Config.IsRecent] for a key. It does not sync.
 func (s *Store) IsRecent(key catalog.Key) bool {
 	return s.catalog.Get(key).IsRecent(s.opts.Now().UnixMilli())

@@ -92,7 +92,10 @@ func (t *Target) passingExamples() (passing []example) {
 	for _, kind := range problem.Kinds() {
 		for _, severity := range kind.Severities {
 			p := problem.Problem{Kind: kind.Name, Severity: severity}
-			if kind.InNamespace {
+			switch {
+			case kind.Name == opsv1.KindRolloutUnfinished: // it has no application
+				p.Config = &problem.Config{Namespace: namespace}
+			case kind.InNamespace:
 				p.Service = service
 			}
 			offer(p)

@@ -92,6 +92,7 @@ type state struct {
 	slots      map[Key]*slot
 	byID       map[int64]*slot // by the ID and the ConfigID of each version
 	counts     map[string]int  // normal versions in each namespace
+	inRollout  map[Key]*Config // see [Config.IsInRollout]
 	usage      Usage
 	namespaces map[string]Usage
 	lastID     int64
@@ -112,7 +113,10 @@ type slot struct{ config *Config }
 func New() *Catalog { return &Catalog{state: newState()} }
 
 func newState() state {
-	return state{slots: map[Key]*slot{}, byID: map[int64]*slot{}, counts: map[string]int{}, namespaces: map[string]Usage{}, uploads: map[string][][]byte{}}
+	return state{
+		slots: map[Key]*slot{}, byID: map[int64]*slot{}, counts: map[string]int{}, inRollout: map[Key]*Config{}, namespaces: map[string]Usage{},
+		uploads: map[string][][]byte{},
+	}
 }
 
 // Get returns the configuration with a key, or nil. The result may be a deleted configuration
@@ -150,6 +154,13 @@ func (c *Catalog) Count(namespace string) int {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.counts[Key{Namespace: namespace}.Canonical().Namespace]
+}
+
+// InRollout returns the configurations for which [Config.IsInRollout] is true, in key order.
+func (c *Catalog) InRollout() []*Config {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return slices.SortedFunc(maps.Values(c.inRollout), func(a, b *Config) int { return a.Key.Compare(b.Key) })
 }
 
 // Usage returns the totals.
@@ -264,6 +275,11 @@ func (s *state) put(next *Config) {
 		s.indexIDs(at, at.config.Versions, next.Versions)
 	}
 	s.count(at.config, next)
+	if next.IsInRollout() {
+		s.inRollout[next.Key] = next
+	} else {
+		delete(s.inRollout, next.Key)
+	}
 	if len(next.Versions) == 0 {
 		delete(s.slots, next.Key)
 		at.config = nil

@@ -171,6 +171,11 @@ func (r Rule) Including(earlier Rule) Rule {
 	return r
 }
 
+// Selects reports whether the percentage r selects the gRPC clients of a key at an address.
+func (r Rule) Selects(key Key, address string) bool {
+	return rank(key.Canonical(), address) < r.cutoff()
+}
+
 // cutoff returns the lowest rank that a percentage does not select.
 func (r Rule) cutoff() int { return cmp.Or(r.Cutoff, r.Percent*ranksPerPercent) }
 

@@ -99,7 +99,7 @@ func (m model) write(w *Write, before *Catalog) (model, bool) {
 			}
 			if replaced, ok := next.live[normal]; ok && replaced.content != current.content && replaced.number != c.Overwrite && !w.Legacy {
 				config := before.Get(c.Key)
-				baseIsPruned := config.normalBefore(config.firstOfRelease(config.Live(r.gray))) == nil
+				baseIsPruned := config.NormalBefore(config.firstOfRelease(config.Live(r.gray))) == nil
 				if baseIsPruned || replaced.content != next.base[r.key] {
 					return m, false
 				}

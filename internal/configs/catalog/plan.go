@@ -288,7 +288,7 @@ func (c *Config) promotedAttributes(gray *Version) Attributes {
 	if c.Current == nil {
 		return next
 	}
-	base := c.normalBefore(c.firstOfRelease(gray))
+	base := c.NormalBefore(c.firstOfRelease(gray))
 	if base == nil || base.Op == Deleted { // it was pruned, or the release is older than the configuration
 		return c.Current.Attributes()
 	}

@@ -267,7 +267,7 @@ func (c *Config) Overtaking(gray *Version) *Version {
 		return nil
 	}
 	first := c.firstOfRelease(gray)
-	if first != nil && c.Current.hasContentOf(c.normalBefore(first)) {
+	if first != nil && c.Current.hasContentOf(c.NormalBefore(first)) {
 		return nil
 	}
 	return c.Current
@@ -279,9 +279,9 @@ func (c *Config) firstOfRelease(gray *Version) *Version {
 	return c.newest(func(v *Version) bool { return v.Op == Created && v.GrayName() == name })
 }
 
-// normalBefore returns the newest normal version or deletion that is older than v. It returns nil
+// NormalBefore returns the newest normal version or deletion that is older than v. It returns nil
 // if there is none, or v is nil.
-func (c *Config) normalBefore(v *Version) *Version {
+func (c *Config) NormalBefore(v *Version) *Version {
 	if v == nil {
 		return nil
 	}

@@ -144,7 +144,7 @@ func partOfChange(e *catalog.Event) part {
 		return changes
 	case !e.Author.From.IsValid():
 		return historyOnly
-	case e.Author.API != "operator" && e.Key.WrittenByFramework():
+	case e.Author.API != "operator" && e.Author.API != "rollout" && e.Key.WrittenByFramework():
 		return clients
 	}
 	return versions

@@ -2,6 +2,7 @@ package configops
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,18 +10,22 @@ import (
 	"net/http"
 	"reflect"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/application"
 	"github.com/rollcall-registry/rollcall/internal/auth/authtest"
+	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/account"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/httpapitest"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/rollouts"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -39,6 +44,7 @@ type rig struct {
 	server   *httpd.Server
 	url      string // empty without a listener
 	token    string
+	verdicts *atomic.Pointer[[]opsv1.VersionVerdict] // of all keys
 }
 
 func newRig(t *testing.T) rig {
@@ -51,16 +57,23 @@ func newRig(t *testing.T) rig {
 func newRigInMemory(t *testing.T) rig {
 	cfg := configs.DefaultConfig()
 	cfg.MaxContent = 1 << 20
-	r := rig{t: t, accounts: authtest.New(t)}
+	r := rig{t: t, accounts: authtest.New(t), verdicts: new(atomic.Pointer[[]opsv1.VersionVerdict])}
 	r.store, r.log = configstest.Start(t, cfg, configs.Options{CheckSyntax: func(typ, _, content string) error {
 		if typ == "yaml" && strings.Contains(content, "broken") {
 			return syntaxError{}
 		}
 		return nil
 	}})
+	runner := rollouts.NewRunner(r.store, nil, budget.New(budget.Limits{Work: budget.DefaultWork}), slog.New(slog.DiscardHandler))
+	var running sync.WaitGroup
+	running.Go(func() { _ = runner.Run(t.Context()) })
+	t.Cleanup(running.Wait)
 	r.routes = New(Deps{
+		Rollouts: runner, Unjudged: func() []opsv1.Unanswered { return nil },
 		Store: r.store, Log: slog.New(slog.DiscardHandler), Reach: func() Reach { return alone{} },
-		Verdicts: func(context.Context, catalog.Key) []opsv1.VersionVerdict { return nil },
+		Verdicts: func(context.Context, catalog.Key) []opsv1.VersionVerdict {
+			return *cmp.Or(r.verdicts.Load(), new([]opsv1.VersionVerdict))
+		},
 		ApplicationOf: func(registry.ClientID, string, string, ...string) (name string, basis application.Basis) {
 			return name, basis
 		},

@@ -17,7 +17,7 @@ import (
 
 // options reads the parameters that all changes have.
 func (p *params) options() *opsv1.ConfigApply {
-	p.checkSafeguards()
+	p.checkSafeguards("dryRun", "ifVersion")
 	return &opsv1.ConfigApply{Message: p.text("message"), Source: p.text("source"), Force: p.boolean("force"), DryRun: p.boolean("dryRun"), Diff: p.boolean("diff")}
 }
 

@@ -83,11 +83,11 @@ func (p *params) number(name string, most int64) int64 {
 
 func (p *params) version(name string) int64 { return p.number(name, 1<<53) }
 
-// checkSafeguards refuses a dryRun or ifVersion that is empty or misspelled. Ignoring it would make
+// checkSafeguards refuses a parameter such as dryRun that is empty or misspelled. Ignoring it would make
 // the change that it was meant to prevent.
-func (p *params) checkSafeguards() {
+func (p *params) checkSafeguards(safeguards ...string) {
 	for name := range p.All() {
-		for _, safeguard := range []string{"dryRun", "ifVersion"} {
+		for _, safeguard := range safeguards {
 			if name == safeguard && p.text(name) == "" {
 				p.fail("%s has no value", name)
 			} else if name != safeguard && isSpellingOf(name, safeguard) {

@@ -2,6 +2,7 @@ package configops
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -16,6 +17,7 @@ import (
 func (a *API) status(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
 	q := configs.ListenQuery{Key: p.key(), Address: p.text("address"), Namesakes: p.boolean("namesakes"), Limit: p.limit()}
+	withRollout := p.boolean("rollout")
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -23,18 +25,27 @@ func (a *API) status(x *httpd.Exchange) (any, error) {
 		return nil, err
 	}
 	report := a.store.Report(x.Context(), q)
-	answer := a.wireReport(report)
+	answer := a.statusOf(x.Context(), q.Key, report, x.Caller().Rights())
 	for i := range report.Namesakes {
 		if h := &report.Namesakes[i]; x.Caller().May(auth.Read, resource(h.Key)) {
 			answer.Namesakes = append(answer.Namesakes, a.wireListener(h))
 		}
 	}
-	if c := a.store.Peek(q.Key); c != nil {
-		answer.Config = new(wireConfig(c, c.Latest(), x.Caller().Rights(), a.deps.Reach(), false))
-		answer.Sites = a.deps.Sites(x.Context(), c)
+	if withRollout {
+		answer.Rollout, _ = a.deps.Rollouts.Describe(x.Context(), q.Key) // a member that is behind says so in Unanswered
 	}
-	answer.Verdicts = a.deps.Verdicts(x.Context(), q.Key)
 	return answer, nil
+}
+
+// statusOf adds the versions, sites and verdicts of a key to the report on its listeners.
+func (a *API) statusOf(ctx context.Context, key catalog.Key, report configs.Report, rights *auth.Rights) opsv1.ConfigStatus {
+	status := a.wireReport(report)
+	if c := a.store.Peek(key); c != nil {
+		status.Config = new(wireConfig(c, c.Latest(), rights, a.deps.Reach(), false))
+		status.Sites = a.deps.Sites(ctx, c)
+	}
+	status.Verdicts = a.deps.Verdicts(ctx, key)
+	return status
 }
 
 // listeners answers GET /configs/listeners. Its counts cover a whole namespace, so the permission

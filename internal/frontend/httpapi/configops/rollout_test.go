@@ -1,0 +1,276 @@
+package configops
+
+import (
+	"cmp"
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
+	"github.com/rollcall-registry/rollcall/internal/rollouts"
+)
+
+// These tests have one server, and verdicts that they choose. Those of package server have clusters and failing programs.
+
+const (
+	orders       = "?namespace=dev&dataId=orders.yaml"
+	startOrders  = "POST /config/rollout" + orders + "&hold=10s"
+	wholeRollout = 30 * time.Second
+)
+
+// withListeners publishes "old", and starts gRPC clients that fetch each change at once.
+func (r rig) withListeners(dataID string, count int) {
+	key := catalog.Key{Namespace: "dev", Group: defaultGroup, DataID: dataID}
+	configstest.Publish(r.t, r.store, key, "old")
+	var clients sync.WaitGroup
+	r.t.Cleanup(clients.Wait)
+	for n := range count {
+		client := catalog.Client{Address: fmt.Sprintf("10.0.%d.%d", n/250, n%250+1), GRPC: true}
+		woken := make(chan struct{}, 1)
+		l := r.store.NewListener(client, time.Minute, func() {
+			select {
+			case woken <- struct{}{}:
+			default:
+			}
+		})
+		clients.Go(func() {
+			defer l.Close()
+			for {
+				l.Take(nil, 10)
+				v := r.store.Peek(key).Choose(&client)
+				l.Fetched(key, v)
+				_, _ = l.Listen(r.t.Context(), []configs.Known{{Key: key, MD5: v.Sum()}})
+				select {
+				case <-woken:
+				case <-r.t.Context().Done():
+					return
+				}
+			}
+		})
+	}
+	synctest.Wait()
+}
+
+// inRollout runs a test while a rollout of "new" by bob is in its first step. ann may do everything.
+func inRollout(t *testing.T, test func(ann, bob rig)) {
+	synctest.Test(t, func(t *testing.T) {
+		ann := newRigInMemory(t)
+		ann.withListeners("orders.yaml", 20)
+		bob := ann.as("bob", "rw dev:*:*")
+		bob.send(200, startOrders, "new")
+		time.Sleep(2 * time.Second)
+		test(ann, bob)
+	})
+}
+
+// wantRollout checks the state and the code of the reason after a time.
+func (r rig) wantRollout(after time.Duration, state, code string) opsv1.Rollout {
+	r.t.Helper()
+	time.Sleep(after)
+	got := call[opsv1.Rollout](r, 200, "GET /config/rollout"+orders, "")
+	if got.State != state || cmp.Or(got.ReasonCode, new(opsv1.Phrase)).Code != code {
+		r.t.Fatalf("the rollout is %s (%s, %+v), want %s (%s)", got.State, got.Reason, got.ReasonCode, state, code)
+	}
+	return got
+}
+
+func (r rig) wantRefusal(status int, code, request, body string) {
+	r.t.Helper()
+	equal(r.t, request, call[opsv1.Error](r, status, request, body).ErrorCode.Code, code)
+}
+
+func (r rig) failCanaries() {
+	r.verdicts.Store(&[]opsv1.VersionVerdict{{ProblemConfig: opsv1.ProblemConfig{Gray: rollouts.Release}, State: opsv1.VerdictHarmful, Fetched: 2, Failed: 2, Others: 18}})
+}
+
+func TestRolloutIsPromoted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigInMemory(t)
+		r.withListeners("orders.yaml", 20)
+		r.send(404, "GET /config/rollout"+orders, "")
+		plan := call[opsv1.Rollout](r, 200, startOrders+"&dryRun=true", "new")
+		equal(t, "plan", []any{plan.State, plan.Plan, plan.Listeners}, []any{"planned", []opsv1.RolloutStep{{Percent: 10, Clients: 2}, {Percent: 50, Clients: 10}}, 20})
+		r.send(404, "GET /config/rollout"+orders, "")
+
+		const start = startOrders + "&description=larger"
+		for range 2 { // the second request changes nothing
+			first := call[opsv1.Rollout](r, 200, start+"&ifVersion=1", "new")
+			equal(t, "the first step", []any{first.State, first.Percent, first.Release, first.User}, []any{"running", 10, int64(2), "ann"})
+		}
+		reader := r.as("eve", "r dev:*:*")
+		reader.send(403, start, "new")
+		r.as("otto", "rw prod:*:*").send(403, "GET /config/rollout"+orders, "")
+		second := reader.wantRollout(15*time.Second, "running", "")
+		equal(t, "the second step", []any{second.Percent, second.Fetched, second.Others, second.HoldEnds > time.Now().UnixMilli()}, []any{50, 10, 10, true})
+		equal(t, "in the status", call[opsv1.ConfigStatus](r, 200, "GET /config/status"+orders+"&rollout=true", "").Rollout, &second)
+
+		equal(t, "the promotion", reader.wantRollout(wholeRollout, "promoted", "").Version, 4)
+		c := call[opsv1.Config](r, 200, "GET /config"+orders, "")
+		equal(t, "the version", []string{c.Content, c.Description, c.Author.User, c.Author.API, c.Message}, []string{"new", "larger", "ann", "rollout", "rollout: 10%, 50%, then all; 10s each"})
+		equal(t, "a late repetition", call[opsv1.Rollout](r, 200, start, "new").State, "unchanged")
+	})
+}
+
+func TestRolloutIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigInMemory(t)
+		r.withListeners("orders.yaml", 4)
+		r.withListeners("unused", 0)
+		const post = "POST /config/rollout" + orders
+		for _, query := range []string{
+			"steps=0", "steps=50,10", "steps=10,10", "steps=101", "steps=10,", "steps=1,2,3,4,5,6,7,8,9,10,11", "hold=999ms", "hold=61m", "hold=-1m", "hold=5",
+			"percent=10", "dry_run=true", "ifRelease=", "minListeners=-1",
+		} {
+			r.send(400, post+"&"+query, "new")
+		}
+		for _, dryRun := range []string{"", "&dryRun=true"} {
+			r.wantRefusal(404, "gray-not-found", post+dryRun, "")
+			r.wantRefusal(404, "rollout-needs-config", "POST /config/rollout?namespace=dev&dataId=absent"+dryRun, "new")
+			r.wantRefusal(409, "rollout-no-testers", "POST /config/rollout?namespace=dev&dataId=unused"+dryRun, "new")
+			r.wantRefusal(409, "rollout-few-listeners", post+"&minListeners=5"+dryRun, "new")
+			r.wantRefusal(409, "config-version-changed", post+"&ifVersion=7"+dryRun, "new")
+			r.wantRefusal(409, "rollout-only-attributes", post+"&description=x"+dryRun, "old")
+			equal(t, "a syntax error", call[opsv1.Error](r, 422, post+"&type=yaml"+dryRun, "broken").Config.Syntax, true)
+		}
+		r.send(404, "GET /config/rollout"+orders, "")
+		r.send(200, post+"&type=yaml&force=true&hold=1s", "broken")
+		r.wantRefusal(409, "rollout-other-content", post, "new")
+		r.wantRollout(wholeRollout, "promoted", "")
+	})
+}
+
+func TestRolloutNeedsItsUser(t *testing.T) {
+	for name, withdraw := range map[string]func(rig){
+		"permission": func(r rig) { r.accounts.Revoke("bob", "rw dev:*:*") },
+		"all logins": func(r rig) { r.accounts.Apply(&auth.RevokeTokens{Name: "bob"}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inRollout(t, func(ann, _ rig) {
+				withdraw(ann)
+				equal(t, "the step", ann.wantRollout(wholeRollout, "unfinished", "rollout-forbidden").Percent, 10)
+				ann.wantRefusal(409, "rollout-moved-on", startOrders+"&ifRelease=1", "")
+				equal(t, "who continues", call[opsv1.Rollout](ann, 200, startOrders+"&ifRelease=2", "").User, "ann")
+				ann.wantRollout(wholeRollout, "promoted", "")
+			})
+			inRollout(t, func(ann, _ rig) {
+				withdraw(ann)
+				ann.failCanaries()
+				equal(t, "failed", ann.wantRollout(2*time.Second, "aborted", "rollout-harm").Failed, 2)
+			})
+		})
+	}
+}
+
+func TestRolloutYieldsToAHotfix(t *testing.T) {
+	inRollout(t, func(ann, bob rig) {
+		ann.send(200, "PUT /config"+orders, "hotfix")
+		bob.wantRollout(wholeRollout, "unfinished", "rollout-base-changed")
+		bob.wantRefusal(409, "rollout-overtaken", startOrders, "")
+		equal(t, "the content", bob.send(200, "GET /config"+orders+"&raw=true", ""), "hotfix")
+	})
+}
+
+func TestStepDoesNotPassAHotfix(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigInMemory(t)
+		key := catalog.Key{Namespace: "dev", Group: defaultGroup, DataID: "orders.yaml"}
+		configstest.Publish(t, r.store, key, "old")
+		j := &job{api: &API{store: r.store}, caller: auth.Unrestricted("ann"), change: catalog.Change{Key: key, Content: "new"}, base: 1}
+		configstest.Publish(t, r.store, key, "hotfix") // after the job's check
+		if _, err := j.Publish(t.Context(), opsv1.GrayRule{Percent: 10}, 0); !j.IsFinal(err) || r.store.Peek(key).Newest().Content != "hotfix" {
+			t.Errorf("got %v and the newest content %q, want a conflict and the hotfix", err, r.store.Peek(key).Newest().Content)
+		}
+	})
+}
+
+func TestRolloutIsEndedByAPerson(t *testing.T) {
+	inRollout(t, func(ann, bob rig) {
+		ann.send(200, "DELETE /config/gray"+orders+"&gray=percent&message=not+today", "")
+		equal(t, "the reason", bob.wantRollout(0, "aborted", "rollout-stopped-because").Reason, "ann has stopped the rollout: not today")
+		// The first run has not noticed its end yet, and must not disturb the next.
+		ann.send(200, startOrders, "newer")
+		equal(t, "the next user", bob.wantRollout(wholeRollout, "promoted", "").User, "ann")
+		equal(t, "the content", bob.send(200, "GET /config"+orders+"&raw=true", ""), "newer")
+	})
+	inRollout(t, func(ann, bob rig) {
+		ann.send(200, "POST /config/promote"+orders, "")
+		equal(t, "the version", bob.wantRollout(wholeRollout, "promoted", "").Version, 3)
+	})
+	inRollout(t, func(ann, bob rig) {
+		ann.send(200, "DELETE /config"+orders, "")
+		bob.wantRollout(wholeRollout, "aborted", "rollout-stopped-by")
+	})
+}
+
+func TestRolloutTakesOverOnlyWithoutContent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigInMemory(t)
+		r.withListeners("orders.yaml", 20)
+		r.send(200, "PUT /config/gray"+orders+"&percent=30", "new")
+		r.wantRollout(0, "manual", "")
+		r.wantRefusal(409, "rollout-of-command", startOrders, "new")
+		equal(t, "the step", call[opsv1.Rollout](r, 200, startOrders, "").Percent, 30)
+		r.wantRollout(wholeRollout, "promoted", "")
+	})
+}
+
+func TestRolloutDuringAnElection(t *testing.T) {
+	for name, tt := range map[string]struct {
+		lasts       time.Duration
+		harms       bool
+		state, code string
+	}{
+		"a step waits":              {20 * time.Second, false, "promoted", ""},
+		"a step does not wait long": {time.Minute, false, "unfinished", "rollout-failed"},
+		"an abort waits":            {time.Minute, true, "aborted", "rollout-harm"},
+		"an abort gives up":         {10 * time.Minute, true, "unfinished", "rollout-abort-failed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inRollout(t, func(ann, _ rig) {
+				ann.log.Cut.Store(true)
+				if tt.harms {
+					ann.failCanaries()
+				}
+				time.Sleep(tt.lasts)
+				ann.log.Cut.Store(false)
+				ann.wantRollout(wholeRollout, tt.state, tt.code)
+			})
+		})
+	}
+}
+
+func TestRolloutsAreLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigInMemory(t)
+		for n := range 20 {
+			r.withListeners(fmt.Sprint(n), 1)
+			r.send(200, fmt.Sprint("POST /config/rollout?namespace=dev&hold=10s&dataId=", n), "new")
+		}
+		r.withListeners("orders.yaml", 1)
+		r.wantRefusal(429, "rollouts-too-many", startOrders, "new")
+		time.Sleep(wholeRollout)
+		r.send(200, startOrders, "new")
+	})
+}
+
+func TestEqualRolloutsAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigInMemory(t)
+		r.withListeners("orders.yaml", 300) // more than the first status lists
+		r.log.Clustered.Store(true)
+		r.log.SyncTime.Store(int64(time.Millisecond)) // all requests see that there is no step yet
+		var requests sync.WaitGroup
+		for range 5 {
+			requests.Go(func() { equal(t, "the step", call[opsv1.Rollout](r, 200, startOrders, "new").Release, 2) })
+		}
+		requests.Wait()
+		equal(t, "canaries", r.wantRollout(5*time.Second, "running", "").Fetched, 30)
+		equal(t, "the version", r.wantRollout(wholeRollout, "promoted", "").Version, 4)
+	})
+}

@@ -1,0 +1,65 @@
+package rollouts
+
+import (
+	"context"
+	"encoding/json"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/members"
+)
+
+// others is a cluster whose other members give fixed replies.
+type others struct {
+	members.Cluster
+	replies []members.Reply
+}
+
+func (o others) Ask(context.Context, string, []byte, ...string) []members.Reply { return o.replies }
+
+// stepBy returns a configuration whose version 2 is a step of an API.
+func stepBy(t *testing.T, api string) *catalog.Config {
+	key := catalog.Key{Namespace: "dev", Group: "g", DataID: "a"}
+	data, err := catalog.Encode(&catalog.Write{Author: catalog.Author{API: api}, Changes: []catalog.Change{
+		{Key: key, Content: "old"}, {Key: key, Content: "new", Gray: &catalog.Rule{Percent: 10}},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := catalog.New()
+	if err := c.Apply(data).Err; err != nil {
+		t.Fatal(err)
+	}
+	return c.InRollout()[0]
+}
+
+func TestStateOfAStep(t *testing.T) {
+	ofServer, ofCommand, copied := stepBy(t, API), stepBy(t, "operator"), stepBy(t, API)
+	copied.Followed = true
+	running := func(release int64, storing bool) members.Reply {
+		answer, err := json.Marshal([]record{{Rollout: opsv1.Rollout{ConfigKey: opsv1.ConfigKey(ofServer.Key), State: opsv1.RolloutRunning, Release: release}, Storing: storing}})
+		return members.Reply{Answer: answer, Err: err}
+	}
+	silent := members.Reply{Err: context.DeadlineExceeded}
+	for name, tt := range map[string]struct {
+		config  *catalog.Config
+		replies []members.Reply
+		want    string
+	}{
+		"another member runs it":      {ofServer, []members.Reply{silent, running(2, false)}, opsv1.RolloutRunning},
+		"it is storing that step":     {ofServer, []members.Reply{running(0, true)}, opsv1.RolloutRunning},
+		"it runs an earlier rollout":  {ofServer, []members.Reply{running(1, false)}, opsv1.RolloutUnfinished},
+		"a member is silent":          {ofServer, []members.Reply{silent}, opsv1.RolloutUnknown},
+		"a member sends nonsense":     {ofServer, []members.Reply{{Answer: []byte("[7]")}}, opsv1.RolloutUnknown},
+		"a member has stopped":        {ofServer, []members.Reply{{Err: silent.Err, Stopped: true}}, opsv1.RolloutUnfinished},
+		"the others run v1.2":         {ofServer, []members.Reply{{Err: members.ErrUnknownCall}, {Err: members.ErrUnknownCall}}, opsv1.RolloutUnfinished},
+		"a command has made the step": {ofCommand, []members.Reply{silent}, opsv1.RolloutManual},
+		"the primary site runs it":    {copied, nil, opsv1.RolloutManual},
+	} {
+		rn := &Runner{others: others{replies: tt.replies}}
+		if got := rn.gather(t.Context(), opsv1.ConfigKey(tt.config.Key)).describe(tt.config); got.State != tt.want {
+			t.Errorf("%s: got %s, want %s", name, got.State, tt.want)
+		}
+	}
+}
