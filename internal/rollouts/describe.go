@@ -171,7 +171,7 @@ func (rec *record) describeEnd(c *catalog.Config, step, end *catalog.Version) {
 		rec.State, rec.Version, rec.Why = opsv1.RolloutPromoted, normal.Number, phrase.Phrase{}
 	case end.Author().API == API && rec.Why.Text == harm: // only the run has the code
 	case end.Author().API == API && isHarm:
-		rec.Why = phrase.New("rollout-harm-recorded", "%s", "有客户端获取新内容后出现故障。", harm)
+		rec.Why = phrase.New("rollout-harm-recorded", "%s", "有客户端拉取新内容后出现故障。", harm)
 	case end.Message == "":
 		rec.Why = phrase.New("rollout-stopped-by", "%{user}s has stopped the rollout", "{user} 停止了这次分批发布。", end.Author().Name())
 	default:

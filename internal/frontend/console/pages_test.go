@@ -90,6 +90,8 @@ func TestConsole(t *testing.T) {
 		"conflict during a read":    testConflictDuringRead,
 		"release and copy":          testRelease,
 		"lost canaries":             testLostCanaries,
+		"roll out in steps":         testSteps,
+		"end a rollout":             testEndOfSteps,
 		"copy under a new name":     testCopy,
 		"export":                    testExport,
 		"choose gray clients":       testGrayClients,

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -39,6 +40,12 @@ func TestScreenshots(t *testing.T) {
 		c.login("nacos")
 		c.showDailyWork(f)
 		c.showOutage(f)
+	})
+	t.Run("steps", func(t *testing.T) {
+		f := newFleet(t, servertest.OwnHost())
+		c := camera{newTab(t, chromium, f.url(), "status of 403", "status of 503"), folder}
+		c.login("alice")
+		c.showSteps(f)
 	})
 	t.Run("cluster", func(t *testing.T) {
 		// The console warns of backups on the file system of the data.
@@ -127,6 +134,20 @@ func (c camera) showDailyWork(f *fleet) {
 	c.open(inProduction("service", "cart-service"))
 	c.until(`/drained/i.test(document.querySelector('#instances')?.innerText)`)
 	c.saveBoth("drain", "10.20.3.12")
+}
+
+func (c camera) showSteps(f *fleet) {
+	const dataID = "checkout-service.yaml"
+	f.publish(production, dataID, ordersYAML)
+	for i := range 20 {
+		f.connect(application{namespace: production, name: "checkout-service", ip: fmt.Sprint("10.20.5.", i+11), configs: []string{dataID}})
+	}
+	f.send("alice", "POST", "/rollcall/v1/config/rollout", strings.Replace(ordersYAML, "retries: 2", "retries: 3", 1),
+		"namespace="+production, "dataId="+dataID, "steps=10,50", "hold=30s", "message=Retry once more")
+	c.size(1280, 600, "light")
+	c.open(inProduction("config", dataID))
+	c.see(".steps", "10 fetched")
+	c.saveBoth("steps", "Retry once more")
 }
 
 func (c camera) showOutage(f *fleet) {

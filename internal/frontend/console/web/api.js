@@ -13,6 +13,7 @@ export class Refusal extends Error {
   constructor(status, answer) {
     super(answer.error ? errorText(status, answer) : t('refused', { status }))
     this.status = status
+    this.code = answer.errorCode?.code
     this.config = answer.config
     this.elsewhere = answer.elsewhere ?? []
   }

@@ -168,7 +168,7 @@ function item(p, now, withDetails, done) {
 function actionsOf(p, done) {
   const { config: c } = p
   const page = pageOf(p)
-  const back = c && !isCalm(p) ? wayBack(c, done) : nothing
+  const back = c && blamesVersion(p) ? wayBack(c, done) : nothing
   const mayGoBack = c && may('w', 'config', c.namespace, c.group, c.dataId)
   const details = page && !location.hash.startsWith(page) ? html`<a class="button" href=${page}>${t('problems.details')}</a>` : nothing
   const links = [historyOfProblem(p), details]
@@ -212,6 +212,12 @@ function sectionOf(p) {
   if (p.kind === 'harmful-version') return 'a-version-is-harmful'
   return ['service-down', 'service-degraded', 'service-shrunk'].includes(p.kind) ? 'a-service-is-down' : 'kinds'
 }
+
+/**
+ * Reports whether a problem is a reason to take its version back.
+ * @param {Problem} p
+ */
+export const blamesVersion = (p) => !isCalm(p) && p.kind !== 'rollout-unfinished'
 
 /** @param {Problem} p */
 export function pageOf(p) {

@@ -30,11 +30,11 @@ export type GrayRule = { addresses?: string, tag?: string, label?: string, perce
 export type Attributes = { type: string, app: string, description: string, tags: string }
 export type Version = Partial<Attributes> & {
   version: number, time: number, change: string, size: number, md5?: string, live?: boolean, gray?: GrayRule & { name: string },
-  author: { user?: string, stated?: string, from?: string }, message?: string, warning?: string, warningCode?: Phrase, copyOf?: number, successor?: number, content?: string, dataKey?: string,
+  author: { api?: string, user?: string, stated?: string, from?: string }, message?: string, warning?: string, warningCode?: Phrase, copyOf?: number, successor?: number, content?: string, dataKey?: string,
   erased?: boolean, overtakenBy?: number, use?: string, effect?: string, schema?: string,
 }
-export type Config = ConfigKey & Version & { writable: boolean, onlyHere?: boolean, source?: string, releases?: Version[], matches?: { line: number, text: string, gray?: string }[] }
-export type Outcome = ConfigKey & { change: string, version?: number, before?: number, warning?: string, warningCode?: Phrase, diff?: string }
+export type Config = ConfigKey & Version & { newest?: number, writable: boolean, onlyHere?: boolean, source?: string, releases?: Version[], matches?: { line: number, text: string, gray?: string }[] }
+export type Outcome = ConfigKey & { change: string, gray?: string, version?: number, before?: number, warning?: string, warningCode?: Phrase, diff?: string }
 export type Outcomes = { outcomes: Outcome[], counts: Record<string, number>, leftOut?: { name: string, reason: string, reasonCode?: Phrase }[] }
 export type Count = { total: number, current: number }
 export type Listener = { address: string, app?: string, application?: string, agent?: string, protocol: string, version?: number, wanted?: number, gray?: string, since: number, current: boolean, looping?: boolean, refused?: boolean }
@@ -62,8 +62,13 @@ export type Verdict = ProblemConfig & {
 export type ConfigSite = { site: string, state: string }
 export type SiteLink = ConfigSite & { url?: string, detail?: string, detailCode?: Phrase, lastContact: number, lagMillis?: number, services?: number }
 export type Sites = { site: string, primary?: SiteLink, followers: SiteLink[], fallback?: SiteLink[], warning?: string, warningCode?: Phrase }
-export type Status = Count & { sites?: ConfigSite[], config?: Config, verdicts?: Verdict[], listeners: Listener[], apps?: Record<string, Count>, releases?: Record<string, Count>, unanswered?: Unanswered[] }
+export type Rollout = {
+  state: string, reason?: string, reasonCode?: Phrase, percent: number, release: number, version?: number, ended?: number, endVersion?: number, user?: string, byServer?: boolean,
+  steps?: number[], holdMillis?: number, holdEnds?: number, fetched: number, failed: number, failures?: { address: string, app?: string }[], others: number, othersFailed: number,
+  warnings?: { warning: string, warningCode?: Phrase }[], plan?: { percent: number, clients: number }[], listeners?: number,
+}
+export type Status = Count & { rollout?: Rollout, sites?: ConfigSite[], config?: Config, verdicts?: Verdict[], listeners: Listener[], apps?: Record<string, Count>, releases?: Record<string, Count>, unanswered?: Unanswered[] }
 
 /** An error of a request; see Refusal in api.js. */
-export type Failure = Error & { status?: number, config?: { syntax?: boolean, line?: number, column?: number, elsewhere?: ConfigKey[] } }
+export type Failure = Error & { status?: number, code?: string, config?: { syntax?: boolean, line?: number, column?: number, elsewhere?: ConfigKey[] } }
 export type FieldEvent = Event & { target: HTMLInputElement }

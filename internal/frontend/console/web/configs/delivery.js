@@ -16,6 +16,7 @@ import { ratio, textOf } from '../widgets.js'
 import { authorOf, configLink, messageField, ruleText, versionLabel } from './common.js'
 import { askAboutDifference } from './difference.js'
 import { excuses } from './excuses.js'
+import { rolloutPanel, shownRollout } from './steps.js'
 
 const few = 6 // applications and late clients in the summary
 
@@ -113,18 +114,21 @@ export function listeners(shown) {
 }
 
 /**
- * Draws the gray releases.
+ * Draws the rollout and the other gray releases.
  * @param {Shown} shown
  */
 export function releases(shown) {
-  return (shown.config?.releases ?? []).map((release) => {
+  /** @param {Version} release */
+  const askToPromote = (release) => promote(shown, release).catch((error) => say(error.message))
+  const others = (shown.config?.releases ?? []).filter((release) => release.gray?.name !== 'percent' || !shownRollout(shown))
+  return [rolloutPanel(shown, askToPromote), others.map((release) => {
     const count = shown.status?.releases?.[release.gray?.name ?? '']
     return html`<div class="banner release actions"><span><span class="badge warn">${t('gray')}</span> <strong>${ruleText(release.gray ?? {})}</strong>
       <small>${versionLabel(release)}${release.message ? ` · ${plain(release.message)}` : ''}</small></span>
       ${count ? progress(count) : shown.status ? html`<small>${t('gray.unused')}</small>` : nothing}
-      ${shown.writable ? html`<button @click=${() => promote(shown, release).catch((error) => say(error.message))}>${t('gray.promote')}</button>
+      ${shown.writable ? html`<button @click=${() => askToPromote(release)}>${t('gray.promote')}</button>
         <button @click=${() => abort(shown, release)}>${t('gray.abort')}</button>` : nothing}</div>`
-  })
+  })]
 }
 
 /**
@@ -178,8 +182,17 @@ async function promote(shown, release) {
     more: html`${canaryWarnings(status, release)}
       ${release.overtakenBy ? html`<p class="banner warn">${t('gray.older', { version: release.overtakenBy })}</p>
       <label class="check"><input type="checkbox" name="overwrite" value=${release.overtakenBy} required>${t('gray.overwrite', { version: release.overtakenBy })}</label>` : nothing}${messageField(release.message)}`,
-    run: (form) => end(shown, release, 'POST', 'config/promote', form),
+    run: (form) => end(shown, latestStep(shown, release), 'POST', 'config/promote', form),
   })
+}
+
+/**
+ * Returns the step that the server has made of a release since a dialog showed it, or else that release.
+ * @param {Shown} shown
+ * @param {Version} release
+ */
+function latestStep({ config }, release) {
+  return config?.releases?.find((r) => r.author.api === 'rollout' && r.gray?.name === release.gray?.name && r.md5 === release.md5) ?? release
 }
 
 /**

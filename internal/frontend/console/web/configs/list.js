@@ -48,7 +48,7 @@ export default function configs(to, update) {
   }
   const rows = new Rows('configs', read, idOf, update)
   const hits = new Hits(update)
-  const problems = new ProblemReader({ namespace, kind: 'harmful-version', limit: '3' }, () => update())
+  const problems = new ProblemReader({ namespace, kind: 'harmful-version,rollout-unfinished', limit: '3' }, () => update())
   /** @param {Query} changes */
   const set = (changes) => {
     query = { ...query, ...changes }

@@ -40,6 +40,7 @@ const tabs = { content, versions, listeners, sample }
 // No event tells that a client has fetched a version. After a change, the page asks often at first.
 const shortestPause = 100 // ms
 const longestPause = 2000
+const rolloutPause = 1000 // for the countdown of a step
 
 /**
  * @param {Route} to
@@ -73,10 +74,10 @@ export default function config(to, update) {
   const tabName = () => Object.keys(tabs).find((k) => k === query.get('tab')) ?? 'content'
   const refresher = new Refresher(reload)
   const statusReader = new Refresher(async () => {
-    if (!document.hidden) shown.status = await get('config/status', { ...key, limit: tabName() === 'listeners' ? 1000 : 100 }).catch(() => undefined)
+    if (!document.hidden) shown.status = await get('config/status', { ...key, rollout: true, limit: tabName() === 'listeners' ? 1000 : 100 }).catch(() => undefined)
     clearTimeout(timer)
     if (reads >= 0) timer = window.setTimeout(() => statusReader.request(), pause)
-    pause = Math.min(longestPause, pause * 1.5)
+    pause = Math.min(shown.status?.rollout?.state === 'running' ? rolloutPause : longestPause, pause * 1.5)
     update()
   })
   import('./editor.js').catch(() => {}) // while the content loads; the tab shows a failure

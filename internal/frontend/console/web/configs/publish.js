@@ -1,6 +1,6 @@
-// The dialog that publishes an edit, for all clients or as a gray release.
+// The dialog that publishes an edit, for all clients at once, in steps, or as a gray release.
 
-/** @import { Failure, FieldEvent, GrayRule, Outcome, Version } from '../types.js' */
+/** @import { Failure, FieldEvent, GrayRule, Outcome, Rollout, Version } from '../types.js' */
 /** @import { Edit } from './edit.js' */
 /** @import { Shown } from './page.js' */
 import { html, nothing } from '../lit/lit-html.js'
@@ -14,6 +14,8 @@ import { AddressChooser, splitAddresses } from './audience.js'
 import { authorOf, configLink, messageField, ruleKinds, sourceNotice, versionLabel } from './common.js'
 import { Difference } from './difference.js'
 import { mask } from './secrets.js'
+import { StepPlan } from './stepplan.js'
+import { shownRollout } from './steps.js'
 
 const examples = { addresses: '10.0.0.7, 10.0.0.8', percent: '10', label: 'zone=hangzhou-a', tag: 'canary' }
 
@@ -45,6 +47,8 @@ export function publish(edit, shown) {
   const difference = new Difference(key.dataId)
   const editedRule = edit.latest?.gray
   let kind = editedRule && ruleKinds.find((k) => editedRule[k])
+  let inSteps = false
+  const plan = new StepPlan(key, text)
   let before = edit.latest // the dialog replaces only the version that it shows
   /** @type {Version | undefined} The gray release that the user has agreed to replace. */
   let replaced
@@ -57,15 +61,22 @@ export function publish(edit, shown) {
       ?readonly=${editedRule && chosen !== 'percent'} placeholder=${placeholder}>`
   }
   const audience = () => html`<label>${t('audience')}<select name="audience" ?disabled=${!!editedRule}
-      @input=${(/** @type {FieldEvent} */ event) => { kind = ruleKinds.find((k) => k === event.target.value) }}>
-      <option value="">${t('audience.all')}</option>${ruleKinds.map((k) => html`<option value=${k} ?selected=${k === kind}>${t('gray')}: ${t(`rule.${k}`)}</option>`)}</select></label>
+      @input=${(/** @type {FieldEvent} */ event) => {
+        kind = ruleKinds.find((k) => k === event.target.value)
+        inSteps = event.target.value === 'steps'
+      }}>
+      <option value="">${t('audience.all')}</option><option value="steps">${t('audience.steps')}</option>
+      ${ruleKinds.map((k) => html`<option value=${k} ?selected=${k === kind}>${t('gray')}: ${t(`rule.${k}`)}</option>`)}</select></label>
     ${kind ? html`<label>${t(`rule.${kind}`)}${ruleField(kind)}</label>` : nothing}`
   ask({
     title: t('publish.title', { name: plain(key.dataId), namespace: namespaceName(key.namespace) }),
     place: placeOf(key),
     action: t('publish'),
     wide: true,
-    closed: () => difference.stop(),
+    closed() {
+      difference.stop()
+      plan.stop()
+    },
     body: (/** @type {() => void} */ draw) => html`
       ${before && before.version !== edit.draft.base.version ? html`<p class="banner warn">${t('conflict.publish', { user: authorOf(before), version: before.version })}</p>` : nothing}
       ${sourceNotice(shown)}
@@ -74,6 +85,8 @@ export function publish(edit, shown) {
       <div class="fields"><div class="double" @input=${(/** @type {FieldEvent} */ event) => { edit.draft.message = event.target.value }}>${messageField(edit.draft.message)}</div>
         ${before ? audience() : nothing}</div>
       ${kind === 'addresses' ? chooser.listeners(draw) : nothing}
+      ${inSteps ? plan.render(shown.status, draw) : nothing}
+      ${!inSteps && (!kind || kind === 'percent') && shownRollout(shown)?.state === 'running' ? html`<p class="banner warn">${t('steps.disturbed')}</p>` : nothing}
       ${pastedMask(before?.content ?? '', text)}
       ${edit.problem ? html`<p class="banner bad">${edit.problem.message}</p><label class="check"><input type="checkbox" name="force" required>${t('publish.force')}</label>` : nothing}`,
     /** @param {FormData} form */
@@ -87,24 +100,25 @@ export function publish(edit, shown) {
       }
       const attributes = before && !starts ? edit.changedAttributes : { ...edit.attributes, type: edit.attributes.type || undefined }
       const params = { ...key, ...attributes, ...rule, message: textOf(form, 'message'), force: form.has('force'), ifVersion: (starts ? existing : before)?.version ?? 0 }
-      /** @type {Outcome & { gray?: string }} */
+      /** @type {Partial<Outcome & Rollout>} */
       let outcome
       try {
-        outcome = await upload('PUT', rule ? 'config/gray' : 'config', params, text)
+        outcome = await (inSteps ? plan.start(params) : upload('PUT', rule ? 'config/gray' : 'config', params, text))
       } catch (e) {
         const error = /** @type {Failure} */ (e)
         if (error.config?.syntax) {
           edit.showProblem(error)
           return false
         }
-        if (error.status !== 409) throw error
+        if (error.status !== 409 || inSteps && error.code !== 'config-version-changed') throw error
         if (shown.isNew) throw new Error(t('config.exists', { name: plain(key.dataId) }))
         await shown.reload()
         before = edit.latest
         throw new Error(t('conflict.again'))
       }
-      edit.reset(starts ? undefined : outcome.version)
-      say(outcome.change === 'unchanged' ? t('difference.none') : t('publish.done', { version: outcome.version }))
+      edit.reset(starts || inSteps ? undefined : outcome.version)
+      if ((outcome.change ?? outcome.state) === 'unchanged') say(t('difference.none'))
+      else say(inSteps ? t('steps.started') : t('publish.done', { version: outcome.version }))
       if (shown.isNew || starts) location.hash = configLink(key, { gray: outcome.gray })
       shown.reload()
       return true

@@ -13,7 +13,7 @@ const kindsOfServices = ['service created', 'service removed', 'subscribed', 'un
  */
 function subjectOf({ kind, cause, instance, config }) {
   if (instance) return cause.op?.endsWith(' address') ? 'machine' : 'process'
-  if (cause.api === 'operator') return 'single' // what a person has done is never hidden in a count
+  if (cause.api === 'operator' || cause.api === 'rollout') return 'single' // what a person has done is never hidden in a count
   if (config?.framework && kind === 'config changed') return 'framework'
   return kindsOfServices.includes(kind) ? 'services' : 'single'
 }

@@ -4,7 +4,7 @@
 /** @import { ProblemHistory, ProblemRow, RecordedProblem } from './types.js' */
 import { get } from '../api.js'
 import { Poller } from '../poller.js'
-import { isCalm } from '../ui.js'
+import { blamesVersion } from '../problems.js'
 import { problemKey } from './links.js'
 
 const limit = 200
@@ -103,7 +103,7 @@ export class ProblemFeed {
   suspects() {
     const { chosen } = this
     const open = (this.#poller.answer?.open ?? []).filter((p) => !chosen || chosen.state === 'open' && problemKey(p) === problemKey(chosen))
-    const present = open.flatMap((p) => p.config && !isCalm(p) ? [p.config] : [])
+    const present = open.flatMap((p) => p.config && blamesVersion(p) ? [p.config] : [])
     const past = (chosen ? [chosen] : this.answer?.problems ?? []).flatMap((p) => p.suspects ?? [])
     return [...present, ...past.map(({ namespace, group, dataId, version }) => ({ namespace, group, dataId, version }))]
   }
