@@ -16,7 +16,13 @@ type ConfigRollback struct {
 	Erased []ConfigKey `json:"erased,omitempty"`
 	// Danger says why the rollback needs the parameter confirm, if it does: it deletes all configurations
 	// of the namespace, or some that clients listen to.
-	Danger string `json:"danger,omitempty"`
+	Danger     string  `json:"danger,omitempty"`
+	DangerCode *Phrase `json:"dangerCode,omitempty"`
+	// Plan identifies the changes. Send that of a dry run as ifPlan, so that no later change is undone unseen.
+	Plan string `json:"plan,omitempty"`
+	// Earlier is set if To lies within a rollout, so that one of its steps comes back for a part of the clients.
+	// It is a time just before the first step.
+	Earlier int64 `json:"earlier,omitempty"`
 	// Horizon is set if it is after To. Configurations that were deleted before it do not come back.
 	Horizon int64 `json:"horizon,omitempty"`
 }

@@ -72,6 +72,17 @@ func TestRollbackToTime(t *testing.T) {
 	}
 }
 
+func TestRollbackIntoARolloutOnlyNotesIt(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("a: 1", "config publish o.yaml", exitOK)
+	moment(t)
+	w.pipe("a: 2", "config publish --gray percent=50 o.yaml", exitOK)
+	within := moment(t)
+	w.run("config promote o.yaml", exitOK)
+	w.run("config rollback --to "+within, exitOK, "2 changes", "to go back to before the rollout: rollcall config rollback")
+}
+
 func TestRollbackAsksBeforeItDeletesWhatIsInUse(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t)

@@ -1,9 +1,13 @@
 package configs
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -31,6 +35,8 @@ type UndoRequest struct {
 	Permissions Permissions
 	// Confirmed accepts an undo that has a [Undo.Danger].
 	Confirmed bool
+	// IfPlan refuses an undo with another [Undo.Plan], unless it is empty.
+	IfPlan string
 }
 
 // Undo says how to return to an earlier state.
@@ -45,7 +51,12 @@ type Undo struct {
 	// Horizon is the time before which deleted configurations have left the history.
 	Horizon time.Time
 	// Danger says why the undo must be confirmed, or is empty.
-	Danger string
+	Danger phrase.Phrase
+	// Plan identifies the changes and the versions that they undo. It says nothing about contents.
+	Plan string
+	// Earlier is set if the changes bring back a step of a gray release for a percentage. It is a time before the first
+	// step of each such release.
+	Earlier time.Time
 }
 
 // Now returns the time of the cluster, which new versions get.
@@ -80,6 +91,7 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 	// The keys come first, so that the moment knows all their versions.
 	list := s.catalog.List(r.Namespace, r.DataID)
 	moment := s.catalog.Moment(r.Since.UnixMilli(), s.Now().UnixMilli())
+	plan := sha256.New()
 	for _, c := range list {
 		if len(undo.Changes) > MaxChanges {
 			return Undo{}, command.Refuse(command.LimitExceeded, "", "", "the rollback has more than %d changes, which is the limit for one request; roll back one group at a time", MaxChanges)
@@ -107,15 +119,36 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 			undo.Unknown = append(undo.Unknown, c.Key)
 			undo.Erased = append(undo.Erased, c.Key)
 		default:
-			undo.Changes = append(undo.Changes, changes...)
+			undo.add(c, c.FirstAfter(moment), changes, plan)
 		}
+	}
+	undo.Plan = hex.EncodeToString(plan.Sum(nil)[:16])
+	if r.IfPlan != "" && r.IfPlan != undo.Plan {
+		return Undo{}, command.Refusal(command.ConfigConflict, "ifPlan", "", phrase.New("undo-plan-changed",
+			"nothing was changed, because configurations have changed since the preview; review it again", "没有做任何修改：预览之后配置又发生了变化，请重新核对。"))
 	}
 	var err error
 	undo.Danger, err = s.dangerOf(ctx, r.Namespace, undo.Changes)
-	if err == nil && undo.Danger != "" && !r.Confirmed {
+	if err == nil && undo.Danger.Text != "" && !r.Confirmed {
 		err = command.Refuse(command.ConfigConflict, "confirm", "", "nothing was changed, because %s. Review a dry run, then confirm the rollback", undo.Danger)
 	}
 	return undo, err
+}
+
+// add adds the changes that undo the versions of c from first on, and writes what identifies them to plan.
+func (u *Undo) add(c *catalog.Config, first *catalog.Version, changes []catalog.Change, plan io.Writer) {
+	u.Changes = append(u.Changes, changes...)
+	for i := range changes {
+		change := &changes[i]
+		fmt.Fprintf(plan, "%q %d %v %q %d\n", c.Key, first.Number, change.Action, cmp.Or(change.Gray.Name(), change.GrayName), *change.IfVersion)
+		if change.Gray == nil || change.Gray.Percent == 0 {
+			continue
+		}
+		before := time.UnixMilli(c.ReleaseStart(change.Gray.Name(), first).StoredAt() - 1)
+		if u.Earlier.IsZero() || before.Before(u.Earlier) {
+			u.Earlier = before
+		}
+	}
 }
 
 // restoresErased reports whether the changes of an undo need an erased version of c.
@@ -135,7 +168,7 @@ func errMisdated(key catalog.Key, v *catalog.Version, since string) error {
 
 // dangerOf says whether changes delete all that people have published in a namespace, or a configuration
 // that has listeners. Any time before the namespace was filled does that, and clients act at once.
-func (s *Store) dangerOf(ctx context.Context, namespace string, changes []catalog.Change) (string, error) {
+func (s *Store) dangerOf(ctx context.Context, namespace string, changes []catalog.Change) (why phrase.Phrase, _ error) {
 	deleted := map[catalog.Key]bool{}
 	for i := range changes {
 		if change := &changes[i]; change.Action == catalog.Delete && change.GrayName == "" {
@@ -143,26 +176,27 @@ func (s *Store) dangerOf(ctx context.Context, namespace string, changes []catalo
 		}
 	}
 	if len(deleted) == 0 {
-		return "", nil
+		return why, nil
 	}
 	stays := func(c *catalog.Config) bool {
 		return c.Current != nil && !deleted[c.Key] && !c.Key.WrittenByFramework()
 	}
 	if !slices.ContainsFunc(s.catalog.List(namespace, ""), stays) {
-		return "the rollback deletes all configurations of namespace " + namespace, nil
+		return phrase.New("undo-deletes-all", "the rollback deletes all configurations of namespace %s", "这会删除该命名空间的全部配置。", namespace), nil
 	}
 	q := ListenQuery{Key: catalog.Key{Namespace: namespace}}
 	if err := s.ReserveReport(ctx, q); err != nil {
-		return "", err
+		return why, err
 	}
 	report := s.Report(ctx, q)
 	for i := range report.ListenStatuses {
 		if listen := &report.ListenStatuses[i]; deleted[listen.Key] {
-			return fmt.Sprintf("the rollback deletes configurations that clients listen to, such as %s", listen.Key), nil
+			return phrase.New("undo-deletes-used", "the rollback deletes configurations that clients listen to, such as %{name}s",
+				"这会删除有客户端正在监听的配置，例如 {name}。", listen.Key), nil
 		}
 	}
 	if len(report.Missing) > 0 || report.Total > len(report.ListenStatuses) {
-		return "the rollback deletes configurations that may still have listeners", nil
+		return phrase.New("undo-deletes-perhaps-used", "the rollback deletes configurations that may still have listeners", "这会删除可能仍有监听者的配置。"), nil
 	}
-	return "", nil
+	return why, nil
 }

@@ -38,6 +38,9 @@ func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string,
 			}
 			confirmed = true
 			query.Set("to", strconv.FormatInt(plan.To, 10)) // an age would mean another time by now
+			if plan.Plan != "" {                            // a server of v1.2 has none
+				query.Set("ifPlan", plan.Plan)
+			}
 		}
 	}
 	query.Set("confirm", strconv.FormatBool(confirmed))
@@ -58,6 +61,7 @@ func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string,
 		}
 	}
 	defer s.noteNextStep(done, names)
+	defer s.noteReturningStep(done, names)
 	if err := s.conclude(ctx, f, result, &result.delivery, s.formatRollback(done), done.Outcomes); err != nil {
 		return err
 	}
@@ -78,6 +82,7 @@ func (s *session) sendRollback(ctx context.Context, query url.Values) (done opsv
 // confirmRollback shows a dangerous plan, and returns an error unless the user at the terminal accepts it.
 func (s *session) confirmRollback(plan *opsv1.ConfigRollback, names []string) error {
 	fmt.Fprint(s.Notes, s.formatRollback(plan))
+	s.noteReturningStep(plan, names)
 	danger := table.Printable(plan.Danger)
 	if !s.inputIsTerminal() {
 		return fmt.Errorf("nothing was changed, because %s; to continue anyway, run `%s`", danger, s.rollbackHint(plan.To, names, "--yes"))
@@ -114,6 +119,13 @@ func (s *session) formatRollback(done *opsv1.ConfigRollback) string {
 	}
 	fmt.Fprintf(&text, "namespace %s, back to %s: %s\n", s.NamespaceID(), s.Time(done.To), summary)
 	return text.String()
+}
+
+// noteReturningStep says how to go back further if a rollback ends within a rollout.
+func (s *session) noteReturningStep(done *opsv1.ConfigRollback, names []string) {
+	if done.Earlier != 0 {
+		s.note("note: that time lies within a rollout, so a part of the clients gets the content of its step; to go back to before the rollout: %s", s.rollbackHint(done.Earlier, names))
+	}
 }
 
 // noteNextStep shows the command that makes the changes of a dry run, or that undoes those of a rollback.

@@ -7,10 +7,7 @@ import "slices"
 // known is false if the history no longer shows that state. For an erased version, the change is a rollback,
 // which a write refuses.
 func (c *Config) UndoSince(m Moment) (changes []Change, known bool) {
-	cut := slices.IndexFunc(c.Versions, func(v *Version) bool {
-		after, _ := m.isAfter(v)
-		return after
-	})
+	cut := c.indexAfter(m)
 	if cut < 0 {
 		return nil, true
 	}
@@ -46,6 +43,37 @@ func (c *Config) UndoSince(m Moment) (changes []Change, known bool) {
 		}
 	}
 	return append(changes, publishes...), true
+}
+
+// indexAfter returns the index of the first version after a moment, or -1.
+func (c *Config) indexAfter(m Moment) int {
+	return slices.IndexFunc(c.Versions, func(v *Version) bool {
+		after, _ := m.isAfter(v)
+		return after
+	})
+}
+
+// FirstAfter returns the first version after a moment, or nil.
+func (c *Config) FirstAfter(m Moment) *Version {
+	cut := c.indexAfter(m)
+	if cut < 0 {
+		return nil
+	}
+	return c.Versions[cut]
+}
+
+// ReleaseStart returns the oldest stored version of the gray release that had a name just before v, or nil if there was none.
+func (c *Config) ReleaseStart(name string, v *Version) (first *Version) {
+	for _, earlier := range slices.Backward(c.Versions) {
+		if earlier.Number >= v.Number || earlier.GrayName() != name {
+			continue
+		}
+		if earlier.Op == Deleted {
+			break
+		}
+		first = earlier
+	}
+	return first
 }
 
 // liveBefore returns the version that a release had before the version with the index cut was added, or

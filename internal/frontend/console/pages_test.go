@@ -92,6 +92,7 @@ func TestConsole(t *testing.T) {
 		"lost canaries":             testLostCanaries,
 		"roll out in steps":         testSteps,
 		"end a rollout":             testEndOfSteps,
+		"undo since a time":         testUndo,
 		"copy under a new name":     testCopy,
 		"export":                    testExport,
 		"choose gray clients":       testGrayClients,

@@ -36,6 +36,7 @@ export type Version = Partial<Attributes> & {
 export type Config = ConfigKey & Version & { newest?: number, writable: boolean, onlyHere?: boolean, source?: string, releases?: Version[], matches?: { line: number, text: string, gray?: string }[] }
 export type Outcome = ConfigKey & { change: string, gray?: string, version?: number, before?: number, warning?: string, warningCode?: Phrase, diff?: string }
 export type Outcomes = { outcomes: Outcome[], counts: Record<string, number>, leftOut?: { name: string, reason: string, reasonCode?: Phrase }[] }
+export type Undo = Outcomes & { before: number, plan?: string, earlier?: number, horizon?: number, danger?: string, dangerCode?: Phrase, unknown?: ConfigKey[], erased?: ConfigKey[], frameworks?: ConfigKey[] }
 export type Count = { total: number, current: number }
 export type Listener = { address: string, app?: string, application?: string, agent?: string, protocol: string, version?: number, wanted?: number, gray?: string, since: number, current: boolean, looping?: boolean, refused?: boolean }
 export type ProblemConfig = ConfigKey & { version: number, gray?: string, rollbackTo?: number }

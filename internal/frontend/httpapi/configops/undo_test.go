@@ -1,6 +1,7 @@
 package configops
 
 import (
+	"fmt"
 	"net/url"
 	"strings"
 	"testing"
@@ -63,5 +64,56 @@ func TestRollbackThatDeletesEverythingNeedsConfirmation(t *testing.T) {
 		equal(t, "configurations", len(r.names("GET /configs?namespace=dev")), 3)
 		r.send(200, rollback+"&confirm=true", "")
 		equal(t, "configurations", r.names("GET /configs?namespace=dev"), nil)
+	})
+}
+
+func TestConfirmationUndoesOnlyItsPreview(t *testing.T) {
+	for name, meanwhile := range map[string]string{
+		"a previewed key changes": "PUT /config?namespace=dev&dataId=a",
+		"another key changes":     "PUT /config?namespace=dev&dataId=b",
+		"a key is created":        "PUT /config?namespace=dev&dataId=c",
+		"a gray release begins":   "PUT /config/gray?namespace=dev&dataId=a&tag=t",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRigInMemory(t)
+			r.send(200, "PUT /config?namespace=dev&dataId=a", "1")
+			r.send(200, "PUT /config?namespace=dev&dataId=b", "1")
+			time.Sleep(time.Hour)
+			r.send(200, "PUT /config?namespace=dev&dataId=a", "2")
+			const rollback = "POST /configs/rollback?namespace=dev&to=10m"
+			preview := func() string { return call[opsv1.ConfigRollback](r, 200, rollback+"&dryRun=true", "").Plan }
+			seen := preview()
+			r.send(200, "PUT /config?namespace=prod&dataId=a", "outside the scope")
+			equal(t, "the plan", preview(), seen)
+
+			r.send(200, meanwhile, "3")
+			equal(t, name, call[opsv1.Error](r, 409, rollback+"&confirm=true&ifPlan="+seen, "").ErrorCode.Code, "undo-plan-changed")
+			r.send(400, rollback+"&ifPlan=", "")
+			r.send(400, rollback+"&if_plan="+seen, "")
+			r.send(200, rollback+"&ifPlan="+preview(), "")
+		})
+	}
+}
+
+func TestRollbackIntoARolloutNamesAnEarlierTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigInMemory(t)
+		const k = "?namespace=dev&dataId=a"
+		var times []int64 // of the requests
+		for _, request := range []string{
+			"PUT /config" + k, "PUT /config/gray" + k + "&percent=5", "DELETE /config/gray" + k,
+			"PUT /config/gray" + k + "&percent=10", "PUT /config/gray" + k + "&percent=50", "POST /config/promote" + k,
+		} {
+			time.Sleep(time.Minute)
+			times = append(times, time.Now().UnixMilli())
+			r.send(200, request, fmt.Sprint("content ", min(len(times), 4)))
+		}
+		preview := func(to int64) opsv1.ConfigRollback {
+			return call[opsv1.ConfigRollback](r, 200, fmt.Sprint("POST /configs/rollback?namespace=dev&dryRun=true&to=", to), "")
+		}
+		within := preview(times[5] - 1)
+		equal(t, "before the promotion", []any{within.Earlier, within.Danger, len(within.Outcomes)}, []any{times[3] - 1, "", 2})
+		before := preview(within.Earlier)
+		equal(t, "before the first step", []any{before.Earlier, len(before.Outcomes)}, []any{int64(0), 1})
 	})
 }

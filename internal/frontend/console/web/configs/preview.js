@@ -1,4 +1,4 @@
-// The preview of a copy or an import: what would happen to each configuration, with its difference.
+// The preview of a copy, an import or an undo: what would happen to each configuration, with its difference.
 
 /** @import { Config, Outcome, Outcomes } from '../types.js' */
 import { html, nothing } from '../lit/lit-html.js'
@@ -13,7 +13,7 @@ import { Difference } from './difference.js'
 const page = 200 // outcomes
 const mostUnfolded = 3 // overwrites whose differences are open at first
 /** @type {Record<string, string>} */
-const tones = { updated: 'warn', created: 'ok', skipped: '', unchanged: '' }
+const tones = { deleted: 'bad', updated: 'warn', created: 'ok', skipped: '', unchanged: '' }
 
 /** @typedef {{ difference: Difference, before?: string, after?: string, error?: unknown }} Unfolded */
 
@@ -80,10 +80,10 @@ export class Preview {
 
   /** @param {Outcome} o */
   #entry(o) {
-    const title = html`<span class="badge ${tones[o.change]}">${t(`change.${o.change}`)}</span> ${name(o.dataId)} <small>${name(o.group)}</small> ${this.#origin(o)} ${o.warning ? html`<small class="fault">${serverText(o.warning, o.warningCode)}</small>` : nothing}`
-    if (!o.diff) return html`<li>${title}</li>`
+    const title = html`<span class="badge ${tones[o.change]}">${t(`change.${o.change}`)}</span> ${name(o.dataId)} <small>${name(o.group)}</small> ${o.gray ? html`<span class="badge warn">${t('gray')}</span>` : nothing} ${this.#origin(o)} ${o.warning ? html`<small class="fault">${serverText(o.warning, o.warningCode)}</small>` : nothing}`
+    if (!o.diff || o.gray && o.change === 'deleted') return html`<li>${title}</li>`
     const { difference, before, after, error } = this.#unfolded.get(o) ?? {}
-    const current = { label: o.change === 'created' ? t('none') : `${namespaceName(o.namespace)} · v${o.before}`, content: before }
+    const current = { label: o.change === 'created' ? t(o.gray ? 'gray.normal' : 'none') : `${namespaceName(o.namespace)} · v${o.before}`, content: before }
     const planned = { label: t('preview.after'), content: after }
     return html`<li><details ?open=${!!difference} @toggle=${() => this.#unfold(o)}><summary>${title}</summary>
       ${after === undefined ? fault(error) : difference?.render(current, planned, typeByEnding(o.dataId), this.#draw)}</details></li>`
@@ -99,7 +99,7 @@ export class Preview {
     const entry = { difference: new Difference(o.dataId) }
     this.#unfolded.set(o, entry)
     try {
-      const { content = '' } = o.change === 'created' ? {} : await get('config', { ...ofConfig(o), version: o.before })
+      const content = await contentBefore(o)
       entry.before = content
       entry.after = patched(content, o.diff ?? '')
     } catch (error) {
@@ -107,6 +107,17 @@ export class Preview {
     }
     if (this.#unfolded.has(o)) this.#draw()
   }
+}
+
+/**
+ * Returns the text from which the server has made the difference of an outcome. For a new gray release, that is the normal version.
+ * @param {Outcome} o
+ * @returns {Promise<string>}
+ */
+async function contentBefore(o) {
+  if (o.change !== 'created') return (await get('config', { ...ofConfig(o), version: o.before })).content ?? ''
+  const isFromNothing = !o.gray || /^@@ -0,0 /m.test(o.diff ?? '')
+  return isFromNothing ? '' : (await get('config', ofConfig(o))).content ?? ''
 }
 
 /**

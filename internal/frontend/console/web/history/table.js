@@ -6,10 +6,12 @@ import { html, nothing } from '../lit/lit-html.js'
 import { repeat } from '../lit/directives/repeat.js'
 import { appLink } from '../applications/common.js'
 import { idOf } from '../configs/common.js'
+import { askToUndo } from '../configs/undo.js'
 import { cause, causeText, kindText, state, subject, toneOf } from '../event.js'
 import { exact, has, language, t } from '../i18n.js'
 import { icon } from '../icons.js'
 import { alarmOf, pageOf, summaryOf, wayBack } from '../problems.js'
+import { may } from '../rights.js'
 import { instanceLink, serviceLink } from '../route.js'
 import { endpoint, name, place, plain } from '../ui.js'
 import { applicationOf, hasInterfaces } from './groups.js'
@@ -166,9 +168,19 @@ function entryLine(e, suspects) {
   const suspect = suspects.find((c) => idOf(c) === idOf(config) && c.version === config.version)
   return {
     tone, isKey: !!suspect,
-    text: html`${text} ${e.cause.detail ? html`<q>${name(e.cause.detail)}</q>` : nothing}
+    text: html`${text} ${e.cause.detail ? html`<q>${name(e.cause.detail)}</q>` : nothing} ${undoButton(config, e.time)}
       ${suspect ? html`<p class="actions"><span class="badge warn">${t('history.suspect')}</span>${wayBack(suspect)}</p>` : nothing}`,
   }
+}
+
+/**
+ * Draws the button that undoes a change, and all later ones in its namespace.
+ * @param {NonNullable<Entry['config']>} c
+ * @param {number} time
+ */
+function undoButton(c, time) {
+  if (c.framework || c.change === 'erased' || !may('w', 'config', c.namespace, c.group, c.dataId)) return nothing
+  return html`<button class="undo quiet" title=${t('undo.since.why')} @click=${() => askToUndo(c, time - 1)}>${t('undo.since')}</button>`
 }
 
 /**
