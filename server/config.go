@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/budget"
@@ -24,6 +25,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/storage/audit"
 	"github.com/rollcall-registry/rollcall/internal/storage/history"
 	"github.com/rollcall-registry/rollcall/internal/storage/recovery"
+	"github.com/rollcall-registry/rollcall/internal/textvalue"
 	"github.com/rollcall-registry/rollcall/internal/transport/h2"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -39,7 +41,9 @@ type Config struct {
 	// Advertise is host:port, or empty for the default.
 	Advertise string `config:"advertise" scope:"member" value:"host:port" help:"Address at which clients reach this server, if it differs from listen. Other cluster members redirect their clients to this address when they stop or are drained." unset:"the first --listen address; if that has no host, the host name of the machine"`
 	DataDir   string `config:"data-dir" scope:"member" value:"directory" help:"Directory for durable data, the history and the saved ephemeral instances. It is created if it does not exist. Only one server at a time can use it."`
-	Restore   string `config:"restore" scope:"member" empty:"refuse" value:"file" help:"Backup to restore at the first start of a new server or cluster: a file, a folder or s3://BUCKET/PREFIX. It is ignored at later starts, and when joining a running cluster."`
+	// DisplayName may be empty.
+	DisplayName string `config:"display-name" scope:"member" value:"name" unset:"the setting site, if it is given" help:"Name of this server or cluster in the console's top bar and in the browser's tab, such as Production. Give all members the same name, of up to 40 characters."`
+	Restore     string `config:"restore" scope:"member" empty:"refuse" value:"file" help:"Backup to restore at the first start of a new server or cluster: a file, a folder or s3://BUCKET/PREFIX. It is ignored at later starts, and when joining a running cluster."`
 	// ImportConfigs has paths, which may begin with NAMESPACE=.
 	ImportConfigs []string `config:"import-configs" scope:"member" empty:"warn" value:"[namespace=]path" help:"Configurations to import before a new server accepts clients: a Nacos MySQL dump, a ZIP file or a folder. It is ignored if the server has ever stored a configuration."`
 	CacheBytes    int      `config:"cache" scope:"member" unit:"bytes" help:"Maximum memory for cached instance lists. Services with subscribers are always cached, and do not count towards this limit."`
@@ -144,6 +148,9 @@ func (c Config) GRPCAddress() string {
 	return ""
 }
 
+// maxDisplayName limits [Config.DisplayName], in characters.
+const maxDisplayName = 40
+
 // Validate returns an error that lists everything wrong with the configuration.
 func (c Config) Validate() error {
 	var errs []error
@@ -165,6 +172,9 @@ func (c Config) Validate() error {
 		if host, port, _ := net.SplitHostPort(c.Advertise); !isAddress(c.Advertise) || host == "" || port == "0" {
 			errs = append(errs, fmt.Errorf("advertise: %q is not a valid host:port that clients can connect to", c.Advertise))
 		}
+	}
+	if utf8.RuneCountInString(c.DisplayName) > maxDisplayName || textvalue.Printable(c.DisplayName) != c.DisplayName {
+		errs = append(errs, fmt.Errorf("display-name: %.80q is not valid; use up to %d printable characters", c.DisplayName, maxDisplayName))
 	}
 	if c.DataDir == "" {
 		errs = append(errs, errors.New("data-dir: no directory is given"))

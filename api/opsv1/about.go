@@ -3,6 +3,8 @@ package opsv1
 // About is the answer of GET /rollcall/v1/about: what every user may know about the server.
 type About struct {
 	Version string `json:"version,omitempty"`
+	// Name is the setting display-name, or else site. It is missing if neither is given.
+	Name string `json:"name,omitempty"`
 	// Server is the member that answers, as host:port for clients.
 	Server  string `json:"server"`
 	Members int    `json:"members"` // 1 for a standalone server

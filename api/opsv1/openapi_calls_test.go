@@ -31,7 +31,7 @@ const (
 	configKey   = "dataId! group namespace "
 	change      = "message source dryRun diff "
 	publish     = configKey + change + "ifVersion type app description.config tags dataKey force "
-	configList  = "namespace.all group.pattern dataId.pattern search text app.filter source.filter type.filter tag.filter gray.filter "
+	configList  = "namespace.all group.pattern dataId.pattern search text app.filter source.filter type.filter tag.filter gray.filter hideFrameworks "
 )
 
 var sections = []struct {
@@ -356,6 +356,7 @@ var parameters = map[string][2]string{
 	"type.filter":        {"string", "Only these types, separated by commas."},
 	"tag.filter":         {"string", "Only these tags, separated by commas."},
 	"gray.filter":        {"boolean", "Only configurations with a gray release."},
+	"hideFrameworks":     {"boolean", "Leave out what frameworks write at run time, such as the metadata of Dubbo."},
 	"deleted":            {"boolean", "Include deleted configurations that still have a history."},
 	"content":            {"boolean", "Include the contents. A page then ends after 16 MiB."},
 	"order.configs":      {"name|changed", "With changed, the newest change comes first."},

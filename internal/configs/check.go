@@ -194,6 +194,10 @@ func CheckText(content string) error {
 	case strings.HasPrefix(content, "\xff\xfe") || strings.HasPrefix(content, "\xfe\xff"):
 		return command.Refusal(command.InvalidArgument, "content", "", phrase.New("content-utf16", "the content is UTF-16; save it as UTF-8",
 			"配置内容是 UTF-16 编码，请另存为 UTF-8。"))
+	case strings.Contains(content, "\x00"): // no text in GBK has this byte
+		return command.Refusal(command.InvalidArgument, "content", "",
+			phrase.New("content-binary", "the content is not valid UTF-8, and seems to be binary. Only text is stored, so encode it, for example as Base64",
+				"配置内容不是 UTF-8 编码，似乎是二进制文件。只能保存文本，请先编码，例如使用 Base64。"))
 	}
 	line := 1
 	for l := range strings.Lines(content) {

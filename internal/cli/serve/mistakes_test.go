@@ -83,7 +83,7 @@ var guards = map[string]mistake{
 // emptyIsSafe has the other settings that accept an empty value. That turns a feature off or grants
 // less, or is refused together with the settings that need them.
 var emptyIsSafe = strings.Fields(`
-	grpc-listen status-listen advertise start-empty udp-host push.udp-allow pprof-listen notify.console-url
+	grpc-listen status-listen advertise display-name start-empty udp-host push.udp-allow pprof-listen notify.console-url
 	cluster-listen cluster-advertise cluster-secret-file cluster-second-secret-file cluster-cert cluster-key tls.key
 	fallback fallback-services site-token-file site-cert site-key
 	admin-password-file login.nacos-key-file login.nacos-key-until

@@ -92,6 +92,7 @@ func TestConsole(t *testing.T) {
 		"lost canaries":             testLostCanaries,
 		"roll out in steps":         testSteps,
 		"end a rollout":             testEndOfSteps,
+		"reach of a publish":        testReach,
 		"undo since a time":         testUndo,
 		"copy under a new name":     testCopy,
 		"export":                    testExport,

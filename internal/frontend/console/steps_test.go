@@ -130,3 +130,27 @@ func testEndOfSteps(t *testing.T, chromium context.Context) {
 	p.see(".steps.promoted", "Promoted")
 	expectContent(t, s, "dataId=orders.yaml", "pool: 40")
 }
+
+// testReach checks that the console says where a publish goes, and whom it reaches.
+func testReach(t *testing.T, chromium context.Context) {
+	s := servertest.New(t, func(c *server.Config) { c.DisplayName, c.Sites.Name = "<b>Live</b>", "east" })
+	f := &fleet{t: t, members: []*servertest.Server{s}}
+	t.Cleanup(f.running.Wait)
+	put(t, s, "shared.yaml", "pool: 10")
+	for i, name := range []string{"orders", "orders", "stock"} {
+		f.connect(application{namespace: "public", name: name, ip: fmt.Sprint("10.0.0.", i+1), configs: []string{"shared.yaml"}})
+	}
+	p := newTab(t, chromium, s.URL()+"/#/config/public/DEFAULT_GROUP/shared.yaml")
+	p.see(".brand", "<b>Live</b>")
+	p.until(`document.title === '<b>Live</b> · shared.yaml – Rollcall'`)
+	p.edit("10", "20")
+	p.review()
+	p.see("dialog .reach", "all 3 clients in 2 applications")
+	p.click("dialog button", "Cancel")
+	f.send("", "PUT", "/rollcall/v1/config/gray", "pool: 30", "dataId=shared.yaml", "addresses=10.0.0.3")
+	p.review()
+	p.see("dialog .reach", "2 clients in 1 application at once. 1 keeps the content of a gray release.")
+
+	site := servertest.New(t, func(c *server.Config) { c.Sites.Name = "east" })
+	newTab(t, chromium, site.URL()).see(".brand", "east")
+}

@@ -82,7 +82,7 @@ export function problemCount() {
 
 function clusterHealth() {
   const up = about.members - (about.down?.length ?? 0)
-  let state = mark(up < about.members ? 'warn' : problemCounts().problems || about.problemsUnknown ? 'off' : 'ok', about.members > 1 ? t('cluster.up', { up, all: about.members }) : t('member.standalone'))
+  let state = mark(up < about.members ? 'warn' : 'ok', about.members > 1 ? t('cluster.up', { up, all: about.members }) : t('member.standalone'))
   if (about.leaderless) state = mark('bad', t('cluster.leaderless'))
   if (unreachable) state = mark('bad', t('cluster.offline'))
   const body = html`${state}<small>${version()}</small>`

@@ -2,7 +2,7 @@
 // connection.
 
 import { html, nothing, render } from './lit/lit-html.js'
-import { chooseNamespace, namespace, namespaceName, watchAbout } from './about.js'
+import { about, chooseNamespace, namespace, namespaceName, watchAbout } from './about.js'
 import { forgetFigures, oldFigures } from './age.js'
 import { onForbidden, wasUnavailable } from './api.js'
 import { concealSecrets } from './configs/reveal.js'
@@ -17,7 +17,7 @@ import { may, mayReadAll } from './rights.js'
 import { link, rewrite, route } from './route.js'
 import * as session from './session.js'
 import { icon } from './icons.js'
-import { cancelDialogs, fault } from './ui.js'
+import { cancelDialogs, fault, plain } from './ui.js'
 import { forgetUnanswered } from './unanswered.js'
 import applications from './applications/list.js'
 import map from './applications/map.js'
@@ -151,12 +151,14 @@ function draw() {
   const old = oldFigures()
   const outdated = old?.isOutdated || live.state === 'lost' ? 'outdated' : ''
   showsAge = !!old
-  document.title = `${page.title()} – Rollcall`
+  const cluster = plain(about.name ?? '')
+  document.title = `${cluster ? `${cluster} · ` : ''}${page.title()} – Rollcall`
   render(html`
     <a class="skip" href="#content" @click=${(event) => { event.preventDefault(); document.querySelector('h1').focus() }}>${t('skip')}</a>
     <header class=${outdated}>
       <button class="menu quiet" aria-label=${t('menu')} aria-expanded=${menuOpen} aria-controls="menu" @click=${() => { menuOpen = !menuOpen; update() }}>${icon('menu')}</button>
-      <a class="brand" href=${link('overview')} aria-label="Rollcall"><img src=${logo} alt="" width="24" height="24"><span>Rollcall</span></a>
+      <a class="brand" href=${link('overview')} aria-label=${`${cluster} Rollcall`.trim()}><img src=${logo} alt="" width="24" height="24">
+        ${cluster ? html`<bdi title=${cluster}>${cluster}</bdi>` : html`<span>Rollcall</span>`}</a>
       ${tools(switchNamespace, update)}
     </header>
     <nav id="menu" class=${menuOpen ? 'open' : ''} aria-label=${t('menu')}>

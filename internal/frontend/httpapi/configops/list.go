@@ -25,13 +25,13 @@ func (p *params) query(rights *auth.Rights) (q configs.Query, text *finder) {
 		p.check(phrase.New("search-too-long", "text: it has more than %{limit}d bytes; search for a part of it",
 			"搜索的文本最多 {limit} 字节，请只输入其中一部分。", configs.MaxSearchText))
 	}
-	grayOnly := p.boolean("gray")
+	grayOnly, hidesFrameworks := p.boolean("gray"), p.boolean("hideFrameworks")
 	return configs.Query{
 		Namespace: p.scope(), AllNamespaces: p.scope() == "", Group: p.text("group"), DataID: p.text("dataId"), Wildcards: true,
 		App: p.text("app"), Source: p.text("source"), Tags: p.list("tag"), Types: p.list("type"), GrayOnly: true, Deleted: p.boolean("deleted"),
 		FilterReadsContents: text != nil,
 		Filter: func(c *catalog.Config) bool {
-			return (!grayOnly || len(c.Gray) > 0) && (name.in(c.Key.DataID) || name.in(c.Key.Group)) &&
+			return (!grayOnly || len(c.Gray) > 0) && (!hidesFrameworks || !c.Key.WrittenByFramework()) && (name.in(c.Key.DataID) || name.in(c.Key.Group)) &&
 				rights.Allow(auth.Read, resource(c.Key)) && text.inConfig(c)
 		},
 	}, text

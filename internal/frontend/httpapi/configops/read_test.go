@@ -58,3 +58,17 @@ func TestListWithoutALeaderIsStale(t *testing.T) {
 		equal(t, "stale", call[opsv1.Configs](r, 200, "GET /configs?namespace=dev", "").Stale, true)
 	})
 }
+
+func TestListWithoutFrameworks(t *testing.T) {
+	r := newRig(t)
+	r.send(200, "PUT /config?dataId=orders.yaml", "a: 1")
+	r.send(200, "PUT /config?group=mapping&dataId=com.example.Orders", "orders")
+	equal(t, "all", len(r.names("GET /configs")), 2)
+	equal(t, "filtered", r.names("GET /configs?hideFrameworks=true"), []string{"public/DEFAULT_GROUP/orders.yaml"})
+}
+
+func TestBinaryContentIsNoOtherEncoding(t *testing.T) {
+	r := newRig(t)
+	r.wantRefusal(400, "content-binary", "PUT /config?dataId=keys.jks", "\xfe\xed\xfe\xed\x00\x00\x00\x02")
+	r.wantRefusal(400, "content-not-utf8", "PUT /config?dataId=gbk.txt", "\xc5\xe4\xd6\xc3")
+}

@@ -8,7 +8,7 @@ import (
 // about answers GET /rollcall/v1/about.
 func (a *API) about(x *httpd.Exchange) (any, error) {
 	members := a.cfg.Members.List(x.Context()).Members
-	out := opsv1.About{Members: len(members), Leaderless: a.cfg.Self.Leaderless(), Namespaces: []opsv1.Namespace{}}
+	out := opsv1.About{Name: a.cfg.Name, Members: len(members), Leaderless: a.cfg.Self.Leaderless(), Namespaces: []opsv1.Namespace{}}
 	for i := range members {
 		switch m := &members[i]; {
 		case m.Self:

@@ -56,6 +56,8 @@ type Config struct {
 	KeepRevoked func(context.Context, command.Cause) (notes []string, err error)
 	// SiteNote, if set, describes the role of the site after a restore. It returns "" if there is nothing to say.
 	SiteNote func() string
+	// Name is [opsv1.About.Name].
+	Name string
 	// GivenGeneration is the setting nacos-generation, or 0. It takes precedence over the value of a backup.
 	GivenGeneration int
 	// Ready returns the reason why the server is not ready for requests, or nil.

@@ -81,7 +81,6 @@ export default function applications(to, update) {
       return html`<div class="head"><h1 tabindex="-1">${t('applications')}</h1>
           <div class="actions"><a class="button" href=${link('map')}>${t('map.show')}</a>
             ${may('w', 'naming') ? html`<button @click=${() => changeAddress({ done: readAgain })}>${t('address.open')}</button>` : nothing}</div></div>
-        ${!answer || isEmpty && !isFiltered() ? nothing : timeline.render()}
         ${maintenance.render()}
         <form class="filters" role="search" @submit=${(/** @type {Event} */ event) => event.preventDefault()}>
           ${search(query.search ?? '', t('applications.search'), (/** @type {string} */ text) => set({ search: text }))}
@@ -91,7 +90,8 @@ export default function applications(to, update) {
         </form>
         ${fault(list.error)}
         ${answer ? results(answer) : nothing}
-        ${answer && answer.total > answer.applications.length ? html`<p class="more"><button @click=${showMore}>${t('applications.more')}</button></p>` : nothing}`
+        ${answer && answer.total > answer.applications.length ? html`<p class="more"><button @click=${showMore}>${t('applications.more')}</button></p>` : nothing}
+        ${!answer || isEmpty && !isFiltered() ? nothing : timeline.render()}`
     },
   }
 }

@@ -1,4 +1,4 @@
-// The choice of the clients of a gray release by their addresses.
+// Which clients a publish reaches, and the choice of the clients of a gray release by their addresses.
 
 /** @import { ConfigKey, Failure, FieldEvent, Listener, Status } from '../types.js' */
 import { html, nothing } from '../lit/lit-html.js'
@@ -14,6 +14,29 @@ const mostListeners = 1000 // that are offered
  */
 export function splitAddresses(text) {
   return text.split(/[\s,，]+/).filter(Boolean)
+}
+
+/**
+ * Reads the listeners of a configuration, for describeReach.
+ * @param {ConfigKey} key
+ * @returns {Promise<Status>}
+ */
+export function readListeners(key) {
+  return get('config/status', { ...key, limit: mostListeners })
+}
+
+/**
+ * Says how many clients of how many applications get a version.
+ * @param {Status} status
+ * @param {string} gray the name of the version's gray release, or empty
+ */
+export function describeReach(status, gray) {
+  const n = status.releases?.[gray]?.total ?? 0
+  const apps = new Set(status.listeners.filter((l) => (l.gray ?? '') === gray).map((l) => l.application ?? l.app ?? '')).size
+  if (status.unanswered) return t('reach.least', { n, apps })
+  if (!status.total) return t('reach.none')
+  const text = t(status.listeners.length < status.total ? 'reach.many' : n === status.total ? 'reach.all' : 'reach.some', { n, apps })
+  return gray || n === status.total ? text : t('reach.except', { text, n: status.total - n })
 }
 
 /** A field for addresses, with a checkbox for each address that listens to a configuration. */
@@ -39,7 +62,7 @@ export class AddressChooser {
   async #load(draw) {
     this.#asked = true
     try {
-      this.#status = await get('config/status', { ...this.#key, limit: mostListeners })
+      this.#status = await readListeners(this.#key)
     } catch (error) {
       this.#error = /** @type {Failure} */ (error)
     }

@@ -27,9 +27,9 @@ const most = 10_000 // configurations in one answer
  * @param {Query} query
  * @returns {Query}
  */
-function filterOf({ search: text, contents, group, app, tag, type, gray, deleted }) {
+function filterOf({ search: text, contents, group, app, tag, type, gray, deleted, hideFrameworks }) {
   const field = contents ? 'text' : text?.includes('*') ? 'dataId' : 'search'
-  return { [field]: text, group: group && (group.includes('*') ? group : `*${group}*`), app, tag, type, gray, deleted }
+  return { [field]: text, group: group && (group.includes('*') ? group : `*${group}*`), app, tag, type, gray, deleted, hideFrameworks }
 }
 
 /**
@@ -73,7 +73,7 @@ export default function configs(to, update) {
   /** @type {(field: string, label: string) => unknown} */
   const input = (field, label) => html`<input name=${field} .value=${query[field] ?? ''} placeholder=${label} aria-label=${label} spellcheck="false"
     @input=${(/** @type {FieldEvent} */ event) => set({ [field]: event.target.value.trim() })}>`
-  const hasMore = () => ['app', 'tag', 'type', 'gray', 'deleted'].some((field) => query[field])
+  const hasMore = () => ['app', 'tag', 'type', 'gray', 'deleted', 'hideFrameworks'].some((field) => query[field])
   let expanded = hasMore()
   const writer = may('w', 'config', namespace)
   const create = link('config', [], { namespace })
@@ -88,7 +88,7 @@ export default function configs(to, update) {
     ${expanded ? html`<div class="filters">${input('app', t('app'))}${input('tag', t('tags'))}
       <select name="type" aria-label=${t('type')} @change=${(/** @type {FieldEvent} */ event) => set({ type: event.target.value })}>
         <option value="">${t('types.all')}</option>${types.map((type) => html`<option ?selected=${type === query.type}>${type}</option>`)}</select>
-      ${check('gray')}${check('deleted')}</div>` : nothing}</form>`
+      ${check('gray')}${check('deleted')}${check('hideFrameworks')}</div>` : nothing}</form>`
 
   const selection = () => [...picked.values()].filter((c) => c.change !== 'deleted')
   const exportShown = () => picked.size ? exportSelection(selection()) : exportNamespace(filterOf(query))

@@ -1,6 +1,6 @@
 // The dialog that publishes an edit, for all clients at once, in steps, or as a gray release.
 
-/** @import { Failure, FieldEvent, GrayRule, Outcome, Rollout, Version } from '../types.js' */
+/** @import { Failure, FieldEvent, GrayRule, Outcome, Rollout, Status, Version } from '../types.js' */
 /** @import { Edit } from './edit.js' */
 /** @import { Shown } from './page.js' */
 import { html, nothing } from '../lit/lit-html.js'
@@ -10,7 +10,7 @@ import { t } from '../i18n.js'
 import { placeOf } from '../namespace.js'
 import { ask, plain, say } from '../ui.js'
 import { textOf } from '../widgets.js'
-import { AddressChooser, splitAddresses } from './audience.js'
+import { AddressChooser, describeReach, readListeners, splitAddresses } from './audience.js'
 import { authorOf, configLink, messageField, ruleKinds, sourceNotice, versionLabel } from './common.js'
 import { Difference } from './difference.js'
 import { mask } from './secrets.js'
@@ -52,6 +52,17 @@ export function publish(edit, shown) {
   let before = edit.latest // the dialog replaces only the version that it shows
   /** @type {Version | undefined} The gray release that the user has agreed to replace. */
   let replaced
+  /** @type {Status | undefined} The page has fewer listeners, and none of a new configuration. */
+  let status
+  /** @type {Promise<void> | undefined} */
+  let reading
+  /** @param {() => void} draw */
+  const reach = (draw) => {
+    reading ??= readListeners(key).then((answer) => { status = answer }, () => {}).then(draw) // after an error, the page's numbers stay
+    const known = status ?? shown.status
+    const isFixed = !kind || editedRule && (kind === 'tag' || kind === 'label') // the other rules can be edited here
+    return known && isFixed && !inSteps ? html`<p class="reach"><strong>${describeReach(known, editedRule?.name ?? '')}</strong></p>` : nothing
+  }
   const chooser = new AddressChooser(key, editedRule?.addresses ?? '')
   /** @param {typeof ruleKinds[number]} chosen */
   const ruleField = (chosen) => {
@@ -84,6 +95,7 @@ export function publish(edit, shown) {
       ${Object.entries(edit.changedAttributes).map(([field, value]) => html`<p class="muted">${t(field)} → ${plain(value) || t('none')}</p>`)}
       <div class="fields"><div class="double" @input=${(/** @type {FieldEvent} */ event) => { edit.draft.message = event.target.value }}>${messageField(edit.draft.message)}</div>
         ${before ? audience() : nothing}</div>
+      ${reach(draw)}
       ${kind === 'addresses' ? chooser.listeners(draw) : nothing}
       ${inSteps ? plan.render(shown.status, draw) : nothing}
       ${!inSteps && (!kind || kind === 'percent') && shownRollout(shown)?.state === 'running' ? html`<p class="banner warn">${t('steps.disturbed')}</p>` : nothing}

@@ -4,6 +4,7 @@ import { backups } from '../backups.js'
 import { rollcall } from '../commands.js'
 import { ago, has, language, number, t } from '../i18n.js'
 import { Refresher } from '../live.js'
+import { sentence } from '../problems.js'
 import { self } from '../session.js'
 import { sitesPanel } from '../sites.js'
 import { ask, fault, mark, plain, say } from '../ui.js'
@@ -40,7 +41,7 @@ export default function members(_, update) {
       ${answer ? html`<table class="plain"><thead><tr><th>${t('address')}</th><th>${t('state')}</th><th>${t('role')}</th><th>${t('version')}</th>
         <th class="number">${t('clients')}</th><th class="number">${t('member.lag')}</th><th>${t('member.seen')}</th><td></td></tr></thead>
         <tbody>${answer.members.map((m) => row(m, answer.members.length > 1, refresher))}</tbody></table>` : nothing}
-      ${answer?.members.flatMap((m) => (m.problems ?? []).map((p) => html`<p class="banner warn"><strong>${plain(m.server || m.address)}${has(`problem.${p.kind}`) ? ` · ${t(`problem.${p.kind}`)}` : ''}</strong><br>${textsOf(p).text}<br>${textsOf(p).advice}</p>`))}
+      ${answer?.members.flatMap((m) => (m.problems ?? []).map((p) => html`<p class="banner warn"><strong>${plain(m.server || m.address)}${has(`problem.${p.kind}`) ? ` · ${t(`problem.${p.kind}`)}` : ''}</strong><br>${sentence(textsOf(p).text)}<br>${sentence(textsOf(p).advice ?? '')}</p>`))}
       ${backups(backupStatus)}
       ${sitesPanel(sites)}`,
   }

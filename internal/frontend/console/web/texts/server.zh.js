@@ -64,6 +64,7 @@ export default {
   'configs-too-large': '全部配置将达到 {n} 字节，最多 {limit} 字节。请删除一些，或调高 configs.max-total。',
   'conflict-marker': '这是 git 的冲突标记，Java 会把它读成键，请先解决冲突',
   'connection-refused': '连接被拒绝（{error}）。',
+  'content-binary': '配置内容不是 UTF-8 编码，似乎是二进制文件。只能保存文本，请先编码，例如使用 Base64。',
   'content-blank': '配置内容不能为空白。请添加注释，或删除该配置。',
   'content-not-utf8': '配置内容的第 {line} 行不是 UTF-8 编码，请从 GBK 等编码转换。',
   'content-too-large': '配置内容有 {n} 字节，最多 {limit} 字节（configs.max-content）。',
