@@ -129,14 +129,22 @@ var sections = []struct {
 		{id: "abortGray", route: "DELETE /config/gray", summary: "End a gray release", params: configKey + change + "ifVersion gray", answer: "ConfigOutcome"},
 		{id: "promoteGray", route: "POST /config/promote", summary: "Give the content of a gray release to all clients", params: configKey + change + "ifVersion gray overwrite", answer: "ConfigOutcome"},
 		{
-			id: "startRollout", route: "POST /config/rollout", summary: "Roll the body out in steps, and promote it unless its clients fail. An empty body continues a gray release for a percentage",
-			params: configKey + "message source dryRun.rollout ifVersion.rollout ifRelease type app description.config tags dataKey force steps hold minListeners skipSites",
-			body:   "text/plain", answer: "Rollout",
+			id: "startRollout", route: "POST /config/rollout",
+			summary: "Roll the body out in steps, and promote it unless its clients fail. An empty body continues a gray release for a percentage",
+			params: configKey + "message source dryRun.rollout ifVersion.rollout ifRelease type app description.config tags dataKey force " +
+				"steps hold minListeners skipSites",
+			body: "text/plain", answer: "Rollout",
 		},
 		{id: "getRollout", route: "GET /config/rollout", summary: "Show the latest rollout of a configuration", params: configKey, answer: "Rollout"},
-		{id: "getConfigStatus", route: "GET /config/status", summary: "Show which client holds which version", params: configKey + "address namesakes rollout limit", answer: "ConfigStatus"},
+		{
+			id: "getConfigStatus", route: "GET /config/status", summary: "Show which client holds which version",
+			params: configKey + "address namesakes rollout limit", answer: "ConfigStatus",
+		},
 		{id: "listConfigListeners", route: "GET /configs/listeners", summary: "Show the listeners of a namespace; needs the permission to read all of it", params: "namespace.all address looping limit", answer: "ConfigStatus"},
-		{id: "rollbackConfigs", route: "POST /configs/rollback", summary: "Undo all changes in a namespace since a time, all or none", params: "namespace group.filter dataId.filter to.time! confirm ifPlan " + change, answer: "ConfigRollback"},
+		{
+			id: "rollbackConfigs", route: "POST /configs/rollback", summary: "Undo all changes in a namespace since a time, all or none",
+			params: "namespace group.filter dataId.filter to.time! confirm ifPlan " + change, answer: "ConfigRollback",
+		},
 		{id: "applyConfigs", route: "POST /configs/apply", summary: "Publish and delete up to 100,000 configurations, all or none", body: "ConfigApply", answer: "ConfigOutcomes"},
 		{id: "importConfigs", route: "POST /configs/import", summary: "Publish the configurations of an archive, all or none", params: "namespace policy force " + change, body: "application/zip", answer: "ConfigOutcomes"},
 		{id: "exportConfigs", route: "GET /configs/export", summary: "Export one namespace in the format of Nacos, which has no tags, gray releases or history", params: configList, answer: "application/zip"},

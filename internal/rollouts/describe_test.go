@@ -38,7 +38,8 @@ func TestStateOfAStep(t *testing.T) {
 	ofServer, ofCommand, copied := stepBy(t, API), stepBy(t, "operator"), stepBy(t, API)
 	copied.Followed = true
 	running := func(release int64, storing bool) members.Reply {
-		answer, err := json.Marshal([]record{{Rollout: opsv1.Rollout{ConfigKey: opsv1.ConfigKey(ofServer.Key), State: opsv1.RolloutRunning, Release: release}, Storing: storing}})
+		rollout := opsv1.Rollout{ConfigKey: opsv1.ConfigKey(ofServer.Key), State: opsv1.RolloutRunning, Release: release}
+		answer, err := json.Marshal([]record{{Rollout: rollout, Storing: storing}})
 		return members.Reply{Answer: answer, Err: err}
 	}
 	silent := members.Reply{Err: context.DeadlineExceeded}

@@ -75,7 +75,8 @@ func problemOf(rec *record) problem.Problem {
 		Summary: problem.Textf("The rollout of %s in namespace %s is unfinished at %d%%.", "配置 %s（命名空间 %s）的分批发布停在了 %d%%。",
 			rec.DataID, rec.Namespace, rec.Percent),
 		Cause: problem.Untranslated(problem.Sentence(rec.Why.Text)), CauseCode: rec.Why.Code,
-		Advice: problem.Textf("Some clients have the new content, and nobody takes it back if they fail. Continue, promote or stop the rollout on the configuration's page.",
+		Advice: problem.Textf(
+			"Some clients have the new content, and nobody takes it back if they fail. Continue, promote or stop the rollout on the configuration's page.",
 			"部分客户端已在使用新内容，它们出现故障时不会自动撤回。请在该配置的页面上继续、全量发布或停止。"),
 	}
 }

@@ -124,7 +124,8 @@ func (s *session) formatRollback(done *opsv1.ConfigRollback) string {
 // noteReturningStep says how to go back further if a rollback ends within a rollout.
 func (s *session) noteReturningStep(done *opsv1.ConfigRollback, names []string) {
 	if done.Earlier != 0 {
-		s.note("note: that time lies within a rollout, so a part of the clients gets the content of its step; to go back to before the rollout: %s", s.rollbackHint(done.Earlier, names))
+		s.note("note: that time lies within a rollout, so a part of the clients gets the content of its step; to go back to before the rollout: %s",
+			s.rollbackHint(done.Earlier, names))
 	}
 }
 

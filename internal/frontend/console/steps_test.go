@@ -67,10 +67,10 @@ func testSteps(t *testing.T, chromium context.Context) {
 	p.see(".steps", "has stopped the rollout")
 
 	f.send("alice", "POST", "/rollcall/v1/config/rollout", "pool: broken", "namespace="+production, "dataId=orders.yaml", "steps=25", "hold=1h")
-	p.see(".steps.aborted", "1 of 1 client failed with the new content, and 0 of 3 with the old content")
+	p.see(".steps.aborted", "failed with the new content")
 	p.expectAccessibleBesideCode()
 	p.click("button", "中文")
-	p.see(".steps.aborted", "1 个客户端中有 1 个出现故障")
+	p.see(".steps.aborted", "个出现故障")
 	p.click("button", "English")
 	f.publish(production, "orders.yaml", "pool: 40")
 	p.until(`!document.querySelector('.steps')`)

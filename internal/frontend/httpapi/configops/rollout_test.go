@@ -86,7 +86,9 @@ func (r rig) wantRefusal(status int, code, request, body string) {
 }
 
 func (r rig) failCanaries() {
-	r.verdicts.Store(&[]opsv1.VersionVerdict{{ProblemConfig: opsv1.ProblemConfig{Gray: rollouts.Release}, State: opsv1.VerdictHarmful, Fetched: 2, Failed: 2, Others: 18}})
+	r.verdicts.Store(&[]opsv1.VersionVerdict{
+		{ProblemConfig: opsv1.ProblemConfig{Gray: rollouts.Release}, State: opsv1.VerdictHarmful, Fetched: 2, Failed: 2, Others: 18},
+	})
 }
 
 func TestRolloutIsPromoted(t *testing.T) {
@@ -95,7 +97,8 @@ func TestRolloutIsPromoted(t *testing.T) {
 		r.withListeners("orders.yaml", 20)
 		r.send(404, "GET /config/rollout"+orders, "")
 		plan := call[opsv1.Rollout](r, 200, startOrders+"&dryRun=true", "new")
-		equal(t, "plan", []any{plan.State, plan.Plan, plan.Listeners}, []any{"planned", []opsv1.RolloutStep{{Percent: 10, Clients: 2}, {Percent: 50, Clients: 10}}, 20})
+		equal(t, "plan", []any{plan.State, plan.Plan, plan.Listeners},
+			[]any{"planned", []opsv1.RolloutStep{{Percent: 10, Clients: 2}, {Percent: 50, Clients: 10}}, 20})
 		r.send(404, "GET /config/rollout"+orders, "")
 
 		const start = startOrders + "&description=larger"
@@ -112,7 +115,8 @@ func TestRolloutIsPromoted(t *testing.T) {
 
 		equal(t, "the promotion", reader.wantRollout(wholeRollout, "promoted", "").Version, 4)
 		c := call[opsv1.Config](r, 200, "GET /config"+orders, "")
-		equal(t, "the version", []string{c.Content, c.Description, c.Author.User, c.Author.API, c.Message}, []string{"new", "larger", "ann", "rollout", "rollout: 10%, 50%, then all; 10s each"})
+		equal(t, "the version", []string{c.Content, c.Description, c.Author.User, c.Author.API, c.Message},
+			[]string{"new", "larger", "ann", "rollout", "rollout: 10%, 50%, then all; 10s each"})
 		equal(t, "a late repetition", call[opsv1.Rollout](r, 200, start, "new").State, "unchanged")
 	})
 }

@@ -120,7 +120,8 @@ func (j *job) Check(ctx context.Context, current *opsv1.Config) error {
 	}
 	done, err := j.submit(ctx, true, trial)
 	if err == nil && trial.Gray == nil && done.Op == catalog.Updated {
-		return opswire.NewRefusal(409, phrase.New("rollout-only-attributes", "%{name}s has this content already, so there is nothing to roll out; publish the attributes at once",
+		return opswire.NewRefusal(409, phrase.New("rollout-only-attributes",
+			"%{name}s has this content already, so there is nothing to roll out; publish the attributes at once",
 			"{name} 的内容没有变化，无需分批发布。请直接发布属性的修改。", key))
 	}
 	return err
@@ -159,7 +160,8 @@ func (j *job) Publish(ctx context.Context, rule opsv1.GrayRule, ifVersion int64)
 // Promote implements [rollouts.Job].
 func (j *job) Promote(ctx context.Context, release, base int64) error {
 	sum := catalog.Sum(j.change.Content).String() // after a restore, the number alone may belong to another content
-	_, err := j.submit(ctx, false, catalog.Change{Action: catalog.Promote, Key: j.change.Key, GrayName: rollouts.Release, IfVersion: &release, IfMD5: sum, Overwrite: base})
+	promotion := catalog.Change{Action: catalog.Promote, Key: j.change.Key, GrayName: rollouts.Release, IfVersion: &release, IfMD5: sum, Overwrite: base}
+	_, err := j.submit(ctx, false, promotion)
 	return err
 }
 
