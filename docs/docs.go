@@ -6,9 +6,9 @@ import (
 	"io/fs"
 )
 
-//go:embed *.md protocol/*.md zh-CN/*.md internals/bench.md images
+//go:embed *.md protocol/*.md zh-CN/*.md internals/*.md images
 var pages embed.FS
 
-// Pages returns the Markdown files for users, and their pictures. Of the pages for contributors, it has only
-// the one that describes a command.
+// Pages returns the Markdown files for users, and their pictures. It also has those of the folder internals, because
+// the manual links to them for rare cases.
 func Pages() fs.FS { return pages }

@@ -25,6 +25,12 @@ type entry struct {
 	Foreign bool
 }
 
+// isAside reports whether a page is only reached by links, and is in neither the list of pages nor the search. These
+// are the pages for contributors, except the one that describes a command.
+func isAside(name string) bool {
+	return strings.HasPrefix(name, "internals/") && name != "internals/bench.md"
+}
+
 // readContents returns the list of pages that the first page of a language has: a group for each heading,
 // with the pages that the lists and tables below it link to. A page is listed where it is linked first.
 func (s *sources) readContents(document ast.Node, first source) []group {
@@ -41,7 +47,7 @@ func (s *sources) readContents(document ast.Node, first source) []group {
 		for _, link := range listedLinks(block) {
 			file, _ := first.fileOf(link.Destination)
 			name := s.places[file].name
-			if name == "" || listed[name] {
+			if name == "" || listed[name] || isAside(name) {
 				continue
 			}
 			listed[name] = true

@@ -283,7 +283,7 @@ func TestLinks(t *testing.T) {
 	}
 	visit("", &url.URL{Path: "/docs/README.md"})
 	err := fs.WalkDir(docs.Pages(), ".", func(name string, entry fs.DirEntry, err error) error {
-		if err == nil && path.Ext(name) == ".md" && bodies[path.Join(base, name)] == "" {
+		if err == nil && path.Ext(name) == ".md" && !isAside(name) && bodies[path.Join(base, name)] == "" {
 			t.Errorf("no page links to %s", name)
 		}
 		return err
@@ -324,4 +324,22 @@ func FuzzSearch(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestInternalsAreReachedOnlyByLinks(t *testing.T) {
+	get := serve(t, fstest.MapFS{
+		"README.md":          {Data: []byte("# Manual\n\n## Guides\n\n- [Limits](limits.md)\n- [Rules](internals/rules.md)\n")},
+		"limits.md":          {Data: []byte("# Limits\n\nSee [the exceptions](internals/rules.md#exceptions).\n")},
+		"internals/rules.md": {Data: []byte("# Rules\n\n## Exceptions\n\nA zebra.\n")},
+	}, fstest.MapFS{})
+	limits := get("/docs/limits.md").Body
+	if !strings.Contains(limits, `<a href="internals/rules.md#exceptions">the exceptions</a>`) || strings.Contains(limits, ">Rules<") {
+		t.Errorf("want a link to the section, and no entry in the list of pages; got\n%s", limits)
+	}
+	if got := get("/docs/internals/rules.md"); got.Status != 200 || !strings.Contains(got.Body, "A zebra.") {
+		t.Errorf("the page is answered with %d:\n%s", got.Status, got.Body)
+	}
+	if got := get("/docs/search?q=zebra").Body; strings.Contains(got, `class="result"`) {
+		t.Errorf("the search finds the page:\n%s", got)
+	}
 }

@@ -100,7 +100,7 @@ func (b *book) search(text, language string) (results []result, partial bool) {
 func (b *book) match(q query, language string) (results []result) {
 	for name, p := range b.pages {
 		foreign := languageOf(name) != language
-		if foreign && (language != chinese || b.pages[chinese+"/"+name] != nil) {
+		if isAside(name) || foreign && (language != chinese || b.pages[chinese+"/"+name] != nil) {
 			continue
 		}
 		searched := pageToSearch(p, q)

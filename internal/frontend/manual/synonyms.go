@@ -8,6 +8,12 @@ func synonyms() [][]string {
 	return [][]string{
 		{"rollback", "roll back", "rolls back", "rolled back", "revert"},
 		{"backup", "back up"},
+		// A group hides its words from those below it.
+		{"add a member", "add a node", "add nodes", "add node"},
+		{"address changes", "address changed", "address has changed", "ip changed"},
+		{"grow from one server", "standalone to cluster", "standalone to a cluster"},
+		{"copy a configuration", "copy configurations", "rename", "clone"},
+		{"duplicate yaml keys", "duplicatekeyexception", "yaml 的重复键"},
 		{"member", "members", "node", "nodes"},
 		{"login", "log in", "sign in"},
 		{"lookup", "look-up", "look up"},
@@ -15,6 +21,8 @@ func synonyms() [][]string {
 		{"offline", "out of traffic", "drain"},
 		{"graceful shutdown", "zero downtime", "without failed calls"},
 		{"migration", "migrate", "move from"},
+		{"维护", "批量下线"},
+		{"语法检查", "语法校验", "格式校验", "格式检查"},
 		{"实例下线", "下线实例", "服务下线", "下线服务", "摘除流量", "摘流"},
 		{"优雅停机", "优雅下线", "优雅上下线", "无损下线", "平滑发布", "无损发布"},
 		{"回滚", "回退"},

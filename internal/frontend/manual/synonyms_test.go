@@ -2,6 +2,7 @@ package manual
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall"
@@ -60,6 +61,31 @@ func TestSearchTakesNodesForMembers(t *testing.T) {
 		_, groups := cutSynonyms(fold(name))
 		if len(groups) > 0 {
 			t.Errorf("%s has the synonyms %q, want none", name, groups)
+		}
+	}
+}
+
+func TestSearchFindsCommonWordings(t *testing.T) {
+	b, err := readBook(docs.Pages(), rollcall.Appendix())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct{ query, language, heading string }{
+		{"rename a configuration", "en", "Copy"},
+		{"clone configuration", "en", "Copy"},
+		{"standalone to cluster", "en", "Grow from one server"},
+		{"DuplicateKeyException", "en", "Syntax check"},
+		{"node address changed", "en", "A member's address changes"},
+		{"add a node", "en", "Add a member"},
+		{"批量下线", chinese, "维护"},
+		{"格式校验", chinese, "语法检查"},
+		{"DuplicateKeyException", chinese, "语法检查"},
+	} {
+		results, _ := b.search(tt.query, tt.language)
+		if len(results) == 0 {
+			t.Errorf("%s finds nothing", tt.query)
+		} else if !strings.Contains(results[0].Heading, tt.heading) {
+			t.Errorf("%s leads with %q, want %q", tt.query, results[0].Heading, tt.heading)
 		}
 	}
 }
