@@ -145,11 +145,11 @@ func testReach(t *testing.T, chromium context.Context) {
 	p.until(`document.title === '<b>Live</b> · shared.yaml – Rollcall'`)
 	p.edit("10", "20")
 	p.review()
-	p.see("dialog .reach", "all 3 clients in 2 applications")
+	p.see("dialog .recipients", "all 3 clients in 2 applications")
 	p.click("dialog button", "Cancel")
 	f.send("", "PUT", "/rollcall/v1/config/gray", "pool: 30", "dataId=shared.yaml", "addresses=10.0.0.3")
 	p.review()
-	p.see("dialog .reach", "2 clients in 1 application at once. 1 keeps the content of a gray release.")
+	p.see("dialog .recipients", "2 clients in 1 application at once. 1 keeps the content of a gray release.")
 
 	site := servertest.New(t, func(c *server.Config) { c.Sites.Name = "east" })
 	newTab(t, chromium, site.URL()).see(".brand", "east")

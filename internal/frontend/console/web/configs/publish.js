@@ -61,7 +61,7 @@ export function publish(edit, shown) {
     reading ??= readListeners(key).then((answer) => { status = answer }, () => {}).then(draw) // after an error, the page's numbers stay
     const known = status ?? shown.status
     const isFixed = !kind || editedRule && (kind === 'tag' || kind === 'label') // the other rules can be edited here
-    return known && isFixed && !inSteps ? html`<p class="reach"><strong>${describeReach(known, editedRule?.name ?? '')}</strong></p>` : nothing
+    return known && isFixed && !inSteps ? html`<p class="recipients"><strong>${describeReach(known, editedRule?.name ?? '')}</strong></p>` : nothing
   }
   const chooser = new AddressChooser(key, editedRule?.addresses ?? '')
   /** @param {typeof ruleKinds[number]} chosen */
