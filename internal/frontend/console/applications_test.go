@@ -226,7 +226,7 @@ func drainNetwork(p *tab) {
 func followOutage(p *tab) {
 	p.open("#/configs")
 	p.see("header .open-problems", "1 problem")
-	p.until(`!document.querySelector('header .mark.ok')`)
+	p.until(`document.querySelector('header .cluster .mark.ok')`) // the problem is not one of the members
 	p.click("header .open-problems", "")
 	p.see(".problems li", "payment-center.yaml")
 	p.see(".map-card", "2 applications are affected directly, and 4 indirectly")
