@@ -70,7 +70,7 @@ func (rn *Runner) search(ctx context.Context) (list []problem.Problem) {
 
 func problemOf(rec *record) problem.Problem {
 	return problem.Problem{
-		Kind: opsv1.KindRolloutUnfinished, Subject: rec.ConfigKey.String(), Severity: problem.Warning,
+		Kind: opsv1.KindRolloutUnfinished, Subject: rec.String(), Severity: problem.Warning,
 		Config: &problem.Config{Namespace: rec.Namespace, Group: rec.Group, DataID: rec.DataID, Version: rec.Release, Gray: Release},
 		Summary: problem.Textf("The rollout of %s in namespace %s is unfinished at %d%%.", "配置 %s（命名空间 %s）的分批发布停在了 %d%%。",
 			rec.DataID, rec.Namespace, rec.Percent),

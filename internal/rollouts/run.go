@@ -175,7 +175,7 @@ func (one *run) retry(ctx context.Context, write func(context.Context) error) er
 
 // Say implements [Voice].
 func (one *run) Say(format string, args ...any) {
-	one.runner.log.Debug("a rollout reports", "config", one.record.ConfigKey.String(), "text", fmt.Sprintf(format, args...))
+	one.runner.log.Debug("a rollout reports", "config", one.record.String(), "text", fmt.Sprintf(format, args...))
 }
 
 // Note implements [Voice].
