@@ -19,17 +19,17 @@ import (
 	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
-// BenchmarkRollouts reports the cores that a server needs while it watches a step of 20 rollouts, each with 1,000
-// listeners. The clients run in the same process, but are idle by then. One iteration is a second:
+// BenchmarkRollouts reports the cores that three members need together while one of them watches a step of 20 rollouts,
+// each with 1,000 listeners. The clients run in the same process, but are idle by then. One iteration is a second:
 //
 //	go test ./server -run '^$' -bench Rollouts -benchtime 20x
 func BenchmarkRollouts(b *testing.B) {
 	const rollouts, listeners = 20, 1000
 	var clients sync.WaitGroup
 	b.Cleanup(clients.Wait)
-	s := servertest.New(b, func(c *server.Config) { c.GRPC.ProbeAfter = time.Hour })
+	members := servertest.NewCluster(b, 3, func(c *server.Config) { c.GRPC.ProbeAfter = time.Hour })
 	send := func(method, path string, n int, body string) string {
-		answer, _ := httpapitest.Send(b, method, fmt.Sprint(s.URL(), "/rollcall/v1", path, "dataId=c", n), body)
+		answer, _ := httpapitest.Send(b, method, fmt.Sprint(members[0].URL(), "/rollcall/v1", path, "dataId=c", n), body)
 		if answer.Status != http.StatusOK {
 			b.Fatalf("%s %s: %d %s", method, path, answer.Status, answer.Body)
 		}
@@ -41,7 +41,7 @@ func BenchmarkRollouts(b *testing.B) {
 		keys = append(keys, fmt.Sprintf(`{"group":%q,"dataId":"c%d","md5":"%x"}`, defaultGroup, n, md5.Sum([]byte("old"))))
 	}
 	for n := range listeners {
-		clients.Go(listenToAll(b, s, fmt.Sprintf("10.1.%d.%d", n/250, n%250+1), strings.Join(keys, ",")))
+		clients.Go(listenToAll(b, members[n%len(members)], fmt.Sprintf("10.1.%d.%d", n/250, n%250+1), strings.Join(keys, ",")))
 	}
 	for n := range rollouts {
 		send("POST", "/config/rollout?steps=10&hold=1h&minListeners=1000&", n, "new")
