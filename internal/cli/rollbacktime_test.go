@@ -77,7 +77,7 @@ func TestRollbackIntoARolloutOnlyNotesIt(t *testing.T) {
 	w := newWorkplace(t)
 	w.pipe("a: 1", "config publish o.yaml", exitOK)
 	moment(t)
-	w.pipe("a: 2", "config publish --gray percent=50 o.yaml", exitOK)
+	w.pipe("a: 2", "config publish --gray 50% o.yaml", exitOK)
 	within := moment(t)
 	w.run("config promote o.yaml", exitOK)
 	w.run("config rollback --to "+within, exitOK, "2 changes", "to go back to before the rollout: rollcall config rollback")

@@ -225,7 +225,7 @@ func TestRolloutWatchesFollowers(t *testing.T) {
 	east.wantContent("o.yaml", "a: 2")
 
 	// The server follows the same rules.
-	const path = "/rollcall/v1/config/rollout?dataId=o.yaml"
+	const path = "/rollcall/v1/config/rollout?namespace=prod&dataId=o.yaml"
 	if answer, _ := httpapitest.Send(t, "POST", west.server.URL()+path, "a: 3"); answer.Status/100 != 4 || !strings.Contains(answer.Body, "east") {
 		t.Errorf("the follower answers a start with %d %s, want a refusal that names its primary", answer.Status, answer.Body)
 	}

@@ -102,10 +102,6 @@ func (j *job) Check(ctx context.Context, current *opsv1.Config) error {
 	case j.continues && step == nil, j.ifRelease != 0 && (step == nil || step.Version != j.ifRelease):
 		return opswire.NewRefusal(409, phrase.New("rollout-moved-on", "the rollout of %{name}s has changed meanwhile; read it again",
 			"{name} 的分批发布刚刚发生了变化，请重新查看后再操作。", key))
-	case step != nil && !j.continues && step.Author.API != rollouts.API: // a second runner would cut the checks of a command short
-		return opswire.NewRefusal(409, phrase.New("rollout-of-command",
-			"%{name}s has a gray release for a percentage, which a command may be running; end it first, or take it over with a request without content",
-			"{name} 已有按百分比的灰度发布，可能正由命令行执行。请先结束它。", key))
 	}
 	j.base = normal.Version
 	if j.ifVersion != nil && *j.ifVersion != j.base {
@@ -118,13 +114,19 @@ func (j *job) Check(ctx context.Context, current *opsv1.Config) error {
 	} else if normal.MD5 != catalog.Sum(trial.Content).String() {
 		trial.Gray = &catalog.Rule{Percent: 100}
 	}
-	done, err := j.submit(ctx, true, trial)
-	if err == nil && trial.Gray == nil && done.Op == catalog.Updated {
+	switch done, err := j.submit(ctx, true, trial); {
+	case err != nil:
+		return err
+	case step != nil && !j.continues && step.Author.API != rollouts.API: // a second runner would cut the checks of a command short
+		return opswire.NewRefusal(409, phrase.New("rollout-of-command",
+			"%{name}s has a gray release for a percentage, which a command may be running; end it first, or take it over with a request without content",
+			"{name} 已有按百分比的灰度发布，可能正由命令行执行。请先结束它。", key))
+	case trial.Gray == nil && done.Op == catalog.Updated:
 		return opswire.NewRefusal(409, phrase.New("rollout-only-attributes",
 			"%{name}s has this content already, so there is nothing to roll out; publish the attributes at once",
 			"{name} 的内容没有变化，无需分批发布。请直接发布属性的修改。", key))
 	}
-	return err
+	return nil
 }
 
 // submit makes changes with the present permissions of the caller, and returns the outcome of the last.
