@@ -102,18 +102,11 @@ const (
 // log keeps its outcomes. Concurrent writes may therefore exceed that limit a little.
 func (s *Store) setLimits(w *catalog.Write, size int64) error {
 	if s.opts.AnonymousUser != "" && w.Author.User == s.opts.AnonymousUser {
-		return s.setAnonymousLimits(w)
+		return s.setAnonymousLimits(w, size)
 	}
 	w.Limits = catalog.Limits{Versions: s.cfg.HistoryVersions}
 	limits := catalog.Limits{Configs: s.cfg.MaxCount, Bytes: s.cfg.MaxTotal, Versions: s.cfg.HistoryVersions}
-	usage := s.catalog.Usage()
-	// A change can also copy a stored content, or keep long attributes.
-	const mostKept = 3 * 4 * maxLongText
-	most := size + int64(len(w.Changes))*mostKept
-	if slices.ContainsFunc(w.Changes, func(c catalog.Change) bool { return c.Action == catalog.Rollback || c.Action == catalog.Promote }) {
-		most += s.cfg.MaxContent * int64(len(w.Changes))
-	}
-	if usage.Total()+most <= limits.Bytes && usage.Configs+len(w.Changes) <= limits.Configs {
+	if s.surelyFits(w, size, limits) {
 		w.Limits = limits
 		return nil
 	}
@@ -138,15 +131,32 @@ func (s *Store) setLimits(w *catalog.Write, size int64) error {
 	return nil
 }
 
+// surelyFits reports whether a write of size bytes stays within limits, without the cost of planning it.
+func (s *Store) surelyFits(w *catalog.Write, size int64, limits catalog.Limits) bool {
+	usage := s.catalog.Usage()
+	// A change can also copy a stored content, or keep long attributes.
+	const mostKept = 3 * 4 * maxLongText
+	most := size + int64(len(w.Changes))*mostKept
+	if slices.ContainsFunc(w.Changes, func(c catalog.Change) bool { return c.Action == catalog.Rollback || c.Action == catalog.Promote }) {
+		most += s.cfg.MaxContent * int64(len(w.Changes))
+	}
+	return usage.Total()+most <= limits.Bytes && usage.Configs+len(w.Changes) <= limits.Configs
+}
+
 // setAnonymousLimits is [Store.setLimits] for a client without a login. Anybody can be that client, so it may fill only half
 // of the store. It starts no gray release, because one key could have any number of them, and so it stops none.
-func (s *Store) setAnonymousLimits(w *catalog.Write) error {
+func (s *Store) setAnonymousLimits(w *catalog.Write, size int64) error {
 	if slices.ContainsFunc(w.Changes, func(c catalog.Change) bool { return c.Gray != nil || c.GrayName != "" }) {
 		return command.Refuse(command.InvalidArgument, "", "", "changing a gray release needs a login")
 	}
+	limits := catalog.Limits{Configs: max(s.cfg.MaxCount/2, 1), Bytes: max(s.cfg.MaxTotal/2, 1), Versions: s.cfg.HistoryVersions}
+	if s.surelyFits(w, size, limits) {
+		w.Limits = limits
+		return nil
+	}
 	w.Limits = catalog.Limits{Versions: s.cfg.HistoryVersions}
 	before, after, planned := s.catalog.PlanUsage(w)
-	w.Limits.Configs, w.Limits.Bytes = max(s.cfg.MaxCount/2, 1), max(s.cfg.MaxTotal/2, 1)
+	w.Limits = limits
 	isTooMany := after.Configs > w.Limits.Configs && after.Configs > before.Configs
 	isTooLarge := after.Total() > w.Limits.Bytes && after.Total() > before.Total()
 	if planned && (isTooMany || isTooLarge) {
