@@ -171,8 +171,9 @@ type ConfigOutcome struct {
 	Gray string `json:"gray,omitempty"`
 	// Version is the new version, or the current one if there is no new one. Before is the one
 	// that was current until then.
-	Version     int64   `json:"version,omitempty"`
-	Before      int64   `json:"before,omitempty"`
+	Version int64 `json:"version,omitempty"`
+	Before  int64 `json:"before,omitempty"`
+	// Warning describes a doubtful content, or names the gray releases whose clients do not get the version.
 	Warning     string  `json:"warning,omitempty"`
 	WarningCode *Phrase `json:"warningCode,omitempty"`
 	// OnlyHere is like [Config.OnlyHere]. NotAt has the follower sites that do not copy the configuration.

@@ -114,11 +114,11 @@ var sections = []struct {
 		{id: "diffConfig", route: "GET /config/diff", summary: "Compare two versions; by default the current one with the one before", params: configKey + "from to", answer: "ConfigDiff"},
 		{
 			id: "listContentKeys", route: "GET /config/keys", summary: "List the keys in YAML or properties",
-			params: configKey + "version key.content", answer: "ContentKeys",
+			params: configKey + "version gray key.content", answer: "ContentKeys",
 		},
 		{
 			id: "editContentKeys", route: "POST /config/keys", summary: "Set, add, delete and copy keys; also needs the permission to read the target and the source",
-			params: configKey + change + "ifVersion", body: "ContentEdits", answer: "ConfigOutcome",
+			params: configKey + change + "ifVersion.normal", body: "ContentEdits", answer: "ConfigOutcome",
 		},
 		{id: "rollbackConfig", route: "POST /config/rollback", summary: "Publish an earlier content again; by default the last one that differs", params: configKey + change + "ifVersion version", answer: "ConfigOutcome"},
 		{
@@ -131,7 +131,7 @@ var sections = []struct {
 		{
 			id: "startRollout", route: "POST /config/rollout",
 			summary: "Roll the body out in steps, and promote it unless its clients fail. An empty body continues a gray release for a percentage",
-			params: configKey + "message source dryRun.rollout ifVersion.rollout ifRelease type app description.config tags dataKey force " +
+			params: configKey + "message source dryRun.rollout ifVersion.normal ifRelease type app description.config tags dataKey force " +
 				"steps hold minListeners skipSites",
 			body: "text/plain", answer: "Rollout",
 		},
@@ -385,7 +385,7 @@ var parameters = map[string][2]string{
 	"diff":               {"boolean", "Add the difference to the answer, if the caller may read the configuration."},
 	"ifVersion":          {"integer", "Refuse with 409 unless this is the current version, or that of the gray release. 0 means that there must be none."},
 	"overwrite":          {"integer", "The normal version that the promotion may undo. Without it, the answer is 409 if the normal content has changed since the gray release began."},
-	"ifVersion.rollout":  {"integer", "Refuse with 409 unless this is the current normal version."},
+	"ifVersion.normal":   {"integer", "Refuse with 409 unless this is the current normal version."},
 	"ifRelease":          {"integer", "Refuse with 409 unless this is the version of the current step."},
 	"dryRun.rollout":     {"boolean", "Count the clients of each step, or refuse like a start, and change nothing."},
 	"steps":              {"string", "Up to 10 ascending percentages, separated by commas. The default is 10,50."},

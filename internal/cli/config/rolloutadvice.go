@@ -40,7 +40,7 @@ func (r *rollout) withAdvice(err error) error {
 	case "rollout-other-content", "rollout-refused-listeners":
 		return fmt.Errorf("%w; see `%s`", err, r.hint("status", key, nil))
 	case "rollout-overtaken":
-		return fmt.Errorf("%w:\n%s", err, r.overtakenAdvice(key, r.engine.Base, rollouts.Release))
+		return fmt.Errorf("%w:\n%s", err, r.overtakenAdvice(key, r.engine.Base, rollouts.Release, r.adviceToRepeat()))
 	case "rollout-few-listeners":
 		return fmt.Errorf("%w, and --min-listeners is %d", err, r.flags.minListeners)
 	}
@@ -72,6 +72,14 @@ func (r *rollout) explainLateStep(unanswered []opsv1.Unanswered) error {
 	return r.explainDelay(&r.result.delivery, r.flags.waitTimeout)
 }
 
+// adviceToRepeat says how to release the change on top of a newer version. An edit has no file.
+func (r *rollout) adviceToRepeat() string {
+	if r.edited != nil {
+		return "run this command again"
+	}
+	return mergeIntoFile
+}
+
 // adviceToFinish returns the commands that end an unfinished rollout.
 func (r *rollout) adviceToFinish() string {
 	key, c := r.draft.ConfigKey, r.engine.Status.Config
@@ -80,7 +88,7 @@ func (r *rollout) adviceToFinish() string {
 		name = rollouts.Release
 	}
 	if gray := rollouts.LiveVersion(c, rollouts.Release); gray != nil && gray.OvertakenBy != 0 {
-		return r.overtakenAdvice(key, gray.OvertakenBy, name)
+		return r.overtakenAdvice(key, gray.OvertakenBy, name, r.adviceToRepeat())
 	}
 	return fmt.Sprintf("to see its state: %s\nto promote it:    %s\nto abort it:      %s",
 		r.hint("status", key, nil), r.hint("promote", key, grayFlag(name)), r.hint("abort", key, grayFlag(name)))

@@ -208,6 +208,9 @@ func (change *Change) checkConditions(key Key, gray string, current *Version) er
 	case current == nil:
 		return conflict(phrase.New("config-gone", "%{name}s does not exist, but version %d was expected",
 			"{name} 已不存在，请重新打开后再操作。", key, *want))
+	case *want == 0 && gray != "":
+		return conflict(phrase.New("gray-exists", "%{name}s already has the gray release %{gray}s; another rollout may just have begun",
+			"{name} 已有灰度发布 {gray}，可能刚刚有人开始了分批发布。", key, gray))
 	case *want == 0:
 		return conflict(phrase.New("config-exists", "%{name}s exists already", "{name} 已存在。", key))
 	default:

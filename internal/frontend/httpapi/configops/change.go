@@ -2,7 +2,9 @@ package configops
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
@@ -51,6 +53,12 @@ func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.C
 		return answer, a.explain(x, err)
 	}
 	reach := a.deps.Reach()
+	withReleases := map[catalog.Key]bool{} // their author knows of the releases, and may be ending them
+	for i := range changes {
+		if c := &changes[i]; c.Gray != nil || c.GrayName != "" || c.Action == catalog.Promote {
+			withReleases[c.Key.Canonical()] = true
+		}
+	}
 	var diffs int64 // their length in the answer
 	for i := range outcomes {
 		done := &outcomes[i]
@@ -60,10 +68,42 @@ func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.C
 			diffs += int64(len(outcome.Diff))
 			outcome.Diff = x.LongText(outcome.Diff)
 		}
+		if caller.MayRead(done.Key) && !withReleases[done.Key] {
+			a.warnOfReleases(&outcome, done)
+		}
 		answer.Outcomes = append(answer.Outcomes, outcome)
 		answer.Counts[outcome.Change]++
 	}
 	return answer, nil
+}
+
+// warnOfReleases names the gray releases whose clients do not get a new normal version.
+func (a *API) warnOfReleases(outcome *opsv1.ConfigOutcome, done *catalog.Outcome) {
+	c := a.store.Peek(done.Key)
+	if c == nil || len(c.Gray) == 0 || outcome.Gray != "" || done.Op != catalog.Created && done.Op != catalog.Updated {
+		return
+	}
+	names := make([]string, len(c.Gray))
+	for i, v := range c.Gray {
+		names[i] = v.GrayName()
+	}
+	warning := phrase.New("gray-keeps-clients", "the clients of these gray releases do not get this version: %{names}.300s",
+		"以下灰度发布的客户端不会收到此版本：{names}。", strings.Join(names, ", "))
+	if outcome.Warning != "" {
+		warning = phrase.New("gray-keeps-clients-and", "the clients of these gray releases do not get this version: %{names}.300s. Also: %{cause}s",
+			"以下灰度发布的客户端不会收到此版本：{names}。另外：{cause}", strings.Join(names, ", "), warningOf(outcome))
+	}
+	outcome.Warning, outcome.WarningCode = warning.Text, phrase.Decode[opsv1.Phrase](warning.Code)
+}
+
+// warningOf returns the warning of an outcome, which may be empty.
+func warningOf(o *opsv1.ConfigOutcome) phrase.Phrase {
+	warning := phrase.Plain(o.Warning)
+	if o.WarningCode != nil {
+		code, _ := json.Marshal(o.WarningCode) // it has only strings
+		warning.Code = phrase.Code(code)
+	}
+	return warning
 }
 
 // addDiff gives an outcome the difference that it made, if the answer has room beside the used bytes of

@@ -2,7 +2,6 @@ package configops
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -222,12 +221,7 @@ func withWarning(o opsv1.ConfigOutcome, leftBehind []string) opsv1.ConfigOutcome
 	if len(leftBehind) == 0 {
 		return o
 	}
-	other := phrase.Plain(o.Warning)
-	if o.WarningCode != nil {
-		code, _ := json.Marshal(o.WarningCode) // it has only strings
-		other.Code = phrase.Code(code)
-	}
-	warning := keyedit.Warning(leftBehind, other)
+	warning := keyedit.Warning(leftBehind, warningOf(&o))
 	o.Warning, o.WarningCode = warning.Text, phrase.Decode[opsv1.Phrase](warning.Code)
 	return o
 }

@@ -26,7 +26,10 @@ func (a *API) keys(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	v, err := a.withKeys(x, c, cmp.Or(number, c.Latest().Number))
+	v, err := selected(c, number, p.text("gray"))
+	if err == nil {
+		v, err = a.withKeys(x, c, v.Number)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package configops
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -32,4 +33,25 @@ func TestContentKeys(t *testing.T) {
 	r.send(404, "GET /config/keys?dataId=a.yaml&version=9", "")
 	r.send(200, "DELETE /config?dataId=a.yaml", "")
 	r.send(404, "GET /config/keys?dataId=a.yaml", "")
+}
+
+func TestKeysBesideAGrayRelease(t *testing.T) {
+	r := newRigInMemory(t)
+	r.send(200, "PUT /config?dataId=a.yaml", "a: 1")
+	r.send(200, "PUT /config/gray?dataId=a.yaml&tag=blue", "a: 2")
+	equal(t, "the value of the release", *call[opsv1.ContentKeys](r, 200, "GET /config/keys?dataId=a.yaml&gray=tag_blue&key=a", "").Value, "2")
+	r.send(404, "GET /config/keys?dataId=a.yaml&gray=beta", "")
+	for _, tt := range []struct{ request, body, want string }{
+		{"POST /config/keys?dataId=a.yaml&dryRun=true", setting("a", "3"), "this version: tag_blue"},
+		{"PUT /config?dataId=a.yaml&force=true&dryRun=true", "broken", "this version: tag_blue. Also: "},
+		{"PUT /config?dataId=a.yaml", "a: 1", ""},
+		{"PUT /config/gray?dataId=a.yaml&tag=green&dryRun=true", "a: 4", ""},
+		{"POST /config/promote?dataId=a.yaml&dryRun=true", "", ""},
+	} {
+		if got := call[opsv1.ConfigOutcome](r, 200, tt.request, tt.body).Warning; !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+			t.Errorf("%s: got the warning %q, want %q", tt.request, got, tt.want)
+		}
+	}
+	refusal := call[opsv1.Error](r, 409, "PUT /config/gray?dataId=a.yaml&tag=blue&ifVersion=0", "a: 5")
+	equal(t, "a second start names the release", strings.Contains(refusal.Error, "already has the gray release tag_blue"), true)
 }

@@ -73,17 +73,9 @@ func (a *API) get(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := c.Latest()
-	switch {
-	case number != 0:
-		if v, err = numbered(c, number); err != nil {
-			return nil, err
-		}
-	case gray != "":
-		v = c.Live(gray)
-		if v == nil {
-			return nil, opswire.NewRefusal(404, phrase.New("gray-not-found", "%s has no gray release %.64q", "该灰度发布已经结束。", c.Key, gray))
-		}
+	v, err := selected(c, number, gray)
+	if err != nil {
+		return nil, err
 	}
 	if raw {
 		v = cmp.Or(successorOf(c, v), v)
@@ -106,6 +98,19 @@ func (a *API) get(x *httpd.Exchange) (any, error) {
 	x.SetHeader("X-Content-Type-Options", "nosniff")
 	x.AnswerString(200, "text/plain; charset=utf-8", v.Content)
 	return nil, nil
+}
+
+// selected returns the version with a number, or else that of a gray release, or else the latest one.
+func selected(c *catalog.Config, number int64, gray string) (*catalog.Version, error) {
+	switch {
+	case number != 0:
+		return numbered(c, number)
+	case gray == "":
+		return c.Latest(), nil
+	case c.Live(gray) == nil:
+		return nil, opswire.NewRefusal(404, phrase.New("gray-not-found", "%s has no gray release %.64q", "该灰度发布已经结束。", c.Key, gray))
+	}
+	return c.Live(gray), nil
 }
 
 // discloseConfig notes the contents of [wireConfig] for the audit trail.
