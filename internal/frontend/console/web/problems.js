@@ -123,6 +123,17 @@ const namespaceID = /[\w-]{32,}|(?<=namespace |命名空间 )[\w-]+/g
  */
 const withNames = (text) => plain(text).replace(namespaceID, (id) => namespaceName(id))
 
+/**
+ * Leaves out a namespace in parentheses, which a card shows already, as a badge or in the top bar.
+ * @param {string} text
+ * @param {string} [id]
+ */
+function withoutPlace(text, id) {
+  return text.replaceAll(` (namespace ${id})`, '').replaceAll(`(namespace ${id}, `, '(').replaceAll(`（命名空间 ${id}）`, '').replaceAll(`（命名空间 ${id}，`, '（')
+}
+
+const beforeCallers = /(?=Direct callers: |直接调用方：)/
+
 /** @param {Problem} p */
 export const summaryOf = (p) => withNames(textsOf(p).summary)
 
@@ -150,10 +161,10 @@ function item(p, now, withDetails, done) {
   const { cause, advice } = textsOf(p)
   const namespace = (p.service ?? p.config)?.namespace
   return html`<li class=${p.silence ? 'silenced' : alarmOf(p)}><div>
-      <p>${place({ namespace })} <strong>${summaryOf(p)}</strong> <small title=${when(p.since)}>${t('problems.for', { time: lasting(Math.max(now - p.since, 1000), 0) })}</small>
+      <p>${place({ namespace })} <strong>${withNames(withoutPlace(textsOf(p).summary, namespace))}</strong> <small title=${when(p.since)}>${t('problems.for', { time: lasting(Math.max(now - p.since, 1000), 0) })}</small>
         ${p.recovering ? html`<span class="badge ${isCalm(p) ? 'info' : 'warn'}">${recoveryOf(p)}</span>` : nothing}</p>
       ${silenceOf(p)}
-      ${withDetails && cause ? html`<p>${sentence(cause)}</p>` : nothing}
+      ${withDetails && cause ? withoutPlace(cause, namespace).split(beforeCallers).map((line) => html`<p>${sentence(line)}</p>`) : nothing}
       ${withDetails ? changedBefore(p) : nothing}
       ${withDetails && advice ? html`<p class="muted">${sentence(advice)}</p>` : nothing}
       ${servicesOf(p)}</div>
