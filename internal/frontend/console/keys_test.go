@@ -4,6 +4,7 @@ package console_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/servertest"
@@ -72,4 +73,35 @@ func testCopyKeys(t *testing.T, chromium context.Context) {
 	p.click(copyKeys, "Copy keys")
 	p.see("dialog", "its parent is an alias or is written in braces")
 	p.until(`document.querySelector('dialog footer .primary').disabled`)
+}
+
+// testCopyKeysInSteps rolls out the result of a copy.
+func testCopyKeysInSteps(t *testing.T, chromium context.Context) {
+	f := &fleet{t: t, host: servertest.OwnHost(), tokens: map[string]string{}}
+	f.startMembers()
+	t.Cleanup(f.running.Wait)
+	f.addAccounts()
+	const name, before = "orders.yaml", "# 保留\r\npool: 10\r\nlast: 1"
+	f.publish(staging, name, "ttl: 30s\n")
+	f.publish(production, name, before)
+	for _, ip := range []string{"10.0.0.1", "10.0.0.2"} {
+		f.connect(application{namespace: production, name: "orders", ip: ip, configs: []string{name}})
+	}
+	p := newTab(t, chromium, f.url(), "status of 403", "status of 503")
+	p.login("nacos")
+	p.open("#/compare?from=" + staging + "&to=" + production)
+	p.click("#compare tbody button", "")
+	p.click("dialog .only-keys label", "ttl")
+	p.click("dialog .copy-keys button:enabled", "Copy keys")
+	p.see("dialog .recipients", "2 clients")
+	p.fill("dialog select[name=audience]", "steps")
+	p.chooseSteps("50", 1)
+	p.see("dialog .step-plan", "1, then all 2 clients")
+	p.size(390, 800, "light")
+	p.expectAccessibleBesideCode()
+	p.click("dialog footer .primary", "Copy keys")
+	p.see(".steps", "All clients get the new content")
+	if got := f.operate("GET", "/config", "namespace="+production, "dataId="+name, "raw=true"); !strings.HasPrefix(got, before+"\r\nttl: 30s") {
+		t.Errorf("production has %q, want its content and the copied key", got)
+	}
 }

@@ -110,6 +110,7 @@ func TestConsole(t *testing.T) {
 		"secrets by name":           testNamedSecrets,
 		"compare with any other":    testCompareWith,
 		"copy keys":                 testCopyKeys,
+		"copy keys in steps":        testCopyKeysInSteps,
 		"erase a version":           testErase,
 		"common prefix":             testCommonPrefix,
 		"patches":                   testPatches,

@@ -121,6 +121,14 @@ async function contentBefore(o) {
 }
 
 /**
+ * Returns the content that an outcome with a difference would store.
+ * @param {Outcome} o
+ */
+export async function contentAfter(o) {
+  return patched(await contentBefore(o), o.diff ?? '')
+}
+
+/**
  * Applies a unified diff to the text that it was made from.
  * @param {string} text
  * @param {string} diff

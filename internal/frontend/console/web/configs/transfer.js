@@ -39,8 +39,10 @@ const report = (answer) => Object.entries(answer.counts).map(([change, n]) => t(
  * @param {unknown} spec.fields
  * @param {(form: FormData, previewed?: Outcomes) => Promise<Outcomes | undefined>} spec.change is a dry run without previewed
  * @param {(answer: Outcomes) => void} [spec.done]
+ * @param {(previewed: Outcomes, draw: () => void) => unknown} [spec.below] draws fields that do not change the preview
+ * @param {() => void} [spec.closed]
  */
-export function askWithPreview({ title, place, action, hint, target, policy, sources, fields, change, done }) {
+export function askWithPreview({ title, place, action, hint, target, policy, sources, fields, change, done, below, closed }) {
   /** @type {Outcomes | undefined} */
   let previewed
   /** @type {Preview | undefined} */
@@ -95,6 +97,7 @@ export function askWithPreview({ title, place, action, hint, target, policy, sou
       asked++
       clearTimeout(timer)
       preview?.stop()
+      closed?.()
     },
     ready: () => !!previewed?.outcomes.length,
     /** @param {() => void} draw */
@@ -104,7 +107,8 @@ export function askWithPreview({ title, place, action, hint, target, policy, sou
         ${target === undefined ? nothing : html`<div class="fields"><label>${t('copy.target')}<select name="namespace" required>${namespaceOptions(target, writable)}</select></label>
           <label>${t('policy')}<select name="policy">${['skip', 'overwrite'].map((p) => html`<option value=${p} ?selected=${p === policy}>${t(`policy.${p}`)}</option>`)}</select></label></div>`}
         ${invalid ? html`<label class="check"><input type="checkbox" name="force">${t('publish.force')}</label>` : nothing}
-        ${previewOrReason()}${messageField()}</fieldset>`
+        ${previewOrReason()}${messageField()}</fieldset>
+        ${previewed && below ? below(previewed, draw) : nothing}`
     },
     /** @param {FormData} form */
     async run(form) {
