@@ -120,7 +120,7 @@ func testEndOfSteps(t *testing.T, chromium context.Context) {
 	f.members[0] = s
 	connect()
 	p.open("#/configs")
-	p.see(".problems", "The rollout of orders.yaml in namespace public is unfinished at 10%.")
+	p.see(".problems", "The rollout of orders.yaml is unfinished at 10%.")
 	p.click(".problems .main-action a", "Details")
 	p.see(".steps.unfinished", "server that ran the rollout has stopped")
 	p.click(".steps button", "Continue")

@@ -124,12 +124,14 @@ const namespaceID = /[\w-]{32,}|(?<=namespace |命名空间 )[\w-]+/g
 const withNames = (text) => plain(text).replace(namespaceID, (id) => namespaceName(id))
 
 /**
- * Leaves out a namespace in parentheses, which a card shows already, as a badge or in the top bar.
+ * Leaves out the namespace, which a card shows already, as a badge or in the top bar.
  * @param {string} text
  * @param {string} [id]
  */
 function withoutPlace(text, id) {
-  return text.replaceAll(` (namespace ${id})`, '').replaceAll(`(namespace ${id}, `, '(').replaceAll(`（命名空间 ${id}）`, '').replaceAll(`（命名空间 ${id}，`, '（')
+  return text.replace(/ in namespace ([\w-]+)(?= is | has )/g, (words, named) => named === id ? '' : words)
+    .replaceAll(` (namespace ${id})`, '').replaceAll(`(namespace ${id}, `, '(')
+    .replaceAll(`（命名空间 ${id}）`, ' ').replaceAll(`（命名空间 ${id}，`, '（').replace(/ (?=[，。：、；])/g, '')
 }
 
 const beforeCallers = /(?=Direct callers: |直接调用方：)/
