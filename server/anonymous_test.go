@@ -92,6 +92,8 @@ func TestAnonymousCalls(t *testing.T) {
 	wantAnswer(t, "a permitted publish", stranger(t, s, publish), "200", "true")
 	wantAnswer(t, "a gray release", stranger(t, s, publish+"&tag=t"), "400", "needs a login")
 	wantAnswer(t, "the end of one", stranger(t, s, "DELETE /v1/cs/configs?tenant=prod&group=G&dataId=a&tag=t"), "400", "needs a login")
+	wantAnswer(t, "an administrator's", stranger(t, s, "POST /v1/cs/configs?group=G&dataId=gray&content=x&tag=t&accessToken="+admin), "200", "true")
+	wantAnswer(t, "a deletion that ends it", stranger(t, s, "DELETE /v1/cs/configs?group=G&dataId=gray"), "400", "needs a login")
 	for _, call := range []string{
 		"GET show=all", "GET search=blur", "GET search=accurate", "GET beta=true", "GET export=true", "GET exportV2=true",
 		"POST import=true", "POST clone=true", "DELETE delType=ids&ids=1", "DELETE beta=true",

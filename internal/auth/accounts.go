@@ -33,7 +33,7 @@ type Accounts struct {
 
 	minPasswordLength int // see [Config]
 
-	closing sync.Mutex // serializes [Accounts.CloseAnonymous]
+	closing sync.Mutex // serializes changes to the permissions of [AnonymousRole]
 }
 
 // NewAccounts returns the operations on a directory whose changes go through log.
@@ -220,6 +220,10 @@ func (a *Accounts) DropRole(ctx context.Context, cause command.Cause, role, user
 func (a *Accounts) AddPermission(ctx context.Context, cause command.Cause, p Permission) error {
 	if err := checkText("resource", p.Resource, maxPattern); err != nil {
 		return err
+	}
+	if p.Role == AnonymousRole { // a second restoration of the role would drop this permission
+		a.closing.Lock()
+		defer a.closing.Unlock()
 	}
 	if err := a.restoreAnonymousRole(ctx, cause, p); err != nil {
 		return err

@@ -146,7 +146,7 @@ func (s *Store) surelyFits(w *catalog.Write, size int64, limits catalog.Limits) 
 // setAnonymousLimits is [Store.setLimits] for a client without a login. Anybody can be that client, so it may fill only half
 // of the store. It starts no gray release, because one key could have any number of them, and so it stops none.
 func (s *Store) setAnonymousLimits(w *catalog.Write, size int64) error {
-	if slices.ContainsFunc(w.Changes, func(c catalog.Change) bool { return c.Gray != nil || c.GrayName != "" }) {
+	if slices.ContainsFunc(w.Changes, s.touchesGray) {
 		return command.Refuse(command.InvalidArgument, "", "", "changing a gray release needs a login")
 	}
 	limits := catalog.Limits{Configs: max(s.cfg.MaxCount/2, 1), Bytes: max(s.cfg.MaxTotal/2, 1), Versions: s.cfg.HistoryVersions}
@@ -165,6 +165,12 @@ func (s *Store) setAnonymousLimits(w *catalog.Write, size int64) error {
 				"Give the client a login, delete some configurations, or raise these limits", after.Configs, after.Total())
 	}
 	return nil
+}
+
+// touchesGray reports whether a change starts or ends a gray release. A deletion ends all releases of its key.
+func (s *Store) touchesGray(change catalog.Change) bool {
+	c := s.Peek(change.Key)
+	return change.Gray != nil || change.GrayName != "" || change.Action == catalog.Delete && c != nil && len(c.Gray) > 0
 }
 
 // largestNamespace returns the namespace with the most bytes among the namespaces of changes. It also
