@@ -41,3 +41,10 @@ func TestAnonymousCommand(t *testing.T) {
 	s.want("anonymous", exitOK, "all clients must log in")
 	s.want("doctor --grpc off", exitOK, "clients have to log in")
 }
+
+func TestWrongPasswordIsNotAnonymous(t *testing.T) {
+	t.Parallel()
+	s := newAnonymousTarget(t, "")
+	s.login[3] = "nobody"
+	s.want("users", exitFailed, "check the user name and the password")
+}

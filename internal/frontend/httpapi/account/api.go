@@ -104,8 +104,9 @@ func (a nacosAPI) routes(user, role, permission, list string) []httpd.Route {
 // query, in the form, or one in each.
 func (a nacosAPI) login(x *httpd.Exchange) {
 	login, err := a.checkLogin(x, "http", a.guard.Login)
-	if refusal, ok := errors.AsType[*auth.Error](err); ok && refusal.IsFinal() && auth.IsForeign(err) && a.guard.AdmitsAnonymous() && !isBrowser(x) {
-		// Several SDKs do not start after a refused login.
+	refusal, ok := errors.AsType[*auth.Error](err)
+	if ok && refusal.IsFinal() && auth.IsForeign(err) && a.guard.AdmitsAnonymous() && !isBrowser(x) && x.UserAgent() != opsv1.CommandApp {
+		// Several SDKs do not start after a refused login. People must learn of it.
 		x.SetHeader(reasonHeader, "unknown user or wrong password, so this token has only the permissions of "+auth.AnonymousRole)
 		values.AnonymousLogin(x)
 		return
