@@ -204,6 +204,7 @@ func TestWatch(t *testing.T) {
 		asJSON.waitFor("10.0.0.1")
 		do("register", "orders", "10.0.0.2:80", "--persistent")
 		plain.waitFor("10.0.0.2:80")
+		asJSON.waitFor("10.0.0.2") // otherwise one push could cover both changes
 		do("deregister", "orders", "10.0.0.2:80", "--persistent")
 		plain.waitFor("Z  -  10.0.0.2:80")
 		asJSON.waitFor(`"removed":[{`)
