@@ -45,8 +45,27 @@ func compare(t *testing.T, file string, lists ...[]string) {
 	}
 	for line := range strings.Lines(string(released)) {
 		line = strings.TrimSuffix(line, "\n")
-		if _, there := slices.BinarySearch(today, line); !there {
+		if _, there := slices.BinarySearch(today, line); !there && !keepsChoices(today, line) {
 			t.Errorf("the last release has this, and users may depend on it:\n\t%s%s", line, closest(today, line))
+		}
+	}
+}
+
+// keepsChoices reports whether line has a flag with choices, such as on|off, that today accepts them all.
+func keepsChoices(today []string, line string) bool {
+	flagName := line[:strings.LastIndexByte(line, ' ')+1]
+	i, _ := slices.BinarySearch(today, flagName)
+	if !strings.HasPrefix(line, "command ") || !strings.Contains(line, "|") || i == len(today) || !strings.HasPrefix(today[i], flagName) {
+		return false
+	}
+	choices := strings.Split(today[i][len(flagName):], "|")
+	return !slices.ContainsFunc(strings.Split(line[len(flagName):], "|"), func(choice string) bool { return !slices.Contains(choices, choice) })
+}
+
+func TestKeepsChoices(t *testing.T) {
+	for choices, want := range map[string]bool{"on|anonymous|off": true, "on|anonymous": false, "string": false} {
+		if got := keepsChoices([]string{"command serve --auth " + choices}, "command serve --auth on|off"); got != want {
+			t.Errorf("on|off has become %s: got %t, want %t", choices, got, want)
 		}
 	}
 }
