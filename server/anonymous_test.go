@@ -110,6 +110,16 @@ func TestAnonymousCalls(t *testing.T) {
 	wantAnswer(t, "a login after that", stranger(t, s, "POST /v1/auth/login?username=nacos&password=left-over"), "403", "")
 }
 
+func TestStrangersCanWhatTheSecurityPolicySays(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t, withAnonymous)
+	const instance = " /v1/ns/instance?serviceName=orders&ip=127.0.0.1&port=80"
+	wantAnswer(t, "a provider with a login", stranger(t, s, "POST"+instance+"&accessToken="+loginAs(t, s, "nacos", adminPassword)), "200", "ok")
+	wantAnswer(t, "disabling it", stranger(t, s, "PUT"+instance+"&enabled=false"), "200", "ok")
+	wantAnswer(t, "removing it", stranger(t, s, "DELETE"+instance), "200", "ok")
+	wantAnswer(t, "a file like Dubbo's", stranger(t, s, "POST /v1/cs/configs?group=G&dataId=a:provider:b.yaml&content=x"), "200", "true")
+}
+
 func TestAnonymousPublishesFillHalfOfTheStore(t *testing.T) {
 	t.Parallel()
 	for name, limit := range map[string]func(*server.Config){
