@@ -147,7 +147,8 @@ func (r *request) attached(detail *Detail, a attachment, spec jsonobject.Object,
 	if err := r.reserve(copies * int64(len(c.Current.Content))); err != nil {
 		return nil, err
 	}
-	if content = r.encoded.get(c.Current, form); content != nil {
+	content = r.encoded.get(c.Current, form)
+	if content != nil {
 		return content, nil // so a usual query waits for no other computation
 	}
 	format := [...]string{Compact: "mcp", WithNulls: "mcp with nulls"}[form]

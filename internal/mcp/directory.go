@@ -210,7 +210,8 @@ func (r *request) load(action auth.Action, x *index, version string) (s stored, 
 		return s, err
 	}
 	// Nacos also serves a version that racing releases have dropped from the index.
-	if s.config = r.store.Peek(key); s.config.Live("") != nil {
+	s.config = r.store.Peek(key)
+	if s.config.Live("") != nil {
 		err = r.keep(s.config.Current.Content, func() (err error) {
 			s.spec, err = parseSpec(s.config)
 			return err

@@ -160,7 +160,8 @@ func (d *draft) setEndpoint(given, namespace string, mayOmit bool) error {
 	service := ownService(namespace, d.name, d.version)
 	switch {
 	case typ == refType:
-		if service.Group, service.Name = data.Text("groupName"), data.Text("serviceName"); service.Group == "" || service.Name == "" {
+		service.Group, service.Name = data.Text("groupName"), data.Text("serviceName")
+		if service.Group == "" || service.Name == "" {
 			return missing(endpointParam + ".data.groupName or serviceName")
 		}
 	case d.name == "":

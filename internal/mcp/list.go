@@ -85,7 +85,8 @@ func (p *Page) Items(form Form) iter.Seq[[]byte] {
 			if err != nil {
 				continue // it has just been damaged
 			}
-			if b = shapes.index.append(b[:0], x.item().String(), form); !yield(b) {
+			b = shapes.index.append(b[:0], x.item().String(), form)
+			if !yield(b) {
 				return
 			}
 		}

@@ -69,7 +69,8 @@ func (d *Directory) ServicesToLeave(
 	ctx context.Context, caller *Caller, t Target, joined []registry.ServiceKey, endpoint registry.InstanceKey,
 ) (services []registry.ServiceKey, err error) {
 	r := &request{Directory: d, caller: caller}
-	if services = joined; len(joined) == 0 {
+	services = joined
+	if len(joined) == 0 {
 		if r, err = d.begin(ctx, caller, t.Namespace); err != nil {
 			return nil, err
 		}

@@ -85,7 +85,8 @@ func (d *Directory) Summaries(ctx context.Context, caller *Caller, namespace str
 			}
 		}
 	}
-	if list.Total = page.total; list.Total == 0 {
+	list.Total = page.total
+	if list.Total == 0 {
 		return list, nil, r.store.CheckAbsence(catalog.Key{Namespace: r.namespace, Group: catalog.MCPIndexGroup}, r.isCurrent)
 	}
 	r.continueQuietly()

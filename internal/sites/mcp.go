@@ -32,7 +32,8 @@ func (p *puller) adoptMCPServers(ctx context.Context, r *record) (found bool, er
 			data.add(&catalog.CopiedKey{Key: c.Key, Mark: new(false)})
 		}
 	}
-	if p.hasAdopted = data.keys == 0; p.hasAdopted {
+	p.hasAdopted = data.keys == 0
+	if p.hasAdopted {
 		return false, nil
 	}
 	if err := s.commit(ctx, r, *r, data); err != nil {

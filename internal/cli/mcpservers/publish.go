@@ -136,7 +136,8 @@ func (s session) reportPublished(ctx context.Context, d detail, done string) err
 	text := fmt.Sprintf("published %s %s with %s", d.name(), d.version(), count(len(d.tools()), "tool"))
 	if after, err := s.get(ctx, "", d.name(), d.version()); err == nil { // the user may only have the permission to write
 		s.noteNoBackends(after)
-		if result.Latest = after.summary().latest; result.Latest == d.version() {
+		result.Latest = after.summary().latest
+		if result.Latest == d.version() {
 			text += "; it is the latest version"
 		} else {
 			text += fmt.Sprintf("; the latest version is still %s. To change that, run `%s`", result.Latest, s.Hint("mcp latest", nil, d.name(), d.version()))
