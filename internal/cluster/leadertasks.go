@@ -80,16 +80,17 @@ type LeaderTasks struct {
 	lacksMajority atomic.Bool
 	majoritySince atomic.Pointer[time.Time]
 
-	opened      time.Time     // when Expire was first called; no client could return before
-	called      time.Time     // when Expire was last called
-	calledAt    time.Duration // the same on the lease clock
-	term        uint64        // in which this member leads; 0 if it does not
-	since       time.Time     // when this member became the leader, or continued after a pause or without a majority
-	gaps        gaps
-	runsChecked time.Time // when the runs of members were last checked
-	silent      map[registry.MemberRun]*silence
-	ends        []reconnect.End // the buffer of [LeaderTasks.updateSilent]
-	drains      registry.DrainTimer
+	opened       time.Time     // when Expire was first called; no client could return before
+	called       time.Time     // when Expire was last called
+	calledAt     time.Duration // the same on the lease clock
+	term         uint64        // in which this member leads; 0 if it does not
+	since        time.Time     // when this member became the leader, or continued after a pause or without a majority
+	gaps         gaps
+	knownMembers []Member  // at the last call of Expire
+	runsChecked  time.Time // when the runs of members were last checked
+	silent       map[registry.MemberRun]*silence
+	ends         []reconnect.End // the buffer of [LeaderTasks.updateSilent]
+	drains       registry.DrainTimer
 }
 
 // NewLeaderTasks returns the leader's tasks. away selects the clients that have not reconnected to this member.
@@ -110,22 +111,23 @@ func (t *LeaderTasks) Expire(ctx context.Context) error {
 	t.overdue.prune()
 	term := t.peers.LeaderTerm() // before the state on which the decisions rest
 	endDrains := t.drains.Overdue(t.store, now)
+	members := t.peers.Members()
+	t.noteRemovals(members, now.Lease)
 	if term == 0 {
 		t.term = 0
 		t.majoritySince.Store(nil)
 		t.store.Prune(now)
-		t.watchRuns()
+		t.watchRuns(members)
 		return nil
 	}
 	if term != t.term {
 		t.term = term
 		t.lacksMajority.Store(false)
 		t.beginOffice()
-		t.gaps = gaps{takeover: now.Lease, unanswered: map[string]time.Time{}}
+		t.gaps = gaps{takeover: now.Lease, lost: t.gaps.lost, unanswered: map[string]time.Time{}}
 		t.proposeAgain()
 		t.waits.SetLost(nil) // under another leader, a member may have returned and repaired its instances
 	}
-	members := t.peers.Members()
 	due := t.store.Overdue(now)
 	commands, verdicts := t.lostMembers(ctx, members, now)
 	commands = slices.Concat(due.Others, commands)

@@ -33,7 +33,7 @@ const (
 // gaps records which heartbeats the leader may have missed. Its times are on the lease clock.
 type gaps struct {
 	takeover time.Duration // when this member became the leader
-	// lost is the latest time at which a member lost its heartbeats by stopping.
+	// lost is the latest time at which a member lost its heartbeats by stopping, or took them out of the cluster.
 	lost time.Duration
 	// unreachableUntil and hungUntil end the extensions of leases.
 	unreachableUntil, hungUntil time.Duration
@@ -148,6 +148,17 @@ func (t *LeaderTasks) noteAbsence(m Member, why absence, now time.Duration) {
 	case unreachable:
 		t.gaps.unreachableUntil = now + graceAfterAnswer
 	}
+}
+
+// noteRemovals records the gap that a removed member leaves, because nobody asks it any more. Followers record it too,
+// because one of them may lead before the clients have found another member.
+func (t *LeaderTasks) noteRemovals(members []Member, now time.Duration) {
+	for _, before := range t.knownMembers {
+		if !slices.ContainsFunc(members, func(m Member) bool { return m.Run.Member == before.Run.Member }) {
+			t.gaps.lost = max(t.gaps.lost, now)
+		}
+	}
+	t.knownMembers = members
 }
 
 // noteAnswer logs when a member that reports stops answering, and when it answers again.

@@ -57,6 +57,7 @@ type trioMember struct {
 	// observer is true if the member does not vote.
 	observer bool
 	drained  bool
+	removed  bool
 	restarts uint64
 	// answer, if not nil, is the answer of the member to all calls.
 	answer []byte
@@ -103,6 +104,9 @@ func (m *trioMember) LeaderTerm() uint64 {
 
 func (m *trioMember) Members() (list []Member) {
 	for _, other := range m.members {
+		if other.removed {
+			continue
+		}
 		list = append(list, Member{
 			Run: other.memberRun(), Self: other == m, Seen: other.seen, Observer: other.observer, Impaired: other.state == impaired,
 			Drained: other.drained,
@@ -301,6 +305,31 @@ func TestLiveClientOutlastsItsMember(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+// TestLiveClientOutlastsARemovedMember removes a client's member before the leader has asked it for the latest heartbeats.
+// The client reaches another member 10 s later, and dies after a minute.
+func TestLiveClientOutlastsARemovedMember(t *testing.T) {
+	for _, nextLeader := range []int{0, 2} {
+		t.Run(fmt.Sprint("leader=", nextLeader), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newTrio(t)
+				c.register(registry.Owner{})
+				c.run(12*time.Second, func(time.Duration) { c.members[1].beat(goAgent) })
+				c.members[1].state = killed
+				c.members[1].removed = true
+				c.run(time.Second, nil)
+				c.leader = nextLeader
+				healthy, _ := c.run(9*time.Second, nil)
+				expectSeconds(t, "healthy", healthy, 9)
+
+				c.run(time.Minute, func(time.Duration) { c.members[2].beat(goAgent) })
+				healthy, listed := c.run(time.Minute, nil)
+				expectSeconds(t, "healthy", healthy, 15)
+				expectSeconds(t, "listed", listed, 30)
+			})
+		})
 	}
 }
 

@@ -56,12 +56,11 @@ func (t *LeaderTasks) proposeAgain() {
 
 // watchRuns updates the silent runs on a member that is not the leader. It knows the reports of
 // others from the leader's answer to its own.
-func (t *LeaderTasks) watchRuns() {
+func (t *LeaderTasks) watchRuns(members []Member) {
 	if time.Since(t.runsChecked) < reconnect.Tick {
 		return
 	}
 	t.runsChecked = time.Now()
-	members := t.peers.Members()
 	if i := slices.IndexFunc(members, func(m Member) bool { return m.Self }); i >= 0 && time.Since(members[i].Seen) < 2*reconnect.Tick {
 		t.updateSilent(members, func(m Member) time.Time { return m.Seen })
 	}
