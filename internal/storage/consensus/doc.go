@@ -30,7 +30,7 @@
 //   - Linearizable reads: sync.go, readindex.go and readrounds.go.
 //   - Membership: bootstrap.go, discover.go, report.go, members.go and membership.go. admit.go and identity.go
 //     refuse copied data directories. othercluster.go and joinlist.go detect a second cluster.
-//   - Additions to the library: notice.go, failover.go, firstelection.go and route.go.
+//   - Additions to the library: notice.go, failover.go, successor.go, firstelection.go and route.go.
 //   - Storage: logstore.go, snapshots.go, space.go, damage.go, backup.go and recover.go.
 //   - Time: logclock.go and lags.go.
 //   - Mixed versions: commands.go, usedcommands.go and release.go.

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"net"
 	"os"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -21,8 +19,6 @@ const (
 	// candidateGap staggers the elections of different members. Members last heard from the leader at times that
 	// differ by up to one heartbeat interval, so the gap exceeds that interval.
 	candidateGap = 150 * time.Millisecond
-	// refusalTime is how long a stopping leader waits for other voters to refuse a connection.
-	refusalTime = 100 * time.Millisecond
 )
 
 // replaceCrashedLeader starts an election about a second after the leader's process has ended. The library waits
@@ -84,34 +80,6 @@ func (c *cluster) refuses(ctx context.Context, r *raft.Raft, leader string) bool
 		return false
 	}
 	return peer.IsStopped(err) && c.followedLeader(r) == leader
-}
-
-// leavesMajority reports whether a majority of the voters may still be running without this member. If not, a
-// stopping leader has no successor. A leadership transfer would then only wait an election timeout for a member
-// that has stopped.
-func (c *cluster) leavesMajority() bool {
-	ctx, cancel := context.WithTimeout(context.Background(), refusalTime)
-	defer cancel()
-	servers, _ := c.configuration() // none after an error
-	electorate := voters(servers)
-	var running atomic.Int32
-	var dialing sync.WaitGroup
-	for _, voter := range electorate {
-		if string(voter.ID) == c.cfg.ID {
-			continue
-		}
-		dialing.Go(func() {
-			conn, err := c.dial(ctx, string(voter.ID))
-			if err == nil {
-				_ = conn.Close() // unused
-			}
-			if !peer.IsStopped(err) {
-				running.Add(1)
-			}
-		})
-	}
-	dialing.Wait()
-	return int(running.Load()) > len(electorate)/2
 }
 
 // awaitClose keeps an unused connection until the other side closes it, wanted returns false or ctx

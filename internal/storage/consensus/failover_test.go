@@ -3,7 +3,9 @@ package consensus
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -107,11 +109,38 @@ func TestStoppingLeaderHandsOver(t *testing.T) {
 	})
 }
 
+// TestStoppingLeaderSkipsAMemberThatHasJustStopped is like scaling from five pods to three. The other member has all entries.
+func TestStoppingLeaderSkipsAMemberThatHasJustStopped(t *testing.T) {
+	for _, isAddressGone := range []bool{false, true} {
+		for other := range 4 {
+			t.Run(fmt.Sprintf("gone=%v/follower=%d", isAddressGone, other), func(t *testing.T) {
+				bubble(t, func(t *testing.T, c *trio) {
+					leader, followers := c.formVoters("a", "b", "c", "d", "e")
+					time.Sleep(5 * time.Second)
+					if isAddressGone {
+						defer c.net.Drop(func(_, to string) bool { return to == at(followers[other].cfg.ID) })()
+					}
+					c.halt(followers[other])
+					begun := time.Now()
+					delete(c.members, leader.cfg.ID)
+					var stopping sync.WaitGroup // the stop also waits for calls to the address that has gone
+					defer stopping.Wait()
+					stopping.Go(func() { _ = leader.stop() })
+					c.leader().propose(t, "x")
+					if took := time.Since(begun); took > heartbeat/2 {
+						t.Errorf("the first change was stored after %v, want at most %v", took, heartbeat/2)
+					}
+				})
+			})
+		}
+	}
+}
+
 func TestLeaderWaitsOnlyForMembersThatCanAnswer(t *testing.T) {
 	bubble(t, func(t *testing.T, c *trio) {
 		leader, followers := c.formVoters("a", "b", "c")
 		c.halt(followers[0])
-		if leader.cluster.leavesMajority() {
+		if len(leader.cluster.successors()) > 0 {
 			t.Error("one of three voters is taken for a majority that can elect a successor")
 		}
 		sender := transport{cluster: leader.cluster, disk: leader.disk}

@@ -136,8 +136,8 @@ func (l *Log) serveCluster(ctx context.Context, c *cluster, n *node) error {
 	}
 	l.close()
 	l.drain()
-	if c.leads() && c.leavesMajority() {
-		c.handOver()
+	if c.leads() {
+		c.handOverBeforeStop()
 	}
 	return nil
 }
