@@ -33,7 +33,7 @@ const (
 // gaps records which heartbeats the leader may have missed. Its times are on the lease clock.
 type gaps struct {
 	takeover time.Duration // when this member became the leader
-	// lost is the latest time at which a member lost its heartbeats by stopping, or took them out of the cluster.
+	// lost is the latest time at which heartbeats were lost because a member stopped or was removed.
 	lost time.Duration
 	// unreachableUntil and hungUntil end the extensions of leases.
 	unreachableUntil, hungUntil time.Duration

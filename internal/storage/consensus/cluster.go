@@ -81,6 +81,8 @@ type cluster struct {
 	failedHeartbeats atomic.Uint64
 	// followed maps a member's ID to the time at which it last acknowledged a heartbeat of this member.
 	followed sync.Map
+	// storedByFollowers is [notices.stored]. It is set before the library starts.
+	storedByFollowers func(term uint64) map[raft.ServerID]uint64
 	// invited receives the ID of a cluster whose member has connected to this server before it
 	// belonged to one. Capacity 1.
 	invited chan string

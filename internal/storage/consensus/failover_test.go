@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -133,6 +134,24 @@ func TestStoppingLeaderSkipsAMemberThatHasJustStopped(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// TestStoppingLeaderPrefersTheLongestLog: a nearby member connects sooner than a distant one, but lacks the last entry.
+func TestStoppingLeaderPrefersTheLongestLog(t *testing.T) {
+	for near := range 2 {
+		t.Run(fmt.Sprint("follower=", near), func(t *testing.T) {
+			bubble(t, func(t *testing.T, c *trio) {
+				leader, followers := c.formVoters("a", "b", "c")
+				distant := followers[1-near].cfg.ID
+				defer c.net.Delay(60*time.Millisecond, func(from, to string) bool { return from == at(distant) || to == at(distant) })()
+				defer c.net.Throttle(50_000, func(_, to string) bool { return to == at(followers[near].cfg.ID) })()
+				leader.propose(t, strings.Repeat("x", 200_000))
+				if got := leader.cluster.successors(); len(got) != 2 || string(got[0].ID) != distant {
+					t.Errorf("the successors are %v, want two with %s first", got, distant)
+				}
+			})
+		})
 	}
 }
 

@@ -56,6 +56,19 @@ func (n *notices) acknowledged(id raft.ServerID, m *raft.AppendEntriesRequest) {
 	n.tell(id, f)
 }
 
+// stored returns the index of the last entry that each follower has acknowledged in a term.
+func (n *notices) stored(term uint64) map[raft.ServerID]uint64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	indexes := map[raft.ServerID]uint64{}
+	for id, f := range n.followers {
+		if f.last.Term == term {
+			indexes[id] = f.last.PrevLogEntry
+		}
+	}
+	return indexes
+}
+
 // committed is called when the leader has applied an entry.
 func (n *notices) committed() {
 	n.mu.Lock()

@@ -20,7 +20,7 @@ const (
 )
 
 // handOverBeforeStop transfers the leadership to the first of the successors that takes it. The library's own choice could
-// be a member that is stopping together with this one. After an election timeout, the others are better off with an election.
+// be a member that is stopping together with this one. It starts no further attempt after an election timeout.
 func (c *cluster) handOverBeforeStop() {
 	began := time.Now()
 	for _, next := range c.successors() {
@@ -36,19 +36,12 @@ func (c *cluster) handOverBeforeStop() {
 	}
 }
 
-// successors returns the other voters that may still be running. Those that have accepted a connection come first, and among
-// them those that have applied the most entries. It returns none if they are no majority, because none could be elected.
+// successors returns the other voters that may still be running, with the longest logs first. Among equal logs, those that
+// have accepted a connection come first. It returns none if they are no majority, because none could be elected.
 func (c *cluster) successors() []raft.Server {
 	servers, _ := c.configuration() // none after an error
 	electorate := voters(servers)
 	others := slices.DeleteFunc(slices.Clone(electorate), func(s raft.Server) bool { return string(s.ID) == c.cfg.ID })
-	applied := map[raft.ServerID]uint64{}
-	for _, voter := range others {
-		report, _ := c.reachable(string(voter.ID))
-		applied[voter.ID] = report.applied
-	}
-	slices.SortStableFunc(others, func(a, b raft.Server) int { return cmp.Compare(applied[b.ID], applied[a.ID]) })
-
 	var accepting, silent []raft.Server
 	for i, err := range c.dialEach(others) {
 		switch {
@@ -58,10 +51,13 @@ func (c *cluster) successors() []raft.Server {
 			silent = append(silent, others[i])
 		}
 	}
-	if len(accepting)+len(silent) <= len(electorate)/2 {
+	running := slices.Concat(accepting, silent)
+	if len(running) <= len(electorate)/2 {
 		return nil
 	}
-	return append(accepting, silent...)
+	stored := c.storedByFollowers(c.raft.Load().CurrentTerm())
+	slices.SortStableFunc(running, func(a, b raft.Server) int { return cmp.Compare(stored[b.ID], stored[a.ID]) })
+	return running
 }
 
 // dialEach connects to all servers at once, for at most refusalTime, and returns the result for each.

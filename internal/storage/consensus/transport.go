@@ -61,6 +61,7 @@ func newTransport(c *cluster, disk *diskHealth, logger hclog.Logger) *transport 
 		return t.NetworkTransport.AppendEntries(id, raft.ServerAddress(id), args, resp)
 	}
 	c.fsm.committed = t.notices.committed
+	c.storedByFollowers = t.notices.stored
 	return t
 }
 
