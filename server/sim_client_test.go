@@ -174,8 +174,12 @@ func (c *simClient) end(orderly bool) {
 	}
 	c.leaveFormer(orderly)
 	if conn := c.conn; conn != nil {
+		// A member decides about former connections when the request arrives. The leader may detach one before the answer.
+		hasAwaitedLeader := c.awaitsLeader(conn.run)
 		if orderly && conn.call(grpcv2.InstanceType, c.instanceRequest(grpcv2.Deregister)) {
-			checkGone(conn.run)
+			if !hasAwaitedLeader {
+				checkGone(conn.run)
+			}
 			replica := conn.run.components.replica
 			c.deregistered.set(replica != nil && replica.Pending() == 0 && conn.run.healthy.lasts(simCatchUp))
 		}
@@ -197,13 +201,15 @@ func (c *simClient) end(orderly bool) {
 func (c *simClient) awaitsLeader(run *simRun) bool {
 	i := c.instance()
 	ref := registry.InstanceRef{Service: simService(), Instance: i.Key().Identity()}
-	isConnected := func(r registry.Registration) bool { return !run.components.store.IsDetached(r.Owner.Client) }
+	isConnectedElsewhere := func(r registry.Registration) bool {
+		return r.Owner.Run != run.components.link.Self() && !run.components.store.IsDetached(r.Owner.Client)
+	}
 	isSilent := func(s *simMachine) bool {
 		open, _ := c.world.net.Path(run.machine.address(), s.address())
 		return !open || s.isSilent()
 	}
-	return c.usesGRPC() && run.components.link.HasLeader() &&
-		slices.ContainsFunc(run.components.store.Registrations(ref), isConnected) && slices.ContainsFunc(c.world.machines, isSilent)
+	return c.usesGRPC() && run.components.link != nil && run.components.link.HasLeader() &&
+		slices.ContainsFunc(run.components.store.Registrations(ref), isConnectedElsewhere) && slices.ContainsFunc(c.world.machines, isSilent)
 }
 
 func (c *simClient) metadata() map[string]string {
