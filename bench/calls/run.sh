@@ -8,6 +8,7 @@
 # LOGIN     if not empty, the servers require a login; anonymous also measures clients without one, and with a left-over password
 # SCENARIO  the workloads (server.yaml or cluster.yaml beside this script); memory.yaml measures memory
 # NET       the first two numbers of the addresses of the servers (127.0)
+# DATA      the folder for the servers' data (/dev/shm for one server, the temporary folder for three)
 # RESULTS   a file in which the JSON stays
 # It needs jq, and fails if a result is outside budgets.jq.
 set -euo pipefail
@@ -15,11 +16,13 @@ here=$(dirname "$(realpath "$0")")
 # shellcheck source=bench/servers.sh
 source "$here/../servers.sh"
 
+# Concurrent writes share a commit, so a disk's changing speed also changes their processor time, by more than the budgets allow.
+# One server therefore keeps its data in memory. Three members need a disk, because a budget counts the bytes that they write.
 case ${1:-} in
-1) scenario=server.yaml cores=0 load_cores=1 ;;
-3) scenario=cluster.yaml cores='' load_cores='' ;;
+1) scenario=server.yaml cores=0 load_cores=1 data=/dev/shm ;;
+3) scenario=cluster.yaml cores='' load_cores='' data=${TMPDIR:-/tmp} ;;
 *)
-	sed -n '2,12s/^# \?//p' "$0" >&2
+	sed -n '2,13s/^# \?//p' "$0" >&2
 	exit 2
 	;;
 esac
@@ -29,7 +32,7 @@ rollcall=${2:?name the rollcall binary}
 shift 2
 port=8848
 login=${LOGIN:-}
-work=$(mktemp -d)
+work=$(mktemp -d -p "${DATA:-$data}")
 results=${RESULTS:-$work/results.json}
 trap 'for dir in "$work"/*/; do stop_all KILL; done; rm -r "$work"' EXIT
 

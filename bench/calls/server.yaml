@@ -9,8 +9,13 @@ workloads:
   - workload: config-read
   - workload: query
   - workload: beat
+  # Writes end after a count, so that every server holds the same data and takes the same snapshots.
   - workload: register
     count: 10000
+    duration: 10s
   - workload: deregister
     count: 10000
+    duration: 10s
   - workload: config-publish
+    count: 10000
+    duration: 10s
