@@ -10,12 +10,10 @@ workloads:
   - workload: query
   - workload: beat
   # Writes end after a count, so that every server holds the same data and takes the same snapshots.
-  - workload: register
-    count: 10000
-    duration: 10s
-  - workload: deregister
-    count: 10000
-    duration: 10s
-  - workload: config-publish
-    count: 10000
-    duration: 10s
+  - {workload: config-publish, count: 10000, duration: 10s}
+  - {workload: register, protocol: http, count: 10000, duration: 10s}
+  - {workload: deregister, protocol: http, count: 10000, duration: 10s}
+  # Over gRPC, a workload ends by closing its connections. The servers then judge these outages for a while, on the core that they share.
+  # Larger services make fewer outages.
+  - {workload: deregister, protocol: grpc, instances: 64, count: 10000, duration: 10s}
+  - {workload: register, protocol: grpc, instances: 64, count: 10000, duration: 10s}
