@@ -66,7 +66,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: rollcall
-          image: "registry.example.com/rollcall:v1.3.0-devel"
+          image: "registry.example.com/rollcall:v1.3.0"
           imagePullPolicy: IfNotPresent
           args:
             - serve
