@@ -69,6 +69,12 @@ func TestDubboConsumerIsNotTakenForItsNeighbor(t *testing.T) {
 		`{"namespace":"public","serviceName":"providers:stock.A::","groupName":"DEFAULT_GROUP","subscribe":true}`)
 	connectAs(r, "config", ip, "unknown").Call(t, grpcv2.ConfigListen, `{"listen":true,"configListenContexts":[{"group":"g","dataId":"job.migration"}]}`)
 
+	// The names come from the detector of problems, which learns of a registration after its answer.
+	waittest.Until(t, "both providers are named", func() bool {
+		clients := ask[opsv1.Clients](r, "clients").Clients
+		return slices.ContainsFunc(clients, func(c opsv1.Client) bool { return c.Application == "stock" }) &&
+			slices.ContainsFunc(clients, func(c opsv1.Client) bool { return c.Application == "system" })
+	})
 	if a := ask[opsv1.Application](r, "application", "application=system"); len(a.Callees)+len(a.Configs) != 0 {
 		t.Errorf("got %+v, want neither callees nor configurations", a)
 	}
