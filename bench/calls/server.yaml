@@ -13,7 +13,7 @@ workloads:
   - {workload: config-publish, count: 10000, duration: 10s}
   - {workload: register, protocol: http, count: 10000, duration: 10s}
   - {workload: deregister, protocol: http, count: 10000, duration: 10s}
-  # Over gRPC, a workload ends by closing its connections. The servers then judge these outages for a while, on the core that they share.
-  # Larger services make fewer outages.
+  # Writes over gRPC come last, because they end by closing connections that still have instances. Each server then
+  # examines the services that lost instances, which takes the shared core from later workloads. Larger services are fewer to examine.
   - {workload: deregister, protocol: grpc, instances: 64, count: 10000, duration: 10s}
   - {workload: register, protocol: grpc, instances: 64, count: 10000, duration: 10s}
