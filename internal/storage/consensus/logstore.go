@@ -94,8 +94,10 @@ func (s *logStore) StoreLogs(entries []*raft.Log) error {
 	// With one processor, the library would start a write for the first of many
 	// concurrent callers, and the others could not run while it waits for the disk.
 	// Each would then need a write of its own. Gosched lets the other callers add
-	// their entries to the next write first.
-	runtime.Gosched()
+	// their entries to the next write first. In a cluster, the [proposer] collects them.
+	if s.applied == nil {
+		runtime.Gosched()
+	}
 	replaces := s.truncatedAt.Load() == entries[0].Index
 	defer s.truncatedAt.Store(0)
 	err := s.storeOnce(entries)

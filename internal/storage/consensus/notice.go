@@ -2,9 +2,14 @@ package consensus
 
 import (
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
+
+// noticeIdle is how long the goroutine and the connection for a follower's notices outlast the last one. A new goroutine
+// for each notice would have to grow its stack first.
+const noticeIdle = time.Minute
 
 // notices sends the leader's commit index to the followers as soon as it advances. The library would send it only
 // with the next entries or after [raft.Config].CommitTimeout, and a follower cannot answer its clients until then.
@@ -13,7 +18,8 @@ type notices struct {
 	// commit returns the index of the last committed entry; 0 if this member is not the
 	// leader of that term.
 	commit func(term uint64) uint64
-	send   func(raft.ServerID, *raft.AppendEntriesRequest, *raft.AppendEntriesResponse) error
+	// connect returns a function that sends a notice to a follower, and one that is called after the last.
+	connect func(raft.ServerID) (send func(*raft.AppendEntriesRequest), done func())
 
 	mu        sync.Mutex // guards the fields below
 	followers map[raft.ServerID]*follower
@@ -27,7 +33,8 @@ type follower struct {
 	// the leader's up to last.PrevLogEntry.
 	last raft.AppendEntriesRequest
 	told uint64 // the highest commit index that it was sent
-	busy bool   // a goroutine sends notices to it
+	// wake, of capacity 1, wakes the goroutine that sends notices to it. It is nil if there is none.
+	wake chan struct{}
 }
 
 // acknowledged records that a follower has accepted a request, and sends it a notice if the commit index has
@@ -78,14 +85,25 @@ func (n *notices) committed() {
 	}
 }
 
-// tell starts sending notices to a follower if it does not know the latest commit. The
-// caller holds mu.
+// tell has a notice sent to a follower if it does not know the latest commit. The caller holds mu.
 func (n *notices) tell(id raft.ServerID, f *follower) {
-	if f.busy || n.closed || n.next(f) == nil {
+	if n.closed || n.next(f) == nil {
 		return
 	}
-	f.busy = true
-	n.sending.Go(func() { n.run(id, f) })
+	if f.wake == nil {
+		wake := make(chan struct{}, 1)
+		f.wake = wake
+		n.sending.Go(func() { n.run(id, f, wake) })
+	}
+	f.signal()
+}
+
+// signal wakes the follower's goroutine, if it has one. The caller holds [notices].mu.
+func (f *follower) signal() {
+	select {
+	case f.wake <- struct{}{}:
+	default:
+	}
 }
 
 // next returns the notice that a follower needs, or nil. The caller holds mu.
@@ -99,27 +117,52 @@ func (n *notices) next(f *follower) *raft.AppendEntriesRequest {
 	return &notice
 }
 
-// run sends notices to a follower until it knows the latest commit.
-func (n *notices) run(id raft.ServerID, f *follower) {
+// run sends notices to a follower until it has needed none for noticeIdle, or until close.
+func (n *notices) run(id raft.ServerID, f *follower, wake <-chan struct{}) {
+	send, done := n.connect(id)
+	defer done()
+	idle := time.NewTimer(noticeIdle)
+	defer idle.Stop()
 	for {
-		n.mu.Lock()
-		notice := n.next(f)
-		if notice == nil || n.closed {
-			f.busy = false
-			n.mu.Unlock()
+		isIdle := false
+		select {
+		case <-wake:
+		case <-idle.C:
+			isIdle = true
+		}
+		notice, goesOn := n.take(f, isIdle)
+		if !goesOn {
 			return
 		}
-		f.told = notice.LeaderCommitIndex
-		n.mu.Unlock()
-		// If this fails, the library tells the follower later.
-		_ = n.send(id, notice, &raft.AppendEntriesResponse{})
+		if notice != nil {
+			send(notice)
+		}
+		idle.Reset(noticeIdle)
 	}
+}
+
+// take is like next, and records that the notice is sent. If goesOn is false, the follower's goroutine must exit.
+func (n *notices) take(f *follower, isIdle bool) (notice *raft.AppendEntriesRequest, goesOn bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	notice = n.next(f)
+	if n.closed || notice == nil && isIdle {
+		f.wake = nil
+		return nil, false
+	}
+	if notice != nil {
+		f.told = notice.LeaderCommitIndex
+	}
+	return notice, true
 }
 
 // close stops sending. Messages that are under way end with the transport.
 func (n *notices) close() {
 	n.mu.Lock()
 	n.closed = true
+	for _, f := range n.followers {
+		f.signal()
+	}
 	n.mu.Unlock()
 	n.sending.Wait()
 }

@@ -265,6 +265,7 @@ func (p *proposer) withdraw(w *proposal) bool {
 
 // run sends batches until ctx ends.
 func (p *proposer) run(ctx context.Context) {
+	isSingle := runtime.GOMAXPROCS(0) == 1
 	timer := time.NewTimer(firstResend)
 	defer timer.Stop()
 	for {
@@ -280,10 +281,12 @@ func (p *proposer) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-p.wake:
-			// With few processors, the first of many concurrent callers would get a
+			// With one processor, the first of many concurrent callers would get a
 			// batch of its own. Gosched lets the other callers add their commands
-			// first.
-			runtime.Gosched()
+			// first. With more, it would only wake another thread.
+			if isSingle {
+				runtime.Gosched()
+			}
 		case <-timer.C:
 		}
 	}

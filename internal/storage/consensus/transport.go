@@ -37,6 +37,9 @@ type transport struct {
 	cluster *cluster
 	disk    *diskHealth
 	notices notices
+	// incoming is read by the library. A goroutine feeds it until stopRelay is called.
+	incoming  chan raft.RPC
+	stopRelay func()
 	// missedKept holds the IDs of the members that [transport.allKeptGrant] has logged as missing.
 	missedKept sync.Map
 }
@@ -57,9 +60,13 @@ func newTransport(c *cluster, disk *diskHealth, logger hclog.Logger) *transport 
 	})}
 	t.notices.commit = c.committedIn
 	t.notices.followers = map[raft.ServerID]*follower{}
-	t.notices.send = func(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-		return t.NetworkTransport.AppendEntries(id, raft.ServerAddress(id), args, resp)
-	}
+	t.notices.connect = t.noticeSender
+	c.peers.HandleLine(noticeStream, t.receiveNotice)
+	t.incoming = make(chan raft.RPC)
+	ctx, cancel := context.WithCancel(context.Background())
+	var relay sync.WaitGroup
+	relay.Go(func() { t.relayMessages(ctx) })
+	t.stopRelay = func() { cancel(); relay.Wait() }
 	c.fsm.committed = t.notices.committed
 	c.storedByFollowers = t.notices.stored
 	return t
@@ -251,6 +258,7 @@ func (t *transport) pause(id raft.ServerID, term uint64) bool {
 // Close implements [raft.WithClose].
 func (t *transport) Close() error {
 	t.notices.close()
+	t.stopRelay()
 	return t.NetworkTransport.Close()
 }
 

@@ -55,10 +55,10 @@ func (n *Node) admit(raw net.Conn) {
 		return
 	}
 	_ = raw.SetDeadline(time.Time{})
-	if other.Stream == questionStream {
+	if isDirect(other.Stream) {
 		direct.Enable()
 	}
-	conn, err := n.openConn(raw, secured, ownCluster, other.Identity)
+	conn, err := n.openConn(raw, secured, ownCluster, other)
 	if err != nil {
 		n.untrack(raw)
 		_ = raw.Close() // the dialer tries again

@@ -53,13 +53,13 @@ func (n *Node) DialMember(ctx context.Context, address, member, stream string) (
 	}
 	var conn *Conn
 	if err == nil {
-		conn, err = n.openConn(raw, secured, ownCluster, other.Identity)
+		conn, err = n.openConn(raw, secured, ownCluster, other)
 	}
 	if err != nil {
 		_ = raw.Close()
 		return nil, fmt.Errorf("connect to the member at %s: %w", address, err)
 	}
-	if stream == questionStream {
+	if isDirect(stream) {
 		direct.Enable()
 	}
 	return conn, nil

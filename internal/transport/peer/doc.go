@@ -9,5 +9,6 @@
 // reason.
 //
 // The package does not interpret the messages that follow. Raft messages use streams
-// of their own, and so do the short questions of [Node.Ask]. All others are HTTP requests, see [Node.Call].
+// of their own, and so do the short questions of [Node.Ask] and the messages of a [Line].
+// All others are HTTP requests, see [Node.Call].
 package peer

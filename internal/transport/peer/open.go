@@ -10,13 +10,13 @@ var errClusterChanged = errors.New("this server has joined a cluster during the 
 
 // openConn returns the connection of a completed handshake, and remembers it for [Node.ClusterChanged]. raw carries
 // conn, and ownCluster was this server's cluster before the handshake.
-func (n *Node) openConn(raw, conn net.Conn, ownCluster string, other Identity) (*Conn, error) {
+func (n *Node) openConn(raw, conn net.Conn, ownCluster string, other *hello) (*Conn, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if now := n.cfg.Self().Cluster; now != ownCluster && now != other.Cluster {
 		return nil, errClusterChanged
 	}
-	c := &Conn{Conn: conn, Peer: other, node: n}
+	c := &Conn{Conn: conn, Peer: other.Identity, newest: other.Newest, node: n}
 	n.open[c] = raw
 	return c, nil
 }
@@ -26,6 +26,18 @@ func (n *Node) forget(c *Conn) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.open, c)
+}
+
+// speaks reports whether an open connection shows that a member speaks a version of the protocol.
+func (n *Node) speaks(member string, version int) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for c := range n.open {
+		if c.Peer.ID == member && c.newest >= version {
+			return true
+		}
+	}
+	return false
 }
 
 // ClusterChanged must be called after the cluster in [Config].Self has changed. It closes the connections, in both

@@ -43,21 +43,11 @@ type QuestionHandler func(from Identity, question Message, reply func(Message))
 
 // HandleQuestions registers the handler for [Node.Ask]. It must be called before [Node.Start].
 func (n *Node) HandleQuestions(h QuestionHandler) {
-	listener := n.Stream(questionStream)
-	n.spawn(func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return // the node is closed
-			}
-			n.spawn(func() { answerQuestions(conn.(*Conn), h) })
-		}
-	})
+	n.serveStream(questionStream, func(conn *Conn) { answerQuestions(conn, h) })
 }
 
 // answerQuestions passes the questions on conn to h until the connection ends.
 func answerQuestions(conn *Conn, h QuestionHandler) {
-	defer conn.Close()
 	for {
 		number, question, err := readFrame(conn)
 		if err != nil {

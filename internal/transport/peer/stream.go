@@ -13,12 +13,34 @@ func (n *Node) Stream(name string) net.Listener {
 	return s
 }
 
+// serveStream runs serve in a goroutine for each connection of a stream, and then closes that connection.
+func (n *Node) serveStream(name string, serve func(*Conn)) {
+	listener := n.Stream(name)
+	n.spawn(func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return // the node is closed
+			}
+			n.spawn(func() {
+				defer conn.Close()
+				serve(conn.(*Conn))
+			})
+		}
+	})
+}
+
+// isDirect reports whether a stream uses raw system calls; see [socket.Direct]. The handler of a call may compute
+// for long. The messages of the other streams cause little work before an ordinary system call, such as a write to a file.
+func isDirect(stream string) bool { return stream != callStream }
+
 // Conn is an open connection to another member.
 type Conn struct {
 	net.Conn
 	Peer Identity
 	// Wanted is the ID that the dialer of an accepted connection asked for; empty if it takes any server.
 	Wanted string
+	newest int    // the highest version of the protocol that the peer speaks
 	closed func() // called once by Close; nil for dialed connections
 	node   *Node
 	once   sync.Once

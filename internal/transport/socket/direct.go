@@ -8,7 +8,7 @@ import (
 )
 
 // Direct is a connection that can change to the raw system calls of this package, also below TLS. It has no
-// [Monitor], so it is only for messages that cause little work.
+// [Monitor], so it is only for messages that cause little work before an ordinary system call.
 type Direct struct {
 	net.Conn
 	raw syscall.RawConn // nil before Enable, and if Conn is not a plain socket
