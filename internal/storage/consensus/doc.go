@@ -20,7 +20,7 @@
 //  1. [Log.Propose] (propose.go) queues the command.
 //  2. The proposer (proposer.go) puts it in a numbered batch, and sends that batch until it is applied. An old batch
 //     for which no caller waits is sent without its commands.
-//  3. The leader appends the batch to the log (cluster.go), and the library replicates it (transport.go).
+//  3. The leader appends the batch to the log (forward.go), and the library replicates it (transport.go).
 //  4. Every member applies the batch (fsm.go). The member that proposed it returns the result to the caller.
 //
 // A standalone server uses groupcommit.go instead of steps 2 and 3. The other files can be read by subject:
@@ -30,7 +30,7 @@
 //   - Linearizable reads: sync.go, readindex.go and readrounds.go.
 //   - Membership: bootstrap.go, discover.go, report.go, members.go and membership.go. admit.go and identity.go
 //     refuse copied data directories. othercluster.go and joinlist.go detect a second cluster.
-//   - Additions to the library: notice.go, failover.go, successor.go, firstelection.go and route.go.
+//   - Additions to the library: notice.go, noticeline.go, failover.go, successor.go, firstelection.go and route.go.
 //   - Storage: logstore.go, snapshots.go, space.go, purge.go, damage.go, backup.go and recover.go.
 //   - Time: logclock.go and lags.go.
 //   - Mixed versions: commands.go, usedcommands.go and release.go.
