@@ -54,6 +54,8 @@ type Limits struct {
 	Bodies, Messages, Answers int64
 	// Work is divided: [Reserve] gets three quarters, and [Compute] one.
 	Work int64
+	// Machine is the physical memory, or 0 if that is unknown. It counts only if the process has no memory limit.
+	Machine int64
 }
 
 // Budget counts the memory of the requests of a server. It is safe for concurrent use.
@@ -61,6 +63,7 @@ type Budget struct {
 	full      atomic.Pointer[command.Error] // the result of CheckGrowth
 	exhausted atomic.Bool
 	begun     time.Time // see now
+	machine   int64     // see [Limits.Machine]
 
 	mu      sync.Mutex
 	pools   [kindCount]pool
@@ -102,7 +105,7 @@ type pool struct {
 
 // New returns a budget. It starts nothing.
 func New(limits Limits) *Budget {
-	b := &Budget{begun: time.Now(), shares: map[share]int64{}, partUsers: map[sharedPart]int{}, room: math.MaxInt64}
+	b := &Budget{begun: time.Now(), machine: limits.Machine, shares: map[share]int64{}, partUsers: map[sharedPart]int{}, room: math.MaxInt64}
 	b.callbacks = &sync.WaitGroup{}
 	b.long.admitted = map[string]int64{}
 	b.pools[Bodies].limit = limits.Bodies

@@ -238,6 +238,21 @@ func TestMemoryLimit(t *testing.T) {
 	}
 }
 
+func TestMachineLimitsAProcessWithoutALimit(t *testing.T) {
+	b := New(Limits{Work: DefaultWork, Machine: 1000 * mib})
+	b.measured(math.MaxInt64, 600*mib)
+	if err := b.CheckGrowth(); err != nil {
+		t.Errorf("with room left: %v", err)
+	}
+	wantRefusal(t, Reserve(request(t.Context(), b, "a"), 300*mib), "the server has 210 MiB left")
+	b.measured(math.MaxInt64, 700*mib)
+	wantRefusal(t, b.CheckGrowth(), "uses 700 MiB of the 900 MiB")
+	b.measured(2000*mib, 700*mib)
+	if err := b.CheckGrowth(); err != nil {
+		t.Errorf("with a higher limit, as for a machine with swap: %v", err)
+	}
+}
+
 // TestSlowReaderBlocksNobody checks that a streamed answer has neither a processor nor Work while it
 // waits for its client.
 func TestSlowReaderBlocksNobody(t *testing.T) {

@@ -47,7 +47,8 @@
 //
 // # The memory limit of the process
 //
-// If the process has a memory limit, [Budget.Run] measures how much of it the stored data takes.
+// The limit is that of the runtime, or else most of the machine's memory. The runtime is not told of the latter,
+// so the pace of its garbage collector stays the same. [Budget.Run] measures how much of the limit the stored data takes.
 // Requests get only the rest, and [Budget.CheckGrowth] refuses new data before the rest is gone. If slow
 // connections then take another 8 % of the limit, the server also refuses requests over 4 KiB, and gRPC
 // clients with many unread answers, until those connections time out.

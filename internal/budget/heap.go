@@ -22,6 +22,10 @@ const (
 	usableShare = 90
 )
 
+// machineShare is the percentage of the machine's memory that takes the place of a missing limit. A container's limit
+// gets the same margin.
+const machineShare = 90
+
 // fullRecheck is how often a full server collects garbage to notice that data was removed.
 const fullRecheck = 10 * time.Second
 
@@ -87,6 +91,9 @@ func (b *Budget) Run(ctx context.Context) error {
 
 // measured takes the memory limit of the process and the memory that is in use, in bytes.
 func (b *Budget) measured(limit, live int64) {
+	if limit == math.MaxInt64 && b.machine > 0 {
+		limit = b.machine / 100 * machineShare
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	// Requests reserve more than they use, so live minus their memory is too low as an estimate.
