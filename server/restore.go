@@ -215,8 +215,9 @@ func (s *Server) restoreFirst(ctx context.Context, r *firstRestore, log *state.L
 	return nil
 }
 
-// noteRestore tells the judge of problems and the operator that this start has loaded a backup.
+// noteRestore tells the waits for clients, the judge of problems and the operator that this start has loaded a backup.
 func (s *Server) noteRestore(c *components) {
+	c.waits.NoteRestore(time.Now())
 	c.problems.NoteRestore()
 	for _, note := range inspect.RevivedMaintenance(nil, c.core.Marks(), time.Now()) {
 		s.logger.Warn("the backup has an address in maintenance", "why", note)

@@ -115,6 +115,7 @@ func NewNode(d Deps, logger *slog.Logger) *Node {
 	}
 	n.Tasks.isSlow = n.isSlow
 	n.Handle(callLoading, n.answerLoading)
+	n.Handle(callRestored, n.answerRestored)
 	n.Handle(callQuorum, n.Tasks.answerQuorum)
 	n.Handle(callHeard, n.Tasks.answerHeard)
 	n.Handle(callAway, n.Tasks.answerAway)

@@ -87,6 +87,7 @@ func scenarios() []scenario {
 		{name: "killed", run: killed, needs: speaksGRPC, without: noConnection},
 		{name: "restart", run: restart},
 		{name: "data-loss", run: dataLoss},
+		{name: "restore", run: restore, needs: speaksGRPC, without: noConnection},
 		{name: "members", run: known(3).members},
 		{name: "members-2", run: known(2).members},
 		{name: "members-1", run: known(1).members},
@@ -124,6 +125,7 @@ func scenarios() []scenario {
 			without: noConnection + ", " + noNewListen,
 		},
 		{name: "config-late-listen", run: configLateListen, needs: func(d *driver) bool { return d.listensLate }, without: "does not delay its listens"},
+		{name: "config-data-loss", run: configDataLoss, needs: listensAgain, without: noNewListen},
 		{name: "config-members", run: configMembers, needs: listensAgain, without: noNewListen},
 		{
 			name: "config-rollout", run: configRollout, needs: func(d *driver) bool { return hasConfigCommands(d) && d.grpc },

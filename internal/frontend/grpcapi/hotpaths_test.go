@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/reconnect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpcconn"
 )
@@ -69,7 +70,7 @@ func newCounted(t testing.TB) *counted {
 		Configs: configStore,
 		Core:    naming.New(naming.DefaultConfig(), store, commandtest.Log(naming.NewStateMachine(store, clock).Apply), clock, naming.NoHooks{}, log),
 		Encoder: naming.NewEncoder(1<<20, nil), Later: func(*registry.Subscriber, time.Duration, command.Instant) {},
-		Observer: unobserved{}, Store: store, Log: log,
+		Observer: unobserved{}, Store: store, Log: log, Waits: reconnect.NewWaits(0),
 	})
 	c.session = c.api.Accept(idler{})
 	c.frames = c.session.Open(asleep{})

@@ -16,6 +16,23 @@ import (
 // waitForPushes waits for the first push of a new subscription, or for a merge window.
 func waitForPushes() { time.Sleep(600 * time.Millisecond) }
 
+func TestEmptyListWaitsForProvidersAfterARestore(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		r.waits.NoteRestore(time.Now().Add(-42 * time.Second))
+		c, s := r.join()
+		c.subscribe(true, "")
+		time.Sleep(2 * time.Second)
+		s.none("while providers are awaited")
+		time.Sleep(time.Second)
+		s.ack(s.one(grpcv2.NotifySubscriber))
+
+		c, s = r.join()
+		c.subscribe(true, "")
+		waitForPushes()
+		s.ack(s.one(grpcv2.NotifySubscriber))
+	})
+}
+
 func TestSubscription(t *testing.T) {
 	bubble(t, func(t *testing.T, r *rig) {
 		c, s := r.join()

@@ -135,8 +135,23 @@ func (x *call) beginSubscription(key registry.ServiceKey, clusters string) error
 	if before != nil {
 		return core.Unsubscribe(x.ctx, x.cause("subscribe"), key, before.SubscriberKey)
 	}
-	c.api.later(sub, welcomeDelay, command.Instant{})
+	c.api.later(sub, c.api.firstPushDelay(key), command.Instant{})
 	return nil
+}
+
+// firstPushDelay returns how long a new subscriber waits for a push if its service does not change. After a restore,
+// an empty list waits for the providers, who may reconnect later than their callers. The Java SDK ignores the answer
+// when it repeats a subscription, so it keeps its list until that push. The answer cannot be a refusal instead, because
+// the Go SDK can deadlock if calls fail while it reconnects.
+func (a *API) firstPushDelay(key registry.ServiceKey) time.Duration {
+	_, left := a.waits.SinceRestore(time.Now())
+	if left <= welcomeDelay {
+		return welcomeDelay
+	}
+	if view := a.store.View(key); view != nil && len(view.Instances) > 0 {
+		return welcomeDelay
+	}
+	return left
 }
 
 // delayUntilWelcome extends [client.delayUntilWritten] by welcomeDelay. The Nacos SDKs for Java and Go handle

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -21,6 +22,7 @@ const MaxExtension = 5 * time.Minute
 // It is safe for concurrent use, and may be called while the locks of the registry are held.
 type Waits struct {
 	reconnectTime time.Duration
+	restoredAt    atomic.Pointer[time.Time] // see [Waits.NoteRestore]
 
 	mu       sync.Mutex
 	awaited  map[registry.ClientID]*awaited
