@@ -45,8 +45,8 @@ func configDataLoss(t *testing.T, b *bench) {
 	s := serve(t, b.bin)
 	namespace := b.driver.place("").namespace
 	c := b.client(t, s, namespace)
-	s.publisher(namespace).publish("app.yaml", "first")
 	c.config("listen", "app.yaml", "")
+	s.publisher(namespace).publish("app.yaml", "first")
 	c.awaitContent("app.yaml", "first", listenWait)
 	calls := len(c.received("app.yaml"))
 
