@@ -82,10 +82,10 @@ func (c *cluster) send(ctx context.Context, to leadership, b *openBatch) error {
 }
 
 // acceptFromLine accepts a request of batchStream, and forwards none. It returns when the library shuts down, which
-// precedes the end of the connections.
+// precedes the end of the connections. A large batch must come as a call, because it is looked for on the disk, which may hang.
 func (c *cluster) acceptFromLine(_ context.Context, _ peer.Identity, body []byte) bool {
 	_, age, data, err := readProposeRequest(body)
-	return err == nil && c.accept(data, age) == nil
+	return err == nil && len(data) < largeBatch && c.accept(data, age) == nil
 }
 
 // handlePropose accepts a batch of another member, or forwards it to the leader.

@@ -94,8 +94,9 @@ func (s *logStore) StoreLogs(entries []*raft.Log) error {
 	// With one processor, the library would start a write for the first of many
 	// concurrent callers, and the others could not run while it waits for the disk.
 	// Each would then need a write of its own. Gosched lets the other callers add
-	// their entries to the next write first. In a cluster, the [proposer] collects them.
-	if s.applied == nil {
+	// their entries to the next write first. In a cluster, the [proposer] collects them,
+	// but a single processor should first answer the callers of committed entries.
+	if s.applied == nil || runtime.GOMAXPROCS(0) == 1 {
 		runtime.Gosched()
 	}
 	replaces := s.truncatedAt.Load() == entries[0].Index

@@ -147,6 +147,11 @@ func (n *node) startStandalone(cfg Config, fsm *raftFSM, hlog hclog.Logger) erro
 
 // startMember starts the library for a member of a cluster.
 func (n *node) startMember(cfg Config, fsm *raftFSM, hlog hclog.Logger, transport raft.Transport) (err error) {
+	defer func() {
+		if closer, ok := transport.(raft.WithClose); ok && err != nil { // otherwise the library closes it
+			err = errors.Join(err, closer.Close())
+		}
+	}()
 	if n.commits, err = logfile.OpenCommitFile(cfg.Dir); err != nil {
 		return err
 	}

@@ -48,7 +48,9 @@ func (p *linePair) meet(t *testing.T, newest int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn.newest = newest
+	if _, err := p.a.openConn(conn, conn, "", &hello{Identity: conn.Peer, Newest: newest}); err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(func() { _ = conn.Close() })
 }
 
@@ -137,6 +139,7 @@ func TestLineEndsWithItsCallerAndConnectsAgain(t *testing.T) {
 // Such a member would log each refused connection.
 func TestLineLeavesAMemberOfThePreviousReleaseAlone(t *testing.T) {
 	p := openLine(t)
+	p.meet(t, lineVersion) // before it went back to that release
 	p.meet(t, lineVersion-1)
 	if p.dial() || p.send(t.Context(), "yes") {
 		t.Error("the line connects")

@@ -16,7 +16,8 @@ func (n *Node) openConn(raw, conn net.Conn, ownCluster string, other *hello) (*C
 	if now := n.cfg.Self().Cluster; now != ownCluster && now != other.Cluster {
 		return nil, errClusterChanged
 	}
-	c := &Conn{Conn: conn, Peer: other.Identity, newest: other.Newest, node: n}
+	c := &Conn{Conn: conn, Peer: other.Identity, node: n}
+	n.newest[other.ID] = other.Newest
 	n.open[c] = raw
 	return c, nil
 }
@@ -28,16 +29,12 @@ func (n *Node) forget(c *Conn) {
 	delete(n.open, c)
 }
 
-// speaks reports whether an open connection shows that a member speaks a version of the protocol.
+// speaks reports whether a member has announced a version of the protocol in its latest handshake. Older connections
+// prove nothing, because the member may since have gone back to the previous release.
 func (n *Node) speaks(member string, version int) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for c := range n.open {
-		if c.Peer.ID == member && c.newest >= version {
-			return true
-		}
-	}
-	return false
+	return n.newest[member] >= version
 }
 
 // ClusterChanged must be called after the cluster in [Config].Self has changed. It closes the connections, in both

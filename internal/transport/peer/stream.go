@@ -40,7 +40,6 @@ type Conn struct {
 	Peer Identity
 	// Wanted is the ID that the dialer of an accepted connection asked for; empty if it takes any server.
 	Wanted string
-	newest int    // the highest version of the protocol that the peer speaks
 	closed func() // called once by Close; nil for dialed connections
 	node   *Node
 	once   sync.Once

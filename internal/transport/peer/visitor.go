@@ -11,7 +11,7 @@ type Visitor struct{ node *Node }
 
 // NewVisitor returns a visitor. security is nil only for networks inside one process.
 func NewVisitor(network Network, security *Security) (_ *Visitor, err error) {
-	n := &Node{open: map[*Conn]net.Conn{}, ctx: context.Background(), cfg: Config{
+	n := &Node{open: map[*Conn]net.Conn{}, newest: map[string]int{}, ctx: context.Background(), cfg: Config{
 		Network: network,
 		Self:    func() Identity { return Identity{ID: "visitor"} },
 		Admit:   func(Identity) error { return nil },
