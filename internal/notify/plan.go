@@ -37,6 +37,7 @@ type View struct {
 // planner finds the events that a target has not been told.
 type planner struct {
 	target   *Target
+	all      []Target // including target
 	composer composer
 	progress *progress
 	now      time.Time
@@ -93,7 +94,7 @@ func (p *planner) problemEvents(view View) (events []event) {
 // wants reports whether the target may be told of a problem now.
 func (p *planner) wants(pr *problem.Problem) bool {
 	isOwnFailure := pr.Kind == opsv1.KindNotifyFailing && pr.Subject == p.target.Name
-	return pr.Silence == nil && !isOwnFailure && p.target.wantsProblem(pr)
+	return pr.Silence == nil && !isOwnFailure && p.target.wantsProblem(pr, p.all)
 }
 
 // hasRoom reports whether a problem can be recorded. It makes room by giving up the problems that are over.
