@@ -43,6 +43,7 @@ type Client struct {
 	ended     chan struct{} // closed when everything has stopped, after Close
 
 	link      atomic.Pointer[link]  // nil while not connected
+	lostLinks atomic.Uint64         // how many links have ended
 	lastError atomic.Pointer[error] // never nil
 	started   time.Time             // set by start
 	changes   broadcast             // signals changes of the status

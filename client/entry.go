@@ -244,7 +244,12 @@ var errNoHosts = errors.New(`the list of instances has no field "hosts"`)
 func (e *entry) apply(list *wire.List, asked request) error {
 	c := e.client
 	received := time.Now()
-	next, verdict, err := e.live.take(list, asked, c.cfg.emptyProtection)
+	protection := c.cfg.emptyProtection
+	lostLinks := c.lostLinks.Load()
+	if e.live.lostLinks != lostLinks {
+		protection = c.cfg.restartProtection
+	}
+	next, verdict, err := e.live.take(list, asked, protection)
 	if err != nil {
 		c.cfg.metrics.Dropped("list_malformed")
 		return &wire.Error{Kind: wire.BadAnswer, Server: list.Server, Err: err}
@@ -258,9 +263,10 @@ func (e *entry) apply(list *wire.List, asked request) error {
 		return nil
 	case taken:
 	}
+	next.lostLinks = lostLinks
 	e.live = next
 	if next.held {
-		e.job.Within(c.cfg.emptyProtection - time.Since(next.heldSince))
+		e.job.Within(time.Until(next.heldUntil))
 	} else {
 		c.disk.store(e.service, list.Raw)
 	}
@@ -278,7 +284,7 @@ func (e *entry) endProtection() time.Duration {
 	if !e.live.held {
 		return 0
 	}
-	if left := e.client.cfg.emptyProtection - time.Since(e.live.heldSince); left > 0 {
+	if left := time.Until(e.live.heldUntil); left > 0 {
 		return left
 	}
 	next := *e.live

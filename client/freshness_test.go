@@ -2,6 +2,7 @@ package rollcall
 
 import (
 	"errors"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -218,6 +219,43 @@ func TestEmptyProtection(t *testing.T) {
 			t.Errorf("on disk: %s, %v", raw, err)
 		}
 	}, WithEmptyProtection(hold), WithDiskCache(dir, 0))
+}
+
+func TestEmptyListAfterALostConnection(t *testing.T) {
+	restart := func(t *testing.T, c *Client, w *fakeWire) *Watch {
+		w.say(wireOrders, 1, "a:1")
+		w.up()
+		watch := mustWatch(t, c)
+		w.down(io.EOF)
+		w.say(wireOrders, 2)
+		w.up()
+		return watch
+	}
+	inBubble(t, func(t *testing.T, c *Client, w *fakeWire) {
+		watch := restart(t, c, w)
+		time.Sleep(14 * time.Second)
+		w.push(wireOrders, 3)
+		if s := watch.Snapshot(); addresses(s) != "a:1" || !s.Info().HeldEmpty {
+			t.Errorf("while providers may register again: %s, %+v", addresses(s), s.Info())
+		}
+		time.Sleep(2 * time.Second)
+		if s := watch.Snapshot(); s.Len() != 0 {
+			t.Errorf("after no provider has come: %s", addresses(s))
+		}
+	})
+	inBubble(t, func(t *testing.T, c *Client, w *fakeWire) {
+		watch := restart(t, c, w)
+		w.push(wireOrders, 3, "b:1")
+		w.push(wireOrders, 4)
+		if s := watch.Snapshot(); s.Len() != 0 {
+			t.Errorf("after the last instance has left: %s", addresses(s))
+		}
+	})
+	inBubble(t, func(t *testing.T, c *Client, w *fakeWire) {
+		if s := restart(t, c, w).Snapshot(); s.Len() != 0 {
+			t.Errorf("without protection: %s", addresses(s))
+		}
+	}, WithEmptyProtection(0))
 }
 
 // While the client holds back an empty list, it keeps querying the service, because the

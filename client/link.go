@@ -235,6 +235,9 @@ func (c *Client) use(k *transportRunner) {
 		}
 		return
 	}
+	if before != nil {
+		c.lostLinks.Add(1)
+	}
 	c.reportLink(before, next) // before the new session is used, so that metrics report it first
 	c.link.Store(next)
 	c.wakeAll() // also when disconnected: waiting callers may use the disk cache

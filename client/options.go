@@ -308,12 +308,14 @@ func WithFailoverDir(dir string) Option {
 }
 
 // WithEmptyProtection keeps the last known instances of a service for d when a server reports
-// that there are none, for example after a restart; see [SnapshotInfo]. By default, and with 0,
-// an empty list is applied at once.
+// that there are none; see [SnapshotInfo]. With 0, an empty list is always applied at once.
+// By default, only the first list after a lost connection is held back, for 15 s, because a server
+// that has restarted may not know the providers yet.
 func WithEmptyProtection(d time.Duration) Option {
 	return func(c *config) {
 		c.duration("WithEmptyProtection", d, "no protection")
 		c.emptyProtection = d
+		c.restartProtection = d
 	}
 }
 

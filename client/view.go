@@ -16,8 +16,9 @@ type view struct {
 	refTime   int64  // time of the list by the server's clock, in milliseconds
 	applied   uint64 // number of lists applied so far
 	protected bool
-	held      bool // the server's list is empty, and the previous instances are kept; see WithEmptyProtection
-	heldSince time.Time
+	lostLinks uint64 // Client.lostLinks when the list arrived
+	held      bool   // the server's list is empty, and the previous instances are kept; see WithEmptyProtection
+	heldUntil time.Time
 	empty     []byte // the empty list of the server, while held
 	listed
 }
@@ -79,15 +80,16 @@ func (v *view) take(list *wire.List, asked request, protection time.Duration) (*
 		known: true, at: now, session: list.Session, refTime: info.LastRefTime, applied: v.applied + 1,
 		protected: info.Protected, listed: found,
 	}
-	if len(found.instances) == 0 && len(v.instances) > 0 && protection > 0 && !(v.held && now.Sub(v.heldSince) >= protection) {
+	heldUntil := now.Add(protection)
+	if v.held {
+		heldUntil = v.heldUntil
+	}
+	if len(found.instances) == 0 && len(v.instances) > 0 && now.Before(heldUntil) {
 		next.held = true
-		next.heldSince = now
+		next.heldUntil = heldUntil
 		next.empty = list.Raw
 		next.listed = v.listed
 		next.protected = v.protected
-		if v.held {
-			next.heldSince = v.heldSince
-		}
 	}
 	return next, taken, nil
 }

@@ -111,7 +111,7 @@ func listed(t testing.TB, server string, n int) time.Duration {
 }
 
 // After a restart of the server, all instances are registered again. Meanwhile watchers always see
-// instances: either the server keeps its data, or the client has WithEmptyProtection.
+// instances: either the server keeps its data, or the client holds back the empty list.
 func TestServerReturns(t *testing.T) {
 	if testing.Short() {
 		t.Skip("make check runs it: it takes half a minute")
@@ -126,15 +126,12 @@ func TestServerReturns(t *testing.T) {
 
 func serverReturns(t *testing.T, p rollcall.Protocol, remembers bool) {
 	var keep []servertest.Option
-	var options []rollcall.Option
 	if remembers {
 		keep = append(keep, servertest.WithDataDir(t.TempDir()))
-	} else {
-		options = append(options, rollcall.WithEmptyProtection(30*time.Second))
 	}
 	s := newProxied(t, keep...)
-	provider := dial(t, s.options(t, p, options...)...)
-	consumer := dial(t, s.options(t, p, options...)...)
+	provider := dial(t, s.options(t, p)...)
+	consumer := dial(t, s.options(t, p)...)
 	for port := range uint16(5) {
 		if _, err := provider.Register(within(t), orders, rollcall.NewInstance("10.0.0.7", 8080+port)); err != nil {
 			t.Fatal(err)

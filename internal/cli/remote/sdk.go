@@ -126,6 +126,7 @@ func (c *Client) SDKOptions(via rollcall.Protocol, servers []*url.URL) []rollcal
 		rollcall.WithContextPath(c.paths.contextPath()),
 		rollcall.WithProtocol(via), rollcall.WithNamespace(c.Namespace), rollcall.WithAppName(AppName),
 		rollcall.WithTimeout(c.attempt),
+		rollcall.WithEmptyProtection(0), // commands show what the server lists; the mirror and render have their own rules
 	}
 	if c.dial != nil {
 		options = append(options, rollcall.WithDialer(c.dial))
