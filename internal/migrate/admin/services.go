@@ -307,17 +307,25 @@ func InService(i *sdk.Instance) bool { return i.Enabled && i.Weight > 0 }
 // IsCopy reports whether `rollcall mirror` has marked an instance as its copy.
 func IsCopy(i *sdk.Instance) bool { return i.Metadata[sdk.MirroredFrom] != "" }
 
-// Unmarked returns an instance without the mark of a copy.
+// DrainedIn is the metadata entry of a persistent instance to which `rollcall mirror` has given the weight 0. It names
+// the registry from which that weight came.
+const DrainedIn = "rollcall.drained-in"
+
+// HasDrainMark reports whether an instance has the entry [DrainedIn].
+func HasDrainMark(i *sdk.Instance) bool { return i != nil && i.Metadata[DrainedIn] != "" }
+
+// Unmarked returns an instance without the marks of the mirror.
 func Unmarked(i sdk.Instance) sdk.Instance {
-	if IsCopy(&i) {
+	if IsCopy(&i) || HasDrainMark(&i) {
 		i.Metadata = maps.Clone(i.Metadata)
 		delete(i.Metadata, sdk.MirroredFrom)
+		delete(i.Metadata, DrainedIn)
 	}
 	return i
 }
 
 // SameValues reports whether two instances agree in what clients and operators set. It ignores the
-// health and the mark of a copy.
+// health and the marks of the mirror.
 func SameValues(a, b *sdk.Instance) bool {
 	return a.Weight == b.Weight && a.Enabled == b.Enabled && a.Ephemeral == b.Ephemeral && maps.Equal(Unmarked(*a).Metadata, Unmarked(*b).Metadata)
 }

@@ -174,6 +174,7 @@ func (m *Mirror) readLists(ctx context.Context, service rollcall.Service) {
 	}
 	obstacles := m.syncPersistent(ctx, p, lists, began)
 	obstacles = append(obstacles, m.updateOutages(ctx, p, lists)...)
+	obstacles = append(obstacles, m.updateDisablings(ctx, p, lists)...)
 	obstacles = append(obstacles, m.carryOverrides(ctx, p, old, lists[1])...)
 	m.obstacles.set(p.topic(topicList), obstacles...)
 	if pause := p.keepLists(m, lists, began); pause > 0 {
@@ -187,7 +188,7 @@ func (m *Mirror) readLists(ctx context.Context, service rollcall.Service) {
 func (p *pair) keepLists(m *Mirror, lists [2]listing, began time.Time) (pause time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	hidden := len(p.outages) > 0
+	hidden := len(p.outages)+len(p.disablings) > 0
 	late := false
 	for side, list := range lists {
 		overHTTP := m.sides[side].overHTTP.Load()

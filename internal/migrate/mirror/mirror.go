@@ -9,7 +9,7 @@
 //     the origin cannot be reached, restarts, or loses many services at once. It outlasts a restart
 //     of the mirror; see [Mirror.HandOver].
 //   - What an operator has set in the old registry becomes an override in the new one when the client
-//     moves; see outage and echo.
+//     moves; see outage and echo. On the way back, a disabled instance stays disabled; see disabling.
 //   - A persistent instance is the same instance on both sides. A change that the mirror sees on
 //     either side is repeated on the other one. A difference that it only finds is reported; see record.
 //   - A configuration is copied in one direction, so a change on the receiving side is a conflict;

@@ -45,6 +45,11 @@ func (c *overridingAdmin) Override(_ context.Context, _ rollcall.Service, _ roll
 	return nil
 }
 
+func (c *overridingAdmin) Update(_ context.Context, _ rollcall.Service, i rollcall.Instance) error {
+	c.override = admin.Override{Disabled: !i.Enabled}
+	return nil
+}
+
 func (c *overridingAdmin) EndOverride(context.Context, rollcall.Service, rollcall.Instance) error {
 	c.override = admin.Override{}
 	return nil
@@ -57,6 +62,7 @@ func (c *overridingAdmin) HasOverride(context.Context, rollcall.Service, rollcal
 // TestOverrides runs scripts. In a word with old or new, "+" registers the client with that
 // registry, "-" deregisters it, and ":" is followed by an override. A duration lets the mirror work,
 // and "=" checks the override in the new registry, and whether that lists the instance.
+// "<" checks the override in the old registry.
 func TestOverrides(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ script, obstacle string }{
@@ -75,6 +81,13 @@ func TestOverrides(t *testing.T) {
 		"its copy waits for it":             {script: `old+ old:0 2s old- 50s ={"weight":0} new+ 1m ={"weight":0}`},
 		"but not for ever":                  {script: `old+ old:off 2s old- 70s =gone`},
 		"nor for one that has shut down":    {script: `old+ 20s old:off 2s old- 2s =gone`},
+		"disabled, it moves back":           {script: `new+ 20s new:off 40s <{} new- 20s old+ 1s <{"disabled":true} old: 1m <{}`},
+		"it is back before it has left":     {script: `new+ 20s new:off 40s old+ 1s <{"disabled":true} old: 1m <{}`},
+		"enabled before it moves back":      {script: `new+ 20s new:off 40s new: 2s new- old+ 9s <{}`},
+		"it shuts down to move back":        {script: `new+ 20s new:off 5s new- 5s old+ 1m <{}`},
+		"it has disabled itself":            {script: `new+off 40s new- 5s old+ 9s <{}`},
+		"drained, it moves back":            {script: `new+ 20s new:0 40s new- 5s old+ 9s <{}`},
+		"another comes much later":          {script: `new+ 20s new:off 40s new- 70s old+ 9s <{}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -89,6 +102,9 @@ func TestOverrides(t *testing.T) {
 				for n, word := range strings.Fields(c.script) {
 					if got := f.overrideStep(word, admins); word[0] == '=' && got != word[1:] {
 						t.Fatalf("word %d of %s: the new registry has %s", n+1, c.script, got)
+					}
+					if got := admins[0].override.String(); word[0] == '<' && got != word[1:] {
+						t.Fatalf("word %d of %s: the old registry has %s", n+1, c.script, got)
 					}
 				}
 				if got := fmt.Sprint(f.obstacles.list()); !strings.Contains(got, c.obstacle) || c.obstacle == "" && got != "[]" {
@@ -107,7 +123,8 @@ func (f *fixture) overrideStep(word string, admins [2]*overridingAdmin) string {
 		c = admins[1]
 	}
 	switch action := strings.TrimPrefix(strings.TrimPrefix(word, "old"), "new"); action {
-	case "+":
+	case "+", "+off":
+		i.Enabled = action == "+"
 		c.client = &i
 	case "+2":
 		i.Weight = 2

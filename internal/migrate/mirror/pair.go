@@ -39,6 +39,7 @@ type pair struct {
 	allKnown     bool                // a persistent instance without a record is new
 	added        map[address]bool    // until then, the persistent instances that pushes have added
 	outages      map[address]outage
+	disablings   map[address]disabling
 	echoes       map[address]echo
 }
 
@@ -117,7 +118,7 @@ func (m *Mirror) reconcile(ctx context.Context, p *pair, originals [2]listing) {
 func (p *pair) isEmpty() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.copies[0])+len(p.copies[1])+len(p.duplicates[0])+len(p.duplicates[1])+len(p.records)+len(p.outages) == 0
+	return len(p.copies[0])+len(p.copies[1])+len(p.duplicates[0])+len(p.duplicates[1])+len(p.records)+len(p.outages)+len(p.disablings) == 0
 }
 
 // close ends the watches.

@@ -76,6 +76,7 @@ func (m *Mirror) advance(ctx context.Context, service rollcall.Service, r *recor
 		return r.describeDifference(m)
 	}
 	if w := next.write; w != nil {
+		r.markDrain(m, w)
 		w.err = w.send(ctx, m.sides[w.side].Admin, service)
 		w.at = time.Now()
 		if r.pending != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -18,6 +19,7 @@ type memoryAdmin struct {
 	Admin
 	instance, override *rollcall.Instance
 	refusal            error
+	isFull             bool // the metadata has no room for the mark of a drain
 	drops              bool // it accepts registrations, but does not store them
 	mayHaveHad         bool // its history has a removal, or is too short
 }
@@ -34,11 +36,16 @@ func (c *memoryAdmin) Instances(context.Context, rollcall.Service) ([]rollcall.I
 	if c.override != nil {
 		i.Enabled = c.override.Enabled
 		i.Weight = c.override.Weight
+		i.Metadata = maps.Collect(maps.All(i.Metadata))
+		maps.Copy(i.Metadata, c.override.Metadata)
 	}
 	return []rollcall.Instance{i}, nil
 }
 
 func (c *memoryAdmin) Register(_ context.Context, _ rollcall.Service, i rollcall.Instance) error {
+	if c.isFull && admin.HasDrainMark(&i) {
+		return &admin.Refusal{Err: errors.New("the metadata is too long")}
+	}
 	if c.refusal == nil && !c.drops {
 		c.instance = &i
 	}
@@ -60,14 +67,18 @@ func (c *memoryAdmin) String() string {
 	if list == nil {
 		return "-"
 	}
-	return fmt.Sprint(map[bool]string{true: "copy", false: "original"}[admin.IsCopy(&list[0])], map[bool]string{false: "-off"}[list[0].Enabled])
+	return fmt.Sprint(map[bool]string{true: "copy", false: "original"}[admin.IsCopy(&list[0])], map[bool]string{false: "-off"}[list[0].Enabled],
+		map[bool]string{true: "-0"}[list[0].Weight == 0], map[bool]string{true: "-marked"}[list[0].Metadata["rollcall.drained-in"] != ""])
 }
 
 // TestPersistentInstance runs scripts. A word with old or new changes that registry, "see" lets the
 // mirror look once, and "=a,b" lets it settle and checks both registries.
 func TestPersistentInstance(t *testing.T) {
 	t.Parallel()
-	const imported = "old+ new+ =original,copy "
+	const (
+		imported = "old+ new+ =original,copy "
+		drained  = imported + "new:0 =original-0-marked,copy-0 "
+	)
 	for name, c := range map[string]struct{ script, obstacle string }{
 		"removed from the old registry":  {script: imported + "old- =-,-"},
 		"removed from the new registry":  {script: imported + "new- =-,-"},
@@ -78,6 +89,16 @@ func TestPersistentInstance(t *testing.T) {
 		"disabled before the start":      {script: "old+ new+ new:off =original,original-off", obstacle: "enabled is false instead of true"},
 		"enabled while no mirror ran":    {script: "old+off =original-off,copy-off new:on restart =original-off,copy", obstacle: "changed on one side"},
 		"registered while no mirror ran": {script: imported + "new+off restart =original,original-off", obstacle: "changed on one side"},
+		"a drain ends":                   {script: drained + "new:on =original,copy"},
+		"it ends while no mirror runs":   {script: drained + "new:on restart =original,copy"},
+		"it outlasts a restart":          {script: drained + "restart =original-0-marked,copy-0 new:on =original,copy"},
+		"it replaces an override":        {script: imported + "old:on new:0 =original-0-marked,copy-0 new:on restart =original,copy"},
+		"drained there while none ran":   {script: imported + "old:0 restart =original-0,copy", obstacle: "changed on one side"},
+		"a drain there is not marked":    {script: imported + "old:0 =original-0,copy-0 new:on restart =original-0,copy", obstacle: "changed on one side"},
+		"ended there, and drained again": {script: drained + "old:1 =original,copy old:0 restart =original-0,copy", obstacle: "changed on one side"},
+		"drained here, disabled there":   {script: drained + "old:0off new:on restart =original-off-0-marked,copy", obstacle: "changed on one side"},
+		"the mark does not fit":          {script: imported + "old-full new:0 =original-0,copy-0 new:on =original,copy"},
+		"one way after a drain":          {script: drained + "one-way new:on restart =original-0-marked,copy", obstacle: "changed on one side"},
 		"a later change decides":         {script: imported + "new:off restart =original,copy-off old:off =original-off,copy-off new:on =original,copy"},
 		"removed here while none ran":    {script: imported + "new- restart =original,-", obstacle: "may have been removed"},
 		"and then removed there":         {script: imported + "new- restart =original,- old- =-,-"},
@@ -134,6 +155,11 @@ func (f *fixture) step(word string, admins [2]*memoryAdmin) string {
 		c.instance = &i
 	case ":on", ":off":
 		c.override = &i
+	case ":0", ":0off", ":1": // as in a console, which keeps the metadata
+		list, _ := c.Instances(f.t.Context(), f.pair.service)
+		i.Metadata = list[0].Metadata
+		i.Weight = float64(action[1] - '0')
+		c.override = &i
 	case "-":
 		c.instance = nil
 		c.mayHaveHad = true
@@ -145,6 +171,8 @@ func (f *fixture) step(word string, admins [2]*memoryAdmin) string {
 		f.sides[side].failed = time.Now()
 	case "-refuses":
 		c.refusal = errors.New("the metadata is too long")
+	case "-full":
+		c.isFull = true
 	case "-drops":
 		c.drops = true
 	case "one-way":

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"maps"
 	"time"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
@@ -18,6 +19,9 @@ import (
 // The mark exists to notice that a client moves. A client that registers the instance removes the
 // mark, even if all values stay the same. Its deregistration from the other side is then a part of
 // its move, and does not remove the instance.
+//
+// A drain can end while no mirror runs. So a weight of 0 that the mirror gives to the old registry
+// has a mark too, by which the next mirror tells it from an operator's; see [record.markDrain].
 type record struct {
 	sides   [2]sighting
 	leader  int       // a side, or noLeader
@@ -162,7 +166,7 @@ func (w *write) isListed(i *rollcall.Instance) bool {
 		return i == nil
 	case i == nil:
 		return false
-	case admin.IsCopy(&w.instance) && !admin.IsCopy(i):
+	case admin.IsCopy(&w.instance) && !admin.IsCopy(i), admin.HasDrainMark(i) && w.side == 0 && !admin.HasDrainMark(&w.instance):
 		return false
 	default:
 		return admin.SameValues(i, &w.instance)
@@ -178,9 +182,14 @@ func (r *record) next(m *Mirror, now time.Time) step {
 	old := r.sides[0].instance
 	fresh := r.sides[1].instance
 	onBothSides := old != nil && fresh != nil
+	hasDrainMark := onBothSides && admin.HasDrainMark(old) && m.sides[0].receives
 	switch {
 	case r.pending != nil && now.Sub(r.pending.at) < settleTime:
 		return step{wait: movePeriod}
+	case hasDrainMark && old.Weight > 0 && admin.SameValues(old, fresh), // an operator has ended the drain there, and left the mark
+		hasDrainMark && r.leader == noLeader && isDrained(old, fresh):
+		r.leader, r.moved = 1, false
+		return step{write: r.copyValues(m)}
 	case onBothSides && admin.SameValues(old, fresh):
 		return r.markCopy(m, now)
 	case r.leader == noLeader:
@@ -195,6 +204,26 @@ func (r *record) next(m *Mirror, now time.Time) step {
 		return r.copyRemoval(m)
 	default:
 		return r.copyCreation(m)
+	}
+}
+
+// isDrained reports whether i differs from serving only by a weight of 0.
+func isDrained(i, serving *rollcall.Instance) bool {
+	drained := *serving
+	drained.Weight = 0
+	return serving.Weight > 0 && admin.SameValues(i, &drained)
+}
+
+// markDrain gives a write the mark of a drain, if the weight 0 in the old registry is the mirror's. Otherwise it removes
+// the mark. It also does so after a refusal, because the mark may not fit into the metadata, and the drain matters more.
+func (r *record) markDrain(m *Mirror, w *write) {
+	old := r.sides[0].instance
+	isOwn := old == nil || old.Weight > 0 || admin.HasDrainMark(old)
+	wasRefused := r.pending != nil && admin.Refused(r.pending.err)
+	w.instance.Metadata = maps.Collect(maps.All(w.instance.Metadata))
+	delete(w.instance.Metadata, admin.DrainedIn)
+	if w.side == 0 && w.instance.Weight == 0 && isOwn && !wasRefused {
+		w.instance.Metadata[admin.DrainedIn] = m.sides[1].Name
 	}
 }
 
