@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
+	"github.com/rollcall-registry/rollcall/internal/cli/secretmask"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -71,10 +72,13 @@ type session struct {
 	colour  bool
 	nacos   bool        // set once the server has turned out to lack the operator API
 	sdk     *sdk.Client // for Nacos; nil until it is needed
+	// masks hides the secrets in differences. It is nil with --show-secrets.
+	masks *secretmask.Rule
 
 	warnedTruncated bool     // see [session.warnTruncated]
 	saidExcuses     []excuse // by the latest step of a rollout
 	notedStopped    []string // see [session.noteStopped]
+	printedMask     bool     // see [session.formatDiff]
 }
 
 // command completes cmd with the flags that all commands for configurations have.
@@ -86,7 +90,14 @@ func command(p *program.Process, cmd *cobra.Command, run func(ctx context.Contex
 		colour := p.OnTerminal() && p.Getenv("NO_COLOR") == "" && p.Getenv("TERM") != "dumb"
 		s := &session{Client: c, process: p, group: *group, colour: colour}
 		defer s.close()
-		return run(ctx, s, args)
+		if shown, err := cmd.Flags().GetBool(flagShowSecrets); err == nil && !shown { // without the flag, it prints no difference
+			s.masks = secretmask.New()
+		}
+		err := run(ctx, s, args)
+		if s.printedMask {
+			s.note("note: %s hides what may be a secret; to see it, add --%s", secretmask.Mask, flagShowSecrets)
+		}
+		return err
 	})
 }
 

@@ -33,9 +33,7 @@ Use "config edit" for what this command refuses:
   - a mapping, a part of a list, a key between braces, or a key that occurs twice
   - the last key of the file or of a YAML document
   - a key that another value of the file uses, through an anchor or as ${key} without a default
-  - a key that limits a document to a profile, or a property next to #---
-
---diff and --dry-run print values, including those in neighbouring lines, which may be secrets.`,
+  - a key that limits a document to a profile, or a property next to #---`,
 		Example: `  rollcall config delete-key --dry-run orders.yaml cache.ttl cache.size
   rollcall config delete-key --wait -m "the mock is gone" orders.yaml mock
   rollcall config delete-key --steps 10%,50% orders.yaml mock`,

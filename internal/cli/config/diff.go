@@ -67,6 +67,7 @@ formats, such as JSON, only get a note.`,
 	flags.StringVar(&other.name, "from-name", "", "Compare NAME with the configuration of this `name`. Its group defaults to that of NAME.")
 	argcheck.Refuse(flags, "from-name")
 	keys := flags.Bool("keys", false, "List the keys that differ or that only one side has, without their values.")
+	addShowSecrets(cmd)
 	folderFlags := addFolderFlags(cmd)
 	p.CompleteFlag(cmd, "from-namespace", program.Completer(p, remote.CompleteNamespaces))
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
@@ -117,6 +118,7 @@ func (s *session) diffVersions(ctx context.Context, key opsv1.ConfigKey, version
 	if err := s.ask(ctx, "/config/diff", q, &d); err != nil {
 		return s.withNamesakes(ctx, err)
 	}
+	s.hideSecrets(ctx, key, &d.Diff)
 	s.noteEnd(&d.To)
 	if d.Diff == "" {
 		s.note("the contents are equal")
@@ -280,11 +282,11 @@ func (s *session) diffOther(ctx context.Context, o *otherSide, args []string, ke
 		if both.target.of(target).Type == "" { // Nacos may have no type
 			d.Type = nil
 		}
-		outcomes = append(outcomes, compare(both.target.of(target), d))
+		outcomes = append(outcomes, s.compare(both.target.of(target), d))
 		delete(both.target, target)
 	}
 	for _, c := range both.target {
-		outcomes = append(outcomes, compare(c, nil))
+		outcomes = append(outcomes, s.compare(c, nil))
 	}
 	slices.SortFunc(outcomes, func(x, y opsv1.ConfigOutcome) int { return catalog.Key(x.ConfigKey).Compare(catalog.Key(y.ConfigKey)) })
 	return s.finishAll(ctx, &changeFlags{dryRun: true}, outcomes, nil)

@@ -44,7 +44,10 @@ meantime. In both cases, your text is saved to a file.`,
 		case !base.Writable:
 			return fmt.Errorf("you may read %s, but have no permission to change it", s.name(key))
 		}
-		f.diff = f.diff || p.OnTerminal() // the user has just seen the content
+		if p.OnTerminal() { // the editor shows the whole content there
+			f.diff = true
+			s.masks = nil
+		}
 		return s.edit(ctx, f, base)
 	})
 }
@@ -125,7 +128,7 @@ func (s *session) showConcurrentChange(base, now *opsv1.Config) {
 	case !s.nacos:
 		s.note("%s", joined(fmt.Sprintf("%s has published version %d meanwhile", now.Author.Name(), now.Version), now.Message))
 	}
-	fmt.Fprint(s.Notes, s.formatDiff(unified("what you opened", "the server now", base.Content, now.Content)))
+	fmt.Fprint(s.Notes, s.formatDiff(s.unified(now.ConfigKey, "what you opened", "the server now", base.Content, now.Content)))
 }
 
 // windowsWords splits a command at the spaces outside double quotes. The path of an existing file is one

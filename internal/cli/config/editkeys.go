@@ -81,7 +81,7 @@ func (e *keyEditor) rollOut(ctx context.Context, st *stepper) error {
 	}
 	e.printNotes()
 	if e.flags.diff && !e.JSON {
-		if err := e.print(nil, e.formatDiff(compare(e.base, d).Diff)); err != nil {
+		if err := e.print(nil, e.formatDiff(e.compare(e.base, d).Diff)); err != nil {
 			return err
 		}
 	}

@@ -154,7 +154,7 @@ func (w *watcher) reportFetches(ctx context.Context, l *listener, failOn string,
 		got := &fetch{ConfigKey: w.key, Time: time.Now().UnixMilli(), Address: l.address, MD5: current.MD5, Size: len(current.Content)}
 		got.Failed = failOn != "" && strings.Contains(current.Content, failOn)
 		if w.diff && current.MD5 != previous.MD5 {
-			got.Diff = unified("before", "now", previous.Content, current.Content)
+			got.Diff = w.unified(w.key, "before", "now", previous.Content, current.Content)
 		}
 		select {
 		case fetches <- got:

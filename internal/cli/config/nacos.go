@@ -154,7 +154,7 @@ func (s *session) nacosPublish(ctx context.Context, f *changeFlags, d *draft, cu
 	if err := s.checkNacosFlags(f, d); err != nil {
 		return nil, err
 	}
-	o := compare(current, d)
+	o := s.compare(current, d)
 	if !f.dryRun && !f.diff {
 		o.Diff = ""
 	}
@@ -222,7 +222,7 @@ func (s *session) nacosDelete(ctx context.Context, key opsv1.ConfigKey, f *chang
 	if err != nil {
 		return o, err
 	}
-	o = compare(current, nil)
+	o = s.compare(current, nil)
 	if f.dryRun {
 		return o, nil
 	}
@@ -258,7 +258,7 @@ func (w *watcher) nacosWatch(ctx context.Context) error {
 				e.Change = opsv1.ConfigCreated
 			}
 			if w.diff {
-				e.Diff = unified("before", "now", last.Content, now.Content)
+				e.Diff = w.unified(w.key, "before", "now", last.Content, now.Content)
 			}
 			last = now
 			if w.printEvent(&e) != nil {

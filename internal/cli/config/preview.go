@@ -65,12 +65,12 @@ func (s *session) previewLocally(ctx context.Context, r *opsv1.ConfigApply, b *b
 		if d.Type != nil && *d.Type == "yml" {
 			published.Type = new("yaml")
 		}
-		outcomes = append(outcomes, compare(c, &published))
+		outcomes = append(outcomes, s.compare(c, &published))
 	}
 	if r.Prune {
 		own, _ := b.missing(current, r.Source)
 		for _, c := range own {
-			outcomes = append(outcomes, compare(c, nil))
+			outcomes = append(outcomes, s.compare(c, nil))
 		}
 	}
 	return outcomes, nil
@@ -81,17 +81,17 @@ const noFile = "/dev/null"
 
 // compare returns what d would do to current, which has no MD5 if it does not exist. A nil d
 // deletes.
-func compare(current *opsv1.Config, d *draft) opsv1.ConfigOutcome {
+func (s *session) compare(current *opsv1.Config, d *draft) opsv1.ConfigOutcome {
 	o := opsv1.ConfigOutcome{ConfigKey: current.ConfigKey, Change: opsv1.ConfigUnchanged, Before: current.Version}
 	label := strings.TrimSuffix(current.String()+" version "+number(current.Version), " version ")
 	switch {
 	case d == nil:
 		o.Change = opsv1.ConfigDeleted
-		o.Diff = unified(label, noFile, current.Content, "")
+		o.Diff = s.unified(o.ConfigKey, label, noFile, current.Content, "")
 		return o
 	case current.MD5 == "":
 		o.Change = opsv1.ConfigCreated
-		o.Diff = unified(noFile, d.file, "", d.Content)
+		o.Diff = s.unified(o.ConfigKey, noFile, d.file, "", d.Content)
 		return o
 	}
 	for _, a := range []struct {
@@ -114,16 +114,16 @@ func compare(current *opsv1.Config, d *draft) opsv1.ConfigOutcome {
 	}
 	if current.Content != d.Content || len(o.Attributes) > 0 {
 		o.Change = opsv1.ConfigUpdated
-		o.Diff = unified(label, d.file, current.Content, d.Content)
+		o.Diff = s.unified(o.ConfigKey, label, d.file, current.Content, d.Content)
 	}
 	return o
 }
 
 // unified returns the difference of two texts by lines.
-func unified(fromLabel, toLabel, from, to string) string {
+func (s *session) unified(key opsv1.ConfigKey, fromLabel, toLabel, from, to string) string {
 	if from == to {
 		return ""
 	}
 	diff, _ := udiff.ToUnified(fromLabel, toLabel, from, udiff.Lines(from, to), udiff.DefaultContextLines) // fails only for edits of another text
-	return diff
+	return s.withoutSecrets(key, from, diff)
 }

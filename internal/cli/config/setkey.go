@@ -39,9 +39,7 @@ Use "config edit" for what this command refuses:
   - a mapping, a whole list, a new item of a list, or a tagged or multi-line value
   - a key that occurs twice, even in different documents, or whose value an anchor shares
   - an unquoted YAML key such as 404 or on, which Spring renames
-  - a new key between braces, or in a file whose documents use profiles
-
---diff and --dry-run print values, including those in neighbouring lines, which may be secrets.`,
+  - a new key between braces, or in a file whose documents use profiles`,
 		Example: `  rollcall config set-key --wait orders.yaml pool.size=40 pool.idle=5
   rollcall config set-key orders.yaml --add cache.ttl=30s
   rollcall config set-key gateway.yaml 'routes[1].uri=lb://orders'

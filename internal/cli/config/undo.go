@@ -77,6 +77,7 @@ func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string,
 
 func (s *session) sendRollback(ctx context.Context, query url.Values) (done opsv1.ConfigRollback, err error) {
 	err = s.Call(ctx, http.MethodPost, "/configs/rollback", query, nil, &done)
+	s.hideSecretsOfAll(ctx, done.Outcomes)
 	return done, err
 }
 

@@ -19,6 +19,7 @@ import (
 const mask = "••••••"
 
 // testFindSecrets runs the cases of testdata/secrets.txt. Empty lines separate them, and «» enclose what must be masked.
+// The commands must hide the same, which package secretmask tests.
 func testFindSecrets(t *testing.T, chromium context.Context) {
 	cases, err := os.ReadFile("testdata/secrets.txt")
 	if err != nil {
