@@ -2,21 +2,26 @@ package catalog
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
-	"strings"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/tidwall/gjson"
+
+	"github.com/rollcall-registry/rollcall/internal/base/longline"
 )
 
 // recordReader reads the records of a snapshot, with the results of a [json.Decoder]. Contents are most of a snapshot,
-// and that decoder is slow at long strings, so gjson decodes them.
+// and that decoder is slow at long strings, so the usual contents bypass it.
 type recordReader struct {
 	lines *bufio.Reader
 	// rest reads on from the first line that is not exactly one record. [recordWriter] writes no such line.
 	rest *json.Decoder
+
+	line, head, content []byte // reused for each line
 }
 
 func newRecordReader(r io.Reader) *recordReader {
@@ -24,37 +29,73 @@ func newRecordReader(r io.Reader) *recordReader {
 }
 
 // read reads the next record into r, which must be zero. It returns [io.EOF] after the last one.
-func (rr *recordReader) read(r *record) error {
+func (rr *recordReader) read(r *record) (err error) {
 	if rr.rest != nil {
 		return rr.rest.Decode(r)
 	}
-	line, err := rr.lines.ReadString('\n')
-	if err != nil && (line == "" || !errors.Is(err, io.EOF)) {
+	rr.line, err = longline.Append(rr.line[:0], rr.lines)
+	if err != nil && (len(rr.line) == 0 || !errors.Is(err, io.EOF)) {
 		return err
 	}
-	if decodeLine(line, r) {
+	if rr.decodeVersion(r) {
 		return nil
 	}
 	*r = record{}
-	rr.rest = json.NewDecoder(io.MultiReader(strings.NewReader(line), rr.lines))
+	if json.Unmarshal(rr.line, r) == nil {
+		return nil
+	}
+	*r = record{}
+	rr.rest = json.NewDecoder(io.MultiReader(bytes.NewReader(rr.line), rr.lines))
 	return rr.rest.Decode(r)
 }
 
-// decodeLine decodes a line, and reports whether it is exactly one record.
-func decodeLine(line string, r *record) bool {
-	const lineEnd = "}}\n"
-	content := gjson.Get(line, "version.content")
+// decodeVersion decodes a line that ends with the content of a version. It returns false for other lines, and for unusual contents.
+func (rr *recordReader) decodeVersion(r *record) bool {
 	// Only the last member of a line is certain not to be overridden by a later one.
-	isLast := content.Index > 0 && line[content.Index+len(content.Raw):] == lineEnd
-	if !isLast || content.Type != gjson.String || !gjson.Valid(content.Raw) || !utf8.ValidString(content.Raw) {
-		return json.Unmarshal([]byte(line), r) == nil
-	}
-	if json.Unmarshal([]byte(line[:content.Index]+`""`+lineEnd), r) != nil || r.Version == nil {
+	const start, end = `,"content":"`, "\"}}\n"
+	_, text, _ := bytes.Cut(rr.line, []byte(start))
+	head := rr.line[:len(rr.line)-len(text)]
+	text, isLast := bytes.CutSuffix(text, []byte(end))
+	if !isLast {
 		return false
 	}
-	r.Version.Content = content.Str
-	if !strings.Contains(content.Raw, `\`) {
-		r.Version.Content = strings.Clone(content.Str) // or it would keep its whole line in memory
+	rr.head = append(append(rr.head[:0], head...), end...)
+	if gjson.GetBytes(rr.head, "version.content").Index != len(head)-1 || json.Unmarshal(rr.head, r) != nil || r.Version == nil {
+		return false
 	}
-	return true
+	rr.content = slices.Grow(rr.content[:0], len(text))[:len(text)]
+	n, ok := unescape(rr.content, text)
+	r.Version.Content = string(rr.content[:n])
+	return ok
+}
+
+// unescape decodes the text between the quotes of a JSON string into dst, which must be as long, and returns the decoded length.
+// ok is false if the text is invalid, or has a rare escape such as \u.
+func unescape(dst, text []byte) (n int, ok bool) {
+	for i := 0; i < len(text); i++ {
+		c := text[i]
+		if c < ' ' || c == '"' {
+			return 0, false
+		}
+		if c == '\\' {
+			i++
+			if i == len(text) {
+				return 0, false
+			}
+			switch c = text[i]; c {
+			case '"', '\\':
+			case 'n':
+				c = '\n'
+			case 'r':
+				c = '\r'
+			case 't':
+				c = '\t'
+			default:
+				return 0, false
+			}
+		}
+		dst[n] = c
+		n++
+	}
+	return n, utf8.Valid(text)
 }

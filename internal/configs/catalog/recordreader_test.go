@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -14,12 +16,13 @@ import (
 // FuzzRecordReader checks that the reader gives the records and the errors of a [json.Decoder].
 func FuzzRecordReader(f *testing.F) {
 	for _, content := range []string{
-		`""`, `"plain"`, `"a\nb\"\\\/\b\f\r\t\u0000"`, `"商😀"`, `"\ud83d\ude00"`, `"\ud83d"`, `"\ud83d\u0041"`, `"\ude00\ud83d\ude00"`, `"\uD83D\uD83D\uDE00"`,
+		`""`, `"`, `"plain"`, `"a\r\n\t\"\\n"`, `"a\nb\"\\\/\b\f\r\t\u0000"`, `"商😀"`, `"\ud83d\ude00"`, `"\ud83d"`, `"\ud83d\u0041"`, `"\ude00\ud83d\ude00"`, `"\uD83D\uD83D\uDE00"`,
 		`"a\\"`, `"a\\\""`, `"\",\"content\":\""`, "\"raw\ttab\"", "\"\xff\"", "\"raw\nline\"",
 		`"\x41"`, `"\u12"`, `"\'"`, `"open`, `"a\"`, `null`, `1`, `["a"]`, ` "a"`, `"a" `,
 		`"a","content":"b"`, `"a","Content":"b"`, `"a"},"version":{"content":"b"`, `"a"},"Version":null,"x":{"content":"b"`, `"a"}}{"version":{"content":"b"`,
 	} {
 		f.Add(`{"version":{"id":1,"content":` + content + "}}\n" + EmptyBackup)
+		f.Add(`{"version":{"content":"first"},"other":{"id":1,"content":` + content + "}}\n")
 	}
 	for _, text := range []string{
 		"", "\n\n", "null\n", "1\n", "{\n\"version\":\n{\"content\":\"a\"}}\n", `{"version":{"content":"a"}}`, `{"version":{"content":"a"}`,
@@ -72,6 +75,18 @@ func TestWrittenRecordsNeedNoStreamDecoder(t *testing.T) {
 	}
 	if !reflect.DeepEqual(got, contents) || reader.rest != nil {
 		t.Errorf("got %.40q, want %.40q; the stream decoder was used: %t", got, contents, reader.rest != nil)
+	}
+}
+
+func TestContentsAreAllocatedOnce(t *testing.T) {
+	content := strings.Repeat("商: \"a\\b\"\r\n\t", 1000)
+	text := snapshotOf(t, slices.Repeat([]string{content}, 500)...)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := New().Restore(strings.NewReader(text))
+	runtime.ReadMemStats(&after)
+	if got, most := after.TotalAlloc-before.TotalAlloc, uint64(2*500*len(content)); err != nil || got > most {
+		t.Errorf("allocated %d bytes with error %v, want at most %d", got, err, most)
 	}
 }
 

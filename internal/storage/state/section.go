@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/rollcall-registry/rollcall/internal/base/longline"
 )
 
 const bufferSize = 64 << 10
@@ -69,7 +71,8 @@ func readSection(r *bufio.Reader, section string) (lines io.Reader, found bool) 
 type sectionReader struct {
 	r              *bufio.Reader
 	section, start string
-	unread         []byte // the rest of the current line
+	line           []byte // reused for each line
+	unread         []byte // the rest of line
 }
 
 // continues reports whether the next line belongs to the section. An error of the reader is left
@@ -84,11 +87,12 @@ func (s *sectionReader) Read(p []byte) (int, error) {
 		if !s.continues() {
 			return 0, io.EOF
 		}
-		line, err := s.r.ReadBytes('\n')
+		var err error
+		s.line, err = longline.Append(s.line[:0], s.r)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return 0, err
 		}
-		text, whole := bytes.CutSuffix(line[len(s.start):], []byte(lineEnd))
+		text, whole := bytes.CutSuffix(s.line[len(s.start):], []byte(lineEnd))
 		if !whole {
 			return 0, fmt.Errorf("a line of the section %s is incomplete", s.section)
 		}
