@@ -47,6 +47,7 @@ func (w *writer) compressNext() {
 		s.path = path
 		s.size = size
 		s.isCompressed = true
+		s.outline = nil
 	}
 }
 

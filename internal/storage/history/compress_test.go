@@ -304,7 +304,7 @@ func TestSubscriptionsAreReadOnlyIfAskedFor(t *testing.T) {
 		other.Service.Name = "other"
 		lines := appendRecord(nil, 1, other, 0)
 		lines = appendRecord(lines, 2, &registry.Event{Kind: c.recorded, Service: e.Service}, 0)
-		_, terms := summarize(lines)
+		_, terms, _ := summarize(lines)
 		for _, f := range []Filter{{Kinds: c.asked, Service: e.Service.Name}, {Kinds: c.asked, Services: []string{e.Service.Name}}} {
 			if got := f.indexTest()(&terms); got != c.isWanted {
 				t.Errorf("frame with %q, filter %+v: wanted = %t, want %t", c.recorded, f, got, c.isWanted)

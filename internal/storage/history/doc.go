@@ -25,7 +25,7 @@
 // members they do not know. The names of the members are in record.go.
 //
 // A full segment is replaced by history-<first sequence number>.indexed.ndjson.gz. It consists of frames
-// (frame.go), whose indexes let a query skip most of them.
+// (frame.go), whose indexes let a query skip most of them. Until then, queries keep such indexes in memory (outline.go).
 //
 // When the history is opened, an incomplete last line is removed. Damaged lines elsewhere
 // are skipped, counted and logged.

@@ -58,7 +58,7 @@ func (e *frameEncoder) encode(lines []byte, hasSequel bool) ([]byte, error) {
 		return nil, err
 	}
 	encoded := e.out.Bytes()
-	f, terms := summarize(lines)
+	f, terms, _ := summarize(lines)
 	head := append(encoded[:0], frameMagic...)
 	if hasSequel {
 		head[frameSequelAt] = frameSequel
@@ -71,8 +71,8 @@ func (e *frameEncoder) encode(lines []byte, hasSequel bool) ([]byte, error) {
 	return encoded, nil
 }
 
-// summarize returns the sequence numbers, the times and the terms of lines.
-func summarize(lines []byte) (f frame, terms index) {
+// summarize returns the sequence numbers, the times and the terms of lines, and the number of damaged ones.
+func summarize(lines []byte) (f frame, terms index, damaged int) {
 	var splitter lineSplitter
 	var seen lineStats
 	for line := range splitter.lines(lines) {
@@ -87,7 +87,7 @@ func summarize(lines []byte) (f frame, terms index) {
 		terms.addRecord(line, h)
 	}
 	f.times = seen.times
-	return f, terms
+	return f, terms, seen.damaged
 }
 
 // parseFrameHead reads the summary of a frame. ok is false if the summary is damaged.

@@ -146,6 +146,7 @@ func (f *Filter) indexTest() func(*index) bool {
 	lost := termOfText(string(Lost))
 	aboutConfigs := termsOf(f.configKinds()...)
 	kinds := termsOf(f.Kinds...)
+	otherKinds := termsOf(slices.DeleteFunc(slices.Clone(f.Kinds), IsAboutConfig)...)
 	namespace := f.namespaceTerms()
 	actor := termsOf(f.Actor)
 	address := termsOf(registry.CanonicalIP(f.IP))
@@ -161,6 +162,8 @@ func (f *Filter) indexTest() func(*index) bool {
 			return false
 		case slices.ContainsFunc(aboutConfigs, x.has) && x.hasAny(dataIDs):
 			return true
+		case !x.hasAny(otherKinds): // among many data IDs, the index would often mistake one for a service
+			return false
 		}
 		return x.hasAny(service) && (x.hasAny(services) || f.Application != "") // the index has no applications
 	}

@@ -46,6 +46,7 @@ type part struct {
 	times   span
 
 	isCompressed bool
+	outline      *outline // of a segment that is not compressed
 }
 
 // scan visits the records in memory and in segments. It does not visit records that are
@@ -89,8 +90,11 @@ func (l *Log) capture() (parts []part, retained []*chunk) {
 		if s.first >= oldest {
 			break
 		}
+		if !s.isCompressed && s.outline == nil {
+			s.outline = &outline{}
+		}
 		parts = append(parts, part{
-			segment: s, path: s.path, size: s.size, isCompressed: s.isCompressed,
+			segment: s, path: s.path, size: s.size, isCompressed: s.isCompressed, outline: s.outline,
 			first: s.first, last: min(s.last, oldest-1), times: s.times,
 		})
 	}
@@ -131,6 +135,8 @@ func (l *Log) scanPart(ctx context.Context, s *scan, p *part, end *scanned) erro
 	content := blocks(f, p.size, blockBytes, s.backwards)
 	if p.isCompressed {
 		content = s.wantedFrames(f, p, &seen, end)
+	} else if s.wants != nil {
+		content = s.wantedBlocks(f, p, &seen, end)
 	}
 	for block, err := range content {
 		if err != nil {
@@ -164,6 +170,21 @@ func (s *scan) wantedFrames(file io.ReaderAt, p *part, seen *lineStats, end *sca
 			return
 		}
 		seen.damaged += damaged
+		for f := range s.unskipped(frames, p, seen, end) {
+			lines, isWhole, err := s.frames.lines(file, f)
+			if !isWhole {
+				seen.damaged++
+			}
+			if !yield(lines, err) {
+				return
+			}
+		}
+	}
+}
+
+// unskipped yields the frames that must be read, in the order of the scan.
+func (s *scan) unskipped(frames []frame, p *part, seen *lineStats, end *scanned) iter.Seq[*frame] {
+	return func(yield func(*frame) bool) {
 		if s.backwards {
 			slices.Reverse(frames)
 		}
@@ -176,11 +197,7 @@ func (s *scan) wantedFrames(file io.ReaderAt, p *part, seen *lineStats, end *sca
 					continue
 				}
 			}
-			lines, isWhole, err := s.frames.lines(file, f)
-			if !isWhole {
-				seen.damaged++
-			}
-			if !yield(lines, err) {
+			if !yield(f) {
 				return
 			}
 		}

@@ -41,6 +41,7 @@ type segment struct {
 	touched   time.Time
 	lineStats // zero until the segment was written or read by this process
 
+	outline           *outline // nil before the first scan, and after the compression
 	isCompressed      bool
 	compressionFailed bool // only the writer uses it
 }
