@@ -160,6 +160,9 @@ bench-fleet: build ## load the program with a fleet of Dubbo and Spring applicat
 bench-scale: build bin/rollcall-$(RELEASED) ## compare a start of 50,000 instances, and questions about them, with the last release (ROUNDS)
 	bench/fleet/scale.sh $(BIN) bin/rollcall-$(RELEASED)
 
+bench-features: $(if $(BINARY),,build) ## time each command and route at two sizes, and fail if a cost grows too fast (BINARY, RUN, SCALE; Linux)
+	go -C bench run ./features -program '$(abspath $(or $(BINARY),$(BIN)))' -run '$(value RUN)' -scale $(or $(SCALE),1)
+
 bench-sites: ## measure two sites with a slow link, and the cost of followers
 	$(TRIAL) ./test/sites -configs 100000
 

@@ -1,0 +1,45 @@
+package main
+
+import (
+	"fmt"
+	"time"
+)
+
+// growth is the factor between the two sizes.
+const growth = 10
+
+// floor is the CPU time up to which no call fails, because the noise is as large.
+const floor = 5 * time.Millisecond
+
+// reasons says why a cost may grow with the store although the answer does not. It must still not grow twice as fast.
+var reasons = map[string]string{
+	"keys":         "lists and searches of configurations scan all keys; see docs/performance.md",
+	"applications": "the pages of applications scan all instances and subscriptions, also for why IP and to check a name; see docs/performance.md",
+	"writes":       "a new user, role, permission or mark of maintenance copies all others, which takes a few milliseconds at their limits",
+	"erases":       "a content is gone from the disk only after a new snapshot of the whole store",
+	"all":          "the input is a whole namespace or store, and the answer only a summary",
+}
+
+// A cost is that of one call.
+type cost struct {
+	server, command time.Duration // CPU time
+	answer          int           // bytes
+}
+
+func (c cost) total() time.Duration { return c.server + c.command }
+
+// verdict says how a cost grows too fast from the usual size to the large one, or returns "". Server and command are judged
+// apart, because the start of a command would hide the server's part.
+func verdict(usual, large cost, mayScan bool) string {
+	limit, why := time.Duration(2), "for the same answer"
+	if mayScan || 2*large.answer > 3*usual.answer { // longer numbers alone do not add a half
+		limit, why = 2*growth, fmt.Sprintf("for %d times the input", growth)
+	}
+	switch {
+	case large.server > max(limit*usual.server, floor):
+		return fmt.Sprintf("the server needs more than %d times as long %s", limit, why)
+	case large.command > max(limit*usual.command, floor):
+		return fmt.Sprintf("the command needs more than %d times as long %s", limit, why)
+	}
+	return ""
+}
