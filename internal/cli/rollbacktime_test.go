@@ -67,16 +67,26 @@ func TestRollbackToTime(t *testing.T) {
 	w.run("config rollback --namespace prdo --to "+good, 1, "there is no namespace prdo")
 	w.run("config rollback --namespace empty --to "+good, exitOK, "nothing to change")
 	w.run("config rollback", 2, "--to TIME")
-	if got := w.run("config rollback --to 400d --dry-run --json", 3).stdout; !strings.Contains(got, `"horizon"`) {
-		t.Errorf("a time before the history's age has no horizon: %s", got)
+	if got := w.run("config rollback --to 400d --dry-run --json", 3).stdout; strings.Contains(got, `"horizon"`) {
+		t.Errorf("a history with all deletions has a horizon: %s", got)
 	}
 }
 
 func TestRollbackBeyondTheHistoryOfDeletionsIsUnknown(t *testing.T) {
 	t.Parallel()
-	w := newWorkplace(t, func(c *server.Config) { c.Configs.HistoryAge = time.Millisecond })
+	w := newWorkplace(t, func(c *server.Config) { c.Configs.HistoryAge, c.Configs.HistorySize = time.Millisecond, 5000 })
+	w.run("config rollback --to 400d", exitOK, "nothing to change")
 	w.pipe("a: 1", "config publish o.yaml", exitOK)
+	w.pipe("a: 1", "config publish expired.yaml", exitOK)
 	good := moment(t)
+	w.run("config delete expired.yaml", exitOK)
+	moment(t)
+	for _, letter := range []string{"x", "y"} { // a full history is pruned at once
+		w.pipe(strings.Repeat(letter, 6000), "config publish -n public large.txt", exitOK)
+	}
+	waittest.Until(t, "the deletion expires", func() bool {
+		return run(t, Process{Environ: w.environ}, w.words("config history expired.yaml")...).code != exitOK
+	})
 	w.pipe("a: 2", "config publish o.yaml", exitOK)
 	w.run("config rollback --to "+good, exitFailed, "updated o.yaml", "unknown: ", "may be incomplete")
 	w.wantContent("o.yaml", "a: 1")
@@ -137,7 +147,6 @@ func TestRollbackAsksBeforeItDeletesWhatIsInUse(t *testing.T) {
 func TestTimesWithoutAZone(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t)
-	day := time.Now().AddDate(0, 0, -3).Format(time.DateOnly) // within the history of deletions
 	for _, c := range []struct {
 		line string
 		code int
@@ -145,8 +154,8 @@ func TestTimesWithoutAZone(t *testing.T) {
 	}{
 		{"config rollback --to 2024-01-02T10:00", exitUsage, "use 2024-01-02T10:00:00-05:00 for local time, or 2024-01-02T10:00:00Z for UTC"},
 		{"config rollback --to 2024-01-02", exitUsage, "has no time zone"},
-		{"config rollback -n public --dry-run --to " + day, exitOK, "read as UTC (" + day + "T00:00:00Z)"},
-		{"config rollback -n public --to " + day + "T10:00:00-05:00", exitOK, ""},
+		{"config rollback -n public --dry-run --to 2024-01-02", exitOK, "read as UTC (2024-01-02T00:00:00Z)"},
+		{"config rollback -n public --to 2024-01-02T10:00:00-05:00", exitOK, ""},
 		{"history --since 2024-01-02T10:00", exitOK, "read as UTC (2024-01-02T10:00:00Z)"},
 		{"history --since 2024-01-02T10:00:00Z", exitOK, ""},
 		{"history --since 10m", exitOK, ""},

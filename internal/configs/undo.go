@@ -133,11 +133,11 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 	return undo, err
 }
 
-// horizonOf returns the [Undo.Horizon] of a request. A deleted key leaves no trace when it expires, or when a full history drops it.
+// horizonOf returns the [Undo.Horizon] of a request. Nothing says which deleted keys have expired or were dropped by a full history, or when.
 func (s *Store) horizonOf(r UndoRequest, now time.Time) time.Time {
 	horizon := max(now.Add(-s.cfg.HistoryAge).UnixMilli(), s.catalog.LostRollbacks().At)
 	only := s.catalog.Get(catalog.Key{Namespace: r.Namespace, Group: r.Group, DataID: r.DataID})
-	if since := r.Since.UnixMilli(); since >= horizon || only != nil && only.Versions[0].StoredAt() <= since {
+	if since := r.Since.UnixMilli(); since >= horizon || only != nil && only.Versions[0].StoredAt() <= since || s.catalog.HasAllKeys() {
 		return time.Time{}
 	}
 	return time.UnixMilli(horizon)

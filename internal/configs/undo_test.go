@@ -22,9 +22,9 @@ func (o onlyKey) MayWrite(k catalog.Key) bool { return o.MayRead(k) }
 func TestUndoKnowsNoDeletionsThatAFullHistoryHasDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := configs.DefaultConfig()
-		cfg.HistorySize = 1000
+		cfg.HistorySize = 1 // too small even for the deletion
 		store, _ := configstest.Start(t, cfg, configs.Options{})
-		configstest.Publish(t, store, key("a"), strings.Repeat("x", 2000))
+		configstest.Publish(t, store, key("a"), "x")
 		horizonSince := func(since time.Time) time.Time {
 			scope := configs.Scope{Namespace: key("a").Canonical().Namespace}
 			undo, err := store.PlanUndo(t.Context(), configs.UndoRequest{Scope: scope, Since: since, Permissions: onlyKey("")})
@@ -46,6 +46,46 @@ func TestUndoKnowsNoDeletionsThatAFullHistoryHasDropped(t *testing.T) {
 			t.Errorf("an undo to a later time has the horizon %v", got)
 		}
 	})
+}
+
+func TestUndoHasAHorizonOnlyAfterALoss(t *testing.T) {
+	// "a" publishes a new content, "a-" deletes, and "wait" lets the history expire.
+	for steps, isUnknown := range map[string]bool{
+		"":                       false,
+		"a b b-":                 false,
+		"a a- a wait":            false,
+		"a a a a a a b wait b b": false,
+		"a a- wait":              true,
+		"a a- wait a":            true,
+		"a a a a a b b- wait":    true,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cfg := configs.DefaultConfig()
+			cfg.HistoryAge = time.Hour
+			cfg.HistoryVersions = 2
+			store, _ := configstest.Start(t, cfg, configs.Options{})
+			since := time.Now()
+			time.Sleep(2 * cfg.HistoryAge)
+			for i, step := range strings.Fields(steps) {
+				name, deletes := strings.CutSuffix(step, "-")
+				switch {
+				case step == "wait":
+					time.Sleep(3 * cfg.HistoryAge)
+				case deletes:
+					if _, err := store.WriteOne(t.Context(), catalog.Change{Action: catalog.Delete, Key: key(name)}, catalog.Author{}); err != nil {
+						t.Fatal(err)
+					}
+				default:
+					configstest.Publish(t, store, key(name), strings.Repeat("x", i+1))
+				}
+			}
+			scope := configs.Scope{Namespace: key("a").Canonical().Namespace}
+			undo, err := store.PlanUndo(t.Context(), configs.UndoRequest{Scope: scope, Since: since, Permissions: onlyKey(""), Confirmed: true})
+			if err != nil || undo.Horizon.IsZero() == isUnknown {
+				t.Errorf("%q: got the horizon %v (%v), want one: %t", steps, undo.Horizon, err, isUnknown)
+			}
+		})
+	}
 }
 
 func TestUndoIsRefusedWhole(t *testing.T) {

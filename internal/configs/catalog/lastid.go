@@ -6,3 +6,25 @@ func (c *Catalog) LastID() int64 {
 	defer c.mu.RUnlock()
 	return c.lastID
 }
+
+// HasAllKeys reports whether every key that has ever existed still has a version. It is false if that is unknown.
+// IDs have no gaps, and a key counts its versions, also the pruned ones. So a key that has left the history shows as surplus IDs.
+func (c *Catalog) HasAllKeys() bool {
+	c.mu.RLock()
+	configs := c.unordered()
+	surplus := c.lastID
+	c.mu.RUnlock()
+	for _, config := range configs {
+		if config.Followed { // the primary site may have lost keys before the first copy
+			return false
+		}
+		surplus -= config.last
+		for i, v := range config.Versions {
+			if i == 0 || v.ConfigID != config.Versions[i-1].ConfigID {
+				surplus--
+			}
+		}
+	}
+	const idsOfDeletedKey = 3 // its own, and those of two versions
+	return surplus >= 0 && surplus < idsOfDeletedKey
+}
