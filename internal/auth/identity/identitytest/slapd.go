@@ -46,6 +46,7 @@ type LDAP struct {
 const slapdConfig = `include ROOT/etc/ldap/schema/core.schema
 include ROOT/etc/ldap/schema/cosine.schema
 include ROOT/etc/ldap/schema/inetorgperson.schema
+include ROOT/etc/ldap/schema/nis.schema
 modulepath ROOT/usr/lib/ldap
 moduleload back_mdb
 TLSCertificateFile DIR/cert.pem
@@ -101,6 +102,21 @@ func entries() string {
 			attributes += "\ncn: required"
 		}
 		fmt.Fprintf(&b, "dn: %s,ou=groups,dc=example,dc=com\nobjectClass: groupOfNames\n%s\nmember: %s,dc=example,dc=com\n\n", group[0], attributes, group[1])
+	}
+	const twin = "uid=twin,dc=example,dc=com"
+	for _, entry := range []struct{ name, parent, rest string }{
+		{"person", "ou=groups", "groupOfNames\nmember: " + twin},
+		{"person", "ou=projects,ou=groups", "inetOrgPerson\nsn: person"},
+		{"computer", "ou=groups", "groupOfNames\nmember: " + twin},
+		{"computer", "ou=projects,ou=groups", "device"},
+		{"empty", "ou=groups", "posixGroup\ngidNumber: 1"},
+		{"empty", "ou=projects,ou=groups", "groupOfNames\nmember: " + twin},
+		{"vacant", "ou=groups", "organizationalRole"},
+		{"vacant", "ou=projects,ou=groups", "organizationalRole\nroleOccupant: " + twin},
+		{"occupied", "ou=groups", "organizationalRole\nroleOccupant: cn=double,dc=example,dc=com"},
+		{"occupied", "ou=projects,ou=groups", "groupOfNames\nmember: " + twin},
+	} {
+		fmt.Fprintf(&b, "dn: cn=%s,%s,dc=example,dc=com\ncn: %[1]s\nobjectClass: %[3]s\n\n", entry.name, entry.parent, entry.rest)
 	}
 	return b.String()
 }

@@ -274,7 +274,7 @@ func (d *Directory) describe(conn *goldap.Conn, entry *goldap.Entry, login strin
 	name := names[max(0, slices.IndexFunc(names, func(n string) bool { return strings.EqualFold(n, login) }))]
 	base := cmp.Or(d.cfg.GroupBase, d.cfg.Base)
 	found, err := conn.Search(&goldap.SearchRequest{
-		BaseDN: base, Scope: goldap.ScopeWholeSubtree, Filter: fill(d.cfg.GroupFilter, name, entry.DN), Attributes: []string{noAttributes},
+		BaseDN: base, Scope: goldap.ScopeWholeSubtree, Filter: fill(d.cfg.GroupFilter, name, entry.DN), Attributes: []string{"objectClass"},
 	})
 	if err != nil {
 		return auth.Person{}, fmt.Errorf("search for groups below %q: %w", base, err)
@@ -292,7 +292,7 @@ func (d *Directory) describe(conn *goldap.Conn, entry *goldap.Entry, login strin
 	var usable []string // the names that may grant roles
 	for i, group := range groups {
 		shown := nameOf(group)
-		other, err := d.namesake(conn, group, groups)
+		other, err := d.namesake(conn, group, found.Entries[i].GetEqualFoldAttributeValues("objectClass"), groups)
 		switch {
 		case err != nil:
 			return auth.Person{}, err

@@ -124,6 +124,22 @@ func TestGroupsWithOneNameShareNoRole(t *testing.T) {
 	}
 }
 
+func TestOnlyGroupsAreNamesakes(t *testing.T) {
+	t.Parallel()
+	cfg := identitytest.StartLDAP(t).Config
+	cfg.UserFilter = "(cn={user})"
+	cfg.Roles = []string{"person=person", "computer=computer", "empty=empty"}
+	own := cfg
+	own.GroupFilter = "(|(member={dn})(roleOccupant={dn}))"
+	own.Roles = append(own.Roles, "vacant=vacant", "occupied=occupied")
+	for _, cfg := range []ldap.Config{cfg, own} {
+		p, err := open(t, cfg).Verify(t.Context(), "twin", identitytest.Password)
+		if want := "[computer person]"; err != nil || fmt.Sprint(p.Roles) != want {
+			t.Errorf("%s: got the roles %v (%v), want %s", cfg.GroupFilter, p.Roles, err, want)
+		}
+	}
+}
+
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	server := identitytest.StartLDAP(t)
