@@ -55,7 +55,10 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool) domains {
 	d.siteState = sites.NewState(cfg.Sites, d.inForce.ofSites, copied)
 	d.inForce.Watch(d.siteState.SettingsChanged)
 	d.firstAdmin = &auth.FirstAdmin{}
-	accounts := auth.StateMachine{Directory: d.directory, Site: d.inForce.siteName, Changed: func(c auth.Change) {
+	site := func() auth.Site {
+		return auth.Site{Name: d.inForce.siteName(), Primary: d.siteState.Primary(), IsUnnamed: cfg.Sites.Name == "" && d.inForce.namedSite() == ""}
+	}
+	accounts := auth.StateMachine{Directory: d.directory, Site: site, Changed: func(c auth.Change) {
 		d.firstAdmin.Observe(c)
 		d.audit.AccountChanged(c)
 		d.siteState.DataChanged()

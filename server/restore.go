@@ -223,7 +223,7 @@ func (s *Server) noteRestore(c *components) {
 		s.logger.Warn("the backup has an address in maintenance", "why", note)
 	}
 	for _, note := range c.directory.TakeRestoreNotes() {
-		s.logger.Warn("the restore has not kept all credentials of the backup", "why", note)
+		s.logger.Warn("the restore has changed credentials of the backup", "why", note)
 	}
 	note := c.siteState.RestoreNote()
 	if note != "" {

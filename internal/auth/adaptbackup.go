@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -38,15 +39,25 @@ func (m StateMachine) AdaptBackup(section io.Reader) func(io.Writer) error {
 
 // keepKeysOfSite gives the backup of another site the signing keys own, or a new one if there are none. With shared keys,
 // each site would accept the sessions of the other, without learning of their logouts.
-func (doc *document) keepKeysOfSite(site string, own []SigningKey) (notes []string) {
-	if doc.Site == "" || doc.Site == site {
+//
+// A server without a name most likely replaces the backup's site, and its operator has forgotten the name. Running clients must
+// stay logged in, so the backup's newest key stays valid, but signs nothing. The primary of the backup's site is no replacement.
+func (doc *document) keepKeysOfSite(site Site, own []SigningKey) (notes []string) {
+	if doc.Site == "" || doc.Site == site.Name {
 		return nil
 	}
-	doc.Signing = own
 	if len(own) == 0 {
-		doc.Signing = []SigningKey{NewSigningKey(time.Now())}
+		own = []SigningKey{NewSigningKey(time.Now())}
 	}
-	return []string{fmt.Sprintf("the backup is from the site %q, and this site is %q, so its signing keys and sessions were not restored", doc.Site, site)}
+	theirs := doc.Signing
+	doc.Signing = own
+	if !site.IsUnnamed || doc.Primary == site.Name || len(theirs) == 0 {
+		return []string{fmt.Sprintf("the backup is from the site %q, and this site is %q, so its signing keys and sessions were not restored", doc.Site, site.Name)}
+	}
+	doc.Signing = slices.CompactFunc([]SigningKey{theirs[len(theirs)-1], own[len(own)-1]}, func(a, b SigningKey) bool { return a.ID == b.ID })
+	return []string{fmt.Sprintf("the backup is from the site %q, and this server has no --site. "+
+		"It has its own signing key, and also accepts that site's sessions. "+
+		"If it replaces that site, restart it with that name in --site; otherwise run `rollcall keys rotate`", doc.Site)}
 }
 
 // PauseChanges waits for the running changes of the accounts, and delays further ones until resume is called. A restore

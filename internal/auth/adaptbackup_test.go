@@ -125,7 +125,7 @@ func TestRevocationDuringARestoreWaitsForIt(t *testing.T) {
 
 func TestOnlyABackupNamesItsSite(t *testing.T) {
 	r := newRig(t)
-	m := StateMachine{Directory: r.dir, Site: func() string { return "east" }}
+	m := StateMachine{Directory: r.dir, Site: func() Site { return Site{Name: "east"} }}
 	var backup, compared strings.Builder
 	wantOK(t, "write", errors.Join(m.Backup()(&backup), m.Comparable()(&compared)))
 	if want := snapshot(t, r.dir); compared.String() != want || !strings.Contains(backup.String(), `"site":"east"`) {

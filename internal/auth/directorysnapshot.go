@@ -20,8 +20,9 @@ type document struct {
 	Signing      []SigningKey      `json:"signing,omitempty"`
 	Revoked      []string          `json:"revoked,omitempty"`
 	Logouts      logouts           `json:"logouts,omitempty"`
-	// Site is set only in a backup. It names the site that has made it.
-	Site string `json:"site,omitempty"`
+	// Site and Primary are set only in a backup. They name the site that has made it, and the one that it followed.
+	Site    string `json:"site,omitempty"`
+	Primary string `json:"primary,omitempty"`
 }
 
 func (doc *document) write(w io.Writer) error { return json.NewEncoder(w).Encode(doc) }

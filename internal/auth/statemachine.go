@@ -11,8 +11,15 @@ type StateMachine struct {
 	Directory *Directory
 	// Changed is called after each change that took effect. It must not block.
 	Changed func(Change)
-	// Site, if set, returns the name of this site. It must not block.
-	Site func() string
+	// Site, if set, describes this site. It must not block.
+	Site func() Site
+}
+
+// Site has the facts that decide whether the signing keys of a backup belong to this site.
+type Site struct {
+	// Name is the default name if IsUnnamed is true. Primary names the site that this one follows, or is empty.
+	Name, Primary string
+	IsUnnamed     bool
 }
 
 // Apply applies one encoded [Change]. For a new permission of [AnonymousRole], the value is true unless a wildcard had allowed it before.
@@ -48,16 +55,18 @@ func (m StateMachine) Backup() func(io.Writer) error {
 		return nil
 	}
 	doc := m.Directory.document()
-	doc.Site = m.site()
+	site := m.site()
+	doc.Site = site.Name
+	doc.Primary = site.Primary
 	return doc.write
 }
 
 // Comparable is Snapshot, because members may differ in the name of the site.
 func (m StateMachine) Comparable() func(io.Writer) error { return m.Snapshot() }
 
-func (m StateMachine) site() string {
+func (m StateMachine) site() Site {
 	if m.Site == nil {
-		return ""
+		return Site{}
 	}
 	return m.Site()
 }

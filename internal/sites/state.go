@@ -83,6 +83,15 @@ func (s *State) PrimaryOf(config *catalog.Config) (site, url string, copied bool
 	return cmp.Or(r.Primary, r.URL), r.URL, true
 }
 
+// Primary returns the name of the site that this one follows, or "". It does not block.
+func (s *State) Primary() string {
+	r := s.record.Load()
+	if r.Role != follower {
+		return ""
+	}
+	return r.Primary
+}
+
 // DataChanged wakes the followers that wait. Call it after a change of the accounts. It does not block.
 func (s *State) DataChanged() { s.dataChanged.wake() }
 
