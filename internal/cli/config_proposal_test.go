@@ -91,3 +91,16 @@ func TestCopyTakesOnlyTheReviewedProposal(t *testing.T) {
 	alice.run("config set-key -n review o.yaml ttl=90", exitOK)
 	bob.run(accept, exitOK, "updated")
 }
+
+func TestDryRunPrintsTheCommandWithItsFlags(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	before := moment(t)
+	w.pipe("a: 1", "config publish o.yaml", exitOK)
+	w.run("config copy o.yaml p.yaml --dry-run -m it's --force -w --observe 1s --skip-sites=false", exitDiffers,
+		`config copy --force --message 'it'\''s' --observe 1s --wait --if-version 1 o.yaml prod/DEFAULT_GROUP/p.yaml`)
+	w.run("config copy o.yaml p.yaml --dry-run", exitDiffers, "config copy --if-version 1 o.yaml")
+	w.run("config rollback --dry-run -m why --wait --to "+before, exitDiffers, "config rollback --message why --wait --yes --to 20")
+	w.run("config rollback -m why --to "+before, exitFailed, "config rollback --message why --yes --to 20")
+	w.run("config rollback -m why --yes --to "+before, exitOK, "to undo this: rollcall config rollback --to 20")
+}

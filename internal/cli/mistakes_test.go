@@ -118,6 +118,7 @@ func TestEmptyTargetsAreRefused(t *testing.T) {
 		w.with("ROLLCALL_NAMESPACE=").run(line, exitOK)
 	}
 	w.run("config get a.yaml", exitFailed)
+	w.run("config copy -n public a.yaml b.yaml --to-namespace=", exitUsage, "--to-namespace is empty")
 }
 
 func TestPipesSayWhatTheyLeaveOut(t *testing.T) {

@@ -33,7 +33,7 @@ func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string,
 			return err
 		}
 		if plan.Danger != "" {
-			if err := s.confirmRollback(&plan, names); err != nil {
+			if err := s.confirmRollback(f, &plan, names); err != nil {
 				return err
 			}
 			confirmed = true
@@ -58,7 +58,7 @@ func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string,
 			return err
 		}
 	}
-	defer s.noteNextStep(done, names)
+	defer s.noteNextStep(f, done, names)
 	defer s.noteReturningStep(done, names)
 	if err := s.conclude(ctx, f, result, &result.delivery, s.formatRollback(done), done.Outcomes); err != nil {
 		return err
@@ -82,12 +82,12 @@ func (s *session) sendRollback(ctx context.Context, query url.Values) (done opsv
 }
 
 // confirmRollback shows a dangerous plan, and returns an error unless the user at the terminal accepts it.
-func (s *session) confirmRollback(plan *opsv1.ConfigRollback, names []string) error {
+func (s *session) confirmRollback(f *changeFlags, plan *opsv1.ConfigRollback, names []string) error {
 	fmt.Fprint(s.Notes, s.formatRollback(plan))
 	s.noteReturningStep(plan, names)
 	danger := table.Printable(plan.Danger)
 	if !s.inputIsTerminal() {
-		return fmt.Errorf("nothing was changed, because %s; to continue anyway, run `%s`", danger, s.rollbackHint(plan.To, names, "--yes"))
+		return fmt.Errorf("nothing was changed, because %s; to continue anyway, run `%s`", danger, s.rollbackHint(plan.To, names, f.given, "--yes"))
 	}
 	s.note("warning: %s", danger)
 	answer, err := s.process.Ask("Type yes to continue: ")
@@ -134,27 +134,27 @@ func (s *session) formatRollback(done *opsv1.ConfigRollback) string {
 func (s *session) noteReturningStep(done *opsv1.ConfigRollback, names []string) {
 	if done.Earlier != 0 {
 		s.note("note: that time lies within a rollout, so a part of the clients gets the content of its step; to go back to before the rollout: %s",
-			s.rollbackHint(done.Earlier, names))
+			s.rollbackHint(done.Earlier, names, nil))
 	}
 }
 
 // noteNextStep shows the command that makes the changes of a dry run, or that undoes those of a rollback.
-func (s *session) noteNextStep(done *opsv1.ConfigRollback, names []string) {
+func (s *session) noteNextStep(f *changeFlags, done *opsv1.ConfigRollback, names []string) {
 	switch {
 	case len(done.Outcomes) == 0:
 	case done.DryRun && done.Danger != "":
 		s.note("warning: %s", done.Danger)
-		s.note("to make these changes: %s", s.rollbackHint(done.To, names, "--yes"))
+		s.note("to make these changes: %s", s.rollbackHint(done.To, names, f.given, "--yes"))
 	case done.DryRun:
-		s.note("to make these changes: %s", s.rollbackHint(done.To, names))
+		s.note("to make these changes: %s", s.rollbackHint(done.To, names, f.given))
 	default:
-		s.note("to undo this: %s", s.rollbackHint(done.Before, names))
+		s.note("to undo this: %s", s.rollbackHint(done.Before, names, nil))
 	}
 }
 
 // rollbackHint returns a command line. It has a fixed time, because an age would mean another one by then.
-func (s *session) rollbackHint(to int64, names []string, flags ...string) string {
-	flags = append(flags, "--to", s.Time(to))
+func (s *session) rollbackHint(to int64, names, given []string, more ...string) string {
+	flags := slices.Concat(given, more, []string{"--to", s.Time(to)})
 	if s.group != "" {
 		flags = append(flags, "--group", s.group)
 	}
