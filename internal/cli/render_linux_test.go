@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -492,4 +494,48 @@ func TestRenderDoesNotFallBackToHTTP(t *testing.T) {
 		t.Errorf("with --once: %+v", got)
 	}
 	w.startProxy(1, `{{config "o.txt"}}`, "--via", "http").awaitLoaded("v1")
+}
+
+// closingConn calls closed when it is closed.
+type closingConn struct {
+	net.Conn
+	closed func()
+}
+
+func (c closingConn) Close() error {
+	c.closed()
+	return c.Conn.Close()
+}
+
+func TestRenderStaysWithGRPCAfterItsSecondAttempt(t *testing.T) {
+	skipSlowRender(t)
+	w := newRenderPlace(t)
+	// gRPC admits one connection when the first attempt has ended, and then none until it is mended. That attempt
+	// closes two HTTP connections: of a probe, and of its fallback.
+	var wasRefused, isMended atomic.Bool
+	var closed, later atomic.Int32
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		host, isGRPC := strings.CutSuffix(address, ":1")
+		if isGRPC && !isMended.Load() && (closed.Load() < 2 || later.Add(1) > 1) {
+			wasRefused.Store(true)
+			return nil, syscall.ECONNREFUSED
+		}
+		if isGRPC {
+			address = fmt.Sprint(host, ":", w.grpcPort())
+		}
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err != nil || !wasRefused.Load() {
+			return conn, err
+		}
+		return closingConn{conn, sync.OnceFunc(func() { closed.Add(1) })}, nil
+	}
+	p := startProcess(t, Process{Args: w.words("render --config o.txt @out"), Environ: w.environ, GRPCPort: 1, Dial: dial})
+	defer p.interrupt()
+	isWritten := func() bool { return strings.Contains(p.stderr.String(), "updated") }
+	waittest.Until(t, "the command has tried gRPC several times", func() bool { return later.Load() > 5 || isWritten() })
+	if isWritten() {
+		t.Fatal("the file was written over HTTP")
+	}
+	isMended.Store(true)
+	p.waitFor("updated")
 }
