@@ -79,6 +79,30 @@ func TestForgottenChoiceOfBackupCountsOnce(t *testing.T) {
 	}
 }
 
+func TestRestoreMayBeRepeatedUntilSomethingChanges(t *testing.T) {
+	t.Parallel()
+	cfg := aloneWithBackups(t)
+	publishAndBackUp(t, cfg, 1)
+	files, _ := filepath.Glob(filepath.Join(cfg.Backups.To, "*.backup"))
+	cfg.Restore = files[len(files)-1]
+	for round := range 2 {
+		cfg.DataDir = t.TempDir()
+		m, _ := startAlone(t, cfg)
+		waittest.Until(t, "the restored data has a backup", func() bool {
+			return read[opsv1.BackupStatus](m, 0, "/rollcall/v1/backups/status").Last != nil
+		})
+		changes := round == 1
+		if changes {
+			m.publishAndBackUp(0, "b", 2)
+		}
+		m.stops[0]()
+		_, err := startEmpty(t, cfg)
+		if (err != nil) != changes || changes && !strings.Contains(err.Error(), "was restored before") {
+			t.Fatalf("got %v, want a refusal: %t", err, changes)
+		}
+	}
+}
+
 // The line that began with the restore may no longer be the one to keep.
 func TestRefusedRestoreAdvisesNoReplacedLine(t *testing.T) {
 	t.Parallel()

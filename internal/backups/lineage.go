@@ -102,6 +102,7 @@ func (lines lineage) describe(l listing, line string) start.Backup {
 		b = l.factsOf(e, m)
 		b.Damaged = !isSound
 		b.Unnoted = b.Unnoted && isSound
+		b.AsRestored = m.Digest != "" && m.Digest == m.RestoredFrom.Digest && len(lines.successors[line]) == 0
 	}
 	b.Superseded = lines.isSuperseded(line)
 	return b

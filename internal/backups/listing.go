@@ -141,6 +141,8 @@ type Origin struct {
 	Time    time.Time `json:"time"`
 	// Made is when the backup was made. It is zero if an earlier version has restored it.
 	Made time.Time `json:"made,omitzero"`
+	// Digest identifies the state right after the restore. It is empty if an earlier version has restored it.
+	Digest string `json:"digest,omitempty"`
 	// Encrypted is true if the backup was encrypted.
 	Encrypted bool `json:"encrypted,omitempty"`
 }

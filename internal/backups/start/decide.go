@@ -152,11 +152,11 @@ func withoutData(backups Survey, settings Settings) Step {
 	return Step{Action: Restore, Backups: own}
 }
 
-// Repeats reports whether this site has restored the backup that was made at a time before, and has written backups
-// since. It returns the newest of them. A setting that was forgotten would lose their changes.
+// Repeats reports whether this site has restored the backup that was made at a time before, and has backed up changes
+// since. It returns the newest such backup. A setting that was forgotten would lose these changes.
 func Repeats(made time.Time, backups Survey, settings Settings) (Backup, bool) {
 	later := filter(backups.Newest, func(b Backup) bool {
-		return b.Origin.Equal(made) && !b.isOfOtherSite(settings) && !slices.Contains(settings.StartEmpty, b.Line)
+		return b.Origin.Equal(made) && !b.AsRestored && !b.isOfOtherSite(settings) && !slices.Contains(settings.StartEmpty, b.Line)
 	})
 	if len(later) == 0 {
 		return Backup{}, false

@@ -36,6 +36,8 @@ type Backup struct {
 	Continues string `json:"continues,omitempty"`
 	// Origin is when the backup was made with whose restore this line began.
 	Origin time.Time `json:"-"`
+	// AsRestored is true if nothing was changed between that restore and the backup, and no line continues this one.
+	AsRestored bool `json:"-"`
 	// Superseded is true if another line continues or replaces this one.
 	Superseded bool `json:"superseded,omitempty"`
 	// Clustered is true if a member of a cluster wrote the backup.

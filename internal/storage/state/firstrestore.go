@@ -28,6 +28,8 @@ type FirstRestore struct {
 	Time    time.Time `json:"time"`
 	// Made is when the backup was made.
 	Made time.Time `json:"made,omitzero"`
+	// Digest is the [Log.Digest] right after the restore.
+	Digest string `json:"digest,omitempty"`
 	// Encrypted is true if the backup was encrypted.
 	Encrypted bool `json:"encrypted,omitempty"`
 }
@@ -91,9 +93,11 @@ func (l *Log) RestoreAtStart(backup io.Reader, storedAs string, encrypted bool) 
 	if err != nil {
 		return err
 	}
-	err = datadir.WriteFile(l.cfg.Dir.Path(restoringFile), func(w io.Writer) error {
-		return json.NewEncoder(w).Encode(FirstRestore{Cluster: cmp.Or(storedAs, info.Cluster), Time: time.Now().UTC(), Made: info.Time, Encrypted: encrypted})
-	})
+	first := FirstRestore{Cluster: cmp.Or(storedAs, info.Cluster), Time: time.Now().UTC(), Made: info.Time, Encrypted: encrypted}
+	first.Digest, err = l.Digest()
+	if err == nil {
+		err = datadir.WriteFile(l.cfg.Dir.Path(restoringFile), func(w io.Writer) error { return json.NewEncoder(w).Encode(first) })
+	}
 	if err == nil {
 		err = l.markRestored()
 	}
