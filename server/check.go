@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/auth/identity/ldap"
@@ -31,10 +32,11 @@ func Check(cfg Config) (string, error) {
 	if err := errors.Join(filesErr, dirErr, cfg.checkMemberDir()); err != nil {
 		return "", err
 	}
-	if err := cfg.checkStoredAuthChoice(); err != nil {
+	authWarnings, err := cfg.checkStoredAuthChoice()
+	if err != nil {
 		return "", err
 	}
-	for _, warning := range append(warnings, cfg.Audit.Warnings(filepath.Join(cfg.DataDir, auditDir))...) {
+	for _, warning := range slices.Concat(authWarnings, warnings, cfg.Audit.Warnings(filepath.Join(cfg.DataDir, auditDir))) {
 		description += "\nwarning: " + warning
 	}
 	return description, nil

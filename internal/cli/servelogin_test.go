@@ -48,6 +48,20 @@ func TestOnlyAuthOffRemovesTheLoginOfAServerWithUsers(t *testing.T) {
 	}
 }
 
+func TestCheckSaysThatLoopbackNeedsALogin(t *testing.T) {
+	t.Parallel()
+	earlier := servertest.New(t, withLogin)
+	earlier.Stop(t)
+	for flag, warns := range map[string]bool{
+		"--listen=127.0.0.1:0": true, "--listen=0.0.0.0:0": false, "--auth=on": false, "--auth=off": false, "--data-dir=" + t.TempDir(): false,
+	} {
+		got := run(t, Process{}, "serve", "--check", "--data-dir", earlier.DataDir(), flag)
+		if got.code != exitOK || strings.Contains(got.stdout, "\nwarning: auth is not set") != warns {
+			t.Errorf("%s: got %+v, want a warning: %t", flag, got, warns)
+		}
+	}
+}
+
 func TestServeNeedsAuthForDataWithoutUsers(t *testing.T) {
 	t.Parallel()
 	open := servertest.New(t)
