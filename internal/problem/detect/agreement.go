@@ -108,12 +108,18 @@ func (l *List) date(reported []problem.Problem) {
 	if len(reported) == 0 {
 		return
 	}
-	since := make(map[string]time.Time, len(l.Problems))
+	since := make(map[problemID]time.Time, len(reported))
+	for i := range reported {
+		since[identify(&reported[i])] = time.Time{}
+	}
 	for i := range l.Problems {
-		since[l.Problems[i].ID()] = l.Problems[i].Since
+		id := identify(&l.Problems[i])
+		if _, isReported := since[id]; isReported {
+			since[id] = l.Problems[i].Since
+		}
 	}
 	for i := range reported {
-		reported[i].Since = since[reported[i].ID()]
+		reported[i].Since = since[identify(&reported[i])]
 	}
 }
 

@@ -59,7 +59,7 @@ func (m *Monitor) keepNamingCallers(ctx context.Context) {
 
 // incidentsByService includes notes, because a note that becomes a problem is sent at once.
 func (l *List) incidentsByService() map[registry.ServiceKey]string {
-	incidents := make(map[registry.ServiceKey]string, len(l.byService))
+	incidents := make(map[registry.ServiceKey]string, len(l.Problems))
 	for i := range l.Problems {
 		if p := &l.Problems[i]; p.Service != nil && p.Incident != "" {
 			incidents[registry.ServiceKey(*p.Service)] = p.Incident

@@ -3,7 +3,8 @@ package detect
 import (
 	"cmp"
 	"slices"
-	"sort"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -23,11 +24,22 @@ type List struct {
 	// Ends says why the problems of services and versions have ended lately, by their IDs. It also has the resolved problems of the server.
 	Ends map[string]problem.End
 
+	index     sync.Once // builds byService; most lists are replaced before anybody needs it
 	byService map[registry.ServiceKey]*problem.Problem
 }
 
 // OfService returns the most severe problem of a service, or nil. It leaves out notes.
-func (l *List) OfService(key registry.ServiceKey) *problem.Problem { return l.byService[key] }
+func (l *List) OfService(key registry.ServiceKey) *problem.Problem {
+	l.index.Do(func() {
+		l.byService = make(map[registry.ServiceKey]*problem.Problem, len(l.Problems))
+		for i := range slices.Backward(l.Problems) {
+			if p := &l.Problems[i]; p.IsOfService() {
+				l.byService[registry.ServiceKey(*p.Service)] = p
+			}
+		}
+	})
+	return l.byService[key]
+}
 
 // newList returns a list with the first problem of each ID. Problems that were open before keep their
 // times. The list overwrites the slice all, to save memory: a lost network can open a problem for every
@@ -37,10 +49,7 @@ func (m *Monitor) newList(all []problem.Problem, now int64) *List {
 	for i := range m.list.Problems {
 		before[identify(&m.list.Problems[i])] = &m.list.Problems[i]
 	}
-	list := &List{
-		Problems: all[:0], Unanswered: m.unanswered(), Settled: now-m.startedAt >= m.cfg.ReconnectTime.Milliseconds(),
-		byService: make(map[registry.ServiceKey]*problem.Problem, len(m.list.byService)),
-	}
+	list := &List{Problems: all[:0], Unanswered: m.unanswered(), Settled: now-m.startedAt >= m.cfg.ReconnectTime.Milliseconds()}
 	var opened []problem.Problem
 	for i := range all {
 		p := &all[i]
@@ -66,12 +75,7 @@ func (m *Monitor) newList(all []problem.Problem, now int64) *List {
 		m.complete(p)
 		list.Problems = append(list.Problems, *p)
 	}
-	sort.Sort(byUrgency(list.Problems))
-	for i := range slices.Backward(list.Problems) {
-		if p := &list.Problems[i]; p.IsOfService() {
-			list.byService[registry.ServiceKey(*p.Service)] = p
-		}
-	}
+	sortByUrgency(list.Problems)
 	list.date(m.shared)
 	m.logChanges(opened, before)
 	return list
@@ -82,18 +86,35 @@ type problemID struct{ kind, subject string }
 
 func identify(p *problem.Problem) problemID { return problemID{p.Kind, p.Subject} }
 
-// byUrgency has the order of [List.Problems]. Unlike [slices.SortFunc], it copies no problems to compare them.
-type byUrgency []problem.Problem
-
-func (s byUrgency) Len() int      { return len(s) }
-func (s byUrgency) Swap(i, j int) { s[i], s[j] = s[j], s[i] }
-
-func (s byUrgency) Less(i, j int) bool {
-	a, b := &s[i], &s[j]
-	if order := cmp.Or(cmp.Compare(rank(a), rank(b)), b.Since.Compare(a.Since)); order != 0 {
-		return order < 0
+// sortByUrgency establishes the order of [List.Problems]. Problems are large, so it sorts their indexes, and then moves each problem once.
+func sortByUrgency(problems []problem.Problem) {
+	type key struct {
+		rank  int
+		since time.Time
+		from  int
 	}
-	return a.Subject < b.Subject || a.Subject == b.Subject && a.Kind < b.Kind
+	keys := make([]key, len(problems))
+	for i := range problems {
+		keys[i] = key{rank(&problems[i]), problems[i].Since, i}
+	}
+	slices.SortFunc(keys, func(a, b key) int {
+		if order := cmp.Or(cmp.Compare(a.rank, b.rank), b.since.Compare(a.since)); order != 0 {
+			return order
+		}
+		p, q := &problems[a.from], &problems[b.from]
+		return cmp.Or(strings.Compare(p.Subject, q.Subject), strings.Compare(p.Kind, q.Kind))
+	})
+	for start := range keys {
+		first := problems[start]
+		to := start
+		for from := keys[to].from; from != start; from = keys[to].from { // follow one cycle of the permutation
+			problems[to] = problems[from]
+			keys[to].from = to
+			to = from
+		}
+		problems[to] = first
+		keys[to].from = to
+	}
 }
 
 // complete sets the callers and the silence of a problem, and of its form for users who may not read its

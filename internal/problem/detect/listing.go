@@ -50,26 +50,26 @@ func (u unlisted) add(key registry.ServiceKey, severity problem.Severity) {
 // allotPlaces returns how many entries of each incident get a place in the list. Critical incidents come
 // first. Within one severity the namespaces take turns, and each incident gets one place before any
 // gets two.
-func allotPlaces(incidents []*judge.Incident) map[*judge.Incident]int {
-	places := make(map[*judge.Incident]int, len(incidents))
+func allotPlaces(incidents []*judge.Incident) []int {
+	places := make([]int, len(incidents))
+	turn := make([]int, len(incidents))
 	free := maxListed
 	for _, severity := range []problem.Severity{problem.Critical, problem.Warning} {
-		var queue []*judge.Incident
-		turn := map[*judge.Incident]int{}
+		var queue []int // indexes of incidents
 		length := map[string]int{}
-		for _, in := range incidents {
+		for i, in := range incidents {
 			if in.Severity == severity {
-				queue = append(queue, in)
-				turn[in] = length[in.App.Namespace]
+				queue = append(queue, i)
+				turn[i] = length[in.App.Namespace]
 				length[in.App.Namespace]++
 			}
 		}
-		slices.SortStableFunc(queue, func(a, b *judge.Incident) int { return cmp.Compare(turn[a], turn[b]) })
+		slices.SortStableFunc(queue, func(a, b int) int { return cmp.Compare(turn[a], turn[b]) })
 		queue = queue[:min(len(queue), free)]
 		free -= len(queue)
-		for _, in := range queue {
-			more := min(len(in.Entries)-1, free)
-			places[in] = 1 + more
+		for _, i := range queue {
+			more := min(len(incidents[i].Entries)-1, free)
+			places[i] = 1 + more
 			free -= more
 		}
 	}
@@ -80,14 +80,15 @@ func allotPlaces(incidents []*judge.Incident) map[*judge.Incident]int {
 func (m *Monitor) describe(r *judge.Result) []problem.Problem {
 	list := make([]problem.Problem, 0, len(m.list.Problems)) // an outage has thousands, in every round
 	m.wordings.beginRound()
+	defer m.wordings.endRound()
 	places := allotPlaces(r.Incidents)
 	leftOut := unlisted{}
-	for _, in := range r.Incidents {
-		for _, e := range in.Entries[places[in]:] {
+	for i, in := range r.Incidents {
+		for _, e := range in.Entries[places[i]:] {
 			leftOut.add(serviceKey(in.App, e.Service), e.Severity)
 		}
-		if places[in] > 0 {
-			list = m.appendIncident(list, in, in.Entries[:places[in]])
+		if places[i] > 0 {
+			list = m.appendIncident(list, in, in.Entries[:places[i]])
 		}
 	}
 	for _, alarm := range r.Alarms {

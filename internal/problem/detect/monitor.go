@@ -317,6 +317,9 @@ func (m *Monitor) ends(ends []judge.End) map[string]problem.End {
 // application, which usually follows.
 func (m *Monitor) delayedExpiries(incidents []*judge.Incident) []problem.Problem {
 	held := m.cfg.Registry.HeldServices()
+	if len(held) == 0 {
+		return nil
+	}
 	refused := m.refusedEntries(incidents)
 	list := make([]problem.Problem, 0, len(held))
 	for _, key := range held {

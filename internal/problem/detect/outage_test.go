@@ -2,10 +2,16 @@ package detect
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/problem/judge"
 )
 
 // newOutage returns a fleet whose applications have each lost all their ten processes, and all have a problem.
@@ -54,6 +60,41 @@ func TestUnchangedProblemsAreNotWordedAgain(t *testing.T) {
 	after := f.monitor.List().Problems[0]
 	if after.Summary != before.Summary || after.Cause != before.Cause || after.DownTime <= before.DownTime {
 		t.Errorf("got %+v, want the texts of %+v and a longer down time", after, before)
+	}
+}
+
+func TestSortByUrgency(t *testing.T) {
+	var want []problem.Problem
+	for _, severity := range []problem.Severity{problem.Critical, problem.Warning, problem.Note} {
+		for age := range int64(3) {
+			for _, id := range []problemID{{"a", "x"}, {"b", "x"}, {"a", "y"}} {
+				want = append(want, problem.Problem{Severity: severity, Since: time.UnixMilli(-age), Kind: id.kind, Subject: id.subject})
+			}
+		}
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	for n := range len(want) + 1 {
+		got := slices.Clone(want[:n])
+		random.Shuffle(n, reflect.Swapper(got))
+		sortByUrgency(got)
+		if !reflect.DeepEqual(got, want[:n]) {
+			t.Fatalf("got %+v, want %+v", got, want[:n])
+		}
+	}
+}
+
+func TestUnusedWordingsAreForgotten(t *testing.T) {
+	var ws wordings
+	entries := []*judge.Entry{{}, {}, {}}
+	for n := len(entries); n >= 0; n-- {
+		ws.beginRound()
+		for _, e := range slices.Repeat(entries[:n], 2) {
+			ws.get(e, &entryFacts{})
+		}
+		ws.endRound()
+		if len(ws.byEntry) != n {
+			t.Errorf("%d wordings are kept, want %d", len(ws.byEntry), n)
+		}
 	}
 }
 

@@ -1,6 +1,8 @@
 package detect
 
 import (
+	"maps"
+
 	"github.com/rollcall-registry/rollcall/internal/naming/application"
 	"github.com/rollcall-registry/rollcall/internal/problem"
 	"github.com/rollcall-registry/rollcall/internal/problem/judge"
@@ -9,6 +11,7 @@ import (
 // wording has the texts of an entry that do not change with time. An outage has thousands of entries in every round, so
 // a wording is kept for as long as its entry is listed with the same facts.
 type wording struct {
+	round   uint64 // the last one that has used it
 	facts   entryFacts
 	subject problem.Text
 	problem problem.Problem
@@ -25,15 +28,43 @@ type entryFacts struct {
 	maintenance problem.Text
 }
 
-// wordings has the wordings of this round and of the one before it.
+// wordings has the wordings of the listed entries.
 type wordings struct {
-	current, former map[*judge.Entry]*wording
+	byEntry map[*judge.Entry]*wording
+	round   uint64
+	used    int // the number of wordings that this round has used
 }
 
-// beginRound forgets the wordings that the last round has not used.
-func (w *wordings) beginRound() {
-	w.former = w.current
-	w.current = make(map[*judge.Entry]*wording, len(w.former))
+func (ws *wordings) beginRound() {
+	ws.round++
+	ws.used = 0
+}
+
+// get returns the wording of an entry with the given facts.
+func (ws *wordings) get(e *judge.Entry, facts *entryFacts) *wording {
+	w := ws.byEntry[e]
+	if w == nil || w.round != ws.round {
+		ws.used++
+	}
+	if w == nil || w.facts != *facts {
+		w = newWording(*facts)
+		if ws.byEntry == nil {
+			ws.byEntry = map[*judge.Entry]*wording{}
+		}
+		ws.byEntry[e] = w
+	}
+	w.round = ws.round
+	return w
+}
+
+// endRound forgets the wordings that the round has not used.
+func (ws *wordings) endRound() {
+	switch {
+	case ws.used == 0:
+		ws.byEntry = nil // a map does not shrink
+	case ws.used < len(ws.byEntry):
+		maps.DeleteFunc(ws.byEntry, func(_ *judge.Entry, w *wording) bool { return w.round != ws.round })
+	}
 }
 
 // wordingOf returns the wording of an entry, which must not be changed.
@@ -44,12 +75,7 @@ func (m *Monitor) wordingOf(in *judge.Incident, e *judge.Entry) *wording {
 	if r := m.refusalOf(service, e.Last); r != nil {
 		facts.refused, facts.isRefused = *r, true
 	}
-	w := m.wordings.former[e]
-	if w == nil || w.facts != facts {
-		w = newWording(facts)
-	}
-	m.wordings.current[e] = w
-	return w
+	return m.wordings.get(e, &facts)
 }
 
 func newWording(f entryFacts) *wording {

@@ -62,6 +62,7 @@ func (j *Judge) sweep() {
 			j.forgetService(svc, problem.End{Reason: problem.Forgotten})
 		}
 	}
+	j.appsByAge = slices.DeleteFunc(j.appsByAge, func(a *app) bool { return a.isForgotten })
 	maps.DeleteFunc(j.unknown, func(_ registry.ServiceKey, asked int64) bool { return j.Now-asked > unknownRetention })
 	maps.DeleteFunc(j.answeredAt, func(_ string, at int64) bool { return j.Now-at > day })
 	j.suspicions = slices.DeleteFunc(j.suspicions, func(s Suspicion) bool { return j.Now-s.At > suspicionRetention })
@@ -167,4 +168,5 @@ func (j *Judge) forgetApp(a *app) {
 		j.unindex(inst)
 	}
 	delete(j.apps, a.Key)
+	a.isForgotten = true
 }

@@ -44,6 +44,8 @@ type app struct {
 
 	// needsRound is true if a round must look at the application.
 	needsRound bool
+	// isForgotten is true once it has left [Judge.apps].
+	isForgotten bool
 	// UsesDubbo is true if it has provided a service of Dubbo, or has listened to one of its rules.
 	UsesDubbo bool  `json:"dubbo,omitempty"`
 	up        int32 // the number of available instances

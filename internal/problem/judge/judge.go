@@ -30,6 +30,9 @@ type Judge struct {
 
 	apps     map[application.Key]*app
 	services map[registry.ServiceKey]*service
+	// appsByAge has the applications, oldest first, and forgotten ones until the next sweep. A round of a large outage
+	// mostly waits for memory, and this order is close to that of their objects in the heap.
+	appsByAge []*app
 	// unknown holds the services that have subscribers but have never had an instance outside networks in
 	// maintenance, with the time of the last demand.
 	unknown map[registry.ServiceKey]int64
@@ -132,8 +135,8 @@ func (j *Judge) Round(m Moment) Result {
 
 	r := Result{Alarms: slices.Collect(maps.Values(j.alarms))}
 	r.Unknown, r.KeptOut = j.unknownServices()
-	for _, a := range j.apps {
-		if !a.needsRound {
+	for _, a := range j.appsByAge {
+		if !a.needsRound || a.isForgotten {
 			continue
 		}
 		suspects := j.suspectsOf(a, evidence[a])
@@ -181,10 +184,15 @@ func (j *Judge) SetMarks(marks map[application.Key]int64) {
 		a := j.apps[key]
 		if a == nil {
 			a = &app{Key: key, LastGoodStart: j.Now}
-			j.apps[key] = a
+			j.addApp(a)
 		}
 		a.needsRound = a.needsRound || a.up == 0
 	}
+}
+
+func (j *Judge) addApp(a *app) {
+	j.apps[a.Key] = a
+	j.appsByAge = append(j.appsByAge, a)
 }
 
 func (j *Judge) isMarked(a *app) bool {

@@ -107,6 +107,10 @@ func (w *world) checkCounts(t *testing.T) {
 			}
 		}
 	}
+	judged := slices.DeleteFunc(slices.Clone(w.appsByAge), func(a *app) bool { return a.isForgotten })
+	if len(judged) != len(w.apps) || slices.ContainsFunc(judged, func(a *app) bool { return w.apps[a.Key] != a }) {
+		t.Fatalf("a round would look at %v, want %v", judged, w.apps)
+	}
 	departed := 0
 	for _, a := range w.apps {
 		up := 0
@@ -137,7 +141,7 @@ func (w *world) checkEmpty(t *testing.T) {
 	for _, b := range &w.hosts.buckets {
 		atHosts += len(b)
 	}
-	sizes := []int{len(w.apps), len(w.services), atHosts, len(w.clients), len(w.relays), w.departed, len(w.ends)}
+	sizes := []int{len(w.apps), len(w.appsByAge), len(w.services), atHosts, len(w.clients), len(w.relays), w.departed, len(w.ends)}
 	if slices.Max(sizes) != 0 {
 		t.Errorf("the judge remembers %v", sizes)
 	}

@@ -30,7 +30,7 @@ func (j *Judge) provide(key application.Key, svc *service, at int64) *providedSe
 		if key.Name != svc.Key.Name {
 			a.Key.Name = strings.Clone(key.Name) // it is part of the metadata
 		}
-		j.apps[a.Key] = a
+		j.addApp(a)
 	}
 	if p := a.provided(svc); p != nil {
 		return p

@@ -134,7 +134,7 @@ func (j *Judge) loadApp(a *app) bool {
 	if j.apps[a.Key] != nil || hasNil || !a.Incident.isValid() {
 		return false
 	}
-	j.apps[a.Key] = a
+	j.addApp(a)
 	a.needsRound = true
 	for _, p := range a.Provides {
 		p.app = a

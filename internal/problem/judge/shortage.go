@@ -99,7 +99,7 @@ func (s *size) isHalfLost() bool { return s.lost >= 2 && s.lost >= s.up }
 // updateShortage returns the size of an application, and ends a shortage that is over.
 func (j *Judge) updateShortage(a *app) (n size) {
 	s := a.Shortage
-	if s != nil || a.Incident != nil {
+	if a.up > 0 && (s != nil || a.Incident != nil) {
 		n.up = len(j.processes(a.Instances.where(func(inst *instance) bool { return inst.Up })))
 	}
 	if s == nil {

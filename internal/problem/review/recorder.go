@@ -70,6 +70,7 @@ type Recorder struct {
 	mu          sync.Mutex // guards the fields below; not held during I/O
 	isRunning   bool
 	tracks      map[string]*track // by key
+	looks       uint64            // counts the looks at the list
 	observedAt  int64
 	returnedAt  int64 // when the last absence ended
 	stillOpenAt int64 // of the last record of kindStillOpen
@@ -161,19 +162,20 @@ func (r *Recorder) observe() {
 	view := r.cfg.View()
 	now := r.cfg.Now()
 	r.noteAbsence(now)
-	listed := make(map[*track]bool, len(r.tracks))
+	r.looks++
 	for _, incident := range recordedIncidents(view.Open) {
 		t := r.trackOf(incident, &view, now)
 		t.update(incident, &view, now)
-		listed[t] = true
+		t.lastLook = r.looks
 	}
 	for key, t := range r.tracks {
-		if view.IsCutOff && !listed[t] && !t.isClosed && t.mayNeedLeader() { // nobody reports it now, which is no recovery
+		isListed := t.lastLook == r.looks
+		if view.IsCutOff && !isListed && !t.isClosed && t.mayNeedLeader() { // nobody reports it now, which is no recovery
 			t.doubt(now)
 			t.listedAt = 0
 		}
 		mayReturn := t.listedAt == 0 && (!view.Settled || now-t.doubtedAt < takeOverTime)
-		t.IsOpen = listed[t]
+		t.IsOpen = isListed
 		if !t.IsOpen && !t.isClosed && !mayReturn {
 			t.close(&view, now)
 		}

@@ -39,6 +39,7 @@ type track struct {
 	isClosed   bool
 	recovering bool
 	lastEntry  problem.Problem // that spoke for the problem
+	lastLook   uint64          // the last of [Recorder.looks] at which it was listed
 	listedAt   int64           // 0 if it was not listed since the last absence
 	doubtedAt  int64           // when the last absence ended
 	flaps      int             // earlier problems in a row with this key
