@@ -134,7 +134,7 @@ func (c *historyKind[E]) readForPeer(ctx context.Context, q *pageQuestion, self 
 
 // end returns an empty page at the end of this member's history.
 func (c *historyKind[E]) end(ctx context.Context) (historyPage[E], error) {
-	newest, err := c.history.Query(ctx, history.Filter{Limit: 1})
+	newest, err := c.history.Query(ctx, history.Filter{Limit: 1, Configs: true})
 	if err != nil || len(newest.Records) == 0 {
 		return historyPage[E]{Cursor: newest.Cursor}, err
 	}

@@ -70,3 +70,25 @@ func TestApplicationReadsOnlyItsOwnPublishes(t *testing.T) {
 		}
 	}
 }
+
+// A timeline notes the end of the history, which must not be searched for behind the latest publishes.
+func TestTimelineReadsPublishesOnce(t *testing.T) {
+	r := newTimelineRig(t)
+	r.set("orders", 1, true)
+	const publishes = 50
+	for i := range publishes {
+		version := history.ConfigVersion{Namespace: "other", Group: registry.DefaultGroup, DataID: fmt.Sprint(i, ".yaml"), Version: 1}
+		r.history.Note(history.Note{Kind: history.ConfigChanged, At: r.now.UnixMilli(), Config: version}, nil)
+	}
+	r.now = r.now.Add(2 * timelineOverlap * time.Millisecond)
+	counter := &publishCounter{History: r.history}
+	cfg := r.cfg
+	cfg.Changes = counter
+	in := New(cfg)
+	for call := 1; call <= 2; call++ {
+		timeline, _, err := in.Timeline(t.Context(), application.Key{}, r.now.Add(-time.Hour))
+		if err != nil || len(timeline.Marks) != publishes || counter.read != publishes {
+			t.Errorf("call %d: got %d publishes of %d read, with error %v; want %d of each", call, len(timeline.Marks), counter.read, err, publishes)
+		}
+	}
+}
