@@ -136,7 +136,7 @@ func (b *bench) bothSizes(ctx context.Context) error {
 	if err := errors.Join(g.Wait(), settle(ctx, servers[:2]...)); err != nil {
 		return err
 	}
-	fmt.Fprintf(b.out, "\nFilled in %v. Without calls, the servers need %.1f and %.1f %% of a core, which is subtracted.\n",
+	fmt.Fprintf(b.out, "\nFilled in %v. Without calls, the servers need %.1f and %.1f %% of a core, which is subtracted for commands.\n",
 		time.Since(began).Round(time.Second), 100*usual.idle, 100*large.idle)
 	byGrowth := func(st step, usual, large cost) string { return verdict(usual, large, st.reason != "") }
 	instances := applications * processes * services

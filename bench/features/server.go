@@ -175,7 +175,10 @@ func (s *server) run(ctx context.Context, st step, answers *[][]byte) (c cost, e
 	}
 	time.Sleep(time.Millisecond) // The kernel adds the time of a thread when that sleeps.
 	after, err := s.cpu()
-	c.server = max(0, after-before-time.Duration(s.idle*float64(time.Since(began))))
+	c.server = after - before
+	if c.command > 0 { // The server waits during most of a command, but not during a route.
+		c.server = max(0, c.server-time.Duration(s.idle*float64(time.Since(began))))
+	}
 	c.answer = len(answer)
 	*answers = slices.Insert(*answers, 0, answer)
 	return c, err

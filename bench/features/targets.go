@@ -35,12 +35,7 @@ serve ! all`
 
 // atMost returns a judge of the factor between the costs.
 func atMost(factor int, noise time.Duration) judge {
-	return func(_ step, usual, large cost) string {
-		if large.total() > max(time.Duration(factor)*usual.total(), noise) {
-			return fmt.Sprintf("more than %d times as long", factor)
-		}
-		return ""
-	}
+	return func(_ step, usual, large cost) string { return exceeds(usual, large, factor, noise) }
 }
 
 // amongPublishes compares the page of an application after few and many publishes of others.

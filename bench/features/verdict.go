@@ -16,7 +16,7 @@ var reasons = map[string]string{
 	"keys":         "lists and searches of configurations scan all keys; see docs/performance.md",
 	"applications": "the pages of applications scan all instances and subscriptions, also for why IP and to check a name; see docs/performance.md",
 	"writes":       "a new user, role, permission or mark of maintenance copies all others, which takes a few milliseconds at their limits",
-	"erases":       "a content is gone from the disk only after a new snapshot of the whole store",
+	"erases":       "a content is gone from the disk only after new snapshots of the whole store",
 	"all":          "the input is a whole namespace or store, and the answer only a summary",
 }
 
@@ -28,18 +28,27 @@ type cost struct {
 
 func (c cost) total() time.Duration { return c.server + c.command }
 
-// verdict says how a cost grows too fast from the usual size to the large one, or returns "". Server and command are judged
-// apart, because the start of a command would hide the server's part.
+// verdict says how a cost grows too fast from the usual size to the large one, or returns "".
 func verdict(usual, large cost, mayScan bool) string {
-	limit, why := time.Duration(2), "for the same answer"
+	factor, why := 2, "for the same answer"
 	if mayScan || 2*large.answer > 3*usual.answer { // longer numbers alone do not add a half
-		limit, why = 2*growth, fmt.Sprintf("for %d times the input", growth)
+		factor, why = 2*growth, fmt.Sprintf("for %d times the input", growth)
 	}
+	failure := exceeds(usual, large, factor, floor)
+	if failure == "" {
+		return ""
+	}
+	return failure + " " + why
+}
+
+// exceeds says who needs more than factor times the usual time, and more than noise. Server and command are judged apart, because
+// the start of a command would hide the server's part.
+func exceeds(usual, large cost, factor int, noise time.Duration) string {
 	switch {
-	case large.server > max(limit*usual.server, floor):
-		return fmt.Sprintf("the server needs more than %d times as long %s", limit, why)
-	case large.command > max(limit*usual.command, floor):
-		return fmt.Sprintf("the command needs more than %d times as long %s", limit, why)
+	case large.server > max(time.Duration(factor)*usual.server, noise):
+		return fmt.Sprintf("the server needs more than %d times as long", factor)
+	case large.command > max(time.Duration(factor)*usual.command, noise):
+		return fmt.Sprintf("the command needs more than %d times as long", factor)
 	}
 	return ""
 }
