@@ -91,6 +91,25 @@ func TestGeneratedFiles(t *testing.T) {
 
 const someID = "2035c5684fc1b33638d33f9be2e2ea60"
 
+// A pod that `kubectl scale` adds to a single server is another, empty registry.
+func TestServiceOfASingleServerHasOnlyItsPod(t *testing.T) {
+	for replicas, want := range map[string]string{"1": "rollcall-0", "3": ""} {
+		out, err := helm(t, "template", "rollcall", chart, "--show-only", "templates/service.yaml", "--set", "replicas="+replicas)
+		if err != nil {
+			t.Fatal(err, out)
+		}
+		var service struct {
+			Spec struct{ Selector map[string]string }
+		}
+		if err := yaml.Unmarshal([]byte(out), &service); err != nil {
+			t.Fatal(err)
+		}
+		if got := service.Spec.Selector; got["statefulset.kubernetes.io/pod-name"] != want || got["app.kubernetes.io/name"] != "rollcall" {
+			t.Errorf("with %s replicas, the Service selects %v, want the pod %q", replicas, got, want)
+		}
+	}
+}
+
 // Two releases in one Prometheus must not alert for each other.
 func TestRulesSelectTheRelease(t *testing.T) {
 	out, err := helm(t, "template", "rollcall", chart, "--namespace", "east", "--show-only", "templates/prometheusrule.yaml",

@@ -24,7 +24,8 @@ metadata:
     config.linkerd.io/opaque-ports: "9848"
 spec:
   type: ClusterIP
-  selector: {app.kubernetes.io/name: "rollcall"}
+  # Further pods of a scaled StatefulSet would be independent, empty servers.
+  selector: {app.kubernetes.io/name: "rollcall", statefulset.kubernetes.io/pod-name: "rollcall-0"}
   ports:
     - {name: http, port: 8848, targetPort: http}
     # With tcp, a service mesh forwards whole connections. SDKs fail if it balances their requests.

@@ -27,7 +27,12 @@ spec:
   {{- with $service.loadBalancerSourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}
+  {{- if gt (int .Values.replicas) 1 }}
   selector: { {{- include "rollcall.selector" . -}} }
+  {{- else }}
+  # Further pods of a scaled StatefulSet would be independent, empty servers.
+  selector: { {{- include "rollcall.selector" . }}, statefulset.kubernetes.io/pod-name: {{ printf "%s-0" (include "rollcall.name" .) | quote -}} }
+  {{- end }}
   ports:
     - {name: http, port: {{ int $service.port }}, targetPort: http{{ include "rollcall.httpProtocol" . }}{{ with $service.nodePort }}, nodePort: {{ int . }}{{ end }}}
     # With tcp, a service mesh forwards whole connections. SDKs fail if it balances their requests.
