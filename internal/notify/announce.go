@@ -72,7 +72,7 @@ func (w *worker) announce(ctx context.Context, current func() *problem.Problem, 
 		case <-time.After(max(announceCheck, retry)):
 		}
 		p := current()
-		if p == nil || told[p.Summary] || time.Since(p.Since) < announceAfter || !w.target.wantsProblem(p, w.all) {
+		if p == nil || told[p.Summary] || time.Since(p.Since) < announceAfter || !w.target.wantsProblem(p) {
 			continue
 		}
 		if !w.sendAlone(ctx, w.composer().opened(p, recordOf(p))) {
@@ -94,7 +94,7 @@ func (w *worker) startEvents(start Start) (events []event) {
 		ended = append(ended, start.Possible...)
 	}
 	for _, p := range ended {
-		if p == nil || !w.target.wantsProblem(p, w.all) {
+		if p == nil || !w.target.wantsProblem(p) {
 			continue
 		}
 		if hasRestored && w.format.isChat() {

@@ -29,9 +29,9 @@ type Target struct {
 	HeadersFile string `config:"headers-file" value:"file" help:"File with extra request headers, one per line, such as Authorization: Bearer TOKEN. It is read for each message."`
 	Language    string `config:"language" enum:"en,zh" help:"Language of the messages." unset:"en"`
 
-	Namespaces         []string `config:"namespaces" value:"namespace" help:"Send only events from these namespaces. Use IDs, not display names. * matches any text. (server) or a single * selects problems of Rollcall itself." unset:"all"`
+	Namespaces         []string `config:"namespaces" value:"namespace" help:"Send only events from these namespaces. Use IDs, not display names. * matches any text. To include problems of Rollcall itself, list (server) or a single *." unset:"all"`
 	ExceptNamespaces   []string `config:"except-namespaces" value:"namespace" help:"Do not send events from the namespaces with these IDs."`
-	Applications       []string `config:"applications" value:"application" help:"Send only the problems of these applications. * matches any text. To include configuration changes, add config-changed to kinds." unset:"all"`
+	Applications       []string `config:"applications" value:"application" help:"Send only the problems of these applications. * matches any text. To include configuration changes, add config-changed to kinds. To include problems of Rollcall itself, add (server) to namespaces." unset:"all"`
 	ExceptApplications []string `config:"except-applications" value:"application" help:"Send no problems of these applications."`
 	Kinds              []string `config:"kinds" value:"kind" help:"Send only these kinds of problems. Add config-changed to include configuration changes. * matches any text, as in member-*." unset:"all"`
 	ExceptKinds        []string `config:"except-kinds" value:"kind" help:"Do not send these kinds of problems. Add config-changed to exclude configuration changes."`

@@ -18,33 +18,15 @@ const (
 	serverNamespace = "(server)"
 )
 
-// wantsProblem reports whether a problem passes the target's filters. all has all targets, including t.
-func (t *Target) wantsProblem(p *problem.Problem, all []Target) bool {
-	return t.wantsSeverity(p) && !matches(t.ExceptKinds, p.Kind) && t.listsKind(p.Kind) && (t.selects(p) || t.standsIn(p, all))
-}
-
-func (t *Target) listsKind(kind string) bool {
-	return passes(t.Kinds, nil, kind) || kind == opsv1.KindServicesUnlisted && matches(t.Kinds, opsv1.KindServiceDown)
-}
-
-// selects reports whether a problem passes the filters of namespaces and applications.
-func (t *Target) selects(p *problem.Problem) bool {
-	isOfAny := p.Kind == opsv1.KindServicesUnlisted // it may stand for an outage of any application
-	return t.wantsNamespace(p.Namespace()) && (isOfAny || t.wantsApplication(p))
-}
-
-// standsIn reports whether the target gets a problem that lacks the namespace or application which its filters ask for.
-// It does if no target selects the problem, because nobody would be told otherwise. The chat of a team is thus spared the
-// server's problems as soon as operators have a target, even one that leaves out some severities or kinds.
-func (t *Target) standsIn(p *problem.Problem, all []Target) bool {
-	isExcluded := slices.Contains(t.ExceptNamespaces, serverNamespace)
-	if namespace := p.Namespace(); namespace != "" {
-		isExcluded = !t.wantsNamespace(namespace)
-	}
-	if isExcluded || p.App() != "" {
+// wantsProblem reports whether a problem passes the target's filters.
+func (t *Target) wantsProblem(p *problem.Problem) bool {
+	if !t.wantsNamespace(p.Namespace()) || !t.wantsSeverity(p) {
 		return false
 	}
-	return !slices.ContainsFunc(all, func(other Target) bool { return other.listsKind(p.Kind) && other.selects(p) })
+	if p.Kind == opsv1.KindServicesUnlisted { // it may stand for an outage of any application
+		return !matches(t.ExceptKinds, p.Kind) && (passes(t.Kinds, nil, p.Kind) || matches(t.Kinds, opsv1.KindServiceDown))
+	}
+	return passes(t.Kinds, t.ExceptKinds, p.Kind) && t.wantsApplication(p)
 }
 
 // view returns a problem without the names from namespaces that the target leaves out, because its readers may be another team.

@@ -7,9 +7,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// unfiltered has a target that selects every problem, so that no other one stands in.
-var unfiltered = []Target{{}}
-
 func TestWhatTargetsWant(t *testing.T) {
 	of := func(kind string, severity problem.Severity, namespace, app string) *problem.Problem {
 		return &problem.Problem{Kind: kind, Severity: severity, Application: app, Service: &problem.Service{Namespace: namespace, Name: "s"}}
@@ -47,7 +44,7 @@ func TestWhatTargetsWant(t *testing.T) {
 	} {
 		var got []string
 		for _, c := range candidates {
-			if tt.target.wantsProblem(c.p, unfiltered) {
+			if tt.target.wantsProblem(c.p) {
 				got = append(got, c.name)
 			}
 		}
@@ -57,45 +54,6 @@ func TestWhatTargetsWant(t *testing.T) {
 		if faults := tt.target.filterFaults(); strings.Join(got, " ") != tt.want || faults != nil {
 			t.Errorf("%+v wants %q and has the faults %q, want %q", tt.target, got, faults, tt.want)
 		}
-	}
-}
-
-func TestProblemsWithoutTheFilteredFieldReachSomebody(t *testing.T) {
-	server := &problem.Problem{Kind: "member-down", Severity: problem.Critical}
-	rollout := &problem.Problem{Kind: "rollout-unfinished", Severity: problem.Warning, Config: &problem.Config{Namespace: "prod"}}
-	ofPay := &problem.Problem{Kind: "service-down", Severity: problem.Critical, Application: "pay", Service: &problem.Service{Namespace: "dev"}}
-	// Each case has the filters of the targets, and what the first one gets.
-	for filters, want := range map[string]string{
-		"namespaces=prod":                                    "member-down rollout-unfinished",
-		"applications=shop":                                  "member-down rollout-unfinished",
-		"applications=shop namespaces=test":                  "member-down",
-		"applications=shop severities=critical":              "member-down",
-		"applications=shop kinds=service-*":                  "",
-		"namespaces=prod except-namespaces=(server)":         "rollout-unfinished",
-		"applications=shop | applications=pay":               "member-down rollout-unfinished",
-		"applications=shop | kinds=config-changed":           "member-down rollout-unfinished",
-		"applications=shop | namespaces=(server)":            "rollout-unfinished",
-		"applications=shop | ":                               "",
-		"applications=shop | severities=critical":            "",
-		"applications=shop | except-kinds=member-*,rollout*": "",
-	} {
-		simulate(t, func(r *rig) {
-			var targets []Target
-			for one := range strings.SplitSeq(filters, "|") {
-				targets = append(targets, withFilters(one))
-			}
-			n, _ := r.start(targets...)
-			w := n.workers[0]
-			var got []string
-			for _, p := range []*problem.Problem{server, rollout, ofPay} {
-				if w.target.wantsProblem(p, w.all) {
-					got = append(got, p.Kind)
-				}
-			}
-			if strings.Join(got, " ") != want {
-				t.Errorf("%s: the first target gets %q, want %q", filters, got, want)
-			}
-		})
 	}
 }
 
@@ -109,7 +67,7 @@ func TestEveryKindIsAccepted(t *testing.T) {
 
 func TestOutagesIncludeTheUnlistedOnes(t *testing.T) {
 	unlisted := &problem.Problem{Kind: "services-unlisted", Severity: problem.Critical, Service: &problem.Service{Namespace: "prod", Name: "first"}}
-	if target := (&Target{Kinds: []string{"service-down"}, Applications: []string{"shop"}}); !target.wantsProblem(unlisted, unfiltered) {
+	if target := (&Target{Kinds: []string{"service-down"}, Applications: []string{"shop"}}); !target.wantsProblem(unlisted) {
 		t.Errorf("%+v is not told that the list lacks outages", target)
 	}
 }

@@ -55,7 +55,7 @@ func TestContradictions(t *testing.T) {
 		"severities=note except-kinds=serv*,backup-*,member-*,notify-f*g,an*": "No message can pass all filters of this target.",
 	} {
 		hook := withFilters(filters)
-		if got := strings.TrimPrefix(problem.Join(hook.contradictions(unfiltered)...).EN, "In the filter "); got != want {
+		if got := strings.TrimPrefix(problem.Join(hook.contradictions()...).EN, "In the filter "); got != want {
 			t.Errorf("%s: got %q, want %q", filters, got, want)
 		}
 	}

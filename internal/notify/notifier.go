@@ -100,13 +100,12 @@ func New(cfg Config, deps Deps) *Notifier {
 	if deps.Others != nil {
 		deps.Others.Handle(callTest, n.answerTest)
 	}
-	targets := cfg.named()
-	for _, t := range targets {
+	for _, t := range cfg.named() {
 		log := deps.Logger.With("component", "notify", "target", t.Name)
 		if t.hasShortKey() {
 			log.Warn("the key of a webhook has fewer than 24 bytes, so its signatures are easier to forge")
 		}
-		n.workers = append(n.workers, &worker{deps: &n.deps, sender: newSender(t, deps.Transport), log: log, all: targets, contradictions: t.contradictions(targets)})
+		n.workers = append(n.workers, &worker{deps: &n.deps, sender: newSender(t, deps.Transport), log: log, contradictions: t.contradictions()})
 	}
 	return n
 }

@@ -37,7 +37,6 @@ type View struct {
 // planner finds the events that a target has not been told.
 type planner struct {
 	target   *Target
-	all      []Target // including target
 	composer composer
 	progress *progress
 	now      time.Time
@@ -94,7 +93,7 @@ func (p *planner) problemEvents(view View) (events []event) {
 // wants reports whether the target may be told of a problem now.
 func (p *planner) wants(pr *problem.Problem) bool {
 	isOwnFailure := pr.Kind == opsv1.KindNotifyFailing && pr.Subject == p.target.Name
-	return pr.Silence == nil && !isOwnFailure && p.target.wantsProblem(pr, p.all)
+	return pr.Silence == nil && !isOwnFailure && p.target.wantsProblem(pr)
 }
 
 // hasRoom reports whether a problem can be recorded. It makes room by giving up the problems that are over.

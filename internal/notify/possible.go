@@ -31,13 +31,13 @@ var (
 
 // contradictions describes each entry of namespaces, applications and kinds that can match no message, whichever
 // namespaces and applications will exist. It also describes a target that has no such entry, and can get nothing.
-func (t *Target) contradictions(all []Target) (texts []problem.Text) {
+func (t *Target) contradictions() (texts []problem.Text) {
 	for _, s := range []selector{byNamespace, byApplication, byKind} {
 		for _, entry := range *s.entries(t) {
 			narrowed := *t
 			*s.entries(&narrowed) = []string{entry}
 			canMatch := func(t *Target) bool {
-				return slices.ContainsFunc(t.passingExamples(all), func(e example) bool { return s.asksFor(entry, e) })
+				return slices.ContainsFunc(t.passingExamples(), func(e example) bool { return s.asksFor(entry, e) })
 			}
 			if !canMatch(&narrowed) {
 				texts = append(texts, problem.Textf("In the filter %s, %q can match no message, because %s.", "%s 中的 %q 无法匹配任何消息，因为%s。",
@@ -45,7 +45,7 @@ func (t *Target) contradictions(all []Target) (texts []problem.Text) {
 			}
 		}
 	}
-	if len(texts) == 0 && len(t.passingExamples(all)) == 0 {
+	if len(texts) == 0 && len(t.passingExamples()) == 0 {
 		texts = append(texts, problem.Textf("No message can pass all filters of this target.", "没有任何消息能通过它的全部过滤条件。"))
 	}
 	return texts
@@ -81,9 +81,9 @@ func (t *Target) obstacle(own string, canMatch func(*Target) bool) problem.Text 
 }
 
 // passingExamples returns examples of all messages that pass the filters.
-func (t *Target) passingExamples(all []Target) (passing []example) {
+func (t *Target) passingExamples() (passing []example) {
 	offer := func(p problem.Problem) {
-		if t.wantsProblem(&p, all) {
+		if t.wantsProblem(&p) {
 			passing = append(passing, example{p.App(), p.Kind})
 		}
 	}

@@ -70,7 +70,7 @@ func (w *worker) endUnlogged(ctx context.Context) {
 			view.Open = append(view.Open, all[i])
 		}
 	}
-	plan := planner{target: &w.target, all: w.all, composer: w.composer(), progress: w.unlogged, now: time.Now(), leading: w.following}
+	plan := planner{target: &w.target, composer: w.composer(), progress: w.unlogged, now: time.Now(), leading: w.following}
 	events := slices.DeleteFunc(plan.problemEvents(view), func(e event) bool { return e.Type != typeEnded })
 	if w.format.isChat() {
 		events = plan.withoutEarlyEnds(events)

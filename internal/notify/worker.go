@@ -42,7 +42,6 @@ type worker struct {
 	*sender
 	deps *Deps
 	log  *slog.Logger
-	all  []Target // the targets of all workers
 	// contradictions are those of the target. They never change, so any goroutine may read them.
 	contradictions []problem.Text
 
@@ -128,7 +127,7 @@ func (w *worker) lead(ctx context.Context) {
 		w.loadProgress()
 	}
 	before := w.progress.Dropped
-	plan := planner{target: &w.target, all: w.all, composer: w.composer(), progress: w.progress, now: time.Now(), leading: w.leading}
+	plan := planner{target: &w.target, composer: w.composer(), progress: w.progress, now: time.Now(), leading: w.leading}
 	events := plan.problemEvents(w.deps.Problems())
 	limit := maxPerRound
 	if w.format.isChat() {
@@ -197,7 +196,7 @@ func (w *worker) reportLeaderless(ctx context.Context) {
 			Command: "rollcall members",
 		})
 	}
-	plan := planner{target: &w.target, all: w.all, composer: w.composer(), progress: w.alone, now: time.Now()}
+	plan := planner{target: &w.target, composer: w.composer(), progress: w.alone, now: time.Now()}
 	items := itemsOf(plan.problemEvents(View{Open: open, Settled: true}), w.format.isChat())
 	w.aloneOutbox.keep(items)
 	w.deliver(ctx, w.alone, w.aloneOutbox, items, func() bool { return true })
