@@ -177,8 +177,8 @@ func (l *Listener) checkRoom() error {
 
 // wanted returns the MD5 of the version that the client of an entry gets.
 func (s *Store) wanted(e *entry) catalog.MD5 {
-	if s.leavesAlone(e.topic.key()) {
-		return e.known // the client may have a newer version from another server
+	if s.awaits(e.topic.key()) {
+		return e.known // the client may have a newer version from another site
 	}
 	return s.catalog.Get(e.topic.key()).Choose(&e.listener.client).Sum()
 }
@@ -195,7 +195,7 @@ func (l *Listener) report(keys []Known, current bool) (changed []catalog.Key, lo
 	for _, k := range keys {
 		e := l.entries[t.topic(k.Key)]
 		switch {
-		case k.hasSeen(s.catalog.Get(k.Key).Choose(&l.client).Sum()), s.leavesAlone(k.Key):
+		case s.awaits(k.Key), k.hasSeen(s.catalog.Get(k.Key).Choose(&l.client).Sum()):
 			if e != nil && e.known == k.MD5 {
 				e.settle()
 			}

@@ -113,7 +113,6 @@ func (c *conn) notices(want ...catalog.Key) {
 
 func TestNoticesKeepTheSpelling(t *testing.T) {
 	bubble(t, nil, func(r rig) {
-		r.publish(key("other"), "1")
 		empty := key("a")
 		public := key("a").Canonical()
 		one := r.connect(catalog.Client{})
@@ -359,7 +358,6 @@ func TestLoopingClientIsSlowed(t *testing.T) {
 
 func TestListenLimits(t *testing.T) {
 	bubble(t, func(c *configs.Config) { c.MaxClientListens, c.MaxListens = 2, 3 }, func(r rig) {
-		r.publish(key("other"), "1")
 		three := slices.Concat(held(key("a"), ""), held(key("b"), ""), held(key("c"), ""))
 		first, second := r.connect(catalog.Client{}), r.connect(catalog.Client{})
 		for _, c := range []*conn{first, second} {

@@ -19,8 +19,6 @@ type State struct {
 	awaited  atomic.Pointer[func(catalog.Key) bool]  // see [State.AwaitCopy]; nil if nothing is awaited
 	guard    atomic.Pointer[func(catalog.Key) error] // see [State.GuardWrites]; nil if there is none
 	holds    atomic.Bool                             // see [State.Hold]
-	// wasReplaced is set once a backup or snapshot has replaced a catalog that has had configurations.
-	wasReplaced atomic.Bool
 
 	subscribersMu sync.Mutex
 	subscribers   map[*Subscriber]struct{}
@@ -87,9 +85,6 @@ func (s *State) Restore(r io.Reader) (install func(), err error) {
 		return nil, err
 	}
 	return func() {
-		if !s.catalog.IsNew() {
-			s.wasReplaced.Store(true)
-		}
 		replace()
 		signal(s.table.compareAll)
 		s.eachSubscriber(func(sub *Subscriber) {

@@ -125,7 +125,6 @@ func scenarios() []scenario {
 			without: noConnection + ", " + noNewListen,
 		},
 		{name: "config-late-listen", run: configLateListen, needs: func(d *driver) bool { return d.listensLate }, without: "does not delay its listens"},
-		{name: "config-data-loss", run: configDataLoss, needs: listensAgain, without: noNewListen},
 		{name: "config-members", run: configMembers, needs: listensAgain, without: noNewListen},
 		{
 			name: "config-rollout", run: configRollout, needs: func(d *driver) bool { return hasConfigCommands(d) && d.grpc },

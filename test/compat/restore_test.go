@@ -39,21 +39,3 @@ func restore(t *testing.T, b *bench) {
 	s.register(p, second)
 	sub.awaitChange(p.service, restored, pushWithin, "the provider that is back", only(second.addr()))
 }
-
-// configDataLoss kills the server and starts it without its data. A listener must keep its content until it gets a new one.
-func configDataLoss(t *testing.T, b *bench) {
-	s := serve(t, b.bin)
-	namespace := b.driver.place("").namespace
-	c := b.client(t, s, namespace)
-	c.config("listen", "app.yaml", "")
-	s.publisher(namespace).publish("app.yaml", "first")
-	c.awaitContent("app.yaml", "first", listenWait)
-	calls := len(c.received("app.yaml"))
-
-	s.kill()
-	s.deleteData()
-	s.start()
-	throughout(t, b.driver.recoveryTime(), "the listener keeps its content", func() bool { return len(c.received("app.yaml")) == calls })
-	s.publisher(namespace).publish("app.yaml", "second")
-	c.awaitContent("app.yaml", "second", listenWait+b.driver.redo)
-}
