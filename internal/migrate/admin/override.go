@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -90,11 +89,14 @@ func (s *Server) EndOverride(ctx context.Context, name sdk.Service, i sdk.Instan
 	return s.submit(ctx, http.MethodDelete, operatorAPI+"/override", with(operatorName(name), "ip", i.IP, "port", strconv.Itoa(int(i.Port)), "cluster", i.Cluster))
 }
 
-// HasOverride reports whether an instance has an override in Rollcall.
-func (s *Server) HasOverride(ctx context.Context, name sdk.Service, i sdk.Instance) (bool, error) {
+// HasOverride reports whether an instance has an override in Rollcall, and whether that disables it.
+func (s *Server) HasOverride(ctx context.Context, name sdk.Service, i sdk.Instance) (has, disables bool, err error) {
 	var answer opsv1.Instances
-	err := s.get(ctx, operatorAPI+"/instances", with(operatorName(name), "cluster", i.Cluster, "search", i.IP), &answer)
-	return slices.ContainsFunc(answer.Instances, func(o opsv1.InstanceState) bool {
-		return o.Override != nil && o.IP == i.IP && int(o.Port) == int(i.Port)
-	}), err
+	err = s.get(ctx, operatorAPI+"/instances", with(operatorName(name), "cluster", i.Cluster, "search", i.IP), &answer)
+	for _, o := range answer.Instances {
+		if o.Override != nil && o.IP == i.IP && int(o.Port) == int(i.Port) {
+			return true, o.Override.Enabled != nil && !*o.Override.Enabled, err
+		}
+	}
+	return false, false, err
 }

@@ -51,8 +51,8 @@ type Overrider interface {
 	Override(ctx context.Context, s rollcall.Service, i rollcall.Instance, o admin.Override) error
 	// EndOverride returns an instance to the values of its client.
 	EndOverride(ctx context.Context, s rollcall.Service, i rollcall.Instance) error
-	// HasOverride reports whether an instance has an override.
-	HasOverride(ctx context.Context, s rollcall.Service, i rollcall.Instance) (bool, error)
+	// HasOverride reports whether an instance has an override, and whether that disables it.
+	HasOverride(ctx context.Context, s rollcall.Service, i rollcall.Instance) (has, disables bool, err error)
 }
 
 const (

@@ -186,7 +186,7 @@ func (m *Mirror) compareEcho(ctx context.Context, service rollcall.Service, e *e
 	o := admin.OverrideOf(c.instance.main(), listed)
 	if e.listed != nil {
 		o = o.Intersect(admin.OverrideOf(e.listed, listed))
-	} else if has, err := target.Admin.HasOverride(ctx, service, *listed); err != nil {
+	} else if has, _, err := target.Admin.HasOverride(ctx, service, *listed); err != nil {
 		return err
 	} else if has {
 		o = admin.Override{}

@@ -55,8 +55,8 @@ func (c *overridingAdmin) EndOverride(context.Context, rollcall.Service, rollcal
 	return nil
 }
 
-func (c *overridingAdmin) HasOverride(context.Context, rollcall.Service, rollcall.Instance) (bool, error) {
-	return !c.override.IsZero(), nil
+func (c *overridingAdmin) HasOverride(context.Context, rollcall.Service, rollcall.Instance) (has, disables bool, err error) {
+	return !c.override.IsZero(), c.override.Disabled, nil
 }
 
 // TestOverrides runs scripts. In a word with old or new, "+" registers the client with that
@@ -86,6 +86,7 @@ func TestOverrides(t *testing.T) {
 		"enabled before it moves back":      {script: `new+ 20s new:off 40s new: 2s new- old+ 9s <{}`},
 		"it shuts down to move back":        {script: `new+ 20s new:off 5s new- 5s old+ 1m <{}`},
 		"it has disabled itself":            {script: `new+off 40s new- 5s old+ 9s <{}`},
+		"and has an operator's weight":      {script: `new+off new:5 40s new- 5s old+ 9s <{}`},
 		"drained, it moves back":            {script: `new+ 20s new:0 40s new- 5s old+ 9s <{}`},
 		"another comes much later":          {script: `new+ 20s new:off 40s new- 70s old+ 9s <{}`},
 	} {

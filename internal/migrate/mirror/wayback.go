@@ -17,7 +17,7 @@ import (
 type disabling struct {
 	since      time.Time // zero if it began before the mirror started
 	left       time.Time // when the new registry stopped listing the client
-	byOperator bool      // it has an override, and has lasted longer than a client that shuts down
+	byOperator bool      // an override disables it, and has lasted longer than a client that shuts down
 	wasAway    bool      // the old registry has been without the client meanwhile
 }
 
@@ -80,7 +80,7 @@ func (m *Mirror) updateDisabling(ctx context.Context, service rollcall.Service, 
 	default:
 		d.left = time.Time{}
 		if !d.byOperator && now.Sub(d.since) >= m.cfg.MoveTime {
-			if d.byOperator, err = m.sides[1].Admin.HasOverride(ctx, service, here.Instance); err != nil {
+			if _, d.byOperator, err = m.sides[1].Admin.HasOverride(ctx, service, here.Instance); err != nil {
 				return true, 1, err
 			}
 		}
