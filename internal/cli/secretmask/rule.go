@@ -133,7 +133,7 @@ func (r *Rule) scan(text, parent string, isPaired, isMCP bool) (b block, cut int
 			path = parent + "." + name
 		}
 		value := at[1] + len(r.separator.FindString(after))
-		isProse := i > 0 && strings.HasSuffix(before, " ") && strings.HasPrefix(after+" ", " ") && strings.TrimSpace(text[at[1]:value]) == ""
+		isProse := i > 0 && strings.HasSuffix(before, " ") && (after == "" || after[0] == ' ') && strings.TrimSpace(text[at[1]:value]) == ""
 		isAnchor := strings.HasSuffix(" "+before, " &") || strings.HasSuffix(before, "[&") // a secret key may refer to it
 		isKey := !isProse && !strings.HasPrefix(after, "/") && !r.noKey.MatchString(before)
 		if ofMCP := isMCP && r.ofMCP.MatchString(name); ofMCP || isAnchor || isKey && (r.isSecret(name) || i == 0 && r.isSecret(path)) {
