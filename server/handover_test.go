@@ -28,7 +28,8 @@ func TestClientsLeaveAMemberWithoutALeader(t *testing.T) {
 func testClientLeaves(t *testing.T, protocol rollcall.Protocol) {
 	m := newTeam(t, 3)
 	servers := m.servers()
-	client, err := rollcall.New(rollcall.WithServers(servers...), rollcall.WithGRPCPortOffset(0), rollcall.WithProtocol(protocol))
+	client, err := rollcall.New(rollcall.WithServers(servers...), rollcall.WithGRPCPortOffset(0), rollcall.WithProtocol(protocol),
+		rollcall.WithEmptyProtection(0))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -283,7 +283,10 @@ func connect(t *testing.T, protocol rollcall.Protocol, members ...*member) *roll
 	for _, m := range members {
 		servers = append(servers, m.address())
 	}
-	options := []rollcall.Option{rollcall.WithServers(servers...), rollcall.WithProtocol(protocol), rollcall.WithLogger(slog.New(slog.DiscardHandler))}
+	options := []rollcall.Option{
+		rollcall.WithServers(servers...), rollcall.WithProtocol(protocol), rollcall.WithLogger(slog.New(slog.DiscardHandler)),
+		rollcall.WithEmptyProtection(0), // it would hide a wrong list of the servers
+	}
 	if password := members[0].Password; password != "" {
 		options = append(options, rollcall.WithUserPassword("nacos", password))
 	}

@@ -131,7 +131,11 @@ func serverReturns(t *testing.T, p rollcall.Protocol, remembers bool) {
 	}
 	s := newProxied(t, keep...)
 	provider := dial(t, s.options(t, p)...)
-	consumer := dial(t, s.options(t, p)...)
+	options := s.options(t, p)
+	if remembers {
+		options = append(options, rollcall.WithEmptyProtection(0))
+	}
+	consumer := dial(t, options...)
 	for port := range uint16(5) {
 		if _, err := provider.Register(within(t), orders, rollcall.NewInstance("10.0.0.7", 8080+port)); err != nil {
 			t.Fatal(err)
