@@ -41,7 +41,8 @@ func (m StateMachine) AdaptBackup(section io.Reader) func(io.Writer) error {
 // each site would accept the sessions of the other, without learning of their logouts.
 //
 // A server without a name most likely replaces the backup's site, and its operator has forgotten the name. Running clients must
-// stay logged in, so the backup's newest key stays valid, but signs nothing. The primary of the backup's site is no replacement.
+// stay logged in, so the backup's newest key stays valid, but signs nothing. The primary of the backup's site is no replacement,
+// nor is a server that has rotated its key, and whose clients need both of its own.
 func (doc *document) keepKeysOfSite(site Site, own []SigningKey) (notes []string) {
 	if doc.Site == "" || doc.Site == site.Name {
 		return nil
@@ -51,10 +52,10 @@ func (doc *document) keepKeysOfSite(site Site, own []SigningKey) (notes []string
 	}
 	theirs := doc.Signing
 	doc.Signing = own
-	if !site.IsUnnamed || doc.Primary == site.Name || len(theirs) == 0 {
+	if !site.IsUnnamed || doc.Primary == site.Name || len(theirs) == 0 || len(own) > 1 {
 		return []string{fmt.Sprintf("the backup is from the site %q, and this site is %q, so its signing keys and sessions were not restored", doc.Site, site.Name)}
 	}
-	doc.Signing = slices.CompactFunc([]SigningKey{theirs[len(theirs)-1], own[len(own)-1]}, func(a, b SigningKey) bool { return a.ID == b.ID })
+	doc.Signing = slices.CompactFunc([]SigningKey{theirs[len(theirs)-1], own[0]}, func(a, b SigningKey) bool { return a.ID == b.ID })
 	return []string{fmt.Sprintf("the backup is from the site %q, and this server has no --site. "+
 		"It has its own signing key, and also accepts that site's sessions. "+
 		"If it replaces that site, restart it with that name in --site; otherwise run `rollcall keys rotate`", doc.Site)}
