@@ -79,6 +79,8 @@ func TestVersionScriptReleases(t *testing.T) {
 	before := c.run(`git grep -h '9\.8\.0.devel'`)
 	c.run(`FORMAT=99 version release v9.8.0; cat "$CALLS"`, "./test/upgrade")
 	c.run(`git grep -hF 9.8.0`, `source = "v9.8.0"`, "rollcall_9.8.0-1_amd64.deb", "appVersion: v9.8.0\n", "is v9.8.0,", "为 v9.8.0")
+	c.run(`cat docs/cluster.md docs/getting-started.md`, "0s ago  v9.8.0 ", "Rollcall-Go-Client:v9.8.0")
+	c.run(`cat docs/zh-CN/cluster.md docs/zh-CN/getting-started.md`, "0s ago  v9.8.0 ", "Rollcall-Go-Client:v9.8.0")
 	c.run(`cat CHANGELOG.md`, "## Unreleased\n\n## v9.8.0\n\n- a feature")
 	hash := c.run(`git rev-parse HEAD`)
 

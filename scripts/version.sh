@@ -56,6 +56,11 @@ name_latest() {
   done
 }
 
+# update_samples VERSION changes the version in the manual's sample outputs: those of the members, and of a client of the Go SDK.
+update_samples() {
+  git ls-files -z 'docs/*.md' ':!docs/decisions' | xargs -0 perl -pi -e "s/(?:\\ds ago +|Rollcall-Go-Client:)\\Kv\\d+\\.\\d+\\.\\d+/$1/"
+}
+
 # note_format VERSION writes down the data format, which later versions must read.
 note_format() {
   local tags=cheaphash,grpcnotrace format
@@ -82,6 +87,7 @@ release() {
   perl -pi -e "s/^## Unreleased\$/$&\n\n## $1/" CHANGELOG.md
   name_latest "$1"
   set_version "$1"
+  update_samples "$1"
   note_format "$1"
   commit "release: $1" "The source states its version, because a build may see no tags."
 }
