@@ -14,8 +14,9 @@ const floor = 5 * time.Millisecond
 // reasons says why a cost may grow with the store although the answer does not. It must still not grow twice as fast.
 var reasons = map[string]string{
 	"keys":         "lists and searches of configurations scan all keys; see docs/performance.md",
-	"applications": "the pages of applications scan all instances and subscriptions, also for why IP and to check a name; see docs/performance.md",
-	"writes":       "a new user, role, permission or mark of maintenance copies all others, which takes a few milliseconds at their limits",
+	"applications": "applications and their calls are derived from all instances and subscriptions; see docs/performance.md",
+	"fleet":        "no index leads from an address or a client to its instances, connections and listeners; see docs/performance.md",
+	"writes":       "a change of the accounts or of the marks of maintenance copies all of them, which takes a few milliseconds at their limits",
 	"erases":       "a content is gone from the disk only after new snapshots of the whole store",
 	"all":          "the input is a whole namespace or store, and the answer only a summary",
 }
