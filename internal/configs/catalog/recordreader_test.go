@@ -16,7 +16,8 @@ import (
 // FuzzRecordReader checks that the reader gives the records and the errors of a [json.Decoder].
 func FuzzRecordReader(f *testing.F) {
 	for _, content := range []string{
-		`""`, `"`, `"plain"`, `"a\r\n\t\"\\n"`, `"a\nb\"\\\/\b\f\r\t\u0000"`, `"商😀"`, `"\ud83d\ude00"`, `"\ud83d"`, `"\ud83d\u0041"`, `"\ude00\ud83d\ude00"`, `"\uD83D\uD83D\uDE00"`,
+		`""`, `"`, `"plain"`, `"a\r\n\t\"\\n"`, `"a\nb\"\\\/\b\f\r\t\u0000"`, `"商😀"`, `"\ud83d\ude00"`, `"\ud83d"`,
+		`"\ud83d\u0041"`, `"\ude00\ud83d\ude00"`, `"\uD83D\uD83D\uDE00"`,
 		`"a\\"`, `"a\\\""`, `"\",\"content\":\""`, "\"raw\ttab\"", "\"\xff\"", "\"raw\nline\"",
 		`"\x41"`, `"\u12"`, `"\'"`, `"open`, `"a\"`, `null`, `1`, `["a"]`, ` "a"`, `"a" `,
 		`"a","content":"b"`, `"a","Content":"b"`, `"a"},"version":{"content":"b"`, `"a"},"Version":null,"x":{"content":"b"`, `"a"}}{"version":{"content":"b"`,
