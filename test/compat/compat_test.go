@@ -87,7 +87,7 @@ func scenarios() []scenario {
 		{name: "killed", run: killed, needs: speaksGRPC, without: noConnection},
 		{name: "restart", run: restart},
 		{name: "data-loss", run: dataLoss},
-		{name: "restore", run: restore, needs: speaksGRPC, without: noConnection},
+		{name: "restore", run: restore, needs: func(d *driver) bool { return d.grpc && !d.pollsToo }, without: "polls, and a look-up gets the empty list"},
 		{name: "members", run: known(3).members},
 		{name: "members-2", run: known(2).members},
 		{name: "members-1", run: known(1).members},

@@ -31,6 +31,8 @@ type driver struct {
 	batches, persists, configures bool
 	// forgetsBatches: the SDK does not register its batches again on a new connection.
 	forgetsBatches bool
+	// pollsToo: besides its pushes, the SDK looks up each subscribed service from time to time, and accepts an empty list.
+	pollsToo bool
 	// logsIn and signs: the SDK can log in with a user, and sign requests with an access key.
 	logsIn, signs bool
 	// renewsOnly: the SDK logs in again when its session is about to end, but not when the server
@@ -174,12 +176,12 @@ func drivers() []*driver {
 		{
 			// Registers and subscribes once on each connection. It would fail the scenarios with timeouts,
 			// because it does not cancel a call that it gives up, so the server does not learn of the timeout.
-			name: "java-2.0.2", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.0.2", "v1"),
+			name: "java-2.0.2", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.0.2", "v1"), pollsToo: true,
 			groups: true, namespaces: true, pushed: true, grpc: true, configures: true,
 			only: []string{"large", "large-config", "restart"},
 		},
 		{
-			name: "java-2.1", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.1.2", "v2"), renewsOnly: true,
+			name: "java-2.1", tools: []string{"mvn", "javac", "java"}, prepare: prepareJava("2.1.2", "v2"), renewsOnly: true, pollsToo: true,
 			groups: true, namespaces: true, updates: true, pushed: true, grpc: true, batches: true, persists: true, configures: true, logsIn: true, signs: true,
 		},
 		{
