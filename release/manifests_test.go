@@ -1,6 +1,7 @@
 package main
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -128,9 +129,13 @@ func checkManifests(t *testing.T, text string, replicas int32) {
 	for _, p := range container.Ports {
 		ports[p.Name] = true
 	}
+	labels := maps.Clone(set.Spec.Template.Labels)
+	if replicas == 1 {
+		labels[appsv1.StatefulSetPodNameLabel] = set.Name + "-0" // Kubernetes adds it, and it differs between the pods
+	}
 	for _, s := range services {
 		for key, value := range s.Spec.Selector {
-			if set.Spec.Template.Labels[key] != value {
+			if labels[key] != value {
 				t.Errorf("service %s selects %s=%s, which the pods do not have", s.Name, key, value)
 			}
 		}
