@@ -164,7 +164,8 @@ func testNginxInProduction(t *testing.T, binary string) {
 	e.start()
 	p.await("rollcall why orders", `render:proxy.conf`)
 	awaitAnswer(t, "http://"+e.address+"/notice.txt", "Open\n")
-	awaitAll := callConstantly(t, "http://"+e.address+"/", len(providers))
+	awaitAll, stopCalls := callConstantly(t, "http://"+e.address+"/", len(providers))
+	defer stopCalls() // before the clean-up, which stops the restarted providers first
 	awaitAll()
 
 	isKilled := false
@@ -225,14 +226,14 @@ func (p *production) killMemberOf(app string) {
 	p.await("rollcall why orders", app)
 }
 
-// callConstantly sends requests until the test ends, and fails the test for each that fails. awaitAll waits until n
+// callConstantly sends requests until stop is called, and fails the test for each that fails. awaitAll waits until n
 // providers have answered since its call.
-func callConstantly(t *testing.T, url string, n int) (awaitAll func()) {
+func callConstantly(t *testing.T, url string, n int) (awaitAll, stop func()) {
 	var answered sync.Map
 	var calls atomic.Int64
 	var calling sync.WaitGroup
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	t.Cleanup(func() { cancel(); calling.Wait(); t.Logf("%d requests", calls.Load()) })
+	ctx, cancel := context.WithCancel(t.Context())
+	stop = func() { cancel(); calling.Wait(); t.Logf("%d requests", calls.Load()) }
 	client := &http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true}}
 	calling.Go(func() {
 		for tick := time.Tick(10 * time.Millisecond); ctx.Err() == nil; <-tick {
@@ -260,5 +261,5 @@ func callConstantly(t *testing.T, url string, n int) (awaitAll func()) {
 			}
 			return count == n || t.Failed()
 		})
-	}
+	}, stop
 }
