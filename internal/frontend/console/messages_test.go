@@ -395,6 +395,10 @@ func testPastCallers(t *testing.T, p *speaker) {
 	clients[1].Close()
 	callers := p.of("Direct callers: app-00.", "直接调用方：app-00。")
 	p.see("main > .problems > li", callers)
+	waittest.Until(t, "the record of the callers, which follows the list within a second", func() bool {
+		_, records := fetch(t, p.s.URL()+"/rollcall/v1/history/problems?namespace=prod", "application/json")
+		return strings.Contains(records, `"names":["app-00"]`)
+	})
 	// The other client answers no probes, so on a slow machine it has a problem too.
 	row := fmt.Sprintf(`[...document.querySelectorAll('main > .problems > li')].find((e) => e.innerText.includes(%q))`, callers)
 	around := evaluate[string](p.tab, row+`.querySelector('a[href*=began]').hash`)
