@@ -166,6 +166,7 @@ func testTwoPeopleAtARollout(t *testing.T, chromium context.Context) {
 	c.change("DELETE /config/gray", "")
 
 	c.change("PUT /config/gray", "pool: 28", "tag=t")
+	p.see(".release", "for the tag t") // the ended rollout has that button too
 	p.click(".release button", "Abort")
 	c.change("PUT /config/gray", "pool: 29", "tag=t")
 	p.pressInVain("Abort")
