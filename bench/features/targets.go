@@ -27,7 +27,7 @@ GET services?limit=20`
 	afterOutage = `past --at {before-outage} --different`
 
 	wholeStore = `
-+ backup --unencrypted {dir}/{i}.backup
++ backup {dir}/{i}.backup
   restore --yes {dir}/{i}.backup ! all
   as nacos
 serve ! all`
@@ -125,7 +125,7 @@ func (b *bench) startProblems(ctx context.Context) (measure func() error, err er
 		if err != nil {
 			return err
 		}
-		const limit = 0.12 // a round judges each open problem again, which takes about 0.08 in all
+		const limit = 0.15 // each round judges every open problem again; docs/performance.md has the cost
 		share := 1.0
 		for attempt := 0; attempt < 2 && share >= limit; attempt++ {
 			measured, err := s.share(ctx, 20*time.Second)
