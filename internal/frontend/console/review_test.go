@@ -158,7 +158,7 @@ func (s *stage) restartDaysLater() {
 	next := 0
 	s.members = servertest.NewCluster(s.t, 3, func(c *server.Config) {
 		*c = s.configs[next]
-		c.Health.ClockOffset = threeDays //nolint:staticcheck // a browser cannot run in virtual time
+		c.Health.ClockOffset = threeDays //nolint:staticcheck,nolintlint // a browser cannot run in virtual time; a cached run misses the deprecation
 		next++
 	})
 	for _, user := range []string{"nacos", "alice", "omar", "fiona"} {
