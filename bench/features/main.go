@@ -153,7 +153,7 @@ func (b *bench) bothSizes(ctx context.Context) error {
 		if err := limited.login(ctx, "limited"); err != nil {
 			return err
 		}
-		b.compare(ctx, pages, large, side{server: &limited}, atMost(5, floor))
+		b.compare(ctx, pages, large, side{server: &limited}, atMost(5, 0))
 	}
 	if !b.wants(afterOutage + wholeStore) {
 		return nil

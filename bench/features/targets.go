@@ -125,7 +125,7 @@ func (b *bench) startProblems(ctx context.Context) (measure func() error, err er
 		if err != nil {
 			return err
 		}
-		const limit = 0.15 // each round judges every open problem again; docs/performance.md has the cost
+		const limit = 0.05
 		share := 1.0
 		for attempt := 0; attempt < 2 && share >= limit; attempt++ {
 			measured, err := s.share(ctx, 20*time.Second)
