@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -176,8 +177,15 @@ func TestAllDisksFull(t *testing.T) {
 		for _, m := range c.members {
 			m.node.logs.file.FailMoves(nil)
 		}
+		// If all have just failed, none campaigns for pauseAfterFailedWrite, and a proposal waits only for electionTime.
 		begun := time.Now()
-		c.members["a"].propose(t, "space again")
+		until(t, "a change is stored", func() bool {
+			_, err := c.members["a"].Propose(t.Context(), []byte("space again"))
+			if err != nil && !errors.Is(err, ErrNoLeader) {
+				t.Fatalf("Propose = %v, want success or ErrNoLeader", err)
+			}
+			return err == nil
+		})
 		if took := time.Since(begun); took > maxDelay {
 			t.Errorf("a change took %v, want at most %v", took, maxDelay)
 		}
