@@ -69,7 +69,7 @@ func TestScreenshots(t *testing.T) {
 		c.saveBoth("backups", share)
 
 		members[1].Stop(syscall.SIGTERM)
-		c.size(1280, 552, "light")
+		c.size(1280, 576, "light")
 		c.see(".cluster", "2/3")
 		c.saveBoth("upgrade", "2/3")
 	})
