@@ -9,6 +9,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -47,6 +48,8 @@ const (
 func TestHeapBudgets(t *testing.T) {
 	program := *binary
 	if program == "" {
+		// The budgets are for the program as it is shipped, without gRPC's trace pages. The tags of `make check` come later and win.
+		t.Setenv("GOFLAGS", "-tags=grpcnotrace "+os.Getenv("GOFLAGS"))
 		program = processtest.Build(t)
 	}
 	t.Run("empty server", func(t *testing.T) {
