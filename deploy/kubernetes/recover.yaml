@@ -31,7 +31,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: recover
-          image: "registry.example.com/rollcall:v1.4.0"
+          image: "registry.example.com/rollcall:v1.5.0-devel"
           imagePullPolicy: IfNotPresent
           args: [members, recover, --data-dir=/var/lib/rollcall/data, "--voters=ID"]
           resources:

@@ -67,7 +67,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: rollcall
-          image: "registry.example.com/rollcall:v1.4.0"
+          image: "registry.example.com/rollcall:v1.5.0-devel"
           imagePullPolicy: IfNotPresent
           args:
             - serve
