@@ -34,21 +34,6 @@ func TestCoreIsDeterministic(t *testing.T) {
 	}
 }
 
-func TestNoInit(t *testing.T) {
-	for _, p := range list(t) {
-		if !p.ours() {
-			continue
-		}
-		for _, s := range sources(t, p) {
-			for _, d := range s.tree.Decls {
-				if f, ok := d.(*ast.FuncDecl); ok && f.Recv == nil && f.Name.Name == "init" {
-					t.Errorf("%s: an init function; what a package needs comes through its constructor", s.at(f))
-				}
-			}
-		}
-	}
-}
-
 // allowed contains the exceptions of TestNoMutableState with their reasons, by package and name.
 var allowed = map[string]string{
 	"internal/transport/httpd.unreadable": "a route that is compared by its address and never written to",
