@@ -89,8 +89,12 @@ func (a *Accounts) encode(cause command.Cause, c Command) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, internal := c.(*Revoke); !internal && len(data) > maxChange {
-		return nil, refuse(Invalid, "the change has %d bytes, and the limit is %d", len(data), maxChange)
+	switch c.(type) {
+	case *Revoke, *Record:
+	default:
+		if len(data) > maxChange {
+			return nil, refuse(Invalid, "the change has %d bytes, and the limit is %d", len(data), maxChange)
+		}
 	}
 	return data, nil
 }
@@ -109,6 +113,7 @@ func (a *Accounts) initialize(ctx context.Context, admin, password string, place
 			return false, err
 		}
 	}
+	a.convert(ctx)
 	name, err := UserName(admin)
 	if err != nil {
 		return false, err
@@ -278,7 +283,8 @@ func (a *Accounts) CreateAccessKey(ctx context.Context, cause command.Cause, use
 		return AccessKey{}, err
 	}
 	key := AccessKey{ID: "AK" + NewSecret()[:18], Secret: NewSecret(), User: name, Region: region}
-	return key, a.issue(ctx, cause, key.fingerprint(), &AddAccessKey{key}, &DropAccessKey{ID: key.ID})
+	add := &AddAccessKey{key}
+	return key, a.issue(ctx, cause, key.fingerprint(), &add.Creator, add, &DropAccessKey{ID: key.ID})
 }
 
 // DeleteAccessKey removes an access key.
@@ -307,7 +313,8 @@ func (a *Accounts) CreateToken(ctx context.Context, cause command.Cause, name st
 	if ttl > 0 {
 		t.Expires = now.Add(ttl).UnixMilli()
 	}
-	return token, t, a.issue(ctx, cause, t.fingerprint(), &AddToken{t}, &DropToken{Name: name})
+	add := &AddToken{t}
+	return token, t, a.issue(ctx, cause, t.fingerprint(), &add.Creator, add, &DropToken{Name: name})
 }
 
 // DeleteToken removes a machine token.

@@ -26,7 +26,7 @@ func (m StateMachine) AdaptBackup(section io.Reader) func(io.Writer) error {
 		current := m.Directory.document()
 		notes := backup.keepKeysOfSite(m.site(), current.Signing)
 		next := NewDirectory()
-		next.replace(backup, nil)
+		next.replace(*backup.encodedLike(current), nil)
 		accounts := NewAccounts(next, directLog{next}, time.Now)
 		credentials, _, err := accounts.carryOver(context.Background(), command.Cause{}, current)
 		if err != nil {

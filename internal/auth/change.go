@@ -34,6 +34,8 @@ var logCommands = command.Table[Command]{
 	{Name: "auth/add-logout", Type: &AddLogout{}},
 	{Name: "auth/drop-expired-logouts", Type: &DropExpiredLogouts{}},
 	{Name: "auth/keep-logouts", Type: &KeepLogouts{}},
+	{Name: "auth/convert", Type: &Convert{}},
+	{Name: "auth/record", Type: &Record{}},
 }
 
 // CommandNames returns the names of all commands that [DecodeChange] knows.

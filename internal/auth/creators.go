@@ -3,8 +3,8 @@ package auth
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -12,11 +12,7 @@ import (
 )
 
 // Administrators have seen the secrets of the tokens and access keys that they have created. So a user does not leave
-// before somebody has decided what becomes of these.
-//
-// The creator is an entry among the revoked fingerprints, like a former owner. A field of the credential would be
-// dropped by members and sites of v1.3, whose data would then differ. A credential without an entry has an unknown
-// creator, who may be any administrator.
+// before somebody has decided what becomes of these. An unknown creator may be any administrator.
 
 // Fate says what becomes of the tokens and access keys that a leaving user has created.
 type Fate string
@@ -32,53 +28,35 @@ const (
 // issued is a valid machine token or access key.
 type issued struct {
 	Name        string // with its kind
-	creator     string // as [clipOwner] returns it; empty if it is unknown
+	creator     string // empty if it is unknown
 	user        string // of a key
 	fingerprint string
 	drop        Command
 }
 
-func creatorFingerprint(credential string) string { return fingerprintOf("creator", credential) }
-
-func creatorEntry(credential, user string) string {
-	return creatorFingerprint(credential) + " " + clipOwner(user)
-}
-
-// creators returns a function that finds the creator for the fingerprint of a credential.
-func (doc *document) creators() func(credential string) string {
-	owners := map[string]string{}
-	for _, entry := range doc.Revoked {
-		if fingerprint, owner, ok := strings.Cut(entry, " "); ok {
-			owners[fingerprint] = owner
-		}
-	}
-	return func(credential string) string { return owners[creatorFingerprint(credential)] }
-}
-
-// TokenCreators returns the creators of the machine tokens, by the name of the token. That of a token from before v1.4 is "".
-func (d *Directory) TokenCreators() map[string]string {
-	doc := d.document()
-	creatorOf := doc.creators()
-	byName := map[string]string{}
+// creators returns the known creators of the tokens and access keys, by fingerprint.
+func (doc *document) creators() map[string]string {
+	all := map[string]string{}
 	for _, t := range doc.Tokens {
-		byName[t.Name] = creatorOf(t.fingerprint())
+		all[t.fingerprint()] = t.Creator
 	}
-	return byName
+	for _, k := range doc.AccessKeys {
+		all[k.fingerprint()] = k.Creator
+	}
+	maps.DeleteFunc(all, func(_, creator string) bool { return creator == "" })
+	return all
 }
 
 // validIssued returns the tokens and access keys of doc that have not expired.
 func (doc *document) validIssued(now time.Time) (all []issued) {
+	doc = doc.converted()
 	for _, t := range doc.Tokens {
 		if !t.expired(now) {
-			all = append(all, issued{Name: machineIdentity + t.Name, fingerprint: t.fingerprint(), drop: &DropToken{Name: t.Name}})
+			all = append(all, issued{Name: machineIdentity + t.Name, creator: t.Creator, fingerprint: t.fingerprint(), drop: &DropToken{Name: t.Name}})
 		}
 	}
 	for _, k := range doc.AccessKeys {
-		all = append(all, issued{Name: k.ID + " (" + k.User + ")", user: k.User, fingerprint: k.fingerprint(), drop: &DropAccessKey{ID: k.ID}})
-	}
-	creatorOf := doc.creators()
-	for i := range all {
-		all[i].creator = creatorOf(all[i].fingerprint)
+		all = append(all, issued{Name: k.ID + " (" + k.User + ")", creator: k.Creator, user: k.User, fingerprint: k.fingerprint(), drop: &DropAccessKey{ID: k.ID}})
 	}
 	return all
 }
@@ -89,12 +67,11 @@ func (d *Directory) issuedBy(doc *document, name string, now time.Time) (known, 
 	user, _ := d.user(name)
 	names := d.namesOf(user)
 	for _, c := range doc.validIssued(now) {
-		isCreator := func(name string) bool { return clipOwner(name) == c.creator }
 		switch {
 		case c.user == name:
-		case slices.ContainsFunc(names, isCreator):
+		case slices.Contains(names, c.creator):
 			known = append(known, c)
-		case d.IsAdmin(name) && !slices.ContainsFunc(doc.Users, func(u User) bool { return isCreator(u.Name) }):
+		case d.IsAdmin(name) && !slices.ContainsFunc(doc.Users, func(u User) bool { return u.Name == c.creator }):
 			unknown = append(unknown, c)
 		}
 	}
@@ -109,15 +86,26 @@ func listIssued(list []issued) string {
 	return ListNames(names)
 }
 
-// issue adds a credential with its creator. The creator comes first, so that an interruption leaves no credential without one.
-func (a *Accounts) issue(ctx context.Context, cause command.Cause, fingerprint string, add, drop Command) error {
+// issue adds a credential. creator is that field of add.
+func (a *Accounts) issue(ctx context.Context, cause command.Cause, fingerprint string, creator *string, add, drop Command) error {
 	if cause.Actor == "" || a.isReadOnly(add) || a.checkExpected(add) != nil {
 		return a.propose(ctx, cause, add)
 	}
-	if err := a.commit(ctx, cause, &Revoke{Fingerprints: []string{creatorEntry(fingerprint, cause.Actor)}}); err != nil {
-		return err
+	a.convert(ctx)
+	record := &Record{Creators: map[string]string{fingerprint: cause.Actor}}
+	var err error
+	if a.hasConverted() {
+		*creator = cause.Actor
+	} else { // a member runs v1.4. The creator comes first, so that an interruption leaves no credential without one
+		err = a.commit(ctx, cause, &Revoke{Fingerprints: record.entries()})
 	}
-	if err := a.propose(ctx, cause, add); err != nil || a.IsAdmin(cause.Actor) {
+	if err == nil {
+		err = a.propose(ctx, cause, add)
+	}
+	if err == nil && *creator == "" && a.hasConverted() { // the conversion may have come between the two commands
+		_ = a.commit(ctx, cause, record) // otherwise the creator is unknown, which is safe
+	}
+	if err != nil || a.IsAdmin(cause.Actor) {
 		return err
 	}
 	// The creator has left since the request was authorized, perhaps at a member that was behind. Nobody learns the secret.
@@ -194,19 +182,19 @@ func (a *Accounts) dropIssued(ctx context.Context, cause command.Cause, list []i
 // settleIssued passes the kept credentials of a user who has left to the administrator who has kept them. It revokes those
 // that the user has created after the decision.
 func (a *Accounts) settleIssued(ctx context.Context, cause command.Cause, name string, decided []issued) error {
-	var entries []string
+	kept := &Record{Creators: map[string]string{}}
 	var late []issued
 	for _, c := range a.document().validIssued(a.now()) {
 		switch {
-		case c.creator != clipOwner(name), c.user == name:
+		case c.creator != name, c.user == name:
 		case !slices.ContainsFunc(decided, func(d issued) bool { return d.fingerprint == c.fingerprint }):
 			late = append(late, c)
 		case cause.Actor != "":
-			entries = append(entries, creatorEntry(c.fingerprint, cause.Actor))
+			kept.Creators[c.fingerprint] = cause.Actor
 		}
 	}
-	if len(entries) > 0 {
-		_ = a.commit(ctx, cause, &Revoke{Fingerprints: entries}) // otherwise the creator is unknown, which is safe
+	if len(kept.Creators) > 0 {
+		_ = a.commit(ctx, cause, a.recording(kept)) // otherwise the creator is unknown, which is safe
 	}
 	return a.dropIssued(ctx, cause, late)
 }

@@ -44,7 +44,7 @@ func (o admins) wantTokens(want string) {
 	o.Helper()
 	var got []string
 	for _, t := range o.MachineTokens() {
-		got = append(got, t.Name+" of "+o.TokenCreators()[t.Name])
+		got = append(got, t.Name+" of "+t.Creator)
 	}
 	if strings.Join(got, ", ") != want {
 		o.Errorf("got the tokens %q, want %q", got, want)
@@ -188,7 +188,7 @@ func TestLeftOverPermissions(t *testing.T) {
 		t.Error("the second deletion has left no record")
 	}
 	if o.forget(); o.CheckNewNamespace("stage") == nil {
-		t.Error("a dropped record counts as none")
+		t.Error("revocations have pushed the record out")
 	}
 }
 

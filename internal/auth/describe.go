@@ -39,7 +39,7 @@ func Describe(c Command) phrase.Phrase {
 		return Describe((*AddPermission)(c))
 	case *RevokeHere:
 		return phrase.New("only-at-this-site", "%{cause}v, only at this site", "{cause}（仅限本站点）", Describe(c.plain()))
-	case *Revoke, *ExtendSessions, *DropExpiredLogouts, *KeepLogouts:
+	case *Revoke, *Record, *Convert, *ExtendSessions, *DropExpiredLogouts, *KeepLogouts:
 		return phrase.Phrase{}
 	case *AddRole:
 		return phrase.New("role-given", "role %{role}q given to user %{user}q", "授予 {user} 角色 {role}", c.Role, c.User)

@@ -51,6 +51,8 @@ type AccessKey struct {
 	User   string `json:"user"`
 	// Region is set for clients that derive their key from a region ID.
 	Region string `json:"region,omitempty"`
+	// Creator is the user who has seen the secret. It is empty if that is unknown, and before [Convert].
+	Creator string `json:"creator,omitempty"`
 
 	created int64 // Unix milliseconds. It is not stored, so it is 0 for a key from a snapshot, a backup or another site
 }
@@ -63,6 +65,8 @@ type MachineToken struct {
 	Grants  []Grant `json:"grants"`
 	Created int64   `json:"created"`           // Unix milliseconds
 	Expires int64   `json:"expires,omitempty"` // Unix milliseconds; 0: never
+	// Creator is as in [AccessKey].
+	Creator string `json:"creator,omitempty"`
 }
 
 // SigningKey signs session tokens.
@@ -93,7 +97,9 @@ type Directory struct {
 	subjects    map[string]string   // subject of a client certificate to a user
 	signing     []SigningKey        // the newest last
 	rights      map[string]*Rights
-	revoked     []string  // fingerprints of revoked credentials, the newest last
+	revoked     []string // fingerprints of revoked credentials, the newest last
+	records     records
+	isConverted bool      // see [Convert]
 	replaced    *document // the content before the last restore; see [Accounts.KeepRevoked]
 	adaptations []string  // the notes of the last [StateMachine.AdaptBackup]
 	logouts     logouts

@@ -152,6 +152,8 @@ func everything() []Command {
 		&LeaveRole{Role: "c", User: "bob"},
 		&RemoveUser{Name: "bob"},
 		&Revoke{Fingerprints: []string{"00"}},
+		&Convert{},
+		&Record{Revoked: []string{"01"}, Creators: map[string]string{"02": "eve"}, records: records{FormerOwners: []FormerOwner{{"01", "bob"}}}},
 		&AddLogout{User: "eve", Logout: Logout{ID: "a", Generation: 2, Expires: 9}, Now: 1, MaxOfUser: 2, Max: 3},
 		&KeepLogouts{User: "root", Logouts: []Logout{{ID: "b", Generation: 2, Expires: 4}}},
 		&DropExpiredLogouts{Before: 5},

@@ -61,9 +61,7 @@ func comparePermissions(a, b Permission) int {
 
 // AccessKeys returns all access keys without their secrets, sorted by ID.
 func (d *Directory) AccessKeys() []AccessKey {
-	d.mu.RLock()
-	defer d.mu.RUnlock()
-	keys := slices.SortedFunc(maps.Values(d.accessKeys), func(a, b AccessKey) int { return cmp.Compare(a.ID, b.ID) })
+	keys := d.document().converted().AccessKeys
 	for i := range keys {
 		keys[i].Secret = ""
 	}
@@ -72,9 +70,7 @@ func (d *Directory) AccessKeys() []AccessKey {
 
 // MachineTokens returns all machine tokens without their hashes, sorted by name.
 func (d *Directory) MachineTokens() []MachineToken {
-	d.mu.RLock()
-	defer d.mu.RUnlock()
-	tokens := d.allTokens()
+	tokens := d.document().converted().Tokens
 	for i := range tokens {
 		tokens[i].Hash = nil
 	}

@@ -20,6 +20,8 @@ type document struct {
 	Signing      []SigningKey      `json:"signing,omitempty"`
 	Revoked      []string          `json:"revoked,omitempty"`
 	Logouts      logouts           `json:"logouts,omitempty"`
+	IsConverted  bool              `json:"converted,omitempty"` // see [Convert]
+	records
 	// Site and Primary are set only in a backup. They name the site that has made it, and the one that it followed.
 	Site    string `json:"site,omitempty"`
 	Primary string `json:"primary,omitempty"`
@@ -50,6 +52,7 @@ func (d *Directory) lockedDocument() *document {
 	doc := &document{
 		Roles: d.roleMembers(), Permissions: d.allPermissions(), Tokens: d.allTokens(), Logouts: maps.Clone(d.logouts),
 		Certificates: maps.Clone(d.subjects), Signing: slices.Clone(d.signing), Revoked: slices.Clone(d.revoked),
+		IsConverted: d.isConverted, records: d.records,
 		AccessKeys: slices.SortedFunc(maps.Values(d.accessKeys), func(a, b AccessKey) int { return cmp.Compare(a.ID, b.ID) }),
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.users)) {
@@ -97,6 +100,8 @@ func (d *Directory) replace(doc document, replaced *document) {
 	d.subjects = make(map[string]string, len(doc.Certificates))
 	d.signing = doc.Signing
 	d.revoked = doc.Revoked
+	d.records = doc.records
+	d.isConverted = doc.IsConverted
 	d.logouts = make(logouts, len(doc.Logouts))
 	d.replaced = replaced
 	d.rights = make(map[string]*Rights, len(doc.Users))

@@ -39,7 +39,7 @@ func (c *DropExpiredTokens) apply(d *Directory) error {
 }
 
 // RemoveExpiredTokens removes machine tokens 30 days after they have expired, and the logouts of expired sessions,
-// while isLeader reports true. It returns when ctx ends.
+// while isLeader reports true. It also proposes [Convert] once all members know it. It returns when ctx ends.
 func (a *Accounts) RemoveExpiredTokens(ctx context.Context, isLeader func() bool) {
 	ticker := time.NewTicker(expiredTokenPause)
 	defer ticker.Stop()
@@ -54,6 +54,7 @@ func (a *Accounts) RemoveExpiredTokens(ctx context.Context, isLeader func() bool
 		if !isLeader() {
 			continue
 		}
+		a.convert(ctx)
 		a.removeExpiredLogouts(ctx, now)
 		c := &DropExpiredTokens{Before: now.Add(-expiredTokenLife).UnixMilli()}
 		// A follower loses the tokens with its next copy.

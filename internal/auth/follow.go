@@ -19,13 +19,16 @@ type Shared struct {
 	AccessKeys   []AccessKey       `json:"accessKeys,omitempty"`
 	Tokens       []MachineToken    `json:"tokens,omitempty"`
 	Certificates map[string]string `json:"certificates,omitempty"`
-	Revoked      []string          `json:"revoked,omitempty"`
+	// Revoked also has the creators and records, for followers of v1.4.
+	Revoked []string `json:"revoked,omitempty"`
+	records
 }
 
 // Shared returns the accounts for followers. Equal accounts give equal results.
 func (d *Directory) Shared() *Shared {
 	doc := d.document()
-	s := &Shared{Permissions: doc.Permissions, AccessKeys: doc.AccessKeys, Tokens: doc.Tokens, Certificates: doc.Certificates, Revoked: doc.Revoked}
+	s := &Shared{Permissions: doc.Permissions, AccessKeys: doc.AccessKeys, Tokens: doc.Tokens, Certificates: doc.Certificates, records: doc.records}
+	s.Revoked = doc.entriesOfV14()
 	local := map[string]bool{}
 	for _, u := range doc.Users {
 		if u.Source == "" {
@@ -123,6 +126,7 @@ func (d *Directory) FollowLegacy(s *Shared, admin string) {
 
 // followed returns doc after [Directory.Follow].
 func (doc *document) followed(s *Shared, admin string) document {
+	s = s.encodedLike(doc)
 	next := *doc
 	next.Users = slices.Clone(s.Users)
 	next.Roles = slices.Clone(s.Roles)
@@ -164,6 +168,8 @@ func (doc *document) followed(s *Shared, admin string) document {
 	added := slices.DeleteFunc(slices.Clone(s.Revoked), func(f string) bool { return revoked[f] })
 	all := slices.Concat(doc.Revoked, added)
 	next.Revoked = all[max(0, len(all)-maxRevoked):]
+	next.records = doc.with(s.records)
+	next.LeftOvers = next.presentLeftOvers()
 	return next
 }
 
@@ -213,9 +219,11 @@ func (doc *document) entries() map[entryID]string {
 		add(EntryPermission, fmt.Sprintf("%s %s of %s", p.Action, p.Resource, p.Role), p)
 	}
 	for _, k := range doc.AccessKeys {
+		k.Creator = "" // it gives no access
 		add(EntryAccessKey, k.ID, k)
 	}
 	for _, t := range doc.Tokens {
+		t.Creator = ""
 		add(EntryToken, t.Name, t)
 	}
 	for subject, user := range doc.Certificates {

@@ -140,10 +140,10 @@ func (a *Accounts) ForeseeNamespace(namespace string, isDeletion bool) (f Foreca
 	doc := a.document()
 	for _, h := range a.holdingsIn(doc, namespace) {
 		if isDeletion {
-			f.Notes = append(f.Notes, phrase.New("permission-stays", "this permission will stay: %{permission}s", "以下权限会保留：{permission}", h.Text))
+			f.Notes = append(f.Notes, phrase.New("permission-stays", "this permission will stay: %{permission}s", "以下权限会保留：{permission}", h.describe(doc)))
 		} else {
 			f.Warnings = append(f.Warnings, phrase.New("permission-names-namespace", "this permission already names the namespace: %{permission}s",
-				"以下权限已经指向该命名空间：{permission}", h.Text))
+				"以下权限已经指向该命名空间：{permission}", h.describe(doc)))
 		}
 	}
 	if !isDeletion && len(a.leftOversIn(doc, namespace)) > 0 {

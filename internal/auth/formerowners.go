@@ -7,20 +7,16 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/base/textvalue"
 )
 
-// The audit trail names the owner of a deleted credential that somebody tries. So the revoked fingerprints have a second
-// entry for it: the fingerprint, a space and the owner. Members and sites of all releases store and copy such an entry,
-// and it matches no credential.
-
-// maxOwner limits the name in an entry, in bytes, so that maxRevoked entries still fit into one command.
+// maxOwner limits the name of a [FormerOwner], in bytes.
 const maxOwner = 56
 
 func clipOwner(owner string) string { return textvalue.Shorten(owner, maxOwner) }
 
 func nameFingerprint(user string) string { return fingerprintOf("name", user) }
 
-// ownerEntries returns the entries for the users, access keys and tokens of doc.
-func (doc *document) ownerEntries() (entries []string) {
-	add := func(fingerprint, owner string) { entries = append(entries, fingerprint+" "+clipOwner(owner)) }
+// owners returns what the users, access keys and tokens of doc leave behind when they are deleted.
+func (doc *document) owners() (entries []FormerOwner) {
+	add := func(fingerprint, owner string) { entries = append(entries, FormerOwner{fingerprint, clipOwner(owner)}) }
 	for _, u := range doc.Users {
 		add(nameFingerprint(u.Name), u.Name)
 	}
@@ -37,9 +33,14 @@ func (doc *document) ownerEntries() (entries []string) {
 func (d *Directory) formerOwner(fingerprint string) (owner string, wasRevoked bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
+	for _, o := range slices.Backward(d.records.FormerOwners) {
+		if o.Fingerprint == fingerprint {
+			return o.Owner, true
+		}
+	}
 	for _, entry := range slices.Backward(d.revoked) {
 		rest, matches := strings.CutPrefix(entry, fingerprint)
-		if matches && rest != "" {
+		if matches && rest != "" { // an entry of v1.4; see [Record.entries]
 			return rest[1:], true
 		}
 		wasRevoked = wasRevoked || matches

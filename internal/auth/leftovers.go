@@ -11,37 +11,50 @@ import (
 // Permissions outlive the namespace that they name, and the users of their role, because running applications may
 // still need them. A new namespace or user must not inherit them unless somebody agrees.
 
-// holding is a permission of a role, or the permissions of a token, in one namespace.
+// holding is a permission of a role, or one of a token, that names a namespace.
 type holding struct {
-	Text        string // who may do what
-	fingerprint string // of the permission or token
+	LeftOver
+	Grant
+	role  string
+	token *MachineToken // nil for a role
 }
 
-// holdingsIn returns the permissions that name a namespace. A wildcard names none.
-func (a *Accounts) holdingsIn(doc *document, namespace string) (list []holding) {
-	names := func(resource string) bool {
-		p, err := parsePattern(resource)
-		return err == nil && p.namespace == namespace && isLiteral(namespace)
+// holdings returns the permissions that name a namespace. A wildcard names none.
+func (doc *document) holdings() (list []holding) {
+	add := func(h holding, fingerprint string) {
+		p, err := parsePattern(h.Resource)
+		if err == nil && isLiteral(p.namespace) {
+			h.LeftOver = LeftOver{p.namespace, fingerprint}
+			list = append(list, h)
+		}
 	}
 	for _, p := range doc.Permissions {
-		if !names(p.Resource) {
-			continue
-		}
-		holder := p.Role
-		users := doc.usersOf(p.Role)
-		if len(users) > 0 {
-			holder += " (" + ListNames(users) + ")"
-		}
-		list = append(list, holding{holder + " " + p.Action + " " + p.Resource, p.fingerprint()})
+		add(holding{Grant: Grant{p.Resource, p.Action}, role: p.Role}, p.fingerprint())
 	}
 	for _, t := range doc.Tokens {
 		for _, g := range t.Grants {
-			if names(g.Resource) && !t.expired(a.now()) {
-				list = append(list, holding{machineIdentity + t.Name + " " + g.Action + " " + g.Resource, t.fingerprint()})
-			}
+			add(holding{Grant: g, token: &t}, t.fingerprint())
 		}
 	}
 	return list
+}
+
+// holdingsIn returns the holdings in a namespace, except those of expired tokens.
+func (a *Accounts) holdingsIn(doc *document, namespace string) []holding {
+	return slices.DeleteFunc(doc.holdings(), func(h holding) bool { return h.Namespace != namespace || h.token != nil && h.token.expired(a.now()) })
+}
+
+// describe says who may do what.
+func (h holding) describe(doc *document) string {
+	holder := h.role
+	users := doc.usersOf(h.role)
+	switch {
+	case h.token != nil:
+		holder = machineIdentity + h.token.Name
+	case len(users) > 0:
+		holder += " (" + ListNames(users) + ")"
+	}
+	return holder + " " + h.Action + " " + h.Resource
 }
 
 func (doc *document) usersOf(role string) (users []string) {
@@ -62,40 +75,34 @@ func (doc *document) grantsOf(role string) (grants []Grant) {
 	return grants
 }
 
-// leftOverEntry says among the revoked fingerprints that h has outlived its namespace.
-func (h holding) leftOverEntry(namespace string) string {
-	return fingerprintOf("left over", namespace, h.fingerprint)
-}
-
 // leftOversIn returns the permissions that named a namespace when it was deleted. One that was taken and given again
-// since is meant for the new namespace. If entries may have been dropped, all count.
+// since is meant for the new namespace.
 func (a *Accounts) leftOversIn(doc *document, namespace string) []holding {
-	return slices.DeleteFunc(a.holdingsIn(doc, namespace), func(h holding) bool {
-		return !doc.mayHaveForgotten() && slices.Index(doc.Revoked, h.leftOverEntry(namespace)) <= slices.Index(doc.Revoked, h.fingerprint)
-	})
+	isLeftOver := setOf(doc.converted().LeftOvers)
+	return slices.DeleteFunc(a.holdingsIn(doc, namespace), func(h holding) bool { return !isLeftOver[h.LeftOver] })
 }
-
-// mayHaveForgotten reports whether the oldest revoked fingerprints may have been dropped.
-func (doc *document) mayHaveForgotten() bool { return len(doc.Revoked) >= maxRevoked }
 
 // RetireNamespace records which permissions name a namespace. Call it before the namespace is deleted, at a member that has caught up.
 func (a *Accounts) RetireNamespace(ctx context.Context, cause command.Cause, namespace string) error {
-	var entries []string
+	var list []LeftOver
 	for _, h := range a.holdingsIn(a.document(), namespace) {
-		entries = append(entries, h.leftOverEntry(namespace))
+		list = append(list, h.LeftOver)
 	}
-	if len(entries) == 0 {
-		return nil
+	for part := range slices.Chunk(slices.Compact(list), perRecord) {
+		if err := a.commit(ctx, cause, a.recording(&Record{records: records{LeftOvers: part}})); err != nil {
+			return err
+		}
 	}
-	return a.commit(ctx, cause, &Revoke{Fingerprints: slices.Compact(entries[:min(len(entries), maxRevoked)])})
+	return nil
 }
 
 // CheckNewNamespace refuses an ID that permissions for a deleted namespace still name. The member must have caught up.
 // The error is a [*command.Error].
 func (a *Accounts) CheckNewNamespace(namespace string) error {
 	var texts []string
-	for _, h := range a.leftOversIn(a.document(), namespace) {
-		texts = append(texts, h.Text)
+	doc := a.document()
+	for _, h := range a.leftOversIn(doc, namespace) {
+		texts = append(texts, h.describe(doc))
 	}
 	if len(texts) == 0 {
 		return nil
@@ -148,5 +155,5 @@ func (a *Accounts) WasRevoked(ctx context.Context, c Command) (wasRevoked, isKno
 	_, wasRevoked = a.formerOwner(fingerprint)
 	a.mu.RLock()
 	defer a.mu.RUnlock()
-	return wasRevoked, wasRevoked || len(a.revoked) < maxRevoked, nil
+	return wasRevoked, wasRevoked || max(len(a.revoked), len(a.records.FormerOwners)) < maxRevoked, nil
 }

@@ -29,18 +29,11 @@ type Revoke struct {
 }
 
 func (c *Revoke) apply(d *Directory) error {
-	added := setOf(c.Fingerprints)
-	all := slices.DeleteFunc(slices.Clone(d.revoked), func(f string) bool { return added[f] })
-	all = append(all, c.Fingerprints...)
-	d.revoked = all[max(0, len(all)-maxRevoked):]
-	for name, t := range d.tokens {
-		if added[t.fingerprint()] {
-			delete(d.tokens, name)
-			delete(d.tokenHashes, string(t.Hash))
-		}
+	if d.isConverted { // the entries may be those of v1.4
+		_ = d.lockedDocument().decodeEntries(c.Fingerprints).apply(d) // it cannot fail
+	} else {
+		d.revoke(c.Fingerprints)
 	}
-	maps.DeleteFunc(d.accessKeys, func(_ string, k AccessKey) bool { return added[k.fingerprint()] })
-	maps.DeleteFunc(d.subjects, func(subject, user string) bool { return added[certificateFingerprint(subject, user)] })
 	for _, u := range c.Users {
 		if d.users[u.Name] != nil {
 			d.users[u.Name] = &u
@@ -52,10 +45,26 @@ func (c *Revoke) apply(d *Directory) error {
 	return nil
 }
 
-func setOf(list []string) map[string]bool {
-	set := make(map[string]bool, len(list))
-	for _, text := range list {
-		set[text] = true
+// revoke records fingerprints, and removes the credentials that have them. The caller holds mu.
+func (d *Directory) revoke(fingerprints []string) {
+	added := setOf(fingerprints)
+	all := slices.DeleteFunc(slices.Clone(d.revoked), func(f string) bool { return added[f] })
+	all = append(all, fingerprints...)
+	d.revoked = all[max(0, len(all)-maxRevoked):]
+	for name, t := range d.tokens {
+		if added[t.fingerprint()] {
+			delete(d.tokens, name)
+			delete(d.tokenHashes, string(t.Hash))
+		}
+	}
+	maps.DeleteFunc(d.accessKeys, func(_ string, k AccessKey) bool { return added[k.fingerprint()] })
+	maps.DeleteFunc(d.subjects, func(subject, user string) bool { return added[certificateFingerprint(subject, user)] })
+}
+
+func setOf[T comparable](list []T) map[T]bool {
+	set := make(map[T]bool, len(list))
+	for _, e := range list {
+		set[e] = true
 	}
 	return set
 }
@@ -102,25 +111,35 @@ func (a *Accounts) revoking(ctx context.Context, cause command.Cause, c Command)
 	if err := a.CatchUp(ctx); err != nil { // otherwise the record could lack what another member has just added
 		return err
 	}
-	entriesOf := func(doc *document) []string { return slices.AppendSeq(doc.ownerEntries(), maps.Keys(doc.revocable())) }
-	if here := a.onlyHere(c); here != nil {
+	here := a.onlyHere(c)
+	if here != nil {
 		c = here
-		entriesOf = (*document).ownerEntries // the command records its fingerprints itself
 	}
-	gone := setOf(entriesOf(a.document()))
+	before := a.document()
 	if err := a.lockedCommit(ctx, cause, c); err != nil {
 		return err
 	}
-	for _, entry := range entriesOf(a.document()) {
-		delete(gone, entry)
+	record := a.document().lostSince(before)
+	if here != nil {
+		record.Revoked = nil // the command records its fingerprints itself
 	}
-	if len(gone) > 0 {
-		record := &Revoke{Fingerprints: slices.Sorted(maps.Keys(gone))}
+	if len(record.Revoked)+len(record.FormerOwners) > 0 {
 		// The change itself has succeeded, and the log reports its failures. A caller who hangs up must not prevent the record.
-		_ = a.lockedCommit(context.WithoutCancel(ctx), cause, record)
+		_ = a.lockedCommit(context.WithoutCancel(ctx), cause, a.recording(record))
 	}
 	a.log.SyncOthers(ctx)
 	return nil
+}
+
+// lostSince returns the record of what before has and doc lacks.
+func (doc *document) lostSince(before *document) *Record {
+	gone := before.revocable()
+	for fingerprint := range doc.revocable() {
+		delete(gone, fingerprint)
+	}
+	stays := setOf(doc.owners())
+	owners := slices.DeleteFunc(before.owners(), func(o FormerOwner) bool { return stays[o] })
+	return &Record{Revoked: slices.Sorted(maps.Keys(gone)), records: records{FormerOwners: owners}}
 }
 
 // KeepRevoked must be called after a backup was restored. It repeats the revocations that a follower has copied from its
@@ -142,6 +161,9 @@ func (a *Accounts) carryOver(ctx context.Context, cause command.Cause, before *d
 	restored := a.document()
 	credentials, err = a.revokeAgain(ctx, cause, before, restored)
 	if err != nil {
+		return credentials, nil, err
+	}
+	if err := a.keepRecords(ctx, cause, before); err != nil {
 		return credentials, nil, err
 	}
 	rights = restored.regained(before)

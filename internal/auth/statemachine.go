@@ -43,7 +43,7 @@ func (m StateMachine) Apply(data []byte, _ uint64, _ int64) command.Result {
 
 // Snapshot returns a function that writes the accounts as they are now, or nil if there are none.
 func (m StateMachine) Snapshot() func(io.Writer) error {
-	if m.Directory.Empty() {
+	if m.Directory.Empty() && !m.Directory.hasConverted() {
 		return nil
 	}
 	return m.Directory.Snapshot()

@@ -22,11 +22,11 @@ type sizes struct {
 	reachable map[string]int
 }
 
-// The fingerprints of revoked credentials are meant to grow, so that no backup brings one back. Package auth keeps the
-// last 10,000, which is more than ten years of this test revoke.
+// The fingerprints of revoked credentials and their owners are meant to grow, so that no backup brings one back. Package auth
+// keeps the last 10,000, which is more than ten years of this test revoke.
 var (
-	revokedList  = regexp.MustCompile(`"revoked":\[[^]]*]`)
-	revokedField = regexp.MustCompile(`^auth\.(Directory\.revoked|document\.Revoked)$`)
+	revokedList  = regexp.MustCompile(`"(revoked|formerOwners)":\[[^]]*]`)
+	revokedField = regexp.MustCompile(`^auth\.(Directory\.revoked|document\.Revoked|records\.FormerOwners)$`)
 )
 
 func newSizes() sizes { return sizes{stored: map[string]int{}, reachable: map[string]int{}} }

@@ -327,7 +327,7 @@ func (a *API) removeAccessKey(x *httpd.Exchange) (any, error) {
 }
 
 func wireToken(t auth.MachineToken) opsv1.Token {
-	token := opsv1.Token{Name: t.Name, Grants: []opsv1.Grant{}, Created: t.Created, Expires: t.Expires}
+	token := opsv1.Token{Name: t.Name, Grants: []opsv1.Grant{}, Created: t.Created, Expires: t.Expires, Creator: t.Creator}
 	for _, g := range t.Grants {
 		token.Grants = append(token.Grants, opsv1.Grant(g))
 	}
@@ -336,11 +336,8 @@ func wireToken(t auth.MachineToken) opsv1.Token {
 
 func (a *API) listTokens(x *httpd.Exchange) {
 	list := opsv1.Tokens{Tokens: []opsv1.Token{}}
-	creators := a.accounts.TokenCreators()
 	for _, t := range a.accounts.MachineTokens() {
-		token := wireToken(t)
-		token.Creator = creators[t.Name]
-		list.Tokens = append(list.Tokens, token)
+		list.Tokens = append(list.Tokens, wireToken(t))
 	}
 	opswire.Answer(x, 200, list)
 }
