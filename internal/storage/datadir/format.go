@@ -87,7 +87,8 @@ func allMigrations() migrations {
 		// Format 2 may have configurations in its log and snapshots. No file changes; the number
 		// keeps older versions from opening the directory.
 		func(string) error { return nil },
-		// Formats 3 to 8 have further log commands and snapshot sections. No file changes either.
+		// Formats 3 to 9 have further log commands and snapshot sections. No file changes either.
+		func(string) error { return nil },
 		func(string) error { return nil },
 		func(string) error { return nil },
 		func(string) error { return nil },
