@@ -450,6 +450,7 @@ var parameters = map[string][2]string{
 	"from":               {"integer", "The older version."},
 	"to.time":            {"string", "The time whose state comes back." + instant},
 	"confirm":            {"boolean", "Roll back even if that deletes all configurations of the namespace, or some that have listeners. Without it, the answer is then 409."},
+	"accept":             {"string", "Go on despite the objections that match KIND SUBJECT, in which * stands for any text. May be repeated."},
 	"ifPlan":             {"string", "Refuse with 409 and the code plan-changed unless the state is still that of the preview with this plan."},
 	"to":                 {"integer", "The newer version."},
 	"gray":               {"string", "The name of a gray release. To end one, it is needed only if there are several."},

@@ -17,6 +17,16 @@ type Notice struct {
 	Warning bool `json:"warning,omitempty"`
 }
 
+// Objection is something that a change would lose or expose. It stops the change until the parameter accept covers it.
+type Objection struct {
+	Kind    string `json:"kind"`              // such as "hotfix"
+	Subject string `json:"subject,omitempty"` // such as "PAY/till.properties@2"
+	// Accept is the value of the parameter accept that covers this objection and no other.
+	Accept string  `json:"accept"`
+	Text   string  `json:"text"`
+	Code   *Phrase `json:"textCode,omitempty"`
+}
+
 // StateHeader tells programs why a server answers with status 503 and a plain text.
 const StateHeader = "X-Rollcall-State"
 

@@ -17,6 +17,8 @@ type Error struct {
 	Elsewhere []Service `json:"elsewhere,omitempty"`
 	// Config has the details of some errors about configurations.
 	Config *ConfigProblem `json:"config,omitempty"`
+	// Objections has all objections that the request must accept as well.
+	Objections []Objection `json:"objections,omitempty"`
 }
 
 // Instance is one instance of a service.

@@ -43,7 +43,7 @@ func (a *Accounts) CloseAnonymous(ctx context.Context, cause command.Cause, orde
 	if order.DryRun {
 		return result, nil
 	}
-	if err := confirm.Check(order.IfPlan, result.Plan); err != nil {
+	if err := confirm.CheckPlan(order.IfPlan, result.Plan); err != nil {
 		return opsv1.AnonymousClosing{}, err
 	}
 	if !order.Force && len(plan.removed) > 0 {

@@ -61,7 +61,7 @@ func (a *Accounts) CheckPlan(ctx context.Context, c Command, ifPlan string) erro
 	if err != nil {
 		return err
 	}
-	return confirm.Check(ifPlan, f.Plan)
+	return confirm.CheckPlan(ifPlan, f.Plan)
 }
 
 func (a *Accounts) foreseeDeletion(doc *document, user string) Forecast {

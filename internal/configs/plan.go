@@ -126,7 +126,7 @@ func (s *Store) writeAsPlanned(ctx context.Context, r Request, ifPlan string, wr
 		if err != nil {
 			return nil, err
 		}
-		if err := confirm.Check(ifPlan, plan); err != nil {
+		if err := confirm.CheckPlan(ifPlan, plan); err != nil {
 			return nil, err
 		}
 		r.basis = b

@@ -102,7 +102,7 @@ func (s *Store) Preview(ctx context.Context, sub Submission) (outcomes []catalog
 	if _, plan, err = s.readBasis(ctx, sub.Changes); err != nil {
 		return nil, "", err
 	}
-	if err := confirm.Check(sub.IfPlan, plan); err != nil {
+	if err := confirm.CheckPlan(sub.IfPlan, plan); err != nil {
 		return nil, "", err
 	}
 	try := func(r Request) ([]catalog.Outcome, error) { return s.Write(ctx, r) }

@@ -122,7 +122,7 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 		}
 	}
 	undo.Plan = plan.Plan()
-	if err := confirm.Check(r.IfPlan, undo.Plan); err != nil {
+	if err := confirm.CheckPlan(r.IfPlan, undo.Plan); err != nil {
 		return Undo{}, err
 	}
 	var err error

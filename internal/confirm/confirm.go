@@ -1,4 +1,7 @@
-// Package confirm ties a change to the preview that a person has confirmed.
+// Package confirm ties a change to what a person has agreed to: the objections that they accept, and the preview that they saw.
+//
+// A domain collects every [Objection] to a change, and calls [Check] once. So a refusal names everything, and its way out
+// accepts only what it has named. A guard objects only if a stored fact or a member's answer says what would be lost.
 //
 // A preview has a plan, which is a digest of the state that it shows. The confirmation sends that plan as its condition,
 // and fails with [ErrChanged] if the state has another plan by then. The domain makes this check atomic with its write.
@@ -19,8 +22,8 @@ import (
 var ErrChanged = phrase.Errorf("plan-changed", "nothing was changed, because the preview is outdated; review it again",
 	"没有做任何修改：预览之后情况发生了变化，请重新核对。")
 
-// Check returns [ErrChanged] unless ifPlan is plan. A request without a condition has an empty ifPlan, and passes.
-func Check(ifPlan, plan string) error {
+// CheckPlan returns [ErrChanged] unless ifPlan is plan. A request without a condition has an empty ifPlan, and passes.
+func CheckPlan(ifPlan, plan string) error {
 	if ifPlan != "" && ifPlan != plan {
 		return ErrChanged
 	}

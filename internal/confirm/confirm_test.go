@@ -17,7 +17,7 @@ func TestCheck(t *testing.T) {
 		{"another boundary", seen, PlanOf("ab", "c", map[string]int{"x": 1, "y": 2}, new(3)), ErrChanged},
 		{"no facts", PlanOf(), seen, ErrChanged},
 	} {
-		if err := Check(tt.ifPlan, tt.plan); !errors.Is(err, tt.want) {
+		if err := CheckPlan(tt.ifPlan, tt.plan); !errors.Is(err, tt.want) {
 			t.Errorf("%s: got %v, want %v", tt.name, err, tt.want)
 		}
 	}

@@ -63,7 +63,7 @@ func (r *request) deleteVersions(t Target) ([]fixedService, error) {
 	for _, v := range x.versions {
 		versions = append(versions, v.Text("version"))
 	}
-	if err := confirm.Check(t.IfPlan, PlanOf(x.id, versions)); err != nil { // the write has this index as its condition
+	if err := confirm.CheckPlan(t.IfPlan, PlanOf(x.id, versions)); err != nil { // the write has this index as its condition
 		return nil, conflict(phrase.Of(err))
 	}
 	gone := *x

@@ -16,7 +16,7 @@ func (s *Site) FollowAsPlanned(ctx context.Context, user, epoch, ifPlan string) 
 		if err != nil {
 			return opsv1.SitePlan{}, err
 		}
-		if err := confirm.Check(ifPlan, now.Plan); err != nil {
+		if err := confirm.CheckPlan(ifPlan, now.Plan); err != nil {
 			return opsv1.SitePlan{}, err
 		}
 	}

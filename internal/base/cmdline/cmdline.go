@@ -15,11 +15,16 @@ func Format(name string, flags []string, operands ...string) string {
 	if slices.ContainsFunc(operands, func(operand string) bool { return strings.HasPrefix(operand, "-") }) {
 		words = append(words, "--")
 	}
-	line := "rollcall " + name
-	for _, word := range append(words, operands...) {
-		line += " " + quote(word)
+	return strings.TrimSuffix("rollcall "+name+" "+Join(append(words, operands...)...), " ")
+}
+
+// Join returns words as a shell reads them literally.
+func Join(words ...string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = quote(word)
 	}
-	return line
+	return strings.Join(quoted, " ")
 }
 
 // quote returns a word as POSIX shells read it literally.

@@ -179,7 +179,11 @@ func (c *Client) exchange(server *url.URL, req *http.Request, path string) (io.R
 		return resp.Body, nil
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, MaxErrorText))
+	limit := int64(MaxErrorText)
+	if resp.StatusCode == http.StatusConflict {
+		limit = maxObjections
+	}
+	text, err := io.ReadAll(io.LimitReader(resp.Body, limit))
 	if err != nil {
 		return nil, fmt.Errorf("%s answered %s and closed the connection: %w", server, resp.Status, err)
 	}

@@ -50,6 +50,11 @@ func (r *Rule) isSecret(path string) bool {
 	return r.collection.MatchString(path) || r.secret.MatchString(path) && !r.harmless.MatchString(path)
 }
 
+// HasSecret reports whether an argument of a command has a secret, as db.password=text has.
+func (r *Rule) HasSecret(arg string) bool {
+	return strings.ContainsAny(arg, "=:") && r.cuts("", []string{arg})[0] < len(arg)
+}
+
 // block is a key with the lines that are indented below it.
 type block struct {
 	indent   int

@@ -16,16 +16,21 @@ export class Refusal extends Error {
     this.code = answer.errorCode?.code
     this.config = answer.config
     this.elsewhere = answer.elsewhere ?? []
+    this.objections = answer.objections ?? []
   }
 }
 
-// address returns the URL of a call. Parameters that are undefined or empty are left out.
+// address returns the URL of a call. Parameters that are undefined or empty are left out, and a list repeats its parameter.
 export function address(path, params = {}) {
   const url = new URL(path, base)
-  for (const [name, value] of Object.entries(params)) {
-    if (value !== undefined && value !== '' && value !== false) url.searchParams.set(name, value)
+  for (const [name, value] of pairsOf(params)) {
+    if (value !== undefined && value !== '' && value !== false) url.searchParams.append(name, value)
   }
   return url
+}
+
+function pairsOf(params) {
+  return Object.entries(params).flatMap(([name, value]) => [value].flat().map((one) => [name, one]))
 }
 
 export function get(path, params) {
@@ -34,14 +39,14 @@ export function get(path, params) {
 
 // send sends a form. fields is an object, or a list of pairs if a name occurs more than once.
 export function send(method, path, params, fields = {}) {
-  const form = new URLSearchParams(Array.isArray(fields) ? fields : Object.entries(fields))
+  const form = new URLSearchParams(Array.isArray(fields) ? fields : pairsOf(fields))
   return call(method, address(path, params), form)
 }
 
 // upload sends a text or a file as the body. Unlike with other calls, empty parameters are sent.
 export function upload(method, path, params, body) {
   const url = address(path)
-  url.search = new URLSearchParams(Object.entries(params).filter(([, value]) => value !== undefined))
+  url.search = new URLSearchParams(pairsOf(params).filter(([, value]) => value !== undefined))
   return call(method, url, new Blob([body], { type: 'application/octet-stream' }))
 }
 

@@ -3,6 +3,7 @@
 import { html, render, nothing } from './lit/lit-html.js'
 import { t, number } from './i18n.js'
 import { namespaceBadge, needsBadge } from './namespace.js'
+import { Consent } from './objections.js'
 import { plain } from './plain.js'
 
 export { plain }
@@ -144,8 +145,11 @@ export function command(text, label = t('command')) {
 // open and shows the error. If it returns false, the dialog stays open for a further step. A dialog
 // that is wide has room for differences, ready() enables the button, and closed() is called at the end.
 // A dialog that states an outcome sends its plan as ifPlan. If the server finds that outdated, review() reads the new state.
+// The dialog has a box for each of objections(), and for each objection of a refusal. run and command get the
+// acceptances of the ticked boxes as their second argument.
 export function ask(spec) {
   const dialog = document.createElement('dialog')
+  const consent = new Consent(() => spec.objections?.() ?? [])
   let error
   let busy = false
   const form = () => dialog.querySelector('form')
@@ -156,6 +160,7 @@ export function ask(spec) {
   }
   const review = async () => {
     for (const box of dialog.querySelectorAll('[type=checkbox][required]')) box.checked = false // it was ticked for the former state
+    consent.forget()
     try {
       await spec.review?.()
     } catch (e) {
@@ -172,22 +177,31 @@ export function ask(spec) {
     error = undefined
     draw()
     try {
-      if (await spec.run(values()) !== false) return close()
+      if (await spec.run(values(), consent.accepted(values())) !== false) return close()
       busy = false
       draw()
     } catch (e) {
-      error = e
+      if (!consent.add(e)) error = e
       if (e.code === 'plan-changed') await review()
       busy = false
       draw()
     }
   }
+  // A refusal was about the former values of the fields.
+  const edited = (event) => {
+    if (event.target.name !== 'accept') {
+      error = undefined
+      consent.forget()
+    }
+    draw()
+  }
   const draw = () => render(html`
-    <form @submit=${submit} @input=${draw} @keydown=${onlyOnce}>
+    <form @submit=${submit} @input=${edited} @keydown=${onlyOnce}>
       <hgroup><h2 id="dialog-title">${spec.title}</h2>${spec.place ? html`<p class="muted">${spec.place}</p>` : nothing}
         ${values().has('namespace') && spec.action ? html`<p class="muted">${spec.namespaceLabel ?? t('namespace')} ${namespaceBadge(values().get('namespace') || '*')}</p>` : nothing}</hgroup>
       ${spec.body?.(draw) ?? nothing}
-      ${command(spec.command?.(values()))}
+      ${consent.render()}
+      ${command(spec.command?.(values(), consent.accepted(values())))}
       ${fault(error)}
       <footer>
         <button type="button" @click=${close}>${t(spec.action ? 'cancel' : 'close')}</button>

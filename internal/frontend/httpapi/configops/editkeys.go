@@ -122,7 +122,7 @@ func (e *keyEditing) run(from *opsv1.ContentSource) (outcome opsv1.ConfigOutcome
 		return outcome, err
 	}
 	// Edits of another version might be refused, which would hide that the preview is outdated.
-	if err := confirm.Check(e.options.IfPlan, configs.PlanOf(e.target, e.store.Peek(e.target))); err != nil {
+	if err := confirm.CheckPlan(e.options.IfPlan, configs.PlanOf(e.target, e.store.Peek(e.target))); err != nil {
 		return outcome, err
 	}
 	if from != nil {

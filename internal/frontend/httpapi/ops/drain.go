@@ -62,7 +62,7 @@ func (a *API) changeAddress(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := confirm.Check(ifPlan, plan.Digest()); err != nil {
+	if err := confirm.CheckPlan(ifPlan, plan.Digest()); err != nil {
 		return nil, err
 	}
 	rights := x.Caller().Rights()

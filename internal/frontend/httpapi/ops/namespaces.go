@@ -79,7 +79,7 @@ func (a *API) checkNamespacePlan(x *httpd.Exchange, id string, isDeletion bool) 
 		err = a.cfg.Naming.Sync(x.Context())
 	}
 	forecast := a.cfg.ForeseeNamespace(id, isDeletion)
-	return forecast, cmp.Or(err, confirm.Check(ifPlan, forecast.Plan))
+	return forecast, cmp.Or(err, confirm.CheckPlan(ifPlan, forecast.Plan))
 }
 
 // namespaceConsequences answers GET /rollcall/v1/consequences/namespace. Parameters: namespace, of.

@@ -93,6 +93,11 @@ func RefusalOf(err error) *Refusal {
 	if r, ok := errors.AsType[*Refusal](err); ok {
 		return r
 	}
+	if objections, ok := errors.AsType[*confirm.Objections](err); ok {
+		r := NewRefusal(409, objections)
+		r.Body.Objections = Objections(objections.List)
+		return r
+	}
 	if status, text, ok := httpd.BodyFault(err); ok {
 		return Refusef(status, "%s", text)
 	}

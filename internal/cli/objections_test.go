@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+)
+
+// objectionCase brings about objections of one kind.
+type objectionCase struct {
+	kind confirm.Kind
+	// begin starts a server on which the command with args meets an objection of this kind. another makes that command meet a
+	// second one, with another subject. It is called after the first refusal, and before anything is accepted.
+	begin func(t *testing.T) (p Process, args []string, another func())
+}
+
+func objectionCases() []objectionCase {
+	return slices.Concat[[]objectionCase](
+	// configurations
+
+	// accounts and namespaces
+
+	// instances, sites, settings and whole servers
+
+	// rollouts
+
+	// sealed values
+	)
+}
+
+// printedCommand returns the arguments of the command that a refusal advises, as a shell reads them.
+func printedCommand(t *testing.T, got result) []string {
+	t.Helper()
+	_, line, found := strings.Cut(got.stderr, "To accept that, run:\n    rollcall ")
+	if got.code != exitFailed || !found {
+		t.Fatalf("got %+v, want a refusal with a command", got)
+	}
+	shell, err := exec.LookPath("sh")
+	if err != nil {
+		t.Skip("missing tool: sh")
+	}
+	line, _, _ = strings.Cut(line, "\n")
+	words, err := exec.Command(shell, "-c", `printf '%s\n' `+line).Output()
+	if err != nil {
+		t.Fatalf("%s: %v", line, err)
+	}
+	return strings.Split(strings.TrimSuffix(string(words), "\n"), "\n")
+}
+
+func TestWayOutAcceptsOnlyWhatItNamed(t *testing.T) {
+	t.Parallel()
+	for _, c := range objectionCases() {
+		t.Run(string(c.kind), func(t *testing.T) {
+			t.Parallel()
+			hasKind := func(arg string) bool { return strings.HasPrefix(arg, string(c.kind)+" ") }
+			p, args, another := c.begin(t)
+			first := printedCommand(t, run(t, p, args...))
+			if !slices.ContainsFunc(first, hasKind) {
+				t.Fatalf("the printed command %q accepts no %s", first, c.kind)
+			}
+			another()
+			second := printedCommand(t, run(t, p, first...))
+			if !slices.ContainsFunc(second, func(arg string) bool { return hasKind(arg) && !slices.Contains(first, arg) }) {
+				t.Fatalf("after %q, the printed command %q accepts no further %s", first, second, c.kind)
+			}
+			if got := run(t, p, second...); got.code != exitOK {
+				t.Errorf("%q: got %+v", second, got)
+			}
+		})
+	}
+}

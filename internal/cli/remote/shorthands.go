@@ -1,0 +1,25 @@
+package remote
+
+import "github.com/rollcall-registry/rollcall/internal/confirm"
+
+// shorthand is a flag that accepts all objections of some kinds, on one command.
+type shorthand struct {
+	command, flag string
+	kinds         []confirm.Kind
+}
+
+// shorthands returns the table from which [NewConsent] makes these flags and their help. Scripts use them, so they stay,
+// but no message advises them, because they also accept what no refusal has named.
+func shorthands() []shorthand {
+	row := func(command, flag string, kinds ...confirm.Kind) shorthand { return shorthand{command, flag, kinds} }
+	return []shorthand{
+		// configurations
+		row("config apply", "overwrite", confirm.Hotfix),
+
+		// accounts and namespaces
+
+		// instances, sites, settings and whole servers
+
+		// rollouts
+	}
+}
