@@ -38,7 +38,7 @@ type memberInfo struct {
 	Port int    `json:"port"`
 	// Drained is true for a member that hands its clients and probes over to others.
 	Drained bool `json:"drained,omitempty"`
-	// PrunesAnonymous is true since v1.4.
+	// PrunesAnonymous is always true. Without it, a leader of v1.4 would not prune the versions of clients without a login first.
 	PrunesAnonymous bool `json:"prunesAnonymous,omitempty"`
 }
 
@@ -97,15 +97,6 @@ func (m *Membership) Addresses() (list []string) {
 		list = append(list, member.Address())
 	}
 	return list
-}
-
-// AllPruneAnonymous reports whether all members, running or not, can prune the versions of clients without a login first.
-func (m *Membership) AllPruneAnonymous() bool {
-	members := m.log.Members()
-	return len(members) > 0 && !slices.ContainsFunc(members, func(status consensus.MemberStatus) bool {
-		var info memberInfo
-		return json.Unmarshal(status.Info, &info) != nil || !info.PrunesAnonymous
-	})
 }
 
 // clientAddress returns the address at which clients reach a member. ok is false if the

@@ -36,9 +36,8 @@ func TestAnonymousVersionsArePrunedFirst(t *testing.T) {
 		}
 	}
 	for _, row := range []struct {
-		name    string
-		loop    func(w write, i int)
-		isMixed bool // a member runs v1.3
+		name string
+		loop func(w write, i int)
 	}{
 		{name: "Dubbo's group", loop: createAndDelete("dubbo")},
 		{name: "another group", loop: createAndDelete("shop")},
@@ -50,13 +49,12 @@ func TestAnonymousVersionsArePrunedFirst(t *testing.T) {
 			w("nacos", definition("shop", i), "small")
 			createAndDelete("shop")(w, i)
 		}},
-		{name: "beside an earlier release", loop: createAndDelete("shop"), isMixed: true},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cfg := configs.DefaultConfig()
 				cfg.HistorySize = 1 << 20
-				store, _ := configstest.Start(t, cfg, configs.Options{AnonymousUser: anonymous, AllPruneAnonymous: func() bool { return !row.isMixed }})
+				store, _ := configstest.Start(t, cfg, configs.Options{AnonymousUser: anonymous})
 				w := func(user string, key catalog.Key, content string) {
 					if err := writeAs(t, store, user, key, content); err != nil {
 						t.Fatal(err)
@@ -70,7 +68,7 @@ func TestAnonymousVersionsArePrunedFirst(t *testing.T) {
 				for i := range 200 {
 					row.loop(w, i)
 				}
-				if got := len(store.Peek(team).Versions); (got == 12) == row.isMixed {
+				if got := len(store.Peek(team).Versions); got != 12 {
 					t.Errorf("the team has %d of 12 versions", got)
 				}
 				if got := store.Usage().OldBytes; got > cfg.HistorySize {
@@ -93,23 +91,6 @@ func TestAnonymousVersionsArePrunedFirst(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-// A member that goes back to v1.3 would apply the command with another effect.
-func TestOnlyPruningOfAnonymousVersionsPurgesTheLog(t *testing.T) {
-	for _, user := range []string{"nacos", anonymous} {
-		store, _ := configstest.New(configs.Unlimited{}, configs.DefaultConfig(), configs.Options{})
-		for i := range 5 {
-			if err := writeAs(t, store, user, catalog.Key{Group: "g", DataID: "a"}, fmt.Sprint(i)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		prune, _ := catalog.Encode(&catalog.Prune{Bytes: 600, Strict: true, FirstOf: anonymous})
-		result := store.Apply(prune, 0, 0)
-		if result.Purges != (user == anonymous) || store.Usage().OldVersions != 2 {
-			t.Errorf("versions of %s: purges is %t and %d old versions remain", user, result.Purges, store.Usage().OldVersions)
-		}
 	}
 }
 

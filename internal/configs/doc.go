@@ -27,7 +27,7 @@
 // # Rules that protect data
 //
 // These rules are in the catalog, so that they cover every way to write. A released log command keeps its
-// effect, so new rules need a new name such as config/write-2. Only the check for a mistyped namespace is in
+// effect, so new rules need a new name such as config/write-4. Only the check for a mistyped namespace is in
 // the command line, because the APIs must accept any namespace.
 //
 //   - A change of a key's owner creates a version, which makes a concurrent prune fail. A key without an

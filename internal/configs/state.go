@@ -12,13 +12,14 @@ import (
 // State has the configurations, and the listeners that wait for their changes. The log changes it, and a
 // [Store] reads it. It is safe for concurrent use.
 type State struct {
-	cfg      Config
-	catalog  *catalog.Catalog
-	table    table
-	oversize chan struct{}                           // signals that the history is too large
-	awaited  atomic.Pointer[func(catalog.Key) bool]  // see [State.AwaitCopy]; nil if nothing is awaited
-	guard    atomic.Pointer[func(catalog.Key) error] // see [State.GuardWrites]; nil if there is none
-	holds    atomic.Bool                             // see [State.Hold]
+	cfg         Config
+	catalog     *catalog.Catalog
+	table       table
+	oversize    chan struct{}                           // signals that the history is too large
+	unconverted chan struct{}                           // signals that the catalog may need its conversion
+	awaited     atomic.Pointer[func(catalog.Key) bool]  // see [State.AwaitCopy]; nil if nothing is awaited
+	guard       atomic.Pointer[func(catalog.Key) error] // see [State.GuardWrites]; nil if there is none
+	holds       atomic.Bool                             // see [State.Hold]
 
 	subscribersMu sync.Mutex
 	subscribers   map[*Subscriber]struct{}
@@ -26,7 +27,10 @@ type State struct {
 
 // NewState returns a state without configurations.
 func NewState(cfg Config) *State {
-	return &State{cfg: cfg, catalog: catalog.New(), table: newTable(), oversize: make(chan struct{}, 1), subscribers: map[*Subscriber]struct{}{}}
+	return &State{
+		cfg: cfg, catalog: catalog.New(), table: newTable(), subscribers: map[*Subscriber]struct{}{},
+		oversize: make(chan struct{}, 1), unconverted: make(chan struct{}, 1),
+	}
 }
 
 // Apply executes a committed command. With Snapshot, Backup and Restore, it makes State a
@@ -58,6 +62,9 @@ func (s *State) announce(events []catalog.Event) {
 	if s.catalog.Usage().OldBytes > s.historyLimit() {
 		signal(s.oversize)
 	}
+	if !s.catalog.IsConverted() {
+		signal(s.unconverted)
+	}
 }
 
 // Snapshot captures the state; see [catalog.Catalog.Snapshot].
@@ -86,6 +93,7 @@ func (s *State) Restore(r io.Reader) (install func(), err error) {
 	}
 	return func() {
 		replace()
+		signal(s.unconverted)
 		signal(s.table.compareAll)
 		s.eachSubscriber(func(sub *Subscriber) {
 			if sub.Reset != nil {

@@ -59,8 +59,8 @@ type Options struct {
 	Fetched func(Fetch) (isMissing bool)
 	// AnonymousUser is the author of changes without a login. That author has lower limits.
 	AnonymousUser string
-	// AllPruneAnonymous reports whether all members know [catalog.Prune.FirstOf]. It is nil on a standalone server.
-	AllPruneAnonymous func() bool
+	// CheckCommand returns an error if a member does not know the command with that name. It must not block.
+	CheckCommand func(name string) error
 	// AwaitPurge waits until erased contents have left the files of this server, or ctx ends.
 	AwaitPurge func(ctx context.Context)
 	// Members and Cluster are nil on a standalone server.
@@ -124,6 +124,7 @@ func (s *Store) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.catchUp(ctx) })
 	wg.Go(func() { s.maintain(ctx) })
+	wg.Go(func() { s.convert(ctx) })
 	s.deliver(ctx)
 	wg.Wait()
 	return nil

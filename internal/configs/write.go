@@ -50,7 +50,9 @@ type Request struct {
 	Changes []catalog.Change
 	Author  catalog.Author
 	Message string
-	Syntax  SyntaxPolicy
+	// MessageCode is [catalog.Write.MessageCode].
+	MessageCode phrase.Code
+	Syntax      SyntaxPolicy
 	// DryRun returns the outcomes or the error that the write would have now, and stores nothing.
 	DryRun bool
 	// Adopt is [catalog.Write.Adopt].
@@ -79,7 +81,7 @@ func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error)
 		}
 	}
 	w := &catalog.Write{
-		At: s.opts.Now().UnixMilli(), Author: r.Author, Message: r.Message, Changes: r.Changes, Adopt: r.Adopt,
+		At: s.opts.Now().UnixMilli(), Author: r.Author, Message: r.Message, MessageCode: r.MessageCode, Changes: r.Changes, Adopt: r.Adopt,
 	}
 	w.SetBack = s.followsFutureVersion(w)
 	if err := s.setLimits(w, size); err != nil {
@@ -93,6 +95,9 @@ func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error)
 		if places, err = s.pin(ctx, w, r.basis); err != nil {
 			return nil, err
 		}
+	}
+	if err := s.chooseFormat(w); err != nil {
+		return nil, err
 	}
 	data, err := catalog.Encode(w)
 	switch {
@@ -300,12 +305,9 @@ func (s *Store) maintain(ctx context.Context) {
 		}
 		prune := &catalog.Prune{
 			At: now.UnixMilli(), Before: now.Add(-s.cfg.HistoryAge).UnixMilli(), Versions: s.cfg.HistoryVersions, Bytes: s.historyLimit(),
-			Strict: true,
+			Strict: true, FirstOf: s.opts.AnonymousUser, Format8: !s.IsUpgraded(),
 		}
 		if s.catalog.NeedsPruning(prune) {
-			if s.opts.AllPruneAnonymous == nil || s.opts.AllPruneAnonymous() {
-				prune.FirstOf = s.opts.AnonymousUser
-			}
 			due = append(due, prune)
 		}
 		for _, c := range due {

@@ -312,7 +312,8 @@ func (r *request) prepare(x *index, note catalog.MCPNote, changes []catalog.Chan
 	// The index comes last, so that a gateway that follows it finds the other configurations.
 	changes = append(append(changes, x.claims...), change)
 	note.Server = x.name
-	return configs.Request{Changes: changes, Author: r.caller.Author, Message: note.String(), Syntax: configs.SyntaxAccept}, nil
+	message := note.Note()
+	return configs.Request{Changes: changes, Author: r.caller.Author, Message: message.Text, MessageCode: message.Code, Syntax: configs.SyntaxAccept}, nil
 }
 
 func (r *request) write(w configs.Request) error {

@@ -32,7 +32,7 @@ func (c *change) mcpNote() (n catalog.MCPNote, ok bool) {
 	if !c.key.InMCPGroup() {
 		return n, false
 	}
-	return catalog.ParseMCPNote(c.version.Message)
+	return c.version.MCPNote()
 }
 
 // includes reports whether a version belongs to the same change of an MCP server.

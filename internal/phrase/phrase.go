@@ -129,6 +129,25 @@ func (c Code) Name() string {
 	return ""
 }
 
+// Encode returns a code whose values need not appear in a text. cause may be empty. The console's table has no entry
+// for such a code, so the page that shows it has the wording.
+func Encode(name string, values map[string]string, cause Code) Code {
+	f := fields{Code: name, Values: values}
+	if json.Valid([]byte(cause)) {
+		f.Cause = json.RawMessage(cause)
+	}
+	encoded, _ := json.Marshal(f) // strings and valid JSON always encode
+	return Code(encoded)
+}
+
+// Parts is the inverse of [Encode]. The results are empty if c is empty or damaged.
+func (c Code) Parts() (name string, values map[string]string, cause Code) {
+	if f := Decode[fields](c); f != nil {
+		return f.Code, f.Values, Code(f.Cause)
+	}
+	return "", nil, ""
+}
+
 type codedError struct {
 	error
 	code Code

@@ -23,6 +23,9 @@ const ChangeCommand = "site/change"
 // updateCommand has replaced [ChangeCommand].
 const updateCommand = "site/update"
 
+// convertingCommand is the name of a [convertingChange].
+const convertingCommand = "site/update-2"
+
 // partSize is the size of the parts of a large copy. It is half of what an entry of the log may have.
 const partSize = 256 << 10
 
@@ -42,11 +45,16 @@ type change struct {
 	KeepOwn bool `json:"keepOwn,omitempty"`
 	// SetBack is [catalog.Copy.SetBack]. It is false in entries of earlier releases.
 	SetBack bool `json:"setBack,omitempty"`
+
+	converts bool // set while a [convertingChange] is applied
 }
 
 // legacyChange is a [change] in logs of v0.3.0. It has a record with fewer fields and no KeepOwn,
 // and stores accounts with [auth.Directory.FollowLegacy].
 type legacyChange change
+
+// convertingChange is a [change] whose keys may be in data format 9, which members of v1.4 cannot read; see [catalog.Copy.Converts].
+type convertingChange change
 
 // part stages its payload for a [change]. There is one upload at a time: a first part replaces any
 // other, and every change ends it.
@@ -65,6 +73,7 @@ func logCommands() command.Table[any] {
 	return command.Table[any]{
 		{Name: ChangeCommand, Type: (*legacyChange)(nil)},
 		{Name: updateCommand, Type: (*change)(nil)},
+		{Name: convertingCommand, Type: (*convertingChange)(nil)},
 		{Name: "site/part", Type: (*part)(nil)},
 	}
 }
@@ -97,9 +106,14 @@ func decode(data []byte) (cmd any, payload []byte, err error) {
 	if err := json.Unmarshal(line, &header{Body: cmd}); err != nil {
 		return nil, nil, err
 	}
-	c, _ := cmd.(*change)
-	if legacy, ok := cmd.(*legacyChange); ok {
-		c = (*change)(legacy)
+	var c *change
+	switch cmd := cmd.(type) {
+	case *change:
+		c = cmd
+	case *legacyChange:
+		c = (*change)(cmd)
+	case *convertingChange:
+		c = (*change)(cmd)
 	}
 	if c != nil && c.Next == nil {
 		return nil, nil, errors.New("the log entry does not contain the new site state")
@@ -113,6 +127,8 @@ type bundle struct {
 	keys  int
 	// keepOwn is for [change.KeepOwn].
 	keepOwn bool
+	// converted is true if a key is [catalog.CopiedKey.Converted].
+	converted bool
 }
 
 // newBundle returns a bundle without keys.
@@ -126,6 +142,7 @@ func newBundle(e extras) *bundle {
 func (b *bundle) add(k *catalog.CopiedKey) {
 	_ = k.Encode(b) // see newBundle
 	b.keys++
+	b.converted = b.converted || k.Converted
 }
 
 func (b *bundle) size() (n int64) {

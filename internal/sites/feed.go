@@ -192,6 +192,8 @@ type Answer struct {
 	configs []*catalog.Config
 	// own has the keys that this site keeps for itself.
 	own []catalog.Key
+	// converted is true if the keys are sent in data format 9.
+	converted bool
 }
 
 // Changes returns the answer to an admitted request.
@@ -228,6 +230,7 @@ func (s *Site) capture(a *Answer, req *Request) {
 	if req.Complete {
 		from = 0
 	}
+	a.converted = req.Converted && s.deps.Configs.IsConverted() // before the keys are read, because a conversion may come between
 	changes := s.deps.Configs.ChangesSince(from)
 	a.since = have.ID
 	a.addKeys(changes, req)
@@ -319,7 +322,11 @@ func (a *Answer) Encode(w io.Writer) error {
 		}
 	}
 	for _, c := range a.configs {
-		if err := c.CopySince(a.since).Encode(w); err != nil {
+		k := c.CopySince(a.since)
+		if !a.converted {
+			k.ToFormat8()
+		}
+		if err := k.Encode(w); err != nil {
 			return err
 		}
 	}

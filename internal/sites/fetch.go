@@ -46,7 +46,7 @@ func (s *Site) request(mode Mode, have Position, selected selection) *Request {
 	}
 	return &Request{
 		Site: s.Name(), Cluster: s.deps.Log.ClusterID(), Mode: mode, Position: have,
-		WithAccounts: selected.Admin != "", Except: except,
+		WithAccounts: selected.Admin != "", Except: except, Converted: s.deps.Configs.IsUpgraded(),
 	}
 }
 

@@ -37,6 +37,8 @@ type Request struct {
 	Complete bool
 	// Promoted is true if the site is a primary by a promotion.
 	Promoted bool
+	// Converted is true if the site can store data format 9. A site with a member of v1.4 cannot.
+	Converted bool
 	// WithRevisions asks for the list of Dubbo revisions.
 	WithRevisions bool
 	// Erasures is the digest of the erasures that the site knows. It is empty if the site asks for none.
@@ -67,6 +69,9 @@ func (r *Request) query() url.Values {
 	}
 	if r.Promoted {
 		query.Set("promoted", "true")
+	}
+	if r.Converted {
+		query.Set("converted", "true")
 	}
 	if r.WithRevisions {
 		query.Set("revisions", "true")
@@ -102,7 +107,7 @@ func ParseRequest(param func(name string) string) (*Request, error) {
 	r := &Request{
 		Site: param("site"), Mode: Mode(param("mode")), WithAccounts: param("withAccounts") == "true",
 		Cluster: param("cluster"), Complete: param("complete") == "true", Promoted: param("promoted") == "true",
-		WithRevisions: param("revisions") == "true", Erasures: param("erasures"),
+		WithRevisions: param("revisions") == "true", Erasures: param("erasures"), Converted: param("converted") == "true",
 		Position: Position{Epoch: param("epoch"), Namespaces: param("namespacesDigest"), Accounts: param("accountsDigest")},
 	}
 	if err := CheckName(r.Site); err != nil {

@@ -128,6 +128,9 @@ func (s *Site) commit(ctx context.Context, before *record, next record, data *bu
 	c.At = s.deps.Now().UnixMilli()
 	c.SetBack = true
 	c.KeepOwn = data != nil && data.keepOwn
+	if data != nil && (data.converted || data.keys > 0 && s.deps.Configs.IsUpgraded()) {
+		return s.propose(ctx, (*convertingChange)(c), payload)
+	}
 	return s.propose(ctx, c, payload)
 }
 

@@ -119,6 +119,9 @@ func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
 		err = s.stage(cmd, payload)
 	case *change:
 		err = s.change(cmd, payload, s.domains.Accounts.Follow)
+	case *convertingChange:
+		cmd.converts = true
+		err = s.change((*change)(cmd), payload, s.domains.Accounts.Follow)
 	case *legacyChange:
 		err = s.change((*change)(cmd), payload, s.domains.Accounts.FollowLegacy)
 	}
@@ -174,7 +177,8 @@ func (s *State) change(c *change, payload []byte, followAccounts func(*auth.Shar
 	}
 	// Only the configurations can be refused, so they come first.
 	if len(keys) > 0 {
-		if err := s.domains.Configs.ApplyCopy(&catalog.Copy{At: c.At, Primary: c.Next.Primary, Limits: c.Limits, Keys: keys, SetBack: c.SetBack}); err != nil {
+		cp := &catalog.Copy{At: c.At, Primary: c.Next.Primary, Limits: c.Limits, Keys: keys, SetBack: c.SetBack, Converts: c.converts}
+		if err := s.domains.Configs.ApplyCopy(cp); err != nil {
 			return err
 		}
 	}

@@ -99,6 +99,7 @@ type state struct {
 	namespaces map[string]Usage
 	lastID     int64
 	lost       LostRollbacks
+	converted  bool // see [Convert]
 
 	// sorted has the slots in key order, except for added. removed counts the empty slots in
 	// both.

@@ -193,8 +193,8 @@ func TestMemoryOfAConfiguration(t *testing.T) {
 	}
 	overhead := (heap()-before)/count - size
 	t.Logf("%d bytes besides the content", overhead)
-	if overhead > 600 {
-		t.Error("want at most 600")
+	if overhead > 640 {
+		t.Error("want at most 640")
 	}
 	runtime.KeepAlive(c)
 }

@@ -14,7 +14,7 @@ func (k *CopiedKey) Supersedes(c *Config) bool {
 			continue
 		}
 		isSource := func(r versionRecord) bool {
-			return r.At == v.At && r.Content == v.Content && origin(r.At, r.Gray, r.Author, r.Message) == v.origin()
+			return r.At == v.At && r.Content == v.Content && origin(r.At, r.Gray, r.Author, r.Message, r.MessageCode) == v.origin()
 		}
 		if !slices.ContainsFunc(k.Versions, isSource) {
 			return false
@@ -65,7 +65,7 @@ func (k *CopiedKey) ArrivalAfter(c *Config) Arrival {
 	a := Arrival{Key: k.Key, Served: k.Served()}
 	if i := slices.IndexFunc(k.Versions, func(r versionRecord) bool { return r.Op != Deleted }); i >= 0 {
 		r := &k.Versions[i]
-		a.first = origin(r.At, r.Gray, r.Author, r.Message)
+		a.first = origin(r.At, r.Gray, r.Author, r.Message, r.MessageCode)
 	}
 	if c != nil {
 		a.afterID = c.Versions[len(c.Versions)-1].ID

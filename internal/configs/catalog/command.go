@@ -14,11 +14,13 @@ import (
 // CommandPrefix begins the names of the catalog's commands.
 const CommandPrefix = "config/"
 
-// RevisedWrite is the name of a [Write] in the log.
-const RevisedWrite = "config/write-2"
-
-// SetBackWrite is the name of a [Write] that has SetBack set.
-const SetBackWrite = "config/write-3"
+// The names of a [Write] in the log.
+const (
+	writeName = "config/write-4"
+	// format8Write has Format8 set, and format8SetBack has SetBack set too.
+	format8Write   = "config/write-2"
+	format8SetBack = "config/write-3"
+)
 
 // The names of the commands that delete old data.
 const (
@@ -26,6 +28,8 @@ const (
 	AgeRevisionsName = "config/age-revisions-2"
 	// StrictPrune is the name of a [Prune] that has Strict set.
 	StrictPrune = "config/prune-3"
+	// firstOfPrune is the name of a [Prune] that also has FirstOf set, unless it has Format8.
+	firstOfPrune = "config/prune-4"
 )
 
 // The names of the commands that have Legacy set.
@@ -35,7 +39,7 @@ const (
 	legacyAgeRevisions = "config/age-revisions"
 )
 
-// Command is a [*Write], [*Part], [*Commit], [*Discard], [*Prune], [*AgeRevisions] or [*Erase].
+// Command is a [*Write], [*Part], [*Commit], [*Discard], [*Prune], [*AgeRevisions], [*Erase] or [*Convert].
 type Command interface{ isCommand() }
 
 func (*Write) isCommand()        {}
@@ -45,21 +49,25 @@ func (*Discard) isCommand()      {}
 func (*Prune) isCommand()        {}
 func (*AgeRevisions) isCommand() {}
 func (*Erase) isCommand()        {}
+func (*Convert) isCommand()      {}
 
 func logCommands() command.Table[Command] {
 	return command.Table[Command]{
-		{Name: RevisedWrite, Type: (*Write)(nil)},
+		{Name: writeName, Type: (*Write)(nil)},
+		{Name: format8Write, Type: (*Write)(nil)},
 		{Name: legacyWrite, Type: (*Write)(nil)},
-		{Name: SetBackWrite, Type: (*Write)(nil)},
+		{Name: format8SetBack, Type: (*Write)(nil)},
 		{Name: "config/part", Type: (*Part)(nil)},
 		{Name: "config/commit", Type: (*Commit)(nil)},
 		{Name: "config/discard", Type: (*Discard)(nil)},
 		{Name: "config/prune-2", Type: (*Prune)(nil)},
 		{Name: legacyPrune, Type: (*Prune)(nil)},
 		{Name: StrictPrune, Type: (*Prune)(nil)},
+		{Name: firstOfPrune, Type: (*Prune)(nil)},
 		{Name: AgeRevisionsName, Type: (*AgeRevisions)(nil)},
 		{Name: legacyAgeRevisions, Type: (*AgeRevisions)(nil)},
 		{Name: EraseName, Type: (*Erase)(nil)},
+		{Name: ConvertName, Type: (*Convert)(nil)},
 	}
 }
 
@@ -104,15 +112,21 @@ func Encode(c Command) ([]byte, error) {
 	switch c := c.(type) {
 	case *Write:
 		contents = contentsOf(nil, c.Changes)
-		if c.Legacy {
+		switch {
+		case c.Legacy:
 			h.Name = legacyWrite
-		} else if c.SetBack {
-			h.Name = SetBackWrite
+		case c.Format8 && c.SetBack:
+			h.Name = format8SetBack
+		case c.Format8:
+			h.Name = format8Write
 		}
 	case *Prune:
-		if c.Legacy {
+		switch {
+		case c.Legacy:
 			h.Name = legacyPrune
-		} else if c.Strict {
+		case c.Strict && c.FirstOf != "" && !c.Format8:
+			h.Name = firstOfPrune
+		case c.Strict:
 			h.Name = StrictPrune
 		}
 	case *AgeRevisions:
@@ -169,11 +183,14 @@ func decode(pieces ...[]byte) (Command, error) {
 			return nil, err
 		}
 		c.Legacy = name == legacyWrite
-		c.SetBack = name == SetBackWrite
+		c.Format8 = name != writeName
+		if c.Format8 {
+			c.SetBack = name == format8SetBack
+		}
 		contents = contentsOf(nil, c.Changes)
 	case *Prune:
 		c.Legacy = name == legacyPrune
-		c.Strict = name == StrictPrune
+		c.Strict = name == StrictPrune || name == firstOfPrune
 	case *AgeRevisions:
 		c.Legacy = name == legacyAgeRevisions
 	case *Part:
@@ -260,7 +277,7 @@ type Applied struct {
 	Events   []Event
 	// Erased has an entry for each version that an [Erase] has changed, with the author and message of that command.
 	Erased []Event
-	// Purges is true if earlier states and commands must leave the files; see [Erase] and [Prune.FirstOf].
+	// Purges is true if earlier states and commands must leave the files; see [Erase].
 	Purges bool
 	// Err says why the command was refused. Then no configuration has changed.
 	Err error
@@ -296,6 +313,8 @@ func (c *Catalog) apply(pieces ...[]byte) Applied {
 		return c.ageRevisions(cmd)
 	case *Erase:
 		return c.erase(cmd)
+	case *Convert:
+		c.convert()
 	}
 	return Applied{}
 }

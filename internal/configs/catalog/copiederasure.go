@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // This file lets a follower site repeat the erasures of its primary.
@@ -25,16 +27,17 @@ type CopiedErasure struct {
 
 // origin identifies the publish that has made a version. Unlike the number and the ID, it is the same at all sites, also
 // if each has imported the version by itself. Versions that one author has made in one millisecond can share it.
-func origin(at int64, gray *Rule, author Author, message string) string {
+// It is also the same in all data formats.
+func origin(at int64, gray *Rule, author Author, message string, code phrase.Code) string {
 	if author.Imported != 0 {
 		author = Author{Stated: author.Stated, StatedFrom: author.StatedFrom}
 	}
-	text, _ := json.Marshal([]any{at, gray.Name(), author, message}) // these types always encode
+	text, _ := json.Marshal([]any{at, gray.Name(), author, oldMessage(message, code)}) // these types always encode
 	sum := sha256.Sum256(text)
 	return base64.RawURLEncoding.EncodeToString(sum[:12])
 }
 
-func (v *Version) origin() string { return origin(v.At, v.Gray, v.Author(), v.Message) }
+func (v *Version) origin() string { return origin(v.At, v.Gray, v.Author(), v.Message, v.MessageCode) }
 
 // WithErasures returns the configurations that have an erased version, in the order of their IDs.
 func (c *Catalog) WithErasures() []*Config {

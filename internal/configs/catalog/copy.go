@@ -12,6 +12,6 @@ func (v *Version) CopyTo(key Key) Change {
 	a := v.Attributes()
 	return Change{Key: key, Content: v.Content, DataKey: v.DataKey, Patch: Patch{
 		Type: given(a.Type), App: given(a.App), Description: given(a.Description), Tags: given(a.Tags),
-		Use: given(a.Use), Effect: given(a.Effect), Schema: given(a.Schema),
+		Use: given(a.Use), Effect: given(a.Effect), Schema: given(a.Schema), ReleasedOff: given(a.ReleasedOff),
 	}}
 }

@@ -101,7 +101,7 @@ func (c *Catalog) erase(e *Erase) (applied Applied) {
 		}
 		next.Versions[i] = &Version{
 			ID: v.ID, ConfigID: v.ConfigID, Number: v.Number, At: v.At, Op: v.Op, Gray: v.Gray,
-			Message: v.Message, CopyOf: v.CopyOf, attributes: v.attributes, author: v.author,
+			Message: v.Message, MessageCode: v.MessageCode, CopyOf: v.CopyOf, attributes: v.attributes, author: v.author,
 		}
 		sums = append(sums, v.MD5)
 		applied.Erased = append(applied.Erased, Event{

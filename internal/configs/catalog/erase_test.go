@@ -34,7 +34,7 @@ func TestErase(t *testing.T) {
 		}
 	}
 	state := snapshot(t, c)
-	if !strings.HasPrefix(state, `{"catalog":{"format":2,`) {
+	if !strings.HasPrefix(state, `{"catalog":{"format":3,`) {
 		t.Errorf("earlier releases would accept the snapshot %.40s", state)
 	}
 	again := restored(t, state)

@@ -94,6 +94,8 @@ type Copy struct {
 	Keys    []*CopiedKey
 	// SetBack is like [Write.SetBack]: versions keep the times that they have at the primary.
 	SetBack bool
+	// Converts is true if the copy converts the catalog first. It must be if a key is [CopiedKey.Converted].
+	Converts bool
 }
 
 // ErrCopyIncomplete is the error for a [Copy] that relies on a version that the catalog lacks.
@@ -102,8 +104,11 @@ var ErrCopyIncomplete = errors.New("the changes from the primary site refer to a
 // ApplyCopy stores a copy, and marks its keys as followed. The contents that it replaces or deletes
 // become old versions. Like [Catalog.Apply], only the one writer may call it.
 func (c *Catalog) ApplyCopy(cp *Copy) Applied {
+	if cp.Converts {
+		c.convert()
+	}
 	c.mu.RLock()
-	p := &plan{lastID: c.lastID}
+	p := &plan{lastID: c.lastID, converted: c.converted || cp.Converts}
 	before := c.usage
 	c.mu.RUnlock()
 
@@ -149,7 +154,11 @@ func (p *plan) copyKey(c *Config, k *CopiedKey, cp *Copy) error {
 	c.Followed = true
 	c.Own = false
 	for i := range k.Versions {
-		p.copyVersion(c, &k.Versions[i], cp.SetBack)
+		r := k.Versions[i]
+		if p.converted && !k.Converted {
+			r.convert(c.Key)
+		}
+		p.copyVersion(c, &r, cp.SetBack)
 	}
 	p.write = &Write{At: cp.At, Author: Author{API: "site"}, Message: "not at the primary site " + cp.Primary, SetBack: cp.SetBack}
 	for _, name := range c.liveNames() {
@@ -166,7 +175,7 @@ func (p *plan) copyKey(c *Config, k *CopiedKey, cp *Copy) error {
 
 // copyVersion adds a version with its author and time, and with its number unless c has used that.
 func (p *plan) copyVersion(c *Config, r *versionRecord, setBack bool) {
-	p.write = &Write{At: r.At, Author: r.Author, Message: r.Message, SetBack: setBack}
+	p.write = &Write{At: r.At, Author: r.Author, Message: r.Message, MessageCode: r.MessageCode, SetBack: setBack, Format8: !p.converted}
 	change := &Change{}
 	sameNumber := c.last < r.Number
 	c.last = max(c.last, r.Number-1)

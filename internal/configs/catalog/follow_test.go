@@ -26,7 +26,7 @@ func applyTo(t *testing.T, c *catalog.Catalog, cmd catalog.Command) error {
 func copyChanges(t *testing.T, primary, follower *catalog.Catalog, position int64) int64 {
 	t.Helper()
 	changes := primary.ChangesSince(position)
-	cp := &catalog.Copy{}
+	cp := &catalog.Copy{Converts: true}
 	listed := map[catalog.Key]bool{}
 	for _, c := range changes.Configs {
 		var k catalog.CopiedKey

@@ -21,6 +21,9 @@ func (c *Catalog) Plan(w *Write) ([]Outcome, error) {
 }
 
 func (c *Catalog) write(w *Write) Applied {
+	if !w.Format8 {
+		c.convert()
+	}
 	p, err := c.plan(w)
 	if err != nil {
 		return Applied{Err: err}
@@ -40,6 +43,9 @@ func (c *Catalog) store(p *plan) {
 		c.sortSlots()
 	}
 	c.lastID = p.lastID
+	if p.converted && c.lastID > usedWithoutKeys {
+		c.converted = true
+	}
 }
 
 // plan is the effect of a write that is not stored yet.
@@ -51,11 +57,13 @@ type plan struct {
 	events   []Event
 	// before and after are the totals of the catalog.
 	before, after Usage
+	// converted is true if the catalog has format 9 afterwards.
+	converted bool
 }
 
 func (c *Catalog) plan(w *Write) (*plan, error) {
 	c.mu.RLock()
-	p := &plan{write: w, lastID: c.lastID, outcomes: make([]Outcome, 0, len(w.Changes))}
+	p := &plan{write: w, lastID: c.lastID, outcomes: make([]Outcome, 0, len(w.Changes)), converted: c.converted || !w.Format8}
 	before := c.usage
 	c.mu.RUnlock()
 
@@ -257,7 +265,7 @@ func (p *plan) act(c *Config, change *Change, gray string) error {
 		p.publish(c, change, &Version{
 			Gray: change.Gray, Content: change.Content, MD5: Sum(change.Content), DataKey: p.dataKey(c, change),
 			Warning: change.Warning, WarningCode: change.WarningCode,
-			attributes: unique.Make(change.Patch.onto(cmp.Or(c.Live(gray), c.Current))),
+			attributes: p.attributesOf(c.Key, change.Patch, cmp.Or(c.Live(gray), c.Current)),
 		})
 	case Delete:
 		ended := append(slices.Clone(c.Gray), c.Current)
@@ -305,6 +313,7 @@ func (c *Config) promotedAttributes(gray *Version) Attributes {
 	return Patch{
 		Type: changed(old.Type, next.Type), App: changed(old.App, next.App), Description: changed(old.Description, next.Description),
 		Tags: changed(old.Tags, next.Tags), Use: changed(old.Use, next.Use), Effect: changed(old.Effect, next.Effect), Schema: changed(old.Schema, next.Schema),
+		ReleasedOff: changed(old.ReleasedOff, next.ReleasedOff),
 	}.onto(c.Current)
 }
 
@@ -392,7 +401,7 @@ func (p *plan) end(c *Config, change *Change, current *Version) {
 func (p *plan) add(c *Config, change *Change, v *Version, delivered bool) {
 	author := p.write.Author
 	v.At = p.write.At
-	v.Message = p.write.Message
+	v.Message, v.MessageCode = p.write.Message, p.write.MessageCode
 	if change.Original != nil {
 		p.describeOriginal(v, &author, change.Original)
 	}
@@ -416,17 +425,24 @@ func (p *plan) add(c *Config, change *Change, v *Version, delivered bool) {
 	v.ConfigID = c.ID
 	v.Number = c.last
 	v.author = unique.Make(author)
+	if p.write.Format8 {
+		v.readOldMessage(c.Key, p.converted)
+	} else if v.MessageCode == "" && v.Op != Deleted && v.Gray != nil && v.Gray.Cutoff != 0 { // only rollouts set a cutoff
+		v.MessageCode = Plan{}.Note().Code
+	}
 	c.add(v)
 	p.events = append(p.events, Event{
 		Key: c.Key, Op: v.Op, Number: v.Number, At: v.At, Written: p.write.At, Gray: v.Gray, Author: author, Message: v.Message,
-		Warning: v.Warning, CopyOf: v.CopyOf, Size: len(v.Content), Delivered: delivered,
+		MessageCode: v.MessageCode, Warning: v.Warning, CopyOf: v.CopyOf, Size: len(v.Content), Delivered: delivered,
 	})
 }
 
 // describeOriginal adds to v and its author what the client says about an imported version.
 func (p *plan) describeOriginal(v *Version, author *Author, o *Original) {
 	v.At = cmp.Or(o.At, v.At)
-	v.Message = cmp.Or(o.Message, v.Message)
+	if o.Message != "" || o.MessageCode != "" {
+		v.Message, v.MessageCode = o.Message, o.MessageCode
+	}
 	author.Stated = o.By
 	if p.write.Legacy {
 		author.From = cmp.Or(o.From, author.From)

@@ -23,10 +23,9 @@ type Prune struct {
 	// the limit is free. [history.compare] has the order.
 	Bytes int64 `json:"bytes,omitempty"`
 	// FirstOf, if not empty, is the user whose versions go before all others when Bytes is exceeded, the oldest first.
-	//
-	// Members of v1.3 ignore this field, so the leader sets it only if there are none. A member that goes back to v1.3
-	// must not apply the command again either, so it purges the log when the field has had an effect.
 	FirstOf string `json:"firstOf,omitempty"`
+	// Format8 selects the name under which members of v1.4 know FirstOf. The effect is the same.
+	Format8 bool `json:"-"`
 	// Legacy selects the rules of the command "config/prune", which old logs contain.
 	// Under them, the largest history goes first, and [Version.At] decides the age.
 	Legacy bool `json:"-"`
@@ -111,7 +110,7 @@ func (c *Config) dropOldest(n int) {
 	})
 }
 
-func (c *Catalog) prune(p *Prune) (applied Applied) {
+func (c *Catalog) prune(p *Prune) Applied {
 	c.mu.RLock()
 	configs := c.unordered()
 	lost := c.lost
@@ -132,10 +131,8 @@ func (c *Catalog) prune(p *Prune) (applied Applied) {
 	limit := p.Bytes
 	target := p.Bytes - p.Bytes/10
 	if p.Bytes > 0 && total > limit && p.FirstOf != "" {
-		freed := all.dropVersionsOf(p.FirstOf, total-target)
-		total -= freed
-		applied.Purges = freed > 0
-		limit -= p.Bytes / 20 // with less room, a few further versions of that user would cause the next purge
+		total -= all.dropVersionsOf(p.FirstOf, total-target)
+		limit -= p.Bytes / 20 // with less room, a few further versions of that user would cause the next pruning
 	}
 	if p.Bytes > 0 && total > limit {
 		heap.Init(&all)
@@ -158,7 +155,7 @@ func (c *Catalog) prune(p *Prune) (applied Applied) {
 	}
 	c.lost = lost
 	c.dropEmptySlots()
-	return applied
+	return Applied{}
 }
 
 // dropVersionsOf removes the oldest versions of a user until size bytes are free, and returns the bytes that it has freed.

@@ -16,6 +16,8 @@ const (
 	plainFormat = 1
 	// erasedFormat has erased versions. Earlier releases would take them for empty contents, and roll back to them.
 	erasedFormat = 2
+	// convertedFormat is that of data format 9; see [Convert].
+	convertedFormat = 3
 )
 
 // usedWithoutKeys is the last ID of a catalog that has never had a key, but has staged parts or was
@@ -68,6 +70,7 @@ type versionRecord struct {
 	Attributes
 	Author      Author      `json:"author,omitzero"`
 	Message     string      `json:"message,omitempty"`
+	MessageCode phrase.Code `json:"messageCode,omitempty"`
 	Warning     string      `json:"warning,omitempty"`
 	WarningCode phrase.Code `json:"warningCode,omitempty"`
 	CopyOf      int64       `json:"copyOf,omitempty"`
@@ -79,8 +82,22 @@ type versionRecord struct {
 func (v *Version) record() versionRecord {
 	return versionRecord{
 		ID: v.ID, ConfigID: v.ConfigID, Number: v.Number, At: v.At, Op: v.Op, Gray: v.Gray, Attributes: v.Attributes(), Author: v.Author(),
-		Message: v.Message, Warning: v.Warning, WarningCode: v.WarningCode, CopyOf: v.CopyOf, Erased: v.IsErased(), DataKey: v.DataKey, Content: v.Content,
+		Message: v.Message, MessageCode: v.MessageCode, Warning: v.Warning, WarningCode: v.WarningCode, CopyOf: v.CopyOf,
+		Erased: v.IsErased(), DataKey: v.DataKey, Content: v.Content,
 	}
+}
+
+// version is the inverse of [Version.record].
+func (r *versionRecord) version() *Version {
+	v := &Version{
+		ID: r.ID, ConfigID: r.ConfigID, Number: r.Number, At: r.At, Op: r.Op, Gray: r.Gray, Message: r.Message, MessageCode: r.MessageCode,
+		Warning: r.Warning, WarningCode: r.WarningCode,
+		CopyOf: r.CopyOf, DataKey: r.DataKey, Content: r.Content, attributes: unique.Make(r.Attributes), author: unique.Make(r.Author),
+	}
+	if r.Op != Deleted && !r.Erased {
+		v.MD5 = Sum(v.Content)
+	}
+	return v
 }
 
 type partRecord struct {
@@ -109,6 +126,7 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 	configs := configsOf(c.sorted)
 	uploads := maps.Clone(c.uploads)
 	first := catalogRecord{Format: plainFormat, LastID: c.lastID, Keys: len(configs), Lost: c.lost}
+	converted := c.converted
 	unlock()
 	if first.LastID == 0 || form != Whole && first.LastID == usedWithoutKeys {
 		return nil
@@ -119,7 +137,9 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 	return func(w io.Writer) error {
 		lines := newRecordWriter(w)
 		header := first
-		if slices.ContainsFunc(configs, (*Config).hasErased) {
+		if converted {
+			header.Format = convertedFormat
+		} else if slices.ContainsFunc(configs, (*Config).hasErased) {
 			header.Format = erasedFormat
 		}
 		lines.write(record{Catalog: &header})
@@ -132,6 +152,9 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 			lines.write(record{Config: head})
 			for _, v := range c.Versions {
 				r := v.record()
+				if !converted {
+					r.MessageCode = "" // the message has its facts, as at members of v1.4
+				}
 				if form == Digest {
 					r.Content = v.MD5.String()
 					r.WarningCode = "" // missing at members that stored the version before v0.4.0
@@ -169,11 +192,12 @@ func readState(d *recordReader) (state, error) {
 		return s, err
 	case first.Catalog == nil:
 		return s, errors.New("the first line is missing")
-	case first.Catalog.Format != plainFormat && first.Catalog.Format != erasedFormat:
-		return s, fmt.Errorf("they have format %d, and this version of Rollcall reads formats up to %d", first.Catalog.Format, erasedFormat)
+	case first.Catalog.Format < plainFormat || first.Catalog.Format > convertedFormat:
+		return s, fmt.Errorf("they have format %d, and this version of Rollcall reads formats up to %d", first.Catalog.Format, convertedFormat)
 	}
 	s.lastID = first.Catalog.LastID
 	s.lost = first.Catalog.Lost
+	s.converted = first.Catalog.Format == convertedFormat
 	for {
 		var r record
 		switch err := d.read(&r); {
@@ -187,7 +211,7 @@ func readState(d *recordReader) (state, error) {
 		case r.Part != nil:
 			s.uploads[r.Part.Upload] = append(s.uploads[r.Part.Upload], r.Part.Data)
 		case r.Config != nil:
-			config, err := readConfig(d, r.Config)
+			config, err := readConfig(d, r.Config, s.converted)
 			if err != nil {
 				return s, fmt.Errorf("%s: %w", r.Config.Key, err)
 			}
@@ -200,7 +224,7 @@ func readState(d *recordReader) (state, error) {
 
 // readConfig reads the versions that follow r. The newest version of each release is its current
 // one, because pruning takes the oldest first.
-func readConfig(d *recordReader, r *configRecord) (*Config, error) {
+func readConfig(d *recordReader, r *configRecord, isConverted bool) (*Config, error) {
 	c := &Config{Key: r.Canonical(), ID: r.ID, Created: r.Created, Source: r.Source, Followed: r.Followed, Own: r.Own, last: r.Last, unused: r.Unused, wasNamed: r.WasNamed}
 	for range r.Versions {
 		var line record
@@ -211,13 +235,9 @@ func readConfig(d *recordReader, r *configRecord) (*Config, error) {
 		if r == nil || !slices.Contains([]Op{Created, Updated, Deleted}, r.Op) {
 			return nil, errors.New("a version is missing or damaged")
 		}
-		v := &Version{
-			ID: r.ID, ConfigID: r.ConfigID, Number: r.Number, At: r.At, Op: r.Op, Gray: r.Gray, Message: r.Message,
-			Warning: r.Warning, WarningCode: r.WarningCode,
-			CopyOf: r.CopyOf, DataKey: r.DataKey, Content: r.Content, attributes: unique.Make(r.Attributes), author: unique.Make(r.Author),
-		}
-		if r.Op != Deleted && !r.Erased {
-			v.MD5 = Sum(v.Content)
+		v := r.version()
+		if !isConverted {
+			v.readOldMessage(c.Key, false)
 		}
 		c.add(v)
 	}

@@ -128,5 +128,6 @@ func (v *Version) republish(key Key, present *Version) Change {
 	change.DataKey = v.DataKey
 	change.Gray = v.Gray
 	change.Patch = Patch{Type: &a.Type, App: &a.App, Description: &a.Description, Tags: &a.Tags, Use: &a.Use, Effect: &a.Effect, Schema: &a.Schema}
+	change.Patch.ReleasedOff = &a.ReleasedOff
 	return change
 }

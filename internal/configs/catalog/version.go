@@ -26,6 +26,8 @@ type Attributes struct {
 	Use    string `json:"use,omitempty"`
 	Effect string `json:"effect,omitempty"`
 	Schema string `json:"schema,omitempty"`
+	// ReleasedOff lists, as a JSON array, the tools of an MCP server that their provider has released as off.
+	ReleasedOff string `json:"releasedOff,omitempty"`
 }
 
 // Author says who made a version.
@@ -79,8 +81,11 @@ type Version struct {
 	MD5     MD5
 	// DataKey is the encryptedDataKey that came with the content.
 	DataKey string
-	// Message is the author's comment.
+	// Message is a comment for people.
 	Message string
+	// MessageCode has the facts that go with the message, if any; see [Version.Step], [Version.Stopped], [Version.ChosenName]
+	// and [Version.MCPNote]. Like WarningCode, it does not count towards limits.
+	MessageCode phrase.Code
 	// Warning describes a syntax error in the content, without quoting it, or says that the syntax
 	// was not checked.
 	Warning string
@@ -126,7 +131,8 @@ func (v *Version) GrayName() string { return v.Gray.Name() }
 // size is the number of bytes that count against the limits: those of the fields that can be
 // large.
 func (v *Version) size() int64 {
-	n := len(v.Content) + len(v.DataKey) + len(v.Attributes().Schema)
+	a := v.Attributes()
+	n := len(v.Content) + len(v.DataKey) + len(a.Schema) + len(a.ReleasedOff)
 	if v.Gray != nil {
 		n += len(v.Gray.Addresses)
 	}

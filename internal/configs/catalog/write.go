@@ -16,6 +16,8 @@ type Write struct {
 	Message string   `json:"message,omitempty"`
 	Limits  Limits   `json:"limits,omitzero"`
 	Changes []Change `json:"changes"`
+	// MessageCode becomes the [Version.MessageCode] of the new versions.
+	MessageCode phrase.Code `json:"messageCode,omitempty"`
 
 	// Adopt makes Author.Source the owner of the published keys that have no owner. Keys of
 	// another source change hands without it; see [Config.Source].
@@ -26,7 +28,10 @@ type Write struct {
 	Legacy bool `json:"-"`
 	// SetBack says that the clocks were set back since a key got its last version. Its new version then has
 	// the time At all the same. Otherwise it is dated no earlier than the last one.
-	SetBack bool `json:"-"`
+	SetBack bool `json:"setBack,omitempty"`
+	// Format8 says that the write has its facts in messages and attributes; see [Write.ToFormat8]. Legacy implies it.
+	// Any other write converts the catalog first.
+	Format8 bool `json:"-"`
 }
 
 // Limits are the settings of the member that accepted a write. 0 means no limit.
@@ -96,10 +101,11 @@ type Change struct {
 // Original describes a version on the server that it is imported from. The client states
 // these values, so the version also keeps the user, address and time that this server saw.
 type Original struct {
-	At      int64      `json:"at,omitempty"`
-	By      string     `json:"by,omitempty"`
-	From    netip.Addr `json:"from,omitzero"`
-	Message string     `json:"message,omitempty"`
+	At          int64       `json:"at,omitempty"`
+	By          string      `json:"by,omitempty"`
+	From        netip.Addr  `json:"from,omitzero"`
+	Message     string      `json:"message,omitempty"`
+	MessageCode phrase.Code `json:"messageCode,omitempty"`
 }
 
 // Patch has the [Attributes] that a publish sets. Those that are nil keep their values.
@@ -111,6 +117,7 @@ type Patch struct {
 	Use         *string `json:"use,omitempty"`
 	Effect      *string `json:"effect,omitempty"`
 	Schema      *string `json:"schema,omitempty"`
+	ReleasedOff *string `json:"releasedOff,omitempty"`
 }
 
 // onto returns the attributes of base, which may be nil, with the patch applied.
@@ -123,6 +130,7 @@ func (p Patch) onto(base *Version) Attributes {
 	return Attributes{
 		Type: pick(p.Type, a.Type), App: pick(p.App, a.App), Description: pick(p.Description, a.Description),
 		Tags: pick(p.Tags, a.Tags), Use: pick(p.Use, a.Use), Effect: pick(p.Effect, a.Effect), Schema: pick(p.Schema, a.Schema),
+		ReleasedOff: pick(p.ReleasedOff, a.ReleasedOff),
 	}
 }
 
@@ -149,12 +157,13 @@ type Event struct {
 	At, Written int64
 	// Gray is the rule of a gray version. If it is nil, Created and Deleted mean that the key
 	// has appeared in or disappeared from lists.
-	Gray    *Rule
-	Author  Author
-	Message string
-	Warning string
-	CopyOf  int64
-	Size    int
+	Gray        *Rule
+	Author      Author
+	Message     string
+	MessageCode phrase.Code
+	Warning     string
+	CopyOf      int64
+	Size        int
 	// Delivered is false if no client gets other content than before, as when only attributes
 	// changed.
 	Delivered bool
