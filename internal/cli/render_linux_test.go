@@ -421,12 +421,7 @@ func TestDrainWaitsForRender(t *testing.T) {
 	p.stop()
 	w.run("drain --wait 1ms orders 127.0.0.1:82", exitOK)
 	p = other.startProxy(1, ordersList)
-	// Each drain adds to the history, so polling with drains could push the change out of the entries that why reads.
-	waittest.Until(t, "the refusal of the new run", func() bool {
-		_, body := fetchText(t, w.server.URL()+"/rollcall/v1/subscribers?namespace=prod&service=orders", nil)
-		return strings.Contains(body, "the client refused the list")
-	})
-	w.run("drain --wait 1ms orders 127.0.0.1:82", exitFailed, refusal)
+	w.await("drain --wait 1ms orders 127.0.0.1:82", refusal)
 
 	other.remove("1/broken")
 	p.awaitLoaded("83 ")

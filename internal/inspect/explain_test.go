@@ -44,6 +44,32 @@ func TestExpiryOfAnEmptyServiceIsNoChange(t *testing.T) {
 	}
 }
 
+// pagedHistory has the newest record first, and obeys the limit and the cursor of a filter.
+type pagedHistory []history.Record
+
+func (h pagedHistory) Query(_ context.Context, f history.Filter) (history.Page, error) {
+	rest := slices.DeleteFunc(slices.Clone(h), func(r history.Record) bool { return f.Before != 0 && r.Seq >= f.Before })
+	if len(rest) <= f.Limit {
+		return history.Page{Records: rest}, nil
+	}
+	return history.Page{Records: rest[:f.Limit], Truncated: true, Cursor: rest[f.Limit-1].Seq}, nil
+}
+
+func TestLatestChangeBehindRecordsThatChangeNothing(t *testing.T) {
+	for _, n := range []uint64{0, explainHistory, explainHistory + 1, 2*searchPage + 500} {
+		records := pagedHistory{{Seq: 1, Event: registry.Event{Kind: registry.OverrideSet, Revision: 7}}}
+		for i := range n {
+			records = append(records, history.Record{Seq: i + 2, Event: registry.Event{Kind: registry.OverrideSet}})
+		}
+		slices.Reverse(records)
+		in := &Inspector{cfg: Config{Changes: records}}
+		p, err := in.readPast(t.Context(), &Question{}, &opsv1.Explanation{Exists: true})
+		if err != nil || p.partial || p.change == nil || p.change.Event.Revision != 7 {
+			t.Errorf("after %d records: got the change %+v, partial %t, %v; want revision 7", n, p.change, p.partial, err)
+		}
+	}
+}
+
 func TestSummaryNamesSubscribersThatGetNothing(t *testing.T) {
 	e := &opsv1.Explanation{Exists: true, Candidates: make([]opsv1.Candidate, 1)}
 	e.Candidates[0].Instance = opsv1.Instance{Cluster: "b", Healthy: true, Enabled: true, Weight: 1}

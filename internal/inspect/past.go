@@ -16,6 +16,8 @@ const (
 	// maxPages bounds how much of the history is read for one explanation. One page
 	// reads up to 32 MiB, and the whole history has 256 MiB by default.
 	maxPages = 16
+	// searchPage is how many records are held at once in the search for the latest change.
+	searchPage = 1000
 )
 
 // past is what the history says about a question.
@@ -43,8 +45,8 @@ func (in *Inspector) readPast(ctx context.Context, q *Question, now *opsv1.Expla
 		return p, err
 	}
 	if now.Exists && (len(now.Candidates) > 0 || !q.aboutOne()) {
-		p.change = find(p.records, func(e *registry.Event) bool { return e.Revision != 0 && !isExpiryOfService(e) })
-		return p, nil
+		err = in.findChange(ctx, f, &p)
+		return p, err
 	}
 	if err := in.findRemoval(ctx, q, f, &p); err != nil {
 		return p, err
@@ -62,6 +64,32 @@ func (in *Inspector) readPast(ctx context.Context, q *Question, now *opsv1.Expla
 	}
 	p.elsewhere, err = in.elsewhere(ctx, q)
 	return p, err
+}
+
+// findChange sets p.change to the newest record that has changed what callers get. p.records holds the newest of the records
+// that f selects. Any number of others may follow the change, such as those of repeated drains.
+func (in *Inspector) findChange(ctx context.Context, f history.Filter, p *past) error {
+	isChange := func(e *registry.Event) bool { return e.Revision != 0 && !isExpiryOfService(e) }
+	p.change = find(p.records, isChange)
+	if p.change != nil || len(p.records) <= explainHistory {
+		return nil
+	}
+	f.Before = p.records[len(p.records)-1].Seq
+	f.Limit = searchPage
+	for range maxPages {
+		page, err := in.cfg.Changes.Query(ctx, f)
+		if err != nil {
+			return err
+		}
+		p.partial = p.partial || page.Damaged > 0
+		p.change = find(page.Records, isChange)
+		if p.change != nil || !page.Truncated {
+			return nil
+		}
+		f.Before = page.Cursor
+	}
+	p.partial = true
+	return nil
 }
 
 // isExpiryOfService reports whether the registry has removed a service for being empty. That changes nothing for
