@@ -50,13 +50,13 @@ func TestEveryRouteRefusesPages(t *testing.T) {
 				token = loginAs(t, s, "nacos", adminPassword)
 			}
 			for _, route := range s.Routes() {
-				pages := map[string][]string{
-					"a script":       {"Sec-Fetch-Site", "same-site", "Sec-Fetch-Dest", "empty"},
-					"a pointed name": {"Host", "a.example", "Accept-Language", "en", "Connection", "keep-alive"},
-				}
+				pages := map[string][]string{"a script": {"Sec-Fetch-Site", "same-site", "Sec-Fetch-Dest", "empty"}}
 				method := route.Methods[0]
-				if method != http.MethodGet && method != http.MethodHead {
-					pages["a pointed name"] = append(pages["a pointed name"], "Origin", "http://a.example")
+				if mode == "off" { // with logins, such a page has no credentials
+					pages["a pointed name"] = []string{"Host", "a.example", "Accept-Language", "en", "Connection", "keep-alive"}
+					if method != http.MethodGet && method != http.MethodHead {
+						pages["a pointed name"] = append(pages["a pointed name"], "Origin", "http://a.example")
+					}
 				}
 				if !route.Linked {
 					pages["plain HTTP"] = []string{"Origin", "http://a.example"}

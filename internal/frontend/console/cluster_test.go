@@ -19,23 +19,6 @@ func (p *tab) login(user string) {
 	p.see(".user", user)
 }
 
-// slowDownLogins lets no login overtake an earlier check of the session, whose refusal would open the dialog again.
-// A person needs seconds for the password, but a test does not.
-func (p *tab) slowDownLogins() {
-	p.t.Helper()
-	p.script(`const send = window.fetch.bind(window), checks = []
-		window.fetch = async (url, options) => {
-			const answer = send(url, options)
-			if (String(url).endsWith('/self')) checks.push(answer)
-			if (String(url).endsWith('/login') && options?.method === 'POST') {
-				await answer
-				await Promise.allSettled(checks)
-				await new Promise((resolve) => setTimeout(resolve))
-			}
-			return answer
-		}`)
-}
-
 // inProduction returns the view of a service or configuration in the namespace production.
 func inProduction(page, name string) string {
 	return fmt.Sprintf("#/%s/%s/DEFAULT_GROUP/%s", page, production, url.PathEscape(name))
@@ -150,7 +133,6 @@ func followChanges(p *tab) {
 	// The session ends during an edit.
 	p.open(inProduction("config", "order-service.yaml"))
 	p.edit("retries: 2", "retries: 3")
-	p.slowDownLogins()
 	evaluate[int](p, `fetch('rollcall/v1/logout', { method: 'POST' }).then((r) => r.status)`)
 	p.login("nacos")
 	p.until(`!document.querySelector('dialog')`)

@@ -15,6 +15,8 @@
 // The session is in an HttpOnly, SameSite=Strict cookie, which an injected script cannot read and EventSource
 // can send. The server refuses pages of other origins. The Nacos APIs ignore the cookie.
 //
+// The page moves itself to HTTPS. A redirect would go in a circle behind a proxy that ends TLS unnoticed.
+//
 // A dense map is a grid, because its arrows would merge. It marks only the direct callers of a failed
 // application: with circular calls, every box is an indirect caller.
 //
@@ -38,13 +40,15 @@ import (
 
 // Console serves the web console. Create it with [New].
 type Console struct {
-	bundle func() (*bundle, error)
-	log    *slog.Logger
+	bundle    func() (*bundle, error)
+	offersTLS bool
+	log       *slog.Logger
 }
 
 // New returns a console. It reads the embedded files when a browser first asks for one.
-func New(logger *slog.Logger) *Console {
-	return &Console{bundle: sync.OnceValues(readBundle), log: logger.With("component", "console")}
+// offersTLS says whether the server's ports accept TLS.
+func New(offersTLS bool, logger *slog.Logger) *Console {
+	return &Console{bundle: sync.OnceValues(readBundle), offersTLS: offersTLS, log: logger.With("component", "console")}
 }
 
 // Routes returns the routes of the page and of its files.
@@ -92,6 +96,10 @@ func (c *Console) home(x *httpd.Exchange) {
 	x.SetHeader("Content-Security-Policy", policy)
 	x.SetHeader("Referrer-Policy", "no-referrer")
 	x.SetHeader("Cross-Origin-Opener-Policy", "same-origin")
+	if c.offersTLS && x.IsDirectClearText() {
+		x.Answer(200, typeHTML, b.movingPage)
+		return
+	}
 	x.Answer(200, typeHTML, b.page)
 }
 

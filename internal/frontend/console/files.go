@@ -36,6 +36,8 @@ type bundle struct {
 	files   map[string]file // by their path below web
 	version string          // of all files together
 	page    []byte
+	// movingPage is the page that moves to HTTPS if the browser has loaded it in clear text.
+	movingPage []byte
 }
 
 func readBundle() (*bundle, error) {
@@ -44,7 +46,10 @@ func readBundle() (*bundle, error) {
 		return nil, err
 	}
 	b := &bundle{files: files, version: version}
-	b.page, err = b.renderPage()
+	if b.page, err = b.renderPage(false); err != nil {
+		return nil, err
+	}
+	b.movingPage, err = b.renderPage(true)
 	return b, err
 }
 
@@ -79,7 +84,7 @@ func loadedLater(name string) bool {
 
 // renderPage returns the page with links to the files. It lists all modules, so that the browser
 // loads them in parallel.
-func (b *bundle) renderPage() ([]byte, error) {
+func (b *bundle) renderPage(movesToHTTPS bool) ([]byte, error) {
 	t, err := template.New("page").Parse(pageTemplate)
 	if err != nil {
 		return nil, err
@@ -92,6 +97,6 @@ func (b *bundle) renderPage() ([]byte, error) {
 	}
 	slices.Sort(modules)
 	var page bytes.Buffer
-	err = t.Execute(&page, map[string]any{"Files": strings.TrimPrefix(filesPath, "/") + b.version, "Modules": modules})
+	err = t.Execute(&page, map[string]any{"Files": strings.TrimPrefix(filesPath, "/") + b.version, "Modules": modules, "MovesToHTTPS": movesToHTTPS})
 	return page.Bytes(), err
 }

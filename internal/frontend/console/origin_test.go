@@ -101,7 +101,8 @@ func testOtherOrigins(v visit, mode string) {
 	}, ErrorLog: log.New(io.Discard, "", 0)}))
 	pointed := underName(pointedName, servePointed(t, s.Addr()))
 
-	for n, address := range []string{s.URL(), proxy} {
+	proxies := append(startProxies(t, s.Addr(), mode != "off"), proxy)
+	for n, address := range append([]string{s.URL()}, proxies...) {
 		v.open(other)
 		v.run(`(setTimeout(() => { location.href = %q }), '')`, address+"/#/services")
 		v.useConsole(mode != "off", fmt.Sprint("console", n))
@@ -109,12 +110,18 @@ func testOtherOrigins(v visit, mode string) {
 
 	// The browser now has the console's cookies, and the page even knows a token and the password.
 	type attempt struct{ page, server, token string }
+	pointedToken := login.AccessToken
+	if mode != "off" { // any name works, so only the login keeps such a page out
+		pointedToken = ""
+	}
 	attempts := []attempt{
 		{other, s.URL(), login.AccessToken},
 		{underName(pointedName, other), s.URL(), login.AccessToken},
-		{other, proxy, login.AccessToken},
-		{pointed + otherPath, pointed, login.AccessToken}, // first, because later its connections lead to the server
-		{other, pointed, login.AccessToken},
+		{pointed + otherPath, pointed, pointedToken}, // first, because later its connections lead to the server
+		{other, pointed, pointedToken},
+	}
+	for _, address := range proxies {
+		attempts = append(attempts, attempt{other, address, login.AccessToken})
 	}
 	if mode != "off" { // a name that leads to the proxy, or to a server beyond loopback
 		behindProxy := underName(pointedName, proxy)
@@ -138,8 +145,12 @@ func testOtherOrigins(v visit, mode string) {
 			t.Errorf("a page has changed %s: %s", path, got)
 		}
 	}
-	v.open(pointed)
-	v.see("Use an IP address, localhost or HTTPS")
+	v.open(pointed + "/#/services")
+	if mode == "off" {
+		v.see("Use an IP address, localhost or HTTPS")
+	} else {
+		v.useConsole(true, "named")
+	}
 	v.open("about:blank")
 }
 

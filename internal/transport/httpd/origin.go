@@ -20,6 +20,7 @@ import (
 //
 // A page may also come from a host name that its owner then points to this server (DNS rebinding). Its requests have
 // the server's own origin, and differ only in Host. That works only without TLS, because the certificate would not match.
+// With logins, such a page can do no more than any stranger: the session's cookie belongs to another host, and a browser is never anonymous.
 
 // browserHeaders keep pages of other origins from embedding an answer. No answer has CORS headers, so they cannot fetch it either.
 const browserHeaders = "Cross-Origin-Resource-Policy: same-origin\r\nX-Frame-Options: DENY\r\n"
@@ -54,7 +55,8 @@ func senderOf(isGet bool, header func(name string) (value string, isSent bool), 
 	}
 	s := sender{host: get("Host"), origin: get("Origin"), site: get("Sec-Fetch-Site"), destination: get("Sec-Fetch-Dest")}
 	// Browsers begin with Host, unlike Java. Proxies drop Connection or replace it, Apache with "Keep-Alive".
-	s.isDirect = isAt(0, "Host") && get("Connection") == "keep-alive"
+	// X-Forwarded-For proves no proxy, because a page can set it. It cannot set Via.
+	s.isDirect = isAt(0, "Host") && get("Connection") == "keep-alive" && !has("Via")
 	agent := get("User-Agent")
 	hasAgent := strings.HasPrefix(agent, browserAgent) && !IsImitator(agent)
 	switch {
@@ -103,25 +105,31 @@ func (s sender) checkOrigin(route *Route, isGet bool) error {
 // checkName returns an error if a browser reaches loopback under a host name that anybody may have pointed there.
 // isProxyAllowed accepts the names that an HTTP proxy forwards.
 func (s sender) checkName(isProxyAllowed bool) error {
-	name := strings.ToLower((&url.URL{Host: s.host}).Hostname())
+	name := s.hostName()
 	_, notAddress := netip.ParseAddr(name)
 	isSecure := s.site != "" && !strings.HasPrefix(s.origin, "http://")
-	if !s.isBrowser || isSecure || notAddress == nil || name == "localhost" || strings.HasSuffix(name, ".localhost") {
+	if !s.isBrowser || isSecure || notAddress == nil || isLocalhost(name) {
 		return nil
 	}
 	if isProxyAllowed && !s.isDirect {
 		return nil
 	}
-	return fmt.Errorf("this server listens only on loopback, so browsers cannot use the name %.300q: any web site can point its name there. "+
-		"Use an IP address, localhost or HTTPS", name)
+	return fmt.Errorf("this port needs no login and listens only on loopback, so browsers cannot use the name %.300q: "+
+		"any web site can point its name there. Use an IP address, localhost or HTTPS", name)
 }
 
-// ListensOn tells the server its addresses, before it serves a connection. If all are on loopback, browsers cannot use
-// host names, except through a proxy. Without logins, that proxy must be in [Config.TrustedProxies], because a page
+// hostName returns the Host header in lower case, without its port.
+func (s sender) hostName() string { return strings.ToLower((&url.URL{Host: s.host}).Hostname()) }
+
+func isLocalhost(name string) bool {
+	return name == "localhost" || strings.HasSuffix(name, ".localhost")
+}
+
+// ListensOn tells the server its addresses, before it serves a connection. If all are on loopback and there are no logins,
+// browsers can use host names only through an HTTP proxy. It must be in [Config.TrustedProxies], because a page
 // could do everything through one that forwards any name.
 func (s *Server) ListensOn(addresses []net.Addr, hasLogins bool) {
-	s.isLocal = areLoopback(addresses...)
-	s.hasLogins = hasLogins
+	s.checksNames = !hasLogins && areLoopback(addresses...)
 }
 
 func areLoopback(addresses ...net.Addr) bool {
@@ -159,9 +167,10 @@ func (x *Exchange) refusePage() bool {
 	}
 	from, server, peer := x.sender(), x.conn.server, x.conn.peer.Addr()
 	err := from.checkOrigin(x.route, x.isGet())
-	if err == nil && server.isLocal && peer.IsLoopback() { // a PROXY header may name another peer
-		if err = from.checkName(server.hasLogins || server.trusted(peer)); err != nil && !from.isDirect {
-			err = fmt.Errorf("%w, or list your proxy in http.trusted-proxies", err)
+	if err == nil && server.checksNames && peer.IsLoopback() { // a PROXY header may name another peer
+		if err = from.checkName(server.trusted(peer)); err != nil {
+			err = fmt.Errorf("%w, or turn on logins. An HTTP proxy must be listed in http.trusted-proxies, and send a Via header "+
+				"if it forwards Connection (nginx: proxy_set_header Via nginx)", err)
 		}
 	}
 	if err == nil {

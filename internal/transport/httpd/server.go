@@ -25,8 +25,8 @@ type Server struct {
 	router *Router
 	log    *slog.Logger
 
-	isLocal, hasLogins bool // see ListensOn
-	pageWarnings       backoff.Gate
+	checksNames  bool // see ListensOn
+	pageWarnings backoff.Gate
 
 	admission *admission.Limiter
 	pollers   *admission.Limiter // connections that have made a long poll

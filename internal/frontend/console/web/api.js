@@ -67,17 +67,18 @@ export function wasUnavailable() {
   return was
 }
 
-let renewSession = async () => false
+let renewer = () => async () => false
 
-// onForbidden sets the function that is called after a refusal with status 403. If it resolves to
-// true, the user has a new session, and the request is repeated.
-export function onForbidden(renew) {
-  renewSession = renew
+// onForbidden sets a function that is called before each request. What it returns is called after a refusal with
+// status 403. If that resolves to true, the user has a new session, and the request is repeated.
+export function onForbidden(newRenewer) {
+  renewer = newRenewer
 }
 
 // request sends a request, and returns its response if it has succeeded.
 export async function request(method, url, body) {
   for (;;) {
+    const renewSession = renewer()
     const response = await answerOf(url, { method, body, cache: 'no-store' })
     if (response.ok) return response
     if (method === 'GET' && response.status >= 500) noteFailure()

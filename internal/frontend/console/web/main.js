@@ -233,5 +233,9 @@ async function start() {
   }, 500)
 }
 
-onForbidden(session.renewSession)
-start()
+onForbidden(session.sessionRenewer)
+if (location.protocol === 'http:' && 'https' in document.documentElement.dataset) {
+  location.replace(`https://${location.hostname}:${location.port || 80}${location.pathname}${location.search}${location.hash}`)
+} else {
+  start()
+}

@@ -13,10 +13,14 @@ const loggedOut = 'rollcall-logged-out'
 // false if the server needs no login. It is undefined before the first answer.
 export let self
 
+let logins = 0 // of this page. The answer to a request from before the latest says nothing about the present session.
+
 // readSelf reads self. It returns false if there is no session, and throws an error if the server
 // cannot answer.
 export async function readSelf() {
+  const before = logins
   const response = await fetch(new URL('self', base), { cache: 'no-store' })
+  if (logins !== before) return readSelf()
   if (response.status === 403) return false
   if (!response.ok) throw new Error(t('refused', { status: response.status }))
   self = await response.json()
@@ -36,12 +40,16 @@ export function scope() {
   return namespace === '*' ? {} : { namespace }
 }
 
-// renewSession shows the login if a request was refused because the session has ended, and not
-// because of missing permissions. It reports whether there is a new session.
-export async function renewSession() {
-  const lost = !!renewing || self?.auth !== false && !await readSelf()
-  if (lost) await login()
-  return lost
+// sessionRenewer returns the function to call if the next request is refused. That shows the login if the session has
+// ended, and not if permissions are missing. It reports whether there is a newer session than that of the request.
+export function sessionRenewer() {
+  const before = logins
+  return async () => {
+    if (logins !== before) return true
+    const lost = !!renewing || self?.auth !== false && !await readSelf()
+    if (lost) await login()
+    return lost || logins !== before
+  }
 }
 
 let loggingIn
@@ -52,7 +60,7 @@ let renewing // settles when the session that a change of password has ended is 
 export function setPassword(oldPassword, password) {
   const post = (path, method, fields) => fetch(new URL(path, base), { method, body: new URLSearchParams(fields) })
   const work = post('passwords', 'PUT', { name: self.user, oldPassword, password }).then(async (response) => {
-    if (response.ok) await post('login', 'POST', { username: self.user, password, cookie: true })
+    if (response.ok && (await post('login', 'POST', { username: self.user, password, cookie: true })).ok) logins++
     return response
   })
   renewing = work.catch(() => {}).then(() => { renewing = undefined })
@@ -96,8 +104,9 @@ function askLogin() {
         const response = await fetch(new URL('login', base), { method: 'POST', body: form })
         const answer = await response.json()
         if (response.ok) {
-          if (self && self.user !== answer.user) location.reload() // the page shows what another user may see
+          if (self && self.user !== answer.user) return location.reload() // the page and its waiting requests are another user's
           self = answer
+          logins++
           sessionStorage.removeItem(loggedOut)
           dialog.close()
           dialog.remove()

@@ -769,7 +769,7 @@ export default {
   "find.contents.offer": "Search all contents for “{text}”",
   "find.line": "line {line}",
   "login.title": "Log in to Rollcall",
-  "login.first": "First time here? The server printed the password of the user nacos when it first started.",
+  "login.first": "First time here? Log in as nacos. Unless you have chosen its password, it is in the file initial-admin-password in the server's data directory. The server's log has the path.",
   "welcome.why": "Point any Nacos client at this server. Its services appear here at once.",
   "welcome.address": "Server address",
   "welcome.curl": "Try it with curl (the instance expires after 30 seconds)",

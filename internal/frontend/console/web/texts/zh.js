@@ -769,7 +769,7 @@ export default {
   "find.contents.offer": "在全部配置内容中搜索“{text}”",
   "find.line": "第 {line} 行",
   "login.title": "登录 Rollcall",
-  "login.first": "首次登录？服务端首次启动时已输出用户 nacos 的密码。",
+  "login.first": "首次登录？请使用用户 nacos。如果没有自行指定密码，密码保存在服务端数据目录的 initial-admin-password 文件中，服务端日志中有该文件的路径。",
   "welcome.why": "将任意 Nacos 客户端指向本服务端，其服务会立即显示在这里。",
   "welcome.address": "服务端地址",
   "welcome.curl": "用 curl 试一试（实例 30 秒后过期）",
