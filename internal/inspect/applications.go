@@ -113,7 +113,7 @@ func (in *Inspector) Application(ctx context.Context, key application.Key, limit
 	in.addWaits(a, processes, addresses)
 	out = opsv1.Application{
 		Time: in.cfg.Naming.Now().Wall, Summary: a.summary(), Problems: in.problemsOfApp(a.key),
-		Processes: paging.Slice(processes, 0, limit), Instances: paging.Slice(addresses, 0, limit), Services: in.summaries(paging.Slice(a.services, 0, limit)),
+		Processes: paging.Slice(processes, 0, limit), Instances: paging.Slice(addresses, 0, limit), Services: in.providedServices(paging.Slice(a.services, 0, limit)),
 		Callers: wireNeighbours(a.callers, limit), Callees: wireNeighbours(a.callees, limit), Affected: len(callersOf(a)),
 		HiddenCallers: a.hiddenCallers, HiddenCallees: len(a.hiddenCallees),
 	}
@@ -123,6 +123,18 @@ func (in *Inspector) Application(ctx context.Context, key application.Key, limit
 	out.UnlinkedListeners = used.unlinked
 	out.Unanswered = mergeUnanswered(unanswered, uncounted, used.unanswered)
 	return out, true, nil
+}
+
+// providedServices is like [Inspector.summaries], but keeps the services that the registry has removed for being empty.
+func (in *Inspector) providedServices(keys []registry.ServiceKey) []opsv1.ServiceSummary {
+	list := make([]opsv1.ServiceSummary, len(keys))
+	problems := in.problems()
+	missing := in.missingByService()
+	for i, key := range keys {
+		view := cmp.Or(in.listedService(key, problems), &registry.View{Key: key, Info: &registry.ServiceInfo{}})
+		list[i] = in.summary(key, view, problems, missing[key])
+	}
+	return list
 }
 
 // mergeUnanswered names each member once.

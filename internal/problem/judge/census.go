@@ -21,7 +21,7 @@ type Remembered struct {
 	Missing [][]Departure
 	// Hosts lists the IP addresses of the instances that have left recently.
 	Hosts []string
-	// IsRecent is false if its last instance left some time ago, and it has no incident.
+	// IsRecent is false if its last instance left some time ago, or after a mere trial, and it has no incident.
 	IsRecent bool
 	MustRun  bool
 	// UsesDubbo is true for a provider or a consumer of Dubbo. DubboServices lists the services that Dubbo has
@@ -35,8 +35,19 @@ func (r *Remembered) KeepMissingAt(ip string) {
 	r.Missing = slices.DeleteFunc(r.Missing, func(losses []Departure) bool { return registry.CanonicalIP(losses[0].IP) != ip })
 }
 
+// wasTrial reports whether an application has left after a short run in which nobody asked for it, like an instance that
+// a newcomer registers by hand. Nobody misses it, and no problem exists that an operator could resolve.
+func (j *Judge) wasTrial(a *app) bool {
+	wasAskedFor := func(p *providedService) bool { return len(p.service.Demands) > 0 }
+	return a.up == 0 && a.Incident == nil && !j.isMarked(a) && a.LongestUptime < establishedTime &&
+		!slices.ContainsFunc(a.Instances, isRegistered) && !slices.ContainsFunc(a.Provides, wasAskedFor)
+}
+
 // removedProcesses returns the missing processes that are no longer registered.
 func (j *Judge) removedProcesses(a *app) [][]*instance {
+	if j.wasTrial(a) {
+		return nil
+	}
 	return slices.DeleteFunc(j.missingProcesses(a), func(process []*instance) bool { return slices.ContainsFunc(process, isRegistered) })
 }
 
@@ -44,7 +55,8 @@ func (j *Judge) removedProcesses(a *app) [][]*instance {
 func (j *Judge) Census() []Remembered {
 	list := make([]Remembered, 0, len(j.apps))
 	for _, a := range j.apps {
-		r := Remembered{Key: a.Key, IsRecent: len(a.Instances) > 0 || a.Incident != nil, MustRun: j.isMarked(a), UsesDubbo: a.UsesDubbo}
+		isRecent := len(a.Instances) > 0 && !j.wasTrial(a) || a.Incident != nil
+		r := Remembered{Key: a.Key, IsRecent: isRecent, MustRun: j.isMarked(a), UsesDubbo: a.UsesDubbo}
 		for _, p := range a.Provides {
 			r.Services = append(r.Services, p.Service)
 			if p.IsDubbo {

@@ -286,6 +286,7 @@ func TestPortsOfAnEarlierConnectionAreOneProcess(t *testing.T) {
 			w.Apply(&c)
 		}
 	}
+	w.pass(establishedTime)
 	for id := range w.registered {
 		w.remove(id, crash)
 	}
