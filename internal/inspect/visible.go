@@ -161,6 +161,10 @@ func (v visibility) hideDetails(c *opsv1.Client) {
 			!slices.ContainsFunc(c.Instances, func(i opsv1.ClientInstance) bool { return i.Namespace == namespace }) &&
 			!slices.ContainsFunc(c.Subscriptions, func(s opsv1.ClientSubscription) bool { return s.Namespace == namespace })
 	})
+	named := registry.NamespaceID(c.Namespace) // when it connected
+	if !v(registry.ServiceKey{Namespace: named}) && !slices.Contains(c.Namespaces, named) {
+		c.Namespace = ""
+	}
 }
 
 // showsClient reports whether a client, after [visibility.hideDetails], has anything visible.
