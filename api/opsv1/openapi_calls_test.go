@@ -169,7 +169,7 @@ var sections = []struct {
 		{id: "listConfigListeners", route: "GET /configs/listeners", summary: "Show the listeners of a namespace; needs the permission to read all of it", params: "namespace.all address looping limit", answer: "ConfigStatus"},
 		{
 			id: "rollbackConfigs", route: "POST /configs/rollback", summary: "Undo all changes in a namespace since a time, all or none",
-			params: "namespace group.filter dataId.filter to.time! confirm " + change, answer: "ConfigRollback",
+			params: "namespace group.filter dataId.filter to.time! confirm " + change + " form: except", answer: "ConfigRollback",
 		},
 		{id: "applyConfigs", route: "POST /configs/apply", summary: "Publish and delete up to 100,000 configurations, all or none", body: "ConfigApply", answer: "ConfigOutcomes"},
 		{id: "importConfigs", route: "POST /configs/import", summary: "Publish the configurations of an archive, all or none", params: "namespace policy force " + change, body: "application/zip", answer: "ConfigOutcomes"},
@@ -487,6 +487,7 @@ var parameters = map[string][2]string{
 	"namesakes":          {"boolean", "Also list the clients that wait for the same data ID in a namespace or group that lacks it."},
 	"user.clients":       {"string", "Only the gRPC clients of this user."},
 	"looping":            {"boolean", "Only listeners that fetch the same version again and again."},
+	"except":             {"string", "Up to 10,000 configurations that stay as they are, as GROUP/DATAID, separated by commas."},
 	"names":              {"string", "Up to 10,000 configurations as GROUP/DATAID, separated by commas."},
 	"policy":             {"abort|skip|overwrite", "If a key exists: refuse the whole archive (the default), keep the key, or update it."},
 

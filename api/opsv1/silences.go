@@ -43,7 +43,9 @@ type ProblemSilence struct {
 	// ID is that of the [Silence]. It is missing if the server is quiet about the restart of a member.
 	ID int64 `json:"id,omitempty"`
 	// Until is when the problem will be sent if it is still open, in milliseconds.
-	Until         int64  `json:"until"`
+	Until int64 `json:"until"`
+	// Ended is true if the silence is over. The problem is recovering, and is sent before Until only if it gets worse.
+	Ended         bool   `json:"ended,omitempty"`
 	By            string `json:"by,omitempty"`
 	Reason        string `json:"reason"`
 	ChineseReason string `json:"zhReason"`

@@ -238,6 +238,8 @@ type Instances struct {
 	Service
 	// Awaited counts the instances of the service that get calls although they are awaited.
 	Awaited int `json:"awaited,omitempty"`
+	// Protected is true if look-ups report unhealthy instances as healthy, because the protect threshold is reached.
+	Protected bool `json:"protected,omitempty"`
 
 	ExpiryHeld bool            `json:"expiryHeld"`
 	Instances  []InstanceState `json:"instances"`

@@ -27,6 +27,8 @@ type UndoRequest struct {
 	Scope
 	// DataID limits the undo to configurations with this data ID, unless it is empty.
 	DataID string
+	// Except has the configurations that stay as they are, with their gray releases.
+	Except map[catalog.Key]bool
 	// Since is the time whose state comes back.
 	Since       time.Time
 	Permissions Permissions
@@ -95,7 +97,7 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 		if len(undo.Changes) > MaxChanges {
 			return Undo{}, command.Refuse(command.LimitExceeded, "", "", "the rollback has more than %d changes, which is the limit for one request; roll back one group at a time", MaxChanges)
 		}
-		if r.Group != "" && c.Key.Group != r.Group {
+		if r.Group != "" && c.Key.Group != r.Group || r.Except[c.Key] {
 			continue
 		}
 		misdated := moment.Misdated(c)

@@ -197,7 +197,7 @@ func wireProblem(p *problem.Problem) opsv1.Problem {
 		Callers: p.Callers.Wire(),
 	}
 	if s := p.Silence; s != nil {
-		out.Silence = &opsv1.ProblemSilence{ID: s.ID, Until: s.Until.UnixMilli(), By: s.By, Reason: s.Reason.EN, ChineseReason: s.Reason.ZH}
+		out.Silence = &opsv1.ProblemSilence{ID: s.ID, Until: s.Until.UnixMilli(), Ended: s.Ended, By: s.By, Reason: s.Reason.EN, ChineseReason: s.Reason.ZH}
 	}
 	if p.Service != nil {
 		out.Service = new(wireService(serviceKey(p.Service)))

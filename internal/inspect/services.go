@@ -222,6 +222,8 @@ func (in *Inspector) Instances(ctx context.Context, key registry.ServiceKey, q I
 		Summary: in.summary(key, view, problems, in.missingByService()[key]), Problem: in.ProblemOf(key),
 	}
 	out.ExpiryHeld = out.Summary.Held
+	out.Protected = out.Summary.Healthy < out.Summary.Instances &&
+		registry.Select(view, registry.Query{Policy: in.cfg.Naming.Generation().Policy(), PerAddress: true}).Protected
 	for _, c := range view.Clusters {
 		out.Clusters = append(out.Clusters, c.Name)
 	}

@@ -62,7 +62,9 @@ type Silence struct {
 	// ID is the number of the silence. It is 0 if a member is silenced because it was drained or stopped.
 	ID int64
 	// Until is when the problem will be sent, if it is still open.
-	Until  time.Time
+	Until time.Time
+	// Ended is true if the silence is over, and covers the problem only while that recovers.
+	Ended  bool
 	By     string
 	Reason Text
 }

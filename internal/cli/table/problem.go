@@ -58,6 +58,8 @@ func DescribeSilence(s *opsv1.ProblemSilence) string {
 	}
 	until := time.UnixMilli(s.Until).UTC().Format(time.RFC3339)
 	switch {
+	case s.Ended:
+		return fmt.Sprintf("Silence %d has ended, but the problem is not sent while it recovers.", s.ID)
 	case s.ID == 0:
 		return fmt.Sprintf("Silenced until %s: %s.", until, s.Reason)
 	case s.By == "":

@@ -28,6 +28,7 @@ const (
 var dialogs = map[string][]string{
 	"actions.js drain":                            {setsValue},
 	"actions.js undrain":                          {setsValue},
+	"actions.js explainMaintenance":               {readsOnly},
 	"actions.js weigh":                            {setsValue},
 	"actions.js enable":                           {setsValue},
 	"actions.js markHealthy":                      {setsValue},

@@ -50,17 +50,22 @@ func TestMessages(t *testing.T) {
 		"stored messages":         testStoredMessages,
 		"namespace ID":            testNamespaceID,
 		"obstacles at an address": testAddressObstacles,
+		"details of services":     testServiceDetails,
+		"details of versions":     testVersionDetails,
+		"rows of an undo":         testUndoRows,
+		"first hour":              testFirstHour,
 	} {
 		for _, language := range []string{"en", "zh"} {
 			t.Run(name+" in "+language, func(t *testing.T) {
 				t.Parallel()
 				s := servertest.New(t)
-				test(t, speak(newTab(t, chromium, s.URL(), "status of 404", "status of 409"), s, language))
+				test(t, speak(newTab(t, chromium, s.URL(), "status of 400", "status of 404", "status of 409"), s, language))
 			})
 		}
 	}
 	for name, test := range map[string]func(*testing.T, context.Context){
 		"phone": testPhone, "new rights": testNewRights, "reader": testReaderMessages, "late answer": testLateAnswer,
+		"refusal from before a login": testRefusalBeforeLogin,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

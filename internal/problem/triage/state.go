@@ -101,11 +101,12 @@ func (s *State) Covering(p *problem.Problem, now time.Time) (found *problem.Sile
 			continue
 		}
 		until := candidate.quietUntil(now)
-		if p.Recovering && !until.After(now) {
+		hasEnded := !until.After(now)
+		if p.Recovering && hasEnded {
 			until = until.Add(recoveryGrace)
 		}
 		if until.After(now) && (found == nil || until.After(found.Until)) {
-			found = &problem.Silence{ID: candidate.ID, Until: until, By: candidate.By, Reason: problem.Untranslated(candidate.Reason)}
+			found = &problem.Silence{ID: candidate.ID, Until: until, Ended: hasEnded, By: candidate.By, Reason: problem.Untranslated(candidate.Reason)}
 		}
 	}
 	return found

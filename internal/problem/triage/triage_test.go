@@ -140,6 +140,9 @@ func TestSilenceEnds(t *testing.T) {
 	if r.isQuiet(p) || !r.isQuiet(recovering) || len(r.Silences(admin()).Silences) != 0 {
 		t.Error("after its time, a silence must cover only a problem that has recovered within it")
 	}
+	if s := r.State.Covering(&recovering, r.now); s == nil || !s.Ended {
+		t.Errorf("got %+v, want a silence that has ended", s)
+	}
 	r.now = r.now.Add(2 * time.Minute)
 	if !r.isQuiet(recovering) {
 		t.Error("a problem that is about to end is sent, although it is over")

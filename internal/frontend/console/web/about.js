@@ -19,24 +19,29 @@ export let namespace = '*'
 
 /** @type {Map<string, string>} */
 let names = new Map()
+/** @type {(isDeleted: boolean) => void} */
 let changed = () => {}
 
 /** Reads about again. */
 export async function readAbout() {
+  let isDeleted = false
   try {
+    const before = about
     about = await get('about')
+    // A namespace that is not listed exists only through its instances, and stays chosen while they are gone.
+    isDeleted = before.namespaces.some((n) => n.id === namespace && n.listed) && !about.namespaces.some((n) => n.id === namespace)
     const isShared = (/** @type {string} */ text) => about.namespaces.filter((n) => n.name === text).length > 1
     names = new Map(about.namespaces.map((n) => [n.id, isShared(n.name) ? `${n.name} (ID ${n.id})` : n.name]))
     unreachable = false
   } catch {
     unreachable = true
   }
-  changed()
+  changed(isDeleted)
 }
 
 /**
  * Reads about now, and regularly while the page is visible.
- * @param {() => void} onChange
+ * @param {(isDeleted: boolean) => void} onChange is told whether the chosen namespace has just been deleted
  */
 export async function watchAbout(onChange) {
   await readAbout()

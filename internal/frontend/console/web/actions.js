@@ -6,11 +6,12 @@ import { get, ofService, send } from './api.js'
 import { metadataWords, ofInstances } from './commands.js'
 import { number, t } from './i18n.js'
 import { revealMetadata, shownValue, unmasked } from './metadata.js'
-import { drainedMessage, withObstacles } from './instance.js'
+import { drainedMessage, maintained, withObstacles } from './instance.js'
 import { lifetime } from './lifetime.js'
 import { placeOf } from './namespace.js'
 import { remaining } from './remaining.js'
 import { mayChange } from './rights.js'
+import { link } from './route.js'
 import { rowAction } from './rowactions.js'
 import { ask, endpoint, foldedList, name, plain, say } from './ui.js'
 
@@ -96,6 +97,7 @@ export function drain(s, instances) {
 }
 
 export function undrain(s, instances) {
+  if (instances.every((i) => i.maintenance && i.override?.weight !== 0)) return explainMaintenance(s, instances)
   ask({
     title: t('undrain.title', { what: about(instances) }),
     place: placeOfService(s),
@@ -109,8 +111,20 @@ export function undrain(s, instances) {
   })
 }
 
+// explainMaintenance says where to end the maintenance of instances that have no drain of their own.
+function explainMaintenance(s, instances) {
+  const addresses = [...new Set(instances.map((i) => maintained(i.maintenance)))]
+  ask({
+    title: t('address.mark.stays', { address: about(instances) }),
+    place: placeOfService(s),
+    body: () => html`<p>${t('undrain.maintenance', { address: plain(addresses.join(', ')) })}</p>
+      <p><a href=${link('applications', [], { namespace: s.namespace })}>${t('applications')} › ${t('traffic')}</a></p>`,
+  })
+}
+
 export function weigh(s, instances) {
-  const common = instances.every((i) => i.weight === instances[0].weight) ? instances[0].weight : 1
+  const ownWeight = (i) => i.keptWeight ?? i.weight
+  const common = instances.every((i) => ownWeight(i) === ownWeight(instances[0])) ? ownWeight(instances[0]) : 1
   let known = instances[0].weight
   let zero = common === 0
   const left = remaining(s, instances)
@@ -247,11 +261,12 @@ export function deregister(s, instances, removed) {
 }
 
 export function reset(s, instances) {
+  const drains = instances.filter((i) => i.override?.drained).length
   ask({
     title: t('reset.title', { what: about(instances) }),
     place: placeOfService(s),
     action: t('reset'),
-    body: () => html`<p>${t('reset.why')}</p>${list(instances)}`,
+    body: () => html`<p>${t('reset.why')}</p>${drains ? html`<p class="banner warn">${t('reset.drains', { n: drains })}</p>` : ''}${list(instances)}`,
     command: () => ofInstances('reset', s, instances),
     async run() {
       for (const i of instances) await send('DELETE', 'override', { ...ofService(s), ip: i.ip, port: i.port, cluster: i.cluster })

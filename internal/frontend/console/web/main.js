@@ -111,6 +111,12 @@ function switchNamespace(id) {
   else location.hash = link(page.name, [], { ...Object.fromEntries(query), namespace: id })
 }
 
+// leaveNamespace chooses all namespaces. A page that is not about the chosen one stays, because it may hold an edit.
+function leaveNamespace() {
+  if (page && scoped[page.name] && !route().parts.length) switchNamespace('*')
+  else chooseNamespace('*')
+}
+
 function navigate(event) {
   const to = route()
   if (!Object.hasOwn(pages, to.page) || to.page === 'overview' && !allowed('overview')) to.page = allowed('overview') ? 'overview' : 'configs'
@@ -210,7 +216,8 @@ async function start() {
     setTimeout(start, 1000)
     return
   }
-  await watchAbout(() => {
+  await watchAbout((isDeleted) => {
+    if (isDeleted) leaveNamespace()
     if (wasUnavailable()) page?.refresh()
     followRights()
     update()

@@ -65,7 +65,7 @@ export class ProblemReader {
 
 /** @param {Problems} [answer] */
 function fingerprint(answer) {
-  return [answer?.total, answer?.totalNotes, answer?.unanswered?.length, answer?.silenced, ...answer?.problems.map((p) => `${p.id} ${p.severity} ${p.recovering}`) ?? []].join()
+  return [answer?.total, answer?.totalNotes, answer?.unanswered?.length, answer?.silenced, ...answer?.problems.map((p) => `${p.id} ${p.severity} ${p.recovering} ${p.silence?.until}`) ?? []].join()
 }
 
 /** @param {Problem} p */
@@ -201,7 +201,7 @@ function changedBefore({ changed = [] }) {
 /** @param {Problem} p */
 function silenceOf({ silence }) {
   if (!silence) return nothing
-  return html`<p><span class="badge">${t('problems.silenced', { time: when(silence.until) })}</span>
+  return html`<p><span class="badge">${silence.ended ? t('problems.silence.ended') : t('problems.silenced', { time: when(silence.until) })}</span>
     ${name(language === 'zh' ? silence.zhReason : silence.reason)} ${silence.by ? html`<small>${name(silence.by)}</small>` : nothing}</p>`
 }
 

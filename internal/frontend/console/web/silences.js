@@ -110,16 +110,31 @@ function askToResolve(p, summary) {
   })
 }
 
+/**
+ * Reports whether a silence can cover a problem of a namespace. Its own namespace may be a pattern.
+ * @param {Silence} s
+ * @param {string} namespace or *
+ */
+function appliesIn(s, namespace) {
+  if (namespace === '*' || !s.namespace) return true
+  return new RegExp(`^${s.namespace.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '.*')}$`).test(namespace)
+}
+
 /** Reads and draws the silences. */
 export class SilenceList {
   /** @type {Silence[] | undefined} It is undefined until the server has answered, and after an error. */
   #silences
   #now = 0
   #timer
+  #namespace
   #update
 
-  /** @param {() => void} update */
-  constructor(update) {
+  /**
+   * @param {string} namespace whose silences are listed, or *
+   * @param {() => void} update
+   */
+  constructor(namespace, update) {
+    this.#namespace = namespace
     this.#update = update
     this.#timer = window.setInterval(this.#read, pause)
     changed.addEventListener('change', this.#read)
@@ -128,7 +143,7 @@ export class SilenceList {
 
   #read = async () => {
     const answer = await get('silences').catch(() => undefined)
-    this.#silences = answer?.silences
+    this.#silences = answer?.silences.filter((/** @type {Silence} */ s) => appliesIn(s, this.#namespace))
     this.#now = answer?.time
     if (this.#timer) this.#update()
   }

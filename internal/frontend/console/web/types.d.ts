@@ -59,7 +59,7 @@ export type ProblemConfig = ConfigKey & { version: number, gray?: string, rollba
 export type ProblemTexts = { summary: string, cause?: string, advice?: string }
 export type Problem = ProblemTexts & {
   id: string, kind: string, severity: string, since: number, zh: ProblemTexts, causeCode?: Phrase, service?: Service, config?: ProblemConfig,
-  application?: string, incident?: string, recovering?: boolean, relapsed?: boolean, silence?: { id?: number, until: number, by?: string, reason: string, zhReason: string },
+  application?: string, incident?: string, recovering?: boolean, relapsed?: boolean, silence?: { id?: number, until: number, ended?: boolean, by?: string, reason: string, zhReason: string },
 }
 export type Incident = Problem & { services?: Service[], totalServices?: number, hosts?: string[], changed?: ProblemConfig[] }
 export type Problems = {

@@ -1,4 +1,4 @@
-// The first steps, for a server or a namespace without services.
+// The first steps, for a server or a namespace without running applications.
 
 import { html } from './lit/lit-html.js'
 import { namespace } from './about.js'
@@ -9,7 +9,8 @@ import { manualLink } from './manual.js'
 import { self } from './session.js'
 import { command } from './ui.js'
 
-export function welcome() {
+/** @param {string} title */
+export function welcome(title = t('services.empty')) {
   const address = serverAddress()
   const id = namespace === '*' || namespace === 'public' ? '' : namespace
   const properties = [`server-addr=${address}`]
@@ -18,7 +19,7 @@ export function welcome() {
   const login = self.auth ? `TOKEN=$(curl -s ${location.origin}/nacos/v1/auth/login -d username=USER -d password=PASSWORD | jq -r .accessToken)\n` : ''
   const curl = `${login}curl ${location.origin}/nacos/v1/ns/instance -d serviceName=hello -d ip=127.0.0.1 -d port=8080` +
     `${id && ` -d namespaceId=${encodeURIComponent(id)}`}${login && ' -d accessToken=$TOKEN'}`
-  return html`<section class="card welcome"><h2>${t('services.empty')}</h2><p class="muted">${t('welcome.why')}</p>
+  return html`<section class="card welcome"><h2>${title}</h2><p class="muted">${t('welcome.why')}</p>
     ${command(address, t('welcome.address'))}
     ${command(properties.map((line) => `spring.cloud.nacos.${line}`).join('\n'), 'Spring Cloud Alibaba')}
     ${command(`dubbo.registry.address=nacos://${address}${id && `?namespace=${id}`}${javaUsesPassword() ? '\ndubbo.registry.username=USER\ndubbo.registry.password=PASSWORD' : ''}`, 'Dubbo')}

@@ -84,7 +84,7 @@ func (a *API) exportNamed(x *httpd.Exchange) (any, error) {
 	if p.err != nil || !requireSome(x, auth.Read, auth.Resource{Kind: auth.KindConfig, Namespace: namespace}) {
 		return nil, p.err
 	}
-	keys := p.namedKeys(namespace)
+	keys := p.namedKeys("names", namespace)
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -112,21 +112,21 @@ func (a *API) exportNamed(x *httpd.Exchange) (any, error) {
 	return nil, sendArchive(x, found)
 }
 
-// maxNamedKeys is the largest number of names in an export.
+// maxNamedKeys is the largest number of names in one parameter.
 const maxNamedKeys = 10_000
 
-// namedKeys returns the keys in the parameter names, which lists GROUP/DATAID with commas.
-func (p *params) namedKeys(namespace string) (keys []catalog.Key) {
-	names := p.text("names")
+// namedKeys returns the keys in a parameter that lists GROUP/DATAID with commas.
+func (p *params) namedKeys(param, namespace string) (keys []catalog.Key) {
+	names := p.text(param)
 	if strings.Count(names, ",") >= maxNamedKeys {
-		p.fail("names: there are more than %d; export them in parts, or export the namespace", maxNamedKeys)
+		p.fail("%s: there are more than %d; split the request, or select a group or the namespace", param, maxNamedKeys)
 		return nil
 	}
 	for name := range strings.SplitSeq(names, ",") {
 		group, dataID, _ := strings.Cut(name, "/")
 		key := catalog.Key{Namespace: namespace, Group: group, DataID: dataID}
 		if configs.CheckKey(key) != nil {
-			p.fail("names: %.64q is not of the form GROUP/DATAID", name)
+			p.fail("%s: %.64q is not of the form GROUP/DATAID", param, name)
 			return nil
 		}
 		keys = append(keys, key)

@@ -49,6 +49,31 @@ func TestRollbackToATime(t *testing.T) {
 	})
 }
 
+func TestRollbackLeavesOutExceptions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigInMemory(t)
+		publish := func(content string, names ...string) {
+			for _, name := range names {
+				r.send(200, "PUT /config?namespace=dev&group=g&dataId="+name, content)
+			}
+			time.Sleep(time.Hour)
+		}
+		publish("old", "mine", "theirs")
+		publish("new", "mine", "theirs", "created")
+		const all = "POST /configs/rollback?namespace=dev&to=90m"
+		const some = all + "&except=g/theirs,g/created"
+		r.send(400, all+"&except=theirs", "")
+		whole := call[opsv1.ConfigRollback](r, 200, all+"&dryRun=true", "")
+		r.send(409, some+"&ifPlan="+whole.Plan, "")
+		part := call[opsv1.ConfigRollback](r, 200, some+"&dryRun=true", "")
+		r.send(200, "PUT /config?namespace=dev&group=g&dataId=theirs", "newer") // which does not outdate the plan
+		r.send(200, some+"&ifPlan="+part.Plan, "")
+		for name, want := range map[string]string{"mine": "old", "theirs": "newer", "created": "new"} {
+			equal(t, name, r.send(200, "GET /config?raw=true&namespace=dev&group=g&dataId="+name, ""), want)
+		}
+	})
+}
+
 func TestRollbackThatDeletesEverythingNeedsConfirmation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRigInMemory(t)

@@ -139,7 +139,13 @@ func TestServiceSettings(t *testing.T) {
 		want         string
 	}{
 		{"GET", "service?service=s", nil, "404 there is no service DEFAULT_GROUP@@s in namespace public"},
-		{"PATCH", "service?service=s", []string{"protectThreshold=1"}, "404 service DEFAULT_GROUP@@s not found!"},
+		{"PATCH", "service?service=s", []string{"protectThreshold=1"}, "404 there is no service DEFAULT_GROUP@@s in namespace public"},
+		{
+			"POST", "service",
+			[]string{"service=支付 服务"},
+			`400 the service name "支付 服务" must not have blanks, invisible characters or @@, begin with @, or exceed 512 characters`,
+		},
+		{"POST", "service", []string{"service=支付", "group=a/b"}, `400 the group "a/b" may have up to 128 letters of any script, digits and -_:.`},
 		{
 			"POST", "service?service=s",
 			[]string{"protectThreshold=0.5", `metadata={"a":"1"}`},

@@ -8,8 +8,8 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
-	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -56,12 +56,26 @@ func (a *API) createService(x *httpd.Exchange, cause command.Cause, key registry
 	}
 	info := registry.ServiceInfo{Selector: registry.Selector{Type: registry.SelectorNone}}
 	change.Apply(&info)
-	// Each generation of Nacos accepts names that the other refuses. The refusal of 1.x says what a name may have.
-	check := registry.CheckServiceV1
-	if registry.CheckServiceV2(key) == nil {
-		check = registry.CheckServiceV2
+	return a.cfg.Naming.CreateService(x.Context(), cause, key, info, checkNewService)
+}
+
+// checkNewService accepts the names of all generations of Nacos, each of which refuses some of the others'.
+func checkNewService(key registry.ServiceKey) error {
+	errV1, errV2 := registry.CheckServiceV1(key), registry.CheckServiceV2(key)
+	switch {
+	case errV1 == nil || errV2 == nil:
+		return nil
+	case !command.HasCode(errV1, command.InvalidServiceName): // it is too long
+		return errV1
+	case registry.CheckServiceNameV2(key.Name) != nil:
+		return opswire.NewRefusal(400, phrase.New("new-service-invalid",
+			"the service name %{name}q must not have blanks, invisible characters or @@, begin with @, or exceed 512 characters",
+			"服务名“{name}”不能包含空格、不可见字符或 @@，不能以 @ 开头，也不能超过 512 个字符。", key.Name))
+	case registry.CheckGroupV2(key.Group) != nil:
+		return opswire.NewRefusal(400, phrase.New("new-group-invalid", "the group %{name}q may have up to 128 letters of any script, digits and -_:.",
+			"分组“{name}”只能包含文字、数字和 -_:.，且不能超过 128 个字符。", key.Group))
 	}
-	return a.cfg.Naming.CreateService(x.Context(), cause, key, info, check)
+	return errV2
 }
 
 // updateService answers PATCH /rollcall/v1/service. Parameters: protectThreshold,
@@ -78,7 +92,7 @@ func (a *API) updateService(x *httpd.Exchange, cause command.Cause, key registry
 		return err
 	}
 	if view == nil {
-		return naming.NoServiceToUpdate(key)
+		return a.noService(x, key)
 	}
 	return a.cfg.Naming.UpdateService(x.Context(), cause, key, change)
 }
@@ -161,7 +175,7 @@ func (a *API) updateCluster(x *httpd.Exchange, cause command.Cause, key registry
 		return err
 	}
 	if view == nil {
-		return naming.NoServiceForCluster(key)
+		return a.noService(x, key)
 	}
 	change.Metadata = metadata
 	return a.cfg.Naming.SetCluster(x.Context(), cause, key, name, change)

@@ -37,7 +37,7 @@ async function readAll(filter) {
 }
 
 /** @param {Pair} pair */
-const same = ({ from, to }) => from?.md5 === to?.md5
+const same = ({ from, to }) => from?.md5 === to?.md5 && from?.type === to?.type
 
 /**
  * Shows what a copy would do to the target: red lines go, and green lines come.
@@ -45,7 +45,7 @@ const same = ({ from, to }) => from?.md5 === to?.md5
  */
 async function look({ key, from, to }) {
   const [target, source] = await Promise.all([to, from].map((c) => c && get('config', ofConfig(c))))
-  const [before, after] = [target, source].map((c) => c ? { label: `${namespaceName(c.namespace)} · ${versionLabel(c)}`, content: c.content } : { label: t('none') })
+  const [before, after] = [target, source].map((c) => c ? { label: `${namespaceName(c.namespace)} · ${versionLabel(c)}`, content: c.content, attributes: { type: c.type } } : { label: t('none') })
   const above = target && source && await compareKeys([target, source], (c) => namespaceName(c.namespace), [target])
   before.label = `${t('compare.to')}: ${before.label}`
   after.label = `${t('compare.from')}: ${after.label}`
@@ -111,7 +111,7 @@ export default function compare(route, update) {
     const hidden = hiddenIn(pair)
     if (hidden) return mark('off', t('compare.unknown', { namespace: namespaceName(hidden) }))
     if (same(pair)) return mark('ok', t('compare.same'))
-    return pair.from && pair.to ? mark('warn', t('compare.different')) : mark('off', t('compare.only', { namespace: namespaceName(pair.key.namespace) }))
+    return pair.from && pair.to ? mark('warn', t(pair.from.md5 === pair.to.md5 ? 'compare.format' : 'compare.different')) : mark('off', t('compare.only', { namespace: namespaceName(pair.key.namespace) }))
   }
   /** @param {Config} [c] */
   const cell = (c) => c ? html`<a href=${configLink(c)}>${versionLabel(c)}</a>` : '–'
@@ -125,7 +125,7 @@ export default function compare(route, update) {
         ${writable ? html`<td class="pick"><input type="checkbox" aria-label=${t('pick', { what: plain(p.key.dataId) })} ?disabled=${!p.from} .checked=${picked.has(p.id)} @change=${() => pick([p], !picked.has(p.id))}></td>` : nothing}
         <td>${name(p.key.dataId)}<br><small>${name(p.key.group)}</small></td>
         <td>${state(p)}</td>
-        <td class="fit">${cell(p.from)}</td><td class="fit">${cell(p.to)}</td>
+        <td class="fit" data-label=${namespaceName(query.from)}>${cell(p.from)}</td><td class="fit" data-label=${namespaceName(query.to)}>${cell(p.to)}</td>
         <td class="number"><button ?disabled=${!!hiddenIn(p)} @click=${() => look(p).catch((e) => say(e.message))}>${t('difference')}</button></td></tr>`)}</tbody></table>
       ${list.length > limit ? html`<p class="more"><button @click=${() => { limit += page; update() }}>${t('and.more', { n: list.length - limit })}</button></p>` : nothing}`
   }

@@ -20,7 +20,7 @@ const mostOffered = 1000 // configurations
 const fullName = (c) => `${plain(c.dataId)} · ${namespaceName(c.namespace)} / ${plain(c.group)}`
 
 /** @param {Config} c */
-const sideOf = (c) => ({ label: `${fullName(c)} · v${c.version}`, content: c.content })
+const sideOf = (c) => ({ label: `${fullName(c)} · v${c.version}`, content: c.content, attributes: { type: c.type } })
 
 /**
  * Returns the length of the common beginning of two data IDs. It ranks orders-prod.yaml high for orders-dev.yaml.

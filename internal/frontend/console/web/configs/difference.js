@@ -2,11 +2,23 @@
 
 import { html, nothing } from '../lit/lit-html.js'
 import { t } from '../i18n.js'
-import { ask, fault } from '../ui.js'
+import { ask, fault, name, plain } from '../ui.js'
 import { loadEditor } from './loadeditor.js'
 import { isRevealed, revealButton } from './reveal.js'
 
-/** @typedef {{ label: string, content?: string }} Side */
+/** @typedef {{ label: string, content?: string, attributes?: Partial<import('../types.js').Attributes> }} Side */
+
+/**
+ * Describes each attribute that differs between two sides, if both have attributes.
+ * @param {Side} before
+ * @param {Side} after
+ */
+export function attributeChanges({ attributes: before }, { attributes: after }) {
+  if (!before || !after) return []
+  const fields = /** @type {const} */ (['type', 'app', 'description', 'tags'])
+  return fields.filter((field) => (before[field] ?? '') !== (after[field] ?? ''))
+    .map((field) => `${t(field)}: ${plain(before[field] || t('none'))} → ${plain(after[field] || t('none'))}`)
+}
 
 export class Difference {
   #host = Object.assign(document.createElement('div'), { className: 'code' })
@@ -40,8 +52,11 @@ export class Difference {
         this.#view = showDifference(this.#host, a, b, { type: type ?? '', dataIds: this.#dataIds, isRevealed })
       }).catch((error) => { this.#error = error }).then(draw)
     }
+    const changes = attributeChanges(before, after)
+    const sameText = changes.length ? 'difference.content' : 'difference.none'
     return html`<div class="difference"><div class="sides"><span>${before.label}</span><span>${after.label}${this.#view?.hasSecrets ? revealButton(draw) : nothing}</span></div>
-      ${this.#view?.equal ? html`<p class="muted">${t(a === b ? 'difference.none' : 'difference.invisible')}</p>` : nothing}${fault(this.#error)}${this.#host}</div>`
+      ${changes.map((change) => html`<p class="attribute">${name(change)}</p>`)}
+      ${this.#view?.equal ? html`<p class="muted">${t(a === b ? sameText : 'difference.invisible')}</p>` : nothing}${fault(this.#error)}${this.#host}</div>`
   }
 
   stop() {

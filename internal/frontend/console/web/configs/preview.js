@@ -29,6 +29,7 @@ export class Preview {
   #isUndo
   /** @type {Set<Outcome>} */
   #fresh
+  #choice
 
   /**
    * @param {Outcomes} answer of a dry run with differences
@@ -37,11 +38,13 @@ export class Preview {
    * @param {Config[]} [options.sources] the version from which each outcome is copied
    * @param {Outcomes} [options.outdated] an earlier preview. Outcomes that differ from it are marked, and come first.
    * @param {boolean} [options.isUndo]
+   * @param {{ isLeftOut: (o: Outcome) => boolean, toggle: (o: Outcome) => void }} [options.choice] gives each row a checkbox
    */
-  constructor(answer, draw, { sources = [], outdated, isUndo = false } = {}) {
+  constructor(answer, draw, { sources = [], outdated, isUndo = false, choice } = {}) {
     const seen = new Set(outdated?.outcomes.map(signature))
     this.#fresh = new Set(outdated ? answer.outcomes.filter((o) => !seen.has(signature(o))) : [])
     this.#isUndo = isUndo
+    this.#choice = choice
     this.#sources = new Map(answer.outcomes.map((o, n) => [o, sources[n]]))
     this.#answer = answer
     this.#draw = draw
@@ -67,11 +70,19 @@ export class Preview {
   render() {
     const { leftOut } = this.#answer
     const list = this.#sorted()
-    const summary = [...Map.groupBy(list, (o) => this.#kindOf(o))].map(([kind, { length }]) => t(`preview.${kind}`, { n: length })).join(' · ')
+    const summary = [...Map.groupBy(list, (o) => this.#choice?.isLeftOut(o) ? 'spared' : this.#kindOf(o))].map(([kind, { length }]) => t(`preview.${kind}`, { n: length })).join(' · ')
     return html`<section class="preview"><p><strong>${t('preview')}</strong> <span class="muted">${summary || t('import.nothing')}</span></p>
-      <ul>${list.slice(0, this.#limit).map((o) => this.#entry(o))}${this.#more(list.length)}
+      <ul>${list.slice(0, this.#limit).map((o) => this.#row(o))}${this.#more(list.length)}
         ${leftOut?.slice(0, this.#limit).map((entry) => html`<li><span class="badge bad">${t('import.left')}</span> ${name(entry.name)} <small>${plain(serverText(entry.reason, entry.reasonCode))}</small></li>`)}
       ${this.#more(leftOut?.length ?? 0)}</ul></section>`
+  }
+
+  /**
+   * Reports whether the rows that are not left out are exactly those of another dry run.
+   * @param {Outcomes} answer
+   */
+  shows(answer) {
+    return this.#answer.outcomes.filter((o) => !this.#choice?.isLeftOut(o)).map(signature).sort().join() === answer.outcomes.map(signature).sort().join()
   }
 
   stop() {
@@ -104,17 +115,25 @@ export class Preview {
   }
 
   /** @param {Outcome} o */
+  #row(o) {
+    const choice = this.#choice
+    if (!choice) return html`<li>${this.#entry(o)}</li>`
+    return html`<li class="choice"><input type="checkbox" aria-label=${t('pick', { what: plain(`${o.dataId} ${o.group}`) })} .checked=${!choice.isLeftOut(o)}
+      @input=${() => choice.toggle(o)}><div>${this.#entry(o)}</div></li>`
+  }
+
+  /** @param {Outcome} o */
   #entry(o) {
     const kind = this.#kindOf(o)
     const title = html`<span class="badge ${tones[kind]}">${t(`change.${kind}`)}</span> ${name(o.dataId)} <small>${name(o.group)}</small>
       ${o.gray ? html`<span class="badge warn">${t('gray')}</span>` : nothing} ${this.#fresh.has(o) ? html`<span class="badge accent fresh">${t('preview.fresh')}</span>` : nothing}
       ${this.#origin(o)} ${details(o)} ${o.warning ? html`<small class="fault">${serverText(o.warning, o.warningCode)}</small>` : nothing}`
-    if (!o.diff || kind === 'ended') return html`<li>${title}</li>`
+    if (!o.diff || kind === 'ended') return title
     const { difference, before, after, error } = this.#unfolded.get(o) ?? {}
     const current = { label: o.change === 'created' ? t(o.gray ? 'gray.normal' : 'none') : `${namespaceName(o.namespace)} · v${o.before}`, content: before }
     const planned = { label: t('preview.after'), content: after }
-    return html`<li><details ?open=${!!difference} @toggle=${() => this.#unfold(o)}><summary>${title}</summary>
-      ${after === undefined ? fault(error) : difference?.render(current, planned, typeByEnding(o.dataId), this.#draw)}</details></li>`
+    return html`<details ?open=${!!difference} @toggle=${() => this.#unfold(o)}><summary>${title}</summary>
+      ${after === undefined ? fault(error) : difference?.render(current, planned, typeByEnding(o.dataId), this.#draw)}</details>`
   }
 
   /**

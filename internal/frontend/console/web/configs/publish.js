@@ -67,6 +67,11 @@ export function publish(edit, shown) {
     before = edit.latest
     if (!before?.gray) editedRule = undefined
   }
+  /** Reports whether the server has stored the edit, although no answer has said so. */
+  const hasArrived = async () => {
+    await shown.reload()
+    return !!before && !!edit.latest && edit.latest.version > before.version && edit.latest.content === text && !Object.keys(edit.changedAttributes).length
+  }
   const chooser = new AddressChooser(key, editedRule?.addresses ?? '')
   /** @param {typeof ruleKinds[number]} chosen */
   const ruleField = (chosen) => {
@@ -95,7 +100,7 @@ export function publish(edit, shown) {
     },
     review,
     body: (/** @type {() => void} */ draw) => html`
-      ${before && before.version !== edit.draft.base.version ? html`<p class="banner warn">${t('conflict.publish', { user: authorOf(before), version: before.version })}</p>` : nothing}
+      ${before && before.version > edit.draft.base.version ? html`<p class="banner warn">${t('conflict.publish', { user: authorOf(before), version: before.version })}</p>` : nothing}
       ${watch.meanwhile()}
       ${firstRule && !editedRule ? html`<p class="banner warn">${t('gray.again')}</p>` : nothing}
       ${sourceNotice(shown)}
@@ -127,6 +132,12 @@ export function publish(edit, shown) {
         outcome = await (inSteps ? plan.start(params) : upload('PUT', rule ? 'config/gray' : 'config', params, text))
       } catch (e) {
         const error = /** @type {Failure} */ (e)
+        const isInDoubt = !error.status || error.status === 409 || error.status >= 500
+        if (isInDoubt && !starts && !inSteps && await hasArrived()) {
+          edit.reset(edit.latest?.version)
+          say(t('publish.done', { version: edit.latest?.version }))
+          return true
+        }
         if (error.config?.syntax) {
           edit.showProblem(error)
           return false

@@ -1,15 +1,16 @@
 // The dialog that publishes an earlier version again.
 
 /** @import { Config, ConfigKey } from '../types.js' */
-import { html } from '../lit/lit-html.js'
+import { html, nothing } from '../lit/lit-html.js'
 import { get, send } from '../api.js'
 import { askToConfirm } from '../confirm.js'
+import { serverText } from '../errors.js'
 import { t } from '../i18n.js'
 import { placeOf } from '../namespace.js'
 import { plain, say } from '../ui.js'
 import { textOf } from '../widgets.js'
 import { messageField, normalOf, versionLabel } from './common.js'
-import { Difference } from './difference.js'
+import { attributeChanges, Difference } from './difference.js'
 import { Watch } from './watch.js'
 
 /**
@@ -36,9 +37,12 @@ export function askToRollBack(key, version, known, done) {
     },
     body({ normal, earlier }, draw) {
       watch.follow(draw)
-      const before = { label: normal ? versionLabel(normal) : t('none'), content: normal?.content }
-      return html`${watch.meanwhile()}${difference.render(before, { label: versionLabel(earlier), content: earlier.content }, earlier.type, draw)}
-        <p class="muted">${t('rollback.why')}</p>${watch.reach()}${watch.disturbance()}${messageField()}`
+      const before = { label: normal ? versionLabel(normal) : t('none'), content: normal?.content, attributes: normal }
+      const after = { label: versionLabel(earlier), content: earlier.content, attributes: { ...normal ?? earlier, type: earlier.type } }
+      const keepsAttributes = attributeChanges(after, { ...after, attributes: earlier }).length > 0
+      return html`${watch.meanwhile()}${difference.render(before, after, earlier.type, draw)}
+        ${earlier.warning ? html`<p class="banner bad">${t('rollback.warning', { version, warning: plain(serverText(earlier.warning, earlier.warningCode)) })}</p>` : nothing}
+        <p class="muted">${t('rollback.why')} ${keepsAttributes ? t('rollback.keeps') : nothing}</p>${watch.reach()}${watch.disturbance()}${messageField()}`
     },
     async run(form, ifPlan) {
       const outcome = await send('POST', 'config/rollback', { ...key, version, ifPlan, message: textOf(form, 'message') })

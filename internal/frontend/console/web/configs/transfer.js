@@ -2,7 +2,7 @@
 
 /** @import { Config, ConfigKey, Failure, FieldEvent, Outcomes, Status } from '../types.js' */
 import { html, nothing } from '../lit/lit-html.js'
-import { namespace as chosen } from '../about.js'
+import { about, namespace as chosen } from '../about.js'
 import { get, upload } from '../api.js'
 import { askToConfirm } from '../confirm.js'
 import { t } from '../i18n.js'
@@ -36,7 +36,7 @@ const report = (answer) => Object.entries(answer.counts).map(([change, n]) => t(
  * @param {unknown} [spec.place]
  * @param {string} spec.action
  * @param {string} [spec.hint] is shown while change has nothing to do
- * @param {string} [spec.target] the namespace that is chosen at first; without it, the dialog asks for neither a namespace nor a policy
+ * @param {string} [spec.target] the namespace that is chosen at first, or * for none; without it, the dialog asks for neither a namespace nor a policy
  * @param {string} [spec.policy]
  * @param {Config[]} [spec.sources] the version from which each outcome comes, once change has returned
  * @param {unknown} spec.fields
@@ -103,6 +103,7 @@ export function askWithPreview({ title, place, action, hint, target, policy, sou
   }
   /** @param {FieldEvent} event */
   const onChoose = (event) => {
+    if (event.target.type === 'file') invalid = false
     if (event.target.type !== 'text') tryOut()
   }
   const previewOrReason = () => {
@@ -127,7 +128,8 @@ export function askWithPreview({ title, place, action, hint, target, policy, sou
     body(draw) {
       redraw = draw
       return html`<fieldset @input=${onType} @change=${onChoose}>${fields}
-        ${target === undefined ? nothing : html`<div class="fields"><label>${t('copy.target')}<select name="namespace" required>${namespaceOptions(target, writable)}</select></label>
+        ${target === undefined ? nothing : html`<div class="fields"><label>${t('copy.target')}<select name="namespace" required>
+            ${target === '*' ? html`<option value="" selected disabled>${t('namespace.choose')}</option>` : nothing}${namespaceOptions(target, writable)}</select></label>
           <label>${t('policy')}<select name="policy">${['skip', 'overwrite'].map((p) => html`<option value=${p} ?selected=${p === policy}>${t(`policy.${p}`)}</option>`)}</select></label></div>`}
         ${invalid ? html`<label class="check"><input type="checkbox" name="force">${t('publish.force')}</label>` : nothing}
         ${undoes ? html`<label class="check"><input type="checkbox" name="undo">${t('copy.undo')}</label>` : nothing}
@@ -231,13 +233,14 @@ export function copy(keys, target, done) {
 
 /** Imports a ZIP archive in the format of Nacos. */
 export function importArchive() {
+  const targets = about.namespaces.map((n) => n.id).filter(writable)
   askWithPreview({
-    title: t('import.title'), action: t('import'), target: chosen, policy: 'skip',
+    title: t('import.title'), action: t('import'), target: chosen === '*' && targets.length === 1 ? targets[0] : chosen, policy: 'skip',
     fields: html`<label>${t('import.file')}<input type="file" name="archive" accept=".zip,application/zip" required></label>`,
     async change(form, previewed) {
       const file = form.get('archive')
       const params = { ...optionsOf(form, previewed), namespace: textOf(form, 'namespace'), policy: form.get('policy') }
-      return file instanceof File && file.name ? upload('POST', 'configs/import', params, file) : undefined
+      return file instanceof File && file.name && params.namespace ? upload('POST', 'configs/import', params, file) : undefined
     },
   })
 }

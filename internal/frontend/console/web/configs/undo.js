@@ -1,6 +1,6 @@
 // The dialog that takes the configurations of a namespace back to an earlier time.
 
-/** @import { ConfigKey, Failure, FieldEvent, Undo } from '../types.js' */
+/** @import { ConfigKey, Failure, FieldEvent, Outcome, Undo } from '../types.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { namespaceName } from '../about.js'
 import { send } from '../api.js'
@@ -25,41 +25,65 @@ export function askToUndo(key, to, scope = 'namespace') {
   let preview
   /** @type {Failure | undefined} */
   let error
+  /** @type {Outcome[]} The rows of the preview, including those that the user has left out. */
+  let rows = []
+  /** @type {Set<string>} */
+  const leftOut = new Set()
   let asked = 0
   let redraw = () => {}
-  const params = () => ({ namespace: key.namespace, group: scope === 'namespace' ? '' : key.group, dataId: scope === 'config' ? key.dataId : '', to })
+  /** @type {(o: Outcome) => string} */
+  const nameOf = (o) => `${o.group}/${o.dataId}`
+  /** @type {(options: object) => Promise<Undo>} */
+  const rollBack = (options) => send('POST', 'configs/rollback',
+    { namespace: key.namespace, group: scope === 'namespace' ? '' : key.group, dataId: scope === 'config' ? key.dataId : '', to, ...options }, { except: [...leftOut].join() })
   const forget = () => {
     preview?.stop()
     answer = preview = error = undefined
-    return ++asked
+    asked++
   }
-  /** @param {Undo} [outdated] the preview that a confirmation has failed on */
-  const tryOut = async (outdated) => {
-    const mine = forget()
+  const choice = {
+    isLeftOut: (/** @type {Outcome} */ o) => leftOut.has(nameOf(o)),
+    toggle(/** @type {Outcome} */ o) {
+      if (!leftOut.delete(nameOf(o))) leftOut.add(nameOf(o))
+      tryOut()
+    },
+  }
+  /** Makes a dry run. If it differs from the preview, it replaces that, and its new rows are marked. */
+  const tryOut = async () => {
+    const mine = ++asked
+    answer = error = undefined
     redraw()
-    const [result] = await Promise.allSettled([send('POST', 'configs/rollback', { ...params(), dryRun: true, diff: true })])
+    const [result] = await Promise.allSettled([rollBack({ dryRun: true, diff: true })])
     if (mine !== asked) return
     if (result.status === 'fulfilled') answer = result.value
     else error = result.reason
-    preview = answer?.outcomes.length ? new Preview(answer, redraw, { outdated, isUndo: true }) : undefined
+    if (answer && !preview?.shows(answer)) {
+      const outdated = preview && { ...answer, outcomes: rows }
+      rows = [...answer.outcomes, ...rows.filter(choice.isLeftOut)]
+      preview?.stop()
+      preview = rows.length ? new Preview({ ...answer, outcomes: rows }, redraw, { outdated, isUndo: true, choice }) : undefined
+    }
     redraw()
   }
   /** @param {number} earlier */
   const goFurther = (earlier) => {
     to = earlier
+    forget()
     tryOut()
   }
   /** @param {FieldEvent} event */
   const chooseScope = (event) => {
     scope = event.target.value
+    leftOut.clear()
+    forget()
     tryOut()
   }
   const names = { namespace: namespaceName(key.namespace), group: plain(key.group), config: plain(key.dataId) }
   ask({
     title: t('undo.title'), place: html`${t('namespace')} ${namespaceBadge(key.namespace)}`, action: t('undo.action'), danger: true, wide: true,
     closed: forget,
-    ready: () => !!preview,
-    review: () => tryOut(answer),
+    ready: () => !!answer?.outcomes.length,
+    review: tryOut,
     /** @param {() => void} draw */
     body(draw) {
       redraw = draw
@@ -67,13 +91,13 @@ export function askToUndo(key, to, scope = 'namespace') {
         <div class="fields"><label>${t('undo.scope')}<select name="scope" @input=${chooseScope}>
           ${Object.entries(names).map(([kind, name]) => html`<option value=${kind} ?selected=${kind === scope}>${t(`undo.scope.${kind}`, { name })}</option>`)}</select></label>
           <div class="double">${messageField()}</div></div>
-        ${answer ? html`${returningStep(answer, goFurther)}${preview?.render() ?? html`<p>${t('undo.nothing')}</p>`}${skipped(answer)}${danger(answer)}`
-          : error ? fault(error) : html`<p class="muted">${t('preview')}…</p>`}`
+        ${answer ? returningStep(answer, goFurther) : nothing}
+        ${preview?.render() ?? (error ? nothing : html`<p class=${answer ? '' : 'muted'}>${answer ? t('undo.nothing') : `${t('preview')}…`}</p>`)}
+        ${answer ? html`${skipped(answer)}${danger(answer)}` : fault(error)}`
     },
     /** @param {FormData} form */
     async run(form) {
-      /** @type {Undo} */
-      const done = await send('POST', 'configs/rollback', { ...params(), ifPlan: answer?.plan, confirm: form.has('confirm'), message: textOf(form, 'message') })
+      const done = await rollBack({ ifPlan: answer?.plan, confirm: form.has('confirm'), message: textOf(form, 'message') })
         .catch((/** @type {Failure} */ e) => {
           if (e.status === 409 && e.code !== 'plan-changed') tryOut() // for example, a client has begun to listen to what it deletes
           throw e

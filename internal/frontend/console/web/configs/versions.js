@@ -111,7 +111,7 @@ export default function versions(shown, query, update) {
 /** @param {Version} [v] with its content */
 function sideOf(v) {
   if (!v) return { label: t('none') }
-  return { label: v.erased ? `${versionLabel(v)} · ${t('change.erased')}` : versionLabel(v), content: v.content }
+  return { label: v.erased ? `${versionLabel(v)} · ${t('change.erased')}` : versionLabel(v), content: v.content, attributes: v.erased || v.change === 'deleted' ? undefined : v }
 }
 
 /** @param {Version} v */

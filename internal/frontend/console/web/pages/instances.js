@@ -22,11 +22,28 @@ export default function instances(s, to, update, summarize) {
   let query = Object.fromEntries(to)
   const picked = new Map() // the chosen instances by their key
   const ask = (offset, limit) => get('instances', { ...ofService(s), search: query.search, problems: query.problems, cluster: query.cluster, order: query.order, reverse: query.reverse, offset, limit })
+  let renewedAt // the latest change of the service that the chosen instances reflect
+  // renewPicked updates the chosen instances, and drops those that have gone. Some may be outside of the page that was read.
+  const renewPicked = async (page) => {
+    const keys = [...picked.keys()]
+    let present = new Map(page.instances.map((i) => [keyOf(i), i]))
+    let isComplete = false
+    if (page.summary.changed !== renewedAt && keys.some((key) => !present.has(key))) {
+      const all = await get('instances', { ...ofService(s), limit: most })
+      present = new Map(all.instances.map((i) => [keyOf(i), i]))
+      isComplete = all.total <= most
+    }
+    renewedAt = page.summary.changed
+    for (const key of keys.filter((one) => picked.has(one))) {
+      if (present.has(key)) picked.set(key, present.get(key))
+      else if (isComplete) picked.delete(key)
+    }
+  }
   const rows = new Rows('instances', async (offset, limit) => {
     const a = await ask(offset, limit)
     summarize(a.summary)
-    for (const i of a.instances) if (picked.has(keyOf(i))) picked.set(keyOf(i), i)
-    return { items: a.instances, total: a.total, clusters: a.clusters }
+    await renewPicked(a)
+    return { items: a.instances, total: a.total, clusters: a.clusters, threshold: a.protected ? a.summary.protectThreshold ?? 0 : undefined }
   }, keyOf, update)
   const timer = setInterval(() => rows.refresh(), pause)
   const rollout = new Rollout(s, update)
@@ -69,6 +86,7 @@ export default function instances(s, to, update, summarize) {
       rows.stop()
     },
     render: () => html`
+      ${rows.answer?.threshold === undefined ? nothing : html`<p class="banner warn" role="status">${t('sum.protected', { threshold: number(rows.answer.threshold, 2) })}</p>`}
       ${rollout.render((text) => set({ search: text }))}
       <div class="toolbar"><form class="filters" ?inert=${picked.size > 0} role="search" @submit=${(event) => event.preventDefault()}>
         ${search(query.search ?? '', t('instances.search'), (text) => set({ search: text }))}

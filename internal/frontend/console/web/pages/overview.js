@@ -40,7 +40,7 @@ export default function overview(_, update) {
     timeline.soon()
     update()
   })
-  const silences = new SilenceList(update)
+  const silences = new SilenceList(namespace, update)
   return {
     follow: { kind: notable.join() },
     title: () => t('overview'),
@@ -65,10 +65,12 @@ function elsewhere() {
 }
 
 function content({ totals: o, applications, map, latest, configs, whole }, problems, picture, timeline, silences) {
-  if (!o.services && !configs?.total && !applications.total) return html`${noteList(problems)}${welcome()}${silences.render()}`
+  const steps = () => welcome(t(o.services ? 'welcome.title' : 'services.empty'))
+  if (!o.instances && !configs?.total && !applications.total) return html`${noteList(problems)}${steps()}${silences.render()}`
   const troubled = applications.applications.filter((a) => a.severity || a.processes.available < a.processes.total)
   return html`
     ${tiles(o, applications, configs)}
+    ${o.instances || troubled.length || whole.clients.length ? nothing : steps()}
     ${map.total ? html`<section class="card map-card brief"><div class="head"><h2>${t('map')}</h2>
         <p>${map.applications.some((a) => a.down) ? outages(map, (a) => mapLink(a)) : troubled.length && !problems?.total ? nothing : reassurance(o, problems)}</p>
         <a class="push" href=${all('map')}>${t('map.show')}</a></div>

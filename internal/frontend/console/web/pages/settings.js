@@ -100,7 +100,7 @@ function commandOf(s, element, now) {
 
 function probe(c) {
   const port = c.port ? t('probe.port', { port: String(c.port) }) : t('probe.own')
-  return html`${t(`probe.${c.probe}`)}${c.probe === 'none' ? nothing : html` <small>${port} ${plain(c.path ?? '')}</small>`}`
+  return html`${t(`probe.${c.probe}`)}${c.probe === 'none' ? nothing : html` <small>${port} ${c.probe === 'http' ? plain(c.path ?? '') : ''}</small>`}`
 }
 
 function change(s, c, changed) {
@@ -118,7 +118,8 @@ function change(s, c, changed) {
     async run(form) {
       // Only changed fields are sent, as for the settings. Another kind of probe begins without a path and a status.
       const shown = { probe: c.probe, port: c.port, path: c.path ?? '', status: c.status ?? 200 }
-      const fields = [...form].filter(([field, value]) => value !== String(shown[field]) || field !== 'port' && form.get('probe') !== c.probe)
+      const fields = [...form].filter(([field]) => form.get('probe') === 'http' || field === 'probe' || field === 'port')
+        .filter(([field, value]) => value !== String(shown[field]) || field !== 'port' && form.get('probe') !== c.probe)
       changed(await send('PATCH', 'cluster', { ...ofService(s), cluster: c.name }, fields))
       say(t('saved'))
     },

@@ -91,10 +91,23 @@ export function parseAddress(typed) {
   return { ip, port }
 }
 
-// lastSeen returns the newest entry of the history about a service that has gone, if there is one.
-async function lastSeen(group, service) {
-  const { events } = await get('history', { namespace: chosen, group: group || '*', service, order: 'newest', limit: 1 }).catch(() => ({ events: [] }))
+// lastSeen returns the newest entry of the history about a service or its instance, if there is one.
+async function lastSeen(group, service, address) {
+  const { events } = await get('history', { namespace: chosen, group: group || '*', service, ...address, order: 'newest', limit: 1 }).catch(() => ({ events: [] }))
   return events[0]
+}
+
+// findService returns the service of a name that has the address, or else the one that had it last. Among equals, it prefers the namespace near.
+async function findService(near, group, service, address) {
+  const { services } = await get('services', { namespace: chosen, group, search: service, limit: 1000 }).catch(() => ({ services: [] }))
+  const rank = (o) => (o.namespace === near) + (o.group === 'DEFAULT_GROUP')
+  const namesakes = services.filter((o) => o.service === service).sort((a, b) => rank(b) - rank(a))
+  if (!address.ip) return namesakes[0] ?? lastSeen(group, service)
+  for (const o of namesakes) {
+    const answer = await get('explain', { ...ofService(o), ...address, limit: 1 }).catch(() => undefined)
+    if (answer?.candidates.length) return o
+  }
+  return await lastSeen(group, service, address) ?? namesakes[0] ?? lastSeen(group, service)
 }
 
 // form shows the fields for the service and the address to explain.
@@ -103,13 +116,11 @@ function form(s, instance, suggested, suggest) {
     event.preventDefault()
     const data = new FormData(event.target)
     const [, group, service] = /^(?:(.*?)@@)?(.*)$/.exec(data.get('service').trim())
-    // Without a namespace or group, take the service of this name wherever it is.
-    const { services } = await get('services', { namespace: chosen, group, search: service }).catch(() => ({ services: [] }))
-    const rank = (o) => (o.namespace === s.namespace) + (o.group === 'DEFAULT_GROUP')
-    const found = services.filter((o) => o.service === service).sort((a, b) => rank(b) - rank(a))[0] ?? await lastSeen(group, service)
+    const address = parseAddress(data.get('address').trim())
+    const found = await findService(s.namespace, group, service, address)
     const readable = [s.namespace, ...about.namespaces.map((n) => n.id)].find((id) => may('r', 'naming', id))
     const parts = [found?.namespace ?? (chosen === '*' ? readable ?? s.namespace : chosen), found?.group ?? (group || 'DEFAULT_GROUP'), service]
-    location.hash = link('why', parts, parseAddress(data.get('address').trim()))
+    location.hash = link('why', parts, address)
   }
   return html`<form class="filters" @submit=${submit}>
     <label>${t('service')}<input name="service" required .value=${s.service ? serviceName(s) : ''} class="long" spellcheck="false" autocomplete="off" list="suggested"

@@ -121,6 +121,7 @@ export default {
   "drained.until": "until {time}",
   "undrain.title": "Undrain {what}?",
   "undrain.why": "This ends the drain. It also resets a weight of 0 that an operator has set.",
+  "undrain.maintenance": "There is no drain to end. The maintenance of {address} keeps calls away from all services there, and must be ended as a whole.",
   "undrain.marked": "The drain of {what} has ended, but instances in maintenance still get no calls.",
   "weight.zero": "Weight 0",
   "maintenance": "In maintenance",

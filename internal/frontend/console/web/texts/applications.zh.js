@@ -121,6 +121,7 @@ export default {
   "drained.until": "至 {time}",
   "undrain.title": "恢复 {what} 的流量？",
   "undrain.why": "结束摘流，并撤销运维人员设置的权重 0。",
+  "undrain.maintenance": "没有可以结束的摘流。{address} 处于维护中，该地址上的所有服务都不接收调用，需要整体结束维护。",
   "undrain.marked": "{what} 的摘流已结束，但处于维护中的实例仍不接收调用。",
   "weight.zero": "权重为 0",
   "maintenance": "维护中",
