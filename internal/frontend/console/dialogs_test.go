@@ -55,6 +55,7 @@ var dialogs = map[string][]string{
 	"configs/transfer.js importArchive":           {sendsPlan},
 	"configs/transfer.js remove":                  {sendsPlan},
 	"configs/undo.js askToUndo":                   {sendsPlan},
+	"confirm.js askIfObjected":                    {opensOther},
 	"confirm.js askToConfirm":                     {opensOther},
 	"consequences.js askToDelete":                 {sendsPlan},
 	"finder.js openFinder":                        {readsOnly},
