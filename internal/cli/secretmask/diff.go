@@ -2,11 +2,9 @@ package secretmask
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
-
-// Mask replaces a secret of any length. The console uses the same.
-const Mask = "••••••"
 
 // header is the number of lines that name the two sides of a difference.
 const header = 2
@@ -15,41 +13,98 @@ const header = 2
 // a secret can be far above the lines that the difference has. If before lacks such lines, Diff hides all.
 func (r *Rule) Diff(dataID, before, diff string) string {
 	lines := strings.Split(diff, "\n")
-	sides, places, isComplete := sidesOf(before, lines)
-	cuts := [2][]int{r.cuts(dataID, sides[0]), r.cuts(dataID, sides[1])}
-	// An edit that renames or removes a key must not expose its value on the other side.
-	secrets := [2]map[string]bool{{}, {}}
+	texts, places, isComplete := sidesOf(before, lines)
+	sides := [2]side{r.sideOf(dataID, texts[0]), r.sideOf(dataID, texts[1])}
+	hidden := [2][][]Range{sides[0].hiddenBeside(sides[1]), sides[1].hiddenBeside(sides[0])}
+	secrets := make([][]Range, len(lines))
 	for _, p := range places {
-		if line := sides[p.side][p.line]; cuts[p.side][p.line] < len(line) {
-			secrets[p.side][bare(line[cuts[p.side][p.line]:])] = true
+		secrets[p.inDiff] = append(secrets[p.inDiff], hidden[p.side][p.line]...)
+		if size := len(texts[p.side][p.line]); !isComplete && size > 0 {
+			secrets[p.inDiff] = []Range{{0, size}}
 		}
 	}
-	shown := make(map[int]int) // bytes of each line of the difference
-	for _, p := range places {
-		line, cut := sides[p.side][p.line], cuts[p.side][p.line]
-		value := len(line) - len(strings.TrimLeft(line[strings.IndexAny(line, ":=>")+1:], " "))
-		for _, at := range []int{value, margin(line)} {
-			if text := bare(line[at:]); lines[p.inDiff][0] != ' ' && text != "" && secrets[1-p.side][text] {
-				cut = min(cut, at)
-			}
+	for n, line := range lines {
+		if len(secrets[n]) > 0 {
+			lines[n] = line[:1] + Hide(line[1:], Range{0, len(line) - 1}, joined(secrets[n]))
 		}
-		if !isComplete {
-			cut = 0
-		}
-		if other, ok := shown[p.inDiff]; cut < len(line) && (!ok || cut < other) {
-			shown[p.inDiff] = cut
-		}
-	}
-	for n, cut := range shown {
-		lines[n] = lines[n][:1+cut] + Mask
 	}
 	return strings.Join(lines, "\n")
 }
 
-// bare returns a value without the punctuation and the end tag around it.
-func bare(value string) string {
-	value, _, _ = strings.Cut(value, "</")
-	return strings.Trim(value, " \t#-\"',}")
+// side is the old or the new content of a difference.
+type side struct {
+	*Rule
+	lines   []string
+	secrets [][]Range      // of each line
+	counts  map[string]int // how often each value is a secret
+}
+
+func (r *Rule) sideOf(dataID string, lines []string) side {
+	s := side{r, lines, make([][]Range, len(lines)), map[string]int{}}
+	text := strings.Join(lines, "\n")
+	n, start := 0, 0
+	for _, secret := range r.findSecrets(dataID, strings.ReplaceAll(text, "\r", "\n")) {
+		for start+len(lines[n]) < secret.From {
+			start += len(lines[n]) + 1
+			n++
+		}
+		s.secrets[n] = append(s.secrets[n], Range{secret.From - start, secret.To - start})
+		value := text[secret.From:secret.To]
+		if strings.HasPrefix(value, "#") { // a mask in a commented block includes the #
+			value = r.re(`^#+\s+`).ReplaceAllString(value, "")
+		}
+		s.counts[value]++
+	}
+	return s
+}
+
+// hiddenBeside returns the secrets of each line, and the values that the other side masks more often. So an edit that
+// removes or renames a key does not expose its value. It skips the lines that the other side shows in full, because
+// a mask over an unchanged "username: root" would tell that the password is "root".
+func (s side) hiddenBeside(other side) [][]Range {
+	missing := map[string]bool{}
+	for value, count := range other.counts {
+		if count > s.counts[value] {
+			missing[value] = true
+		}
+	}
+	if len(missing) == 0 {
+		return s.secrets
+	}
+	visible := map[string]bool{}
+	for n, line := range other.lines {
+		visible[line] = visible[line] || len(other.secrets[n]) == 0
+	}
+	hidden := slices.Clone(s.secrets)
+	for n, line := range s.lines {
+		if visible[line] {
+			continue
+		}
+		for _, value := range (scanner{s.Rule, line}).valuePlaces() {
+			if missing[line[value.From:value.To]] {
+				hidden[n] = append(slices.Clip(hidden[n]), value)
+			}
+		}
+	}
+	return hidden
+}
+
+// valuePlaces returns the places in a line where a value may stand. Looking these up keeps the time linear, unlike a search
+// for each secret.
+func (s scanner) valuePlaces() (places []Range) {
+	for _, pattern := range []string{
+		`(\S(?:.*\S)?)`, // the whole line
+		`([^\s#-](?:.*\S)?)`, // a comment or a list item
+		`[:=]\s*(\S(?:.*?\S)??)(?:\s+#.*|\s*)$`, // the value of a key
+		`"((?:\\.|[^"\\])*)"?|'([^']*)'?`, // a string
+		`([^<>]+)`, // the text of an element
+		`\[([^[\]]+)`, // a list or CDATA
+		`(\S+)`,
+		`([^\s"'<>=:;,&@{}]+)`, // a part of a URL or placeholder
+	} {
+		places = append(places, s.readAll(s.all(), pattern)...)
+	}
+	return places
 }
 
 // place is a line of a difference in the old (0) or new (1) content. An unchanged line has two places.

@@ -1,8 +1,10 @@
 package secretmask
 
 import (
+	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,7 +13,7 @@ import (
 
 var (
 	unmark = strings.NewReplacer("«", "", "»", "").Replace
-	marked = regexp.MustCompile(`«.*»`)
+	marked = regexp.MustCompile(`«.*?»`)
 )
 
 // difference returns the masked lines of a difference, without the names of its sides.
@@ -20,24 +22,26 @@ func difference(r *Rule, dataID, before, after string) string {
 	return strings.TrimPrefix(diff, "--- old\n+++ new\n")
 }
 
+// mark returns a text with «» around its secrets.
+func mark(r *Rule, dataID, text string) string {
+	for _, s := range slices.Backward(r.Find(dataID, text)) {
+		text = text[:s.From] + "«" + text[s.From:s.To] + "»" + text[s.To:]
+	}
+	return text
+}
+
 // The samples are those of the console, in which «» enclose the secrets.
-func TestHidesWhatTheConsoleMasks(t *testing.T) {
+func TestFindsWhatTheConsoleMasks(t *testing.T) {
 	samples, err := os.ReadFile("../../frontend/console/testdata/secrets.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
 	r := New()
-	all := strings.Split(strings.TrimSpace(string(samples)), "\n\n")
-	for _, sample := range append(all, strings.Join(all, "\n\n")) {
+	for sample := range strings.SplitSeq(string(samples), "\n\n") {
 		for _, end := range []string{"\n", "\r\n"} {
-			got := strings.Split(difference(r, "app", "", strings.ReplaceAll(unmark(sample)+"\n", "\n", end)), "\n")[1:]
-			for n, line := range strings.Split(sample, "\n") {
-				harmless, _, hasSecret := strings.Cut(line, "«")
-				shown, isMasked := strings.CutSuffix(got[n], Mask)
-				// The console also hides the # of a comment within a secret.
-				if hasSecret && (!isMasked || !strings.HasPrefix("+"+harmless, strings.TrimRight(shown, "# "))) {
-					t.Errorf("%s is shown as %s", line, got[n])
-				}
+			want := strings.ReplaceAll(sample, "\n", end)
+			if got := mark(r, "app", unmark(want)); got != want {
+				t.Errorf("got\n%s\nwant\n%s", got, want)
 			}
 		}
 	}
@@ -57,14 +61,13 @@ spring:
     pool: 20
   redis:
     password: ${REDIS_PASSWORD}
-    url: redis://«:x@cache»
+    url: redis://:«x»@cache
   routes:
     - id: auth
       uri: lb://auth
       predicates:
         - Path=/auth/**
   tokens:
-# «old»
     - «a»
 token:
   header: Authorization
@@ -84,14 +87,15 @@ env:
   - name: DB_HOST
     value: db`,
 		"app.properties": "db.password=«a\\»\n«b\\»\n«c»\n# The pool\ndb.pool=5\ndb.password-file=/run/db\nallow-credentials=true",
-		"app.toml": "[db]\nsecret = \"\"\"\n«a = 1»\n«\"\"\"»\npool = 5\npasswords = [\n«\"a\",»\n«\"b\",»\n«]»\n" +
-			"[secrets]\nmail = «\"x\"»\n[log]\nlevel = \"info\"",
-		"app.json":          "{\n  \"db\": {\n    \"password\": «\"x\",»\n    \"pool\": 5\n  },\n  \"token\": {\n    \"ttl\": 5\n  },\n  \"port\": 80\n}",
-		"app.xml":           "<a>\n  <password>«x</password>»\n  <entry key=\"pool\" value=\"5\"/>\n<secret>\n«a»\n«b»\n«</secret>»\n  <port>80</port>\n</a>",
+		"app.toml": "[db]\nsecret = \"\"\"\n«a = 1»\n\"\"\"\npool = 5\npasswords = [\n«\"a\",»\n«\"b\",»\n]\n" +
+			"[secrets]\nmail = \"«x»\"\n[log]\nlevel = \"info\"",
+		"app.json":          "{\n  \"db\": {\n    \"password\": \"«x»\",\n    \"pool\": 5\n  },\n  \"token\": {\n    \"ttl\": 5\n  },\n  \"port\": 80\n}",
+		"app.xml":           "<a>\n  <password>«x»</password>\n  <entry key=\"pool\" value=\"5\"/>\n<secret>\n«a»\n«b»\n</secret>\n  <port>80</port>\n</a>",
 		"store.db.password": "«x»",
 		"store.db.user":     "root",
 		"secrets.yaml":      "a: 1",
-		"1-mcp-server.json": "{\n  \"env\": {\n    «\"PAT\": \"x\"»\n  },\n  \"exportPath\": «\"/sse?k=x\",»\n  \"name\": \"files\"\n}",
+		"1-mcp-server.json": "{\n  \"env\": {\n    \"PAT\": \"«x»\"\n  },\n  \"exportPath\": \"/sse?«k=x»\",\n  \"name\": \"files\"\n}",
+		"1-mcp-tools.json": `{"inputSchema": {"properties": {"headers": {"type": "object"}}}, "url": "/orders?«key=x»", "headers": [{"key": "X-App", "value": "«x»"}]}`,
 	} {
 		_, got, _ := strings.Cut(difference(r, dataID, "", unmark(sample)+"\n"), "@@\n")
 		if want := "+" + strings.ReplaceAll(marked.ReplaceAllString(sample, Mask), "\n", "\n+") + "\n"; got != want {
@@ -106,12 +110,15 @@ func TestDifferences(t *testing.T) {
 	for _, tt := range []struct{ before, after, want string }{
 		{"user: a\npassword: hush\n", "user: a\npassword: hush2\n", " user: a\n-password: ••••••\n+password: ••••••\n"},
 		{far + "  hush\nsize: 1\n", far + "  hush2\nsize: 2\n", "   ••••••\n-  ••••••\n-size: 1\n+  ••••••\n+size: 2\n"},
-		{"password: hush # c", "other: hush # c", "+other: ••••••\n"},
-		{`{"token": "hush"}`, `{"other": "hush"}`, `+{"other": ••••••`},
-		{"<pwd>hush</pwd>", "<p>hush</p>", "+<p>••••••"},
+		{"password: hush # c", "other: hush # c", "+other: •••••• # c\n"},
+		{`{"token": "hush"}`, `{"other": "hush"}`, `+{"other": "••••••"}`},
+		{"<pwd>hush</pwd>", "<p>hush</p>", "+<p>••••••</p>"},
 		{"secret: |\n  hush\n", "  hush\n", "   ••••••\n"},
 		{"# secret: |\n#   hush\n", "#   hush\n", "••••••\n"},
 		{"user: root\npwd: root\n", "user: root\npwd: hush\n", " user: root\n"},
+		{"url: redis://:hush@prod/0", "url: redis://:hush@test/0", "+url: redis://:••••••@test/0"},
+		{"u: jdbc:mysql://db/x?password=hush&useSSL=true", "u: jdbc:mysql://db/x?password=hush&useSSL=false", "password=••••••&useSSL=false"},
+		{`{"password":"hush","limit":500}`, `{"password":"hush","limit":0}`, `+{"password":"••••••","limit":0}`},
 		{"-- password: hush\n", "++ password: hush\n", "--- password: ••••••\n+++ password: ••••••\n"},
 	} {
 		got, back := difference(r, "app", tt.before, tt.after), difference(r, "app", tt.after, tt.before)
@@ -126,11 +133,34 @@ func TestDifferences(t *testing.T) {
 
 func FuzzDiff(f *testing.F) {
 	f.Add("[a]\n# password:\n#  x\n", "\ufeff- name: token\r\n  value: &a |\n\n   x\\")
+	samples, _ := os.ReadFile("../../frontend/console/testdata/secrets.txt")
+	for sample := range strings.SplitSeq(unmark(string(samples)), "\n\n") {
+		f.Add(sample[:len(sample)/2], sample)
+	}
 	r := New()
 	f.Fuzz(func(t *testing.T, before, after string) {
+		end := 0
+		for _, s := range r.Find("1-mcp-server.json", after) {
+			if s.From < end || s.To <= s.From || s.To > len(after) || strings.ContainsAny(after[s.From:s.To], "\r\n") {
+				t.Fatalf("%q has the secret %v after byte %d", after, s, end)
+			}
+			end = s.To
+		}
 		diff := udiff.Unified("old", "new", before, after)
 		if got := r.Diff("app", before, diff); strings.Count(got, "\n") != strings.Count(diff, "\n") {
 			t.Errorf("got\n%s\nfor\n%s", got, diff)
 		}
 	})
+}
+
+func BenchmarkFind(b *testing.B) {
+	var content strings.Builder
+	for i := range 200 {
+		fmt.Fprintf(&content, "service%d:\n  url: jdbc:mysql://db:3306/shop?useSSL=true\n  password: a%d\n  active: true\n  timeout: 30s\n  pool: 5\n", i, i)
+	}
+	r := New()
+	b.SetBytes(int64(content.Len()))
+	for b.Loop() {
+		r.Find("app.yaml", content.String())
+	}
 }

@@ -2,6 +2,7 @@
 //
 // The scanner does not parse a format. Secrets also stand in comments, in contents with syntax errors or a wrong type, and in one
 // format within another. So it looks for keys, and takes the extent of each value from the punctuation around the key.
+// Package secretmask has the same rule for the commands.
 
 /** @import { Kind } from './secretnames.js' */
 import { keysOf } from './secretkeys.js'
@@ -25,7 +26,7 @@ const secretShapes = [
   /:\/\/([\w-]{20,200})@/dg, // scheme://token@host
   /rediss?:\/\/([^\s:@/]{1,200})@/dg,
   /jdbc:oracle:\w+:\w+\/(\S{1,200})@/dg,
-  /\w:([^\s"]{1,200})@(?:tcp|unix)\(/dg, // the MySQL driver of Go
+  /\w:(?!\/\/)([^\s"]{1,200})@(?:(?:tcp|unix)?\(|\/\w)/dg, // the MySQL driver of Go
   /(?:\/bot\/v2\/hook|hooks\.slack\.com\/services)\/([\w/-]+)/dg,
   /\b(?:Bearer|Authorization, ?Basic) ((?=\S{8})[\w.~+/=-]+)/dg,
   /\bBasic ([A-Za-z\d+/]{6,500}={1,2})/dg,
@@ -34,10 +35,12 @@ const secretShapes = [
   /\b(?:mysql(?:dump|admin)? (?:.{0,200}? )?-p|curl (?:.{0,200}? )?-u ["']?\w+:)([^\s"]+)/dg,
   /-----BEGIN [A-Z0-9 ]{0,20}PRIVATE KEY(?: BLOCK)?-----([^]*?)(?:-----END|$)/dg,
   /\b(MI[GI][\w+/]{1,3}(?:IBADAN|IBAAK|AgEAM)[\w+/=]+)/dg, // a private key in Base64, without the lines of PEM
+  /^[ \t#]{0,200}stats[ \t]+auth[ \t]+[^\s:]+:(\S+)/dgm, // HAProxy
+  /^[ \t#]{0,200}user[ \t]+\S+[ \t]+(?:groups[ \t]+\S+[ \t]+)?(?:insecure-)?password[ \t]+(?:"([^"\n]*)|'([^'\n]*)|(\S+))/dgm,
 ]
 
 /**
- * Returns the secrets of a text in their order. No range overlaps another or contains a line end.
+ * Returns the secrets of a text in their order. No range overlaps another, or contains a line end or a sealed value.
  * @param {string} text with \n as its only line end
  * @param {string[]} [names] the data IDs or metadata keys under which the text is stored
  * @returns {Range[]}
@@ -45,7 +48,33 @@ const secretShapes = [
 export function findSecrets(text, names = []) {
   const lines = names.some((name) => isSecretOf(name, text.trim())) ? linesOf(text, { from: 0, to: text.length }) : []
   const placed = names.some(isSpecification) ? [...secretsOfSpecification(text)] : []
-  return joined(secretsOf(text, 0).concat([...lines, ...placed].flatMap((line) => withoutPlaceholders(text, line))))
+  return withoutSealed(text, joined(secretsOf(text, 0).concat([...lines, ...placed].flatMap((line) => withoutPlaceholders(text, line)))))
+}
+
+/**
+ * Returns the sealed values of a text.
+ * @param {string} text
+ * @returns {Range[]}
+ */
+export const findSealed = (text) => readAll(text, { from: 0, to: text.length }, /(SEALED\(v\d+\.[\w.-]+\))/dg)
+
+/**
+ * Cuts the sealed values out of secrets. Everybody may see those.
+ * @param {string} text
+ * @param {Range[]} secrets in their order
+ */
+function withoutSealed(text, secrets) {
+  const sealed = findSealed(text)
+  let next = 0
+  return secrets.flatMap(({ from, to }) => {
+    const rest = []
+    while (sealed[next]?.to <= from) next++
+    for (let i = next; sealed[i]?.from < to; i++) {
+      rest.push({ from, to: sealed[i].from })
+      from = sealed[i].to
+    }
+    return [...rest, { from, to }].filter((part) => part.from < part.to)
+  })
 }
 
 /**

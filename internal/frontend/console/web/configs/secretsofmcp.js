@@ -1,4 +1,4 @@
-// Finds the secrets in the specification of an MCP server. Credentials have any name there, so their place decides.
+// Finds the secrets in the specification of an MCP server or its tools. Credentials have any name there, so their place decides.
 
 /** @import { Range } from './secrets.js' */
 
@@ -9,7 +9,7 @@ const valueOfInput = /^(?:value|default(?:_?value)?)$/i
 const address = /^(?:exportPath|path|endpointData|url)$/
 
 /** @param {string} dataId */
-export const isSpecification = (dataId) => dataId.endsWith('-mcp-server.json')
+export const isSpecification = (dataId) => /-mcp-(?:server|tools)\.json$/.test(dataId)
 
 /**
  * Yields the values of environment variables and headers, and the queries of addresses.
@@ -18,7 +18,7 @@ export const isSpecification = (dataId) => dataId.endsWith('-mcp-server.json')
  */
 export function* secretsOfSpecification(text) {
   // The open objects and lists. A list of inputs has objects such as {"name": "KEY", "value": "text"}.
-  /** @type {{ name: string, within?: 'values' | 'inputs' }[]} */
+  /** @type {{ name: string, within?: 'values' | 'inputs' | 'schema' }[]} */
   const open = [{ name: '' }]
   for (const { 0: whole, 1: string, 2: colon, index } of text.matchAll(token)) {
     const parent = open[open.length - 1]
@@ -26,7 +26,8 @@ export function* secretsOfSpecification(text) {
       parent.name = string
     } else if (whole === '{' || whole === '[') {
       const begins = whole === '{' ? 'values' : 'inputs'
-      open.push({ name: '', within: parent.within ?? (collection.test(parent.name) ? begins : undefined) })
+      const within = parent.within ?? (collection.test(parent.name) ? begins : undefined)
+      open.push({ name: '', within: /^(?:in|out)putSchema$/.test(parent.name) ? 'schema' : within })
     } else if (whole === '}' || whole === ']') {
       if (open.length > 1) open.pop()
     } else {

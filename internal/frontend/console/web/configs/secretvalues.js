@@ -32,8 +32,19 @@ export function valuesOf(text, key) {
   // A filter of Spring Cloud Gateway, the flag of a command, or a property with a space instead of the equals sign.
   if (follows(/(?<=(?:Header|Parameter)=)/y)) return listOf(read(text, key.to, /, *([^"\n]*)/dy))
   if (follows(/(?<=[\s"']--)/y)) return listOf(read(text, key.to, /(?:["'],\s*|["']?\n *- | +)(?!["']?-)(?:"([^"\n]*)|'([^'\n]*)|([^\s"',]+))/dy))
+  if (follows(/(?<=(?:^|[\s{;])(?:(?:\w+_set_header|add_header|\w+_param|set-header|add-header)[ \t]+|set[ \t]+\$))/my)) return directiveValue(text, key)
   if (key.column === 0) return listOf(read(text, key.to, /[ \t]+(?!\{$)(.+)/dmy))
   return follows(/(?<=^[ \t#]+)\w+\./my) ? listOf(read(text, key.to, /[ \t]+([!-~]+)$/dmy)) : []
+}
+
+/**
+ * Returns the value that nginx or HAProxy gives to a header or a variable, unless that comes from a variable.
+ * @param {string} text
+ * @param {Key} key
+ */
+function directiveValue(text, key) {
+  if (isAt(text, key.to, /[ \t]+["']?(?:Bearer |Basic )?(?:\$\{?\w+\}?|%\[[^\]\n]{0,200}\])["']?(?:[\s;]|$)/y)) return []
+  return listOf(read(text, key.to, /[ \t]+(?:"([^"\n]*)|'([^'\n]*)|((?:\\ |[^\s;]){1,10000}))/dy))
 }
 
 /** @param {Range | undefined} value */
