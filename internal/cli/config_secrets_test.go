@@ -45,3 +45,31 @@ func TestDifferencesHideSecrets(t *testing.T) {
 	check("config publish --diff o.yaml"+file, exitOK)
 	w.wantContent("o.yaml", content("3"))
 }
+
+func TestSearchHidesSecrets(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("uri: mongodb://shop:hush@db-1.internal/shop\r\nprivate-key: |\r\n  a\r\n  hush-db-1\r\n", "config publish o.yaml", exitOK)
+	w.pipe("host: db-1\npassword: hush-db-1\n", "config publish --gray tag=a o.yaml", exitOK)
+	w.run("config search db-1", exitOK, "o.yaml:1: uri: mongodb://shop:••••••@db-1.internal/shop", "o.yaml:4: ••••••", ":1: host: db-1", "add --show-secrets")
+	for _, line := range []string{"config search db-1", "config search db-1 --json"} {
+		if got := w.run(line, exitOK); strings.Contains(got.stdout, "hush") {
+			t.Errorf("%s shows a secret:\n%s", line, got.stdout)
+		}
+	}
+	w.run("config search db-1 --show-secrets", exitOK, "shop:hush@db-1", "4: hush-db-1")
+}
+
+func TestAddressWithPasswordIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	for _, args := range [][]string{
+		{"status", "-s", "http://nacos:hush@host:8848"},
+		{"status", "-s", "nacos:hush,hush/@host"},
+		{"import", "-s", "127.0.0.1:1", "--from", "nacos://nacos:hush@host"},
+		{"mirror", "-s", "127.0.0.1:1", "--from", "nacos://nacos:hush@host"},
+	} {
+		if got := run(t, Process{}, args...); got.code != exitUsage || strings.Contains(got.stderr, "hush") || !strings.Contains(got.stderr, "has a login") {
+			t.Errorf("%q: got %+v", args, got)
+		}
+	}
+}

@@ -11,9 +11,9 @@ import (
 
 const flagShowSecrets = "show-secrets"
 
-// addShowSecrets adds the flag of the commands that print differences. [command] reads it.
+// addShowSecrets adds the flag of the commands that print differences or lines. [command] reads it.
 func addShowSecrets(cmd *cobra.Command) {
-	cmd.Flags().Bool(flagShowSecrets, false, "Do not hide passwords, tokens and keys in the difference.")
+	cmd.Flags().Bool(flagShowSecrets, false, "Do not hide passwords, tokens and keys.")
 }
 
 // withoutSecrets returns a difference as it may be printed. before is the content of its old side.

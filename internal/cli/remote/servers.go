@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/cli/secretmask"
 )
 
 const (
@@ -51,7 +53,7 @@ func parseServers(text, scheme string) ([]*url.URL, error) {
 		}
 		u, err := ServerURL(entry)
 		if err != nil {
-			return nil, err
+			return nil, withoutPassword(text, err) // a password may have a comma
 		}
 		if !strings.Contains(entry, "://") {
 			u.Scheme = scheme
@@ -85,7 +87,7 @@ func ServerURL(text string) (*url.URL, error) {
 	}
 	u, err := url.Parse(escapeZone(whole))
 	if err != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") || u.User != nil || u.RawQuery != "" {
-		return nil, fmt.Errorf("server: %q is not a server address; use host:port, or a URL with http:// or https://", text)
+		return nil, withoutPassword(text, fmt.Errorf("server: %q is not a server address; use host:port, or a URL with http:// or https://", text))
 	}
 	if u.Port() == "" {
 		u.Host = net.JoinHostPort(u.Hostname(), cmp.Or(port, map[string]string{"http": "80", "https": "443"}[u.Scheme]))
@@ -95,6 +97,15 @@ func ServerURL(text string) (*url.URL, error) {
 	}
 	u.Path = strings.TrimSuffix(strings.TrimSuffix(u.Path, "/"), nacosPath)
 	return u, nil
+}
+
+// withoutPassword returns the error for an address, or one that does not repeat the address if that has a login.
+func withoutPassword(text string, err error) error {
+	at := strings.LastIndexByte(text, '@')
+	if at < 0 {
+		return err
+	}
+	return fmt.Errorf("server: %q has a login; leave it out, and use the flags for the user and the password file", secretmask.Mask+text[at:])
 }
 
 // escapeZone escapes the % before the zone of an IPv6 address, as URLs require. Users write

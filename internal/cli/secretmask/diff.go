@@ -25,7 +25,7 @@ func (r *Rule) Diff(dataID, before, diff string) string {
 	}
 	for n, line := range lines {
 		if len(secrets[n]) > 0 {
-			lines[n] = line[:1] + Hide(line[1:], Range{0, len(line) - 1}, joined(secrets[n]))
+			lines[n] = line[:1] + hide(line[1:], Range{0, len(line) - 1}, joined(secrets[n]))
 		}
 	}
 	return strings.Join(lines, "\n")
@@ -93,12 +93,12 @@ func (s side) hiddenBeside(other side) [][]Range {
 // for each secret.
 func (s scanner) valuePlaces() (places []Range) {
 	for _, pattern := range []string{
-		`(\S(?:.*\S)?)`, // the whole line
-		`([^\s#-](?:.*\S)?)`, // a comment or a list item
+		`(\S(?:.*\S)?)`,                         // the whole line
+		`([^\s#-](?:.*\S)?)`,                    // a comment or a list item
 		`[:=]\s*(\S(?:.*?\S)??)(?:\s+#.*|\s*)$`, // the value of a key
-		`"((?:\\.|[^"\\])*)"?|'([^']*)'?`, // a string
-		`([^<>]+)`, // the text of an element
-		`\[([^[\]]+)`, // a list or CDATA
+		`"((?:\\.|[^"\\])*)"?|'([^']*)'?`,       // a string
+		`([^<>]+)`,                              // the text of an element
+		`\[([^[\]]+)`,                           // a list or CDATA
 		`(\S+)`,
 		`([^\s"'<>=:;,&@{}]+)`, // a part of a URL or placeholder
 	} {

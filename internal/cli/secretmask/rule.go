@@ -78,8 +78,24 @@ func (r *Rule) findSecrets(dataID, text string) []Range {
 	return s.withoutSealed(joined(append(s.secretsOf(0), s.withoutPlaceholders(placed)...)))
 }
 
-// Hide returns a part of a content with masks in place of its secrets, which are those that [Rule.Find] returns.
-func Hide(content string, part Range, secrets []Range) string {
+// Excerpt returns a text without its secrets. The text is a part of a line of content, whose number begins at 1. If that line
+// lacks it, Excerpt hides all.
+func (r *Rule) Excerpt(dataID, content string, number int, text string) string {
+	start := 0
+	for line := range strings.Lines(content) {
+		if number--; number > 0 {
+			start += len(line)
+		} else if column := strings.Index(line, text); column >= 0 {
+			return hide(content, Range{start + column, start + column + len(text)}, r.Find(dataID, content))
+		} else {
+			break
+		}
+	}
+	return Mask
+}
+
+// hide returns a part of a content with masks in place of its secrets, which are in order.
+func hide(content string, part Range, secrets []Range) string {
 	var b strings.Builder
 	copied := part.From
 	for _, s := range secrets {

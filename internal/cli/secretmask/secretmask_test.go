@@ -95,7 +95,8 @@ env:
 		"store.db.user":     "root",
 		"secrets.yaml":      "a: 1",
 		"1-mcp-server.json": "{\n  \"env\": {\n    \"PAT\": \"«x»\"\n  },\n  \"exportPath\": \"/sse?«k=x»\",\n  \"name\": \"files\"\n}",
-		"1-mcp-tools.json": `{"inputSchema": {"properties": {"headers": {"type": "object"}}}, "url": "/orders?«key=x»", "headers": [{"key": "X-App", "value": "«x»"}]}`,
+		"1-mcp-tools.json": `{"inputSchema": {"properties": {"headers": {"type": "object"}}},
+"url": "/orders?«key=x»", "headers": [{"key": "X-App", "value": "«x»"}]}`,
 	} {
 		_, got, _ := strings.Cut(difference(r, dataID, "", unmark(sample)+"\n"), "@@\n")
 		if want := "+" + strings.ReplaceAll(marked.ReplaceAllString(sample, Mask), "\n", "\n+") + "\n"; got != want {

@@ -41,10 +41,12 @@ func testFindSecrets(t *testing.T, chromium context.Context) {
 // checkSecretsOfSpecification checks the values that are masked only in the specification of an MCP server.
 func checkSecretsOfSpecification(t *testing.T, p *tab) {
 	const marked = `{"localServerConfig": {"files": {"command": "npx", "env": {"GITHUB_PAT": "«a \"b»", "PIN": «1234», "HOME": "${HOME}", "E": ""}, "cwd": "/"}},
+"inputSchema": {"properties": {"headers": {"type": "object"}}},
 "packages": [{"environmentVariables": [{"name": "PAT", "default": "«c»"}], "env": ["«A=d»"], "name": "files"}],
 "remoteServerConfig": {"exportPath": "/sse?«k=e»", "frontEndpointConfigList": [{"path": "/mcp", "headers": [{"value": "«f»", "name": "X-Id"}]}]}}`
 	text := strings.NewReplacer("«", "", "»", "").Replace(marked)
-	for dataID, want := range map[string]string{"1-mcp-server.json": regexp.MustCompile(`«.*?»`).ReplaceAllString(marked, mask), "app.json": text} {
+	masked := regexp.MustCompile(`«.*?»`).ReplaceAllString(marked, mask)
+	for dataID, want := range map[string]string{"1-mcp-server.json": masked, "1-mcp-tools.json": masked, "app.json": text} {
 		got := evaluate[string](p, fmt.Sprintf(`(async () => %s.maskedPart(%q, { from: 0, to: Infinity }, [%q]))()`, module("configs/secrets.js"), text, dataID))
 		if got != want {
 			t.Errorf("%s: got\n%s\nwant\n%s", dataID, got, want)
