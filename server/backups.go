@@ -18,6 +18,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/backups/start"
 	"github.com/rollcall-registry/rollcall/internal/container"
 	"github.com/rollcall-registry/rollcall/internal/problem"
+	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
 )
 
@@ -59,6 +60,9 @@ func (s *Server) newBackups(c *cores) (*backups.Scheduler, error) {
 		IsPromoted: c.siteState.IsPromoted, DataDir: backupNotesDir(c.dir), Getenv: s.getenv, Logger: s.logger,
 	})
 	c.keeper.ConfirmAlso(scheduler)
+	c.log.OnRestore(func(backup, saved consensus.BackupInfo) {
+		c.directory.ExpectRestore(restoreFacts(c.log, backup, saved, scheduler.InDoubt()))
+	})
 	return scheduler, nil
 }
 

@@ -56,6 +56,9 @@ func CheckStart(ctx context.Context, cfg Config, options ...Option) (string, err
 	if err := cfg.checkRestoreKey(); err != nil {
 		return "", err
 	}
+	if err := s.checkRepeatedDrill(ctx); err != nil {
+		return "", err
+	}
 	starter := s.starter()
 	// The location comes first, because a running server notes a number before it writes that backup.
 	survey := s.surveyInTime(ctx, starter)

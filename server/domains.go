@@ -86,5 +86,11 @@ var (
 	_ state.ComparableFSM = auth.StateMachine{}
 )
 
+// A restore repeats the erasures.
+var (
+	_ state.AdaptingFSM = (*configs.State)(nil)
+	_ state.PausingFSM  = (*configs.State)(nil)
+)
+
 // Members compare the registry without revisions and health.
 var _ state.ComparableFSM = (*replica.State)(nil)

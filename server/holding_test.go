@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/backups"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/test/waittest"
@@ -137,6 +138,41 @@ func TestRestoreEndsAHold(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.publishAndBackUp(0, "b", 3)
+}
+
+func TestRestoreOnHoldTakesTheAccountsOfTheBackup(t *testing.T) {
+	t.Parallel()
+	cfg := aloneWithBackups(t)
+	m, _ := startAlone(t, cfg)
+	for _, name := range []string{"carol", "dave"} {
+		if _, err := m.members[0].components.Load().users.service.CreateUser(t.Context(), command.Cause{}, name, "a long password"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	m.stops[0]()
+	publishAndBackUp(t, cfg, 1)
+	oldCopy := t.TempDir()
+	if err := os.CopyFS(oldCopy, os.DirFS(cfg.DataDir)); err != nil {
+		t.Fatal(err)
+	}
+	m, _ = startAlone(t, cfg)
+	if err := m.members[0].components.Load().users.service.DeleteUser(t.Context(), command.Cause{}, "carol"); err != nil {
+		t.Fatal(err)
+	}
+	m.publishAndBackUp(0, "b", 2)
+	m.stops[0]()
+
+	cfg.DataDir = oldCopy
+	m, _ = startAlone(t, cfg)
+	c := m.members[0].components.Load()
+	backup, err := backups.Open(t.Context(), backups.Source{Location: cfg.Backups.To})
+	if err != nil || !isHolding(m.members[0]) || !c.directory.HasUser("carol") {
+		t.Fatalf("got %v, want a server on hold that has carol", err)
+	}
+	defer backup.Close()
+	if _, err := (durableData{c.log, c.backups}).Restore(backup); err != nil || c.directory.HasUser("carol") {
+		t.Errorf("got %v, want a restore that removes carol", err)
+	}
 }
 
 func TestClusterOnOldDisksHolds(t *testing.T) {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/backups"
 	"github.com/rollcall-registry/rollcall/internal/backups/location"
 	"github.com/rollcall-registry/rollcall/internal/backups/start"
@@ -87,14 +89,14 @@ type firstRestore struct {
 // untouched. A member waits until it knows that it is the seeder: one that only joins must not depend
 // on the location.
 func (s *Server) planRestore(ctx context.Context, dir *datadir.Dir) (*firstRestore, error) {
-	options := s.cfg.RestoreOptions
-	until, err := options.until()
+	source, err := s.restoreSource()
 	if err != nil {
 		return nil, err
 	}
-	r := &firstRestore{source: backups.Source{
-		Location: s.cfg.Restore, Until: until, Cluster: options.Cluster, IdentityFile: options.Identity, Getenv: s.getenv,
-	}}
+	if err := s.checkRepeatedDrill(ctx); err != nil {
+		return nil, err
+	}
+	r := &firstRestore{source: source}
 	check := func() error {
 		if s.cfg.Cluster.Enabled() || s.cfg.Restore == "" {
 			return nil
@@ -114,6 +116,12 @@ func (s *Server) planRestore(ctx context.Context, dir *datadir.Dir) (*firstResto
 		r.empty = s.newEmptyStart(dir.ID())
 	}
 	return r, nil
+}
+
+func (s *Server) restoreSource() (backups.Source, error) {
+	options := s.cfg.RestoreOptions
+	until, err := options.until()
+	return backups.Source{Location: s.cfg.Restore, Until: until, Cluster: options.Cluster, IdentityFile: options.Identity, Getenv: s.getenv}, err
 }
 
 // wantsRestore reports whether a start with a data directory looks for a backup. isNew is true if the directory
@@ -213,6 +221,19 @@ func (s *Server) restoreFirst(ctx context.Context, r *firstRestore, log *state.L
 	r.loaded = true
 	r.file = r.backup.Name
 	return nil
+}
+
+// restoreFacts describes a restore for the accounts; see [state.Log.OnRestore].
+func restoreFacts(log *state.Log, backup, saved consensus.BackupInfo, inDoubt bool) auth.Restore {
+	first := log.FirstRestore()
+	facts := auth.Restore{
+		Server: log.ClusterID(), Maker: cmp.Or(backup.Cluster, backup.ID), Made: backup.Time.UnixMilli(),
+		FirstMaker: first.Cluster, FirstMade: first.Made.UnixMilli(), InDoubt: inDoubt,
+	}
+	if !saved.Time.IsZero() {
+		facts.Saved = saved.Time.UnixMilli()
+	}
+	return facts
 }
 
 // noteRestore tells the waits for clients, the judge of problems and the operator that this start has loaded a backup.

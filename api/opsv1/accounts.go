@@ -228,6 +228,6 @@ type AccountCounts struct {
 // Restored is the answer of POST /rollcall/v1/restore.
 type Restored struct {
 	BackupInfo
-	// Notes say what became of the credentials that were revoked after the backup was made.
+	// Notes say what became of the accounts, and name the configurations that an erasure has kept as they were.
 	Notes []string `json:"notes,omitempty"`
 }

@@ -12,7 +12,7 @@ import (
 
 // AdaptBackup returns a function that writes the accounts of a backup without what has been revoked since. A restore
 // thus stores the data and the revocations in one step, which an interruption cannot split. It returns nil if the backup
-// has no accounts, so that the current ones stay.
+// has no accounts, so that the current ones stay. They also stay if the backup has an earlier state of them; see origin.go.
 func (m StateMachine) AdaptBackup(section io.Reader) func(io.Writer) error {
 	m.Directory.setAdaptations(nil)
 	if section == nil {
@@ -24,6 +24,13 @@ func (m StateMachine) AdaptBackup(section io.Reader) func(io.Writer) error {
 			return err
 		}
 		current := m.Directory.document()
+		restore := m.Directory.expectedRestore()
+		if !m.Directory.Empty() && restore.keepsAccounts(backup.Origin, current.Origin) {
+			m.Directory.setAdaptations([]string{"the server has kept its present users, permissions, tokens and keys, because the backup is its own; " +
+				"to get those of the backup, restore it into an empty data directory"})
+			return current.write(w)
+		}
+		backup.Origin = restore.originAfter(backup.Origin, current.Origin)
 		notes := backup.keepKeysOfSite(m.site(), current.Signing)
 		next := NewDirectory()
 		next.replace(*backup.encodedLike(current), nil)

@@ -102,6 +102,8 @@ type Directory struct {
 	isConverted bool      // see [Convert]
 	replaced    *document // the content before the last restore; see [Accounts.KeepRevoked]
 	adaptations []string  // the notes of the last [StateMachine.AdaptBackup]
+	restore     Restore   // see [Directory.ExpectRestore]
+	origin      origin
 	logouts     logouts
 	following   Following
 	expected    Following // see [Directory.ExpectFollowing]

@@ -22,6 +22,7 @@ type document struct {
 	Logouts      logouts           `json:"logouts,omitempty"`
 	IsConverted  bool              `json:"converted,omitempty"` // see [Convert]
 	records
+	Origin origin `json:"origin,omitzero"`
 	// Site and Primary are set only in a backup. They name the site that has made it, and the one that it followed.
 	Site    string `json:"site,omitempty"`
 	Primary string `json:"primary,omitempty"`
@@ -50,7 +51,7 @@ func (d *Directory) document() *document {
 // lockedDocument is [Directory.document] for a caller that holds mu.
 func (d *Directory) lockedDocument() *document {
 	doc := &document{
-		Roles: d.roleMembers(), Permissions: d.allPermissions(), Tokens: d.allTokens(), Logouts: maps.Clone(d.logouts),
+		Roles: d.roleMembers(), Permissions: d.allPermissions(), Tokens: d.allTokens(), Logouts: maps.Clone(d.logouts), Origin: d.origin,
 		Certificates: maps.Clone(d.subjects), Signing: slices.Clone(d.signing), Revoked: slices.Clone(d.revoked),
 		IsConverted: d.isConverted, records: d.records,
 		AccessKeys: slices.SortedFunc(maps.Values(d.accessKeys), func(a, b AccessKey) int { return cmp.Compare(a.ID, b.ID) }),
@@ -104,6 +105,7 @@ func (d *Directory) replace(doc document, replaced *document) {
 	d.isConverted = doc.IsConverted
 	d.logouts = make(logouts, len(doc.Logouts))
 	d.replaced = replaced
+	d.origin = doc.Origin
 	d.rights = make(map[string]*Rights, len(doc.Users))
 	for _, u := range doc.Users {
 		d.users[u.Name] = &u

@@ -61,8 +61,16 @@ func (m StateMachine) Backup() func(io.Writer) error {
 	return doc.write
 }
 
-// Comparable is Snapshot, because members may differ in the name of the site.
-func (m StateMachine) Comparable() func(io.Writer) error { return m.Snapshot() }
+// Comparable is like Snapshot, because members may differ in the name of the site. It leaves out the origin, which
+// a member of v1.4 does not keep.
+func (m StateMachine) Comparable() func(io.Writer) error {
+	if m.Snapshot() == nil {
+		return nil
+	}
+	doc := m.Directory.document()
+	doc.Origin = origin{}
+	return doc.write
+}
 
 func (m StateMachine) site() Site {
 	if m.Site == nil {

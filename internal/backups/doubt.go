@@ -100,6 +100,11 @@ func (s *Scheduler) accept(ctx context.Context, others []start.Backup, cause com
 	return next.ID, nil
 }
 
+// InDoubt reports whether this server holds, or is in a conflict with the backups. Its data may then be the wrong one.
+func (s *Scheduler) InDoubt() bool {
+	return len(s.doubtProblems(s.currentPlace(), s.currentProgress())) > 0
+}
+
 // Restored must be called after the restore of a running server. That ends a hold.
 func (s *Scheduler) Restored(ctx context.Context) error {
 	step, holds := s.Holding()

@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 	"github.com/rollcall-registry/rollcall/test/waittest"
@@ -42,7 +44,7 @@ func TestRestoreAndAccounts(t *testing.T) {
 	as("nacos", first, 0, "wrote", "backup", backup)
 	as("nacos", first, 0, "deleted", "tokens", "delete", "ci")
 	as("alice", first, 0, "changed", "users", "password", "alice", "--new-password-file", second)
-	as("nacos", first, 0, `not restored: token "ci"`, "restore", backup, "--yes")
+	as("nacos", first, 0, "kept its present users", "restore", backup, "--yes")
 	if out := run(t, Process{Environ: []string{"ROLLCALL_TOKEN=" + token}}, "services", "--server", s.URL()); out.code != exitFailed {
 		t.Errorf("the deleted token works again: %+v", out)
 	}
@@ -85,4 +87,53 @@ func TestRestoreSaysThatItUndoesAPromotion(t *testing.T) {
 		t.Errorf("a backup from after the promotion has a note about it:\n%s", got.stdout)
 	}
 	west.run("restore --yes @before", exitOK, "follows the primary site main ("+east.server.URL(), "rollcall sites promote --force")
+}
+
+func TestRestoreRevivesNothingThatHasEnded(t *testing.T) {
+	t.Parallel()
+	withLogin := func() *workplace {
+		w := newWorkplace(t, func(c *server.Config) { c.Auth.Enabled, c.Auth.AdminPassword = true, "the-first-password" })
+		w.write("password", "the-first-password")
+		return w.with("ROLLCALL_NAMESPACE=", "ROLLCALL_USER=nacos", "ROLLCALL_PASSWORD_FILE="+filepath.Join(w.dir, "password"))
+	}
+	w := withLogin()
+	for _, user := range []string{"carol", "dave"} {
+		w.run("users add "+user+" --new-password-file @password", exitOK)
+		w.run("roles add ROLE_ADMIN "+user, exitOK)
+	}
+	w.pipe("leaked", "config publish old", exitOK)
+	w.pipe("mended", "config publish old", exitOK)
+	w.pipe("leaked", "config publish served", exitOK)
+	w.run("backup @b", exitOK)
+	w.pipe("mended", "config publish served", exitOK)
+	w.pipe("a mistake", "config publish old", exitOK)
+	for _, line := range []string{"users delete carol", "roles delete ROLE_ADMIN dave", "config erase old 1 --yes", "config erase served 1 --yes"} {
+		w.run(line, exitOK)
+	}
+	wantEnded := func() {
+		t.Helper()
+		w.run("users --user carol", exitFailed)
+		w.run("users --user dave", exitFailed)
+		w.run("config get old 1", exitFailed, "erased")
+		w.run("config get served 1", exitFailed, "erased")
+		w.wantContent("old", "mended")
+		w.wantContent("served", "mended")
+	}
+	w.run("restore --yes @b", exitOK, "kept its present users", "public/DEFAULT_GROUP/served was not restored")
+	wantEnded()
+
+	other := withLogin()
+	other.run("users add erin --new-password-file @password", exitOK)
+	other.run("backup "+filepath.Join(w.dir, "foreign"), exitOK)
+	var answer opsv1.Restored
+	if err := json.Unmarshal([]byte(w.run("restore --yes @foreign --json", exitOK).stdout), &answer); err != nil {
+		t.Fatal(err)
+	}
+	w.run("users", exitOK, "erin")
+	w.run("restore --yes "+answer.Replaced, exitOK)
+	if got := w.run("users", exitOK, "dave"); strings.Contains(got.stdout, "erin") {
+		t.Errorf("the undo has kept the other server's users:\n%s", got.stdout)
+	}
+	w.run("restore --yes @b", exitOK)
+	wantEnded()
 }

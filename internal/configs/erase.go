@@ -51,13 +51,8 @@ const purgeWait = 5 * time.Second
 // Erase removes the contents of old versions from all members of this site and from their files. It sets e.At. The caller
 // checks that the author is an administrator.
 func (s *Store) Erase(ctx context.Context, e catalog.Erase) (catalog.Erasure, error) {
-	plan, err := s.PlanErase(ctx, e)
-	if err != nil {
-		return plan, err
-	}
-	e.Versions = withoutDeletions(plan.Config, e.Versions)
-	e.At = s.Now().UnixMilli()
-	if _, err = s.propose(ctx, &e); err == nil && s.opts.AwaitPurge != nil {
+	plan, err := s.erase(ctx, e)
+	if err == nil && s.opts.AwaitPurge != nil {
 		ctx, cancel := context.WithTimeout(ctx, purgeWait)
 		defer cancel()
 		s.opts.AwaitPurge(ctx)
@@ -65,8 +60,23 @@ func (s *Store) Erase(ctx context.Context, e catalog.Erase) (catalog.Erasure, er
 	return plan, err
 }
 
+func (s *Store) erase(ctx context.Context, e catalog.Erase) (catalog.Erasure, error) {
+	s.erasing.RLock()
+	defer s.erasing.RUnlock()
+	plan, err := s.PlanErase(ctx, e)
+	if err != nil {
+		return plan, err
+	}
+	e.Versions = withoutDeletions(plan.Config, e.Versions)
+	e.At = s.Now().UnixMilli()
+	_, err = s.propose(ctx, &e)
+	return plan, err
+}
+
 // RepeatErasure is [Store.Erase] for a follower site that has found the versions itself. It does not wait for the files.
 func (s *Store) RepeatErasure(ctx context.Context, e catalog.Erase) error {
+	s.erasing.RLock()
+	defer s.erasing.RUnlock()
 	e.At = s.Now().UnixMilli()
 	_, err := s.propose(ctx, &e)
 	return err

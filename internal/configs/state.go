@@ -21,6 +21,9 @@ type State struct {
 	guard       atomic.Pointer[func(catalog.Key) error] // see [State.GuardWrites]; nil if there is none
 	holds       atomic.Bool                             // see [State.Hold]
 
+	erasing       sync.RWMutex                  // read-locked by each erasure; see [State.PauseChanges]
+	keptByRestore atomic.Pointer[[]catalog.Key] // see [State.RestoreNotes]
+
 	subscribersMu sync.Mutex
 	subscribers   map[*Subscriber]struct{}
 }

@@ -33,7 +33,12 @@ func RestoreCommand(p *program.Process) *cobra.Command {
 		Long: `Replace the persistent data of a running server with a backup. The server first checks the whole
 backup, and changes nothing if the backup is damaged. Ephemeral instances stay registered, but
 maintenance in the backup can take them out of traffic. The command names the addresses.
-Passwords, tokens and keys that this server revoked after the backup was made stay revoked.
+
+If the backup is the server's own, the server keeps its present users, permissions, tokens and keys.
+It takes those of the backup, without the credentials that it has revoked, if the backup is another
+server's, if the server is on hold or in a conflict with its backups, or if you undo a restore that
+has replaced them. Erased contents stay erased. To get exactly the backup, start a server with an
+empty data directory and --restore.
 
 --yes is required if the server already has persistent data. Switches and the initial administrator
 do not count as such data.

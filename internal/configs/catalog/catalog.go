@@ -109,6 +109,7 @@ type state struct {
 	// erasedSums has the MD5s that the erased versions of a key had, for follower sites. No file may have them, so
 	// they are lost when a snapshot is loaded.
 	erasedSums map[Key][]MD5
+	erasures   erasures
 
 	uploads map[string][][]byte // the staged parts of large writes
 }
@@ -123,6 +124,7 @@ func newState() state {
 	return state{
 		slots: map[Key]*slot{}, byID: map[int64]*slot{}, counts: map[string]int{}, inRollout: map[Key]*Config{}, namespaces: map[string]Usage{},
 		uploads: map[string][][]byte{}, mcp: map[string]mcpIndexes{}, erased: map[Key]*Config{}, erasedSums: map[Key][]MD5{},
+		erasures: erasures{},
 	}
 }
 

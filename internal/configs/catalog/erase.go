@@ -99,10 +99,7 @@ func (c *Catalog) erase(e *Erase) (applied Applied) {
 		if v.IsErased() || !slices.Contains(named, v) {
 			continue
 		}
-		next.Versions[i] = &Version{
-			ID: v.ID, ConfigID: v.ConfigID, Number: v.Number, At: v.At, Op: v.Op, Gray: v.Gray,
-			Message: v.Message, MessageCode: v.MessageCode, CopyOf: v.CopyOf, attributes: v.attributes, author: v.author,
-		}
+		next.Versions[i] = v.erased()
 		sums = append(sums, v.MD5)
 		applied.Erased = append(applied.Erased, Event{
 			Key: old.Key, Op: Erased, Number: v.Number, At: v.At, Written: e.At, Gray: v.Gray, Author: e.Author, Message: e.Message,
@@ -111,9 +108,22 @@ func (c *Catalog) erase(e *Erase) (applied Applied) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.put(next)
+	for _, v := range named {
+		if !v.IsErased() {
+			c.noteErasure(old.Key, v)
+		}
+	}
 	c.erasedSums[old.Key] = append(c.erasedSums[old.Key], sums...)
 	applied.Purges = true
 	return applied
+}
+
+// erased returns v without its content.
+func (v *Version) erased() *Version {
+	return &Version{
+		ID: v.ID, ConfigID: v.ConfigID, Number: v.Number, At: v.At, Op: v.Op, Gray: v.Gray,
+		Message: v.Message, MessageCode: v.MessageCode, CopyOf: v.CopyOf, attributes: v.attributes, author: v.author,
+	}
 }
 
 // CheckKept returns an error with the code ConfigNotFound if the content of v was erased. v may be nil.

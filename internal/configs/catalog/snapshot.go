@@ -43,7 +43,8 @@ type catalogRecord struct {
 	LastID int64 `json:"lastId"`
 	Keys   int   `json:"keys"`
 
-	Lost LostRollbacks `json:"lost,omitzero"`
+	Lost     LostRollbacks `json:"lost,omitzero"`
+	Erasures erasures      `json:"erasures,omitempty"`
 }
 
 type configRecord struct {
@@ -127,6 +128,9 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 	uploads := maps.Clone(c.uploads)
 	first := catalogRecord{Format: plainFormat, LastID: c.lastID, Keys: len(configs), Lost: c.lost}
 	converted := c.converted
+	if form != Digest {
+		first.Erasures = maps.Clone(c.erasures)
+	}
 	unlock()
 	if first.LastID == 0 || form != Whole && first.LastID == usedWithoutKeys {
 		return nil
@@ -198,6 +202,7 @@ func readState(d *recordReader) (state, error) {
 	s.lastID = first.Catalog.LastID
 	s.lost = first.Catalog.Lost
 	s.converted = first.Catalog.Format == convertedFormat
+	maps.Copy(s.erasures, first.Catalog.Erasures)
 	for {
 		var r record
 		switch err := d.read(&r); {
@@ -205,6 +210,7 @@ func readState(d *recordReader) (state, error) {
 			return s, fmt.Errorf("found %d configurations, but the header lists %d", len(s.slots), first.Catalog.Keys)
 		case errors.Is(err, io.EOF):
 			s.sortSlots()
+			s.noteUnrecordedErasures()
 			return s, nil
 		case err != nil:
 			return s, err

@@ -143,7 +143,7 @@ func (l *Log) replace(n *node, spool *os.File, info BackupInfo, size int64) erro
 		return fmt.Errorf("%w: its state cannot be decoded: %w", ErrBadBackup, err)
 	}
 	if l.cfg.BeforeRestore != nil {
-		if err := l.cfg.BeforeRestore(); err != nil {
+		if err := l.cfg.BeforeRestore(info); err != nil {
 			return err
 		}
 	}

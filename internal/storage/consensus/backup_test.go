@@ -210,7 +210,7 @@ func FuzzReadBackup(f *testing.F) {
 func TestRestoreNeedsTheFormerStateToBeSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := simulatedConfig(t)
-		cfg.BeforeRestore = func() error { return syscall.ENOSPC }
+		cfg.BeforeRestore = func(BackupInfo) error { return syscall.ENOSPC }
 		r := start(t, cfg)
 		var backup bytes.Buffer
 		if _, err := r.Backup(&backup); err != nil {

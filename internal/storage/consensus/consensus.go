@@ -93,7 +93,7 @@ type Config struct {
 	// BeforeRestore, if not nil, is called when [Log.Restore] has verified a backup,
 	// before the current state is replaced. If it returns an error, the restore is
 	// aborted.
-	BeforeRestore func() error
+	BeforeRestore func(BackupInfo) error
 }
 
 // DefaultConfig returns the settings for dir and id. Replaying 8,192 entries

@@ -88,14 +88,22 @@ func (t notingTable) Complete(backup io.Reader) func(io.Writer) error {
 
 // beforeRestore is called by the Raft log before it replaces the state. The backup has arrived by then, so a slow upload
 // pauses nothing.
-func (l *Log) beforeRestore() error {
+func (l *Log) beforeRestore(backup consensus.BackupInfo) error {
 	for _, d := range l.cfg.Domains {
 		if pausing, ok := d.FSM.(PausingFSM); ok {
 			l.paused = append(l.paused, pausing.PauseChanges())
 		}
 	}
-	return l.saveReplaced()
+	saved, err := l.saveReplaced()
+	if err == nil && l.onRestore != nil {
+		l.onRestore(backup, saved)
+	}
+	return err
 }
+
+// OnRestore sets a function that each restore calls before the domains adapt the backup. saved describes the backup of the
+// replaced state, and is zero for a restore at the start. Call OnRestore before the log runs.
+func (l *Log) OnRestore(f func(backup, saved consensus.BackupInfo)) { l.onRestore = f }
 
 func (l *Log) resume() {
 	for _, resume := range l.paused {
@@ -105,19 +113,19 @@ func (l *Log) resume() {
 }
 
 // saveReplaced writes the current state to a file.
-func (l *Log) saveReplaced() error {
+func (l *Log) saveReplaced() (saved consensus.BackupInfo, err error) {
 	if !l.keepReplaced {
-		return nil
+		return saved, nil
 	}
 	path := l.cfg.Dir.Path(replacedPrefix + time.Now().UTC().Format(replacedTime))
-	err := datadir.WriteFile(path, func(w io.Writer) error {
-		_, err := l.Backup(w)
+	err = datadir.WriteFile(path, func(w io.Writer) (err error) {
+		saved, err = l.Backup(w)
 		return err
 	})
 	if err == nil {
 		l.restored.Replaced = path
 	}
-	return err
+	return saved, err
 }
 
 func (l *Log) removeOldReplaced() {

@@ -42,6 +42,8 @@ type Log struct {
 	keepReplaced bool
 	// paused resumes the domains that the restore has paused; guarded by restoring.
 	paused []func()
+	// onRestore is nil unless [Log.OnRestore] was called.
+	onRestore func(backup, saved consensus.BackupInfo)
 }
 
 // New returns a log that applies its commands to cfg.Domains. It does no I/O.

@@ -142,7 +142,7 @@ func (a *API) restore(x *httpd.Exchange) (any, error) {
 	a.log.Warn("durable state restored from a backup",
 		"made", info.Time, "member", info.ID, "bytes", body.n, "client", x.Client().String())
 	revived := inspect.RevivedMaintenance(marks, a.cfg.Naming.Marks(), time.Now())
-	notes := slices.Concat(a.settleGeneration(x, generation), a.keepRevoked(x), a.siteNotes(), revived)
+	notes := slices.Concat(a.settleGeneration(x, generation), a.keepRevoked(x), a.configNotes(), a.siteNotes(), revived)
 	if err != nil {
 		x.LogInternalError(a.log, err)
 		sentences := append([]string{"Remove the cause, which the server's log names, and repeat the restore"}, notes...)
@@ -170,6 +170,13 @@ func (a *API) settleGeneration(x *httpd.Exchange, before registry.Generation) (n
 		a.log.Warn("cannot store the configured nacos-generation yet; using the value from the backup meanwhile", "err", err)
 	}
 	return []string{fmt.Sprintf("the backup has nacos-generation %d, but this server keeps its configured value %d", restored, given)}
+}
+
+func (a *API) configNotes() []string {
+	if a.cfg.Configs == nil {
+		return nil
+	}
+	return a.cfg.Configs.RestoreNotes()
 }
 
 func (a *API) siteNotes() []string {
