@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
@@ -59,7 +60,7 @@ func (m *maintenanceWorkload) toggle(ctx context.Context, run *simRun, network n
 		order.Action = traffic.Undrain
 	}
 	plan, err := run.components.traffic.PlanAddress(ctx, order, traffic.Address{Network: network}, func(registry.ServiceKey) bool { return true })
-	if err == nil && run.components.traffic.Carry(ctx, httpCause(), plan, true) == nil {
+	if err == nil && run.components.traffic.Carry(ctx, httpCause(), plan, confirm.Everything()) == nil {
 		m.ends.Add(int64(len(plan.Ends)))
 	}
 }

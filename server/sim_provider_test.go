@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
@@ -324,7 +325,7 @@ func (p *simProvider) drain() {
 			if err != nil {
 				return err
 			}
-			return run.components.traffic.Carry(ctx, httpCause(), plan, true)
+			return run.components.traffic.Carry(ctx, httpCause(), plan, confirm.Everything())
 		})
 	})
 }

@@ -263,10 +263,12 @@ type AddressChange struct {
 	// OthersDrained is the largest number of other drained instances in a service that loses its last available one.
 	OthersDrained int `json:"othersDrained,omitempty"`
 	// Awaited is set if the action would empty services only because their other instances are awaited. It has one
-	// of these instances for each service.
+	// of these instances for each service whose objection is not accepted.
 	Awaited []InterruptedInstance `json:"awaited,omitempty"`
 	// Refusals is set in the dry run of a drain. It has the proxies that still call instances which are drained already.
 	Refusals []ProxyRefusal `json:"refusals,omitempty"`
+	// Objections has all objections in a dry run, and otherwise those that the request has accepted.
+	Objections []Objection `json:"objections,omitempty"`
 	// Callers is set if the request had wait=auto or wait=push.
 	Callers *Callers `json:"callers,omitempty"`
 }

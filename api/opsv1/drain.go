@@ -87,6 +87,8 @@ type Restart struct {
 	// Interrupted has one instance for each service whose other instances have all been awaited since the restart began.
 	// Wait until that instance has been back for as long as the drain has waited. LastOf has its service while it is awaited.
 	Interrupted []InterruptedInstance `json:"interrupted,omitempty"`
+	// Objections speak against stopping the process now. They are empty with the parameter ended.
+	Objections []Objection `json:"objections,omitempty"`
 }
 
 // RestartInstance is a registered instance with its signs of life.

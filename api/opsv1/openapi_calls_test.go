@@ -60,7 +60,7 @@ var sections = []struct {
 		{id: "deregisterInstances", route: "DELETE /instances", summary: "Deregister instances, and name those that connected clients keep", params: oneService + "instance!", answer: "Deregistered"},
 		{
 			id: "drainInstances", route: "POST /instances/drain", summary: "Leave instances out of look-ups, and keep their weights",
-			params: oneService + "instance! for.drain wait.drain confirm.drain", answer: "InstancesDrained",
+			params: oneService + "instance! for.drain wait.drain dryRun accept confirm.drain", answer: "InstancesDrained",
 		},
 		{id: "undrainInstances", route: "POST /instances/undrain", summary: "End the drain of instances", params: oneService + "instance!", answer: "InstancesDrained"},
 		{id: "listMaintenance", route: "GET /maintenance", summary: "List all that is out of traffic: maintenance, drains, and instances that are disabled or have the weight 0", params: "namespace.all", answer: "MaintenanceList"},
@@ -90,7 +90,8 @@ var sections = []struct {
 		{
 			id: "changeAddress", route: "POST /address/{action}", summary: "Drain, disable or mark for maintenance all instances of a " +
 				"machine or a process that the user may change, or undo that",
-			params: "action.address address.network! namespace.address dryRun ifPlan confirm.address refuseAtOnce for.drain reason.maintenance wait.drain restart.drain",
+			params: "action.address address.network! namespace.address dryRun ifPlan accept confirm.address refuseAtOnce " +
+				"for.drain reason.maintenance wait.drain restart.drain",
 			answer: "AddressChange",
 		},
 	}},
@@ -385,11 +386,8 @@ var parameters = map[string][2]string{
 	"address.whole":        {"string", "IP for a machine, or IP:PORT for a process."},
 	"namespace.address":    {"string", "Only this namespace; all by default. IP:PORT needs a namespace or * if it is registered in several."},
 	"refuseAtOnce":         {"boolean", "Do not wait up to 50 s for awaited instances before refusing to take the last available instance."},
-	"confirm.address": {
-		"boolean",
-		"Also take the last available instance from a service, and let the wait succeed although a rollcall render has refused the new list.",
-	},
-	"confirm.drain": {"boolean", "Let the wait succeed although a rollcall render has refused the new list. Without it, the answer is then 409."},
+	"confirm.address":      {"boolean", "Accept every objection of the kinds last-instance, stale-proxy and vacant-address."},
+	"confirm.drain":        {"boolean", "Accept every objection of the kind stale-proxy."},
 
 	"protectThreshold": {"number", "The share of healthy instances, from 0 to 1, at or below which queries return all as healthy."},
 	"selector":         {"string", "A label expression of Nacos. It is stored, but filters nothing."},

@@ -105,9 +105,9 @@ func (g *Guard) afterLogout(doc *document, name string, c Command) Remaining {
 // need no further request, so they outlive the credential that registered them.
 func instancesRemain() phrase.Phrase {
 	return phrase.New("instances-remain",
-		"instances that are already registered can still get calls. After a leak, run `rollcall drain --keep --yes IP` "+
+		"instances that are already registered can still get calls. After a leak, run `rollcall drain --keep IP` "+
 			"for each address that is not yours, before you restart your applications",
-		"已注册的实例仍可能收到调用。如已泄露，请在重启应用之前，对每个不属于你的地址运行 `rollcall drain --keep --yes IP`。")
+		"已注册的实例仍可能收到调用。如已泄露，请在重启应用之前，对每个不属于你的地址运行 `rollcall drain --keep IP`。")
 }
 
 func (g *Guard) nacosTokensOf(user User) []phrase.Phrase {

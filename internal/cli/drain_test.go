@@ -31,7 +31,7 @@ func TestMaintenanceCommands(t *testing.T) {
 		step{"maintenance", exitOK, "nothing is in maintenance"},
 		step{"register orders 127.0.0.1:80", exitOK, "registered"},
 		step{"weight orders 127.0.0.1:80 0.2", exitOK, "reweighed"},
-		step{"drain --keep -m disk 127.0.0.1", exitFailed, "rollcall drain --yes --keep --reason disk 127.0.0.1"},
+		step{"drain --keep -m disk 127.0.0.1", exitFailed, "rollcall drain --keep -m disk 127.0.0.1 --accept 'last-instance public/DEFAULT_GROUP/"},
 		step{"drain --yes --keep -m disk --for 2h --wait 0s 127.0.0.1", exitOK, "some clients ignore an empty list"},
 		step{"register orders 127.0.0.1:81", exitOK, "registered"},
 		step{"instances orders", exitOK, "drained instances are left out (2)"},

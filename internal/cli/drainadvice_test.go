@@ -32,8 +32,8 @@ func TestDryRunPredictsTheRefusal(t *testing.T) {
 	t.Parallel()
 	runSteps(t, []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()}, stopExpiry(),
 		step{"register orders 127.0.0.1:80", exitOK, ""},
-		step{"drain --dry-run 127.0.0.1", exitOK, "Without --yes, this command would be refused"},
-		step{"disable --dry-run 127.0.0.1", exitOK, "Without --yes, this command would be refused"},
+		step{"drain --dry-run 127.0.0.1", exitOK, "the change would be refused"},
+		step{"disable --dry-run 127.0.0.1", exitOK, "the change would be refused"},
 		step{"drain --dry-run --yes 127.0.0.1", exitOK, "ignore an empty list"},
 		step{"drain --dry-run --yes --for 5s --wait 6s 127.0.0.1", exitOK, "this command would fail"},
 	)

@@ -14,7 +14,7 @@ func TestNetworkMaintenanceCommands(t *testing.T) {
 		step{"register orders 127.8.0.1:80", exitOK, "registered"},
 		step{"register orders 127.8.0.2:80", exitOK, "registered"},
 		step{"drain --keep --dry-run 127.8.0.0/24", exitOK, "orders       test       2                  1"},
-		step{"drain --keep 127.0.0.0/8", exitFailed, "127.0.0.0/8 has all available instances of orders"},
+		step{"drain --keep 127.0.0.0/8", exitFailed, "orders would lose its last available instance"},
 		step{"drain --keep -m VPN --wait 1ms 127.8.0.0/24", exitOK, "rollcall undrain --namespace test 127.8.0.0/24"},
 		step{"history", exitOK, "instances: 2;"},
 		step{"history orders", exitOK, "and 1 more at 127.8.0.0/24"},

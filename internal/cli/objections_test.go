@@ -14,16 +14,18 @@ type objectionCase struct {
 	kind confirm.Kind
 	// begin starts a server on which the command with args meets an objection of this kind. another makes that command meet a
 	// second one, with another subject. It is called after the first refusal, and before anything is accepted.
+	// It is nil if the subject is the argument of the command.
 	begin func(t *testing.T) (p Process, args []string, another func())
 }
 
 func objectionCases() []objectionCase {
 	return slices.Concat[[]objectionCase](
-	// configurations
+		// configurations
 
-	// accounts and namespaces
+		// accounts and namespaces
 
-	// instances, sites, settings and whole servers
+		// instances, sites, settings and whole servers
+		drainObjections(),
 
 	// rollouts
 
@@ -60,6 +62,15 @@ func TestWayOutAcceptsOnlyWhatItNamed(t *testing.T) {
 			first := printedCommand(t, run(t, p, args...))
 			if !slices.ContainsFunc(first, hasKind) {
 				t.Fatalf("the printed command %q accepts no %s", first, c.kind)
+			}
+			if another == nil {
+				other := slices.Clone(first)
+				other[slices.IndexFunc(other, hasKind)] += "0"
+				printedCommand(t, run(t, p, other...))
+				if got := run(t, p, first...); got.code != exitOK {
+					t.Errorf("%q: got %+v", first, got)
+				}
+				return
 			}
 			another()
 			second := printedCommand(t, run(t, p, first...))

@@ -401,7 +401,7 @@ func TestDrainWaitsForRender(t *testing.T) {
 
 	other.write("1/broken", "")
 	const refusal = "`rollcall render` has refused the new list for "
-	w.run("drain 127.0.0.1:82", exitFailed, refusal, "proxy.conf", "127.22.0.1", "--yes")
+	w.run("drain 127.0.0.1:82", exitFailed, refusal, "proxy.conf", "127.22.0.1", "the drain stays active", "--accept 'stale-proxy ")
 	w.run("why orders", exitOK, "1 refused the list", "render:proxy.conf, the client refused the list")
 	w.run("drain orders 127.0.0.1:82", exitFailed, refusal)
 	w.run("drain --wait 1ms orders 127.0.0.1:82", exitFailed, refusal)
@@ -437,7 +437,7 @@ func TestRefusalStopsARestart(t *testing.T) {
 	w.write("1/broken", "")
 	w.run("drain --wait 0s 127.0.0.1:81", exitOK)
 	w.await("why orders", "the client refused the list")
-	w.run("drain --wait 1ms 127.0.0.1:81 -- false", exitFailed, "has refused the new list", "Your command was not run")
+	w.run("drain --wait 1ms 127.0.0.1:81 -- false", exitFailed, "has refused the new list", "your command was not run")
 	w.run("drain --wait 1ms --yes 127.0.0.1:81 -- false", exitFailed, "your command failed")
 }
 

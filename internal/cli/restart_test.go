@@ -19,7 +19,7 @@ func TestRestartWaitsForANewConnection(t *testing.T) {
 	environ := []string{"ROLLCALL_SERVER=" + members[1].URL()}
 	const drain = "drain --yes --wait 0s 10.0.0.5:8080"
 	runSteps(t, environ,
-		step{"drain 10.0.0.5:8080 -- echo -n hello", exitFailed, "of orders. To continue anyway, run `rollcall drain --yes 10.0.0.5:8080 -- echo -n hello`. Your command was not run. 10.0.0.5:8080 is not drained"},
+		step{"drain 10.0.0.5:8080 -- echo -n hello", exitFailed, "your command was not run. 10.0.0.5:8080 is not drained:"},
 		step{drain + " -- no-such-program", exitFailed, "Nothing was drained or run"},
 		step{drain + " --dry-run -- false", exitOK, "1 would change"},
 		step{drain + " --keep -- true", exitUsage, "cannot be combined with -- COMMAND"},
@@ -86,9 +86,9 @@ func TestRestartSparesTheLastProcess(t *testing.T) {
 		step{"register --persistent db 127.0.0.1:1", exitOK, "registered"},
 		step{"register --persistent db 127.0.0.2:1", exitOK, "registered"},
 		step{"drain --wait 0s 127.0.0.1:1 -- false", exitFailed, "is still drained"},
-		step{"drain --wait 0s 127.0.0.2:1 -- true", exitFailed, "1 other instance is drained; see `rollcall maintenance`. Nothing was changed"},
+		step{"drain --wait 0s 127.0.0.2:1 -- true", exitFailed, "1 other instance is drained; see `rollcall maintenance`"},
 		step{"disable --yes 127.0.0.2:1", exitOK, "1 changed"},
-		step{"drain --wait 0s 127.0.0.1:1 -- true", exitFailed, "see `rollcall history`. Your command was not run. 127.0.0.1:1 is not drained"},
+		step{"drain --wait 0s 127.0.0.1:1 -- true", exitFailed, "127.0.0.1:1 is not drained:\n  - no other instance of public/DEFAULT_GROUP/db stayed"},
 	)
 }
 
@@ -96,7 +96,7 @@ func TestRestartOfAProcessThatIsDown(t *testing.T) {
 	t.Parallel()
 	environ := []string{"ROLLCALL_SERVER=" + servertest.New(t).URL()}
 	runSteps(t, environ, stopExpiry(),
-		step{"drain 127.0.0.1:1 -- true", exitFailed, "run `rollcall drain --yes 127.0.0.1:1 -- true`. Your command was not run"},
+		step{"drain 127.0.0.1:1 -- true", exitFailed, "rollcall drain 127.0.0.1:1 --accept 'vacant-address 127.0.0.1:1' -- true"},
 		step{"drain --yes --wait 1h --start-timeout 1ms 127.0.0.1:1 -- true", exitFailed, "is not back after 1ms"},
 		step{"register --persistent db 127.0.0.1:1", exitOK, "registered"},
 		step{"drain --yes -n dev 127.0.0.1:1 -- true", exitFailed, "Your command was not run"},

@@ -2,11 +2,9 @@ package naming
 
 import (
 	"context"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // ifRegistered returns a change that the log applies only while its instance is registered. A change that overlaps
@@ -103,25 +101,9 @@ func (c *Core) proposeGuarded(ctx context.Context, cmd *registry.ChangeInstances
 	return &LastInstancesError{Services: emptied}
 }
 
-// LastInstancesError refuses a plan that leaves services without an available instance, and is not confirmed.
+// LastInstancesError refuses a change that would leave guarded services without an available instance.
 type LastInstancesError struct{ Services []registry.ServiceKey }
 
-// Error returns the text for users.
-func (e *LastInstancesError) Error() string { return e.Phrase().Text }
-
-// maxNamedServices limits the services that a [LastInstancesError] names.
-const maxNamedServices = 5
-
-// Phrase returns the text with its code.
-func (e *LastInstancesError) Phrase() phrase.Phrase {
-	var names []string
-	for _, key := range e.Services[:min(len(e.Services), maxNamedServices)] {
-		names = append(names, key.Name)
-	}
-	if len(e.Services) > maxNamedServices {
-		names = append(names, "…")
-	}
-	return phrase.New("last-instances", "nothing was changed, because these services (%{count}d) would lose their last available instance: %s. "+
-		"To continue anyway, confirm the action (confirm=true)", "未做任何修改：此操作会使 {count} 个服务失去最后一个可用实例，请先确认。",
-		len(e.Services), strings.Join(names, ", "))
+func (e *LastInstancesError) Error() string {
+	return "a service would lose its last available instance"
 }

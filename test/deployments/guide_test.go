@@ -124,7 +124,7 @@ func TestHook(t *testing.T) {
 		sleep() { read now < clock; echo $((now + $1)) > clock; }
 		curl() {
 			read now < clock
-			case $* in *confirm=true*) [ -e confirmed ] || echo $now > confirmed; esac
+			case $* in *accept=last-instance*) [ -e confirmed ] || echo $now > confirmed; esac
 			%s
 		}
 		trap 'echo "exit $?, confirmed at $(cat confirmed 2> /dev/null), ended at $(date)"' EXIT

@@ -224,7 +224,7 @@ func (l *life) drainAndExpire() {
 	disabled := l.startHTTP(drained.service, cutOff)
 	carry := func(plan *traffic.Plan, err error) {
 		l.must(err)
-		l.must(controller.Carry(ctx, operator(), plan, false))
+		l.must(controller.Carry(ctx, operator(), plan, nil))
 	}
 	const limit = 20 * time.Second
 	everywhere := func(registry.ServiceKey) bool { return true }

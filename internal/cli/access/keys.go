@@ -69,7 +69,7 @@ On a terminal, it then asks before it deletes the key. The command also says sin
 use is known, and which credentials of the user stay valid.
 
 Instances that were registered with the key can still get calls. After a leak, take the thief's
-instances out of traffic with "rollcall drain --keep --yes IP".`,
+instances out of traffic with "rollcall drain --keep IP".`,
 		Example: `  rollcall keys delete ID`,
 		Args:    program.Args(1, 1),
 	}

@@ -1,9 +1,11 @@
 package remote
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -61,6 +63,18 @@ func (c *Consent) Accepted() confirm.Accepted {
 	return accepted
 }
 
+// AddTo sets the parameter accept of a request. If the user has given a shorthand, it also sets the route's own, because
+// a member of v1.4 knows only that.
+func (c *Consent) AddTo(form url.Values, routeShorthand string) url.Values {
+	form["accept"] = c.Accepted()
+	for _, s := range c.shorthands {
+		if isSet, _ := c.cmd.Flags().GetBool(s.flag); isSet {
+			form.Set(routeShorthand, "true")
+		}
+	}
+	return form
+}
+
 // Change calls change, which fails with objections if accepted lacks any: those of a server, or of [confirm.Check].
 // On a terminal, it then shows them, asks, and calls change again with exactly these added. Otherwise the error
 // has the objections, and the command that accepts them.
@@ -90,7 +104,7 @@ func (c *Consent) ask(open []confirm.Objection) error {
 		return err
 	}
 	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
-		return errors.New("nothing was changed, because the answer was not yes")
+		return &ObjectedError{Objections: open}
 	}
 	for _, o := range open {
 		c.accepted = append(c.accepted, o.Acceptance())
@@ -139,14 +153,20 @@ func objectionLines(list []confirm.Objection) (lines []string) {
 	return lines
 }
 
-// ObjectedError is the error of [Consent.Change] for objections that nobody could be asked about.
+// ObjectedError is the error of [Consent.Change] for objections that the user has declined, or could not be asked about.
 type ObjectedError struct {
 	Objections []confirm.Objection
-	wayOut     []string
+	// Outcome replaces "nothing was changed". A command sets it if it has already done a part of its work.
+	Outcome string
+	wayOut  []string // nil if the user has declined
 }
 
 func (e *ObjectedError) Error() string {
-	return "nothing was changed:\n" + strings.Join(append(objectionLines(e.Objections), e.wayOut...), "\n")
+	outcome := cmp.Or(e.Outcome, "nothing was changed")
+	if e.wayOut == nil {
+		return cmp.Or(e.Outcome, outcome+", because the answer was not yes")
+	}
+	return outcome + ":\n" + strings.Join(append(objectionLines(e.Objections), e.wayOut...), "\n")
 }
 
 // ObjectionsOf returns the objections in an error of a server or of [confirm.Check].

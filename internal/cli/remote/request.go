@@ -130,6 +130,12 @@ func (e *unreachableError) Error() string {
 
 func (e *unreachableError) Unwrap() []error { return e.failures }
 
+// IsRefusal reports whether a server has refused a request, and would do so again.
+func IsRefusal(err error) bool {
+	refused, ok := errors.AsType[*StatusError](err)
+	return ok && refused.Status/100 == 4 && refused.Status != http.StatusTooManyRequests
+}
+
 // isFinalAnswer reports whether an error is an answer that other servers would give as well.
 // Answers of a starting server, or of a proxy whose server is down, do not count.
 func isFinalAnswer(err error) bool {

@@ -19,6 +19,13 @@ func shorthands() []shorthand {
 		// accounts and namespaces
 
 		// instances, sites, settings and whole servers
+		row("drain", "yes", confirm.LastInstance, confirm.StaleProxy, confirm.VacantAddress, confirm.StoppingProcess),
+		row("disable", "yes", confirm.LastInstance),
+		row("sites promote", "force", confirm.MissingChanges),
+		row("sites follow", "yes", confirm.SiteData),
+		row("settings apply", "yes", confirm.Setting, confirm.BackupConflict),
+		row("restore", "yes", confirm.ReplacedData),
+		row("mcp delete", "yes", confirm.MCPDeletion),
 
 		// rollouts
 	}

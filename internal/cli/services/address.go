@@ -2,7 +2,6 @@ package services
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -19,19 +18,21 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
 // addressAction is the form of drain, undrain, disable and enable that has only an address.
 type addressAction struct {
-	cmd         *cobra.Command
-	dryRun, yes bool
-	at          endpoint     // set by run
-	network     netip.Prefix // set by applies; valid if the address is a network
-	command     []string     // of `drain ADDRESS -- COMMAND`
+	cmd     *cobra.Command
+	dryRun  bool
+	consent *remote.Consent // nil if the action takes nothing out of traffic
+	at      endpoint        // set by run
+	network netip.Prefix    // set by applies; valid if the address is a network
+	command []string        // of `drain ADDRESS -- COMMAND`
 }
 
 // addAddressForm lets a command take an address without a service.
-func addAddressForm(cmd *cobra.Command) *addressAction {
+func addAddressForm(p *program.Process, cmd *cobra.Command) *addressAction {
 	a := &addressAction{cmd: cmd}
 	name := cmd.Name()
 	cmd.Use = name + " [SERVICE] IP[:PORT]"
@@ -42,11 +43,8 @@ If you omit SERVICE, the command applies to a whole machine (IP), or to a proces
 ports (IP:PORT). It covers all namespaces unless you specify one. The history records a single entry.`
 	cmd.Example += "\n  rollcall " + name + " --dry-run 10.0.0.7\n  rollcall " + name + " 10.0.0.7:20880"
 	cmd.Flags().BoolVar(&a.dryRun, "dry-run", false, "List the affected instances, but change nothing. Cannot be used with SERVICE.")
-	switch name {
-	case "drain":
-		cmd.Flags().BoolVar(&a.yes, "yes", false, "Continue even if a service loses its last available instance, or a proxy has refused the new list.")
-	case "disable":
-		cmd.Flags().BoolVar(&a.yes, "yes", false, "Continue even if a service loses its last available instance. Cannot be used with SERVICE.")
+	if name == "drain" || name == "disable" {
+		a.consent = remote.NewConsent(p, cmd, name)
 	}
 	return a
 }
@@ -59,7 +57,7 @@ func (a *addressAction) applies(args []string) (isWhole bool, err error) {
 	}
 	others := []string{"dry-run", "keep"}
 	if a.cmd.Name() != "drain" {
-		others = append(others, "yes")
+		others = append(others, "yes", "accept")
 	}
 	advice := "this flag applies only to a whole machine or process; omit the service"
 	if len(args) == 1 {
@@ -116,21 +114,28 @@ func (a *addressAction) run(ctx context.Context, c *remote.Client, action, addre
 		return change, program.Usagef("%s: %q is not an address; write `rollcall %[1]s SERVICE IP:PORT`, or only IP or IP:PORT", a.cmd.Name(), address)
 	}
 	send := func(dryRun bool) (done opsv1.AddressChange, err error) {
-		form := remote.Query("address", address, "namespace", a.namespace(c), "dryRun", strconv.FormatBool(dryRun), "confirm", strconv.FormatBool(a.yes))
+		form := remote.Query("address", address, "namespace", a.namespace(c), "dryRun", strconv.FormatBool(dryRun))
 		form.Set("refuseAtOnce", "true") // the command waits, so that it can say why
 		maps.Copy(form, options)
+		if a.consent != nil {
+			a.consent.AddTo(form, "confirm")
+		}
 		err = c.Submit(ctx, http.MethodPost, "/address/"+action, form, &done)
 		return done, err
 	}
-	change, needsConsent, err := a.sendAfterWaits(ctx, c, send)
+	if a.dryRun || a.consent == nil {
+		change, err = send(a.dryRun)
+	} else {
+		err = changeDrain(a.consent, func(confirm.Accepted) (err error) {
+			change, err = a.sendAfterWaits(ctx, c, send)
+			return err
+		})
+	}
 	if err != nil {
 		return change, err
 	}
-	if err := c.Show(change, func(w io.Writer) { addressRows(w, a.cmd.Name(), &change) }); err != nil {
+	if err := a.show(c, &change); err != nil {
 		return change, err
-	}
-	if needsConsent {
-		return change, a.askForConsent(c, address, &change)
 	}
 	if action != "undrain" && action != "enable" {
 		noteGaps(c, &change)
@@ -146,7 +151,11 @@ func (a *addressAction) run(ctx context.Context, c *remote.Client, action, addre
 	return change, nil
 }
 
-// maxNamedServices limits the services that an error names. The table above it has all.
+func (a *addressAction) show(c *remote.Client, change *opsv1.AddressChange) error {
+	return c.Show(change, func(w io.Writer) { addressRows(w, a.cmd.Name(), change) })
+}
+
+// maxNamedServices limits the services that a warning names. The table above it has all.
 const maxNamedServices = 5
 
 // describeLast names the services that an action leaves without an available instance.
@@ -158,72 +167,35 @@ func describeLast(instances []opsv1.AddressInstance) string {
 		}
 	}
 	names = slices.Compact(names)
-	if len(names) == 0 { // another instance has become available since the refusal
-		return "a service"
-	}
 	named := min(len(names), maxNamedServices)
 	return strings.Join(names[:named], ", ") + andMore(len(names)-named)
-}
-
-// whyNeeded says which services need the address.
-func (a *addressAction) whyNeeded(change *opsv1.AddressChange) string {
-	if a.network.IsValid() {
-		return fmt.Sprintf("%s has all available instances of %s", a.at, describeLast(change.Instances))
-	}
-	return fmt.Sprintf("%s is the last available instance of %s", a.at, describeLast(change.Instances))
 }
 
 func isLast(i opsv1.AddressInstance) bool { return i.Last }
 
 // predictRefusal says after a dry run why the real run would not succeed.
 func (a *addressAction) predictRefusal(c *remote.Client, change *opsv1.AddressChange) {
-	if !a.yes && len(change.Awaited) > 0 {
-		fmt.Fprintf(c.Notes, "warning: without --yes, this command would be refused unless %s reconnects\n", describeInterrupted(change.Awaited))
-	} else if !a.yes && slices.ContainsFunc(change.Instances, isLast) {
-		fmt.Fprintf(c.Notes, "warning: %s. Without --yes, this command would be refused\n", a.whyNeeded(change))
+	if len(change.Awaited) > 0 {
+		fmt.Fprintf(c.Notes, "note: this command would first wait for %s to reconnect\n", describeInterrupted(change.Awaited))
+	}
+	if a.consent != nil {
+		a.consent.Preview(remote.Objections(change.Objections))
 	}
 	if change.Forbidden > 0 {
 		fmt.Fprintf(c.Notes, "warning: this command would fail, because you have no write permission for %d of the instances at %s\n", change.Forbidden, a.at)
 	}
 }
 
-// askForConsent returns the error for an action that would take the last available instance from services.
-func (a *addressAction) askForConsent(c *remote.Client, address string, change *opsv1.AddressChange) error {
-	refusal := fmt.Sprintf("was changed, because %s. To continue anyway, run `%s`", a.whyNeeded(change), a.lineWithConsent(c, address))
-	if len(change.Awaited) > 0 {
-		return fmt.Errorf("%s did not reconnect in time, or did not stay. Nothing %s", describeInterrupted(change.Awaited), refusal)
+// noteWhyLast says why the services that an action would empty have no other available instance.
+func noteWhyLast(c *remote.Client, change *opsv1.AddressChange) {
+	switch {
+	case len(change.Awaited) > 0:
+		fmt.Fprintf(c.Notes, "%s did not reconnect in time, or did not stay\n", describeInterrupted(change.Awaited))
+	case change.OthersDrained == 1:
+		fmt.Fprintf(c.Notes, "1 other instance is drained; see `%s`\n", c.Hint("maintenance", nil))
+	case change.OthersDrained > 1:
+		fmt.Fprintf(c.Notes, "%d other instances are drained; see `%s`\n", change.OthersDrained, c.Hint("maintenance", nil))
 	}
-	switch change.OthersDrained {
-	case 0:
-		return errors.New("nothing " + refusal)
-	case 1:
-		return fmt.Errorf("1 other instance is drained; see `%s`. Nothing %s", c.Hint("maintenance", nil), refusal)
-	default:
-		return fmt.Errorf("%d other instances are drained; see `%s`. Nothing %s", change.OthersDrained, c.Hint("maintenance", nil), refusal)
-	}
-}
-
-// lineWithConsent returns the command line with --yes.
-func (a *addressAction) lineWithConsent(c *remote.Client, address string) string {
-	if a.command != nil {
-		return c.Hint(a.cmd.Name(), slices.Concat(a.flagsWithConsent(), []string{address, "--"}, a.command))
-	}
-	return c.Hint(a.cmd.Name(), a.flagsWithConsent(), address)
-}
-
-// flagsWithConsent returns --yes and the given flags that affect the action.
-func (a *addressAction) flagsWithConsent() []string {
-	words := []string{"--yes"}
-	flags := a.cmd.Flags()
-	if a.keeps() {
-		words = append(words, "--keep")
-	}
-	for _, name := range []string{"reason", "for", "wait", "start-timeout"} {
-		if flags.Changed(name) {
-			words = append(words, "--"+name, flags.Lookup(name).Value.String())
-		}
-	}
-	return words
 }
 
 func changedRows(w io.Writer, change *opsv1.AddressChange) {

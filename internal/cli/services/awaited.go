@@ -2,9 +2,7 @@ package services
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -12,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/base/sleep"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
 // awaitedPatience is how long a guard waits for awaited instances. By default, the server waits for at most 90 s.
@@ -39,13 +38,14 @@ func describeInterrupted(list []opsv1.InterruptedInstance) string {
 // sender sends an action on an address.
 type sender func(dryRun bool) (opsv1.AddressChange, error)
 
-// sendAfterWaits sends the action. If only awaited instances cause its refusal, it waits for them and tries once more. With
-// needsConsent, the action was refused, and change is the answer of a dry run.
-func (a *addressAction) sendAfterWaits(ctx context.Context, c *remote.Client, send sender) (change opsv1.AddressChange, needsConsent bool, err error) {
-	change, needsConsent, err = a.try(send)
-	if err != nil || !needsConsent {
-		return change, needsConsent, err
+// sendAfterWaits sends the action. If only awaited instances cause its refusal, it waits for them and tries once more. If a
+// service would still lose its last instance, it shows a dry run before it returns the refusal.
+func (a *addressAction) sendAfterWaits(ctx context.Context, c *remote.Client, send sender) (opsv1.AddressChange, error) {
+	change, refusal := send(false)
+	if !hasKind(remote.ObjectionsOf(refusal), confirm.LastInstance) {
+		return change, refusal
 	}
+	change, err := send(true)
 	if len(change.Awaited) > 0 {
 		fmt.Fprintf(c.Notes, "waiting up to %v for %s to reconnect and stay for %v, because no other instance is available\n",
 			awaitedPatience, describeInterrupted(change.Awaited), returnWatch)
@@ -57,49 +57,55 @@ func (a *addressAction) sendAfterWaits(ctx context.Context, c *remote.Client, se
 				return
 			}
 			next, askErr := send(true)
-			if askErr == nil || isRefusal(askErr) { // otherwise a server may be restarting
+			if askErr == nil || remote.IsRefusal(askErr) { // otherwise a server may be restarting
 				change = next
 				err = askErr
 			}
 		}
 	}
-	isClear := func() bool { return !slices.ContainsFunc(change.Instances, isLast) }
+	isClear := func() bool {
+		return !hasKind(a.consent.Accepted().Open(remote.Objections(change.Objections)), confirm.LastInstance)
+	}
 	pollWhile(awaitedPatience, func() bool { return len(change.Awaited) > 0 })
 	pollWhile(returnWatch, isClear)
-	if err != nil || !isClear() {
-		return change, true, err
+	switch {
+	case err != nil:
+		return change, err
+	case isClear():
+		return send(false)
 	}
-	return a.try(send)
+	if err := a.show(c, &change); err != nil {
+		return change, err
+	}
+	noteWhyLast(c, &change)
+	return change, confirm.Check(remote.Objections(change.Objections), a.consent.Accepted())
 }
 
-// try is like [addressAction.sendAfterWaits], but does not wait.
-func (a *addressAction) try(send sender) (change opsv1.AddressChange, needsConsent bool, err error) {
-	change, err = send(a.dryRun)
-	refused, isRefused := errors.AsType[*remote.StatusError](err)
-	needsConsent = isRefused && refused.Status == http.StatusConflict && !refused.HasCode("restart-in-progress") && !refused.HasCode("proxy-refused")
-	if needsConsent {
-		change, err = send(true) // to show the instances
-	}
-	return change, needsConsent, err
+func hasKind(list []confirm.Objection, kind confirm.Kind) bool {
+	return slices.ContainsFunc(list, func(o confirm.Objection) bool { return o.Kind == kind })
 }
 
 // lookAfterWaits returns the state of the process once no awaited instance decides whether a service needs the process. An
 // instance that returns may have been restarted after a crash, so it must stay for the time of the drain's wait again.
-// If that takes too long, lookAfterWaits ends the drain and returns an error.
-func (r *restart) lookAfterWaits(ctx context.Context, observe time.Duration) (opsv1.Restart, error) {
+// If that takes too long, the state has an objection for each such service.
+func (r *restart) lookAfterWaits(ctx context.Context, observe time.Duration, accepted confirm.Accepted) (opsv1.Restart, error) {
 	began := time.Now()
 	limit := awaitedPatience + observe
 	for isFirst := true; ; isFirst = false {
 		state, err := r.lookPatiently(ctx)
-		if err != nil || r.whole.yes || !state.Drained {
+		if err != nil || !state.Drained {
 			return state, err
 		}
-		open := undecided(&state, observe)
+		open := undecided(&state, observe, accepted)
 		switch {
 		case len(open) == 0:
 			return state, nil
 		case time.Since(began) >= limit:
-			return state, r.refuse(ctx, fmt.Sprintf("%s did not stay connected within %v, and no other instance stayed available", describeInterrupted(open), limit))
+			for n, i := range open {
+				why := fmt.Sprintf("%s did not stay connected within %v, and no other instance stayed available", describeInterrupted(open[n:n+1]), limit)
+				state.Objections = append(state.Objections, opsv1.Objection{Kind: string(confirm.LastInstance), Subject: subjectOf(i.Service), Text: why})
+			}
+			return state, nil
 		case isFirst:
 			fmt.Fprintf(r.client.Notes, "waiting up to %v for %s, whose connection has ended, to reconnect and stay for %v\n", limit, describeInterrupted(open), observe)
 		}
@@ -110,13 +116,19 @@ func (r *restart) lookAfterWaits(ctx context.Context, observe time.Duration) (op
 }
 
 // undecided returns the instances for which a restart must wait. It returns none if the restart is refused anyway.
-func undecided(state *opsv1.Restart, observe time.Duration) []opsv1.InterruptedInstance {
+func undecided(state *opsv1.Restart, observe time.Duration, accepted confirm.Accepted) []opsv1.InterruptedInstance {
+	mayEmpty := func(s opsv1.Service) bool {
+		return accepted.Covers(confirm.Objection{Kind: confirm.LastInstance, Subject: subjectOf(s)})
+	}
 	for _, service := range state.LastOf {
-		if !slices.ContainsFunc(state.Interrupted, func(i opsv1.InterruptedInstance) bool { return i.Service == service }) {
+		if !mayEmpty(service) && !slices.ContainsFunc(state.Interrupted, func(i opsv1.InterruptedInstance) bool { return i.Service == service }) {
 			return nil
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(state.Interrupted), func(i opsv1.InterruptedInstance) bool {
-		return !i.Awaited && i.BackMillis >= observe.Milliseconds()
+		return mayEmpty(i.Service) || !i.Awaited && i.BackMillis >= observe.Milliseconds()
 	})
 }
+
+// subjectOf returns the subject of an objection about a service.
+func subjectOf(s opsv1.Service) string { return s.Namespace + "/" + s.Group + "/" + s.Service }

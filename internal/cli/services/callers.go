@@ -31,8 +31,7 @@ type callerWait struct {
 	fixed   time.Duration
 	isFixed bool
 	limit   time.Duration // of the drain; 0 for none
-	// isConfirmed lets the drain succeed although a proxy still calls the instance.
-	isConfirmed bool
+	consent *remote.Consent
 	// metadata is that of an instance that was drained by its weight; nil if it is not known.
 	metadata map[string]string
 }

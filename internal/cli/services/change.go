@@ -104,7 +104,7 @@ func changeCommand(p *program.Process, cmd *cobra.Command, field string, value f
 	r.addTargetFlags(p, cmd)
 	whole := &addressAction{cmd: cmd}
 	if field == "enabled" {
-		whole = addAddressForm(cmd)
+		whole = addAddressForm(p, cmd)
 	}
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		isWhole, err := whole.applies(args)

@@ -2,6 +2,7 @@ package services
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,10 +11,11 @@ import (
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
-// undrained repeats a drain as a dry run. So Instances has those that are not drained now, and Refusals the proxies that
-// still call the others.
+// undrained repeats a drain as a dry run. So Instances has those that are not drained now, and Objections the proxies
+// that still call the others.
 type undrained func() (opsv1.AddressChange, error)
 
 // checkHeld fails if a drain has ended during its wait, or if a proxy does not follow it. Like subscribers that do not
@@ -28,7 +30,9 @@ func (w *callerWait) checkHeld(ctx context.Context, c *remote.Client, find undra
 		fmt.Fprintf(c.Notes, "warning: cannot tell whether the drain is still active: %v\n", err)
 		return nil
 	case len(found) == 0:
-		return w.checkRefusals(c, change.Refusals)
+		return changeDrain(w.consent, func(accepted confirm.Accepted) error {
+			return checkOrWarn(c, proxyObjections(&change), accepted)
+		})
 	}
 	names := make([]opsv1.ClientInstance, len(found))
 	for n := range found {
@@ -37,19 +41,29 @@ func (w *callerWait) checkHeld(ctx context.Context, c *remote.Client, find undra
 	return drainEnded(c, names)
 }
 
-// checkRefusals fails if a proxy still calls a drained instance. With --yes, it only warns.
-func (w *callerWait) checkRefusals(c *remote.Client, refusals []opsv1.ProxyRefusal) error {
-	if len(refusals) == 0 {
-		return nil
+// changeDrain is [remote.Consent.Change] for a drain, which is in force when a proxy objects.
+func changeDrain(consent *remote.Consent, change func(confirm.Accepted) error) error {
+	err := consent.Change(change)
+	objected, ok := errors.AsType[*remote.ObjectedError](err)
+	if ok && !hasKind(objected.Objections, confirm.LastInstance) && hasKind(objected.Objections, confirm.StaleProxy) {
+		objected.Outcome = "the drain stays active, but is not complete"
 	}
-	first := &refusals[0]
-	text := table.Printable(fmt.Sprintf("`rollcall render` has refused the new list for %s at %s%s, so that proxy still calls %s",
-		first.File, first.Address, andMore(len(refusals)-1), describeSome([]opsv1.ClientInstance{first.Instance})))
-	if w.isConfirmed {
-		fmt.Fprintln(c.Notes, "warning:", text)
-		return nil
+	return err
+}
+
+// checkOrWarn is [confirm.Check]. If all objections are accepted, it prints them as warnings.
+func checkOrWarn(c *remote.Client, found []confirm.Objection, accepted confirm.Accepted) error {
+	if err := confirm.Check(found, accepted); err != nil {
+		return err
 	}
-	return fmt.Errorf("%s. Its log says why. The drain stays active; to continue anyway, repeat the command with --yes", text)
+	for _, o := range found {
+		fmt.Fprintln(c.Notes, "warning:", table.Printable(o.Why.Text))
+	}
+	return nil
+}
+
+func proxyObjections(change *opsv1.AddressChange) []confirm.Objection {
+	return slices.DeleteFunc(remote.Objections(change.Objections), func(o confirm.Objection) bool { return o.Kind != confirm.StaleProxy })
 }
 
 // drainEnded returns the error for instances that are not drained after the wait.
@@ -83,6 +97,7 @@ func (d *drain) undrainedAt(ctx context.Context, c *remote.Client, action, addre
 	if isNotFound(err) { // the instances have left
 		return change, nil
 	}
+	addProxyObjections(&change)
 	return change, err
 }
 
@@ -98,7 +113,9 @@ func (d *drain) undrainedInstance(ctx context.Context, c *remote.Client) (opsv1.
 	change, err := d.undrainedAt(ctx, c, "drain", d.instance.String(), own.Namespace)
 	if !lacksCall(ctx, c, err) {
 		change.Instances = slices.DeleteFunc(change.Instances, func(i opsv1.AddressInstance) bool { return isOther(i.ClientInstance) })
-		change.Refusals = slices.DeleteFunc(change.Refusals, func(r opsv1.ProxyRefusal) bool { return isOther(r.Instance) })
+		change.Objections = slices.DeleteFunc(change.Objections, func(o opsv1.Objection) bool {
+			return !slices.ContainsFunc(change.Refusals, func(r opsv1.ProxyRefusal) bool { return !isOther(r.Instance) && o.Subject == r.Address+":"+r.File })
+		})
 		return change, err
 	}
 	listed, err := d.lookUpAddress(ctx, c)

@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
 const (
@@ -77,11 +78,9 @@ func (r *restart) run(ctx context.Context) error {
 	options.Set("restart", r.id)
 	r.began = time.Now()
 	change, err := r.whole.run(ctx, r.client, "drain", r.address, options)
-	if isNotFound(err) {
-		err = r.explainAbsence(ctx, err)
-	}
 	if r.whole.dryRun {
 		r.wait.predictFailure(r.client)
+		r.whole.consent.Preview(remote.ObjectionsOf(err)) // a vacant address is an error in a dry run too
 		return err
 	}
 	if err == nil {
@@ -90,6 +89,10 @@ func (r *restart) run(ctx context.Context) error {
 	}
 	if err == nil {
 		return nil
+	}
+	if objected, ok := errors.AsType[*remote.ObjectedError](err); ok {
+		objected.Outcome = "your command was not run. " + r.describeDrain(ctx)
+		return err
 	}
 	if !r.hasRun {
 		err = fmt.Errorf("%w. Your command was not run", err)
@@ -106,15 +109,6 @@ func (r *restart) prepare(ctx context.Context) error {
 	return err
 }
 
-// explainAbsence names the way to start a process that is not registered, if that is the cause of a refusal.
-func (r *restart) explainAbsence(ctx context.Context, refusal error) error {
-	if state, err := r.look(ctx, 0); err != nil || !state.Vacant || r.whole.yes {
-		return refusal
-	}
-	return fmt.Errorf("no instance is registered at %s. Check the address. To start a process that is down, run `%s`",
-		r.whole.at, r.whole.lineWithConsent(r.client, r.address))
-}
-
 // replaceProcess does the steps that follow the drain.
 func (r *restart) replaceProcess(ctx context.Context, change *opsv1.AddressChange) error {
 	if len(change.Instances)+change.Unchanged == 0 {
@@ -123,17 +117,8 @@ func (r *restart) replaceProcess(ctx context.Context, change *opsv1.AddressChang
 		return err
 	}
 	observe, _ := r.wait.duration(change.Callers)
-	before, err := r.lookAfterWaits(ctx, observe)
+	before, err := r.checkBeforeCommand(ctx, observe)
 	if err != nil {
-		return err
-	}
-	if err := r.checkHeld(&before); err != nil {
-		return err
-	}
-	if err := r.checkNotLast(ctx, &before); err != nil {
-		return err
-	}
-	if err := r.checkProxies(ctx); err != nil {
 		return err
 	}
 	if err := r.runCommand(ctx); err != nil {
@@ -148,16 +133,40 @@ func (r *restart) replaceProcess(ctx context.Context, change *opsv1.AddressChang
 	return r.endDrain(ctx)
 }
 
-// checkHeld returns an error unless this restart still holds the drain of the whole process. A process that keeps
-// stopping cannot stay drained, so --yes does without its drain.
-func (r *restart) checkHeld(state *opsv1.Restart) error {
+// checkBeforeCommand returns the state of the process once nothing objects to stopping it. If a service has come to
+// need the process during the wait, it ends the drain.
+func (r *restart) checkBeforeCommand(ctx context.Context, observe time.Duration) (state opsv1.Restart, err error) {
+	err = r.whole.consent.Change(func(accepted confirm.Accepted) (err error) {
+		state, err = r.lookAfterWaits(ctx, observe, accepted)
+		if err != nil {
+			return err
+		}
+		found := remote.Objections(state.Objections)
+		if err := r.checkHeld(&state, found); err != nil {
+			return err
+		}
+		proxies, err := r.findStaleProxies(ctx)
+		if err != nil {
+			return err
+		}
+		return checkOrWarn(r.client, append(found, proxies...), accepted)
+	})
+	if objected, ok := errors.AsType[*remote.ObjectedError](err); ok && hasKind(objected.Objections, confirm.LastInstance) {
+		if err := r.undrain(ctx); err != nil {
+			fmt.Fprintf(r.client.Notes, "warning: cannot end the drain: %v\n", err)
+		}
+	}
+	return state, err
+}
+
+// checkHeld returns an error unless this restart still holds the drain of the whole process. A process that has
+// stopped cannot stay drained, so an objection takes the place of that error.
+func (r *restart) checkHeld(state *opsv1.Restart, found []confirm.Objection) error {
 	undrained := selectNames(state.Instances, func(i opsv1.RestartInstance) bool { return !i.Drained })
 	switch {
 	case state.OtherRestart:
 		return errTakenOver
-	case r.whole.yes && state.Vacant:
-	case r.whole.yes && state.Stopped:
-		fmt.Fprintf(r.client.Notes, "warning: %s stopped and registered again during the wait, so it may receive calls\n", r.whole.at)
+	case hasKind(found, confirm.VacantAddress), hasKind(found, confirm.StoppingProcess):
 	case len(undrained) > 0:
 		return drainEnded(r.client, undrained)
 	case !state.Drained:
@@ -166,35 +175,17 @@ func (r *restart) checkHeld(state *opsv1.Restart) error {
 	return nil
 }
 
-// checkProxies returns an error if a proxy still calls the process after the wait.
-func (r *restart) checkProxies(ctx context.Context) error {
+// findStaleProxies returns the objections about proxies that still call the process after the wait.
+func (r *restart) findStaleProxies(ctx context.Context) (found []confirm.Objection, err error) {
 	if r.wait.isSkipped() {
-		return nil
+		return nil, nil
 	}
-	var change opsv1.AddressChange
-	err := r.repeat(ctx, func() (err error) {
-		change, err = r.undrainedAt(ctx, r.client, "drain", r.address, r.whole.namespace(r.client))
+	err = r.repeat(ctx, func() error {
+		change, err := r.undrainedAt(ctx, r.client, "drain", r.address, r.whole.namespace(r.client))
+		found = proxyObjections(&change)
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	return r.wait.checkRefusals(r.client, change.Refusals)
-}
-
-// checkNotLast ends the drain and returns an error if a service has come to need the process during the wait.
-func (r *restart) checkNotLast(ctx context.Context, state *opsv1.Restart) error {
-	if len(state.LastOf) == 0 || r.whole.yes {
-		return nil
-	}
-	services := table.Printable(nameOf(state.LastOf[0])) + andMore(len(state.LastOf)-1)
-	return r.refuse(ctx, fmt.Sprintf("no other instance of %s stayed available during the wait", services))
-}
-
-// refuse ends the drain, and returns an error that says why callers need the process.
-func (r *restart) refuse(ctx context.Context, why string) error {
-	refusal := fmt.Errorf("%s, so callers need %s; see `%s`", why, r.whole.at, r.client.Hint("history", nil))
-	return errors.Join(refusal, r.undrain(ctx))
+	return found, err
 }
 
 var errTakenOver = errors.New("another `rollcall drain` command is now restarting this process")
@@ -210,6 +201,7 @@ func (r *restart) lookPatiently(ctx context.Context) (state opsv1.Restart, err e
 		state, err = r.look(ctx, 0)
 		return err
 	})
+	addRestartObjections(&state, r.address)
 	return state, err
 }
 
@@ -218,7 +210,7 @@ func (r *restart) repeat(ctx context.Context, request func() error) error {
 	began := time.Now()
 	for attempt := 0; ; attempt++ {
 		err := request()
-		if err == nil || isRefusal(err) || ctx.Err() != nil || time.Since(began) >= serverPatience {
+		if err == nil || remote.IsRefusal(err) || ctx.Err() != nil || time.Since(began) >= serverPatience {
 			return err
 		}
 		if attempt == 0 {
@@ -228,12 +220,6 @@ func (r *restart) repeat(ctx context.Context, request func() error) error {
 			return context.Cause(ctx)
 		}
 	}
-}
-
-// isRefusal reports whether a server has refused a request, and would do so again.
-func isRefusal(err error) bool {
-	refused, ok := errors.AsType[*remote.StatusError](err)
-	return ok && refused.Status/100 == 4 && refused.Status != http.StatusTooManyRequests
 }
 
 // runCommand runs the command with the streams of this process.
@@ -285,7 +271,7 @@ func (r *restart) awaitReturn(ctx context.Context, back *comeback) error {
 			err = errors.New(back.obstacle())
 		}
 		switch {
-		case isRefusal(err):
+		case remote.IsRefusal(err):
 			return err
 		case isLate && !hasAnswer:
 			return fmt.Errorf("cannot tell whether %s is back after %v (--start-timeout): %w", r.whole.at, r.startTimeout, err)

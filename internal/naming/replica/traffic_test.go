@@ -2,10 +2,12 @@ package replica
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
@@ -22,7 +24,7 @@ func (r *rig) order(o traffic.Order, a traffic.Address) *traffic.Plan {
 	r.T.Helper()
 	plan, err := r.PlanAddress(r.T.Context(), o, a, anyService)
 	r.Must(err)
-	r.Must(r.Carry(r.T.Context(), testCause, plan, true))
+	r.Must(r.Carry(r.T.Context(), testCause, plan, confirm.Everything()))
 	return plan
 }
 
@@ -84,8 +86,8 @@ func TestOneOfTwoOverlappingActionsIsRefused(t *testing.T) {
 				late, err := second.PlanAddress(t.Context(), traffic.Order{Action: action}, traffic.Address{IP: other.IP}, anyService)
 				second.Must(err)
 				first.order(traffic.Order{Action: action}, machine) // the second member has not applied that yet
-				err = second.Carry(t.Context(), testCause, late, false)
-				if refusal, ok := errors.AsType[*naming.LastInstancesError](err); !ok || refusal.Services[0] != orders {
+				err = second.Carry(t.Context(), testCause, late, nil)
+				if refusal, ok := errors.AsType[*confirm.Objections](err); !ok || !strings.HasSuffix(refusal.List[0].Subject, "/"+orders.Name) {
 					t.Errorf("%s, clustered %t: got %v, want a refusal", action, second.IsClustered(), err)
 				}
 				a.cluster.settle()
@@ -104,7 +106,7 @@ func TestLogRefusesOneOfTwoSimultaneousRestarts(t *testing.T) {
 			plan, err := r.PlanAddress(t.Context(), traffic.Order{Action: traffic.Drain, Restart: secondRestart}, machine, anyService)
 			r.Must(err)
 			r.order(traffic.Order{Action: traffic.Drain, Restart: firstRestart}, machine)
-			r.Refused("the later entry", r.Carry(t.Context(), testCause, plan, true), command.RestartInProgress)
+			r.Refused("the later entry", r.Carry(t.Context(), testCause, plan, confirm.Everything()), command.RestartInProgress)
 			r.order(traffic.Order{Action: traffic.Drain, For: time.Hour}, machine)
 		}
 		m.cluster.settle()

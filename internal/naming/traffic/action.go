@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
@@ -114,9 +116,6 @@ type Plan struct {
 	IsVacant bool
 	// OthersDrained is the largest number of other drained instances in a service that loses its last available one.
 	OthersDrained int
-	// Awaited is set if the plan empties services only because their other instances are awaited. It has one of
-	// these instances for each service.
-	Awaited []Interrupted
 
 	order   Order
 	address Address
@@ -132,6 +131,8 @@ type Step struct {
 	IsLast bool
 	// LastOf is set if the service keeps an available instance, but none in this subset.
 	LastOf Subset
+
+	awaited *registry.Instance // with IsLast, another instance that would serve if its client returned
 }
 
 // IsEmpty reports whether the plan has found nothing that the user may change.
@@ -337,12 +338,11 @@ func (p *Plan) marksChange(t Target) bool {
 	return p.Mark != nil && !t.Instance.Drained || slices.ContainsFunc(p.Ends, func(m *registry.Mark) bool { return m.Covers(t.Service, t.Instance) })
 }
 
-// Carry carries out a plan, as one entry of the log. Unless confirmed is true, it refuses with a
-// [*naming.LastInstancesError] if the plan empties a service.
-func (c *Controller) Carry(ctx context.Context, cause command.Cause, plan *Plan, confirmed bool) error {
-	var guarded []registry.ServiceKey
-	if !confirmed {
-		guarded = plan.services()
+// Carry carries out a plan, as one entry of the log. It refuses with [*confirm.Objections] unless those of the plan are accepted,
+// and those that other changes cause meanwhile.
+func (c *Controller) Carry(ctx context.Context, cause command.Cause, plan *Plan, accepted confirm.Accepted) error {
+	if err := confirm.Check(plan.Objections(), accepted); err != nil {
+		return err
 	}
 	if network := plan.address.Network; network.IsValid() {
 		cause.Detail = network.String() // for the history of each instance
@@ -357,7 +357,10 @@ func (c *Controller) Carry(ctx context.Context, cause command.Cause, plan *Plan,
 	for _, m := range plan.Ends {
 		cmd.EndMarks = append(cmd.EndMarks, m.MarkKey)
 	}
-	if err := c.core.Commit(ctx, &cmd, guarded...); err != nil {
+	if err := c.core.Commit(ctx, &cmd, plan.guarded(accepted)...); err != nil {
+		if last, ok := errors.AsType[*naming.LastInstancesError](err); ok {
+			return &confirm.Objections{List: lastInstances(last.Services)}
+		}
 		return err
 	}
 	if plan.order.beginsRestart() {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -87,12 +88,12 @@ func TestChangeAddressAndUndoIt(t *testing.T) {
 		r.Must(err)
 		isRisky := countEmptied(plan) > 0
 		if isRisky {
-			err := r.Carry(t.Context(), testCause, plan, false)
-			if _, ok := errors.AsType[*naming.LastInstancesError](err); !ok {
+			err := r.Carry(t.Context(), testCause, plan, nil)
+			if _, ok := errors.AsType[*confirm.Objections](err); !ok {
 				t.Errorf("without a confirmation: got %v, want a refusal", err)
 			}
 		}
-		r.Must(r.Carry(t.Context(), testCause, plan, isRisky))
+		r.Must(r.Carry(t.Context(), testCause, plan, confirm.Everything()))
 		r.Shows(string(step.action), k, step.weight, step.enabled, "{}")
 		if !IsAddressOp(step.action.AddressOp()) || IsAddressOp(string(step.action)) {
 			t.Errorf("IsAddressOp is wrong for %q", step.action.AddressOp())

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -62,9 +63,9 @@ func TestGuardCountsNoAwaitedInstance(t *testing.T) {
 			p.do(steps)
 			plan, err := p.PlanAddress(t.Context(), Order{Action: Drain}, machine, anyService)
 			p.Must(err)
-			_, isRefused := errors.AsType[*naming.LastInstancesError](p.Carry(t.Context(), testCause, plan, false))
-			if isRefused != want.isRefused || plan.Steps[0].IsLast != isRefused || len(plan.Awaited) > 0 != want.mayWait {
-				t.Errorf("%q: refused %t, last %t, awaited %v; want %+v", steps, isRefused, plan.Steps[0].IsLast, plan.Awaited, want)
+			_, isRefused := errors.AsType[*confirm.Objections](p.Carry(t.Context(), testCause, plan, nil))
+			if isRefused != want.isRefused || plan.Steps[0].IsLast != isRefused || len(plan.Awaited(nil)) > 0 != want.mayWait {
+				t.Errorf("%q: refused %t, last %t, awaited %v; want %+v", steps, isRefused, plan.Steps[0].IsLast, plan.Awaited(nil), want)
 			}
 		})
 	}

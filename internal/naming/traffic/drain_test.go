@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/members/memberstest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -27,7 +28,7 @@ func (r *rig) order(o Order, a Address) *Plan {
 	r.T.Helper()
 	plan, err := r.PlanAddress(r.T.Context(), o, a, anyService)
 	r.Must(err)
-	r.Must(r.Carry(r.T.Context(), testCause, plan, true))
+	r.Must(r.Carry(r.T.Context(), testCause, plan, confirm.Everything()))
 	return plan
 }
 

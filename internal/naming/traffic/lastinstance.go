@@ -18,8 +18,8 @@ const (
 	SubsetRevision Subset = "revision"
 )
 
-// markLastInstances sets IsLast and LastOf in the steps of a plan that takes instances out of traffic, and
-// [Plan.Awaited]. An awaited instance replaces no other.
+// markLastInstances sets IsLast and LastOf in the steps of a plan that takes instances out of traffic.
+// An awaited instance replaces no other.
 func (c *Controller) markLastInstances(plan *Plan) {
 	taken := map[targetID]bool{}
 	hasInterfaces := false
@@ -27,7 +27,6 @@ func (c *Controller) markLastInstances(plan *Plan) {
 		taken[targetID{step.Service, step.Instance.Key()}] = true
 		hasInterfaces = hasInterfaces || application.IsInterface(step.Service)
 	}
-	mayPass := true
 	remainders := map[registry.ServiceKey]*remainder{}
 	for n := range plan.Steps {
 		step := &plan.Steps[n]
@@ -39,10 +38,7 @@ func (c *Controller) markLastInstances(plan *Plan) {
 		case len(rest.available) == 0:
 			step.IsLast = true
 			plan.OthersDrained = max(plan.OthersDrained, rest.drained)
-			mayPass = mayPass && rest.awaited != nil
-			if mayPass {
-				plan.Awaited = append(plan.Awaited, Interrupted{Service: step.Service, Instance: rest.awaited.Key(), IsAwaited: true})
-			}
+			step.awaited = rest.awaited
 		case application.IsInterface(step.Service) && rest.lacks(SubsetProtocol, step.Instance):
 			step.LastOf = SubsetProtocol
 		case step.isDubbo() && !hasInterfaces && rest.lacks(SubsetRevision, step.Instance):
@@ -50,10 +46,6 @@ func (c *Controller) markLastInstances(plan *Plan) {
 		case rest.lacks(SubsetCluster, step.Instance):
 			step.LastOf = SubsetCluster
 		}
-	}
-	plan.Awaited = slices.Compact(plan.Awaited)
-	if !mayPass {
-		plan.Awaited = nil
 	}
 }
 

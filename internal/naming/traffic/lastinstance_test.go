@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -70,7 +71,7 @@ func TestEachNamespaceHasItsOwnLimitOfMarks(t *testing.T) {
 	}
 	plan, err := r.PlanAddress(t.Context(), Order{Action: Maintain}, Address{IP: web.IP, Namespace: "public"}, anyService)
 	r.Must(err)
-	r.Refused("one more", r.Carry(t.Context(), testCause, plan, true), command.LimitExceeded)
+	r.Refused("one more", r.Carry(t.Context(), testCause, plan, confirm.Everything()), command.LimitExceeded)
 	r.order(Order{Action: Maintain}, machine)
 	r.order(Order{Action: Undrain}, machine)
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/naming/application"
 )
 
@@ -53,8 +53,8 @@ func TestPlanOfANetworkCountsProcesses(t *testing.T) {
 	if want := []Impact{{application.Key(orders), 1, 0}, {shop, 2, 1}}; !slices.Equal(plan.Impacts, want) {
 		t.Errorf("got %+v, want %+v", plan.Impacts, want)
 	}
-	err = r.Carry(t.Context(), testCause, plan, false)
-	if _, isRefused := errors.AsType[*naming.LastInstancesError](err); !isRefused || len(r.Store.Marks()) > 0 {
+	err = r.Carry(t.Context(), testCause, plan, nil)
+	if _, isRefused := errors.AsType[*confirm.Objections](err); !isRefused || len(r.Store.Marks()) > 0 {
 		t.Errorf("emptying a service without consent: got %v and the marks %v", err, r.Store.Marks())
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
@@ -55,12 +56,14 @@ func (c *Controller) FindRefusals(ctx context.Context, drained []Target) []Proxy
 	return c.countCallers(ctx, services).Refusals
 }
 
-// DescribeRefusals says why a drain has failed, and names the first of one or more proxies.
-func DescribeRefusals(refusals []ProxyRefusal) phrase.Phrase {
-	r := &refusals[0]
-	return phrase.New("proxy-refused",
-		"`rollcall render` has refused the new list for %{file}.100q at %{address}.100s, so that proxy still calls port %{port}d of %{ip}.100s. Its log says why. "+
-			"The drain stays active; to continue anyway, repeat it with --yes, or over HTTP with confirm=true",
-		"{address} 上的 rollcall render 拒绝了 {file} 的新列表，该代理仍会调用 {ip} 的 {port} 端口，原因见其日志。摘流仍然有效；如仍要继续，请加 --yes（HTTP 为 confirm=true）重试。",
-		r.File, r.Address, r.Instance.Port, r.Instance.IP)
+// ProxyObjections returns the objections to taking a drain for complete.
+func ProxyObjections(refusals []ProxyRefusal) (found []confirm.Objection) {
+	for i := range refusals {
+		r := &refusals[i]
+		found = append(found, confirm.Objection{Kind: confirm.StaleProxy, Subject: r.Address + ":" + r.File, Why: phrase.New("proxy-refused",
+			"`rollcall render` has refused the new list for %{file}.100q at %{address}.100s, so that proxy still calls port %{port}d of %{ip}.100s. Its log says why",
+			"{address} 上的 rollcall render 拒绝了 {file} 的新列表，该代理仍会调用 {ip} 的 {port} 端口，原因见其日志。",
+			r.File, r.Address, r.Instance.Port, r.Instance.IP)})
+	}
+	return found
 }

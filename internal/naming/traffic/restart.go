@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -35,6 +36,8 @@ type RestartState struct {
 	// Interrupted has one instance for each service whose other instances have all been awaited since the restart began.
 	// LastOf has the service while that instance is awaited.
 	Interrupted []Interrupted
+	// Objections speak against stopping the process now. They are set only if sinceEnd is 0.
+	Objections []confirm.Objection
 }
 
 // SignsOfLife says what is known of the program behind an instance.
@@ -100,6 +103,7 @@ func (c *Controller) RestartState(ctx context.Context, id string, a Address, may
 	}
 	state.HasStopped = restarts[id].HasStopped
 	state.LastOf, state.Interrupted = c.servicesThatNeed(registered, restarts[id])
+	state.Objections = state.objections(a)
 	return state, nil
 }
 

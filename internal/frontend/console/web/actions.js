@@ -26,7 +26,7 @@ async function sendAll(method, s, instances, values = {}, path = 'instances') {
   const answers = []
   for (let i = 0; i < instances.length; i += most) {
     const part = instances.slice(i, i + most).map((one) => ['instance', keyOf(one)])
-    answers.push(await send(method, path, ofService(s), [...Object.entries(values), ...part]))
+    answers.push(await send(method, path, ofService(s), [...Object.entries(values).flatMap(([key, value]) => [value].flat().map((one) => [key, one])), ...part]))
   }
   return answers
 }
@@ -83,9 +83,9 @@ export function drain(s, instances) {
     place: placeOfService(s),
     action: t('drain'),
     body: (draw) => html`<p>${t('drain.why')}</p>${list(instances)}${drainLimitField(limit, (value) => { limit = value })}${left(draw)}`,
-    command: () => ofInstances('drain', s, instances, { for: limit.trim() }),
-    async run() {
-      const answers = await sendAll('POST', s, instances, { wait: 'push', for: limit.trim() }, 'instances/drain')
+    command: (_, accept) => ofInstances('drain', s, instances, { for: limit.trim(), accept }),
+    async run(_, accept) {
+      const answers = await sendAll('POST', s, instances, { wait: 'push', for: limit.trim(), accept }, 'instances/drain')
       const changed = answers.flatMap((a) => a.instances)
       const siblings = answers[0].siblings ? ` ${t('drain.siblings', { n: answers[0].siblings })}` : ''
       say(drainedMessage(about(instances), answers.at(-1)) + siblings, async () => {

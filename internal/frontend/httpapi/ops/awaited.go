@@ -2,11 +2,11 @@ package ops
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -27,7 +27,7 @@ const (
 // planAfterWaits returns the result of newPlan. With mayWait, it plans again while only awaited instances cause a refusal,
 // and for returnWatch afterwards. It does not wait a second time. If the caller disconnects meanwhile, it returns an error,
 // because nobody would learn of the change, or undo it.
-func planAfterWaits(x *httpd.Exchange, mayWait bool, newPlan func() (*traffic.Plan, error)) (*traffic.Plan, error) {
+func planAfterWaits(x *httpd.Exchange, mayWait bool, accepted confirm.Accepted, newPlan func() (*traffic.Plan, error)) (*traffic.Plan, error) {
 	began := time.Now()
 	var clearSince time.Time
 	for isFirst := true; ; isFirst = false {
@@ -36,8 +36,8 @@ func planAfterWaits(x *httpd.Exchange, mayWait bool, newPlan func() (*traffic.Pl
 		if err != nil || !mayWait || time.Since(began) >= requestPatience {
 			return plan, err
 		}
-		switch isRefused := slices.ContainsFunc(plan.Steps, func(s traffic.Step) bool { return s.IsLast }); {
-		case len(plan.Awaited) > 0 && clearSince.IsZero():
+		switch isRefused := len(accepted.Open(plan.Objections())) > 0; {
+		case len(plan.Awaited(accepted)) > 0 && clearSince.IsZero():
 		case isFirst, isRefused:
 			return plan, nil
 		case clearSince.IsZero():

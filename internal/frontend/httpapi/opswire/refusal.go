@@ -15,7 +15,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/inspect"
-	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
@@ -114,9 +113,6 @@ func RefusalOf(err error) *Refusal {
 	}
 	if _, ok := errors.AsType[*inspect.PastError](err); ok {
 		return NewRefusal(400, err)
-	}
-	if _, ok := errors.AsType[*naming.LastInstancesError](err); ok {
-		return NewRefusal(409, err)
 	}
 	if status := statusOfSentinel(err); status != 0 {
 		return NewRefusal(status, err)

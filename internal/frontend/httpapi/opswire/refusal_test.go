@@ -12,7 +12,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/inspect"
-	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
@@ -39,7 +38,6 @@ func TestRefusalOf(t *testing.T) {
 		{"no silence", triage.ErrNoSilence, 404, triage.ErrNoSilence.Error()},
 		{"no pushes", inspect.ErrNoPushes, 404, inspect.ErrNoPushes.Error()},
 		{"past", fmt.Errorf("too early%w", &inspect.PastError{}), 400, "too early"},
-		{"last instances", &naming.LastInstancesError{}, 409, new(naming.LastInstancesError).Error()},
 		{"unconfirmed", activesettings.ErrUnconfirmed, 409, activesettings.ErrUnconfirmed.Error()},
 		{"large body", httpd.ErrBodyTooLarge, 413, httpd.ErrBodyTooLarge.Error()},
 		{"too late", context.DeadlineExceeded, 503, "the server is stopping, or the request took too long; try again"},

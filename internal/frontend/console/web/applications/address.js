@@ -33,7 +33,6 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
   let plan
   /** @type {Error | undefined} */
   let error
-  let isConfirmed = false
   let isKept = false
   let reason = ''
   let limit = ''
@@ -50,12 +49,10 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
   // Only a user who may write all namespaces can mark them all.
   const mustLimit = () => isMaintenance() && !may('w', 'naming', '**', '*', '*')
   const within = () => home === '*' ? mustLimit() ? chosenHome : '' : isLimitedToHome || mustLimit() ? home : ''
-  const emptied = () => new Set(plan?.instances.filter((i) => i.last).map((i) => `${i.namespace} ${i.group} ${i.service}`)).size
   const preview = (pause = 0) => {
     const turn = ++asked
     plan = undefined
     error = undefined
-    isConfirmed = false
     clearTimeout(timer)
     redraw()
     if (!address || mustLimit() && !within()) return
@@ -120,17 +117,18 @@ export function changeAddress({ ip = '', port, home = namespace, action = 'drain
         ${action === 'drain' ? duration() : nothing}
         <p class="muted">${t(explanation())}</p>
         ${action === 'disable' ? lifetime(t('address.repair')) : nothing}
-        <div class="plan" aria-live="polite">${fault(error)}${plan ? html`${isNetwork() ? impactList(plan) : processList(plan)}${app && action in opposites ? remainingProcesses(app, plan) : nothing}${planNotes(plan, action)}` : nothing}</div>
-        ${emptied() ? html`<label class="check banner bad"><input type="checkbox" name="confirm" .checked=${isConfirmed}
-          @input=${(/** @type {FieldEvent} */ event) => { isConfirmed = event.target.checked }}>${t('address.last', { n: emptied() })}</label>` : nothing}`
+        <div class="plan" aria-live="polite">${fault(error)}${plan ? html`${isNetwork() ? impactList(plan) : processList(plan)}${app && action in opposites ? remainingProcesses(app, plan) : nothing}${planNotes(plan, action)}` : nothing}</div>`
     },
-    command: () => rollcall([action, address || 'ADDRESS'], { keep: isMaintenance(), ...options(), yes: isConfirmed }),
-    ready: () => !!plan && (isMaintenance() || plan.instances.length > 0 || !!plan.ended) && (!emptied() || isConfirmed),
+    objections: () => plan?.objections ?? [],
+    /** @type {(form: FormData, accept: string[]) => string} */
+    command: (_, accept) => rollcall([action, address || 'ADDRESS'], { keep: isMaintenance(), ...options(), accept }),
+    ready: () => !!plan && (isMaintenance() || plan.instances.length > 0 || !!plan.ended || !!plan.objections),
     closed: () => clearTimeout(timer),
-    async run() {
+    /** @type {(form: FormData, accept: string[]) => Promise<void>} */
+    async run(_, accept) {
       const wait = action === 'drain' ? 'push' : ''
       /** @type {AddressChange} */
-      const changed = await send('POST', path(), {}, { address, ifPlan: plan?.plan ?? '', confirm: isConfirmed, wait, ...options() }).catch((refusal) => {
+      const changed = await send('POST', path(), {}, { address, ifPlan: plan?.plan ?? '', accept, wait, ...options() }).catch((refusal) => {
         preview()
         throw refusal
       })

@@ -28,7 +28,7 @@ export type OutOfTraffic = {
 }
 export type MaintenanceList = { maintenance: Maintenance[], outOfTraffic?: OutOfTraffic[], omitted?: number }
 export type AddressChange = {
-  plan?: string,
+  plan?: string, objections?: import('../objections.js').Objection[],
   instances: (Service & Address & { application: string, last?: boolean, lastOf?: string, mirroredFrom?: string })[], unchanged: number, forbidden?: number,
   applications?: { namespace: string, group: string, application: string, leaving: number, staying: number }[],
   maintenance?: Maintenance[], ended?: Maintenance[], awaited?: unknown[], otherPorts?: number[], elsewhere?: number,

@@ -96,7 +96,6 @@ export default {
   "address.remaining": "Afterwards, {n} of {all} {all:process|processes} of {application} {n:is|are} available.",
   "address.enable": "This enables the instances that an operator has disabled. Those that are drained stay out of traffic.",
   "address.nothing": "Nothing would change.",
-  "address.last": "I know that {n} {n:service|services} will have no available instance.",
   "address.last.one": "Last available instance",
   "address.forbidden": "{n} more {n:instance|instances} at this address will stay unchanged, because you have no write permission.",
   "address.instances": "{n} instances",

@@ -96,7 +96,6 @@ export default {
   "address.remaining": "操作后，{application} 的 {all} 个进程中有 {n} 个可用。",
   "address.enable": "上线被运维人员下线的实例。已摘流的实例仍不接收调用。",
   "address.nothing": "没有需要修改的实例。",
-  "address.last": "我已知晓：{n} 个服务将没有可用实例。",
   "address.last.one": "最后一个可用实例",
   "address.forbidden": "此地址上另有 {n} 个实例因您没有权限而保持不变。",
   "address.instances": "{n} 个实例",
