@@ -153,7 +153,7 @@ var sections = []struct {
 			params: configKey + "versions! message dryRun", answer: "ConfigErasure",
 		},
 		{id: "publishGray", route: "PUT /config/gray", summary: "Publish the body for the clients that one of addresses, tag, label and percent selects. An empty body changes only the rule", params: publish + "addresses tag label percent", body: "text/plain", answer: "ConfigOutcome"},
-		{id: "abortGray", route: "DELETE /config/gray", summary: "End a gray release", params: configKey + change + "ifVersion gray", answer: "ConfigOutcome"},
+		{id: "abortGray", route: "DELETE /config/gray", summary: "End a gray release", params: configKey + change + "ifVersion gray messageCode", answer: "ConfigOutcome"},
 		{id: "promoteGray", route: "POST /config/promote", summary: "Give the content of a gray release to all clients", params: configKey + change + "ifVersion gray overwrite", answer: "ConfigOutcome"},
 		{
 			id: "startRollout", route: "POST /config/rollout",
@@ -453,6 +453,7 @@ var parameters = map[string][2]string{
 	"to":                 {"integer", "The newer version."},
 	"gray":               {"string", "The name of a gray release. To end one, it is needed only if there are several."},
 	"raw":                {"boolean", "Answer with the content only."},
+	"messageCode":        {"string", "The facts that go with the message, as the JSON of a Phrase. A rollout states why it has stopped."},
 	"message":            {"string", "A comment for the history, up to 1,024 characters."},
 	"source":             {"string", "A label for where the change comes from."},
 	"current":            {"boolean", "Catch up with the cluster first, or answer with status 503."},

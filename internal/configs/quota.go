@@ -58,7 +58,7 @@ func errWriteTooLarge() error {
 func textSize(c *catalog.Change) int64 {
 	size := budget.JSONSize(c.Key.Namespace, c.Key.Group, c.Key.DataID, c.DataKey, c.GrayName, c.IfMD5)
 	p := &c.Patch
-	for _, text := range [...]*string{p.Type, p.App, p.Description, p.Tags, p.Use, p.Effect, p.Schema} {
+	for _, text := range [...]*string{p.Type, p.App, p.Description, p.Tags, p.Use, p.Effect, p.Schema, p.ReleasedOff} {
 		if text != nil {
 			size += budget.JSONSize(*text)
 		}
@@ -67,7 +67,7 @@ func textSize(c *catalog.Change) int64 {
 		size += budget.JSONSize(r.Addresses, r.Tag, r.Label)
 	}
 	if o := c.Original; o != nil {
-		size += budget.JSONSize(o.By, o.Message)
+		size += budget.JSONSize(o.By, o.Message, string(o.MessageCode))
 	}
 	return size
 }

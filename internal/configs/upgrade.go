@@ -45,9 +45,14 @@ func (s *Store) CheckUpgraded(ctx context.Context) error {
 	return err
 }
 
-// chooseFormat rewrites w for the members of v1.4, if there are any.
+// chooseFormat rewrites w for the members of v1.4, if there are any. It refuses a step of a rollout, because a later
+// step may need format 9.
 func (s *Store) chooseFormat(w *catalog.Write) error {
-	if err := s.checkMembers(); err != nil && !w.ToFormat8() {
+	err := s.checkMembers()
+	if err == nil {
+		return nil
+	}
+	if _, isStep := catalog.PlanIn(w.Message, w.MessageCode); isStep || !w.ToFormat8() {
 		return err
 	}
 	return nil

@@ -153,6 +153,9 @@ func (s *Store) prepare(ctx context.Context, r *Request) error {
 	if err != nil {
 		return err
 	}
+	if err := checkMessageCode(r.MessageCode); err != nil {
+		return err
+	}
 	refuse := r.Syntax == SyntaxRefuse || r.Syntax == SyntaxAsConfigured && s.cfg.RefuseBadSyntax
 	return budget.Steps(ctx, len(r.Changes), func(i int) error {
 		c := &r.Changes[i]
@@ -163,6 +166,7 @@ func (s *Store) prepare(ctx context.Context, r *Request) error {
 		err := s.CheckChange(c)
 		if err == nil {
 			correctTypes(c)
+			c.ReadExported(c.Key)
 			if cause, err = s.checkSyntax(ctx, c); err != nil {
 				return err
 			}

@@ -22,15 +22,11 @@ import (
 // A tool that an operator has switched off stays off in all later versions. Each version has the switch in its own toolsMeta,
 // where providers and gateways look for it. It has it even if it lacks the tool, because the next version may have it again.
 //
-// A tool that its provider has released as off is not inherited. The attribute schema of the tools lists those. So every other
+// A tool that its provider has released as off is not inherited. [catalog.Attributes.ReleasedOff] lists those. So every other
 // switch is an operator's, also one that was made by editing the configuration.
 
-const (
-	// releasedPrefix begins the list of the tools that were released as off.
-	releasedPrefix = "released as off: "
-	// maxReleasedBytes keeps that list within the limit of the attribute. Further tools are inherited.
-	maxReleasedBytes = 30_000
-)
+// maxReleasedBytes keeps that list within the limit of the attribute. Further tools are inherited.
+const maxReleasedBytes = 30_000
 
 // toolset is the stored document with the tools of one version.
 type toolset struct {
@@ -87,8 +83,9 @@ func (r *request) toolsetOf(x *index, version string) (t *toolset, err error) {
 		}
 		return nil
 	})
-	if list, ok := strings.CutPrefix(c.Current.Attributes().Schema, releasedPrefix); ok && t != nil {
-		_ = json.Unmarshal([]byte(list), &t.released) // anybody who may publish can edit it
+	if t != nil {
+		// Converted changes nothing unless a member runs v1.4. An import can bring a damaged list.
+		_ = json.Unmarshal([]byte(c.Current.Attributes().Converted(c.Key).ReleasedOff), &t.released)
 	}
 	return t, err
 }
@@ -132,7 +129,7 @@ func (t *toolset) switched(switches map[string]bool) (change catalog.Change, err
 		change.Content = indent(document)
 	}
 	if len(t.released) > 0 {
-		change.Patch.Schema = recordReleased(slices.DeleteFunc(slices.Clone(t.released), func(tool string) bool {
+		change.Patch.ReleasedOff = recordReleased(slices.DeleteFunc(slices.Clone(t.released), func(tool string) bool {
 			_, isSwitched := switches[tool]
 			return isSwitched
 		}))
@@ -152,7 +149,7 @@ func recordReleased(tools []string) *string {
 	if len(items) == 0 {
 		return new("")
 	}
-	return new(releasedPrefix + jsonobject.List(items))
+	return new(jsonobject.List(items))
 }
 
 // passOn returns the changes that give an operator's switches to the versions after one, and calls visit for each changed version.
@@ -231,7 +228,7 @@ func (r *request) toolChanges(x *index, d *draft) ([]catalog.Change, error) {
 	}
 	changes := []catalog.Change{x.publish(attachments[0].key(x.namespace, x.id, d.version), document)}
 	if len(released)+len(base.released) > 0 {
-		changes[0].Patch.Schema = recordReleased(released)
+		changes[0].Patch.ReleasedOff = recordReleased(released)
 	}
 	// A switch does not change the index, so the tools that were read are a condition too.
 	if base.config != nil && base.config.Key == changes[0].Key {

@@ -116,7 +116,7 @@ func TestAChangeOfAnMCPServerIsOneEvent(t *testing.T) {
 			{catalog.MCPNote{Action: catalog.MCPDeleted}, "al deleted the MCP server prod/a of b."},
 		} {
 			tt.note.Server = "a of b"
-			write := configs.Request{Author: catalog.Author{User: "al"}, Message: tt.note.String()}
+			write := configs.Request{Author: catalog.Author{User: "al"}, Message: tt.note.String(), MessageCode: tt.note.Note().Code}
 			for _, group := range []string{catalog.MCPServerGroup, catalog.MCPToolsGroup, catalog.MCPIndexGroup} {
 				write.Changes = append(write.Changes, catalog.Change{Key: catalog.Key{Namespace: "prod", Group: group, DataID: "id"}, Content: fmt.Sprint(i)})
 			}

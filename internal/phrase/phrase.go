@@ -121,6 +121,15 @@ func Decode[T any](c Code) *T {
 	return decoded
 }
 
+// CodeOf is the inverse of [Decode]. It returns the empty code for nil.
+func CodeOf[T any](decoded *T) Code {
+	if decoded == nil {
+		return ""
+	}
+	encoded, _ := json.Marshal(decoded) // it has only strings
+	return Code(encoded)
+}
+
 // Name returns the code without its values and its cause, or "".
 func (c Code) Name() string {
 	if f := Decode[fields](c); f != nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -177,13 +176,14 @@ func (k knowledge) describe(c *catalog.Config, isCopy bool) record {
 // describeEnd says whether the gray release of a step was promoted, or why it was aborted.
 func (rec *record) describeEnd(c *catalog.Config, step, end *catalog.Version) {
 	rec.State, rec.HoldEnds, rec.Ended, rec.EndVersion = opsv1.RolloutAborted, 0, end.At, end.Number
-	harm, isHarm := strings.CutPrefix(end.Message, abortPrefix)
+	harm, isHarm := end.Stopped()
 	switch normal := c.NormalBefore(end); {
 	case normal != nil && (normal.CopyOf == step.Number || normal.HasContent() && normal.MD5 == step.MD5):
 		rec.State, rec.Version, rec.Why = opsv1.RolloutPromoted, normal.Number, phrase.Phrase{}
-	case end.Author().API == API && rec.Why.Text == harm: // only the run has the code
-	case end.Author().API == API && isHarm:
-		rec.Why = phrase.New("rollout-harm-recorded", "%s", "有客户端拉取新内容后出现故障。", harm)
+	case isHarm && harm.Code != "":
+		rec.Why = harm
+	case isHarm:
+		rec.Why = phrase.New("rollout-harm-recorded", "%s", "有客户端拉取新内容后出现故障。", harm.Text)
 	case end.Message == "":
 		rec.Why = phrase.New("rollout-stopped-by", "%{user}s has stopped the rollout", "{user} 停止了这次分批发布。", end.Author().Name())
 	default:

@@ -36,7 +36,7 @@ func stepBy(t *testing.T, api string, cutoff int) *catalog.Config {
 }
 
 func TestStateOfAStep(t *testing.T) {
-	ofServer, ofCommand, ofPerson, copied := stepBy(t, API, 0), stepBy(t, "operator", 7), stepBy(t, "operator", 0), stepBy(t, API, 7)
+	ofServer, ofCommand, ofPerson, copied := stepBy(t, API, 7), stepBy(t, "operator", 7), stepBy(t, "operator", 0), stepBy(t, API, 7)
 	watched := func(w watcher) []members.Reply {
 		w.at = time.Now()
 		answer, err := json.Marshal([]record{w.record(opsv1.ConfigKey(ofCommand.Key))})

@@ -168,6 +168,9 @@ func (rn *Runner) newRun(ctx context.Context, req *Request) (*run, error) {
 	if err := rn.deps.Store.CheckCurrent(ctx); err != nil {
 		return nil, err
 	}
+	if err := rn.deps.Store.CheckUpgraded(ctx); err != nil {
+		return nil, err
+	}
 	one := &run{Request: req, runner: rn, continues: req.Change.Content == "", limit: firstLimit, seen: time.Now(), begun: make(chan error, 1)}
 	c := rn.deps.Store.Peek(req.Change.Key)
 	step := c.Live(Release)

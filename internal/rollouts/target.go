@@ -141,9 +141,10 @@ func (one *run) Publish(ctx context.Context, rule opsv1.GrayRule, ifVersion int6
 	step.Gray, step.IfVersion = new(one.claim(catalog.Rule(rule))), &ifVersion
 	// A rollback to the current version changes nothing. Its condition keeps a step from passing a hotfix.
 	guard := catalog.Change{Action: catalog.Rollback, Key: step.Key, ToVersion: one.base, IfVersion: &one.base}
+	note := one.Note()
 	isRetry := false
 	err = one.whileSighted(ctx, func(ctx context.Context) error {
-		done, err := one.submit(ctx, configs.Request{Changes: []catalog.Change{guard, step}, Message: one.StepMessage()})
+		done, err := one.submit(ctx, configs.Request{Changes: []catalog.Change{guard, step}, Message: note.Text, MessageCode: note.Code})
 		if err != nil && isRetry && one.IsFinal(err) {
 			done.Version, err = one.storedStep(*step.Gray, ifVersion, err)
 		}
@@ -170,7 +171,8 @@ func (one *run) Publish(ctx context.Context, rule opsv1.GrayRule, ifVersion int6
 // version, although it selects the same clients. That version stops a command which still runs, and has the plan.
 func (one *run) claim(rule catalog.Rule) catalog.Rule {
 	step := one.runner.deps.Store.Peek(one.Change.Key).Live(Release)
-	if step == nil || *step.Gray != rule || step.Author().API == API && step.Message == one.StepMessage() {
+	note := one.Note()
+	if step == nil || *step.Gray != rule || step.Author().API == API && step.Message == note.Text && step.MessageCode == note.Code {
 		return rule
 	}
 	return rule.Restated()
@@ -189,19 +191,23 @@ func (one *run) storedStep(rule catalog.Rule, ifVersion int64, refusal error) (*
 func (one *run) promote(ctx context.Context, release int64) error {
 	// After a restore, the number alone may belong to another content.
 	promotion := catalog.Change{Action: catalog.Promote, Key: one.Change.Key, GrayName: Release, IfVersion: &release, IfMD5: one.sum.String(), Overwrite: one.base}
+	note := phrase.Plain(one.Message)
+	if one.Message == "" {
+		note = one.Note()
+	}
 	return one.whileSighted(ctx, func(ctx context.Context) error {
-		_, err := one.submit(ctx, configs.Request{Changes: []catalog.Change{promotion}, Message: cmp.Or(one.Message, one.StepMessage())})
+		_, err := one.submit(ctx, configs.Request{Changes: []catalog.Change{promotion}, Message: note.Text, MessageCode: note.Code})
 		return err
 	})
 }
 
 // Abort implements [Target]. It needs no permission, because its condition lets it take back only the run's own step.
-func (one *run) Abort(ctx context.Context, ifVersion int64, message string) error {
+func (one *run) Abort(ctx context.Context, ifVersion int64, note phrase.Phrase) error {
 	ctx, cancel := context.WithTimeout(ctx, abortPatience)
 	defer cancel()
 	end := catalog.Change{Action: catalog.Delete, Key: one.Change.Key, GrayName: Release, IfVersion: &ifVersion}
 	return one.retry(ctx, func(ctx context.Context) error {
-		_, err := one.runner.deps.Store.Write(ctx, configs.Request{Changes: []catalog.Change{end}, Message: message, Author: one.Author})
+		_, err := one.runner.deps.Store.Write(ctx, configs.Request{Changes: []catalog.Change{end}, Message: note.Text, MessageCode: note.Code, Author: one.Author})
 		return err
 	})
 }

@@ -315,6 +315,6 @@ func (s *session) snapshotOf(ctx context.Context, key opsv1.ConfigKey) (snapshot
 func copyOf(c *opsv1.Config) *draft {
 	return &draft{file: c.String(), ConfigChange: opsv1.ConfigChange{
 		ConfigKey: c.ConfigKey, Content: c.Content, DataKey: c.DataKey,
-		Type: &c.Type, App: &c.App, Description: &c.Description, Tags: &c.Tags, Use: &c.Use, Effect: &c.Effect, Schema: &c.Schema,
+		Type: &c.Type, App: &c.App, Description: &c.Description, Tags: &c.Tags, Use: &c.Use, Effect: &c.Effect, Schema: new(exportedSchema(c)),
 	}}
 }

@@ -105,7 +105,7 @@ func (s *session) compare(current *opsv1.Config, d *draft) opsv1.ConfigOutcome {
 		{"tags", current.Tags, d.Tags},
 		{"use", current.Use, d.Use},
 		{"effect", current.Effect, d.Effect},
-		{"schema", current.Schema, d.Schema},
+		{"schema", exportedSchema(current), d.Schema},
 		{"dataKey", current.DataKey, &d.DataKey},
 	} {
 		if a.is != nil && *a.is != a.was {

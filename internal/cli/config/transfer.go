@@ -91,11 +91,17 @@ func given(text string) *string {
 	return &text
 }
 
+// exportedSchema returns the attribute schema of c for a file or a copy; see [catalog.Attributes.Exported].
+func exportedSchema(c *opsv1.Config) string {
+	return catalog.Attributes(c.ConfigAttributes).Exported().Schema
+}
+
 func (s *session) exportFolder(ctx context.Context, dir string, list []*opsv1.Config, overwrite bool) error {
 	files := make([]folder.File, len(list))
 	for i, c := range list {
 		files[i] = folder.File{Name: folder.Name{Group: c.Group, DataID: c.DataID}, Content: c.Content, Attributes: folder.Attributes{
-			App: given(c.App), Description: given(c.Description), Tags: given(c.Tags), Use: given(c.Use), Effect: given(c.Effect), Schema: given(c.Schema), DataKey: c.DataKey,
+			App: given(c.App), Description: given(c.Description), Tags: given(c.Tags), Use: given(c.Use), Effect: given(c.Effect),
+			Schema: given(exportedSchema(c)), DataKey: c.DataKey,
 		}}
 		if c.Type != configs.TypeByEnding(c.DataID) && configs.IsType(c.Type) {
 			files[i].Type = &c.Type
@@ -140,7 +146,7 @@ func (s *session) exportArchive(file string, list []*opsv1.Config, overwrite boo
 	for i, c := range list {
 		entries[i] = archive.Config{
 			Group: c.Group, DataID: c.DataID, Content: c.Content, DataKey: c.DataKey,
-			Type: c.Type, App: c.App, Description: c.Description, Tags: c.Tags, Use: c.Use, Effect: c.Effect, Schema: c.Schema,
+			Type: c.Type, App: c.App, Description: c.Description, Tags: c.Tags, Use: c.Use, Effect: c.Effect, Schema: exportedSchema(c),
 		}
 	}
 	var b bytes.Buffer

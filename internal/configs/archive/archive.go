@@ -59,7 +59,7 @@ const dataKeyPrefix = "encryptedDataKey="
 
 // FromVersion returns what an archive holds of a version.
 func FromVersion(key catalog.Key, v *catalog.Version) Config {
-	a := v.Attributes()
+	a := v.Attributes().Exported()
 	return Config{
 		Group: key.Group, DataID: key.DataID, Content: v.Content, DataKey: v.DataKey,
 		Type: a.Type, App: a.App, Description: a.Description, Tags: a.Tags, Use: a.Use, Effect: a.Effect, Schema: a.Schema,
@@ -117,7 +117,7 @@ func WriteMemory(list []*catalog.Config) int64 {
 	size := int64(compressorBytes)
 	for _, c := range list {
 		a := c.Current.Attributes()
-		texts := len(c.Key.Group) + len(c.Key.DataID) + len(a.App) + len(a.Description) + len(a.Tags) + len(a.Use) + len(a.Effect) + len(a.Schema)
+		texts := len(c.Key.Group) + len(c.Key.DataID) + len(a.App) + len(a.Description) + len(a.Tags) + len(a.Use) + len(a.Effect) + len(a.Exported().Schema)
 		size += entryBytes + 2*nameCopies*int64(texts+len(c.Current.DataKey))
 	}
 	return size

@@ -145,6 +145,24 @@ func oldMCPNote(message string) (n MCPNote, ok bool) {
 // oldReleasedPrefix precedes [Attributes.ReleasedOff] in the attribute Schema of format 8.
 const oldReleasedPrefix = "released as off: "
 
+// Exported returns a as format 8 has it. Exports and other servers get it so too, because Nacos has no place for ReleasedOff.
+func (a Attributes) Exported() Attributes {
+	if a.ReleasedOff != "" {
+		a.Schema, a.ReleasedOff = oldReleasedPrefix+a.ReleasedOff, ""
+	}
+	return a
+}
+
+// ReadExported undoes [Attributes.Exported] for a change that comes from an export or from another server.
+func (c *Change) ReadExported(key Key) {
+	if schema := c.Patch.Schema; schema != nil && (c.Original != nil || strings.HasPrefix(*schema, oldReleasedPrefix)) {
+		c.Patch = c.Patch.Converted(key)
+	}
+	for i := range c.Past {
+		c.Past[i].ReadExported(key)
+	}
+}
+
 // Converted returns the attributes that a version of format 8 has in format 9. Those of format 9 stay as they are.
 func (a Attributes) Converted(key Key) Attributes {
 	if list, ok := strings.CutPrefix(a.Schema, oldReleasedPrefix); ok && key.Group == MCPToolsGroup {

@@ -47,7 +47,7 @@ func changesInFormat8(changes []Change) (_ []Change, ok bool) {
 			return nil, false
 		}
 		if list := c.Patch.ReleasedOff; list != nil && (*list != "" || c.Patch.Schema == nil) {
-			c.Patch.Schema = new(Attributes{ReleasedOff: *list}.inFormat8().Schema)
+			c.Patch.Schema = new(Attributes{ReleasedOff: *list}.Exported().Schema)
 		}
 		c.Patch.ReleasedOff = nil
 		if o := c.Original; o != nil {
@@ -65,21 +65,13 @@ func (r Rule) inFormat8() Rule {
 	return r
 }
 
-func (a Attributes) inFormat8() Attributes {
-	if a.ReleasedOff != "" {
-		a.Schema = oldReleasedPrefix + a.ReleasedOff
-	}
-	a.ReleasedOff = ""
-	return a
-}
-
 // ToFormat8 rewrites k for a follower of v1.4, without the facts for which that release has no place.
 func (k *CopiedKey) ToFormat8() {
 	k.Converted = false
 	for i := range k.Versions {
 		r := &k.Versions[i]
 		r.Message, r.MessageCode = oldMessage(r.Message, r.MessageCode), ""
-		r.Attributes = r.inFormat8()
+		r.Attributes = r.Exported()
 		if r.Gray != nil {
 			r.Gray = new(r.Gray.inFormat8())
 		}

@@ -1,8 +1,8 @@
 package catalog
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,6 +24,14 @@ const (
 	// grayNameCode has the value name.
 	grayNameCode = "gray-named"
 )
+
+// MaxMessageCode limits a code that a client sends, in bytes.
+const MaxMessageCode = 4096
+
+// IsMessageCode reports whether a version may have a code.
+func IsMessageCode(code phrase.Code) bool {
+	return len(code) <= MaxMessageCode && slices.Contains([]string{stepCode, planCode, stoppedCode, grayNameCode, mcpNoteCode}, code.Name())
+}
 
 // Plan is what a person has asked of a rollout. Each step stores it, so it outlasts whoever runs the rollout.
 type Plan struct {
@@ -131,14 +139,6 @@ func GrayNameIn(code phrase.Code) string {
 		return ""
 	}
 	return values["name"]
-}
-
-// ChosenName returns the name that the publisher has given to the gray release of v, or else [Version.GrayName].
-func (v *Version) ChosenName() string {
-	if v.Gray == nil {
-		return ""
-	}
-	return cmp.Or(GrayNameIn(v.MessageCode), v.GrayName())
 }
 
 // IsGrayName reports whether Nacos accepts a name for a gray release.

@@ -83,8 +83,8 @@ type Version struct {
 	DataKey string
 	// Message is a comment for people.
 	Message string
-	// MessageCode has the facts that go with the message, if any; see [Version.Step], [Version.Stopped], [Version.ChosenName]
-	// and [Version.MCPNote]. Like WarningCode, it does not count towards limits.
+	// MessageCode has the facts that go with the message, if any; see [Version.Step], [Version.Stopped], [GrayNameIn]
+	// and [Version.MCPNote]. No command depends on its size.
 	MessageCode phrase.Code
 	// Warning describes a syntax error in the content, without quoting it, or says that the syntax
 	// was not checked.

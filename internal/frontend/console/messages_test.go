@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
@@ -512,8 +514,6 @@ func testStoredMessages(t *testing.T, p *speaker) {
 		{"copied from test/G/a.txt, version 4 by ada as bot", "复制自 test/G/a.txt 的版本 4（ada as bot 发布）"},
 		{"copied from test, dev", "复制自 test, dev"},
 		{"copied from 7 namespaces", "复制自 7 个命名空间"},
-		{"copied a, … from test/a.txt v3 (rollout: 10%, then all; 500ms each)", "复制 a, …，来源：test/a.txt v3（分批发布：10%"},
-		{"rollout stopped: a check failed", "分批发布已停止。原始信息：a check failed"},
 		{"from the primary site", "来自主站点"},
 		{"restores version 3, which a copy from the primary site has overtaken", "恢复被主站点的副本覆盖的版本 3"},
 		{"set the pool to 5", "set the pool to 5"},
@@ -522,6 +522,20 @@ func testStoredMessages(t *testing.T, p *speaker) {
 	}
 	for i, m := range messages {
 		put(t, p.s, "a.properties", fmt.Sprint("pool=", i+3), "message="+m[0])
+	}
+	for _, m := range []struct {
+		note             phrase.Phrase
+		english, chinese string
+	}{
+		{
+			catalog.Plan{Steps: []int{10}, Hold: time.Second / 2, Message: "copied a, … from test/a.txt v3"}.Note(),
+			"copied a, … from test/a.txt v3 (rollout: 10%, then all; 500ms each)", "复制 a, …，来源：test/a.txt v3（分批发布：10%",
+		},
+		{catalog.StoppedNote(phrase.Plain("a check failed")), "rollout stopped: a check failed", "分批发布已停止："},
+		{catalog.GrayNameNote("canary"), "gray release canary", "灰度发布 canary"},
+	} {
+		put(t, p.s, "a.properties", fmt.Sprint("pool=", len(messages)+3), "message="+m.note.Text, "messageCode="+string(m.note.Code))
+		messages = append(messages, [2]string{m.english, m.chinese})
 	}
 	p.open("#/config/public/DEFAULT_GROUP/a.properties?tab=versions")
 	p.see("main li", edited)

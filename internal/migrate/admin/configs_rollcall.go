@@ -11,6 +11,8 @@ import (
 	"strconv"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // copySource labels the versions that an import or a mirror has written. It is the author's name
@@ -41,18 +43,32 @@ func (s *Server) rollcallConfigs(ctx context.Context, query url.Values) (all []L
 	}
 }
 
-func versionOf(v *opsv1.ConfigVersion) Version {
+// noteOf returns the message of a version with its code. A server of v1.4 or earlier has the facts in the message.
+func noteOf(key Key, v *opsv1.ConfigVersion) phrase.Phrase {
+	if v.MessageCode != nil {
+		return phrase.Phrase{Text: v.Message, Code: phrase.CodeOf(v.MessageCode)}
+	}
+	var rule *catalog.Rule
+	if v.Gray != nil {
+		rule = new(catalog.Rule(v.Gray.GrayRule))
+	}
+	return catalog.OldNote(catalog.Key(key), rule, catalog.Op(v.Change), catalog.Author{API: v.Author.API}, v.Message)
+}
+
+func versionOf(key Key, v *opsv1.ConfigVersion) Version {
 	version := Version{
 		Content: v.Content, DataKey: v.DataKey, number: v.Version, Deleted: v.Change == opsv1.ConfigDeleted,
-		Original: opsv1.ConfigOriginal{Time: v.Time, By: v.Author.Stated, From: ipOf(cmp.Or(v.Author.StatedFrom, v.Author.From)), Message: v.Message},
+		Original: opsv1.ConfigOriginal{Time: v.Time, By: v.Author.Stated, From: ipOf(cmp.Or(v.Author.StatedFrom, v.Author.From))},
 	}
+	note := noteOf(key, v)
+	version.Original.Message, version.Original.MessageCode = note.Text, phrase.Decode[opsv1.Phrase](note.Code)
 	if version.Original.By == "" {
 		version.Original.By = v.Author.User
 	}
 	if v.Gray != nil {
 		version.Gray = v.Gray.GrayRule
 	} else {
-		version.ConfigAttributes = v.ConfigAttributes
+		version.ConfigAttributes = opsv1.ConfigAttributes(catalog.Attributes(v.ConfigAttributes).Exported())
 	}
 	return version
 }
@@ -69,7 +85,7 @@ func (s *Server) rollcallConfig(ctx context.Context, key Key) (Config, error) {
 	newest := answer.Version
 	c := Config{Versions: make(map[string]Version), Copied: answer.Author.Source == copySource, Revision: answer.Newest}
 	if answer.Gray == nil {
-		c.Versions[""] = versionOf(&answer.ConfigVersion)
+		c.Versions[""] = versionOf(key, &answer.ConfigVersion)
 	}
 	for i := range answer.Releases {
 		if answer.Releases[i].Gray == nil {
@@ -80,7 +96,7 @@ func (s *Server) rollcallConfig(ctx context.Context, key Key) (Config, error) {
 		if err := s.get(ctx, operatorAPI+"/config", with(keyQuery(key), "gray", name), &gray); err != nil {
 			return Config{}, err
 		}
-		c.Versions[name] = versionOf(&gray.ConfigVersion)
+		c.Versions[name] = versionOf(key, &gray.ConfigVersion)
 		c.Copied = c.Copied && gray.Author.Source == copySource
 		newest = max(newest, gray.Version)
 	}
@@ -127,7 +143,7 @@ func (s *Server) rollcallHistory(ctx context.Context, key Key) (past []Version, 
 				return nil, err
 			}
 		}
-		past = append(past, versionOf(&old.ConfigVersion))
+		past = append(past, versionOf(key, &old.ConfigVersion))
 	}
 	return past, nil
 }

@@ -15,15 +15,16 @@ import (
 	"unicode/utf8"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // Rollcall names a gray release after its rule, and so does [Config.Versions]. Since Nacos 3.2, the
-// publisher can choose any name. Rollcall keeps a chosen name in the message of the version.
+// publisher can choose any name. Rollcall keeps a chosen name with the version; see [catalog.GrayNameNote].
 const (
-	betaName         = "beta"
-	tagPrefix        = "tag_"
-	labelPrefix      = "label_"
-	chosenNamePrefix = "gray release "
+	betaName    = "beta"
+	tagPrefix   = "tag_"
+	labelPrefix = "label_"
 )
 
 const (
@@ -36,15 +37,12 @@ const (
 	tagPriority  = math.MaxInt32 - 1
 )
 
-var (
-	// singleLabel matches the rules that compare one label with one value.
-	singleLabel   = regexp.MustCompile(`^[\w.:-]+=[\w.:-]+$`)
-	validGrayName = regexp.MustCompile(`^[\w.:-]+$`)
-)
+// singleLabel matches the rules that compare one label with one value.
+var singleLabel = regexp.MustCompile(`^[\w.:-]+=[\w.:-]+$`)
 
 // nameInNacos returns the name under which Nacos stores the release that Rollcall calls name.
 func (v *Version) nameInNacos(name string) string {
-	if chosen, ok := strings.CutPrefix(v.Original.Message, chosenNamePrefix); ok && len(chosen) <= maxGrayName && validGrayName.MatchString(chosen) {
+	if chosen := catalog.GrayNameIn(phrase.CodeOf(v.Original.MessageCode)); catalog.IsGrayName(chosen) {
 		return chosen
 	}
 	return strings.ReplaceAll(name, "=", ":")
@@ -264,7 +262,8 @@ func (c *Config) addNamed(chosen string, r *row) {
 		return
 	}
 	if chosen != name {
-		v.Original.Message = chosenNamePrefix + chosen
+		note := catalog.GrayNameNote(chosen)
+		v.Original.Message, v.Original.MessageCode = note.Text, phrase.Decode[opsv1.Phrase](note.Code)
 	}
 	kept, taken := c.Versions[name]
 	if !taken || v.priority > kept.priority {
@@ -311,6 +310,3 @@ func selector(rule opsv1.GrayRule) string {
 		return labelPrefix + key
 	}
 }
-
-// maxGrayName is the length of the longest name that Nacos accepts for a gray release.
-const maxGrayName = 128

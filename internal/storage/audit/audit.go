@@ -131,7 +131,7 @@ func (r *Recorder) ConfigsChanged(events []catalog.Event) {
 		version.Change = string(e.Op)
 		version.CopyOf = e.CopyOf
 		version.Unlisted = unlisted(i, len(events))
-		cause := command.Cause{Kind: command.CauseRequest, API: e.Author.API, From: e.Author.From, Actor: e.Author.User, Detail: e.Message}
+		cause := command.Cause{Kind: command.CauseRequest, API: e.Author.API, From: e.Author.From, Actor: e.Author.User, Detail: e.Message, DetailCode: e.MessageCode}
 		r.add(partOfChange(&e), history.Note{Kind: history.ConfigChanged, At: e.Written, Cause: cause, Detail: describe(version), Config: version})
 	}
 }

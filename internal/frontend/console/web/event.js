@@ -56,7 +56,7 @@ export function causeText(c) {
   if (c.accessKey) parts.push(t('cause.key', { key: plain(c.accessKey) }))
   if (c.op) parts.push(has(`op.${c.op}`) ? t(`op.${c.op}`) : plain(c.op))
   if (c.api) parts.push(has(`api.${c.api}`) ? t(`api.${c.api}`) : plain(c.api))
-  if (c.detail) parts.push(plain(c.detailCode ? serverText(c.detail, c.detailCode) : noteOf(c.detail)))
+  if (c.detail) parts.push(plain(serverText(noteOf(c.detail, c.detailCode), c.detailCode)))
   return parts.join(' · ')
 }
 

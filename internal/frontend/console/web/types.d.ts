@@ -43,7 +43,7 @@ export type GrayRule = { addresses?: string, tag?: string, label?: string, perce
 export type Attributes = { type: string, app: string, description: string, tags: string }
 export type Version = Partial<Attributes> & {
   version: number, time: number, change: string, size: number, md5?: string, live?: boolean, gray?: GrayRule & { name: string },
-  author: { api?: string, user?: string, stated?: string, from?: string }, message?: string, warning?: string, warningCode?: Phrase, copyOf?: number, successor?: number, content?: string, dataKey?: string,
+  author: { api?: string, user?: string, stated?: string, from?: string }, message?: string, messageCode?: Phrase, warning?: string, warningCode?: Phrase, copyOf?: number, successor?: number, content?: string, dataKey?: string,
   erased?: boolean, overtakenBy?: number, endPlan?: string, use?: string, effect?: string, schema?: string,
 }
 export type Config = ConfigKey & Version & { newest?: number, plan?: string, writable: boolean, onlyHere?: boolean, source?: string, releases?: Version[], matches?: { line: number, text: string, gray?: string }[] }

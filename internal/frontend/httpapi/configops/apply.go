@@ -180,7 +180,7 @@ func changeOf(c *opsv1.ConfigChange) (catalog.Change, error) {
 		if err != nil && o.From != "" {
 			return change, refuse(400, "original.from: %.64q is not an IP address", o.From)
 		}
-		change.Original = &catalog.Original{At: o.Time, By: o.By, From: from.WithZone(""), Message: o.Message}
+		change.Original = &catalog.Original{At: o.Time, By: o.By, From: from.WithZone(""), Message: o.Message, MessageCode: phrase.CodeOf(o.MessageCode)}
 	}
 	for i := range c.Past {
 		past, err := changeOf(&c.Past[i])

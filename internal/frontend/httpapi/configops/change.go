@@ -2,7 +2,6 @@ package configops
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"strings"
 
@@ -43,7 +42,7 @@ func authorOf(x *httpd.Exchange, o *opsv1.ConfigApply) catalog.Author {
 func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.Change) (opsv1.ConfigOutcomes, error) {
 	caller := permissions{x.Caller().Rights()}
 	sub := configs.Submission{Permissions: caller, IfPlan: o.IfPlan, Request: configs.Request{
-		Changes: changes, Message: o.Message, Syntax: configs.SyntaxRefuse, DryRun: o.DryRun, Adopt: o.Adopt,
+		Changes: changes, Message: o.Message, MessageCode: phrase.CodeOf(o.MessageCode), Syntax: configs.SyntaxRefuse, DryRun: o.DryRun, Adopt: o.Adopt,
 		Author: authorOf(x, o),
 	}}
 	if o.Force {
@@ -116,12 +115,7 @@ func (a *API) warnOfReleases(outcome *opsv1.ConfigOutcome, done *catalog.Outcome
 
 // warningOf returns the warning of an outcome, which may be empty.
 func warningOf(o *opsv1.ConfigOutcome) phrase.Phrase {
-	warning := phrase.Plain(o.Warning)
-	if o.WarningCode != nil {
-		code, _ := json.Marshal(o.WarningCode) // it has only strings
-		warning.Code = phrase.Code(code)
-	}
-	return warning
+	return phrase.Phrase{Text: o.Warning, Code: phrase.CodeOf(o.WarningCode)}
 }
 
 // addDiff gives an outcome the difference that it made, if the answer has room beside the used bytes of
@@ -178,6 +172,7 @@ func (a *API) explain(x *httpd.Exchange, err error) error {
 // writeOne completes a change with the key and the condition in the parameters, and stores it.
 func (a *API) writeOne(x *httpd.Exchange, p *params, change catalog.Change) (opsv1.ConfigOutcome, error) {
 	options := p.options()
+	options.MessageCode = p.code("messageCode")
 	change.Key = p.key()
 	change.IfVersion = cmp.Or(p.ifVersion(), change.IfVersion)
 	if p.err != nil {

@@ -111,7 +111,7 @@ func cutPage(list []*catalog.Config, limit int, contents bool, text *finder) (li
 		}
 		size += configSize(c, c.Latest(), contents)
 		for _, v := range append([]*catalog.Version{c.Latest()}, c.Gray...) {
-			texts += int64(len(v.Attributes().Schema))
+			texts += int64(len(v.Attributes().Exported().Schema))
 			if contents {
 				texts += int64(len(v.Content))
 			}

@@ -37,8 +37,8 @@ func versionsSize(key catalog.Key, contents bool, versions ...*catalog.Version) 
 		}
 		a := v.Attributes()
 		author := v.Author()
-		size += fixedBytes + budget.JSONSize(key.Namespace, key.Group, key.DataID, v.Message, v.Warning, string(v.WarningCode),
-			a.App, a.Description, a.Tags, a.Use, a.Effect, a.Schema, author.User, author.Stated, author.Source)
+		size += fixedBytes + budget.JSONSize(key.Namespace, key.Group, key.DataID, v.Message, string(v.MessageCode), v.Warning, string(v.WarningCode),
+			a.App, a.Description, a.Tags, a.Use, a.Effect, a.Schema, a.ReleasedOff, author.User, author.Stated, author.Source)
 		if v.Gray != nil {
 			size += budget.JSONSize(v.Gray.Addresses, v.Gray.Label)
 		}

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -34,6 +36,16 @@ func (p *params) fail(format string, args ...any) {
 }
 
 func (p *params) text(name string) string { return p.Optional(name, "") }
+
+// code returns nil for a parameter that is missing.
+func (p *params) code(name string) *opsv1.Phrase {
+	text := p.text(name)
+	code := phrase.Decode[opsv1.Phrase](phrase.Code(text))
+	if code == nil && text != "" {
+		p.fail("%s: %.64q is not the JSON of a phrase", name, text)
+	}
+	return code
+}
 
 // sent returns nil for a parameter that is missing, but not for an empty one.
 func (p *params) sent(name string) *string {

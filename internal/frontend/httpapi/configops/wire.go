@@ -35,6 +35,7 @@ func wireVersion(c *catalog.Config, v *catalog.Version, content bool) opsv1.Conf
 		Version: v.Number, Time: v.At, Change: string(v.Op), Gray: wireGray(v.Gray), Live: c.Live(v.GrayName()) == v, MD5: v.MD5.String(), Size: len(v.Content),
 		ConfigAttributes: opsv1.ConfigAttributes(v.Attributes()), Author: wireAuthor(v.Author()), Message: v.Message, CopyOf: v.CopyOf,
 		Warning: v.Warning, WarningCode: phrase.Decode[opsv1.Phrase](v.WarningCode), Erased: v.IsErased(),
+		MessageCode: phrase.Decode[opsv1.Phrase](v.MessageCode),
 	}
 	version.Unencrypted = c.Key.LacksDataKey(v)
 	if next := successorOf(c, v); next != nil {
@@ -92,7 +93,7 @@ func wireConfig(c *catalog.Config, v *catalog.Version, rights *auth.Rights, reac
 func wireEvent(e *catalog.Event) opsv1.ConfigEvent {
 	return opsv1.ConfigEvent{
 		ConfigKey: opsv1.ConfigKey(e.Key), Version: e.Number, Time: e.At, Change: string(e.Op), Gray: wireGray(e.Gray), Size: e.Size,
-		Author: wireAuthor(e.Author), Message: e.Message, Warning: e.Warning, CopyOf: e.CopyOf,
+		Author: wireAuthor(e.Author), Message: e.Message, MessageCode: phrase.Decode[opsv1.Phrase](e.MessageCode), Warning: e.Warning, CopyOf: e.CopyOf,
 	}
 }
 
@@ -135,6 +136,7 @@ func wireOutcome(o *catalog.Outcome, reach Reach) opsv1.ConfigOutcome {
 		{"use", a.Use, b.Use},
 		{"effect", a.Effect, b.Effect},
 		{"schema", a.Schema, b.Schema},
+		{"releasedOff", a.ReleasedOff, b.ReleasedOff},
 		{"dataKey", o.Before.DataKey, o.Version.DataKey},
 	} {
 		if attribute[1] != attribute[2] {

@@ -14,21 +14,15 @@ import (
 )
 
 // In Nacos 3.2 and later, the publisher of a gray release chooses its name. Rollcall names a release
-// after its rule, so it keeps the chosen name in the message of the version.
-
-// chosenNamePrefix begins the message of a version whose publisher has named the release.
-const chosenNamePrefix = "gray release "
+// after its rule, so it keeps the chosen name with the version; see [catalog.GrayNameNote].
 
 // labelRuleType is Nacos's name for a rule that selects clients by their labels.
 const labelRuleType = "tagv2"
 
 const priorityIgnored = "grayPriority was ignored: addresses take precedence over tags, tags over labels, and labels apply in alphabetical order"
 
-var (
-	grayNamePattern = regexp.MustCompile(`^[\w.:-]+$`)
-	// singleLabel matches the rules that compare one label with one value.
-	singleLabel = regexp.MustCompile(`^[\w.:-]+=[\w.:-]+$`)
-)
+// singleLabel matches the rules that compare one label with one value.
+var singleLabel = regexp.MustCompile(`^[\w.:-]+=[\w.:-]+$`)
 
 // releaseNamed returns the current version of a gray release by its chosen name or by Rollcall's, or nil.
 func releaseNamed(config *catalog.Config, name string) *catalog.Version {
@@ -36,7 +30,7 @@ func releaseNamed(config *catalog.Config, name string) *catalog.Version {
 		return nil
 	}
 	for _, v := range config.Gray {
-		if v.Message == chosenNamePrefix+name {
+		if catalog.GrayNameIn(v.MessageCode) == name {
 			return v
 		}
 	}
@@ -95,7 +89,7 @@ func (c call) publishGray() error {
 	if err != nil {
 		return err
 	}
-	if !isGrayName(name) {
+	if !catalog.IsGrayName(name) {
 		return modern.InvalidParameter(fmt.Sprintf("grayName %.64q is not valid; use up to 128 letters, digits and the characters _-.:", name))
 	}
 	rule, err := c.grayRule()
@@ -111,7 +105,8 @@ func (c call) publishGray() error {
 	}
 	change := c.publishOf(key)
 	change.Gray = rule
-	request := configs.Request{Changes: []catalog.Change{change}, Author: c.author(), Message: chosenNamePrefix + name}
+	note := catalog.GrayNameNote(name)
+	request := configs.Request{Changes: []catalog.Change{change}, Author: c.author(), Message: note.Text, MessageCode: note.Code}
 	if _, err := c.Store.Write(c.x.Context(), request); err != nil {
 		return err
 	}
@@ -139,9 +134,4 @@ func (c call) stopGray() error {
 		}
 	}
 	return c.answer(true)
-}
-
-// isGrayName reports whether Nacos accepts a name for a gray release. A length in the pattern would take 40 kB of memory.
-func isGrayName(name string) bool {
-	return len(name) <= 128 && grayNamePattern.MatchString(name)
 }

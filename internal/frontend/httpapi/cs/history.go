@@ -3,7 +3,6 @@ package cs
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -155,7 +154,7 @@ func (r row) grayName() string {
 	if v.Op == catalog.Deleted {
 		v = r.shown
 	}
-	if chosen, ok := strings.CutPrefix(v.Message, chosenNamePrefix); ok && v.Gray != nil && isGrayName(chosen) {
+	if chosen := catalog.GrayNameIn(v.MessageCode); chosen != "" && v.Gray != nil {
 		return chosen
 	}
 	return r.change.GrayName()

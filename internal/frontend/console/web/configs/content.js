@@ -167,6 +167,6 @@ function conflict(edit) {
     if (merged !== undefined) edit.rebase(merged)
     say(t(merged === undefined ? 'conflict.overlap' : 'conflict.merged'))
   }
-  return html`<div class="banner warn actions" role="alert"><span>${t('conflict', { user: authorOf(latest), version: latest.version })} ${latest.message ? html`<q>${plain(noteOf(latest.message))}</q>` : nothing}</span>
+  return html`<div class="banner warn actions" role="alert"><span>${t('conflict', { user: authorOf(latest), version: latest.version })} ${latest.message ? html`<q>${plain(noteOf(latest.message, latest.messageCode))}</q>` : nothing}</span>
     <button @click=${look}>${t('conflict.look')}</button><button @click=${combine}>${t('conflict.merge')}</button></div>`
 }

@@ -73,7 +73,7 @@ export function failingVersions({ key, config, status, reload }) {
     return html`<ul class="problems" role="alert"><li class="critical">
       <div><p><strong>${lossText(v)}</strong></p>
         ${published ? html`<p><a href=${configLink(key, { tab: 'versions', version: String(v.version) })}>${t('delivery.published', { version: v.version, user: authorOf(published), time: short(published.time) })}</a>
-          ${published.message ? html`<q>${name(noteOf(published.message))}</q>` : nothing}</p>` : nothing}
+          ${published.message ? html`<q>${name(noteOf(published.message, published.messageCode))}</q>` : nothing}</p>` : nothing}
         <p class="muted">${t(v.rejected === v.failed ? 'delivery.rejected.why' : 'delivery.lost.why')}</p></div>
       <div class="actions">${wayBack(v, reload)}${began ? historyAround(began, key.namespace, { suspect: key.dataId }) : nothing}</div></li></ul>`
   })
@@ -130,7 +130,7 @@ export function releases(shown) {
   return [rolloutPanel(shown, askToPromote), others.map((release) => {
     const count = shown.status?.releases?.[release.gray?.name ?? '']
     return html`<div class="banner release actions"><span><span class="badge warn">${t('gray')}</span> <strong>${ruleText(release.gray ?? {})}</strong>
-      <small>${versionLabel(release)}${release.message ? ` · ${plain(noteOf(release.message))}` : ''}</small></span>
+      <small>${versionLabel(release)}${release.message ? ` · ${plain(noteOf(release.message, release.messageCode))}` : ''}</small></span>
       ${count ? progress(count) : shown.status ? html`<small>${t('gray.unused')}</small>` : nothing}
       ${shown.writable ? html`<button @click=${() => askToPromote(release)}>${t('gray.promote')}</button>
         <button @click=${() => abort(shown, release)}>${t('gray.abort')}</button>` : nothing}</div>`

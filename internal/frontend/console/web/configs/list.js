@@ -155,5 +155,5 @@ function cells(c, hits) {
     <td class="wider"><span class="badge">${c.type || 'text'}</span>${c.app ? html`<small title=${plain(c.app)}>${name(c.app)}</small>` : nothing}</td>
     <td><div class="marks">v${c.version} ${c.releases ? html`<span class="badge warn">${t('gray.short')}</span>` : nothing}${onlyHereBadge(c)}
       ${c.change === 'deleted' ? html`<span class="badge bad">${t('deleted')}</span>` : c.warning ? html`<span class="badge bad" title=${serverText(c.warning, c.warningCode)}>${t('config.invalid.short')}</span>` : nothing}</div></td>
-    <td class="wide" title="${when(c.time)} ${plain(c.message ?? '')}">${short(c.time)}<small>${authorOf(c)}${c.message ? html` · ${name(noteOf(c.message))}` : nothing}</small></td>`
+    <td class="wide" title="${when(c.time)} ${plain(c.message ?? '')}">${short(c.time)}<small>${authorOf(c)}${c.message ? html` · ${name(noteOf(c.message, c.messageCode))}` : nothing}</small></td>`
 }

@@ -1,6 +1,9 @@
 // The messages of versions. The server stores its own in English, as if a user had written them.
 
+import { serverText } from '../errors.js'
 import { duration, t, when } from '../i18n.js'
+
+/** @typedef {import('../types.js').Phrase} Phrase */
 
 const seconds = { h: 3600, m: 60, s: 1, ms: 1e-3 }
 
@@ -48,16 +51,7 @@ const clauses = [
 
 /** @type {Wordings} */
 const notes = [
-  [/^(?:(.*) \()?rollout: ((?:\d{1,3}%, )+)then all; ([\d.hms]+) each\)?$/s, ([, message, steps, hold]) => {
-    const note = t('note.steps', { steps: steps.slice(0, -2), time: millisOf(hold) < 1e3 ? hold : duration(millisOf(hold)) })
-    return message ? t('note.with', { message: noteOf(message), note }) : note
-  }],
-  [/^rollout stopped: (.+)$/s, ([, reason]) => t('note.stopped', { reason })],
   [/^rollback to (\d{4}-\d\d-\d\dT[\d:.]+Z)$/, ([, time]) => t('note.rollback', { time: when(Date.parse(time)) })],
-  [/^(new latest |deletion of |switched o(?:n|ff) )?(?:(".*") in )?(?:version (\S+) of )?the MCP server (.+)$/, ([, action, tool, version, server]) => {
-    const what = t(version ? 'note.mcp.version' : 'note.mcp', { version, server })
-    return action ? t(`note.mcp.${action.trim()}`, { what, tool }) : what
-  }],
   [/^not at the primary site (\S+)$/, ([, site]) => t('note.site', { site })],
   [/^(erased at|from) the primary site$/, ([, action]) => t(`note.site.${action}`)],
   [/^restores version (\d+), which a copy from the primary site has overtaken$/, ([, version]) => t('note.site.overtaken', { version })],
@@ -67,11 +61,39 @@ const notes = [
 ]
 
 /**
+ * Returns the wording of a message that has a code, or undefined for an unknown code.
+ * @param {string} message
+ * @param {Phrase} code
+ * @returns {string | undefined}
+ */
+function coded(message, { code, values = {}, cause }) {
+  const { steps, hold = '', reason = '', action, server, version, tool } = values
+  switch (code) {
+    case 'rollout-plan':
+    case 'rollout-step': {
+      if (!steps) return undefined
+      const note = t('note.steps', { steps: steps.replaceAll(',', '%, ') + '%', time: millisOf(hold) < 1e3 ? hold : duration(millisOf(hold)) })
+      return code === 'rollout-step' ? t('note.with', { message: noteOf(message), note }) : note
+    }
+    case 'rollout-stopped':
+      return t('note.stopped', { reason: cause ? serverText(reason, cause) : reason })
+    case 'gray-named':
+      return t('note.gray', { name: values.name })
+    case 'mcp-change': {
+      const what = t(version ? 'note.mcp.version' : 'note.mcp', { version, server })
+      return action ? t(`note.mcp.${action}`, { what, tool: JSON.stringify(tool) }) : what
+    }
+  }
+  return undefined
+}
+
+/**
  * Returns the message of a version. One that the server has written gets the language and the time zone of the page.
  * @param {string} message
+ * @param {Phrase} [code]
  * @returns {string}
  */
-export function noteOf(message) {
+export function noteOf(message, code) {
   const edits = message.split('; ').map((clause) => reword(clauses, clause))
-  return reword(notes, message) ?? (edits.every(Boolean) ? edits.join(t('note.separator')) : message)
+  return (code && coded(message, code)) ?? reword(notes, message) ?? (edits.every(Boolean) ? edits.join(t('note.separator')) : message)
 }

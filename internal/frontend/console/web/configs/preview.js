@@ -175,7 +175,7 @@ function details({ change, gray, attributes = [], attributesBefore: before, attr
   return [
     ...gray === 'percent' && change === 'deleted' ? [t('preview.stops')] : [],
     ...attributes.map(attribute),
-    ...undoes.map((v) => [t('preview.undoes', { version: versionLabel(v) }), plain(noteOf(v.message ?? ''))].filter(Boolean).join(' · ')),
+    ...undoes.map((v) => [t('preview.undoes', { version: versionLabel(v) }), plain(noteOf(v.message ?? '', v.messageCode))].filter(Boolean).join(' · ')),
   ].map((text) => html`<small class="origin">${name(text)}</small>`)
 }
 

@@ -47,7 +47,7 @@ export function rolloutPanel(shown, promote) {
   const title = t(rollout.user ? 'steps.title.by' : 'steps.title', { version: String(rollout.release), user: plain(rollout.user ?? '') })
   return html`<section class="banner steps ${rollout.state}" aria-label=${t('steps')}>
     <div class="actions"><p><span class="badge ${tones[rollout.state]}" role="status">${t(`steps.${rollout.state}`)}</span> <strong>${title}</strong>
-        <small>${rollout.ended ? short(rollout.ended) : name(noteOf(release?.message ?? ''))}</small></p>
+        <small>${rollout.ended ? short(rollout.ended) : name(noteOf(release?.message ?? '', release?.messageCode))}</small></p>
       ${shown.writable && release ? html`
         ${rollout.state === 'unfinished' && !release.overtakenBy ? html`<button class="primary" @click=${() => goOn(shown, rollout)}>${t('steps.continue')}</button>` : nothing}
         <button @click=${() => promote(release)}>${t('steps.promote')}</button>

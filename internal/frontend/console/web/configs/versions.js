@@ -87,7 +87,7 @@ export default function versions(shown, query, update) {
   /** @param {Version} v */
   const entry = (v) => html`<li><button aria-current=${v.version === pair?.entry.version ? 'true' : nothing}
       @click=${() => choose(v)}>
-    <span><strong>v${v.version}</strong> ${badges(v)}</span>${v.message ? name(noteOf(v.message)) : nothing}<small>${authorOf(v)} · ${time(v.time)}</small></button>${actions(v)}</li>`
+    <span><strong>v${v.version}</strong> ${badges(v)}</span>${v.message ? name(noteOf(v.message, v.messageCode)) : nothing}<small>${authorOf(v)} · ${time(v.time)}</small></button>${actions(v)}</li>`
   /** @param {{ before?: Version, after: Version, entry: Version }} sides */
   const details = ({ before, after, entry: v }) => html`<div class="filters">
       <select aria-label=${t('difference')} @change=${(/** @type {FieldEvent} */ event) => { against = event.target.value; refresher.request() }}>

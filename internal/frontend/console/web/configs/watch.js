@@ -66,7 +66,7 @@ export class Watch {
   meanwhile() {
     if (!this.versions.length) return nothing
     return html`<div class="banner warn meanwhile" role="status">${t('meanwhile')}<ul>${this.versions.slice(0, mostShown).reverse().map((v) => html`
-      <li><strong>${effectOf(v)}</strong> ${versionLabel(v)} ${v.message ? html`<q>${name(noteOf(v.message))}</q>` : nothing}</li>`)}</ul></div>`
+      <li><strong>${effectOf(v)}</strong> ${versionLabel(v)} ${v.message ? html`<q>${name(noteOf(v.message, v.messageCode))}</q>` : nothing}</li>`)}</ul></div>`
   }
 
   /**

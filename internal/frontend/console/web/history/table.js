@@ -169,7 +169,7 @@ function entryLine(e, suspects) {
   const suspect = suspects.find((c) => idOf(c) === idOf(config) && c.version === config.version)
   return {
     tone, isKey: !!suspect,
-    text: html`${text} ${e.cause.detail ? html`<q>${name(noteOf(e.cause.detail))}</q>` : nothing} ${undoButton(config, e.time)}
+    text: html`${text} ${e.cause.detail ? html`<q>${name(noteOf(e.cause.detail, e.cause.detailCode))}</q>` : nothing} ${undoButton(config, e.time)}
       ${suspect ? html`<p class="actions"><span class="badge warn">${t('history.suspect')}</span>${wayBack(suspect)}</p>` : nothing}`,
   }
 }

@@ -1064,6 +1064,7 @@ export default {
   "note.revision": "no instance names this Dubbo revision",
   "note.folder": "the folder now has this content",
   "note.imported": "imported at the first start",
+  "note.gray": "gray release {name}",
   "note.mcp": "the MCP server {server}",
   "note.mcp.version": "version {version} of the MCP server {server}",
   "note.mcp.new latest": "new latest {what}",
