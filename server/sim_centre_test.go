@@ -19,6 +19,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -473,7 +475,7 @@ func (c *centre) awaitProblems(kinds ...string) {
 // confirm does what `rollcall sites follow --yes` does, and returns the differences that it has shown.
 func (c *centre) confirm() (differences []string) {
 	c.company.t.Helper()
-	plan, err := c.any().site.PlanFollowing(context.Background())
+	plan, _, err := c.any().site.PlanFollowing(context.Background())
 	c.must(err)
 	_, err = c.any().site.Follow(context.Background(), "operator", plan.Epoch)
 	c.must(err)
@@ -501,7 +503,11 @@ func (c *centre) confirmIfAsked() {
 
 func (c *centre) promote(force bool) opsv1.SitePlan {
 	c.company.t.Helper()
-	plan, err := c.any().site.Promote(context.Background(), "operator", force, false)
+	var accepted confirm.Accepted
+	if force {
+		accepted = confirm.Everything()
+	}
+	plan, _, err := c.any().site.Promote(context.Background(), "operator", accepted, false)
 	c.must(err)
 	return plan
 }

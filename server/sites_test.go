@@ -327,7 +327,7 @@ func TestCycleOfSitesIsRefused(t *testing.T) {
 		west := co.startFollower("west", 1, east)
 		east.restart(west.followed)
 		east.awaitProblems(opsv1.KindSiteFailing)
-		_, err := east.any().site.PlanFollowing(context.Background())
+		_, _, err := east.any().site.PlanFollowing(context.Background())
 		wantRefusal(t, "confirmation", err, "it follows east")
 		east.write(publishing("a", "1"))
 		west.awaitContents("a=1")

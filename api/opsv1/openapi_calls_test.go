@@ -227,10 +227,10 @@ var sections = []struct {
 	}},
 	{"Sites", []call{
 		{id: "getSites", route: "GET /sites", summary: "Show the role of this site and its links to others", answer: "Sites"},
-		{id: "promoteSite", route: "POST /sites/promote", summary: "Make this follower a primary. If it is refused, done is false and refusal says why", params: "dryRun force.promote", answer: "SitePlan"},
+		{id: "promoteSite", route: "POST /sites/promote", summary: "Make this follower a primary. If it is refused, done is false and objections says why", params: "dryRun accept force.promote", answer: "SitePlan"},
 		{
-			id: "followSite", route: "POST /sites/follow", summary: "Show what following the primary would change; with the epoch of that answer, confirm it",
-			params: "epoch ifPlan", answer: "SitePlan",
+			id: "followSite", route: "POST /sites/follow", summary: "Show what following the primary would change; with accept, or with the epoch of that answer, do it",
+			params: "dryRun accept epoch ifPlan", answer: "SitePlan",
 		},
 		{id: "forgetFollower", route: "DELETE /sites/followers/{name}", summary: "Remove a follower from the list of a primary", params: "name", answer: "Sites"},
 		{
@@ -503,7 +503,7 @@ var parameters = map[string][2]string{
 	"all.anonymous":       {"boolean", "Close every namespace."},
 	"force.anonymous":     {"boolean", "Close although clients without credentials exist, or may be unknown."},
 
-	"force.promote": {"boolean", "Promote the site although it may lack changes of a primary that works."},
+	"force.promote": {"boolean", "Accept every objection of the kind missing-changes."},
 	"epoch":         {"string", "The epoch of the primary, from the answer without this parameter."},
 	"site":          {"string", "The name of the site that asks."},
 	"cluster.site":  {"string", "The ID of the cluster that asks."},

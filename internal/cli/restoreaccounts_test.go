@@ -86,7 +86,7 @@ func TestRestoreSaysThatItUndoesAPromotion(t *testing.T) {
 	if got := west.run("restore --yes @after", exitOK); strings.Contains(got.stdout, "promote") {
 		t.Errorf("a backup from after the promotion has a note about it:\n%s", got.stdout)
 	}
-	west.run("restore --yes @before", exitOK, "follows the primary site main ("+east.server.URL(), "rollcall sites promote --force")
+	west.run("restore --yes @before", exitOK, "follows the primary site main ("+east.server.URL(), "`rollcall sites promote`")
 }
 
 func TestRestoreRevivesNothingThatHasEnded(t *testing.T) {

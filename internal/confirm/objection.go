@@ -84,6 +84,14 @@ func splitPattern(pattern string) (kind, subject string) {
 // Covers reports whether a accepts an objection.
 func (a Accepted) Covers(o Objection) bool { return len(a.Open([]Objection{o})) == 0 }
 
+// CoversAll reports whether a accepts every objection of a kind, so that a costly search for them can be skipped.
+func (a Accepted) CoversAll(kind Kind) bool {
+	return slices.ContainsFunc(a, func(pattern string) bool {
+		kinds, subject := splitPattern(pattern)
+		return subject == "*" && wildcard.Match(kinds, string(kind))
+	})
+}
+
 // Open returns the objections that a does not accept, in their order and each once.
 func (a Accepted) Open(found []Objection) (open []Objection) {
 	if len(found) == 0 {

@@ -16,6 +16,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -381,7 +383,7 @@ func (m *machine) wantNoCopy() {
 
 func (m *machine) plan() opsv1.SitePlan {
 	m.net.t.Helper()
-	plan, err := m.site.PlanFollowing(context.Background())
+	plan, _, err := m.site.PlanFollowing(context.Background())
 	m.must(err)
 	return plan
 }
@@ -408,7 +410,11 @@ func (m *machine) confirm(differences ...string) {
 
 func (m *machine) promote(force bool) opsv1.SitePlan {
 	m.net.t.Helper()
-	plan, err := m.site.Promote(context.Background(), "operator", force, false)
+	var accepted confirm.Accepted
+	if force {
+		accepted = confirm.Everything()
+	}
+	plan, _, err := m.site.Promote(context.Background(), "operator", accepted, false)
 	m.must(err)
 	settle()
 	return plan

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
 
@@ -47,26 +49,26 @@ func (s *Site) previewFrom(ctx context.Context, url string, c *comparison) (opsv
 	return c.plan, err
 }
 
-// Promote makes a follower a primary. Without force it refuses if this site is known to lack changes of
-// the primary, or may lack those of a primary that works; the plan then has a refusal.
-func (s *Site) Promote(ctx context.Context, user string, force, dryRun bool) (opsv1.SitePlan, error) {
+// Promote makes a follower a primary. It objects if this site is known to lack changes of the primary, or may lack those of
+// a primary that works. Unless that is accepted, the plan is not done.
+func (s *Site) Promote(ctx context.Context, user string, accepted confirm.Accepted, dryRun bool) (opsv1.SitePlan, []confirm.Objection, error) {
 	r, err := s.currentRecord(ctx)
 	if err != nil {
-		return opsv1.SitePlan{}, err
+		return opsv1.SitePlan{}, nil, err
 	}
 	state := s.deps.State
 	if state.isPrimary(r) {
-		return opsv1.SitePlan{}, invalid("site %s is a primary already", s.Name())
+		return opsv1.SitePlan{}, nil, invalid("site %s is a primary already", s.Name())
 	}
-	plan := s.planPromotion(ctx, r)
+	plan, found := s.planPromotion(ctx, r)
 	if s.deps.DescribeAccess != nil {
 		plan.Access = s.deps.DescribeAccess()
 	}
 	if r.Role == follower {
 		plan.Own = s.ownConfigs(r)
 	}
-	if dryRun || plan.Refusal != "" && !force {
-		return plan, nil
+	if dryRun || len(accepted.Open(found)) > 0 {
+		return plan, found, nil
 	}
 	err = s.update(ctx, func(next *record) (bool, *bundle, error) {
 		if next.Role != follower { // it has copied nothing, so its history goes on
@@ -83,25 +85,24 @@ func (s *Site) Promote(ctx context.Context, user string, force, dryRun bool) (op
 		return true, data, nil
 	})
 	if err != nil {
-		return plan, err
+		return plan, found, err
 	}
 	s.log.Warn("this site was promoted to a primary", "user", user, "former_primary", r.primaryText(), "forced", plan.Refusal != "")
 	plan.Done = true
-	return plan, nil
+	return plan, found, nil
 }
 
 // planPromotion compares a follower with its primary, if that answers.
-func (s *Site) planPromotion(ctx context.Context, r *record) opsv1.SitePlan {
-	var plan opsv1.SitePlan
+func (s *Site) planPromotion(ctx context.Context, r *record) (plan opsv1.SitePlan, found []confirm.Objection) {
 	primary, err := s.findPrimary(ctx, r, r.Position.Epoch)
 	if err == nil {
 		plan, err = s.preview(ctx, primary, r, r.selectionInForce(s.settings()))
 	}
 	if err == nil {
 		if differences := plan.Added + plan.Replaced + plan.Removed; differences > 0 {
-			plan.Refusal = fmt.Sprintf("the primary site %s is still running, and its data differs from this site's data", plan.Primary)
+			found = missingChanges(&plan, "running", fmt.Sprintf("the primary site %s is still running, and its data differs from this site's data", plan.Primary))
 		}
-		return plan
+		return plan, found
 	}
 	known := s.reports(ctx)
 	l := *cmp.Or(known.Link, &link{})
@@ -113,33 +114,33 @@ func (s *Site) planPromotion(ctx context.Context, r *record) opsv1.SitePlan {
 	_, isFollower := errors.AsType[*notPrimaryError](err)
 	switch {
 	case s.deps.State.lacksCopy(r):
-		plan.Refusal = "this site has no complete copy of the primary site"
+		found = missingChanges(&plan, "incomplete", "this site has no complete copy of the primary site")
 	case r.Role != follower || r.Position.Namespaces == "":
-		plan.Refusal = "this site has not copied the current data of the primary site"
+		found = missingChanges(&plan, "outdated", "this site has not copied the current data of the primary site")
 	case primary != nil || !IsSilent(err) && !isFollower:
-		plan.Refusal = "the primary site may still be running, and the data of the two sites could not be compared"
+		found = missingChanges(&plan, "uncompared", "the primary site may still be running, and the data of the two sites could not be compared")
 	case plan.Stopped != "":
-		plan.Refusal = "replication had already stopped before this site lost contact with the primary site"
+		found = missingChanges(&plan, "stopped", "replication had already stopped before this site lost contact with the primary site")
 	}
-	return plan
+	return plan, found
 }
 
-// PlanFollowing returns what [Site.Follow] would change.
-func (s *Site) PlanFollowing(ctx context.Context) (opsv1.SitePlan, error) {
+// PlanFollowing returns what [Site.Follow] would change, and the objections to that.
+func (s *Site) PlanFollowing(ctx context.Context) (opsv1.SitePlan, []confirm.Objection, error) {
 	r, err := s.currentRecord(ctx)
 	if err != nil {
-		return opsv1.SitePlan{}, err
+		return opsv1.SitePlan{}, nil, err
 	}
 	primary, err := s.findPrimary(ctx, r, r.Position.Epoch)
 	if err != nil {
-		return opsv1.SitePlan{}, invalid("site %s cannot follow: %v", s.Name(), err)
+		return opsv1.SitePlan{}, nil, invalid("site %s cannot follow: %v", s.Name(), err)
 	}
 	plan, err := s.preview(ctx, primary, r, s.settings().selection())
 	if err != nil {
-		return plan, invalid("site %s cannot follow: %v", s.Name(), err)
+		return plan, nil, invalid("site %s cannot follow: %v", s.Name(), err)
 	}
 	plan.Plan = planOf(&plan)
-	return plan, nil
+	return plan, losses(&plan), nil
 }
 
 // Follow confirms that this site copies the primary with an epoch, which comes from

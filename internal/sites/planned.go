@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -8,25 +9,24 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
-// FollowAsPlanned is [Site.Follow], but returns [confirm.ErrChanged] if this site would lose other data than in the
-// preview with ifPlan. An empty ifPlan is no condition.
-func (s *Site) FollowAsPlanned(ctx context.Context, user, epoch, ifPlan string) (opsv1.SitePlan, error) {
-	if ifPlan != "" {
-		now, err := s.PlanFollowing(ctx)
-		if err != nil {
-			return opsv1.SitePlan{}, err
-		}
-		if err := confirm.CheckPlan(ifPlan, now.Plan); err != nil {
-			return opsv1.SitePlan{}, err
-		}
+// FollowAsPlanned is [Site.Follow] with guards. It returns [confirm.ErrChanged] if this site would lose other data than in the
+// preview with ifPlan, and [*confirm.Objections] for the losses that are not accepted. An empty ifPlan or epoch is no condition.
+func (s *Site) FollowAsPlanned(ctx context.Context, user, epoch, ifPlan string, accepted confirm.Accepted) (opsv1.SitePlan, error) {
+	if epoch != "" && ifPlan == "" && accepted.CoversAll(confirm.SiteData) { // a comparison reads all contents
+		return s.Follow(ctx, user, epoch)
 	}
-	return s.Follow(ctx, user, epoch)
+	now, found, err := s.PlanFollowing(ctx)
+	if err != nil {
+		return opsv1.SitePlan{}, err
+	}
+	if err := cmp.Or(confirm.CheckPlan(ifPlan, now.Plan), confirm.Check(found, accepted)); err != nil {
+		return opsv1.SitePlan{}, err
+	}
+	return s.Follow(ctx, user, cmp.Or(epoch, now.Epoch))
 }
 
-// planOf identifies what a site loses by following. It leaves out the news of the primary, which never end.
+// planOf identifies what a site loses by following.
 func planOf(p *opsv1.SitePlan) string {
-	losses := slices.DeleteFunc(slices.Clone(p.Differences), func(d opsv1.SiteDifference) bool {
-		return !d.OnlyHere && (d.Kind == "configuration" || d.Change == opsv1.SiteAdd)
-	})
-	return confirm.PlanOf(p.OnlyHere, losses, p.TotalRevoked)
+	lost := slices.DeleteFunc(slices.Clone(p.Differences), func(d opsv1.SiteDifference) bool { return !isLoss(d) })
+	return confirm.PlanOf(p.OnlyHere, lost, p.TotalRevoked)
 }

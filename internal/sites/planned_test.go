@@ -18,7 +18,7 @@ func TestFollowingLosesOnlyWhatItsPreviewShowed(t *testing.T) {
 		settle()
 		seen := west.plan()
 		east.write("b=east")
-		if _, err := west.site.FollowAsPlanned(context.Background(), "operator", seen.Epoch, seen.Plan); !errors.Is(err, confirm.ErrChanged) {
+		if _, err := west.site.FollowAsPlanned(context.Background(), "operator", seen.Epoch, seen.Plan, confirm.Everything()); !errors.Is(err, confirm.ErrChanged) {
 			t.Fatalf("got %v, want a refusal", err)
 		}
 		settle()
@@ -26,7 +26,7 @@ func TestFollowingLosesOnlyWhatItsPreviewShowed(t *testing.T) {
 
 		seen = west.plan()
 		east.write("a=east2", "c=east")
-		_, err := west.site.FollowAsPlanned(context.Background(), "operator", seen.Epoch, seen.Plan)
+		_, err := west.site.FollowAsPlanned(context.Background(), "operator", seen.Epoch, seen.Plan, confirm.Everything())
 		west.must(err)
 		settle()
 		west.wantConfigs("a=east2 b=east c=east")

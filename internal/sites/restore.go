@@ -81,7 +81,7 @@ func (s *State) RestoreNote() string {
 	}
 	return "after the restore, this site follows the primary site " + r.primaryText() + ", and its listeners get the configurations of that site. " +
 		"If this site was promoted after the backup was made, the restore has undone the promotion. " +
-		"In that case, run `rollcall sites promote --force` before the other site returns"
+		"In that case, run `rollcall sites promote` before the other site returns"
 }
 
 // handover gives the configurations and namespaces of a restored backup to the primary. The backup of

@@ -7,9 +7,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 
 	"github.com/spf13/cobra"
 
@@ -35,7 +40,7 @@ func promoteCommand(p *program.Process) *cobra.Command {
 		Long: `Promote this site to primary, so that it accepts changes. The site permanently stops following, even
 if you restart it with --follow. Configurations that exist only at this site are kept.
 
-The command requires --force in these cases:
+The command objects in these cases:
   - The current primary is reachable and has different data.
   - Replication had already stopped before the primary became unreachable.
   - This site has not copied the primary's data yet.`,
@@ -44,27 +49,50 @@ The command requires --force in these cases:
 		Args: program.Args(0, 0),
 	}
 	dryRun := cmd.Flags().Bool("dry-run", false, "Show how this site differs from the primary, and change nothing.")
-	force := cmd.Flags().Bool("force", false, "Promote this site even if it may be missing changes from the primary.")
+	consent := remote.NewConsent(p, cmd, "sites promote")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
-		var plan opsv1.SitePlan
-		form := remote.Query("dryRun", strconv.FormatBool(*dryRun), "force", strconv.FormatBool(*force))
-		if err := c.Submit(ctx, http.MethodPost, "/sites/promote", form, &plan); err != nil {
-			return err
-		}
-		if err := c.Show(plan, func(w io.Writer) { writePromotion(w, &plan, *force) }); err != nil {
-			return err
-		}
-		for _, text := range plan.Access {
-			fmt.Fprintln(c.Notes, "note: "+table.Printable(text))
-		}
-		if plan.Refusal != "" && !*force {
-			return fmt.Errorf("site %s was not promoted, because %s; to promote it anyway, add --force", plan.Site, table.Printable(plan.Refusal))
-		}
-		return nil
+		return consent.Change(func(accepted confirm.Accepted) error {
+			var plan opsv1.SitePlan
+			form := consent.AddTo(remote.Query("dryRun", strconv.FormatBool(*dryRun)), "force")
+			if err := c.Submit(ctx, http.MethodPost, "/sites/promote", form, &plan); err != nil {
+				return err
+			}
+			found := objectionsOf(&plan)
+			refusal := confirm.Check(found, accepted)
+			if refusal == nil && !plan.Done && !*dryRun { // a member of v1.4 knows no accept
+				refusal = fmt.Errorf("site %s was not promoted, because %s; ask an upgraded member", plan.Site, table.Printable(plan.Refusal))
+			}
+			if err := c.Show(plan, func(w io.Writer) { writePromotion(w, &plan, refusal == nil && *dryRun) }); err != nil {
+				return err
+			}
+			for _, text := range plan.Access {
+				fmt.Fprintln(c.Notes, "note: "+table.Printable(text))
+			}
+			if *dryRun && refusal != nil { // scripts ask with a dry run whether the promotion is safe
+				consent.Preview(found)
+				return fmt.Errorf("site %s would not be promoted", plan.Site)
+			}
+			return refusal
+		})
 	})
 }
 
-func writePromotion(w io.Writer, plan *opsv1.SitePlan, force bool) {
+// objectionsOf returns the objections of a plan. A member of v1.4 sends only the facts behind them.
+func objectionsOf(plan *opsv1.SitePlan) []confirm.Objection {
+	isLoss := func(d opsv1.SiteDifference) bool {
+		return d.OnlyHere || d.Kind != "configuration" && d.Change != opsv1.SiteAdd
+	}
+	switch {
+	case len(plan.Objections) > 0:
+	case plan.Refusal != "":
+		return []confirm.Objection{{Kind: confirm.MissingChanges, Why: phrase.Plain(plan.Refusal)}}
+	case slices.ContainsFunc(plan.Differences, isLoss):
+		return []confirm.Objection{{Kind: confirm.SiteData, Why: phrase.Plain("this site would lose the data that is listed above")}}
+	}
+	return remote.Objections(plan.Objections)
+}
+
+func writePromotion(w io.Writer, plan *opsv1.SitePlan, isAccepted bool) {
 	primary := cmp.Or(plan.Primary, plan.URL)
 	switch {
 	case plan.Unknown != "":
@@ -84,7 +112,7 @@ func writePromotion(w io.Writer, plan *opsv1.SitePlan, force bool) {
 		if plan.Unknown == "" {
 			fmt.Fprintf(w, "Until it is restarted with --follow, site %s still accepts changes. Site %s does not receive them.\n", primary, plan.Site)
 		}
-	case plan.Refusal == "" || force:
+	case isAccepted:
 		fmt.Fprintf(w, "Dry run: site %s would become the primary.\n", plan.Site)
 	}
 }
@@ -150,8 +178,9 @@ func followCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "follow",
 		Short: "Preview and confirm replication from the primary site",
-		Long: `Show what replication from the primary site (--follow) would change at this site, and ask for
-confirmation. Replaced and deleted configurations stay available in the history.
+		Long: `Show what replication from the primary site (--follow) would change at this site, and begin it.
+The command objects to each loss of this site's own data. Replaced and deleted configurations stay
+available in the history.
 
 A site pauses replication until you run this command in these cases:
   - The site used to be a primary.
@@ -161,11 +190,11 @@ A site pauses replication until you run this command in these cases:
 
 The command compares all content, so you can also use --dry-run to check that two sites are in sync.`,
 		Example: `  rollcall sites follow --dry-run
-  rollcall sites follow --yes`,
+  rollcall sites follow`,
 		Args: program.Args(0, 0),
 	}
 	dryRun := cmd.Flags().Bool("dry-run", false, "Show what would change, and change nothing.")
-	yes := cmd.Flags().Bool("yes", false, "Do not ask for a confirmation.")
+	consent := remote.NewConsent(p, cmd, "sites follow")
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, _ []string) error {
 		var plan opsv1.SitePlan
 		if err := c.Submit(ctx, http.MethodPost, "/sites/follow", nil, &plan); err != nil {
@@ -177,22 +206,27 @@ The command compares all content, so you can also use --dry-run to check that tw
 				writeRevoked(w, &plan)
 			})
 		}
-		if *dryRun {
-			return showPlan()
-		}
-		if !c.JSON || !*yes {
+		found := objectionsOf(&plan)
+		if *dryRun || !c.JSON || len(consent.Accepted().Open(found)) > 0 {
 			if err := showPlan(); err != nil {
 				return err
 			}
 		}
-		confirmation := remote.Query("epoch", plan.Epoch)
-		if !*yes {
-			if err := confirm(p, &plan); err != nil {
+		if *dryRun {
+			consent.Preview(found)
+			return nil
+		}
+		err := consent.Change(func(accepted confirm.Accepted) error {
+			if err := confirm.Check(found, accepted); err != nil {
 				return err
 			}
-			confirmation.Set("ifPlan", plan.Plan)
-		}
-		if err := c.Submit(ctx, http.MethodPost, "/sites/follow", confirmation, new(opsv1.SitePlan)); err != nil {
+			form := url.Values{"epoch": {plan.Epoch}, "accept": accepted}
+			if !accepted.CoversAll(confirm.SiteData) {
+				form.Set("ifPlan", plan.Plan)
+			}
+			return c.Submit(ctx, http.MethodPost, "/sites/follow", form, new(opsv1.SitePlan))
+		})
+		if err != nil {
 			return err
 		}
 		if err := awaitCopy(ctx, c); err != nil {
@@ -203,20 +237,6 @@ The command compares all content, so you can also use --dry-run to check that tw
 			fmt.Fprintf(w, "Site %s follows site %s, and has all its changes.\n", plan.Site, plan.Primary)
 		})
 	})
-}
-
-func confirm(p *program.Process, plan *opsv1.SitePlan) error {
-	answer, err := p.Ask(fmt.Sprintf("Make site %s follow site %s? [y/N] ", plan.Site, plan.Primary))
-	answer = strings.ToLower(strings.TrimSpace(answer))
-	switch {
-	case errors.Is(err, program.ErrNoTerminal):
-		return errors.New("nothing was changed; confirm with --yes")
-	case err != nil:
-		return err
-	case answer != "y" && answer != "yes":
-		return errors.New("nothing was changed")
-	}
-	return nil
 }
 
 // awaitCopy waits until a follower is current. It gives up if the link has failed for some seconds: a

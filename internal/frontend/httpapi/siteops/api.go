@@ -3,12 +3,16 @@
 package siteops
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io"
 	"log/slog"
 	"strings"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 
 	"github.com/klauspost/compress/gzip"
 
@@ -76,7 +80,7 @@ func (a *API) status(x *httpd.Exchange) (any, error) {
 
 // promote answers POST /sites/promote.
 func (a *API) promote(x *httpd.Exchange) (any, error) {
-	force, err := opswire.Boolean(x.Params(), "force")
+	accepted, err := opswire.Accept(x.Params(), opswire.Accepts("force", confirm.MissingChanges))
 	if err != nil {
 		return nil, err
 	}
@@ -84,19 +88,31 @@ func (a *API) promote(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.site.Promote(x.Context(), x.User(), force, dryRun)
+	return withObjections(a.site.Promote(x.Context(), x.User(), accepted, dryRun))
 }
 
-// follow answers POST /sites/follow. Without an epoch it is a dry run.
+func withObjections(plan opsv1.SitePlan, found []confirm.Objection, err error) (any, error) {
+	plan.Objections = opswire.Objections(found)
+	return plan, err
+}
+
+// follow answers POST /sites/follow. Without epoch and accept, it is a dry run. An epoch alone confirms the preview that
+// had it, with all its objections.
 func (a *API) follow(x *httpd.Exchange) (any, error) {
-	ifPlan, err := opswire.IfPlan(x.Params())
-	if err != nil {
+	ifPlan, ifPlanErr := opswire.IfPlan(x.Params())
+	dryRun, dryRunErr := opswire.Boolean(x.Params(), "dryRun")
+	accepted, acceptErr := opswire.Accept(x.Params())
+	if err := cmp.Or(ifPlanErr, dryRunErr, acceptErr); err != nil {
 		return nil, err
 	}
-	if epoch := param(x, "epoch"); epoch != "" {
-		return a.site.FollowAsPlanned(x.Context(), x.User(), epoch, ifPlan)
+	epoch := param(x, "epoch")
+	if dryRun || epoch == "" && len(accepted) == 0 {
+		return withObjections(a.site.PlanFollowing(x.Context()))
 	}
-	return a.site.PlanFollowing(x.Context())
+	if len(accepted) == 0 {
+		accepted = confirm.Everything()
+	}
+	return a.site.FollowAsPlanned(x.Context(), x.User(), epoch, ifPlan, accepted)
 }
 
 // forget answers DELETE /sites/followers/{name}.
