@@ -267,7 +267,7 @@ func TestHoldAndSettingsAreConfirmedApart(t *testing.T) {
 			}
 			want("confirm=true", http.StatusConflict, true, true)
 			want("confirm=true&only=both", http.StatusBadRequest, true, true)
-			want("only="+first, map[string]int{"data": http.StatusOK, "settings": http.StatusConflict}[first], true, true)
+			want("only="+first, http.StatusConflict, true, true)
 			for range 2 { // a repetition does not confirm the other
 				want("confirm=true&only="+first, http.StatusOK, first != "data", first != "settings")
 			}

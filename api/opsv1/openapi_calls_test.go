@@ -217,7 +217,7 @@ var sections = []struct {
 		{id: "listSettings", route: "GET /settings", summary: "Show the settings in force for the tasks of the leader, and this member's own values", answer: "Settings"},
 		{
 			id: "applySettings", route: "POST /settings/apply", summary: "Put the settings of one member into force",
-			params: "member.settings confirm.settings only.settings", answer: "Settings",
+			params: "member.settings dryRun accept confirm.settings only.settings", answer: "Settings",
 		},
 		{id: "backup", route: "GET /backup", summary: "Download a backup", answer: "application/octet-stream"},
 		{id: "listBackups", route: "GET /backups", summary: "List the scheduled backups in the server's folder or bucket", params: "verify", answer: "StoredBackups"},
@@ -345,7 +345,7 @@ var parameters = map[string][2]string{
 	"key":                {"string", "The key of the metadata; by default one that holds a version."},
 	"key.content":        {"string", "Also return the value of this key, which may be in any spelling."},
 	"member.settings":    {"string", "The whole ID of a voter; by default the member that answers."},
-	"confirm.settings":   {"boolean", "Also end backups, their encryption or targets, and change the settings of sites. Or end a conflict with the backups."},
+	"confirm.settings":   {"boolean", "Accept every objection of the kinds setting and backup-conflict."},
 	"only.settings":      {"string", "What to confirm: settings or data. It is required if both wait for a confirmation."},
 	"verify":             {"boolean", "Read each backup and compare it with its checksum."},
 	"compare":            {"boolean", "Compare the data with the last backup now. Otherwise the answer may not know of the latest changes."},

@@ -13,6 +13,8 @@ type Settings struct {
 	Doubt string `json:"doubt,omitempty"`
 	// BackupID is the ID under which backups go on, if the request has ended that doubt.
 	BackupID string `json:"backupId,omitempty"`
+	// Objections has all objections in a dry run, and otherwise those that the request has accepted.
+	Objections []Objection `json:"objections,omitempty"`
 }
 
 // Setting is a setting for the tasks of the leader. Its values are texts for people.

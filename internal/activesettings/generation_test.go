@@ -5,6 +5,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+
 	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
@@ -44,11 +46,11 @@ func TestApplyChangesTheGenerationIfConfirmed(t *testing.T) {
 	r := newRig(t, "", "", "")
 	stored := r.giveGenerations(0, 2, 0)
 	r.expect("")
-	if _, err := r.keepers[0].Apply(t.Context(), Order{Member: "1"}, command.Cause{}); !errors.Is(err, ErrUnconfirmed) || *stored != 1 {
+	if _, _, err := r.keepers[0].Apply(t.Context(), Order{Member: "1"}, command.Cause{}); !errors.As(err, new(*confirm.Objections)) || *stored != 1 {
 		t.Errorf("without a confirmation: got %v and generation %d, want a refusal", err, *stored)
 	}
 	for _, member := range []string{"1", "2"} { // the second one has no setting
-		if _, err := r.keepers[0].Apply(t.Context(), Order{Member: member, Confirmed: true}, command.Cause{}); err != nil || *stored != 2 {
+		if _, _, err := r.keepers[0].Apply(t.Context(), Order{Member: member, Accepted: confirm.Everything()}, command.Cause{}); err != nil || *stored != 2 {
 			t.Errorf("member %s: got %v and generation %d, want 2", member, err, *stored)
 		}
 	}

@@ -166,10 +166,10 @@ func (k *Keeper) noteRound(found findings) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if found.endsEncryption && !k.found.endsEncryption {
-		k.log.Warn("backup-recipient is no longer set, but backups stay encrypted. Set backup-recipient again, or turn encryption off with `rollcall settings apply --yes`")
+		k.log.Warn("backup-recipient is no longer set, but backups stay encrypted. Set backup-recipient again, or turn encryption off with `rollcall settings apply`")
 	}
 	if found.forgetsSite && !k.found.forgetsSite {
-		k.log.Warn("--site is no longer set, but the site keeps its name. Set --site again, or switch to the default name with `rollcall settings apply --yes`")
+		k.log.Warn("--site is no longer set, but the site keeps its name. Set --site again, or switch to the default name with `rollcall settings apply`")
 	}
 	k.found = found
 	if !differs {

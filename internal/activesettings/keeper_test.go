@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/members/memberstest"
@@ -192,10 +194,10 @@ func TestVoterThatIsDownKeepsTheValue(t *testing.T) {
 		if list, lasted := r.keepers[1].Differences(); len(list) != 1 || lasted != time.Hour {
 			t.Errorf("the differences %v have lasted %v", list, lasted)
 		}
-		if _, err := r.keepers[0].Apply(t.Context(), Order{Member: "2", Confirmed: true}, command.Cause{}); err == nil {
+		if _, _, err := r.keepers[0].Apply(t.Context(), Order{Member: "2", Accepted: confirm.Everything()}, command.Cause{}); err == nil {
 			t.Error("the values of a member that is down were applied")
 		}
-		if _, err := r.keepers[0].Apply(t.Context(), Order{Member: "1"}, command.Cause{}); err != nil {
+		if _, _, err := r.keepers[0].Apply(t.Context(), Order{Member: "1"}, command.Cause{}); err != nil {
 			t.Error(err)
 		}
 		r.expect("backup-to=b")
@@ -212,10 +214,10 @@ func TestEncryptionEndsOnlyWithConfirmation(t *testing.T) {
 	}
 	r.start(0, "backup-to=b")
 	r.expect("backup-to=b backup-recipient=key", opsv1.KindSettingsPending)
-	if _, err := r.keepers[0].Apply(t.Context(), Order{}, command.Cause{}); !errors.Is(err, ErrUnconfirmed) {
+	if _, _, err := r.keepers[0].Apply(t.Context(), Order{}, command.Cause{}); !errors.As(err, new(*confirm.Objections)) {
 		t.Errorf("got %v", err)
 	}
-	if _, err := r.keepers[0].Apply(t.Context(), Order{Confirmed: true}, command.Cause{}); err != nil || !r.keepers[0].deps.State.AllowsPlain() {
+	if _, _, err := r.keepers[0].Apply(t.Context(), Order{Accepted: confirm.Everything()}, command.Cause{}); err != nil || !r.keepers[0].deps.State.AllowsPlain() {
 		t.Errorf("got %v", err)
 	}
 	r.expect("backup-to=b")

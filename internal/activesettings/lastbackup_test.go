@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+
 	"github.com/rollcall-registry/rollcall/internal/command"
 )
 
@@ -49,13 +51,16 @@ func TestLastBackup(t *testing.T) {
 }
 
 // doubt is one doubt, which an acceptance ends.
-type doubt struct{ open bool }
+type doubt struct {
+	noDoubts
+	open bool
+}
 
-func (d *doubt) Doubt(context.Context) (string, func(context.Context, command.Cause) (string, error)) {
+func (d *doubt) Doubt(context.Context) (string, []confirm.Objection, func(context.Context, command.Cause) (string, error)) {
 	if !d.open {
-		return "", nil
+		return "", nil, nil
 	}
-	return "old data", func(context.Context, command.Cause) (string, error) {
+	return "old data", []confirm.Objection{{Kind: confirm.BackupConflict, Subject: "a@2"}}, func(context.Context, command.Cause) (string, error) {
 		d.open = false
 		return "id", nil
 	}
@@ -67,13 +72,13 @@ func TestEndOfDoubtKeepsEncryption(t *testing.T) {
 	r.start(0, "backup-to=a")
 	k := r.keepers[0]
 	k.ConfirmAlso(&doubt{open: true})
-	for _, order := range []Order{{}, {Confirmed: true}} {
-		if _, err := k.Apply(t.Context(), order, command.Cause{}); !errors.Is(err, ErrUnconfirmed) || !strings.Contains(err.Error(), "--only data") {
+	for _, order := range []Order{{Accepted: confirm.Accepted{"backup-conflict a@2"}}, {Accepted: confirm.Everything()}} {
+		if _, _, err := k.Apply(t.Context(), order, command.Cause{}); !errors.Is(err, ErrAmbiguous) || !strings.Contains(err.Error(), "--only data") {
 			t.Errorf("%+v: got %v, want the choice", order, err)
 		}
 	}
 	for _, only := range []string{OnlyData, ""} {
-		got, err := k.Apply(t.Context(), Order{Confirmed: true, Only: only}, command.Cause{})
+		got, _, err := k.Apply(t.Context(), Order{Accepted: confirm.Everything(), Only: only}, command.Cause{})
 		if isData := only == OnlyData; err != nil || k.deps.State.AllowsPlain() == isData || (got.BackupID != "") != isData {
 			t.Errorf("only %q: got %+v, %v; plain backups are allowed: %t", only, got, err, k.deps.State.AllowsPlain())
 		}
@@ -85,10 +90,10 @@ func TestOrderAboutAMemberEndsNoDoubt(t *testing.T) {
 	r.expect("backup-to=a")
 	k, d := r.keepers[0], &doubt{open: true}
 	k.ConfirmAlso(d)
-	if _, err := k.Apply(t.Context(), Order{Member: k.deps.ID, Confirmed: true}, command.Cause{}); !errors.Is(err, ErrUnconfirmed) || !d.open {
+	if _, _, err := k.Apply(t.Context(), Order{Member: k.deps.ID, Accepted: confirm.Everything()}, command.Cause{}); !errors.Is(err, ErrAmbiguous) || !d.open {
 		t.Errorf("got %v, want a refusal", err)
 	}
-	if _, err := k.Apply(t.Context(), Order{Confirmed: true}, command.Cause{}); err != nil || d.open || k.deps.State.AllowsPlain() {
+	if _, _, err := k.Apply(t.Context(), Order{Accepted: confirm.Everything()}, command.Cause{}); err != nil || d.open || k.deps.State.AllowsPlain() {
 		t.Errorf("got %v, want only the end of the doubt", err)
 	}
 }
@@ -106,5 +111,24 @@ func TestLineOutlastsSettings(t *testing.T) {
 	r.expect("backup-to=b")
 	if revision, data := r.keepers[0].deps.State.Line(); revision != 1 || string(data) != "0" {
 		t.Errorf("the line is %s in revision %d", data, revision)
+	}
+}
+
+// awaitsPlain is a server whose backups fail, because they would follow encrypted ones.
+type awaitsPlain struct{ noDoubts }
+
+func (awaitsPlain) AwaitsPlain(context.Context) bool { return true }
+
+func TestPlainBackupsAfterARestoreNeedAnAcceptance(t *testing.T) {
+	r := newRig(t, "backup-to=a")
+	r.expect("backup-to=a")
+	k := r.keepers[0]
+	k.ConfirmAlso(awaitsPlain{})
+	_, found, err := k.Apply(t.Context(), Order{}, command.Cause{})
+	if err == nil || len(found) != 1 || k.deps.State.AllowsPlain() {
+		t.Fatalf("got %v and %v, want one objection", found, err)
+	}
+	if _, _, err := k.Apply(t.Context(), Order{Accepted: confirm.Accepted{found[0].Acceptance()}}, command.Cause{}); err != nil || !k.deps.State.AllowsPlain() {
+		t.Errorf("got %v, want plain backups", err)
 	}
 }

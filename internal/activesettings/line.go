@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
@@ -17,19 +19,23 @@ type storedLine struct {
 	Data     json.RawMessage `json:"data"`
 }
 
-// Doubts are the questions about the data and its backups that only an operator can answer.
+// Doubts are the questions about the data and its backups that only an operator can answer. The methods may block until their context ends.
 type Doubts interface {
 	// Doubt describes them, or returns "" if there are none. accept ends them in favour of the present
-	// state, and returns the new ID of the backups. Both may block until their context ends.
-	Doubt(ctx context.Context) (description string, accept func(context.Context, command.Cause) (id string, err error))
+	// state, and returns the new ID of the backups. found has the objections to that.
+	Doubt(ctx context.Context) (description string, found []confirm.Objection, accept func(context.Context, command.Cause) (id string, err error))
+	// AwaitsPlain reports whether backups fail because unencrypted ones would follow encrypted ones.
+	AwaitsPlain(ctx context.Context) bool
 }
 
 // noDoubts implements [Doubts] for a keeper without backups.
 type noDoubts struct{}
 
-func (noDoubts) Doubt(context.Context) (string, func(context.Context, command.Cause) (string, error)) {
-	return "", nil
+func (noDoubts) Doubt(context.Context) (string, []confirm.Objection, func(context.Context, command.Cause) (string, error)) {
+	return "", nil, nil
 }
+
+func (noDoubts) AwaitsPlain(context.Context) bool { return false }
 
 // ConfirmAlso makes [Keeper.Apply] show and end doubts. Call it before the server runs.
 func (k *Keeper) ConfirmAlso(doubts Doubts) { k.doubts = doubts }

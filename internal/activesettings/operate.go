@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
@@ -80,8 +82,9 @@ func (k *Keeper) List() opsv1.Settings {
 // Order says what [Keeper.Apply] does.
 type Order struct {
 	// Member is the ID of the member whose values come into force, or empty for this member.
-	Member    string
-	Confirmed bool
+	Member   string
+	Accepted confirm.Accepted
+	DryRun   bool
 	// Only is [OnlySettings], [OnlyData] or empty.
 	Only string
 }
@@ -92,57 +95,101 @@ const (
 	OnlyData     = "data"
 )
 
-// Apply puts the values of a member into force, and returns what has changed.
+// Apply puts the values of a member into force, and returns what has changed, and the objections that it has found.
 //
-// Without a confirmation, it refuses to end backups, their encryption or a target, and to change the links
-// between sites or the generation. A confirmation also accepts backups or notifications that have ended earlier.
-// Or else it ends the [Doubts]. It never does both: if both are open, the order must choose one.
-func (k *Keeper) Apply(ctx context.Context, order Order, cause command.Cause) (opsv1.Settings, error) {
+// It objects to the end of backups, of their encryption or of a target, and to other links between sites or another generation.
+// An acceptance also covers backups or notifications that have ended earlier. If the objections about the data are accepted, it
+// ends the [Doubts] instead. It never does both: if both are open, the order must choose one.
+func (k *Keeper) Apply(ctx context.Context, order Order, cause command.Cause) (opsv1.Settings, []confirm.Objection, error) {
 	applied := opsv1.Settings{Recorded: true, Settings: []opsv1.Setting{}}
 	if order.Only != "" && order.Only != OnlySettings && order.Only != OnlyData {
-		return applied, command.Refuse(command.InvalidArgument, "only", order.Only, "only: %.64q is neither %s nor %s", order.Only, OnlySettings, OnlyData)
+		return applied, nil, command.Refuse(command.InvalidArgument, "only", order.Only, "only: %.64q is neither %s nor %s", order.Only, OnlySettings, OnlyData)
 	}
 	if err := k.deps.Log.Sync(ctx); err != nil {
-		return applied, command.Refusal(command.Unavailable, "", "",
+		return applied, nil, command.Refusal(command.Unavailable, "", "",
 			phrase.New("no-leader", "this member has no contact with a leader; try again or ask another member", "集群当前没有 Leader，请稍后重试。"))
 	}
 	before := k.deps.State.record.Load()
 	voter, err := k.offerOfVoter(ctx, order.Member)
 	if err != nil {
-		return applied, err
+		return applied, nil, err
 	}
-	doubt, accept := k.doubts.Doubt(ctx)
+	doubt, conflicts, keepData := k.doubts.Doubt(ctx)
 	applied.Doubt = doubt
 	next := before.with(voter.Values)
 	changes := append(k.deps.State.changes(before, next), k.generationChanges(voter.Generation)...)
-	isRisky := slices.ContainsFunc(changes, func(d opsv1.Setting) bool { return needsConfirmation(d.Name, before.Values, voter.Values) })
 	pending := describePending(changes, before.Ended)
 	meansEither := doubt != "" && order.Only == ""
+	meansData := order.Only == OnlyData || meansEither && len(order.Accepted.Open(conflicts)) == 0
+	found := conflicts
+	if !meansData {
+		found = k.objections(ctx, before, voter.Values, changes, meansEither)
+		applied.Settings = append(applied.Settings, changes...)
+	}
 	switch {
-	case meansEither && (order.Confirmed || isRisky) && (pending != "" || order.Member != ""):
-		return applied, fmt.Errorf("%w for one of two things. With --only %s: %s. With --only %s: %s", ErrUnconfirmed,
+	case meansEither && meansData && (pending != "" || order.Member != ""):
+		return applied, found, fmt.Errorf("%w. With --only %s: %s. With --only %s: %s", ErrAmbiguous,
 			OnlySettings, cmp.Or(pending, "no value changes"), OnlyData, strings.TrimSuffix(strings.ReplaceAll(doubt, "\n", " "), "."))
-	case order.Only == OnlyData, meansEither && order.Confirmed:
-		if order.Confirmed && doubt != "" {
-			applied.BackupID, err = accept(ctx, cause)
+	case order.DryRun:
+		return applied, found, nil
+	}
+	if err := confirm.Check(found, order.Accepted); err != nil {
+		return applied, found, err
+	}
+	if meansData {
+		if doubt != "" {
+			applied.BackupID, err = keepData(ctx, cause)
 		}
-		return applied, err
-	case order.Confirmed:
-		next.Ended = nil
+		return applied, found, err
+	}
+	isAcceptedEnd := func(name string, _ []string) bool { return order.Accepted.Covers(k.ending(name)) }
+	maps.DeleteFunc(next.Ended, isAcceptedEnd)
+	if isAcceptedEnd(Recipients, nil) {
 		// Doubtful data may be from before the backups were encrypted, so only a listed change ends that.
 		next.AllowPlain = len(next.Values[Recipients]) == 0 && (doubt == "" || len(before.Values[Recipients]) > 0)
-	case isRisky, len(changes) == 0 && len(before.Ended) > 0 && !meansEither:
-		return applied, fmt.Errorf("%w: %s", ErrUnconfirmed, pending)
 	}
-	applied.Settings = append(applied.Settings, changes...)
+	return applied, found, k.put(ctx, next, voter, cause)
+}
+
+// put stores the next values, and the generation of the voter that has offered them.
+func (k *Keeper) put(ctx context.Context, next *record, voter offer, cause command.Cause) error {
 	if err := k.setGeneration(ctx, cause, voter.Generation); err != nil {
-		return applied, err
+		return err
 	}
-	err = k.propose(ctx, next, cause)
+	err := k.propose(ctx, next, cause)
 	if errors.Is(err, errConflict) {
-		err = command.Refuse(command.Unavailable, "", "", "%v", err)
+		return command.Refuse(command.Unavailable, "", "", "%v", err)
 	}
-	return applied, err
+	return err
+}
+
+// objections returns those to the changes of settings. What has ended earlier stops neither a harmless change nor a look at a doubt.
+func (k *Keeper) objections(ctx context.Context, before *record, next Values, changes []opsv1.Setting, hasDoubt bool) (found []confirm.Objection) {
+	for _, d := range changes {
+		if needsConfirmation(d.Name, before.Values, next) {
+			why := fmt.Sprintf("%s would be %s instead of %s", d.Name, d.Own, d.InForce)
+			found = append(found, confirm.Objection{Kind: confirm.Setting, Subject: d.Name + "=" + d.Own, Why: phrase.Plain(why)})
+		}
+	}
+	if len(found) == 0 && (len(changes) > 0 || hasDoubt) {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(before.Ended)) {
+		if len(next[name]) == 0 {
+			found = append(found, k.ending(name))
+		}
+	}
+	if len(before.Values[Recipients])+len(next[Recipients]) == 0 && !before.AllowPlain && k.doubts.AwaitsPlain(ctx) {
+		plain := k.ending(Recipients)
+		plain.Why = phrase.Plain("backups would no longer be encrypted, because " + Recipients + " is not set")
+		found = append(found, plain)
+	}
+	return found
+}
+
+// ending returns the objection to doing without a setting.
+func (k *Keeper) ending(name string) confirm.Objection {
+	return confirm.Objection{Kind: confirm.Setting, Subject: name + "=" + k.deps.State.local.Show(name, nil), Why: phrase.Plain(name + " is no longer set")}
 }
 
 // needsConfirmation reports whether the change of a setting may be the result of a forgotten flag.
@@ -156,8 +203,8 @@ func needsConfirmation(name string, before, next Values) bool {
 	return true
 }
 
-// ErrUnconfirmed is wrapped by the error for a change that needs a confirmation.
-var ErrUnconfirmed = errors.New("nothing was changed, because a confirmation is required")
+// ErrAmbiguous is wrapped by the error for an order that may mean the settings or the data.
+var ErrAmbiguous = errors.New("nothing was changed, because the confirmation could mean either of two things")
 
 // describePending says what a confirmation of the settings accepts, or returns "".
 func describePending(changes []opsv1.Setting, ended Values) string {

@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// confirmCommand is the advice for problems that wait for an operator. It has no --yes, so that the
+// confirmCommand is the advice for problems that wait for an operator. It accepts nothing, so that the
 // operator first sees all that it would change: the member that answers may lack further settings.
 const confirmCommand = "rollcall settings apply"
 

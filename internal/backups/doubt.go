@@ -7,6 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/backups/start"
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -16,8 +19,8 @@ import (
 // A doubt is a question about the data or its backups that only an operator can answer. One confirmation
 // ends all doubts: it keeps the present data, and begins a new line that replaces the doubtful ones.
 
-// doubts returns sentences about the open doubts, and the backups that they concern.
-func (s *Scheduler) doubts(ctx context.Context, p *place) (sentences []string, others []start.Backup) {
+// leaderProgress returns what the leader knows about the line of a place.
+func (s *Scheduler) leaderProgress(ctx context.Context, p *place) progress {
 	leader := s.currentProgress()
 	if !s.deps.Log.IsLeader() {
 		if fresh, err := s.askLeader(ctx); err == nil {
@@ -25,8 +28,19 @@ func (s *Scheduler) doubts(ctx context.Context, p *place) (sentences []string, o
 		}
 	}
 	if leader.Line != p.Line.ID { // a confirmation has just ended those doubts
-		leader = progress{}
+		return progress{}
 	}
+	return leader
+}
+
+// AwaitsPlain reports whether backups fail until an operator allows unencrypted ones.
+func (s *Scheduler) AwaitsPlain(ctx context.Context) bool {
+	return strings.Contains(s.leaderProgress(ctx, s.currentPlace()).Failure, lacksRecipient) // a leader of v1.4 sends only the text
+}
+
+// doubts returns sentences about the open doubts, and the backups that they concern.
+func (s *Scheduler) doubts(ctx context.Context, p *place) (sentences []string, others []start.Backup) {
+	leader := s.leaderProgress(ctx, p)
 	if step, holds := s.Holding(); holds {
 		words := step.Words()
 		sentences = append(sentences, words.Summary.EN, words.Cause.EN, step.Backups[0].RestoreAdvice(step.Clustered).EN)
@@ -49,12 +63,12 @@ func (s *Scheduler) doubts(ctx context.Context, p *place) (sentences []string, o
 }
 
 // Doubt describes both sides of the open doubts, or returns "" if there are none. accept ends them, and
-// returns the ID of the new line.
-func (s *Scheduler) Doubt(ctx context.Context) (description string, accept func(context.Context, command.Cause) (string, error)) {
+// returns the ID of the new line. found has the objections to that.
+func (s *Scheduler) Doubt(ctx context.Context) (description string, found []confirm.Objection, accept func(context.Context, command.Cause) (string, error)) {
 	p := s.currentPlace()
 	sentences, others := s.doubts(ctx, p)
 	if len(sentences) == 0 {
-		return "", nil
+		return "", nil, nil
 	}
 	configs, changed := s.deps.Data.Present()
 	own := fmt.Sprintf("This server is %s (configurations: %d", s.deps.Host(), configs)
@@ -73,7 +87,20 @@ func (s *Scheduler) Doubt(ctx context.Context) (description string, accept func(
 		sentences = append(sentences, s.deps.DescribeEndOfHold(ctx)...)
 	}
 	accept = func(ctx context.Context, cause command.Cause) (string, error) { return s.accept(ctx, others, cause) }
-	return strings.Join(sentences, "\n"), accept
+	return strings.Join(sentences, "\n"), objections(p, others), accept
+}
+
+// objections returns those to keeping the present data of a server with doubts about other backups, or else about its folder.
+func objections(p *place, others []start.Backup) (found []confirm.Objection) {
+	for _, b := range others {
+		why := fmt.Sprintf("this server would keep its own data, and restores would ignore the backup of %s from %s", b.Line, b.Time.UTC().Format(time.RFC3339))
+		found = append(found, confirm.Objection{Kind: confirm.BackupConflict, Subject: fmt.Sprintf("%s@%d", b.Line, b.Number), Why: phrase.Plain(why)})
+	}
+	if len(found) == 0 {
+		why := "backups would be written to " + p.To + " without the share or the backups that it had"
+		found = append(found, confirm.Objection{Kind: confirm.BackupConflict, Subject: p.To, Why: phrase.Plain(why)})
+	}
+	return found
 }
 
 // accept begins a line that replaces the present one and those of others. It works while the location is down.
@@ -171,9 +198,9 @@ func (s *Scheduler) conflictAdvice(other *start.Backup) problem.Text {
 		problem.Textf("If a snapshot was reverted, applications are getting old configurations.", "如果回滚了快照，应用正在获取旧的配置。"),
 		other.RestoreAdvice(clustered))
 	if !clustered {
-		advice = problem.Join(advice, problem.Textf("Then run `%s --yes`.", "然后运行 `%s --yes`。", start.ConfirmCommand))
+		advice = problem.Join(advice, problem.Textf("Then run `%s`.", "然后运行 `%s`。", start.ConfirmCommand))
 	}
 	return problem.Join(advice, problem.Textf(
-		"If there is a clone, do not restore. Stop the clone, or restart it with --backup-to off --notify-off. Then run `%s --yes` on the original server.",
-		"如果存在克隆机，请不要恢复：停止克隆机，或用 --backup-to off --notify-off 重启它，再在原服务端上运行 `%s --yes`。", start.ConfirmCommand))
+		"If there is a clone, do not restore. Stop the clone, or restart it with --backup-to off --notify-off. Then run `%s` on the original server.",
+		"如果存在克隆机，请不要恢复：停止克隆机，或用 --backup-to off --notify-off 重启它，再在原服务端上运行 `%s`。", start.ConfirmCommand))
 }

@@ -69,14 +69,14 @@ func (m *member) ReplaceLine(_ context.Context, revision uint64, data []byte, _ 
 // confirm accepts a doubt whose description has a part.
 func (m *member) confirm(t *testing.T, part string) {
 	t.Helper()
-	description, accept := m.scheduler.Doubt(t.Context())
-	if !strings.Contains(description, part) {
+	description, found, accept := m.scheduler.Doubt(t.Context())
+	if !strings.Contains(description, part) || len(found) == 0 {
 		t.Fatalf("the doubt is %q, want one with %q", description, part)
 	}
 	_, err := accept(t.Context(), command.Cause{})
 	must(t, err)
 	pass(maxCheckPause)
-	if description, _ := m.scheduler.Doubt(t.Context()); description != "" {
+	if description, _, _ := m.scheduler.Doubt(t.Context()); description != "" {
 		t.Errorf("after a confirmation, the doubt is %q", description)
 	}
 }

@@ -110,7 +110,7 @@ func (s *Scheduler) rememberFolder(p *place) {
 type lostFolderError struct{ what string }
 
 func (e *lostFolderError) Error() string {
-	return fmt.Sprintf("%s; mount the share. To write backups to this path without the share, run `%s --yes`", e.what, start.ConfirmCommand)
+	return fmt.Sprintf("%s; mount the share. To write backups to this path without the share, run `%s`", e.what, start.ConfirmCommand)
 }
 
 // checkShareMounted returns an error if the machine lacks a share that should contain folder. root is the root of the file system.
@@ -158,13 +158,16 @@ func (s *Scheduler) checkDisk(p *place) {
 	}
 }
 
+// lacksRecipient is a part of the error of [place.checkEncryption].
+const lacksRecipient = "but the cluster has no backup-recipient"
+
 // checkEncryption returns an error if a plain backup would follow an encrypted one without a
 // confirmation. The settings in force prevent that too, but a restored or upgraded server has none yet.
 func (p *place) checkEncryption(l listing, cluster string, origin Origin) error {
 	if len(p.recipients) > 0 || p.AllowPlain {
 		return nil
 	}
-	const advice = "but the cluster has no backup-recipient. Set backup-recipient on all members, or turn encryption off with `rollcall settings apply --yes`"
+	const advice = lacksRecipient + ". Set backup-recipient on all members, or turn encryption off with `rollcall settings apply`"
 	predecessors := []string{cluster, p.Line.previous(), origin.Cluster}
 	if byAge := l.clustersByAge(); len(byAge) > 0 {
 		predecessors = append(predecessors, byAge[len(byAge)-1])

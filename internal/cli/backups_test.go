@@ -136,7 +136,7 @@ func TestSettingsApplyEndsEncryption(t *testing.T) {
 	if got := w.run("settings", exitOK, key[:16], "not set"); strings.Contains(got.stdout, key) {
 		t.Errorf("the whole key is shown: %s", got.stdout)
 	}
-	w.run("settings apply", exitFailed, "backup-recipient would be not set", "--yes")
+	w.run("settings apply", exitFailed, "backup-recipient would be not set", "--accept 'setting backup-recipient=not set'")
 	if files, _ := filepath.Glob(filepath.Join(folder, "*.backup")); len(files) > 0 {
 		t.Errorf("plain backups before the confirmation: %v", files)
 	}

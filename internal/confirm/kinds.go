@@ -28,7 +28,7 @@ const (
 	SiteData Kind = "site-data"
 	// Setting: a setting would change in a way that a forgotten flag could cause. The subject is NAME=VALUE.
 	Setting Kind = "setting"
-	// BackupConflict: a server would keep its data although its backups contradict it. The subject is the ID of these backups.
+	// BackupConflict: a server would keep its data although its backups contradict it. The subject is ID@NUMBER of a backup, or a lost folder.
 	BackupConflict Kind = "backup-conflict"
 	// ReplacedData: a restore would replace what a server has. The subject is the kind of data, such as configurations.
 	ReplacedData Kind = "replaced-data"

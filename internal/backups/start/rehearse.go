@@ -83,8 +83,8 @@ func (m Prediction) obstacle(line, site string) *Obstacle {
 	case step.Reason == SeveralLines, step.Action == Restore:
 		obstacle.Rivals = filter(step.Backups, func(b Backup) bool { return !isOwn(b) && !b.isOfOtherSite(Settings{Site: site}) })
 		obstacle.Advice = problem.Textf("Another server has written backups to this location. Stop that server, or change its backup-to. "+
-			"Then run `%s --yes` here, so that restores ignore that server's backups.",
-			"另一个服务端向该位置写入过备份。请停止它或为它指定其他 backup-to。然后在本服务端运行 `%s --yes`，之后的恢复会忽略它的备份。", ConfirmCommand)
+			"Then run `%s` here, so that restores ignore that server's backups.",
+			"另一个服务端向该位置写入过备份。请停止它或为它指定其他 backup-to。然后在本服务端运行 `%s`，之后的恢复会忽略它的备份。", ConfirmCommand)
 	case step.Reason == WrongKey:
 		obstacle.Advice = words.Advice
 	default:

@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
-// ConfirmCommand shows a doubt about the data or its backups, and ends it with --yes.
+// ConfirmCommand shows a doubt about the data or its backups, and says how to end it.
 const ConfirmCommand = "rollcall settings apply"
 
 // Words explain a step. The log, the probes, notifications and commands all use them.

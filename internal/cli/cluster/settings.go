@@ -2,13 +2,14 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 
 	"github.com/spf13/cobra"
 
@@ -37,7 +38,7 @@ have that value.`,
 useful while a member is down. You may shorten the ID to its first characters. Without an ID, the
 command uses the member at --server.
 
-A forgotten flag could cause the following changes, so they require --yes:
+A forgotten flag could cause the following changes, so the command objects to them:
   - turning off backups, their encryption, or notifications
   - removing a backup recipient or a notification target
   - changing a site setting
@@ -48,18 +49,18 @@ The command also reports these conflicts between the server's data and its backu
   - The backup folder is no longer mounted.
   - The backups would block --restore-if-empty.
 
-Run the command without --yes first, to see which configurations running applications would lose.
-With --yes, the server keeps its own data, and writes future backups under a new cluster ID. No
-backup is deleted. If the backups were newer, running applications get the outdated configurations.
-If both a setting and a conflict wait for a confirmation, choose one with --only.`,
-		Example: "  rollcall settings apply\n  rollcall settings apply --yes",
+The command shows which configurations running applications would lose. With --only data, it
+resolves the conflict: the server keeps its own data, and writes future backups under a new cluster
+ID. No backup is deleted. If the backups were newer, running applications get the outdated
+configurations.`,
+		Example: "  rollcall settings apply\n  rollcall settings apply --only data",
 		Args:    program.Args(0, 1),
 	}
-	yes := apply.Flags().Bool("yes", false, "Confirm risky changes. In a conflict with the backups, keep this server's data.")
-	only := apply.Flags().String("only", "", "The `subject` to confirm if both wait for it: settings or data.")
+	consent := remote.NewConsent(p, apply, "settings apply")
+	only := apply.Flags().String("only", "", "The `subject` to confirm: settings or data.")
 	argcheck.Refuse(apply.Flags(), "only")
 	remote.Command(p, apply, func(ctx context.Context, c *remote.Client, args []string) error {
-		return applySettings(ctx, c, args, *yes, *only)
+		return applySettings(ctx, c, args, consent, *only)
 	})
 	return remote.ListCommand(p, cmd, "Show the active settings", listSettings, remote.Guard(apply))
 }
@@ -85,7 +86,7 @@ func listSettings(ctx context.Context, c *remote.Client) error {
 	})
 }
 
-func applySettings(ctx context.Context, c *remote.Client, args []string, confirmed bool, only string) (err error) {
+func applySettings(ctx context.Context, c *remote.Client, args []string, consent *remote.Consent, only string) (err error) {
 	id := ""
 	if len(args) > 0 {
 		if strings.TrimSpace(args[0]) == "" {
@@ -96,11 +97,22 @@ func applySettings(ctx context.Context, c *remote.Client, args []string, confirm
 		}
 	}
 	var changed opsv1.Settings
-	query := remote.Query("member", id, "confirm", strconv.FormatBool(confirmed), "only", only)
-	if err := c.Submit(ctx, http.MethodPost, "/settings/apply", query, &changed); err != nil {
-		if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Status == http.StatusConflict && !confirmed {
-			return fmt.Errorf("%w; if that is intended, add --yes", err)
+	send := func(dryRun bool) error {
+		changed = opsv1.Settings{}
+		form := remote.Query("member", id, "dryRun", strconv.FormatBool(dryRun), "only", only)
+		return c.Submit(ctx, http.MethodPost, "/settings/apply", consent.AddTo(form, "confirm"), &changed)
+	}
+	err = consent.Change(func(confirm.Accepted) error {
+		refusal := send(false)
+		if len(remote.ObjectionsOf(refusal)) > 0 && send(true) == nil && changed.Doubt != "" {
+			writeDoubt(c.Notes, &changed)
+			if only == "" {
+				fmt.Fprintln(c.Notes, keepDataAdvice)
+			}
 		}
+		return refusal
+	})
+	if err != nil {
 		return err
 	}
 	return c.Show(changed, func(w io.Writer) {
@@ -110,23 +122,29 @@ func applySettings(ctx context.Context, c *remote.Client, args []string, confirm
 		if changed.BackupID != "" {
 			fmt.Fprintln(w, "before this confirmation, the server reported:")
 		}
-		for line := range strings.Lines(changed.Doubt) {
-			fmt.Fprintln(w, table.Printable(strings.TrimSpace(line)))
-		}
+		writeDoubt(w, &changed)
 		switch {
 		case changed.BackupID != "":
 			fmt.Fprintln(w, table.Printable("confirmed the current data; its backups now use the cluster ID "+changed.BackupID))
 		case changed.Doubt != "":
-			fmt.Fprintln(w, "to keep this server's data, run `rollcall settings apply --yes --only data`")
+			fmt.Fprintln(w, keepDataAdvice)
 		case only == "data":
 			fmt.Fprintln(w, "the data is in no conflict with the backups, so nothing was changed")
 		case len(changed.Settings) > 0:
-		case confirmed:
+		case len(changed.Objections) > 0:
 			fmt.Fprintln(w, "confirmed the active settings; no value has changed")
 		default:
 			fmt.Fprintln(w, "these settings are already active")
 		}
 	})
+}
+
+const keepDataAdvice = "to keep this server's data, run `rollcall settings apply --only data`"
+
+func writeDoubt(w io.Writer, settings *opsv1.Settings) {
+	for line := range strings.Lines(settings.Doubt) {
+		fmt.Fprintln(w, table.Printable(strings.TrimSpace(line)))
+	}
 }
 
 // describeNotInForce names the values of a member that leaders do not act on.

@@ -134,7 +134,7 @@ func statusOfSentinel(err error) int {
 		return 403
 	case errors.Is(err, triage.ErrNoSilence), errors.Is(err, inspect.ErrNoPushes):
 		return 404
-	case errors.Is(err, activesettings.ErrUnconfirmed), errors.Is(err, confirm.ErrChanged):
+	case errors.Is(err, activesettings.ErrAmbiguous), errors.Is(err, confirm.ErrChanged):
 		return 409
 	case errors.Is(err, httpd.ErrBodyTooLarge):
 		return 413

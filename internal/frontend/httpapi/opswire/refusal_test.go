@@ -38,7 +38,7 @@ func TestRefusalOf(t *testing.T) {
 		{"no silence", triage.ErrNoSilence, 404, triage.ErrNoSilence.Error()},
 		{"no pushes", inspect.ErrNoPushes, 404, inspect.ErrNoPushes.Error()},
 		{"past", fmt.Errorf("too early%w", &inspect.PastError{}), 400, "too early"},
-		{"unconfirmed", activesettings.ErrUnconfirmed, 409, activesettings.ErrUnconfirmed.Error()},
+		{"unconfirmed", activesettings.ErrAmbiguous, 409, activesettings.ErrAmbiguous.Error()},
 		{"large body", httpd.ErrBodyTooLarge, 413, httpd.ErrBodyTooLarge.Error()},
 		{"too late", context.DeadlineExceeded, 503, "the server is stopping, or the request took too long; try again"},
 		{"cancelled", fmt.Errorf("read: %w", context.Canceled), 503, "the server is stopping, or the request took too long; try again"},
