@@ -125,10 +125,10 @@ func TestRestoreEndsAHold(t *testing.T) {
 	t.Parallel()
 	m, cfg := onOldCopy(t)
 	advised := strings.Fields(m.members[0].components.Load().backups.Problems()[0].Command)
-	if len(advised) != 6 || advised[1] != "restore" || advised[5] != cfg.Backups.To {
+	if len(advised) != 5 || advised[1] != "restore" || advised[4] != cfg.Backups.To {
 		t.Fatalf("the problem advises %q", advised)
 	}
-	backup, err := backups.Open(t.Context(), backups.Source{Location: advised[5], Cluster: advised[4]})
+	backup, err := backups.Open(t.Context(), backups.Source{Location: advised[4], Cluster: advised[3]})
 	if err != nil {
 		t.Fatal(err)
 	}

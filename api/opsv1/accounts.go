@@ -230,4 +230,6 @@ type Restored struct {
 	BackupInfo
 	// Notes say what became of the accounts, and name the configurations that an erasure has kept as they were.
 	Notes []string `json:"notes,omitempty"`
+	// Objections says what a restore would replace. It is the only field of a dry run.
+	Objections []Objection `json:"objections,omitempty"`
 }

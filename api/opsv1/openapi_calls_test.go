@@ -222,7 +222,11 @@ var sections = []struct {
 		{id: "backup", route: "GET /backup", summary: "Download a backup", answer: "application/octet-stream"},
 		{id: "listBackups", route: "GET /backups", summary: "List the scheduled backups in the server's folder or bucket", params: "verify", answer: "StoredBackups"},
 		{id: "getBackupStatus", route: "GET /backups/status", summary: "Show the state of scheduled backups, and the last good one", params: "compare", answer: "BackupStatus"},
-		{id: "restore", route: "POST /restore", summary: "Replace the persistent data of a standalone server with a backup of up to 1 GiB", body: "application/octet-stream", answer: "Restored"},
+		{
+			id: "restore", route: "POST /restore",
+			summary: "Replace the persistent data of a standalone server with a backup of up to 1 GiB. Without accept, nothing objects",
+			params:  "dryRun accept", body: "application/octet-stream", answer: "Restored",
+		},
 		{id: "export", route: "GET /export", summary: "Download the persistent data, one JSON object a line", answer: "application/x-ndjson"},
 	}},
 	{"Sites", []call{

@@ -72,7 +72,7 @@ func TestSlipsChangeNothing(t *testing.T) {
 		`restore --yes -`:                                   "",
 		`restore --yes --time "" @good`:                     "--time is empty",
 		`restore --yes @configs.zip`:                        "rollcall config import",
-		`restore @good`:                                     "--yes",
+		`restore @good`:                                     "replaced-data",
 		`import configs.zip`:                                "rollcall config import",
 		`backup ""`:                                         "argument 1 is empty",
 		`backup @backup.key`:                                "private key",

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
@@ -38,7 +40,7 @@ func TestRestoreAndAccounts(t *testing.T) {
 	as("nacos", first, 0, "wrote", "backup", backup)
 	as("nacos", first, 0, "restored", "restore", backup)
 	token := strings.TrimSpace(as("nacos", first, 0, "rollcall_", "tokens", "add", "ci", "--allow", "r *"))
-	as("nacos", first, exitFailed, "--yes", "restore", backup)
+	as("nacos", first, exitFailed, "replaced-data accounts", "restore", backup)
 
 	as("nacos", first, 0, "added", "users", "add", "alice", "--new-password-file", first)
 	as("nacos", first, 0, "wrote", "backup", backup)
@@ -136,4 +138,13 @@ func TestRestoreRevivesNothingThatHasEnded(t *testing.T) {
 	}
 	w.run("restore --yes @b", exitOK)
 	wantEnded()
+}
+
+func restoreObjections() []objectionCase {
+	return []objectionCase{{confirm.ReplacedData, func(t *testing.T) (Process, []string, func()) {
+		w := newWorkplace(t).with("ROLLCALL_NAMESPACE=")
+		w.run("backup @b", exitOK)
+		w.pipe("1", "config publish a", exitOK)
+		return Process{Environ: w.environ}, w.words("restore @b"), func() { w.run("register --persistent db 127.0.0.1:1", exitOK) }
+	}}}
 }

@@ -59,7 +59,7 @@ func (s Step) holdAdvice() problem.Text {
 
 // RestoreCommand returns the command that loads the backup from a location into a running standalone server.
 func (b Backup) RestoreCommand(location string) string {
-	flags := []string{"--yes", "--cluster", b.Line}
+	flags := []string{"--cluster", b.Line}
 	if b.Encrypted {
 		flags = append(flags, "--identity", "KEYFILE")
 	}

@@ -7,9 +7,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 
 	"github.com/spf13/cobra"
 
@@ -40,19 +44,19 @@ server's, if the server is on hold or in a conflict with its backups, or if you 
 has replaced them. Erased contents stay erased. To get exactly the backup, start a server with an
 empty data directory and --restore.
 
---yes is required if the server already has persistent data. Switches and the initial administrator
+The command objects if the server already has persistent data. Switches and the initial administrator
 do not count as such data.
 
 If the argument is a folder or s3://BUCKET/PREFIX, the newest scheduled backup is restored. The
 command decrypts the backup locally, so the private key never reaches the server.
 
 To restore a cluster, start its members with --restore instead.`,
-		Example: `  rollcall restore --yes registry.backup
-  rollcall restore --yes --time 2h --identity backup.key s3://backups/rollcall`,
+		Example: `  rollcall restore registry.backup
+  rollcall restore --time 2h --identity backup.key s3://backups/rollcall`,
 		Args: program.Args(1, 1),
 	}
 	source := backups.Source{Getenv: p.Getenv}
-	yes := cmd.Flags().Bool("yes", false, "Replace existing persistent data.")
+	consent := remote.NewConsent(p, cmd, "restore")
 	until := cmd.Flags().String("time", "", "Restore the newest backup made at or before this `time`, such as 2026-01-02T15:04:05Z, or 2h for two hours ago.")
 	program.AcceptAs(cmd.Flags(), "at", "time")
 	cmd.Flags().StringVar(&source.Cluster, "cluster", "", "The `ID` of the cluster to restore, if the location has backups of several clusters.")
@@ -67,7 +71,7 @@ To restore a cluster, start its members with --restore instead.`,
 				return program.Usagef("time: %q %v", *until, err)
 			}
 		}
-		return restore(ctx, c, source, *yes)
+		return restore(ctx, c, source, consent)
 	})
 	timeout := cmd.Flags().Lookup("timeout")
 	timeout.DefValue = restoreTime
@@ -75,9 +79,8 @@ To restore a cluster, start its members with --restore instead.`,
 	return remote.Guard(cmd, "time", "cluster")
 }
 
-// restore sends a backup to the server, which must have no durable data unless
-// replace is set.
-func restore(ctx context.Context, c *remote.Client, source backups.Source, replace bool) error {
+// restore sends a backup to the server, once the user has accepted what it replaces.
+func restore(ctx context.Context, c *remote.Client, source backups.Source, consent *remote.Consent) error {
 	if len(c.Servers) > 1 {
 		return program.Usagef("--server: restore requires a single standalone server; to restore a cluster, start its members with empty data directories and --restore")
 	}
@@ -86,13 +89,26 @@ func restore(ctx context.Context, c *remote.Client, source backups.Source, repla
 		return err
 	}
 	defer backup.Close()
-	if !replace {
-		if err := checkEmpty(ctx, c); err != nil {
+	err = consent.Change(func(accepted confirm.Accepted) error {
+		if accepted.CoversAll(confirm.ReplacedData) {
+			return nil
+		}
+		var preview opsv1.Restored
+		body, err := c.Do(ctx, http.MethodPost, remote.OperatorAPI+"/restore", remote.Query("dryRun", "true"))
+		if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Status == http.StatusBadRequest { // v1.4 has no dry run
+			return confirm.Check([]confirm.Objection{{Kind: confirm.ReplacedData, Why: phrase.Plain("the backup would replace any data of this server")}}, accepted)
+		}
+		if err != nil {
 			return err
 		}
-		if err := checkNoAccounts(ctx, c); err != nil {
-			return err
+		defer body.Close()
+		if err := json.NewDecoder(body).Decode(&preview); err != nil {
+			return c.ReadError(ctx, err)
 		}
+		return confirm.Check(remote.Objections(preview.Objections), accepted)
+	})
+	if err != nil {
+		return err
 	}
 	if err := c.Authenticate(ctx); err != nil {
 		return err
@@ -100,7 +116,7 @@ func restore(ctx context.Context, c *remote.Client, source backups.Source, repla
 	// The length is usually unknown. The server then waits for the end of the body, which it does not
 	// get if the backup turns out to be damaged.
 	content := sourceReader{backup: backup}
-	body, err := c.Send(ctx, c.Server(), http.MethodPost, remote.OperatorAPI+"/restore", nil, &content, backup.Size)
+	body, err := c.Send(ctx, c.Server(), http.MethodPost, remote.OperatorAPI+"/restore", url.Values{"accept": consent.Accepted()}, &content, backup.Size)
 	if failure := content.failure.Load(); failure != nil {
 		return fmt.Errorf("nothing was restored: %s: %w", backup.Name, *failure)
 	}
@@ -163,59 +179,4 @@ func openBackup(ctx context.Context, c *remote.Client, source backups.Source) (b
 		return nil, fmt.Errorf("%w; list the backups with `rollcall backups`, and choose a cluster with --cluster", err)
 	}
 	return backup, err
-}
-
-// checkEmpty returns an error if the server has durable data other than the switches and
-// the Nacos generation, which every server has.
-func checkEmpty(ctx context.Context, c *remote.Client) error {
-	body, err := c.Do(ctx, http.MethodGet, remote.OperatorAPI+"/export", nil)
-	if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Status == http.StatusServiceUnavailable {
-		return fmt.Errorf("a restore needs --yes, because the server may have data: %w", err)
-	}
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	records := map[string]int{}
-	for lines := json.NewDecoder(body); ; {
-		var record map[string]json.RawMessage
-		switch err := lines.Decode(&record); {
-		case errors.Is(err, io.EOF):
-			return checkNoRecords(c, records)
-		case ctx.Err() != nil:
-			return context.Cause(ctx)
-		case err != nil:
-			return fmt.Errorf("check %s for existing data: %w", c.Server(), err)
-		}
-		for kind := range record {
-			records[kind]++
-		}
-	}
-}
-
-// checkNoAccounts returns an error if the server has other accounts than the administrator of its
-// first start.
-func checkNoAccounts(ctx context.Context, c *remote.Client) error {
-	var n opsv1.AccountCounts
-	err := c.Get(ctx, "/accounts", nil, &n)
-	if credentials := n.Tokens + n.AccessKeys + n.Certificates; err == nil && (n.Users > 1 || n.Permissions+credentials > 0) {
-		return fmt.Errorf("a restore would replace the accounts on %s (users: %d, permissions: %d, tokens, keys and certificates: %d); "+
-			"back them up first, then repeat with --yes",
-			c.Server(), n.Users, n.Permissions, credentials)
-	}
-	return err
-}
-
-// checkNoRecords returns an error if there are records that a new server lacks. records has the
-// number of records by kind.
-func checkNoRecords(c *remote.Client, records map[string]int) error {
-	total := -records["switches"]
-	for _, n := range records {
-		total += n
-	}
-	if total == 0 {
-		return nil
-	}
-	return fmt.Errorf("a restore would replace the data on %s (records: %d, services: %d, persistent instances: %d); back it up first, then repeat with --yes",
-		c.Server(), total, records["service"], records["instance"])
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -118,8 +120,32 @@ func (a *API) export(x *httpd.Exchange) (any, error) {
 // try again before the server has noticed.
 const abortedRestoreTime = 2 * time.Second
 
-// restore answers POST /rollcall/v1/restore, whose body is a backup.
+// restore answers POST /rollcall/v1/restore, whose body is a backup. Parameters: dryRun, which needs no body, and accept.
+// A request without accept replaces everything, as the route has always done.
 func (a *API) restore(x *httpd.Exchange) (any, error) {
+	dryRun, dryRunErr := opswire.Boolean(x.Params(), "dryRun")
+	accepted, acceptErr := opswire.Accept(x.Params())
+	if err := cmp.Or(dryRunErr, acceptErr); err != nil {
+		return nil, err
+	}
+	if !dryRun && len(accepted) == 0 {
+		return a.replaceState(x)
+	}
+	found, err := a.cfg.RestoreObjections()
+	switch {
+	case err != nil:
+		return nil, restoreFailure(&counted{}, err)
+	case dryRun:
+		return opsv1.Restored{Objections: opswire.Objections(found)}, nil
+	}
+	if err := confirm.Check(found, accepted); err != nil {
+		return nil, err
+	}
+	return a.replaceState(x)
+}
+
+// replaceState restores the backup in the body of a request.
+func (a *API) replaceState(x *httpd.Exchange) (any, error) {
 	select {
 	case a.restoring <- struct{}{}:
 		defer func() { <-a.restoring }()

@@ -11,6 +11,8 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -53,6 +55,8 @@ type Config struct {
 	Notifier  Notifier
 	// Restored, if set, records a restore and the configurations that it has changed. It needs Configs.
 	Restored func(cause command.Cause, made int64, replaced []configs.Replaced)
+	// RestoreObjections returns what a restore would replace, or [ErrCluster].
+	RestoreObjections func() ([]confirm.Objection, error)
 	// KeepRevoked, if set, is called after a restore; see [auth.Accounts.KeepRevoked].
 	KeepRevoked func(context.Context, command.Cause) (notes []string, err error)
 	// ForeseeNamespace is [auth.Accounts.ForeseeNamespace].
