@@ -231,7 +231,10 @@ var sections = []struct {
 	}},
 	{"Sites", []call{
 		{id: "getSites", route: "GET /sites", summary: "Show the role of this site and its links to others", answer: "Sites"},
-		{id: "promoteSite", route: "POST /sites/promote", summary: "Make this follower a primary. If it is refused, done is false and objections says why", params: "dryRun accept force.promote", answer: "SitePlan"},
+		{
+			id: "promoteSite", route: "POST /sites/promote", summary: "Make this follower a primary. If it is refused, done is false and objections says why",
+			params: "dryRun accept force.promote", answer: "SitePlan",
+		},
 		{
 			id: "followSite", route: "POST /sites/follow", summary: "Show what following the primary would change; with accept, or with the epoch of that answer, do it",
 			params: "dryRun accept epoch ifPlan", answer: "SitePlan",

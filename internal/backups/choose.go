@@ -60,7 +60,8 @@ func choose(ctx context.Context, store location.Reader, cluster string, until ti
 	}
 	err = fmt.Errorf("%s has no backup from %s or before; the oldest is from %s", store, until.UTC().Format(timeFormat), line[0].time.Format(timeFormat))
 	if cluster == "" && len(lines.setAside) > 0 {
-		err = fmt.Errorf("%w. Older backups have a different cluster ID, because `rollcall settings apply` changed the ID. To restore an older backup, specify its cluster: %s", err, strings.Join(slices.Sorted(maps.Keys(lines.setAside)), ", "))
+		err = fmt.Errorf("%w. Older backups have a different cluster ID, because `rollcall settings apply` changed the ID. "+
+			"To restore an older backup, specify its cluster: %s", err, strings.Join(slices.Sorted(maps.Keys(lines.setAside)), ", "))
 	}
 	return entry{}, err
 }

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+
 	"github.com/tidwall/gjson"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
@@ -296,7 +298,7 @@ func TestMCPDeletesWhatAFailureHasLeft(t *testing.T) {
 	id := strings.Trim(m.field("weather", "id"), `"`)
 	m.want("config delete mcp-server/"+id+"-1.0-mcp-server.json", exitOK)
 	m.want("config delete mcp-server-versions/"+id+"-mcp-versions.json", exitOK)
-	m.want("mcp delete weather", exitFailed, "the fixed addresses that remain of weather", "nothing was deleted")
+	m.want("mcp delete weather", exitFailed, "the fixed addresses that remain of weather", "nothing was changed")
 	m.want("mcp delete --yes weather", exitOK, "deleted the fixed addresses that remained of 1 version of weather")
 	m.want("mcp delete --yes weather", exitFailed, `"weather" not found`)
 }
@@ -436,7 +438,7 @@ func TestMCPDelete(t *testing.T) {
 	for _, version := range []string{"1.0", "2.0", "3.0"} {
 		m.publish(gatewayFile("weather", version))
 	}
-	m.want("mcp delete weather 1.0", exitFailed, "version 1.0, the latest,", "nothing was deleted", "rollcall mcp delete --yes weather 1.0")
+	m.want("mcp delete weather 1.0", exitFailed, "version 1.0, the latest,", "nothing was changed", "--accept 'mcp-deletion weather@1.0'")
 	m.want("mcp delete --yes weather 9", exitFailed, `version "9" of the MCP server "weather" not found`)
 	m.want("mcp delete --yes climate", exitFailed, `"climate" not found`)
 	m.want("mcp delete --yes weather ''", exitUsage, "argument 2 is empty")
@@ -511,4 +513,12 @@ func TestMCPRequests(t *testing.T) {
 	runAll(exitOK, "weather")
 	status.Store(http.StatusNotFound)
 	runAll(exitFailed, "has no API for MCP servers")
+}
+
+func mcpObjections() []objectionCase {
+	return []objectionCase{{confirm.MCPDeletion, func(t *testing.T) (Process, []string, func()) {
+		m := newMCPRig(t)
+		m.publish(gatewayFile("weather", "1.0"))
+		return Process{Environ: m.environ}, []string{"mcp", "delete", "weather"}, func() { m.publish(gatewayFile("weather", "2.0")) }
+	}}}
 }

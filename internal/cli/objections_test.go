@@ -14,7 +14,7 @@ type objectionCase struct {
 	kind confirm.Kind
 	// begin starts a server on which the command with args meets an objection of this kind. another makes that command meet a
 	// second one, with another subject. It is called after the first refusal, and before anything is accepted.
-	// It is nil if the subject is the argument of the command.
+	// It is nil if the command can meet only one subject at a time.
 	begin func(t *testing.T) (p Process, args []string, another func())
 }
 
@@ -25,7 +25,7 @@ func objectionCases() []objectionCase {
 		// accounts and namespaces
 
 		// instances, sites, settings and whole servers
-		drainObjections(),
+		drainObjections(), siteObjections(), settingObjections(), restoreObjections(), mcpObjections(),
 
 	// rollouts
 

@@ -3,6 +3,7 @@ package mcp
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -44,6 +45,20 @@ func (d *Directory) Delete(ctx context.Context, caller *Caller, t Target) error 
 
 // PlanOf identifies an MCP server with its versions, in the order of its index; see package confirm.
 func PlanOf(id string, versions []string) string { return confirm.PlanOf(id, versions) }
+
+// DeletionObjections returns those to deleting versions of an MCP server. Deletions use Nacos's route, on which nobody can
+// accept an objection, so the caller checks them, and sends the [PlanOf] what it has checked.
+func DeletionObjections(namespace, name, latest string, versions []string) (found []confirm.Objection) {
+	for _, version := range versions {
+		what := "version " + version
+		if version == latest {
+			what += ", the latest,"
+		}
+		why := fmt.Sprintf("%s of the MCP server %s in the namespace %s would be deleted, with its tools and fixed addresses", what, name, namespace)
+		found = append(found, confirm.Objection{Kind: confirm.MCPDeletion, Subject: name + "@" + version, Why: phrase.Plain(why)})
+	}
+	return found
+}
 
 // deleteVersions deletes the configurations, and returns the services that are no longer needed.
 func (r *request) deleteVersions(t Target) ([]fixedService, error) {

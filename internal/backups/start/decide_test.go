@@ -165,8 +165,8 @@ func TestOnlyTheCauseHasDetails(t *testing.T) {
 
 func TestHoldOffersTheRestoreFirst(t *testing.T) {
 	for want, test := range map[string]struct{ clustered, encrypted bool }{
-		"rollcall restore --yes --cluster a LOCATION":                       {},
-		"rollcall restore --yes --cluster a --identity KEYFILE LOCATION":    {encrypted: true},
+		"rollcall restore --cluster a LOCATION":                             {},
+		"rollcall restore --cluster a --identity KEYFILE LOCATION":          {encrypted: true},
 		"--restore LOCATION --restore-cluster a":                            {clustered: true},
 		"--restore LOCATION --restore-cluster a --restore-identity KEYFILE": {clustered: true, encrypted: true},
 	} {

@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
+
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/internal/base/textvalue"
@@ -25,35 +28,39 @@ func deleteCommand(p *program.Process) *cobra.Command {
 delete the latest version, the one that was added last becomes the latest. A provider that starts
 releases its version again.
 
-The command asks for confirmation. Without a terminal, it needs --yes.`,
+The command objects to each version that it would delete.`,
 		Example: `  rollcall mcp delete weather 1.0.0
-  rollcall mcp delete --yes weather`,
+  rollcall mcp delete --accept 'mcp-deletion weather@*' weather`,
 		Args:              program.NonEmptyArgs(1, 2),
 		ValidArgsFunction: completeName(p),
 	}
-	yes := cmd.Flags().Bool("yes", false, "Delete without asking for confirmation.")
+	consent := remote.NewConsent(p, cmd, "mcp delete")
 	return remote.Guard(command(p, cmd, func(ctx context.Context, s session, args []string) error {
 		version := versionIn(args)
 		server, err := s.find(ctx, args[0])
 		if isNotFound(err) {
-			return s.deleteRemains(ctx, p, args, *yes, err)
+			return s.deleteRemains(ctx, consent, args, err)
 		} else if err != nil {
 			return err
 		}
 		// The route accepts an unknown version. An imported server can have versions that it does not list.
 		if version != "" && !slices.Contains(server.versions, version) {
 			if _, err := s.get(ctx, server.id, server.name, version); isNotFound(err) {
-				return s.deleteRemains(ctx, p, args, *yes, err)
+				return s.deleteRemains(ctx, consent, args, err)
 			} else if err != nil {
 				return err
 			}
 		}
 		what := describeDeletion(server, version)
 		query := remote.Query("mcpId", server.id, "mcpName", server.name, "version", version)
-		if !*yes {
-			if err := s.confirmDeletion(p, what, args); err != nil {
-				return err
-			}
+		versions := server.versions
+		if version != "" {
+			versions = []string{version}
+		}
+		if err := acceptAll(consent, mcp.DeletionObjections(s.ShownNames().Of(s.NamespaceID()), server.name, server.latest, versions)); err != nil {
+			return err
+		}
+		if !consent.Accepted().CoversAll(confirm.MCPDeletion) {
 			query.Set("ifPlan", mcp.PlanOf(server.id, server.versions))
 		}
 		if _, err := s.call(ctx, http.MethodDelete, route, query); err != nil {
@@ -76,7 +83,7 @@ The command asks for confirmation. Without a terminal, it needs --yes.`,
 
 // deleteRemains deletes the fixed addresses that a failed publish or deletion has left of a server or version.
 // It returns notFound if there are none.
-func (s session) deleteRemains(ctx context.Context, p *program.Process, args []string, isConfirmed bool, notFound error) error {
+func (s session) deleteRemains(ctx context.Context, consent *remote.Consent, args []string, notFound error) error {
 	name, version := args[0], versionIn(args)
 	remains := func() (found []string) {
 		all, _ := s.Services(ctx, mcp.EndpointGroup)
@@ -92,10 +99,12 @@ func (s session) deleteRemains(ctx context.Context, p *program.Process, args []s
 	if len(before) == 0 {
 		return notFound
 	}
-	if !isConfirmed {
-		if err := s.confirmDeletion(p, "the fixed addresses that remain of "+strings.Join(args, " "), args); err != nil {
-			return err
-		}
+	found := mcp.DeletionObjections(s.NamespaceID(), name, "", before)
+	for i := range found {
+		found[i].Why = phrase.Plain("the fixed addresses that remain of " + found[i].Subject + " would be deleted")
+	}
+	if err := acceptAll(consent, found); err != nil {
+		return err
 	}
 	if _, err := s.get(ctx, "", name, version); !isNotFound(err) {
 		return cmp.Or(err, errors.New("nothing was deleted, because somebody has just published it"))
@@ -121,15 +130,7 @@ func describeDeletion(server summary, version string) string {
 	return fmt.Sprintf("version %s of the MCP server %s", version, server.name)
 }
 
-// confirmDeletion returns an error unless the user at the terminal agrees.
-func (s session) confirmDeletion(p *program.Process, what string, args []string) error {
-	writeLine(s.Notes, "this deletes %s in the namespace %s", what, s.ShownNames().Of(s.NamespaceID()))
-	answer, err := p.Ask("Type yes to continue: ")
-	switch {
-	case errors.Is(err, program.ErrNoTerminal):
-		return fmt.Errorf("nothing was deleted; to confirm, run `%s`", s.Hint("mcp delete", []string{"--yes"}, args...))
-	case err == nil && strings.TrimSpace(answer) != "yes":
-		return errors.New("nothing was deleted")
-	}
-	return err
+// acceptAll returns nil once the user has accepted some objections.
+func acceptAll(consent *remote.Consent, found []confirm.Objection) error {
+	return consent.Change(func(accepted confirm.Accepted) error { return confirm.Check(found, accepted) })
 }
