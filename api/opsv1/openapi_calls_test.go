@@ -55,7 +55,7 @@ var sections = []struct {
 		},
 		{
 			id: "updateInstances", route: "PATCH /instances", summary: "Override values of instances, all or none",
-			params: oneService + "instance! weight enabled metadata healthy", answer: "InstancesChanged",
+			params: oneService + "instance! weight ifWeight enabled metadata healthy", answer: "InstancesChanged",
 		},
 		{id: "deregisterInstances", route: "DELETE /instances", summary: "Deregister instances, and name those that connected clients keep", params: oneService + "instance!", answer: "Deregistered"},
 		{
@@ -392,6 +392,7 @@ var parameters = map[string][2]string{
 	"address.network":      {"string", "IP for a machine, or IP:PORT for a process. The actions maintain and undrain also take a network, such as 10.8.0.0/24."},
 	"address.whole":        {"string", "IP for a machine, or IP:PORT for a process."},
 	"namespace.address":    {"string", "Only this namespace; all by default. IP:PORT needs a namespace or * if it is registered in several."},
+	"ifWeight":             {"number", "Refuse with 409 unless each instance has this weight, apart from a drain. The new weight then ends no drain."},
 	"refuseAtOnce":         {"boolean", "Do not wait up to 50 s for awaited instances before refusing to take the last available instance."},
 	"confirm.address":      {"boolean", "Accept every objection of the kinds last-instance, stale-proxy and vacant-address."},
 	"confirm.drain":        {"boolean", "Accept every objection of the kind stale-proxy."},

@@ -1,8 +1,12 @@
 package naming
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
@@ -20,16 +24,21 @@ func (c *Core) overrideChange(key registry.ServiceKey, target registry.InstanceK
 	}
 	earlier, _ := c.store.Override(key, target)
 	e := registry.OverrideChange{Target: target}
+	if w := change.IfWeight; w != nil && *cmp.Or(earlier.Weight, &base.Weight) != registry.ClampWeight(*w) {
+		return e, command.Refusal(command.ConfigConflict, "ifWeight", "", phrase.New("weight-changed",
+			"nothing was changed, because %{ip}s, port %{port}d, no longer has the weight %{weight}v", "未做任何修改：{ip} 的端口 {port} 的权重已不是 {weight}。",
+			target.IP, target.Port, *w))
+	}
 	// A drained instance shows the weight 0, and tools write back what they have read.
 	isDrained := earlier.Drain != nil || there && c.store.MarkOf(key, base) != nil
-	if w := change.Weight; w != nil && (*w > 0 || !isDrained) {
+	if w := change.Weight; w != nil && (*w > 0 || !isDrained || change.IfWeight != nil) {
 		differs := base.AnyEntry(func(entry *registry.Instance) bool { return entry.Weight != *w })
 		setField(&e, registry.FieldWeight, &e.Set.Weight, w, earlier.Weight, there && !differs && (*w > 0 || !base.IsCopy()))
 	}
 	if change.Drain != nil && (earlier.Drain == nil || *earlier.Drain.Extend(change.Drain) != *earlier.Drain) {
 		e.Set.Drain = change.Drain
 	}
-	raisesWeight := change.Weight != nil && *change.Weight > 0
+	raisesWeight := change.Weight != nil && *change.Weight > 0 && change.IfWeight == nil
 	if earlier.Drain != nil && (change.Undrain || raisesWeight) || change.Undrain && earlier.HasZeroWeight() {
 		e.End = append(e.End, registry.FieldDrain)
 	}

@@ -24,6 +24,8 @@ type Change struct {
 	// Drain begins or extends a drain. Undrain ends it, as a Weight above 0 does.
 	Drain   *registry.Drain
 	Undrain bool
+	// IfWeight is the weight that each instance must have apart from a drain. A change with it undoes an earlier one, so it ends no drain.
+	IfWeight *float64
 }
 
 // MetadataOp says how a [Change] uses its metadata.

@@ -49,8 +49,13 @@ async function change(s, shown, values, before, done) {
   if (values.weight !== undefined && instances.some((i) => i.drained)) return say(message) // the weight that was shown is not their own
   say(message, async () => {
     const groups = Map.groupBy(instances, (i) => JSON.stringify(before(i)))
-    for (const [old, list] of groups) await sendAll('PATCH', s, list, JSON.parse(old))
-    say(t('undone'))
+    const isWeight = values.weight !== undefined
+    const states = []
+    for (const [old, list] of groups) {
+      const answers = await sendAll('PATCH', s, list, { ...JSON.parse(old), ...isWeight ? { ifWeight: values.weight } : {} })
+      states.push(...answers.flatMap((a) => a.instances))
+    }
+    say(withObstacles(t('undone'), states.filter((i) => isWeight && i.drained)))
   })
 }
 

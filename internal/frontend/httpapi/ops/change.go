@@ -16,7 +16,7 @@ import (
 )
 
 // changeInstances answers PATCH /rollcall/v1/instances. Parameters: service, group and
-// namespace; instance, once for each, see [instances]; weight, enabled, and metadata, a
+// namespace; instance, once for each, see [instances]; ifWeight; weight, enabled, and metadata, a
 // JSON object whose entries are set, or removed if they are null. Without a parameter, its field
 // stays as it is. If an instance does not exist, none is changed.
 func (a *API) changeInstances(x *httpd.Exchange) (any, error) {
@@ -140,12 +140,11 @@ func instances(p *httpd.Params) ([]registry.InstanceKey, error) {
 
 // readChange reads the parameters weight, enabled and metadata.
 func readChange(p *httpd.Params) (change naming.Change, err error) {
-	if text := p.Optional("weight", ""); text != "" {
-		weight, err := strconv.ParseFloat(text, 64)
-		if err != nil {
-			return change, invalid("weight: %q is not a number", text)
-		}
-		change.Weight = &weight
+	var weightErr, ifWeightErr error
+	change.Weight, weightErr = readWeight(p, "weight")
+	change.IfWeight, ifWeightErr = readWeight(p, "ifWeight")
+	if err := cmp.Or(weightErr, ifWeightErr); err != nil {
+		return change, err
 	}
 	if p.Optional("enabled", "") != "" {
 		enabled, err := opswire.Boolean(p, "enabled")
@@ -167,6 +166,17 @@ func readChange(p *httpd.Params) (change naming.Change, err error) {
 		return change, invalid("weight, enabled, metadata: specify at least one of these parameters")
 	}
 	return change, nil
+}
+
+// readWeight returns nil if the parameter is missing.
+func readWeight(p *httpd.Params, name string) (weight *float64, err error) {
+	if text := p.Optional(name, ""); text != "" {
+		weight = new(float64)
+		if *weight, err = strconv.ParseFloat(text, 64); err != nil {
+			return nil, invalid("%s: %q is not a number", name, text)
+		}
+	}
+	return weight, nil
 }
 
 // entries reads a parameter with a JSON object whose values are strings or null. removed are the
