@@ -164,8 +164,8 @@ var sections = []struct {
 		},
 		{id: "getRollout", route: "GET /config/rollout", summary: "Show the latest rollout of a configuration", params: configKey, answer: "Rollout"},
 		{
-			id: "getConfigStatus", route: "GET /config/status", summary: "Show which client holds which version",
-			params: configKey + "address namesakes rollout watching probedWithinMillis after.client limit", answer: "ConfigStatus",
+			id: "getConfigStatus", route: "GET /config/status", summary: "Show which client holds which version, and whether a version has arrived",
+			params: configKey + "version.arrival skip.arrival address namesakes rollout watching probedWithinMillis after.client limit", answer: "ConfigStatus",
 		},
 		{id: "listConfigListeners", route: "GET /configs/listeners", summary: "Show the listeners of a namespace; needs the permission to read all of it", params: "namespace.all address looping limit", answer: "ConfigStatus"},
 		{
@@ -393,6 +393,8 @@ var parameters = map[string][2]string{
 	"address.whole":        {"string", "IP for a machine, or IP:PORT for a process."},
 	"namespace.address":    {"string", "Only this namespace; all by default. IP:PORT needs a namespace or * if it is registered in several."},
 	"ifWeight":             {"number", "Refuse with 409 unless each instance has this weight, apart from a drain. The new weight then ends no drain."},
+	"version.arrival":      {"integer", "The version that arrival is about. The default is the normal version."},
+	"skip.arrival":         {"string", "What arrival does not wait for, separated by commas: gray, sites, members, or networks for listeners in maintenance."},
 	"refuseAtOnce":         {"boolean", "Do not wait up to 50 s for awaited instances before refusing to take the last available instance."},
 	"confirm.address":      {"boolean", "Accept every objection of the kinds last-instance, stale-proxy and vacant-address."},
 	"confirm.drain":        {"boolean", "Accept every objection of the kind stale-proxy."},

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/internal/configs/arrival"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/base/textvalue"
 )
@@ -37,23 +39,6 @@ func readAll(ctx context.Context, read func(context.Context, Query) (opsv1.Confi
 	}
 }
 
-// LiveVersion returns the version that the clients of a gray release get, or for the empty name
-// all others. It returns nil if there is none.
-func LiveVersion(c *opsv1.Config, gray string) *opsv1.ConfigVersion {
-	if c == nil {
-		return nil
-	}
-	if gray == "" && c.Live && c.Gray == nil {
-		return &c.ConfigVersion
-	}
-	for i := range c.Releases {
-		if c.Releases[i].Gray.Name == gray {
-			return &c.Releases[i]
-		}
-	}
-	return nil
-}
-
 // CountRefused returns how many of the listeners are denied access.
 func CountRefused(listeners []opsv1.ConfigListener) (n int) {
 	for i := range listeners {
@@ -76,3 +61,8 @@ func CountRejected(listeners []opsv1.ConfigListener) (n int) {
 
 // authorOf returns who made a version, for a message.
 func authorOf(v *opsv1.ConfigVersion) string { return textvalue.Printable(v.Author.Name()) }
+
+// LiveVersion is [arrival.LiveVersion].
+func LiveVersion(c *opsv1.Config, gray string) *opsv1.ConfigVersion {
+	return arrival.LiveVersion(c, gray)
+}

@@ -6,9 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rollcall-registry/rollcall/internal/configs/arrival"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
-	"github.com/rollcall-registry/rollcall/internal/rollouts"
 )
 
 // grayListeners are the listeners that do not get a normal version, because a gray release selects them.
@@ -18,37 +19,18 @@ type grayListeners struct {
 	first []opsv1.ConfigListener
 }
 
-// getsContentOf reports whether the clients of a release of c get the same content as those of v.
-func getsContentOf(c *opsv1.Config, release string, v *opsv1.ConfigVersion) bool {
-	got := rollouts.LiveVersion(c, release)
-	return got != nil && got.MD5 == v.MD5
-}
-
-// keepRecipients removes the listeners that do not get the version of an outcome from the status of its configuration.
-// If that version is for all clients, it adds them to gray.
-func keepRecipients(status *opsv1.ConfigStatus, o *opsv1.ConfigOutcome, gray *grayListeners) {
-	v := rollouts.LiveVersion(status.Config, o.Gray)
-	if v == nil {
-		return // a deletion has no recipients of its own
-	}
-	isOther := func(release string) bool {
-		return release != o.Gray && (o.Gray != "" || !getsContentOf(status.Config, release, v))
-	}
-	for release, n := range status.Releases {
-		if isOther(release) {
-			status.Total -= n.Total
-			status.Current -= n.Current
-			if o.Gray == "" {
-				gray.total += n.Total
-			}
-		}
-	}
+// keepRecipients removes the listeners that do not get the version of its arrival from a status. If that version is for all
+// clients, it adds them to gray.
+func keepRecipients(status *opsv1.ConfigStatus, gray *grayListeners) {
+	a := status.Arrival
+	gray.total += a.InGray
 	status.Listeners = slices.DeleteFunc(status.Listeners, func(l opsv1.ConfigListener) bool {
-		if isOther(l.Gray) && o.Gray == "" {
+		isOther := slices.Contains(a.OtherReleases, l.Gray)
+		if isOther && a.Gray == "" {
 			l.Current = false
 			gray.first = append(gray.first, l)
 		}
-		return isOther(l.Gray)
+		return isOther
 	})
 }
 
@@ -77,15 +59,24 @@ func (s *session) explainGray(gray *grayListeners, d *delivery) error {
 		names, gray.total, count(d.Listeners.Total, "listener"))
 }
 
-// upToDate counts the listeners that have the normal version, and those that get another content from a gray release.
-func upToDate(status *opsv1.ConfigStatus) (current, gray int) {
-	current = status.Current
-	normal := rollouts.LiveVersion(status.Config, "")
+// countInGray counts the listeners that gray releases select.
+func countInGray(status *opsv1.ConfigStatus) (sum opsv1.ConfigCount) {
 	for release, n := range status.Releases {
-		if release != "" && (normal == nil || !getsContentOf(status.Config, release, normal)) {
-			current -= n.Current
-			gray += n.Total
+		if release != "" {
+			sum.Total += n.Total
+			sum.Current += n.Current
 		}
 	}
-	return current, gray
+	return sum
+}
+
+// upToDate counts the listeners that have the normal version, and those that get another content from a gray release.
+func upToDate(status *opsv1.ConfigStatus) (current, gray int) {
+	normal := arrival.LiveVersion(status.Config, "")
+	if normal == nil {
+		inGray := countInGray(status)
+		return status.Current - inGray.Current, inGray.Total
+	}
+	a := arrival.Of(status, arrival.Question{Version: normal.Version})
+	return a.Current, a.InGray
 }

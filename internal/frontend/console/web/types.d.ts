@@ -84,7 +84,7 @@ export type Rollout = {
   steps?: number[], message?: string, holdMillis?: number, holdEnds?: number, fetched: number, failed: number, failures?: { address: string, app?: string }[], others: number, othersFailed: number,
   warnings?: { warning: string, warningCode?: Phrase }[], plan?: { percent: number, clients: number }[], listeners?: number, excused?: Excuse[],
 }
-export type Status = Count & { rollout?: Rollout, sites?: ConfigSite[], config?: Config, verdicts?: Verdict[], listeners: Listener[], apps?: Record<string, Count>, releases?: Record<string, Count>, unanswered?: Unanswered[] }
+export type Status = Count & { arrival?: { state: 'waiting' | 'delivered' | 'failing' | 'unknown', gray?: string }, rollout?: Rollout, sites?: ConfigSite[], config?: Config, verdicts?: Verdict[], listeners: Listener[], apps?: Record<string, Count>, releases?: Record<string, Count>, unanswered?: Unanswered[] }
 
 /** An error of a request; see Refusal in api.js. */
 export type Failure = Error & { status?: number, code?: string, config?: { syntax?: boolean, line?: number, column?: number, elsewhere?: ConfigKey[] } }

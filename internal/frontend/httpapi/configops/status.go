@@ -21,6 +21,7 @@ func (a *API) status(x *httpd.Exchange) (any, error) {
 	q := configs.ListenQuery{Key: p.key(), Address: p.text("address"), Namesakes: p.boolean("namesakes"), Limit: p.limit()}
 	q.After, q.ProbedWithin = p.text("after"), time.Duration(p.number("probedWithinMillis", 1<<40))*time.Millisecond
 	withRollout, isWatcher, step := p.boolean("rollout"), p.text("watching") != "", p.version("watching")
+	version, skip := p.version("version"), p.skip()
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -32,6 +33,9 @@ func (a *API) status(x *httpd.Exchange) (any, error) {
 	}
 	report := a.store.Report(x.Context(), q)
 	answer := a.statusOf(x.Context(), q, report, x.Caller().Rights())
+	if answer.Config != nil {
+		answer.Arrival = a.arrivalOf(answer, q.Key, cmp.Or(version, answer.Config.Version), skip)
+	}
 	if isWatcher {
 		answer.RollCall = a.rollCall(report)
 	}

@@ -39,7 +39,7 @@ export function deliverySummary({ key, status }) {
   const losses = lossesOf(status)
   const unknown = status.verdicts?.filter((v) => v.state === 'unknown' && v.missing) ?? []
   const awaited = status.verdicts?.filter((v) => v.awaited) ?? []
-  const complete = status.releases?.['']?.current === status.total && !status.unanswered && !status.verdicts?.some((v) => v.state !== 'fine' || v.awaited)
+  const complete = status.arrival?.state === 'delivered' && !status.arrival.gray
   return html`<section class="card delivery"><h2>${t('delivery')}</h2>
     ${losses.map((v) => html`<p>${mark(isFailing(v) ? 'bad' : 'off', lossText(v))}</p>`)}
     ${unknown.map((v) => html`<p>${mark('warn', t('delivery.missing', { n: v.missing ?? 0, version: String(v.version) }))}</p>`)}
