@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
-	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
-	"github.com/rollcall-registry/rollcall/internal/base/textvalue"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/storage/consensus"
 	"github.com/rollcall-registry/rollcall/internal/storage/state"
@@ -46,32 +44,23 @@ const peekAttempts = 5
 
 // checkStoredAuthChoice is [Server.checkAuthChoice] for the files of a data directory. A server may be running,
 // as during the upgrade of a package.
-func (c Config) checkStoredAuthChoice() (warnings []string, _ error) {
+func (c Config) checkStoredAuthChoice() error {
 	logDir := filepath.Join(c.DataDir, raftDir)
 	isNew, err := consensus.IsNew(logDir)
 	if err != nil || isNew || !c.needsChoice(c.DataDir) {
-		return nil, err
+		return err
 	}
 	isMember, err := consensus.IsMember(logDir)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for range peekAttempts {
 		d := newDomains(c, health.NewClock(c.Health, slog.New(slog.DiscardHandler)), isMember)
 		// A follower gets users from its primary site. The other domains could double the memory that the server needs.
 		err = consensus.Peek(logDir, d.table.Only("accounts", "sites", "settings"))
 		if err == nil || len(d.directory.Users()) > 0 {
-			return c.loopbackWarnings(), requireUsers(d.directory)
+			return requireUsers(d.directory)
 		}
 	}
-	return nil, fmt.Errorf("cannot tell whether %s has users; if it has none, a start needs the setting auth. Set it to on, anonymous or off: %w", c.DataDir, err)
-}
-
-// loopbackWarnings is for data with users and no choice. v1.3 served it without a login if all addresses were on loopback.
-func (c Config) loopbackWarnings() []string {
-	if slices.ContainsFunc(c.Addresses(), func(address string) bool { return !textvalue.IsLoopback(address) }) {
-		return nil
-	}
-	return []string{"auth is not set, so clients must log in. v1.3 required no login on loopback. " +
-		"If your clients have no credentials, set auth to off or anonymous; otherwise set it to on"}
+	return fmt.Errorf("cannot tell whether %s has users; if it has none, a start needs the setting auth. Set it to on, anonymous or off: %w", c.DataDir, err)
 }

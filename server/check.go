@@ -32,11 +32,10 @@ func Check(cfg Config) (string, error) {
 	if err := errors.Join(filesErr, dirErr, cfg.checkMemberDir()); err != nil {
 		return "", err
 	}
-	authWarnings, err := cfg.checkStoredAuthChoice()
-	if err != nil {
+	if err := cfg.checkStoredAuthChoice(); err != nil {
 		return "", err
 	}
-	for _, warning := range slices.Concat(authWarnings, warnings, cfg.Audit.Warnings(filepath.Join(cfg.DataDir, auditDir))) {
+	for _, warning := range slices.Concat(warnings, cfg.Audit.Warnings(filepath.Join(cfg.DataDir, auditDir))) {
 		description += "\nwarning: " + warning
 	}
 	return description, nil

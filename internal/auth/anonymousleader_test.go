@@ -82,7 +82,7 @@ func TestOnlyTheLeaderClosesANamespace(t *testing.T) {
 
 	leader.Handle(callClose, func(context.Context, []byte) ([]byte, error) { return nil, members.ErrUnknownCall })
 	if err := follower.close("test"); !errors.Is(err, &Error{Reason: Unavailable}) || !strings.Contains(err.Error(), "upgrade it") {
-		t.Errorf("with a leader of v1.3: got %v", err)
+		t.Errorf("with a leader that lacks the call: got %v", err)
 	}
 }
 

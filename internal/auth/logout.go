@@ -118,8 +118,8 @@ func (g *Guard) LogOut(ctx context.Context, cause command.Cause, token string) e
 		return nil
 	}
 	if s.id == "" {
-		return Refuse(Invalid, phrase.New("session-without-id", "the session was started by an older version of Rollcall, or by an SDK",
-			"该会话由旧版本的 Rollcall 创建，或是由 SDK 创建的。"))
+		return Refuse(Invalid, phrase.New("session-without-id", "the session was started by an SDK, not by the console",
+			"该会话是由 SDK 而不是控制台创建的。"))
 	}
 	c := &AddLogout{
 		User: s.user, Logout: Logout{ID: s.id, Generation: s.generation, Expires: s.expires.UnixMilli()},

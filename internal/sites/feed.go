@@ -41,8 +41,6 @@ type head struct {
 	// Keys is the number of further lines. If Complete is true, keys that they do not name do not exist.
 	Keys     int  `json:"keys,omitempty"`
 	Complete bool `json:"complete,omitempty"`
-	// Sums equals Complete. Without it, a follower of v1.3 ignores [catalog.CopiedKey.Sums], and asks for all contents.
-	Sums bool `json:"sums,omitempty"`
 	// Revisions has the groups of all Dubbo revisions. It is nil unless the request asks for them.
 	Revisions []string `json:"revisions,omitzero"`
 	// Generation is the nacos-generation of the primary.
@@ -237,7 +235,6 @@ func (s *Site) capture(a *Answer, req *Request) {
 	h := &a.head
 	domains := s.deps.State.domains
 	h.Keys = len(a.configs) + len(a.own)
-	h.Sums = changes.Complete
 	h.Complete = changes.Complete
 	h.Position.ID = changes.LastID
 	h.Position.Time = changes.LastTime

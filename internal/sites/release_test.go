@@ -41,11 +41,3 @@ func TestTooOldFollowerIsRefused(t *testing.T) {
 		east.want("followers", len(east.status().Followers), "0")
 	})
 }
-
-// A follower of v1.3 compares by checksums only if the answer announces them.
-func TestCompleteAnswerAnnouncesSums(t *testing.T) {
-	inNetwork(t, func(_ *testing.T, n *network) {
-		east := n.start("east")
-		east.wantIn("the answer", east.answerTo(&Request{Site: "west", Cluster: "w", Mode: Preview, Complete: true}), `"sums":true`)
-	})
-}

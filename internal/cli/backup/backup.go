@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -84,12 +83,6 @@ func serverRecipients(ctx context.Context, c *remote.Client) (backups.Recipients
 	if len(all.Recipients) > 0 {
 		fmt.Fprintln(c.Notes, "note: encrypting for the server's backup-recipient, so a restore needs its private key")
 		return backups.ParseRecipients(all.Recipients)
-	}
-	// A server of v1.3 shows only the beginning of its keys. Remove in v1.5.0.
-	if slices.ContainsFunc(all.Settings, func(s opsv1.Setting) bool {
-		return s.Name == "backup-recipient" && strings.Contains(s.InForce+s.Own, "age1")
-	}) {
-		return nil, program.Usagef("%s encrypts its backups, but is too old to name the key; add --recipient with that key, or --unencrypted", c.Server())
 	}
 	return nil, nil
 }

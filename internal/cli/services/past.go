@@ -61,7 +61,6 @@ shows the earliest available time.`,
 func fetchPast(ctx context.Context, c *remote.Client, q url.Values) (opsv1.Past, error) {
 	all := opsv1.Past{Services: []opsv1.PastService{}}
 	q.Set("all", "true")
-	q.Set("limit", strconv.Itoa(longestPage)) // members of v1.3 ignore all
 	for offset := 0; ; {
 		q.Set("offset", strconv.Itoa(offset))
 		var page opsv1.Past

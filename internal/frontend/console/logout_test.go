@@ -64,7 +64,7 @@ func testUnconfirmedLogout(t *testing.T, chromium context.Context) {
 		.then((r) => r.json()).then(({ accessToken: token }) => document.cookie = 'rollcall-' + location.port + '=' + token + '; path=/rollcall/v1')`)
 	p.do(chromedp.Reload())
 	p.click("#user-menu button", "Log out")
-	p.see("dialog.login .banner", "older version")
+	p.see("dialog.login .banner", "by an SDK")
 
 	// A starting server cannot show the login page, so the warning must appear without a reload.
 	p.login("nacos")
