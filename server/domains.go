@@ -6,6 +6,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/deleted"
 	"github.com/rollcall-registry/rollcall/internal/naming/health"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/naming/replica"
@@ -24,6 +25,7 @@ type domains struct {
 	events       *naming.EventRelay
 	audit        *audit.Recorder
 	store        *registry.Store
+	deleted      *deleted.State
 	replicaState *replica.State // nil on a standalone server
 	directory    *auth.Directory
 	firstAdmin   *auth.FirstAdmin
@@ -45,6 +47,7 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool) domains {
 		d.replicaState = replica.NewState(d.store, clock)
 		services = d.replicaState
 	}
+	d.deleted = deleted.NewState(services.Apply)
 	d.configState = configs.NewState(cfg.Configs)
 	d.configState.Subscribe(configs.Subscriber{Changed: d.audit.ConfigsChanged, Erased: d.audit.ConfigsChanged})
 	d.inForce = newSettingsInForce(cfg, d.audit)
@@ -74,6 +77,7 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool) domains {
 		{Section: "settings", Prefix: activesettings.CommandPrefix, Commands: activesettings.CommandNames(), Secret: true, Bookkeeping: true, FSM: d.inForce.State},
 		{Section: "triage", Prefix: triage.CommandPrefix, Commands: triage.CommandNames(), Bookkeeping: true, FSM: d.triageState},
 		{Section: "must-run", Prefix: triage.MarkPrefix, Commands: triage.MarkCommandNames(), FSM: d.mustRun},
+		{Section: "deleted", Prefix: deleted.CommandPrefix, Commands: deleted.CommandNames(), Secret: true, Bookkeeping: true, FSM: d.deleted},
 		{Commands: registry.CommandNames(), NameOf: registry.CommandName, FSM: services},
 	}
 	return d
@@ -91,6 +95,9 @@ var (
 	_ state.AdaptingFSM = (*configs.State)(nil)
 	_ state.PausingFSM  = (*configs.State)(nil)
 )
+
+// A restore keeps the later deletions.
+var _ state.AdaptingFSM = (*deleted.State)(nil)
 
 // Members compare the registry without revisions and health.
 var _ state.ComparableFSM = (*replica.State)(nil)

@@ -287,6 +287,7 @@ func TestOpenAPIAnswers(t *testing.T) {
 	}
 	c.call(200, "GET /config", key+"&raw=true", "")
 	c.call(200, "GET /configs", "text=timeout&content=true", "")
+	c.call(200, "GET /deleted", service, "")
 	c.call(200, "GET /explain", service+"&ip=127.0.0.1&port=8080", "")
 	c.call(200, "GET /past", service+"&at=0s", "")
 	c.call(200, "GET /calls", service, "")

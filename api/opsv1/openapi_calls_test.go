@@ -48,6 +48,10 @@ var sections = []struct {
 	}},
 	{"Instances", []call{
 		{id: "listInstances", route: "GET /instances", summary: "List the instances of a service with owners, heartbeats and overrides", params: oneService + "cluster.filter search.instances problems order.instances reverse local " + page, answer: "Instances"},
+		{
+			id: "getDeleted", route: "GET /deleted", summary: "Tell whether a namespace, a service, a persistent instance or a configuration was deleted",
+			params: "namespace group service instance dataId", answer: "Deleted",
+		},
 		{id: "countInstances", route: "GET /instances/counts", summary: "Count the instances of a service by a key of their metadata", params: oneService + "key", answer: "InstanceCounts"},
 		{
 			id: "findAddresses", route: "GET /addresses", summary: "Find instances of all services by their address",

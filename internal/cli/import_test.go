@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/migrate/admin"
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // TestImportGoesOn checks that a service with a name that only v1 accepts does not end an import.
@@ -83,13 +84,40 @@ func TestRepeatedImportKeepsDeletionsAndRegistrations(t *testing.T) {
 	target.want(target.from, exitOK, "imported nothing")
 }
 
-func TestImportAfterARestoreKnowsNoDeletions(t *testing.T) {
+// The history of the target has room for one version, so a deleted configuration leaves it at once.
+func TestImportKeepsADeletionThatHasLeftTheHistory(t *testing.T) {
+	t.Parallel()
+	from := servertest.New(t)
+	w := newWorkplace(t, func(c *server.Config) { c.Configs.HistorySize = 1 }).with("ROLLCALL_NAMESPACE=")
+	publish := func(dataID string) {
+		post(t, from, "/nacos/v1/cs/configs", url.Values{"group": {"g"}, "dataId": {dataID}, "content": {"x"}})
+	}
+	publish("secret")
+	command := "import --from " + from.Addr()
+	w.run(command, exitOK, "1 configuration")
+	w.run("config delete g/secret", exitOK)
+	waittest.Until(t, "the history has lost the deletion", func() bool { return !strings.Contains(w.run("config list --deleted", exitOK).stdout, "secret") })
+	publish("new")
+	w.run(command, exitFailed, "imported 1 configuration", "g/secret", "was deleted")
+	w.run(command+" --overwrite-only configs", exitOK, "1 configuration")
+}
+
+// A backup has no history.
+func TestImportAfterARestoreKnowsTheDeletions(t *testing.T) {
 	t.Parallel()
 	from, lost := servertest.New(t), newWorkplace(t).with("ROLLCALL_NAMESPACE=")
-	post(t, from, "/nacos/v1/ns/instance", url.Values{"serviceName": {"db"}, "ip": {"127.0.0.1"}, "port": {"21001"}, "ephemeral": {"false"}})
+	register := func(port string) {
+		post(t, from, "/nacos/v1/ns/instance", url.Values{"serviceName": {"db"}, "ip": {"127.0.0.1"}, "port": {port}, "ephemeral": {"false"}})
+	}
+	register("21001")
+	post(t, from, "/nacos/v1/ns/service", url.Values{"serviceName": {"retired"}})
+	post(t, from, admin.NamespacesV1, url.Values{"customNamespaceId": {"old"}, "namespaceName": {"old"}})
 	command := "import --from " + from.Addr()
 	lost.run(command, exitOK, "1 instance")
 	lost.run("deregister db 127.0.0.1:21001", exitOK)
+	lost.run("services delete retired", exitOK)
+	lost.run("namespaces delete old", exitOK)
+	register("21002")
 	lost.run("backup @backup", exitOK)
 	backup := lost.words("@backup")[0]
 
@@ -97,7 +125,7 @@ func TestImportAfterARestoreKnowsNoDeletions(t *testing.T) {
 	running := newWorkplace(t).with("ROLLCALL_NAMESPACE=")
 	running.run("restore --yes "+backup, exitOK)
 	for _, w := range []*workplace{atStart, running} {
-		w.run(command, exitFailed, "may have been deleted")
-		w.run(command+" --overwrite-only services", exitOK, "1 instance")
+		w.run(command, exitFailed, "imported 1 instance", "21001/DEFAULT", "was deleted", "retired", "--overwrite-only namespaces")
+		w.run(command+" --overwrite-only services,namespaces", exitOK, "1 namespace", "1 instance")
 	}
 }

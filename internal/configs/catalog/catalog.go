@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sort"
 	"sync"
+
+	"github.com/rollcall-registry/rollcall/internal/deletions"
 )
 
 // Usage is what the catalog holds.
@@ -100,6 +102,8 @@ type state struct {
 	lastID     int64
 	lost       LostRollbacks
 	converted  bool // see [Convert]
+
+	deleted deletions.List // see [Catalog.WasDeleted]
 
 	// sorted has the slots in key order, except for added. removed counts the empty slots in
 	// both.

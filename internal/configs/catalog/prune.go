@@ -148,11 +148,16 @@ func (c *Catalog) prune(p *Prune) Applied {
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	var gone []*Config
 	for _, h := range all.list {
 		if len(h.old) < h.config.oldCount() {
 			c.put(h.pruned())
 		}
+		if c.slots[h.config.Key] == nil {
+			gone = append(gone, h.config)
+		}
 	}
+	c.rememberDeleted(gone)
 	c.lost = lost
 	c.dropEmptySlots()
 	return Applied{}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"unique"
 
+	"github.com/rollcall-registry/rollcall/internal/deletions"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
@@ -43,8 +44,9 @@ type catalogRecord struct {
 	LastID int64 `json:"lastId"`
 	Keys   int   `json:"keys"`
 
-	Lost     LostRollbacks `json:"lost,omitzero"`
-	Erasures erasures      `json:"erasures,omitempty"`
+	Lost     LostRollbacks  `json:"lost,omitzero"`
+	Deleted  deletions.List `json:"deleted,omitempty"`
+	Erasures erasures       `json:"erasures,omitempty"`
 }
 
 type configRecord struct {
@@ -128,6 +130,7 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 	uploads := maps.Clone(c.uploads)
 	first := catalogRecord{Format: plainFormat, LastID: c.lastID, Keys: len(configs), Lost: c.lost}
 	converted := c.converted
+	first.Deleted = c.deleted
 	if form != Digest {
 		first.Erasures = maps.Clone(c.erasures)
 	}
@@ -201,6 +204,7 @@ func readState(d *recordReader) (state, error) {
 	}
 	s.lastID = first.Catalog.LastID
 	s.lost = first.Catalog.Lost
+	s.deleted = first.Catalog.Deleted
 	s.converted = first.Catalog.Format == convertedFormat
 	maps.Copy(s.erasures, first.Catalog.Erasures)
 	for {

@@ -53,46 +53,6 @@ func (s *Server) hasWholeHistory(ctx context.Context) (bool, error) {
 	return whole && gap == nil, err
 }
 
-// Deletions are the namespaces, services and persistent instances that requests have deleted in Rollcall.
-type Deletions struct {
-	Namespaces map[string]bool
-	Services   map[sdk.Service]bool
-	Instances  map[InstanceKey]bool
-	// Complete is false if the history may lack further deletions.
-	Complete bool
-}
-
-// InstanceKey identifies an instance.
-type InstanceKey struct {
-	Service     sdk.Service
-	Cluster, IP string
-	Port        int
-}
-
-// Deletions reads the deletions from the history of Rollcall.
-func (s *Server) Deletions(ctx context.Context) (Deletions, error) {
-	d := Deletions{Namespaces: map[string]bool{}, Services: map[sdk.Service]bool{}, Instances: map[InstanceKey]bool{}}
-	// With applications, the entries of one action on an address are not merged.
-	query := values("kind", "removed,service-removed,namespace-removed", "applications", "true", "limit", "1000")
-	whole, err := s.events(ctx, query, func(e *opsv1.Event) bool {
-		service := sdk.Service{Namespace: e.Namespace, Group: e.Group, Name: e.Service.Service}
-		switch {
-		case e.Cause.Kind != "request":
-		case e.Kind == "namespace removed":
-			d.Namespaces[e.Detail] = true
-		case e.Kind == "service removed":
-			d.Services[service] = true
-		case e.Instance != nil && !e.Instance.Ephemeral:
-			d.Instances[InstanceKey{service, e.Instance.Cluster, e.Instance.IP, int(e.Instance.Port)}] = true
-		}
-		return true
-	})
-	if err == nil && whole {
-		d.Complete, err = s.hasWholeHistory(ctx)
-	}
-	return d, err
-}
-
 // firstEvent returns the oldest entry of the history that a query selects, or nil. whole is as for [Server.events].
 func (s *Server) firstEvent(ctx context.Context, query url.Values) (first *opsv1.Event, whole bool, err error) {
 	whole, err = s.events(ctx, with(query, "limit", "1"), func(e *opsv1.Event) bool {

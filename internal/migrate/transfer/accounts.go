@@ -111,7 +111,7 @@ func (r *run) whyRevoked(ctx context.Context, user string, p opsv1.Permission) (
 	case answer.Revoked:
 		return r.whyDeleted(Accounts), nil
 	case !answer.Known:
-		return r.whyUnsure(Accounts), nil
+		return "may have been deleted in " + r.to.Name + ", which cannot tell; --overwrite-only " + Accounts + " creates it", nil
 	}
 	return "", nil
 }

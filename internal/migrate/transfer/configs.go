@@ -101,11 +101,16 @@ func (r *run) extraConfig(ctx context.Context, key admin.Listed) error {
 	return err
 }
 
-// config compares a configuration, and returns the change that it needs, or nil. isUnknown says that the target has never had it.
+// config compares a configuration, and returns the change that it needs, or nil. isUnknown says that the target has no version of it.
 func (r *run) config(ctx context.Context, key admin.Listed, isUnknown bool) (change *admin.Change, err error) {
 	var ours admin.Config
 	if !isUnknown {
 		if ours, err = r.to.Config(ctx, admin.Listed{Key: key.Key}, admin.Config{}); err != nil {
+			return nil, err
+		}
+	}
+	if ours.Revision == 0 && !ours.Exists() && !r.overwrites(Configs) { // the history has no version
+		if ours.Edited, err = r.deletions().HasConfig(ctx, key.Key); err != nil {
 			return nil, err
 		}
 	}

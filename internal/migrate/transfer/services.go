@@ -62,12 +62,12 @@ func (r *run) service(ctx context.Context, name rollcall.Service, instances int)
 		return err
 	}
 	exists := ours != nil
-	if !exists && r.Mode != Verify && (!comesWithClients(theirs) || !theirs.Equal(admin.Settings{})) {
-		deleted, err := r.deletions(ctx, Services)
+	if !exists && r.Mode != Verify && !r.overwrites(Services) && (!comesWithClients(theirs) || !theirs.Equal(admin.Settings{})) {
+		isDeleted, err := r.deletions().HasService(ctx, name)
 		if err != nil {
 			return err
 		}
-		if deleted.Services[name] {
+		if isDeleted {
 			r.leaveOut(KindService, name.String(), r.whyDeleted(Services))
 			return nil
 		}

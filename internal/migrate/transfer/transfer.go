@@ -142,9 +142,8 @@ type run struct {
 
 	newPasswords []admin.User // whose hashes replace those in the target
 
-	readDeletions sync.Once // sets the next two fields
-	deleted       admin.Deletions
-	deletedErr    error
+	findDeletions sync.Once // sets deleted
+	deleted       *admin.Deletions
 }
 
 // Run compares two servers. It continues after a refused entry, and ends with an error if a
@@ -351,13 +350,14 @@ func (r *run) checkNewNamespace(ctx context.Context, id string) (ok bool, err er
 	if r.Mode == Verify {
 		return true, nil
 	}
-	deleted, err := r.deletions(ctx, Namespaces)
-	if err != nil {
-		return false, err
-	}
-	if deleted.Namespaces[id] {
-		r.leaveOut(KindNamespace, id, r.whyDeleted(Namespaces)+", and imports its services and configurations")
-		return false, nil
+	if !r.overwrites(Namespaces) {
+		switch isDeleted, err := r.deletions().HasNamespace(ctx, id); {
+		case err != nil:
+			return false, err
+		case isDeleted:
+			r.leaveOut(KindNamespace, id, r.whyDeleted(Namespaces)+", and imports its services and configurations")
+			return false, nil
+		}
 	}
 	inherits, err := r.to.WouldInherit(ctx, id)
 	if !inherits {

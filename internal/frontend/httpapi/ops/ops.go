@@ -22,6 +22,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/streams"
 	"github.com/rollcall-registry/rollcall/internal/inspect"
 	"github.com/rollcall-registry/rollcall/internal/naming"
+	"github.com/rollcall-registry/rollcall/internal/naming/deleted"
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -45,6 +46,7 @@ type Config struct {
 	Naming    *naming.Core // makes the changes
 	Traffic   *traffic.Controller
 	Configs   *configs.Store // may be nil
+	Deleted   *deleted.State
 	Probe     traffic.ProbeFunc
 	Durable   Durable
 	Backups   Backups
@@ -150,6 +152,7 @@ func (a *API) routes() []httpd.Route {
 		lists.PastState.Mark(listOf(historyTarget, "/past", a.reply(a.past))),
 		listOf(historyTarget, "/events", a.serve(a.events)),
 		lists.PageOfHistory.Mark(listOf(historyTarget, "/pushes", a.reply(a.pushes))),
+		on(deletedTarget, httpd.Get(base+"/deleted", httpd.Naming, a.reply(a.deleted))),
 		on(serviceTarget, httpd.Get(base+"/explain", httpd.Naming, a.reply(a.explain))),
 		httpd.Get(base+"/namespaces", resourceNamespaces, a.reply(a.namespaces)),
 		httpd.Change("POST", base+"/namespaces", resourceNamespaces, a.serve(a.createNamespace)),
