@@ -58,6 +58,7 @@ func TestDiskFaults(t *testing.T) {
 		{"snapshot/received", 2, (*diskTrial).receiveSnapshot, passing, nil},
 		{"migration/standalone", 0, (*diskTrial).migrate, passing, []string{"rename format.json.tmp-rollcall-N"}},
 		{"migration/member", 1, (*diskTrial).migrate, passing, nil},
+		{"conversion/standalone", 0, (*diskTrial).convert, []diskFault{failsOnce, killedThere}, []string{"rename format.json.tmp-rollcall-N"}},
 		{"erasure/standalone", 0, (*diskTrial).erase, append(all, killedThere), []string{"sync raft/log.db", "rename raft/log.db.tmp-rollcall-copy"}},
 		{"erasure/member", 1, (*diskTrial).erase, append(all, killedThere), nil},
 		{"erasure/leader", 3, (*diskTrial).commitErasure, all, nil},

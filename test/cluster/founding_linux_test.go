@@ -233,7 +233,11 @@ func TestRecoveryBesideTheOldMajority(t *testing.T) {
 func TestFirstStarts(t *testing.T) {
 	previous := processtest.BuildPrevious(t)
 	t.Parallel()
-	source := newCluster(t, 2)
+	source := prepareMembers(t, 2)
+	for _, m := range source {
+		m.Binary = previous // both versions must read the backup
+	}
+	startCluster(t, source)
 	source[0].publish(t, "upgrade", "saved")
 	backup := source[0].saveBackup(t)
 	destroy(t, source...)

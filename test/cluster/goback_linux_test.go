@@ -33,6 +33,7 @@ func TestGoBack(t *testing.T) {
 		"with the backup":     {3, (*downgrade).withBackup},
 		"with a copy":         {3, (*downgrade).withRecovery},
 
+		// These need an unchanged data format. Otherwise the released version must refuse the data, and do no harm.
 		"after the upgrade":            {3, (*downgrade).afterFullUpgrade},
 		"with a new backup":            {3, (*downgrade).withNewBackup},
 		"standalone with a new backup": {1, (*downgrade).withNewBackup},
@@ -43,6 +44,9 @@ func TestGoBack(t *testing.T) {
 			d.startAll(t, released)
 			d.publishAndBackUp(t, "before the upgrade")
 			way.follow(d, t)
+			if d.wasRefused {
+				return
+			}
 			d.publishAndBackUp(t, "after the return")
 			destroy(t, d.members...)
 			d.startAll(t, released, "--restore", d.folder)
@@ -58,6 +62,8 @@ const thisVersion = ""
 type downgrade struct {
 	released, folder string
 	members          []*member
+	// wasRefused is true if the way does not lead back from this data format.
+	wasRefused bool
 }
 
 func (d *downgrade) startAll(t *testing.T, binary string, flags ...string) {
@@ -118,11 +124,41 @@ func useCopy(m *member) (content string) {
 	return "before the upgrade"
 }
 
+// hasNewFormat reports whether the upgrade of the first member has migrated its directory.
+func (d *downgrade) hasNewFormat() bool {
+	copies, _ := filepath.Glob(filepath.Join(d.members[0].Dir, "before-format-*"))
+	return len(copies) > 0
+}
+
+// wantRefusal checks that a server of the released version has exited with a text.
+func (d *downgrade) wantRefusal(t *testing.T, m *member, text string) {
+	t.Helper()
+	if _, err := m.Ready(); err == nil || !m.HasLogged(text) {
+		t.Errorf("the released version ends with %v, want the refusal %q", err, text)
+	}
+	m.Stop(syscall.SIGKILL)
+	d.wasRefused = true
+}
+
+// withCopy also keeps the current configurations, by an export of this version.
 func (d *downgrade) withCopy(t *testing.T) {
+	m := d.members[0]
 	d.upgradeAll(t)
-	content := useCopy(d.members[0])
+	d.startAll(t, thisVersion)
+	_, export := m.operate(http.MethodGet, "/configs/export", "")
+	file := filepath.Join(t.TempDir(), "public.zip")
+	if err := os.WriteFile(file, export, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d.stopAll()
+	content := useCopy(m)
 	d.startAll(t, d.released)
 	awaitContent(t, d.members, content)
+	load := exec.CommandContext(t.Context(), d.released, "config", "import", "-s", m.address(), "-n", "public", "--overwrite", file)
+	if out, err := load.CombinedOutput(); err != nil {
+		t.Fatalf("config import: %v: %s", err, out)
+	}
+	awaitContent(t, d.members, "after the upgrade")
 }
 
 // restartWith stops a member of three, and starts it with a program and a directory.
@@ -152,6 +188,16 @@ func (d *downgrade) memberByMember(t *testing.T) {
 func (d *downgrade) afterFullUpgrade(t *testing.T) {
 	d.upgradeAll(t)
 	d.startAll(t, thisVersion)
+	if d.hasNewFormat() {
+		m := d.members[2]
+		m.Stop(syscall.SIGTERM)
+		m.Binary, m.Dir = d.released, t.TempDir()
+		m.start()
+		d.wantRefusal(t, m, "too old for the cluster")
+		m.restartWith(t, thisVersion, m.Dir)
+		checkPublish(t, d.members, "after the refusal")
+		return
+	}
 	l := startLoad(t, d.members)
 	for _, m := range d.members {
 		l.awaitStored("before the return of " + m.IP)
@@ -183,7 +229,14 @@ func (d *downgrade) withNewBackup(t *testing.T) {
 	if len(d.members) == 1 {
 		source = first.saveBackup(t)
 	}
+	hasNewFormat := d.hasNewFormat()
 	destroy(t, d.members...)
+	if hasNewFormat {
+		first.Binary, first.Settings = d.released, []string{"--auth", "on", "--restore", source}
+		first.startStandalone()
+		d.wantRefusal(t, first, "restore")
+		return
+	}
 	d.startAll(t, d.released, "--auth", "on", "--restore", source)
 	awaitContent(t, d.members, "after the upgrade") // with the session from before
 }

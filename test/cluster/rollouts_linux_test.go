@@ -84,8 +84,8 @@ func TestFrozenServerPromotesNothing(t *testing.T) {
 	}
 }
 
-// A member of v1.3 runs a rollout when the upgrade begins. Members of that release cannot probe, so the upgraded ones
-// continue the rollout only when all are upgraded. Remove in v1.5.0.
+// A member of v1.4 runs a rollout when the upgrade begins. Steps need the new data format, so the upgraded members
+// continue the rollout only when all are upgraded.
 func TestRolloutDuringAnUpgrade(t *testing.T) {
 	released := processtest.BuildPrevious(t)
 	t.Parallel()
@@ -114,9 +114,9 @@ func TestRolloutDuringAnUpgrade(t *testing.T) {
 	until(t, "the old member is named", func() bool {
 		status, body := first.operate(http.MethodPost, rolloutPath, "")
 		if status == http.StatusOK {
-			t.Fatalf("the rollout continues with a member that cannot probe: %s", body)
+			t.Fatalf("the rollout continues with a member of v1.4: %s", body)
 		}
-		return status == http.StatusConflict && strings.Contains(string(body), last.address()+" cannot probe")
+		return strings.Contains(string(body), "finish the upgrade") && strings.Contains(string(body), last.clusterAddress())
 	})
 
 	upgrade(last)

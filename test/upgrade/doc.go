@@ -38,4 +38,7 @@
 //
 // testdata/released-8.zip has the same from v1.1.0-rc.1, which wrote format 8, and also a network in maintenance,
 // a past problem, and two sessions of the console, one of which has logged out.
+//
+// testdata/released-8-facts.zip has what record-facts.sh made v1.4.0 write: the facts for which format 9 has fields, in
+// a log, in a snapshot and in a backup.
 package upgrade
