@@ -62,7 +62,7 @@ func testSites(t *testing.T, binary string) {
 	}
 	run(t, east.admin, append(publish, "--skip-sites")...)
 	follower.Signal(syscall.SIGCONT)
-	// A follower that loses the primary in the middle of a copy is promoted only with --force.
+	// A follower that loses the primary in the middle of a copy objects to its promotion.
 	eventually(t, "the follower has caught up", func() bool { return strings.Contains(east.rollcall("sites"), "current") })
 	primary.Stop(syscall.SIGKILL)
 	west.rollcall("sites", "promote")

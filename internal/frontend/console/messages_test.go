@@ -277,6 +277,16 @@ func testAddressDialog(t *testing.T, p *speaker) {
 	p.openAddressDialog(`action: 'disable'`)
 	p.fill("dialog input[name=address]", "10.1.0.0/24")
 	p.see("dialog pre", "rollcall drain 10.1.0.0/24")
+	p.click("dialog footer button", p.label("cancel"))
+
+	register(t, p.s, "stock", "10.0.0.2:80")
+	p.openAddressDialog(`ip: '10.0.0.2', port: 80, home: 'public', action: 'disable'`)
+	p.see("dialog .objections", p.of("stock would lose its last available instance", "stock 将失去最后一个可用实例"))
+	p.until(`!document.querySelector('dialog form').checkValidity()`)
+	p.click("dialog .objections input", "")
+	p.see("dialog pre", "--accept 'last-instance public/DEFAULT_GROUP/stock'")
+	p.click("dialog footer button", p.label("disable"))
+	p.see("#messages", "10.0.0.2:80")
 }
 
 // testLateAnswer delays an answer of the overview that lacks a member, until the user has left that page and the member is back.

@@ -181,6 +181,18 @@ func testOperate(t *testing.T, chromium context.Context) {
 	p.click("#messages p:last-child button", "Undo")
 	p.see("#instances tbody tr .number", "5")
 
+	// Another operator drains the instance before the undo.
+	p.click("main .actions button", "Weight")
+	p.fill("dialog input[name=weight]", "9")
+	p.click("dialog footer button", "Set weight")
+	p.see("#messages", "10.0.0.2:80: 9")
+	post(t, s, "POST", "/rollcall/v1/instances/drain?service=orders", "instance=10.0.0.2:80")
+	p.see("#instances tbody tr", "Drained")
+	p.click("#messages p:last-child button", "Undo")
+	p.until(`/Undone.*Drained/.test(document.querySelector('#messages p:last-child').innerText)`)
+	post(t, s, "POST", "/rollcall/v1/instances/undrain?service=orders", "instance=10.0.0.2:80")
+	p.see("#instances tbody tr .number", "5")
+
 	p.click("main .actions button", "Disable")
 	p.see("dialog pre", "rollcall disable orders 10.0.0.2:80")
 	p.click("dialog footer button", "Disable")
