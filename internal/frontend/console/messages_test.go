@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/grpcv2"
-	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	stored "github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/grpctest"
 	"github.com/rollcall-registry/rollcall/server"
@@ -538,11 +538,11 @@ func testStoredMessages(t *testing.T, p *speaker) {
 		english, chinese string
 	}{
 		{
-			catalog.Plan{Steps: []int{10}, Hold: time.Second / 2, Message: "copied a, … from test/a.txt v3"}.Note(),
+			stored.Plan{Steps: []int{10}, Hold: time.Second / 2, Message: "copied a, … from test/a.txt v3"}.Note(),
 			"copied a, … from test/a.txt v3 (rollout: 10%, then all; 500ms each)", "复制 a, …，来源：test/a.txt v3（分批发布：10%",
 		},
-		{catalog.StoppedNote(phrase.Plain("a check failed")), "rollout stopped: a check failed", "分批发布已停止："},
-		{catalog.GrayNameNote("canary"), "gray release canary", "灰度发布 canary"},
+		{stored.StoppedNote(phrase.Plain("a check failed")), "rollout stopped: a check failed", "分批发布已停止："},
+		{stored.GrayNameNote("canary"), "gray release canary", "灰度发布 canary"},
 	} {
 		put(t, p.s, "a.properties", fmt.Sprint("pool=", len(messages)+3), "message="+m.note.Text, "messageCode="+string(m.note.Code))
 		messages = append(messages, [2]string{m.english, m.chinese})
