@@ -29,7 +29,7 @@ const (
 	timeRange   = "since until order.time limit cursor local"
 	settings    = "protectThreshold selector disabled metadata"
 	configKey   = "dataId! group namespace "
-	change      = "message source dryRun diff ifPlan "
+	change      = "message source dryRun diff ifPlan accept "
 	publish     = configKey + change + "ifVersion type app description.config tags dataKey force "
 	configList  = "namespace.all group.pattern dataId.pattern search text app.filter source.filter type.filter tag.filter gray.filter hideFrameworks "
 )
@@ -149,7 +149,7 @@ var sections = []struct {
 		},
 		{
 			id: "editContentKeys", route: "POST /config/keys", summary: "Set, add, delete and copy keys; also needs the permission to read the target and the source",
-			params: configKey + change + "ifVersion.normal", body: "ContentEdits", answer: "ConfigOutcome",
+			params: configKey + change + "ifVersion.normal force", body: "ContentEdits", answer: "ConfigOutcome",
 		},
 		{id: "rollbackConfig", route: "POST /config/rollback", summary: "Publish an earlier content again; by default the last one that differs", params: configKey + change + "ifVersion version", answer: "ConfigOutcome"},
 		{
@@ -162,7 +162,7 @@ var sections = []struct {
 		{
 			id: "startRollout", route: "POST /config/rollout",
 			summary: "Roll the body out in steps, and promote it unless its clients fail. An empty body continues a gray release for a percentage",
-			params: configKey + "message source dryRun.rollout ifVersion.normal ifPlan ifRelease type app description.config tags dataKey force " +
+			params: configKey + "message source dryRun.rollout ifVersion.normal ifPlan accept ifRelease type app description.config tags dataKey force " +
 				"steps hold minListeners skipSites",
 			body: "text/plain", answer: "Rollout",
 		},
@@ -461,7 +461,7 @@ var parameters = map[string][2]string{
 	"version":            {"integer", "The number of a version."},
 	"from":               {"integer", "The older version."},
 	"to.time":            {"string", "The time whose state comes back." + instant},
-	"confirm":            {"boolean", "Roll back even if that deletes all configurations of the namespace, or some that have listeners. Without it, the answer is then 409."},
+	"confirm":            {"boolean", "Accept every objection of the kinds emptied-namespace, listened-config and unknown-listeners."},
 	"accept":             {"string", "Go on despite the objections that match KIND SUBJECT, in which * stands for any text. May be repeated."},
 	"ifPlan":             {"string", "Refuse with 409 and the code plan-changed unless the state is still that of the preview with this plan."},
 	"to":                 {"integer", "The newer version."},
@@ -474,7 +474,7 @@ var parameters = map[string][2]string{
 	"dryRun":             {"boolean", "Answer what would happen, and change nothing."},
 	"diff":               {"boolean", "Add the difference to the answer, if the caller may read the configuration."},
 	"ifVersion":          {"integer", "Refuse with 409 unless this is the current version, or that of the gray release. 0 means that there must be none."},
-	"overwrite":          {"integer", "The normal version that the promotion may undo. Without it, the answer is 409 if the normal content has changed since the gray release began."},
+	"overwrite":          {"integer", "The normal version that the promotion may undo. It accepts the objection of the kind overtaken for that version."},
 	"ifVersion.normal":   {"integer", "Refuse with 409 unless this is the current normal version."},
 	"ifRelease":          {"integer", "Refuse with 409 unless this is the version of the current step."},
 	"dryRun.rollout":     {"boolean", "Count the clients of each step, or refuse like a start, and change nothing."},
@@ -486,7 +486,7 @@ var parameters = map[string][2]string{
 	"minListeners":       {"integer", "Refuse with 409 if the configuration has fewer listeners."},
 	"skipSites":          {"boolean", "Neither wait for follower sites, nor watch their clients."},
 	"rollout":            {"boolean", "Also describe the latest rollout."},
-	"force":              {"boolean", "Store content that does not parse as its type, instead of refusing it with 422."},
+	"force":              {"boolean", "Accept every objection of the kinds syntax and below-list, which have the status 422."},
 	"type":               {"string", "The type, such as yaml. A new configuration gets the one that the ending of its data ID suggests."},
 	"app":                {"string", "The application."},
 	"description.config": {"string", "The description of the configuration."},

@@ -17,8 +17,8 @@ type ConfigRollback struct {
 	// RemovedMCPServers names the MCP servers that the rollback removes. It has a server's ID instead if the
 	// caller may not read the name.
 	RemovedMCPServers []string `json:"removedMcpServers,omitempty"`
-	// Danger says why the rollback needs the parameter confirm, if it does: it deletes all configurations
-	// of the namespace, or some that clients listen to.
+	// Danger is the text of the first objection: the rollback deletes all configurations of the namespace, or some that
+	// clients listen to. A dry run lists these objections without accept.
 	Danger     string  `json:"danger,omitempty"`
 	DangerCode *Phrase `json:"dangerCode,omitempty"`
 	// Earlier is set if To lies within a rollout, so that one of its steps comes back for a part of the clients.

@@ -25,7 +25,7 @@ func TestConfigImportDump(t *testing.T) {
 	w.write("yaml.sql", nacosDump+"INSERT INTO config_info (data_id, group_id, content) VALUES ('b.yaml', 'G', 'a: [');")
 
 	all.run("config import @broken.sql", exitFailed, "line 6", "nothing was imported")
-	all.run("config import @yaml.sql", exitFailed, "(line 6) b.yaml", "--force")
+	all.run("config import @yaml.sql", exitFailed, "(line 6) b.yaml", "--accept 'syntax ")
 	all.run("config import --dry-run @nacos.sql", exitDiffers, "namespaces prod, public: 2 would be created")
 	all.run("config import -n staging @nacos.sql", exitFailed, "only in [prod public]")
 	w.run("config get shop.yaml", exitFailed)
@@ -36,7 +36,7 @@ func TestConfigImportDump(t *testing.T) {
 	all.pipe(nacosDump, "config import -", exitOK, "1 created, 1 unchanged")
 	all.run("config get shop.yaml", exitOK, "a: 1")
 	w.pipe("a: 3", "config publish shop.yaml", exitOK)
-	all.run("config import @nacos.sql", exitFailed, "different content for prod/DEFAULT_GROUP/shop.yaml")
+	all.run("config import @nacos.sql", exitFailed, "prod/DEFAULT_GROUP/shop.yaml exists already")
 }
 
 func TestDefaultNamespaceDoesNotChangeADump(t *testing.T) {
@@ -64,7 +64,7 @@ func TestDumpInAFolderIsNoConfiguration(t *testing.T) {
 	w := newWorkplace(t)
 	w.write("project/sql/nacos.sql", nacosDump)
 	w.write("queries/report.sql", "SELECT * FROM config_info;\nINSERT INTO my_config_info (a) VALUES (1);")
-	w.run("config import @project", exitFailed, "nacos.sql", "name the file itself", "--force")
+	w.run("config import @project", exitFailed, "nacos.sql", "name the file itself", "--accept 'dump-in-folder ")
 	w.run("config import -g G @project/sql", exitFailed, "name the file itself")
 	w.run("config import -g G @queries", exitOK, "1 created")
 	w.run("config import --force @project", exitOK, "1 created")
@@ -105,7 +105,7 @@ func TestConfigImportDoubtfulDump(t *testing.T) {
 	w.write("cut.sql", "-- MySQL dump 10.13\n"+insert+"('a', 'G', 'dev.1', 'x');")
 	w.write("twins", insert+"('b', 'G', '', '1'), ('b', 'G', 'public', '2');")
 
-	w.run("config import @cut.sql", exitFailed, "is incomplete", "Dump completed", "--force")
+	w.run("config import @cut.sql", exitFailed, "is incomplete", "Dump completed", "--accept 'truncated-dump cut.sql@1'")
 	forced := w.run("config import --force @cut.sql", exitOK, "warning: the dump is incomplete", "1 created", "the namespace dev.1 could not be added")
 	if strings.Contains(forced.stderr, "namespaces add") {
 		t.Errorf("the advice is a command that fails: %s", forced.stderr)

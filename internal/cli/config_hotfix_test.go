@@ -1,6 +1,11 @@
 package cli
 
-import "testing"
+import (
+	"archive/zip"
+	"os"
+	"path/filepath"
+	"testing"
+)
 
 func TestApplyUndoesNoHotfix(t *testing.T) {
 	t.Parallel()
@@ -15,8 +20,9 @@ func TestApplyUndoesNoHotfix(t *testing.T) {
 
 	w.pipe("pool: 99\n", "config publish o.yaml", exitOK, "fails until the file has this change")
 	w.write("git/DEFAULT_GROUP/other.yaml", "a: 2\n")
-	w.run(apply, exitFailed, "would undo", "o.yaml v2", "version 2 was published by", "--overwrite")
-	w.run(apply+" --steps 50%", exitFailed, "o.yaml v2", "--overwrite")
+	w.run(apply, exitFailed, "would undo", "o.yaml v2", "has changed pool", "--accept 'hotfix o.yaml@2'")
+	w.run("config apply --source renamed @git", exitFailed, "o.yaml v2")
+	w.run(apply+" --steps 50%", exitFailed, "o.yaml v2", "--accept")
 	w.run(apply+" --dry-run", exitFailed, "-pool: 99\n+pool: 1", "o.yaml v2")
 	w.run("config diff --source g @git", exitDiffers, "-pool: 99\n+pool: 1", "warning:", "o.yaml v2")
 	w.write("git/DEFAULT_GROUP/o.yaml", "pool: 2\n") // its author knows nothing of the hotfix
@@ -28,7 +34,7 @@ func TestApplyUndoesNoHotfix(t *testing.T) {
 	w.write("git/DEFAULT_GROUP/o.yaml", "pool: 99\n")
 	w.run(apply+" --wait", exitOK, "1 updated, 2 unchanged")
 	w.run(apply, exitOK, "3 unchanged")
-	w.run("config status o.yaml", exitOK, "version 4")
+	w.run("config status o.yaml", exitOK, "version 2")
 	w.write("git/DEFAULT_GROUP/o.yaml", "pool: 100\n")
 	w.write("git/DEFAULT_GROUP/unowned.yaml", "size: 2\n")
 	w.run(apply, exitOK, "2 updated")
@@ -39,8 +45,7 @@ func TestApplyUndoesNoHotfix(t *testing.T) {
 	w.write("git/DEFAULT_GROUP/o.yaml", "pool: 101\n")
 	w.run(apply, exitOK, "1 updated")
 
-	w.write("laptop/DEFAULT_GROUP/o.yaml", "pool: 8\n")
-	for _, hotfix := range []string{"config rollback o.yaml", "config delete o.yaml", "config set-key unowned.yaml size=3", "config apply @laptop"} {
+	for _, hotfix := range []string{"config rollback o.yaml", "config delete o.yaml", "config set-key unowned.yaml size=3"} {
 		w.run(hotfix, exitOK)
 		w.run(apply, exitFailed, "would undo")
 		w.run(apply+" --overwrite", exitOK)
@@ -58,7 +63,8 @@ func TestImportUndoesNoChangeSinceTheExport(t *testing.T) {
 	w.run("config import --overwrite --dry-run @replace", exitDiffers, "1 would be updated")
 
 	w.pipe("pool: 99\n", "config publish b.yaml", exitOK)
-	w.run("config import --overwrite @replace", exitFailed, "b.yaml (version 2 by", "--overwrite-newer")
+	w.run("config import --overwrite @replace", exitFailed, "b.yaml v2", "--accept 'hotfix b.yaml@2'")
+	w.run("config apply --adopt @replace", exitFailed, "b.yaml v2")
 	w.wantContent("a.yaml", "db: one\n")
 
 	w.pipe("pool: 2\n", "config publish -n test b.yaml", exitOK)
@@ -67,6 +73,54 @@ func TestImportUndoesNoChangeSinceTheExport(t *testing.T) {
 
 	w.write("replace/DEFAULT_GROUP/b.yaml", "pool: 99\n")
 	w.run("config import --overwrite @replace", exitOK, "1 updated, 1 unchanged")
-	w.write("replace/DEFAULT_GROUP/b.yaml", "pool: 1\n")
-	w.run("config import --overwrite-newer @replace", exitOK, "updated b.yaml")
+	w.write("replace/DEFAULT_GROUP/a.yaml", "db: three\n")
+	w.run("config import --overwrite @replace", exitOK, "1 updated, 1 unchanged")
+	w.run("config delete b.yaml", exitOK)
+	w.run("config import --overwrite @replace", exitFailed, "has deleted the configuration")
+	w.run("config import --overwrite-newer @replace", exitOK, "created b.yaml")
+}
+
+func TestArchiveUndoesNoChangeSinceTheExport(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("pool: 1\n", "config publish a.yaml", exitOK)
+	w.run("config export @e.zip", exitOK)
+	w.run("config set-key a.yaml pool=99", exitOK)
+	w.run("config import --overwrite @e.zip", exitFailed, "a.yaml v2")
+
+	packed, err := zip.OpenReader(filepath.Join(w.dir, "e.zip"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer packed.Close()
+	if err := os.CopyFS(filepath.Join(w.dir, "unpacked"), packed); err != nil {
+		t.Fatal(err)
+	}
+	w.run("config import --overwrite @unpacked", exitFailed, "a.yaml v2")
+}
+
+func TestNewNamespaceHasNoBases(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.write("git/G/a.yaml", "a: 1\n")
+	w.run("namespaces add prod", exitOK)
+	w.run("config apply @git", exitOK)
+	w.run("config delete G/a.yaml", exitOK)
+	w.run("config apply @git", exitFailed, "has deleted")
+	w.run("namespaces delete prod", exitOK)
+	w.run("namespaces add prod", exitOK)
+	w.run("config apply @git", exitOK, "1 created")
+}
+
+func TestRefusalNamesEverythingAtOnce(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("a: 1\n", "config publish G/a.yaml", exitOK)
+	w.run("config export @e", exitOK)
+	w.run("config set-key G/a.yaml a=99", exitOK)
+	w.write("e/G/b.yaml", "a: [")
+	w.write("e/G/nacos.sql", configDump(1))
+	w.run("config import @e", exitFailed, "b.yaml:2:1:", "--accept 'dump-in-folder G/nacos.sql' --accept 'existing G/a.yaml@2' "+
+		"--accept 'hotfix G/a.yaml@2' --accept 'syntax G/b.yaml'", "--skip-existing")
+	w.run("config get G/b.yaml", exitFailed)
 }

@@ -214,7 +214,7 @@ func TestConfigArchives(t *testing.T) {
 	w.run("config export @all.zip", exitFailed, "--overwrite")
 	copied := w.with("ROLLCALL_NAMESPACE=copy")
 	copied.pipe("other", "config publish G/b:c", exitOK)
-	copied.run("config import @all.zip", exitFailed, "nothing was imported", "G/b:c")
+	copied.run("config import @all.zip", exitFailed, "nothing was changed", "G/b:c")
 	copied.run("config import --skip-existing @all.zip", exitOK, "1 created, 1 skipped")
 	copied.run("config diff --from-namespace prod", exitDiffers, "-other", "1 would be updated, 1 unchanged")
 	copied.run("config import --overwrite @all.zip", exitOK, "1 updated, 1 unchanged")

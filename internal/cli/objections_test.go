@@ -21,6 +21,7 @@ type objectionCase struct {
 func objectionCases() []objectionCase {
 	return slices.Concat[[]objectionCase](
 		// configurations
+		configObjections(), undoObjections(),
 
 		// accounts and namespaces
 

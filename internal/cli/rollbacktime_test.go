@@ -114,8 +114,9 @@ func TestRollbackAsksBeforeItDeletesWhatIsInUse(t *testing.T) {
 	before := moment(t)
 	w.pipe("a: 1", "config publish used.yaml", exitOK)
 
-	w.run("config rollback --to 1d", exitFailed, "would be deleted: old.yaml", "deletes all configurations of namespace prod", "--yes --to 20")
-	w.run("config rollback --at 1d --dry-run", exitDiffers, "warning: the rollback deletes all", "--yes")
+	w.run("config rollback --to 1d", exitFailed, "would be deleted: old.yaml", "deletes all configurations of namespace prod",
+		"rollback --to 20", "--accept 'emptied-namespace prod@")
+	w.run("config rollback --at 1d --dry-run", exitDiffers, "warning: the rollback deletes all", "--accept 'emptied-namespace prod@")
 	resp, err := http.Post(w.server.URL()+"/rollcall/v1/configs/rollback?namespace=prod&to=1d", "", nil)
 	if err != nil || resp.StatusCode != http.StatusConflict {
 		t.Fatalf("the API without a confirmation: got %v, %v", resp, err)
@@ -138,7 +139,7 @@ func TestRollbackAsksBeforeItDeletesWhatIsInUse(t *testing.T) {
 	waittest.Until(t, "the client listens", func() bool {
 		return strings.Contains(w.run("config rollback --dry-run --to "+before, exitDiffers).stderr, "clients listen to")
 	})
-	w.run("config rollback --to "+before, exitFailed, "clients listen to, such as prod/DEFAULT_GROUP/used.yaml")
+	w.run("config rollback --to "+before, exitFailed, "prod/DEFAULT_GROUP/used.yaml, which clients listen to")
 	w.wantContent("used.yaml", "a: 1")
 	w.run("config rollback --yes --to "+before, exitOK, "deleted used.yaml")
 	w.wantContent("old.yaml", "a: 1")

@@ -128,15 +128,16 @@ func TestRollout(t *testing.T) {
 	overtaken.waitFor("watching them")
 	w.pipe("a: hotfix", "config publish o.yaml", exitOK, "gray release for 50% of the gRPC clients is still active")
 	overtaken.waitFor("which a promotion would overwrite")
-	if advice := overtaken.stderr.String(); !strings.Contains(advice, "config promote --force o.yaml") || strings.Contains(advice, "config promote o.yaml") {
+	advice := overtaken.stderr.String()
+	if !strings.Contains(advice, "config promote --accept 'overtaken o.yaml@") || strings.Contains(advice, "config promote o.yaml") {
 		t.Errorf("the advice must name the promotion that the server accepts:\n%s", advice)
 	}
 	w.run("config rollout o.yaml @next --steps 50% --hold 0s", exitFailed, "cannot continue", "would undo version")
-	w.run("config status o.yaml", exitOK, "gray release would undo version", "config promote --force o.yaml")
-	w.run("config promote o.yaml", exitFailed, "rollcall: version", "a promotion would undo that version", "config abort o.yaml")
+	w.run("config status o.yaml", exitOK, "gray release would undo version", "config promote --accept 'overtaken o.yaml@")
+	w.run("config promote o.yaml", exitFailed, "--accept 'overtaken o.yaml@", "a promotion would undo that version", "config abort o.yaml")
 	w.wantContent("o.yaml", "a: hotfix")
 	w.run("config search 3", exitOK, "o.yaml (gray release percent):1: a: 3")
-	w.run("config promote o.yaml --force --wait", exitOK, "this undoes version", "6 of 6")
+	w.run("config promote o.yaml --force --wait", exitOK, "6 of 6")
 	w.wantContent("o.yaml", "a: 3")
 }
 

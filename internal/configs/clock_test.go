@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
 // skewedRig has a store whose clock the test sets.
@@ -43,7 +44,7 @@ func (r skewedRig) publishAt(skew time.Duration, dataID, content string) time.Ti
 func (r skewedRig) wantUndo(what string, since time.Time, want string) {
 	r.t.Helper()
 	scope := configs.Scope{Namespace: key("a").Canonical().Namespace}
-	undo, err := r.PlanUndo(r.t.Context(), configs.UndoRequest{Scope: scope, Since: since, Permissions: onlyKey(""), Confirmed: true})
+	undo, err := r.PlanUndo(r.t.Context(), configs.UndoRequest{Scope: scope, Since: since, Permissions: onlyKey(""), Accepted: confirm.Everything()})
 	var got []string
 	for _, c := range undo.Changes {
 		content := ""

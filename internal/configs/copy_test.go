@@ -20,8 +20,8 @@ func TestCopyIsCheckedUntilTheWrite(t *testing.T) {
 	configstest.Publish(t, store, dev, "2")
 	promote := func(content string, rights configs.Permissions) error {
 		_, err := store.Submit(t.Context(), configs.Submission{
-			Request: configs.Request{Changes: []catalog.Change{{Key: prod, Content: content}}}, Permissions: rights,
-			Copies: map[catalog.Key]configs.Copy{prod: {From: dev}},
+			Request:     configs.Request{Changes: []catalog.Change{{Key: prod, Content: content, Provenance: &catalog.Provenance{From: &dev}}}},
+			Permissions: rights,
 		})
 		return err
 	}
@@ -32,7 +32,7 @@ func TestCopyIsCheckedUntilTheWrite(t *testing.T) {
 		t.Errorf("a content that the source never had: got %v", err)
 	}
 	log.first = func() { configstest.Publish(t, store, prod, "hotfix") }
-	if err := promote("2", administrator{}); codeOf(err) != command.ConfigConflict || store.Peek(prod).Current.Content != "hotfix" {
+	if err := promote("2", administrator{}); !errors.As(err, new(*confirm.Objections)) || store.Peek(prod).Current.Content != "hotfix" {
 		t.Errorf("a hotfix between the check and the log: got %v, and prod has %q", err, store.Peek(prod).Current.Content)
 	}
 }

@@ -3,10 +3,7 @@ package configs
 import (
 	"cmp"
 	"context"
-	"errors"
 
-	"github.com/rollcall-registry/rollcall/internal/budget"
-	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
@@ -28,7 +25,7 @@ func EndPlanOf(c *catalog.Config, release *catalog.Version) string {
 	if release == nil {
 		return confirm.PlanOf()
 	}
-	return confirm.PlanOf(c.Key, stampOf(c.Current), release.GrayName(), stampOf(firstStep(c, release)))
+	return confirm.PlanOf(c.Key, c.Current.Stamp(), release.GrayName(), firstStep(c, release).Stamp())
 }
 
 // firstStep returns the oldest version from which a release has come to v only by changes of its percentage.
@@ -44,47 +41,52 @@ func firstStep(c *catalog.Config, v *catalog.Version) *catalog.Version {
 }
 
 func addLive(d confirm.Digest, key catalog.Key, c *catalog.Config) {
-	stamps := []stamp{stampOf(c.Live(""))}
+	stamps := []catalog.VersionStamp{c.Live("").Stamp()}
 	if c != nil {
 		for _, v := range c.Gray {
-			stamps = append(stamps, stampOf(v))
+			stamps = append(stamps, v.Stamp())
 		}
 	}
 	d.Add(key, stamps)
 }
 
-// stamp identifies a version of a key. It includes the time, because numbers are used again after a restore.
-type stamp struct{ Number, At int64 }
-
-func stampOf(v *catalog.Version) stamp {
-	if v == nil {
-		return stamp{}
-	}
-	return stamp{v.Number, v.At}
-}
-
 // basis has the keys of a submission as one reader saw them. A key without versions has the value nil.
 type basis map[catalog.Key]*catalog.Config
 
-// readBasis returns the current state of the keys of changes, and its plan.
-func (s *Store) readBasis(ctx context.Context, changes []catalog.Change) (basis, string, error) {
+// readBasis returns the current state of the keys of a submission, and its plan. It returns nil if nothing depends on that state.
+func (s *Store) readBasis(ctx context.Context, sub *Submission) (b basis, plan string, _ error) {
+	changes := sub.Changes
+	isNeeded, needsBases := sub.DryRun || sub.IfPlan != "", false
+	for i := range changes {
+		isNeeded = isNeeded || sub.compares(i)
+		needsBases = needsBases || sub.keepsHotfixes(i)
+	}
+	if !isNeeded {
+		return nil, "", nil
+	}
 	if err := s.CheckCurrent(ctx); err != nil {
 		return nil, "", err
 	}
-	b := make(basis, len(changes))
+	if needsBases && s.IsUpgraded() {
+		if err := s.CheckUpgraded(ctx); err != nil {
+			return nil, "", err
+		}
+	}
+	b = make(basis, len(changes))
 	d := confirm.NewDigest()
 	for i := range changes {
-		key := changes[i].Key.Canonical()
+		key := changes[i].Key
 		if _, seen := b[key]; !seen {
 			b[key] = s.catalog.Get(key)
 			addLive(d, key, b[key])
 		}
 	}
+	plan = d.Plan()
 	if len(changes) == 1 && endsRelease(&changes[0]) {
-		c := b[changes[0].Key.Canonical()]
-		return b, EndPlanOf(c, endedRelease(c, &changes[0])), nil
+		c := b[changes[0].Key]
+		plan = EndPlanOf(c, endedRelease(c, &changes[0]))
 	}
-	return b, d.Plan(), nil
+	return b, plan, confirm.CheckPlan(sub.IfPlan, plan)
 }
 
 func endsRelease(change *catalog.Change) bool {
@@ -102,109 +104,34 @@ func endedRelease(c *catalog.Config, change *catalog.Change) *catalog.Version {
 
 // isOvertaken reports whether a key of b has got a version since.
 func (s *Store) isOvertaken(b basis) bool {
-	newest := func(c *catalog.Config) stamp {
-		if c == nil {
-			return stamp{}
-		}
-		return stampOf(c.Versions[len(c.Versions)-1])
-	}
 	for key, c := range b {
-		if newest(c) != newest(s.catalog.Get(key)) {
+		if c.NewestStamp() != s.catalog.Get(key).NewestStamp() {
 			return true
 		}
 	}
 	return false
 }
 
-// writer stores a request.
-type writer func(Request) ([]catalog.Outcome, error)
-
-// writeAsPlanned calls write with a request that takes effect only while its keys have the plan ifPlan.
-func (s *Store) writeAsPlanned(ctx context.Context, r Request, ifPlan string, write writer) ([]catalog.Outcome, error) {
-	for range planAttempts {
-		b, plan, err := s.readBasis(ctx, r.Changes)
-		if err != nil {
-			return nil, err
-		}
-		if err := confirm.CheckPlan(ifPlan, plan); err != nil {
-			return nil, err
-		}
-		r.basis = b
-		outcomes, err := write(r)
-		if !errors.Is(err, confirm.ErrChanged) && !command.HasCode(err, command.ConfigConflict) && !command.HasCode(err, command.ConfigNotFound) {
-			return outcomes, err
-		}
-		if s.Sync(ctx) && !s.isOvertaken(b) {
-			return nil, err
+// requireAll makes changes take effect only while their keys are as in b.
+func (s *Store) requireAll(changes []catalog.Change, b basis) {
+	isRequired := make(map[catalog.Key]bool, len(b))
+	for i := range changes {
+		if key := changes[i].Key; !isRequired[key] {
+			s.require(&changes[i], b[key])
+			isRequired[key] = true
 		}
 	}
-	return nil, confirm.ErrChanged
 }
 
-// pin gives w conditions with which the log refuses it if its keys no longer are as in b. Some conditions are further
-// changes without an effect, so pin returns the indexes of the others.
-func (s *Store) pin(ctx context.Context, w *catalog.Write, b basis) (places []int, err error) {
-	outcomes, err := s.catalog.Plan(w)
-	if err != nil {
-		return nil, err
+// require makes a change take effect only while its key is c, which may be nil.
+func (s *Store) require(change *catalog.Change, c *catalog.Config) {
+	change.IfNewest = new(c.NewestStamp())
+	if s.IsUpgraded() {
+		return
 	}
-	if s.isOvertaken(b) {
-		return nil, confirm.ErrChanged
+	replaced := c.Live(change.Gray.Name()) // members of v1.4 can only compare this version
+	if endsRelease(change) {
+		replaced = endedRelease(c, change)
 	}
-	var pinned []catalog.Change
-	require := func(key catalog.Key, v *catalog.Version) {
-		if v != nil {
-			pinned = append(pinned, keeping(key, v))
-		}
-	}
-	isPinned := make(map[catalog.Key]bool, len(b))
-	for i, change := range w.Changes {
-		outcome := &outcomes[i]
-		change.Key = outcome.Key
-		c := b[change.Key]
-		replaced := outcome.Before
-		switch {
-		case isPinned[change.Key]:
-		case endsRelease(&change):
-			replaced = endedRelease(c, &change)
-			require(change.Key, c.Live(""))
-		case change.Action == catalog.Delete && c.Exists():
-			for _, v := range c.Gray {
-				require(change.Key, v)
-			}
-		}
-		if !isPinned[change.Key] {
-			change.IfVersion = new(stampOf(replaced).Number)
-			change.KeepExisting = outcome.Op == catalog.Skipped
-			isPinned[change.Key] = true
-		}
-		places = append(places, len(pinned))
-		pinned = append(pinned, change)
-		// All releases of a key share one count. So a new version gets its planned number only if no other came first.
-		if outcome.Op == catalog.Created || outcome.Op == catalog.Updated {
-			require(change.Key, outcome.Version)
-		}
-	}
-	w.Changes = pinned
-	var size int64
-	for i := range pinned {
-		size += int64(len(pinned[i].Content))
-	}
-	return places, budget.Reserve(ctx, WriteMemory(len(pinned), size))
-}
-
-// keeping returns a change that has no effect, and fails unless v is the current version of its release.
-func keeping(key catalog.Key, v *catalog.Version) catalog.Change {
-	if v.Gray == nil {
-		return catalog.Change{Action: catalog.Rollback, Key: key, ToVersion: v.Number, IfVersion: new(v.Number)}
-	}
-	return catalog.Change{Key: key, Content: v.Content, DataKey: v.DataKey, Gray: v.Gray, IfVersion: new(v.Number)}
-}
-
-// outcomesAt returns the outcomes with the indexes that [Store.pin] has returned.
-func outcomesAt(outcomes []catalog.Outcome, places []int) []catalog.Outcome {
-	for i, place := range places {
-		outcomes[i] = outcomes[place]
-	}
-	return outcomes[:len(places)]
+	change.IfVersion = cmp.Or(change.IfVersion, new(replaced.Stamp().Number))
 }

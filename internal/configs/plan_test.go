@@ -89,7 +89,7 @@ func TestPlanHoldsUntilTheWrite(t *testing.T) {
 				return configs.Submission{Request: configs.Request{Changes: slices.Clone(tt.confirmed)}, Permissions: administrator{}, IfPlan: ifPlan}
 			}
 			write(changes{{Key: a, Content: "1"}, {Key: a, Content: "2"}, step("new", 10)})
-			_, plan, err := store.Preview(t.Context(), submission(""))
+			preview, err := store.Preview(t.Context(), submission(""))
 			if err != nil {
 				t.Fatalf("%s: %v", tt.name, err)
 			}
@@ -99,7 +99,7 @@ func TestPlanHoldsUntilTheWrite(t *testing.T) {
 				write(tt.meanwhile)
 			}
 
-			outcomes, err := store.Submit(t.Context(), submission(plan))
+			outcomes, err := store.Submit(t.Context(), submission(preview.Plan))
 			switch {
 			case tt.want == "" && (!errors.Is(err, confirm.ErrChanged) || len(store.Peek(a).Versions) != versions):
 				t.Errorf("%s, race %v: got %v, want a refusal without an effect", tt.name, isRace, err)

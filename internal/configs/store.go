@@ -53,6 +53,9 @@ type Options struct {
 	CheckSyntax func(typ, dataID, content string) error
 	// SyntaxCost returns what CheckSyntax needs for its arguments.
 	SyntaxCost func(typ, dataID, content string) budget.Cost
+	// Keys returns the keys of a content, or nil if it has none. KeysCost returns what it needs.
+	Keys     func(typ, dataID, content string) catalog.Keys
+	KeysCost func(typ, dataID, content string) budget.Cost
 	// Fetched is told when a user at an address reads a version for the first time. It may miss or repeat
 	// a few, and must not block.
 	// If it returns true, the user's next such read is reported again.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -21,7 +22,7 @@ type Permissions interface {
 	MayWrite(catalog.Key) bool
 }
 
-// Submission is a request of a person or a pipeline. Its keys must be canonical.
+// Submission is a request of a person or a pipeline.
 type Submission struct {
 	Request
 	Permissions Permissions
@@ -31,12 +32,24 @@ type Submission struct {
 	// IfPlan, unless it is empty, refuses the request with [confirm.ErrChanged] if its keys have another plan. A plan comes
 	// from [Store.Preview], [PlanOf] or [EndPlanOf].
 	IfPlan string
-	// KeepHotfixes refuses, with the code ConfigConflict, to replace a content that somebody has changed since Author.Source
-	// last applied it. The first apply of a source passes, and so does a change with a condition of its own.
-	KeepHotfixes bool
-	// Copies has the publishes that are copies, by their key. The code ConfigConflict refuses a copy that would undo a change which
-	// its source lacks, or that accepts somebody else's proposal without a review.
-	Copies map[catalog.Key]Copy
+	// Namespace is that of the request. The subjects of objections leave it out; see [Subject].
+	Namespace string
+	// IsApply says that Author.Source applies a folder, which must not undo hotfixes. Imports and copies are known by their
+	// [catalog.Change.Provenance].
+	IsApply bool
+	// StopsAtExisting objects to each publish that would replace another content.
+	StopsAtExisting bool
+
+	firstPruned int // the index of the first change that Prune has added
+}
+
+// Preview is the result of a dry run.
+type Preview struct {
+	Outcomes []catalog.Outcome
+	// Plan is for [Submission.IfPlan].
+	Plan string
+	// Objections has those that the submission accepts.
+	Objections []confirm.Objection
 }
 
 // Scope is a namespace, or one group of it.
@@ -64,54 +77,80 @@ var ErrPruneForbidden = errors.New("prune would delete a configuration that you 
 //     works with a read-only token, and users can apply their own export.
 //
 // It returns the outcomes of the changes, followed by those of pruning. Besides the errors of
-// Write, it returns a [*ForbiddenError] or [ErrPruneForbidden].
+// Write, it returns a [*ForbiddenError] or [ErrPruneForbidden]. An [*ObjectedError] has all objections that
+// are not accepted, also in a dry run. Under [SyntaxRefuse], content that does not parse is one of them.
 func (s *Store) Submit(ctx context.Context, sub Submission) ([]catalog.Outcome, error) {
-	if sub.DryRun {
-		outcomes, _, err := s.Preview(ctx, sub)
-		return outcomes, err
-	}
-	readOnly, err := s.admit(ctx, &sub)
-	if err != nil {
-		return nil, err
-	}
-	store := func(r Request) ([]catalog.Outcome, error) {
-		if len(readOnly) == 0 {
-			return s.Write(ctx, r)
-		}
-		return s.writeExcept(ctx, r, readOnly)
-	}
-	guarded := func(r Request) ([]catalog.Outcome, error) { return s.writeBesideHotfixes(ctx, &sub, r, store) }
-	write := guarded
-	if sub.IfPlan != "" {
-		write = func(r Request) ([]catalog.Outcome, error) { return s.writeAsPlanned(ctx, r, sub.IfPlan, guarded) }
-	}
-	outcomes, err := write(sub.Request)
-	if err == nil && sub.KeepHotfixes {
-		s.acceptHotfixes(ctx, &sub, outcomes)
-	}
-	return outcomes, err
+	done, err := s.submit(ctx, &sub)
+	return done.Outcomes, err
 }
 
-// Preview is a dry run of [Store.Submit] that also returns the plan for [Submission.IfPlan].
-func (s *Store) Preview(ctx context.Context, sub Submission) (outcomes []catalog.Outcome, plan string, err error) {
+// Preview is a dry run of [Store.Submit].
+func (s *Store) Preview(ctx context.Context, sub Submission) (Preview, error) {
 	sub.DryRun = true
-	if _, err := s.admit(ctx, &sub); err != nil {
-		return nil, "", err
+	return s.submit(ctx, &sub)
+}
+
+func (s *Store) submit(ctx context.Context, sub *Submission) (done Preview, err error) {
+	readOnly, err := s.admit(ctx, sub)
+	if err != nil {
+		return done, err
 	}
-	// The plan is read first, so it is never newer than the outcomes.
-	if _, plan, err = s.readBasis(ctx, sub.Changes); err != nil {
-		return nil, "", err
+	if _, err := reserve(ctx, sub.Changes); err != nil {
+		return done, err
 	}
-	if err := confirm.CheckPlan(sub.IfPlan, plan); err != nil {
-		return nil, "", err
+	var mistakes []objection
+	sub.objectToSyntax = func(c *InvalidChange) {
+		o := confirm.Objection{Kind: confirm.Syntax, Subject: Subject(c.Key, sub.Namespace), Why: phrase.Of(c.Refusal)}
+		mistakes = append(mistakes, objection{Objection: o, key: c.Key, syntax: c.Syntax})
 	}
-	try := func(r Request) ([]catalog.Outcome, error) { return s.Write(ctx, r) }
-	outcomes, err = s.writeBesideHotfixes(ctx, &sub, sub.Request, try)
-	return outcomes, plan, err
+	if err := s.prepare(ctx, &sub.Request); err != nil {
+		return done, err
+	}
+	sub.isPrepared = true
+	for range planAttempts {
+		var b basis
+		b, done.Plan, err = s.readBasis(ctx, sub)
+		if err != nil {
+			return Preview{}, err
+		}
+		done.Outcomes, done.Objections, err = s.attempt(ctx, sub, b, readOnly, mistakes)
+		isConflict := command.HasCode(err, command.ConfigConflict) || command.HasCode(err, command.ConfigNotFound)
+		if !isConflict || b == nil || s.Sync(ctx) && !s.isOvertaken(b) {
+			return done, err
+		}
+	}
+	if sub.IfPlan != "" {
+		err = confirm.ErrChanged
+	}
+	return Preview{}, err
+}
+
+// attempt writes a submission if it has no open objections in the state b, and on the condition of that state.
+func (s *Store) attempt(ctx context.Context, sub *Submission, b basis, readOnly []int, mistakes []objection) ([]catalog.Outcome, []confirm.Objection, error) {
+	r := sub.Request
+	var found []objection
+	if b != nil {
+		r.Changes = slices.Clone(r.Changes)
+		var err error
+		if found, err = s.objectionsTo(ctx, sub, r.Changes, b); err != nil {
+			return nil, nil, err
+		}
+	}
+	if sub.IfPlan != "" {
+		s.requireAll(r.Changes, b)
+	}
+	all, objected := checkObjections(append(found, mistakes...), sub.Accepted)
+	r.DryRun = r.DryRun || objected != nil // an error that no acceptance would mend comes first
+	outcomes, err := s.writeExcept(ctx, r, readOnly)
+	if err = cmp.Or(err, objected); err != nil {
+		return nil, nil, err
+	}
+	return outcomes, all, nil
 }
 
 // admit completes a submission, and checks its permissions. It returns the indexes of the changes that must have no effect.
 func (s *Store) admit(ctx context.Context, sub *Submission) (readOnly []int, _ error) {
+	sub.firstPruned = len(sub.Changes)
 	if sub.Prune != nil {
 		deletions, err := s.pruneDeletions(ctx, sub)
 		if err != nil {
@@ -120,7 +159,8 @@ func (s *Store) admit(ctx context.Context, sub *Submission) (readOnly []int, _ e
 		sub.Changes = append(sub.Changes, deletions...)
 	}
 	for i := range sub.Changes {
-		key := sub.Changes[i].Key
+		key := sub.Changes[i].Key.Canonical()
+		sub.Changes[i].Key = key
 		switch {
 		case sub.Permissions.MayWrite(key):
 		case !sub.Permissions.MayRead(key):
@@ -130,6 +170,9 @@ func (s *Store) admit(ctx context.Context, sub *Submission) (readOnly []int, _ e
 		}
 	}
 	if err := s.guardRollbacks(ctx, sub.Changes); err != nil {
+		return nil, err
+	}
+	if err := s.completeProvenance(ctx, sub); err != nil {
 		return nil, err
 	}
 	return readOnly, s.complete(ctx, &sub.Request)
@@ -152,7 +195,7 @@ func (s *Store) guardRollbacks(ctx context.Context, changes []catalog.Change) er
 				"%s is already rolled back; another rollback would publish version %{version}d again, so it must specify that version",
 				"该配置已经回滚过了。再次回滚会重新发布 v{version}，因此必须指定该版本。", c.Key, v.Number))
 		}
-		change.IfVersion = cmp.Or(change.IfVersion, new(stampOf(c.Live("")).Number))
+		change.IfVersion = cmp.Or(change.IfVersion, new(c.Live("").Stamp().Number))
 	}
 	return nil
 }
@@ -160,10 +203,15 @@ func (s *Store) guardRollbacks(ctx context.Context, changes []catalog.Change) er
 // writeExcept writes all changes except those with the indexes in readOnly, which must have no
 // effect. These do not go into the log, where they might have an effect by then.
 func (s *Store) writeExcept(ctx context.Context, r Request, readOnly []int) ([]catalog.Outcome, error) {
+	if len(readOnly) == 0 {
+		return s.Write(ctx, r)
+	}
 	outcomes := make([]catalog.Outcome, len(r.Changes))
-	preview := Request{Syntax: SyntaxAccept, DryRun: true}
+	preview := Request{DryRun: true, Accepted: r.Accepted, isPrepared: true}
 	for _, i := range readOnly {
-		preview.Changes = append(preview.Changes, r.Changes[i])
+		change := r.Changes[i]
+		change.IfNewest = nil
+		preview.Changes = append(preview.Changes, change)
 	}
 	previewed, err := s.Write(ctx, preview)
 	if key, ok := RefusedKey(err); ok {
@@ -198,9 +246,12 @@ func (s *Store) writeExcept(ctx context.Context, r Request, readOnly []int) ([]c
 	return outcomes, nil
 }
 
-// RefusedKey returns the key of the change that made a write fail, if err is an [*InvalidChange] or
+// RefusedKey returns the key of the change that made a write fail, if err is an [*InvalidChange] or an [*ObjectedError], or
 // has the code ConfigConflict.
 func RefusedKey(err error) (key catalog.Key, ok bool) {
+	if objected, ok := errors.AsType[*ObjectedError](err); ok {
+		return objected.Key, true
+	}
 	if invalid, ok := errors.AsType[*InvalidChange](err); ok {
 		return invalid.Key, true
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -32,8 +33,8 @@ type UndoRequest struct {
 	// Since is the time whose state comes back.
 	Since       time.Time
 	Permissions Permissions
-	// Confirmed accepts an undo that has a [Undo.Danger].
-	Confirmed bool
+	// Accepted has those of [Undo.Objections] that stop nothing.
+	Accepted confirm.Accepted
 	// IfPlan refuses an undo with another [Undo.Plan], unless it is empty.
 	IfPlan string
 }
@@ -50,8 +51,8 @@ type Undo struct {
 	// Horizon is set if it is unknown whether Changes are complete. It is the time before which deleted configurations may
 	// have left the history.
 	Horizon time.Time
-	// Danger says why the undo must be confirmed, or is empty.
-	Danger phrase.Phrase
+	// Objections has what the deletions among Changes would take from clients.
+	Objections []confirm.Objection
 	// Plan identifies the changes and the versions that they undo. It says nothing about contents.
 	Plan string
 	// Earlier is set if the changes bring back a step of a gray release for a percentage. It is a time before the first
@@ -128,11 +129,10 @@ func (s *Store) PlanUndo(ctx context.Context, r UndoRequest) (Undo, error) {
 		return Undo{}, err
 	}
 	var err error
-	undo.Danger, err = s.dangerOf(ctx, r.Namespace, undo.Changes)
-	if err == nil && undo.Danger.Text != "" && !r.Confirmed {
-		err = command.Refuse(command.ConfigConflict, "confirm", "", "nothing was changed, because %s. Review a dry run, then confirm the rollback", undo.Danger)
+	if undo.Objections, err = s.objectToDeletions(ctx, r.Namespace, undo.Changes); err != nil {
+		return Undo{}, err
 	}
-	return undo, err
+	return undo, confirm.Check(undo.Objections, r.Accepted)
 }
 
 // horizonOf returns the [Undo.Horizon] of a request. Nothing says which deleted keys have expired or were dropped by a full history, or when.
@@ -176,37 +176,49 @@ func errMisdated(key catalog.Key, v *catalog.Version, since string) error {
 			"Choose another time, limit the rollback to a group or a configuration, or roll back to a version number", v.Number, key, dated, since)
 }
 
-// dangerOf says whether changes delete all that people have published in a namespace, or a configuration
-// that has listeners. Any time before the namespace was filled does that, and clients act at once.
-func (s *Store) dangerOf(ctx context.Context, namespace string, changes []catalog.Change) (why phrase.Phrase, _ error) {
-	deleted := map[catalog.Key]bool{}
+// objectToDeletions objects if changes delete all that people have published in a namespace, or else to each deletion of a
+// configuration that has listeners. Any time before the namespace was filled does that, and clients act at once.
+func (s *Store) objectToDeletions(ctx context.Context, namespace string, changes []catalog.Change) (found []confirm.Objection, _ error) {
+	deleted := map[catalog.Key]int64{} // with their versions
 	for i := range changes {
 		if change := &changes[i]; change.Action == catalog.Delete && change.GrayName == "" {
-			deleted[change.Key] = true
+			deleted[change.Key] = *change.IfVersion
 		}
 	}
 	if len(deleted) == 0 {
-		return why, nil
+		return nil, nil
 	}
-	stays := func(c *catalog.Config) bool {
-		return c.Current != nil && !deleted[c.Key] && !c.Key.WrittenByFramework()
+	add := func(kind confirm.Kind, subject string, why phrase.Phrase) {
+		found = append(found, confirm.Objection{Kind: kind, Subject: subject, Why: why})
 	}
-	if !slices.ContainsFunc(s.catalog.List(namespace, ""), stays) {
-		return phrase.New("undo-deletes-all", "the rollback deletes all configurations of namespace %s", "这会删除该命名空间的全部配置。", namespace), nil
+	isEmptied, newestID := true, int64(0)
+	for _, c := range s.catalog.List(namespace, "") {
+		if c.Current != nil && !c.Key.WrittenByFramework() {
+			isEmptied = isEmptied && deleted[c.Key] != 0
+			newestID = max(newestID, c.Current.ID)
+		}
+	}
+	if isEmptied {
+		add(confirm.EmptiedNamespace, fmt.Sprintf("%s@%d", namespace, newestID),
+			phrase.New("undo-deletes-all", "the rollback deletes all configurations of namespace %s", "这会删除该命名空间的全部配置。", namespace))
+		return found, nil
 	}
 	q := ListenQuery{Key: catalog.Key{Namespace: namespace}}
 	if err := s.ReserveReport(ctx, q); err != nil {
-		return why, err
+		return nil, err
 	}
 	report := s.Report(ctx, q)
 	for i := range report.ListenStatuses {
-		if listen := &report.ListenStatuses[i]; deleted[listen.Key] {
-			return phrase.New("undo-deletes-used", "the rollback deletes configurations that clients listen to, such as %{name}s",
-				"这会删除有客户端正在监听的配置，例如 {name}。", listen.Key), nil
+		if key := report.ListenStatuses[i].Key; deleted[key] != 0 {
+			add(confirm.ListenedConfig, subjectAt(key, namespace, deleted[key]), phrase.New("undo-deletes-used",
+				"the rollback deletes %{name}s, which clients listen to", "这会删除仍有客户端监听的配置 {name}。", key))
+			delete(deleted, key)
 		}
 	}
-	if len(report.Missing) > 0 || report.Total > len(report.ListenStatuses) {
-		return phrase.New("undo-deletes-perhaps-used", "the rollback deletes configurations that may still have listeners", "这会删除可能仍有监听者的配置。"), nil
+	slices.SortFunc(found, func(a, b confirm.Objection) int { return cmp.Compare(a.Subject, b.Subject) })
+	if len(deleted) > 0 && (len(report.Missing) > 0 || report.Total > len(report.ListenStatuses)) {
+		add(confirm.UnknownListeners, fmt.Sprintf("%s@%d", namespace, newestID), phrase.New("undo-deletes-perhaps-used",
+			"the rollback deletes configurations that may still have listeners", "这会删除可能仍有监听者的配置。"))
 	}
-	return why, nil
+	return found, nil
 }

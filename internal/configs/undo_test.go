@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/configstest"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
 // onlyKey permits everything for one data ID, or for all if it is empty.
@@ -80,7 +81,7 @@ func TestUndoHasAHorizonOnlyAfterALoss(t *testing.T) {
 				}
 			}
 			scope := configs.Scope{Namespace: key("a").Canonical().Namespace}
-			undo, err := store.PlanUndo(t.Context(), configs.UndoRequest{Scope: scope, Since: since, Permissions: onlyKey(""), Confirmed: true})
+			undo, err := store.PlanUndo(t.Context(), configs.UndoRequest{Scope: scope, Since: since, Permissions: onlyKey(""), Accepted: confirm.Everything()})
 			if err != nil || undo.Horizon.IsZero() == isUnknown {
 				t.Errorf("%q: got the horizon %v (%v), want one: %t", steps, undo.Horizon, err, isUnknown)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
@@ -57,8 +58,12 @@ type Request struct {
 	DryRun bool
 	// Adopt is [catalog.Write.Adopt].
 	Adopt bool
+	// Accepted has the objections that stop nothing.
+	Accepted confirm.Accepted
 
-	basis basis // if it is not nil, the write takes effect only in this state
+	// objectToSyntax, if it is not nil, gets the contents that Syntax refuses, and the checks go on.
+	objectToSyntax func(*InvalidChange)
+	isPrepared     bool
 }
 
 // Write stores changes, and returns an outcome for each when a quorum has them on disk. It
@@ -90,12 +95,6 @@ func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error)
 	if err := s.checkGuard(w); err != nil {
 		return nil, err
 	}
-	var places []int
-	if r.basis != nil {
-		if places, err = s.pin(ctx, w, r.basis); err != nil {
-			return nil, err
-		}
-	}
 	if err := s.chooseFormat(w); err != nil {
 		return nil, err
 	}
@@ -119,9 +118,6 @@ func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error)
 		result, err = s.stage(ctx, data)
 	}
 	outcomes, _ := result.([]catalog.Outcome)
-	if err == nil && places != nil {
-		outcomes = outcomesAt(outcomes, places)
-	}
 	return outcomes, err
 }
 
@@ -149,6 +145,9 @@ func (s *Store) WriteOne(ctx context.Context, change catalog.Change, author cata
 
 // prepare checks a request, corrects its types and adds the syntax warnings.
 func (s *Store) prepare(ctx context.Context, r *Request) error {
+	if r.isPrepared {
+		return nil
+	}
 	err := checkTexts(text{"message", &r.Message, MaxMessage}, text{"src_user", &r.Author.Stated, maxLabel}, text{"source", &r.Author.Source, maxLabel})
 	if err != nil {
 		return err
@@ -184,7 +183,11 @@ func (s *Store) prepare(ctx context.Context, r *Request) error {
 				refusal = command.Refusal(refusal.Code, refusal.Param, refusal.Value, phrase.New("in-config", "%{name}.600s: %{cause}v",
 					"{name}：{cause}", c.Key, refusal))
 			}
-			return &InvalidChange{Key: c.Key.Canonical(), Refusal: refusal, Syntax: cause}
+			invalid := &InvalidChange{Key: c.Key.Canonical(), Refusal: refusal, Syntax: cause}
+			if cause == nil || r.objectToSyntax == nil {
+				return invalid
+			}
+			r.objectToSyntax(invalid)
 		}
 		return nil
 	})

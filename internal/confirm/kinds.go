@@ -7,6 +7,28 @@ type Kind string
 const (
 	// Hotfix: the change would undo what somebody else has changed since its base.
 	Hotfix Kind = "hotfix"
+	// Syntax: a content does not parse as its type.
+	Syntax Kind = "syntax"
+	// Existing: an import would replace another content.
+	Existing Kind = "existing"
+	// Overtaken: a promotion would undo a version that was published during the gray release.
+	Overtaken Kind = "overtaken"
+	// EmptyValue: a command would set a key to the empty text, as it does if a variable is not set. The subject is NAME:KEY.
+	EmptyValue Kind = "empty-value"
+	// BelowList: a new property lies below a list, where Spring does not read it. The subject is NAME:KEY.
+	BelowList Kind = "below-list"
+	// TruncatedDump: a dump has broken off. The subject is FILE@N, where N counts its configurations.
+	TruncatedDump Kind = "truncated-dump"
+	// DumpInFolder: a dump or an archive would be imported as one configuration.
+	DumpInFolder Kind = "dump-in-folder"
+	// EmptiedNamespace: a rollback to a time would delete all configurations of a namespace. The subject is NAMESPACE@ID,
+	// with the ID of their newest version.
+	EmptiedNamespace Kind = "emptied-namespace"
+	// ListenedConfig: a rollback to a time would delete a configuration that clients listen to.
+	ListenedConfig Kind = "listened-config"
+	// UnknownListeners: a rollback to a time would delete configurations, and not all listeners are known, as when a member
+	// does not answer. The subject is like that of EmptiedNamespace.
+	UnknownListeners Kind = "unknown-listeners"
 )
 
 // Objections to changes of accounts and namespaces.
@@ -46,7 +68,7 @@ const ()
 func Kinds() []Kind {
 	return []Kind{
 		// configurations
-		Hotfix,
+		Hotfix, Syntax, Existing, Overtaken, EmptyValue, BelowList, TruncatedDump, DumpInFolder, EmptiedNamespace, ListenedConfig, UnknownListeners,
 
 		// accounts and namespaces
 

@@ -217,6 +217,7 @@ func (s *State) applyNamespaces(c *change, followed []string, wanted []registry.
 			cmd = &registry.UpdateNamespace{Meta: meta, Namespace: d.Namespace}
 		default:
 			cmd = &registry.DeleteNamespace{Meta: meta, ID: d.ID}
+			s.domains.Configs.EndCopiedBases(d.ID)
 		}
 		_, _ = apply(cmd) // the comparison has checked whether the namespace exists
 	}

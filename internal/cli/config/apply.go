@@ -1,9 +1,7 @@
 package config
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -12,7 +10,6 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
-	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/folder"
 )
@@ -25,9 +22,9 @@ func applyCommand(p *program.Process) *cobra.Command {
 layout. With --group, the files may also be directly in DIR, as in a mounted ConfigMap. Unchanged
 files create no version. Dubbo's run-time metadata is overwritten only with --framework-data.
 
-The apply is refused if it would undo a hotfix, which is a change made outside the folder since the
-folder last applied that file. Copy the hotfix into the file, or add --overwrite. An apply that finds
-a hotfix in its file records that with two versions, which notify no client.
+The apply is refused if it would undo a hotfix: a key that has changed since the last apply of that
+file, or before the first one since the export, and whose new value the file lacks. Copy the hotfix
+into the file. After a rollback, a file that corrects one of the undone keys passes.
 
 Hidden files, files outside a group's folder and editor backups (~, #...#, .bak, .orig, .rej, .swp,
 .swo, .tmp) are skipped. They are listed, except for git's own files and documentation. Relative
@@ -55,10 +52,9 @@ files take effect after the last step, in one atomic change.
 		Args:              program.Args(1, 1),
 		ValidArgsFunction: completeFolder,
 	}
-	f := addChangeFlags(cmd).addForce(cmd)
+	f := addChangeFlags(cmd)
 	options := addFolderFlags(cmd)
 	cmd.Flags().BoolVar(&options.prune, "prune", false, "Delete configurations whose files were removed. Applies only to configurations that the folder owns.")
-	cmd.Flags().BoolVar(&options.overwrite, "overwrite", false, "Also replace changes that were made outside the folder.")
 	steps := addStepFlags(cmd, "")
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) (err error) {
 		if options.stepper, err = s.optionalStepper(cmd, f, steps); err != nil {
@@ -72,9 +68,7 @@ files take effect after the last step, in one atomic change.
 type folderFlags struct {
 	source                      string
 	prune, adopt, frameworkData bool
-	// overwrite undoes hotfixes. isDiff makes a dry run only warn of them.
-	overwrite, isDiff bool
-	stepper           *stepper // nil without steps
+	stepper                     *stepper // nil without steps
 }
 
 // addFolderFlags adds the flags that apply and diff share.
@@ -110,13 +104,13 @@ func (s *session) applyFolder(ctx context.Context, dir string, options *folderFl
 		}
 	}
 	s.protectFrameworkData(b, current, options.frameworkData)
-	r.Adopt, r.Overwrite = options.adopt, options.overwrite
-	if err := b.check(current, true); err != nil {
+	r.Adopt = options.adopt
+	if err := b.check(current); err != nil {
 		return err
 	}
 	if f.dryRun {
 		s.noteOwnership(b, current, r)
-		return s.reviewFolder(ctx, r, b, current, options.isDiff)
+		return s.review(ctx, r, b, current)
 	}
 	var done opsv1.ConfigOutcomes
 	if options.stepper != nil {
@@ -124,11 +118,8 @@ func (s *session) applyFolder(ctx context.Context, dir string, options *folderFl
 	} else {
 		done, err = s.write(ctx, r, b.drafts...)
 	}
-	if errors.Is(err, errSyntax) {
-		err = cmp.Or(b.check(current, false), err) // the server names only the first file
-	}
 	if err != nil {
-		return withHotfixAdvice(err)
+		return err
 	}
 	s.noteOwnership(b, current, r)
 	for i := range done.Outcomes {
@@ -137,36 +128,6 @@ func (s *session) applyFolder(ctx context.Context, dir string, options *folderFl
 		}
 	}
 	return s.finishAll(ctx, f, b.withoutProtected(done.Outcomes), b.leftOut)
-}
-
-// reviewFolder is [session.review] for a folder. It also prints the differences if the apply would undo a hotfix.
-func (s *session) reviewFolder(ctx context.Context, r *opsv1.ConfigApply, b *batch, current snapshot, onlyWarns bool) error {
-	refusal := s.review(ctx, r, b, current)
-	if !undoesHotfix(refusal) {
-		return refusal
-	}
-	r.Overwrite = true
-	err := s.review(ctx, r, b, current)
-	if onlyWarns || !errors.Is(err, program.ErrDiffers) {
-		s.note("warning: %v", withHotfixAdvice(refusal))
-		return err
-	}
-	return withHotfixAdvice(refusal)
-}
-
-func undoesHotfix(err error) bool { return hasCode(err, "apply-undoes") }
-
-// hasCode reports whether the server has refused a request with the code of a message.
-func hasCode(err error, code string) bool {
-	refused, ok := errors.AsType[*remote.StatusError](err)
-	return ok && refused.HasCode(code)
-}
-
-func withHotfixAdvice(err error) error {
-	if undoesHotfix(err) {
-		return fmt.Errorf("%w. Copy these changes into the files, or undo them with `config apply --overwrite`", err)
-	}
-	return err
 }
 
 // folderRequest returns the options of the apply of dir.

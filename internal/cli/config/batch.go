@@ -101,18 +101,21 @@ func (s *session) readFolder(ctx context.Context, dir string) (*batch, error) {
 	for i := range found.Files {
 		f := &found.Files[i]
 		s.add(b, &draft{file: f.Path, ConfigChange: opsv1.ConfigChange{
-			ConfigKey: opsv1.ConfigKey{Group: f.Group, DataID: f.DataID}, Content: f.Content, DataKey: f.DataKey,
+			ConfigKey: opsv1.ConfigKey{Group: f.Group, DataID: f.DataID}, Content: f.Content, DataKey: f.DataKey, Exported: wireNote(f.Exported),
 			Type: f.Type, App: f.App, Description: f.Description, Tags: f.Tags, Use: f.Use, Effect: f.Effect, Schema: f.Schema,
 		}})
+	}
+	if err := b.readNotes(dir); err != nil {
+		return nil, err
 	}
 	return b, s.finishReading(b, dir)
 }
 
 // check returns the problems of all drafts.
-func (b *batch) check(current snapshot, force bool) error {
+func (b *batch) check(current snapshot) error {
 	var errs []error
 	for _, d := range b.drafts {
-		if err := d.check(current.of(d.ConfigKey), force); err != nil {
+		if err := d.check(current.of(d.ConfigKey)); err != nil {
 			errs = append(errs, err)
 		}
 	}
@@ -163,6 +166,9 @@ func (s *session) finishAll(ctx context.Context, f *changeFlags, outcomes []opsv
 		opsv1.ConfigOutcomes
 		delivery
 	}{ConfigOutcomes: opsv1.ConfigOutcomes{Outcomes: append([]opsv1.ConfigOutcome{}, outcomes...), Counts: map[string]int{}, DryRun: f.dryRun, LeftOut: leftOut}}
+	if f.dryRun {
+		result.Objections = wireObjections(s.previewed)
+	}
 	var text strings.Builder
 	var awaited []opsv1.ConfigOutcome
 	for i := range outcomes {

@@ -23,6 +23,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
 // Command returns `rollcall config`.
@@ -75,6 +76,11 @@ type session struct {
 	// masks hides the secrets in differences. It is nil with --show-secrets.
 	masks *secretmask.Rule
 
+	// consent is nil for a command that changes nothing. found has the objections that the command has found itself, and
+	// previewed all those of its dry run.
+	consent          *remote.Consent
+	found, previewed []confirm.Objection
+
 	warnedTruncated bool     // see [session.warnTruncated]
 	saidExcuses     []excuse // by the latest step of a rollout
 	notedStopped    []string // see [session.noteStopped]
@@ -86,9 +92,13 @@ func command(p *program.Process, cmd *cobra.Command, run func(ctx context.Contex
 	group := cmd.Flags().StringP("group", "g", "", "The `group` (default: DEFAULT_GROUP, or all groups in lists).")
 	argcheck.Target(cmd.Flags(), "group")
 	p.CompleteFlag(cmd, "group", completeGroups(p))
+	var consent *remote.Consent
+	if cmd.Flags().Lookup("wait-timeout") != nil { // see addMessageFlag
+		consent = remote.NewConsent(p, cmd, "config "+cmd.Name())
+	}
 	return remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		colour := p.OnTerminal() && p.Getenv("NO_COLOR") == "" && p.Getenv("TERM") != "dumb"
-		s := &session{Client: c, process: p, group: *group, colour: colour}
+		s := &session{Client: c, process: p, group: *group, colour: colour, consent: consent}
 		defer s.close()
 		if shown, err := cmd.Flags().GetBool(flagShowSecrets); err == nil && !shown { // without the flag, it prints no difference
 			s.masks = secretmask.New()

@@ -1,9 +1,7 @@
 package config
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -15,14 +13,13 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
-	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
-	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
 )
 
 // draft is a change with the file that its content comes from.
 type draft struct {
 	opsv1.ConfigChange
-	file string // for messages
+	file       string // for messages
+	storedType string // of the configuration on the server; see [draft.check]
 	// ifUnchanged makes Nacos, which has no versions, refuse the change if the content is no longer
 	// the one that was read.
 	ifUnchanged bool
@@ -108,22 +105,12 @@ func (s *session) readDraft(ctx context.Context, key opsv1.ConfigKey, operands [
 	return &draft{ConfigChange: opsv1.ConfigChange{ConfigKey: key, Content: string(content)}, file: fileName(file)}, err
 }
 
-// errSyntax is matched by the errors for contents that do not parse.
-var errSyntax = errors.New("--force stores it anyway")
-
-// check returns an error if a server would refuse the content, or if it could only be sent
+// check returns an error if a server would refuse the content whatever the user accepts, or if it could only be sent
 // damaged. current is the configuration on the server, and has no MD5 if there is none.
-func (d *draft) check(current *opsv1.Config, force bool) error {
+func (d *draft) check(current *opsv1.Config) error {
+	d.storedType = current.Type
 	if err := configs.CheckText(d.Content); err != nil {
 		return fmt.Errorf("%s: %w", d.file, err)
-	}
-	typ := *cmp.Or(d.Type, &current.Type)
-	unchanged := current.MD5 == catalog.Sum(d.Content).String() && typ == current.Type
-	if force || unchanged || d.KeepExisting && current.MD5 != "" || isEncrypted(d.DataID, d.DataKey) {
-		return nil
-	}
-	if bad, ok := errors.AsType[*syntax.Error](syntax.Check(typ, d.DataID, d.Content)); ok {
-		return fmt.Errorf("%s:%d:%d: invalid %s: %s; %w", d.file, bad.Line, bad.Column, bad.Format, table.Printable(bad.Reason.Text), errSyntax)
 	}
 	return nil
 }

@@ -13,7 +13,9 @@ import (
 func (s *session) copyKeys(ctx context.Context, f *changeFlags, original *opsv1.Config, target opsv1.ConfigKey, names []string) error {
 	from := original.ConfigKey
 	e := &keyEditor{session: s, flags: f, key: target, origin: origin(original)}
-	e.batch.Force = f.force
+	if original.Gray == nil {
+		e.from = &opsv1.ConfigCopySource{ConfigKey: from, Keys: names, Version: original.Version}
+	}
 	e.batch.Source = contentOf(from.DataID, &original.ConfigVersion)
 	source, err := e.batch.Source.Read()
 	if err != nil {

@@ -3,7 +3,6 @@ package config
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -75,14 +74,14 @@ formats, such as JSON, only get a note.`,
 		case other != otherSide{}:
 			return s.diffOther(ctx, &other, args, *keys)
 		case *keys && len(args) == 1 && isDir(args[0]):
-			return withoutForceAdvice(s.diffFolderKeys(ctx, args[0], folderFlags))
+			return s.diffFolderKeys(ctx, args[0], folderFlags)
 		case *keys:
 			return program.Usagef("config diff: --keys needs a folder, --from-namespace, --from-name or --from")
 		case len(args) == 0:
 			return program.Usagef("config diff: specify a configuration, a folder, --from-namespace or --from; see `rollcall config diff --help`")
 		case len(args) == 1 && isDir(args[0]):
-			folderFlags.prune, folderFlags.isDiff = true, true
-			return withoutForceAdvice(s.applyFolder(ctx, args[0], folderFlags, &changeFlags{dryRun: true}))
+			folderFlags.prune = true
+			return s.applyFolder(ctx, args[0], folderFlags, &changeFlags{dryRun: true})
 		case len(args) == 1 && strings.HasPrefix(args[0], "./") && !isFile(args[0]):
 			return fmt.Errorf("there is no folder %s", fileName(args[0]))
 		}
@@ -91,18 +90,10 @@ formats, such as JSON, only get a note.`,
 			return err
 		}
 		if _, notVersion := parseVersion(args[len(args)-1]); len(args) == 2 && notVersion != nil {
-			return withoutForceAdvice(s.diffFile(ctx, key, args[1]))
+			return s.diffFile(ctx, key, args[1])
 		}
 		return s.diffVersions(ctx, key, args[1:])
 	})
-}
-
-// withoutForceAdvice removes from syntax errors the advice to use --force, which diff does not have.
-func withoutForceAdvice(err error) error {
-	if !errors.Is(err, errSyntax) {
-		return err
-	}
-	return errors.New(strings.ReplaceAll(err.Error(), "; "+errSyntax.Error(), ""))
 }
 
 func (s *session) diffVersions(ctx context.Context, key opsv1.ConfigKey, versions []string) error {
@@ -135,7 +126,7 @@ func (s *session) diffFile(ctx context.Context, key opsv1.ConfigKey, file string
 	if err != nil {
 		return err
 	}
-	if err := d.check(current, true); err != nil {
+	if err := d.check(current); err != nil {
 		return err
 	}
 	if current.MD5 == "" {

@@ -115,7 +115,7 @@ func (s *session) diffFolderKeys(ctx context.Context, dir string, options *folde
 		return err
 	}
 	s.protectFrameworkData(b, current, options.frameworkData)
-	if err := b.check(current, false); err != nil {
+	if err := cmp.Or(b.check(current), errorOf(s.mistakesOf(current, b.drafts))); err != nil {
 		return err
 	}
 	both := &sides{source: snapshot{}, target: snapshot{}, sourceLabel: fileName(dir), targetLabel: s.ShownNames().Of(s.NamespaceID())}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs/sqldump"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/migrate/admin"
 )
 
@@ -55,15 +57,15 @@ func (s *session) readImport(ctx context.Context, file string, o sqldump.Options
 	return b, nil
 }
 
-// readImportedFolder is like [session.readFolder], but refuses a folder that has a dump, unless force is set.
-func (s *session) readImportedFolder(ctx context.Context, dir string, force bool) (*batch, error) {
+// readImportedFolder is like [session.readFolder], but objects to each dump in the folder.
+func (s *session) readImportedFolder(ctx context.Context, dir string) (*batch, error) {
 	b, err := s.readFolder(ctx, dir)
-	if err != nil || force {
-		return b, err
+	if err != nil {
+		return nil, err
 	}
 	for _, d := range b.drafts {
 		if err := sqldump.CheckConfig(d.file, d.Content); err != nil {
-			return nil, fmt.Errorf("%w. To store it as one configuration, add --force", err)
+			s.object(confirm.DumpInFolder, s.subject(d.ConfigKey), "%v", err)
 		}
 	}
 	return b, nil
@@ -72,9 +74,6 @@ func (s *session) readImportedFolder(ctx context.Context, dir string, force bool
 // explainDump adds to the error for a file the flag that accepts the file.
 func explainDump(file string, err error) error {
 	text := fmt.Sprintf("%s: %s; nothing was imported", fileName(file), table.Printable(err.Error()))
-	if _, ok := errors.AsType[*sqldump.IncompleteError](err); ok {
-		text += ". Dump the database again, or add --force to import the incomplete dump"
-	}
 	if twins, ok := errors.AsType[*sqldump.TwinsError](err); ok {
 		lines := []string{text + ". Choose the rows with --prefer empty or --prefer public:"}
 		for _, pair := range twins.Pairs {
@@ -89,6 +88,13 @@ func explainDump(file string, err error) error {
 func (s *session) dumpBatch(dump *sqldump.Dump, file string) (*batch, error) {
 	for _, note := range dump.Notes {
 		s.note("warning: %s", note)
+	}
+	if dump.Incomplete != nil {
+		subject := fmt.Sprintf("%s@%d", filepath.Base(file), len(dump.Configs))
+		s.object(confirm.TruncatedDump, subject, "%s: %v; dump the database again", fileName(file), dump.Incomplete)
+		if s.consent.Accepted().Covers(s.found[len(s.found)-1]) {
+			s.note("warning: %v", dump.Incomplete)
+		}
 	}
 	b := &batch{namespaces: dump.Namespaces}
 	for _, skipped := range dump.Skipped {

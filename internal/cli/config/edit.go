@@ -31,7 +31,7 @@ meantime. In both cases, your text is saved to a file.`,
   EDITOR="code --wait" rollcall config edit orders.yaml`,
 		Args: program.Args(1, 1),
 	}
-	f := addChangeFlags(cmd).addForce(cmd)
+	f := addChangeFlags(cmd)
 	return keyCommand(p, cmd, func(ctx context.Context, s *session, key opsv1.ConfigKey, _ []string) error {
 		base, err := s.get(ctx, key)
 		switch {

@@ -12,9 +12,11 @@ import (
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/keyedit"
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
 // keyEditor is one run of set-key, delete-key or copy --key. It edits the text itself instead of asking the server,
@@ -24,7 +26,8 @@ type keyEditor struct {
 	flags  *changeFlags
 	key    opsv1.ConfigKey
 	batch  keyedit.Batch
-	origin string // names the source of copies
+	origin string                  // names the source of copies
+	from   *opsv1.ConfigCopySource // nil without copies
 	// annotate prints the command's notes on the edited version and the result.
 	annotate func(before, after *syntax.File)
 
@@ -53,9 +56,6 @@ func (e *keyEditor) run(ctx context.Context) error {
 	}
 	e.printNotes()
 	e.noteReleases(e.base)
-	if isChange(done) {
-		e.noteOwner(e.base)
-	}
 	return e.finish(ctx, e.flags, done)
 }
 
@@ -107,7 +107,22 @@ func (e *keyEditor) edit(ctx context.Context) (_ *draft, err error) {
 		return nil, err
 	}
 	e.defaultMessage(e.flags, keyedit.Describe(e.result.Changed, e.origin))
-	return &draft{ConfigChange: opsv1.ConfigChange{ConfigKey: e.key, Content: e.result.File.Content()}, file: e.name(e.key)}, nil
+	e.findObjections()
+	return &draft{ConfigChange: opsv1.ConfigChange{ConfigKey: e.key, Content: e.result.File.Content(), From: e.from}, file: e.name(e.key)}, nil
+}
+
+// findObjections finds those to the last result, of which the server gets only the text.
+func (e *keyEditor) findObjections() {
+	name := configs.Subject(catalog.Key(e.key), e.key.Namespace)
+	e.found = nil
+	for _, edit := range e.result.Changed {
+		if (edit.Op == keyedit.Set || edit.Op == keyedit.Add) && edit.Value == "" {
+			e.object(confirm.EmptyValue, name+":"+edit.Key, "the value of %q is empty, perhaps because a variable is not set", edit.Key)
+		}
+	}
+	for _, edit := range e.result.BelowList {
+		e.found = append(e.found, edit.Objection(name))
+	}
 }
 
 func (e *keyEditor) printNotes() {
@@ -125,7 +140,7 @@ func (e *keyEditor) printNotes() {
 			"to write the characters themselves, use `rollcall config edit`", someOf(escaped))
 	}
 	if len(e.result.LeftBehind) > 0 {
-		e.note("warning: %s", table.Printable(keyedit.Warning(e.result.LeftBehind, phrase.Phrase{}).Text))
+		e.note("warning: %s", table.Printable(keyedit.Warning(e.result.LeftBehind).Text))
 	}
 }
 
@@ -138,8 +153,6 @@ func (e *keyEditor) wayOut(refusal *keyedit.Refusal) string {
 	switch isAbsent := errors.Is(refusal, syntax.ErrAbsent); {
 	case isEncrypted(e.key.DataID, e.base.DataKey):
 		return "Publish it with the SDK that encrypts it"
-	case errors.Is(refusal, syntax.ErrBelowList) && refusal.Edit.Op != keyedit.Set:
-		return "Check the name. If another program reads this key, add --force"
 	case errors.Is(refusal, syntax.ErrBelowList):
 		return "Check the name"
 	case isAbsent && syntax.InList(refusal.Edit.Key):

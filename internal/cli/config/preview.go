@@ -1,37 +1,24 @@
 package config
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/aymanbagabas/go-udiff"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/cli/program"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
 // review prints what the request r would do with the drafts of b, and changes nothing. It needs only
-// the permission to read. If files do not parse, it prints the differences too, and then fails.
+// the permission to read. If there are objections, it prints the differences too.
 func (s *session) review(ctx context.Context, r *opsv1.ConfigApply, b *batch, current snapshot) error {
-	r.DryRun = true
-	r.Diff = true
+	r.DryRun, r.Diff, r.Accept = true, true, confirm.Everything()
 	outcomes, err := s.preview(ctx, r, b, current)
-	var broken error
-	if errors.Is(err, errSyntax) {
-		broken = cmp.Or(b.check(current, false), err) // the server names only the first file
-		r.Force = true
-		outcomes, err = s.preview(ctx, r, b, current)
-	}
 	if err != nil {
 		return err
 	}
-	err = s.finishAll(ctx, &changeFlags{dryRun: true}, b.withoutProtected(outcomes), b.leftOut)
-	if broken != nil && (err == nil || errors.Is(err, program.ErrDiffers)) {
-		return broken
-	}
-	return err
+	return s.finishAll(ctx, &changeFlags{dryRun: true}, b.withoutProtected(outcomes), b.leftOut)
 }
 
 // preview returns the outcomes of a dry run. Rollcall computes them on the server. Nacos has no dry runs.
@@ -40,9 +27,7 @@ func (s *session) preview(ctx context.Context, r *opsv1.ConfigApply, b *batch, c
 		done, err := s.write(ctx, r, b.drafts...)
 		return done.Outcomes, err
 	}
-	if err := b.check(current, r.Force); err != nil {
-		return nil, err
-	}
+	s.previewed = s.mistakesOf(current, b.drafts)
 	return s.previewLocally(ctx, r, b)
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
-	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
 func publishCommand(p *program.Process) *cobra.Command {
@@ -33,7 +33,7 @@ fallback. Attributes that you do not specify keep their values.`,
   rollcall config publish --gray addresses=10.0.0.7 SHOP/flags.json < flags.json`,
 		Args: program.NonEmptyArgs(1, 2),
 	}
-	f := addChangeFlags(cmd).addForce(cmd)
+	f := addChangeFlags(cmd)
 	flags := cmd.Flags()
 	flags.String("type", "", "The `type`: text, json, xml, yaml, html, properties or toml.")
 	flags.String("app", "", "The `name` of the application.")
@@ -78,17 +78,14 @@ fallback. Attributes that you do not specify keep their values.`,
 		if rule == nil {
 			s.noteReleases(current)
 		}
-		if isChange(done) {
-			s.noteOwner(current)
-		}
 		return s.finish(ctx, f, done)
 	})
 }
 
-// noteOwner warns that a change by hand stops the applies of a folder.
+// noteOwner warns before a rollout that it will stop the applies of a folder. The outcomes of other changes say so themselves.
 func (s *session) noteOwner(c *opsv1.Config) {
-	if c.Source != "" && c.Source != opsv1.ImportSource {
-		s.note("warning: the folder %s owns %s, so its `config apply` fails until the file has this change too", table.Printable(c.Source), s.name(c.ConfigKey))
+	if catalog.IsFolder(c.Source) {
+		s.note("warning: %s", configs.FolderNotice(s.name(c.ConfigKey), c.Source).Text)
 	}
 }
 
@@ -120,10 +117,13 @@ func (d *draft) guessType() {
 
 // publish checks and sends one draft. current is what [session.lookUp] returned.
 func (s *session) publish(ctx context.Context, f *changeFlags, d *draft, current *opsv1.Config) (*opsv1.ConfigOutcome, error) {
-	if err := d.check(current, f.force); err != nil {
+	if err := d.check(current); err != nil {
 		return nil, err
 	}
 	if s.nacos {
+		if err := s.checkHere(f.dryRun, snapshot{d.ConfigKey: current}, d); err != nil {
+			return nil, err
+		}
 		return s.nacosPublish(ctx, f, d, current)
 	}
 	done, err := s.write(ctx, f.request(), d)

@@ -2,7 +2,6 @@ package config
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"math"
 	"strconv"
@@ -54,7 +53,6 @@ Use "config edit" for what this command refuses:
 	}
 	f := addChangeFlags(cmd)
 	add := cmd.Flags().Bool("add", false, "Add the keys that do not exist. Without this flag, an unknown key is an error.")
-	force := cmd.Flags().Bool("force", false, "Accept an empty value, as in KEY=. With --add, also accept a property below a list, such as routes.1.uri.")
 	valueFile := cmd.Flags().String("value-file", "", "Read the value of a single KEY from this `file` (- for standard input), without white space around it.")
 	argcheck.Refuse(cmd.Flags(), "value-file")
 	steps := addStepFlags(cmd, "")
@@ -68,11 +66,11 @@ Use "config edit" for what this command refuses:
 		if *add {
 			op = keyedit.Add
 		}
-		edits, err := parseAssignments(op, rest, *force)
+		edits, err := parseAssignments(op, rest)
 		if err != nil {
 			return err
 		}
-		e := &keyEditor{session: s, flags: f, key: key, batch: keyedit.Batch{Edits: edits, Force: *force}}
+		e := &keyEditor{session: s, flags: f, key: key, batch: keyedit.Batch{Edits: edits}}
 		e.annotate = func(before, after *syntax.File) { s.noteValues(edits, before, after) }
 		return e.runOrRollOut(ctx, cmd, steps)
 	})
@@ -115,7 +113,7 @@ func (s *session) withValueFrom(ctx context.Context, file string, operands []str
 }
 
 // parseAssignments parses the operands after NAME. Its errors do not quote them, because they may be secrets.
-func parseAssignments(op keyedit.Op, operands []string, allowEmpty bool) (edits []keyedit.Edit, err error) {
+func parseAssignments(op keyedit.Op, operands []string) (edits []keyedit.Edit, err error) {
 	seen := map[string]bool{}
 	for i, operand := range operands {
 		name, value, ok := strings.Cut(operand, "=")
@@ -126,8 +124,6 @@ func parseAssignments(op keyedit.Op, operands []string, allowEmpty bool) (edits 
 			return nil, program.Usagef("argument %d is not valid UTF-8; check the encoding of the terminal", i+2)
 		case seen[name]:
 			return nil, errKeyTwice(name)
-		case value == "" && !allowEmpty:
-			return nil, fmt.Errorf("the value of %q is empty, perhaps because a variable is not set; add --force to set an empty value", name)
 		}
 		seen[name] = true
 		edits = append(edits, keyedit.Edit{Op: op, Key: name, Value: value})

@@ -22,6 +22,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/folder"
 	"github.com/rollcall-registry/rollcall/internal/configs/sqldump"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
 func exportCommand(p *program.Process) *cobra.Command {
@@ -142,10 +143,11 @@ func (s *session) exportArchive(file string, list []*opsv1.Config, overwrite boo
 	if isFile(file) && !overwrite {
 		return fmt.Errorf("%s exists; add --overwrite to replace it", fileName(file))
 	}
+	id := archive.NewExportID()
 	entries := make([]archive.Config, len(list))
 	for i, c := range list {
 		entries[i] = archive.Config{
-			Group: c.Group, DataID: c.DataID, Content: c.Content, DataKey: c.DataKey,
+			Group: c.Group, DataID: c.DataID, Content: c.Content, DataKey: c.DataKey, Exported: s.noteOf(c, id),
 			Type: c.Type, App: c.App, Description: c.Description, Tags: c.Tags, Use: c.Use, Effect: c.Effect, Schema: exportedSchema(c),
 		}
 	}
@@ -166,6 +168,9 @@ On Rollcall, the import is atomic. Unlike "config apply", an import does not mak
 owner of the configurations. With --group, the files may also be directly in DIR, as in a mounted
 ConfigMap. To copy from a running registry, use "rollcall import".
 
+An export of Rollcall undoes no hotfix: the import fails for a key that has changed since that export
+or its last import, unless the file has its new value, and for a configuration that was deleted since.
+
 The command also reads a dump of Nacos's MySQL database, which may be compressed with gzip or ZIP.
 By default, all namespaces are imported, and --namespace selects one of them. If the dump has only
 one namespace, --namespace sets the target namespace instead. A dump that appears truncated is
@@ -175,12 +180,11 @@ rejected.`,
   rollcall config import -n staging --overwrite ./prod`,
 		Args: program.Args(1, 1),
 	}
-	f := &importFlags{changeFlags: addChangeFlags(cmd).addForce(cmd)}
+	f := &importFlags{changeFlags: addChangeFlags(cmd)}
 	cmd.Flags().BoolVar(&f.overwrite, "overwrite", false, "Update configurations that exist.")
-	cmd.Flags().BoolVar(&f.overwriteNewer, "overwrite-newer", false, "Like --overwrite, but also undo the changes since the folder was exported.")
+	cmd.Flags().BoolVar(&f.overwriteNewer, "overwrite-newer", false, "Like --overwrite.")
 	cmd.Flags().BoolVar(&f.skipExisting, "skip-existing", false, "Keep configurations that exist.")
 	cmd.Flags().StringVar(&f.prefer, "prefer", "", "If a dump has two conflicting rows for a configuration, use the row with this `tenant_id`: \"empty\" or \"public\".")
-	cmd.Flags().Lookup("force").Usage = "Accept content that has syntax errors, a truncated dump, or a dump in a folder as one configuration."
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		f.overwrite = f.overwrite || f.overwriteNewer
 		f.hasNamespace = cmd.Flags().Changed(remote.FlagNamespace)
@@ -191,7 +195,7 @@ rejected.`,
 		if err != nil {
 			return err
 		}
-		return s.importBatch(ctx, args[0], b, f)
+		return s.importBatch(ctx, b, f)
 	})
 }
 
@@ -209,22 +213,21 @@ func (s *session) readSource(ctx context.Context, path string, f *importFlags) (
 		return nil, program.Usagef(`--prefer must be "empty" or "public", got %q`, side)
 	}
 	if isDir(path) {
-		return s.readImportedFolder(ctx, path, f.force)
+		return s.readImportedFolder(ctx, path)
 	}
 	if argcheck.KindOf(path) == argcheck.BackupFile {
 		return nil, program.Usagef("config import: %q is a backup of a whole server; to restore it, run `%s`", path, program.CommandLine("restore", nil, path))
 	}
-	o := sqldump.Options{Group: s.group, Prefer: side, AcceptIncomplete: f.force}
+	o := sqldump.Options{Group: s.group, Prefer: side, AcceptIncomplete: true}
 	if f.hasNamespace && s.Namespace != remote.AllNamespaces {
 		o.Namespace = s.Namespace
 	}
 	return s.readImport(ctx, path, o)
 }
 
-// protectExisting makes the drafts fail if their configurations change meanwhile, and returns an error if one
-// has other content already.
-func (s *session) protectExisting(drafts []*draft, current snapshot) error {
-	var conflicts []*opsv1.Config
+// protectExisting objects to the drafts whose configurations have other content, and makes all fail if that happens
+// meanwhile. It also serves Nacos, which cannot object.
+func (s *session) protectExisting(drafts []*draft, current snapshot) {
 	for _, d := range drafts {
 		c := current.of(d.ConfigKey)
 		d.ifUnchanged = true
@@ -232,16 +235,12 @@ func (s *session) protectExisting(drafts []*draft, current snapshot) error {
 			d.IfVersion = &c.Version
 		}
 		if c.MD5 != "" && c.Content != d.Content {
-			conflicts = append(conflicts, c)
+			s.found = append(s.found, configs.ObjectToExisting(catalog.Key(c.ConfigKey), s.NamespaceID(), c.Version))
 		}
 	}
-	if len(conflicts) > 0 {
-		return fmt.Errorf("nothing was imported, because the server has different content for %s. Choose --overwrite or --skip-existing. Add --dry-run for a preview", s.names(conflicts))
-	}
-	return nil
 }
 
-func (s *session) importBatch(ctx context.Context, path string, b *batch, f *importFlags) error {
+func (s *session) importBatch(ctx context.Context, b *batch, f *importFlags) error {
 	// The user of a dump may have no rights in the default namespace.
 	if used := b.usedNamespaces(); !slices.Contains(used, s.NamespaceID()) {
 		s.Namespace = used[0]
@@ -253,26 +252,23 @@ func (s *session) importBatch(ctx context.Context, path string, b *batch, f *imp
 	for _, d := range b.drafts {
 		d.KeepExisting = f.skipExisting
 	}
-	switch {
-	case !f.skipExisting && !f.overwrite:
-		err = s.protectExisting(b.drafts, current)
-	case f.overwrite && !f.overwriteNewer && !s.nacos && isDir(path):
-		err = s.protectNewer(path, b.drafts, current)
+	if !f.skipExisting && !f.overwrite {
+		s.protectExisting(b.drafts, current)
 	}
-	if err != nil {
-		return err
-	}
-	if err := b.check(current, f.force); err != nil {
+	if err := b.check(current); err != nil {
 		return err
 	}
 	if err := s.checkNamespaces(ctx, b.namespaces); err != nil {
 		return err
 	}
 	var done opsv1.ConfigOutcomes
-	if s.nacos {
-		done.Outcomes, err = s.nacosPublishAll(ctx, f.changeFlags, b.drafts, current)
-	} else {
+	if !s.nacos {
 		done, err = s.write(ctx, f.request(), b.drafts...)
+	} else if err = s.checkHere(f.dryRun, current, b.drafts...); err == nil {
+		done.Outcomes, err = s.nacosPublishAll(ctx, f.changeFlags, b.drafts, current)
+	}
+	if hasObjection(err, confirm.Existing) {
+		return fmt.Errorf("%w\nFor all configurations that exist, choose --overwrite or --skip-existing. Add --dry-run for a preview", err)
 	}
 	if err != nil {
 		return err
@@ -299,7 +295,7 @@ func (s *session) archiveBatch(data []byte, file string) (*batch, error) {
 	}
 	for _, c := range found.Configs {
 		s.add(b, &draft{file: fileName(file) + ":" + c.Group + "/" + c.DataID, ConfigChange: opsv1.ConfigChange{
-			ConfigKey: opsv1.ConfigKey{Group: c.Group, DataID: c.DataID}, Content: c.Content, DataKey: c.DataKey,
+			ConfigKey: opsv1.ConfigKey{Group: c.Group, DataID: c.DataID}, Content: c.Content, DataKey: c.DataKey, Exported: wireNote(c.Exported),
 			Type: given(c.Type), App: given(c.App), Description: given(c.Description), Tags: given(c.Tags),
 			Use: given(c.Use), Effect: given(c.Effect), Schema: given(c.Schema),
 		}})

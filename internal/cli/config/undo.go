@@ -13,11 +13,12 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
 // rollbackToTime undoes all changes since a time in the namespace, in the group of the session, or of
 // the one configuration in names.
-func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string, confirmed bool, names []string) (err error) {
+func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string, names []string) (err error) {
 	key := opsv1.ConfigKey{Group: s.group}
 	if len(names) > 0 {
 		if key, err = s.key(ctx, names[0]); err != nil {
@@ -26,29 +27,22 @@ func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string,
 		s.Namespace = key.Namespace
 	}
 	query := remote.Query("namespace", s.NamespaceID(), "group", key.Group, "dataId", key.DataID, "to", to, "message", f.message)
-	if !confirmed && !f.dryRun {
-		query.Set("dryRun", "true")
-		plan, err := s.sendRollback(ctx, query)
-		if err != nil {
-			return err
-		}
-		if plan.Danger != "" {
-			if err := s.confirmRollback(f, &plan, names); err != nil {
-				return err
-			}
-			confirmed = true
-			query.Set("to", strconv.FormatInt(plan.To, 10)) // an age would mean another time by now
-			query.Set("ifPlan", plan.Plan)
-		}
-	}
-	query.Set("confirm", strconv.FormatBool(confirmed))
-	query.Set("dryRun", strconv.FormatBool(f.dryRun))
-	query.Set("diff", strconv.FormatBool(f.diff || f.dryRun))
 	result := &struct {
 		opsv1.ConfigRollback
 		delivery
 	}{}
-	result.ConfigRollback, err = s.sendRollback(ctx, query)
+	if !f.dryRun {
+		if err := s.confirmRollback(ctx, query, names); err != nil {
+			return err
+		}
+	}
+	query.Set("dryRun", strconv.FormatBool(f.dryRun))
+	query.Set("diff", strconv.FormatBool(f.diff || f.dryRun))
+	err = s.withConsent(func(accepted confirm.Accepted) (err error) {
+		query["accept"] = accepted
+		result.ConfigRollback, err = s.sendRollback(ctx, query)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -81,20 +75,38 @@ func (s *session) sendRollback(ctx context.Context, query url.Values) (done opsv
 	return done, err
 }
 
-// confirmRollback shows a dangerous plan, and returns an error unless the user at the terminal accepts it.
-func (s *session) confirmRollback(f *changeFlags, plan *opsv1.ConfigRollback, names []string) error {
-	fmt.Fprint(s.Notes, s.formatRollback(plan))
-	s.noteReturningStep(plan, names)
-	danger := table.Printable(plan.Danger)
-	if !s.inputIsTerminal() {
-		return fmt.Errorf("nothing was changed, because %s; to continue anyway, run `%s`", danger, s.rollbackHint(plan.To, names, f.given, "--yes"))
+// confirmRollback shows a rollback that the server would object to, and then ties query to that preview.
+func (s *session) confirmRollback(ctx context.Context, query url.Values, names []string) error {
+	query.Set("dryRun", "true")
+	plan, err := s.sendRollback(ctx, query)
+	if err != nil {
+		return err
 	}
-	s.note("warning: %s", danger)
-	answer, err := s.process.Ask("Type yes to continue: ")
-	if err == nil && strings.TrimSpace(answer) != "yes" {
-		return errors.New("nothing was changed")
+	if len(plan.Objections) == 0 && plan.Danger != "" { // from a server of v1.4
+		plan.Objections = []opsv1.Objection{{Kind: string(confirm.ListenedConfig), Text: plan.Danger}}
+		query.Set("confirm", "true")
 	}
-	return err
+	found := remote.Objections(plan.Objections)
+	if len(s.consent.Accepted().Open(found)) == 0 {
+		return nil
+	}
+	fmt.Fprint(s.Notes, s.formatRollback(&plan))
+	s.noteReturningStep(&plan, names)
+	// An age would mean another time by now, also in the command that a refusal prints.
+	args := slices.Clone(s.process.Args)
+	for i, arg := range args {
+		switch name, _, hasValue := strings.Cut(arg, "="); {
+		case name != "--to" && name != "--at":
+		case hasValue:
+			args[i] = name + "=" + s.Time(plan.To)
+		case i+1 < len(args):
+			args[i+1] = s.Time(plan.To)
+		}
+	}
+	s.process.Args = args
+	query.Set("to", strconv.FormatInt(plan.To, 10))
+	query.Set("ifPlan", plan.Plan)
+	return s.withConsent(func(accepted confirm.Accepted) error { return confirm.Check(found, accepted) })
 }
 
 func (s *session) formatRollback(done *opsv1.ConfigRollback) string {
@@ -142,11 +154,13 @@ func (s *session) noteReturningStep(done *opsv1.ConfigRollback, names []string) 
 func (s *session) noteNextStep(f *changeFlags, done *opsv1.ConfigRollback, names []string) {
 	switch {
 	case len(done.Outcomes) == 0:
-	case done.DryRun && done.Danger != "":
-		s.note("warning: %s", done.Danger)
-		s.note("to make these changes: %s", s.rollbackHint(done.To, names, f.given, "--yes"))
 	case done.DryRun:
-		s.note("to make these changes: %s", s.rollbackHint(done.To, names, f.given))
+		var flags []string
+		for _, o := range s.consent.Accepted().Open(remote.Objections(done.Objections)) {
+			s.note("warning: %s", o.Why.Text)
+			flags = append(flags, "--accept", o.Acceptance())
+		}
+		s.note("to make these changes: %s", s.rollbackHint(done.To, names, f.given, flags...))
 	default:
 		s.note("to undo this: %s", s.rollbackHint(done.Before, names, nil))
 	}

@@ -15,6 +15,17 @@ func shorthands() []shorthand {
 	return []shorthand{
 		// configurations
 		row("config apply", "overwrite", confirm.Hotfix),
+		row("config apply", "force", confirm.Syntax),
+		row("config copy", "overwrite-newer", confirm.Hotfix),
+		row("config copy", "force", confirm.Syntax, confirm.BelowList),
+		row("config edit", "force", confirm.Syntax),
+		row("config import", "overwrite-newer", confirm.Hotfix),
+		row("config import", "force", confirm.Syntax, confirm.TruncatedDump, confirm.DumpInFolder),
+		row("config promote", "force", confirm.Overtaken),
+		row("config publish", "force", confirm.Syntax),
+		row("config rollback", "yes", confirm.EmptiedNamespace, confirm.ListenedConfig, confirm.UnknownListeners),
+		row("config rollout", "force", confirm.Syntax),
+		row("config set-key", "force", confirm.EmptyValue, confirm.BelowList),
 
 		// accounts and namespaces
 

@@ -50,6 +50,8 @@ type Config struct {
 	// DataKey is the encryptedDataKey of the content. It has such a key too, and is also in the comment of the
 	// entry, because the old metadata has no place for it.
 	DataKey string
+	// Exported says which version this is. It has such a key too, and is empty in the archives of Nacos and of its routes.
+	Exported Note
 	// encryptedMD5 identifies the content to which DataKey belongs, until [Read] has checked it.
 	encryptedMD5 string
 }
@@ -93,13 +95,17 @@ func CanHave(group, dataID string) bool {
 	return group != "." && group != ".." && dataID != "." && dataID != ".."
 }
 
-// FromConfigs returns the entries for the normal versions of configurations. If [Write] will leave some out,
-// note says which and why.
-func FromConfigs(found []*catalog.Config) (list []Config, note string) {
+// FromConfigs returns the entries for the normal versions of configurations. Unless exportID is empty, they note their
+// versions. If [Write] will leave some out, note says which and why.
+func FromConfigs(found []*catalog.Config, exportID string) (list []Config, note string) {
 	var leftOut []catalog.Key
 	list = make([]Config, 0, len(found))
 	for _, c := range found {
-		list = append(list, FromVersion(c.Key, c.Current))
+		entry := FromVersion(c.Key, c.Current)
+		if exportID != "" {
+			entry.Exported = Note{ID: exportID, Namespace: c.Key.Namespace, Created: c.Created, Version: c.Current.Number}
+		}
+		list = append(list, entry)
 		if !CanHave(c.Key.Group, c.Key.DataID) {
 			leftOut = append(leftOut, c.Key)
 		}
@@ -118,7 +124,7 @@ func WriteMemory(list []*catalog.Config) int64 {
 	for _, c := range list {
 		a := c.Current.Attributes()
 		texts := len(c.Key.Group) + len(c.Key.DataID) + len(a.App) + len(a.Description) + len(a.Tags) + len(a.Use) + len(a.Effect) + len(a.Exported().Schema)
-		size += entryBytes + 2*nameCopies*int64(texts+len(c.Current.DataKey))
+		size += entryBytes + 2*nameCopies*int64(texts+len(c.Current.DataKey)+noteBytes+len(c.Key.Namespace))
 	}
 	return size
 }

@@ -44,6 +44,9 @@ func encodeMetadata(format Format, list []Config) string {
 				fmt.Fprintf(&b, "  %s: %s\n", own[0], scalar(own[1]))
 			}
 		}
+		if c.Exported != (Note{}) {
+			fmt.Fprintf(&b, "  exported: %s\n", scalar(c.Exported.String()))
+		}
 		if c.DataKey != "" {
 			fmt.Fprintf(&b, "  encryptedContentMd5: %s\n", scalar(catalog.Sum(c.Content).String()))
 		}
@@ -129,6 +132,10 @@ func decodeCurrent(text string) ([]Config, error) {
 		}
 		if c.Group == "" || c.DataID == "" || c.Type == "" {
 			return fail("the item in line %d needs dataId, group and type", item.Line)
+		}
+		var err error
+		if c.Exported, err = ParseNote(text("exported")); err != nil {
+			return fail("the item in line %d: %v", item.Line, err)
 		}
 		if !configs.IsType(c.Type) {
 			c.Type = configs.TypeByEnding("." + c.Type) // yml is yaml, and other words are text

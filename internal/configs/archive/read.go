@@ -310,7 +310,7 @@ func (r *reader) candidates(files []entry, root string, metadata *entry) (found 
 // described returns the configurations that have both a file and an item in the metadata.
 func (r *reader) described(ctx context.Context, metadata string, found []Config, byName map[string]entry) ([]Config, error) {
 	values := syntax.Items(metadata)
-	if values > syntax.MaxItems+13*len(found) {
+	if values > syntax.MaxItems+15*len(found) {
 		return nil, fmt.Errorf("%w: it is too large for an archive of %d entries", ErrMetadata, len(found))
 	}
 	// The parser's memory is free again before the contents are unpacked.

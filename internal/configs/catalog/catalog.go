@@ -92,7 +92,7 @@ type Catalog struct {
 // added into sorted. Both hold the write lock for that.
 type state struct {
 	slots      map[Key]*slot
-	byID       map[int64]*slot       // by the ID and the ConfigID of each version
+	byID       map[int64]*slot       // by the ID and the ConfigID of each version, and by [Bases.IDs]
 	counts     map[string]int        // normal versions in each namespace
 	inRollout  map[Key]*Config       // see [Config.IsInRollout]
 	erased     map[Key]*Config       // those with an erased version
@@ -287,6 +287,9 @@ func (s *state) put(next *Config) {
 	} else {
 		s.indexIDs(at, at.config.Versions, next.Versions)
 	}
+	for _, id := range at.config.bases().IDs {
+		delete(s.byID, id)
+	}
 	s.count(at.config, next)
 	s.putMCPIndex(next)
 	if next.IsInRollout() {
@@ -307,6 +310,9 @@ func (s *state) put(next *Config) {
 		return
 	}
 	at.config = next
+	for _, id := range next.bases().IDs {
+		s.byID[id] = at
+	}
 }
 
 // count replaces old, which may be nil, by next in the totals.

@@ -39,7 +39,7 @@ const (
 	legacyAgeRevisions = "config/age-revisions"
 )
 
-// Command is a [*Write], [*Part], [*Commit], [*Discard], [*Prune], [*AgeRevisions], [*Erase] or [*Convert].
+// Command is a [*Write], [*Part], [*Commit], [*Discard], [*Prune], [*AgeRevisions], [*Erase], [*EndBases] or [*Convert].
 type Command interface{ isCommand() }
 
 func (*Write) isCommand()        {}
@@ -67,6 +67,7 @@ func logCommands() command.Table[Command] {
 		{Name: AgeRevisionsName, Type: (*AgeRevisions)(nil)},
 		{Name: legacyAgeRevisions, Type: (*AgeRevisions)(nil)},
 		{Name: EraseName, Type: (*Erase)(nil)},
+		{Name: EndBasesName, Type: (*EndBases)(nil)},
 		{Name: ConvertName, Type: (*Convert)(nil)},
 	}
 }
@@ -313,6 +314,8 @@ func (c *Catalog) apply(pieces ...[]byte) Applied {
 		return c.ageRevisions(cmd)
 	case *Erase:
 		return c.erase(cmd)
+	case *EndBases:
+		c.EndBases(cmd)
 	case *Convert:
 		c.convert()
 	}

@@ -60,7 +60,7 @@ func (c *Catalog) convertConfig(old *Config) *Config {
 		}
 		next.add(v)
 	}
-	if !differs {
+	if hasBases := next.setFirstBases(next.Versions); !hasBases && !differs {
 		return old
 	}
 	return next

@@ -153,6 +153,7 @@ func (p *plan) copyKey(c *Config, k *CopiedKey, cp *Copy) error {
 	}
 	c.Followed = true
 	c.Own = false
+	first := len(c.Versions)
 	for i := range k.Versions {
 		r := k.Versions[i]
 		if p.converted && !k.Converted {
@@ -170,6 +171,12 @@ func (p *plan) copyKey(c *Config, k *CopiedKey, cp *Copy) error {
 		return ErrCopyIncomplete
 	}
 	c.Source = k.Source
+	switch {
+	case p.converted && k.Converted:
+		c.setBases(k.basesIn(c))
+	case p.converted: // the primary runs v1.4
+		c.setFirstBases(c.Versions[first:])
+	}
 	return nil
 }
 

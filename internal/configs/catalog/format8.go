@@ -50,6 +50,7 @@ func changesInFormat8(changes []Change) (_ []Change, ok bool) {
 			c.Patch.Schema = new(Attributes{ReleasedOff: *list}.Exported().Schema)
 		}
 		c.Patch.ReleasedOff = nil
+		c.IfNewest, c.Provenance = nil, nil // the conversion finds the bases
 		if o := c.Original; o != nil {
 			c.Original = &Original{At: o.At, By: o.By, From: o.From, Message: oldMessage(o.Message, o.MessageCode)}
 		}
@@ -67,7 +68,7 @@ func (r Rule) inFormat8() Rule {
 
 // ToFormat8 rewrites k for a follower of v1.4, without the facts for which that release has no place.
 func (k *CopiedKey) ToFormat8() {
-	k.Converted = false
+	k.Converted, k.Bases = false, nil
 	for i := range k.Versions {
 		r := &k.Versions[i]
 		r.Message, r.MessageCode = oldMessage(r.Message, r.MessageCode), ""

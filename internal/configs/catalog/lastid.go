@@ -18,7 +18,7 @@ func (c *Catalog) HasAllKeys() bool {
 		if config.Followed { // the primary site may have lost keys before the first copy
 			return false
 		}
-		surplus -= config.last
+		surplus -= config.last + config.bases().Taken
 		for i, v := range config.Versions {
 			if i == 0 || v.ConfigID != config.Versions[i-1].ConfigID {
 				surplus--

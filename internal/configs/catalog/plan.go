@@ -67,38 +67,65 @@ func (c *Catalog) plan(w *Write) (*plan, error) {
 	before := c.usage
 	c.mu.RUnlock()
 
-	after := before
+	p.before, p.after = before, before
 	latest := map[Key]*Config{}
+	get := func(key Key) *Config { return cmp.Or(latest[key], c.Get(key)) }
+	put := func(next *Config) {
+		p.after.replace(get(next.Key), next)
+		latest[next.Key] = next
+		p.changed = append(p.changed, next)
+	}
 	for i := range w.Changes {
 		change := &w.Changes[i]
 		key := change.Key.Canonical()
-		old := cmp.Or(latest[key], c.Get(key))
-		next := cmp.Or(old, &Config{Key: key}).clone()
-		outcome, err := p.change(next, change)
+		if change.IfNewest != nil && *change.IfNewest != c.Get(key).NewestStamp() {
+			return nil, command.Refusal(command.ConfigConflict, "", key.String(), phrase.New("config-just-changed",
+				"somebody has just changed %{name}s; try again", "其他人刚刚修改了 {name}，请重试。", key))
+		}
+		next, outcome, err := c.planChange(p, get(key), change)
 		if err != nil {
 			return nil, err
 		}
 		p.outcomes = append(p.outcomes, outcome)
-		hasNewVersion := old == nil && next.last > 0 || old != nil && next.last > old.last
-		if !hasNewVersion {
-			if next.unused > 0 && outcome.Op == Unchanged && change.Action == Publish {
-				next.unused = 0 // a provider publishes its revision before it registers
-				latest[key] = next
-				p.changed = append(p.changed, next)
-			}
-			continue
+		if next != nil {
+			put(next)
 		}
+		if from := change.Provenance; from != nil && from.From != nil && outcome.Op != Skipped {
+			if source := c.withBaseOfCopy(get(from.From.Canonical()), change); source != nil {
+				put(source)
+			}
+		}
+	}
+	return p, w.Limits.check(p.before, p.after)
+}
+
+// planChange returns old after a change, or nil if that is no different. old may be nil.
+func (c *Catalog) planChange(p *plan, old *Config, change *Change) (*Config, Outcome, error) {
+	next := cmp.Or(old, &Config{Key: change.Key.Canonical()}).clone()
+	last := next.last
+	outcome, err := p.change(next, change)
+	if err != nil {
+		return nil, outcome, err
+	}
+	if next.last > last {
 		if err := c.checkWritable(old); err != nil {
-			return nil, err
+			return nil, outcome, err
 		}
 		next.Followed = false
-		next.keepNewest(w.Limits.Versions)
-		latest[key] = next
-		p.changed = append(p.changed, next)
-		after.replace(old, next)
+		next.setBase(change, &outcome)
+		next.keepNewest(p.write.Limits.Versions)
+		return next, outcome, nil
 	}
-	p.before, p.after = before, after
-	return p, w.Limits.check(before, after)
+	isPublishedAgain := next.unused > 0 && outcome.Op == Unchanged && change.Action == Publish
+	if isPublishedAgain {
+		next.unused = 0 // a provider publishes its revision before it registers
+	}
+	if change.Provenance != nil && c.checkWritable(old) == nil && next.setBase(change, &outcome) {
+		p.numberBases(next)
+	} else if !isPublishedAgain {
+		next = nil
+	}
+	return next, outcome, nil
 }
 
 // check refuses growth beyond the limits. A write that adds nothing passes even if a limit was
@@ -190,17 +217,21 @@ func (p *plan) checkPromotion(c *Config, change *Change, current *Version) error
 	if change.Action != Promote || p.write.Legacy {
 		return nil
 	}
-	newer := c.Overtaking(current)
-	switch {
-	case newer == nil || newer.Number == change.Overwrite:
+	if newer := c.Overtaking(current); newer == nil || newer.Number == change.Overwrite {
 		return nil
-	case c.firstOfRelease(current) == nil:
-		return command.Refuse(command.ConfigConflict, "", c.Key.String(),
-			"a promotion might undo version %d of %s, which may have been published after the gray release began. The history is too short to tell", newer.Number, c.Key)
 	}
-	return command.Refusal(command.ConfigConflict, "", c.Key.String(),
-		phrase.New("promotion-undoes", "version %{version}d of %s was published after the gray release began, and a promotion would undo that version",
-			"v{version} 发布于灰度开始之后，转为正式版本会撤销它。", newer.Number, c.Key))
+	return command.Refusal(command.ConfigConflict, "", c.Key.String(), c.WhyOvertaken(current))
+}
+
+// WhyOvertaken says what the promotion of a release would undo, for which [Config.Overtaking] returns a version.
+func (c *Config) WhyOvertaken(release *Version) phrase.Phrase {
+	if c.firstOfRelease(release) == nil {
+		return phrase.New("promotion-may-undo",
+			"a promotion might undo version %{version}d of %s, which may have been published after the gray release began. The history is too short to tell",
+			"v{version} 可能发布于灰度开始之后，转为正式版本可能会撤销它。历史记录不足，无法确定。", c.Current.Number, c.Key)
+	}
+	return phrase.New("promotion-undoes", "version %{version}d of %s was published after the gray release began, and a promotion would undo that version",
+		"v{version} 发布于灰度开始之后，转为正式版本会撤销它。", c.Current.Number, c.Key)
 }
 
 func (change *Change) checkConditions(key Key, gray string, current *Version) error {

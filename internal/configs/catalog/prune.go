@@ -57,8 +57,16 @@ func (c *Catalog) NeedsPruning(p *Prune) bool {
 	configs := c.unordered()
 	usage := c.usage
 	c.mu.RUnlock()
-	return p.Bytes > 0 && usage.OldBytes > p.Bytes || slices.ContainsFunc(configs, func(c *Config) bool { return p.expired(c) > 0 })
+	return p.Bytes > 0 && usage.OldBytes > p.Bytes || slices.ContainsFunc(configs, p.isDue)
 }
+
+// isDue reports whether c loses a version because of its age or number.
+func (p *Prune) isDue(c *Config) bool {
+	return p.expired(c) > 0 && (c.Bases == nil || p.historyOf(c).isPruned())
+}
+
+// isGone reports whether c was deleted so long ago that it goes entirely, with its bases.
+func (p *Prune) isGone(c *Config) bool { return !c.Exists() && p.isAged(c.Newest()) }
 
 // oldCount returns the number of old versions.
 func (c *Config) oldCount() int {
@@ -69,10 +77,10 @@ func (c *Config) oldCount() int {
 	return n
 }
 
-// expired returns how many of the oldest versions of c go because of their age or number.
+// expired returns how many of the oldest versions of c go because of their age or number, unless a base holds them.
 func (p *Prune) expired(c *Config) int {
 	old := c.oldCount()
-	if old == 0 || !c.Exists() && p.isAged(c.Versions[old-1]) {
+	if old == 0 || p.isGone(c) {
 		return old
 	}
 	aged := 0
@@ -99,14 +107,14 @@ func (c *Config) keepNewest(limit int) {
 	}
 }
 
-// dropOldest drops the n oldest of the old versions. c is not stored yet.
+// dropOldest drops the n oldest of the old versions, except those that a base holds. c is not stored yet.
 func (c *Config) dropOldest(n int) {
-	c.Versions = slices.DeleteFunc(c.Versions, func(v *Version) bool {
+	c.drop(func(v *Version) bool {
 		if n <= 0 || !c.isOld(v) {
 			return false
 		}
 		n--
-		return true
+		return !c.isHeld(v)
 	})
 }
 
@@ -125,7 +133,7 @@ func (c *Catalog) prune(p *Prune) Applied {
 		if config.oldCount() > 0 {
 			h := p.historyOf(config)
 			all.list = append(all.list, h)
-			total += h.bytes
+			total += h.bytes + h.heldBytes()
 		}
 	}
 	limit := p.Bytes
@@ -136,7 +144,7 @@ func (c *Catalog) prune(p *Prune) Applied {
 	}
 	if p.Bytes > 0 && total > limit {
 		heap.Init(&all)
-		for total > target {
+		for total > target && len(all.list[0].old) > 0 {
 			h := all.list[0]
 			if h.old[0] == h.previous && !h.byFramework && !p.Legacy {
 				lost = LostRollbacks{Count: lost.Count + 1, Last: h.config.Key, At: p.At}
@@ -144,13 +152,14 @@ func (c *Catalog) prune(p *Prune) Applied {
 			total -= h.dropOldest()
 			heap.Fix(&all, 0)
 		}
+		all.release(total - target)
 	}
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var gone []*Config
 	for _, h := range all.list {
-		if len(h.old) < h.config.oldCount() {
+		if h.isPruned() {
 			c.put(h.pruned())
 		}
 		if c.slots[h.config.Key] == nil {
@@ -192,11 +201,28 @@ func (h *histories) dropVersionsOf(user string, size int64) (freed int64) {
 	return freed
 }
 
+// release gives up bases until size bytes are free, those of the quietest keys first. That is the last resort, because the
+// limit protects the memory.
+func (h *histories) release(size int64) {
+	if size <= 0 {
+		return
+	}
+	slices.SortFunc(h.list, func(a, b *history) int { return cmp.Compare(a.newestID(), b.newestID()) })
+	for _, one := range h.list {
+		if size > 0 {
+			size -= one.heldBytes()
+			one.held = nil
+		}
+	}
+}
+
 // history has the old versions that a key keeps, oldest first, and their size.
 type history struct {
 	config *Config
 	old    []*Version
 	bytes  int64
+	// held has the old versions that stay for a base. They count in neither old nor bytes.
+	held []*Version
 	// previous is the version that a rollback restores, or nil.
 	previous    *Version
 	byFramework bool
@@ -205,12 +231,29 @@ type history struct {
 // historyOf returns the old versions of c, without the oldest ones that have expired.
 func (p *Prune) historyOf(c *Config) *history {
 	old := slices.DeleteFunc(slices.Clone(c.Versions), func(v *Version) bool { return !c.isOld(v) })
-	h := &history{config: c, old: old[p.expired(c):], previous: c.previous(), byFramework: p.isFrameworkData(c)}
-	for _, v := range h.old {
-		h.bytes += v.oldSize()
+	h := &history{config: c, old: old[:0], previous: c.previous(), byFramework: p.isFrameworkData(c)}
+	expired, isGone := p.expired(c), p.isGone(c)
+	for i, v := range old {
+		switch {
+		case !isGone && c.isHeld(v):
+			h.held = append(h.held, v)
+		case i >= expired:
+			h.old = append(h.old, v)
+			h.bytes += v.oldSize()
+		}
 	}
 	return h
 }
+
+func (h *history) heldBytes() (size int64) {
+	for _, v := range h.held {
+		size += v.oldSize()
+	}
+	return size
+}
+
+// isPruned reports whether h has lost a version.
+func (h *history) isPruned() bool { return len(h.old)+len(h.held) < h.config.oldCount() }
 
 // isFrameworkData reports whether the old versions of c go before those of other keys.
 func (p *Prune) isFrameworkData(c *Config) bool {
@@ -227,12 +270,12 @@ func (p *Prune) isFrameworkData(c *Config) bool {
 func (h *history) pruned() *Config {
 	next := h.config.clone()
 	kept := h.old
-	next.Versions = slices.DeleteFunc(next.Versions, func(v *Version) bool {
+	next.drop(func(v *Version) bool {
 		if len(kept) > 0 && kept[0] == v {
 			kept = kept[1:]
 			return false
 		}
-		return next.isOld(v)
+		return next.isOld(v) && !slices.Contains(h.held, v)
 	})
 	return next
 }

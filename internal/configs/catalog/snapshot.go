@@ -58,6 +58,7 @@ type configRecord struct {
 	Own      bool   `json:"own,omitempty"`
 	Last     int64  `json:"last"`
 	Versions int    `json:"versions"`
+	Bases    *Bases `json:"bases,omitempty"`
 	// Only the form [Whole] has the use of a revision. After a restore, it is observed anew.
 	Unused   int64 `json:"unused,omitempty"`
 	WasNamed bool  `json:"wasNamed,omitempty"`
@@ -152,6 +153,7 @@ func (c *Catalog) Snapshot(form Form) func(io.Writer) error {
 		lines.write(record{Catalog: &header})
 		for _, c := range configs {
 			head := &configRecord{Key: c.Key, ID: c.ID, Created: c.Created, Source: c.Source, Followed: c.Followed, Own: c.Own, Last: c.last, Versions: len(c.Versions)}
+			head.Bases = c.Bases
 			if form == Whole {
 				head.Unused = c.unused
 				head.WasNamed = c.wasNamed
@@ -236,6 +238,7 @@ func readState(d *recordReader) (state, error) {
 // one, because pruning takes the oldest first.
 func readConfig(d *recordReader, r *configRecord, isConverted bool) (*Config, error) {
 	c := &Config{Key: r.Canonical(), ID: r.ID, Created: r.Created, Source: r.Source, Followed: r.Followed, Own: r.Own, last: r.Last, unused: r.Unused, wasNamed: r.WasNamed}
+	c.Bases = r.Bases
 	for range r.Versions {
 		var line record
 		if err := d.read(&line); err != nil {

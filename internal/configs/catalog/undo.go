@@ -79,10 +79,13 @@ func (c *Config) ReleaseStart(name string, v *Version) (first *Version) {
 // liveBefore returns the version that a release had before the version with the index cut was added, or
 // nil if the release did not exist then. known is false if that version may have been pruned.
 func (c *Config) liveBefore(cut int, release string) (live *Version, known bool) {
-	// Pruning takes the oldest versions first, so no later version of this release is missing.
+	// Pruning takes the oldest versions first, so no later version of this release is missing, unless a base has held this one.
 	for _, v := range slices.Backward(c.Versions[:cut]) {
 		if v.GrayName() != release {
 			continue
+		}
+		if c.isStranded(v) && c.Versions[cut].Number != v.Number+1 {
+			return nil, false
 		}
 		if v.Op == Deleted {
 			return nil, true

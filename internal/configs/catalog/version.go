@@ -211,6 +211,8 @@ type Config struct {
 	Gray []*Version
 	// Versions has all versions that are kept, oldest first. It includes Current and Gray.
 	Versions []*Version
+	// Bases is nil if no apply, import or copy has touched the key.
+	Bases *Bases
 
 	last int64 // the highest number given to a version
 	// unused is for how many milliseconds a Dubbo revision has been neither named by an instance nor
@@ -250,14 +252,14 @@ func (c *Config) Before(v *Version) *Version {
 		return nil
 	}
 	gray := v.GrayName()
-	return c.newest(func(o *Version) bool { return o.Number < v.Number && o.GrayName() == gray })
+	return c.unlessStranded(c.newest(func(o *Version) bool { return o.Number < v.Number && o.GrayName() == gray }))
 }
 
 // previous returns the version that a rollback restores by default, or nil: the newest normal
 // version whose content or data key differs from the current one. It may be erased: a rollback then fails,
 // instead of going back further than its author expects.
 func (c *Config) previous() *Version {
-	return c.newest(func(v *Version) bool { return v.Gray == nil && v.Op != Deleted && !v.hasContentOf(c.Current) })
+	return c.unlessStranded(c.newest(func(v *Version) bool { return v.Gray == nil && v.Op != Deleted && !v.hasContentOf(c.Current) }))
 }
 
 // RolledBack returns the version that a rollback restores by default, if a rollback has replaced it. Otherwise it returns nil.
@@ -270,19 +272,18 @@ func (c *Config) RolledBack() *Version {
 	if previous == nil {
 		return nil
 	}
-	rollback := c.newest(func(v *Version) bool {
-		if v.Number <= previous.Number || v.CopyOf == 0 {
-			return false
-		}
-		if source := c.Version(v.CopyOf); source != nil {
-			return source.Gray == nil // a promotion copies a gray version
-		}
-		return v.CopyOf < previous.Number // pruned; a promoted version is newer than the content that it replaces
-	})
-	if rollback == nil {
+	if c.newest(func(v *Version) bool { return v.Number > previous.Number && c.isRollback(v, previous) }) == nil {
 		return nil
 	}
 	return previous
+}
+
+// isRollback reports whether a rollback has made v, which is newer than replaced.
+func (c *Config) isRollback(v, replaced *Version) bool {
+	if source := c.Version(v.CopyOf); source != nil {
+		return source.Gray == nil // a promotion copies a gray version
+	}
+	return v.CopyOf != 0 && v.CopyOf < replaced.Number // pruned; a promoted version is newer than the content that it replaces
 }
 
 // hasContentOf reports whether clients cannot tell v from other, which may be nil.
@@ -316,7 +317,7 @@ func (c *Config) NormalBefore(v *Version) *Version {
 	if v == nil {
 		return nil
 	}
-	return c.newest(func(o *Version) bool { return o.Gray == nil && o.Number < v.Number })
+	return c.unlessStranded(c.newest(func(o *Version) bool { return o.Gray == nil && o.Number < v.Number }))
 }
 
 // WithMD5 returns the newest version whose content has this MD5, or nil.

@@ -87,6 +87,10 @@ type Change struct {
 	// holds then only if it is 0.
 	IfMD5     string `json:"ifMd5,omitempty"`
 	IfVersion *int64 `json:"ifVersion,omitempty"`
+	// IfNewest is a condition on all releases of the key: [Config.NewestStamp] before the write.
+	IfNewest *VersionStamp `json:"ifNewest,omitempty"`
+	// Provenance, if it is not nil, makes the resulting version a [Base]. Only a publish or a deletion of the normal version has one.
+	Provenance *Provenance `json:"provenance,omitempty"`
 	// KeepExisting skips the change if there is such a version.
 	KeepExisting bool `json:"keepExisting,omitempty"`
 

@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/base/textfile"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
 )
@@ -38,6 +39,7 @@ type metadataEntry struct {
 	DataID       string `yaml:"dataId"`
 	Attributes   `yaml:",inline"`
 	EncryptedMD5 string `yaml:"encryptedContentMd5,omitempty"`
+	Exported     string `yaml:"exported,omitempty"` // only in an unpacked archive; see [archive.Note]
 }
 
 type metadata struct {
@@ -98,6 +100,9 @@ func (r *reader) addMetadata() {
 		f := &r.Files[i]
 		f.Attributes = byName[f.Name].Attributes
 		f.encryptedMD5 = byName[f.Name].EncryptedMD5
+		if f.Exported, err = archive.ParseNote(byName[f.Name].Exported); err != nil {
+			r.refuse(MetadataFile, "%v", err)
+		}
 	}
 }
 
@@ -120,7 +125,7 @@ func encodeMetadata(files []File) (string, error) {
 	var m metadata
 	for i := range files {
 		if f := &files[i]; f.Attributes != (Attributes{}) {
-			m.Entries = append(m.Entries, metadataEntry{f.Group, f.DataID, f.Attributes, f.encryptedMD5})
+			m.Entries = append(m.Entries, metadataEntry{Group: f.Group, DataID: f.DataID, Attributes: f.Attributes, EncryptedMD5: f.encryptedMD5})
 		}
 	}
 	if len(m.Entries) == 0 {

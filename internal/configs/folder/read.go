@@ -17,6 +17,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
@@ -28,6 +29,8 @@ type File struct {
 	Content string
 	// Attributes come from [MetadataFile].
 	Attributes
+	// Exported is the note that [MetadataFile] has in an unpacked archive. [ReadVersions] has those of other exports.
+	Exported archive.Note
 	// encryptedMD5 identifies the content to which DataKey belongs. It is empty if [MetadataFile] does not say.
 	encryptedMD5 string
 }

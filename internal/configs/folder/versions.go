@@ -7,27 +7,21 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+
+	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 )
 
 // VersionsFile says from which versions an export has written its files.
 const VersionsFile = ".exported.json"
 
-// Exported identifies the version from which a file was written.
-type Exported struct {
-	Namespace string `json:"namespace"`
-	// Created is when the configuration was created, in milliseconds. It tells servers apart.
-	Created int64 `json:"created"`
-	Version int64 `json:"version"`
-}
-
 // ReadVersions returns the versions of the exports to dir, by GROUP/DATAID. A folder that no export has written has none.
-func ReadVersions(dir string) (map[string]Exported, error) {
+func ReadVersions(dir string) (map[string]archive.Note, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, err
 	}
 	defer root.Close()
-	versions := map[string]Exported{}
+	versions := map[string]archive.Note{}
 	data, err := root.ReadFile(VersionsFile)
 	if err == nil {
 		err = json.Unmarshal(data, &versions)
@@ -38,15 +32,21 @@ func ReadVersions(dir string) (map[string]Exported, error) {
 	return versions, nil
 }
 
-// AddVersions adds versions to those of the earlier exports to dir.
-func AddVersions(dir string, versions map[string]Exported) error {
+// AddVersions adds versions to those of the earlier exports to dir. A version that was exported before keeps its
+// note, so that an export without news changes no file.
+func AddVersions(dir string, versions map[string]archive.Note) error {
 	earlier, err := ReadVersions(dir)
 	if err != nil {
 		return err
 	}
-	all := map[string]Exported{}
+	all := map[string]archive.Note{}
 	maps.Copy(all, earlier)
-	maps.Copy(all, versions)
+	for name, note := range versions {
+		if old := earlier[name]; old.ID != "" && old == (archive.Note{ID: old.ID, Namespace: note.Namespace, Created: note.Created, Version: note.Version}) {
+			continue
+		}
+		all[name] = note
+	}
 	data, _ := json.MarshalIndent(all, "", "  ") // it has only strings and numbers
 	root, err := os.OpenRoot(dir)
 	if err != nil {

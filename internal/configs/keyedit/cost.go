@@ -39,6 +39,7 @@ type Outcome struct {
 	Text       string
 	Changed    []Edit
 	LeftBehind []string
+	BelowList  []*Refusal
 }
 
 // Compute is [Batch.Apply] for a server. It waits for its turn in the budget of the request, and gives that turn up
@@ -67,7 +68,7 @@ func (b *Batch) Compute(ctx context.Context, target Content) (outcome Outcome, e
 	err = budget.Compute(ctx, budget.Cost{Memory: 2*ofResult + ofSource, Input: b.Size(target) * int64(len(b.Edits))}, func() error {
 		result, err := b.apply(ctx, target, checkGrowth)
 		if err == nil {
-			outcome = Outcome{result.File.Content(), result.Changed, result.LeftBehind}
+			outcome = Outcome{result.File.Content(), result.Changed, result.LeftBehind, result.BelowList}
 		}
 		return err
 	})

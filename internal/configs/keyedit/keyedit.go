@@ -8,11 +8,13 @@ package keyedit
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
@@ -63,12 +65,16 @@ func (r *Refusal) Error() string { return r.Err.Error() }
 // Unwrap returns Err.
 func (r *Refusal) Unwrap() error { return r.Err }
 
+// Objection returns the objection to an edit in [Result.BelowList]. name is the subject of its configuration.
+func (r *Refusal) Objection(name string) confirm.Objection {
+	why := phrase.New("in-config", "%{name}.600s: %{cause}v", "{name}：{cause}", name, phrase.Of(r.Err))
+	return confirm.Objection{Kind: confirm.BelowList, Subject: name + ":" + r.Edit.Key, Why: why}
+}
+
 // Batch is the edits of one request.
 type Batch struct {
 	Edits  []Edit  // at least one
 	Source Content // of the copies
-	// Force adds and copies keys that [syntax.File.CheckNotBelowList] refuses.
-	Force bool
 	// Progress, if it is not nil, gets the number of edits that are done.
 	Progress func(done int)
 
@@ -83,6 +89,8 @@ type Result struct {
 	// LeftBehind has the keys of the source that the copies use as placeholders, and that the result lacks.
 	// They get only a [Warning], because the application may have them from another file.
 	LeftBehind []string
+	// BelowList has the edits that have added a property below a list; see [Refusal.Objection].
+	BelowList []*Refusal
 }
 
 // Apply makes the edits in their order. Its error is a [*Refusal], a [*ChangedError], or that of ctx.
@@ -106,6 +114,7 @@ func (b *Batch) apply(ctx context.Context, target Content, check func(*syntax.Fi
 		return Result{}, err
 	}
 	var changed []Edit
+	var belowList []*Refusal
 	for i, e := range b.Edits {
 		if err := w.prepare(ctx, e.Op); err != nil {
 			return Result{}, err
@@ -120,6 +129,11 @@ func (b *Batch) apply(ctx context.Context, target Content, check func(*syntax.Fi
 		if err != nil {
 			return Result{}, &Refusal{e, err}
 		}
+		if after != w.file && e.Op != Delete {
+			if err := w.file.CheckNotBelowList(e.Key); err != nil {
+				belowList = append(belowList, &Refusal{e, err})
+			}
+		}
 		if after != w.file {
 			changed = append(changed, e)
 		}
@@ -132,13 +146,13 @@ func (b *Batch) apply(ctx context.Context, target Content, check func(*syntax.Fi
 		return Result{}, err
 	}
 	missing, err := leftBehind(ctx, w, keysOf(changed, Copy))
-	return Result{w.file, changed, missing}, err
+	return Result{w.file, changed, missing, belowList}, err
 }
 
 // edit returns file itself if there is nothing to change.
 func (b *Batch) edit(e Edit, file, source *syntax.File) (*syntax.File, error) {
-	if e.Op == Set || e.Op != Delete && !b.Force {
-		if err := file.CheckNotBelowList(e.Key); err != nil {
+	if e.Op != Delete {
+		if err := file.CheckNotBelowList(e.Key); err != nil && (e.Op == Set || !errors.Is(err, syntax.ErrBelowList)) {
 			return nil, err
 		}
 	}
@@ -198,17 +212,12 @@ func leftBehind(ctx context.Context, w *workspace, copied []string) ([]string, e
 	return w.file.LeftBehind(w.source, copied), nil
 }
 
-// Warning returns the text for [Result.LeftBehind], followed by another warning unless that is empty.
-func Warning(leftBehind []string, other phrase.Phrase) phrase.Phrase {
+// Warning returns the text for [Result.LeftBehind].
+func Warning(leftBehind []string) phrase.Phrase {
 	const most = 10
 	keys := strings.Join(leftBehind[:min(len(leftBehind), most)], ", ")
 	if len(leftBehind) > most {
 		keys += ", …"
-	}
-	if other.Text != "" {
-		return phrase.New("keys-left-behind-and",
-			"the copy uses placeholders for keys that the target lacks: %{keys}.500s. Add them, unless the application has them from elsewhere. Also: %{cause}s",
-			"复制的值通过占位符引用了目标中没有的键：{keys}。除非应用能从别处获得这些键，否则请添加。另外：{cause}", keys, other)
 	}
 	return phrase.New("keys-left-behind",
 		"the copy uses placeholders for keys that the target lacks: %{keys}.500s. Add them, unless the application has them from elsewhere",

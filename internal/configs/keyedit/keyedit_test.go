@@ -48,25 +48,29 @@ func TestKeysBelowLists(t *testing.T) {
 	for _, c := range []struct {
 		target  Content
 		edit    Edit
-		force   bool
+		objects bool // instead of a refusal
 		refusal string
 	}{
-		{properties(routes), Edit{Set, "routes.1.uri", "z"}, true, example},
-		{properties(routes), Edit{Add, "routes.1.uri", "z"}, false, example},
-		{properties(routes), Edit{Add, "Routes[-1].uri", "z"}, false, example},
-		{properties(routes), Edit{Copy, "routes.b.uri", ""}, false, example},
-		{properties("routes[]=x,y"), Edit{Add, "routes.1", "z"}, false, "is a list"},
+		{properties(routes), Edit{Set, "routes.1.uri", "z"}, false, example},
+		{properties(routes), Edit{Add, "routes.1.uri", "z"}, true, example},
+		{properties(routes), Edit{Add, "Routes[-1].uri", "z"}, true, example},
+		{properties(routes), Edit{Copy, "routes.b.uri", ""}, true, example},
+		{properties("routes[]=x,y"), Edit{Add, "routes.1", "z"}, true, "is a list"},
 		{yaml("routes:\n- uri: x"), Edit{Set, "routes[b].uri", "z"}, false, example},
 		{yaml("routes: []"), Edit{Set, "routes.0", "z"}, false, "is a list"},
-		{properties(routes), Edit{Add, "routes.1.uri", "z"}, true, ""},
-		{properties(routes), Edit{Copy, "routes.b.uri", ""}, true, ""},
 		{properties(routes), Edit{Add, "routes2.uri", "z"}, false, ""},
 		{properties(routes + "routes.limit=1"), Edit{Set, "routes.limit", "2"}, false, ""},
 		{properties("pages[404]=x"), Edit{Add, "pages.other", "y"}, false, ""},
 	} {
-		b := &Batch{Edits: []Edit{c.edit}, Source: properties("routes.b.uri=z"), Force: c.force}
-		if _, err := b.Apply(t.Context(), c.target); (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
-			t.Errorf("%v in %q, force %t: got %v, want %q", c.edit, c.target.Text, c.force, err, c.refusal)
+		b := &Batch{Edits: []Edit{c.edit}, Source: properties("routes.b.uri=z")}
+		result, err := b.Apply(t.Context(), c.target)
+		if c.objects && err == nil && len(result.BelowList) == 1 {
+			err = result.BelowList[0]
+		} else if c.objects || len(result.BelowList) > 0 {
+			t.Errorf("%v: got %v and the objections %v", c.edit, err, result.BelowList)
+		}
+		if (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
+			t.Errorf("%v in %q: got %v, want %q", c.edit, c.target.Text, err, c.refusal)
 		}
 	}
 }

@@ -54,7 +54,7 @@ func TestSignsOfAnIncompleteDump(t *testing.T) {
 			t.Errorf("%q: got %v, want %q", sql, err, sign)
 		}
 		d, err := Read(strings.NewReader(sql), Options{AcceptIncomplete: true})
-		if err != nil || len(d.Configs) != 1 || refused != (len(d.Notes) == 1) {
+		if err != nil || len(d.Configs) != 1 || refused != (d.Incomplete != nil) {
 			t.Errorf("%q, accepted: got %+v, %v", sql, d, err)
 		}
 	}

@@ -32,6 +32,8 @@ type Dump struct {
 	Skipped []Skipped
 	// Notes are doubts about the data that is in Configs.
 	Notes []string
+	// Incomplete is set if the dump has broken off; see [Options.AcceptIncomplete].
+	Incomplete *IncompleteError
 }
 
 // Config is the publish of one row of config_info.
@@ -64,7 +66,7 @@ type Options struct {
 	Namespace, Group string
 	// Prefer decides between two contents for one name. Without it, they cause a [TwinsError].
 	Prefer Side
-	// AcceptIncomplete turns an [IncompleteError] into a note.
+	// AcceptIncomplete returns an [IncompleteError] in [Dump.Incomplete], with what the dump has.
 	AcceptIncomplete bool
 }
 
@@ -89,7 +91,7 @@ func (p *parser) dump(o Options) (*Dump, error) {
 		if !o.AcceptIncomplete {
 			return nil, err
 		}
-		d.Notes = append(d.Notes, err.Error())
+		d.Incomplete = err
 	}
 	database, err := p.nacosDatabase()
 	if err != nil {

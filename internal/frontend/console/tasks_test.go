@@ -69,7 +69,7 @@ func testAcceptProposal(t *testing.T, chromium context.Context) {
 	p.click("dialog footer button", "Copy")
 	p.see("dialog fieldset .fault", "would undo")
 	expectContent(t, s, "dataId=o.yaml", "ttl: 31")
-	p.click("dialog input[name=undo]", "")
+	p.click("dialog input[name=accept]", "")
 	p.see("dialog .preview", "1 changed")
 	p.confirm("Copy")
 	expectContent(t, s, "dataId=o.yaml", "ttl: 60")

@@ -49,10 +49,11 @@ export type Version = Partial<Attributes> & {
 export type Config = ConfigKey & Version & { newest?: number, plan?: string, writable: boolean, onlyHere?: boolean, source?: string, releases?: Version[], matches?: { line: number, text: string, gray?: string }[] }
 export type Outcome = ConfigKey & {
   change: string, gray?: string, version?: number, before?: number, warning?: string, warningCode?: Phrase, diff?: string, plan?: string,
+  notices?: { text: string, textCode?: Phrase }[], objections?: import('./objections.js').Objection[],
   attributes?: string[], attributesBefore?: Record<string, string>, attributesAfter?: Record<string, string>, undoes?: Version[],
 }
-export type Outcomes = { outcomes: Outcome[], plan?: string, counts: Record<string, number>, leftOut?: { name: string, reason: string, reasonCode?: Phrase }[] }
-export type Undo = Outcomes & { before: number, earlier?: number, horizon?: number, danger?: string, dangerCode?: Phrase, unknown?: ConfigKey[], erased?: ConfigKey[], frameworks?: ConfigKey[], removedMcpServers?: string[] }
+export type Outcomes = { outcomes: Outcome[], plan?: string, objections?: Outcome['objections'], counts: Record<string, number>, leftOut?: { name: string, reason: string, reasonCode?: Phrase }[] }
+export type Undo = Outcomes & { before: number, earlier?: number, horizon?: number, unknown?: ConfigKey[], erased?: ConfigKey[], frameworks?: ConfigKey[], removedMcpServers?: string[] }
 export type Count = { total: number, current: number }
 export type Listener = { address: string, app?: string, application?: string, agent?: string, protocol: string, version?: number, wanted?: number, gray?: string, since: number, current: boolean, looping?: boolean, refused?: boolean, rejected?: boolean }
 export type ProblemConfig = ConfigKey & { version: number, gray?: string, rollbackTo?: number }
@@ -87,5 +88,5 @@ export type Rollout = {
 export type Status = Count & { arrival?: { state: 'waiting' | 'delivered' | 'failing' | 'unknown', gray?: string }, rollout?: Rollout, sites?: ConfigSite[], config?: Config, verdicts?: Verdict[], listeners: Listener[], apps?: Record<string, Count>, releases?: Record<string, Count>, unanswered?: Unanswered[] }
 
 /** An error of a request; see Refusal in api.js. */
-export type Failure = Error & { status?: number, code?: string, config?: { syntax?: boolean, line?: number, column?: number, elsewhere?: ConfigKey[] } }
+export type Failure = Error & { status?: number, objections?: Outcome['objections'], code?: string, config?: { syntax?: boolean, line?: number, column?: number, elsewhere?: ConfigKey[] } }
 export type FieldEvent = Event & { target: HTMLInputElement }

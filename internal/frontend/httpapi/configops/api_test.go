@@ -261,13 +261,14 @@ func TestApplyPrunesOnlyItsOwn(t *testing.T) {
 	if strings.Contains(refusal, "/b") {
 		t.Errorf("the refusal names a configuration that the user may not read: %s", refusal)
 	}
-	got = apply(r, 200, `"dryRun":true,"diff":true,`, `{"dataId":"a","content":"1"}`)
+	apply(r, 409, "", `{"dataId":"a","content":"1"}`)
+	got = apply(r, 200, `"dryRun":true,"diff":true,"accept":["*"],`, `{"dataId":"a","content":"1"}`)
 	equal(t, "dry run", got.Counts, map[string]int{"unchanged": 1, "deleted": 1})
 	if !strings.Contains(got.Outcomes[1].Diff, "-edited by hand") {
 		t.Errorf("difference %q", got.Outcomes[1].Diff)
 	}
 	equal(t, "after the dry run", len(r.names("GET /configs")), 4)
-	apply(r, 200, "", `{"dataId":"a","content":"1"}`)
+	apply(r, 200, `"accept":["hotfix b@2"],`, `{"dataId":"a","content":"1"}`)
 	equal(t, "left", r.names("GET /configs?namespace=*"),
 		[]string{"dev/DEFAULT_GROUP/other", "public/DEFAULT_GROUP/a", "public/DEFAULT_GROUP/adopted", "public/DEFAULT_GROUP/foreign"})
 }
@@ -306,7 +307,7 @@ func testExportAndImport(t *testing.T) {
 	r.as("carol", "r public:DEFAULT_GROUP:config/*").send(404, "POST /configs/export?names=secret/b", "")
 	r.send(400, "POST /configs/export", "")
 	r.send(400, "POST /configs/export?names=a.yaml", "")
-	r.send(409, "POST /configs/import?namespace=dev", all)
+	equal(t, "equal contents stop nothing", counts("&dryRun=true", all), map[string]int{"created": 1, "unchanged": 1})
 	r.as("eve", "w dev:DEFAULT_GROUP:config/*").send(403, "POST /configs/import?namespace=dev&policy=skip", all)
 	r.send(400, "POST /configs/import?namespace=dev", "no archive")
 	equal(t, "skip", counts("&policy=skip", all), map[string]int{"created": 1, "skipped": 1})

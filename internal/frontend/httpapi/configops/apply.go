@@ -13,7 +13,10 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/archive"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -47,7 +50,16 @@ func (a *API) apply(x *httpd.Exchange) (any, error) {
 		if !requireSomeAccess(x, namespace, request.DryRun) {
 			return nil, nil
 		}
-		return a.writeAll(x, request, changes, nil)
+		accepted, err := opswire.Accept(x.Params())
+		if err != nil {
+			return nil, err
+		}
+		request.Accept = append(request.Accept, accepted...)
+		return a.writeAll(x, request, nil, func() configs.Submission {
+			sub := submission(x, request, changes)
+			sub.IsApply = true
+			return sub
+		})
 	})
 }
 
@@ -59,13 +71,13 @@ func requireSomeAccess(x *httpd.Exchange, namespace string, dryRun bool) bool {
 }
 
 // writeAll stores changes, and returns the answer for a [handler].
-func (a *API) writeAll(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.Change, leftOut []opsv1.LeftOut) (any, error) {
-	answer, err := a.write(x, o, changes)
+func (a *API) writeAll(x *httpd.Exchange, o *opsv1.ConfigApply, leftOut []opsv1.LeftOut, sub func() configs.Submission) (any, error) {
+	answer, err := a.submit(x, o, sub())
 	if forbidden, ok := errors.AsType[*configs.ForbiddenError](err); ok {
 		if !x.Require(auth.Write, resource(forbidden.Key)) {
 			return nil, nil
 		}
-		answer, err = a.write(x, o, changes) // the permission was granted just now
+		answer, err = a.submit(x, o, sub()) // the permission was granted just now
 	}
 	if err != nil {
 		return nil, err
@@ -103,6 +115,9 @@ func decodeApply(body, namespace string) (*opsv1.ConfigApply, []catalog.Change, 
 	if err := decodeBody(body, &request); err != nil {
 		return nil, nil, err
 	}
+	if err := confirm.Accepted(request.Accept).Validate(); err != nil {
+		return nil, nil, opswire.NewRefusal(400, err)
+	}
 	request.Namespace = cmp.Or(request.Namespace, namespace)
 	type release struct {
 		key  catalog.Key
@@ -118,6 +133,7 @@ func decodeApply(body, namespace string) (*opsv1.ConfigApply, []catalog.Change, 
 		if changes[i], err = changeOf(c); err != nil {
 			return nil, nil, err
 		}
+		changes[i].Provenance = provenanceOf(&request, c)
 		r := release{changes[i].Key, changes[i].Gray.Name()}
 		if seen[r] {
 			return nil, nil, opswire.NewRefusal(400, phrase.New("config-twice", "%{name}.600s is in the request twice",
@@ -128,16 +144,25 @@ func decodeApply(body, namespace string) (*opsv1.ConfigApply, []catalog.Change, 
 	return &request, changes, nil
 }
 
-// copiesOf returns the changes of a decoded request that are copies.
-func copiesOf(request *opsv1.ConfigApply) map[catalog.Key]configs.Copy {
-	copies := map[catalog.Key]configs.Copy{}
-	for i := range request.Changes {
-		if c := &request.Changes[i]; c.From != nil {
-			from := catalog.Key{Namespace: cmp.Or(c.From.Namespace, request.Namespace), Group: cmp.Or(c.From.Group, defaultGroup), DataID: c.From.DataID}
-			copies[catalog.Key(c.ConfigKey).Canonical()] = configs.Copy{From: from.Canonical(), IsReviewed: c.From.Reviewed, UndoesHotfix: request.Overwrite}
-		}
+// provenanceOf returns nil unless a change is a copy or comes from an export.
+func provenanceOf(request *opsv1.ConfigApply, c *opsv1.ConfigChange) *catalog.Provenance {
+	switch {
+	case c.From != nil && !c.Delete:
+		from := catalog.Key{Namespace: cmp.Or(c.From.Namespace, request.Namespace), Group: cmp.Or(c.From.Group, defaultGroup), DataID: c.From.DataID}
+		return provenanceOfCopy(from.Canonical(), c.From.Version, c.From.Keys)
+	case c.Exported != nil:
+		return archive.Note(*c.Exported).Provenance(catalog.IsFolder(request.Source))
 	}
-	return copies
+	return nil
+}
+
+// provenanceOfCopy returns that of a copy of some keys, or without keys of the whole content.
+func provenanceOfCopy(from catalog.Key, version int64, keys []string) *catalog.Provenance {
+	p := &catalog.Provenance{From: &from, FromVersion: version}
+	for _, name := range keys {
+		p.Keys = append(p.Keys, syntax.KeyID(name))
+	}
+	return p
 }
 
 // arrayElements returns about how many elements the arrays in a JSON text have. Decoding needs a

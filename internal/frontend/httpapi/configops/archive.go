@@ -43,15 +43,17 @@ func (a *API) importArchive(x *httpd.Exchange) (any, error) {
 		for i, c := range unpacked.Configs {
 			changes[i] = c.Change(namespace)
 			changes[i].KeepExisting = policy == "skip"
-			if policy == "abort" {
-				changes[i].IfVersion = new(int64(0))
-			}
+			changes[i].Provenance = c.Exported.Provenance(false)
 		}
 		var leftOut []opsv1.LeftOut
 		for _, s := range unpacked.Skipped {
 			leftOut = append(leftOut, opsv1.LeftOut{Name: s.Name, Reason: s.Reason, ReasonCode: phrase.Decode[opsv1.Phrase](s.ReasonCode), Harmless: s.Harmless})
 		}
-		return a.writeAll(x, options, changes, leftOut)
+		return a.writeAll(x, options, leftOut, func() configs.Submission {
+			sub := submission(x, options, changes)
+			sub.StopsAtExisting = policy == "abort"
+			return sub
+		})
 	})
 }
 
@@ -140,7 +142,7 @@ func sendArchive(x *httpd.Exchange, found []*catalog.Config) error {
 		return err
 	}
 	audited.DiscloseCurrent(x, found)
-	list, note := archive.FromConfigs(found)
+	list, note := archive.FromConfigs(found, archive.NewExportID())
 	if note != "" {
 		x.SetHeader("X-Rollcall-Reason", httpd.ErrorText(note))
 	}

@@ -3,7 +3,6 @@ package configops
 import (
 	"cmp"
 	"errors"
-	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
@@ -21,10 +20,24 @@ import (
 // options reads the parameters that all changes have.
 func (p *params) options() *opsv1.ConfigApply {
 	p.checkSafeguards("dryRun", "ifVersion", "ifPlan")
+	accepted, err := opswire.Accept(p.Params)
+	p.err = cmp.Or(p.err, err)
 	return &opsv1.ConfigApply{
-		Message: p.text("message"), Source: p.text("source"), Force: p.boolean("force"), DryRun: p.boolean("dryRun"), Diff: p.boolean("diff"),
-		IfPlan: p.text("ifPlan"),
+		Namespace: keyOf(p.Params).Namespace, Message: p.text("message"), Source: p.text("source"), Accept: accepted, Force: p.boolean("force"),
+		DryRun: p.boolean("dryRun"), Diff: p.boolean("diff"), IfPlan: p.text("ifPlan"),
 	}
+}
+
+// acceptedBy returns the objections that a request accepts.
+func acceptedBy(o *opsv1.ConfigApply) confirm.Accepted {
+	accepted := confirm.Accepted(o.Accept)
+	if o.Force {
+		accepted = accepted.With(confirm.Syntax, confirm.BelowList)
+	}
+	if o.Overwrite {
+		accepted = accepted.With(confirm.Hotfix)
+	}
+	return accepted
 }
 
 // permissions implements [configs.Permissions].
@@ -38,33 +51,39 @@ func authorOf(x *httpd.Exchange, o *opsv1.ConfigApply) catalog.Author {
 	return catalog.Author{User: x.User(), From: x.Client(), API: "operator", Source: o.Source}
 }
 
-// write submits changes with the options in o.
-func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.Change) (opsv1.ConfigOutcomes, error) {
-	caller := permissions{x.Caller().Rights()}
-	sub := configs.Submission{Permissions: caller, IfPlan: o.IfPlan, Request: configs.Request{
+// submission returns the submission of changes with the options in o.
+func submission(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.Change) configs.Submission {
+	sub := configs.Submission{Permissions: permissions{x.Caller().Rights()}, IfPlan: o.IfPlan, Namespace: o.Namespace, Request: configs.Request{
 		Changes: changes, Message: o.Message, MessageCode: phrase.CodeOf(o.MessageCode), Syntax: configs.SyntaxRefuse, DryRun: o.DryRun, Adopt: o.Adopt,
-		Author: authorOf(x, o),
+		Author: authorOf(x, o), Accepted: acceptedBy(o),
 	}}
-	if o.Force {
-		sub.Syntax = configs.SyntaxAccept
-	}
-	// Only an apply has its changes in o. An import or a mirror has rules of its own for what it replaces.
-	sub.KeepHotfixes = len(o.Changes) > 0 && o.Source != "" && o.Source != opsv1.ImportSource && !o.Overwrite
-	sub.Copies = copiesOf(o)
 	if o.Prune {
 		sub.Prune = &configs.Scope{Namespace: o.Namespace, Group: o.PruneGroup}
 	}
+	return sub
+}
+
+// write submits changes with the options in o.
+func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.Change) (opsv1.ConfigOutcomes, error) {
+	return a.submit(x, o, submission(x, o, changes))
+}
+
+// submit returns the answer to a submission.
+func (a *API) submit(x *httpd.Exchange, o *opsv1.ConfigApply, sub configs.Submission) (opsv1.ConfigOutcomes, error) {
+	caller, changes := sub.Permissions, sub.Changes
 	answer := opsv1.ConfigOutcomes{Outcomes: []opsv1.ConfigOutcome{}, Counts: map[string]int{}, DryRun: o.DryRun}
-	var outcomes []catalog.Outcome
+	var result configs.Preview
 	var err error
 	if o.DryRun {
-		outcomes, answer.Plan, err = a.store.Preview(x.Context(), sub)
+		result, err = a.store.Preview(x.Context(), sub)
 	} else {
-		outcomes, err = a.store.Submit(x.Context(), sub)
+		result.Outcomes, err = a.store.Submit(x.Context(), sub)
 	}
 	if err != nil {
 		return answer, a.explain(x, err)
 	}
+	outcomes := result.Outcomes
+	answer.Plan, answer.Objections = result.Plan, opswire.Objections(result.Objections)
 	reach := a.deps.Reach()
 	withReleases := map[catalog.Key]bool{} // their author knows of the releases, and may be ending them
 	for i := range changes {
@@ -87,35 +106,14 @@ func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.C
 		if caller.MayRead(done.Key) && !withReleases[done.Key] {
 			a.warnOfReleases(&outcome, done)
 		}
+		if caller.MayRead(done.Key) && o.Source == "" {
+			a.noteFolder(&outcome, done, o.Namespace)
+		}
 		answer.Outcomes = append(answer.Outcomes, outcome)
 		answer.Counts[outcome.Change]++
 		return nil
 	})
 	return answer, err
-}
-
-// warnOfReleases names the gray releases whose clients do not get a new normal version.
-func (a *API) warnOfReleases(outcome *opsv1.ConfigOutcome, done *catalog.Outcome) {
-	c := a.store.Peek(done.Key)
-	if c == nil || len(c.Gray) == 0 || outcome.Gray != "" || done.Op != catalog.Created && done.Op != catalog.Updated {
-		return
-	}
-	names := make([]string, len(c.Gray))
-	for i, v := range c.Gray {
-		names[i] = v.GrayName()
-	}
-	warning := phrase.New("gray-keeps-clients", "the clients of these gray releases do not get this version: %{names}.300s",
-		"以下灰度发布的客户端不会收到此版本：{names}。", strings.Join(names, ", "))
-	if outcome.Warning != "" {
-		warning = phrase.New("gray-keeps-clients-and", "the clients of these gray releases do not get this version: %{names}.300s. Also: %{cause}s",
-			"以下灰度发布的客户端不会收到此版本：{names}。另外：{cause}", strings.Join(names, ", "), warningOf(outcome))
-	}
-	outcome.Warning, outcome.WarningCode = warning.Text, phrase.Decode[opsv1.Phrase](warning.Code)
-}
-
-// warningOf returns the warning of an outcome, which may be empty.
-func warningOf(o *opsv1.ConfigOutcome) phrase.Phrase {
-	return phrase.Phrase{Text: o.Warning, Code: phrase.CodeOf(o.WarningCode)}
 }
 
 // addDiff gives an outcome the difference that it made, if the answer has room beside the used bytes of
@@ -155,16 +153,28 @@ func (a *API) explain(x *httpd.Exchange, err error) error {
 	}
 	r := opswire.RefusalOf(err)
 	r.Body.Config = &opsv1.ConfigProblem{Key: new(opsv1.ConfigKey(key))}
+	var mistake error
 	if invalid, ok := errors.AsType[*configs.InvalidChange](err); ok {
-		r.Body.Config.Syntax = invalid.Syntax != nil
-		if at, ok := errors.AsType[position](invalid.Syntax); ok {
+		if mistake = invalid.Syntax; mistake == nil {
+			return r
+		}
+	} else if objected, ok := errors.AsType[*configs.ObjectedError](err); ok && objected.Syntax != nil {
+		mistake = objected.Syntax
+		r.Status = 422
+	}
+	if mistake != nil {
+		r.Body.Config.Syntax = true
+		if at, ok := errors.AsType[position](mistake); ok {
 			r.Body.Config.Line, r.Body.Config.Column = at.Position()
 		}
 		return r
 	}
-	conflict, _ := errors.AsType[*command.Error](err)
+	var release string
+	if conflict, ok := errors.AsType[*command.Error](err); ok {
+		release = conflict.Param
+	}
 	if c := a.store.Peek(key); c != nil && x.Caller().May(auth.Read, resource(key)) {
-		r.Body.Config.Current = new(wireVersion(c, cmp.Or(c.Live(conflict.Param), c.Versions[len(c.Versions)-1]), false))
+		r.Body.Config.Current = new(wireVersion(c, cmp.Or(c.Live(release), c.Newest()), false))
 	}
 	return r
 }
@@ -188,7 +198,7 @@ func (a *API) writeOne(x *httpd.Exchange, p *params, change catalog.Change) (ops
 // onlyOutcome returns the answer to a change of one key.
 func onlyOutcome(answer *opsv1.ConfigOutcomes) opsv1.ConfigOutcome {
 	outcome := answer.Outcomes[0]
-	outcome.Plan = answer.Plan
+	outcome.Plan, outcome.Objections = answer.Plan, answer.Objections
 	return outcome
 }
 

@@ -50,7 +50,6 @@ func (a *API) editKeys(x *httpd.Exchange) (any, error) {
 		return nil, nil
 	}
 	e := &keyEditing{API: a, x: x, target: p.key(), options: p.options(), ifVersion: p.ifVersion()}
-	e.batch.Force = e.options.Force
 	if p.rule() != (catalog.Rule{}) || p.text("gray") != "" || p.text("version") != "" {
 		p.fail("POST /config/keys edits the current version for all clients, and accepts neither a gray release nor version; for a condition, use ifVersion")
 	}
@@ -162,7 +161,7 @@ func (e *keyEditing) awaitAdmission() error {
 
 // conflictOf returns the details of a write that was refused because of another version, or nil.
 func conflictOf(err error) *opsv1.ConfigProblem {
-	if r, ok := errors.AsType[*opswire.Refusal](err); ok && r.Status == 409 && r.Body.Config != nil && r.Body.Config.Current != nil {
+	if r, ok := errors.AsType[*opswire.Refusal](err); ok && r.Status == 409 && r.Body.Objections == nil && r.Body.Config != nil && r.Body.Config.Current != nil {
 		return r.Body.Config
 	}
 	return nil
@@ -211,32 +210,62 @@ func (e *keyEditing) attempt() (none opsv1.ConfigOutcome, err error) {
 	}
 	options := *e.options
 	options.Message = cmp.Or(options.Message, fmt.Sprintf("%.*s", configs.MaxMessage, keyedit.Describe(result.Changed, e.origin())))
-	answer, err := e.write(e.x, &options, []catalog.Change{{Key: e.target, Content: result.Text, IfVersion: &v.Number}})
+	outcome, err := e.publish(&options, catalog.Change{Key: e.target, Content: result.Text, IfVersion: &v.Number, Provenance: e.provenance()}, result.BelowList)
+	if err == nil && len(result.LeftBehind) > 0 {
+		warn(&outcome, keyedit.Warning(result.LeftBehind))
+	}
+	return outcome, err
+}
+
+// publish stores the edited content, unless it has open objections. belowList has the reasons for some of them.
+func (e *keyEditing) publish(options *opsv1.ConfigApply, change catalog.Change, belowList []*keyedit.Refusal) (none opsv1.ConfigOutcome, _ error) {
+	var found []confirm.Objection
+	for _, edit := range belowList {
+		found = append(found, edit.Objection(configs.Subject(e.target, e.target.Namespace)))
+	}
+	open := acceptedBy(options).Open(found)
+	options.DryRun = options.DryRun || len(open) > 0 // it finds the other objections
+	answer, err := e.write(e.x, options, []catalog.Change{change})
+	if others, ok := errors.AsType[*opswire.Refusal](err); len(open) > 0 && (err == nil || ok && others.Body.Objections != nil) {
+		r := e.refused(belowList[slices.Index(found, open[0])])
+		r.Body.Objections = opswire.Objections(open)
+		if ok {
+			r.Body.Objections = append(r.Body.Objections, others.Body.Objections...)
+		}
+		return none, r
+	}
 	if err != nil {
 		return none, err
 	}
-	return withWarning(onlyOutcome(&answer), result.LeftBehind), nil
+	if options.DryRun {
+		answer.Objections = append(opswire.Objections(found), answer.Objections...)
+	}
+	return onlyOutcome(&answer), nil
+}
+
+// provenance returns nil without copies.
+func (e *keyEditing) provenance() *catalog.Provenance {
+	if e.fromVersion == nil || e.fromVersion.Gray != nil {
+		return nil
+	}
+	var keys []string
+	for _, edit := range e.batch.Edits {
+		if edit.Op == keyedit.Copy {
+			keys = append(keys, edit.Key)
+		}
+	}
+	return provenanceOfCopy(e.from, e.fromVersion.Number, keys)
 }
 
 // publishMemory returns the memory of a request that publishes a content of size bytes.
 func publishMemory(size int64) int64 { return size + configs.WriteMemory(1, size) }
 
-// withWarning adds a warning of the keys that copies have left behind to that of the syntax check.
-func withWarning(o opsv1.ConfigOutcome, leftBehind []string) opsv1.ConfigOutcome {
-	if len(leftBehind) == 0 {
-		return o
-	}
-	warning := keyedit.Warning(leftBehind, warningOf(&o))
-	o.Warning, o.WarningCode = warning.Text, phrase.Decode[opsv1.Phrase](warning.Code)
-	return o
-}
-
 // refused returns the answer for an edit that is not possible, with what the caller can do instead.
-func (e *keyEditing) refused(refusal *keyedit.Refusal) error {
+func (e *keyEditing) refused(refusal *keyedit.Refusal) *opswire.Refusal {
 	advice := "To make this change, edit the whole content"
 	switch isAbsent := errors.Is(refusal, syntax.ErrAbsent) && !syntax.InList(refusal.Edit.Key); {
 	case errors.Is(refusal, syntax.ErrBelowList) && refusal.Edit.Op != keyedit.Set:
-		advice = "Check the name. If another program reads this key, edit the whole content, or send force=true"
+		advice = "Check the name. If another program reads this key, accept the objection"
 	case errors.Is(refusal, syntax.ErrBelowList):
 		advice = "Check the name"
 	case isAbsent && refusal.Edit.Op == keyedit.Set:

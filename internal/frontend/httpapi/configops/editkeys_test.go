@@ -109,19 +109,15 @@ func TestKeyEditsWarnOfPlaceholders(t *testing.T) {
 	equal(t, "code", preview.WarningCode.Code, "keys-left-behind")
 	equal(t, "keys", preview.WarningCode.Values["keys"], "host")
 	equal(t, "warning of the publish", call[opsv1.ConfigOutcome](r, 200, editProd, copyTTL).Warning, preview.Warning)
-
-	both := withWarning(opsv1.ConfigOutcome{Warning: "doubtful", WarningCode: &opsv1.Phrase{Code: "syntax-warning"}}, []string{"host"})
-	if !strings.Contains(both.Warning, "host") || !strings.Contains(both.Warning, "doubtful") || both.WarningCode.Cause.Code != "syntax-warning" {
-		t.Errorf("with a warning of the syntax: got %q and %+v", both.Warning, both.WarningCode)
-	}
 }
 
-func TestKeyEditsBelowListNeedForce(t *testing.T) {
+func TestKeyEditsBelowListMeetAnObjection(t *testing.T) {
 	r := newKeysRig(t)
 	r.send(200, "PUT /config?dataId=r.properties", "routes[0].uri=x\n")
 	const edit, body = "POST /config/keys?dataId=r.properties", `{"edits": [{"op": "add", "key": "routes.0.uri", "value": "y"}]}`
-	if got := call[opsv1.Error](r, 422, edit, body).Error; !strings.Contains(got, "routes[0].uri") || !strings.Contains(got, "force=true") {
+	if got := call[opsv1.Error](r, 422, edit, body).Error; !strings.Contains(got, "routes[0].uri") || !strings.Contains(got, "accept the objection") {
 		t.Errorf("got %q, want the name of the item, and the way out", got)
 	}
-	r.send(200, edit+"&force=true", body)
+	r.send(200, edit+"&force=true&dryRun=true", body)
+	r.send(200, edit+"&accept=below-list+r.properties:routes.0.uri", body)
 }

@@ -43,7 +43,7 @@ func TestKeysBesideAGrayRelease(t *testing.T) {
 	r.send(404, "GET /config/keys?dataId=a.yaml&gray=beta", "")
 	for _, tt := range []struct{ request, body, want string }{
 		{"POST /config/keys?dataId=a.yaml&dryRun=true", setting("a", "3"), "this version: tag_blue"},
-		{"PUT /config?dataId=a.yaml&force=true&dryRun=true", "broken", "this version: tag_blue. Also: "},
+		{"PUT /config?dataId=a.yaml&force=true&dryRun=true", "broken", "not valid. Also: the clients of these gray releases"},
 		{"PUT /config?dataId=a.yaml", "a: 1", ""},
 		{"PUT /config/gray?dataId=a.yaml&tag=green&dryRun=true", "a: 4", ""},
 		{"POST /config/promote?dataId=a.yaml&dryRun=true", "", ""},

@@ -19,7 +19,7 @@ func TestEveryChangeTakesItsPlan(t *testing.T) {
 		{"PUT /config/gray" + orders + "&tag=u", "a: 9\n"},
 		{"DELETE /config/gray" + orders + "&gray=tag_t", ""},
 		{"POST /config/promote" + orders + "&gray=tag_t&overwrite=4", ""},
-		{"POST /configs/import?namespace=dev&policy=overwrite", "the export"},
+		{"POST /configs/import?namespace=dev&policy=overwrite&accept=hotfix", "the export"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRigInMemory(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/base/textvalue"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/rollouts"
@@ -85,7 +86,7 @@ func newRolloutRequest(x *httpd.Exchange, o *opsv1.ConfigApply, change catalog.C
 		Change: change, Plan: rollouts.Plan{Message: o.Message}, Author: authorOf(x, o), Syntax: configs.SyntaxRefuse, DryRun: o.DryRun,
 		IfPlan: o.IfPlan, Permissions: func() configs.Permissions { return permissions{caller.Rights()} },
 	}
-	if o.Force {
+	if acceptedBy(o).Covers(confirm.Objection{Kind: confirm.Syntax, Subject: configs.Subject(change.Key, o.Namespace)}) {
 		req.Syntax = configs.SyntaxAccept
 	}
 	c := &req.Change

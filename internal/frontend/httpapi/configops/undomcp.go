@@ -53,11 +53,11 @@ func warnOfFixedAddresses(outcome *opsv1.ConfigOutcome, o *catalog.Outcome) {
 	if o.Op == catalog.Deleted {
 		after = nil
 	}
-	if outcome.Warning != "" || o.Op == catalog.Unchanged || !mcp.ChangesFixedAddresses(o.Key, o.Before, after) {
+	if o.Op == catalog.Unchanged || !mcp.ChangesFixedAddresses(o.Key, o.Before, after) {
 		return
 	}
 	warning := phrase.New("mcp-addresses-stay",
 		"the fixed addresses of this MCP server are not changed with it. They are instances of a service in the group mcp-endpoints, so check that service",
 		"该 MCP 服务的固定地址不会随之改变。它们是 mcp-endpoints 分组中某个服务的实例，请检查该服务。")
-	outcome.Warning, outcome.WarningCode = warning.Text, phrase.Decode[opsv1.Phrase](warning.Code)
+	warn(outcome, warning)
 }

@@ -120,8 +120,7 @@ func wireOutcome(o *catalog.Outcome, reach Reach) opsv1.ConfigOutcome {
 		if o.Key.LacksDataKey(o.Version) {
 			warning = unencryptedWarning()
 		}
-		outcome.Warning = warning.Text
-		outcome.WarningCode = phrase.Decode[opsv1.Phrase](warning.Code)
+		warn(&outcome, warning)
 	}
 	warnOfFixedAddresses(&outcome, o)
 	if o.Op != catalog.Updated {

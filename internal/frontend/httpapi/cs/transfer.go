@@ -38,7 +38,7 @@ func (c call) export() error {
 		names[name] = true
 	}
 	audited.DiscloseCurrent(c.x, found)
-	list, note := archive.FromConfigs(found)
+	list, note := archive.FromConfigs(found, "")
 	for i := range list {
 		list[i].Tags = "" // the recorded exports of Nacos have none
 	}

@@ -6,7 +6,7 @@ import { upload } from '../api.js'
 import { t } from '../i18n.js'
 import { placeOf } from '../namespace.js'
 import { cancelDialogs, plain, say } from '../ui.js'
-import { configLink, ofConfig, sourceNotice } from './common.js'
+import { configLink, ofConfig } from './common.js'
 import { contentAfter } from './preview.js'
 import { StepPlan } from './stepplan.js'
 import { askWithPreview, optionsOf } from './transfer.js'
@@ -34,7 +34,7 @@ export function copyKeys(source, target, names) {
         <option value="">${t('audience.all')}</option><option value="steps" ?selected=${inSteps}>${t('audience.steps')}</option></select></label></div>
       ${inSteps ? plan.render(status, draw) : reach}`
   }
-  /** @type {(plan: StepPlan, options: { message: string, force: boolean, ifPlan?: string }) => Promise<undefined>} */
+  /** @type {(plan: StepPlan, options: { message: string, accept?: string[], ifPlan?: string }) => Promise<undefined>} */
   const rollOut = async (plan, options) => {
     const listed = names.slice(0, mostNamed).join(', ') + (names.length > mostNamed ? ', …' : '')
     await plan.start({ ...options, message: options.message || `copied ${listed} from ${source.namespace}/${source.dataId} v${source.version}` })
@@ -46,19 +46,19 @@ export function copyKeys(source, target, names) {
     title: t('compare.keys.copy.title', { n: names.length, name: plain(target.dataId) }),
     place: placeOf(target),
     action: t('compare.keys.copy'),
-    fields: sourceNotice({ normal: target }),
+    fields: nothing,
     sources: [source],
     below: audience,
     closed: () => plans.forEach((plan) => plan.stop()),
-    async change(form, previewed) {
+    async change(form, previewed, accept) {
       const seen = previewed?.outcomes[0]
-      const options = optionsOf(form, previewed)
+      const options = optionsOf(form, previewed, accept)
       const plan = seen && plans.get(seen)
       if (plan && inSteps) return rollOut(plan, options)
       /** @type {Outcome} */
       const outcome = await upload('POST', 'config/keys', { ...key, ...options }, body)
       if (outcome.diff) plans.set(outcome, new StepPlan(key, await contentAfter(outcome)))
-      return { outcomes: [outcome], counts: { [outcome.change]: 1 }, plan: outcome.plan }
+      return { outcomes: [outcome], counts: { [outcome.change]: 1 }, plan: outcome.plan, objections: outcome.objections }
     },
   })
 }

@@ -127,7 +127,7 @@ export class Preview {
     const kind = this.#kindOf(o)
     const title = html`<span class="badge ${tones[kind]}">${t(`change.${kind}`)}</span> ${name(o.dataId)} <small>${name(o.group)}</small>
       ${o.gray ? html`<span class="badge warn">${t('gray')}</span>` : nothing} ${this.#fresh.has(o) ? html`<span class="badge accent fresh">${t('preview.fresh')}</span>` : nothing}
-      ${this.#origin(o)} ${details(o)} ${o.warning ? html`<small class="fault">${serverText(o.warning, o.warningCode)}</small>` : nothing}`
+      ${this.#origin(o)} ${details(o)} ${o.notices?.map((n) => html`<small class="fault">${serverText(n.text, n.textCode)}</small>`)}`
     if (!o.diff || kind === 'ended') return title
     const { difference, before, after, error } = this.#unfolded.get(o) ?? {}
     const current = { label: o.change === 'created' ? t(o.gray ? 'gray.normal' : 'none') : `${namespaceName(o.namespace)} · v${o.before}`, content: before }

@@ -112,10 +112,12 @@ export function publish(edit, shown) {
       ${kind === 'addresses' ? chooser.listeners(draw) : nothing}
       ${inSteps ? plan.render(shown.status, draw) : nothing}
       ${!inSteps && (!kind || kind === 'percent') ? watch.disturbance() : nothing}
-      ${pastedMask(before?.content ?? '', text)}
-      ${edit.problem ? html`<p class="banner bad">${edit.problem.message}</p><label class="check"><input type="checkbox" name="force" required>${t('publish.force')}</label>` : nothing}`,
-    /** @param {FormData} form */
-    async run(form) {
+      ${pastedMask(before?.content ?? '', text)}`,
+    /**
+     * @param {FormData} form
+     * @param {string[]} accept
+     */
+    async run(form, accept) {
       const rule = kind && { [kind]: kind === 'addresses' ? splitAddresses(textOf(form, 'rule')).join() : textOf(form, 'rule') }
       const starts = rule && !editedRule
       const existing = starts ? seen?.releases?.find((r) => r.gray?.name === releaseName(rule)) : undefined
@@ -125,7 +127,7 @@ export function publish(edit, shown) {
       }
       const attributes = before && !starts ? edit.changedAttributes : { ...edit.attributes, type: edit.attributes.type || undefined }
       const condition = { ifPlan: seen?.plan, ifVersion: (starts ? existing : before)?.version ?? 0 }
-      const params = { ...key, ...attributes, ...rule, ...condition, message: textOf(form, 'message'), force: form.has('force') }
+      const params = { ...key, ...attributes, ...rule, ...condition, message: textOf(form, 'message'), accept }
       /** @type {Partial<Outcome & Rollout>} */
       let outcome
       try {
@@ -138,10 +140,7 @@ export function publish(edit, shown) {
           say(t('publish.done', { version: edit.latest?.version }))
           return true
         }
-        if (error.config?.syntax) {
-          edit.showProblem(error)
-          return false
-        }
+        if (error.config?.syntax) edit.showProblem(error)
         if (!['config-exists', 'config-gone', 'config-version-changed'].includes(error.code ?? '')) throw error
         if (shown.isNew) throw new Error(t('config.exists', { name: plain(key.dataId) }))
         await review()

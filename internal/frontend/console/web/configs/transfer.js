@@ -40,7 +40,8 @@ const report = (answer) => Object.entries(answer.counts).map(([change, n]) => t(
  * @param {string} [spec.policy]
  * @param {Config[]} [spec.sources] the version from which each outcome comes, once change has returned
  * @param {unknown} spec.fields
- * @param {(form: FormData, previewed?: Outcomes) => Promise<Outcomes | undefined>} spec.change is a dry run without previewed, and otherwise sends its plan
+ * @param {(form: FormData, previewed?: Outcomes, accept?: string[]) => Promise<Outcomes | undefined>} spec.change is a dry run without previewed, and
+ * otherwise sends its plan
  * @param {(answer: Outcomes) => void} [spec.done]
  * @param {(previewed: Outcomes, reach: unknown, status: Status | undefined, draw: () => void) => unknown} [spec.below] draws the reach, with
  * fields that do not change the preview
@@ -53,8 +54,6 @@ export function askWithPreview({ title, place, action, hint, target, policy, sou
   let preview
   /** @type {Failure | undefined} */
   let error
-  let invalid = false // whether a content has had a syntax error
-  let undoes = false // whether a copy has been refused because it would undo a hotfix
   let busy = false
   let asked = 0
   let redraw = () => {}
@@ -87,8 +86,6 @@ export function askWithPreview({ title, place, action, hint, target, policy, sou
     preview?.stop()
     preview = previewed && new Preview(previewed, redraw, { sources, outdated })
     watchChanged(previewed)
-    invalid ||= !!error?.config?.syntax
-    undoes ||= error?.code === 'copy-undoes'
     busy = false
     redraw()
   }
@@ -103,7 +100,6 @@ export function askWithPreview({ title, place, action, hint, target, policy, sou
   }
   /** @param {FieldEvent} event */
   const onChoose = (event) => {
-    if (event.target.type === 'file') invalid = false
     if (event.target.type !== 'text') tryOut()
   }
   const previewOrReason = () => {
@@ -124,6 +120,7 @@ export function askWithPreview({ title, place, action, hint, target, policy, sou
     },
     review: () => tryOut(previewed),
     ready: () => !!previewed?.outcomes.length,
+    objections: () => previewed?.objections ?? [],
     /** @param {() => void} draw */
     body(draw) {
       redraw = draw
@@ -131,14 +128,15 @@ export function askWithPreview({ title, place, action, hint, target, policy, sou
         ${target === undefined ? nothing : html`<div class="fields"><label>${t('copy.target')}<select name="namespace" required>
             ${target === '*' ? html`<option value="" selected disabled>${t('namespace.choose')}</option>` : nothing}${namespaceOptions(target, writable)}</select></label>
           <label>${t('policy')}<select name="policy">${['skip', 'overwrite'].map((p) => html`<option value=${p} ?selected=${p === policy}>${t(`policy.${p}`)}</option>`)}</select></label></div>`}
-        ${invalid ? html`<label class="check"><input type="checkbox" name="force">${t('publish.force')}</label>` : nothing}
-        ${undoes ? html`<label class="check"><input type="checkbox" name="undo">${t('copy.undo')}</label>` : nothing}
         ${previewOrReason()}${messageField()}</fieldset>
         ${!previewed ? nothing : below ? below(previewed, reach(), watches[0]?.[1].status, draw) : reach()}`
     },
-    /** @param {FormData} form */
-    async run(form) {
-      const answer = await change(form, previewed)
+    /**
+     * @param {FormData} form
+     * @param {string[]} accept
+     */
+    async run(form, accept) {
+      const answer = await change(form, previewed, accept)
       if (!answer) return
       say(report(answer))
       done?.(answer)
@@ -148,12 +146,14 @@ export function askWithPreview({ title, place, action, hint, target, policy, sou
 }
 
 /**
- * Returns the options of a dry run, or of the confirmation of one.
+ * Returns the options of a dry run, or of the confirmation of one. A dry run accepts everything, so that it lists the
+ * objections beside the outcomes.
  * @param {FormData} form
  * @param {Outcomes} [previewed]
+ * @param {string[]} [accept]
  */
-export function optionsOf(form, previewed) {
-  return { message: textOf(form, 'message'), force: form.has('force'), dryRun: !previewed, diff: !previewed, ifPlan: previewed?.plan }
+export function optionsOf(form, previewed, accept) {
+  return { message: textOf(form, 'message'), accept: previewed ? accept : ['*'], dryRun: !previewed, diff: !previewed, ifPlan: previewed?.plan }
 }
 
 /**
@@ -215,18 +215,18 @@ export function copy(keys, target, done) {
     fields: target ? nothing : nameFields(keys),
     policy: target ? 'overwrite' : 'skip',
     target: target ?? first.namespace,
-    async change(form, previewed) {
+    async change(form, previewed, accept) {
       const copies = keys.map((key, n) => keyOfCopy(form, key, n))
       if (copies.every((key, n) => idOf(key) === idOf(keys[n]))) return undefined
       await (reading = reading.then(read, read))
       const undecryptable = sources.find((source, n) => source.dataKey && !copies[n].dataId.startsWith('cipher-'))
       if (undecryptable) throw new Error(t('copy.encrypted', { name: plain(undecryptable.dataId) }))
       const changes = sources.map(({ content, dataKey, type, app = '', description = '', tags = '', use = '', effect = '', schema = '' }, n) => {
-        const policy = form.get('policy') === 'skip' ? { keepExisting: true } : { from: { ...ofConfig(keys[n]), reviewed: true } }
+        const policy = { keepExisting: form.get('policy') === 'skip', from: ofConfig(keys[n]) }
         return { ...copies[n], content, dataKey, type, app, description, tags, use, effect, schema, ...policy }
       })
       const message = textOf(form, 'message') || originOf(sources)
-      return apply({ ...optionsOf(form, previewed), namespace: textOf(form, 'namespace'), message, overwrite: form.has('undo'), changes })
+      return apply({ ...optionsOf(form, previewed, accept), namespace: textOf(form, 'namespace'), message, changes })
     },
   })
 }
@@ -237,9 +237,9 @@ export function importArchive() {
   askWithPreview({
     title: t('import.title'), action: t('import'), target: chosen === '*' && targets.length === 1 ? targets[0] : chosen, policy: 'skip',
     fields: html`<label>${t('import.file')}<input type="file" name="archive" accept=".zip,application/zip" required></label>`,
-    async change(form, previewed) {
+    async change(form, previewed, accept) {
       const file = form.get('archive')
-      const params = { ...optionsOf(form, previewed), namespace: textOf(form, 'namespace'), policy: form.get('policy') }
+      const params = { ...optionsOf(form, previewed, accept), namespace: textOf(form, 'namespace'), policy: form.get('policy') }
       return file instanceof File && file.name && params.namespace ? upload('POST', 'configs/import', params, file) : undefined
     },
   })

@@ -4,7 +4,6 @@
 import { html, nothing } from '../lit/lit-html.js'
 import { namespaceName } from '../about.js'
 import { send } from '../api.js'
-import { serverText } from '../errors.js'
 import { t, when } from '../i18n.js'
 import { namespaceBadge } from '../namespace.js'
 import { ask, fault, plain, say } from '../ui.js'
@@ -84,6 +83,7 @@ export function askToUndo(key, to, scope = 'namespace') {
     closed: forget,
     ready: () => !!answer?.outcomes.length,
     review: tryOut,
+    objections: () => answer?.objections ?? [],
     /** @param {() => void} draw */
     body(draw) {
       redraw = draw
@@ -93,13 +93,16 @@ export function askToUndo(key, to, scope = 'namespace') {
           <div class="double">${messageField()}</div></div>
         ${answer ? returningStep(answer, goFurther) : nothing}
         ${preview?.render() ?? (error ? nothing : html`<p class=${answer ? '' : 'muted'}>${answer ? t('undo.nothing') : `${t('preview')}…`}</p>`)}
-        ${answer ? html`${skipped(answer)}${danger(answer)}` : fault(error)}`
+        ${answer ? skipped(answer) : fault(error)}`
     },
-    /** @param {FormData} form */
-    async run(form) {
-      const done = await rollBack({ ifPlan: answer?.plan, confirm: form.has('confirm'), message: textOf(form, 'message') })
+    /**
+     * @param {FormData} form
+     * @param {string[]} accept
+     */
+    async run(form, accept) {
+      const done = await rollBack({ ifPlan: answer?.plan, accept, message: textOf(form, 'message') })
         .catch((/** @type {Failure} */ e) => {
-          if (e.status === 409 && e.code !== 'plan-changed') tryOut() // for example, a client has begun to listen to what it deletes
+          if (e.status === 409 && e.code !== 'plan-changed' && !e.objections?.length) tryOut()
           throw e
         })
       say(t('undo.done', { n: new Set(done.outcomes.map(idOf)).size }), () => askToUndo(key, done.before, scope))
@@ -130,11 +133,4 @@ function skipped({ unknown = [], erased = [], frameworks = [], removedMcpServers
       <summary>${t(`undo.${kind}`, { n: keys.length })}</summary>${keyList(keys)}</details>` : nothing)}
     ${removedMcpServers.length ? html`<p class="banner warn">${t('undo.mcp', { names: plain(removedMcpServers.join(', ')) })}</p>` : nothing}
     ${horizon ? html`<p class="banner warn">${t('undo.horizon', { time: when(horizon) })}</p>` : nothing}`
-}
-
-/** @param {Undo} answer */
-function danger({ danger: text, dangerCode }) {
-  if (!text) return nothing
-  return html`<p class="banner bad reason">${plain(serverText(text, dangerCode))}</p>
-    <label class="check"><input type="checkbox" name="confirm" required>${t('undo.confirm')}</label>`
 }

@@ -124,7 +124,6 @@ export default {
   "undo.mcp": "This removes MCP servers, so their clients no longer find them: {names}",
   "undo.frameworks": "Skipped, because frameworks write them: {n}",
   "undo.horizon": "It is unknown whether this undoes everything: configurations that were deleted before {time} may have left the history. Only a backup has those.",
-  "undo.confirm": "Delete them anyway",
   "undo.done": "Undid the changes of {n} {n:configuration|configurations}",
   "command": "On the command line",
 
@@ -917,7 +916,6 @@ export default {
   "publish": "Publish",
   "publish.review": "Review and publish",
   "publish.title": "Publish {name} in {namespace}",
-  "publish.force": "Publish despite syntax errors",
   "publish.done": "Published as v{version}",
   "audience": "Publish to",
   "audience.all": "All clients",
@@ -1132,7 +1130,6 @@ export default {
   "copy.group": "Target group",
   "copy.keep": "Keep the original groups",
   "copy.same": "Enter another data ID or group, or choose another namespace.",
-  "copy.undo": "Also replace the changes that the source lacks",
   "copy.encrypted": "{name} is encrypted. Clients decrypt the copy only if its data ID begins with cipher-.",
   "policy": "If a configuration exists",
   "policy.skip": "Skip it",

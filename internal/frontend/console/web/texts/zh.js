@@ -124,7 +124,6 @@ export default {
   "undo.mcp": "这会删除以下 MCP 服务，客户端将无法再找到它们：{names}",
   "undo.frameworks": "由框架写入，已跳过：{n} 个",
   "undo.horizon": "无法确定能否全部撤销：{time} 之前删除的配置可能已不在历史中，只能从备份恢复。",
-  "undo.confirm": "仍然删除",
   "undo.done": "已撤销 {n} 个配置的变更",
   "command": "对应的命令",
 
@@ -917,7 +916,6 @@ export default {
   "publish": "发布",
   "publish.review": "对比并发布",
   "publish.title": "发布 {name} 到 {namespace}",
-  "publish.force": "忽略语法错误，仍然发布",
   "publish.done": "已发布为 v{version}",
   "audience": "发布范围",
   "audience.all": "全量发布",
@@ -1132,7 +1130,6 @@ export default {
   "copy.group": "目标分组",
   "copy.keep": "保持各自的分组",
   "copy.same": "请修改 Data ID 或分组，或选择其他命名空间。",
-  "copy.undo": "同时覆盖来源中没有的修改",
   "copy.encrypted": "{name} 已加密。目标 Data ID 必须以 cipher- 开头，客户端才会解密。",
   "policy": "相同配置",
   "policy.skip": "跳过",
