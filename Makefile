@@ -110,6 +110,9 @@ test-replacement: $(if $(BINARY),,build) ## replace that cluster's secret, certi
 test-laptops: $(if $(BINARY),,build) ## start and stop Spring Cloud and Dubbo in a network in maintenance, under load (BINARY; Linux, Maven)
 	TEST=TestLaptops scripts/test-deployments.sh '$(abspath $(or $(BINARY),$(BIN)))'
 
+test-rollouts: $(if $(BINARY),,build) ## roll out configurations that crash only some Spring Cloud applications (BINARY, STEPS; Linux, Maven)
+	TEST=TestRollouts scripts/test-deployments.sh '$(abspath $(or $(BINARY),$(BIN)))' $(STEPS)
+
 test-kubernetes: ## run the Helm chart on three real nodes (STEPS; Linux, Maven, as root)
 	scripts/test-kubernetes.sh $(PREVIOUS) $(STEPS)
 

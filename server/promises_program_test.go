@@ -86,6 +86,7 @@ type modelProgram struct {
 	content    atomic.Value              // the string that it has last read from ordersConfig
 	listener   atomic.Pointer[modelConn] // the connection on which it listens, or nil
 	hasCrashed atomic.Bool
+	firstCrash atomic.Int64 // in milliseconds since 1970
 	stop       context.CancelCauseFunc
 	ended      chan struct{} // closed when the supervisor has ended
 }
@@ -183,6 +184,7 @@ func (p *modelProgram) runProcess(supervised context.Context, lifetime time.Dura
 	if supervised.Err() == nil {
 		p.logf("crashes")
 		p.hasCrashed.Store(true)
+		p.firstCrash.CompareAndSwap(0, time.Now().UnixMilli())
 	}
 }
 

@@ -136,7 +136,7 @@ func continuedRolloutIsAborted(c *cell) {
 	c.wantCanaries(providers, harmlessContent, 1)
 	c.members[2].restart()
 	time.Sleep(stepHold)
-	c.members[0].awaitRollout(0, opsv1.RolloutAborted, "rollout-harm-recorded")
+	c.members[0].awaitRollout(0, opsv1.RolloutAborted, "rollout-harm")
 }
 
 func twoRunnersPromoteOnce(c *cell) {

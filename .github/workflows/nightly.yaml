@@ -27,6 +27,7 @@ jobs:
           - test-faults
           - test-lost-majorities
           - test-laptops
+          - test-rollouts
           - test-long
           - test-disk-faults
           - test-memory

@@ -146,8 +146,15 @@ type VersionVerdict struct {
 	// run. AwaitedClients has the first of them.
 	Awaited        int             `json:"awaited,omitempty"`
 	AwaitedClients []AwaitedClient `json:"awaitedClients,omitempty"`
-	// Returned is when a client has last come back after what may have been a crash. Watch the clients again from then on.
-	Returned int64 `json:"returned,omitempty"`
+	// Returned is when a client has last come back after what may have been a crash. For the step of a rollout, it may also
+	// be the end of a connection, and EndedClients has the latest of those. Watch the clients again from then on.
+	Returned     int64           `json:"returned,omitempty"`
+	EndedClients []AwaitedClient `json:"endedClients,omitempty"`
+	// Looping counts the clients whose connections have ended twice in a row with the step of a rollout. They count as
+	// failed, and one makes the step suspect. LoopingAlike counts them instead if a client of the same application has done
+	// so with the old content.
+	Looping      int `json:"looping,omitempty"`
+	LoopingAlike int `json:"loopingAlike,omitempty"`
 	// Listening counts the clients that have the content now, including those that started with it.
 	Listening int `json:"listening"`
 	// Others counts the listeners that did not fetch the content. OthersFailed says how many of them
@@ -167,6 +174,16 @@ type VersionVerdict struct {
 	// Primary is the URL of the site at which the configuration can be changed, if it is a copy. Versions have
 	// other numbers there.
 	Primary string `json:"primary,omitempty"`
+}
+
+// OnlyLooping returns Looping, or 0 if half of the clients of an application have failed anyway.
+func (v *VersionVerdict) OnlyLooping() int {
+	for _, app := range v.Applications {
+		if app.Failing {
+			return 0
+		}
+	}
+	return v.Looping
 }
 
 // Excuse counts the clients of one application that ended with a version, and do not count as failed for one reason.

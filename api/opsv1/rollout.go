@@ -49,9 +49,12 @@ type Rollout struct {
 	Excused []Excuse `json:"excused,omitempty"`
 	// Warnings say why the rollout tests less than its user may expect.
 	Warnings []RolloutWarning `json:"warnings,omitempty"`
-	// Plan has the steps of a dry run, and Listeners counts all listeners at that time.
-	Plan      []RolloutStep `json:"plan,omitempty"`
-	Listeners int           `json:"listeners,omitempty"`
+	// Plan has the steps of a dry run, and Listeners counts all listeners at that time. Kept counts those of them that keep
+	// the content of another gray release. Applications counts the applications that must try the content at this site.
+	Plan         []RolloutStep `json:"plan,omitempty"`
+	Listeners    int           `json:"listeners,omitempty"`
+	Kept         int           `json:"kept,omitempty"`
+	Applications int           `json:"applications,omitempty"`
 }
 
 // RollCall names the members because of which a rollout cannot start.
@@ -60,6 +63,8 @@ type RollCall struct {
 	Outdated []string `json:"outdated,omitempty"`
 	// Unjudged lists the members that cannot report client failures.
 	Unjudged []Unanswered `json:"unjudged,omitempty"`
+	// CountsEnds is false for a server of v1.4, which also lacks [GrayRule.Also] and [GrayRule.RankBy].
+	CountsEnds bool `json:"countsEnds,omitempty"`
 }
 
 // RolloutStep is a step that a rollout would take. A step that adds no client is not watched.
@@ -67,6 +72,11 @@ type RolloutStep struct {
 	Percent int `json:"percent"`
 	// Clients counts the present listeners that would have the new content after the step.
 	Clients int `json:"clients"`
+	// Applications counts their applications. Names has the first of those that no earlier step reaches.
+	Applications int      `json:"applications,omitempty"`
+	Names        []string `json:"names,omitempty"`
+	// Added is set for a step that nobody has asked for. It selects a client of each application that the others leave out.
+	Added bool `json:"added,omitempty"`
 }
 
 // RolloutWarning is one of [Rollout.Warnings].

@@ -304,7 +304,7 @@ func TestOneRefusingCanaryHoldsUpARollout(t *testing.T) {
 	}
 	w.await("config status o.txt", "Up to date: 4 of 4")
 	key := catalog.Key{Namespace: "prod", Group: "DEFAULT_GROUP", DataID: "o.txt"}
-	step := catalog.ShareOf(key, addresses, 75)
+	step := catalog.Rule{Percent: 75}.ShareOf(key, addresses)
 	canary := slices.IndexFunc(addresses, func(address string) bool { return step.Selects(key, address) })
 	spared := slices.IndexFunc(addresses, func(address string) bool { return !step.Selects(key, address) })
 	broken := fmt.Sprint(canary+1, "/broken")

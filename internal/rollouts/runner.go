@@ -154,7 +154,7 @@ func (rn *Runner) Start(ctx context.Context, req *Request) (*opsv1.Rollout, erro
 	one.record.Percent, one.record.Release = r.Percent, r.Version
 	if req.DryRun {
 		plan := one.record.Rollout
-		plan.State, plan.Plan, plan.Listeners = opsv1.RolloutPlanned, r.preview(req.Steps), r.Status.Total
+		r.preview(&plan)
 		return &plan, nil
 	}
 	if err := rn.launch(ctx, one, r); err != nil && !rn.hasStepOf(key, r) {

@@ -17,19 +17,26 @@ type interruptedContent struct {
 	Digest   string `json:"digest"`
 	Awaited  int    `json:"awaited,omitempty"`
 	Returned int64  `json:"returned,omitempty"`
+	// Looping is that of [opsv1.SiteFailure], and Alike is [opsv1.SiteRollCall.LoopingAlike].
+	Looping int `json:"looping,omitempty"`
+	Alike   int `json:"alike,omitempty"`
 }
 
-// interruptedContents returns the copied gray releases with interrupted clients, unless their failure is certain.
+// interruptedContents returns the copied gray releases with interrupted clients. If their failure is certain, it only says
+// whether they keep ending.
 func (s *Site) interruptedContents(verdicts []opsv1.VersionVerdict) (list []interruptedContent) {
 	for _, verdict := range verdicts {
-		if verdict.Gray == "" || verdict.IsFailing() && !verdict.Tentative {
-			continue
-		}
-		content := interruptedContent{Digest: s.judgedDigest(&verdict), Awaited: max(verdict.Awaited, verdict.Missing), Returned: verdict.Returned}
+		content := interruptedContent{Awaited: max(verdict.Awaited, verdict.Missing), Returned: verdict.Returned, Alike: verdict.LoopingAlike}
 		if verdict.Tentative {
 			content.Awaited = max(content.Awaited, verdict.Failed)
+		} else if verdict.IsFailing() {
+			content = interruptedContent{Looping: verdict.OnlyLooping()}
 		}
-		if content.Digest != "" && (content.Awaited > 0 || content.Returned != 0) {
+		if verdict.Gray == "" || content == (interruptedContent{}) {
+			continue
+		}
+		content.Digest = s.judgedDigest(&verdict)
+		if content.Digest != "" {
 			list = append(list, content)
 		}
 	}
@@ -47,9 +54,16 @@ func parseInterrupted(text string) (list []interruptedContent, err error) {
 func addInterrupted(site *opsv1.ConfigSite, config *catalog.Config, list []interruptedContent) {
 	for _, v := range config.Gray {
 		for _, c := range list {
-			if c.Digest == contentDigest(config.Key, v) {
-				site.Awaited += c.Awaited
-				site.Returned = max(site.Returned, c.Returned)
+			if c.Digest != contentDigest(config.Key, v) {
+				continue
+			}
+			site.Awaited += c.Awaited
+			site.Returned = max(site.Returned, c.Returned)
+			if site.Failing != nil && site.Failing.Version == v.Number {
+				site.Failing.Looping = c.Looping
+			}
+			if site.RollCall != nil {
+				site.RollCall.LoopingAlike += c.Alike
 			}
 		}
 	}

@@ -192,8 +192,8 @@ func (s *Site) ConfigSites(ctx context.Context, config *catalog.Config) (list []
 		site := opsv1.ConfigSite{Site: name, State: opsv1.LinkBehind, LastContact: l.LastContact}
 		site.Judged = millis(known.Contacts[name].Judged)
 		site.Failing = failingVersion(config, known.Contacts[name].Failing)
-		addInterrupted(&site, config, known.Contacts[name].Interrupted)
 		site.RollCall = known.Contacts[name].Roll.resultFor(config, s.deps.Now())
+		addInterrupted(&site, config, known.Contacts[name].Interrupted)
 		switch {
 		case slices.Contains(excluded, name):
 			site.State = opsv1.SiteExcluded

@@ -130,6 +130,7 @@ func scenarios() []scenario {
 			name: "config-rollout", run: configRollout, needs: func(d *driver) bool { return hasConfigCommands(d) && d.grpc },
 			without: noConnection + ", or " + noConfigCommands,
 		},
+		{name: "config-crash-loop", run: configCrashLoop, needs: func(d *driver) bool { return d.name == "go-v2" }, without: "has no second client"},
 		{name: "config-fuzzy", run: configFuzzy, needs: func(d *driver) bool { return strings.HasPrefix(d.name, "java-3") }, without: "has no fuzzy watch"},
 		{name: "mcp-password", run: mcpCalls(byPassword), needs: hasMCP, without: noMCP},
 		{name: "mcp-signed", run: mcpCalls(byAccessKey), needs: hasMCP, without: noMCP},

@@ -9,4 +9,6 @@
 // docs/rotate.md and docs/members.md say. Run it with `make test-replacement`.
 //
 // TestLaptops starts them also in a network in maintenance, where no call may reach them. Run it with `make test-laptops`.
+//
+// TestRollouts rolls out configurations that crash only some of them. Run it with `make test-rollouts`.
 package deployments

@@ -107,7 +107,7 @@ func TestChoose(t *testing.T) {
 func TestPercentilesAreEven(t *testing.T) {
 	var tenths [10]int
 	for i := range 5000 {
-		tenths[rank(named("a"), fmt.Sprintf("10.0.%d.%d", i/250, i%250))/(MaxCutoff/10)]++
+		tenths[Rule{}.Rank(named("a"), fmt.Sprintf("10.0.%d.%d", i/250, i%250))/(MaxCutoff/10)]++
 	}
 	if slices.Min(tenths[:]) < 430 || slices.Max(tenths[:]) > 570 {
 		t.Errorf("5000 addresses fall into tenths as %v", tenths)

@@ -5,11 +5,11 @@ import (
 	"testing"
 )
 
-// The cutoff of a primary with one client selects any share of other addresses.
+// The cutoff of a primary with one client selects any share of other addresses. A follower of v1.4 has stored it.
 func TestFollowerSelectsThePercentage(t *testing.T) {
 	key := Key{Namespace: "public", Group: "G", DataID: "a"}
 	for primary := range 20 {
-		rule := ShareOf(key, []string{fmt.Sprint("10.1.0.", primary)}, 5)
+		rule := Rule{Percent: 5}.ShareOf(key, []string{fmt.Sprint("10.1.0.", primary)})
 		c := &Config{Key: key, Followed: true, Gray: []*Version{{Gray: &rule}}}
 		selected := 0
 		for i := range 1000 {

@@ -182,7 +182,7 @@ func TestShareOfSelectsAnExactNumber(t *testing.T) {
 		}
 		for i := range 200 {
 			key := named(fmt.Sprint(i)).Canonical()
-			rule := ShareOf(key, append(addresses, addresses[0]), tt.percent)
+			rule := Rule{Percent: tt.percent}.ShareOf(key, append(addresses, addresses[0]))
 			selected := 0
 			for _, address := range addresses {
 				client := &Client{Address: address, GRPC: true}

@@ -61,6 +61,8 @@
 //     that has lost its member and has not come back (tally.go).
 //   - An excuse counts the clients that have ended with a version without failing, and says why (excuses.go).
 //   - An attempt is a client that read configurations and then ended, which may have been a failed start (uses.go).
+//   - An ending sums up the ends of a client's gRPC connections, whatever their cause (endings.go). The steps of a rollout
+//     compare them with those of the controls: the application's clients with the old content (stepends.go).
 //   - A turnover is a sample of the lifetimes of short-lived clients, such as workers and jobs (turnover.go).
 //   - A suspect is a version with strong evidence against it. If the failed clients had no instances, there is no
 //     incident, and the version gets an alarm instead (causes.go).

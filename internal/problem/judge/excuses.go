@@ -89,6 +89,8 @@ func (n *counter) excuseNewcomers(s *sameClient) {
 		switch life := f.Left - f.started; {
 		case f.usual.isReached(life) && life <= f.usual.most:
 			n.excuse(f, endedAtUsualAge)
+		case n.wasDrained(f.IP, f.Key.Namespace, f.group.Name, f.started, f.Left):
+			n.excuse(f, wasStopped)
 		case !s.hasFailed && !n.mayBeReconnecting(f.Listen, f.Left):
 			n.excuse(f, startedWithVersion)
 		}

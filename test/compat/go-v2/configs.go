@@ -35,6 +35,9 @@ func (c *configs) obey(o *order, a *answer) (err error) {
 	}
 	param := vo.ConfigParam{DataId: o.DataID, Group: o.Group, Content: o.Content, CasMd5: o.CasMD5}
 	switch o.Op {
+	case "config_anew": // later commands use a second client, and this one stays connected
+		c.client = nil
+		return nil
 	case "config_get":
 		a.Text, err = c.client.GetConfig(param)
 		return err

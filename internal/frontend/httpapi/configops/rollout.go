@@ -32,7 +32,7 @@ func StatusForRollouts(deps Deps) func(context.Context, configs.ListenQuery, con
 }
 
 func (a *API) rollCall(report configs.Report) *opsv1.RollCall {
-	return &opsv1.RollCall{Outdated: report.Outdated, Unjudged: a.deps.Unjudged()}
+	return &opsv1.RollCall{Outdated: report.Outdated, Unjudged: a.deps.Unjudged(), CountsEnds: true}
 }
 
 // rollout answers GET /config/rollout.

@@ -111,7 +111,7 @@ func TestRolloutIsPromoted(t *testing.T) {
 		r.send(404, "GET /config/rollout"+orders, "")
 		plan := call[opsv1.Rollout](r, 200, startOrders+"&dryRun=true", "new")
 		equal(t, "plan", []any{plan.State, plan.Plan, plan.Listeners},
-			[]any{"planned", []opsv1.RolloutStep{{Percent: 10, Clients: 2}, {Percent: 50, Clients: 10}}, 20})
+			[]any{"planned", []opsv1.RolloutStep{{Percent: 10, Clients: 2, Applications: 1}, {Percent: 50, Clients: 10, Applications: 1}}, 20})
 		r.send(404, "GET /config/rollout"+orders, "")
 
 		const start = startOrders + "&description=larger"
