@@ -15,7 +15,7 @@ const (
 // a percentage. Times are in milliseconds since 1970.
 //
 // Member, Warnings, Excused and the clients come from the memory of the member that runs or ran the rollout.
-// They are missing or 0 after that member has stopped.
+// They are missing or 0 after that member has stopped, except for the first failed clients of a rollout that it has ended.
 type Rollout struct {
 	ConfigKey
 	// State is running, unknown, unfinished, manual, promoted or aborted. A POST may also answer planned for a dry run,
@@ -29,6 +29,10 @@ type Rollout struct {
 	Release int64 `json:"release"`
 	// Version is the normal version that has the content, if the state is promoted or unchanged.
 	Version int64 `json:"version,omitempty"`
+	// Base is the normal version from which the content stems. It is missing if the history no longer has it.
+	Base int64 `json:"base,omitempty"`
+	// PromotedBy is the user who has promoted a step of the server, without waiting for it.
+	PromotedBy string `json:"promotedBy,omitempty"`
 	// Ended is the time of the promotion or the abort, and EndVersion is the version that ended the gray release.
 	Ended      int64 `json:"ended,omitempty"`
 	EndVersion int64 `json:"endVersion,omitempty"`
@@ -59,7 +63,8 @@ type Rollout struct {
 
 // RollCall names the members because of which a rollout cannot start.
 type RollCall struct {
-	// Outdated lists the members whose release cannot probe the clients of a step, as host:port.
+	// Outdated lists the members whose release cannot probe the clients of a step, as host:port. Only a server of v1.4
+	// sets it.
 	Outdated []string `json:"outdated,omitempty"`
 	// Unjudged lists the members that cannot report client failures.
 	Unjudged []Unanswered `json:"unjudged,omitempty"`

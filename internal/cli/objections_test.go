@@ -28,7 +28,8 @@ func objectionCases() []objectionCase {
 		// instances, sites, settings and whole servers
 		drainObjections(), siteObjections(), settingObjections(), restoreObjections(), mcpObjections(),
 
-	// rollouts
+		// rollouts
+		rolloutObjections(),
 
 	// sealed values
 	)

@@ -49,9 +49,8 @@ type Report struct {
 	// sync. Stopped has those that are down, and so have no listeners.
 	Missing []members.Reply `json:"-"`
 	Stopped []members.Reply `json:"-"`
-	// CanProbe is set by a member that knows [ListenQuery.ProbedWithin]. Outdated has the addresses of the others.
-	CanProbe bool     `json:"canProbe,omitempty"`
-	Outdated []string `json:"-"`
+	// CanProbe is always set, because a member of v1.4 starts no rollout otherwise.
+	CanProbe bool `json:"canProbe,omitempty"`
 }
 
 var errReportBehind = errors.New("it has replication lag, so it may not have the newest version")
@@ -83,9 +82,6 @@ func (s *Store) Report(ctx context.Context, q ListenQuery) Report {
 		if reply.Err != nil {
 			r.Missing = append(r.Missing, reply)
 			continue
-		}
-		if !other.CanProbe {
-			r.Outdated = append(r.Outdated, reply.Server)
 		}
 		other.setMember(reply.Server)
 		r.ListenStatuses = append(r.ListenStatuses, other.ListenStatuses...)

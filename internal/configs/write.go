@@ -165,6 +165,7 @@ func (s *Store) prepare(ctx context.Context, r *Request) error {
 		err := s.CheckChange(c)
 		if err == nil {
 			correctTypes(c)
+			s.keepSelected(c)
 			c.ReadExported(c.Key)
 			if cause, err = s.checkSyntax(ctx, c); err != nil {
 				return err

@@ -59,7 +59,12 @@ const (
 )
 
 // Objections about rollouts.
-const ()
+const (
+	// UnwatchedMember: a member does not answer, or cannot tell whether its clients fail. The subject is its HOST:PORT.
+	UnwatchedMember Kind = "unwatched-member"
+	// UnwatchedSite: a follower site does not report on its clients. The subject is its name.
+	UnwatchedSite Kind = "unwatched-site"
+)
 
 // Objections about sealed values.
 const ()
@@ -76,6 +81,7 @@ func Kinds() []Kind {
 		LastInstance, StaleProxy, VacantAddress, StoppingProcess, MissingChanges, SiteData, Setting, BackupConflict, ReplacedData, MCPDeletion,
 
 		// rollouts
+		UnwatchedMember, UnwatchedSite,
 
 		// sealed values
 	}

@@ -156,6 +156,9 @@ func (k knowledge) describe(c *catalog.Config, isCopy bool) record {
 		rec.Steps = stepsAround(c, step, rec.Steps)
 	}
 	rec.ConfigKey, rec.Percent, rec.Release = opsv1.ConfigKey(c.Key), step.Gray.Percent, step.Number
+	if base := baseOf(c, step); base != nil {
+		rec.Base = base.Number
+	}
 	switch {
 	case end != nil:
 		rec.describeEnd(c, step, end)
@@ -176,10 +179,19 @@ func (k knowledge) describe(c *catalog.Config, isCopy bool) record {
 // describeEnd says whether the gray release of a step was promoted, or why it was aborted.
 func (rec *record) describeEnd(c *catalog.Config, step, end *catalog.Version) {
 	rec.State, rec.HoldEnds, rec.Ended, rec.EndVersion = opsv1.RolloutAborted, 0, end.At, end.Number
+	if failed, clients := end.Failures(); rec.Failed == 0 && failed > 0 {
+		rec.Fetched, rec.Failed, rec.Failures = max(rec.Fetched, failed), failed, nil
+		for _, client := range clients {
+			rec.Failures = append(rec.Failures, opsv1.ClientFailure{Address: client.Address, App: client.App})
+		}
+	}
 	harm, isHarm := end.Stopped()
 	switch normal := c.NormalBefore(end); {
 	case normal != nil && (normal.CopyOf == step.Number || normal.HasContent() && normal.MD5 == step.MD5):
 		rec.State, rec.Version, rec.Why = opsv1.RolloutPromoted, normal.Number, phrase.Phrase{}
+		if rec.ByServer && end.Author().API != API {
+			rec.PromotedBy = end.Author().Name()
+		}
 	case isHarm && harm.Code != "":
 		rec.Why = harm
 	case isHarm:

@@ -52,6 +52,12 @@ func planOf(c *catalog.Config, step *catalog.Version) Plan {
 	return Plan{}
 }
 
+// baseOf returns the normal version at the beginning of the gray release of a step, or nil.
+func baseOf(c *catalog.Config, step *catalog.Version) *catalog.Version {
+	line, own := lineOf(c, step)
+	return c.NormalBefore(line[own-1])
+}
+
 // stepsAround returns the percentages that were published up to a step, and then the planned ones.
 func stepsAround(c *catalog.Config, step *catalog.Version, planned []int) []int {
 	steps := StepsFrom(step.Gray.Percent, planned)

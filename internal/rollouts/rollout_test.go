@@ -2,11 +2,14 @@ package rollouts
 
 import (
 	"context"
-	"strings"
+	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // fixedStatus is a [Target] that only has a status.
@@ -17,37 +20,49 @@ type fixedStatus struct {
 
 func (f fixedStatus) Status(context.Context, Query) (opsv1.ConfigStatus, error) { return f.status, nil }
 
-func TestRolloutNeedsServersThatJudgeAndProbe(t *testing.T) {
-	starting := &opsv1.RollCall{Unjudged: []opsv1.Unanswered{{ID: "m3", Server: "127.0.0.3:8848", Problem: "it is starting"}}}
-	for name, tt := range map[string]struct {
-		call   *opsv1.RollCall
-		ignore bool
-		want   string // in the error
-	}{
-		"all members can":       {new(opsv1.RollCall), false, ""},
-		"the server is old":     {nil, false, "the server cannot probe"},
-		"a member is old":       {&opsv1.RollCall{Outdated: []string{"127.0.0.3:8848"}}, true, "127.0.0.3:8848 cannot probe"},
-		"a member cannot judge": {starting, false, "127.0.0.3:8848 cannot tell"},
-		"the member is let go":  {starting, true, ""},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			status := opsv1.ConfigStatus{RollCall: tt.call}
-			r := &Rollout{target: fixedStatus{status: status}, Status: status, options: Options{IgnoreUnanswered: tt.ignore}}
-			if err := r.checkMembers(t.Context()); (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
-				t.Errorf("%s: got %v, want an error with %q", name, err, tt.want)
-			}
-		})
-	}
+// quietVoice counts the warnings.
+type quietVoice struct {
+	Voice
+	warnings *int
 }
 
-func TestRolloutNeedsSitesThatProbe(t *testing.T) {
-	west := opsv1.ConfigSite{Site: "west", State: opsv1.LinkCurrent, Judged: 1}
-	r := &Rollout{Status: opsv1.ConfigStatus{Sites: []opsv1.ConfigSite{west}}}
-	if err := r.checkSites(); err == nil || !strings.Contains(err.Error(), "site west cannot probe") {
-		t.Errorf("with an old site, got %v, want an error that names it", err)
-	}
-	r.Status.Sites[0].RollCall = new(opsv1.SiteRollCall)
-	if err := r.checkSites(); err != nil {
-		t.Errorf("with a site that probes, got %v", err)
+func (v quietVoice) Warn(phrase.Phrase) { *v.warnings++ }
+
+func TestRolloutObjectsToWhatItCannotWatch(t *testing.T) {
+	silent, starting := opsv1.Unanswered{ID: "m2", Server: "127.0.0.2:8848"}, opsv1.Unanswered{ID: "m3", Server: "127.0.0.3:8848"}
+	all := []string{"unwatched-member 127.0.0.2:8848", "unwatched-member 127.0.0.3:8848", "unwatched-site west"}
+	for name, tt := range map[string]struct {
+		accepted confirm.Accepted
+		options  Options
+		want     []string
+	}{
+		"nothing is accepted": {nil, Options{}, all},
+		"one is accepted":     {all[:1], Options{}, all[1:]},
+		"all are accepted":    {all, Options{}, nil},
+		"another site":        {confirm.Accepted{"unwatched-member", "unwatched-site north"}, Options{}, all[2:]},
+		"sites are skipped":   {nil, Options{SkipSites: true}, all[:2]},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			status := opsv1.ConfigStatus{
+				Unanswered: []opsv1.Unanswered{silent}, RollCall: &opsv1.RollCall{Unjudged: []opsv1.Unanswered{silent, starting}},
+				Sites: []opsv1.ConfigSite{
+					{Site: "west", State: opsv1.LinkUnknown},
+					{Site: "north", State: opsv1.LinkCurrent, RollCall: new(opsv1.SiteRollCall)},
+					{Site: "south", State: opsv1.SiteExcluded},
+				},
+			}
+			warnings := 0
+			r := &Rollout{voice: quietVoice{warnings: &warnings}, target: fixedStatus{status: status}, Status: status, options: tt.options, accepted: tt.accepted}
+			r.dropAccepted(&r.Status)
+			var got []string
+			if objections, ok := errors.AsType[*confirm.Objections](r.checkSight(t.Context())); ok {
+				for _, o := range objections.List {
+					got = append(got, o.Acceptance())
+				}
+			}
+			if !slices.Equal(got, tt.want) || !tt.options.SkipSites && warnings != len(all)-len(got) {
+				t.Errorf("%s: got the objections %q and %d warnings, want %q and a warning for each other", name, got, warnings, tt.want)
+			}
+		})
 	}
 }

@@ -24,6 +24,8 @@ type run struct {
 	base  int64     // the normal version at the start
 	limit int       // see [Runner.status]
 	seen  time.Time // of the last status
+	// verdict is that of the engine, from the start of the steps.
+	verdict *Verdict
 	// begun gets the result of the first step, once.
 	begun    chan error
 	hasBegun bool
@@ -31,6 +33,7 @@ type run struct {
 
 // execute goes through the steps, promotes the content, and records why that has failed.
 func (one *run) execute(ctx context.Context, r *Rollout) {
+	one.verdict = &r.Verdict
 	st := &Stepper{Rollouts: []*Rollout{r}, Voice: r.voice, Steps: one.Steps, Hold: one.Hold}
 	st.Looked = func(holdEnds time.Time) {
 		one.change(func(rec *record) {

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/base/textvalue"
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/members"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/problem"
@@ -63,7 +65,9 @@ type Request struct {
 	// MinListeners and SkipSites are those of [Options].
 	MinListeners int
 	SkipSites    bool
-	DryRun       bool
+	// Accepted has the objections that the caller accepts.
+	Accepted confirm.Accepted
+	DryRun   bool
 }
 
 // Deps connect a [Runner] to the rest of the server.
@@ -126,9 +130,9 @@ func (rn *Runner) Run(ctx context.Context) error {
 }
 
 // Start begins a rollout, or continues one with the same content. It returns when the first step is stored, and the rollout
-// outlasts ctx. If a member runs that rollout already, Start only describes it.
+// outlasts ctx. If a member runs that rollout already, with the same plan, Start only describes it.
 //
-// An error is that of the store or of ctx, [ErrBusy], or a phrase that says why the rollout cannot start.
+// An error is that of the store or of ctx, [ErrBusy], a [*confirm.Objections], or a phrase that says why the rollout cannot start.
 func (rn *Runner) Start(ctx context.Context, req *Request) (*opsv1.Rollout, error) {
 	one, err := rn.newRun(ctx, req)
 	if err != nil {
@@ -137,7 +141,7 @@ func (rn *Runner) Start(ctx context.Context, req *Request) (*opsv1.Rollout, erro
 	key := req.Change.Key
 	options := Options{WaitTimeout: waitTimeout, MinListeners: req.MinListeners, SkipSites: req.SkipSites}
 	r := New(serverVoice{one}, one, options, opsv1.ConfigKey(key), req.Change.Content)
-	if err := r.Prepare(ctx, startPatience); err != nil {
+	if err := r.Prepare(ctx, startPatience, req.Accepted); err != nil {
 		return nil, err
 	}
 	if r.State == opsv1.ConfigUnchanged {
@@ -148,6 +152,9 @@ func (rn *Runner) Start(ctx context.Context, req *Request) (*opsv1.Rollout, erro
 		case err != nil:
 			return nil, err
 		case now != nil && (now.State == opsv1.RolloutRunning || now.Ended != 0):
+			if err := rn.checkSamePlan(req); err != nil {
+				return nil, err
+			}
 			return now, nil
 		}
 	}
@@ -160,7 +167,25 @@ func (rn *Runner) Start(ctx context.Context, req *Request) (*opsv1.Rollout, erro
 	if err := rn.launch(ctx, one, r); err != nil && !rn.hasStepOf(key, r) {
 		return nil, err
 	}
+	if err := rn.checkSamePlan(req); err != nil { // another request may have come first
+		return nil, err
+	}
 	return rn.Describe(ctx, key)
+}
+
+// checkSamePlan returns an error if the rollout of a request's content runs with other steps or another hold.
+func (rn *Runner) checkSamePlan(req *Request) error {
+	c := rn.deps.Store.Peek(req.Change.Key)
+	step := c.Live(Release)
+	if step == nil || step.MD5 != catalog.Sum(req.Change.Content) {
+		return nil
+	}
+	plan := planOf(c, step)
+	if plan.Steps == nil || slices.Equal(plan.Steps, req.Steps) && plan.Hold == req.Hold {
+		return nil
+	}
+	return phrase.Errorf("rollout-other-plan", "%{user}s is already rolling this content out with another plan (%s). To use yours, stop that rollout first",
+		"{user} 已在按另一个计划分批发布该内容。要使用你的计划，请先停止那次分批发布。", textvalue.Printable(step.Author().Name()), plan.Describe())
 }
 
 // newRun completes a request with the content and the plan of the rollout that it continues.

@@ -195,6 +195,7 @@ func (one *run) promote(ctx context.Context, release int64) error {
 	if one.Message == "" {
 		note = one.Note()
 	}
+	note = one.withFailures(note)
 	return one.whileSighted(ctx, func(ctx context.Context) error {
 		_, err := one.submit(ctx, configs.Request{Changes: []catalog.Change{promotion}, Message: note.Text, MessageCode: note.Code})
 		return err
@@ -205,11 +206,21 @@ func (one *run) promote(ctx context.Context, release int64) error {
 func (one *run) Abort(ctx context.Context, ifVersion int64, note phrase.Phrase) error {
 	ctx, cancel := context.WithTimeout(ctx, abortPatience)
 	defer cancel()
+	note = one.withFailures(note)
 	end := catalog.Change{Action: catalog.Delete, Key: one.Change.Key, GrayName: Release, IfVersion: &ifVersion}
 	return one.retry(ctx, func(ctx context.Context) error {
 		_, err := one.runner.deps.Store.Write(ctx, configs.Request{Changes: []catalog.Change{end}, Message: note.Text, MessageCode: note.Code, Author: one.Author})
 		return err
 	})
+}
+
+// withFailures adds the failed clients to the note of the last write, so that they outlast the memory of this member.
+func (one *run) withFailures(note phrase.Phrase) phrase.Phrase {
+	var clients []catalog.FailedClient
+	for _, f := range one.verdict.Failures {
+		clients = append(clients, catalog.FailedClient{Address: f.Address, App: f.App})
+	}
+	return catalog.WithFailures(note, one.verdict.Failed, clients)
 }
 
 // whileSighted makes a write that gives the content to further clients, as long as the last status is recent enough.

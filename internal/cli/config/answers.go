@@ -33,6 +33,17 @@ func (c *checkTexts) Set(text string) error {
 	return nil
 }
 
+// words returns the flags --check-url, each followed by its texts.
+func (c *checkTexts) words() (words []string) {
+	for _, template := range *c.urls {
+		words = append(words, "--check-url", template)
+		for _, text := range c.byURL[template] {
+			words = append(words, "--check-text", text)
+		}
+	}
+	return words
+}
+
 // checkBody returns an error if the body of an answer with a status of 2xx shows a failure.
 //
 // Many frameworks send errors with the status 200, and put the real one into the member "code". So without texts, a code

@@ -9,8 +9,8 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
 )
 
-// copyKeys adds keys of one configuration to another.
-func (s *session) copyKeys(ctx context.Context, f *changeFlags, original *opsv1.Config, target opsv1.ConfigKey, names []string) error {
+// copyKeys adds keys of one configuration to another. st is nil without steps.
+func (s *session) copyKeys(ctx context.Context, f *changeFlags, st *stepper, original *opsv1.Config, target opsv1.ConfigKey, names []string) error {
 	from := original.ConfigKey
 	e := &keyEditor{session: s, flags: f, key: target, origin: origin(original)}
 	if original.Gray == nil {
@@ -35,6 +35,9 @@ func (s *session) copyKeys(ctx context.Context, f *changeFlags, original *opsv1.
 				s.noteOtherParent(target, syntax.KeyPair{Source: there[0].Name, Target: here[0].Name})
 			}
 		}
+	}
+	if st != nil && !f.dryRun {
+		return e.rollOut(ctx, st)
 	}
 	return e.run(ctx)
 }

@@ -85,9 +85,7 @@ func (e *keyEditor) rollOut(ctx context.Context, st *stepper) error {
 			return err
 		}
 	}
-	r := e.newRollout(e.flags, d)
-	r.edited = e.base
-	return r.runAlone(ctx, st, "Omit --steps to publish to all clients at once")
+	return e.rollOutDraft(ctx, st, d, e.base)
 }
 
 // edit reads the current version, and returns it with the edits.

@@ -19,12 +19,6 @@ func withFlagAdvice(err error) error {
 		return fmt.Errorf("%w (--wait-timeout)", err)
 	case "rollout-canaries-absent":
 		return fmt.Errorf("%w; to continue without them, add --ignore-unanswered", err)
-	case "rollout-member-unjudged":
-		return fmt.Errorf("%w; to skip that member, add --ignore-unanswered", err)
-	case "rollout-members-silent":
-		return fmt.Errorf("%w; to skip these listeners, add --ignore-unanswered", err)
-	case "rollout-site-silent", "rollout-site-outdated":
-		return fmt.Errorf("%w; see `rollcall sites`, or skip the site with --skip-sites", err)
 	case "rollout-site-absent":
 		return fmt.Errorf("%w; to continue without the sites, add --skip-sites", err)
 	case "rollout-site-unconfirmed":

@@ -46,7 +46,7 @@ func (b stepBatch) Abort(ctx context.Context, note phrase.Phrase) error {
 		}
 	}
 	f := changeFlags{message: note.Text, messageCode: note.Code}
-	_, err := b.write(ctx, f.request(), drafts...)
+	_, err := b.send(ctx, f.request(), drafts...) // it asks nobody
 	return err
 }
 

@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -122,6 +124,43 @@ func (v *Version) Stopped() (reason phrase.Phrase, ok bool) {
 		return reason, false
 	}
 	return phrase.Phrase{Text: values["reason"], Code: cause}, true
+}
+
+// FailedClient is a client that has failed with the content of a rollout.
+type FailedClient struct {
+	Address string `json:"address"`
+	App     string `json:"app,omitempty"`
+}
+
+// WithFailures adds the number of failed clients, and the first of them, to the note with which a rollout ends.
+func WithFailures(note phrase.Phrase, failed int, clients []FailedClient) phrase.Phrase {
+	if failed == 0 {
+		return note
+	}
+	name, values, cause := note.Code.Parts()
+	if values == nil {
+		values = map[string]string{}
+	}
+	values["failed"] = strconv.Itoa(failed)
+	const named = 5
+	for n := min(len(clients), named); ; n-- { // clients choose their names, so these may not fit
+		list, _ := json.Marshal(clients[:n]) // strings always encode
+		values["clients"] = string(list)
+		code := phrase.Encode(cmp.Or(name, stepCode), values, cause)
+		if len(code) <= MaxMessageCode || n == 0 {
+			return phrase.Phrase{Text: note.Text, Code: code}
+		}
+	}
+}
+
+// Failures returns what [WithFailures] has added to the note of v.
+func (v *Version) Failures() (failed int, clients []FailedClient) {
+	_, values, _ := v.MessageCode.Parts()
+	failed, err := strconv.Atoi(values["failed"])
+	if err != nil || failed < 0 || json.Unmarshal([]byte(values["clients"]), &clients) != nil {
+		return 0, nil
+	}
+	return failed, clients
 }
 
 // grayNamePrefix precedes the name in the message of a [GrayNameNote].

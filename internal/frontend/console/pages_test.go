@@ -92,6 +92,7 @@ func TestConsole(t *testing.T) {
 		"release and copy":          testRelease,
 		"lost canaries":             testLostCanaries,
 		"roll out in steps":         testSteps,
+		"steps beside others":       testStepsBesideOthers,
 		"end a rollout":             testEndOfSteps,
 		"reach of a publish":        testReach,
 		"two people, one config":    testTwoPeopleAtAConfig,

@@ -104,8 +104,9 @@ func testEndOfSteps(t *testing.T, chromium context.Context) {
 	p.confirm("Publish")
 	p.click(".steps button", "Promote now")
 	p.see("dialog h2", "to all clients")
+	p.until(`document.querySelector('dialog [name=message]').value === ''`) // the plan is not what has happened
 	p.confirm("Promote")
-	p.see(".steps.promoted", "Promoted")
+	p.see(".steps.promoted", "promoted it during the step of 10 %")
 	expectContent(t, s, "dataId=orders.yaml", "pool: 30")
 
 	f.send("", "POST", "/rollcall/v1/config/rollout", "pool: 40", "dataId=orders.yaml", "steps=10,35", "hold=1h", "message=larger")
@@ -128,6 +129,40 @@ func testEndOfSteps(t *testing.T, chromium context.Context) {
 	p.confirm("Continue")
 	p.see(".steps.promoted", "Promoted")
 	expectContent(t, s, "dataId=orders.yaml", "pool: 40")
+}
+
+// testStepsBesideOthers has a rollout beside a gray release, a small application and a colleague's hotfix.
+func testStepsBesideOthers(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	f := &fleet{t: t, members: []*servertest.Server{s}}
+	t.Cleanup(f.running.Wait)
+	const old = "pool: 10\nname: shop\ntimeout: 30\n"
+	put(t, s, "shared.yaml", old)
+	for i, name := range []string{"orders", "orders", "stock", "orders", "orders"} {
+		f.connect(application{namespace: "public", name: name, ip: fmt.Sprint("10.0.0.", i+1), configs: []string{"shared.yaml"}})
+	}
+	f.send("", "PUT", "/rollcall/v1/config/gray", "pool: 1", "dataId=shared.yaml", "addresses=10.0.0.4,10.0.0.5")
+	p := newTab(t, chromium, s.URL()+"/#/config/public/DEFAULT_GROUP/shared.yaml")
+	f.send("", "POST", "/rollcall/v1/config/rollout", strings.Replace(old, "10", "50", 1), "dataId=shared.yaml", "hold=1h", "description=larger")
+	p.see(".steps.running", "10 %")
+	put(t, s, "shared.yaml", strings.Replace(old, "30", "99", 1))
+	p.see(".steps.unfinished", "Stop the rollout")
+	p.click(".steps button", "Stop")
+	p.confirm("Stop")
+	p.click(".steps button", "Edit this content")
+	p.click(".banner button", "Merge into my text")
+	p.until(`document.querySelector('input[name=description]').value === 'larger'`)
+
+	p.review()
+	p.fill("dialog select[name=audience]", "steps")
+	p.chooseSteps("10", 1)
+	p.see("dialog .step-plan", "1, then 2, then 3 clients; about 2 sec. 2 keep the content of a gray release.")
+	p.see("dialog .step-plan", "10 %: 1 of 2 applications")
+	p.see("dialog .step-plan", "The server adds this step")
+	p.expectAccessibleBesideCode()
+	p.confirm("Publish")
+	p.see(".steps.promoted", "2 keep the content of a gray release.")
+	expectContent(t, s, "dataId=shared.yaml", "pool: 50\nname: shop\ntimeout: 99\n")
 }
 
 // testReach checks that the console says where a publish goes, and whom it reaches.

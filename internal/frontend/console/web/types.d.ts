@@ -80,10 +80,12 @@ export type Verdict = ProblemConfig & {
 export type ConfigSite = { site: string, state: string }
 export type SiteLink = ConfigSite & { url?: string, detail?: string, detailCode?: Phrase, lastContact: number, lagMillis?: number, services?: number }
 export type Sites = { site: string, primary?: SiteLink, followers: SiteLink[], fallback?: SiteLink[], warning?: string, warningCode?: Phrase }
+export type RolloutStep = { percent: number, clients: number, applications?: number, names?: string[], added?: boolean }
 export type Rollout = {
   state: string, reason?: string, reasonCode?: Phrase, percent: number, release: number, version?: number, ended?: number, endVersion?: number, user?: string, byServer?: boolean,
   steps?: number[], message?: string, holdMillis?: number, holdEnds?: number, fetched: number, failed: number, failures?: { address: string, app?: string }[], others: number, othersFailed: number,
-  warnings?: { warning: string, warningCode?: Phrase }[], plan?: { percent: number, clients: number }[], listeners?: number, excused?: Excuse[],
+  warnings?: { warning: string, warningCode?: Phrase }[], plan?: RolloutStep[], listeners?: number, excused?: Excuse[],
+  kept?: number, applications?: number, base?: number, promotedBy?: string,
 }
 export type Status = Count & { arrival?: { state: 'waiting' | 'delivered' | 'failing' | 'unknown', gray?: string }, rollout?: Rollout, sites?: ConfigSite[], config?: Config, verdicts?: Verdict[], listeners: Listener[], apps?: Record<string, Count>, releases?: Record<string, Count>, unanswered?: Unanswered[] }
 

@@ -26,13 +26,13 @@ func StatusForRollouts(deps Deps) func(context.Context, configs.ListenQuery, con
 	rights, _ := auth.NewRights([]auth.Grant{{Resource: "*:*:config/*", Action: "rw"}}) // it is valid
 	return func(ctx context.Context, q configs.ListenQuery, report configs.Report) opsv1.ConfigStatus {
 		status := a.statusOf(ctx, q, report, rights)
-		status.RollCall = a.rollCall(report)
+		status.RollCall = a.rollCall()
 		return status
 	}
 }
 
-func (a *API) rollCall(report configs.Report) *opsv1.RollCall {
-	return &opsv1.RollCall{Outdated: report.Outdated, Unjudged: a.deps.Unjudged(), CountsEnds: true}
+func (a *API) rollCall() *opsv1.RollCall {
+	return &opsv1.RollCall{Unjudged: a.deps.Unjudged(), CountsEnds: true}
 }
 
 // rollout answers GET /config/rollout.
@@ -88,6 +88,9 @@ func newRolloutRequest(x *httpd.Exchange, o *opsv1.ConfigApply, change catalog.C
 	}
 	if acceptedBy(o).Covers(confirm.Objection{Kind: confirm.Syntax, Subject: configs.Subject(change.Key, o.Namespace)}) {
 		req.Syntax = configs.SyntaxAccept
+	}
+	for _, pattern := range o.Accept {
+		req.Accepted = append(req.Accepted, strings.Clone(pattern))
 	}
 	c := &req.Change
 	for _, text := range []*string{

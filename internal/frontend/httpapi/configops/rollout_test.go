@@ -3,6 +3,8 @@ package configops
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -397,4 +399,66 @@ func TestEqualRolloutsAtOnce(t *testing.T) {
 		equal(t, "canaries", r.wantRollout(5*time.Second, "running", "").Fetched, 30)
 		equal(t, "the version", r.wantRollout(wholeRollout, "promoted", "").Version, 4)
 	})
+}
+
+func TestRunningRolloutKeepsItsPlan(t *testing.T) {
+	inRollout(t, func(ann, _ rig) {
+		for _, other := range []string{"&steps=20", "&steps=20&dryRun=true"} {
+			ann.wantRefusal(409, "rollout-other-plan", startOrders+other, "new")
+		}
+		ann.wantRefusal(409, "rollout-other-plan", "POST /config/rollout"+orders+"&hold=11s", "new")
+		equal(t, "who runs it", call[opsv1.Rollout](ann, 200, "POST /config/rollout"+orders, "new").User, "bob")
+		ann.send(200, "POST /config/promote"+orders, "")
+		got := ann.wantRollout(0, "promoted", "")
+		equal(t, "the result", []any{got.User, got.PromotedBy, got.Base}, []any{"bob", "ann", int64(1)})
+	})
+}
+
+func TestEditedStepKeepsItsClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRigInMemory(t)
+		for n := range 10 { // each name ranks the clients in another way
+			dataID := fmt.Sprint("c", n)
+			key := "?namespace=dev&dataId=" + dataID
+			r.withListeners(dataID, 10)
+			selected := func() (addresses []string) {
+				synctest.Wait()
+				for _, l := range call[opsv1.ConfigStatus](r, 200, "GET /config/status"+key, "").Listeners {
+					if l.Gray != "" {
+						addresses = append(addresses, l.Address)
+					}
+				}
+				return addresses
+			}
+			r.send(200, "POST /config/rollout"+key+"&steps=30", "new")
+			step := selected()
+			r.send(200, "PUT /config/gray"+key+"&percent=30", "edited")
+			equal(t, "the clients of the edited step", selected(), step)
+			r.send(200, "PUT /config/gray"+key+"&percent=31", "edited")
+			larger := selected()
+			if len(step) != 3 || slices.ContainsFunc(step, func(address string) bool { return !slices.Contains(larger, address) }) {
+				t.Errorf("30%% are %v and 31%% are %v, want three that stay", step, larger)
+			}
+		}
+	})
+}
+
+func TestFailuresOutlastTheRunner(t *testing.T) {
+	failures := []opsv1.ClientFailure{{Address: "10.0.0.1", App: "orders"}, {Address: "10.0.0.2", App: strings.Repeat("<", 1000)}}
+	for state, verdict := range map[string]string{"aborted": opsv1.VerdictHarmful, "promoted": opsv1.VerdictFine} {
+		inRollout(t, func(ann, _ rig) {
+			ann.judge.Store(new(func(*catalog.Config) []opsv1.VersionVerdict {
+				return []opsv1.VersionVerdict{{
+					ProblemConfig: opsv1.ProblemConfig{Gray: rollouts.Release}, State: verdict, Fetched: 5, Listening: 5, Failed: 2, Failures: failures,
+				}}
+			}))
+			time.Sleep(wholeRollout)
+			restarted := rollouts.NewRunner(rollouts.Deps{Store: ann.store, IsCopy: func(*catalog.Config) bool { return false }, Log: slog.New(slog.DiscardHandler)})
+			got, err := restarted.Describe(t.Context(), catalog.Key{Namespace: "dev", Group: defaultGroup, DataID: "orders.yaml"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			equal(t, "after a restart", []any{got.State, got.Failed, got.Failures}, []any{state, 2, failures[:1]})
+		})
+	}
 }

@@ -37,7 +37,7 @@ func (a *API) status(x *httpd.Exchange) (any, error) {
 		answer.Arrival = a.arrivalOf(answer, q.Key, cmp.Or(version, answer.Config.Version), skip)
 	}
 	if isWatcher {
-		answer.RollCall = a.rollCall(report)
+		answer.RollCall = a.rollCall()
 	}
 	for i := range report.Namesakes {
 		if h := &report.Namesakes[i]; x.Caller().May(auth.Read, resource(h.Key)) {

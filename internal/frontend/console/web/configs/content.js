@@ -49,9 +49,9 @@ export default function content(shown, query, update) {
   /** @param {FieldEvent} event */
   const set = (event) => edit.set(event.target.name, event.target.value)
   const discard = () => ask({ title: t('edit.discard.title'), place: html`${plain(edit.key.dataId)} · ${placeOf(edit.key)}`, action: t('edit.discard'), danger: true, run: () => edit.reset() })
-  shown.putInEditor = (text) => {
-    if (!edit.dirty) edit.rebase(text)
-    else if (text !== edit.text) say(t('steps.edit.busy'))
+  shown.putInEditor = (step, base) => {
+    if (!edit.dirty) edit.resume(step, base)
+    else if (step.content !== edit.text) say(t('steps.edit.busy'))
   }
   const editor = () => {
     edit.editor?.setRevealed(isRevealed)

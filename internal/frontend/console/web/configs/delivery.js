@@ -198,7 +198,7 @@ async function promote(shown, release) {
       const { overtakenBy: version, type } = ending.release
       return html`${ending.news(draw)}${difference.render(sides[0], sides[1], type, draw)}${ending.isOver ? nothing : canaryWarnings(ending.watch.status, ending.release)}
         ${version ? html`<p class="banner warn">${t('gray.older', { version })}</p>
-        <label class="check"><input type="checkbox" name="overwrite" value=${version} required>${t('gray.overwrite', { version })}</label>` : nothing}${messageField(release.message)}`
+        <label class="check"><input type="checkbox" name="overwrite" value=${version} required>${t('gray.overwrite', { version })}</label>` : nothing}${messageField(release.messageCode?.code === 'rollout-plan' ? '' : release.message)}`
     },
     run: (/** @type {FormData} */ form) => ending.send('POST', 'config/promote', form).then(afterEnd(shown)),
   })

@@ -148,6 +148,20 @@ export class Edit {
   }
 
   /**
+   * Begins with the changes that an earlier version has made to its base. Later versions then count as those of somebody else.
+   * @param {Version} version
+   * @param {Version} [base] is missing if the history no longer has it
+   */
+  resume(version, base) {
+    this.rebase(version.content ?? '')
+    this.draft.base = { version: base?.version ?? 0, content: base?.content ?? '' }
+    for (const field of /** @type {(keyof Attributes)[]} */ (Object.keys(this.#published))) {
+      if ((version[field] ?? '') !== (base?.[field] ?? '')) this.set(field, version[field] ?? '')
+    }
+    this.follow(this.latest)
+  }
+
+  /**
    * Ends the edit. With a version, the text has been published as that version.
    * @param {number} [version]
    */

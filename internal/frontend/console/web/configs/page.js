@@ -31,7 +31,7 @@ import versions from './versions.js'
  * @property {Status} [status]
  * @property {Status['rollout']} [lastRollout] from the latest status that had one
  * @property {() => Promise<void>} reload
- * @property {(text: string) => void} [putInEditor] set while the editor is shown
+ * @property {(step: Version, base?: Version) => void} [putInEditor] set while the editor is shown
  */
 
 /** @typedef {{ render: () => unknown, changed?: () => void, stop?: () => void }} Tab */

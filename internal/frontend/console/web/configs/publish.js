@@ -49,6 +49,7 @@ export function publish(edit, shown) {
   let editedRule = firstRule // until its release ends
   let kind = firstRule && ruleKinds.find((k) => firstRule[k])
   let inSteps = false
+  let percent = firstRule?.percent
   const plan = new StepPlan(key, text)
   let before = edit.latest // the dialog replaces only the version that it shows
   /** @type {Version | undefined} The gray release that the user has agreed to replace. */
@@ -58,7 +59,7 @@ export function publish(edit, shown) {
   /** @param {() => void} draw */
   const reach = (draw) => {
     watch.follow(draw)
-    const isFixed = !kind || editedRule && (kind === 'tag' || kind === 'label') // the other rules can be edited here
+    const isFixed = !kind || editedRule && (kind === 'tag' || kind === 'label' || kind === 'percent' && percent === editedRule.percent)
     return isFixed && !inSteps ? watch.reach(editedRule?.name) : nothing
   }
   const review = async () => {
@@ -78,7 +79,8 @@ export function publish(edit, shown) {
     const placeholder = t('example', { text: examples[chosen] })
     if (chosen === 'addresses') return chooser.field(placeholder)
     return html`<input name="rule" required spellcheck="false" autocomplete="off" value=${firstRule?.[chosen] ?? ''}
-      ?readonly=${editedRule && chosen !== 'percent'} placeholder=${placeholder}>`
+      ?readonly=${editedRule && chosen !== 'percent'} placeholder=${placeholder}
+      @input=${(/** @type {FieldEvent} */ event) => { percent = Number(event.target.value) }}>`
   }
   const audience = () => html`<label>${t('audience')}<select name="audience" ?disabled=${!!editedRule}
       @input=${(/** @type {FieldEvent} */ event) => {
@@ -148,7 +150,7 @@ export function publish(edit, shown) {
       }
       edit.reset(starts || inSteps ? undefined : outcome.version)
       if ((outcome.change ?? outcome.state) === 'unchanged') say(t('difference.none'))
-      else say(inSteps ? t('steps.started') : t('publish.done', { version: outcome.version }))
+      else say(inSteps ? t(plan.wasRunning ? 'steps.busy' : 'steps.started') : t('publish.done', { version: outcome.version }))
       if (shown.isNew || starts) location.hash = configLink(key, { gray: outcome.gray })
       shown.reload()
       return true

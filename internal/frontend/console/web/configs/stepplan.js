@@ -21,6 +21,20 @@ export function stepWarnings({ warnings = [] }) {
   return warnings.map((w) => html`<p class="mark warn">${plain(serverText(w.warning, w.warningCode))}</p>`)
 }
 
+/**
+ * Draws which applications each step of a plan reaches first, if there are several.
+ * @param {Rollout} rollout
+ */
+function applicationsOf({ plan = [], applications: all = 0 }) {
+  if (all < 2) return nothing
+  return html`<ul>${plan.map(({ percent, applications: n = 0, names = [], added }, i) => {
+    const further = n - (plan[i - 1]?.applications ?? 0)
+    const list = [...names.map((one) => plain(one)), ...further > names.length ? ['…'] : []].join(', ')
+    const text = t(names.length ? 'steps.apps.named' : 'steps.apps', { share: t('steps.share', { n: percent }), n, all, names: list })
+    return html`<li>${added ? t('steps.apps.added', { text }) : text}</li>`
+  })}</ul>`
+}
+
 /** Asks for the steps of a rollout, and starts it. */
 export class StepPlan {
   #key
@@ -81,6 +95,11 @@ export class StepPlan {
     return this.#send(params)
   }
 
+  /** Whether the server ran this rollout before the dialog has started it. */
+  get wasRunning() {
+    return this.#answer?.state === 'running'
+  }
+
   stop() {
     this.#asked++
     clearTimeout(this.#timer)
@@ -104,7 +123,7 @@ export class StepPlan {
     const mine = this.#asked
     this.#answer = this.#error = undefined
     this.#timer = window.setTimeout(async () => {
-      const [result] = await Promise.allSettled([this.#send({ dryRun: true, force: true })]) // the start reports errors of syntax
+      const [result] = await Promise.allSettled([this.#send({ dryRun: true, accept: '*' })]) // the start has the objections
       if (mine !== this.#asked) return
       if (result.status === 'fulfilled') this.#answer = result.value
       else this.#error = result.reason
@@ -118,8 +137,10 @@ export class StepPlan {
     if (!answer) return limit
     if (!answer.plan) return html`<p>${t(answer.state === 'unchanged' ? 'steps.unchanged' : 'steps.busy')}</p>`
     const counts = [...new Set(answer.plan.map((step) => step.clients))] // a step that adds no client is not watched
-    const first = counts.filter((n) => n < (answer.listeners ?? 0)).map((n) => t('steps.plan.step', { n })).join(' ')
-    const values = { first, n: answer.listeners, time: lasting(counts.length * this.#hold * 1000) }
-    return html`<p><strong>${t(first ? 'steps.plan' : 'steps.plan.once', values)}</strong></p>${stepWarnings(answer)}${limit}`
+    const { listeners = 0, kept = 0 } = answer
+    const first = counts.filter((n) => n < listeners - kept).map((n) => t('steps.plan.step', { n })).join(' ')
+    const values = { first, n: listeners - kept, time: lasting(counts.length * this.#hold * 1000) }
+    const text = t(kept ? 'steps.plan.some' : first ? 'steps.plan' : 'steps.plan.once', values).trim()
+    return html`<p><strong>${kept ? t('reach.except', { text, n: kept }) : text}</strong></p>${applicationsOf(answer)}${stepWarnings(answer)}${limit}`
   }
 }

@@ -19,7 +19,7 @@ const promotionShown = 3600e3 // ms
 const fewFailures = 5
 
 /** @type {Record<string, string>} */
-const tones = { running: 'accent', unknown: 'warn', unfinished: 'warn', promoted: 'ok', aborted: 'bad' }
+const tones = { running: 'accent', unknown: 'warn', unfinished: 'warn', promoted: 'ok', doubtful: 'warn', aborted: 'bad' }
 
 /**
  * Returns the server's rollout if the page should show it. One that has ended stays until the next version.
@@ -45,8 +45,9 @@ export function rolloutPanel(shown, promote) {
   if (!rollout) return nothing
   const release = rollout.ended ? undefined : shown.config?.releases?.find((r) => r.gray?.name === 'percent')
   const title = t(rollout.user ? 'steps.title.by' : 'steps.title', { version: String(rollout.release), user: plain(rollout.user ?? '') })
-  return html`<section class="banner steps ${rollout.state}" aria-label=${t('steps')}>
-    <div class="actions"><p><span class="badge ${tones[rollout.state]}" role="status">${t(`steps.${rollout.state}`)}</span> <strong>${title}</strong>
+  const look = rollout.state === 'promoted' && rollout.failed ? 'doubtful' : rollout.state
+  return html`<section class="banner steps ${look}" aria-label=${t('steps')}>
+    <div class="actions"><p><span class="badge ${tones[look]}" role="status">${t(`steps.${look}`)}</span> <strong>${title}</strong>
         <small>${rollout.ended ? short(rollout.ended) : name(noteOf(release?.message ?? '', release?.messageCode))}</small></p>
       ${shown.writable && release ? html`
         ${rollout.state === 'unfinished' && !release.overtakenBy ? html`<button class="primary" @click=${() => goOn(shown, rollout)}>${t('steps.continue')}</button>` : nothing}
@@ -54,8 +55,9 @@ export function rolloutPanel(shown, promote) {
         <button @click=${() => stop(shown, release)}>${t('steps.stop')}</button>` : nothing}
       ${shown.writable && shown.putInEditor && rollout.state === 'aborted' ? html`<button @click=${() => editAgain(shown, rollout)}>${t('steps.edit')}</button>` : nothing}</div>
     ${stepList(rollout)}
-    ${outcome(rollout, release)}
-    ${rollout.ended ? excuses({ version: rollout.release, excused: rollout.excused }) : stepWarnings(rollout)}
+    ${rollout.state === 'promoted' ? promotion(shown, rollout) : outcome(rollout, release)}
+    ${rollout.state === 'aborted' ? nothing : stepWarnings(rollout)}
+    ${rollout.ended ? excuses({ version: rollout.release, excused: rollout.excused }) : nothing}
     ${clients(shown, rollout)}</section>`
 }
 
@@ -87,15 +89,27 @@ function progressOf({ holdEnds, holdMillis = 0 }, share) {
 }
 
 /**
- * Says how a rollout has ended, or why it does not go on.
+ * Says who has got the content of a rollout.
+ * @param {Shown} shown
+ * @param {Rollout} rollout
+ */
+function promotion({ status }, { version, percent, promotedBy }) {
+  const kept = Object.entries(status?.releases ?? {}).reduce((n, [gray, count]) => gray ? n + count.total : n, 0)
+  const text = t(kept ? 'steps.promoted.some' : 'steps.promoted.why', { version: String(version) })
+  return html`${promotedBy ? html`<p class="reason">${t('steps.promoted.by', { user: plain(promotedBy), n: percent })}</p>` : nothing}
+    <p>${kept ? t('reach.except', { text, n: kept }) : text}</p>`
+}
+
+/**
+ * Says why a rollout was aborted, or why it does not go on.
  * @param {Rollout} rollout
  * @param {Version} [release]
  */
-function outcome({ state, reason, reasonCode, version, failed }, release) {
+function outcome({ state, reason, reasonCode, failed }, release) {
   if (state === 'running') return nothing
   const why = reason ? t('steps.reason', { reason: plain(serverCause(reason, reasonCode)) }) : ''
   const isHarmless = state === 'aborted' && !failed && reasonCode?.code.startsWith('rollout-stopped')
-  const next = release?.overtakenBy ? t('steps.overtaken', { version: String(release.overtakenBy) }) : t(`steps.${isHarmless ? 'stopped' : state}.why`, { version: String(version) })
+  const next = release?.overtakenBy ? t('steps.overtaken', { version: String(release.overtakenBy) }) : t(`steps.${isHarmless ? 'stopped' : state}.why`)
   return html`${why ? html`<p class="reason">${why}</p>` : nothing}<p>${next}</p>`
 }
 
@@ -116,10 +130,11 @@ function clients({ key }, { state, fetched, failed, others, othersFailed, failur
  * @param {Shown} shown
  * @param {Rollout} rollout
  */
-async function editAgain(shown, { release }) {
+async function editAgain(shown, { release, base }) {
   try {
-    const { content = '' } = await get('config', { ...shown.key, version: release })
-    shown.putInEditor?.(content)
+    const read = (/** @type {number} */ version) => get('config', { ...shown.key, version })
+    const [step, before] = await Promise.all([read(release), base ? read(base) : undefined])
+    shown.putInEditor?.(step, before)
   } catch (error) {
     say(/** @type {Failure} */ (error).message)
   }
@@ -136,8 +151,8 @@ function goOn(shown, rollout) {
     title: t('steps.continue.title', { name: plain(shown.key.dataId) }), place: placeOf(shown.key), action: t('steps.continue'),
     closed: () => plan.stop(),
     body: (/** @type {() => void} */ draw) => html`<p>${t('steps.continue.why', { n: rollout.percent })}</p>${plan.render(shown.status, draw)}${messageField(rollout.message)}`,
-    async run(/** @type {FormData} */ form) {
-      await plan.start({ ifRelease: rollout.release, message: textOf(form, 'message') })
+    async run(/** @type {FormData} */ form, /** @type {string[]} */ accept) {
+      await plan.start({ ifRelease: rollout.release, message: textOf(form, 'message'), accept })
       shown.reload()
     },
   })
