@@ -121,7 +121,7 @@ func (tm *team) work(m *member) (ok bool) {
 	name := fmt.Sprint("n", tm.tried)
 	tm.mu.Unlock()
 	send := func(method, path string) bool {
-		status, _ := m.call(method, strings.ReplaceAll(path, "NAME", name))
+		status, _ := m.call(method, strings.NewReplacer("NAME", name, `"`, "%22", "{", "%7B", "}", "%7D", "[", "%5B", "]", "%5D").Replace(path))
 		return status == http.StatusOK
 	}
 	isNamed := send(http.MethodPost, "/nacos/v3/admin/cs/config/gray?dataId=NAME&groupName=g&grayName=NAME&grayRuleExp=zone%3Da&content=NAME")
@@ -150,6 +150,9 @@ func (tm *team) check(t *testing.T, servers []*member) {
 				status, _ := m.call(http.MethodGet, "/nacos/v3/admin/cs/config/gray?groupName=g&dataId="+name+"&grayName="+name)
 				return status == http.StatusOK
 			})
+		}
+		if m.Expect == 1 {
+			continue // each site has its own MCP servers
 		}
 		until(t, "the tools that were released as off at "+m.IP, func() bool {
 			export := m.exported("configs")
@@ -211,7 +214,9 @@ func (d *diskTrial) convert() {
 			until(d.t, "the conversion or the fault", func() bool { return d.disk.hasFailed() || isConverted() })
 		}
 	})
+	d.Settings, d.Password = []string{"--auth", "on"}, "the first administrator"
 	d.restart()
+	logIn(d.t, d.members)
 	until(d.t, "the conversion", isConverted)
 	export := d.exported("configs")
 	for _, want := range []string{`"message":"slowly","messageCode"`, `gray-named`, `rollout-stopped`, `"releasedOff"`, `"content":"deadly"`} {

@@ -267,6 +267,7 @@ func (d *downgrade) withBackup(t *testing.T) {
 func (d *downgrade) withRecovery(t *testing.T) {
 	d.upgradeAll(t)
 	first := d.members[0]
+	isOlder := d.hasNewFormat()
 	content := useCopy(first)
 	recovery := exec.CommandContext(t.Context(), d.released, "members", "recover", "--data-dir", first.Dir, "--voters", directoryID(t, first.Dir))
 	if out, err := recovery.CombinedOutput(); err != nil {
@@ -279,6 +280,12 @@ func (d *downgrade) withRecovery(t *testing.T) {
 		m.Binary = d.released
 		m.start()
 		m.Await()
+	}
+	if isOlder {
+		until(t, "the hold", func() bool { return first.HasLogged("this server is on hold") })
+		until(t, "the confirmation of the older data", func() bool {
+			return exec.CommandContext(t.Context(), d.released, "settings", "apply", "-s", first.address(), "--yes").Run() == nil
+		})
 	}
 	awaitContent(t, d.members, content)
 }
